@@ -9,10 +9,12 @@ import (
 // ackGate delays the confirmation of a revocation in two cases: this node may not know all members yet, or the members
 // may not know this node yet.
 //
-// In an open cluster, a node knows only the members that it has heard from. The gate therefore guarantees two things:
+// In an open cluster (one without Config.Members), a node knows only the members that it has heard from. The gate
+// therefore guarantees two things:
 //
-//   - After a restart, the node acknowledges nothing until a peer has answered one of its heartbeats. Before that, the
-//     peers may not know that this node is running, so their staleness bounds would ignore its records.
+//   - After a restart, a node that knows other members confirms no revocation until a peer has answered one of the
+//     node's heartbeats. Before that, the peers may not know that the node is running, so they could consider
+//     themselves up to date while they lack its records.
 //   - An empty or incomplete member list does not satisfy ack=all or ack=majority. Both levels wait until the node is
 //     ready and has met a member. For ack=majority, the number of acknowledging peers must also be at least half the
 //     number of configured seed addresses.
@@ -38,8 +40,9 @@ func dependsOnMembers(ack rescind.Ack) bool {
 	return ack == rescind.AckAll || ack == rescind.AckMajority
 }
 
-// guard makes the waiter w stricter. Besides its usual acknowledgements, w then waits until blockedBy reports no
-// obstacle. For ack=all and ack=majority, w also waits until this node knows enough peers.
+// guard adds the gate's conditions to w, which tracks one call of Revoke. Besides collecting its usual
+// acknowledgements, the call must then wait until g.blockedBy reports no obstacle. For ack=all and ack=majority, the
+// call also waits until this node knows enough peers.
 func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 	if dependsOnMembers(ack) && !g.state.isReady() && g.expectsPeers {
 		w.need = g.countOnceReady(ack)
@@ -55,8 +58,9 @@ func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 	w.need = func(w *ackWaiter) bool { return g.blockedBy(ack) == "" && len(w.by) >= minPeers && enough(w) }
 }
 
-// countOnceReady returns the condition for ack=all or ack=majority on a node that is still looking for its peers. The
-// condition is false until the node is ready, and then uses the member list of that moment.
+// countOnceReady returns a function that reports whether enough peers have acknowledged a record for ack=all or
+// ack=majority. It is meant for a node that is still looking for its peers, whose member list may be incomplete. The
+// function returns false until the node is ready, and then compares the acknowledgements with the current member list.
 func (g ackGate) countOnceReady(ack rescind.Ack) func(*ackWaiter) bool {
 	return func(w *ackWaiter) bool {
 		if !g.state.isReady() {
@@ -93,7 +97,8 @@ func (g ackGate) blockedBy(ack rescind.Ack) string {
 }
 
 // majorityOfSeeds returns how many peers form a majority together with this node, assuming that the cluster has one
-// member for each seed. DNS seeds are left out, because they stand for an unknown number of nodes.
+// member for each seed. A seed is an address in Gossip.Join. DNS seeds are left out, because each stands for an unknown
+// number of nodes.
 func (c Config) majorityOfSeeds() int {
 	if c.Gossip == nil {
 		return 0

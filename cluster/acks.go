@@ -17,12 +17,12 @@ type ackWaiter struct {
 	need  func(*ackWaiter) bool // need reports whether enough peers have acknowledged. Call it with mu held.
 
 	stored chan struct{} // This channel is closed when this node has stored the record.
-	// This channel is closed when enough peers have the record. Do not read the field before the channel stored is
-	// closed.
+	// This channel is closed when enough peers have the record. ackTracker.Durable assigns the field, so do not read it
+	// until ackWaiter.stored has been closed.
 	confirmed chan struct{}
 
 	mu      sync.Mutex               // This mutex guards the fields below.
-	seq     uint64                   // The record's sequence number in this node's stream, or 0 until it has one.
+	seq     uint64                   // The sequence number that this node gave the record, or 0 until it has one.
 	done    bool                     // The wait is over: the record is confirmed, or the caller gave up.
 	by      []rescind.NodeAck        // The peers' acknowledgements that have arrived so far.
 	origins []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
@@ -59,7 +59,7 @@ func (w *ackWaiter) settle() {
 	}
 }
 
-// Number returns the record's sequence number in this node's stream, or 0 if it has none yet.
+// Number returns the sequence number that this node has given the record, or 0 if the record has none yet.
 func (w *ackWaiter) Number() uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -81,8 +81,8 @@ func (w *ackWaiter) Receipt() rescind.Receipt {
 // ackTracker wakes the callers of Revoke as their records become durable on this node and on peers. It also
 // measures the propagation delay, using only this node's clock.
 //
-// A waiter is never confirmed before its record is on this node's disk. Measurements of removed members are
-// dropped, so memory stays bounded as members come and go.
+// A call of Revoke is never confirmed before its record is on this node's disk. When a member is removed, the tracker
+// drops that member's delay measurements, so memory stays bounded as members come and go.
 type ackTracker struct {
 	mu      sync.Mutex
 	unsaved []*ackWaiter // waiters whose records are not on this node's disk yet, by sequence number
@@ -92,7 +92,7 @@ type ackTracker struct {
 	// number.
 	started  [1 << 14]time.Time
 	last     uint64                                 // the latest sequence number
-	measured map[gossip.Origin]uint64               // for each peer, the last sequence number measured
+	measured map[gossip.Origin]uint64               // for each peer, the last record whose delay was sampled
 	windows  map[gossip.Origin]*telemetry.Histogram // propagation delays by peer; at most maxAckWindows entries
 }
 
@@ -175,7 +175,8 @@ func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 }
 
 // Meet starts measuring the propagation delay to each member that is new in the list. Records from before a member
-// joined are not measured, because their delay would show how long the member took to catch up.
+// joined are not measured, because their delay would reflect the member's initial catch-up rather than normal
+// replication.
 func (t *ackTracker) Meet(members []gossip.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -185,7 +186,7 @@ func (t *ackTracker) Meet(members []gossip.Member) {
 	for _, m := range members {
 		if _, met := t.measured[m.Origin]; !met {
 			t.measured[m.Origin] = t.last
-			t.windowOf(m.Origin) // create the histogram now, so that status shows it
+			t.windowOf(m.Origin) // create the histogram now, so that Status shows it before the first sample
 		}
 	}
 	if max(len(t.windows), len(t.measured)) > len(members) {
@@ -273,7 +274,7 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
 	return w.done
 }
 
-// Leave removes a waiter whose caller has given up.
+// Leave stops tracking w, because its call of Revoke has stopped waiting for the record to become durable.
 func (t *ackTracker) Leave(w *ackWaiter) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

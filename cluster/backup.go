@@ -25,11 +25,11 @@ type Restored struct {
 // Backup writes all revocations on this node to w. The backup includes every revocation that had arrived before the
 // call, and may include some that arrive during it. A slow w does not block other operations.
 //
-// The file contains digests rather than identifiers, and is encrypted with the cluster key. Restore reports a
-// truncated file as an error.
+// The file contains keyed hashes (digests) instead of token, session and user IDs, and is encrypted with the cluster
+// key. Restore reports a truncated file as an error.
 //
-// Backup returns rescind.ErrClosed if the node is closed, because its set may be out of date. A node whose disk has
-// failed can still write a backup from memory.
+// Backup returns rescind.ErrClosed if the node is closed, because a closed node receives no revocations and may be out
+// of date. A node whose disk has failed can still write a backup from memory.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error) {
 	if n.life.isClosing() {
 		return 0, rescind.ErrClosed
@@ -50,11 +50,11 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 
 // Restore merges a backup into this node. The backup may come from a member or a follower of this cluster. Restoring is
 // safe at any time, because a merge never undoes a revocation. The records replicate like new revocations, and Restore
-// returns once they are as durable as Config.Ack requires. A backup holds only revocations, so the node keeps its
-// identity.
+// returns once they are as durable as Config.Ack requires. The node keeps its own ID, because a backup holds only
+// revocations.
 //
-// An error from package backup means that the file belongs to another cluster, uses a retired key, is truncated or
-// is forged. The authentic records before the error have been merged. Any other error is one that Revoke can
+// An error from package backup means that the file belongs to another cluster, uses a retired key, is truncated or is
+// forged. Records that were read and authenticated before the error stay merged. Any other error is one that Revoke can
 // return.
 func (n *Node) Restore(ctx context.Context, r io.Reader) (Restored, error) {
 	return n.restore(ctx, r, false)
@@ -140,8 +140,8 @@ func (w *writer) readmit(ctx context.Context, records []rescind.Record) error {
 }
 
 // addRestored merges a record from a backup into the set, subject to the set's size limit. The record of a consumed
-// one-time token is exempt from the limit, because dropping it would allow a second use. Such a record is checked for a
-// double use, like a record from a peer.
+// one-time token is exempt from the limit, because dropping it would allow a second use. If this node has accepted a
+// different use of the same token, the node reports a double use.
 func (s *recordSet) addRestored(rec rescind.Record) (rescind.Record, error) {
 	if isUse(rec) {
 		joined, _ := s.merge(rec)
@@ -175,9 +175,9 @@ func (c Config) followerSealers() (all []sharedlog.Sealer, err error) {
 	return all, nil
 }
 
-// backupKeys holds one sealer for each cluster key, oldest first, and encrypts with sealers[current]. The sealers in
-// sealers[:refused] belong to retired keys. Open returns backup.ErrRetired for data that was encrypted with a retired
-// key's sealer.
+// backupKeys encrypts and decrypts backups. It holds one cipher (sealer) for each key that the cluster has had, oldest
+// first, and encrypts with sealers[current]. The ciphers in sealers[:refused] belong to keys that a rotation has
+// retired. Open returns backup.ErrRetired for data that was encrypted with one of them.
 type backupKeys struct {
 	sealers          []sharedlog.Sealer
 	current, refused int

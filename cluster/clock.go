@@ -20,8 +20,8 @@ func (n *Node) KnowsTime() bool {
 }
 
 // ClocksAhead returns the largest amount by which another member's wall clock is proven to be ahead of this machine's
-// wall clock. The result is capped at rescind.MaxClockSkew, and is 0 if no member is known to be ahead. A timestamp
-// that a member has already issued can lie in this machine's future by that amount; see token.PeersChecker. ClocksAhead
+// wall clock. The result is capped at rescind.MaxClockSkew, and is 0 if no member is known to be ahead. A token that
+// such a member has just issued can appear to come from the future by that amount; see token.PeersChecker. ClocksAhead
 // never waits.
 func (n *Node) ClocksAhead() time.Duration {
 	v := n.state.latest()
@@ -42,19 +42,20 @@ func (s *nodeState) wallAhead() time.Duration {
 	return time.Duration(s.now().UnixMilli())*time.Millisecond - steady()
 }
 
-// clockStepSince returns how far the wall clock has been set forward since the view v was created. The result is
-// negative if the clock has been set back.
+// clockStepSince returns how far the wall clock has been set forward since v, a snapshot of the node's state, was
+// taken. The result is negative if the clock has been set back.
 func (s *nodeState) clockStepSince(v *view) time.Duration { return s.wallAhead() - v.wallAhead }
 
-// clockJumped reports whether the wall clock has been set forward or back by more than rescind.MaxClockSkew since the
-// view v was created.
+// clockJumped reports whether the wall clock has been set forward or back by more than rescind.MaxClockSkew since v, a
+// snapshot of the node's state, was taken.
 func (s *nodeState) clockJumped(v *view) bool {
 	return s.clockStepSince(v).Abs() > rescind.MaxClockSkew
 }
 
-// expiryTime returns the time against which the node judges whether records have expired. The result trusted says
-// whether that time is reliable enough to delete them. It is true if the node has no peers, or if most members agree
-// with this machine's clock.
+// expiryTime returns the time against which the node judges whether records have expired. The second result says
+// whether that time is reliable enough to delete expired records. A standalone node always trusts the time. Any other
+// node must have caught up with a member or bootstrapped the cluster, and distrusts the time while most members
+// disagree with its clock.
 func (s *nodeState) expiryTime() (at rescind.Millis, trusted bool) {
 	v := s.latest()
 	if v == nil {

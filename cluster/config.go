@@ -26,12 +26,13 @@ type Config struct {
 	// Key is the cluster's secret: the result of [LoadKey], or 32 random bytes. Empty means a publicly known key, which
 	// restricts the node to loopback addresses.
 	//
-	// Stored revocations depend on the key, so change it only with 'rescind keys cluster'. That command leaves several
-	// keys in the key file. Key must then hold the whole file, and LoadKey returns it in that form.
+	// Stored revocations depend on the key, so change it only with 'rescind keys cluster'. After that command, the key
+	// file lists the old keys as well as the new one. Key must then contain all of them, as the result of LoadKey does.
 	Key []byte
 
-	// TransportKeys encrypt gossip and NATS traffic, and have 32 bytes each. The node encrypts with the first key
-	// and decrypts with any of them. [Node.SetTransportKeys] changes them at run time. Empty means Key.
+	// TransportKeys encrypt gossip and NATS traffic, and have 32 bytes each. The node encrypts with the first key and
+	// decrypts with any of them. [Node.SetTransportKeys] changes them at run time. If the list is empty, the node uses
+	// Config.Key.
 	TransportKeys [][]byte
 
 	// DataDir is the node's data directory. It is created if it does not exist.
@@ -47,9 +48,10 @@ type Config struct {
 	// disk. If it is nil, they are stored in DataDir.
 	SharedLog *SharedLog
 
-	// Members lists the names of all nodes that store revocations, including Name. It must have 3 to 9 entries, or
-	// 1 for a standalone node, and be the same on every node. Acknowledgements and the staleness bound then use
-	// majorities of this list. If Members is empty, the cluster is open: any node that has the key can join.
+	// Members lists the names of all nodes that store revocations, including Name. It must have 3 to 9 entries, or 1
+	// for a standalone node, and be the same on every node. If the list is set, ack=majority and the staleness bound
+	// (how far this node may be behind) rely on a majority of the listed nodes. If Members is empty, the cluster is
+	// open: any node that has the key can join.
 	//
 	// Members cannot be combined with RefuseIsolated, or with SharedLog, which uses JetStream's own majority.
 	Members []string
@@ -65,8 +67,9 @@ type Config struct {
 	// The timeout does not apply once the node has reached a peer: the node then stays unready until it has
 	// synchronised.
 	//
-	// The timeout is also not enough if the data directory is empty or was never fully synchronised. Without a peer,
-	// such a node becomes ready only if the transports confirm that no other node exists, or if Bootstrap is set.
+	// A node whose data directory is empty or was never fully synchronised may lack revocations, so the timeout alone
+	// does not make it ready. Without a peer, such a node becomes ready only if the transports confirm that no other
+	// node exists, or if Bootstrap is set.
 	JoinTimeout time.Duration
 
 	// Bootstrap declares that this node is the first of its cluster. The node may then become ready with an empty or
@@ -90,37 +93,39 @@ type Config struct {
 	// MaxRevocations limits the number of unexpired revocations on this node. 0 means ten million. At the limit, Revoke
 	// fails with rescind.ErrFull.
 	//
-	// Two kinds of revocation may use a reserve beyond the limit: revocations by an administrator (see
-	// rescind.AsAdministrator), and revocations of a key, an issuer or a client. The reserve is MaxRevocations/64 or 1,024
+	// Two kinds of revocation may exceed the limit: revocations by an administrator (see rescind.AsAdministrator), and
+	// revocations of a key, an issuer or a client. Each kind has its own reserve of MaxRevocations/64 or 1,024
 	// revocations, whichever is larger.
 	MaxRevocations int
 
 	// IssuerShare is the percentage of MaxRevocations that this node accepts for any one issuer. 0 means no quota.
-	// Administrators are exempt from the quota. Set IssuerShare if you trust several issuers. Without a quota, one issuer
-	// can fill the node, and the other issuers' users then cannot log out.
+	// Administrators are exempt from the quota. Set IssuerShare if you trust several issuers. Without a quota, one
+	// issuer can fill the node, and the other issuers' users then cannot log out.
 	IssuerShare int
 
 	// MaxBytes limits the memory that unexpired revocations use, including the tables and the Bloom filter. It
 	// applies in addition to MaxRevocations, and is enforced in the same way. 0 means no limit.
 	MaxBytes int
 
-	// Ack is the default for how many nodes must store a revocation. It applies when the caller passes rescind.AckDefault.
-	// If Members is set, 0 means rescind.AckMajority. If Members is empty, 0 means rescind.AckLocal.
+	// Ack is the default for how many nodes must store a revocation. It applies when the caller passes
+	// rescind.AckDefault. If Members is set, 0 means rescind.AckMajority. If Members is empty, 0 means
+	// rescind.AckLocal.
 	Ack rescind.Ack
 
 	// RefuseIsolated makes Revoke fail with rescind.ErrIsolated once the node has had no contact with any peer for
-	// ForgetAfter. By then the peers have removed the node, so their staleness bounds would not account for revocations
-	// that it accepts. The cost is that logouts fail during a long network partition.
+	// ForgetAfter. By then the peers have removed the node, so they would consider themselves up to date while they
+	// lack the revocations that it accepts. The cost is that logouts fail during a long network partition.
 	RefuseIsolated bool
 
-	// RejectStale makes Check return rescind.Stale when the staleness bound is unknown or exceeds MaxStaleness.
-	// Otherwise Check always answers from the revocations that this node has.
+	// RejectStale makes Check return rescind.Stale when the staleness bound (how far this node may be behind its peers)
+	// is unknown or exceeds MaxStaleness. Otherwise Check always answers from the revocations that this node has.
 	RejectStale bool
 
 	// MaxStaleness is the largest staleness bound that RejectStale tolerates. 0 means 10 s.
 	MaxStaleness time.Duration
 
-	// VersionWait limits how long [Node.WaitFor] waits for a revocation to arrive. 0 means 1 s; the maximum is one minute.
+	// VersionWait limits how long [Node.WaitFor] waits for a revocation to arrive. 0 means 1 s; the maximum is one
+	// minute.
 	VersionWait time.Duration
 
 	// OneTime configures strict one-time tokens. If it is nil, Consume supports only rescind.Available.
@@ -141,15 +146,15 @@ type Config struct {
 	// Logger receives the node's log messages. nil means slog.Default().
 	Logger *slog.Logger
 
-	// Now is the wall clock; nil means time.Now. Timeouts and the staleness bound do not use it. If it jumps by
-	// more than rescind.MaxClockSkew, the node accepts no revocations for up to a second. For tests that move time,
-	// package rescindtest or testing/synctest is simpler.
+	// Now is the wall clock; nil means time.Now. Timeouts and the staleness bound use the monotonic clock instead. If
+	// the wall clock jumps by more than rescind.MaxClockSkew, the node accepts no revocations for up to a second. For
+	// tests that move time, package rescindtest or testing/synctest is simpler.
 	Now func() time.Time
 }
 
-// OneTime configures strict one-time tokens. The NATS servers of Config.NATS decide which use of a token is the
-// first, and must have JetStream enabled. The server that NATS.Embed starts has it. Every node must use the same
-// servers and the same number of buckets.
+// OneTime configures strict one-time tokens, which the whole cluster accepts at most once. The NATS servers of
+// Config.NATS decide which use of a token is the first, and must have JetStream enabled. The node enables JetStream on
+// its embedded server (NATS.Embed). Every node must use the same servers and the same number of buckets.
 type OneTime struct {
 	// Buckets is the number of key-value buckets that the tokens are spread over. 0 means 4; the maximum is 64.
 	Buckets int
@@ -161,8 +166,9 @@ type OneTime struct {
 	// time after a power failure.
 	DangerouslyAssumeSync bool
 
-	// Domain is the JetStream domain of the buckets. Empty means SharedLog.Domain, or else the servers' own domain.
-	// Buckets that already exist in the servers' own domain stay in use.
+	// Domain is the JetStream domain of the buckets. Empty means SharedLog.Domain or, if that is not set either, the
+	// domain of the servers that the node connects to. If the buckets already exist in those servers' domain, the node
+	// keeps using them.
 	Domain string
 }
 
@@ -205,9 +211,9 @@ type NATS struct {
 	TLS *tls.Config
 
 	// Conn is an existing connection that serves only as a template. The node copies the servers, credentials, TLS
-	// settings and dialer from Conn, and does not use the other connection fields of this struct. The node then opens its
-	// own connection, because the node needs different buffers, pings and handlers. The node never sends over Conn and
-	// does not close Conn.
+	// settings and dialer from Conn, and does not use the other connection fields of this struct. The node then opens
+	// its own connection, because the node needs different buffers, pings and handlers. The node never sends over Conn
+	// and does not close Conn.
 	Conn *nats.Conn
 
 	// Embed, if not nil, is a NATS server that runs inside this node, such as embedded.At("127.0.0.1:4222") from

@@ -23,8 +23,8 @@ type counters struct {
 	revokeRefused, consumeDenied refusals
 }
 
-// countRevokeError counts a refused revocation. It ignores nil, and also rescind.ErrUnconfirmed, because an
-// unconfirmed revocation is in effect.
+// countRevokeError counts a refused revocation. It ignores a nil error. It also ignores rescind.ErrUnconfirmed, which
+// means that the revocation is in effect but too few peers have acknowledged it.
 func (c *counters) countRevokeError(err error) {
 	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
 		c.revokeRefused.count(err)
@@ -83,7 +83,7 @@ const (
 	reasonFull             // the node has reached a limit such as Config.MaxRevocations
 	reasonNotReady         // the node is still loading, or its clock is wrong
 	reasonIsolated         // no peer has been reachable for Config.ForgetAfter
-	reasonStale            // the node is stale and Config.RejectStale is set
+	reasonStale            // the node may be too far behind its peers, and Config.RejectStale is set
 	reasonClosed
 	reasonTimeout // the caller's context ended before the write was durable
 	reasonFailed  // a storage failure or any other error
@@ -94,8 +94,8 @@ var reasonNames = [numReasons]string{
 	"invalid", "used", "revoked", "undecided", "full", "not_ready", "isolated", "stale", "closed", "timeout", "failed",
 }
 
-// reasonOf classifies the error of a rejected request. Do not pass ErrUnconfirmed, which is not a rejection because
-// the revocation is in effect.
+// reasonOf classifies the error of a rejected request. Do not pass ErrUnconfirmed. That error is not a rejection: the
+// revocation is in effect, and lacks only acknowledgements from peers.
 func reasonOf(err error) reason {
 	_, invalid := errors.AsType[*rescind.InvalidError](err)
 	switch {

@@ -7,7 +7,8 @@
 //
 // # Design
 //
-// A [Node] consists of the components below. Each owns its fields, and its type comment states what it guarantees.
+// A [Node] consists of the components below. Each component is a type that owns its fields, and the type's comment
+// states its guarantees.
 //
 //	part           file          job
 //	lifecycle      state.go      loading, ready, closed or failed

@@ -35,8 +35,9 @@ type NodeUse struct {
 }
 
 const (
-	// maxOwnUses limits how many uses of one-time tokens a node keeps in its useLog. An evicted use can usually still
-	// be found in the revocation set. It is lost only if another use of the same token has replaced it there.
+	// maxOwnUses limits how many accepted one-time tokens a node remembers in its useLog, to detect double uses. After
+	// an eviction from that log, the node falls back on the token's record in the revocation set. The fallback fails
+	// only if another use of the same token has replaced that record.
 	maxOwnUses = 1 << 16
 
 	// maxConflicts limits how many double uses a node reports for one token.
@@ -52,15 +53,15 @@ const (
 
 // useLog remembers the one-time tokens that this node has accepted recently, and detects other uses of them.
 //
-// It guarantees that looking up a token in the set and adding a use to the set happen in one step, so that no
-// concurrent use goes unnoticed. A use is identified by its node and time, so duplicates of one use are not reported.
+// It looks a token up in the revocation set and adds the new use under one lock, so that no concurrent use goes
+// unnoticed. A use is identified by its node and time, so receiving the same use twice does not count as a double use.
 // All methods are safe for concurrent use.
 type useLog struct {
 	node     uint32 // This node's ID, as stored in the record of a consumed one-time token.
 	set      *filter.Set
 	counters *counters
 	log      *slog.Logger
-	detected chan struct{} // This channel wakes the reporter when a double use is queued.
+	detected chan struct{} // This channel wakes the doubleUseReporter when a double use is queued.
 
 	mu      sync.Mutex
 	own     *admission.FIFOMap[rescind.Digest, *ownUse]
@@ -70,7 +71,7 @@ type useLog struct {
 // ownUse is a use of a one-time token that this node has accepted.
 type ownUse struct {
 	use       rescind.Use
-	session   rescind.Record // The session's revocation, applied after a double use; zero if there is none.
+	session   rescind.Record // The record that revokes the token's session after a double use; may be zero.
 	conflicts []rescind.Use  // The other uses of the token that have been queued for reporting.
 	counted   bool           // This use has been counted in Counters.DoubleUses.
 }
@@ -89,9 +90,10 @@ func newUseLog(node uint32, set *filter.Set, c *counters, log *slog.Logger) *use
 	}
 }
 
-// accept records a use of the one-time token with digest d. It looks the token up in the set, and passes the result to
-// the callback add. If the callback succeeds, accept remembers the given ownUse as this node's use of the token. No
-// other use enters the set while the callback runs.
+// accept records that this node has accepted the one-time token with digest d. It looks the token up in the revocation
+// set and passes the result to the callback add, which either adds the use to the set or returns an error. If the
+// callback succeeds, accept remembers the parameter own, to detect double uses. No other use enters the set while the
+// callback runs.
 func (u *useLog) accept(d rescind.Digest, own *ownUse, add func(held rescind.Record, found bool) error) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -123,9 +125,9 @@ func (u *useLog) merge(r rescind.Record) (joined rescind.Record, changed bool) {
 	return joined, changed
 }
 
-// recallLocked copies this node's use of the one-time token d from the revocation set back into the useLog. The useLog
-// may have lost the use through a restart or an eviction. The restored entry has no session, because the set does not
-// store one.
+// recallLocked restores a useLog entry that was lost through a restart or an eviction. If the revocation set shows that
+// this node accepted the one-time token with digest d, recallLocked copies that use into the log. The set does not
+// store the token's session, so a double use of a restored entry cannot revoke the session.
 func (u *useLog) recallLocked(d rescind.Digest) {
 	held, _ := u.set.Lookup(d)
 	if use, ok := held.Use(); ok && use.Node == u.node {
@@ -147,7 +149,8 @@ func (u *useLog) detectLocked(d rescind.Digest, other rescind.Use) {
 		own.counted = true
 		u.counters.DoubleUses.Add(1)
 	}
-	// The report is dropped. If the same record arrives again, the double use is detected again.
+	// If the queue is full, drop the report. The other use is then not added to own.conflicts, so it can still be
+	// reported if its record arrives again.
 	if len(u.pending) == maxPendingReports {
 		u.log.Warn("a one-time token was used twice; details are omitted because there are too many reports at once")
 		return
@@ -177,8 +180,8 @@ type doubleUseReporter struct {
 	log         *slog.Logger
 }
 
-// run reports double uses until ctx ends. It retries each failed revocation of a session, because the node may be
-// full or isolated only temporarily.
+// run reports double uses until ctx ends. It retries each failed revocation of a session, because the cause may be
+// temporary: the node may be at its size limit or cut off from its peers.
 func (r *doubleUseReporter) run(ctx context.Context) {
 	var unrevoked []rescind.Record
 	var retryDue <-chan time.Time // This timer channel is nil while no session awaits a retry.
@@ -228,7 +231,7 @@ func (r *doubleUseReporter) report(ctx context.Context, c conflict) (done bool) 
 	return done
 }
 
-// describe converts a use to its public form, which has the node's name instead of its number.
+// describe converts a use to its public form, which has the node's name instead of its numeric ID.
 func (r *doubleUseReporter) describe(u rescind.Use) NodeUse {
 	if u.Node == r.uses.node {
 		return NodeUse{Node: r.name, At: u.At.Time()}

@@ -13,12 +13,12 @@ type inGoTerms struct{ error }
 func (e inGoTerms) Error() string { return withFieldNames(e.error.Error()) }
 func (e inGoTerms) Unwrap() error { return e.error }
 
-// String returns Text in the form for programs that embed a node: each setting of 'rescind serve' is replaced by the
-// corresponding field of Config.
+// String returns r.Text, reworded for programs that embed a node: where the text names a setting of 'rescind serve',
+// the result names the corresponding field of Config.
 func (r Reason) String() string { return withFieldNames(r.Text) }
 
-// withFieldNames replaces the names of settings in text by the names of fields. It replaces only whole words, so that
-// a host name such as nats.users.svc stays intact.
+// withFieldNames replaces each setting of 'rescind serve' that text mentions with the corresponding field of Config. It
+// replaces only whole words, so that a host name such as nats.users.svc stays intact.
 func withFieldNames(text string) string {
 	return word.ReplaceAllStringFunc(phrases.Replace(text), func(w string) string { return cmp.Or(fieldNames[w], w) })
 }

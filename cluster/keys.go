@@ -29,8 +29,8 @@ func LoadKey(path string) ([]byte, error) {
 // ring returns the configured cluster keys, or the publicly known default key if none is configured.
 func (c Config) ring() keys.Ring { return keys.RingOf(c.Key) }
 
-// sealers returns one cipher for each key that the cluster has had, oldest first. Each cipher's key is derived for
-// the given purpose.
+// sealers returns one cipher for each key that the cluster has had, oldest first. Each cipher's key is derived from the
+// cluster key and the label purpose, such as "backup", so different purposes never share a key.
 func (c Config) sealers(purpose string) (all []sharedlog.Sealer, err error) {
 	for _, secret := range c.ring().Secrets {
 		s, err := transport.NewSealer(keys.Derive(secret, purpose), c.Cluster)
@@ -62,7 +62,8 @@ func (c Config) logKeyRotation(log *slog.Logger) {
 // To rotate keys without losing messages, complete each of three steps on every node before you start the next:
 // append the new key, move it to the front, and remove the old key.
 //
-// After an error, the node may accept some of the new keys, and still accepts all of the previous keys.
+// If SetTransportKeys returns an error, the node still accepts all of the previous keys, and may also accept some of
+// the new ones.
 func (n *Node) SetTransportKeys(keys [][]byte) error {
 	if len(n.cfg.Key) == 0 {
 		return errors.New("cluster: the node has no cluster key, so it has no transport keys to rotate")

@@ -16,10 +16,12 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// This file handles legacy records, which Rescind's first release stored under a different digest.
-// Members store and replicate them like other records, but not every release can look them up.
+// This file handles legacy records: revocations that Rescind's first release wrote. That release computed a token's
+// lookup key (digest) differently. All members store and replicate legacy records, but a member can enforce them only
+// if its release also computes the old digest.
 
-// legacyKeyCheck returns the value that the first release stored to detect a wrong cluster key.
+// legacyKeyCheck returns the fingerprint of the cluster key as Rescind's first release computed it. That release stored
+// the fingerprint with its data, to detect a wrong key.
 func (c Config) legacyKeyCheck() [16]byte { return keys.Check(keys.OfLegacyDigests(c.Key, c.Cluster)) }
 
 // legacyBlindMembers returns the names of the members whose software cannot look up legacy records, which are records
@@ -54,7 +56,8 @@ type legacyReport struct {
 	blind []string
 }
 
-// update logs any change in the state of legacy records since the previous call.
+// update logs what has changed since the previous call: whether the set holds records from Rescind's first release, and
+// which members cannot look those records up.
 func (r *legacyReport) update(set *filter.Set, members []gossip.Member, log *slog.Logger) {
 	until := set.LegacyUntil()
 	now := legacyReport{held: until != 0}
@@ -76,8 +79,9 @@ func (r *legacyReport) update(set *filter.Set, members []gossip.Member, log *slo
 }
 
 // Rescind's first release uses an incompatible protocol, so an upgrade from it requires stopping all nodes. An operator
-// may try a rolling upgrade anyway. The outdated nodes then hold revocations that this node cannot fetch, so this node
-// must not become ready. To detect that case, this node parses the sender's name from the outdated nodes' heartbeats.
+// may try a rolling upgrade anyway. The nodes that still run the first release (outdated nodes) then hold revocations
+// that this node cannot fetch, so this node must not become ready. To detect outdated nodes, this node parses just
+// enough of their heartbeats to learn their names.
 //
 // Such a heartbeat counts only if it is encrypted with the cluster key, carries the current time, and is not a
 // duplicate. A replayed heartbeat therefore has no effect once it is older than rescind.MaxClockSkew.
@@ -89,9 +93,9 @@ const (
 	// outdatedRunsFor is how long a node of the first release is assumed to be running after its last heartbeat.
 	outdatedRunsFor = 12 * gossip.HeartbeatEvery
 
-	// listenForOutdated is how long a starting node listens for heartbeats from nodes of the first release, after it has
-	// met its first peer. Without this wait, the node could catch up with an upgraded peer in milliseconds and become
-	// ready before any such heartbeat arrives.
+	// listenForOutdated is how long a starting node listens for heartbeats from nodes of the first release, after it
+	// has met its first peer. Without this wait, the node could catch up with an upgraded peer in milliseconds and
+	// become ready before any such heartbeat arrives.
 	listenForOutdated = 3 * gossip.HeartbeatEvery
 
 	maxOutdated = 1024 // A node tracks at most this many peers that still run the first release.
@@ -115,8 +119,9 @@ func (o *outdatedNodes) note(name string, now time.Duration) {
 	}
 }
 
-// remaining returns the names of the nodes that are still known to run the first release. For each node that has
-// stopped sending heartbeats, it first calls the function settled, and forgets the node if that call returns true.
+// remaining returns the names of the nodes that are still known to run the first release. A node that has stopped
+// sending heartbeats stays in the result until the callback settled returns true for it, which means that there is no
+// more reason to wait for that node.
 func (o *outdatedNodes) remaining(
 	now time.Duration, settled func(name string, stoppedFor time.Duration) bool,
 ) []string {
@@ -165,10 +170,10 @@ type upgradeGate struct {
 // blockedBy returns a reason if outdated nodes keep this node from being ready, or nil. An outdated node is one that
 // runs Rescind's first release.
 //
-// An outdated node that has stopped is probably being upgraded, and its revocations are still missing here. So if this
-// node has never been ready, it waits until the upgraded node returns under the same name, and catches up with it. The
-// wait also ends once Config.ForgetAfter has passed. With a shared log, this node need not wait, because the log holds
-// the outdated node's revocations.
+// An outdated node that has stopped is probably being upgraded, and its revocations are still missing here. If this
+// node has never been ready, it therefore waits until the stopped node has returned under the same name and this node
+// has fetched those revocations. The wait also ends once Config.ForgetAfter has passed. With a shared log, this node
+// need not wait, because the log holds the outdated node's revocations.
 func (g *upgradeGate) blockedBy(v *view, wasReady bool) []Reason {
 	names := g.outdated.remaining(v.at, func(name string, stoppedFor time.Duration) bool {
 		if wasReady || g.state.traits.sharedStorage || name == g.cfg.Name {

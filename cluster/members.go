@@ -22,13 +22,12 @@ type staticMode struct {
 	state *nodeState
 	disk  *diskStorage
 
-	// These two fields are sequence numbers of this node's records. A majority of the members has stored every record
-	// up to storedByMajority, and all members have stored every record up to storedByAll. Only the event loop writes
-	// them.
+	// This node numbers its own records in sequence. A majority of the members has stored every record up to
+	// storedByMajority, and all members have stored every record up to storedByAll. Only the event loop writes them.
 	storedByMajority, storedByAll atomic.Uint64
 
 	quorum   *gossip.Quorum // The cached result of Core.Quorum.
-	quorumAt time.Duration  // The time at which the field quorum was computed.
+	quorumAt time.Duration  // When the cached result was computed, on the monotonic clock.
 }
 
 // quorumEvery is how often a ready node recomputes the quorum state that Status shows.
@@ -54,7 +53,8 @@ func (m *staticMode) memberList() (names []string, listID uint64) {
 	return names, max(1, hashOf(strings.Join(names, "\x00")))
 }
 
-// newCore starts the core from the configured members and from the member configuration in the data directory.
+// newCore creates the protocol core. It gives the core both Config.Members and the membership state that an earlier run
+// stored in the data directory, if there is any.
 func (m *staticMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
 	members := &gossip.Membership{Names: m.cfg.Members, Bootstrap: m.cfg.Bootstrap}
 	rand.Read(members.Fresh[:]) // rand.Read never fails.
@@ -89,8 +89,8 @@ func (*staticMode) decideReady(_ *gossip.Core, v *view) (reasons []Reason, ready
 	return reasons, v.synced
 }
 
-// trackStored updates the sequence numbers up to which a majority, and all members, have stored this node's records. It
-// reports whether either number has changed.
+// trackStored refreshes m.storedByMajority and m.storedByAll, which say how far the members have stored this node's
+// records. It reports whether either number has changed.
 func (m *staticMode) trackStored(core *gossip.Core) (changed bool) {
 	majority, all := core.Majority()
 	changed = m.storedByMajority.Swap(majority) != majority
@@ -106,8 +106,8 @@ func (m *staticMode) currentQuorum(core *gossip.Core, now time.Duration) *gossip
 	return m.quorum
 }
 
-// quorumTracker is the extra interface of staticMode, in which a majority of Config.Members must acknowledge a record.
-// Only the event loop calls its methods.
+// quorumTracker has the methods that track majorities of Config.Members. Of the node's modes, only staticMode
+// implements it. Only the event loop calls these methods.
 type quorumTracker interface {
 	trackStored(core *gossip.Core) (changed bool)
 	currentQuorum(core *gossip.Core, now time.Duration) *gossip.Quorum
@@ -122,7 +122,7 @@ type Quorum struct {
 	Need    int      // The number of members that make a majority.
 	Reached int      // The number of voting members that have answered this node recently, including this node.
 	Missing []string // The members that have not answered recently or cannot vote.
-	Whole   bool     // This node's data directory is intact, so the node counts towards majorities.
+	Whole   bool     // This node's data directory has lost no data, so the node counts towards majorities.
 }
 
 func quorumOf(q *gossip.Quorum) *Quorum {
@@ -135,7 +135,8 @@ func quorumOf(q *gossip.Quorum) *Quorum {
 	}
 }
 
-// BoundKind says which revocations a staleness bound covers.
+// BoundKind says which revocations a staleness bound covers. A bound of 2 s means that the node holds every covered
+// revocation that was acknowledged more than 2 s ago.
 type BoundKind string
 
 const (
@@ -169,8 +170,8 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 
 // SetMembers changes Config.Members while the node runs. Call it with the same list on every member that stays in the
 // cluster. The members then add or remove one name at a time until they reach the new list; Status().Quorum shows the
-// progress. Each step needs a majority of the members both before and after that step, so the members that stay must be
-// a majority of the old list.
+// progress. Each step needs a majority of the list before the step and a majority of the list after it. The members
+// that stay must therefore be a majority of the old list.
 //
 // The new list must include this node. If the node started without Config.Members, only a restart can set a member
 // list.
@@ -191,9 +192,9 @@ func (n *Node) SetMembers(ctx context.Context, names []string) error {
 // "majority". The parameter name is the member's name or its ID (Member.Origin). Call Forget on every node, because the
 // removal is not replicated.
 //
-// The removal becomes durable with the node's next write to its storage. It is undone when the member becomes reachable
-// again. While the member is removed, this node lacks any revocations that only that member holds, and its staleness
-// bound does not reveal that they are missing.
+// The removal becomes durable with the node's next write to its storage. The member is added again if it becomes
+// reachable. While the member is removed, this node lacks any revocations that only that member holds, and this node's
+// staleness bound does not reveal that they are missing.
 //
 // The error is a *rescind.InvalidError if the member is unknown or reachable, or if Config.Members is set.
 func (n *Node) Forget(ctx context.Context, name string) error {

@@ -17,7 +17,7 @@ import (
 //
 //   - standaloneMode: the node has no transport, and therefore no peers.
 //   - openMode: every node that has the cluster key and can be reached is a member.
-//   - staticMode: Config.Members lists the members, and majorities of that list decide.
+//   - staticMode: Config.Members lists the members, and a node needs a majority of them to become ready.
 //   - sharedLogMode: an open cluster whose nodes all store their records in one JetStream stream.
 type mode interface {
 	// boundKind, requireAcks and memberList are safe for concurrent use.
@@ -37,12 +37,12 @@ type mode interface {
 	// newCore adds the mode's own settings to cfg, and creates the protocol core.
 	newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error)
 
-	// decideReady reports whether the node may be ready, and returns the reasons to show in Status. It sets v.synced
-	// if the node turns out to have no peer to catch up with.
+	// decideReady reports whether the node may be ready, and returns the reasons to show in Status. If the node turns
+	// out to have no peer to catch up with, decideReady also marks the node as caught up by setting v.synced.
 	decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool)
 
 	// completeAsOf returns the time up to which this node's set is complete: the set holds every record that was
-	// acknowledged before that time. The result known is false if the node cannot state such a time.
+	// acknowledged before that time. The second result is false if the node knows no such time.
 	completeAsOf(core *gossip.Core, now time.Duration) (asOf time.Duration, known bool)
 }
 
@@ -51,7 +51,7 @@ type mode interface {
 type modeTraits struct {
 	hasPeers      bool // The node has a transport.
 	sharedStorage bool // The storage holds the records of all nodes, including nodes that have stopped.
-	acksNeedEcho  bool // The node acknowledges no record until a peer has confirmed its heartbeat; see ackGate.
+	acksNeedEcho  bool // Revoke cannot succeed until a peer has answered this node's heartbeat; see ackGate.
 }
 
 func traitsOf(cfg Config) modeTraits {
@@ -84,8 +84,9 @@ func (standaloneMode) decideReady(core *gossip.Core, _ *view) ([]Reason, bool) {
 
 // openMode is the mode of a cluster whose members are the nodes that can reach each other.
 //
-// In this mode, a node becomes ready in one of three ways. It catches up with a peer, it establishes that it is the
-// first node, or it has a complete data directory and finds no peer within Config.JoinTimeout.
+// In this mode, a node becomes ready in one of three ways: it catches up with a peer, it establishes that it is the
+// first node, or it finds no peer within Config.JoinTimeout. The last way is open only to a node whose data directory
+// was fully synchronised in an earlier run.
 type openMode struct {
 	cfg     Config
 	state   *nodeState
@@ -94,7 +95,7 @@ type openMode struct {
 	log     *slog.Logger
 
 	loadedAt     time.Duration // When the storage finished loading. Config.JoinTimeout counts from then.
-	warnedNoPeer bool          // The node has logged that it serves without having reached a peer.
+	warnedNoPeer bool          // The warning about answering checks without having reached a peer has been logged.
 }
 
 func (*openMode) boundKind() BoundKind { return BoundListed }
@@ -200,7 +201,8 @@ func (m *openMode) reasonFor(s gossip.State) Reason {
 // sharedLogMode is the mode of an open cluster whose nodes have no disks and share one JetStream stream.
 //
 // The stream holds every acknowledged record, so a node may become ready by reading the stream even if no peer is
-// running. The staleness bound never claims more than the node has read from the stream.
+// running. The staleness bound includes the node's delay in reading the stream, so a node that stops reading becomes
+// stale even if it reaches its peers.
 type sharedLogMode struct {
 	*openMode
 	stream *logStorage
@@ -210,7 +212,8 @@ type sharedLogMode struct {
 }
 
 // logSettleTime is how long a node without peers keeps reading the shared log before it becomes ready. Within this time
-// every running node writes a progress marker to the log. These markers reveal whether the log has lost records.
+// every running node writes a progress marker to the log. A marker says how many records its node has written, so the
+// reader can tell whether the log has lost any.
 const logSettleTime = 3 * sharedlog.DefaultMarkEvery
 
 func (m *sharedLogMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
@@ -260,8 +263,8 @@ func (m *sharedLogMode) decideReady(core *gossip.Core, v *view) ([]Reason, bool)
 
 // logSuffices reports whether reading the shared log has given this node every acknowledged record. Three conditions
 // are required: the node has read the log for long enough, the log has lost no records, and no peer is reachable. A
-// reachable peer could have records that the log lacks. If the log is new, the node also waits for the join timeout,
-// because a peer with records on its own disk may still appear.
+// reachable peer could have records that the log lacks. If the log is still empty, the node also waits for
+// Config.JoinTimeout, because a peer with records on its own disk may still appear.
 func (m *sharedLogMode) logSuffices(v *view) bool {
 	wait := logSettleTime
 	if m.stream.Blank() {

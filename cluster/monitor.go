@@ -56,12 +56,13 @@ func (n *Node) Status() Status {
 type Queue struct {
 	Name   string
 	Length int
-	Limit  int // The queue's capacity. Further items block their sender, or are rejected and counted.
+	Limit  int // The queue's capacity. Depending on the queue, a further item blocks its sender or is rejected.
 }
 
 func queueOf[T any](name string, ch chan T) Queue { return Queue{name, len(ch), cap(ch)} }
 
-// MaxLagged is the number of members for which Member.Lags is computed. They are the first entries of Status.Members.
+// MaxLagged limits how many members are compared with each other for Member.Lags, because the cost is quadratic. Only
+// the first MaxLagged entries of Status.Members are compared.
 const MaxLagged = gossip.MaxLagged
 
 // Lag is how far one member is behind in storing the revocations that another member accepted. It is computed from the
@@ -85,8 +86,8 @@ type coreStats struct {
 	lags       map[gossip.Origin][]gossip.Lag
 }
 
-// delayBounds are the buckets of two histograms: the staleness bound (typically 350 ms), and the time to fetch records
-// that are missing from a peer's stream (typically one round trip).
+// delayBounds are the bucket limits of two histograms. One samples the staleness bound (typically 350 ms). The other
+// measures how long this node takes to fetch records that it has missed from a peer (typically one round trip).
 var delayBounds = []time.Duration{
 	5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond,
 	100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
@@ -99,13 +100,13 @@ const (
 	// heartbeat interval.
 	stalenessEvery = 100 * time.Millisecond
 
-	// lagsEvery is how often the lags between members are recomputed.
+	// lagsEvery is how often the node recomputes how far each member is behind each other member (Member.Lags).
 	lagsEvery = time.Second
 
 	// stalledAfter is the number of unanswered snapshot requests at which the node reports a stalled transfer.
 	stalledAfter = 3
 
-	// mergeWarningFor is how long Status reports that two clusters have merged.
+	// mergeWarningFor is how long Status shows a warning after two separately bootstrapped clusters have merged.
 	mergeWarningFor = time.Hour
 )
 
@@ -123,7 +124,7 @@ type monitor struct {
 
 	propagation *telemetry.Histogram // The time from Revoke to a peer's acknowledgement, over all peers.
 	staleness   *telemetry.Histogram // Samples of the staleness bound.
-	gapLengths  *telemetry.Histogram // The time from detecting a gap in a peer's stream to closing it.
+	gapLengths  *telemetry.Histogram // The time from noticing that a peer's records are missing to receiving them.
 
 	sampledAt     time.Duration // The time of the last staleness sample.
 	lagsAt        time.Duration // The time at which the field lags was computed.
@@ -142,8 +143,9 @@ func newMonitor(state *nodeState, s storage, n *network, o *oneTimeTokens, event
 	}
 }
 
-// sampleStaleness records the current staleness bound if a sample is due. Publishing a new view of the cluster can
-// lower the bound, so call sampleStaleness first. Otherwise the samples would miss the peaks.
+// sampleStaleness records the current staleness bound if a sample is due. The bound grows with time, and drops when the
+// event loop publishes a new snapshot of the cluster's state. Call sampleStaleness before publishing, or the samples
+// would miss the peaks.
 func (m *monitor) sampleStaleness(now time.Duration) {
 	if now-m.sampledAt < stalenessEvery {
 		return
@@ -195,7 +197,8 @@ func (m *monitor) warnings(core *gossip.Core, v *view, skew time.Duration) []Rea
 	return reasons
 }
 
-// stalledTransfer returns a reason if the source of a snapshot has stopped answering.
+// stalledTransfer returns a warning if this node is fetching a snapshot of a peer's revocations and the peer has
+// stopped answering.
 func (m *monitor) stalledTransfer(core *gossip.Core) []Reason {
 	t, active := core.Transfer()
 	if !active || t.Unanswered < stalledAfter {
@@ -231,8 +234,8 @@ func (m *monitor) recentMerge(core *gossip.Core, now time.Duration) []Reason {
 	return []Reason{r}
 }
 
-// fillStatus sets the fields of s that come from the histograms and from the latest view. delays holds the
-// propagation delay to each peer.
+// fillStatus sets the fields of s that come from the histograms and from the latest snapshot of the protocol's state.
+// The parameter delays holds the propagation delay to each peer.
 func (m *monitor) fillStatus(s *Status, delays map[gossip.Origin]rescind.Histogram) {
 	s.Window = m.propagation.Snapshot()
 	s.StalenessSeen, s.Gaps = m.staleness.Snapshot(), m.gapLengths.Snapshot()
@@ -266,9 +269,9 @@ func (m *monitor) fillStatus(s *Status, delays map[gossip.Origin]rescind.Histogr
 // gaps maps each peer from which this node is missing records (a gap) to the time at which the gap was first seen.
 type gaps map[gossip.Origin]time.Duration
 
-// update measures how long records from each peer stay missing. It notes when such a gap opens, and adds the gap's
-// duration to the given histogram when it closes. The gap of a removed member is discarded without being measured,
-// because it never closed.
+// update measures how long records from each peer stay missing. It notes when this node falls behind a peer, and adds
+// the elapsed time to the histogram ended once this node has caught up. If the peer is removed first, no sample is
+// taken.
 func (g gaps) update(now time.Duration, members []gossip.Member, ended *telemetry.Histogram) {
 	if len(g) > 0 {
 		listed := make(map[gossip.Origin]bool, len(members))

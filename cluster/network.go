@@ -26,8 +26,8 @@ type messageTransport interface {
 	Broadcast(msg []byte)
 	Send(to transport.Node, msg []byte) bool
 
-	// Limit returns the maximum size in bytes of a message to the given node. If the parameter to is 0, Limit returns the
-	// maximum size of a broadcast. The result is 0 if the transport currently has no route.
+	// Limit returns the maximum size in bytes of a message to the given node. If the parameter to is 0, Limit returns
+	// the maximum size of a broadcast. The result is 0 if the transport currently has no route.
 	Limit(to transport.Node) int
 
 	Status() transport.Status
@@ -36,9 +36,9 @@ type messageTransport interface {
 
 // network sends and receives the core's messages over memberlist and NATS.
 //
-// It guarantees that every outgoing message is encrypted, and that an incoming message reaches the inbox only if it
-// is authentic and has not arrived before. Sending and receiving never block. A message that does not fit into the
-// inbox is dropped, and the protocol repairs the loss. After open has returned, all methods are safe for concurrent
+// It guarantees that every outgoing message is encrypted, and that an incoming message reaches the inbox only if it is
+// authentic and has not arrived before. Sending and receiving never block. A message that does not fit into the inbox
+// is dropped, and the protocol repairs the loss. After network.open has returned, all methods are safe for concurrent
 // use.
 type network struct {
 	cfg      Config
@@ -56,7 +56,7 @@ type network struct {
 	rotation   atomic.Uint64 // A round-robin counter that picks the transport for large messages.
 
 	inbox   inbox
-	changed chan struct{} // A signal on changed tells the loop that a transport has gained or lost a connection.
+	changed chan struct{} // This channel tells the event loop that a transport has gained or lost a connection.
 
 	lastOtherVersion atomic.Int64 // Monotonic time of the last message in an unknown protocol version, or 0.
 	lastForeignKey   atomic.Int64 // Unix nanoseconds of the last message encrypted with another key, or 0.
@@ -260,8 +260,8 @@ func (n *network) noteOtherVersion(path int, sealed, plain []byte) {
 	}
 }
 
-// countDuplicate counts a message that has arrived before. It is normal for a message to arrive once over each
-// transport. If it arrives twice over the same transport, then someone is replaying messages, or the network is
+// countDuplicate counts a message that this node has already received. It is normal for a message to arrive once over
+// each transport. If it arrives twice over the same transport, then someone is replaying messages, or the network is
 // duplicating datagrams.
 func (n *network) countDuplicate(err error) {
 	if errors.Is(err, transport.ErrDuplicate) {
@@ -280,7 +280,7 @@ func (n *network) countRefused(what string, err error) {
 }
 
 // messageOverhead is the space in a message that records cannot use: the encryption overhead, the header, and a few
-// version vector entries.
+// version vector entries, each of which says how far the sender has received one node's records.
 const messageOverhead = transport.Overhead + 128
 
 // maxRecordsTo returns how many records fit into one message to a member, or 0 if no transport knows a limit.
@@ -295,15 +295,16 @@ func (n *network) maxRecordsTo(to transport.Node) int {
 	return max(1, (limit-messageOverhead)/recordfmt.Size)
 }
 
-// seedsTried reports whether gossip has tried to join its seeds. It is true if gossip is off.
+// seedsTried reports whether the gossip transport has tried to contact the addresses in Gossip.Join (the seeds). It is
+// true if gossip is off.
 func (n *network) seedsTried() bool { return n.memberlist == nil || n.memberlist.SeedsTried() }
 
 // foreignKeyFor is how long this node assumes that a peer with a different cluster key is still running, after that
 // peer's last message. A running peer makes contact every few seconds.
 const foreignKeyFor = time.Minute
 
-// survey reports what the transports know about other nodes. The result alone is true if they found no other node, not
-// even one with another protocol version. The result foreignKey is true if a node with a different cluster key has made
+// survey reports what the transports know about other nodes. The first result is true if they found no other node, not
+// even one with another protocol version. The second result is true if a node with a different cluster key has made
 // contact recently.
 func (n *network) survey() (alone, foreignKey bool) {
 	alone = n.lastOtherVersion.Load() == 0
@@ -399,7 +400,8 @@ func startEmbeddedNATS(cfg Config, log *slog.Logger) (embeddedNATS, error) {
 	}
 	var storeDir string
 	if cfg.OneTime != nil || cfg.SharedLog != nil {
-		// Despite its name, this directory also holds the shared log. Do not rename it: existing data directories use it.
+		// JetStream keeps all its data here, including the stream of Config.SharedLog. The name "one-time" is too
+		// narrow, but must stay because existing installations have their data under it.
 		storeDir = filepath.Join(cfg.DataDir, "one-time")
 	}
 	url, stop, err := cfg.NATS.Embed.Start(storeDir, len(cfg.Key) > 0, log)

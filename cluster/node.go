@@ -30,7 +30,7 @@ type Node struct {
 	state   *nodeState
 	mode    mode
 	set     *filter.Set
-	replica *replica.Replica // The logic around the revocation set that members and followers share.
+	replica *replica.Replica // The token checks and other logic that members have in common with followers.
 	records *recordSet
 	events  hub
 
@@ -54,7 +54,8 @@ type Node struct {
 //
 //   - It has synchronised with a peer.
 //   - It is configured to have no peers, or it is the first node of its cluster.
-//   - It has reached no peer within Config.JoinTimeout, and may serve from its own complete data directory.
+//   - It has reached no peer within Config.JoinTimeout, but may answer checks from its own data directory, which was
+//     fully synchronised in an earlier run.
 //
 // ctx applies only to the wait. If ctx ends first, Open closes the node, and the error says what the node was
 // waiting for.
@@ -214,8 +215,9 @@ func (n *Node) run(ctx context.Context) {
 // be revoked is Revoked even while the node is not ready or is stale. No token is Valid while most members disagree
 // with this machine's clock, because the token's times were verified against that clock.
 //
-// Check does no I/O and never waits. It allocates only when it caches the lookup for a frequently seen pair of client
-// and signing key. It does not retain the strings in t, so they may point into a buffer that the caller reuses.
+// Check does no I/O and never waits. It allocates only to add a cache entry, when the same client and signing key
+// appear in many tokens. Check does not retain the strings in t, so they may point into a buffer that the caller
+// reuses.
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
 // CheckWithin is like [Node.Check], but also applies the caller's own staleness limit, the parameter max. If this
@@ -230,8 +232,8 @@ func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
 }
 
 // FreshWithin reports whether this node's staleness is known to be within the limit given by the parameter max. Call
-// FreshWithin before Check, so that its result also holds for the records that Check sees. FreshWithin does no I/O and
-// never waits.
+// FreshWithin before Check. In the other order, the node could catch up between the two calls, and an outdated verdict
+// would appear fresh. FreshWithin does no I/O and never waits.
 func (n *Node) FreshWithin(max time.Duration) bool {
 	if n.replica.FreshWithin(max) {
 		return true
@@ -269,8 +271,8 @@ func (n *Node) MaxLifetime() time.Duration { return n.cfg.MaxLifetime }
 // context.Cause returns rescind.ErrClosed or the error from [Node.Err].
 func (n *Node) Alive() context.Context { return n.life.alive }
 
-// Ready returns a channel that is closed when the node first becomes ready to answer checks. The channel stays
-// closed even if a peer that runs Rescind's first release later makes this node unready.
+// Ready returns a channel that is closed when the node first becomes ready to answer checks. The channel stays closed
+// if the node becomes unready again, as it does when it detects a peer that still runs Rescind's first release.
 func (n *Node) Ready() <-chan struct{} { return n.life.firstReady }
 
 // Failed returns a channel that is closed when the node can no longer store revocations, for example because its
@@ -292,7 +294,8 @@ func (n *Node) Close() error {
 }
 
 // Shutdown stops the node. It refuses new revocations, waits up to two seconds for the peers to acknowledge the
-// remaining ones, notifies the peers that this node is leaving, and releases all resources. Later calls do nothing.
+// revocations that it has already accepted, notifies the peers that this node is leaving, and releases all resources.
+// Later calls do nothing.
 //
 // The node is closed even if Shutdown returns an error, and no acknowledged revocation is lost. On a closed node,
 // Check returns rescind.Unknown unless the token is known to be revoked.

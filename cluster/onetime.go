@@ -12,21 +12,21 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Consume accepts a one-time token whose signature and times the caller has verified. For the first use, it returns
-// nil once this node has stored the use. The use then replicates, and each node refuses the token as soon as the use
-// arrives there. A token without a jti is identified in the same way as for Revoke.
+// Consume accepts a one-time token whose signature and times the caller has verified. For the first use, it returns nil
+// once this node has stored the use. The use then replicates, and each node refuses the token as soon as the use
+// arrives there. Consume identifies a token that has no jti claim in the same way as Revoke does.
 //
-// With rescind.Available, a use is the first if this node knows of no other. Two nodes can therefore each accept the
-// token before they learn of each other's use. They detect that afterwards; see [DoubleUse]. With rescind.Strict, at
-// most one use succeeds in the whole cluster, and none succeeds while JetStream is unavailable.
+// In the mode rescind.Available, this node accepts the token if it knows of no earlier use. Two nodes can therefore
+// each accept the token before they learn of each other's use. They detect that afterwards; see [DoubleUse]. In the
+// mode rescind.Strict, at most one use succeeds in the whole cluster, and none succeeds while JetStream is unavailable.
 //
 // Use the same mode for all tokens of one kind. An Available use is not recorded in JetStream, so a later Strict use on
 // another node succeeds unless the earlier use has already replicated.
 //
 // The errors are rescind.ErrConsumed, ErrRevoked, ErrUndecided, ErrStrictOff, ErrStale (with Config.RejectStale),
-// *rescind.InvalidError, and those of Revoke. After ErrUndecided, the end of ctx or a disk failure, the token may be
-// consumed although no call succeeded, and that cannot be undone. If the error also matches rescind.ErrNotConsumed,
-// the token is still unused.
+// *rescind.InvalidError, and those of Revoke. The outcome is unknown if the error is ErrUndecided, if ctx ends, or if
+// the disk fails. The token may then be permanently consumed although no call succeeded. The exception is an error that
+// also matches rescind.ErrNotConsumed: the token is then still unused.
 func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
 	return n.oneTime.countResult(n.oneTime.consume(ctx, t, mode))
 }
@@ -59,11 +59,11 @@ type pendingUse struct {
 	record rescind.Record // The record that marks the token as consumed.
 
 	// legacyDigest is the token's digest as Rescind's first release computed it. Only strict mode needs it. It is zero
-	// if a follower has not sent it.
+	// if the request came from a follower that did not include this digest.
 	legacyDigest rescind.Digest
 
-	// session is the record that revokes the token's session if the token turns out to have been used twice. It is zero if
-	// there is no session to revoke.
+	// session is the record that revokes the token's session if the token turns out to have been used twice. It is zero
+	// if there is no session to revoke.
 	session rescind.Record
 }
 
@@ -103,8 +103,9 @@ func (o *oneTimeTokens) consume(ctx context.Context, t rescind.Token, mode resci
 	return o.commit(ctx, p)
 }
 
-// commit records p as the token's first use, or fails if another use came first. In strict mode, it first claims the
-// token in JetStream. In both modes, it then adds the use to the set and writes it to the storage.
+// commit records p as the token's first use, or fails if the token is already used. In strict mode, it begins by
+// claiming the token in JetStream, where only one claim in the cluster can succeed. In both modes, it then adds the use
+// to the set and writes it to the storage.
 func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 	if p.mode == rescind.Strict {
 		if err := o.strict.claim(ctx, p); err != nil {

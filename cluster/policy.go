@@ -58,8 +58,8 @@ func (p Policy) Validate() error {
 
 // SetPolicy applies p to all calls that start afterwards. If it returns an error, nothing has changed.
 //
-// Lowering a limit below the current usage drops nothing: the node rejects new revocations until enough have
-// expired. A member that has been unreachable for longer than the new ForgetAfter is removed within milliseconds,
+// Lowering a limit below the current usage deletes nothing: the node rejects new revocations until enough existing ones
+// have expired. A member that has been unreachable for longer than the new ForgetAfter is removed within milliseconds,
 // so an operator can lower ForgetAfter to remove a member that will not return.
 func (n *Node) SetPolicy(p Policy) error {
 	c, err := n.cfg.With(p).withDefaults()

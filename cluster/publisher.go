@@ -12,8 +12,9 @@ import (
 // publisher copies the protocol core's state into immutable snapshots (views) for other goroutines, and decides when
 // the node is ready. Only the loop uses it.
 //
-// It guarantees that nothing is announced before it is true. The records that a view covers are in the set and in the
-// followers' feed before the view is published, and the view is published before the node becomes ready.
+// The publisher keeps a fixed order, so that the node never claims to have records that it lacks. First, records enter
+// the revocation set and the feed to the followers. Next, the view that accounts for those records is published. Only
+// then does the node become ready.
 type publisher struct {
 	life     *lifecycle
 	state    *nodeState
@@ -26,13 +27,14 @@ type publisher struct {
 	log      *slog.Logger
 	upgrade  upgradeGate
 
-	// lastEcho is when a peer last confirmed a heartbeat of this node. Until the first confirmation, lastEcho is the time
-	// at which the first view was published.
+	// lastEcho is when a peer last confirmed a heartbeat of this node. Until the first confirmation, lastEcho is the
+	// time at which the first view was published.
 	lastEcho time.Duration
 }
 
 // publish takes a snapshot (view) of the protocol core, makes it visible to other goroutines, and returns it. The
-// caller must already have merged the records that the core has returned into the set.
+// snapshot claims that this node has every record that the core has delivered, so the caller must first merge those
+// records into the revocation set.
 func (p *publisher) publish(core *gossip.Core) *view {
 	now, standalone := steady(), !p.state.traits.hasPeers
 	p.monitor.sampleStaleness(now)
@@ -59,8 +61,8 @@ func (p *publisher) publish(core *gossip.Core) *view {
 
 	p.versions.Publish(core.Held())
 	if ready && !p.life.isReady() {
-		// The call of set.Loaded takes milliseconds. Make it before the view is published, so that the node becomes
-		// ready right after publishing.
+		// set.Loaded builds the Bloom filter, which takes milliseconds. Call it before publishing v, so that there is
+		// no delay between publishing v and marking the node ready.
 		p.set.Loaded()
 	}
 	p.feed.publish(core, v)
@@ -90,8 +92,8 @@ func (p *publisher) trackEchoes(now time.Duration, members []gossip.Member) time
 	return p.lastEcho
 }
 
-// decideReady reports whether the node may be ready, and returns the reasons to show in Status. The node's mode
-// normally decides. The exception is upgradeGate, which keeps the node unready while peers still run Rescind's first
+// decideReady reports whether the node may be ready, and returns the reasons to show in Status. Normally p.mode makes
+// the decision. The exception is upgradeGate, which keeps the node unready while peers still run Rescind's first
 // release. Only upgradeGate can make a ready node unready.
 func (p *publisher) decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool) {
 	wasReady := p.life.hasBeenReady()

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// maxReads is the capacity of each of the two read queues. The queues hold requests from peers to read the revocation
-	// set. A request that finds its queue full is dropped, and the peer sends the request again.
+	// maxReads is the capacity of each of the two read queues. The queues hold requests from peers to read the
+	// revocation set. A request that finds its queue full is dropped, and the peer sends the request again.
 	maxReads = 32
 
-	// comparePause throttles anti-entropy reads. It is the ratio of sleeping time to working time for the goroutine that
-	// does those reads. A ratio of 4 limits the goroutine to a fifth of one processor.
+	// comparePause throttles anti-entropy reads. It is the ratio of sleeping time to working time for the goroutine
+	// that does those reads. A ratio of 4 limits the goroutine to a fifth of one processor.
 	comparePause = 4
 
 	// maxDeferredRest lets the anti-entropy goroutine work in bursts. Each read adds to the sleep that the goroutine
@@ -30,7 +30,7 @@ const (
 
 // read is one request from the protocol core to read the revocation set.
 type read struct {
-	execute func() // A reader's goroutine calls execute to do the read.
+	execute func() // A background goroutine calls execute to do the read.
 	deliver func() // After the read, the loop calls deliver to give the result to the protocol core.
 }
 
@@ -70,9 +70,9 @@ func (r *readers) submit(core *gossip.Core, ready gossip.Ready) {
 		var found gossip.Outcome
 		r.enqueue(r.compares, &read{
 			execute: func() {
-				// Leave records that have expired by the wall clock out of the comparison. That excludes every record
-				// that a node may have deleted, because the clock that nodes use for deletion is never ahead of the
-				// wall clock.
+				// Nodes delete expired records at different moments, so such records would look like differences.
+				// Compare only records that no node can delete before the comparison ends. The wall clock is safe for
+				// this cutoff, because the clock that nodes use for deletion is never ahead of it.
 				found = c.Against(r.set, recordfmt.FirstUnswept(rescind.MillisOf(r.now()), gossip.CompareSpan))
 			},
 			deliver: func() { core.Compared(steady(), c, found) },

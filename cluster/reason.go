@@ -8,7 +8,8 @@ type Reason struct {
 	Text string // a human-readable description
 }
 
-// ReasonKind identifies a condition for programs. Kinds are stable, whereas the text of a Reason may change.
+// ReasonKind is the machine-readable code of a Reason. The codes are stable across releases, whereas the text of a
+// Reason may change.
 type ReasonKind string
 
 // These are the kinds of Reason. The values of related kinds share a prefix.
@@ -23,7 +24,7 @@ const (
 	ReasonNoRoom        ReasonKind = "no-room"       // a member reports that the cluster has its maximum size
 	ReasonForeignKey    ReasonKind = "foreign-key"   // another node is using a different key
 	ReasonNoMajority    ReasonKind = "no-majority"   // no majority is reachable, or this node cannot vote yet
-	ReasonMembers       ReasonKind = "members"       // the configured and the actual members differ
+	ReasonMembers       ReasonKind = "members"       // the member list is changing or needs attention
 	ReasonNotNamed      ReasonKind = "not-named"     // the peers' Config.Members does not list this node
 	ReasonClockOff      ReasonKind = "clock-off"     // the local clock disagrees with most peers' clocks
 	ReasonOtherVersion  ReasonKind = "other-version" // another node uses an unsupported protocol version
@@ -38,19 +39,20 @@ const (
 	ReasonStrangers   ReasonKind = "store-strangers" // a non-member is writing to the shared log
 	ReasonMerged      ReasonKind = "merged"          // two separately bootstrapped clusters have merged
 	ReasonNoTransport ReasonKind = "no-transport"    // no transport is connected
-	ReasonNoParent    ReasonKind = "no-parent"       // a follower cannot reach any of its parents
+	ReasonNoParent    ReasonKind = "no-parent"       // a follower reaches no parent (node to copy from)
 
 	ReasonOtherCluster ReasonKind = "other-cluster" // a follower reaches only parents of another cluster
 	ReasonMixedParents ReasonKind = "mixed-parents" // some of a follower's parents belong to another cluster
 	ReasonLifetime     ReasonKind = "lifetime"      // a follower's maximum token lifetime differs from the members'
 
-	// ReasonWritesPending means that a follower holds revocations that no member has stored.
+	// ReasonWritesPending means that a follower holds revocations that no member has stored yet.
 	ReasonWritesPending ReasonKind = "writes-pending"
 
 	// ReasonStoreUnread means that the node cannot read the shared log, although it may be able to write to it.
 	ReasonStoreUnread ReasonKind = "store-unread"
 
-	// ReasonStrictUnusable means that strict one-time tokens are configured but cannot be consumed. The node stays ready.
+	// ReasonStrictUnusable means that strict one-time tokens are configured but cannot be consumed. The node stays
+	// ready.
 	ReasonStrictUnusable ReasonKind = "strict-unusable"
 )
 

@@ -15,10 +15,10 @@ import (
 
 // recordSet adds records to the in-memory set that answers checks, and removes them when they expire.
 //
-// It guarantees that watchers are notified of every record that changes the set, and that every use of a one-time
-// token is checked for a double use. The size limits apply only to records that this node accepts (the add methods).
-// Records that another node has accepted (the merge methods) are never refused. All methods are safe for concurrent
-// use.
+// It notifies watchers of every record that changes the set, and detects when another node has accepted the same
+// one-time token as this node. The add methods take new records from this node's callers, and enforce the size limits.
+// The merge methods take records that another node has already accepted, and never refuse them. All methods are safe
+// for concurrent use.
 type recordSet struct {
 	set      *filter.Set
 	replica  *replica.Replica
@@ -30,7 +30,8 @@ type recordSet struct {
 	quota issuerQuota
 }
 
-// add adds a record that this node accepts, and returns the set's merged record for the same digest.
+// add adds a record that originates on this node, subject to the size limits. If the set already has a record with the
+// same digest, the two are merged. add returns the record that the set then holds.
 func (s *recordSet) add(r rescind.Record) (joined rescind.Record, err error) {
 	joined, changed, err := s.set.Add(r)
 	if changed {
@@ -77,12 +78,13 @@ func revocableByHolder(s rescind.Scope) bool {
 // maxWithdrawn limits how many issuers can be in the withdrawn state at the same time. Withdrawing an issuer revokes
 // all of the issuer's tokens and deletes the issuer's other records.
 //
-// The limit exists because every chunk of a snapshot repeats all withdrawals. The smallest chunk is one datagram, and
-// the withdrawals must not fill more than half of it. The limit is checked without a lock, so concurrent requests can
-// exceed it by one each.
+// The limit exists because a node sends its set to a peer in chunks, and every chunk repeats all withdrawals. The
+// smallest chunk is one datagram, and the withdrawals must not fill more than half of it. The limit is checked without
+// a lock, so concurrent requests can exceed it by one each.
 const maxWithdrawn = 8
 
-// exceedsWithdrawals reports whether r would withdraw more issuers than maxWithdrawn allows.
+// exceedsWithdrawals reports whether adding r would raise the number of withdrawn issuers above maxWithdrawn.
+// Withdrawing an issuer revokes all of its tokens.
 func (s *recordSet) exceedsWithdrawals(r rescind.Record) bool {
 	if !r.Withdraws() {
 		return false
@@ -118,7 +120,8 @@ func isUse(r rescind.Record) bool {
 	return used
 }
 
-// merge merges a record that another node has accepted, and returns the set's merged record for the same digest.
+// merge adds a record that another node has accepted, ignoring the size limits. If the set already has a record with
+// the same digest, the two are combined. merge returns the record that the set then holds.
 func (s *recordSet) merge(r rescind.Record) (joined rescind.Record, changed bool) {
 	if joined, changed = s.uses.merge(r); changed {
 		s.replica.Notify(joined, false)
@@ -129,8 +132,8 @@ func (s *recordSet) merge(r rescind.Record) (joined rescind.Record, changed bool
 // mergeAll merges records that peers have sent, and returns how many of them changed the set.
 func (s *recordSet) mergeAll(records []rescind.Record) (changed int) {
 	for len(records) > 0 {
-		// A record of a one-time token's use must be merged on its own, to check for a double use. Find the next such record,
-		// and merge all the records before it in bulk.
+		// A record that marks a one-time token as used must be merged on its own, to check whether this node has
+		// accepted the token too. Find the next such record, and merge all the records before it in bulk.
 		plain := slices.IndexFunc(records, isUse)
 		if plain < 0 {
 			plain = len(records)
@@ -157,8 +160,9 @@ func (s *recordSet) mergeFromLog(r rescind.Record) {
 	}
 }
 
-// mergeRepairs merges records that a comparison with a peer (anti-entropy) has found to be missing, and passes them on
-// to the followers. It skips expired records, which a member with a slow clock may still hold.
+// mergeRepairs merges records that this node was missing, and passes them on to the followers. The node finds such
+// records by comparing its set with a peer's (anti-entropy). It skips expired records, which a member with a slow clock
+// may still hold.
 func (s *recordSet) mergeRepairs(records []rescind.Record, feed *followerFeed) {
 	now, trusted := s.state.expiryTime()
 	for _, r := range records {
@@ -186,8 +190,8 @@ func (s *recordSet) all(yield func(rescind.Record) bool) {
 	}
 }
 
-// auditShards is how many shards of the set each sweep checks for corruption. At this rate, checking the whole set
-// takes four minutes.
+// auditShards is how many shards of the set each sweep checks for corruption. The set has 256 shards and is swept once
+// a second, so checking the whole set takes about four minutes.
 const auditShards = 1
 
 // sweep removes expired records from memory, a few at a time, until ctx ends. It also checks the set against its
@@ -205,8 +209,8 @@ func (s *recordSet) sweep(ctx context.Context) {
 		reported.update(s.set, s.state.members(), s.log)
 		now, trusted := s.state.expiryTime()
 		if !trusted {
-			// The clock is not trusted, so pass the time 0, at which no record has expired. Sweep still deletes the records of
-			// withdrawn issuers, because the peers delete those records too.
+			// The clock is not trusted, so pass the time 0, at which no record has expired. Sweep then deletes only the
+			// records of withdrawn issuers, whose tokens are all revoked anyway. The peers delete those records too.
 			now = 0
 		}
 		swept, corrupted := s.replica.Sweep(now, auditShards)
@@ -221,9 +225,9 @@ func (s *recordSet) sweep(ctx context.Context) {
 // maxQuotaIssuers limits how many issuers an issuerQuota tracks. Further issuers have no quota.
 const maxQuotaIssuers = 1024
 
-// issuerQuota counts the unexpired records that this node has accepted for each issuer, so that one issuer, or a
-// thief of its key, cannot fill the set. It does not count records that other nodes accepted, or that this node
-// accepted before it last started. The zero value is ready for concurrent use.
+// issuerQuota counts the unexpired records that this node has accepted for each issuer, so that neither an issuer nor
+// an attacker with the issuer's key can fill the set. The quota does not count records that other nodes accepted, or
+// that this node accepted before it last started. The zero value is ready for concurrent use.
 type issuerQuota struct {
 	mu     sync.Mutex
 	issuer map[string]*issuerUsage

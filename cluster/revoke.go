@@ -14,12 +14,12 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Revoke revokes the tokens that rev covers. This node refuses them from the moment of the call. Revoke returns nil
-// once the revocation is stored on this node and on as many other nodes as ack requires.
+// Revoke revokes the tokens that rev covers. This node rejects those tokens at once, even before Revoke returns. Revoke
+// returns nil once the revocation is stored on this node and on as many other nodes as ack requires.
 //
-// Revoke waits for the other nodes until ctx ends, or for five seconds if ctx has no deadline. If that wait ends
-// early, the error is rescind.ErrUnconfirmed and the receipt lists the nodes that have acknowledged. The revocation
-// then stays in effect and keeps replicating.
+// Revoke waits for the other nodes until ctx ends, or for five seconds if ctx has no deadline. If too few nodes have
+// acknowledged by then, the error is rescind.ErrUnconfirmed and the receipt lists those that have. The revocation then
+// stays in effect and keeps replicating.
 //
 // These errors mean that the revocation was not accepted:
 //
@@ -53,10 +53,11 @@ const (
 	// ackTimeout limits the wait for other nodes when the caller's context has no deadline.
 	ackTimeout = 5 * time.Second
 
-	// storageGrace is how long after the caller's deadline a writer still waits for this node's own storage.
+	// storageGrace is how long a write keeps waiting for this node's own storage after the caller's deadline has
+	// passed. Giving up sooner would leave the caller unsure whether the revocation was stored.
 	storageGrace = time.Second
 
-	// maxProposals is the capacity of the queue between the callers and the loop.
+	// maxProposals is the capacity of the queue in which new records wait for the event loop.
 	maxProposals = 1024
 )
 
@@ -67,7 +68,8 @@ type proposal struct {
 }
 
 // writer is the write path for every record that this node accepts. A write has three steps: add the record to the
-// set, propose it to the loop, and wait for the storage and then for the peers.
+// in-memory set, queue (propose) it for the event loop to store and replicate, and wait for the storage and then for
+// the peers.
 //
 // It guarantees that a record is in effect on this node before it is proposed, and that a write succeeds only after
 // this node has stored the record. All methods are safe for concurrent use.
@@ -116,8 +118,8 @@ func (w *writer) submit(
 	return receipt, err
 }
 
-// submitInternal is like submit for a revocation that the node itself has decided on. No issuer's quota applies, and
-// the call waits only for this node's storage.
+// submitInternal is like submit, but for a revocation that the node itself initiates, such as ending a session after
+// its one-time token was used twice. No issuer's quota applies, and the call waits only for this node's storage.
 func (w *writer) submitInternal(ctx context.Context, record rescind.Record) error {
 	if err := w.state.checkAccepting(); err != nil {
 		return err
@@ -144,11 +146,12 @@ func (w *writer) replicate(
 	ctx context.Context, start time.Time, record rescind.Record, changed bool, ack rescind.Ack,
 ) (receipt rescind.Receipt, err error) {
 	// Even a record that was already in the set may not be durable, because an earlier request may still be writing it.
-	// So write the record again, unless the cache w.dedup shows that it has enough acknowledgements.
+	// So write the record again, unless the cache w.dedup shows that an earlier write of it got enough
+	// acknowledgements.
 	waiter := w.newWaiter(start, ack)
 	if changed || !w.dedup.satisfies(record, waiter) {
 		if !changed {
-			waiter = w.newWaiter(start, ack) // Use a fresh waiter, because dedup.satisfies may have modified the old one.
+			waiter = w.newWaiter(start, ack) // Use a fresh waiter: dedup.satisfies may have modified the old one.
 		}
 		if err := w.propose(ctx, record, waiter); err != nil {
 			return rescind.Receipt{}, err
@@ -181,7 +184,8 @@ func (w *writer) persist(ctx context.Context, start time.Time, record rescind.Re
 	return w.await(ctx, waiter)
 }
 
-// newWaiter returns a waiter for the acknowledgements that ack requires in this node's mode.
+// newWaiter returns an ackWaiter, which collects the peers' acknowledgements of one record. The ack level and the kind
+// of cluster (w.mode) determine how many are required.
 func (w *writer) newWaiter(start time.Time, ack rescind.Ack) *ackWaiter {
 	waiter := newAckWaiter(start, ack, w.state.ackMembers())
 	w.mode.requireAcks(waiter, ack)
@@ -193,7 +197,8 @@ func (w *writer) newWaiter(start time.Time, ack rescind.Ack) *ackWaiter {
 func (w *writer) propose(ctx context.Context, record rescind.Record, waiter *ackWaiter) error {
 	p := proposal{record, waiter}
 	for {
-		// Try even if ctx has ended: the record is already in effect on this node, so it must replicate.
+		// Try to queue the record even if ctx has ended: the record is already in effect on this node, so it must
+		// replicate.
 		select {
 		case w.proposals <- p:
 			return nil
@@ -305,7 +310,7 @@ type dedupCache struct {
 
 type dedupEntry struct {
 	record  rescind.Record
-	seq     uint64            // The record's sequence number in this node's stream.
+	seq     uint64            // The sequence number that this node gave the record.
 	origins []gossip.Origin   // The peers that acknowledged the record.
 	by      []rescind.NodeAck // by[i] is the acknowledgement from the peer origins[i].
 }

@@ -29,21 +29,23 @@ type SharedLog struct {
 	Replicas int    // The number of servers that hold a newly created stream: 1, 3 or 5. 0 means 1.
 	MaxBytes int64  // The size at which a newly created stream refuses more records. 0 means 1 GiB.
 
-	// DangerouslyAssumeSync accepts NATS servers other than a node's embedded one. Each of them must be configured
-	// with sync_interval: always. Otherwise a power failure can lose acknowledged revocations.
+	// DangerouslyAssumeSync allows NATS servers that are not embedded in a node. Each server must be configured with
+	// sync_interval: always, which the node cannot verify. Without that setting, a power failure can lose acknowledged
+	// revocations.
 	DangerouslyAssumeSync bool
 }
 
-// logStorage stores records in the shared log, and reads from the log what the other nodes store there.
+// logStorage writes this node's records to the shared log, a JetStream stream that all nodes use. It also reads the
+// other nodes' records from that log.
 //
-// With a shared log, a node gets a new ID at every start. The log therefore needs to store neither a restart counter
-// nor a list of peers for the node.
+// With a shared log, a node gets a new ID at every start. Unlike a data directory, the log therefore keeps no restart
+// counter and no list of peers for the node.
 type logStorage struct {
 	*sharedlog.Log
 	now func() time.Time
 	log *slog.Logger
 
-	progress chan struct{} // A signal on progress tells the loop that more of the log has been read.
+	progress chan struct{} // This channel tells the event loop that more of the log has been read.
 }
 
 var _ remoteStorage = (*logStorage)(nil)
@@ -76,7 +78,7 @@ func (l *logStorage) load(
 		s.watermarks, err = l.Load(ctx, loadCutoff(s.clock, l.now()), loader.Add)
 	}
 	if err == nil {
-		s.clock, err = l.Clock() // Read the clock again, because Load may have found a stored clock in the log.
+		s.clock, err = l.Clock() // Ask again: Load may have read another node's record of the time from the log.
 	}
 	if err != nil {
 		return s, fmt.Errorf("load the revocations: %w", err)

@@ -16,18 +16,19 @@ import (
 
 // lifecycle tracks whether a node is starting, ready, closing, closed or failed.
 //
-// The states closed and failed are final. The node never becomes ready again after either, and callers see whichever
-// cause came first. Only the event loop calls markReady and markUnready. All other methods are safe for concurrent use.
+// The states closed and failed are final. The node never becomes ready again after either. If a node both fails and is
+// closed, Status and Node.Alive report whichever happened first. Only the event loop calls markReady and markUnready.
+// All other methods are safe for concurrent use.
 type lifecycle struct {
 	log *slog.Logger
 
 	ready      atomic.Bool
 	firstReady chan struct{} // This channel is closed when the node first becomes ready.
 	closing    atomic.Bool   // Shutdown has begun, so the node refuses new work.
-	stopped    chan struct{} // This channel is closed once the loop has stopped taking proposals and commands.
+	stopped    chan struct{} // This channel is closed once the event loop has stopped taking work.
 
-	// The context alive is cancelled when the node is closed or fails, and its cause says which. From then on, Check never
-	// returns Valid.
+	// The context alive is cancelled when the node is closed or fails, and its cause says which. From then on, Check
+	// never returns Valid.
 	alive context.Context
 	end   context.CancelCauseFunc
 
@@ -121,8 +122,9 @@ func (l *lifecycle) endReasons() []Reason {
 	return []Reason{{ReasonFailed, cause.Error()}}
 }
 
-// view is a snapshot of the protocol's state. The loop publishes views so that other goroutines never touch the core. A
-// published view is immutable. All its times, except expiryTime, are on the monotonic clock.
+// view is a snapshot of the protocol's state. The event loop publishes views so that other goroutines never touch the
+// gossip.Core, which is not safe for concurrent use. A published view is immutable. All its times, except expiryTime,
+// are on the monotonic clock.
 type view struct {
 	at        time.Duration // The time at which the view was made.
 	wallAhead time.Duration // The wall clock minus the monotonic clock when the view was made.
@@ -138,7 +140,7 @@ type view struct {
 	asOfKnown bool          // If false, asOf is meaningless and the node has no staleness bound.
 	lastEcho  time.Duration // The last time at which a peer is known to have received this node's heartbeat.
 	metPeer   bool          // The node has heard from another member since it started.
-	counted   bool          // The peers know this node, so their staleness bounds account for its records.
+	counted   bool          // The peers know that this node is running, so they will notice if they lack its records.
 
 	clockOff      bool           // This machine's wall clock differs too much from the clocks of most members.
 	expiryTime    rescind.Millis // The current time for the purpose of expiring records.
@@ -152,8 +154,8 @@ type view struct {
 // lists always counts, even after it has stopped.
 func (v *view) counts(m gossip.Member) bool { return v.quorum != nil || m.Counts && !m.Left }
 
-// nodeState holds the latest view and the current policy, and answers the questions that requests ask about them:
-// whether the node may answer checks, how stale it is, and whether it may accept a revocation.
+// nodeState holds the latest snapshot of the protocol's state (a view) and the current Policy. From these it determines
+// whether the node may answer checks, how stale the node is, and whether the node may accept a revocation.
 //
 // All methods are safe for concurrent use and lock-free, so Check can call them. The loop is the only writer of the
 // view.
@@ -179,7 +181,7 @@ func (s *nodeState) setPolicy(p *Policy)       { s.policy.Store(p) }
 func (s *nodeState) isReady() bool             { return s.life.isReady() }
 func (s *nodeState) nowMillis() rescind.Millis { return rescind.MillisOf(s.now()) }
 
-// latest returns the latest view, or nil while the storage is loading.
+// latest returns the latest snapshot of the protocol's state, or nil while the storage is loading.
 func (s *nodeState) latest() *view { return s.view.Load() }
 
 // publish makes v the latest view, and returns the previous one.
@@ -199,7 +201,8 @@ func (s *nodeState) members() []gossip.Member {
 // answersChecks reports whether the node is ready and its clock is not known to be wrong.
 func (s *nodeState) answersChecks() bool { return s.life.isReady() && !s.clockOff.Load() }
 
-// staleness returns how far the set may be behind the cluster. known is false if the node cannot state a bound.
+// staleness returns how far the set may be behind the cluster. The second result is false if the node knows no upper
+// bound.
 func (s *nodeState) staleness() (bound time.Duration, known bool) {
 	v := s.latest()
 	if v == nil || !v.asOfKnown || s.life.alive.Err() != nil {
@@ -225,7 +228,7 @@ func (s *nodeState) checkAccepting() error {
 	case v.clockOff: // This machine's clock is wrong, so a new record would get wrong timestamps.
 		return fmt.Errorf("%w: its clock differs from most of its peers' clocks by more than %v",
 			rescind.ErrNotReady, rescind.MaxClockSkew)
-	case s.clockJumped(v): // The new time has not been compared with the peers' clocks yet.
+	case s.clockJumped(v): // The clock has just jumped, and has not been compared with the peers' clocks since.
 		return fmt.Errorf("%w: its clock has just jumped", rescind.ErrNotReady)
 	case s.currentPolicy().RefuseIsolated && s.isIsolated(v):
 		return rescind.ErrIsolated
@@ -233,9 +236,10 @@ func (s *nodeState) checkAccepting() error {
 	return nil
 }
 
-// isIsolated reports whether the peers may have stopped counting this node as a member. Their staleness bounds would
-// then ignore this node's records. The node is isolated until a peer first confirms one of its heartbeats. It becomes
-// isolated again when the last confirmation is older than ForgetAfter.
+// isIsolated reports whether the peers may have stopped counting this node as a member. The peers would then consider
+// themselves up to date while they lack this node's records. The node is isolated if no peer has confirmed one of its
+// heartbeats for ForgetAfter. Unless it uses a shared log, a node that knows other members is also isolated from its
+// start until the first confirmation.
 func (s *nodeState) isIsolated(v *view) bool {
 	if s.traits.acksNeedEcho && !v.counted {
 		return true
@@ -262,8 +266,8 @@ func (s *nodeState) ackMembers() map[gossip.Origin]string {
 }
 
 // handedOver reports whether every reachable member has acknowledged all of this node's revocations. It returns false
-// until the event loop has published a view after the given time, because an older view may not include the last
-// revocation.
+// until the event loop has published a snapshot of its state (a view) that is newer than the parameter since. An older
+// view may not include the last revocation.
 func (s *nodeState) handedOver(since time.Duration) bool {
 	v := s.latest()
 	if v == nil {

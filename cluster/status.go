@@ -30,7 +30,7 @@ type Status struct {
 
 	Staleness Staleness
 	Bound     BoundKind // says which revocations the field Staleness covers
-	Quorum    *Quorum   // the state of the majority; nil unless Config.Members is set
+	Quorum    *Quorum   // whether a majority of Config.Members is reachable; nil if that list is empty
 	Members   []Member  // the other nodes
 	Room      int       // the maximum number of other members
 
@@ -47,8 +47,8 @@ type Status struct {
 
 	Transports []TransportStatus
 	Counters   Counters
-	// Window is the propagation delay of the revocations that this node accepted. It has one sample for each
-	// revocation and peer.
+	// Window is a histogram of the propagation delay: the time from a call of Revoke on this node to a peer's
+	// acknowledgement. It has one sample for each revocation and peer.
 	Window Histogram
 
 	Accepted map[rescind.Scope]uint64 // the revocations that this node accepted, by scope
@@ -65,7 +65,8 @@ type Status struct {
 	Followers *FollowStats // the followers of this node; nil if it does not accept followers
 	Follows   *Following   // set on a follower; nil on a member
 
-	// NotEnforcing is nil unless a subject is suspended and some node is too old to enforce suspensions.
+	// NotEnforcing reports the nodes whose software is too old to enforce the suspension of a user (subject). It is nil
+	// if there is no such node, or if no subject is suspended.
 	NotEnforcing *NotEnforcing
 
 	// Deprecated: Use Transports, which is the same slice.
@@ -75,7 +76,7 @@ type Status struct {
 // KeyStatus reports a member's progress in rotating the cluster key.
 type KeyStatus struct {
 	Change int    // the number of the rotation, starting at 1
-	Step   string // the last step taken in that rotation: "add", "use" or "retire"
+	Step   string // the last completed step of that rotation: "add", "use" or "retire"
 }
 
 // FilterStats reports the memory use of the revocation set and the statistics of its Bloom filter.
@@ -90,9 +91,10 @@ type TransportStatus = transport.Status
 // FollowStats is a snapshot of the feed that a node serves to its followers.
 type FollowStats = stream.Stats
 
-// Following describes a follower's connection to its parent.
+// Following describes the connection between a follower, which only checks tokens, and its parent, the node from which
+// the follower copies the revocations.
 type Following struct {
-	Parent  string   // the member or relay that this node follows
+	Parent  string   // the node that this node follows: a member, or another follower (a relay)
 	State   string   // the connection's phase: "seeking", "greeted", "loading" or "following"
 	Relays  int      // the number of relays between this node and a member
 	Members []string // the cluster's members, as reported by the parent
@@ -147,8 +149,8 @@ type Member struct {
 	// member's first heartbeat arrives.
 	Protocol int
 
-	// Staleness bounds how far this node is behind the member: this node has every revocation that the member acknowledged
-	// longer ago than Staleness. Known is false until Staleness has been measured once.
+	// Staleness bounds how far this node is behind the member: this node has every revocation that the member
+	// acknowledged longer ago than Staleness. Known is false until the first measurement of Staleness.
 	Staleness time.Duration
 	Known     bool
 
@@ -164,12 +166,13 @@ type Member struct {
 	Behind    uint64        // revocations that the member has announced and this node has not received
 	Unacked   uint64        // revocations from this node that the member has not acknowledged
 
-	// Lags reports how far the member is behind each of the other members, keyed by their Origin. The figures come
-	// from the member's last heartbeat and are refreshed at most once a second. See [MaxLagged].
+	// Lags reports how far the member is behind each of the other members, keyed by their Origin. A member has no entry
+	// if nothing from it is missing. The figures come from the member's last heartbeat and are refreshed at most once a
+	// second. See [MaxLagged].
 	Lags map[string]Lag
 
-	// Window is the propagation delay from this node to the member. It is recorded for at most 256 members, and is empty
-	// for the rest. Status.Window combines the samples of all members.
+	// Window is the propagation delay from this node to the member. It is recorded for at most 256 members, and is
+	// empty for the rest. Status.Window combines the samples of all members.
 	Window Histogram
 }
 
@@ -189,7 +192,7 @@ type Counters = Counts[uint64]
 type Counts[T any] struct {
 	Revoked       T `json:"revoked"`        // revocations that this node accepted
 	Applied       T `json:"applied"`        // records from other nodes that changed the local set
-	Repairs       T `json:"repairs"`        // requests for records that were missing from a peer's stream
+	Repairs       T `json:"repairs"`        // requests that this node sent for records that it had missed
 	StateRequests T `json:"state_requests"` // snapshot chunks requested from peers
 	Swept         T `json:"swept"`          // expired records that were deleted
 	// Refused counts messages with the wrong key, cluster name or protocol version.
@@ -198,14 +201,14 @@ type Counts[T any] struct {
 	Unsigned T `json:"unsigned"`
 	// ForgedAcks counts acknowledgements and heartbeat replies that did not come from the member that they name.
 	ForgedAcks T `json:"forged_acks"`
-	// Epochs counts the claims about a member's epoch (its process run number) that this node rejected. A claim is
-	// rejected if the number is implausible, or if that member contradicts it.
+	// Epochs counts the false epochs that this node rejected. A member's epoch is a number that increases each time the
+	// member starts. A reported epoch is false if it is implausibly high, or if that member contradicts it.
 	Epochs T `json:"epochs"`
 	// Numbers counts the invalid sequence numbers that this node rejected. Each member numbers its own records. A
 	// number is invalid if that member never assigned it, or if the member cannot have written that many records.
 	Numbers T `json:"numbers"`
-	// Newcomers counts unknown members that a peer reported and this node ignored, because each peer may introduce only a
-	// limited number of new members.
+	// Newcomers counts how often this node ignored a peer's report of an unknown node. This node ignores such reports
+	// once the peer has introduced too many nodes.
 	Newcomers    T `json:"newcomers"`
 	Malformed    T `json:"malformed"`     // messages that decrypted but could not be parsed
 	Dropped      T `json:"dropped"`       // messages dropped because the node could not keep up
@@ -213,19 +216,21 @@ type Counts[T any] struct {
 	Waits        T `json:"waits"`         // calls of WaitFor that had to wait
 	WaitTimeouts T `json:"wait_timeouts"` // calls of WaitFor that gave up before the revocation arrived
 	WaitsRefused T `json:"waits_refused"` // calls of WaitFor rejected because too many were waiting
-	// TooStale counts checks for which the node could not meet the staleness limit of the route or the request.
+	// TooStale counts the calls of CheckWithin and FreshWithin in which this node may have been further behind its
+	// peers than the caller allowed.
 	TooStale     T `json:"too_stale"`
-	Healed       T `json:"healed"`        // missing records that only a comparison with a peer found
+	Healed       T `json:"healed"`        // missing records recovered by comparing sets with a peer
 	Unsound      T `json:"unsound"`       // checksum mismatches found in the in-memory set
 	OtherVersion T `json:"other_version"` // messages with an unsupported protocol version
 	TurnedAway   T `json:"turned_away"`   // messages ignored because the cluster was full
-	// Crowded counts the record streams of other nodes that this node did not track because there were too many.
+	// Crowded counts how often this node could not keep track of which records it has from some other node, because its
+	// table of nodes was full.
 	Crowded T `json:"streams_crowded_out"`
-	// Copies counts the reports of a copied data directory. A member sends such a report when another process is running
-	// from a copy of that member's data directory.
+	// Copies counts the reports of a copied data directory. A member sends such a report when another process is
+	// running from a copy of that member's data directory.
 	Copies T `json:"copies"`
-	// ReadsDropped counts the peer requests that this node dropped because its read queue was full. These requests ask
-	// this node to read its revocation set.
+	// ReadsDropped counts how often this node dropped a peer's request to read the revocation set, because too many
+	// such requests were queued.
 	ReadsDropped T `json:"reads_dropped"`
 	CompareBytes T `json:"compare_bytes"` // bytes sent for anti-entropy, before encryption
 	// FirstByGossip counts new records from other nodes that memberlist delivered before NATS did.
