@@ -1,9 +1,11 @@
 package model
 
-// founding emits the steps by which empty directories bootstrap the cluster. A process that has heard enough new
-// members proposes them as the cluster. Without FoundBind, a process becomes intact as soon as it finds itself in a
-// proposal. With FoundBind, it commits to the first such proposal permanently, and becomes intact once enough
-// members have accepted the same one.
+// founding emits the steps by which processes with empty data directories bootstrap the cluster. A process that has
+// heard from enough other empty members proposes itself and them as the cluster.
+//
+// Under the rule FoundBind, a process votes permanently for one proposal that includes it. It becomes a full (intact)
+// member once enough members have voted for the same proposal. Without the rule, it becomes intact as soon as any
+// proposal includes it.
 func (t *turn) founding(i int) {
 	for j := range t.count() {
 		if t.name(i) != t.name(j) && t.s.P[j].is(exists) {
@@ -46,8 +48,8 @@ func (t *turn) hears(i, j int) {
 	}
 }
 
-// states emits the step in which process i proposes a bootstrap. Only the first of the members that i has heard may
-// propose.
+// states emits the step in which process i proposes a bootstrap. Process i may propose only if its member index is
+// lower than that of every member that it has heard from.
 func (t *turn) states(i int) {
 	s := t.s
 	p := &s.P[i]

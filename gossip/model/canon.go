@@ -2,8 +2,9 @@ package model
 
 import "slices"
 
-// Canon sorts the members by a hash of their state that does not depend on their names, and yields every order of
-// members with equal hashes. It never exchanges members that belong to different lists.
+// Canon implements symmetry reduction: it renames the members of s into a canonical order, and passes the result to
+// each. It sorts the members by a hash of their state that does not depend on their names. If hashes tie, it yields
+// every order of the tied members. It never exchanges members that belong to different member lists.
 func (q *Quorum) Canon(s State, each func(State) bool) {
 	if q.Named {
 		each(s)
@@ -22,7 +23,8 @@ func (q *Quorum) Canon(s State, each func(State) bool) {
 	q.permute(sorted, &places, 0, 0, func() bool { return each(q.renamed(&s, &places)) })
 }
 
-// permute calls each for every order of the members that have equal hashes.
+// permute calls the function each once for every way to order the members whose hashes tie. Before each call, it writes
+// the new index of every member to places.
 func (q *Quorum) permute(sorted []uint64, places *[5]int, at int, used names, each func() bool) bool {
 	if at == len(sorted) {
 		return each()
@@ -38,7 +40,8 @@ func (q *Quorum) permute(sorted []uint64, places *[5]int, at int, used names, ea
 	return true
 }
 
-// class returns the first member that belongs to the same lists as name. Only members of one class are symmetric.
+// class returns the lowest index of a member that is in exactly the same member lists as name, and starts with the same
+// list in effect. Only members of the same class are interchangeable.
 func (q *Quorum) class(name int) uint64 {
 	for first := range name {
 		same := q.Changed.has(first) == q.Changed.has(name)
@@ -75,7 +78,8 @@ func (q *Quorum) sign(s *State, name int) uint64 {
 	return m
 }
 
-// relations hashes the references between a member and all others, independently of their order.
+// relations hashes what the member name knows about each other member, and what each of them knows about it. The result
+// does not depend on the order of the other members.
 func (q *Quorum) relations(s *State, name int, marks *[5]uint64) (sum uint64) {
 	for other := range q.Names {
 		if other == name {

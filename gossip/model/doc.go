@@ -7,17 +7,21 @@
 //
 // # What is modelled
 //
-// A [Quorum] models who is a voter. It has one record, lost disks, crashes, members that are replaced while their old
-// processes keep running, bootstrap, changes of the list, dropped vector entries and rolled-back data directories.
+// A [Quorum] models which members count towards a majority (the voters). It has one record, and explores these events:
+// lost disks, crashes, the replacement of a member whose old process keeps running, bootstrap, changes of the member
+// list, dropped version vector entries and rolled-back data directories.
 //
-// [Streams] models what a statement covers. It has three members, four records of two origins, a restart of one
-// origin, bases, crashes, state transfers, and version vectors that arrive in parts.
+// [Streams] models which records a member's version vector vouches for. It has three members and four records. Two of
+// the members accept records (the origins), and one origin restarts and so begins a new epoch. It also explores
+// crashes, state transfers, version vectors that arrive in parts, and members that lack the origin's earlier epoch (the
+// base).
 //
-// Time is one event, σ: one member, the reader, sends a heartbeat, and echoes count from then on. After every step the
-// oracle asks whether the reader could state a bound back to σ, or become ready, without a record that a majority had
-// acknowledged before σ. A message may be delayed arbitrarily, and reflects what its sender knew when it was sent.
+// The model has no clock, only one marked moment, σ. At σ one member, the reader, sends a heartbeat, and only replies
+// to that heartbeat (echoes) count. After every step, the model checks for a violation: the reader could claim to be up
+// to date as of σ, or become ready, although it lacks a record that a majority had acknowledged before σ. A message may
+// be delayed arbitrarily, and reflects what its sender knew when it was sent.
 //
-// rules_test.go explores four more rules, each by itself and to the end:
+// rules_test.go explores four more rules, each exhaustively and in a separate small model:
 //
 //	rule                    modelled                                  left out
 //	readiness               a cold start of three nodes               unreachable nodes
@@ -27,16 +31,16 @@
 //
 // # What is left out
 //
-// The model has no members that lie, no crash of the reader, no more than two replaced members, and no replaced
-// process that keeps running while the list changes. Members that differ only in name are treated as identical.
-// Rule I4, by which one member grows to three, is checked only by the simulator.
+// The model has no members that lie, no crash of the reader, no more than two replaced members, and no replaced process
+// that keeps running while the member list changes. Members that differ only in name are treated as identical. Rule I4,
+// by which a cluster of one member grows to three, is checked only by the simulator.
 //
 // If an event can happen at several times and the earliest is the worst case, only the earliest is explored. For
-// example, an acknowledgement is sent and counted at once, because later its sender would know more and be refused
-// more often. That the earliest time is the worst is argued, not checked.
+// example, an acknowledgement is sent and counted at once, because a later one would report more replacements and so be
+// rejected more often. We argue that the earliest time is the worst case, but the model does not check it.
 //
-// [Explore] searches breadth first, so every counterexample is a shortest one. It keeps 64 bits of each state. Among a
-// hundred million states, the probability of a collision is three in ten thousand.
+// [Explore] searches breadth first, so every counterexample is a shortest one. It keeps only a 64-bit hash of each
+// state. Among a hundred million states, the probability of a collision is three in ten thousand.
 //
 // "go test ./gossip/model" explores the small configurations, and ".ci/step model" explores all of them, up to 40
 // million states each. Two searches reach that limit without a violation and are incomplete: Streams with one crash
@@ -71,10 +75,13 @@
 //	a full majority of the old list       two lists with the same number take effect
 //	discarding echoes at a new list       an echo counts from before its sender had caught up
 //
-// Majorities of lists that differ by one name always overlap. The rules about both majorities, catching up and
-// discarding echoes make any list safe after any other. The second round of I1 is an extra safeguard: while void sets
-// of witnesses are refused, removing the round breaks nothing with five members and two lost disks.
+// Majorities of member lists that differ by one name always overlap. Three rules in the table make it safe to change
+// from any list to any other: both majorities, catching up and discarding echoes. The second round of I1, in which the
+// witnesses confirm, is an extra safeguard. With five members and two lost disks, removing that round breaks nothing,
+// provided that void sets of witnesses are still refused. A set is void if one of its members knows that another was
+// replaced.
 //
-// The simulator finds violations of W1 to I3, and a list that takes effect at once (-run Plant -sim.plant). Only the
-// model finds the removal of both safeguards of I1, and a second change that begins before the first is in effect.
+// The simulator also detects the removal of the rules W1 to I3, and a member list that takes effect at once (-run Plant
+// -sim.plant). Two bugs are found only by the model: removing both safeguards of I1, and beginning a second change of
+// the list before the first is in effect.
 package model

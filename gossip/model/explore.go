@@ -18,9 +18,9 @@ type System[S comparable] interface {
 	Next(S, func(Step, S))
 	// Violated reports whether a state breaks the safety property.
 	Violated(*S) bool
-	// Canon reduces symmetry. It calls its function with states that equal the given one up to a renaming of
-	// members, until the function returns false. The first state is the representative. If two states are equal up
-	// to renaming, the representative of either must be among the results for the other.
+	// Canon reduces symmetry, so that states that differ only in the names of members are explored once. It calls its
+	// function with renamed copies of the given state, until the function returns false. The first copy is the state's
+	// representative. If states a and b differ only in names, the copies of a must include the representative of b.
 	Canon(S, func(S) (more bool))
 	// Tell describes a step that is taken in the given state.
 	Tell(*S, Step) string
@@ -47,7 +47,8 @@ func (r Result) String() string {
 	return fmt.Sprintf("no violation in %d states, complete to %d steps", r.States, r.Depth-1)
 }
 
-// Explore searches the states of sys breadth first. It stops at the first violation, or after visiting most states.
+// Explore searches the states of sys breadth first. It stops at the first violation, or when the number of visited
+// states reaches the parameter most.
 func Explore[S comparable](sys System[S], most int) Result {
 	v := visited{seed: maphash.MakeSeed()}
 	var start S
@@ -111,12 +112,12 @@ func retrace[S comparable](sys System[S], v *visited, id uint32) []string {
 	return trace
 }
 
-// visited stores a 64-bit fingerprint and the predecessor of each visited state, in about 19 bytes.
+// visited stores a 64-bit fingerprint and the predecessor of each visited state, in about 19 bytes per state.
 type visited struct {
 	seed    maphash.Seed
 	prints  []uint64 // the fingerprints, indexed by the order of visits
 	parents []uint32
-	table   []uint32 // an open-addressing hash table of indexes plus 1; its length is a power of two
+	table   []uint32 // an open-addressing hash table of 1 + the index in prints; its length is a power of two
 }
 
 // add stores a fingerprint, and reports whether it is new.

@@ -2,7 +2,8 @@ package model
 
 import "fmt"
 
-// These are the kinds of steps of a Quorum. Step.A is the acting process, and Step.B is the process that it hears.
+// These are the kinds of steps of a Quorum. Step.A is the acting process, and Step.B is the other process involved, if
+// any. For propose, Step.B is the index of a member list.
 const (
 	accept uint8 = iota
 	deliver
@@ -70,7 +71,7 @@ type turn struct {
 	emit func(Step, State)
 }
 
-// done settles a successor state and emits it.
+// done emits the successor state s, after applying the acknowledgements that follow immediately (see settle).
 func (t *turn) done(kind uint8, a, b int, s State) {
 	t.settle(&s)
 	t.emit(Step{kind, uint8(a), uint8(b)}, s)
@@ -114,7 +115,7 @@ func (t *turn) record(i int) {
 	case s.Origin == 0:
 		s.Origin, p.Flags = uint8(i+1), p.Flags|holds
 		t.done(accept, i, i, s)
-	// A reader that receives the record cannot violate safety.
+	// Never deliver the record to the reader. A violation needs a reader that lacks the record.
 	case p.Flags&(holds|received) == 0 && int(s.Reader) != i+1:
 		p.Flags |= holds
 		if t.Crashes > 0 {
@@ -182,7 +183,8 @@ func (t *turn) take(p *process, i int, num uint8) {
 	p.Knows = p.Knows.with(t.name(i), t.incarnation(i, num))
 }
 
-// newcomer emits the steps by which a joining process becomes intact (I1 and I2).
+// newcomer emits the steps by which process i, which started with an empty data directory, catches up and becomes a
+// full (intact) member. These are the rules I1 and I2 of docs/protocol.md.
 func (t *turn) newcomer(i int) {
 	for j := range t.count() {
 		if t.name(i) != t.name(j) && t.s.P[j].is(exists) && t.counts(&t.s.P[j]) {
@@ -216,7 +218,8 @@ func (t *turn) newcomer(i int) {
 	t.done(becomeWhole, i, i, s)
 }
 
-// witnessed reports whether the processes in from are sufficient witnesses for process i.
+// witnessed reports whether the processes in from include enough witnesses (voters that process i catches up from) for
+// i to finish joining. If void is true, a witness does not count if i knows that it was replaced.
 func (t *turn) witnessed(s *State, i int, from slots, void bool) bool {
 	p := &s.P[i]
 	c := count{q: t.Quorum, s: s, free: !void, list: p.List, force: p.is(inForce), outside: t.name(i)}
@@ -252,7 +255,7 @@ func (t *turn) meets(i, j int) {
 		return
 	}
 	if t.Quorum.number(w.List) > t.Quorum.number(p.List)+1 && t.on(ListHigher) {
-		return // The joining process must learn the list first.
+		return // The witness is two or more member lists ahead, so the joining process must learn its list first.
 	}
 	if mine > theirs || !t.on(I2Higher) {
 		w.Knows = w.Knows.with(t.name(i), mine)

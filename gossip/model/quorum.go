@@ -6,35 +6,36 @@ import "fmt"
 type Rule uint32
 
 // These are the rules. The names that start with W, R or I refer to docs/protocol.md, where q is the size of a
-// majority.
+// majority. An incarnation is one of the successive data directories of a member. A witness is a voter from which a
+// joining node catches up.
 const (
-	W3         Rule = 1 << iota // Acknowledgements carry the known incarnations.
-	R2                          // Echoes carry the known incarnations.
-	I1Majority                  // A new directory needs q witnesses, not q-1.
+	W3         Rule = 1 << iota // An acknowledgement lists the incarnations that its sender knows.
+	R2                          // A heartbeat's echo lists the incarnations that its sender knows.
+	I1Majority                  // A joining node needs q witnesses; q-1 are not enough.
 	I1Second                    // The witnesses confirm in a second round.
 	I1Same                      // The second round follows the complete first round, with the same witnesses.
-	I1Void                      // A set of witnesses is void if one knows a newer incarnation of another.
-	I1Durable                   // The witnesses' records are durable before the directory is intact.
-	I2Higher                    // Witnesses accept only higher incarnations; a joining node takes the next number.
+	I1Void                      // Witnesses do not count together if one knows that another was replaced.
+	I1Durable                   // A joining node stores its witnesses' records on disk before it votes.
+	I2Higher                    // A joining node needs a higher incarnation than its witnesses know for its name.
 	I2Adopt                     // A joining node adopts the incarnations that its witnesses know.
-	I2Noted                     // A witness stores the new incarnation before it reports its vector.
-	I3                          // A directory that is not intact does not vote.
+	I2Noted                     // A witness stores the joining node's incarnation on disk before it answers.
+	I3                          // A node with a new data directory does not vote until it has caught up.
 	AckDurable                  // Members acknowledge only what is on disk.
-	FoundBind                   // A node votes for one bootstrap only, which needs enough votes.
-	ListBoth                    // Both lists need a majority until the new list is in effect.
-	ListOne                     // Only one change of the list is pending at a time.
-	ListSame                    // Two different lists with the same number conflict.
-	ListHigher                  // A set is void if one of its members knows a later list.
-	ListKnow                    // The old majority reports only after learning of the new list.
-	ListCaught                  // The new majority stores what the old majority reports.
-	ListTold                    // The old list must report with a majority, not with half.
-	ListSince                   // A reader discards its echoes when it learns of a list or sees it take effect.
+	FoundBind                   // A node votes for only one bootstrap proposal, and waits for enough equal votes.
+	ListBoth                    // While the member list changes, both the old and the new list need a majority.
+	ListOne                     // Only one change of the member list is pending at a time.
+	ListSame                    // Members do not count together if they have different lists with one number.
+	ListHigher                  // A node does not count a peer that knows a later list, unless it is one change ahead.
+	ListKnow                    // A member of the old list reports its records only once it knows the new list.
+	ListCaught                  // A majority of the new list stores what a majority of the old list reports.
+	ListTold                    // More than half of the old list must report their records; half is not enough.
+	ListSince                   // A node discards received echoes when it learns of a list or sees it take effect.
 	DropState                   // A joining node fetches a witness's full state.
-	DropVoid                    // An entry is dropped only if the newest incarnations all hold the record.
-	BackTell                    // A member that detects a rollback notifies the affected member.
-	BackCount                   // A member that detects a rollback does not count the affected member.
-	BackCheck                   // A restarted member votes only after q-1 peers have checked it.
-	BackAdopt                   // A joining node adopts what its witnesses remember of a member's progress.
+	DropVoid                    // A vector entry is dropped only if every newest incarnation holds the record.
+	BackTell                    // A member that detects the rollback of a peer's disk notifies that peer.
+	BackCount                   // A member that detects the rollback of a peer's disk does not count that peer.
+	BackCheck                   // A restarted member votes only after q-1 peers have checked it for a rollback.
+	BackAdopt                   // A joining node learns from its witnesses how far each peer's disk had advanced.
 )
 
 // A List is one version of the list of members. Number is its version number, and Before is the index in
@@ -47,21 +48,22 @@ type List struct {
 // Quorum is the [System] that models which members may vote. With the zero values of its options, no member is
 // replaced, the cluster is already bootstrapped, the list contains all names, and every rule applies.
 type Quorum struct {
-	Names, Gens int  // the number of members, and of successive processes for each
+	Names, Gens int  // the number of members, and the maximum number of successive processes per member
 	Replaced    int  // the maximum number of replacements
 	LiveOn      bool // A replaced process keeps running.
 	Crashes     int  // the maximum number of crashes
-	Older       bool // Between incarnations with the same number, the older process ranks higher.
+	Older       bool // If two processes of a member have the same incarnation number, the older one wins.
 	Lists       []List
-	// Changed holds the members that start with the last list in effect. The others know only the first list.
+	// Changed holds the members that start with the last entry of Lists already in effect. The other members start out
+	// knowing only the first entry.
 	Changed   names
-	Ready     bool // Members that later lists add start intact, as if after an earlier change.
+	Ready     bool // Members outside the first list start as caught-up voters, so they need not join.
 	Founding  bool // All members start with empty data directories.
-	Bootstrap bool // A majority suffices to bootstrap the cluster.
-	Drops     bool // Members drop vector entries that all members hold.
+	Bootstrap bool // A majority can bootstrap the cluster. Otherwise all members are needed.
+	Drops     bool // A member drops the record's version vector entry once all members hold the record.
 	Back      bool // One data directory is copied and later restored.
-	// Remember is the minimum number of peers that must have seen a later state of that directory before it is
-	// restored.
+	// Remember applies if Back is set. The copy is restored only after at least this many peers have seen the directory
+	// in a newer state than the copy.
 	Remember int
 	// Without holds the rules to omit.
 	Without Rule
@@ -88,8 +90,9 @@ func (q *Quorum) number(l uint8) uint8 {
 	return q.Lists[l].Number
 }
 
-// incarnation packs the number and origin of process i into one comparable value. Later processes have higher
-// origins, or lower ones if q.Older is set.
+// incarnation packs the incarnation number num and the generation of process i into one comparable value. The
+// generation is the position of i among the processes of its member. It breaks ties between equal numbers, as the data
+// directory's ID does in the real protocol. The later process wins a tie, or the earlier one if q.Older is set.
 func (q *Quorum) incarnation(i int, num uint8) uint8 {
 	gen := i % q.Gens
 	if q.Older {
@@ -98,8 +101,8 @@ func (q *Quorum) incarnation(i int, num uint8) uint8 {
 	return num<<2 | uint8(gen)
 }
 
-// Start returns the initial state, in which the first process of each member runs. The members of the first list
-// are intact, unless q.Founding is set.
+// Start returns the initial state, in which the first process of each member runs. The members of the first member list
+// start as caught-up voters, unless q.Founding is set.
 func (q *Quorum) Start() State {
 	var s State
 	var all known
@@ -113,7 +116,7 @@ func (q *Quorum) Start() State {
 		case q.Founding:
 		case q.list(0).has(name) || q.Ready:
 			p.Flags, p.Num, p.Knows = exists|whole, 1, all
-		default: // A later list adds this member.
+		default: // This member is not in the first list, so it must join before it votes.
 			p.Num, p.Knows = 1, known(0).with(name, q.incarnation(name*q.Gens, 1))
 		}
 	}
@@ -129,7 +132,7 @@ func (q *Quorum) Start() State {
 				s.P[i].Flags = 0
 			}
 		}
-		for i := range q.count() { // No process knows the members that are not in the first list.
+		for i := range q.count() { // Unless q.Ready is set, no peer has heard of a member outside the first list.
 			for name := range q.Names {
 				if !q.list(0).has(name) && q.name(i) != name && !q.Ready {
 					s.P[i].Knows = s.P[i].Knows.with(name, 0)
@@ -140,7 +143,7 @@ func (q *Quorum) Start() State {
 	return s
 }
 
-// counts reports whether p is a voter.
+// counts reports whether p counts towards majorities (is a voter).
 func (q *Quorum) counts(p *process) bool {
 	return p.is(whole) && !p.is(unchecked) || !q.on(I3)
 }
@@ -155,7 +158,7 @@ type count struct {
 	q       *Quorum
 	s       *State
 	speech  [Processes]known
-	free    bool // Ignore whether a set is void.
+	free    bool // Accept a set even if one of its processes knows that another was replaced.
 	list    uint8
 	force   bool
 	outside int // a member that the search skips, or -1 for none
@@ -172,21 +175,23 @@ func (c *count) void(a, b int) bool {
 	return x.of(bn) > y.of(bn) || y.of(an) > x.of(an)
 }
 
-// lists reports whether the list that process i reported is compatible with the counting process's list.
+// lists reports whether process i may be counted, given the member list that it reported. That list must be compatible
+// with c.list, the list of the process that does the counting.
 func (c *count) lists(i int) bool {
 	if len(c.q.Lists) == 0 {
 		return true
 	}
 	l := c.speech[i].list()
 	n, mine := c.q.number(l), c.q.number(c.list)
-	next := n == mine+1 && (c.q.list(l)^c.q.list(c.list)).size() == 1 // All majorities of such lists overlap.
+	next := n == mine+1 && (c.q.list(l)^c.q.list(c.list)).size() == 1 // Any majorities of these two lists overlap.
 	if n > mine && !next && c.q.on(ListHigher) {
 		return false
 	}
 	return n != mine || l == c.list || !c.q.on(ListSame)
 }
 
-// enough reports whether set is a majority of every list that needs one.
+// enough reports whether set is a majority of the member list c.list. While that list is not in effect yet, set must
+// also be a majority of the previous list.
 func (c *count) enough(set names) bool {
 	if !c.of(c.list, set) {
 		return false
@@ -201,8 +206,8 @@ func (c *count) of(list uint8, set names) bool {
 	return (set & c.q.list(list)).size() >= c.q.majority(list)-c.less
 }
 
-// find reports whether chosen can be extended to a majority. It adds processes in from, at most one for each member
-// from name onwards.
+// find reports whether the processes in chosen can be extended to a majority. It takes further processes out of the set
+// from, at most one per member, and considers only members whose index is at least name.
 func (c *count) find(from slots, name int, chosen slots, set names) bool {
 	if c.enough(set) {
 		return true
@@ -239,9 +244,9 @@ func (q *Quorum) saidBy(s *State, c *count) (from slots) {
 	return from
 }
 
-// settle applies the steps that follow immediately: every voter that holds the record durably acknowledges it, and
-// the origin counts the acknowledgements. Delaying these steps adds no violation, because a later sender would know
-// more and be rejected more often.
+// settle applies the steps that follow immediately: every voter that holds the record durably acknowledges it, and the
+// origin counts the acknowledgements. Delaying these steps adds no violation, because a later acknowledgement would
+// report more replacements and so be rejected more often.
 func (q *Quorum) settle(s *State) {
 	if s.Acked || s.Origin == 0 {
 		return
@@ -276,7 +281,8 @@ func (q *Quorum) settle(s *State) {
 	}
 }
 
-// Violated reports whether the reader could state a bound, or become ready, without holding the record.
+// Violated reports whether the reader lacks the acknowledged record although a majority has echoed its heartbeat. The
+// reader would then wrongly claim to be up to date, or become ready.
 func (q *Quorum) Violated(s *State) bool {
 	if s.Reader == 0 {
 		return false

@@ -1,8 +1,9 @@
 package model
 
-// lists emits the steps of a reconfiguration. The state does not record which messages were received. That is
-// unnecessary, because a process that has caught up stays so, and a process that lacked the record when it learned
-// of a list may have reported this in a message that arrives at any time.
+// lists emits the steps of process i in a change of the member list. The state need not record which messages were
+// received, because a message can arrive at any later time and two flags capture what it could say. The flag caught
+// says that a process has caught up, which stays true. The flag lacked says that a process lacked the record when it
+// learned of the list, and so may have reported that.
 func (t *turn) lists(i int) {
 	for l := range t.Lists {
 		t.proposes(i, uint8(l))
@@ -12,7 +13,7 @@ func (t *turn) lists(i int) {
 	t.forces(i)
 }
 
-// pending reports whether p knows a list that is not in effect yet.
+// pending reports whether p knows a member list that is not in effect yet.
 func (t *turn) pending(p *process) bool {
 	return t.Quorum.number(p.List) > 0 && !p.is(inForce)
 }
@@ -31,7 +32,9 @@ func (t *turn) proposes(i int, l uint8) {
 	t.done(propose, i, int(l), s)
 }
 
-// since discards all echoes if process i is the reader, because they predate its knowledge of the list.
+// since discards all heartbeat replies (echoes) if process i is the reader, the process that collects them. It is
+// called when i learns of a member list or sees it take effect. An earlier echo may have been sent before its sender
+// had caught up.
 func (t *turn) since(s *State, i int) {
 	if int(s.Reader) == i+1 && t.on(ListSince) {
 		for j := range s.P {
@@ -40,7 +43,7 @@ func (t *turn) since(s *State, i int) {
 	}
 }
 
-// takes gives p a list that is not in effect yet.
+// takes makes l the latest member list that p knows, and marks the list as not in effect yet.
 func (t *turn) takes(p *process, l uint8) {
 	p.List = l
 	p.Flags &^= inForce | caught | lacked
@@ -49,7 +52,7 @@ func (t *turn) takes(p *process, l uint8) {
 	}
 }
 
-// learns emits the steps in which process i learns from a peer of list l, or that l is in effect.
+// learns emits the step in which a peer tells process i either that member list l exists, or that l is in effect.
 func (t *turn) learns(i int, l uint8) {
 	s := t.s
 	p := &s.P[i]
@@ -74,7 +77,7 @@ func (t *turn) learns(i int, l uint8) {
 	}
 }
 
-// catches emits the step in which process i has stored everything that a majority of the old list reported.
+// catches emits the step in which process i has stored everything that a majority of the old member list reported.
 func (t *turn) catches(i int) {
 	s := t.s
 	p := &s.P[i]
@@ -105,7 +108,8 @@ func (t *turn) majorityOf(s *State, from slots, list uint8) bool {
 	return c.of(list, t.namesOf(from))
 }
 
-// forces emits the step in which process i sees that a majority of the new list has caught up.
+// forces emits the step in which process i sees that a majority of the new member list has caught up. The new list is
+// then in effect for i.
 func (t *turn) forces(i int) {
 	s := t.s
 	p := &s.P[i]

@@ -1,6 +1,7 @@
 package model
 
-// drops emits the steps by which process i learns that all members hold the record, and drops its vector entry.
+// drops emits the steps by which process i learns that all members hold the record, and then drops the record's entry
+// from its version vector.
 func (t *turn) drops(i int) {
 	if !t.s.P[i].is(holds) || t.s.P[i].is(dropped) {
 		return
@@ -29,7 +30,8 @@ func (t *turn) drops(i int) {
 	}
 }
 
-// takesState emits the steps in which a joining process fetches the full state of one of its witnesses.
+// takesState emits the steps in which a joining process fetches the full state of one of its witnesses, the voters that
+// have answered its request to join.
 func (t *turn) takesState(i int) {
 	for j := range t.count() {
 		s := t.s
@@ -123,8 +125,8 @@ func (t *turn) restores(b int) {
 	t.done(restore, b, b, s)
 }
 
-// undo turns the rolled-back process b into a joining node with a higher incarnation, and removes it from the
-// witnesses of other processes.
+// undo makes process b, whose data directory was rolled back, join again with a higher incarnation number. Other
+// joining processes discard the answers that they had from b.
 func (t *turn) undo(s *State, b int) {
 	p := &s.P[b]
 	p.Flags &^= whole | unchecked

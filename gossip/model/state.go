@@ -21,27 +21,28 @@ func (s names) has(i int) bool   { return s>>i&1 != 0 }
 type mark uint16
 
 const (
-	exists    mark = 1 << iota // The process runs. Otherwise its data directory is lost.
-	holds                      // It holds the record durably, according to its vector.
+	exists    mark = 1 << iota // The process runs. If unset, it has not started yet or has lost its disk.
+	holds                      // It has stored the model's only record on disk.
 	received                   // It holds the record in memory only.
 	whole                      // Its directory is intact, and has lost nothing that it acknowledged.
-	got                        // A witness reported the record.
-	state                      // It has fetched a witness's full state.
-	sawOld                     // It has heard an intact member, so it must not bootstrap.
-	inForce                    // Its list is in effect.
-	caught                     // It holds what a majority of the previous list reported.
-	lacked                     // It lacked the record when it learned of its list.
-	unchecked                  // It has restarted, and too few peers have checked it.
-	dropped                    // It has dropped the record's entry from its vector.
+	got                        // It is joining, and a voter that it asked (a witness) holds the record.
+	state                      // It is joining, and has fetched the full state of a witness.
+	sawOld                     // It has heard from an intact member, so it must not propose a bootstrap.
+	inForce                    // The latest member list that it knows is in effect.
+	caught                     // It holds everything that a majority of the previous member list reported.
+	lacked                     // It lacked the record when it learned of its latest member list.
+	unchecked                  // It has restarted, and too few peers have checked its disk for a rollback.
+	dropped                    // It has dropped the record's entry from its version vector.
 )
 
-// known packs the highest known incarnation of each member into five bits each. In a message, it also holds the
-// sender's list.
+// known holds the highest known incarnation of each member, in five bits per member. An incarnation identifies one of
+// the successive data directories of a member. When a known value represents a message, its high bits also hold the
+// index of the sender's member list.
 type known uint32
 
 const (
 	said         known = 1 << 31 // set in every message, so that zero means no message
-	listShift          = 26      // the position of the index of the sender's list
+	listShift          = 26      // the bit offset at which a message holds its sender's list index
 	incarnations known = 1<<25 - 1
 )
 
@@ -52,7 +53,7 @@ func (k known) with(name int, incarnation uint8) known {
 	return k&^(31<<(5*name)) | known(incarnation)<<(5*name)
 }
 
-// join merges the incarnations in o into k, except for that of the member self.
+// join returns the higher of the incarnations in k and o for each member. For the member self, it keeps the one in k.
 func (k known) join(o known, self int) known {
 	for name := range 5 {
 		if name != self && o.of(name) > k.of(name) {
@@ -66,13 +67,13 @@ func (k known) join(o known, self int) known {
 type process struct {
 	Flags         mark
 	Num           uint8 // the incarnation number, or 0 if there is none yet
-	List          uint8 // the index of the latest known list
-	Knows         known // the incarnations that it has stored durably
-	Said          known // its acknowledgement or, once the record has a majority, its echo
-	Told, Agreed  slots // its witnesses in the two rounds; during bootstrap, Told holds the new peers heard
-	Olds, Caughts slots // during bootstrap, the proposed members and those that have accepted
-	Heard         slots // the peers seen holding the record, or seen in a state that was later rolled back
-	Bound         uint8 // the process for whose bootstrap it has voted, plus 1
+	List          uint8 // the index in Quorum.Lists of the latest member list that it knows
+	Knows         known // the highest incarnation of each member that it has stored on disk
+	Said          known // the message that it sent: an acknowledgement until State.Acked is set, then an echo
+	Told, Agreed  slots // the voters that answered in join rounds 1 and 2; in bootstrap, Told lists empty peers
+	Olds, Caughts slots // the processes in its bootstrap proposal, and the peers known to vote as it does
+	Heard         slots // the peers that it saw holding the record, or saw in a newer state than State.Copy
+	Bound         uint8 // 1 + the index of the process whose bootstrap proposal it voted for, or 0 for none
 }
 
 func (p *process) is(f mark) bool { return p.Flags&f == f }
@@ -81,10 +82,10 @@ func (p *process) is(f mark) bool { return p.Flags&f == f }
 // plus 1, or 0 for none.
 type State struct {
 	P              [Processes]process
-	Origin, Reader uint8 // the process that accepted the record, and the one that sent the heartbeat at σ
+	Origin, Reader uint8 // the process that accepted the record, and the one whose staleness is checked
 	Acked          bool  // The origin has counted acknowledgements from a majority.
 	Replaced       uint8
 	Crashed        uint8
-	Saved, Back    uint8   // the process whose data directory was copied, and then restored
+	Saved, Back    uint8   // the process whose data directory was copied; Back is set once the copy is restored
 	Copy           process // the copy of that directory
 }

@@ -5,18 +5,19 @@ import "fmt"
 // Coverage is a protocol rule that [Streams] can omit, to show that the rule is necessary.
 type Coverage uint8
 
-// These are the rules. W1, W2 and R1 refer to docs/protocol.md.
+// These are the rules. W1, W2 and R1 refer to docs/protocol.md. An epoch is one process run of an origin. A member has
+// the base of an epoch if it holds the origin's records from all earlier epochs.
 const (
-	W1         Coverage = 1 << iota // Members acknowledge only a stored position that has a base.
-	W2                              // An entry does not decrease when an epoch without a base begins.
-	W2Restart                       // An entry does not decrease when its holder restarts.
-	R1                              // Every part of a vector is at least as recent as the heartbeat that it echoes.
+	W1         Coverage = 1 << iota // A member acknowledges a stored record only if it has the epoch's base.
+	W2                              // A vector entry does not decrease at a new epoch whose base is missing.
+	W2Restart                       // A vector entry does not decrease when the member that keeps it restarts.
+	R1                              // All parts of a version vector must answer the same heartbeat, or a later one.
 	StatedDisk                      // Members acknowledge and report only what is on disk.
-	BaseEnd                         // An epoch has a base only once the previous epoch is held to its end.
+	BaseEnd                         // A member has the base only once it holds the previous epoch to its end.
 )
 
-// A place is a position in an origin's streams. It covers all earlier epochs, and Epoch up to Number. Epoch 0
-// covers nothing.
+// A place is a position in the records of one origin. It covers every record of the origin's earlier epochs (process
+// runs), and the records 1 to Number of epoch Epoch. A place with Epoch 0 covers nothing.
 type place struct{ Epoch, Number uint8 }
 
 func (p place) covers(o place) bool {
@@ -33,10 +34,10 @@ var places = [...]struct {
 // A holder is the memory and the disk of one member.
 type holder struct {
 	Records, Disk uint8    // bit sets of the records in memory and on disk
-	Mem, Stored   [2]place // the version vector in memory and on disk; every entry has a base
-	Next          place    // the position in an epoch of member 0 whose base is missing
-	Stated        [2]bool  // This part of its vector was echoed after σ, and the reader holds all of it.
-	Early         [2]bool  // This part of its vector was echoed before σ.
+	Mem, Stored   [2]place // the version vector in memory and on disk; an entry also covers earlier epochs
+	Next          place    // its position in member 0's second epoch, while it lacks part of the first
+	Stated        [2]bool  // per vector entry: sent in reply to the reader's heartbeat, and the reader holds it all
+	Early         [2]bool  // per vector entry: sent in reply to an earlier heartbeat of the reader
 	Acked         uint8    // the bit set of the records that it has acknowledged
 }
 
@@ -45,15 +46,15 @@ type holder struct {
 type StreamState struct {
 	M              [3]holder
 	Epoch, Count   uint8 // member 0's current epoch, and its number of records in that epoch
-	End            uint8 // the end of member 0's first epoch, as found on its disk
+	End            uint8 // the number of first-epoch records that member 0 found on its disk when it restarted
 	Done           uint8 // the bit set of the records that a majority has acknowledged
-	Reader, Record uint8 // the reader at σ and the record that it lacks, each plus 1; 0 before σ
+	Reader, Record uint8 // 1 + the index of the reader, and of the record that it lacks; 0 before its heartbeat
 	Crashes        uint8
-	Silent         bool // Member 0 is permanently down.
+	Silent         bool // No step sets or reads this field.
 }
 
-// Streams is the [System] that models which records a version vector covers. It has three members and two origins,
-// one of which restarts. No member is replaced: [Quorum] models that.
+// Streams is the [System] that models which records a version vector covers. It has three members. Two of them accept
+// records (the origins), and one of those restarts. No member is replaced: [Quorum] models that.
 type Streams struct {
 	Crashes int // the maximum number of crashes, apart from the origin's restart
 	Without Coverage
@@ -208,7 +209,8 @@ func (f *flow) sent(r int) bool {
 	return int(f.s.End) > r // The model does not deliver records that the origin lost in its crash.
 }
 
-// based advances the vector to the next epoch once the member holds its base.
+// based moves h's vector entry for member 0 to the second epoch, once h holds all records of the first epoch (the
+// base).
 func (f *flow) based(s *StreamState, h *holder) {
 	if h.Next.Epoch == 0 {
 		return
@@ -260,7 +262,8 @@ func (f *flow) commits(i int) {
 	}
 }
 
-// restarts emits the step that begins the origin's second epoch. The first epoch ends at the position on its disk.
+// restarts emits the step in which member 0 restarts and begins its second epoch. The first epoch ends with the last
+// record that member 0 had written to disk.
 func (f *flow) restarts() {
 	s := f.s
 	if h := &s.M[0]; s.Epoch == 1 && s.Reader != 1 {
@@ -273,7 +276,8 @@ func (f *flow) restarts() {
 	}
 }
 
-// acks emits the acknowledgements that member i may send. Each is optional, which models its loss.
+// acks emits the acknowledgements that member i may send. The search also continues without each of these steps, which
+// models a lost acknowledgement.
 func (f *flow) acks(i int) {
 	for r := range places {
 		s := f.s
@@ -286,7 +290,7 @@ func (f *flow) acks(i int) {
 			at = h.Mem[origin(r)]
 		}
 		ok := at.covers(places[r].place)
-		if !f.on(W1) { // Without W1, the member also acknowledges in an epoch that has no base.
+		if !f.on(W1) { // Without rule W1, a member acknowledges even if it lacks the origin's earlier epoch.
 			ok = ok || h.Disk>>r&1 != 0 && origin(r) == 0 && h.Next.covers(places[r].place)
 		}
 		if ok {
@@ -296,7 +300,7 @@ func (f *flow) acks(i int) {
 	}
 }
 
-// count marks the records that have a majority, which is the origin and one other member.
+// count adds to s.Done the records that a majority has stored. A majority is the record's origin and one other member.
 func (f *flow) count(s *StreamState) {
 	for r := range places {
 		o := &s.M[origin(r)]
@@ -304,7 +308,7 @@ func (f *flow) count(s *StreamState) {
 			continue
 		}
 		if origin(r) == 0 && s.Epoch != places[r].Epoch {
-			continue // The caller that waited for the record is gone.
+			continue // The origin has restarted since, so nobody waits for this record's acknowledgements.
 		}
 		for i := range s.M {
 			if i != origin(r) && s.M[i].Acked>>r&1 != 0 {
@@ -332,8 +336,8 @@ func (f *flow) reads(i int) {
 	}
 }
 
-// echoes emits the step in which member j echoes member i with one part of its vector. The step is possible only if
-// i holds everything that the part reports.
+// echoes emits the step in which member j replies to a heartbeat of member i with one entry of j's version vector. The
+// step is possible only if i holds every record that the entry covers.
 func (f *flow) echoes(i, j, stream int) {
 	s := f.s
 	h, o := &s.M[i], &s.M[j]
@@ -354,8 +358,9 @@ func (f *flow) echoes(i, j, stream int) {
 	}
 }
 
-// Violated reports whether the reader lacks a record that was acknowledged before σ, although it holds everything
-// that another member reported after σ. The two members are a majority, so the reader would state a bound.
+// Violated reports whether the reader would wrongly claim to be up to date. The reader is the member that sent a
+// heartbeat after a record was acknowledged. It makes the claim once it holds everything that one other member reported
+// in reply, because the two are a majority. The claim is wrong if the reader still lacks the record.
 func (m *Streams) Violated(s *StreamState) bool {
 	if s.Reader == 0 || s.M[s.Reader-1].Records>>(s.Record-1)&1 != 0 {
 		return false
