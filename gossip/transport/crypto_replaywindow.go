@@ -10,12 +10,12 @@ import (
 // These limits bound the memory of a Guard, which uses about 8 KiB for each sending process.
 const (
 	// guardWindow is the size of the replay window, in messages. It covers several seconds at the highest rates. A
-	// message that is this far behind the latest one from its process is rejected, and the protocol repairs it like any
-	// other loss.
+	// message is rejected if its counter is at least this far below the highest one from the same process. The
+	// replication protocol then repairs the gap like any other loss.
 	guardWindow = 1 << 15
 
-	maxGuarded   = 1024 // maximum number of tracked processes that have sent a current timestamp
-	maxDoubtful  = 64   // maximum number of tracked processes that have sent only outdated timestamps
+	maxGuarded   = 1024 // maximum number of windows for senders that have sent a timestamp close to our clock
+	maxDoubtful  = 64   // maximum number of windows for all other senders, whose messages may be replays
 	guardedPaths = 2    // number of transports, each of which may deliver a message once
 )
 
@@ -34,7 +34,8 @@ var (
 //
 // A Guard cannot tell whether the first message that it sees from a process is a replay. It admits that message, and
 // the caller must judge it by its timestamp. A message with a lower counter than that first one is admitted only if its
-// timestamp is current. Replaying old messages cannot evict the window of a process that is sending current ones.
+// timestamp is current. Processes that have never sent a current timestamp have their windows in a separate table, so
+// replaying old messages cannot evict the window of a live sender.
 //
 // The zero value is ready for use. A Guard is safe for concurrent use.
 type Guard struct {
@@ -47,7 +48,7 @@ type Guard struct {
 // process is the replay window of one sending process. The field top is the highest message counter so far. For each
 // counter in (top-guardWindow, top], the bitmaps in process.seen record which transports have delivered it.
 type process struct {
-	used atomic.Uint64 // the value of Guard.uses when a message last passed the window
+	used atomic.Uint64 // the value of Guard.uses at the latest recorded message; the lowest is evicted first
 
 	mu         sync.Mutex // mu guards the fields below.
 	first, top uint64
@@ -82,7 +83,7 @@ func (g *Guard) Admit(path int, sealed []byte, fresh bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if counter < p.first && !fresh {
-		return ErrReplayed // The message predates the first one seen from this process.
+		return ErrReplayed // The window cannot tell whether a message from before its creation is a replay.
 	}
 	err := p.check(path, counter)
 	if err == nil || errors.Is(err, ErrDuplicate) {
@@ -171,8 +172,8 @@ func (p *process) mark(path int, counter uint64) {
 	p.seen[path][counter%guardWindow/64] |= 1 << (counter % 64)
 }
 
-// clear resets the bits for the counters in the inclusive range [from, to]. The bitmap is circular, so these bits still
-// describe older counters.
+// clear resets the bits for the counters in the inclusive range [from, to]. The bitmap is circular, so until they are
+// reset, these bits describe counters that have left the window.
 func (p *process) clear(from, to uint64) {
 	if to-from >= guardWindow-1 {
 		p.seen = [guardedPaths][guardWindow / 64]uint64{}

@@ -15,7 +15,7 @@ const MaxKeys = 4
 // Ring encrypts with the first of several keys and decrypts with any of them, so that a key can be replaced while
 // messages under the old key are in transit. It is safe for concurrent use.
 //
-// Rotate a key in three steps, and complete each on every member before starting the next: add the new key after
+// Rotate a key in three steps, and complete each step on every member before starting the next: add the new key after
 // the old one, move it to the front, and remove the old key. Members that are one step apart can read each other's
 // messages.
 type Ring struct {

@@ -3,8 +3,8 @@
 //
 // # Delivery guarantees
 //
-// A message may be lost, duplicated, reordered or delayed, and a transport never inspects it. The caller must
-// repair gaps and tolerate duplicates. A transport guarantees only the following:
+// A message may be lost, duplicated, reordered or delayed, so the caller must repair gaps and tolerate duplicates. A
+// transport never inspects a message, and guarantees only the following:
 //
 //   - Broadcast and Send never block, and their queues are bounded. A message that does not fit is dropped and
 //     counted in [Status].

@@ -48,8 +48,8 @@ type MemberlistConfig struct {
 	// keys decrypt. Without keys, the traffic is not encrypted and only loopback addresses are allowed.
 	Keys [][]byte
 
-	// MaxStreamBytes limits the total memory that incoming connections may use. The limit is needed because a
-	// connection can be authenticated only after it has been read. 0 means 64 MiB.
+	// MaxStreamBytes limits the total memory that incoming connections may use. The limit is needed because a message
+	// must be read in full before its sender can be authenticated. 0 means 64 MiB.
 	MaxStreamBytes int64
 
 	// Handler receives the incoming messages. It is required.
@@ -98,7 +98,7 @@ type Memberlist struct {
 	counters  counters
 	changed   chan struct{} // wakes the goroutine that calls OnChange; has capacity 1
 
-	nobody    atomic.Bool // The latest round of joining found no other member.
+	nobody    atomic.Bool // There are no seeds, or the latest attempt to join had no error and found no member.
 	paths     paths
 	unreached atomic.Pointer[string] // why other members cannot reach this node, or nil
 
@@ -115,8 +115,8 @@ type Memberlist struct {
 // maxDatagrams is the capacity of the queue of outgoing datagrams, which thus holds a few megabytes at most.
 const maxDatagrams = 4096
 
-// datagram is an entry in the queue of small outgoing messages. An entry whose channel flushed is set carries no
-// message. The sending goroutine closes that channel to signal that all earlier entries have been sent.
+// datagram is an entry in the queue of small outgoing messages. If the field flushed is not nil, the entry is a marker
+// without a message. The sending goroutine closes that channel to signal that all earlier entries have been sent.
 type datagram struct {
 	to      *member // nil for a broadcast
 	msg     []byte
@@ -169,7 +169,7 @@ func (m *Memberlist) Advertised() string {
 func (m *Memberlist) Peers() []Peer { return m.roster.peers(time.Now()) }
 
 // Limit returns the current size limit in bytes for a message to the given member. Node 0 stands for a broadcast. The
-// result is 0 if no such member is known to be alive.
+// result is 0 if the message would have no live recipient.
 func (m *Memberlist) Limit(to Node) int {
 	if to != 0 && m.roster.find(to) == nil || len(m.roster.reachable()) == 0 {
 		return 0
@@ -180,7 +180,7 @@ func (m *Memberlist) Limit(to Node) int {
 	return MaxMessage
 }
 
-// Status returns the transport's condition. It must be cheap, because a node calls it every few milliseconds, so it
+// Status returns the transport's condition. A node calls it every few milliseconds, so it must be cheap. It therefore
 // leaves Status.Paths empty; see [Memberlist.Paths].
 func (m *Memberlist) Status() Status {
 	members := len(m.roster.reachable())

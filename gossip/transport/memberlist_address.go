@@ -80,8 +80,9 @@ func splitHostPort(hostport string) (host string, port uint16, err error) {
 	return host, uint16(n), err
 }
 
-// bindAddress resolves the listening address. The parameter setting is the name by which errors refer to the address.
-// The address is resolved here because memberlist would treat a host that it cannot parse as "all interfaces".
+// bindAddress resolves the listening address. The parameter setting is the name of the configuration setting, for error
+// messages. The address is resolved here because memberlist would treat a host that it cannot parse as "all
+// interfaces".
 func bindAddress(setting, bind string) (netip.AddrPort, error) {
 	if strings.HasPrefix(bind, ":") {
 		found, err := candidates()
@@ -100,7 +101,7 @@ func bindAddress(setting, bind string) (netip.AddrPort, error) {
 	return addrs[0], nil
 }
 
-// everywhere returns the wildcard host. It uses IPv4 unless this host has only IPv6 addresses.
+// everywhere returns the host that means "all interfaces": 0.0.0.0, or [::] if this machine has only IPv6 addresses.
 func everywhere(found []candidate) string {
 	if len(found) > 0 && !slices.ContainsFunc(found, func(c candidate) bool { return c.addr.Is4() }) {
 		return "[::]"
@@ -163,7 +164,8 @@ func candidates() ([]candidate, error) {
 }
 
 // outgoing returns the source address of the default route, preferring IPv4, or the zero Addr if there is none. It
-// connects a UDP socket to an address reserved for documentation, which sends no packet.
+// finds the address by connecting a UDP socket to an IP address that is reserved for documentation. Connecting a UDP
+// socket sends no packet.
 func outgoing() netip.Addr {
 	for _, to := range []struct{ network, address string }{{"udp4", "198.51.100.1:9"}, {"udp6", "[2001:db8::1]:9"}} {
 		conn, err := (&net.Dialer{Timeout: time.Second}).Dial(to.network, to.address)
@@ -180,8 +182,8 @@ func outgoing() netip.Addr {
 var sharedRange = netip.MustParsePrefix("100.64.0.0/10")
 
 // choose picks the private address to advertise: the source address of the default route, or else the only private
-// address. It fails rather than guess among several, because a bridge address such as Docker's is the same on every
-// host.
+// address. It fails rather than guess among several, because it might pick a bridge address such as Docker's, which is
+// the same on every host and useless to other members.
 func choose(found []candidate, out netip.Addr, allow6 bool) (netip.Addr, error) {
 	var private []netip.Addr
 	for _, c := range found {

@@ -73,8 +73,8 @@ func (d delegate) deliverMany(buf []byte) {
 	}
 }
 
-// These three callbacks do nothing, because the replication core has its own broadcast and anti-entropy. Memberlist
-// spreads only the membership.
+// GetBroadcasts, LocalState and MergeRemoteState do nothing, because package gossip has its own broadcast and
+// anti-entropy. Memberlist spreads only the membership.
 
 func (delegate) GetBroadcasts(int, int) [][]byte      { return nil }
 func (delegate) LocalState(bool) []byte               { return nil }
@@ -115,8 +115,8 @@ func (d delegate) NotifyLeave(node *memberlist.Node) {
 	}
 }
 
-// lost stops sending to a member that left or died. A nil member means that the departure was already known, and lost
-// then does nothing.
+// lost stops sending to a member that left or died. It does nothing if member is nil, which the roster returns when the
+// member is unknown or its departure was already recorded.
 func (m *Memberlist) lost(member *member, state PeerState) {
 	if member == nil {
 		return

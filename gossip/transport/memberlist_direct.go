@@ -18,11 +18,13 @@ import (
 // The message is already encrypted. Memberlist would encrypt it again and copy it seven times, which doubles the
 // time that a new member needs to join.
 
-// directVersion is the first memberlist delegate protocol version that accepts direct connections. Members announce
-// it as their maximum but keep using version 0, so that older members accept them.
+// directVersion is the version of memberlist's delegate protocol by which a member signals that it accepts large
+// messages over a direct TCP connection, bypassing memberlist. A member announces it only as its highest supported
+// version. The version in use stays 0, because older members would reject a member that uses a higher one.
 const directVersion = 1
 
-// laneDial is the dial timeout, which limits how long an unreachable host blocks its queue of outgoing messages.
+// laneDial is the dial timeout for a direct connection. It limits how long an unreachable member holds up the messages
+// that are queued for it.
 const laneDial = 3 * time.Second
 
 // sendStream sends msgs over one TCP connection.
@@ -40,7 +42,8 @@ func (m *Memberlist) sendStream(to *member, msgs [][]byte) error {
 	return err
 }
 
-// receiveStream reads a message from a direct connection whose marker byte has been consumed.
+// receiveStream reads one message from a TCP connection that bypasses memberlist. The caller has already read the first
+// byte, dataMark.
 func (m *Memberlist) receiveStream(conn *countedConn) {
 	defer conn.Close()
 	// Do not count errMemoryLimit here, because the memory limiter has already counted it.
@@ -55,7 +58,7 @@ var streamMemory = sync.Pool{New: func() any { return new([]byte) }}
 
 // readStream reads one message and passes it to the callback, which must not retain it. An unauthenticated sender could
 // announce a large message and send nothing, so readStream allocates the full buffer only after a sixteenth of the
-// message has arrived. It then charges the whole message to the memory budget.
+// message has arrived. At that point it charges the rest of the message to the memory budget.
 func readStream(conn *countedConn, receive func(msg []byte)) error {
 	var length [4]byte
 	if _, err := io.ReadFull(conn, length[:]); err != nil {

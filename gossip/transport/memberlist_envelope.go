@@ -12,10 +12,10 @@ import (
 //	stream              label | encryptedStream 1 | length 4, big-endian | version 1 | nonce 12 | ciphertext
 //	answer to a stream  the same, without the label
 //
-// The version byte is not authenticated. With version 0, memberlist treats the last plaintext byte as the length of
-// the padding, and panics if the plaintext is shorter. An attacker with one recorded message could thus crash any
-// member, and members send an encrypted error message to anyone who connects. Members never use version 0, so this
-// file filters it out before memberlist sees it.
+// The version byte is not authenticated. With version 0, memberlist treats the last plaintext byte as the length of the
+// padding, and panics if the plaintext is shorter. An attacker could thus crash any member by changing the version of
+// one recorded message. Such a message is easy to get, because members send an encrypted error message to anyone who
+// connects. Members never use version 0, so this file drops such messages before memberlist sees them.
 const (
 	encryptedStream = 10
 	paddedVersion   = 0
@@ -25,11 +25,12 @@ const (
 
 var errEnvelope = errors.New("a memberlist message is empty, not encrypted, or was altered in transit")
 
-// envelopes keeps messages that would crash memberlist away from it. The zero value admits everything, and is used by a
-// member without a key.
+// envelopes filters out incoming messages whose encryption header (envelope) would crash memberlist. The zero value
+// admits everything, and is used by a member without a key.
 type envelopes struct {
 	// label is the length in bytes of the cluster label that starts memberlist's messages, including the label's
-	// header. Memberlist decrypts nothing that has another label.
+	// header. The envelope starts at this fixed offset. A message with a different label needs no check, because
+	// memberlist does not decrypt it.
 	label    int
 	counters *counters
 }
@@ -45,7 +46,8 @@ func (e envelopes) admitsPacket(p []byte) bool {
 	return false
 }
 
-// These two methods wrap a connection in the filter: accepted an incoming connection, and dialled an outgoing one.
+// accepted wraps an incoming connection in the filter, and dialled wraps an outgoing one. The response on an outgoing
+// connection has no cluster label to skip.
 func (e envelopes) accepted(conn net.Conn) net.Conn { return e.guard(conn, e.label) }
 func (e envelopes) dialled(conn net.Conn) net.Conn  { return e.guard(conn, 0) }
 

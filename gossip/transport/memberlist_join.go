@@ -20,7 +20,7 @@ const (
 	firstRetry  = 200 * time.Millisecond
 	maxRetry    = 5 * time.Second  // maximum pause between attempts while this node is alone
 	rejoinEvery = 30 * time.Second // maximum pause between attempts while this node has peers
-	firstSettle = time.Second      // first pause after this node has found peers; later pauses grow
+	firstSettle = time.Second      // first pause between attempts once this node has peers; grows to rejoinEvery
 
 	// maxTargets limits the number of addresses contacted concurrently. Once that many have responded, the
 	// remaining addresses are skipped, because each contact exchanges the full member list.
@@ -49,13 +49,13 @@ func checkSeed(seed string) error {
 	return nil
 }
 
-// keepJoined contacts the seeds until ctx ends. It retries quickly while this node is alone. With peers it retries
-// every 30 seconds, because a cluster that started during a partition consists of groups that do not know of each
-// other. Seeds that are live members are skipped, so a healthy cluster pays nothing.
+// keepJoined contacts the seeds until ctx ends. It retries quickly while this node is alone. Once it has peers, it
+// slows down to every 30 seconds. It never stops, because a cluster that started during a partition consists of groups
+// that do not know of each other. Seeds that are live members are skipped, so a healthy cluster pays nothing.
 //
 // During the first few rounds, keepJoined exchanges the member list with a random member even if all seeds are skipped.
 // When members start simultaneously, memberlist's gossip about a new member may not reach every other member. Without
-// this exchange, those two would not learn of each other for up to 30 seconds.
+// this exchange, a member that missed the gossip would not learn of the new member for up to 30 seconds.
 func (m *Memberlist) keepJoined(ctx context.Context) {
 	if len(m.cfg.Join) == 0 {
 		m.nobody.Store(true) // Without seeds, other members must join this one.
@@ -124,7 +124,8 @@ type contacts struct {
 	skip map[string]bool
 }
 
-// first reports whether addr still needs contacting in this round, and marks it as handled.
+// first reports whether this is the first time that addr comes up in this round of joining, and remembers addr. It
+// returns false for this node's own addresses and those of live members, which need no contact.
 func (c *contacts) first(addr netip.AddrPort) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

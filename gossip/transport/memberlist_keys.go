@@ -52,8 +52,8 @@ func (m *Memberlist) SetKeys(keys [][]byte) error {
 	if err := m.keys.UseKey(keys[0]); err != nil {
 		return fmt.Errorf("gossip: use a key: %w", err)
 	}
-	// Remove the keys in reverse order. Memberlist removes a key by shifting the later keys within a slice, and it may
-	// be using that slice to decrypt at the same time.
+	// Remove the old keys from last to first, so that as few keys as possible change position. Memberlist removes a key
+	// by shifting the later keys within a slice, and a concurrent decryption that reads the slice could skip a key.
 	for _, old := range slices.Backward(slices.Clone(m.keys.GetKeys())) {
 		if !slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(key, old) }) {
 			if err := m.keys.RemoveKey(old); err != nil {

@@ -26,8 +26,8 @@ func (m *Memberlist) Close(ctx context.Context) error {
 	return m.err
 }
 
-// leaveWithin limits how long memberlist gossips about the departure. That gossip is only a fallback, because every
-// member also gets a goodbye frame directly.
+// leaveWithin limits how long memberlist gossips about the departure. That gossip is only a fallback, because this node
+// also sends every member a goodbye message directly.
 const leaveWithin = 500 * time.Millisecond
 
 func (m *Memberlist) leave(ctx context.Context) error {
@@ -37,11 +37,11 @@ func (m *Memberlist) leave(ctx context.Context) error {
 	m.goodbye()
 	deadline, _ := ctx.Deadline()
 	self := m.present.Load()
-	if self.over.Load() { // The node failed to rejoin after its address changed.
+	if self.over.Load() { // Memberlist was shut down for a change of address and not restarted, so it cannot leave.
 		return nil
 	}
 	if err := self.list.Leave(max(min(time.Until(deadline), leaveWithin), time.Millisecond)); err != nil {
-		// This is normal when all members leave together. They have already received the goodbye frame.
+		// This is normal when all members leave together. The goodbye message above has already notified them.
 		m.log.Debug("memberlist could not announce that this node is leaving", "error", err)
 	}
 	m.goodbye() // Send it again, because datagrams can be lost.

@@ -71,8 +71,8 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	return nil
 }
 
-// gossipEvery is how often memberlist gossips membership changes. Revocations do not wait for this interval, but an
-// idle member wakes up for it.
+// gossipEvery is how often memberlist gossips membership changes. It does not delay revocations, which are sent
+// directly. A shorter interval would wake an idle member more often.
 const gossipEvery = 200 * time.Millisecond
 
 func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {

@@ -24,18 +24,19 @@ import (
 // address, verifies that the initiator answers there, sends datagrams back, and reports the results. All messages
 // are encrypted, so an attacker without the key cannot make a node dial an arbitrary address.
 
-// pathMark is the first byte of every datagram and connection of a path check.
+// pathMark is the first byte of every datagram and connection of a path check (a connectivity test).
 const pathMark = 'P'
 
 const (
-	pathTimeout     = 3 * time.Second        // limit for a dial, and for the responder's part of a check
-	pathPings       = 3                      // number of datagrams sent, in case some are lost
+	pathTimeout     = 3 * time.Second        // time limit for a dial, and for responding to a member's check
+	pathPings       = 3                      // number of datagrams that a check sends, in case some are lost
 	pathPause       = 150 * time.Millisecond // pause between those datagrams
 	pathEvery       = 30 * time.Second       // interval between checks of a member
 	pathBadEvery    = 5 * time.Second        // interval while a path to the member is blocked
-	firstCheckDelay = time.Second            // delay before checking a member that is reported gone
+	firstCheckDelay = time.Second            // delay before checking a member that reportedly left or died
 	maxChecks       = 4                      // maximum number of concurrent checks
-	// The number of inconclusive checks in a row after which a revived member counts as dead; see roster.revive.
+	// maxInconclusive applies to a member that memberlist reported gone, but that answered a later check (see
+	// roster.revive). After this many inconclusive checks in a row, the member counts as dead again.
 	maxInconclusive = 3
 	maxSeen         = 1024 // number of remembered checks that other members have started
 	maxPathBytes    = 1024
@@ -72,8 +73,8 @@ func (p Path) Missing() []string {
 }
 
 const (
-	pathPing   = 'p' // a datagram from the initiator
-	pathEcho   = 'e' // a datagram from the responder
+	pathPing   = 'p' // a datagram from the node that starts the connectivity test (the initiator)
+	pathEcho   = 'e' // a datagram from the node that is tested (the responder)
 	pathCheck  = 'c' // the initiator's request, over TCP
 	pathWho    = 'w' // the responder asks who answers at the initiator's advertised address
 	pathHere   = 'h' // the reply to pathWho
@@ -87,10 +88,11 @@ type pathMessage struct {
 	Node    Node
 	Address string `json:",omitempty"` // the sender's advertised address
 	SawUDP  bool   `json:",omitempty"`
-	Dial    string `json:",omitempty"` // why the connection back failed; empty on success
+	Dial    string `json:",omitempty"` // why the responder could not connect back to the initiator; empty on success
 }
 
-// paths is the state of path checks. It is safe for concurrent use.
+// paths is the state of the connectivity tests (path checks) between this node and other members. It is safe for
+// concurrent use.
 type paths struct {
 	ring *Ring
 
@@ -188,7 +190,8 @@ func (m *Memberlist) pathSend(address string, msg pathMessage) {
 	_ = m.transport.send(to, append([]byte{pathMark}, m.paths.seal(msg)...))
 }
 
-// pathConn serves a connection of a path check whose marker byte has been consumed.
+// pathConn serves an incoming TCP connection of a connectivity test (path check). The caller has already read the first
+// byte, pathMark.
 func (m *Memberlist) pathConn(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	if m.closing.Load() {
@@ -212,7 +215,7 @@ func (m *Memberlist) pathConn(ctx context.Context, conn net.Conn) {
 		report.SawUDP = m.awaitDatagram(ctx, m.paths.arrival(msg.Nonce))
 		if !report.SawUDP && report.Dial == "" && ctx.Err() != nil {
 			// The initiator's datagram may still be waiting in this node's socket, so it is unknown whether UDP works.
-			// Send no report, and the initiator keeps its previous result.
+			// Send no report, so that the initiator keeps the result of its previous check.
 			return
 		}
 		m.pathSend(msg.Address, pathMessage{Kind: pathEcho, Nonce: msg.Nonce, Node: m.cfg.Node})
@@ -283,8 +286,8 @@ func (p *paths) read(conn net.Conn) (pathMessage, error) {
 	return p.open(sealed)
 }
 
-// checkPath runs a path check with the process at addr. An error means that the check was inconclusive, because the
-// process accepted the connection but sent no valid report.
+// checkPath tests UDP and TCP in both directions between this node and the process at addr (a path check). An error
+// means that the check was inconclusive, because the process accepted the connection but sent no valid report.
 func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*pathTimeout)
 	defer cancel()
@@ -314,8 +317,8 @@ func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 		return Path{}, err
 	}
 	path.UDPIn = m.awaitDatagram(ctx, echo)
-	// Without TCP, the responder sends a datagram only in reply to one from this node. So a reply proves that UDP works
-	// in both directions.
+	// Without a TCP connection, no report says whether this node's datagrams arrived. But the responder then sends a
+	// datagram only in reply to one from this node, so a reply proves that UDP works in both directions.
 	if !path.TCPOut {
 		path.UDPOut = path.UDPIn
 	}

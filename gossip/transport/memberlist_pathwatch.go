@@ -11,7 +11,7 @@ import (
 	"rescind/internal/retry"
 )
 
-// watchPaths periodically checks the paths to each member, until ctx ends.
+// watchPaths periodically tests UDP and TCP connectivity to each member (a path check), until ctx ends.
 func (m *Memberlist) watchPaths(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -42,11 +42,11 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 
 // due returns the members that are due for a path check, in order of priority. The order matters above about 120
 // members, because at most maxChecks checks start each second and a backlog forms. Members that were just reported gone
-// come first, because they receive no messages until a check proves that they are alive. Otherwise the longest wait
-// comes first, so that no member starves.
+// come first, because they receive no messages until a check proves that they are alive. Among the rest, the most
+// overdue member comes first, so that no member starves.
 func (r *roster) due(now time.Time) []*member {
 	// Any holder of the key can report through memberlist that another member has left or died, in a way that the
-	// member cannot refute. Members that are reported gone are therefore checked directly.
+	// member cannot refute. This node therefore tests for itself whether such members still answer.
 	members := append(r.reportedGone(), r.reachable()...)
 	members = slices.DeleteFunc(members, func(m *member) bool { return now.UnixNano() < m.checkAt.Load() })
 	rank := func(m *member) int {
@@ -61,9 +61,10 @@ func (r *roster) due(now time.Time) []*member {
 	return members
 }
 
-// checkFailed records an inconclusive path check, which means that the member is overloaded or that another process has
-// its address. This matters only for a revived member, which memberlist considers gone and no longer monitors. Such a
-// member is checked again soon, and is declared dead after maxInconclusive such checks in a row.
+// checkFailed records an inconclusive connectivity test, which means that the member is overloaded or that another
+// process has its address. This matters only for a revived member: one that memberlist reported gone, but that answered
+// a later test. Memberlist does not monitor such a member, so checkFailed schedules another test soon, and declares the
+// member dead after maxInconclusive inconclusive tests in a row.
 func (m *Memberlist) checkFailed(to *member) {
 	switch {
 	case !to.revived:

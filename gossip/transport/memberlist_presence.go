@@ -49,19 +49,20 @@ func (p *presence) abandon() error {
 	return errors.Join(p.list.Leave(leaveWithin), p.list.Shutdown())
 }
 
-// shared lets successive memberlist instances use the same sockets, by ignoring their Shutdown.
+// shared wraps the sockets so that successive memberlist instances can use them. Its Shutdown does nothing, so the
+// sockets stay open when an instance shuts down.
 type shared struct{ *transport }
 
 // Shutdown is part of memberlist.Transport.
 func (shared) Shutdown() error { return nil }
 
-// watchAddress rejoins the cluster whenever this node's address changes, until ctx ends. It contacts the previous
-// members, because the node may have no seeds. It retries until it has a peer, because a new address can appear
-// before its routes do.
+// watchAddress rejoins the cluster whenever this node's address changes, until ctx ends. It contacts the members that
+// it knew before the change, because the node may have no seeds. It retries until it has a peer, because a new address
+// can appear before its routes do.
 func (m *Memberlist) watchAddress(ctx context.Context) {
 	tick := time.NewTicker(addressEvery)
 	defer tick.Stop()
-	var known []*member // the previous members, kept until the node has rejoined
+	var known []*member // the members known before the address changed, kept until the node has rejoined
 	for failures := 0; ; {
 		select {
 		case <-tick.C:
@@ -100,8 +101,8 @@ func (m *Memberlist) stopWatchingAddress() {
 	m.moving.Wait()
 }
 
-// addressNow returns the address to advertise. It keeps the previous address as long as the settings still resolve
-// to it, or an interface still has it.
+// addressNow returns the address to advertise. It keeps the previous address as long as that address is valid: the
+// configured Advertise host still resolves to it or, if Advertise is empty, a network interface still has it.
 func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (netip.AddrPort, error) {
 	if m.cfg.Advertise != "" {
 		addrs, err := resolve(ctx, m.cfg.Advertise)
@@ -132,8 +133,8 @@ func (m *Memberlist) withdraw(was *presence, to netip.AddrPort) (known []*member
 	return known
 }
 
-// rejoin contacts up to maxTargets of the previous members. It returns their errors if this node still has no
-// peer.
+// rejoin contacts up to maxTargets of the members that this node knew before its address changed. It returns the errors
+// of those attempts only if this node still has no peer.
 func (m *Memberlist) rejoin(ctx context.Context, known []*member) error {
 	if len(known) == 0 {
 		return nil

@@ -25,8 +25,8 @@ var (
 	errTooManyMembers = errors.New("there are too many members")
 )
 
-// admits returns an error if an announcement of a process must be ignored. Announcements are not trusted, because
-// any member can make one about any other.
+// admits returns an error if memberlist must ignore the announcement that process n is alive: the roster is full, or
+// knows n with another address or metadata. Announcements are not trusted, because any member can announce any other.
 func (r *roster) admits(n *memberlist.Node) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -40,7 +40,8 @@ func (r *roster) admits(n *memberlist.Node) error {
 	return nil
 }
 
-// reportedGone returns the members that are reported gone and have not been replaced by another live process.
+// reportedGone returns the members that have reportedly left or died, except those whose node ID or address now belongs
+// to another live process.
 func (r *roster) reportedGone() (reportedGone []*member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,8 +63,8 @@ func (m *member) overlaps(o *member) bool {
 	return o != m && (o.peer.Node == m.peer.Node || o.addr == m.addr)
 }
 
-// revive restores a member that was reported gone but has answered a path check. It returns false if the member is
-// already alive again, or if another process has replaced it.
+// revive restores a member that was reported gone but has since answered a connectivity test (path check). It returns
+// false if the member is already alive again, or if another process has replaced it.
 func (r *roster) revive(gone *member, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -81,15 +82,15 @@ func (r *roster) revive(gone *member, now time.Time) bool {
 }
 
 // member is one process in memberlist's member table. Each process joins under its own memberlist name (see
-// uniqueName), so a restarted node is a new member, and its predecessor times out.
+// uniqueName), so a restarted node is a new member, and the entry of its previous process times out.
 type member struct {
 	peer Peer // roster.mu guards State and Since. The other fields never change.
 	node *memberlist.Node
 	addr netip.AddrPort
-	seq  int64 // the order of joining; a negative value ranks behind all others (see roster.join)
+	seq  int64 // rises with each join; of two entries for one node, the higher is used (see roster.join)
 	lane lane
 
-	revived bool // Memberlist considers the member gone, but a path check has revived it (see revive).
+	revived bool // Memberlist considers the member gone, but it answered a connectivity test (see revive).
 
 	path         atomic.Pointer[Path] // the result of the latest path check, or nil
 	checkAt      atomic.Int64         // the time of the next path check, in Unix nanoseconds
@@ -97,8 +98,8 @@ type member struct {
 	urgent       atomic.Bool          // The member was reported gone, and no check has started since.
 }
 
-// end records that m has left or died. The report may be false, so end schedules a path check soon. The caller must
-// hold roster.mu.
+// end records that m has left or died. The report may be false, so end schedules a connectivity test (path check) to
+// verify it. The caller must hold roster.mu.
 func (m *member) end(state PeerState, now time.Time) {
 	m.peer.State, m.peer.Since = state, now
 	m.checkAt.Store(now.Add(firstCheckDelay).UnixNano())
@@ -111,16 +112,17 @@ type roster struct {
 	mu  sync.Mutex // mu guards the fields below. Nothing is sent while it is held.
 	all map[string]*member
 	seq int64
-	// When each process's goodbye frame arrived. A goodbye may arrive before memberlist reports that the process
-	// joined.
+	// goodbyes holds the time at which each process announced that it was leaving, by memberlist name. It is separate
+	// from the map all, because a goodbye may arrive before memberlist reports that the process joined.
 	goodbyes map[string]time.Time
 
 	reach atomic.Pointer[[]*member] // an immutable list of live members, newest first, one for each address
 }
 
 // join adds a new or returning member. The result old is the previous entry of the same process, if any. The result
-// ended lists the members that only a path check had kept alive and that the new member replaces. join copies n, which
-// belongs to memberlist.
+// ended lists the entries that join has marked dead, because the new member has their node ID or address. Only revived
+// entries are ended this way: those that memberlist considers gone, but that answered a connectivity test. join copies
+// n, which belongs to memberlist.
 func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*member, err error) {
 	node := *n
 	id, name, err := parseMetadata(node.Meta)
@@ -141,11 +143,13 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	old = r.all[node.Name]
 	r.seq++
 	m.seq = r.seq
-	// Memberlist accepts replayed messages, so the report that a dead process has returned may be false. Such a process
-	// must not displace a live one.
+	// Memberlist accepts replayed messages, so the report that a dead process has returned may be false. If a live
+	// entry has the same node ID or address, the returning process gets a negative seq, so that messages keep going to
+	// the live entry.
 	//
-	// The exception is a live entry with the same node ID and address that only a path check has revived. That entry
-	// may be this process's dead predecessor, which looked alive because this process answered the check.
+	// The exception is a live entry that has both the same node ID and the same address, and is alive only because a
+	// connectivity test revived it. That entry may belong to an earlier, dead process of the same node, and the
+	// returning process may have answered the test in its place.
 	rival := func(o *member) bool {
 		mayBePredecessor := o.revived && o.peer.Node == id && o.addr == m.addr
 		return o.overlaps(m) && !mayBePredecessor
@@ -257,7 +261,8 @@ func (r *roster) peers(now time.Time) []Peer {
 	return peers
 }
 
-// leave empties the roster, and returns the members that had not left.
+// leave empties the roster. It returns the members that were alive or reported dead, but not those that had said
+// goodbye.
 func (r *roster) leave() (known []*member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -106,8 +106,8 @@ func (m *Memberlist) sendMarked(to *member) {
 	m.counters.sent(len(m.marked) - 1)
 }
 
-// receive delivers a message that has bypassed memberlist. The message is unauthenticated, and the handler must
-// decrypt it.
+// receive passes a message to the handler. The message came straight from a socket, bypassing memberlist, so it is not
+// authenticated yet. The handler must decrypt it.
 func (m *Memberlist) receive(msg []byte) {
 	if !sendable(msg) {
 		m.counters.fail(errFrame)

@@ -39,7 +39,7 @@ const (
 
 	// answerBytes is the memory budget for responses on outgoing connections. They need a limit too, because anyone may
 	// be listening at a dialled address. A member with a 63-byte name takes under 300 bytes in a member list, so eight
-	// lists of 1,000 members use less than half of this budget.
+	// concurrent joins (maxTargets) in a cluster of 1,000 members use less than half of this budget.
 	answerBytes = 16 << 20
 
 	// packetBacklog is the number of packets that can wait for memberlist to process them.
@@ -53,8 +53,8 @@ const (
 	portTries = 10
 )
 
-// dataMark is the first byte of a datagram or connection that carries an application message. Memberlist's own
-// traffic starts with its label marker, 244.
+// dataMark is the first byte of a datagram or connection that carries an application message. It cannot be confused
+// with memberlist's own traffic, which starts with the byte 244.
 const dataMark = 'D'
 
 // dialer creates connections whose TCP segments are small enough for tunnels.
@@ -87,8 +87,8 @@ type transport struct {
 	running sync.WaitGroup
 }
 
-// newTransport opens the sockets. Once transport.start has been called, the callback named data receives the
-// application messages. The callback must not block or retain them.
+// newTransport opens the sockets. Once transport.start has been called, the callback named data receives each
+// application message that arrives as a datagram. The callback must not block or retain the message.
 func newTransport(
 	ctx context.Context, bind netip.AddrPort, loopbackOnly bool, streamBytes int64, log *slog.Logger,
 	data func(msg []byte),

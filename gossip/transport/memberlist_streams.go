@@ -10,8 +10,8 @@ const (
 	// maxLaneMessages limits the TCP queue (lane) of each member to about what a healthy member receives in a second.
 	// Further messages would only arrive late.
 	maxLaneMessages = 1024
-	// maxCoalescedBytes limits the bytes of queued messages that share one connection. Without sharing, each small
-	// message would need its own connection when UDP is blocked.
+	// maxCoalescedBytes limits the bytes of queued messages that share one connection. When UDP is blocked, small
+	// messages travel over TCP too, and each would otherwise need its own connection.
 	maxCoalescedBytes = 256 << 10
 	maxLaneBytes      = 8 << 20
 
@@ -30,7 +30,8 @@ type lane struct {
 }
 
 // streams sends messages over TCP. Each transfer needs a dial, and dialling an unreachable host takes seconds. Each
-// member therefore has its own lane with at most one worker, which exits when the lane is empty.
+// member therefore has its own queue (lane), so that it cannot delay the others. A lane has at most one worker, which
+// exits when the lane is empty.
 type streams struct {
 	ctx      context.Context // ctx ends when the transport halts.
 	send     func(to *member, msgs [][]byte) error

@@ -73,7 +73,7 @@ type NATS struct {
 
 	subsMu sync.Mutex // subsMu guards the two fields below.
 	subs   []*nats.Subscription
-	lost   uint64 // the highest count of dropped messages seen so far; see NATS.overrun
+	lost   uint64 // the number of incoming messages dropped because the handler was slow; see NATS.overrun
 
 	gate       gate
 	counters   counters
@@ -86,20 +86,20 @@ type NATS struct {
 	err     error // the result of Close
 	stop    context.CancelFunc
 	running sync.WaitGroup // waits for the goroutines that NewNATS starts
-	ended   sync.WaitGroup // waits for the goroutines of nats.go that call this package
+	ended   sync.WaitGroup // waits for the NATS client's goroutines that call this package
 }
 
 const (
 	maxPublications      = 4096 // the capacity of the outgoing queue
 	maxPublicationsBytes = 64 << 20
 
-	// These limits apply to messages waiting for the handler. Beyond them, nats.go drops messages.
+	// These limits apply to messages waiting for the handler. Beyond them, the NATS client drops messages.
 	maxPending      = 8192
 	maxPendingBytes = 64 << 20
 )
 
-// publication is an entry in the outgoing queue. An entry whose channel flushed is set carries no message. The
-// publishing goroutine closes that channel to signal that all earlier entries have been published.
+// publication is an entry in the outgoing queue. If the field flushed is not nil, the entry is a marker without a
+// message. The publishing goroutine closes that channel to signal that all earlier entries have been published.
 type publication struct {
 	subject string
 	msg     []byte
@@ -148,7 +148,8 @@ func (n *NATS) Send(to Node, msg []byte) bool {
 }
 
 func (n *NATS) enqueue(subject string, msg []byte) bool {
-	// Use the cached connection state, because nats.go holds its lock while it writes to a socket that may be full.
+	// Use the cached connection state, because asking the NATS client could block. The client holds its lock while it
+	// writes to a socket that may be full.
 	if n.closing.Load() || !sendable(msg) || !n.link.takes(len(msg)) {
 		n.counters.drop(1)
 		if n.link.up.Load() && len(msg) > 0 {
@@ -193,7 +194,7 @@ func (n *NATS) publishOne(p publication) {
 		return
 	}
 	n.counters.drop(1)
-	if !errors.Is(err, nats.ErrReconnectBufExceeded) { // The disconnection has already been counted.
+	if !errors.Is(err, nats.ErrReconnectBufExceeded) { // That error means "disconnected", which is already counted.
 		n.counters.fail(err)
 	}
 }

@@ -45,8 +45,8 @@ func (n *NATS) flush(ctx context.Context) error {
 	}
 }
 
-// halt disconnects, and waits for every goroutine that runs code of this package. A blocked write ends after the
-// flusher's timeout of two seconds.
+// halt disconnects, and waits for every goroutine that runs code of this package. A blocked write delays halt only
+// until the NATS client's write timeout of two seconds (nats.FlusherTimeout).
 func (n *NATS) halt() {
 	n.overrun()
 	n.gate.close()

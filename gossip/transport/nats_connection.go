@@ -16,7 +16,7 @@ import (
 	"rescind/internal/netpolicy"
 )
 
-// link caches the state of the connection to the NATS server, so that readers never wait for the lock of nats.go.
+// link caches the state of the connection to the NATS server, so that readers never wait for the NATS client's lock.
 type link struct {
 	mu         sync.Mutex // mu serializes calls of link.refresh, so that a stale reading cannot overwrite a newer one.
 	up         atomic.Bool
@@ -35,7 +35,7 @@ func (l *link) takes(size int) bool { return l.up.Load() && int64(size) <= l.max
 // the server registered this node's subscriptions.
 func (l *link) refresh(conn *nats.Conn) {
 	if conn.IsConnected() {
-		_ = conn.FlushTimeout(dialTimeout) // If the connection is lost again, nats.go reports that separately.
+		_ = conn.FlushTimeout(dialTimeout) // If the connection is lost again, the client reports that separately.
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,8 +55,8 @@ func (l *link) refresh(conn *nats.Conn) {
 // several heartbeats.
 const quietPeriod = 2 * time.Second
 
-// quiet reports whether this node would have heard from any other member by now. That requires a connection that has
-// been up for quietPeriod, and that the server has denied no subject.
+// quiet reports whether this node would have heard from any other member by now. That is so if the connection has been
+// up for quietPeriod and the server has not denied access to any subject.
 func (l *link) quiet() bool {
 	return l.up.Load() && !l.refused.Load() && time.Since(time.Unix(0, l.upSince.Load())) > quietPeriod
 }
@@ -76,16 +76,16 @@ func redialDelay(tries int) time.Duration {
 }
 
 func (n *NATS) options() []nats.Option {
-	// nats.go reports some failed handshakes twice: to the ErrorHandler, and then as a failed connection attempt. This
-	// variable remembers the first report, so that the second is skipped. It needs no lock, because nats.go calls all
-	// handlers from one goroutine.
+	// The NATS client reports some failed handshakes twice: to the ErrorHandler, and then as a failed connection
+	// attempt. This variable remembers the first report, so that the second is skipped. It needs no lock, because the
+	// client calls all handlers from one goroutine.
 	var reported error
 	options := []nats.Option{
 		nats.Name("rescind " + n.cfg.Name),
 		nats.NoEcho(),
 		nats.Timeout(dialTimeout),
-		// By default, nats.go gives up if the first connection fails, after two minutes of reconnecting, or after
-		// its credentials are refused twice.
+		// By default, the NATS client gives up if the first connection fails, after two minutes of reconnecting, or
+		// after its credentials are refused twice.
 		nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(),
 		nats.CustomReconnectDelay(redialDelay),
 		// Do not buffer while disconnected. The replication protocol fetches missed records more efficiently than a
@@ -115,8 +115,8 @@ func (n *NATS) options() []nats.Option {
 	return options
 }
 
-// withCredentials adds the credentials and TLS settings to options. The caller must bind a long-lived connection to the
-// returned identity.
+// withCredentials adds the credentials and TLS settings to options. For a connection that may reconnect, the caller
+// must pass the connection to Bind on the returned identity, so that a changed NKey file takes effect.
 func (n *NATS) withCredentials(options []nats.Option) ([]nats.Option, *natsconn.Identity) {
 	identity := n.cfg.Login.New()
 	options = append(options,
@@ -127,8 +127,8 @@ func (n *NATS) withCredentials(options []nats.Option) ([]nats.Option, *natsconn.
 	return options, identity
 }
 
-// connect creates the connection, which nats.go may establish later, and the subscriptions, which nats.go restores
-// after every reconnection.
+// connect creates the connection and the subscriptions. If the server is unreachable, the NATS client establishes the
+// connection later. The client also restores the subscriptions after every reconnection.
 func (n *NATS) connect() error {
 	n.ended.Add(1)
 	options, identity := n.withCredentials(n.options())
@@ -173,7 +173,7 @@ func (n *NATS) receive(msg []byte) {
 	n.gate.deliver(n.Name(), msg)
 }
 
-// linkChanged is called by nats.go when the connection is established or lost.
+// linkChanged is called by the NATS client when the connection is established or lost.
 func (n *NATS) linkChanged(conn *nats.Conn, err error) {
 	n.link.refresh(conn)
 	if n.closing.Load() {
@@ -209,7 +209,7 @@ func describeError(err error) string {
 	return natsconn.Redact(err.Error())
 }
 
-// problem is called by nats.go for asynchronous errors, such as a failed dial, a denied permission or a slow
+// problem is called by the NATS client for asynchronous errors, such as a failed dial, a denied permission or a slow
 // handler.
 func (n *NATS) problem(_ *nats.Conn, _ *nats.Subscription, err error) {
 	if n.closing.Load() {
@@ -267,8 +267,8 @@ func (n *NATS) credentialsInvalid(err error) {
 		"error", natsconn.Redact(err.Error()))
 }
 
-// overrun returns the number of messages that nats.go dropped because the handler was slow. It caches the number,
-// because a closed subscription does not report it.
+// overrun returns the number of incoming messages that the NATS client dropped because the handler was slow. It caches
+// the number, because a closed subscription does not report it.
 func (n *NATS) overrun() uint64 {
 	n.subsMu.Lock()
 	defer n.subsMu.Unlock()

@@ -14,10 +14,10 @@ import (
 	"rescind/internal/retry"
 )
 
-// A working NATS connection does not prove that messages arrive. A server may allow publishing but not subscribing,
-// or allow only some subjects, and it reports this at most once. The node therefore probes each subject with a
-// message to itself. It sends the probes over a second connection, because the main connection does not receive its
-// own messages.
+// A working NATS connection does not prove that messages arrive. A server may allow publishing but not subscribing, or
+// allow only some subjects, and it reports each denial at most once. The node therefore probes each subject with a
+// message to itself. It sends the probes over a second connection, because the main connection does not receive its own
+// messages.
 
 // probeMark is the first byte of a probe, which is a test message that a node sends to itself. The sender's node ID,
 // the probe's number and the index of the subject follow. Other members receive the probes on the broadcast subject,
@@ -143,9 +143,10 @@ func (n *NATS) probe(ctx context.Context) error {
 	return n.awaitProbes(ctx, number, subjects)
 }
 
-// probeByRefusals is a weaker self-test, used when the server refuses the second connection that the normal test needs,
-// for example at max_connections. The main connection may still work, so this test fails only if the server denies a
-// subject.
+// probeByRefusals is a weaker test of the NATS subjects than probe. It is the fallback when the server refuses the
+// second connection that probe needs, for example at max_connections. It publishes on the main connection, which does
+// not receive its own messages, so it cannot verify delivery. It fails only if publishing fails or the server has
+// denied access to a subject.
 func (n *NATS) probeByRefusals(subjects [numProbes]string) error {
 	if err := n.publishProbes(n.conn, n.probes.last.Add(1), subjects); err != nil {
 		return err

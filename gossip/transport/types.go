@@ -45,7 +45,7 @@ const (
 
 // Peer is another member as a transport sees it.
 type Peer struct {
-	Node    Node   // 0 if the member's metadata has an unknown version
+	Node    Node   // 0 if this node cannot parse the metadata in which the member announces its ID
 	Name    string // the display name, which need not be unique
 	Address string // host:port
 	State   PeerState
@@ -55,10 +55,10 @@ type Peer struct {
 // Status is a snapshot of a transport's condition. Counters start at 0 when the transport is created. They count a
 // message once for each destination, and a NATS broadcast has one destination.
 //
-// Only the field Alone proves that there are no other members. For NATS, Alone means that the connection and its
-// subscriptions have worked for two seconds and no message has ever arrived. For Memberlist, it means that there are no
-// seed addresses, or that every seed turned out to be this node. A seed that refuses the connection, does not respond
-// or has another key keeps Alone false.
+// Only the field Alone proves that there are no other members; Members is also 0 when they are merely unreachable. For
+// NATS, Alone means that the connection and its subscriptions have worked for two seconds and no message has ever
+// arrived. For Memberlist, it means that there are no seed addresses, or that every seed turned out to be this node. A
+// seed that refuses the connection, does not respond or has another key keeps Alone false.
 type Status struct {
 	Name       string // "gossip" or "nats"
 	Connected  bool   // The transport reaches another member, or is subscribed at a NATS server.
@@ -67,15 +67,15 @@ type Status struct {
 	Members    int    // the number of other live members; always 0 for NATS
 	Advertised string // the address that this node advertises to other members; empty for NATS
 	Unreached  string // why other members cannot reach the advertised address; empty if no problem is known
-	Paths      []Path // connectivity to each live member; the caller fills it from Memberlist.Paths
+	Paths      []Path // connectivity to each live member; empty until the caller copies in Memberlist.Paths
 	Largest    int    // the current size limit of a message in bytes; 0 while disconnected
-	Regional   bool   // By design, this transport reaches only some of the members.
+	Regional   bool   // Some members are meant to be reachable only through another transport.
 	Refusal    string // why authentication with the server fails; empty if no problem is known
 
 	Sent, SentBytes         uint64 // messages passed to the network
 	Received, ReceivedBytes uint64 // messages passed to the handler
 	Dropped                 uint64 // messages not sent: queue full, too large, disconnected, failed or closed
-	TooLarge                uint64 // the dropped messages that exceeded Largest
+	TooLarge                uint64 // the dropped messages that exceeded Largest; always 0 for Memberlist
 	Overrun                 uint64 // incoming messages lost because the handler was too slow
 	Refused                 uint64 // connections refused by a resource limit; always 0 for NATS
 	Errors                  uint64 // failed sends, joins and connections, and malformed messages
@@ -83,7 +83,7 @@ type Status struct {
 	LoginsRefused           uint64 // connections that failed authentication; always 0 for Memberlist
 
 	// Foreign counts the messages that were encrypted with an unknown key. The NATS transport does not inspect
-	// messages, so for NATS the code that decrypts them must count these.
+	// messages, so it leaves Foreign at 0, and the caller must count the messages that it fails to decrypt.
 	Foreign   uint64
 	ForeignAt time.Time // when the latest message with an unknown key arrived, or zero
 
@@ -113,8 +113,8 @@ func checkMembership(cluster, name string, handler Handler) error {
 	return nil
 }
 
-// gate stops calls to the handler once the transport is closed. It is needed because memberlist and nats.go both
-// have goroutines that briefly outlive their shutdown.
+// gate stops calls to the handler once the transport is closed. It is needed because memberlist and the NATS client
+// both have goroutines that briefly outlive their shutdown.
 type gate struct {
 	handler  Handler
 	counters *counters

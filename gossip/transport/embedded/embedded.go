@@ -31,7 +31,7 @@ type Config struct {
 	AllowRemote bool
 
 	// StoreDir, if not empty, enables JetStream and is the directory for its streams. The server syncs every write
-	// before acknowledging it, and signals this to clients through its server name.
+	// before acknowledging it, and takes the name natsconn.SyncingServer so that clients can tell.
 	StoreDir string
 
 	// Logger receives the server's notices at debug level, and its warnings at a limited rate. nil means
@@ -39,7 +39,8 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// At is the host:port of an embedded server that a node starts and stops itself. Assign it to cluster.NATS.Embed.
+// At is the host:port on which an embedded server should listen. Assign it to cluster.NATS.Embed, and the node starts
+// and stops the server.
 type At string
 
 // Addr returns the host:port.
