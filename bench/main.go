@@ -6,9 +6,8 @@
 //
 // Every command takes --out report.html for a page and --json FILE for figures.
 //
-// The commands live in the packages check, compare, faults, node, propagation and simulate below internal. They share
-// fixture, which starts clusters and servers, measure, which generates load and times it, and report, which writes
-// the results.
+// The commands live in the packages check, compare, faults, node and propagation below internal. They share fixture,
+// which starts clusters and servers, measure, which generates load and times it, and report, which writes the results.
 //
 // # Method
 //
@@ -65,35 +64,42 @@ const (
 func commands() []command {
 	return []command{
 		{"propagation", propagation.RunPropagation, always,
-			"the window from Revoke called on one node to refused on every other"},
+			"delay from a revocation on one member until all other members refuse the token"},
+		{"fleet", compare.Fleet, inFull,
+			"delay, CPU time and losses of a logout across many API nodes, compared with Redis and NATS"},
 		{"regions", propagation.RunRegions, inFull,
-			"the window between regions, what the link carries, and what a cut does"},
-		{"compare", compare.Run, always, "ways to refuse logged-out tokens: Redis, PostgreSQL, introspection, ours"},
-		{"load", faults.RunLoad, always, "an API under load, every answer held against what must be true"},
+			"propagation delay and traffic between regions, and the effect of a broken link"},
+		{"compare", compare.Run, always,
+			"token checks with Rescind, compared with Redis, PostgreSQL and introspection"},
+		{"load", faults.RunLoad, always, "an API under load, with every response checked for correctness"},
 		{"faults", faults.RunFaults, always,
-			"what nodes claim of their staleness over what is true, while things go wrong"},
-		{"check", check.RunCheck, always, "the cost of one check, beside what one would use instead"},
-		{"memory", check.RunMemory, always, "what a set takes, and gives back"},
+			"the staleness that nodes report during failures, compared with their actual lag"},
+		{"check", check.RunCheck, always, "cost of one revocation lookup, compared with other data structures"},
+		{"memory", check.RunMemory, always, "memory that the revocation list uses, and releases after expiry"},
 		{"verify", check.RunVerify, always,
-			"the cost of verifying a token, beside golang-jwt alone and empty handlers"},
-		{"simulate", faults.RunSimulate, always, "the promises on bad days, and up to 10,000 nodes, in virtual time"},
-		{"consume", node.RunConsume, inFull, "one-time tokens: how often one is used twice, and the price of never"},
+			"cost of verifying a token, compared with golang-jwt alone and with empty handlers"},
+		{"simulate", faults.RunSimulate, always,
+			"the guarantees under simulated faults, and simulated clusters of up to 10,000 nodes"},
+		{"consume", node.RunConsume, inFull,
+			"how often a one-time token is accepted twice, and the cost of preventing that"},
 		{"follow", propagation.RunFollow, inFull,
-			"how soon followers know what is revoked, and are ready, beside bare TCP"},
-		{"start", node.RunStart, inFull,
-			"how soon a node with millions of revocations is ready, from its disk or a peer"},
-		{"durable", node.RunDurable, inFull, "durable acknowledgements, beside raw group commit, Pebble and JetStream"},
-		{"growth", node.RunGrowth, inFull, "what a member costs among 3 to 40, and checks beside 20,000 revocations/s"},
+			"propagation delay and startup time of followers, compared with plain TCP"},
+		{"start", node.RunStart, inFull, "startup time of a node with millions of revocations, from disk or a peer"},
+		{"durable", node.RunDurable, inFull,
+			"speed of durable writes, compared with raw group commit, Pebble and JetStream"},
+		{"growth", node.RunGrowth, inFull,
+			"cost per member in clusters of 3 to 40, and check latency during 20,000 revocations a second"},
 		{"sessions", compare.Sessions, inFull,
-			"logins, refreshes and logouts, beside the same on PostgreSQL and Redis"},
-		{"front", compare.Front, never, "/v1/check by HTTP, beside nginx alone and golang-jwt with Redis"},
-		{"all", runAll, never, "one page of everything; --quick takes less than five minutes"},
-		{"page", runPage, never, "one page from the --json files of several runs"},
-		{"diff", runDiff, never, "what got better or worse between two --json files, beyond the noise"},
-		{"followers", propagation.RunFollow, never, "another name of follow"},
+			"logins, refreshes and logouts, compared with sessions in PostgreSQL and Redis"},
+		{"front", compare.Front, never, "/v1/check over HTTP, compared with nginx alone and golang-jwt with Redis"},
+		{"all", runAll, never, "run every benchmark except front; --quick runs the main ones within five minutes"},
+		{"page", runPage, never, "combine the --json files of several runs into one HTML page"},
+		{"diff", runDiff, never, "list the significant changes between two --json files"},
+		{"followers", propagation.RunFollow, never, "an alias of follow"},
 		{"follow-other", propagation.RunFollowHelper, never, ""},
 		{"start-node", node.RunStartNode, never, ""},
 		{"faults-nats", fixture.RunNATS, never, ""},
+		{"fleet-nats", compare.ServeJetStream, never, ""},
 		{"front-ours", compare.ServeFront, never, ""},
 		{"front-rival", compare.ServeFront, never, ""},
 	}

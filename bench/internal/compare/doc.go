@@ -3,6 +3,8 @@
 //
 //   - bench compare ([Run]) compares ways to refuse logged-out tokens: speed, correctness, and behaviour while the
 //     store is down. It begins with the cost of a check by the number of active tokens.
+//   - bench fleet ([Fleet]) follows a logout from one API node through the servers to all other API nodes, for Rescind,
+//     Redis and NATS. It also counts what each system loses when a server or a connection fails.
 //   - bench sessions ([Sessions]) compares logins, refreshes and logouts with sessions in PostgreSQL and Redis.
 //   - bench front ([Front]) compares /v1/check over HTTP with nginx, and with golang-jwt and Redis.
 package compare

@@ -19,8 +19,13 @@ import (
 // not be lost: the append-only file, synced every second, and snapshots.
 var redisConfig = []string{"--appendonly", "yes", "--appendfsync", "everysec", "--save", "3600 1 300 100 60 10000"}
 
-// newRedis starts a Redis.
+// newRedis starts a Redis with redisConfig.
 func newRedis(ctx context.Context, f *fixture.Fixture) (*fixture.Service, error) {
+	return newRedisWith(ctx, f, redisConfig)
+}
+
+// newRedisWith starts a Redis with the given arguments.
+func newRedisWith(ctx context.Context, f *fixture.Fixture, config []string) (*fixture.Service, error) {
 	redis.SetLogger(silent{})
 	program, err := proc.Find(ctx, "redis-server", "redis-server")
 	if err != nil {
@@ -30,7 +35,8 @@ func newRedis(ctx context.Context, f *fixture.Fixture) (*fixture.Service, error)
 		Name: "Redis",
 		Command: func(addr string) *exec.Cmd {
 			host, port, _ := strings.Cut(addr, ":")
-			return exec.Command(program, append(redisConfig, "--bind", host, "--port", port, "--dir", f.Dir)...)
+			place := []string{"--bind", host, "--port", port, "--dir", f.Dir}
+			return exec.Command(program, slices.Concat(config, place)...)
 		},
 		Ready: func(ctx context.Context, addr string) bool { return newRedisClient(f, addr).Ping(ctx).Err() == nil },
 	})

@@ -1,0 +1,170 @@
+package compare
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"time"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+)
+
+// delayTimeout limits a call, and the wait for its arrival at the last node. A logout that takes longer counts at this
+// value.
+const delayTimeout = 3 * time.Second
+
+// logoutCall is the record of one logout.
+type logoutCall struct {
+	id            string
+	due, returned time.Time
+	err           error
+}
+
+// makeLogouts logs the tokens out on schedule. The nodes take turns, and each call may take up to timeout.
+func makeLogouts(
+	ctx context.Context, nodes []apiNode, ids []string, rate int, timeout time.Duration,
+) ([]logoutCall, error) {
+	calls := make([]logoutCall, len(ids))
+	_, err := measure.OpenLoop(ctx, rate, len(ids), func(i int, due time.Time) {
+		ctx, cancel := context.WithDeadline(ctx, due.Add(timeout))
+		defer cancel()
+		err := nodes[i%len(nodes)].logout(ctx, ids[i])
+		calls[i] = logoutCall{id: ids[i], due: due, returned: time.Now(), err: err}
+	})
+	return calls, err
+}
+
+// waitFor polls until ok returns true, the limit has passed or ctx ends. It returns the last result of ok.
+func waitFor(ctx context.Context, limit time.Duration, ok func() bool) bool {
+	for end := time.Now().Add(limit); !ok(); measure.Sleep(ctx, 5*time.Millisecond) {
+		if ctx.Err() != nil || time.Now().After(end) {
+			return false
+		}
+	}
+	return true
+}
+
+// measureDelays runs the rounds. Each turn starts its servers and nodes anew, so that no idle system uses CPU time
+// during the turn of another. The order of the systems rotates from round to round.
+func (b *fleetBench) measureDelays(ctx context.Context) error {
+	var steps report.Steps
+	for round := range b.rounds {
+		for _, nodes := range b.nodes {
+			for turn := range b.selected {
+				s := b.selected[(round+turn)%len(b.selected)]
+				steps.Add(fmt.Sprintf("round %d of %d: %s, %d nodes", round+1, b.rounds, s.name, nodes), func() error {
+					return fixture.With("", func(f *fixture.Fixture) error { return b.takeTurn(ctx, f, s, nodes) })
+				})
+			}
+		}
+	}
+	return steps.Run(ctx)
+}
+
+// takeTurn measures one system with n nodes at each rate. The nodes are spread evenly over the servers.
+func (b *fleetBench) takeTurn(ctx context.Context, f *fixture.Fixture, s fleetSystem, n int) error {
+	servers, err := s.start(ctx, f)
+	if err != nil {
+		return err
+	}
+	nodes, err := servers.connectAll(ctx, n, func(i int) []string {
+		return []string{servers.addrs[i%len(servers.addrs)]}
+	})
+	if err != nil {
+		return err
+	}
+	load := &fleetLoad{nodes: nodes}
+	for _, rate := range b.rates {
+		if _, err := load.deliver(ctx, b.newIDs(rate, b.duration/5), rate); err != nil {
+			return err
+		}
+		if err := b.measureWindow(ctx, servers, load, rate, delayPrefix(s.key, n, rate)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fleetLoad makes logouts at a set of nodes.
+type fleetLoad struct {
+	nodes []apiNode
+	made  int // the number of logouts so far
+}
+
+// deliver makes the logouts, and waits up to delayTimeout until every node holds all logouts so far.
+func (l *fleetLoad) deliver(ctx context.Context, ids []string, rate int) ([]logoutCall, error) {
+	calls, err := makeLogouts(ctx, l.nodes, ids, rate, delayTimeout)
+	l.made += len(ids)
+	behind := l.nodes
+	waitFor(ctx, delayTimeout, func() bool {
+		for len(behind) > 0 && behind[0].held() >= l.made {
+			behind = behind[1:]
+		}
+		return len(behind) == 0
+	})
+	return calls, err
+}
+
+// measureWindow records one round of the figures whose names begin with prefix. CPU time counts from the first call
+// until the last node holds the last logout.
+func (b *fleetBench) measureWindow(
+	ctx context.Context, servers *fleetServers, load *fleetLoad, rate int, prefix string,
+) error {
+	ids := b.newIDs(rate, b.duration)
+	runtime.GC() // no system pays for another's garbage
+	serversBefore := servers.cpu()
+	nodesBefore := measure.CPUTime()
+	calls, err := load.deliver(ctx, ids, rate)
+	nodesUsed := measure.CPUTime() - nodesBefore
+	serversUsed := servers.cpu() - serversBefore
+	if err != nil {
+		return err
+	}
+	arrivals := make([][]time.Time, len(load.nodes))
+	for i, node := range load.nodes {
+		arrivals[i] = node.arrivals(ctx, ids)
+	}
+	d := delaysOf(calls, arrivals, delayTimeout)
+	b.r.Sample(prefix+"p50_ms", report.Quantile(d.lastNode, 0.5))
+	b.r.Sample(prefix+"p99_ms", report.Quantile(d.lastNode, 0.99))
+	b.r.Sample(prefix+"acknowledged.p50_ms", report.Quantile(d.acknowledged, 0.5))
+	if nodesUsed > 0 { // the system reports CPU time
+		b.r.Sample(prefix+"servers.cpu_ms", measure.Millis(serversUsed)/float64(len(calls)))
+		b.r.Sample(prefix+"nodes.cpu_ms", measure.Millis(nodesUsed)/float64(len(calls)))
+	}
+	b.r.Figures[prefix+"late_or_failed"] += float64(d.lateOrFailed)
+	return nil
+}
+
+// logoutDelays holds the delays of a window's logouts in milliseconds, counted from the time when each call was due.
+type logoutDelays struct {
+	lastNode     []float64
+	acknowledged []float64
+	lateOrFailed int // logouts of which either delay counts at the timeout
+}
+
+// delaysOf evaluates a window. arrivals[node][i] is when call i arrived at a node, or zero if it never did.
+func delaysOf(calls []logoutCall, arrivals [][]time.Time, timeout time.Duration) (d logoutDelays) {
+	for i, call := range calls {
+		var lastNode time.Duration
+		for _, times := range arrivals {
+			if times[i].IsZero() {
+				lastNode = timeout
+				break
+			}
+			lastNode = min(max(lastNode, times[i].Sub(call.due)), timeout)
+		}
+		acknowledged := min(call.returned.Sub(call.due), timeout)
+		if call.err != nil {
+			acknowledged = timeout
+		}
+		if max(lastNode, acknowledged) == timeout {
+			d.lateOrFailed++
+		}
+		d.lastNode = append(d.lastNode, measure.Millis(lastNode))
+		d.acknowledged = append(d.acknowledged, measure.Millis(acknowledged))
+	}
+	return d
+}

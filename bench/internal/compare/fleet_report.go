@@ -1,0 +1,106 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+
+	"rescind/bench/internal/report"
+)
+
+// delayColumns are the figures of a window that have rounds and ratios.
+var delayColumns = []report.Label{
+	{"last node p50", "p50_ms"}, {"p99", "p99_ms"}, {"acknowledged p50", "acknowledged.p50_ms"},
+	{"server CPU", "servers.cpu_ms"}, {"API nodes' CPU", "nodes.cpu_ms"},
+}
+
+func delayPrefix(system string, nodes, rate int) string {
+	return fmt.Sprintf("fleet.%s.n%d.r%d.", system, nodes, rate)
+}
+
+func lossPrefix(system string, fault fleetFault) string {
+	return "fleet." + system + "." + fault.key + "."
+}
+
+// showDelays adds the delays and CPU times, and Rescind's ratios to the other systems.
+func (b *fleetBench) showDelays() {
+	delays := report.Grid{
+		Title: "Delay and CPU time for each logout, in ms", Prefix: "*",
+		Columns: slices.Concat(delayColumns, []report.Label{{"late or failed", "late_or_failed"}}),
+		Caption: fmt.Sprintf("Delays count from the time when a call was due. A logout that fails or takes longer than "+
+			"%v counts at that value; the last column is the number of those in all rounds. CPU time "+
+			"is the sum over all servers or all API nodes, and the latter includes the load "+
+			"generator. Servers and API nodes share this machine's processors and disk, so a system "+
+			"that needs more CPU time than the machine has shows a queue rather than its usual delay.",
+			delayTimeout),
+	}
+	ratios := report.Grid{
+		Title:   "Rescind divided by each alternative",
+		Caption: "Each ratio is taken within a round. Below 1, Rescind is faster or uses less CPU time.",
+	}
+	for _, column := range delayColumns {
+		ratios.Columns = append(ratios.Columns, report.Label{column[0], "*" + column[1]})
+	}
+	for _, nodes := range b.nodes {
+		for _, rate := range b.rates {
+			for _, s := range b.selected {
+				load := fmt.Sprintf("%d nodes, %s/s: ", nodes, report.Number(float64(rate)))
+				delays.Row(load+s.name, delayPrefix(s.key, nodes, rate))
+				if s.key != rescindKey {
+					ratios.Row(load+"to "+s.name, b.recordRatios(s.key, nodes, rate))
+				}
+			}
+		}
+	}
+	b.r.Grid(delays)
+	if len(b.selected) > 1 && b.selected[0].key == rescindKey {
+		b.r.Grid(ratios)
+	}
+}
+
+// recordRatios divides Rescind's figures by those of another system, and returns the prefix of the ratios.
+func (b *fleetBench) recordRatios(other string, nodes, rate int) string {
+	ours, theirs := delayPrefix(rescindKey, nodes, rate), delayPrefix(other, nodes, rate)
+	prefix := ours + "ratio." + other + "."
+	for _, column := range delayColumns {
+		b.r.Ratio(prefix+column[1], ours+column[1], theirs+column[1], report.Lower)
+	}
+	return prefix
+}
+
+// showLosses adds the results of the faults.
+func (b *fleetBench) showLosses() {
+	losses := report.Grid{
+		Title:  fmt.Sprintf("Logouts during a failure of %v, with %d nodes", b.outage, b.nodes[0]),
+		Prefix: "*",
+		Columns: []report.Label{
+			{"calls", "calls"}, {"acknowledged but lost", "lost"}, {"calls failed", "failed"},
+			{"of those, delivered", "failed_but_delivered"},
+		},
+		Caption: fmt.Sprintf("A logout is lost if some node still accepts its token after recovery. A call fails if it "+
+			"returns an error; its deadline is %v, and only the client library retries it. A failed "+
+			"call is delivered if every node refuses its token after recovery. Calls end %v after the "+
+			"outage, so a slower recovery would fail more calls than the table shows. A server is "+
+			"killed with SIGKILL and restarted on the same data, which tests a crash of the process "+
+			"but not a power failure. A cut closes the node's connections and refuses new ones. Each "+
+			"row is one trial.",
+			b.outage/2, b.outage*3/4),
+	}
+	for _, s := range b.selected {
+		for _, fault := range s.faults {
+			losses.Row(s.name+": "+fault.name, lossPrefix(s.key, fault))
+		}
+	}
+	b.r.Grid(losses)
+	for _, s := range b.selected {
+		if s.remedy != "" {
+			b.r.Note(s.remedy)
+		}
+	}
+}
+
+func (b *fleetBench) showSetups() {
+	b.r.Heading("Setup")
+	for _, s := range b.selected {
+		b.r.Notef("%s: %s.", s.name, s.setup)
+	}
+}

@@ -1,0 +1,127 @@
+package compare
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"rescind/bench/internal/fixture"
+	"rescind/internal/testing/proc"
+)
+
+// fleetSystem is one way to deliver logouts to API nodes.
+type fleetSystem struct {
+	key, name string // in figures and flags; in tables
+	setup     string // how the system is configured
+	remedy    string // what a team could add to lose less
+	faults    []fleetFault
+
+	// prepare finds or builds the server's program. It returns a *proc.Missing if there is none.
+	prepare func(ctx context.Context) error
+
+	// start starts the servers with empty data directories. They stop with f.
+	start func(ctx context.Context, f *fixture.Fixture) (*fleetServers, error)
+}
+
+// fleetServers are the running servers of a system.
+type fleetServers struct {
+	services []*fixture.Service
+	addrs    []string // where API nodes connect, in the order of services
+
+	// connect starts an API node that may use any of addrs. It returns when the node receives logouts. The node stops
+	// before the servers do.
+	connect func(ctx context.Context, addrs []string) (apiNode, error)
+
+	// leader returns the index of the server that orders all writes. It is nil if the system has no such server.
+	leader func(ctx context.Context) (int, error)
+}
+
+// cpu returns the CPU time that the servers have used, or 0 if the system does not report it.
+func (s *fleetServers) cpu() time.Duration {
+	var ids []int
+	for _, service := range s.services {
+		ids = append(ids, service.ID())
+	}
+	used, _ := proc.CPU(ids...)
+	return used
+}
+
+// connectAll starts n API nodes. addrs returns the addresses that node i may use.
+func (s *fleetServers) connectAll(ctx context.Context, n int, addrs func(i int) []string) ([]apiNode, error) {
+	nodes := make([]apiNode, n)
+	for i := range nodes {
+		var err error
+		if nodes[i], err = s.connect(ctx, addrs(i)); err != nil {
+			return nil, fmt.Errorf("connect API node %d: %w", i, err)
+		}
+	}
+	return nodes, nil
+}
+
+// apiNode is an API server that checks tokens in its own memory. It is safe for concurrent use.
+type apiNode interface {
+	// logout revokes a token. It returns nil once the servers have acknowledged that the revocation is on disk.
+	logout(ctx context.Context, id string) error
+
+	// refuses reports whether the node refuses the token now.
+	refuses(id string) bool
+
+	// held returns the number of tokens that the node refuses.
+	held() int
+
+	// arrivals returns when the node began to refuse each token. The time is zero for a token that has not arrived.
+	arrivals(ctx context.Context, ids []string) []time.Time
+
+	// server returns the address to which the node is connected.
+	server() string
+}
+
+// arrivalMap is the denylist in an API node of Redis or NATS. The zero value is empty.
+type arrivalMap struct {
+	mu    sync.RWMutex // guards since
+	since map[string]time.Time
+}
+
+func (m *arrivalMap) add(id string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.since == nil {
+		m.since = map[string]time.Time{}
+	}
+	if _, known := m.since[id]; !known {
+		m.since[id] = time.Now()
+	}
+}
+
+func (m *arrivalMap) refuses(id string) bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	_, known := m.since[id]
+	return known
+}
+
+func (m *arrivalMap) held() int {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return len(m.since)
+}
+
+func (m *arrivalMap) arrivals(_ context.Context, ids []string) []time.Time {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	times := make([]time.Time, len(ids))
+	for i, id := range ids {
+		times[i] = m.since[id]
+	}
+	return times
+}
+
+// freeAddrs returns n unused loopback addresses.
+func freeAddrs(n int) (addrs []string, err error) {
+	addrs = make([]string, n)
+	for i := 0; i < n && err == nil; i++ {
+		addrs[i], err = proc.FreeAddr()
+	}
+	return addrs, err
+}
