@@ -6,55 +6,60 @@ import (
 	"rescind/gossip/internal/wire"
 )
 
-// A Heartbeat or a Leave is signed, so it is a direct statement of its origin even if another node relays it. An entry
-// about a third node in a version vector is an indirect report. Indirect reports make sure that no stream is
-// overlooked. A faulty or malicious member can forge them, so their effect is limited:
+// A node learns about a peer in two ways. A Heartbeat or a Leave is signed, so it is the peer's own statement, even if
+// another node relays it. An entry about the peer in another node's version vector is only an indirect report. Indirect
+// reports let a node discover records of peers that it cannot reach. A faulty or malicious member can forge such
+// reports, so their effect is limited:
 //
 //   - A report never stops a node, and never makes a member leave. While a peer is directly reachable, a report cannot
 //     change its epoch. No report extends a stream by more than maxLead records.
-//   - An epoch that is known only from reports is retracted if its origin contradicts it. The contradiction must echo a
-//     heartbeat that this node sent after it learned of the epoch.
-//   - A peer becomes a member by echoing this node. A peer that another member vouches for is a member while it is
-//     directly reachable. Invented origins therefore change no staleness bound, and they are dropped after a while.
+//   - If a peer's epoch is known only from reports, the peer can refute it by sending a heartbeat with a lower epoch.
+//     To prove that it is newer than the reports, that heartbeat must echo one that this node sent after them.
+//   - A report alone never makes a peer a member. The peer must echo (confirm) a heartbeat of this node, or be directly
+//     reachable while another member counts it as a member. A node that exists only in forged reports therefore
+//     affects no staleness bound, and is dropped after a while.
 
 // Limits on what other nodes can make this node remember and send.
 const (
 	maxLead = 1 << 20 // how far a claimed sequence number may exceed the stream's known length
 
-	// forgetUnheard is how long an origin is kept if nothing confirms that it exists.
+	// forgetUnheard is how long this node remembers a reported peer if nothing confirms that the peer exists.
 	forgetUnheard = 10 * time.Second
 
-	// maxEpochLead is how far an epoch number may exceed the wall clock's Unix time in milliseconds. The value equals 139
-	// years. Messages with higher epochs are refused.
+	// maxEpochLead is how far an epoch number may exceed the wall clock's Unix time in milliseconds. The value equals
+	// 139 years. Messages with higher epochs are refused.
 	//
-	// A node that sees a message with its own origin and a later epoch has to restart with a still higher epoch. The cap
-	// ensures that such an epoch always exists.
+	// The cap keeps epoch numbers from running out. A node that sees its own origin with a later epoch has to restart
+	// with a still higher epoch, which would be impossible after a message with the largest uint64.
 	maxEpochLead = 1 << 42
 )
 
 // Refused counts claims that were rejected as impossible or unauthenticated.
 type Refused struct {
-	// Epochs counts false epochs, of which there are two kinds. In the first kind, a member reported an epoch for another
-	// node, and the other node then disproved the report. In the second kind, the epoch is impossibly far ahead of the
-	// wall clock.
+	// Epochs counts false epochs, of which there are two kinds. In the first kind, a member reported an epoch for
+	// another node, and the other node then disproved the report. In the second kind, the epoch is impossibly far ahead
+	// of the wall clock.
 	Epochs uint64
 
-	// Numbers counts sequence numbers that their origin did not assign, or cannot have reached.
+	// Numbers counts messages and reports with false sequence numbers. Either a number is implausibly far beyond the
+	// known end of the stream, or a batch lacks the MAC that proves who assigned its numbers.
 	Numbers uint64
 
-	// Newcomers counts reports of unknown nodes that were ignored because the reporting member had already introduced too
-	// many nodes.
+	// Newcomers counts reports of unknown nodes that were ignored because the reporting member had already introduced
+	// too many nodes.
 	Newcomers uint64
 
-	// Acks counts acknowledgements and replies with a wrong MAC, and public keys that collide with a known origin.
+	// Acks counts acknowledgements and replies with a wrong MAC. It also counts signed messages whose public key
+	// differs from the key that their sender used before.
 	Acks uint64
 }
 
 // Refused returns the counts since the Core was created.
 func (c *Core) Refused() Refused { return c.refused }
 
-// applyIndirectReport processes v, which the member reporter has sent about a third node. Such reports let this node
-// notice that it lacks some of the third node's records, even if the third node is permanently unreachable.
+// applyIndirectReport processes v, an entry about a third node in the version vector of the peer reporter. Such entries
+// let this node notice that it lacks some of the third node's records, even if the third node is permanently
+// unreachable.
 func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v VectorEntry) {
 	if v.At.Epoch == 0 {
 		return
@@ -83,8 +88,8 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 	}
 }
 
-// introduce adds a peer for the unknown node that the member reporter describes in v. It returns nil if the caller
-// should ignore the report.
+// introduce adds a node to the peer table when this node first learns of it from v, an entry in reporter's version
+// vector. It returns the new peer, or nil if the caller should ignore the entry.
 func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry) *peer {
 	if h.peers.isOver(v.Origin, v.At) || h.ignores(now, v) {
 		return nil
@@ -109,7 +114,8 @@ func (h *heartbeater) ignores(now time.Duration, v VectorEntry) bool {
 	return v.Age != wire.AgeUnknown && v.Age > h.core.cfg.ForgetAfter && h.peers.isUnlistedFull(now)
 }
 
-// aged returns v with its age increased by the time that the message may have been under way.
+// aged returns v with the duration by added to v.Age. The caller passes the estimated delay of the message that carried
+// v, so that a late message does not make v's origin look recently alive.
 func aged(v VectorEntry, by time.Duration) VectorEntry {
 	switch {
 	case by == 0:
@@ -142,8 +148,8 @@ func (h *heartbeater) acceptEpoch(now time.Duration, p *peer, m Message) bool {
 	return current
 }
 
-// retractEpoch discards the epoch that other members reported for p, because p has proven that it is in the given,
-// lower epoch. Watermarks that do not go beyond that lower epoch are kept.
+// retractEpoch undoes a false report about peer p. Other members reported a higher epoch for p, but p has proven that
+// it is still in the given epoch. The watermarks that the false report may have raised are discarded.
 func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 	h.core.refused.Epochs++
 	if p.watermarks.retract(epoch) {
@@ -153,12 +159,15 @@ func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 	h.core.repair.cancel(p)
 }
 
-// answers returns the Answer entries for the next heartbeat. An Answer confirms a heartbeat of a peer whose epoch is
-// disputed: the peer states a lower epoch than other members report for it. The peer's next heartbeat then settles the
-// dispute. Without Answers, two peers with falsely reported epochs would each wait for the other's confirmation. If
-// there are too many disputes for one heartbeat, the rest are answered later.
+// answers returns the Answer entries for the next heartbeat. An Answer echoes (confirms) a heartbeat of a peer whose
+// epoch is disputed, which means that the peer states a lower epoch than other members report for it.
 //
-// The result also names this node's former origin, see dynamicMembership.retireFormer.
+// A node settles a dispute only when the disputed peer echoes one of the node's heartbeats. The ordinary echo, in the
+// version vector, is unavailable for a disputed peer. So without Answers, two nodes that dispute each other's epochs
+// would wait for each other forever. Disputes that do not fit in one heartbeat are answered later.
+//
+// If this node had a different origin under Rescind's first release, the result also names that origin, so that peers
+// stop waiting for it. See dynamicMembership.retireFormer.
 func (h *heartbeater) answers() []Answer {
 	answers := formerOrigin(&h.core.cfg)
 	for _, p := range h.peers.all() {
@@ -171,10 +180,10 @@ func (h *heartbeater) answers() []Answer {
 	return answers
 }
 
-// remind handles a heartbeat whose sender has used a higher epoch before. This happens if the sender was restored from
-// an old copy and the sender's clock is behind. remind replies with a message that the sender itself signed in the
-// higher epoch. On receiving that message, the sender restarts with an epoch above both. Every node ignores the sender
-// until that restart.
+// remind tells the sender of heartbeat m that its epoch is outdated, because the sender has used a higher epoch before.
+// This happens if the sender was restored from an old copy and its clock is behind. As proof, remind sends back a
+// message that the sender itself signed in the higher epoch. The sender then restarts with a still higher epoch. Until
+// that restart, the nodes that know the higher epoch ignore the sender.
 func (h *heartbeater) remind(now time.Duration, m Message) {
 	kept, _ := h.peers.tombstoneOf(m.From)
 	signed := kept.leave
@@ -192,9 +201,11 @@ func (h *heartbeater) remind(now time.Duration, m Message) {
 	}
 }
 
-// isFromEndedStream reports whether m comes from a process run that has left the cluster. It returns false if m proves
-// that the process is in fact still running. m proves this if two conditions hold: this node knows of the departure
-// only from other members' reports, and m confirms a recent heartbeat of this node.
+// isFromEndedStream reports whether m is a late or replayed message from a process that has since left the cluster.
+//
+// If this node lacks the sender's signed Leave, other members may have reported the departure falsely. In that case the
+// result is false if m echoes a recent heartbeat of this node, because the echo proves that the sender is still
+// running.
 func (h *heartbeater) isFromEndedStream(m Message) bool {
 	if !h.peers.isOver(m.From, Position{Epoch: m.Epoch}) {
 		return false

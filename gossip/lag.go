@@ -15,8 +15,9 @@ const (
 	// MaxLagged is the number of members that Lags compares. The cost grows with the square of that number.
 	MaxLagged = 64
 
-	// maxMissed is how many of a member's latest heartbeats a peer may leave unconfirmed before the link between them
-	// counts as broken. Some delay is normal, because in a large cluster each heartbeat confirms only some of the members.
+	// maxMissed is the threshold for Lag.Unheard. If a peer is more than maxMissed heartbeats behind in confirming
+	// (echoing) a member's heartbeats, the link between the two counts as broken. A smaller backlog is normal, because
+	// in a large cluster each heartbeat carries the echoes for only some of the members.
 	maxMissed = 20
 )
 

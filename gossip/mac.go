@@ -7,12 +7,14 @@ import (
 	"rescind/internal/identity"
 )
 
-// authenticator proves the sender of the messages that are too frequent to sign. It guarantees that no node can
-// acknowledge records, answer a request or assign sequence numbers in the name of another node.
+// authenticator adds and verifies MACs, which identify the sender of messages that are too frequent to sign. It
+// guarantees that no node can acknowledge records, answer a request or assign sequence numbers in the name of another
+// node.
 //
-// Each pair of nodes derives a shared MAC key from their key pairs. A peer's public key is pinned by its first signed
-// message. A message to one peer carries one MAC, and a batch, which goes to all peers, carries one MAC for each.
-// If this node has no key, the authenticator adds no MACs and accepts every message.
+// Each pair of nodes derives a shared MAC key from their key pairs. This node learns a peer's public key from the
+// peer's first signed message, and accepts no other key afterwards. A message to one peer carries one MAC, and a batch,
+// which goes to all peers, carries one MAC for each. If this node has no key, the authenticator adds no MACs and
+// accepts every message.
 type authenticator struct {
 	peers *peerTable
 
@@ -27,8 +29,8 @@ type authenticator struct {
 
 // peerKeys is the authenticator's state for one peer.
 type peerKeys struct {
-	// public is the peer's public key; the peer's origin is a hash of it. public is zero until the peer's first signed
-	// message pins it, and then never changes.
+	// public is the peer's public key; the peer's origin is a hash of it. The field is zero until the peer's first
+	// signed message supplies the key, and never changes afterwards.
 	public [identity.PublicSize]byte
 
 	// mac is the MAC key shared with the peer. It is derived from the peer's public key on first use.
@@ -42,7 +44,7 @@ func (k *peerKeys) isPinned() bool { return k.public != [identity.PublicSize]byt
 // could find a second key with the same origin.
 func (a *authenticator) pin(p *peer, m Message) bool {
 	switch {
-	case m.Proof == nil: // The message was built in this process, not decoded.
+	case m.Proof == nil: // m was built in this process rather than decoded, so it has no key to check.
 	case !p.keys.isPinned():
 		p.keys.public = m.Proof.Public
 	case p.keys.public != m.Proof.Public:

@@ -17,9 +17,9 @@ type Member struct {
 	// These flags are copied from the fields of the same names in the member's latest Heartbeat.
 	ReadsLegacy, EnforcesSuspensions, FeedsOutdated bool
 
-	Alive  bool          // the member's heartbeat arrived within the last few heartbeat intervals
+	Alive  bool          // the member has not left, and some node has recently received its heartbeat
 	Left   bool          // the member announced that it is leaving
-	Echoes bool          // the member has echoed a heartbeat of this node
+	Echoes bool          // the member has confirmed that it received a heartbeat of this node
 	Heard  time.Duration // the time since the member's last heartbeat
 
 	// Staleness bounds how far this node is behind the member. If Staleness is 2 s, this node holds every revocation
@@ -31,8 +31,9 @@ type Member struct {
 	// have been measured.
 	Skew, SkewError time.Duration
 
-	// Counts is true if this node's staleness bound covers the member. With static membership, it is true if the
-	// member is a voter.
+	// Counts has one meaning for each kind of membership. With dynamic membership, it is true if Core.Staleness takes
+	// the member into account. With static membership, it is true if the member is a voter, which counts towards
+	// majorities.
 	Counts bool
 
 	// Copied is true if the member reported, within the last 15 minutes, that two processes were running from copies
@@ -61,9 +62,11 @@ func (p *peer) member(now time.Duration) Member {
 // that node has never been reached.
 func (c *Core) Members(now time.Duration) []Member { return c.membership.members(now) }
 
-// Remove stops listing the unreachable members that have this name or origin, as if Config.ForgetAfter had passed. It
-// affects only this node, because no message can remove a member. The members' records are kept, and a member is
-// listed again when its next heartbeat arrives. Remove fails with static membership.
+// Remove takes an unreachable member off the member list at once, without waiting for Config.ForgetAfter. The argument
+// is a name or an origin, and every unreachable member that matches is removed.
+//
+// Remove affects only this node, because no message can remove a member. A removed member's records are kept, and the
+// member is listed again when its next heartbeat arrives. Remove fails with static membership.
 func (c *Core) Remove(now time.Duration, name string) error {
 	if d, ok := c.membership.(*dynamicMembership); ok {
 		return d.remove(now, name)
@@ -74,12 +77,13 @@ func (c *Core) Remove(now time.Duration, name string) error {
 // Room returns the maximum number of other members that this node can track.
 func (c *Core) Room() int { return c.membership.capacity() }
 
-// Staleness returns a time, asOf. This node holds every record that any listed member had acknowledged by that time. A
-// member that has left is ignored once this node holds all of its records. An unreachable member is still included,
-// because it may go on acknowledging writes behind a partition. If no member is listed, asOf is the current time.
+// Staleness reports how up to date this node is. This node holds every record that any member on its member list had
+// acknowledged to a client by the time asOf. A member that has left is ignored once this node holds all of that
+// member's records. An unreachable member is still included, because it may go on acknowledging writes behind a
+// partition. If the member list is empty, asOf is the current time.
 //
-// The second result is false while this node has no proof (see below) for some listed member. It is also false if the
-// last members became unreachable and were forgotten, because this node may be the one that is cut off.
+// known is false while this node has no proof (see below) for some member on the list. It is also false if the list is
+// empty because the last members became unreachable and were dropped. This node may then be the one that is cut off.
 //
 // The proof is an echo. Suppose that this node sends heartbeat n at time t. Later, a member sends a heartbeat that
 // echoes n and gives the length h of the member's own stream. The member sent that heartbeat after time t. So every
@@ -97,8 +101,8 @@ func (c *Core) Staleness(now time.Duration) (asOf time.Duration, known bool) {
 // the origin of the node that bootstrapped the cluster. With static membership, it is the ClusterID.
 func (c *Core) Identity() string { return c.membership.identity() }
 
-// Meeting returns the latest contact with a separately bootstrapped cluster, and its time. ok is false if there was
-// none during this process run.
+// Meeting reports when this node last came into contact with another cluster, one that was bootstrapped separately from
+// its own. m describes the contact. ok is false if there has been no such contact since this process started.
 func (c *Core) Meeting() (m Meeting, at time.Duration, ok bool) {
 	if d, ok := c.membership.(*dynamicMembership); ok {
 		return d.cluster.lastMeeting()
@@ -143,10 +147,11 @@ func (c *Core) SetMembers(now time.Duration, names []string) error {
 	return errors.New("the node started without a list of members; restart it to give it one")
 }
 
-// AcceptLoss accepts that some records are gone for good, because every data directory that held them was lost. This
-// node then becomes a voter as soon as it has caught up with the reachable members. If all reachable members have new
-// data directories, they bootstrap the cluster without the missing members. AcceptLoss fails with dynamic membership.
-// It also fails on a node that has lost nothing.
+// AcceptLoss tells this node to stop waiting for records that are gone for good, because every data directory that held
+// them was lost. This node then becomes a voter as soon as it has caught up with the reachable members. If all
+// reachable members have new data directories, they bootstrap the cluster without the missing members.
+//
+// AcceptLoss fails with dynamic membership. It also fails if this node's own data directory is intact.
 func (c *Core) AcceptLoss() error {
 	if s, ok := c.membership.(*staticMembership); ok {
 		return s.recovery.acceptLoss(c.tickedAt)

@@ -13,33 +13,37 @@ import (
 type MemberConfigState struct {
 	Cluster ClusterID `json:"cluster"`
 
-	// List is the version number of the member list in Names, and is 1 after the bootstrap. Names and Before are sorted.
+	// List is the version number of the member list in Names, and is 1 after the bootstrap. Names and Before are
+	// sorted.
 	//
-	// Before and Caught describe a reconfiguration. Before is the previous member list. The new members have to take over
-	// every record that a majority of the previous members acknowledged. Caught is true once this node holds all those
-	// records. Before is kept until a majority of the new members holds them.
+	// Before and Caught are used while the member list is changing. Before is the previous list. The members of the new
+	// list must obtain every record that a majority of the previous list acknowledged. Caught is true once this node
+	// holds all those records. Before is cleared once a majority of the new list holds them.
 	List   uint64   `json:"list"`
 	Names  []string `json:"names"`
 	Before []string `json:"before,omitempty"`
 	Caught bool     `json:"caught,omitempty"`
 
-	// Configured is the latest value of the cluster.members setting. Requested becomes true when that setting changes, and
-	// stays true until the active member list (Names) equals the setting.
+	// Configured is the latest value of the cluster.members setting. Requested becomes true when that setting changes,
+	// and stays true until the active member list (Names) equals the setting.
 	Configured []string `json:"configured"`
 	Requested  bool     `json:"requested,omitempty"`
 
-	// Whole is true if the data directory is intact: it holds everything that was acknowledged under its name.
+	// Whole is true if the data directory is intact: it holds every record that this member has ever acknowledged. That
+	// includes records acknowledged by earlier data directories that used the same member name.
 	Whole bool `json:"whole"`
 
 	// Opened is true if the data directory holds records that were stored while the node used dynamic membership.
 	Opened bool `json:"opened,omitempty"`
 
+	// Each data directory that is used under a member's name is an incarnation of that name. Incarnations are numbered,
+	// so that a replacement directory can be told from its predecessor.
 	Number uint64                 `json:"number"`         // this directory's incarnation number; 0 if it has none yet
-	Vote   Origin                 `json:"vote,omitempty"` // the node that this one elected to bootstrap the cluster
+	Vote   Origin                 `json:"vote,omitempty"` // the node that this node voted for to bootstrap the cluster
 	Known  map[string]Incarnation `json:"known"`          // the latest known incarnation of each name
 
-	// Stated holds the last version vector that each other member has reported. If a member later reports a lower position
-	// from the same data directory, then that directory was restored from an older copy.
+	// Stated holds the last version vector that each other member has reported. If a member later reports a lower
+	// position from the same data directory, then that directory was restored from an older copy.
 	Stated map[string]map[Origin]Position `json:"stated,omitempty"`
 }
 

@@ -2,10 +2,10 @@ package gossip
 
 import "time"
 
-// membership decides who belongs to the cluster, and with that, whose acknowledgements count and whom the staleness
-// bound must cover. New chooses one of two implementations:
+// membership decides which nodes belong to the cluster. That determines whose acknowledgements count, and which nodes
+// Core.Staleness must take into account. New chooses one of two implementations:
 //
-//   - dynamicMembership accepts every node that it can reach, and its bound covers all of them.
+//   - dynamicMembership accepts every node that it can reach, and measures staleness against all of them.
 //   - staticMembership has a configured list of names, and works with majorities of that list.
 //
 // The protocol code never asks which implementation it has. Only the exported methods in member.go that apply to a
@@ -23,7 +23,8 @@ type admissionPolicy interface {
 	// accepts reports whether m is processed at all. p is the sender, or nil if the sender is not a peer.
 	accepts(now time.Duration, p *peer, m Message) bool
 
-	// admit creates the peer for the sender of a recent signed message. It returns nil if there is no capacity.
+	// admit adds origin o to the peer table, after a recent signed message from o has arrived. It returns the new peer,
+	// or nil if the table is full.
 	admit(now time.Duration, o Origin) *peer
 
 	// capacity returns the maximum number of other members that this node can track.
@@ -32,7 +33,7 @@ type admissionPolicy interface {
 	// peerLeft is called after p's signed Leave has been recorded.
 	peerLeft(p *peer)
 
-	// prune drops or retires the peers that are gone. Core.Tick calls it.
+	// prune removes the peers that are gone from the peer table, and may leave tombstones for them. Core.Tick calls it.
 	prune(now time.Duration)
 }
 
@@ -50,17 +51,18 @@ type heartbeatPolicy interface {
 	// fillVector sets the version vector of the outgoing heartbeat b. receiver is 0 if b goes to all peers.
 	fillVector(now time.Duration, receiver Origin, b *Heartbeat)
 
-	// afterBroadcast is called after each periodic heartbeat, and may send further ones.
+	// afterBroadcast is called after each periodic heartbeat, and may send additional heartbeats.
 	afterBroadcast(now time.Duration)
 
 	// trustsPrevious reports whether to believe b.Previous, the position at which the heartbeat's sender says that its
 	// previous epoch ended.
 	trustsPrevious(b *Heartbeat) bool
 
-	// peerResumed is called for the first fresh heartbeat after p was unreachable.
+	// peerResumed is called when p becomes reachable again, that is, for p's first recent heartbeat after a silence.
 	peerResumed(p *peer)
 
-	// observeEntry is called for each version vector entry about another origin in a fresh heartbeat.
+	// observeEntry is called for each entry in the version vector of a peer's heartbeat, except for the entry about
+	// this node. It is not called if the heartbeat may be late or replayed.
 	observeEntry(v VectorEntry)
 
 	// observeHeartbeat is called for each new heartbeat from p, after all other processing of that heartbeat.
@@ -83,11 +85,12 @@ type progressPolicy interface {
 	// tick is called at the end of Core.Tick.
 	tick(now time.Duration)
 
-	// isCaughtUp reports whether this node now holds enough to answer checks. The Core latches the result.
+	// isCaughtUp reports whether this node now holds enough records to answer revocation checks. Once the result has
+	// been true, the Core regards this node as caught up for the rest of the process run.
 	isCaughtUp(now time.Duration) bool
 
-	// catchesUpByAntiEntropy reports whether this node may count as caught up after a clean anti-entropy round with one
-	// member, even if isCaughtUp is false.
+	// catchesUpByAntiEntropy reports whether this node has a second way to catch up, besides isCaughtUp: an
+	// anti-entropy round with one member that finds no differences.
 	catchesUpByAntiEntropy() bool
 
 	// isSynced implements Core.Synced.
@@ -99,21 +102,23 @@ type progressPolicy interface {
 
 // storagePolicy connects the membership to commits.
 type storagePolicy interface {
-	// restore loads the stored state of another origin. New calls it.
+	// restore loads what storage holds about origin o: the watermark at, and the peer state s. New calls it.
 	restore(now time.Duration, o Origin, at Position, s StoredPeer)
 
-	// persists reports whether p's watermark may be stored. Storing it makes p a member after a restart.
+	// persists reports whether commits may store this node's watermark for p's records. The decision matters because,
+	// after a restart, this node treats every origin with a stored watermark as a member.
 	persists(p *peer) bool
 
-	// hasDeparted reports whether peer p should be stored with the PeerStatus Left, as a member that has left the cluster.
+	// hasDeparted reports whether peer p should be stored with the PeerStatus Left, as a member that has left the
+	// cluster.
 	hasDeparted(p *peer) bool
 
-	// addOwnWatermark adds this node's own watermark to the watermarks of a commit. It does nothing if the membership does
-	// not need this node's watermark to be stored.
+	// addOwnWatermark adds this node's own watermark to the watermarks of a commit. It does nothing if the membership
+	// does not need this node's watermark to be stored.
 	addOwnWatermark(watermarks map[Origin]Position)
 
-	// unsaved reports whether there is state to commit. Urgent state forces a commit. Lazy state is written as often
-	// as watermarks are.
+	// unsaved reports whether the membership has state that is not committed yet. If urgent is true, a commit must
+	// start for that state. If only lazy is true, the state can wait for the next periodic commit of the watermarks.
 	unsaved(now time.Duration) (urgent, lazy bool)
 
 	// fillCommit adds the unsaved state to a commit that is about to start.

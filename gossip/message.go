@@ -8,7 +8,8 @@ import "rescind/gossip/internal/wire"
 // Origin identifies a data directory, and therefore a node. It is a hash of the node's public key, and never 0.
 type Origin = wire.Origin
 
-// Position is a point in an origin's streams: all epochs before Epoch, and the first Seq records of Epoch.
+// Position marks a point in the sequence of records that one origin has written. It covers all of the origin's epochs
+// (process runs) before Epoch, and the first Seq records of Epoch.
 type Position = wire.Position
 
 // Message is the unit that a transport carries: a sender, its epoch and clock, and a [Body].
@@ -64,22 +65,24 @@ type Part = wire.Part
 // Supply carries records that an anti-entropy round found missing at the receiver.
 type Supply = wire.Supply
 
-// Full tells a node that the sender has reached its member limit and ignores the node.
+// Full is the reply to a node that the sender has to ignore, because the sender has reached its limit on members.
 type Full = wire.Full
 
-// MemberConfig is the member configuration that a named member reports in heartbeats and acknowledgements.
+// MemberConfig is a node's view of the member list. With static membership, every heartbeat and acknowledgement carries
+// it.
 type MemberConfig = wire.MemberConfig
 
 // Entry describes one member in a [MemberConfig].
 type Entry = wire.Entry
 
-// ClusterID distinguishes clusters of named members that share a name and a key. Zero means none yet.
+// ClusterID identifies a cluster with static membership. It tells two clusters apart even if they have the same cluster
+// name and key. Zero means that the node does not belong to a cluster yet.
 type ClusterID = wire.ClusterID
 
 // Incarnation identifies one data directory that has been used under a member's name.
 type Incarnation = wire.Incarnation
 
-// Limits of a list of named members.
+// These constants limit the member list of a cluster with static membership.
 const (
 	MaxMembers    = wire.MaxMembers    // the number of members
 	MaxMemberName = wire.MaxMemberName // the length of a name in bytes

@@ -56,8 +56,9 @@ func (o *outbox) batchCapacity(peers int) int {
 // queues several copies of the batch.
 func (o *outbox) broadcastBatch(b *Batch) {
 	macs := o.auth.batchMACs(b)
-	// Each copy of the batch carries MaxBatchMACs of the MACs. The last copy repeats some MACs to reach that number,
-	// because a receiver assumes that a batch with fewer MACs includes the MAC for every member.
+	// Each copy of the batch carries exactly MaxBatchMACs MACs, and the last copy repeats some MACs to reach that
+	// number. A receiver takes a shorter list to be complete, and would count the batch as forged if its own MAC were
+	// missing.
 	for ; len(macs) > wire.MaxBatchMACs; macs = macs[min(wire.MaxBatchMACs, len(macs)-wire.MaxBatchMACs):] {
 		extra := *b
 		extra.Codes = macs[:wire.MaxBatchMACs]
@@ -67,7 +68,7 @@ func (o *outbox) broadcastBatch(b *Batch) {
 	o.broadcast(b)
 }
 
-// forward queues a complete message, such as the signed heartbeat of another node.
+// forward queues m unchanged, so m may also be a message of another node, such as a signed heartbeat to relay.
 func (o *outbox) forward(to Origin, m Message) {
 	o.pending.Send = append(o.pending.Send, Outgoing{To: to, Message: m})
 }
@@ -107,7 +108,7 @@ func (o *outbox) canScan() bool { return len(o.pending.Scans) < maxScans }
 // requestScan asks the caller to read one page of a snapshot from its record set.
 func (o *outbox) requestScan(s Scan) { o.pending.Scans = append(o.pending.Scans, s) }
 
-// canCompare reports whether there is capacity for an anti-entropy step that a peer has sent.
+// canCompare reports whether the queue has capacity for another anti-entropy step that a peer has sent.
 func (o *outbox) canCompare() bool { return len(o.pending.Compares) < maxCompares }
 
 // requestComparison asks the caller to run one anti-entropy step.

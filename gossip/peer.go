@@ -2,14 +2,14 @@ package gossip
 
 import "time"
 
-// peer is this node's state for one other origin. Each field has one owner, and only that owner changes it. The methods
-// of peer answer the questions that combine several fields.
+// peer is this node's state for one other node. Each field belongs to one component of the Core, its owner, and only
+// the owner changes the field. The methods of peer answer the questions that combine several fields.
 //
-// The field current describes the origin's current epoch only. The other fields survive a restart of the origin,
-// except that a state machine may reset some of its own state in its peerRestarted method.
+// The field current describes only the peer's current epoch (process run), and is reset when the peer restarts. The
+// other fields survive that restart, unless their owner resets them in its peerRestarted method.
 type peer struct {
 	origin Origin
-	name   string // from the latest heartbeat or from storage; empty if there was neither
+	name   string // the peer's name, from its latest heartbeat or from storage; empty if unknown
 
 	current    peerEpoch
 	watermarks watermarks
@@ -17,14 +17,16 @@ type peer struct {
 	admission  admission
 	bound      stalenessBound // how current this node's copy of the peer's records is; see proveEchoes and Core.Vouch
 
-	// vectorProof is the latest proof that this node holds every record that the peer had stored at a given time, or nil
-	// if there is none. It is owned by tally. It survives a restart of the peer, because the records stay stored.
+	// vectorProof is used only with static membership, and is owned by tally. It is the latest proof that this node
+	// holds every record that the peer had stored at a given time. It is nil if there is no proof yet. The proof stays
+	// valid when the peer restarts, because this node still holds those records.
 	vectorProof *vectorProof
 
 	// leaveRelayedAt is owned by heartbeatRelay. It is when the peer's Leave was last relayed.
 	leaveRelayedAt time.Duration
 
-	// isWitness is owned by ackGate. It is true if the peer has counted this node as a member during this process run.
+	// isWitness is true if, since this process started, the peer has confirmed that it counts this node as a member.
+	// The field is owned by ackGate, which uses it to decide whether this node may acknowledge writes.
 	isWitness bool
 
 	stored      storedState       // owned by peerTable
@@ -55,7 +57,8 @@ type peerEpoch struct {
 	repair     peerRepair            // owned by repairer
 }
 
-// newPeer returns a peer in epoch 0, which means that its epoch is not known yet. The peer counts as just heard.
+// newPeer returns a peer in epoch 0, which means that its epoch is not known yet. The time of the peer's last heartbeat
+// is initialized to now.
 func newPeer(now time.Duration, o Origin) *peer {
 	p := &peer{origin: o, current: peerEpoch{enteredAt: now}, liveness: lastHeardAt(now)}
 	p.watermarks = newWatermarks(&p.current.stream)
@@ -80,7 +83,8 @@ func (p *peer) beginEpoch(now time.Duration, epoch uint64) {
 	p.current = peerEpoch{enteredAt: now, stream: newPeerStream(epoch)}
 }
 
-// learn records that this node holds all of p's records that the version vector entry v covers.
+// learn advances this node's watermarks for p to the version vector entry v. Call it after a snapshot or the shared log
+// has supplied all of p's records that v covers.
 func (c *Core) learn(now time.Duration, p *peer, v VectorEntry) {
 	if p.isDirectlyReachable(now) && v.At.Epoch > p.epoch() {
 		return // while p is reachable, only p itself may announce its next epoch
@@ -100,7 +104,8 @@ func (p *peer) learnedEpochBefore(t time.Duration) bool { return p.current.enter
 
 func (p *peer) hasLeft() bool { return p.current.departure.hasLeft() }
 
-// hasEchoed reports whether p has, in its current epoch, echoed a heartbeat of this process run.
+// hasEchoed reports whether p has echoed (confirmed receipt of) a heartbeat that this node sent since it started. An
+// echo from before p's latest restart does not count.
 func (p *peer) hasEchoed() bool { return p.current.echo.hasEchoed() }
 
 // isSynced reports whether p's latest heartbeat says that p has caught up.
@@ -114,29 +119,32 @@ func (p *peer) alive(now time.Duration) bool {
 	return !p.hasLeft() && p.liveness.silence(now) < aliveWithin
 }
 
-// isDirectlyReachable reports whether p is alive and has itself confirmed its current epoch.
+// isDirectlyReachable reports whether p is alive, and this node has received a message that p itself signed in its
+// current epoch. It is false for a peer that is known only from other nodes' reports.
 func (p *peer) isDirectlyReachable(now time.Duration) bool {
 	return p.current.claims.confirmsEpoch() && p.alive(now)
 }
 
-// isMember reports whether the staleness bound of a dynamic cluster must cover p. That is so if p is admitted or
-// writes to the shared log, or if another member vouches for p and p is directly reachable.
+// isMember reports whether p counts as a member under dynamic membership, so that Core.Staleness must take p into
+// account. An established peer (see isEstablished) always counts. Any other peer counts only while it is directly
+// reachable, and only if another member has reported it as a member.
 func (p *peer) isMember(now time.Duration) bool {
 	return p.isEstablished() || p.admission.isVouchedFor() && p.isDirectlyReachable(now)
 }
 
-// isEstablished reports whether p is a member even while it is unreachable.
+// isEstablished reports whether p stays a member even while it is unreachable. That is so if p has been admitted (it
+// echoed a heartbeat of this node, or was loaded from storage), or if p writes to the shared log.
 func (p *peer) isEstablished() bool { return p.admission.isAdmitted() || p.usesSharedLog() }
 
-// isUnconfirmed reports whether there is still no evidence that p exists after forgetUnheard has passed: p is not a
-// member, is not directly reachable, and has no records on this node.
+// isUnconfirmed reports whether p may exist only in another node's false report. That is so if this node learned of p's
+// epoch more than forgetUnheard ago, yet p is not a member, is not directly reachable, and has no records here.
 func (p *peer) isUnconfirmed(now time.Duration) bool {
 	isPresent := p.isEstablished() || p.isDirectlyReachable(now)
 	return !isPresent && !p.watermarks.holdsAny() && p.learnedEpochBefore(now-forgetUnheard)
 }
 
-// hasEnded reports whether p has left and all of its records are stored here. Such a stream cannot grow, so the
-// staleness bound does not depend on it, and periodic heartbeats may omit it.
+// hasEnded reports whether p has left the cluster and this node has stored all of p's records. p then writes no more
+// records, so the staleness bound can ignore p, and periodic heartbeats may omit p's version vector entry.
 func (p *peer) hasEnded() bool { return p.hasLeft() && p.watermarks.isStoredToHead() }
 
 // shown returns p's name for display, or its origin if the name is not known.

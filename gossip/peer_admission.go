@@ -3,11 +3,12 @@ package gossip
 // maxIntroduced limits how many unknown nodes one member's reports may add to the peer table.
 const maxIntroduced = 256
 
-// admission records the evidence that a peer is a real member, and not an origin that another node invented. It also
-// limits how many origins the peer can invent. Evidence is never withdrawn: admitted and vouched stay true.
+// admission records the evidence that a peer is a real member, and not an origin that another node invented. Evidence
+// is never withdrawn: once admitted or vouched is true, it stays true. admission also counts the nodes that the peer
+// has introduced, so that a faulty peer cannot fill the peer table with invented origins.
 type admission struct {
 	admitted bool // the peer has echoed a heartbeat of this node, or was loaded from storage
-	vouched  bool // an admitted peer counts this peer as a member
+	vouched  bool // another peer, itself admitted, has reported this peer as a member
 
 	introducer Origin // the peer whose indirect report added this peer to the table, or 0
 	introduced int    // how many peers this peer's reports have added to the table; from 0 to maxIntroduced
@@ -19,7 +20,7 @@ func (a *admission) admit() (first bool) {
 	return first
 }
 
-// vouch records that an admitted peer counts this peer as a member.
+// vouch records that another peer, which is itself admitted, has reported this peer as a member.
 func (a *admission) vouch() { a.vouched = true }
 
 func (a *admission) isAdmitted() bool { return a.admitted }
@@ -29,13 +30,15 @@ func (a *admission) isVouchedFor() bool { return a.vouched }
 // mayIntroduce reports whether the peer's reports may add another unknown node to the peer table.
 func (a *admission) mayIntroduce() bool { return a.introduced < maxIntroduced }
 
-// chargeIntroduction records that a report of the peer introducer has added this peer to the peer table.
+// chargeIntroduction records that this peer was added to the peer table because introducer reported it. The addition
+// counts against introducer's quota, maxIntroduced.
 func (a *admission) chargeIntroduction(introducer *peer) {
 	a.introducer = introducer.origin
 	introducer.admission.introduced++
 }
 
-// refundIntroduction undoes chargeIntroduction when this peer is dropped, if the introducer is still in the table.
+// refundIntroduction is called when this peer is dropped. The peer that first reported this peer gets one unit of its
+// quota (maxIntroduced) back, if it is still in the table.
 func (a *admission) refundIntroduction(peers *peerTable) {
 	if p := peers.get(a.introducer); p != nil && p.admission.introduced > 0 {
 		p.admission.introduced--

@@ -3,7 +3,7 @@ package gossip
 // ownClaims holds what a peer has stated in its own signed messages during its current epoch. Reports from other nodes
 // never change it.
 type ownClaims struct {
-	epochConfirmed bool // a signed message of this epoch has arrived during this process run
+	epochConfirmed bool // since this node started, it has received a message that the peer signed in this epoch
 
 	// heartbeat is the heartbeat with the highest number so far, or nil before the first. The whole message is kept, so
 	// that it can be relayed. number and synced are copies of its fields N and Synced.
@@ -53,8 +53,9 @@ type departure struct {
 	leave *Message // the peer's signed Leave, kept for relaying; nil if this node does not have it
 }
 
-// restoredDeparture returns the departure that a tombstone has kept. A tombstone may have a Leave and yet not count as
-// departed, if records of the peer were missing when it was retired.
+// restoredDeparture rebuilds a peer's departure from the peer's tombstone. leave can be set although left is false.
+// That happens if the peer announced that it was leaving, but this node had not stored all of the peer's records when
+// it created the tombstone.
 func restoredDeparture(left bool, leave *Message) departure { return departure{left, leave} }
 
 // record marks the peer as having left. leave is the peer's signed Leave, or nil if another node reported the
@@ -66,7 +67,8 @@ func (d *departure) record(leave *Message) {
 	}
 }
 
-// contradict undoes a departure that the peer has not signed. Call it when the peer proves to be running.
+// contradict is called when the peer proves to be running. It clears a departure that only other nodes have reported. A
+// departure that the peer announced in a signed Leave stays in effect.
 func (d *departure) contradict() { d.left = d.left && d.leave != nil }
 
 func (d *departure) hasLeft() bool { return d.left }

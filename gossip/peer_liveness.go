@@ -6,18 +6,20 @@ import (
 	"rescind/gossip/internal/wire"
 )
 
-// liveness records when a peer was last known to be running. A replayed heartbeat neither makes the peer look alive
-// nor undoes its removal.
+// liveness records when a peer was last known to be running. A replayed heartbeat does not make the peer look alive,
+// and does not undo an administrator's call of Core.Remove.
 type liveness struct {
-	// heardAt is when this node, or a node that reported it, last received the peer's heartbeat. It never decreases,
-	// except when the first report replaces a guess.
+	// heardAt is the latest time at which any node is known to have received a heartbeat from the peer. This node
+	// either received the heartbeat itself, or was told by another node. The time never decreases, except when the
+	// first such report replaces a guessed value (see guessed).
 	heardAt time.Duration
 
-	// guessed is true while heardAt is only the time at which this node learned of the peer, from storage or from a report
-	// without an age. A guess is never passed on to other nodes.
+	// guessed is true while the time of the peer's last heartbeat is unknown. That happens if the peer was loaded from
+	// storage, or if another node reported the peer without that time. heardAt is then only the time at which this node
+	// learned of the peer, and this node does not report it to other nodes.
 	guessed bool
 
-	met     bool // a fresh heartbeat of any epoch has arrived during this process run; never becomes false again
+	met     bool // a recently sent heartbeat of the peer has arrived since this node started; never reset
 	removed bool // an administrator has removed the peer, and no recent heartbeat has arrived since; see Core.Remove
 }
 
@@ -27,8 +29,8 @@ func lastHeardAt(at time.Duration) liveness { return liveness{heardAt: at} }
 // presumedAlive returns the liveness of a new peer for which the time of the last heartbeat is unknown.
 func presumedAlive(now time.Duration) liveness { return liveness{heardAt: now, guessed: true} }
 
-// heardDirectly records a heartbeat from the peer. sentAt is the heartbeat's effective send time. isEcho is true if the
-// heartbeat echoes one of this node's heartbeats.
+// heardDirectly records a heartbeat from the peer. sentAt estimates when the heartbeat was sent, and equals now unless
+// the heartbeat may be late or replayed. isEcho is true if the heartbeat echoes one of this node's heartbeats.
 func (l *liveness) heardDirectly(now, sentAt time.Duration, isEcho bool) {
 	fresh := sentAt == now
 	l.met = l.met || fresh
@@ -48,7 +50,8 @@ func (l *liveness) heardIndirectly(now, age time.Duration) {
 	}
 }
 
-// remove marks the peer as removed until its next recent heartbeat.
+// remove records that an administrator has removed the peer. A later heartbeat of the peer clears the mark, unless that
+// heartbeat may be a replay.
 func (l *liveness) remove() { l.removed = true }
 
 func (l *liveness) isRemoved() bool { return l.removed }
@@ -56,7 +59,7 @@ func (l *liveness) isRemoved() bool { return l.removed }
 // isGuessed reports whether the time of the peer's last heartbeat is unknown.
 func (l *liveness) isGuessed() bool { return l.guessed }
 
-// wasMet reports whether a fresh heartbeat from the peer has arrived during this process run.
+// wasMet reports whether a recently sent heartbeat of the peer has arrived at any time since this node started.
 func (l *liveness) wasMet() bool { return l.met }
 
 func (l *liveness) lastHeard() time.Duration { return l.heardAt }

@@ -10,20 +10,22 @@ import (
 // Each heartbeat is processed by one call of beginHeartbeat, a call of record for each entry, and one call of
 // endHeartbeat.
 type peerVector struct {
-	// entries is nil before the first heartbeat. It has no entry for this node, and at most wire.MaxVectorEntries in all.
+	// entries maps each origin to the peer's progress in that origin's records. It is nil before the first heartbeat.
+	// It omits the entry about this node, and holds at most wire.MaxVectorEntries entries.
 	entries  map[Origin]VectorEntry
 	coverage vectorCoverage
 
-	// acked is the sequence number up to which the peer has committed the records of this node's current epoch. It never
-	// decreases.
+	// acked is the sequence number up to which the peer has committed the records of this node's current epoch. It
+	// never decreases.
 	acked uint64
 }
 
-// beginHeartbeat deletes the entries in the range of origins that the heartbeat b covers, because b replaces them.
+// beginHeartbeat deletes the old entries that the heartbeat b replaces. A heartbeat carries the peer's version vector
+// for one range of origins, so these are the entries in that range.
 //
-// The exception is a heartbeat that omits the members that have left (b.Living). If an entry is missing from such a
-// heartbeat, the peer may still have the entry. An entry is then deleted only if isHeld reports that this node holds
-// the records that the entry describes.
+// If b.Living is set, b leaves out the members that have left the cluster, although the peer may still hold their
+// records. Deleting such an entry could hide records that this node has yet to fetch. So in that case an entry is
+// deleted only if isHeld reports that this node already holds the entry's records.
 func (pv *peerVector) beginHeartbeat(b *Heartbeat, isHeld func(VectorEntry) bool) {
 	if pv.entries == nil {
 		pv.entries = map[Origin]VectorEntry{}
@@ -42,8 +44,8 @@ func (pv *peerVector) record(v VectorEntry) bool {
 	return true
 }
 
-// endHeartbeat notes which origins b has covered. hasEchoed is true if the peer has echoed this node, and overflowed is
-// true if there was no capacity for one of b's entries.
+// endHeartbeat notes which origins b has covered. hasEchoed is true if the peer has echoed a heartbeat of this node,
+// and overflowed is true if there was no capacity for one of b's entries.
 func (pv *peerVector) endHeartbeat(b *Heartbeat, hasEchoed, overflowed bool) {
 	pv.coverage.observe(b, hasEchoed)
 	if overflowed {
@@ -85,8 +87,8 @@ func (pv *peerVector) isWhollyHeld(isHeld func(VectorEntry) bool) bool {
 	return true
 }
 
-// lacksPriorEpochs reports whether the peer may be missing records from the earlier process runs of some live member.
-// If so, the vector may show fewer records than the peer once acknowledged.
+// lacksPriorEpochs reports whether the peer may be missing records that some live member wrote before that member's
+// latest restart. If so, the peer's version vector may show fewer records than the peer once acknowledged.
 func (pv *peerVector) lacksPriorEpochs() bool {
 	for _, v := range pv.entries {
 		isLive := !v.Left && v.Age < aliveWithin
@@ -116,8 +118,8 @@ type vectorCoverage struct {
 // this node (hasEchoed). Otherwise the peer may have sent b before this process started.
 func (v *vectorCoverage) observe(b *Heartbeat, hasEchoed bool) {
 	if b.Living {
-		// b omits the members that have left, so b does not count towards the coverage. A joining node receives the full
-		// version vector in separate heartbeats.
+		// b omits the members that have left, so b is not a complete report of its range. A joining node receives the
+		// full version vector in separate heartbeats.
 		return
 	}
 	width := uint64(b.UpTo - b.After) // 0 means that b covers all origins

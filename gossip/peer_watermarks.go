@@ -1,22 +1,24 @@
 package gossip
 
-// peerStream is this node's copy of a peer's stream in the peer's current epoch. It adds to the embedded stream what is
-// known about the stream's length, its durability and its predecessors. The transitions that also involve earlier
-// epochs are methods of watermarks.
+// peerStream tracks the records that a peer (the origin) has written in its current epoch. The embedded stream tracks
+// which records have arrived. peerStream adds how many records the origin says it has written, how many are durable
+// here, and whether this node also holds the origin's earlier epochs. Updates that span several epochs are methods of
+// watermarks.
 type peerStream struct {
 	stream
 
-	// stated is the highest stream length that the origin itself has stated. Unlike stream.head, reports from other nodes
-	// never raise it.
+	// stated is the highest stream length that the origin itself has stated. Unlike stream.head, reports from other
+	// nodes never raise it.
 	stated uint64
 
 	durable uint64 // the records up to this sequence number are committed here
 	lost    bool   // no repair log has the first missing record, so a snapshot is needed
 	logged  bool   // the origin writes its records to the shared log, see Core.Vouch
 
-	// hasPriorEpochs is true if this node holds every record that the origin itself still held from its earlier epochs.
-	// stream.received is a valid watermark only while hasPriorEpochs is true. The field becomes true when watermarks.past
-	// reaches watermarks.previous, or when a snapshot supplies the records.
+	// hasPriorEpochs is true if this node holds all records that the origin carried over from its earlier epochs. A
+	// watermark implies all earlier epochs, so stream.received may serve as a watermark only while this field is true.
+	// The field becomes true when this node holds everything up to the end of the previous epoch (watermarks.previous),
+	// or when a snapshot supplies the records.
 	hasPriorEpochs bool
 
 	previousKnown bool // the origin has reported, in this epoch, where its previous epoch ended
@@ -45,7 +47,8 @@ func (s *peerStream) reportHead(head uint64) (plausible bool) {
 	return s.reaches(head)
 }
 
-// markLost records that the first missing record has left the repair logs.
+// markLost records that the first missing record is too old for the peers' repair logs, so that only a snapshot can
+// supply it.
 func (s *peerStream) markLost() { s.lost = true }
 
 // recheckLost undoes markLost if all missing records have arrived by another route.
@@ -58,7 +61,8 @@ func (s *peerStream) usesSharedLog() bool { return s.logged }
 
 func (s *peerStream) isLost() bool { return s.lost }
 
-// reach returns the highest sequence number that the stream can plausibly have reached.
+// reach returns the highest sequence number that this node accepts as plausible for the stream. The limit is maxLead
+// beyond what the origin has stated or this node has received, and it bounds the effect of a forged number.
 func (s *peerStream) reach() uint64 {
 	most := max(s.stated, s.received)
 	return most + min(maxLead, ^uint64(0)-most)
@@ -82,38 +86,45 @@ func (s *peerStream) isDurableToHead() bool { return s.hasPriorEpochs && s.durab
 // repair logs, or this node lacks the origin's earlier epochs.
 func (s *peerStream) needsSnapshot() bool { return s.lost || !s.hasPriorEpochs && s.epoch != 0 }
 
-// isGapless reports whether a valid watermark covers every record that has arrived, and no record is marked as lost.
+// isGapless reports whether this node's watermark describes all records that have arrived in the stream. It is false if
+// a record arrived after a gap, or if the stream is marked as lost. It is also false if records of this epoch have
+// arrived while the origin's earlier epochs are missing.
 func (s *peerStream) isGapless() bool {
 	lacksPriorEpochs := !s.hasPriorEpochs && s.received > 0
 	return len(s.ahead) == 0 && !s.lost && !lacksPriorEpochs
 }
 
-// watermarks records how much of an origin's streams this node holds across epochs, in memory and on disk. It keeps the
-// rules W1 and W2 that vector.go states.
+// watermarks records how many of one origin's records this node holds, in memory and on disk, across all epochs of that
+// origin. A watermark is a position up to which no record is missing.
+//
+// The type enforces the two rules in vector.go: a position is acknowledged only after it is committed (W1), and a
+// version vector entry never decreases (W2).
 type watermarks struct {
-	// current points to the stream of the origin's current epoch. That stream is a field of peerEpoch, so that a new epoch
-	// resets it together with all other per-epoch state.
+	// current points to the stream of the origin's current epoch. That stream is a field of peerEpoch, so that a new
+	// epoch resets it together with all other per-epoch state.
 	current *peerStream
 
 	previous Position // the end of the previous epoch, as the origin states it
 	past     Position // how much of the earlier epochs this node holds; only retract lowers it
 
-	// needsSnapshotEpoch is nonzero if the origin has reported records of its earlier epochs that this node lacks. The
-	// value is the epoch in which the origin reported them. A snapshot supplies the records and resets the value to 0.
+	// needsSnapshotEpoch is nonzero while this node waits for a snapshot to supply older records of the origin. It is
+	// set when the origin corrects the end of its previous epoch to a position that this node has not reached (see
+	// buildOn). The value is the epoch in which the origin made the correction.
 	needsSnapshotEpoch uint64
 
 	committing   Position // how far this node had received the origin's stream when the latest commit began
 	committed    Position // the origin's watermark in this node's storage; only retract lowers it
 	acknowledged Position // the last position that was acknowledged to the origin
 
-	// ours is a watermark in the opposite direction. It is the position up to which the peer holds the records of this
-	// node's earlier epochs.
+	// ours is the peer's progress in this node's records, whereas the other fields are this node's progress in the
+	// peer's records. The peer holds the records of this node's earlier epochs up to this position.
 	ours Position
 }
 
 func newWatermarks(current *peerStream) watermarks { return watermarks{current: current} }
 
-// resumeAt continues from a watermark that was stored earlier. hasPriorEpochs states whether that watermark is valid.
+// resumeAt continues from a watermark that was stored earlier. hasPriorEpochs is true if this node also holds the
+// origin's records from all epochs before stored.Epoch.
 func (w *watermarks) resumeAt(stored Position, hasPriorEpochs bool) {
 	s := w.current
 	s.stream = stream{epoch: stored.Epoch, received: stored.Seq, head: stored.Seq}
@@ -121,14 +132,16 @@ func (w *watermarks) resumeAt(stored Position, hasPriorEpochs bool) {
 	w.committed, w.acknowledged = stored, stored
 }
 
-// closeEpoch adds the current epoch to the earlier ones. Call it just before the origin's stream is reset.
+// closeEpoch is called when the origin starts a new epoch, just before w.current is reset. It saves this node's
+// progress in the ending epoch in w.past.
 func (w *watermarks) closeEpoch() {
-	// w.committed can be ahead of the entry. This happens if this node acknowledged records from the origin, and later
-	// learned that older records from the origin are missing here.
+	// Use highestEntry, because the stored watermark can be ahead of w.entry(). That happens if this node acknowledged
+	// records from the origin, and later learned that it lacks older records from the origin.
 	w.past = later(w.past, w.highestEntry())
 }
 
-// buildOn records the origin's statement of where its previous epoch ended.
+// buildOn records where the origin says that its previous epoch ended. This node must hold the origin's records up to
+// that position before its progress in the current epoch counts as a watermark.
 func (w *watermarks) buildOn(previous Position) {
 	s := w.current
 	if s.previousKnown && w.previous.Before(previous) && w.past.Before(previous) {
@@ -139,8 +152,8 @@ func (w *watermarks) buildOn(previous Position) {
 	w.settle()
 }
 
-// adopt records that a snapshot or the shared log has supplied every record that the version vector entry v covers. v
-// must not be in a later epoch than the current one.
+// adopt records that a snapshot or the shared log has supplied every record that the version vector entry v covers. v's
+// epoch must not be later than the origin's current epoch.
 func (w *watermarks) adopt(v VectorEntry) {
 	s, past := w.current, v.Past
 	if v.Based && v.At.Epoch >= w.needsSnapshotEpoch {
@@ -164,8 +177,9 @@ func (w *watermarks) settle() {
 	}
 }
 
-// retract discards every watermark beyond the given epoch, because the origin has proven that it is still in that
-// epoch. It reports whether the stored watermark was discarded, which the caller must then delete from storage.
+// retract handles a false report that the origin had moved to a later epoch. The origin has proven that it is still in
+// the given epoch, so retract discards every watermark beyond that epoch. If the stored watermark is among them,
+// retract returns true, and the caller must delete that watermark from storage.
 func (w *watermarks) retract(epoch uint64) (discardedStored bool) {
 	if discardedStored = w.committed.Epoch > epoch; discardedStored {
 		w.committed = Position{}
@@ -185,8 +199,9 @@ func (w *watermarks) retract(epoch uint64) (discardedStored bool) {
 // beginCommit notes that the commit that is about to start contains every record that has arrived so far.
 func (w *watermarks) beginCommit() { w.committing = w.current.at() }
 
-// finishCommit records that the commit is durable. It takes the watermark that the commit wrote for the origin, or
-// zero. If mustAck is true, the caller acknowledges the returned position to the origin.
+// finishCommit is called when the commit that beginCommit noted is durable. stored is the watermark that the commit
+// wrote for the origin, or zero if it wrote none. If mustAck is true, the caller must send the origin an
+// acknowledgement of the returned position.
 func (w *watermarks) finishCommit(stored Position) (at Position, mustAck bool) {
 	s := w.current
 	w.committed = later(w.committed, stored)
@@ -201,8 +216,9 @@ func (w *watermarks) finishCommit(stored Position) (at Position, mustAck bool) {
 	return w.committed, true
 }
 
-// commitToSharedLog treats all received records as durable, provided that the origin writes them to the shared log. Its
-// results are those of finishCommit.
+// commitToSharedLog marks all received records as durable without a local commit. It does so only if the origin writes
+// its records to the shared log, which stores them for all nodes. If mustAck is true, the caller must send the origin
+// an acknowledgement of the returned position.
 func (w *watermarks) commitToSharedLog() (at Position, mustAck bool) {
 	s := w.current
 	if !s.logged || s.durable == s.received {
@@ -216,7 +232,8 @@ func (w *watermarks) commitToSharedLog() (at Position, mustAck bool) {
 // observeOurs records the position up to which the origin holds the records of this node's earlier epochs.
 func (w *watermarks) observeOurs(held Position) { w.ours = held }
 
-// isOursBeyond reports whether the origin holds records of this node's earlier epochs beyond the given position.
+// isOursBeyond reports whether the peer holds more of this node's own earlier records than this node does. held is the
+// position up to which this node holds the records of its earlier epochs.
 func (w *watermarks) isOursBeyond(held Position) bool { return held.Before(w.ours) }
 
 // entry returns the position up to which this node holds the origin's streams, including records that are only in
@@ -237,14 +254,18 @@ func (w *watermarks) stored() Position { return w.committed }
 // isStored reports whether this node's storage has a watermark for the origin.
 func (w *watermarks) isStored() bool { return w.committed.Epoch > 0 }
 
-// unstored returns the result of entry, and whether it is ahead of storage, so that the next commit should store it.
+// unstored returns the in-memory watermark (see entry). advanced is true if the next commit should store it: the
+// watermark is ahead of the stored one, and the origin does not write to the shared log.
 func (w *watermarks) unstored() (at Position, advanced bool) {
 	at = w.entry()
 	return at, !w.current.logged && w.committed.Before(at)
 }
 
-// isAckOverdue reports whether the origin is waiting for its watermark to be committed. That is so if this node stored
-// the origin's records earlier, but could not acknowledge them then because the origin's earlier epochs were missing.
+// isAckOverdue reports whether this node owes the origin an acknowledgement that only a new commit can release.
+//
+// This node acknowledges records only after it has stored a watermark that covers them. It cannot store that watermark
+// while it lacks the origin's previous epochs, even if the records themselves are on disk. The result is true when the
+// missing epochs have since arrived, but the watermark is not stored yet.
 func (w *watermarks) isAckOverdue() bool {
 	s := w.current
 	return s.hasPriorEpochs && w.committed.Epoch < s.epoch && s.durable > 0
@@ -267,7 +288,8 @@ func (w *watermarks) hasHistory() bool {
 	return w.highestEntry().Seq > 0 || w.past.Epoch > 0 || w.previous.Epoch > 0
 }
 
-// hasReceived reports whether the origin's records have arrived up to the given position, in that position's epoch.
+// hasReceived reports whether all of the origin's records up to the given position have arrived. For a position in the
+// current epoch, it checks only that epoch, so records of earlier epochs may still be missing.
 func (w *watermarks) hasReceived(at Position) bool {
 	if at.Epoch == w.current.epoch {
 		return at.Seq <= w.current.received
@@ -308,9 +330,10 @@ func (w *watermarks) wouldAdvance(v VectorEntry) bool {
 	}
 }
 
-// durableView returns how much of the origin's streams this node has stored. The first result is the position in the
-// current epoch. The second is the position in the earlier epochs. The third is true if the first position also implies
-// that all earlier epochs are stored. Only then does the first position count as an acknowledgement.
+// durableView returns the fields At, Past and Based of the version vector entry that this node sends for the origin. at
+// is how far this node has stored the origin's current epoch, and past is how far it holds the earlier epochs. based is
+// true if this node has stored all of the earlier epochs too. The origin treats at as an acknowledgement only if based
+// is true.
 func (w *watermarks) durableView() (at, past Position, based bool) {
 	s := w.current
 	durable := Position{Epoch: s.epoch, Seq: s.durable}
@@ -334,7 +357,8 @@ func (w *watermarks) progress(o Origin) StreamProgress {
 	case !s.hasPriorEpochs:
 		p.Past = w.past
 	case s.previousKnown:
-		// If the origin runs from an old copy of its data directory, this node may hold records beyond the stated end.
+		// This node may hold more of the earlier epochs (w.past) than the origin says they contain (w.previous). That
+		// happens if the origin was restored from an old copy of its data directory.
 		p.Past = later(w.past, w.previous)
 	}
 	return p

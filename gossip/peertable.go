@@ -11,24 +11,26 @@ import (
 
 // Limits of the peer table.
 const (
-	maxDeparted   = 1000            // departed members that are still listed and are advertised to joining nodes
-	maxLeft       = 2 * maxDeparted // peers that have left but have not been reduced to tombstones yet
-	maxShown      = 64              // departed members that Core.Members lists
-	maxTombstones = 1 << 16         // tombstones kept in memory; each takes about 300 bytes
+	maxDeparted   = 1000            // how many recently departed members are advertised to joining nodes
+	maxLeft       = 2 * maxDeparted // how many departed peers may keep full state until they become tombstones
+	maxShown      = 64              // how many departed members Core.Members lists
+	maxTombstones = 1 << 16         // how many tombstones are kept in memory; each takes about 300 bytes
 	tidyEvery     = 10 * time.Second
 
-	// sayFullEvery is the minimum interval between Full messages, which notify a node that the peer table has no capacity
-	// for it. Without the limit, every heartbeat of a rejected node would trigger one.
+	// sayFullEvery is the minimum interval between Full messages, which notify a node that the peer table has no
+	// capacity for it. Without the limit, every heartbeat of a rejected node would trigger one.
 	sayFullEvery = 50 * time.Millisecond
 )
 
 // peerTable holds every other origin that this node knows, either as a peer with full state or as a tombstone.
 //
-// The table guarantees that memory stays bounded however many origins appear. It also guarantees that retiring a peer
-// does not lower the peer's entry in the version vector (rule W2 of docs/protocol.md). To that end, a retired peer
-// leaves a tombstone with its stored watermark, and an origin that returns resumes from that tombstone. A tombstone is
-// dropped only when the period rememberFor has passed, or when the table already holds maxTombstones tombstones. It is
-// then deleted from the disk too. The membership decides which peers to retire.
+// The table guarantees that memory stays bounded however many origins appear. To that end, the membership retires peers
+// that are gone: it replaces their full state by a small tombstone.
+//
+// The table also guarantees that retiring a peer does not lower the peer's entry in the version vector (rule W2 of
+// docs/protocol.md). The tombstone keeps the stored watermark, and a peer that returns resumes from there. There are
+// two exceptions: a tombstone expires after the period rememberFor, and no tombstone is added beyond maxTombstones. In
+// both cases the watermark is deleted from the disk too.
 type peerTable struct {
 	cfg     *Config // points to the Core's Config, so that changes by SetForgetAfter apply here too
 	commits *commitQueue
@@ -37,7 +39,8 @@ type peerTable struct {
 	byOrigin map[Origin]*peer
 	sorted   []*peer
 
-	// tombstones holds what remains of retired peers. An origin is never in both tombstones and byOrigin.
+	// tombstones holds what remains of peers that have left or have long been unreachable. An origin is never in both
+	// tombstones and byOrigin.
 	tombstones map[Origin]tombstone
 
 	// departed holds copies of the tombstones that this node advertises to other nodes, sorted by origin. All of them
@@ -67,7 +70,7 @@ type tombstone struct {
 type departed struct {
 	origin Origin
 	tombstone
-	shown bool // Core.Members lists it
+	shown bool // true if Core.Members includes this member
 }
 
 func (d departed) vectorEntry(now time.Duration) VectorEntry {
@@ -77,12 +80,12 @@ func (d departed) vectorEntry(now time.Duration) VectorEntry {
 
 // Crowded counts the entries that a node dropped or omitted because its peer table had reached a size limit.
 type Crowded struct {
-	Untold int    // departed members that are still listed, but are not advertised to joining nodes
-	Aside  uint64 // entries of the version vector that were dropped
+	Untold int    // recently departed members that this node currently omits from its reports to joining nodes
+	Aside  uint64 // watermarks of former peers that were dropped because there were too many tombstones
 	Hidden uint64 // streams that other members reported and that this node could not track
 }
 
-// Crowded returns the counts since the Core was created.
+// Crowded returns the counts. Aside and Hidden are totals since the Core was created, and Untold is a current value.
 func (c *Core) Crowded() Crowded { return c.peers.crowded }
 
 // TurnedAway returns the number of messages from nodes for which there was no capacity.
@@ -112,7 +115,8 @@ func (t *peerTable) tombstoneOf(o Origin) (tombstone, bool) {
 
 func (t *peerTable) hasTombstones() bool { return len(t.tombstones) > 0 }
 
-// allDeparted returns the advertised tombstones, sorted by origin. The caller must not change the slice.
+// allDeparted returns the departed members that this node advertises to other nodes, sorted by origin. The caller must
+// not change the slice.
 func (t *peerTable) allDeparted() []departed { return t.departed }
 
 // findDeparted returns the index at which o is, or would be, in allDeparted.
@@ -126,7 +130,8 @@ func (t *peerTable) isListed(now time.Duration, p *peer) bool {
 	return !p.liveness.isRemoved() && p.liveness.silence(now) <= t.cfg.ForgetAfter
 }
 
-// isUnlistedFull reports whether the table has no capacity for another unlisted peer.
+// isUnlistedFull reports whether the table has reached its limit on unlisted peers. These are peers that this node
+// still tracks although they are not on the member list (see isListed).
 func (t *peerTable) isUnlistedFull(now time.Duration) bool {
 	unlisted := 0
 	for _, p := range t.sorted {
@@ -202,7 +207,8 @@ func (t *peerTable) turnAway(now time.Duration, m Message) bool {
 // countHidden counts a reported stream that this node has no capacity to track.
 func (t *peerTable) countHidden() { t.crowded.Hidden++ }
 
-// revive moves the tombstone of p's origin, if there is one, into the new peer p.
+// revive restores the state of a returning peer. If p's origin has a tombstone, revive copies the tombstone's contents
+// into the new peer p, and deletes the tombstone.
 func (t *peerTable) revive(p *peer) {
 	kept, ok := t.tombstones[p.origin]
 	if !ok {
@@ -264,9 +270,9 @@ func (t *peerTable) bury(o Origin, kept tombstone) {
 	}
 }
 
-// tidy periodically deletes obsolete tombstones and chooses the departed members to advertise. It chooses up to
-// maxDeparted members that are still on the member list, and up to maxForgotten members that have dropped off the list.
-// In both groups it prefers the members that were heard most recently.
+// tidy periodically deletes obsolete tombstones, and rebuilds t.departed, the departed members that this node
+// advertises to other nodes. It keeps up to maxDeparted members whose last heartbeat was within Config.ForgetAfter, and
+// up to maxForgotten older members. In both groups it prefers the members with the most recent heartbeats.
 func (t *peerTable) tidy(now time.Duration) {
 	if now < t.tidyAt && len(t.departed) < maxDeparted+maxForgotten {
 		return

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// StreamProgress states how much of one origin's streams this node holds in memory. Checks see these records, whether
-// or not they are durable yet.
+// StreamProgress states how much of one origin's streams this node holds in memory. Revocation checks already use these
+// records, even if they are not durable yet.
 type StreamProgress struct {
 	Origin Origin
 
@@ -36,12 +36,14 @@ func (h StreamProgress) Covers(p Position) bool {
 	}
 }
 
-// Says reports whether this node's version vector has reached p. Unlike Covers, it never becomes false again, even if
-// the origin later reports that its earlier epochs were longer.
+// Says reports whether the origin's entry in this node's version vector has reached p. Once true, the result stays true
+// for later values of StreamProgress. Covers, in contrast, can become false again if the origin reveals older records
+// that this node lacks.
 func (h StreamProgress) Says(p Position) bool { return !h.Entry.Before(p) }
 
-// Held returns the progress of every origin, including this node, in the order of the origins. The result covers
-// everything that Step has accepted, so the caller must first merge the records that Ready returns.
+// Held returns how many records this node holds from each origin, including itself, sorted by origin. The result counts
+// every record that Step has accepted, even one that the caller has not fetched from Ready yet. So the caller must
+// merge the records from Ready into its set before it relies on the result.
 func (c *Core) Held() []StreamProgress {
 	held := make([]StreamProgress, 0, len(c.peers.all())+1)
 	for _, p := range c.peers.all() {
@@ -63,10 +65,11 @@ func (c *Core) Held() []StreamProgress {
 	return slices.Insert(held, at, own)
 }
 
-// Gapless reports whether the positions that Held returns cover every record that the Core has passed to the caller.
-// The result is false during a snapshot download. It is also false while this node holds a record that follows a gap,
-// or holds a record of an epoch but lacks the origin's earlier epochs. If the result is true, a reader that has reached
-// the positions from Held lacks only records that arrive later.
+// Gapless reports whether the positions from Held describe every record that the Core has passed to the caller. If so,
+// a reader that has reached those positions lacks only records that arrive later.
+//
+// The result is false while this node may hold records beyond those positions. That is so during a snapshot download,
+// after a record has arrived out of order, and while an origin's earlier epochs are missing.
 func (c *Core) Gapless() bool {
 	if c.snapshot.isActive() {
 		return false

@@ -5,15 +5,14 @@ import "time"
 // State reports whether a node is ready, and why.
 type State uint8
 
-// The states are ordered from least to most informed. A node is ready in StateOwnDisk and in all states listed below
-// it.
+// The order of the states matters: a node is ready in StateOwnDisk, StateFirst and StateSynced, which come last.
 const (
 	StateLooking       State = iota // the node is looking for a member
 	StateSynchronising              // the node has reached a member and has not caught up yet
-	StateFull                       // a member has no capacity for this node
+	StateFull                       // a member has rejected this node because its peer table is full
 	StateForeign                    // another node is present, but uses a different key
 	StateEmpty                      // the data directory has never caught up, and other members may exist
-	StateOwnDiskOnly                // no member was reached, and answering from local data is not allowed
+	StateOwnDiskOnly                // no member was reached, and the node may not answer from local data alone
 	StateOwnDisk                    // no member was reached, so the node answers from its local data
 	StateFirst                      // there is no other node
 	StateSynced                     // the node has caught up
@@ -37,17 +36,17 @@ const fullFor = 10 * time.Second
 // readiness tracks whether this node knows enough to answer checks.
 //
 // It guarantees that a timeout alone never makes a node ready. The node must have caught up with a member, or a
-// transport or the operator must confirm that it may run alone. The membership decides what catching up means, and
-// readiness latches the result. All boolean fields only change from false to true.
+// transport or the operator must confirm that the node may run alone. The membership decides what catching up means. A
+// node that has caught up once stays caught up, so the boolean fields only change from false to true.
 type readiness struct {
 	commits *commitQueue // records whether the data directory has ever caught up with the cluster
 
 	caughtUp  bool // this node has caught up during this process run
 	firstNode bool // the caller has called MarkFirstNode
 
-	met    bool          // another member has been heard during this process run
-	metAt  time.Duration // when the last fresh heartbeat or Full message arrived
-	echoed bool          // a member has echoed a heartbeat of this process run
+	met    bool          // a message from another member has arrived since this node started
+	metAt  time.Duration // when the last heartbeat or Full message arrived, not counting possible replays
+	echoed bool          // a member has confirmed a heartbeat that this node sent since it started
 	fullAt time.Duration // when a member last sent Full; 0 means never
 }
 
@@ -62,13 +61,14 @@ func (r *readiness) markFirstNode() { r.firstNode = true }
 
 func (r *readiness) hasMet() bool { return r.met }
 
-// observeMember records a fresh message of another member.
+// observeMember records that another member is running, because a recently sent message of that member has arrived.
 func (r *readiness) observeMember(now time.Duration) { r.met, r.metAt = true, now }
 
-// observeEcho records that a member has echoed this node.
+// observeEcho records that a member has echoed (confirmed receipt of) a heartbeat of this node.
 func (r *readiness) observeEcho() { r.met, r.echoed = true, true }
 
-// observeFull records a Full message, unless it may be a replay.
+// observeFull records that a member has rejected this node with a Full message. If fresh is false, the message may be a
+// replay, and is ignored.
 func (r *readiness) observeFull(now time.Duration, fresh bool) {
 	if fresh {
 		r.fullAt = now
@@ -76,11 +76,11 @@ func (r *readiness) observeFull(now time.Duration, fresh bool) {
 	}
 }
 
-// awaitsMember reports whether this node must wait until it has caught up with a member that it has heard from.
+// awaitsMember reports whether this node has found another member, and must therefore catch up before it is ready.
 //
-// A sender that never echoes this node's heartbeats could be anyone who has the cluster key. This node therefore stops
-// waiting for such a sender after a silence of the duration knownByOthers. It does so only if its data directory has
-// caught up in the past.
+// There is one exception. A sender that never echoes this node's heartbeats may not be a real member, because anyone
+// who has the cluster key can send messages. If no sender has echoed, this node stops waiting once no message has
+// arrived for the duration knownByOthers. It does so only if its data directory has caught up in the past.
 func (r *readiness) awaitsMember(now time.Duration) bool {
 	mayGiveUp := !r.echoed && r.commits.isComplete() && now-r.metAt >= knownByOthers
 	return r.met && !mayGiveUp
@@ -111,8 +111,9 @@ func (r *readiness) state(now time.Duration, in ReadinessInput, transferring, al
 
 // Standing returns whether a node with dynamic membership is ready, and why.
 //
-// In three cases, no timeout makes the node ready: a member has echoed one of the node's heartbeats, a snapshot
-// transfer has begun, or a node with a different key is present.
+// In three cases, the node has evidence that it is not alone, and waiting for a timeout does not make it ready: a
+// member has echoed one of the node's heartbeats, a snapshot transfer has begun, or a node with a different key is
+// present.
 //
 // If the node's data directory has never caught up, any record may be missing from it. Such a node becomes ready
 // without reaching a member only if it is the first node of the cluster.
@@ -124,7 +125,7 @@ func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
 	return c.readiness.state(now, s, c.snapshot.isActive(), alone)
 }
 
-// Met reports whether this node has heard another member since it started.
+// Met reports whether this node has received a message from another member since it started.
 func (c *Core) Met() bool { return c.readiness.hasMet() }
 
 // MarkFirstNode declares this node the first of its cluster. No records then exist other than this node's, so joining

@@ -38,8 +38,9 @@ type Comparison struct {
 	parts []Part // the ranges that the peer sent; nil for the first step of a round
 	most  int    // the maximum number of records plus ranges in the reply
 
-	// includesExpiring and resume determine where the first step of a round starts comparing. includesExpiring adds the
-	// bucket of records that are about to expire. resume is where the previous round stopped.
+	// includesExpiring and resume determine where in the sorted record set a round starts comparing. Records are
+	// grouped into buckets by expiry time, and a round normally skips the bucket that is about to expire. If
+	// includesExpiring is true, the round compares that bucket too. resume is where the previous round stopped.
 	includesExpiring bool
 	resume           recordfmt.Bound
 
@@ -72,9 +73,10 @@ type Outcome struct {
 // Against runs the step: it compares the peer's ranges with this node's record set, and prepares the reply. It only
 // reads the record set, so it may run on any goroutine while the Core continues.
 //
-// The second argument is the first expiry bucket that no node will delete within [CompareSpan]. The first step of a
-// round sends one checksum. That checksum covers the records starting at this bucket, or starting where the previous
-// round stopped.
+// Records are grouped into buckets by expiry time. The argument from is the first bucket that no node will delete
+// within [CompareSpan]. Earlier buckets are normally skipped, because nodes delete them at different times. The first
+// step of a round sends a single checksum, which covers the records from that bucket onwards. If the previous round
+// stopped early, the checksum starts where that round stopped.
 //
 // Later steps answer the peer's ranges in order. The ranges that do not fit in the reply are merged into one range with
 // one checksum, which the next step splits again. So no difference is dropped, and everything before the first range of
@@ -132,9 +134,10 @@ func (o *Outcome) add(answer []Part, isLast bool) bool {
 	return true
 }
 
-// narrow compares the peer's checksum of a range with this node's. If they differ, it returns one of three answers:
-// checksums of subranges, a list of this node's records in the range, or this node's checksum of the whole range, which
-// asks the peer to split or list the range.
+// narrow compares the peer's checksum of a range with this node's, and returns nil if they match. Otherwise it returns
+// the reply that narrows the difference down. That is either the checksums of subranges, or a list of this node's
+// records in the range, or this node's checksum of the whole range. The last form asks the peer to split or list the
+// range.
 func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
 	mine := summed(set, theirs.Range)
 	if mine.Sum == theirs.Sum {
@@ -144,7 +147,8 @@ func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
 	o.short += there - min(here, there)
 	switch {
 	case here > uint64(min(leafSize, o.maxReplyParts()-2)):
-		// This node has too many records to list. Two slots of the reply are kept for its overhead.
+		// This node has too many records in the range to list them. The limit subtracts 2 to leave space in the reply
+		// for the range itself, and for a summary of the ranges that do not fit.
 		return o.divide(set, theirs.Range)
 	case there > leafSize || here == 0 || o.fetches && there > 0:
 		return []Part{mine} // The peer splits or lists the range.
@@ -164,8 +168,8 @@ func (o *Outcome) divide(set RangeSet, g recordfmt.Range) (parts []Part) {
 }
 
 // differences compares the records that the peer listed for a small range with this node's records in that range. It
-// returns nil unless this node has too many records in the range. In that case, it splits the range and returns the
-// subranges.
+// adds the differences to o.lacking and o.surplus, and returns nil. If this node has too many records in the range,
+// differences instead splits the range and returns the subranges.
 func (o *Outcome) differences(set RangeSet, theirs Part) []Part {
 	mine, ok := set.RecordsIn(theirs.Range, 4*leafSize)
 	if !ok {

@@ -9,15 +9,17 @@ import (
 )
 
 const (
-	// relayAfter is the minimum time that a peer must lack another peer's heartbeat before this node relays it. Waiting
-	// for the echoes that reveal the loss adds about half a second.
+	// relayAfter is the minimum time that this node waits before it relays a heartbeat to a peer that has missed it. In
+	// practice the delay is about half a second longer, because this node learns of the loss only from the peer's own
+	// heartbeats.
 	relayAfter = HeartbeatEvery / 2
 
 	// maxRelayed is how many messages are relayed in response to one heartbeat.
 	maxRelayed = 8
 
-	// probeEvery is how many heartbeats this node relays from one peer to another before it pauses. An echo does not show
-	// by which route a heartbeat arrived, so only a pause reveals whether relaying is still needed.
+	// probeEvery is how many heartbeats this node relays from one peer to another before it pauses to test the direct
+	// route. The receiver's confirmation (echo) does not show by which route a heartbeat arrived, so only a pause
+	// reveals whether relaying is still needed.
 	probeEvery = 16
 )
 
@@ -27,10 +29,11 @@ const (
 // relaying. Each relayed copy costs its receiver a signature check, and every member is a possible relay. If nodes
 // mistook a delay for a broken path, their copies would add more delay, and an overloaded cluster would never recover.
 //
-// A peer's heartbeat therefore counts as missed only after the receiver has echoed a later heartbeat from this node.
-// The receiver's queues delay both heartbeats equally, so overload does not look like loss. Each relay path has one
-// copy in flight. Relaying on a path stops when the receiver gets a newer heartbeat by another route. Compare TCP's
-// self-clocking: Jacobson, "Congestion Avoidance and Control", 1988.
+// This node therefore concludes that a receiver has missed a peer's heartbeat only after the receiver has echoed
+// (confirmed) a later heartbeat from this node. The receiver's queues delay both heartbeats equally, so overload does
+// not look like loss. For each pair of peers, only one relayed copy is in flight at a time. Relaying stops when the
+// receiver gets a newer heartbeat by another route. Compare TCP's self-clocking: Jacobson, "Congestion Avoidance and
+// Control", 1988.
 //
 // The state of the heartbeatRelay is in peerEpoch.relays and peer.leaveRelayedAt.
 type heartbeatRelay struct {
@@ -39,31 +42,32 @@ type heartbeatRelay struct {
 	out   *outbox
 }
 
-// relayPath tracks how far the heartbeats of one peer, the author, have reached another peer, the receiver. Its
-// positions are pairs of an epoch and a heartbeat number.
+// relayPath tracks whether the heartbeats of one peer, the author, reach another peer, the receiver. In this type, a
+// Position identifies a heartbeat by its epoch and its heartbeat number.
 type relayPath struct {
-	// awaited is the author's heartbeat that the receiver is expected to get by another route. If the receiver does not
-	// get it by the time in the field due, this node starts relaying. An older heartbeat does not suffice, because a slow
-	// route could fall ever further behind.
+	// awaited is the author's heartbeat that the receiver should get without this node's help. If the receiver has not
+	// confirmed it, or a later one, by the time in the field due, this node starts relaying. Confirming an older
+	// heartbeat is not enough, because a slow route could then fall ever further behind without triggering a relay.
 	awaited Position
 
 	relayed Position // the latest heartbeat that this node has relayed; zero if there is none
 
-	// due is the end of the wait. This node relays the author's next heartbeat once the receiver has echoed a heartbeat
-	// that this node sent after that time.
+	// due is when this node stops waiting for the receiver to get the awaited heartbeat. Relaying does not start at
+	// that time, but once the receiver has echoed a heartbeat that this node sent after that time.
 	due time.Duration
 
 	copies int // the number of heartbeats relayed since relaying last paused
 	lost   int // the number of heartbeats relayed since the receiver last echoed one of them
 
-	// next is the heartbeat to relay next. It is the author's latest heartbeat whose version vector covers the receiver,
-	// or nil if no such heartbeat has arrived since the path was created. In a large cluster, each heartbeat carries only
-	// a portion of the vector. If this node always relayed the newest heartbeat, the receiver might never get the portion
-	// that covers it.
+	// next is the author's heartbeat that this node will relay next, or nil if no suitable one has arrived yet. It is
+	// not always the newest heartbeat. In a large cluster, each heartbeat carries only a portion of the author's
+	// version vector, and the receiver needs the portion with the entry about itself. So next is the latest heartbeat
+	// that carries that portion.
 	next *Message
 }
 
-// step processes b, a heartbeat from peer q. It relays to q the signed messages that b shows q to have missed.
+// step processes b, a heartbeat from peer q. The version vector in b shows which heartbeats and Leave messages of other
+// peers q has missed, and step relays those messages to q.
 func (r *heartbeatRelay) step(now time.Duration, q *peer, b *Heartbeat) {
 	r.offer(q, b)
 	if !q.hasEchoed() {
@@ -103,8 +107,9 @@ func isLeaveDue(now time.Duration, p *peer, v VectorEntry) bool {
 	return hasLeft && v.At.Epoch <= p.epoch() && now-p.leaveRelayedAt >= HeartbeatEvery
 }
 
-// offer processes b, the latest heartbeat of the peer author. For each relay path from that peer, offer makes b the
-// next heartbeat to relay, provided that b's version vector covers the path's receiver.
+// offer is called with b, the latest heartbeat of the peer author. It selects b as the next heartbeat to relay to each
+// peer that is missing the author's heartbeats. It skips a peer if b's portion of the version vector does not cover
+// that peer.
 func (r *heartbeatRelay) offer(author *peer, b *Heartbeat) {
 	for _, q := range r.peers.all() {
 		if path := q.current.relays[author.origin]; path != nil && covers(b, q.origin) {
@@ -136,7 +141,8 @@ func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due 
 		}
 		path.observe(now, r.patience(p, q), echo, latest)
 		if max(echo.Epoch, path.relayed.Epoch) < p.epoch() {
-			// Relay the first heartbeat of p's new epoch at once. Until q receives it, q may leave p out of its staleness bound.
+			// p has started a new epoch, and q has confirmed none of its heartbeats yet. Relay one at once, because
+			// until q receives it, q may leave p out of its staleness bound.
 			path.next, path.due = p.current.claims.signedHeartbeat(), -1
 		}
 		isMissing := path.next != nil && echo.Before(numberOf(path.next))
@@ -173,7 +179,9 @@ func (r *relayPath) delivered(echo Position) bool {
 	return r != nil && r.copies > 0 && echo == r.relayed
 }
 
-// observe processes the receiver's echo. latest is the author's newest heartbeat at this node.
+// observe updates the path from echo, the author's latest heartbeat that the receiver has confirmed. latest is the
+// author's newest heartbeat that this node has received. patience is how long the receiver may take to get that
+// heartbeat before this node relays it.
 func (r *relayPath) observe(now, patience time.Duration, echo, latest Position) {
 	switch {
 	case r.delivered(echo):

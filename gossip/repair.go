@@ -9,26 +9,27 @@ import (
 )
 
 const (
-	// repairAfter is how long a gap may exist before it is repaired. Another transport may still deliver the records.
+	// repairAfter is how long this node waits before it requests records that are missing from a stream. In that time,
+	// another transport may still deliver them.
 	repairAfter = 20 * time.Millisecond
 
 	// The time-out of a request doubles from retryFirst up to retryMost.
 	retryFirst = 100 * time.Millisecond
 	retryMost  = 2 * time.Second
 
-	// slowAttempts is how many repair requests may go unanswered before this node asks for fewer records at a time. These
-	// attempts take 1.5 s. Until then the reply may just be slow, and smaller requests would only make a distant node fall
-	// further behind.
+	// slowAttempts is how many repair requests may go unanswered before this node asks for fewer records at a time.
+	// These attempts take 1.5 s. Until then the reply may just be slow, and smaller requests would only make a distant
+	// node fall further behind.
 	slowAttempts = 4
 )
 
-// repairer closes gaps in the peers' streams, and answers the peers' requests from the repair logs. It keeps asking
-// for a missing record as long as a reachable peer claims to hold it: first the origin, then each of the other holders
-// in turn, with exponential backoff. If the record has left the holder's repair log, the repairer marks the stream as
-// lost, and the snapshotTransfer takes over.
+// repairer closes gaps in the peers' streams, and answers the peers' requests from the repair logs. It keeps asking for
+// a missing record as long as a reachable peer claims to hold it: first the origin, then each of the other holders in
+// turn, with exponential backoff. A repair log keeps only recent records. If the holder has already dropped the record,
+// the repairer marks the stream as lost, and the snapshotTransfer fetches a snapshot instead.
 //
-// Records from a third party advance a watermark only if this node asked that peer for them, and only within the known
-// length of the stream.
+// A peer other than the origin could lie about sequence numbers. Its reply therefore advances a watermark only if this
+// node asked that peer for the records, and only up to the known length of the stream.
 type repairer struct {
 	peers    *peerTable
 	out      *outbox
@@ -60,12 +61,12 @@ type gapRepair struct {
 	due      time.Duration // when to send the next request
 	attempts int
 
-	// asked maps each peer that was asked for the missing records to the number of records requested. Any of these peers
-	// may still answer.
+	// asked maps each peer that was asked for the missing records to the number of records requested. Any of these
+	// peers may still answer.
 	asked map[Origin]int
 
-	// awaited is the peer that was last asked for the missing records. It is 0 if no peer was asked, or if that peer has
-	// replied that it no longer has them.
+	// awaited is the peer that was last asked for the missing records. It is 0 if no peer was asked, or if that peer
+	// has replied that it no longer has them.
 	awaited Origin
 }
 
@@ -99,7 +100,8 @@ func (r *repairer) hasGaps() bool {
 // cancel abandons the repair of p's stream.
 func (r *repairer) cancel(p *peer) { p.current.repair.gap = gapRepair{} }
 
-// request asks the next holder for the records from..to of p's stream, and schedules the retry.
+// request asks for the records from..to of p's stream, and schedules the retry. Each attempt goes to the next peer that
+// holds the records.
 func (r *repairer) request(now time.Duration, p *peer, from, to uint64) {
 	g := &p.current.repair.gap
 	if last := r.peers.get(g.awaited); last != nil && g.attempts >= slowAttempts {
@@ -124,10 +126,11 @@ func (r *repairer) request(now time.Duration, p *peer, from, to uint64) {
 	g.attempts++
 }
 
-// missing returns the range of p's stream to request. If the stream is lost, only a snapshot can fill the gap. The
-// range then includes only the records beyond what the running snapshot download will cover. Those later records are
-// requested during the download, because they could leave the repair logs before a long download ends. The node would
-// then need another snapshot.
+// missing returns the range of sequence numbers to request from p's stream. ok is false if there is nothing to request.
+//
+// If the stream is marked as lost, its first gap is too old for the repair logs, and only a snapshot can fill it.
+// missing then returns only the records that are newer than the snapshot being downloaded. Those cannot wait until the
+// download ends: by then the repair logs might have dropped them too, and this node would need another snapshot.
 func (r *repairer) missing(p *peer) (from, to uint64, ok bool) {
 	s := &p.current.stream
 	if !s.isLost() {
@@ -189,8 +192,9 @@ func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, is
 	}, len(records))
 }
 
-// stepReply examines a reply from sender. If the reply brings records, it returns the peer to whose stream they
-// belong, and whether their sequence numbers can be trusted. The Core then stores the records and calls replyApplied.
+// stepReply examines sender's reply to a repair request. If the reply carries usable records, stepReply returns p, the
+// peer that originally wrote them, and whether their sequence numbers can be trusted. The Core then stores the records
+// and calls replyApplied. Otherwise p is nil.
 func (r *repairer) stepReply(now time.Duration, sender *peer, reply *RangeReply) (p *peer, trusted bool) {
 	p = r.peers.get(reply.Origin)
 	if p == nil || p.epoch() != reply.Epoch {

@@ -8,14 +8,14 @@ import (
 )
 
 // replayGuard limits the effect of messages that somebody has recorded and sends again. A node that has restarted
-// cannot recognize such a message as a duplicate, so the guard relies on the sender's timestamp and on echoes.
+// cannot recognize such a message as a duplicate, so the guard has to judge how old each message is.
 //
 // The guard gives two guarantees.
 //
-// First, an old message does not make its sender look reachable. A message is fresh only if its timestamp is within
-// rescind.MaxClockSkew of this node's wall clock. Otherwise the difference between the two times counts as the
-// message's age. A peer with a wrong clock still counts as reachable if it echoes a heartbeat of this node's current
-// process run, because the echo cannot be older than the heartbeat.
+// First, an old message does not make its sender look reachable. A message counts as just sent (fresh) only if its
+// timestamp is within rescind.MaxClockSkew of this node's wall clock. Otherwise the difference between the two times
+// counts as the message's age. A peer with a wrong clock can still prove that it is reachable, by echoing (confirming)
+// a recent heartbeat of this node. The peer's message cannot be older than that heartbeat.
 //
 // Second, a token bucket for each peer limits the replies that the peer's requests can cause.
 type replayGuard struct {
@@ -28,8 +28,10 @@ type replayGuard struct {
 
 // Replayed counts the requests that were not answered because they may have been replayed.
 type Replayed struct {
-	// Undated counts requests from an epoch other than the sender's current one, and requests with an old or future
-	// timestamp from senders that have not echoed a heartbeat of this process run.
+	// Undated counts requests that could not be shown to be recent. There are two cases. In the first, the request's
+	// epoch is not the sender's current epoch. In the second, the request's timestamp is too far from this node's
+	// clock. A wrong timestamp is excused if the sender has echoed a heartbeat since this node started, because the
+	// sender may merely have a wrong clock.
 	Undated uint64
 
 	// Deferred counts requests from peers that had used up their budget for replies.
@@ -46,7 +48,7 @@ func (c *Core) Replayed() Replayed { return c.replay.stats }
 func (g *replayGuard) effectiveSendTime(
 	now time.Duration, m Message, forgetAfter time.Duration,
 ) (at time.Duration, fresh bool) {
-	if m.Clock == 0 { // The message was built in this process, not decoded.
+	if m.Clock == 0 { // m has no timestamp, because it was built in this process rather than decoded.
 		return now, true
 	}
 	age := g.wall.distance(now, m.Clock)
@@ -56,9 +58,11 @@ func (g *replayGuard) effectiveSendTime(
 	return max(now-age, now-forgetAfter-1), false
 }
 
-// admitRequest reports whether this node may answer a request that p sent in the given epoch. There are three
-// conditions. The epoch is p's current epoch. The request is fresh, or p has echoed a heartbeat of this node's current
-// process run. Finally, p has not used up its budget for replies.
+// admitRequest reports whether this node may answer a request that p sent in the given epoch. fresh is true if the
+// request's timestamp is close to this node's clock.
+//
+// Three conditions must hold. First, the epoch is p's current epoch. Second, the request is fresh, or p has shown that
+// it is running by echoing a heartbeat since this node started. Third, p has budget left for replies.
 func (g *replayGuard) admitRequest(now time.Duration, p *peer, epoch uint64, fresh bool) bool {
 	if epoch != p.epoch() || !fresh && !p.hasEchoed() {
 		g.stats.Undated++
@@ -71,7 +75,8 @@ func (g *replayGuard) admitRequest(now time.Duration, p *peer, epoch uint64, fre
 	return true
 }
 
-// reply sends the answer to a request, and charges the requester for a message with the given number of records.
+// reply sends b, the answer to a request, and deducts its size from the requester's budget for replies. records is the
+// number of records in b.
 func (g *replayGuard) reply(to Origin, b Body, records int) {
 	if p := g.peers.get(to); p != nil {
 		p.budget.used += int64(records)*recordfmt.Size + replyOverhead

@@ -22,12 +22,12 @@ import (
 //   - The caller's revocation set holds the origin's records up to the given position.
 //   - The caller's revocation set holds every record that the origin acknowledged before the time asOf.
 //
-// This node remembers an origin that it knows only from the log, so that it needs no snapshot to get that origin's
-// records. Such an origin is not listed as a member, because the origin cannot acknowledge anything that the log does
-// not contain.
+// An origin may be known to this node only from the log. This node still tracks its position, so that it does not
+// download a snapshot when a peer mentions that origin's records. Such an origin is not listed as a member. This node
+// need not wait for its heartbeats, because every record that it acknowledges is in the log.
 func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
-	// The peer table may not have capacity for every origin. Add the origins with the newest epochs first, because peers
-	// are most likely to still report those.
+	// The peer table may not have capacity for every origin. Add the origins with the newest epochs first, because
+	// those are the most likely to appear in the peers' version vectors.
 	latest := func(a, b Origin) int {
 		return cmp.Or(cmp.Compare(positions[b].Epoch, positions[a].Epoch), cmp.Compare(a, b))
 	}

@@ -8,11 +8,13 @@ import (
 )
 
 const (
-	// snapshotPageSize is how many records a download initially requests per snapshot page, which is 512 KiB. Pages are
-	// large because each costs a round trip, and over memberlist also a connection.
+	// snapshotPageSize is how many records a download initially requests per snapshot page. That many records take 512
+	// KiB. Pages are large because each page costs a round trip, and with the memberlist transport also a new
+	// connection.
 	snapshotPageSize = wire.MaxRecords
 
-	// largePage is a threshold: a snapshot page with at least this many records is assumed to belong to a large snapshot.
+	// largePage is a threshold: a snapshot page with at least this many records is assumed to belong to a large
+	// snapshot.
 	largePage = 1024
 
 	// snapshotRetry is the initial time-out of a request for one snapshot page.
@@ -22,14 +24,17 @@ const (
 	stuckAfter = 4
 )
 
-// snapshotTransfer downloads the whole record set from peers when repair cannot close a gap, and serves such
-// downloads to them. It guarantees that the version vector which a finished download returns covers only records that
-// this node has received, even if the source changed along the way.
+// snapshotTransfer downloads the whole record set from peers when repair cannot close a gap, and serves such downloads
+// to them. A finished download yields a version vector, which this node adopts as its own progress. snapshotTransfer
+// guarantees that this node has received every record that the vector covers, even if the download switched from one
+// source peer to another.
 //
-// The set is read in pages, in the order of the digests. A cursor means the same on every node, so any source can
-// continue where another stopped. A source notes its version vector before it scans a page, so the page contains every
-// live record in its range that the vector covers. The minimum of the vectors of all pages therefore holds for the
-// whole set. At most one download runs at a time, and it pauses while the disk is behind.
+// The set is read in pages, in the order of the records' digests. The cursor is a digest and means the same on every
+// node, so any source can continue where another stopped. A source notes its version vector before it scans a page.
+// Within the page's range of digests, the page therefore has every unexpired record that the vector covers. It follows
+// that all pages together have every such record that the entry-wise minimum of their vectors covers.
+//
+// At most one download runs at a time. It pauses while too many records are waiting to be written to disk.
 type snapshotTransfer struct {
 	peers   *peerTable
 	out     *outbox
@@ -46,12 +51,12 @@ type download struct {
 	source Origin
 	cursor rescind.Digest
 
-	// vector is the entry-wise minimum of the version vectors that came with the snapshot pages so far. It is nil before
-	// the first page.
+	// vector is the entry-wise minimum of the version vectors that came with the snapshot pages so far. It is nil
+	// before the first page.
 	vector map[Origin]VectorEntry
 
-	// paused is true while the download waits between two pages for the commit queue to drain. No request is outstanding
-	// then.
+	// paused is true while the download waits between two pages for the commit queue to drain. No request is
+	// outstanding then.
 	paused bool
 
 	// The remaining fields describe the requests for the snapshot page that is being fetched.
@@ -59,8 +64,8 @@ type download struct {
 	requests int
 	failed   map[Origin]bool // the sources that have timed out
 
-	// asked maps each source that was asked for the current page to the number of records requested. A reply from any of
-	// them is accepted, because a slow source answers only after the download has moved on to the next source.
+	// asked maps each source that was asked for the current page to the number of records requested. A reply from any
+	// of them is accepted, because a slow source answers only after the download has moved on to the next source.
 	asked map[Origin]int
 }
 
@@ -76,7 +81,8 @@ func (s *snapshotTransfer) isStuck() bool {
 	return s.download != nil && s.download.requests > stuckAfter
 }
 
-// expected returns the position in o's stream that the download will reach at best. It is zero if unknown.
+// expected returns the furthest position in origin o's stream that the current download can cover. Later pages may
+// lower that position. The result is zero if there is no download, or if its pages have not supplied a position for o.
 func (s *snapshotTransfer) expected(o Origin) Position {
 	if s.download == nil {
 		return Position{}
@@ -175,8 +181,9 @@ func (s *snapshotTransfer) bestSource(now time.Duration, ownPrevious Position, e
 				n++
 			}
 		}
-		// The source holds more of this node's earlier epochs than this node does. Either the data directory was
-		// rolled back, or a crash lost records that were sent but not yet synced.
+		// Count this node's own stream too, if the source holds records that this node wrote before a restart and has
+		// since lost. Either this node's data directory was rolled back, or a crash lost records that were sent but not
+		// yet synced.
 		if source.watermarks.isOursBeyond(ownPrevious) {
 			n++
 		}
@@ -218,7 +225,8 @@ func (s *snapshotTransfer) stepReply(
 		return nil, false
 	}
 	if p.usesSharedLog() {
-		// p writes its records to the shared log, so that log already stores everything that p holds.
+		// These records need no local commit. p uses the shared log, so that log already stores everything that p
+		// holds.
 		s.out.apply(r.Records)
 	} else {
 		if len(r.Records) >= largePage && !caughtUp {
@@ -246,8 +254,9 @@ func (s *snapshotTransfer) stepReply(
 	return nil, false
 }
 
-// dropCoveredRuns frees capacity for records that arrive out of order during a download. If a stream tracks too many
-// out-of-order ranges, it forgets those that the snapshot will cover anyway.
+// dropCoveredRuns frees capacity for records that arrive out of order during a download. A stream can track only a
+// limited number of runs (ranges of out-of-order records). If a stream that waits for the snapshot is short of that
+// capacity, it forgets the runs that the snapshot will cover anyway.
 func (s *snapshotTransfer) dropCoveredRuns() {
 	for _, p := range s.peers.all() {
 		if at := s.expected(p.origin); p.current.stream.isLost() && at.Epoch == p.epoch() {
@@ -371,8 +380,8 @@ func (c *Core) Scanned(s Scan, records []rescind.Record, next rescind.Digest, do
 }
 
 func (s *snapshotTransfer) sendPage(scan Scan, records []rescind.Record, next rescind.Digest, done bool) {
-	// Truncate the page to fit one message. That is needed only if digests cluster far more densely than a hash function
-	// would make them. Anti-entropy later supplies any records that are cut off.
+	// Truncate the page to fit one message. That is needed only if digests cluster far more densely than a hash
+	// function would make them. Anti-entropy later supplies any records that are cut off.
 	records = records[:min(len(records), wire.MaxRecords)]
 	if p := s.peers.get(scan.to); p != nil {
 		p.snapshot.lastPage = len(records)

@@ -2,24 +2,25 @@ package gossip
 
 import "time"
 
-// echoState records which of this node's heartbeats a peer has echoed in its current epoch.
+// echoState records which of this node's heartbeats a peer has echoed in the peer's current epoch. A peer echoes a
+// heartbeat by repeating its number in a heartbeat of its own.
 //
-// An echo becomes a staleness bound in two steps. The method record queues it with the length that the peer's stream
-// had at that moment. peer.proveEchoes moves the bound once this node holds the stream up to that length.
-// Core.Staleness explains why that is sound.
+// An echo becomes a staleness bound in two steps. First, the method record queues the echo, together with the length
+// that the peer's stream had when the peer sent it. Second, peer.proveEchoes advances the bound once this node holds
+// the stream up to that length. Core.Staleness explains why that is sound.
 type echoState struct {
-	echoes   bool          // the peer has echoed a heartbeat of this process run
+	echoes   bool          // the peer has echoed a heartbeat that this node sent since it started
 	echoedAt time.Duration // when this node sent the heartbeat that was echoed last
-	countsUs bool          // the peer's staleness bound covers this node
+	countsUs bool          // the peer counts this node as a member when it computes its staleness
 
-	// headAtFirstEcho is the greatest stream length that the peer had announced by the time of its first echo. The first
-	// echo matters because it proves that the peer sent that heartbeat after this node started. No earlier heartbeat of
-	// the peer proves this.
+	// headAtFirstEcho is the greatest stream length that the peer had announced up to and including its first echo. The
+	// first echo is the first heartbeat that the peer provably sent after this node started. So this length includes
+	// every record that the peer had written in its current epoch when this node started.
 	headAtFirstEcho uint64
 
-	// pending holds the peer's confirmations of this node's heartbeats that prove nothing yet. Each states a length of
-	// the peer's stream, and this node still lacks records up to that length. The oldest comes first, and there are at
-	// most maxPending.
+	// pending holds the echoes that cannot advance the staleness bound yet. Each echo came with the length of the
+	// peer's stream, and waits until this node holds all records up to that length. The oldest echo comes first, and
+	// there are at most maxPending.
 	pending []echo
 }
 
@@ -74,7 +75,7 @@ func (s *echoState) hasEchoed() bool { return s.echoes }
 // hasEchoedAfter reports whether the peer's latest echo is of a heartbeat that this node sent after the time t.
 func (s *echoState) hasEchoedAfter(t time.Duration) bool { return s.echoedAt > t }
 
-// coversUs reports whether the peer's staleness bound covers this node.
+// coversUs reports whether the peer has said that it counts this node as a member when it computes its staleness.
 func (s *echoState) coversUs() bool { return s.countsUs }
 
 // initialHead returns the stream length that the peer had announced by the time of its first echo.

@@ -13,10 +13,12 @@ type Membership struct {
 	// Names must be sorted, must pass CheckMembers and must contain Config.Name.
 	Names []string
 
-	// Bootstrap lets this node bootstrap the cluster with a majority if the other members are unavailable.
+	// Bootstrap lets this node create a new cluster as soon as a majority of the members is present. Without it, a new
+	// cluster waits for all members.
 	Bootstrap bool
 
-	// State is the member configuration that the data directory last committed. The zero value means that there is none.
+	// State is the member configuration that the data directory last committed. The zero value means that there is
+	// none.
 	State MemberConfigState
 
 	// Holds is true if the data directory has no State, but has records that were stored under dynamic membership.
@@ -28,16 +30,18 @@ type Membership struct {
 
 // staticMembership is the membership of a cluster with a configured list of names.
 //
-// It guarantees that the staleness bound covers every record that a majority has acknowledged, even while a minority
-// is unreachable. Acknowledgements and the bound both need a majority of the list, and any two majorities share a
-// member. This is the read half of Attiya, Bar-Noy and Dolev, "Sharing Memory Robustly in Message-Passing Systems",
-// 1995. The argument fails if the shared member has lost data. So each data directory under a name is a numbered
-// incarnation, and it votes only after two checks:
+// It guarantees that the staleness bound covers every record that a majority has acknowledged, even while a minority is
+// unreachable. Acknowledgements and the bound both need a majority of the list, and any two majorities share a member.
+// This is the read half of Attiya, Bar-Noy and Dolev, "Sharing Memory Robustly in Message-Passing Systems", 1995.
+//
+// The argument fails if the shared member has lost data. So the cluster numbers the data directories that have been
+// used under each name, and calls them incarnations. A directory counts towards majorities (is a voter) only after two
+// checks:
 //
 //   - A new directory must first catch up with a majority of the other members (static_recovery.go).
 //   - After each restart, peers must confirm that the directory was not rolled back (static_rollback.go).
 //
-// The rules W1 to I4 that the comments cite are stated in docs/protocol.md.
+// Comments cite protocol rules by labels such as W2 and I3. docs/protocol.md states those rules.
 type staticMembership struct {
 	core  *Core
 	peers *peerTable
@@ -84,8 +88,10 @@ func (s *staticMembership) capacity() int { return s.core.cfg.MaxPeers }
 
 func (s *staticMembership) peerLeft(*peer) {}
 
-// prune drops only the unconfirmed peers that are not recorded under a member's name. It never replaces a peer by a
-// tombstone: there are few peers, and majorities depend on their watermarks (rule W2 in docs/protocol.md).
+// prune drops the peers for which there is no evidence that they exist (see peer.isUnconfirmed). It keeps such a peer
+// if the member configuration records its data directory under a member's name. Unlike dynamic membership, prune never
+// replaces a peer by a tombstone: there are few peers, and majorities depend on their watermarks (rule W2 in
+// docs/protocol.md).
 func (s *staticMembership) prune(now time.Duration) {
 	for _, p := range slices.Clone(s.peers.all()) {
 		if !s.state.isRecorded(p) && p.isUnconfirmed(now) {
@@ -117,15 +123,18 @@ func (s *staticMembership) config() *MemberConfig {
 func (s *staticMembership) vector(now time.Duration) []VectorEntry {
 	own := s.core.ownEntry()
 	if !s.rollback.isVoter() {
-		// Report only the committed watermark of this node's earlier epochs, without records recovered since. A crash could
-		// lose those records, and peers would mistake the loss for a rollback.
+		// This node is not a voter yet, and may still be fetching its own earlier records from peers. Report only as
+		// many of those records as the stored watermark covers. A crash could lose the rest, and peers would then see
+		// this node's version vector decrease and mistake that for a rollback.
 		own.Based, own.Past = false, earlier(s.core.previous, s.rollback.storedWatermark())
 	}
 	entries := append(make([]VectorEntry, 0, len(s.peers.all())+1), own)
 	for _, p := range s.peers.all() {
 		v := s.peers.vectorEntry(now, p)
 		if s.state.pending.Known[p.name] != s.state.persisted.Known[p.name] {
-			v.Echo = 0 // do not echo p until its new incarnation is on disk; p would derive a staleness bound from it
+			// p's name has a new data directory, and this node has not stored that fact yet. Do not confirm (echo) p's
+			// heartbeats until then, because p would derive a staleness bound from the echo.
+			v.Echo = 0
 		}
 		if !claimsNothing(v) || v.Echo != 0 {
 			entries = append(entries, v)
@@ -171,8 +180,8 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 	s.state.adoptClusterID(r)
 	s.roster.recordIncarnation(now, p)
 	if len(s.state.pending.Before) == 1 {
-		// The cluster is growing from one member. The tally then also depends on peers that have no incarnation yet, so it
-		// must be recomputed.
+		// The cluster is growing from a single member. In that phase, the cached majorities (the tally) also depend on
+		// peers whose data directories are not recorded yet. So any member's heartbeat can change them.
 		s.tally.invalidate()
 	}
 	if s.rollback.isOutgrown(p) {
@@ -187,7 +196,7 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 	if rolledBack := s.rollback.learnReported(p); rolledBack {
 		s.recovery.restart()
 	}
-	if b.echoed { // without an echo, b may predate the version vector that this node has stored for p
+	if b.echoed { // only an echo proves that b is recent; an old heartbeat would look like a rollback of p
 		s.rollback.checkPeer(p, b.Heartbeat)
 	}
 	if b.echoed && r.Whole && r.HasChecked(s.state.self) {
@@ -264,8 +273,9 @@ func (s *staticMembership) restore(now time.Duration, o Origin, at Position, sto
 	s.peers.restore(now, o, at, stored)
 }
 
-// persists reports whether p's watermark may be stored. It is true for admitted peers and recorded members. It is also
-// true for any origin for which a recorded member has a watermark, such as a data directory that was replaced.
+// persists reports whether commits may store this node's watermark for p's records. They may if p has been admitted, or
+// if the member configuration records p's data directory under a member's name. They also may if such a recorded member
+// reports a watermark for p. The last case covers the records of a data directory that has since been replaced.
 func (s *staticMembership) persists(p *peer) bool {
 	return p.admission.isAdmitted() || s.state.isRecorded(p) || slices.ContainsFunc(s.peers.all(), func(q *peer) bool {
 		v := q.current.vector.entry(p.origin)

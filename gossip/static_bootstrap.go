@@ -5,15 +5,16 @@ import (
 	"time"
 )
 
-// waitForAll applies when a cluster moves from dynamic to static membership. A node that already holds records waits
-// this long for all named members. After that, a majority of such nodes may bootstrap the cluster.
+// waitForAll applies when a cluster moves from dynamic to static membership. A node that has records from dynamic
+// membership waits this long for all members of the list to appear. After that, a majority may bootstrap the cluster,
+// provided that each of its nodes has such records.
 const waitForAll = 5 * time.Second
 
 // election bootstraps a cluster whose data directories are all new, so that there is no member to recover from.
 //
-// The members elect one node. The winner creates the cluster, and records each directory that voted for it as the first
-// incarnation of that member's name. Each directory votes once and stores its vote before announcing it, so two nodes
-// cannot both win.
+// The members elect one node. The winner creates the cluster, and records each voter's data directory as the first
+// directory (incarnation 1) under that member's name. Each directory votes once and stores its vote before announcing
+// it, so two nodes cannot both win.
 type election struct {
 	core   *Core
 	peers  *peerTable
@@ -78,8 +79,8 @@ func (e *election) tryBootstrap(now time.Duration, mayBootstrap bool) electionRe
 // returns nil if there is no such peer. An established peer ignores this node until the peer's cluster.members setting
 // includes this node. Meanwhile this node must not bootstrap a second cluster.
 //
-// A peer that still uses dynamic membership does not count as established if this node has records from dynamic
-// membership too.
+// A peer that has caught up under dynamic membership also counts as established, unless this node too has records from
+// dynamic membership. In that case the two nodes are moving to static membership together.
 func (e *election) establishedPeer(now time.Duration) *peer {
 	for _, p := range e.peers.all() {
 		if p.name == e.state.self || !e.state.isListed(p.name) || !p.alive(now) {
@@ -93,8 +94,9 @@ func (e *election) establishedPeer(now time.Duration) *peer {
 	return nil
 }
 
-// bootstrapPeers returns two groups of responsive members, each sorted by name. electors holds those that have never
-// been part of a cluster and have the same member list as this node. intact holds those with an intact data directory.
+// bootstrapPeers returns two groups of responsive members, each sorted by name. electors are the members that can vote
+// in a bootstrap: they have never been part of a cluster, and have the same member list as this node. intact are the
+// members that already belong to a cluster and have lost no data.
 func (e *election) bootstrapPeers(now time.Duration) (electors, intact []*peer) {
 	for _, name := range e.state.majorities.Names() {
 		p := e.roster.peerNamed(name)
@@ -113,9 +115,9 @@ func (e *election) bootstrapPeers(now time.Duration) (electors, intact []*peer) 
 	return electors, intact
 }
 
-// lacksLegacy reports whether this node holds legacy records that p cannot read. The node then does not bootstrap a
-// cluster with p. The initial members are voters at once, so a majority of members like p would become ready without
-// those records.
+// lacksLegacy reports whether this node holds legacy records (stored by Rescind's first release) that p cannot read.
+// This node then does not bootstrap a cluster with p. The members that bootstrap a cluster become voters without
+// catching up first. So a majority of members like p would become ready without those records.
 func (e *election) lacksLegacy(p *peer) bool {
 	holdsLegacy := e.core.cfg.HoldsLegacy
 	return holdsLegacy != nil && !p.current.claims.latestHeartbeat().ReadsLegacy && holdsLegacy()
