@@ -23,8 +23,9 @@ type storage interface {
 	Stats() diskstore.Stats
 	Close() error
 
-	// load merges the stored records into the given set, and returns the rest of the stored state. It invokes the
-	// callback for each record that changes the set, because a caller may already be watching the record's token.
+	// load merges the stored records into the given set, and returns the rest of the stored state. It calls changed for
+	// each record that changes the set, because the application may already be waiting for that revocation in
+	// Node.WatchToken.
 	load(ctx context.Context, set *filter.Set, changed func(rescind.Record)) (storedState, error)
 
 	// loadingReason describes to the operator what load is doing or waiting for.
@@ -57,8 +58,9 @@ type remoteStorage interface {
 	// StreamID identifies the stream that all nodes of the cluster share.
 	StreamID() uint64
 
-	// readWarnings returns the problems that the node has found while reading the storage. The parameter outageReported
-	// is true if Status already reports the storage as unreachable.
+	// readWarnings returns the problems that the node has found while reading the storage. The caller sets
+	// outageReported if Node.Status already reports the storage as unreachable, so that the outage is not reported
+	// twice.
 	readWarnings(outageReported bool) []Reason
 }
 
@@ -86,8 +88,9 @@ type storageHost struct {
 	feed    *followerFeed
 }
 
-// keyCheck returns the fingerprint of the digest key. Stores and backups record it, so that a node with another key
-// or cluster name refuses to open them.
+// keyCheck returns a fingerprint of the key with which the node hashes token identifiers into digests. That key is
+// derived from the cluster's key and name. Stores and backups record the fingerprint, so that a node with another
+// cluster key or name refuses to open them.
 func (c Config) keyCheck() [16]byte { return keys.Check(keys.OfDigests(c.Key, c.Cluster)) }
 
 // openStorage opens the storage that cfg selects. Only the shared log uses natsURL.
@@ -104,19 +107,19 @@ func openStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) 
 	return &diskStorage{Store: s, now: cfg.Now}, nil
 }
 
-// loadCutoff returns the time by which a starting node decides which stored records have expired and need not be
-// loaded. The node cannot tell yet whether its wall clock is right, so it uses the earlier of the wall clock and the
-// last trusted time that it stored. Expired records stay in the storage for a while, so setting the clock back makes
-// the node load them again.
+// loadCutoff returns the cutoff time for loading: a starting node skips the stored records that expired before it. The
+// node cannot tell yet whether its wall clock is right, so the cutoff is the earlier of the wall clock and the last
+// trusted time that the node stored. If the wall clock has been set back, the node thus reloads any records that it
+// expired too early and that are still in the storage.
 func loadCutoff(stored diskstore.Clock, now time.Time) rescind.Millis {
 	return min(stored.Confirmed, rescind.MillisOf(now))
 }
 
 // The interval between deletions of expired records starts at firstDrop and doubles up to dropEvery.
 //
-// The early intervals are short because each deletion also saves other state. A node observes its wall clock for a
-// while before it trusts that clock (gossip.ClockTrials), and the deletion stores how long it has observed. With
-// doubling intervals, a crash loses at most about half of the observation time since the node started.
+// The early intervals are short because each deletion also saves the progress of a wait: after the wall clock jumps
+// forward, the node waits before it trusts the new time (see gossip.ClockTrials). With doubling intervals, a crash
+// loses at most about half of the time that the node has waited since it started.
 const (
 	firstDrop = time.Second
 	dropEvery = time.Minute
@@ -164,8 +167,9 @@ func (d *diskStorage) load(
 		})
 	}
 	if withdrawals := set.Withdrawals(); err == nil && len(withdrawals) > 0 {
-		// The store normally loads issuer withdrawals before all other records. It does not do so for withdrawals that an
-		// older release wrote. Write the withdrawals again, so that the store loads them first at the next start.
+		// A withdrawal is a record that revokes the tokens of a whole issuer. The store loads withdrawals before all
+		// other records, unless an older release wrote them. Write them again, so that all of them are loaded first at
+		// the next start.
 		err = d.Commit(diskstore.Batch{Records: withdrawals})
 	}
 	if err != nil {
@@ -205,9 +209,9 @@ func (d *diskStorage) maintain(ctx context.Context, host storageHost) error {
 	})
 }
 
-// diskLag is how long an expired record stays on disk after it is dropped from memory, counting only time during which
-// the node runs. The actual delay is between diskLag and twice diskLag. If a wrong clock made the node drop records
-// early, correcting the clock and restarting the node within this time brings the records back.
+// diskLag is the minimum time that an expired record stays on disk after it is dropped from memory. The maximum is
+// twice as long, and only time during which the node runs counts. The delay protects against a wrong clock that expires
+// records early: correcting the clock and restarting the node within diskLag brings the records back.
 const diskLag = 6 * time.Hour
 
 // diskClock delays the deletion of expired records from disk by diskLag.
@@ -218,7 +222,7 @@ type diskClock struct{ diskstore.Clock }
 // disk may delete expired records, or 0 if the disk must delete nothing.
 func (c *diskClock) advance(expiryTime rescind.Millis, elapsed time.Duration) (cutoff rescind.Millis) {
 	c.Confirmed = expiryTime
-	c.Waiting = min(c.Waiting, expiryTime) // If the clock was set back, the pending cutoff moves back with it.
+	c.Waiting = min(c.Waiting, expiryTime) // c.Waiting is the next cutoff. It follows a clock that was set back.
 	c.Waited += min(elapsed, 2*dropEvery)
 	if c.Waited < diskLag {
 		return 0
@@ -253,8 +257,8 @@ func (c *committer) submit(commit *gossip.Commit) { c.commits <- commit }
 // finish makes committer.run return once the last commit is written.
 func (c *committer) finish() { close(c.commits) }
 
-// run writes commits until committer.finish is called. After ctx ends, the remaining writes get a grace period, the
-// constant handOver.
+// run writes commits until committer.finish is called. When ctx ends, the remaining writes are not cancelled at once:
+// they may continue for the duration handOver.
 func (c *committer) run(ctx context.Context) {
 	ctx, cancel := withGracePeriod(ctx, handOver)
 	defer cancel()

@@ -17,16 +17,18 @@ import (
 	"rescind/internal/storage/onetime"
 )
 
-// strictClaims decides strict uses of one-time tokens by claiming each token in JetStream buckets that all nodes
-// share. It guarantees that at most one claim of a token succeeds. All methods are safe for concurrent use.
+// strictClaims enforces one-time tokens in strict mode. Before a node accepts such a token, it claims the token (marks
+// it as used) in JetStream buckets that all nodes share. strictClaims guarantees that at most one claim of a token
+// succeeds. All methods are safe for concurrent use.
 //
-// The guarantee needs all nodes to use the same buckets. If nats.url names two servers that are not clustered, each
-// server would allow one use. Every node therefore announces the identity of its buckets in an ordinary replicated
-// record, under a key that no token has. A node that finds another identity in that record refuses all strict uses
-// until the record expires.
+// The guarantee holds only if all nodes use the same buckets. If nats.url names two servers that are not clustered,
+// each server would allow one use. Every node therefore announces the ID of its buckets in an ordinary replicated
+// record, under a key that matches no token. A node that finds a different ID in that record refuses all one-time
+// tokens in strict mode until the record expires.
 //
-// If the buckets do not work, the node reports a warning but stays ready, because checks do not need them. All nodes
-// share the buckets, so if nodes became unready instead, one NATS fault would stop every check in the cluster.
+// If the buckets do not work, the node reports a warning but stays ready, because revocation checks do not need the
+// buckets. All nodes share the buckets, so if nodes became unready instead, one NATS fault would stop every check in
+// the cluster.
 type strictClaims struct {
 	buckets      *onetime.Store
 	set          *filter.Set
@@ -37,7 +39,8 @@ type strictClaims struct {
 	hasFollowers bool
 
 	announcedAt atomic.Int64 // Monotonic time at which this node last told its peers which buckets it uses, or 0.
-	// Selects the record key under which this node announces its buckets; see announcementDigest.
+	// keyIndex selects the record key under which this node announces which JetStream buckets it uses. The index grows
+	// when a key becomes unusable; see announcementDigest.
 	keyIndex atomic.Uint64
 
 	problem  atomic.Pointer[Reason] // Why the JetStream health probes fail; nil unless they are failing.
@@ -68,8 +71,9 @@ func openStrictClaims(
 	}, nil
 }
 
-// claim returns nil if p is the token's first use in the cluster. If another use came first, claim records that use
-// locally, because the node that accepted it may have crashed before replicating it.
+// claim marks a one-time token as used, and returns nil if p is the token's first use in the cluster. If another use
+// came first, claim returns rescind.ErrConsumed. It also stores that first use on this node, because the node that
+// accepted the first use may have crashed before replicating it.
 func (s *strictClaims) claim(ctx context.Context, p pendingUse) error {
 	if err := s.confirmSameBuckets(ctx); err != nil {
 		return err
@@ -114,7 +118,8 @@ func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (onetime.
 	// digest up, because a lagging JetStream replica may answer the lookup and miss an earlier use.
 	out, err = s.buckets.Claim(ctx, p.legacyDigest, p.use, p.record.ExpiresAt)
 	if errors.Is(err, rescind.ErrNotConsumed) {
-		// The first claim has already consumed the token under its current digest, so the error must not be ErrNotConsumed.
+		// The first claim has already consumed the token under its current digest, so the error must not be
+		// ErrNotConsumed.
 		cause := strings.TrimPrefix(err.Error(), rescind.ErrNotConsumed.Error()+": ")
 		err = fmt.Errorf("%w: %s", rescind.ErrUndecided, cause)
 	}
@@ -127,9 +132,10 @@ func notConsumed(err error) error { return fmt.Errorf("%w: %w", rescind.ErrNotCo
 // legacyClaimsKey identifies a placeholder record that revokes no token. The record is in the legacy format, which is
 // the format of Rescind's first release.
 //
-// While the buckets hold claims from that release, followers must compute legacy digests, because a member cannot
-// derive one from a current digest. Followers need a hash key for that. A member sends the key only while it holds a
-// record in the legacy format, so the member stores this placeholder.
+// The placeholder makes a member send the legacy hash key to its followers, because a member sends that key only while
+// it holds a legacy record. Followers need the key while the JetStream buckets list one-time tokens that the first
+// release consumed. A follower must then send each token's legacy digest too, because the member cannot derive it from
+// the current digest.
 var legacyClaimsKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "legacy claims"}
 
 // hasLegacyClaims reports whether the JetStream buckets may list tokens that Rescind's first release consumed. It asks
@@ -163,9 +169,11 @@ func announcementKey(index uint64) rescind.Key {
 	return key
 }
 
-// announcementDigest returns the digest of the record in which nodes announce which JetStream buckets they use. A
-// holder of the cluster key could write that record with a distant expiry, and records cannot be undone. The node skips
-// such a record and uses the next announcementKey, so that strict mode is not blocked permanently.
+// announcementDigest returns the digest of the record in which nodes announce which JetStream buckets they use.
+//
+// Anyone with the cluster key could forge that record with false buckets and a distant expiry. Records cannot be
+// undone, so the forgery would block strict mode until it expires. If the record expires later than a real announcement
+// could, the node therefore moves on to the next announcementKey.
 func (s *strictClaims) announcementDigest() rescind.Digest {
 	for {
 		index := s.keyIndex.Load()
@@ -228,15 +236,16 @@ func (s *strictClaims) checkAnnounced(id rescind.Millis) error {
 }
 
 const (
-	probeEvery = 30 * time.Second // The pause between two probes while strict mode works.
-	probeRetry = time.Second      // The shortest pause between two probes.
+	probeEvery = 30 * time.Second // The pause between two health probes of JetStream while they succeed.
+	probeRetry = time.Second      // The shortest pause between two health probes.
 
 	// probePatience is how long probes may fail for a temporary reason, such as a JetStream leader election, before
 	// the node reports the problem.
 	probePatience = 4 * time.Second
 )
 
-// probeSoon starts the next health probe of the JetStream buckets early. Call it when a strict use has just failed.
+// probeSoon starts the next health probe of the JetStream buckets early. Call it when an attempt to claim a one-time
+// token in the buckets has just failed.
 func (s *strictClaims) probeSoon() { signal(s.probeNow) }
 
 // warnings returns a Reason for Status while the health probes of the JetStream buckets fail.
@@ -247,9 +256,10 @@ func (s *strictClaims) warnings() []Reason {
 	return nil
 }
 
-// probeContinuously checks that the JetStream buckets work, until ctx ends. It starts before the first strict use for
-// two reasons. The first read of old buckets can take longer than a request may wait. And if the buckets hold tokens
-// from Rescind's first release, followers need that release's digest key in advance.
+// probeContinuously checks that the JetStream buckets work, until ctx ends. The probes start before any one-time token
+// is presented, for two reasons. First, the initial read of existing buckets can take longer than a request may wait.
+// Second, if the buckets hold tokens from Rescind's first release, followers need that release's hash key in advance,
+// and a probe causes the key to be sent.
 func (s *strictClaims) probeContinuously(ctx context.Context) {
 	for lastWorked := steady(); ; {
 		err := s.probe(ctx)

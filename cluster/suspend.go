@@ -17,9 +17,9 @@ import (
 // [Node.Reinstate] lifts it. Like Revoke, it waits for the acknowledgements that ack requires. The receipt's
 // IssuedBefore is the end of the suspension.
 //
-// Suspend returns the same errors as Revoke, and rescind.ErrMemberTooOld if a member is too old to enforce
-// suspensions. A node that is not ready does not know its members yet, and returns rescind.ErrNotReady. The receipt
-// has a warning if a follower or a feed reader is too old to enforce suspensions.
+// Suspend returns the same errors as Revoke, and rescind.ErrMemberTooOld if a member runs a release that cannot enforce
+// suspensions. A node that is not ready does not know its members yet, and returns rescind.ErrNotReady. If only a
+// follower or a feed reader runs such a release, Suspend succeeds and the receipt has a warning.
 func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
 	var receipt rescind.Receipt
 	request, err := n.replica.Suspension(s, ack, n.cfg.Now())
@@ -51,8 +51,8 @@ func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 	return n.replica.SuspendedUntil(issuer, subject, n.cfg.Now())
 }
 
-// NotEnforcing names the nodes that are too old to enforce suspensions. Such a node refuses the tokens that a subject
-// had when it was suspended, but accepts newer ones.
+// NotEnforcing names the nodes whose release is too old to enforce suspensions. Such a node refuses the tokens that
+// were issued to a subject before the suspension, but accepts those issued later.
 type NotEnforcing struct {
 	Members []string
 
@@ -112,8 +112,8 @@ func (s *suspender) outdatedNodes() (found NotEnforcing) {
 		switch {
 		case m.Protocol == 0: // No heartbeat has arrived from the member, so its release is unknown.
 		case m.Left && v.quorum == nil:
-			// Skip a member that has left an open cluster. With static membership, a member that has left is expected to return,
-			// so it is not skipped.
+			// Skip a member that has left a cluster with dynamic membership (v.quorum is nil). With a fixed member
+			// list, a member that has left is expected to return, so its release still matters.
 		case !m.EnforcesSuspensions:
 			found.Members = append(found.Members, m.Name)
 		case m.FeedsOutdated:

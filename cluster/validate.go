@@ -230,7 +230,8 @@ func sorted(names []string) []string {
 	return names
 }
 
-// checkSharedLog refuses settings with which the nodes could write to different streams.
+// checkSharedLog refuses settings that could make the nodes write to different JetStream streams instead of one shared
+// log.
 func (c Config) checkSharedLog() error {
 	switch {
 	case c.SharedLog == nil:

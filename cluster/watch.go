@@ -21,7 +21,7 @@ const (
 	EventMember  EventKind = "member"  // the state of another member changed
 	EventEnded   EventKind = "ended"   // the node was closed or has failed; always the last event
 
-	// EventDecided means that a suspension or a reinstatement has arrived.
+	// EventDecided means that this node has learned that a subject was suspended or reinstated.
 	EventDecided EventKind = "decided"
 )
 
@@ -31,12 +31,13 @@ type Event struct {
 	At   time.Time
 
 	// Record is the revocation that an EventRevoked reports. It holds a digest instead of the raw identifier, because a
-	// raw identifier never leaves the node that accepted it. The field Here is true if this node accepted the revocation.
+	// raw identifier never leaves the node that accepted it. The field Here is true if this node accepted the
+	// revocation.
 	Record rescind.Record
 	Here   bool
 
-	// Decision says whether a user was suspended or reinstated. It is set only if the event's kind is EventDecided.
-	// Ignore the times in Record for such an event, because they encode the decision.
+	// Decision says whether a subject was suspended or reinstated. It is set only for EventDecided. In such an event,
+	// the time fields of Record are an encoding of the decision, so do not read them as times.
 	Decision rescind.Decision
 
 	// Member and State are set for EventMember. State is MemberRemoved if the member was removed from the list.
@@ -102,9 +103,9 @@ func (s memberStates) publishChanges(h *hub, members []gossip.Member) {
 			h.publish(Event{Kind: EventMember, Member: m.Name, State: state})
 		}
 	}
-	// Skip the search for removed members if s has as many entries as there are members. That count is unreliable if s
-	// has an entry for origin 0: all configured members that this node has not reached yet share that origin, and so
-	// share one entry.
+	// s now has an entry for every member, so equal lengths normally mean that no member was removed. The exception is
+	// an entry for origin 0. All configured members that this node has not reached yet have that origin and share that
+	// one entry, so the lengths can be equal even though a member was removed.
 	if _, unmet := s[0]; !unmet && len(s) == len(members) {
 		return
 	}
@@ -135,9 +136,9 @@ func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 // WaitFor returns nil once this node has every revocation up to version, so that a later Check reflects them. The
 // version is the Receipt.Version from any node, or up to 8 such versions separated by commas.
 //
-// WaitFor returns immediately if the node already has the version, and otherwise within a few milliseconds of its
-// arrival. It gives up when ctx ends or after Config.VersionWait. A forged version costs that wait and has no other
-// effect.
+// WaitFor returns immediately if the node already has those revocations, and otherwise within a few milliseconds of
+// their arrival. It gives up when ctx ends or after Config.VersionWait. A forged version can make the call wait that
+// long, but has no other effect.
 //
 // The possible errors are:
 //   - *rescind.InvalidError if version is malformed;

@@ -20,9 +20,9 @@
 // # Ways to revoke
 //
 // Three out of four revocations name a token by its ID. The rest are spread over the other logout routes, the dashboard
-// and the revoke command. A call counts as acknowledged only if its protocol reports success, or if a receipt says that
-// a member has the record. The client cannot exercise polled events, restores or the Go methods; TestLogouts in
-// cmd/node covers those.
+// and the revoke command. A revocation counts as acknowledged only if the route reports success, or if a receipt says
+// that a member has stored it. The client cannot revoke through polled events, restored backups or the Go methods;
+// TestLogouts in cmd/node covers those.
 //
 // # Kinds of site
 //
@@ -40,8 +40,8 @@
 //
 // The growth of memory and disk use is reported as a least-squares slope, but cannot fail the test. Usage levels off
 // only once records expire as fast as they arrive, so the slopes exclude the first half of the run. With the shared log
-// they exclude at least 65 minutes, because a node without a disk deletes nothing in its first hour. If the run is too
-// short, its slopes are marked "warming up".
+// they exclude at least the first 65 minutes, because a node without a disk deletes nothing in its first hour. If the
+// run is too short, its slopes are marked "warming up".
 //
 // Even after warming up, disk use follows a sawtooth. The shared log deletes records once an hour. A member keeps
 // expired records for six to twelve hours, and its write-ahead log grows until a memtable is full. A run that spans
