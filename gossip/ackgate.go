@@ -7,23 +7,26 @@ import (
 
 // ackGate decides whether this node may acknowledge writes.
 //
-// It guarantees that the staleness bounds of the other members cover every write that this node acknowledges. A peer's
-// bound covers this node only after the peer has made this node a member. So the gate stays closed until there is a
-// witness: a peer that includes this node in its bound and has echoed (confirmed) one of this node's heartbeats. The
-// witness then reports this node to the other members. If the last witness leaves, the gate closes again.
+// Each member reports a staleness bound: it holds every write that was acknowledged longer ago than the bound. A member
+// that does not know this node could miss this node's writes, and so report a false bound. The gate prevents that by
+// staying closed until this node has a witness. A witness is a peer that includes this node in its bound and has echoed
+// (confirmed) one of this node's heartbeats. The witness then reports this node to the other members. If the last
+// witness leaves, the gate closes again.
 type ackGate struct {
 	peers     *peerTable
 	witnessed bool // in this process run, a peer has confirmed that its staleness bound covers this node
 
-	// unaware holds the peers that may not know this node. It is filled when the last witness leaves, and emptied when a
-	// witness next confirms a heartbeat. A witness is a peer whose staleness bound covers this node.
+	// unaware holds the peers that may not know that this node exists. Peers learn of this node from a witness, which
+	// is a peer that includes this node in its staleness bound. So when the last witness leaves, the remaining peers
+	// are put in this list. The list is emptied when a witness next confirms one of this node's heartbeats.
 	unaware []*peer
 }
 
-// Counted reports whether the other members' staleness bounds cover the writes that this node acknowledges. It is true
-// once a member has confirmed, in this process run, that its bound includes this node. It is also true if this node
-// knows no other member. It is false for a node that left the cluster and restarted where no member can reach it,
-// because the others still consider that node gone. Members that use a shared log are disregarded, because they read
+// Counted reports whether the other members take this node's writes into account when they compute their staleness
+// bounds. It is true once a member has confirmed this since this node started, or if this node knows no other member.
+//
+// For example, Counted is false for a node that left the cluster and restarted where no member can reach it, because
+// the others still consider that node gone. Members that use a shared log need not confirm anything, because they read
 // this node's writes from the log.
 func (c *Core) Counted() bool { return c.ackGate.isOpen(c.tickedAt) }
 
@@ -41,9 +44,10 @@ func (g *ackGate) observeWitness(p *peer) {
 	g.witnessed, g.unaware = true, nil
 }
 
-// peerLeft stops this node from acknowledging writes if p was the last witness, that is, the last peer known to include
-// this node in its staleness bound. The remaining peers may never learn of this node. Acknowledging resumes when there
-// is a new witness, or when none of those peers is on the member list any more.
+// peerLeft is called when p leaves the cluster. If p was the last peer known to include this node in its staleness
+// bound (the last witness), the remaining peers may never learn of this node, and could miss its writes. This node then
+// stops acknowledging writes. It resumes when there is a new witness, or when all of the remaining peers have dropped
+// off the member list.
 func (g *ackGate) peerLeft(now time.Duration, p *peer) {
 	if !p.isWitness {
 		return
@@ -58,8 +62,8 @@ func (g *ackGate) remains(now time.Duration, p *peer) bool {
 	return dependsOnEchoes(p) && g.peers.get(p.origin) == p && g.peers.isListed(now, p)
 }
 
-// dependsOnEchoes reports whether p is known to exist, has not left, and derives its staleness bound from heartbeats
-// rather than from a shared log.
+// dependsOnEchoes reports whether p's staleness bound can cover this node's writes only if the two nodes exchange
+// heartbeats. That is so if p is known to exist, has not left, and does not read those writes from a shared log.
 func dependsOnEchoes(p *peer) bool {
 	exists := p.current.claims.confirmsEpoch() || p.admission.isAdmitted()
 	return exists && !p.usesSharedLog() && !p.hasLeft()

@@ -16,14 +16,16 @@ const (
 	compareWithin = 5 * time.Second  // how long an anti-entropy round waits for the peer's next message
 	compareFor    = 15 * time.Second // after this time, the initiator of a round sends no further message
 
-	// CompareSpan bounds the duration of an anti-entropy round and of the repairs that follow it. Records that any
-	// node may delete as expired within this time are not compared.
+	// CompareSpan bounds the duration of an anti-entropy round and of the repairs that follow it. A round skips the
+	// records that any node may delete as expired within this time, because such a deletion would look like a
+	// difference.
 	CompareSpan = 30 * time.Second
 
-	// A starting node also compares the bucket of records that are expiring right now. That bucket may never match,
-	// because each node deletes expired records at its own pace. So the node gives up on the bucket if fruitlessFor of
-	// comparing yields fewer unexpired records than the constant fruitful. That threshold is above zero because a few
-	// records are always in flight.
+	// Records are grouped into buckets by expiry time. Anti-entropy normally skips the bucket that is expiring now, but
+	// a starting node needs that bucket's unexpired records and compares it too. The bucket may never match, because
+	// each node deletes expired records at its own pace. So the node gives up on it after comparing for the duration
+	// fruitlessFor, unless that has yielded at least as many unexpired records as the constant fruitful. fruitful is
+	// above zero because a few records are always in flight.
 	fruitlessFor = settle + time.Second
 	fruitful     = leafSize
 
@@ -34,7 +36,8 @@ const (
 	// maxHops limits how many messages the two nodes exchange in one anti-entropy round.
 	maxHops = 32
 
-	// shortBy is the number of missing records above which a snapshot is cheaper than anti-entropy.
+	// shortBy is the number of missing records above which a node downloads a snapshot, because that is cheaper than
+	// finding the records by anti-entropy.
 	shortBy = 1 << 15
 )
 
@@ -47,12 +50,12 @@ const (
 // one, so a lost message ends the round. This node initiates at most one round at a time, and answers the rounds of any
 // peer.
 //
-// A pass is one comparison of the whole set, in sort order. It normally takes one round. If there are many differences,
-// the next round with the same peer resumes the pass where it stopped. A pass therefore ends even while new revocations
-// make every large range differ.
+// A pass is one comparison of the whole set, in sort order. It normally takes one round. If there are too many
+// differences for one round, the next round with the same peer resumes the pass where it stopped. Because rounds resume
+// instead of starting over, a pass ends even while new revocations make every large range differ.
 //
-// A record in flight looks like a difference, so a node that has caught up keeps each difference in a suspectQueue
-// for a while before it repairs it.
+// A record that is still in flight looks like a difference. A node that has caught up therefore waits before it repairs
+// a difference; see suspectQueue.
 type antiEntropy struct {
 	peers    *peerTable
 	out      *outbox
@@ -73,18 +76,20 @@ type antiEntropy struct {
 	// streak counts the consecutive anti-entropy rounds that made progress but did not reach the end of the record set.
 	streak int
 
-	// lastSource is the peer that most recently sent this node a snapshot or relayed another node's records, or 0.
-	// Comparing with that peer would not reveal errors in what it sent, so the next round prefers another peer.
+	// lastSource is the peer that most recently sent this node a snapshot or relayed another node's records, or 0. If
+	// that peer sent wrong data, comparing with the same peer would show no difference. The next anti-entropy round
+	// therefore prefers another peer.
 	lastSource Origin
 
-	// verifying is set when a snapshot download ends, or when this node finds that its data directory has lost records. It
-	// is cleared once the whole set has been compared with a peer. While it is set, an up-to-date version vector is not
-	// enough for the node to count as caught up.
+	// verifying is set when a snapshot download ends, or when this node finds that its data directory has lost records.
+	// It is cleared once the whole set has been compared with a peer. While it is set, an up-to-date version vector is
+	// not enough for the node to count as caught up.
 	verifying bool
 
-	// expiringTime is how long this node has spent comparing the records that are about to expire, and expiringFound is
-	// how many such records it has gained in that time. Both are reset when the comparison proves useful; see
-	// fruitlessFor.
+	// expiringTime is how long this starting node has spent comparing the records that are about to expire.
+	// expiringFound is how many missing records of that kind it has received in that time. The node normally stops
+	// comparing such records when expiringTime reaches fruitlessFor. Both fields are reset after a round if
+	// expiringFound has reached the constant fruitful.
 	expiringTime  time.Duration
 	expiringFound int
 
@@ -110,19 +115,21 @@ func (r *round) isWith(o Origin) bool { return r.active && r.with == o }
 
 // peerAntiEntropy is the antiEntropy's state for one peer.
 type peerAntiEntropy struct {
-	// lastStep identifies the last message accepted in a round that the peer initiated, so that duplicates and replays are
-	// rejected. Its Epoch holds the round number, and its Seq holds the message's Compare.Hop plus one.
+	// lastStep identifies the last message that this node accepted in an anti-entropy round that the peer initiated. It
+	// is used to reject duplicates and replays. The type Position serves only as an ordered pair here: Epoch holds the
+	// round number, and Seq holds the message's Compare.Hop plus one.
 	lastStep Position
 
-	// cursor is the position in the sorted record set at which the next round with this peer resumes comparing. It is zero
-	// if that round starts from the beginning.
+	// cursor is the position in the sorted record set at which the next round with this peer resumes comparing. It is
+	// zero if that round starts from the beginning.
 	cursor recordfmt.Bound
 
-	// demotedUntil is the time until which other peers are preferred, because a round with this peer failed.
+	// demotedUntil is set when an anti-entropy round with this peer fails. Until that time, this node prefers other
+	// peers for its rounds.
 	demotedUntil time.Duration
 
-	// repairedByThirdParty is set if a third node supplied this peer's records, and no round with this peer has
-	// verified them yet.
+	// repairedByThirdParty is set when this node has fetched some of this peer's records from a third node. It is
+	// cleared after an anti-entropy round with this peer, which checks what the third node sent.
 	repairedByThirdParty bool
 }
 
@@ -150,8 +157,8 @@ func (a *antiEntropy) isBusy() bool { return a.round.active || !a.suspects.isEmp
 // isVerifying reports whether this node must compare its whole set with a peer before it may trust its version vector.
 func (a *antiEntropy) isVerifying() bool { return a.verifying }
 
-// isCatchingUp reports whether this node has yet to catch up or to verify its records. Such a node applies missing
-// records at once, without delaying them in the suspectQueue.
+// isCatchingUp reports whether this node has not caught up yet, or must still compare its whole set with a peer. Such a
+// node applies the records that it lacks at once. Other nodes first wait to see whether the records are in flight.
 func (a *antiEntropy) isCatchingUp() bool { return a.verifying || !a.caughtUp() }
 
 // requireVerification makes this node compare its whole set with a peer, starting now. It discards the progress of all
@@ -182,15 +189,15 @@ func (a *antiEntropy) thirdPartyRepaired(p *peer, source Origin) {
 	a.lastSource = source
 }
 
-// peerRestarted resets the state that belongs to p's previous epoch.
+// peerRestarted discards the anti-entropy state that belongs to p's previous epoch (process run).
 func (a *antiEntropy) peerRestarted(p *peer) {
 	p.antiEntropy.lastStep = Position{}
 	a.abandonPass(p)
 }
 
-// peerCaughtUp is called when p reports that p has caught up. It restarts this node's comparison with p. If the restart
-// interrupts a round, this node prefers other peers for a while. Without this preference, p could interrupt every round
-// before the round times out, and no other peer would get a turn.
+// peerCaughtUp is called when p reports that it has caught up. p's records may have changed, so this node restarts its
+// comparison with p. If that interrupts a round, this node prefers other peers for a while. Otherwise p could interrupt
+// every round with such a report before the round times out, and no other peer would get a turn.
 func (a *antiEntropy) peerCaughtUp(now time.Duration, p *peer) {
 	if a.round.isWith(p.origin) {
 		a.demote(now, p)
@@ -208,9 +215,9 @@ func (a *antiEntropy) abandonPass(p *peer) {
 	}
 }
 
-// demote gives p a lower priority as an anti-entropy partner after a failed round. The round may have failed because
-// only p's heartbeats get through: other members forward heartbeats, but not anti-entropy messages. The demotion lasts
-// long enough for a round with every other peer to time out, plus one more round.
+// demote gives p a lower priority as an anti-entropy partner after a failed round. p can look alive and yet be
+// unreachable, because other members forward its heartbeats but not its anti-entropy messages. The demotion lasts one
+// time-out (compareWithin) for each peer, so that every other peer gets a turn first.
 func (a *antiEntropy) demote(now time.Duration, p *peer) {
 	p.antiEntropy.demotedUntil = now + compareWithin*time.Duration(len(a.peers.all()))
 }
@@ -220,14 +227,14 @@ func (a *antiEntropy) demote(now time.Duration, p *peer) {
 func (a *antiEntropy) tick(now time.Duration) {
 	a.tickedAt = now
 	if a.commits.isFull() {
-		return // The commit queue could not take the records that a round finds.
+		return // The commit queue has no capacity for the records that a round might find.
 	}
 	a.settleSuspects(now)
 	if a.round.active && now >= a.round.deadline {
 		a.timeOut(now)
 	}
-	// No round starts while this node's wall clock is wrong, because expired records that the peers have rightly deleted
-	// would look missing.
+	// No round starts while this node's wall clock is wrong, because expired records that the peers have rightly
+	// deleted would look missing.
 	if a.round.active || !a.isDue(now) || !a.mayStart() || a.wall.isOff(now) {
 		return
 	}
@@ -247,9 +254,9 @@ func (a *antiEntropy) timeOut(now time.Duration) {
 	a.nextAt = now
 }
 
-// isDue reports whether it is time for an anti-entropy round. Normally that is at nextAt. If this node holds unverified
-// records that did not come directly from their origin, a round is due as soon as the previous round's deadline has
-// passed.
+// isDue reports whether it is time for an anti-entropy round. Normally that is at nextAt. A round is due sooner if this
+// node has received records secondhand, in a snapshot or from a node other than their origin, and has not verified them
+// yet. The round is then due as soon as the previous round's deadline has passed.
 func (a *antiEntropy) isDue(now time.Duration) bool {
 	if now >= a.nextAt {
 		return true
@@ -260,9 +267,9 @@ func (a *antiEntropy) isDue(now time.Duration) bool {
 	return now >= a.round.deadline && (a.lastSource != 0 || slices.ContainsFunc(a.peers.all(), canVerify))
 }
 
-// mayStart reports whether an anti-entropy round would be useful. No round starts during a snapshot download, unless
-// the download is stuck and this node has not caught up. Outside a download, a node that has not caught up runs rounds
-// only to verify its records.
+// mayStart reports whether an anti-entropy round would be useful now. During a snapshot download, it is useful only if
+// the download is stuck and this node has not caught up. At other times, it is useful if this node has caught up or
+// must verify its whole set against a peer.
 func (a *antiEntropy) mayStart() bool {
 	if a.snapshot.isActive() {
 		return a.replacesSnapshot()
@@ -289,9 +296,9 @@ func (a *antiEntropy) startRound(now time.Duration, p *peer) {
 	})
 }
 
-// choosePeer returns the peer for the next round, or nil if no peer is suitable. A node that is catching up accepts any
-// peer that answers. A node that has caught up skips a peer if either side is known to be behind, because repair or a
-// snapshot is already closing that gap.
+// choosePeer returns the peer for the next anti-entropy round, or nil if no peer is suitable. If this node is catching
+// up, any peer that answers its heartbeats will do. Otherwise it skips a peer if either of the two is known to be
+// behind the other, because a range request or a snapshot download is already closing that gap.
 func (a *antiEntropy) choosePeer(now time.Duration) (best *peer) {
 	for _, p := range a.peers.all() {
 		suitable := p.alive(now) && p.hasEchoed() && (a.isCatchingUp() || a.isLevelWith(now, p))
@@ -329,7 +336,8 @@ func (a *antiEntropy) prefers(now time.Duration, p, q *peer) bool {
 }
 
 // continuesWith reports whether the next round should resume the comparison with p. That is so if the last round was
-// with p and made progress without finishing, unless p has had maxStreak rounds in a row.
+// with p and made progress, but did not reach the end of the set. After maxStreak such rounds in a row the result is
+// false, so that other peers get a turn.
 func (a *antiEntropy) continuesWith(p *peer) bool {
 	return p.origin == a.round.with && a.streak%maxStreak > 0
 }
@@ -411,9 +419,9 @@ func (a *antiEntropy) compared(now time.Duration, s Comparison, o Outcome) {
 	}
 }
 
-// mayCountExpired reports whether the peer's record counts in s may include expired records that this node has already
-// deleted. This is possible if the peer is still starting, the peer initiated the round, and this node has caught up.
-// In that case, a higher count at the peer is no reason for this node to download a snapshot.
+// mayCountExpired reports whether the record counts that the peer sent in s may include expired records. A starting
+// peer includes the records that are expiring now in the rounds that it initiates. If this node has caught up, it may
+// already have deleted those records. A higher count at the peer then does not mean that this node needs a snapshot.
 func (a *antiEntropy) mayCountExpired(s Comparison) bool {
 	p := a.peers.get(s.with)
 	starting := p != nil && !p.isSynced()
@@ -440,7 +448,8 @@ func (a *antiEntropy) takeDifferences(now time.Duration, s Comparison, o Outcome
 		}
 	}
 	for _, r := range o.surplus {
-		// A record that only the peer lacks must not keep this node from catching up.
+		// The peer lacks r. If this node is catching up (s.fetches) and the queue is full, drop r without leaving the
+		// round unfinished. This node's catch-up must not wait for records that only the peer needs.
 		if !a.suspects.add(now, difference{lackedBy: s.with, record: r}) && !s.fetches {
 			all = false
 		}
@@ -532,7 +541,8 @@ func (a *antiEntropy) settleSuspects(now time.Duration) {
 		if m == nil || len(m.Records) >= a.batchSizeOf(s.lackedBy).forReply(maxBatch) {
 			m = new(Supply)
 			supplies[s.lackedBy] = m
-			// The message m carries no MAC, so this loop may still append records to m after m is queued for sending.
+			// sendTo only queues m. A Supply carries no MAC that a later change would invalidate, so this loop may keep
+			// appending records to m.
 			a.out.sendTo(s.lackedBy, m)
 		}
 		m.Records = append(m.Records, s.record)
@@ -540,7 +550,8 @@ func (a *antiEntropy) settleSuspects(now time.Duration) {
 }
 
 const (
-	// settle is how long a suspected difference waits, so that a record in flight can arrive.
+	// settle is how long anti-entropy waits before it repairs a missing record, because the record may still be in
+	// flight.
 	settle = 3 * time.Second
 
 	// maxSuspects limits how many differences may wait for repair in the suspectQueue.

@@ -6,20 +6,22 @@ import (
 	"rescind"
 )
 
-// difference is a record that one of two nodes seemed to lack.
+// difference is a record that anti-entropy found on only one of the two nodes that it compared.
 type difference struct {
 	lackedBy Origin // the node that lacks the record; 0 means this node
 	record   rescind.Record
 }
 
-// suspect is a difference that waits in the suspectQueue. The field due is the time at which it will be repaired.
+// suspect is a record that one node seems to lack, but that may still be in flight. It waits in the suspectQueue until
+// the time due, and is then given to that node.
 type suspect struct {
 	difference
 	due time.Duration
 }
 
-// suspectQueue delays the repair of each difference by the constant settle, because the missing record may merely be in
-// flight. It holds each difference once, even if several rounds find it. The zero value is an empty queue.
+// suspectQueue holds the records that anti-entropy found missing on one node. Each waits for the duration settle before
+// it is repaired, because it may merely be in flight. The queue holds each difference once, even if several rounds find
+// it. The zero value is an empty queue.
 type suspectQueue struct {
 	queue  []suspect           // ordered by the field suspect.due
 	queued map[difference]bool // exactly the differences in queue

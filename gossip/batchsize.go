@@ -7,15 +7,16 @@ import (
 )
 
 const (
-	// minBatchSize is the smallest size that a request shrinks to. In a small cluster, a reply with this many records
-	// fits in one datagram, which every path carries.
+	// minBatchSize is the lowest number of records to which time-outs can shrink a request. In a small cluster, a reply
+	// with this many records fits in one datagram, so it gets through on any network path.
 	minBatchSize = 16
 
-	// failuresToShrink is how many requests in a row must time out before a batch size that has worked before is halved.
+	// failuresToShrink is how many requests in a row must time out before a batch size that has worked before is
+	// halved.
 	failuresToShrink = 3
 
-	// After the batch size has shrunk, a number of requests must succeed before a larger size is tried. That number starts
-	// at firstPatience and grows with each further shrink, up to maxPatience.
+	// After the batch size has shrunk, a number of requests must succeed before a larger size is tried. That number
+	// starts at firstPatience and grows with each further shrink, up to maxPatience.
 	firstPatience = 8
 	maxPatience   = 256
 )
@@ -24,20 +25,20 @@ const (
 // It lets repair, snapshots and anti-entropy make progress on a path that carries only small messages, such as a
 // tunnel that drops full segments, a firewall that passes only UDP, or a broker with a size limit.
 //
-// The size halves when a request stays unanswered. A size that has worked before is given up only after several
-// failures in a row, since a single loss may be chance. After some replies the size doubles, and each failure makes
-// the next attempt to double it wait longer. The zero value imposes no limit.
+// The size halves when a request stays unanswered. If that size has worked before, it halves only after several
+// failures in a row, since a single loss may be chance. After a number of successful requests, the size doubles again.
+// Each halving raises that number, up to maxPatience. The zero value imposes no limit.
 type adaptiveBatchSize struct {
-	// peerLimit is the number of records per message that the peer last asked for. transportLimit is the number that the
-	// transports are known to carry. In both, 0 means unknown.
+	// peerLimit is the number of records per message that the peer last asked for. transportLimit is the number that
+	// the transports are known to carry. In both, 0 means unknown.
 	peerLimit, transportLimit int
 
 	// current is the limit on records per message that was learned from time-outs. It is 0 (no limit) until a time-out
 	// first lowers it, and at least minBatchSize afterwards.
 	current int
 
-	// proven is the size, in records, of the largest request that the peer has answered. When the batch size shrinks,
-	// proven is capped at the new size.
+	// proven is the largest number of records that this node has requested from the peer and received an answer for.
+	// When the batch size shrinks, proven is lowered to at most the new size.
 	proven int
 
 	failures int // unanswered requests in a row
@@ -80,8 +81,9 @@ func (b *adaptiveBatchSize) setPeerLimit(records uint64) {
 // setTransportLimit records how many records the transports can carry to the peer. 0 removes the limit.
 func (b *adaptiveBatchSize) setTransportLimit(records int) { b.transportLimit = max(records, 0) }
 
-// timedOut notes that a request timed out, and may halve the batch size. asked is the number of records requested. The
-// loss of a small request is no reason to shrink, because it says nothing about the size that the path can carry.
+// timedOut notes that a request timed out, and may halve the batch size. asked is the number of records requested. A
+// request for at most minBatchSize records never shrinks the batch size, because its size is unlikely to be why it was
+// lost.
 func (b *adaptiveBatchSize) timedOut(asked int) {
 	b.failures++
 	if asked <= minBatchSize || asked <= b.proven && b.failures < failuresToShrink {

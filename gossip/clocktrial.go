@@ -9,10 +9,11 @@ import (
 	"rescind"
 )
 
-// ClockTrial describes a forward jump of the wall clock that the node does not trust yet. The expiry clock follows the
-// jump only after the wall clock has stayed that far ahead for Config.BelieveAfter of the node's running time.
+// ClockTrial describes a forward jump of the wall clock that the node does not trust yet. The node uses the new time to
+// expire records only after the wall clock has stayed that far ahead for Config.BelieveAfter. Time during which the
+// node is not running does not count.
 type ClockTrial struct {
-	// Time is what Core.Lapsing would return if the node already trusted the wall clock's jump.
+	// Time is the time by which the node would expire records (see Core.Lapsing) if it already trusted the jump.
 	Time rescind.Millis
 
 	// Ran is how long the wall clock has stayed ahead by at least the size of this trial's jump. Only the time during
@@ -20,12 +21,12 @@ type ClockTrial struct {
 	Ran time.Duration
 }
 
-// ClockTrials lists trials, the oldest first.
+// ClockTrials lists the forward jumps of the wall clock that the node does not trust yet, the oldest first.
 type ClockTrials []ClockTrial
 
 const (
-	// trialsPerPeriod limits how many clock trials are stored. A trial is stored only if it started at least
-	// Config.BelieveAfter/trialsPerPeriod after the previous stored trial.
+	// trialsPerPeriod limits how many ClockTrial values (untrusted jumps of the wall clock) are stored. A trial is
+	// stored only if it started at least Config.BelieveAfter/trialsPerPeriod after the previous stored trial.
 	trialsPerPeriod = 16
 
 	maxClockTrials = trialsPerPeriod + 1

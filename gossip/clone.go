@@ -7,7 +7,8 @@ import (
 	"rescind/gossip/internal/wire"
 )
 
-// cloneReportedFor is how long Member.Copied stays set after a peer has reported a clone of itself.
+// cloneReportedFor is how long Member.Copied stays set after a peer has announced a clone: another process that runs
+// from a copy of the peer's data directory.
 const cloneReportedFor = 15 * time.Minute
 
 // cloneDetector notices that another process has used this node's data directory, and therefore its key and origin.
@@ -15,16 +16,16 @@ const cloneReportedFor = 15 * time.Minute
 //
 // The only accepted evidence is a message that is signed with this node's key and that this process cannot have sent.
 // No peer can forge such a message, and a delayed or replayed message of this process never qualifies. The first such
-// message marks the node as superseded. If a fresh message with a higher epoch or heartbeat number follows, the other
-// process is a running clone, and this node announces that once. If none follows, this node's data directory was
-// restored from an old copy.
+// message marks the node as superseded: it must stop using its current epoch. If a recent message with a higher epoch
+// or heartbeat number follows, the other process is still running (a clone), and this node announces that to the
+// cluster once. If none follows, this node's data directory was restored from an old copy.
 type cloneDetector struct {
 	// self and epoch identify this process.
 	self  Origin
 	epoch uint64
 
-	// superseded is set when the first message arrives that another process has signed with this node's key. It is never
-	// cleared. supersededAt is when that message arrived.
+	// superseded is set when the first message arrives that another process has signed with this node's key. It is
+	// never cleared. supersededAt is when that message arrived.
 	superseded   bool
 	supersededAt time.Duration
 
@@ -32,11 +33,12 @@ type cloneDetector struct {
 	// It is zero until superseded is set, and it never decreases.
 	highest Position
 
-	// running is set once the other process that uses this node's key is known to be still running. It implies superseded.
+	// running is set once the other process that uses this node's key is known to be still running. It implies
+	// superseded.
 	running bool
 
-	// reports counts the received announcements that a data directory is in use by two processes. They come from peers, or
-	// from earlier process runs of this node.
+	// reports counts the announcements that this node has received about a data directory that two processes use at
+	// once. An announcement comes from a peer or from an earlier process run of this node.
 	reports uint64
 }
 
@@ -57,8 +59,9 @@ type ownProgress struct {
 }
 
 // stepOwn processes a received message that names this node as its sender. fresh is true if the message's timestamp is
-// recent. If the message is the first proof of a running clone, stepOwn returns the epoch for the heartbeat that
-// announces the clone. Otherwise it returns 0.
+// recent. The result is 0, unless the message is the first proof that a clone (another process with this node's key) is
+// running. The result is then an epoch above this node's own. The caller announces the clone by listing that epoch in a
+// heartbeat; see announcesClone.
 func (d *cloneDetector) stepOwn(now time.Duration, m Message, fresh bool, own ownProgress) (announce uint64) {
 	if fresh && m.Epoch < d.epoch && announcesClone(m) {
 		d.reports++
@@ -97,7 +100,8 @@ func (d *cloneDetector) isFromClone(m Message, own ownProgress) bool {
 	return ok && (b.N > own.heartbeats || b.Head > own.head)
 }
 
-// stepPeer processes a fresh, signed message from p, and records it if it announces a clone of p.
+// stepPeer processes a recent, signed message from p. If the message announces that another process runs from a copy of
+// p's data directory, stepPeer records the announcement.
 func (d *cloneDetector) stepPeer(now time.Duration, p *peer, m Message) {
 	if announcesClone(m) {
 		d.reports++
@@ -110,9 +114,9 @@ func (d *cloneDetector) verdict(now time.Duration) (running, final bool) {
 	return d.running, d.running || now-d.supersededAt >= aliveWithin
 }
 
-// announcesClone reports whether m is the last heartbeat of a process that has detected a running clone of itself. Such
-// a heartbeat has a special marker: its version vector lists the sender with a higher epoch than the message header
-// does. The heartbeat is signed, so only the holder of the sender's key can set the marker.
+// announcesClone reports whether m's sender announces that another process runs from a copy of its data directory. The
+// sender does so in its last heartbeat, with a special marker: the version vector lists the sender with a higher epoch
+// than the message header does. The heartbeat is signed, so only the holder of the sender's key can set the marker.
 func announcesClone(m Message) bool {
 	b, ok := m.Body.(*Heartbeat)
 	return ok && slices.ContainsFunc(b.Views, func(v VectorEntry) bool {
@@ -120,9 +124,10 @@ func announcesClone(m Message) bool {
 	})
 }
 
-// Superseded reports whether another process has used this node's data directory in a later epoch, or is ahead of
-// this process in the same epoch. Either that process runs from a copy of the directory, or the directory was
-// restored from an old copy on a machine whose clock is behind. The caller must stop using this epoch.
+// Superseded reports whether another process has sent messages under this node's identity, either in a later epoch
+// (process run) or further along in the current one. There are two possible causes. The other process may be running
+// from a copy of this node's data directory. Or this node's directory was restored from an old copy, on a machine whose
+// clock is behind, so that the node chose too low an epoch. In both cases the caller must stop using this epoch.
 func (c *Core) Superseded() bool { return c.clones.superseded }
 
 // Copied reports whether the other process that used this node's data directory is still running. Call Copied only

@@ -6,12 +6,13 @@ import (
 )
 
 const (
-	// chooseIDAfter is how long a node that has caught up waits to learn a cluster ID from its peers before it creates
-	// one. A cluster younger than this has no ID, so its merge with another cluster goes undetected.
+	// chooseIDAfter is how long a node waits, after catching up, to learn the cluster ID from its peers. After that,
+	// the node may create an ID itself. Until then a new cluster has no ID, so a merge with another cluster goes
+	// undetected.
 	chooseIDAfter = 10 * time.Second
 
-	// keepIDFor is how long a node keeps announcing its own cluster ID after it has seen a different one. The delay lets
-	// the other cluster notice the merge too.
+	// keepIDFor is how long a node keeps announcing its own cluster ID after it has met a cluster with a lower ID,
+	// before it adopts the lower one. The delay lets the other cluster see both IDs and notice the merge too.
 	keepIDFor = 10 * HeartbeatEvery
 
 	// maxOtherIDs limits how many IDs of other clusters one process run remembers.
@@ -31,8 +32,9 @@ type Meeting struct {
 // bootstrapped it. Members store the identity and announce it in heartbeats. A member that hears another identity
 // reports a Meeting, and both sides converge on the lower identity.
 //
-// The merge is not refused. The two sides may be halves of one cluster that was partitioned at its first start, and
-// each would forever accept the tokens that the other has revoked. Static membership does refuse other clusters.
+// The merge is reported but not refused, because the two sides may be halves of one cluster that was partitioned at its
+// first start. If the halves stayed apart, each would forever accept the tokens that the other has revoked. A cluster
+// with static membership, in contrast, does refuse other clusters.
 type clusterIdentity struct {
 	id, stored Origin        // the cluster ID in memory and the cluster ID on disk; 0 means none
 	syncedAt   time.Duration // when tick was first called; 0 before that

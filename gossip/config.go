@@ -29,8 +29,8 @@ type Config struct {
 	// Name is the node's name, for display and for Members.
 	Name string
 
-	// Previous is the epoch and the last committed sequence number of this node's previous process run. It is zero if the
-	// data directory is new.
+	// Previous is the epoch and the last committed sequence number of this node's previous process run. It is zero if
+	// the data directory is new.
 	Previous Position
 
 	// Former is the origin (node ID) that this data directory had before it was converted from the format of Rescind's
@@ -41,12 +41,13 @@ type Config struct {
 	// false.
 	HoldsLegacy func() bool
 
-	// FeedsOutdated reports whether any follower or feed reader of this node fails to enforce suspensions. A nil function
-	// counts as false.
+	// FeedsOutdated reports whether any follower or feed reader that gets its records from this node runs a release
+	// that is too old to enforce suspensions. A nil function counts as false.
 	FeedsOutdated func() bool
 
-	// Watermarks is the version vector that the commits of earlier process runs stored. It has an entry for this node's
-	// own origin only if the field Members is set.
+	// Watermarks is the version vector that earlier process runs stored: for each origin, the position up to which this
+	// node holds all of that origin's records. It has an entry for this node's own origin only with static membership,
+	// that is, if Members is set.
 	Watermarks map[Origin]Position
 
 	// Notes holds the stored state of the peers in Watermarks. A peer without an entry counts as [Present].
@@ -55,32 +56,32 @@ type Config struct {
 	// CompareEvery is the pause after an anti-entropy round that found no difference. 0 means 30 s.
 	CompareEvery time.Duration
 
-	// MaxPeers limits the number of other members, including unreachable ones. A node that arrives beyond the limit
-	// is told that the cluster is full. 0 means 1,000.
+	// MaxPeers limits the number of other members, including unreachable ones. Once the limit is reached, a joining
+	// node is told that the cluster is full. 0 means 1,000.
 	MaxPeers int
 
-	// MaxMembers is the number of reachable members at which an unknown node is told that the cluster is full.
-	// The limit is not exact: if two members each admit a node at the same moment, both nodes stay. 0 means that only
-	// MaxPeers applies.
+	// MaxMembers limits the number of reachable members, including this node. Once the limit is reached, an unknown
+	// node is told that the cluster is full. The limit is not exact: if two members each admit a node at the same
+	// moment, both nodes stay. 0 means that only MaxPeers applies.
 	MaxMembers int
 
 	// HeartbeatViews is how many version vector entries one heartbeat carries. A longer vector is spread over several
 	// heartbeats. 0 means 24, which fit in a datagram.
 	HeartbeatViews int
 
-	// Complete is true if this data directory has caught up with its cluster at least once. A directory that never has may
-	// hold an incomplete snapshot from an interrupted download. See Commit.Complete.
+	// Complete is true if this data directory has caught up with its cluster at least once. A directory that never has
+	// may hold an incomplete snapshot from an interrupted download. See Commit.Complete.
 	Complete bool
 
 	// Founder is the stored cluster ID, or 0 if none was stored.
 	Founder Origin
 
-	// ForgetAfter is how long an unreachable member stays on the member list. The member's watermark is kept far longer,
-	// in case a node returns after a long absence.
+	// ForgetAfter is how long an unreachable member stays on the member list. This node remembers far longer which of
+	// that member's records it holds (the watermark), in case a node returns after a long absence.
 	ForgetAfter time.Duration
 
-	// Confirmed is the last reading of the expiry clock (Core.Lapsing) that an earlier process run stored. If it is 0, no
-	// record expires until BelieveAfter has passed.
+	// Confirmed is the last trusted time that an earlier process run stored, as Core.Lapsing returned it. The clock
+	// that expires records starts from this time. If Confirmed is 0, no record expires until BelieveAfter has passed.
 	Confirmed rescind.Millis
 
 	// ClockTrials is the last result of Core.ClockTrials that an earlier process run stored. After the wall clock jumps
@@ -88,8 +89,8 @@ type Config struct {
 	// continue this wait after a restart. If ClockTrials is empty, the wait starts again from the beginning.
 	ClockTrials ClockTrials
 
-	// BelieveAfter is how long the wall clock must run steadily after a forward jump before the new time is used to expire
-	// records. 0 means one hour.
+	// BelieveAfter is how long the wall clock must run steadily after a forward jump before the new time is used to
+	// expire records. 0 means one hour.
 	BelieveAfter time.Duration
 
 	// Members lists the members of a static cluster, and must include Name. nil means that membership is dynamic:

@@ -19,15 +19,16 @@ const (
 	// aliveWithin is how long a peer counts as reachable after its last heartbeat.
 	aliveWithin = 5 * HeartbeatEvery
 
-	// coldStart is how long a starting node waits for a peer that has already caught up. After this wait, the node may
-	// also count as caught up if its records match those of peers that are still starting.
+	// coldStart is how long a starting node waits to find a peer that has already caught up. If all nodes start
+	// together, there is no such peer. After this wait, the node therefore also counts as caught up if it holds all
+	// records of the other starting nodes that it can reach.
 	coldStart = time.Second
 
-	// knownByOthers is how long a starting node waits for an answer from a member that it knows only from other members'
-	// reports.
+	// knownByOthers is how long a starting node waits to hear from a member itself, when it knows of that member only
+	// from other members' reports. It also limits the wait for a peer's records; see Core.awaitsPeer.
 	knownByOthers = 10 * time.Second
 
-	// rememberFor is how long the watermark of an unreachable member is kept.
+	// rememberFor is how long this node remembers which records of an unreachable member it holds (the watermark).
 	rememberFor = 100 * 24 * time.Hour
 
 	// maxForgotten limits how many peers stay in the peer table after they have dropped off the member list. The limit
@@ -43,11 +44,13 @@ const (
 type Core struct {
 	cfg Config
 
-	// own is this node's stream in the current epoch. It never has a gap.
+	// own is the numbered sequence of records that this node has accepted in the current process run. Unlike the stream
+	// of a peer, it never has a gap.
 	own stream
 
-	// previous is the position of the last record that this node holds from its own earlier process runs. It grows if a
-	// snapshot brings back records that the data directory had lost.
+	// previous is the position (epoch and sequence number) of the last record that this node accepted in an earlier
+	// process run and still holds. It grows if a snapshot brings back such records after the data directory had lost
+	// them.
 	previous Position
 
 	// started is when New was called, and tickedAt is when Tick was last called.
@@ -153,14 +156,17 @@ func (c *Core) Step(now time.Duration, m Message) {
 	c.progressOf(now, c.peers.get(m.From))
 }
 
-// stepUnsigned processes a message that has no signature. Anybody may have sent such a message, unless it has a valid
-// MAC. Without a MAC, a message can therefore only deliver records, make a request, or report that the cluster is full.
+// stepUnsigned processes a message that has no signature. Unless the message has a valid MAC, its sender may be forged.
+// A message without a MAC is therefore allowed only to deliver records, make a request, or report that the cluster is
+// full.
 func (c *Core) stepUnsigned(now time.Duration, m Message, fresh bool) {
 	p := c.peers.get(m.From)
 	if p == nil {
 		switch b := m.Body.(type) {
 		case *Batch:
-			c.out.apply(b.Records) // Repair fetches the records again once their origin is known.
+			// The sender is unknown, so apply the records in memory only. Once the sender is a peer, this node requests
+			// them again and stores them.
+			c.out.apply(b.Records)
 		case *Full:
 			c.readiness.observeFull(now, fresh)
 		}
@@ -212,10 +218,12 @@ func (c *Core) handleOwnOrigin(now time.Duration, m Message, fresh bool) {
 	}
 }
 
-// stepRecords processes records of p's stream that start at the sequence number firstSeq. statedHead is the length of
-// the stream, or 0 if the message does not state it. The records are applied even if the sender is not authenticated,
-// because an extra revocation is harmless. They advance the watermark only if isTrusted is true and they belong to p's
-// current epoch.
+// stepRecords processes consecutive records that p accepted, starting at the sequence number firstSeq. statedHead is
+// p's latest sequence number, or 0 if the message does not state it. isTrusted is true if the sender is authenticated.
+//
+// The records are applied even if isTrusted is false, because an extra revocation is harmless. But they advance the
+// watermark, which says that this node holds all of p's records up to there, only if isTrusted is true and they belong
+// to p's current epoch.
 func (c *Core) stepRecords(p *peer, epoch, firstSeq, statedHead uint64, records []rescind.Record, isTrusted bool) {
 	current := isTrusted && epoch == p.epoch()
 	s := &p.current.stream
@@ -255,7 +263,8 @@ func (c *Core) stepAck(p *peer, ackedTo Position, r *MemberConfig) {
 	}
 }
 
-// stepRangeReply stores the records that sender returned for a repair.
+// stepRangeReply processes sender's reply to this node's request for a range of missing records, and stores the
+// records.
 func (c *Core) stepRangeReply(now time.Duration, sender *peer, r *RangeReply) {
 	p, trusted := c.repair.stepReply(now, sender, r)
 	if p == nil {
@@ -275,8 +284,9 @@ func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
 	if !done {
 		return
 	}
-	// Use the version vector that came with the snapshot, not the one in the source's latest heartbeat. The heartbeat may
-	// cover records from this node's earlier process runs that the snapshot did not contain.
+	// Use the version vector that came with the snapshot, not the one in the source's latest heartbeat. The heartbeat
+	// may be newer than the snapshot. This node could then conclude that it has recovered records of its own earlier
+	// process runs that the snapshot did not contain.
 	c.previous = later(c.previous, priorEpochsIn(vector[c.cfg.Origin], c.cfg.Epoch))
 	for _, p := range c.peers.all() {
 		if v, ok := vector[p.origin]; ok {
@@ -287,8 +297,8 @@ func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
 }
 
 // matchedPeer is called when anti-entropy has proven that this node holds all of p's records. With dynamic membership,
-// this node then counts as caught up, provided that p has caught up. That holds even if this node's snapshot download
-// is unfinished and its watermarks are therefore unknown.
+// this node then counts as caught up, provided that p has caught up. This node need not finish its snapshot download
+// first, even though it does not know which sequence numbers it holds until the download ends.
 func (c *Core) matchedPeer(now time.Duration, p *peer) {
 	if c.readiness.hasCaughtUp() || !c.membership.catchesUpByAntiEntropy() {
 		return
@@ -335,9 +345,9 @@ func (c *Core) Next() time.Duration {
 	return c.heartbeats.due()
 }
 
-// Connected tells the Core that a transport may have gained a route to another node. A node that has not yet met a
-// peer then sends a heartbeat at the next Tick, because its startup waits for the answer. The Core also repeats the
-// first request of a snapshot download, which it may have sent before the transport had a route to the source.
+// Connected tells the Core that a transport may have gained a route to another node. If this node has not met a peer
+// yet, it sends a heartbeat at the next Tick, because it cannot finish starting until a peer answers. The Core also
+// repeats the first request of a snapshot download, because that request may have been lost for lack of a route.
 func (c *Core) Connected() {
 	if !c.readiness.hasMet() {
 		c.heartbeats.sendBy(c.tickedAt)
@@ -361,7 +371,8 @@ func (c *Core) SetLimit(to Origin, records int) {
 // Leave announces to all members that this node is shutting down.
 func (c *Core) Leave() { c.out.broadcast(&Leave{Head: c.own.head}) }
 
-// Synced reports whether this node has caught up since it started. With dynamic membership, the node has at some
-// point held everything that a member reported holding, or is the first node of its cluster. With static membership,
-// the node is a voter and has at some point held everything that a majority held.
+// Synced reports whether this node has caught up since it started. With dynamic membership, this means that the node
+// has at some point held everything that a member reported holding, or that it is the first node of its cluster. With
+// static membership, it means that the node counts towards majorities (is a voter), and has at some point held
+// everything that a majority held.
 func (c *Core) Synced() bool { return c.membership.isSynced() }

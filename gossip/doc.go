@@ -23,10 +23,11 @@
 // downloads a snapshot ([StateRequest]).
 //
 // A node's watermark in a stream is the sequence number up to which it holds every record. The watermarks of all
-// origins form its version vector. A new epoch builds on everything that the origin held before, so a watermark is
-// valid only once the node also holds the records of the origin's earlier epochs. Heartbeats state where the previous
-// epoch ended, and a node that has not reached that point downloads a snapshot. The node that serves a snapshot notes
-// its version vector before it reads its records, so the receiver of a complete snapshot can adopt that vector.
+// origins form its version vector. A watermark also stands for all records of the origin's earlier epochs, so it is
+// valid only once the node holds those too. An origin's heartbeats state where its previous epoch ended, and a node
+// that has not reached that point downloads a snapshot. The node that serves a snapshot notes its version vector before
+// it reads its records. The snapshot thus contains everything that the vector covers, and the receiver of a complete
+// snapshot can adopt that vector.
 //
 // Anti-entropy finds the differences that sequence numbers cannot reveal. About every 30 seconds, a node compares
 // checksums with one peer ([Compare]), and each supplies the records that the other lacks.

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// After a peer has left, this node keeps that peer's recent records in a repair log for lingerFor, so that other nodes
-// can still fetch them. It does so for at most maxLinger peers.
+// After a peer has left, this node keeps that peer's recent records available for the duration lingerFor, so that other
+// nodes can still fetch any that they missed. It does so for at most maxLinger peers.
 const (
 	lingerFor = 30 * time.Second
 	maxLinger = 64
@@ -18,10 +18,12 @@ const (
 // dynamicMembership is the membership of a cluster without a configured member list. A node becomes a member by echoing
 // (confirming) one of this node's heartbeats.
 //
-// It guarantees that the staleness bound covers every current member, reachable or not, because any member may
-// acknowledge a write on its own. The bound stops covering a member in only three cases: the member leaves and this
-// node holds all of its records, the member is unreachable for Config.ForgetAfter, or an administrator removes it. A
-// starting node has caught up once it holds everything in the version vector of a member that has itself caught up.
+// Any member may acknowledge a write on its own. dynamicMembership therefore guarantees that this node's staleness
+// bound accounts for the writes of every current member, reachable or not. A member is excluded from the bound in only
+// three cases: it has left and this node holds all of its records, it has been unreachable for Config.ForgetAfter, or
+// an administrator has removed it.
+//
+// A starting node has caught up once it holds everything in the version vector of a member that has itself caught up.
 type dynamicMembership struct {
 	core  *Core
 	peers *peerTable
@@ -33,24 +35,26 @@ type dynamicMembership struct {
 	// node's earlier process runs that this node lacks.
 	rolledBack bool
 
-	// staticNames is the fixed member list that another node announced, and staticAt is when it did so. They reveal that
-	// this node, which has no such list, has contacted a cluster that has one. See namedElsewhere.
+	// staticNames is the fixed member list that another node last announced, and staticAt is when it did so. This node
+	// has no such list, so the announcement means that it has contacted a cluster with static membership. See
+	// namedElsewhere.
 	staticNames []string
 	staticAt    time.Duration
 }
 
 // dynamicPeer is the state that dynamicMembership keeps for one epoch of a peer.
 type dynamicPeer struct {
-	// endedAt is the time at which this node found that the peer had left and that all of the peer's records were stored
-	// here. It is 0 until both are true.
+	// endedAt is the time at which this node found that the peer had left and that all of the peer's records were
+	// stored here. It is 0 until both are true.
 	endedAt time.Duration
 
-	// guideUpTo is the origin of the last entry that vectorAdvertiser.guide has sent to this peer. The full version
-	// vector takes several heartbeats, and the next one continues after this origin.
+	// guideUpTo tracks how far vectorAdvertiser.guide has got in sending this node's full version vector to the peer.
+	// The vector is sorted by origin and takes several heartbeats. The next heartbeat continues after the origin
+	// guideUpTo.
 	guideUpTo Origin
 
-	// guideOwed is how many entries this peer has yet to be sent. It is set when the peer returns after being
-	// unreachable, because the peer then needs the full version vector again.
+	// guideOwed is how many version vector entries this node has yet to send to the peer. It is set when the peer
+	// returns after being unreachable, because the peer then needs the full vector again.
 	guideOwed int
 }
 
@@ -64,8 +68,9 @@ func newDynamicMembership(c *Core) *dynamicMembership {
 
 func (d *dynamicMembership) accepts(time.Duration, *peer, Message) bool { return true }
 
-// admit adds a peer for o, which has sent a signed message, or returns nil if the cluster is full. If the peer table is
-// full, admit first tries to drop an unreachable peer that never became a member and has no stored watermark.
+// admit adds the origin o, which has sent a signed message, to the peer table and returns the new peer. It returns nil
+// if the cluster is full. If the table is full, admit first tries to free a slot. It drops a peer that is unreachable,
+// never became a member and has no stored watermark.
 func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
 	if d.isAtMaxMembers(now, o) {
 		return nil
@@ -116,9 +121,9 @@ func (d *dynamicMembership) prune(now time.Duration) {
 	d.peers.tidy(now)
 }
 
-// pruneUnreachable drops the peers that have never proven that they exist. It also prunes the peers that have been
-// unreachable for Config.ForgetAfter. It keeps up to maxForgotten of these unreachable peers, and prefers the most
-// recently seen. Each of the others is replaced with a tombstone or deleted.
+// pruneUnreachable takes two kinds of peers out of the peer table. Peers that have never proven that they exist are
+// dropped. Peers that have been unreachable for Config.ForgetAfter are deleted or replaced with a tombstone, except for
+// up to maxForgotten of the most recently seen.
 func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
 	var silent []*peer
 	for _, p := range slices.Clone(d.peers.all()) {
@@ -126,8 +131,8 @@ func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
 		case p.isUnconfirmed(now):
 			d.peers.drop(p)
 		case p.liveness.silence(now) > d.core.cfg.ForgetAfter:
-			// Even a peer that was removed from the member list stays in the peer table for Config.ForgetAfter. Otherwise the
-			// reports of other members would add the peer again.
+			// A peer that an administrator has removed also stays in the peer table until it has been unreachable this
+			// long. Otherwise other members, which still report the peer, would make this node add it again.
 			silent = append(silent, p)
 		}
 	}
@@ -161,7 +166,8 @@ func (d *dynamicMembership) pruneEnded(now time.Duration) {
 	for i, p := range lingering {
 		switch {
 		case p.usesSharedLog():
-			// p uses the shared log, so p gets no tombstone. Only p's entry in the peer table shows that p has left.
+			// A peer that uses the shared log gets no tombstone, so only its entry in the peer table shows that it has
+			// left. Keep the entry for as long as the peer is among the maxDeparted that left last.
 			if i >= maxDeparted {
 				d.peers.retire(now, p)
 			}
@@ -193,10 +199,13 @@ func (d *dynamicMembership) trustsPrevious(*Heartbeat) bool { return true }
 
 func (d *dynamicMembership) peerResumed(p *peer) { d.advertiser.oweFullVector(p) }
 
-// checkOwnRollback schedules an anti-entropy round if the sender of the heartbeat b holds records that this node wrote
-// in an earlier process run and has since lost. Version vectors alone may not reveal everything that was lost, because
-// members that have restarted do not remember where those runs ended. Those members still hold the records, so
-// anti-entropy finds them.
+// checkOwnRollback detects that this node's data directory has lost records, for example by being restored from a
+// backup. The evidence is a heartbeat b whose sender holds more records from this node's earlier process runs than this
+// node does.
+//
+// This node then compares its whole set with a peer by anti-entropy. Version vectors alone may not reveal everything
+// that was lost: a member that has restarted still holds the records of those runs, but does not remember where the
+// runs ended.
 func (d *dynamicMembership) checkOwnRollback(now time.Duration, b *Heartbeat) {
 	c := d.core
 	showsLoss := func(v VectorEntry) bool {
@@ -225,10 +234,11 @@ func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b recei
 // formerOrigin returns the heartbeat entry that announces this node's former origin (node ID). It returns nil unless
 // the data directory was converted from Rescind's first release.
 //
-// Origins of the first release have no key, so a converted data directory gets a new origin. The peers still list the
-// former origin as a member, and their staleness would grow while they wait Config.ForgetAfter for it. So each
-// heartbeat names the former origin in an Answer without an epoch. Earlier releases ignore an Answer that is not about
-// their own origin.
+// An origin is derived from a key, and the first release had no such keys, so a converted data directory gets a new
+// origin. The peers still list the former origin as a member. They would wait Config.ForgetAfter to hear from it, and
+// their staleness would grow all that time. So each heartbeat tells them to remove the former origin, by naming it in
+// an Answer with epoch 0. This is safe with earlier releases, which ignore an Answer that is not about their own
+// origin.
 func formerOrigin(cfg *Config) []Answer {
 	if cfg.Former == 0 {
 		return nil
@@ -236,10 +246,13 @@ func formerOrigin(cfg *Config) []Answer {
 	return []Answer{{Origin: cfg.Former}}
 }
 
-// retireFormer removes two former origins from the member list: p's and this node's. A former origin is the node ID
-// that a node had under Rescind's first release. retireFormer does nothing until p is admitted as a member. Once
-// admitted, p takes the place of its former origin, because p's new stream builds on all records that were acknowledged
-// under the former origin. retireFormer never removes an origin that has signed a heartbeat.
+// retireFormer removes obsolete node IDs from the member list. A node that was upgraded from Rescind's first release
+// has a new origin (node ID), but its former origin may still be listed. retireFormer removes the former origin that p
+// announces in b, and this node's own.
+//
+// It does nothing until p is admitted as a member. From then on, waiting for p's records also covers p's former origin,
+// because p's new stream builds on all records that were acknowledged under that origin. An origin that has signed a
+// heartbeat is never removed, because it cannot be from the first release.
 func (d *dynamicMembership) retireFormer(now time.Duration, p *peer, b *Heartbeat) {
 	if !p.admission.isAdmitted() {
 		return
@@ -265,8 +278,9 @@ func (d *dynamicMembership) tick(now time.Duration) {
 	}
 }
 
-// isCaughtUp reports whether this node holds the whole version vector of a member that has itself caught up. After a
-// cold start there is no such member, and this node must hold the vectors of all reachable members.
+// isCaughtUp reports whether this node holds every record in the version vector of a member that has itself caught up.
+// If all nodes start together, there is no such member. This node must then hold every record in the vectors of all
+// reachable members.
 func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
 	c := d.core
 	if d.namedElsewhere() != nil {
@@ -290,8 +304,9 @@ func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
 		heard++
 		all = all && holds
 	}
-	// If this data directory has never caught up and still needs a snapshot, it lacks records that some node once had. The
-	// peers may lack the same records, so this node has not caught up even if it holds everything that the peers hold.
+	// A need for a snapshot shows that this node lacks records that some node once had. The peers that are reachable
+	// now may lack the same records. So if this data directory has never caught up, holding everything that those peers
+	// hold is not enough.
 	lacking := !c.commits.isComplete() && len(c.snapshot.needy()) > 0
 	holdsAll := all && heard > 0
 	return holdsAll && now-c.started >= coldStart && !lacking
@@ -302,8 +317,9 @@ func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
 // with a single member is not enough, because that member may be cut off from other peers.
 //
 // This node does not wait for newer records, because it would then never become ready in a busy cluster. The staleness
-// bound accounts for the newer records. The wait lasts at most for the duration knownByOthers, because a peer may not
-// receive this node's messages, or may announce records that no node has.
+// bound accounts for the newer records. The wait ends at the latest when this node has run for the duration
+// knownByOthers. Without that limit it could last forever, because a peer may not receive this node's messages, or may
+// announce records that no node has.
 func (c *Core) awaitsPeer(now time.Duration) bool {
 	return now-c.started < knownByOthers && slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
 		lacks := !p.current.stream.holdsUpTo(p.current.echo.initialHead())
@@ -348,8 +364,9 @@ func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, kn
 	if counted > 0 {
 		return asOf, known
 	}
-	// No other member counts towards the staleness bound. However, a member that left earlier may have returned while this
-	// node was down. So if any member has left or was removed, the staleness is unknown until this node has caught up.
+	// The staleness bound depends on no other member, so this node would normally be up to date. However, a member that
+	// left earlier may have returned and accepted writes while this node was down. So if any member has left or was
+	// removed, the staleness is unknown until this node has caught up.
 	return now, !uncovered && (!gone || d.isSynced())
 }
 

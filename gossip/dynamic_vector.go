@@ -14,12 +14,12 @@ const (
 
 // vectorAdvertiser chooses the entries of the version vector that the heartbeats of a dynamic cluster carry.
 //
-// It guarantees that a periodic heartbeat fits in a datagram, and that every peer still learns of every stream. If
-// there are more than Config.HeartbeatViews streams, the heartbeats rotate through the sorted origins: each carries the
-// next range, wrapping around at the end. A node's traffic then grows with the number of members, and not with its
-// square. The rotation omits ended streams, which are those of members that have left. Three kinds of peers need those
-// entries, and get them separately: joining nodes, peers that were unreachable, and peers that report an ended stream
-// as active.
+// It guarantees that a periodic heartbeat fits in a datagram, and that every peer still learns every entry. If there
+// are more than Config.HeartbeatViews entries, they are sorted by origin and each heartbeat carries the next range,
+// wrapping around at the end. A node's traffic then grows linearly with the number of members, not quadratically.
+//
+// This rotation omits the entries of members that have left. Three kinds of peers need those entries, and get them
+// separately: joining nodes, peers that were unreachable, and peers that still report such a member as active.
 type vectorAdvertiser struct {
 	core  *Core
 	peers *peerTable
@@ -27,8 +27,8 @@ type vectorAdvertiser struct {
 	upTo   Origin // the last origin that the previous periodic heartbeat covered; the next one continues after it
 	guided Origin // the peer to which the guide method last sent a heartbeat
 
-	// reannounce holds the origins that have left the cluster but that some peer still reports as active. Their departure
-	// will be announced again. The map has at most maxReannounced keys.
+	// reannounce holds the origins that have left the cluster but that some peer still reports as active. Their
+	// departure will be announced again. The map has at most maxReannounced keys.
 	reannounce map[Origin]bool
 }
 
@@ -45,8 +45,9 @@ func (a *vectorAdvertiser) fillBroadcast(now time.Duration, b *Heartbeat) {
 	b.Views = append(b.Views, ended...)
 }
 
-// fillRange sets b's version vector to this node's own entry plus at most maxEntries of the sorted entries. That range
-// starts with the first origin greater than startAfter, and wraps around at the end.
+// fillRange sets b's version vector to this node's own entry plus a range of at most maxEntries of the given entries,
+// which must be sorted by origin. The range starts with the first origin greater than startAfter, and wraps around at
+// the end.
 //
 // fillRange returns the last origin in the range. If all entries fit, it returns 0 and leaves b.After and b.UpTo at 0.
 // Those zero values mean that b covers all origins.
@@ -118,9 +119,9 @@ func (a *vectorAdvertiser) oweFullVector(p *peer) {
 	p.current.dynamic.guideOwed = len(a.peers.all()) + len(a.peers.allDeparted())
 }
 
-// guide sends an extra heartbeat to peers that are joining or were unreachable. That heartbeat carries the next range
-// of the full version vector, including the members that have left. guide does nothing if the periodic heartbeats
-// include those members anyway.
+// guide makes sure that peers that are joining or were unreachable learn of the members that have left, which the
+// periodic heartbeats may omit. It sends each such peer an extra heartbeat with the next range of the full version
+// vector. guide does nothing if the periodic heartbeats include the members that have left.
 func (a *vectorAdvertiser) guide(now time.Duration) {
 	if !a.omitsEnded() {
 		return

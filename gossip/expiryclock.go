@@ -15,14 +15,14 @@ const believeAfter = time.Hour
 //
 // Agreement between nodes cannot confirm a clock, because all of them may be wrong together: they may share a host or a
 // time server. Only elapsed time confirms a clock. When the wall clock gets ahead of the expiry clock, a waiting period
-// starts, called a trial. The expiry clock follows once the wall clock's lead has stayed steady for
-// Config.BelieveAfter, without a majority of the peers contradicting it. Waiting only costs the memory of records that
-// are kept longer. A wall clock that goes back is accepted at once, because that also just keeps records longer.
+// starts, called a trial. The expiry clock jumps forward too once the wall clock's lead has stayed steady for
+// Config.BelieveAfter, and no majority of the peers has contradicted the wall clock. The wait is safe, because it only
+// keeps records in memory longer. For the same reason, the expiry clock follows at once when the wall clock goes back.
 //
-// A restart hides how much time has passed: a node that was off for a day looks like a clock that jumped by a day. So
-// each process run starts its own trial, and the trials of earlier runs continue with the lead that they had. The
-// expiry clock thus never advances further than the wall clock has supported throughout the last Config.BelieveAfter of
-// running time, even if that time spans several process runs.
+// A restart hides how much time has passed: to a node that was off for a day, the wall clock seems to have jumped by a
+// day. So each process run starts a new trial. The unfinished trials of earlier runs also continue, each for the lead
+// that it was testing. The expiry clock thus gains only as much as the wall clock has been ahead throughout the last
+// Config.BelieveAfter of running time, even if that time spans several process runs.
 //
 // An offset, here, is a wall clock time minus the monotonic clock.
 type expiryClock struct {
@@ -33,18 +33,19 @@ type expiryClock struct {
 	// monotonic clock plus this offset. Invariant: it is at most the last observed offset.
 	confirmed time.Duration
 
-	// ahead is true while the wall clock is ahead of the expiry clock. The next two fields apply only then.
+	// ahead is true while the wall clock is ahead of the expiry clock. The fields current and first are meaningful only
+	// then.
 	ahead bool
 
-	// current is this process run's wait before the wall clock's lead is trusted.
+	// current is the trial that this process run started: the wait before the wall clock's forward jump is trusted.
 	current trial
 
-	// first is the wall clock's offset at the start of the current trial. Every offset observed during the trial
-	// differs from it by at most rescind.MaxClockSkew.
+	// first is the wall clock's offset from the monotonic clock when the current trial (waiting period) started. If the
+	// offset moves more than rescind.MaxClockSkew away from first, the trial starts over.
 	first time.Duration
 
-	// resumed holds the unfinished trials of earlier process runs, the oldest first. A trial is the wait before a jump of
-	// the wall clock is trusted. If the current run's trial fails, these trials are discarded too.
+	// resumed holds the unfinished trials of earlier process runs, the oldest first. A trial is the wait before a jump
+	// of the wall clock is trusted. If the current run's trial fails, these trials are discarded too.
 	resumed []trial
 }
 
@@ -74,7 +75,9 @@ func (e *expiryClock) observe(now, offset time.Duration, contradicted bool) {
 		return
 	}
 	if !e.ahead || contradicted || (offset-e.first).Abs() > rescind.MaxClockSkew {
-		if e.ahead { // The running trial has failed, so the trials of earlier process runs fail too.
+		// A trial (the wait before a forward jump is trusted) was running and has just failed. The trials of earlier
+		// process runs rely on the same wall clock, so discard them too.
+		if e.ahead {
 			e.resumed = nil
 		}
 		e.startTrial(now, offset)
@@ -93,8 +96,9 @@ func (e *expiryClock) startTrial(now, offset time.Duration) {
 	e.current = trial{lowest: offset, since: now}
 }
 
-// observeResumed applies a clock reading to the trials that earlier process runs started. If a trial has lasted for
-// Config.BelieveAfter, the expiry clock adopts that trial's offset.
+// observeResumed applies a clock reading to the trials that earlier process runs started. A trial is the wait before a
+// forward jump of the wall clock is trusted. Once a trial has lasted for Config.BelieveAfter, the expiry clock adopts
+// the lowest offset that was seen during that trial.
 func (e *expiryClock) observeResumed(now, offset time.Duration) {
 	for i := range e.resumed {
 		e.resumed[i].lowest = min(e.resumed[i].lowest, offset)
@@ -111,8 +115,9 @@ func (e *expiryClock) at(now, offset time.Duration) rescind.Millis {
 	return rescind.Millis((min(offset, e.confirmed) + now).Milliseconds())
 }
 
-// trials returns the trials in progress, for storage. To keep the list short, it omits any trial that started less than
-// period/trialsPerPeriod after the previous trial in the list.
+// trials returns the forward jumps of the wall clock that are not trusted yet (the trials), in the form in which they
+// are stored. To keep the list short, it omits any trial that started less than period/trialsPerPeriod after the
+// previous trial in the list.
 func (e *expiryClock) trials(now time.Duration) ClockTrials {
 	if !e.ahead {
 		return nil
@@ -131,14 +136,15 @@ func (e *expiryClock) trials(now time.Duration) ClockTrials {
 // clock, but accepts a jump ahead only after Config.BelieveAfter. A wall clock that jumps ahead briefly thus deletes
 // nothing early, even if all nodes jump together, and one that jumps back only keeps records longer.
 //
-// trusted is false until this node has caught up with a member or bootstrapped the cluster, and while most members
-// contradict its clock. The caller must not delete records then. While the time is trusted, the caller stores it at
-// intervals, for Config.Confirmed of the next process run.
+// trusted is false until this node has caught up with a member or bootstrapped the cluster. It is also false while the
+// clocks of most members contradict this node's wall clock. While trusted is false, the caller must not delete records.
+// While it is true, the caller stores the time at intervals, and passes it to the next process run as Config.Confirmed.
 func (c *Core) Lapsing(now time.Duration) (at rescind.Millis, trusted bool) {
 	return c.expiry.at(now, c.wall.offset), c.readiness.isInformed() && !c.wall.isOff(now)
 }
 
-// ClockTrials returns the forward jumps of the wall clock that are waiting to be trusted. The caller stores the result
-// at intervals, for Config.ClockTrials of the next process run. It must do so even while Lapsing reports an untrusted
-// time, or the next run could resume a trial that has already failed.
+// ClockTrials returns the forward jumps of the wall clock that this node does not trust yet. The caller stores the
+// result at intervals, and passes it to the next process run as Config.ClockTrials. The caller must do so even while
+// Lapsing reports an untrusted time. Otherwise the next run could go on to trust a jump that this run has already
+// rejected.
 func (c *Core) ClockTrials(now time.Duration) ClockTrials { return c.expiry.trials(now) }

@@ -9,35 +9,35 @@ import (
 // heartbeater sends this node's heartbeats and processes those of its peers.
 //
 // It never infers a heartbeat's age from its time of arrival. Instead, heartbeats are numbered, and each one echoes
-// (repeats) the latest number received from every peer that it reports on. The heartbeater remembers when it sent its
-// own recent heartbeats. An echo of number n therefore proves that the peer created its heartbeat after n was sent,
-// however long the network delayed it and whoever relayed it. Staleness bounds (staleness.go), clock skew and the
-// confirmation of epochs (indirect.go) all rest on that proof.
+// (repeats) the latest number that its sender has received from each peer. The heartbeater remembers when it sent its
+// own recent heartbeats. If a peer's heartbeat echoes the number n, the peer must have created it after this node sent
+// heartbeat n, however long the network delayed it and whoever relayed it. Staleness bounds (staleness.go), the
+// measurement of clock skew and the confirmation of epochs (indirect.go) all rest on that proof.
 type heartbeater struct {
 	core  *Core
 	peers *peerTable
 	relay heartbeatRelay
 
-	// count is the number of heartbeats sent in this epoch, and so the number of the latest one. sentAt is a ring buffer
-	// with the send times of the latest heartbeats, indexed by heartbeat number. A peer's echo of a heartbeat that is no
-	// longer in the buffer is ignored.
+	// count is the number of heartbeats sent in this process run, and so the number of the latest one. sentAt is a ring
+	// buffer with the send times of the latest heartbeats, indexed by heartbeat number. If a peer confirms a heartbeat
+	// that is too old to be in the buffer, the confirmation is ignored.
 	count  uint64
 	sentAt [256]time.Duration
 
 	nextAt     time.Duration // when the next periodic heartbeat is due
-	remindedAt time.Duration // when a peer was last told that its epoch is outdated; 0 means never
+	remindedAt time.Duration // when this node last told a peer that its epoch is outdated; 0 means never
 	olderUntil time.Duration // until when broadcasts use the older protocol version, see version.go
 }
 
 // peerHeartbeats is the heartbeater's state for one epoch of a peer.
 type peerHeartbeats struct {
-	// greet is true while this node still has to send the peer an immediate heartbeat. That heartbeat lets the two nodes
-	// echo each other within one round trip.
+	// greet is true while this node owes the peer an extra heartbeat, ahead of the periodic one. The extra heartbeat
+	// lets each node confirm a heartbeat of the other within one round trip.
 	greet bool
 
-	// disputed is set only while the peer's epoch is in dispute: other nodes have reported a newer epoch than the peer
-	// states in its own heartbeats. The field identifies the latest of those heartbeats by its epoch and its heartbeat
-	// number. See heartbeater.answers.
+	// disputed is set when the peer sends a heartbeat with a lower epoch than other nodes have reported for the peer.
+	// Those reports may be false, so this node still confirms the heartbeat; see heartbeater.answers. Epoch and Seq
+	// hold the epoch and the number of the latest such heartbeat. The field is zero if there is none to confirm.
 	disputed Position
 }
 
@@ -112,8 +112,8 @@ func (c *Core) ownEntry() VectorEntry {
 	return VectorEntry{Origin: c.cfg.Origin, At: Position{Epoch: c.cfg.Epoch, Seq: c.Durable()}, Based: true}
 }
 
-// sendTime returns when this node sent heartbeat n of an epoch. ok is false unless that is a recent heartbeat of the
-// current epoch.
+// sendTime returns when this node sent the heartbeat with the number n in the given epoch. ok is false if that is not
+// the current epoch, or if n is not one of this node's recent heartbeats.
 func (h *heartbeater) sendTime(epoch, n uint64) (at time.Duration, ok bool) {
 	recent := n != 0 && n <= h.count && n+uint64(len(h.sentAt)) > h.count
 	return h.sentAt[n%uint64(len(h.sentAt))], epoch == h.core.cfg.Epoch && recent
@@ -179,8 +179,8 @@ func (h *heartbeater) step(now time.Duration, m Message, sentAt time.Duration, i
 }
 
 // sender returns the peer with origin o, and creates the peer if necessary. It returns nil if there is no capacity for
-// a new peer. sentAt is the estimated send time of o's message. A message older than Config.ForgetAfter may be a
-// replay, so a peer created for such a message is kept off the member list.
+// a new peer. sentAt is the estimated send time of o's message. If the message is older than Config.ForgetAfter, it may
+// be a replay, so the new peer is kept off the member list.
 func (h *heartbeater) sender(now, sentAt time.Duration, o Origin) *peer {
 	p := h.peers.get(o)
 	switch {
@@ -235,14 +235,17 @@ func (h *heartbeater) stepHeartbeat(now, sentAt time.Duration, p *peer, m *Messa
 func (h *heartbeater) stepVector(now, sentAt time.Duration, p *peer, b receivedHeartbeat) {
 	self := h.core.cfg.Origin
 	p.current.vector.beginHeartbeat(b.Heartbeat, h.peers.holds)
-	for _, v := range b.Views { // handle p's echo of this node first: without it, p cannot vouch for other nodes
+	// Process the entry about this node first, because it confirms (echoes) one of this node's heartbeats. Until p has
+	// confirmed one, p's entries about other nodes cannot vouch for those nodes.
+	for _, v := range b.Views {
 		if v.Origin == self {
 			h.stepEcho(now, p, v, b.Heartbeat)
 		}
 	}
 	overflowed := false
 	for _, v := range b.Views {
-		// Skip the sender's entry about itself if its epoch differs from the heartbeat's epoch.
+		// Skip the entry about this node, which is handled above. Also skip the sender's entry about itself if that
+		// entry names a different epoch than the heartbeat does.
 		if v.Origin == self || v.Origin == p.origin && v.At.Epoch != p.epoch() {
 			continue
 		}
@@ -285,7 +288,8 @@ func (h *heartbeater) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Hea
 	c.wall.measureSkew(now, p, sent, b.Clock)
 }
 
-// priorEpochsIn returns the latest position before currentEpoch that the version vector entry v covers.
+// priorEpochsIn returns how far, according to the version vector entry v, its sender holds the records that v.Origin
+// accepted in the epochs before currentEpoch.
 func priorEpochsIn(v VectorEntry, currentEpoch uint64) (past Position) {
 	if v.Past.Epoch < currentEpoch {
 		past = v.Past
