@@ -21,7 +21,8 @@ func (s *Sim) check(n *node) error {
 			return err
 		}
 	}
-	// Checking every fifth tick is enough, because a vector entry that has decreased stays low for longer.
+	// Checking every fifth tick is enough: if a version vector entry wrongly decreases, it stays too low for more than
+	// five ticks.
 	if n.vector && s.now%(5*tick) == 0 {
 		n.vector = false
 		if err := s.checkVector(n); err != nil {
@@ -63,7 +64,8 @@ func (n *node) refuses(r rescind.Record) bool {
 	return n.set.Refuses(r)
 }
 
-// required reports whether a verifier could still accept a token that r covers if r were missing.
+// required reports whether nodes must still keep r. They must while a token that r revokes could pass a verifier's
+// expiry check, with the largest leeway.
 func (s *Sim) required(r rescind.Record) bool { return s.trueTime() <= r.ExpiresAt.Add(required) }
 
 // checkVector verifies that a node's version vector, in memory and on disk, covers everything that the node has ever
@@ -88,12 +90,13 @@ func (s *Sim) checkVector(n *node) error {
 	return nil
 }
 
-// checkedAgain limits how many earlier records are checked again with each acknowledgement. Without the limit, a
-// long stream would take quadratic time.
+// checkedAgain limits the work of checkAcks. For each acknowledgement, checkAcks verifies the newly acknowledged
+// records, and at most this many that it has verified before. Without the limit, a long stream would take quadratic
+// time.
 const checkedAgain = 256
 
-// checkAcks verifies that the sender of each acknowledgement has the acknowledged records on its disk, and also the
-// watermark, which is its stored position in n's stream (rule W1 in docs/protocol.md).
+// checkAcks verifies the acknowledgements that n has received (rule W1 in docs/protocol.md). Each sender must have the
+// acknowledged records on its disk. The sender's stored position in n's stream, the watermark, must cover them too.
 func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 	for _, a := range acks {
 		peer := s.byOrigin(a.Origin)
@@ -126,9 +129,9 @@ func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 	return nil
 }
 
-// checkStaleness verifies a node's staleness bound. The node claims to be complete as of some time. It must then hold
-// every record that a member covered by the bound acknowledged before that time, even if that member has left and
-// returned.
+// checkStaleness verifies a node's staleness bound, which is the node's claim to be complete as of some time. The claim
+// covers certain members. The node must hold every record that those members acknowledged before that time, even if a
+// member has since left and returned.
 func (s *Sim) checkStaleness(n *node) error {
 	asOf, known := n.core.Staleness(s.now)
 	if !known || len(n.lacks) == 0 {
@@ -156,8 +159,8 @@ func (s *Sim) checkStaleness(n *node) error {
 	return nil
 }
 
-// checkReady verifies a node that has just caught up. For at least one other node, it must hold every record that the
-// other node's disk covered when this node started.
+// checkReady verifies a node n that has just caught up. When n started, the simulator noted which records each other
+// node had on its disk. n must now hold all noted records of at least one of those nodes.
 func (s *Sim) checkReady(n *node) error {
 	if n.others == nil || !n.core.Synced() {
 		return nil
@@ -235,8 +238,8 @@ func (s *Sim) converged() error {
 	return s.equal()
 }
 
-// unfindable reports whether r is beyond repair: a node skipped it (Options.Skip), and all data directories that held
-// it have been replaced.
+// unfindable reports whether r is beyond repair. That happens if an injected fault (Options.Skip) made a node drop r,
+// and every data directory that did hold r has been replaced.
 func (s *Sim) unfindable(r rescind.Record) bool {
 	return s.opt.Named && s.skipped[r.Digest] && !slices.ContainsFunc(s.nodes, func(n *node) bool { return n.refuses(r) })
 }
@@ -258,7 +261,8 @@ func (s *Sim) usualStaleness() time.Duration {
 	return time.Duration(3+turns) * gossip.HeartbeatEvery
 }
 
-// equal returns nil if all nodes hold the same records. It ignores records that some nodes may already have swept.
+// equal returns nil if all nodes hold the same records. It ignores records that some nodes may already have deleted as
+// expired.
 func (s *Sim) equal() error {
 	from := recordfmt.Bound{Bucket: recordfmt.FirstUnswept(s.trueTime(), s.opt.Skew)}
 	g := recordfmt.Range{From: from, To: recordfmt.End}

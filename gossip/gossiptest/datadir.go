@@ -16,8 +16,8 @@ import (
 	"rescind/internal/storage/diskstore"
 )
 
-// folder is a node's data directory when Options.Store is set: the real store, on a file system that can lose
-// power. The node's simulated disk then serves as the expected content.
+// folder is a node's data directory when Options.Store is set. It runs the real store on an in-memory file system that
+// can simulate a power failure. The simulator still maintains node.disk, and checks the store's content against it.
 type folder struct {
 	fs    *vfs.MemFS
 	old   *vfs.MemFS // an earlier copy of fs, for rollbacks
@@ -99,7 +99,7 @@ func (s *Sim) checkFolder(n *node, found disk) error {
 }
 
 // commitToFolder writes c durably to the data directory. Like a real node, it first merges each record with the
-// current one in memory.
+// in-memory record that has the same digest.
 func (n *node) commitToFolder(c *gossip.Commit) error {
 	b := diskstore.Batch{Own: c.Own, Records: slices.Clone(c.Records)}
 	n.set.JoinAll(b.Records)

@@ -8,7 +8,8 @@ import (
 	"rescind/gossip"
 )
 
-// membership returns the configured list and the stored member configuration of n, or nil in an open cluster.
+// membership returns the static membership with which n starts: its configured member list and its stored member state.
+// It returns nil if the cluster has no fixed member list.
 func (s *Sim) membership(n *node) *gossip.Membership {
 	if !s.opt.Named {
 		return nil
@@ -35,8 +36,8 @@ func (s *Sim) setting() []string {
 	return names
 }
 
-// changeList removes the last member from the setting or adds one back, and restarts another member with the new
-// setting. A removed member keeps running until it is stopped.
+// changeList edits the configured member list (the setting): it removes the last member, or adds a removed one back. It
+// then restarts one remaining member with the new setting. A removed member keeps running until it is stopped.
 func (s *Sim) changeList() {
 	apart := s.apart + 1
 	if s.apart == s.opt.Nodes-3 || s.apart > 0 && s.rng.IntN(2) == 0 {
@@ -51,14 +52,16 @@ func (s *Sim) changeList() {
 	s.crash(n)
 }
 
-// mayStart reports whether n may start. A node that is not in the setting stays down until the faults have stopped.
-// It then starts with its old setting, because a removed member is needed until the new list is in effect.
+// mayStart reports whether n may start. A node that is not in the configured member list stays down while faults are
+// injected. Afterwards a removed member starts again with its old list, because the cluster may need that member to
+// complete the removal.
 func (s *Sim) mayStart(n *node) bool {
 	return s.apart == 0 || n.index < s.opt.Nodes-s.apart || n.ghost || s.calm && n.setting != nil
 }
 
-// settleSetting configures all members with the latest member list that any of them has stored, as their status output
-// advises an operator to do. While members are configured with different lists, the list would keep changing.
+// settleSetting gives all members the same configured list: the latest member list that any of them has stored. A
+// node's status output advises a real operator to do the same. As long as members are configured with different lists,
+// the active list keeps changing.
 func (s *Sim) settleSetting() {
 	if s.opt.Change == 0 {
 		return
@@ -72,7 +75,7 @@ func (s *Sim) settleSetting() {
 	size := len(latest.Names)
 	for _, n := range s.nodes {
 		if other := n.disk.roll; other.List == latest.List && len(other.Names) != len(latest.Names) {
-			size = (len(other.Names) + len(latest.Names)) / 2 // Undo two concurrent changes.
+			size = (len(other.Names) + len(latest.Names)) / 2 // A concurrent addition and removal cancel out.
 		}
 	}
 	s.apart = s.opt.Nodes - size
@@ -121,8 +124,8 @@ func (s *Sim) byOrigin(o gossip.Origin) *node {
 	return nil
 }
 
-// confirm records the revocations that the core of n reports as stored by a majority. From now on, they must never
-// be lost, and every later staleness bound must cover them.
+// confirm adds n's revocations to s.acked once n's core reports that a majority has stored them. From then on, they
+// must never be lost, and every later staleness bound must cover them.
 func (s *Sim) confirm(n *node) {
 	if !s.opt.Named {
 		return
@@ -150,8 +153,8 @@ func (s *Sim) checkBound(n *node, asOf time.Duration) error {
 	return nil
 }
 
-// replaceFolder wipes the data directory of a named member, unless too few other voters remain to recover it. The
-// old process may keep running, initially behind a partition.
+// replaceFolder wipes the data directory of a named member, unless too few other voters remain to recover it. With
+// probability Options.Ghost, a process with the old directory keeps running, and some of its links are cut for a while.
 func (s *Sim) replaceFolder(n *node) {
 	if n.ghost || n.commit != nil || !s.remembered(n) || len(s.nodes) > 3*s.opt.Nodes {
 		return
@@ -187,10 +190,11 @@ func (s *Sim) empty(n *node) {
 	s.note("the folder of %s is replaced by an empty one, %v", n.name, n.origin)
 }
 
-// remembered reports whether the voters other than n are a majority, and can therefore recover n.
+// remembered reports whether n could recover from the loss of its data directory. That needs a majority of the members,
+// not counting n, to have intact directories.
 func (s *Sim) remembered(n *node) bool {
 	others := s.others(n, func(*node) bool { return true })
-	if s.opt.Change > 0 || s.opt.Resize > 0 { // During changes, every list that may be in use needs a majority.
+	if s.opt.Change > 0 || s.opt.Resize > 0 { // The list may change, so require all other members.
 		return others == s.opt.Nodes-1
 	}
 	return others > s.opt.Nodes/2
@@ -207,8 +211,8 @@ func (s *Sim) others(n *node, is func(*node) bool) (count int) {
 }
 
 // goesBack reports whether n may be rolled back to the old copy of its disk. If so, it marks n's current incarnation as
-// invalid. A rollback is allowed only if a majority of the members has stored proof that n held more than the copy
-// does, because otherwise no protocol could detect the rollback.
+// invalid. A rollback is allowed only if a majority of the members has stored a report from n that is ahead of the
+// copy. Otherwise no protocol could detect the rollback.
 func (s *Sim) goesBack(n *node) bool {
 	knows := func(q *node) bool {
 		for o, at := range q.disk.roll.Stated[n.name] {

@@ -42,7 +42,7 @@ func (n Network) Datagram(rng *rand.Rand, i int) (after time.Duration, arrives b
 	return time.Duration(i+1)*n.SendCost + n.OneWay(rng), rng.Float64() >= n.Loss
 }
 
-// Published returns a random latency for a message through the NATS server to its i-th subscriber.
+// Published returns a random latency for a message that the NATS server forwards to its i-th subscriber.
 func (n Network) Published(rng *rand.Rand, i int) time.Duration {
 	return n.segment(rng) + time.Duration(i+1)*n.FanCost + n.segment(rng)
 }

@@ -11,7 +11,7 @@ import (
 
 // hearing records what a node has received from one peer since the node started.
 type hearing struct {
-	epoch, n uint64        // the peer's latest epoch and heartbeat when the node started
+	epoch, n uint64        // the peer's epoch and latest heartbeat number at the time when the node started
 	at       time.Duration // when a later heartbeat last arrived; 0 for never
 }
 
@@ -29,8 +29,8 @@ func (s *Sim) listen(n *node) {
 	}
 }
 
-// hears records that n receives m. It ignores heartbeats that were sent before n started, or that arrive after the
-// sender's leave message.
+// hears notes the arrival of a heartbeat or leave message m at node n, for checkHeard. It ignores heartbeats that were
+// sent before n started, or that arrive after the sender's leave message.
 func (s *Sim) hears(n *node, m gossip.Message) {
 	q := s.byOrigin(m.From)
 	if q == nil || q.index >= len(n.heard) || m.Epoch != q.disk.epoch {
@@ -48,8 +48,9 @@ func (s *Sim) hears(n *node, m gossip.Message) {
 	}
 }
 
-// checkHeard verifies that a node that becomes ready holds every record that its reachable members had acknowledged
-// before it started, regardless of which member it caught up with.
+// checkHeard verifies a node n that has just become ready. n must hold every record that was acknowledged before n
+// started, if n can reach the member that acknowledged it. This applies to all reachable members, not only the one from
+// which n caught up.
 func (s *Sim) checkHeard(n *node) error {
 	if s.now-n.startedAt >= waitsFor {
 		return nil

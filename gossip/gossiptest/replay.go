@@ -19,9 +19,9 @@ func (s *Sim) record(d delivery) {
 	}
 }
 
-// replay sometimes delivers one of the messages again, to its original receiver or to a random node. The
-// transport's replay window would admit a message only once. The simulator omits that window, because a restart
-// loses it.
+// replay sometimes delivers one of the messages again, to its original receiver or to a random node. A real transport
+// remembers recent messages and drops repeats. The simulator omits that protection, because a real node forgets those
+// messages when it restarts.
 func (s *Sim) replay(messages []delivery) {
 	if s.opt.Replay == 0 || len(messages) == 0 || s.rng.Float64() >= s.opt.Replay {
 		return
@@ -67,5 +67,5 @@ func (s *Sim) sleep() error {
 	return s.broken
 }
 
-// evening is how long a simulation runs before Options.Night begins.
+// evening is how long a simulation runs before the outage of all nodes (Options.Night) begins.
 const evening = 1500 * time.Millisecond

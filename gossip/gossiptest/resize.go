@@ -7,7 +7,7 @@ import (
 )
 
 // resize changes the number of members as a StatefulSet does. Added nodes start at once, removed nodes may stop at
-// once, and each running node loads the new setting after a delay of its own.
+// once, and each running node loads the new member list after its own random delay.
 func (s *Sim) resize() {
 	size := 3 + s.rng.IntN(s.opt.Nodes-2)
 	switch now := s.opt.Nodes - s.apart; {
@@ -27,7 +27,7 @@ func (s *Sim) resize() {
 	}
 }
 
-// reload gives the setting to a running node whose delay is over.
+// reload makes the running node n load the newly configured member list, once the time n.reloadAt has come.
 func (s *Sim) reload(n *node) {
 	if n.reloadAt == 0 || s.now < n.reloadAt {
 		return
@@ -41,7 +41,8 @@ func (s *Sim) reload(n *node) {
 	}
 }
 
-// resized reports whether the setting is in effect on the disks of all its members.
+// resized reports whether the latest resize is complete. Every member of the configured list must have an intact data
+// directory, and must have stored that list with no change in progress.
 func (s *Sim) resized() bool {
 	names := s.setting()
 	return !slices.ContainsFunc(s.nodes[:len(names)], func(n *node) bool {
@@ -50,7 +51,7 @@ func (s *Sim) resized() bool {
 	})
 }
 
-// endResizing stops the nodes that the setting does not name, once it is in effect.
+// endResizing stops the removed nodes once the latest resize is complete.
 func (s *Sim) endResizing() {
 	if s.opt.Resize == 0 || !s.resized() {
 		return

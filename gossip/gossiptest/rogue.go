@@ -15,9 +15,9 @@ type lie struct {
 	say  func(s *Sim, n *node) []gossip.Message
 }
 
-// lies lists the false messages about a member n that a rogue can send. A rogue has the cluster key, but no member's
-// identity key. None of these messages may stop a node, remove a member, or prevent a node from stating a staleness
-// bound or becoming ready.
+// lies lists the false messages that a rogue can send about a member n. A rogue is a simulated attacker that has the
+// cluster key, but no member's identity key. The cluster must withstand every lie: no node may stop, lose a member, or
+// become unable to state a staleness bound or to get ready.
 var lies = []lie{
 	{"a leave in another's name, of an epoch that nobody reaches", func(s *Sim, n *node) []gossip.Message {
 		return []gossip.Message{s.forged(n, huge, &gossip.Leave{})}
@@ -123,7 +123,8 @@ func (s *Sim) lie(which int, n *node) {
 	}
 }
 
-// surplus returns records that the rogue has invented. Nodes are allowed to hold them.
+// surplus returns n records that the rogue (the simulated attacker) has invented. It adds them to s.written, so a node
+// that stores them violates no invariant.
 func (s *Sim) surplus(n int) []rescind.Record {
 	records := make([]rescind.Record, n)
 	for i := range records {

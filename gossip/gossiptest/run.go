@@ -8,8 +8,8 @@ import (
 	"rescind"
 )
 
-// Day returns a mix of faults for an open cluster, chosen by the seed. Each kind of fault occurs with some seeds, and
-// no seed has all of them.
+// Day returns the options for a simulation of a cluster without a fixed member list. The seed selects the mix of
+// faults, and no seed enables all of them.
 func Day(seed uint64) Options {
 	opt := Options{
 		Nodes:     3 + int(seed%4),
@@ -74,7 +74,7 @@ func Day(seed uint64) Options {
 // Failure describes a simulation that violated an invariant.
 type Failure struct {
 	Seed    uint64
-	Options Options // the smallest set of faults found with which the seed still fails
+	Options Options // the options, reduced to the faults that are needed to reproduce the failure
 	Err     error
 	History []string // the last events before the violation, oldest first
 }
@@ -134,7 +134,8 @@ func Run(seed uint64, opt Options) error {
 
 const maxHistory = 60
 
-// fewer reduces the number of nodes, unless the named members or their reconfigurations need more.
+// fewer sets the number of nodes, to shrink a failing simulation. With a fixed member list, it does nothing if fewer
+// than three nodes would remain, or if Options.Change or Options.Founders is set.
 func (o *Options) fewer(nodes int) {
 	if !o.Named || nodes >= 3 && o.Change == 0 && o.Founders == 0 {
 		o.Nodes = nodes

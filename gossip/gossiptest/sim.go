@@ -48,13 +48,13 @@ type Options struct {
 	Slow     float64       // per node: its commits and incoming messages take ten times as long
 	Withdraw bool          // Some revocations withdraw an issuer.
 	Suspend  bool          // Some revocations suspend or reinstate a subject.
-	Named    bool          // The cluster has a fixed member list instead of being open.
+	Named    bool          // The cluster has a fixed member list; otherwise any node may join.
 	Rogue    float64       // per tick: a simulated holder of the cluster key sends false messages
 	Wipe     float64       // per tick: a named member's data directory is replaced by an empty one
 	Ghost    float64       // per Wipe: the process with the old directory keeps running
 	Change   float64       // per tick: the last named member is removed from the list, or added again
-	Resize   float64       // per tick: running members load a list of another size; do not combine with Change
-	Founders int           // the number of nodes in the first list; 0 means all
+	Resize   float64       // per tick: the member list is resized without restarts; do not combine with Change
+	Founders int           // the number of nodes in the initial member list; 0 means all
 	Replay   float64       // per tick: a recorded message is sent again, to its receiver or a random node
 	// Night is the length of an outage of all nodes early in the run. Messages from before the outage are replayed
 	// until the run ends.
@@ -90,15 +90,15 @@ type Sim struct {
 	latency  time.Duration                   // a delay for every message, in addition to Options.Delay
 	lag      map[[2]int]time.Duration        // a further delay for each link
 	lasting  bool                            // No record expires during the run.
-	hidden   rescind.Digest                  // a record that snapshots wrongly omit
+	hidden   rescind.Digest                  // an injected fault: snapshots omit this record
 	history  []string                        // the log of events; nil disables logging
 	verified map[[identity.SigSize]byte]bool // caches the result of verifying each signature
 	folders  int                             // the number of data directories that were replaced
 	apart    int                             // how many of the last entries of Sim.nodes are not in the member list
-	lost     map[rescind.Digest]bool         // records lost in a rollback, which the invariants exempt
+	lost     map[rescind.Digest]bool         // records lost in a rollback; no node is required to hold them
 	broken   error                           // the errors of stores and cores, which end the run
 	recorded []delivery                      // the messages kept for replay
-	ancient  []delivery                      // the messages recorded before Options.Night
+	ancient  []delivery                      // the messages recorded before the outage (Options.Night)
 	// skipped holds the records that some node silently failed to merge. Anti-entropy must repair these.
 	skipped map[rescind.Digest]bool
 }
@@ -108,7 +108,7 @@ type delivery struct {
 	bytes    []byte
 }
 
-// acked is a record that its origin has acknowledged.
+// acked is a revocation that a node has reported to its client as stored. It must never be lost.
 type acked struct {
 	node   int
 	place  gossip.Position // the position in the origin's stream
@@ -118,15 +118,15 @@ type acked struct {
 
 type disk struct {
 	records    map[rescind.Digest]rescind.Record
-	clock      rescind.Millis // the last trusted time, by which records have expired in memory
+	clock      rescind.Millis // the last trusted time; a restart skips records that had expired by then
 	trials     gossip.ClockTrials
 	epoch      uint64
 	own        uint64
 	watermarks map[gossip.Origin]gossip.Position
 	notes      map[gossip.Origin]gossip.StoredPeer
 	complete   bool
-	founder    gossip.Origin // the identity of an open cluster
-	// promised holds the highest position of each origin that a node has acknowledged from this disk.
+	founder    gossip.Origin // the cluster's identity, if it has no fixed member list
+	// promised holds, for each origin, the highest position that the node has acknowledged while it used this disk.
 	promised map[gossip.Origin]gossip.Position
 	roll     gossip.MemberConfigState // the member configuration of a named member
 }
@@ -172,7 +172,7 @@ type node struct {
 	startedAt  time.Duration
 	heard      []hearing // the heartbeats received from each node, by index
 
-	rolledBack map[gossip.Origin]gossip.Position // the watermarks that rollbacks have discarded
+	rolledBack map[gossip.Origin]gossip.Position // the highest watermarks that the disk had before a rollback
 	own        []rescind.Record                  // the node's own records of this epoch, in order
 	told       uint64                            // how many of its own records the node has acknowledged
 	lacks      []acked                           // acknowledged records that the node has not received yet
@@ -287,7 +287,8 @@ func (s *Sim) open(n *node) {
 	}
 	n.set = filter.New(filter.Options{Key: [32]byte{1}})
 	lapsed := min(loaded.clock, s.wall(n))
-	// Load in a fixed order. The order of a set's scans depends on it, and a seed must replay identically.
+	// Load the records in a fixed order. The load order determines the order in which the set is later scanned, and a
+	// seed must replay identically.
 	for _, r := range slices.SortedFunc(maps.Values(loaded.records), func(a, b rescind.Record) int {
 		return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b))
 	}) {
@@ -324,8 +325,8 @@ func (s *Sim) open(n *node) {
 	s.note("n%d starts in epoch %d with %d records", n.index, n.disk.epoch, len(n.disk.records))
 }
 
-// vouchedFor returns, for each node except n, the acknowledged records that its disk covers. These are its own
-// records, and those of other streams up to its watermarks.
+// vouchedFor returns one list for each node other than n: the acknowledged records that the node claims to have on
+// disk. A node claims its own records, and other nodes' records up to its stored watermarks.
 func (s *Sim) vouchedFor(n *node) (by [][]acked) {
 	for _, q := range s.nodes {
 		if q == n {

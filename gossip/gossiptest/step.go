@@ -40,7 +40,7 @@ func (s *Sim) turn() error {
 		if n := s.nodes[d.to]; n.core != nil {
 			m, err := gossip.DecodeBy(d.bytes, s.verify)
 			if errors.Is(err, gossip.ErrUnsigned) {
-				continue // The simulated rogue sent it.
+				continue // The simulated attacker forged it (see rogue.go).
 			}
 			if err != nil {
 				return fmt.Errorf("decode what was encoded: %w", err)
@@ -94,7 +94,8 @@ func (s *Sim) turn() error {
 	return s.broken
 }
 
-// touched records that the core of n has received input. It schedules the required Tick as late as the core allows.
+// touched notes that the core of n has received input. A core needs a Tick within gossip.TickWithin of any input, and
+// touched schedules that Tick as late as is allowed.
 func (s *Sim) touched(n *node) {
 	n.tickAt, n.changed, n.works = min(n.tickAt, s.now+gossip.TickWithin/tick*tick), true, true
 }
@@ -123,7 +124,8 @@ func (s *Sim) keepClock(n *node, lapsing rescind.Millis) {
 	}
 }
 
-// dropEvery is the number of sweeps of memory for each sweep of a real store.
+// dropEvery is how often expired records are dropped from a real store: once for every dropEvery sweeps of the
+// in-memory set.
 const dropEvery = 200
 
 // turnClock corrects a clock that has jumped, once the correction is due.

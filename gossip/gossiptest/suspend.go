@@ -19,14 +19,14 @@ func subjectKey(i int) rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://issuer.example", ID: subjects[i]}
 }
 
-// refused records, for each test subject, which tokens one process of a node has rejected.
+// refused records, for each test subject, which tokens a node has rejected since it last started.
 type refused struct {
-	set  *filter.Set                   // identifies the process; a restart may lose unacknowledged decisions
+	set  *filter.Set                   // the node's set; a new set means a restart, which resets upTo
 	upTo [len(subjects)]rescind.Millis // Tokens issued up to this time must stay rejected.
 }
 
 // decide returns the record of a random suspension or reinstatement at n. A real node refuses such requests while its
-// clock has jumped, so the timestamp comes from the clock that n had before the jump.
+// clock has jumped, so the record's timestamp ignores any current jump of n's clock.
 func (s *Sim) decide(n *node) rescind.Record {
 	skew := n.skew
 	if n.rightAt != 0 {
@@ -48,8 +48,9 @@ func (s *Sim) decide(n *node) rescind.Record {
 	return d.Record()
 }
 
-// checkRefused verifies that n never accepts a token that it has rejected. The exception is a token issued after a
-// decision that had not reached n at the time of the rejection.
+// checkRefused verifies that once n has rejected a subject's token, it never accepts that token again. There is one
+// exception. A suspension or reinstatement may not have reached n yet, and may still change the verdict on tokens that
+// were issued after that decision.
 func (s *Sim) checkRefused(n *node) error {
 	if n.refused.set != n.set {
 		n.refused = refused{set: n.set}
