@@ -43,13 +43,16 @@ func New(current, previous []string) Config {
 // Names returns the members of both lists in sorted order. The caller must not modify the result.
 func (c Config) Names() []string { return c.names }
 
-// Incoming returns a Config that requires a majority of the current list only. Sets of c are valid in it.
+// Incoming returns a Config that requires a majority of the current list only. It numbers the members as c does, so a
+// Set from c can be used with it.
 func (c Config) Incoming() Config { return Config{c.names, c.lists[:1]} }
 
-// Outgoing returns a Config that requires a majority of the previous list only. Sets of c are valid in it.
+// Outgoing returns a Config that requires a majority of the previous list only. It numbers the members as c does, so a
+// Set from c can be used with it.
 func (c Config) Outgoing() Config { return Config{c.names, c.lists[1:]} }
 
-// Only returns a Config that requires a majority of the given members only. Sets of c are valid in it.
+// Only returns a Config that requires a majority of the given members only. It numbers the members as c does, so a Set
+// from c can be used with it.
 func (c Config) Only(names []string) Config { return Config{c.names, []Set{c.SetOf(names...)}} }
 
 // SetOf returns the set of the given names. It ignores names that are not members.
@@ -80,21 +83,22 @@ type Vote struct {
 	Name string           // the voter's name
 	Is   wire.Incarnation // the voter's own incarnation, which identifies its data directory
 
-	// Knows returns the incarnation of the named member that the voter considered the latest when it voted.
+	// Knows looks up a member by name, and returns the latest incarnation of that member that the voter knew of when it
+	// voted.
 	Knows func(name string) wire.Incarnation
 
 	UpTo uint64 // the highest value that the voter confirms
 }
 
-// conflicts reports whether either voter knows that the other has been replaced.
+// conflicts reports whether either voter knows that the other's data directory has been replaced.
 func (v Vote) conflicts(w Vote) bool {
 	return w.Is.Before(v.Knows(w.Name)) || v.Is.Before(w.Knows(v.Name))
 }
 
-// Best returns the highest value that enough voters confirm; the callback suffices decides which sets of voters are
-// enough. Every set includes the vote self, whose UpTo is ignored, and contains no two conflicting votes. If that vote
-// alone is enough, the result is math.MaxUint64. If no set is enough, ok is false. There are at most nine votes, so
-// Best tries every subset.
+// Best returns the highest value that enough voters confirm. The callback suffices decides whether a set of voters is
+// enough. Best tries every subset of votes that has no two conflicting votes; there are at most nine votes. It adds the
+// caller's own vote, self, to each subset, and treats self as confirming every value. So if self alone is enough, the
+// result is math.MaxUint64. If no subset is enough, ok is false.
 func (c Config) Best(self Vote, votes []Vote, suffices func(Set) bool) (upTo uint64, ok bool) {
 	votes = slices.DeleteFunc(slices.Clone(votes), self.conflicts)
 	conflicts := make([]uint32, len(votes)) // Bit j of conflicts[i] is set if votes i and j conflict.

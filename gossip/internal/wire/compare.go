@@ -46,8 +46,9 @@ func (m *Compare) read(r *reader) {
 	}
 }
 
-// appendPart encodes p, given the bound at which the previous part ends. It writes the flags, the bounds that the
-// flags do not imply, and then the checksum or the records.
+// appendPart encodes p. The argument at is where the previous part's range ends. appendPart writes the flags, then the
+// bounds of p's range, and then the checksum or the records. It omits a lower bound that equals at, and an upper bound
+// that equals recordfmt.End.
 func appendPart(b []byte, p Part, at recordfmt.Bound) []byte {
 	flags := byte(0)
 	if p.Listed {

@@ -2,7 +2,7 @@ package wire
 
 // A heartbeat announces its sender's features in the upper bits of the byte Heartbeat.Newest, which holds the sender's
 // newest protocol version. This is compatible with earlier releases: they only test whether that byte is below their
-// own version, so a feature bit just makes the sender look newer.
+// own version. To them, a feature bit just makes the sender look newer.
 const (
 	readsLegacyBit         = legacyBit
 	enforcesSuspensionsBit = 0x40

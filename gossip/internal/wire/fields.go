@@ -44,8 +44,8 @@ func (r *reader) vector() []VectorEntry {
 	return entries
 }
 
-// MaxAge limits VectorEntry.Age, so that arithmetic on ages cannot overflow. The limit itself is AgeUnknown, which
-// means that the age is not known.
+// MaxAge limits VectorEntry.Age, so that arithmetic on ages cannot overflow. AgeUnknown, the highest permitted value,
+// is a sentinel for an age that is not known.
 const (
 	MaxAge     = 100 * 365 * 24 * time.Hour
 	AgeUnknown = MaxAge

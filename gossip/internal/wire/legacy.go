@@ -6,14 +6,15 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// legacyBit is set in the version byte of every message that carries a legacy record, which is a record with a digest
-// of Rescind's first release (see package recordfmt).
+// legacyBit is set in the version byte of every message that carries a legacy record. A legacy record identifies tokens
+// by the digest format of Rescind's first release (see package recordfmt).
 //
-// Some releases know only the current digests. Such a node would store legacy records, become ready, and still accept
-// the tokens that they revoke. The bit makes the node reject the message as an unknown version instead. Its peers'
-// heartbeats still show that it lacks records, so it never considers itself caught up.
+// Some releases look up tokens only in the current digest format. A node of such a release would store legacy records
+// and become ready, but would still accept the tokens that those records revoke. The bit prevents this, because that
+// node sees an unknown version and rejects the message. Heartbeats keep showing the node that it lacks records, so it
+// never considers itself caught up.
 //
-// In Heartbeat.Newest, the same bit announces that the sender can read such messages.
+// In Heartbeat.Newest, the same bit announces that the sender can read messages with legacy records.
 const legacyBit = 0x80
 
 // legacyFlag returns legacyBit if b carries a legacy record, and 0 otherwise.

@@ -10,11 +10,11 @@ import (
 	"rescind/internal/identity"
 )
 
-// An acknowledgement takes effect on arrival, and a batch assigns sequence numbers permanently, so a member
-// must not be able to send either in another member's name. These messages are too frequent to sign. They
-// carry a MAC instead, under a key that each pair of members derives from their identity keys. A message to
-// one member has one MAC, and a Batch has a shorter one for each member. The cost is one SHA-256 hash for
-// each message and one AES block for each receiver.
+// A member must not be able to send an acknowledgement or a batch in another member's name. A forged acknowledgement
+// would count at once, and a forged batch would permanently bind sequence numbers to the wrong records. These messages
+// are too frequent to sign. They carry a MAC instead, under a key that each pair of members derives from their identity
+// keys. A message to one member has one MAC, and a Batch has one shorter MAC for each member. The cost is one SHA-256
+// hash for each message and one AES block for each receiver.
 
 const (
 	// MACSize is the length in bytes of the MAC of a Tagged body.
@@ -41,14 +41,15 @@ type Tagged interface {
 	tag() *[MACSize]byte
 }
 
-// Hash is the digest of a message from which its MACs are computed.
+// Hash is the truncated SHA-256 hash of a message. Each MAC of the message is computed from this hash.
 type Hash [MACSize]byte
 
 // Hasher computes hashes in a buffer that it reuses. The zero value is ready for use.
 // A Hasher is not safe for concurrent use.
 type Hasher struct{ buf []byte }
 
-// Sum hashes the sender, its epoch and the body. The hash omits the receiver, which the MACKey identifies.
+// Sum hashes the sender, its epoch and the body. The hash need not cover the receiver, because each pair of members has
+// its own MACKey.
 func (h *Hasher) Sum(from Origin, epoch uint64, b Authenticated) Hash {
 	header := binary.BigEndian.AppendUint64(append(h.buf[:0], b.kind()), uint64(from))
 	h.buf = b.appendMACInput(binary.BigEndian.AppendUint64(header, epoch))

@@ -20,11 +20,12 @@ type ClusterID [16]byte
 // wiped or replaced returns as a later incarnation.
 type Incarnation struct {
 	Number uint64 // Number is 0 if no incarnation is known.
-	// If Origin is 0, all incarnations up to Number are invalid, and the member's next data directory is not known yet.
+	// Origin identifies the data directory. An Origin of 0 with a nonzero Number marks a rollback: the member's earlier
+	// incarnations are invalid, and its next data directory is not known yet.
 	Origin Origin
 }
 
-// Before reports whether the incarnation j supersedes the incarnation i.
+// Before reports whether i is an earlier incarnation than j. The origin breaks a tie between equal numbers.
 func (i Incarnation) Before(j Incarnation) bool {
 	return i.Number < j.Number || i.Number == j.Number && i.Origin < j.Origin
 }
@@ -59,9 +60,9 @@ type Entry struct {
 	// reconfiguration is complete.
 	InList, InBefore bool
 	Known            Incarnation
-	// Checked is set if the sender has verified that the member's data directory was not rolled back to an old copy. To
-	// pass, the member must report, after its latest start, at least the progress that the sender remembers from
-	// before.
+	// Checked is set if the sender has verified that the member's data directory was not rolled back to an old copy.
+	// The sender repeats the check after each restart of the member. The member passes if it reports at least as much
+	// progress as it did before the restart.
 	Checked bool
 }
 

@@ -37,8 +37,8 @@ type Message struct {
 	Body  Body
 	Older bool // Older selects the previous protocol version instead of the newest.
 
-	// Proof is the sender's signature. Only a *Heartbeat and a *Leave have one. When another member relays a message,
-	// only these two kinds can therefore be trusted to come from the node in Message.From.
+	// Proof is the sender's signature. Only a *Heartbeat and a *Leave are signed. So these are the only messages whose
+	// From field can be trusted after another member has relayed them.
 	Proof *Proof
 }
 
@@ -76,24 +76,25 @@ type Heartbeat struct {
 	Clock    rescind.Millis // the sender's wall clock at sending
 	Newest   byte           // the sender's newest protocol version; 0 means the version of this message
 
-	ReadsLegacy bool // The sender also looks up tokens under the digests of the first release.
+	ReadsLegacy bool // The sender also enforces records in the digest format of Rescind's first release.
 
 	EnforcesSuspensions bool // The sender rejects the tokens of suspended subjects.
-	FeedsOutdated       bool // A follower or feed reader of the sender does not enforce suspensions.
+	FeedsOutdated       bool // Some follower or feed reader that the sender serves ignores suspensions.
 
 	// Views is a part of the sender's version vector, and After and UpTo say which part. Views has the sender's own
 	// entry, and the entries for all known origins in the interval (After, UpTo]. The interval wraps around after the
 	// largest origin. If After equals UpTo, it contains all origins.
 	After, UpTo Origin
-	Living      bool // If Living is set, Views omits most streams that have ended.
+	Living      bool // If Living is set, Views omits most members that have left.
 	Views       []VectorEntry
 
-	// Answers confirms the heartbeats of those peers for which other members report a higher epoch than the peer itself
-	// does. As a special case, an answer with epoch 0 names the sender's former origin.
+	// Answers confirms heartbeats from peers whose epoch is disputed. An epoch is disputed if other members report a
+	// higher epoch for the peer than the peer itself does. An entry with epoch 0 confirms nothing: it names the origin
+	// (node ID) that the sender had under Rescind's first release.
 	Answers []Answer
 
-	Roll    *MemberConfig // the sender's member configuration; nil in an open cluster
-	Founder Origin        // the identity of an open cluster, or 0 if the sender knows none yet
+	Roll    *MemberConfig // the sender's member configuration; nil if there is no fixed member list
+	Founder Origin        // the identity of a cluster without a fixed member list; 0 if not known yet
 }
 
 // Answer confirms the receipt of heartbeat N from the given origin and epoch. Unlike a VectorEntry, it does not report
@@ -103,24 +104,25 @@ type Answer struct {
 	Epoch, N uint64
 }
 
-// VectorEntry is one entry of a version vector. It reports how much of one origin's streams the sender holds.
+// VectorEntry is one entry of a version vector. It reports how many of one origin's (node's) records the sender holds.
+// The origin numbers its records separately in each epoch, which is one process run.
 type VectorEntry struct {
 	Origin Origin
-	At     Position // the origin's latest known epoch, and how much of it the sender has stored
+	At     Position // the origin's latest known epoch, and how far the sender has stored that epoch's records
 	Based  bool     // The sender also holds all records of the origin's earlier epochs.
-	Past   Position // how much of the earlier epochs the sender remembers holding
+	Past   Position // how far the sender holds the origin's earlier epochs; it matters if Based is false
 	Left   bool     // The origin left gracefully in At.Epoch.
 	Counts bool     // The sender includes the origin in its staleness bound.
 	Echo   uint64   // the number of the last heartbeat received from the origin in At.Epoch
-	// Age is the time since the sender, or a peer that reported to the sender, last heard from the origin. It is
-	// AgeUnknown if that has not happened since the sender started.
+	// Age is the time since the origin was last heard, either by the sender or by a peer that told the sender. It is
+	// AgeUnknown if the sender has had no such news since it started.
 	Age time.Duration
 }
 
 // Ack reports that the sender has committed the receiver's records up to At.
 type Ack struct {
 	At   Position
-	Roll *MemberConfig // the sender's member configuration; nil in an open cluster
+	Roll *MemberConfig // the sender's member configuration; nil if there is no fixed member list
 	Tag  [MACSize]byte // the MAC under the key that sender and receiver share
 }
 
@@ -143,8 +145,8 @@ type RangeReply struct {
 	Tag     [MACSize]byte // the MAC, as in Ack
 }
 
-// StateRequest asks for one page of a snapshot. The page starts at Cursor, and the field Most is its approximate number
-// of unexpired records. A snapshot is ordered by the first byte of each digest, and then by the digest's second half.
+// StateRequest asks for one page of a snapshot. The page starts at Cursor, and should hold about Most unexpired
+// records. A snapshot is ordered by the first byte of each digest, and then by the digest's second half.
 type StateRequest struct {
 	Cursor rescind.Digest
 	Most   uint64
@@ -183,6 +185,7 @@ type Part struct {
 // Supply carries records that an anti-entropy round found missing at the receiver.
 type Supply struct{ Records []rescind.Record }
 
-// Full tells a node that the sender has reached its member limit. The sender ignores the node, and does not include
-// it in its staleness bound. Limit is the sender's maximum number of members.
+// Full tells the receiver that the sender has reached its member limit, and so cannot admit the receiver. The sender
+// ignores the receiver, and the sender's staleness bound does not cover the receiver's records. Limit is the sender's
+// maximum number of members.
 type Full struct{ Limit uint64 }

@@ -49,8 +49,8 @@ func checkVersion(b []byte) error {
 }
 
 // NeedsOlder reports whether m is a heartbeat from a node that cannot read the newest protocol version. It checks the
-// version that the sender announces, and not only the encoding of m. Otherwise two upgraded nodes would keep each other
-// on the older version forever.
+// version that the sender announces, and not only the encoding of m. An upgraded node also uses the older encoding at
+// times. If the encoding alone decided, two upgraded nodes would keep each other on the older version forever.
 func NeedsOlder(m Message) bool {
 	b, ok := m.Body.(*Heartbeat)
 	return ok && m.Older && b.Newest < Version
@@ -90,7 +90,8 @@ func (m Message) readBody(r *reader) {
 	}
 }
 
-// carriesVersion reports whether a is the answer in which version 8 transmits Heartbeat.Newest.
+// carriesVersion reports whether a is a sentinel and not a real Answer. Protocol version 8 has no field for
+// Heartbeat.Newest, so the sender appends a sentinel with Origin 0 and N 0, and puts the value in its Epoch field.
 func carriesVersion(a Answer) bool {
 	fitsByte := 0 < a.Epoch && a.Epoch <= math.MaxUint8
 	return a.Origin == 0 && a.N == 0 && fitsByte
