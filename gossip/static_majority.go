@@ -7,10 +7,12 @@ import (
 	"rescind/gossip/internal/quorum"
 )
 
-// tally derives the staleness bound and the majority's acknowledgement from the votes of the peers.
+// tally evaluates the peers' reports by majority. It computes two results: how far a majority has acknowledged this
+// node's records, and the staleness bound, which is the time up to which this node holds every acknowledged record.
 //
-// It guarantees that a result rests only on voters whose incarnations and member lists are compatible with each other.
-// Evaluating majorities tries every subset of the voters, so the results are cached until an input changes.
+// It guarantees that it never combines two voters if one knows that the other's data directory was replaced. It also
+// ignores voters whose member list is incompatible with this node's list. Finding a majority means trying every subset
+// of the voters, so the results are cached until an input changes.
 type tally struct {
 	core     *Core
 	peers    *peerTable
@@ -19,16 +21,17 @@ type tally struct {
 
 	stale bool // an input has changed since the results were computed
 
-	// bound is the staleness bound, a point in time. This node holds every record that a majority had acknowledged by that
-	// time.
+	// bound is the staleness bound, a point in time. This node holds every record that a majority had acknowledged by
+	// that time.
 	bound   time.Duration
 	bounded bool // true if the field bound holds a proven staleness bound
 
 	majority, everywhere uint64 // see Core.Majority
 	replaced             bool   // see Core.Replaced
 
-	// listAt is when the member list last changed. Echoes of heartbeats sent before then do not count. If hasEarlier is
-	// true, the field earlier holds the staleness bound that was in effect at that change.
+	// listAt is when the member list last changed. A peer's echo (confirmation) of a heartbeat counts only if this node
+	// sent that heartbeat at or after listAt. If hasEarlier is true, the field named earlier holds the staleness bound
+	// from just before the change. That bound is used until a new one is proven.
 	listAt     time.Duration
 	earlier    time.Duration
 	hasEarlier bool
@@ -58,9 +61,10 @@ func (t *tally) observeVoter(p *peer, b receivedHeartbeat) {
 	}
 }
 
-// beforeListChange discards all echoes, because the member list is about to change. An echo of a heartbeat that this
-// node sent before the change proves nothing under the new list, because the echoing peer may not have caught up yet.
-// The staleness bound that is already proven stays valid, but does not advance until new echoes arrive.
+// beforeListChange prepares for a change of the member list. It discards all echoes, which are the peers' confirmations
+// of this node's heartbeats. An echo of a heartbeat from before the change proves nothing under the new list, because
+// the echoing peer may not have caught up yet. The current staleness bound stays valid, but does not advance until new
+// echoes arrive.
 func (t *tally) beforeListChange(now time.Duration) {
 	if asOf, known := t.staleness(now); known {
 		t.earlier, t.hasEarlier = asOf, true
@@ -72,7 +76,7 @@ func (t *tally) beforeListChange(now time.Duration) {
 	}
 }
 
-// forgetEarlierBound discards the staleness bound that beforeListChange has kept.
+// forgetEarlierBound discards the staleness bound that was saved at the last change of the member list.
 func (t *tally) forgetEarlierBound() { t.hasEarlier = false }
 
 // hasBound reports whether a staleness bound is proven.
@@ -86,8 +90,9 @@ func (t *tally) staleness(now time.Duration) (asOf time.Duration, known bool) {
 	return t.bound, t.bounded
 }
 
-// proveVector updates p.vectorProof from p's pending echoes. An echo becomes a proof once this node holds every record
-// in the version vector that came with it.
+// proveVector updates p.vectorProof, which states up to what time this node holds all of p's records. Whenever p echoes
+// (confirms) a heartbeat of this node, p also sends its version vector. Once this node holds every record in that
+// vector, it holds everything that p had stored when the echoed heartbeat was sent.
 func (t *tally) proveVector(p *peer) {
 	proof := p.current.static.takeProof(t.holdsAll)
 	if proof != nil && (p.vectorProof == nil || p.vectorProof.asOf < proof.asOf) {
@@ -104,12 +109,13 @@ func (t *tally) holdsAll(vector []VectorEntry) bool {
 		if v.Origin == t.state.origin {
 			endsLater := v.Based && v.At.Epoch < t.core.cfg.Epoch && previous.Before(v.At)
 			if endsLater || previous.Before(v.Past) {
-				return false // the peer holds more of this node's earlier epochs than this node does
+				return false // the peer holds records that this node wrote before its restart and now lacks
 			}
 			continue
 		}
 		if !v.Based {
-			// The peer lacks earlier epochs of v.Origin, so it has acknowledged that origin's records only up to v.Past.
+			// The peer lacks some records from v.Origin's earlier epochs (process runs). It cannot acknowledge anything
+			// after that gap, so only the records up to v.Past matter.
 			v.At, v.Based = v.Past, true
 		}
 		if !t.peers.holds(v) {
@@ -119,7 +125,8 @@ func (t *tally) holdsAll(vector []VectorEntry) bool {
 	return true
 }
 
-// voteOf returns p's vote for the value upTo. r is the configuration that p had when it voted.
+// voteOf returns a vote in which p confirms all values up to upTo. r is the member configuration that p had when it
+// voted, and knows looks up the incarnation that p has reported for a member.
 func voteOf(p *peer, r *MemberConfig, knows func(string) Incarnation, upTo uint64) quorum.Vote {
 	return quorum.Vote{Name: p.name, Is: Incarnation{Number: r.Number, Origin: p.origin}, Knows: knows, UpTo: upTo}
 }
@@ -166,7 +173,7 @@ func (t *tally) confirmedUpTo() (majority, everywhere uint64) {
 	return majority, everywhere
 }
 
-// isReplaced reports whether a majority has recorded another data directory under this node's name.
+// isReplaced reports whether a majority of the members has given this node's name to another data directory.
 func (t *tally) isReplaced() bool {
 	if t.state.pending.Number == 0 {
 		return false

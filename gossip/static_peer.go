@@ -2,29 +2,30 @@ package gossip
 
 import "time"
 
-// staticPeer is the state that staticMembership keeps for one epoch of a peer.
+// staticPeer is the state that staticMembership keeps for one epoch (process run) of a peer.
 type staticPeer struct {
 	announced *MemberConfig // from the peer's latest heartbeat; nil if it has no member list
 	list      uint64        // the highest version of the member list that the peer is known to have
-	echoed    bool          // the peer has echoed this node in a heartbeat with a member list
+	echoed    bool          // the peer, while it had a member list, has confirmed a heartbeat of this node
 
-	// checked is true if this node has found no rollback of the peer: the peer's version vector is not behind the one
-	// that this node has stored for it.
+	// checked is true if this node has verified that the peer was not restored from an older copy of its data
+	// directory. The peer passes if its version vector is not behind the vector that it reported earlier.
 	checked bool
 
-	// unproven holds the peer's echoes, oldest first, for which this node does not yet hold every record in the
-	// accompanying version vector.
+	// unproven queues the peer's echoes (confirmations of this node's heartbeats), oldest first. Each echo comes with
+	// the peer's version vector, and stays in the queue until this node holds every record in that vector.
 	unproven []vectorEcho
 
-	// acked is the highest sequence number of this node's stream that the peer has acknowledged as a voter. knew maps each
-	// member name to the latest incarnation that the peer has reported in its acknowledgements and heartbeats.
+	// acked is the highest sequence number of this node's stream that the peer has acknowledged as a voter. knew maps
+	// each member name to the latest incarnation that the peer has reported in its acknowledgements and heartbeats.
 	acked uint64
 	knew  map[string]Incarnation
 }
 
 func (s *staticPeer) hasConfig() bool { return s.announced != nil }
 
-// hasEchoed reports whether the peer has echoed this node in a heartbeat that carries a member list.
+// hasEchoed reports whether the peer has echoed (confirmed) one of this node's heartbeats. Only an echo that came with
+// a member list counts.
 func (s *staticPeer) hasEchoed() bool { return s.echoed }
 
 // isChecked reports whether this node has checked the peer and found no rollback.
@@ -36,13 +37,15 @@ func (s *staticPeer) listVersion() uint64 { return s.list }
 // ackedAsVoter returns the highest sequence number of this node's stream that the peer has acknowledged as a voter.
 func (s *staticPeer) ackedAsVoter() uint64 { return s.acked }
 
-// knownIncarnation returns the latest incarnation of a member that the peer has reported as a voter.
+// knownIncarnation returns the latest incarnation (data directory) that the peer knows for the named member. Only
+// reports that the peer made while it was a voter are considered.
 func (s *staticPeer) knownIncarnation(name string) Incarnation { return s.knew[name] }
 
 // isIntact reports whether the peer says that its data directory has lost nothing that it acknowledged.
 func (s *staticPeer) isIntact() bool { return s.announced != nil && s.announced.Whole }
 
-// mayLackOwnHistory reports whether the peer has a member list and is not a voter. It may then have been rolled back.
+// mayLackOwnHistory reports whether the peer may have lost records that it wrote itself. This is possible if the peer
+// has a member list but is not a voter yet, because its data directory may then be an older copy.
 func (s *staticPeer) mayLackOwnHistory() bool { return s.announced != nil && !s.announced.IsVoter() }
 
 // announce records the member configuration in the peer's latest heartbeat. r is nil if the heartbeat has none.
@@ -79,8 +82,8 @@ func (s *staticPeer) recordEcho(e vectorEcho) { s.unproven = queueEcho(s.unprove
 // discardEchoes empties the queue of echoes.
 func (s *staticPeer) discardEchoes() { s.unproven = nil }
 
-// takeProof removes the queued echoes whose version vectors satisfy isHeld. It returns the proof that the latest of
-// them gives, or nil if there is no such echo.
+// takeProof removes each queued echo for which isHeld reports that this node holds all records in the echo's version
+// vector. It returns the latest removed echo as a vectorProof, or nil if it removed none.
 func (s *staticPeer) takeProof(isHeld func([]VectorEntry) bool) (proof *vectorProof) {
 	kept := s.unproven[:0]
 	for _, e := range s.unproven {
@@ -99,7 +102,8 @@ func (s *staticPeer) takeProof(isHeld func([]VectorEntry) bool) (proof *vectorPr
 // config returns the member configuration in p's latest heartbeat, or nil if there is none.
 func (p *peer) config() *MemberConfig { return p.current.static.announced }
 
-// incarnation returns the incarnation that p claims to be.
+// incarnation returns the incarnation that p claims: p's data directory and that directory's number under p's name. It
+// returns zero if p has announced no member configuration.
 func (p *peer) incarnation() Incarnation {
 	if p.config() == nil {
 		return Incarnation{}

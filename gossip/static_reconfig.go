@@ -30,9 +30,9 @@ func (re *reconfiguration) advance(now time.Duration) {
 }
 
 // nextList returns the member list after one step from currentList towards goalList. It returns nil if there is no such
-// step. All additions come before any removal. Names are added in ascending order and removed in descending order,
-// which matches how a StatefulSet numbers its pods. A list never has exactly two names. So a list of one name can only
-// grow to exactly three, and no list shrinks to one name.
+// step. Additions come before removals, unless the list already has MaxMembers names. Names are added in ascending
+// order and removed in descending order, which matches how a StatefulSet numbers its pods. A list never has exactly two
+// names. So a list of one name can only grow to exactly three, and no list shrinks to one name.
 func nextList(currentList, goalList []string) []string {
 	added, removed := quorum.Without(goalList, currentList), quorum.Without(currentList, goalList)
 	switch {
@@ -49,14 +49,15 @@ func nextList(currentList, goalList []string) []string {
 	return quorum.Without(currentList, removed[len(removed)-1:])
 }
 
-// isPlausible reports whether a list or incarnation number that a peer claims can follow the known one. The limit keeps
-// a faulty peer from exhausting the numbers.
+// isPlausible checks a list version or an incarnation number that a peer claims. It reports false if the claimed number
+// is too far above the one that this node knows. The limit keeps a faulty peer from exhausting the numbers.
 func isPlausible(known, claimed uint64) bool {
 	return claimed <= 1<<62 && (known == 0 || claimed <= known+maxLead)
 }
 
-// proposeList begins the next step of a requested change, once the previous step is in effect. A step that undoes the
-// previous step need not wait, because both steps need majorities of the same two lists.
+// proposeList begins the next step from the active member list towards the cluster.members setting, if that setting has
+// changed. It normally waits until the previous step is complete. A step that undoes the previous step need not wait,
+// because both steps need majorities of the same two lists.
 func (re *reconfiguration) proposeList(now time.Duration) {
 	if !re.state.pending.Requested || !re.state.pending.Whole || !slices.Contains(re.state.pending.Names, re.state.self) {
 		return
@@ -94,9 +95,9 @@ func (re *reconfiguration) canGrowTo(now time.Duration, newList []string) bool {
 // learnList adopts a newer member list from a peer's configuration r, or learns from r that a reconfiguration is
 // complete.
 //
-// Any single peer may be compromised. So this node adopts a newer list only if its own cluster.members setting leads to
-// that list, or if a majority of the members has that list. Until this node adopts the list, members whose list is one
-// version ahead of this node's list still count towards majorities.
+// Any single peer may be compromised, so this node adopts a newer list in only two cases. Either this node's own
+// cluster.members setting calls for that list, or a majority of the members already has it. In the meantime, a member
+// whose list is one version ahead still counts towards this node's majorities.
 func (re *reconfiguration) learnList(now time.Duration, r *MemberConfig, lossAccepted bool) {
 	if r == nil || !r.Whole || re.state.isForeign(r) {
 		return
@@ -116,7 +117,8 @@ func (re *reconfiguration) learnList(now time.Duration, r *MemberConfig, lossAcc
 }
 
 // majorityHasList reports whether a majority of the members announces the member list with the given version number and
-// names. After Core.AcceptLoss, one member is enough.
+// names. One member is enough if lossAccepted is true, which means that an administrator has declared the majority lost
+// (Core.AcceptLoss).
 //
 // A node with a new data directory is a special case too. Such a node knows only its cluster.members setting, which
 // may have more names than the announced list. A majority of the shorter, announced list is then enough, provided that
@@ -148,9 +150,9 @@ func (re *reconfiguration) setList(now time.Duration, version uint64, names, old
 	re.state.setList(version, names, oldNames)
 }
 
-// changeList completes a reconfiguration. The new list takes effect once a majority of the new list has stored every
-// record that a majority of the old list has reported. A member's report counts only if the member made it after
-// learning of the new list.
+// changeList completes a change of the member list when that is safe. First, this node catches up: it fetches every
+// record that a majority of the old list has reported. A member's report counts only if that member already knew the
+// new list. The change is complete once a majority of the new list has caught up in this way.
 func (re *reconfiguration) changeList(now time.Duration) {
 	list := re.state.pending.List
 	if !re.state.pending.Caught && re.state.persisted.List == list && re.rollback.isVoter() {

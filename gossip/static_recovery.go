@@ -9,11 +9,13 @@ import (
 	"rescind/gossip/internal/quorum"
 )
 
-// recovery makes a new or rolled-back data directory intact.
+// recovery catches up a data directory that is new or was restored from an older copy. Afterwards the directory is
+// intact: it is complete enough for this node to vote.
 //
-// It guarantees that the directory holds everything that its predecessor may have acknowledged as part of a majority
-// (rules I1 to I3 in docs/protocol.md). First, a majority of the other members reports the incarnations that they know,
-// and the directory takes a higher incarnation number. Then this node collects witnesses in two rounds:
+// It guarantees that the directory holds every record that an earlier directory of this name may have acknowledged as
+// part of a majority (rules I1 to I3 in docs/protocol.md). Each directory under a name is a numbered incarnation.
+// First, a majority of the other members reports the incarnations that they know, and this directory takes a higher
+// number. Then voters witness the new incarnation in two rounds:
 //
 //   - In round 1, this node records each voter's version vector, once that voter knows the new incarnation.
 //   - Round 2 begins when this node holds all records in the vectors of a majority. It confirms that the incarnations
@@ -35,7 +37,9 @@ type recovery struct {
 	rounds witnessRounds
 }
 
-// witnessRounds is the progress of the two rounds of a recovery. It is reset whenever the incarnation changes.
+// witnessRounds tracks the two rounds of a recovery. In the first, this node fetches the records that the witnessing
+// voters hold. In the second, it confirms that no witness has been replaced meanwhile. The rounds start over whenever
+// this node's incarnation changes.
 type witnessRounds struct {
 	witnesses map[string]*witness // by name
 
@@ -43,7 +47,8 @@ type witnessRounds struct {
 	confirmingAt time.Duration // when the second round began; only echoes of later heartbeats confirm a witness
 }
 
-// witness is a voter that has recorded the new incarnation of this data directory.
+// witness is a voter from which this node recovers. The voter has stored that this node's data directory is the new
+// holder (incarnation) of this node's name.
 type witness struct {
 	quorum.Vote
 	vector    []VectorEntry // the witness's version vector when it first reported the new incarnation
@@ -97,10 +102,11 @@ func (r *witnessRounds) finishRound(now time.Duration) (done bool) {
 	return false
 }
 
-// mayBootstrap reports whether the operator lets this node bootstrap the cluster with only a majority.
+// mayBootstrap reports whether the operator lets this node bootstrap the cluster with a majority of the members.
+// Otherwise a bootstrap normally needs all members.
 func (rc *recovery) mayBootstrap() bool { return rc.bootstrap || rc.lossAccepted }
 
-// advance takes the next step towards an intact data directory.
+// advance takes the next step of the recovery, if its conditions are met.
 func (rc *recovery) advance(now time.Duration) {
 	rc.rounds.markHeld(rc.tally.holdsAll)
 	switch {
@@ -117,7 +123,8 @@ func (rc *recovery) advance(now time.Duration) {
 	}
 }
 
-// tryBootstrap takes the next step of the election, and reports whether this directory has become intact.
+// tryBootstrap advances the election that creates a new cluster. It reports whether this node has created the cluster
+// or joined it as an initial member. Either outcome ends the recovery.
 func (rc *recovery) tryBootstrap(now time.Duration) bool {
 	result := rc.election.tryBootstrap(now, rc.mayBootstrap())
 	if result == undecided {
@@ -130,7 +137,8 @@ func (rc *recovery) tryBootstrap(now time.Duration) bool {
 	return true
 }
 
-// restart gives up this directory's incarnation, because the directory was rolled back.
+// restart begins a new recovery, because this node's data directory turned out to be an older copy. The directory gives
+// up its incarnation number, and this node stops voting.
 func (rc *recovery) restart() {
 	rc.state.abandonIncarnation()
 	rc.rollback.require()
@@ -158,20 +166,24 @@ func (rc *recovery) chooseIncarnation(now time.Duration) {
 }
 
 // canRecoverFrom reports whether this node may recover from the member whose configuration is r. Normally only a voter
-// qualifies. After Core.AcceptLoss, any intact member qualifies. The reason is that an intact member may be unable to
-// become a voter: if it has restarted, too few members may be left to check it for a rollback.
+// qualifies. After Core.AcceptLoss, any member qualifies whose data directory is intact (has lost nothing). Such a
+// member may be unable to become a voter: after a restart, its peers must check it for a rollback, and too few of them
+// may be left.
 func (rc *recovery) canRecoverFrom(r *MemberConfig) bool {
 	isIntact := r != nil && r.Whole
 	return r.IsVoter() || rc.lossAccepted && isIntact
 }
 
-// nextIncarnation starts the two rounds afresh, under a later incarnation than any that is known.
+// nextIncarnation gives this data directory a higher incarnation number than any known for this node's name. The
+// recovery then starts over with no witnesses.
 func (rc *recovery) nextIncarnation() {
 	rc.state.takeNextIncarnation()
 	rc.rounds = witnessRounds{}
 }
 
-// observeWitness processes a heartbeat that echoes this node, from a peer that canRecoverFrom accepts.
+// observeWitness counts p as a witness of this node's recovery, if p's heartbeat b shows that p has stored this node's
+// new incarnation. The caller must have checked that b echoes one of this node's heartbeats, and that canRecoverFrom
+// accepts p.
 func (rc *recovery) observeWitness(p *peer, b receivedHeartbeat) {
 	r := b.Roll
 	if rc.state.pending.Whole || rc.state.pending.Number == 0 || !rc.state.hasCompatibleList(p, r) {
@@ -186,8 +198,8 @@ func (rc *recovery) observeWitness(p *peer, b receivedHeartbeat) {
 }
 
 // areEnoughWitnesses reports whether enough other members have witnessed this node's recovery. Normally the witnesses
-// are enough if they form a majority without this node. A majority does not count if one of its witnesses knows that
-// the data directory of another of its witnesses has been replaced.
+// are enough if they form a majority without this node. Two witnesses cannot be counted together if one knows that the
+// other's data directory has been replaced.
 func (rc *recovery) areEnoughWitnesses(now time.Duration, witnesses []quorum.Vote) bool {
 	self := rc.state.majorities.SetOf(rc.state.self)
 	_, ok := rc.state.majorities.Best(rc.state.ownVote(), witnesses, func(set quorum.Set) bool {
@@ -219,13 +231,13 @@ func (rc *recovery) firstSuffices(now time.Duration, set quorum.Set) bool {
 	return isFirstDirectory && hasOriginal && rc.roster.growsFromOne(now)
 }
 
-// becomeIntact ends the recovery. The result is committed together with all records received so far, and peers learn
-// of it only then.
+// becomeIntact ends the recovery, and marks the data directory as intact. The mark is committed together with all
+// records received so far. Peers learn of the mark only after that commit.
 func (rc *recovery) becomeIntact() {
 	rc.state.markIntact()
 	rc.rollback.waive()
 	rc.rounds, rc.lossAccepted = witnessRounds{}, false
-	rc.tally.forgetEarlierBound() // that bound is wrong if the directory was rolled back
+	rc.tally.forgetEarlierBound() // a staleness bound from before a rollback would be wrong
 }
 
 // acceptLoss implements Core.AcceptLoss.
@@ -240,12 +252,13 @@ func (rc *recovery) acceptLoss(now time.Duration) error {
 	return nil
 }
 
-// observeNamesake processes the configuration r of another process that has this node's name. If that process is
-// intact, no data was lost, so an earlier call of Core.AcceptLoss is cancelled. Otherwise both processes could become
-// voters under one name.
+// observeNamesake processes the configuration r of another process that has this node's name. If that process has an
+// intact data directory, no data was lost, so observeNamesake cancels any earlier call of Core.AcceptLoss. Otherwise
+// both processes could become voters under one name.
 func (rc *recovery) observeNamesake(r *MemberConfig) { rc.lossAccepted = rc.lossAccepted && !r.Whole }
 
-// learnList passes a peer's configuration to the reconfiguration, which needs less evidence after Core.AcceptLoss.
+// learnList adopts a newer member list from a peer's configuration r, if there is enough evidence for that list. After
+// Core.AcceptLoss, one peer's report is enough.
 func (rc *recovery) learnList(now time.Duration, r *MemberConfig) {
 	rc.reconfig.learnList(now, r, rc.lossAccepted)
 }

@@ -19,12 +19,12 @@ type rollbackCheck struct {
 	roster *roster
 
 	clearedBy map[string]bool // the members that have found no rollback during this process run
-	passed    bool            // enough members found no rollback, or the directory has recovered in this process run
+	passed    bool            // enough members found no rollback, or a recovery has made the check unnecessary
 	announced bool            // peers have been notified that this node may vote, or will be by the next heartbeat
 
-	// watermark is the stored watermark of this node's own stream. It stays in an earlier epoch until the rollback check
-	// has passed. Otherwise new writes would advance it, and the next start could not detect that the directory was rolled
-	// back and lacks records.
+	// watermark is the position up to which storage records this node's own stream as complete. It does not advance
+	// into the current epoch (process run) until the rollback check has passed. Otherwise new writes would move it past
+	// any records that a rollback has lost, and the next start could not detect the loss.
 	watermark Position
 	isStored  bool // the field watermark has been stored in the data directory; the stored value may be zero
 }
@@ -39,10 +39,12 @@ func newRollbackCheck(c *Core, state *memberState, roster *roster) *rollbackChec
 	return r
 }
 
-// isPassDurable reports whether a commit has recorded that the check passed in this process run.
+// isPassDurable reports whether the rollback check has passed in this process run, and the result is on disk. The
+// stored watermark shows this, because it enters the current epoch only after the check has passed.
 func (r *rollbackCheck) isPassDurable() bool { return r.watermark.Epoch == r.core.cfg.Epoch }
 
-// isVoter reports whether this node is intact and has durably passed the rollback check of this process run.
+// isVoter reports whether this node may count towards a majority. Its data directory must be intact (hold everything
+// that it acknowledged). It must also have passed the rollback check since it started, and have stored that result.
 func (r *rollbackCheck) isVoter() bool { return r.state.isIntact() && r.isPassDurable() }
 
 // isPending reports whether this directory is intact, but has yet to pass the check.
@@ -54,7 +56,7 @@ func (r *rollbackCheck) storedWatermark() Position { return r.watermark }
 // waive passes the check without asking peers. A directory that has just recovered needs no check.
 func (r *rollbackCheck) waive() { r.passed = true }
 
-// require withdraws an earlier pass or waiver.
+// require marks the rollback check as not passed, even if it had passed or was waived.
 func (r *rollbackCheck) require() { r.passed = false }
 
 // observeClearance records that the named member has checked this node and found no rollback.
@@ -66,16 +68,17 @@ func (r *rollbackCheck) watermarkToStore(ownEnd Position) (at Position, ok bool)
 	if r.passed && r.watermark.Before(ownEnd) {
 		return ownEnd, true
 	}
-	// An intact directory must store the watermark, even if it has not advanced. Without one, the next start would assume
-	// that an older release wrote the directory, and would trust Config.Previous instead.
+	// An intact directory must store a watermark, even one that has not advanced. If the next start found none, it
+	// would assume that an older release wrote the directory. It would then trust Config.Previous, which may hide a
+	// rollback.
 	return r.watermark, r.state.pending.Whole && !r.isStored
 }
 
 func (r *rollbackCheck) watermarkStored(at Position) { r.watermark, r.isStored = at, true }
 
-// finish marks the rollback check as passed once enough peers have found no rollback of this node. As soon
-// as the result has been committed, finish sends a heartbeat to announce it. The heartbeat is urgent,
-// because peers acknowledge no records of this node's current epoch until they learn the result (see trustsPrevious).
+// finish marks the rollback check as passed once enough peers have found no rollback of this node. After that result
+// has been committed, a later call sends a heartbeat to announce it. The heartbeat is urgent, because peers acknowledge
+// none of this node's new records until they learn the result (see trustsPrevious).
 func (r *rollbackCheck) finish(now time.Duration) {
 	c := r.core
 	cleared := r.state.majorities.SetOf(r.state.self) | r.state.majorities.SetOf(slices.Collect(maps.Keys(r.clearedBy))...)
@@ -94,8 +97,8 @@ func (r *rollbackCheck) finish(now time.Duration) {
 	}
 }
 
-// learnReported processes the incarnation that p has recorded under this node's name. It returns true if p has found
-// that this node was rolled back. This node must then stop voting and recover.
+// learnReported reports whether p has found that this node's data directory was rolled back to an older copy. p signals
+// this by announcing a later incarnation for this node's name. This node must then stop voting and recover.
 //
 // This node believes any intact member that reports a rollback of this node, with one exception. It ignores a member
 // that has already checked this node during this process run and found no rollback. Without the exception, one faulty
@@ -132,8 +135,9 @@ func (r *rollbackCheck) isOutgrown(p *peer) bool {
 	return isSingle && hasLaterList && slices.Contains(r.state.pending.Configured, p.name)
 }
 
-// checkPeer compares the version vector in p's heartbeat with the one that this node has stored for p. If the
-// vector went back, p's incarnation is void, and p must recover as a new one.
+// checkPeer checks whether p's data directory was rolled back to an older copy. It compares the version vector in p's
+// heartbeat b with the vector that p reported earlier. If the vector has gone backwards, this node declares p's
+// incarnation invalid, and p must recover as if its directory were new.
 func (r *rollbackCheck) checkPeer(p *peer, b *Heartbeat) {
 	known := r.state.pending.Known[p.name]
 	if !r.state.isIntact() || known.Origin != p.origin {
@@ -153,8 +157,9 @@ func (r *rollbackCheck) checkPeer(p *peer, b *Heartbeat) {
 	p.current.static.recordCheck(!rolledBack)
 }
 
-// baseLacks reports whether a peer has lost some of its own records. The peer is in currentEpoch, and says that its
-// earlier epochs end at statedEnd. It once reported that its own stream had reached formerEnd.
+// baseLacks reports whether a peer has lost records that it wrote before its last restart. The peer now runs in
+// currentEpoch, and says that its earlier epochs end at statedEnd. It has lost records if it once reported a later
+// position in those epochs, formerEnd.
 func baseLacks(statedEnd, formerEnd Position, currentEpoch uint64) bool {
 	return formerEnd.Epoch < currentEpoch && statedEnd.Before(formerEnd)
 }
@@ -170,9 +175,9 @@ func statesAll(vector []VectorEntry, before map[Origin]Position) bool {
 	return true
 }
 
-// entryStates reports whether the version vector entry v covers the given position. If the entry and the position are
-// in the same epoch, entryStates ignores v.Based. The reason is that a cleared Based flag does not prove a rollback: a
-// node also clears the flag when it learns of older records that it never had.
+// entryStates reports whether the version vector entry v covers the position at. If both are in the same epoch, it
+// ignores v.Based, the flag that says that the sender also holds all earlier epochs. A cleared flag does not prove a
+// rollback, because a node also clears the flag when it learns of older records that it never had.
 func entryStates(v VectorEntry, at Position) bool {
 	switch {
 	case at == Position{} || !v.Past.Before(at):
@@ -200,9 +205,10 @@ func mergeStated(storedVector map[Origin]Position, newVector []VectorEntry) (sta
 	return stated, changed
 }
 
-// lowerToStartup caps an outgoing version vector at what the data directory held at startup. It is applied until the
-// rollback check has passed. Otherwise a rolled-back node could fetch just the records that one peer remembers it
-// having, and pass that peer's check while it still lacks other records.
+// lowerToStartup caps an outgoing version vector at what the data directory held at startup. This node applies the cap
+// until it has passed the rollback check, in which peers compare the vector with the one that they remember. Without
+// the cap, a rolled-back node could pass by fetching just enough records to match one peer's memory, while it still
+// lacks others.
 func lowerToStartup(vector []VectorEntry, cfg *Config) {
 	for i := range vector {
 		switch v, stored := &vector[i], cfg.Watermarks[vector[i].Origin]; {

@@ -27,8 +27,8 @@ type roster struct {
 	// evidence that a member is unreachable.
 	firstHeard time.Duration
 
-	// candidates holds the time of the last heartbeat from each node that the cluster.members setting names, but that is
-	// not in the active member list yet.
+	// candidates holds the nodes that wait to join: they are in the cluster.members setting, but not yet in the active
+	// member list. It maps each name to the time of that node's last heartbeat.
 	candidates map[string]time.Duration
 
 	// refused maps the names of ignored processes to the reason. It has at most maxRefused entries.
@@ -42,13 +42,14 @@ func newRoster(c *Core, state *memberState) *roster {
 	}
 }
 
-// isResponsive reports whether p is alive and has echoed this node. p may be nil.
+// isResponsive reports whether p is alive and has echoed (confirmed) a heartbeat of this node. p may be nil.
 func isResponsive(now time.Duration, p *peer) bool {
 	return p != nil && p.alive(now) && p.current.static.hasEchoed()
 }
 
-// peerNamed returns the peer that is recorded under a name. If that peer has not been heard, it returns another one
-// with the name, preferring live peers and then later incarnations. It returns nil if there is none.
+// peerNamed returns the peer that holds a member name. Several processes may claim one name, so it prefers the one
+// whose data directory this node has recorded for the name. Failing that, it prefers a live peer, and then the later
+// incarnation. It ignores peers that have announced no member configuration, and returns nil if none is left.
 func (ro *roster) peerNamed(name string) (best *peer) {
 	now := ro.core.tickedAt
 	for _, p := range ro.peers.all() {
@@ -116,8 +117,9 @@ func (ro *roster) settingChanged() { clear(ro.candidates) }
 // observeHeartbeat notes that a heartbeat from some peer has arrived.
 func (ro *roster) observeHeartbeat(now time.Duration) { ro.firstHeard = cmp.Or(ro.firstHeard, now) }
 
-// recordIncarnation records p's data directory under p's name if it is a later incarnation than the recorded one. It
-// does so only if this node is intact and no other live process competes with p for the name.
+// recordIncarnation makes p's data directory the holder of p's member name, if p claims a later incarnation than the
+// current holder. It does nothing if this node's own directory is not intact (it may lack acknowledged records), or if
+// another live process competes with p for the name.
 func (ro *roster) recordIncarnation(now time.Duration, p *peer) {
 	claimed, known := p.incarnation(), ro.state.pending.Known[p.name]
 	isLater := claimed.Number != 0 && known.Before(claimed) && isPlausible(known.Number, claimed.Number)
@@ -133,9 +135,9 @@ func (ro *roster) recordIncarnation(now time.Duration, p *peer) {
 	ro.state.replaceIncarnation(p.name, claimed)
 }
 
-// competitor returns another live process that uses p's name, or nil. Such a process keeps this node from recording p
-// under that name. If p is intact, a majority has already given the name to p, perhaps while this node was away. In
-// that case, a process is a competitor only if this node has recorded that process's data directory under the name.
+// competitor returns another live process that uses p's name, or nil. While there is a competitor, this node does not
+// give the name to p. If p's data directory is intact, a majority has already given the name to p, perhaps while this
+// node was away. The only possible competitor is then the holder of the name in this node's own records.
 func (ro *roster) competitor(now time.Duration, p *peer) *peer {
 	for _, q := range ro.peers.all() {
 		if q == p || q.name != p.name || !q.alive(now) {
@@ -185,8 +187,9 @@ func (ro *roster) nameConflictNote(now time.Duration, p *peer) string {
 	return ""
 }
 
-// growsFromOne reports whether the member list is growing from one name to three, and each added member other than this
-// node reports that it is not intact yet. The original member then holds every acknowledged record.
+// growsFromOne reports whether the member list is growing from one name to three, and no added member can vote yet.
+// Each added member, except this node, must be reachable and must report that it has not caught up (is not intact). The
+// original member then holds every acknowledged record.
 func (ro *roster) growsFromOne(now time.Duration) bool {
 	if len(ro.state.pending.Before) != 1 {
 		return false

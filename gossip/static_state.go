@@ -7,7 +7,8 @@ import (
 	"rescind/gossip/internal/quorum"
 )
 
-// memberState holds a static member's durable state: the member list, and the incarnation under each name.
+// memberState holds a static member's durable state: the member list, and which data directory (incarnation) holds each
+// member name.
 //
 // It guarantees that every change reaches the disk in a commit, together with all records received before it. Peers
 // receive only the persisted state, so a crash cannot retract what this node has announced. The other parts of
@@ -18,15 +19,15 @@ type memberState struct {
 
 	// persisted is the state that is on disk. pending is persisted plus the changes since the last commit.
 	//
-	// The incarnations in pending.Known never decrease. This node is not a voter if the incarnation that pending.Known
-	// holds for this node's name is later than own().
+	// pending.Known maps each member name to its latest known incarnation, and its values never decrease. If the value
+	// for this node's name is later than own(), this data directory is superseded, and this node must not vote.
 	pending, persisted MemberConfigState
 
 	// majorities decides which sets of members form a majority. The method changed derives it from the field pending.
 	majorities quorum.Config
 
 	dirty       bool          // pending must be committed at once
-	statedDirty bool          // only pending.Stated has changed; its commit may be delayed by persistView
+	statedDirty bool          // a peer's vector in pending.Stated has changed; its commit may wait for persistView
 	writtenAt   time.Duration // when pending was last put into a commit
 
 	onChange func() // called whenever the outcome of a vote may have changed
@@ -62,7 +63,7 @@ func (m *memberState) isIntact() bool {
 	return m.persisted.Whole && m.pending.Whole && !m.isOutdated()
 }
 
-// isOutdated reports whether a later incarnation of this node's name is known.
+// isOutdated reports whether this data directory is superseded: a later incarnation is known for this node's name.
 func (m *memberState) isOutdated() bool { return m.own().Before(m.pending.Known[m.self]) }
 
 // hasNoCluster reports whether this data directory has never been part of a cluster with static membership.
@@ -73,14 +74,15 @@ func (m *memberState) isListed(name string) bool {
 	return slices.Contains(m.majorities.Names(), name)
 }
 
-// isRecorded reports whether p's data directory is the one that is recorded under p's name.
+// isRecorded reports whether this node knows p's data directory as the current holder of p's member name.
 func (m *memberState) isRecorded(p *peer) bool {
 	return m.pending.Known[p.name].Origin == p.origin
 }
 
-// isImpostor reports whether p uses a member's name without being the data directory recorded under that name. Anyone
-// who has the cluster key could do so, and p's statements about the member list must then be ignored. The result is
-// false while this node is not intact, because it then has no reliable record of the directories.
+// isImpostor reports whether p uses a member's name, although this node has not recorded p's data directory for that
+// name. Anyone who has the cluster key could claim a name, so an impostor's statements about the member list must be
+// ignored. The result is false while this node is itself recovering (not intact), because its record of the directories
+// is then unreliable.
 func (m *memberState) isImpostor(p *peer) bool { return m.isIntact() && !m.isRecorded(p) }
 
 // isForeign reports whether r belongs to another cluster.
@@ -94,8 +96,9 @@ func (m *memberState) canVote(p *peer, r *MemberConfig) bool {
 	return r.IsVoter() && isOtherMember && m.hasCompatibleList(p, r)
 }
 
-// hasCompatibleList reports whether every majority of p's member list is certain to overlap every majority of this
-// node's member list. The overlap is not guaranteed if the two lists differ by more than one name.
+// hasCompatibleList reports whether p's member list, which r describes, allows this node to count p's vote. The list
+// must not conflict with this node's list, and must be at most one version ahead of it. A list that is further ahead
+// may differ by several names, so its majorities need not overlap this node's majorities.
 func (m *memberState) hasCompatibleList(p *peer, r *MemberConfig) bool {
 	return p.current.static.listVersion() <= m.pending.List+1 && !m.conflictsWith(r)
 }
@@ -118,8 +121,9 @@ func (m *memberState) ownVote() quorum.Vote {
 	return quorum.Vote{Name: m.self, Is: m.own(), Knows: func(name string) Incarnation { return m.pending.Known[name] }}
 }
 
-// successorAt returns the origin of the data directory that has replaced this node according to member p, or 0 if there
-// is none. If there is one, no majority may contain both p and this node (rules R2 and W3 in docs/protocol.md).
+// successorAt asks whether member p believes that another data directory has taken over this node's name. It returns
+// that directory's origin (node ID), or 0 if there is none. If there is one, no majority may contain both p and this
+// node (rules R2 and W3 in docs/protocol.md).
 func (m *memberState) successorAt(p *peer) Origin {
 	if !p.current.static.isIntact() || p.name == m.self || !m.isRecorded(p) {
 		return 0
@@ -130,9 +134,10 @@ func (m *memberState) successorAt(p *peer) Origin {
 	return 0
 }
 
-// hasNameConflict reports whether this node and p have a name conflict. They have one if both are intact, and one of
-// them has recorded a newer data directory under the name of the other. The conflict remains even if the newer
-// directory is gone, because the newer directory may have acknowledged records that the older one lacks.
+// hasNameConflict reports whether this node and p have a name conflict. In a conflict, both consider their own data
+// directories intact, but one of them knows that a newer directory has taken the other's name. The conflict remains
+// even if the newer directory is gone, because the newer directory may have acknowledged records that the older one
+// lacks.
 func (m *memberState) hasNameConflict(p *peer) bool {
 	if !m.isIntact() || !p.current.static.isIntact() {
 		return false
@@ -154,8 +159,8 @@ func (m *memberState) asksFor(names []string) bool {
 	return slices.Equal(names, goal)
 }
 
-// changed schedules an urgent commit and recomputes the majorities. Every change of m.pending ends with it, except a
-// change of m.pending.Stated alone.
+// changed schedules an urgent commit and recomputes the majorities. Call it after every change of m.pending, unless
+// only m.pending.Stated has changed.
 func (m *memberState) changed() {
 	m.dirty = true
 	m.majorities = quorum.New(m.pending.Names, m.pending.Before)
@@ -205,7 +210,8 @@ func (m *memberState) createCluster(id ClusterID, voters map[string]Incarnation)
 	m.changed()
 }
 
-// joinAsInitialMember enters the cluster that the configuration r describes, which was created with this node's vote.
+// joinAsInitialMember joins a new cluster as one of its initial members. This node voted for the node that created the
+// cluster, so it takes incarnation number 1. r is the configuration of a member of that cluster.
 func (m *memberState) joinAsInitialMember(r *MemberConfig) {
 	m.pending.Cluster, m.pending.Number = r.Cluster, 1
 	m.pending.List = r.List
@@ -234,8 +240,8 @@ func (m *memberState) adoptIncarnations(r *MemberConfig) {
 	}
 }
 
-// replaceIncarnation records a later incarnation under another member's name. It forgets the version vector of the
-// earlier incarnation.
+// replaceIncarnation records next as the current incarnation of another member. It forgets the version vector that the
+// member's previous incarnation reported.
 func (m *memberState) replaceIncarnation(name string, next Incarnation) {
 	m.pending.Known[name] = next
 	delete(m.pending.Stated, name)
@@ -247,19 +253,21 @@ func (m *memberState) recordVector(name string, vector map[Origin]Position) {
 	m.pending.Stated[name], m.statedDirty = vector, true
 }
 
-// supersedeOwn records an incarnation of this node's name that is later than this directory's own.
+// supersedeOwn records that the incarnation successor has superseded this data directory under this node's name. This
+// node then stops voting.
 func (m *memberState) supersedeOwn(successor Incarnation) {
 	m.pending.Known[m.self] = successor
 	m.changed()
 }
 
-// abandonIncarnation marks this directory as not intact, and gives up its incarnation number.
+// abandonIncarnation records that this data directory may have lost acknowledged records (is not intact). It also
+// clears the directory's incarnation number, so that recovery assigns a new one.
 func (m *memberState) abandonIncarnation() {
 	m.pending.Whole, m.pending.Number = false, 0
 	m.changed()
 }
 
-// takeNextIncarnation makes this directory a later incarnation than any that is known.
+// takeNextIncarnation gives this data directory an incarnation number one above the highest known for this node's name.
 func (m *memberState) takeNextIncarnation() {
 	m.pending.Number = m.pending.Known[m.self].Number + 1
 	m.pending.Known[m.self] = m.own()

@@ -14,8 +14,8 @@ type Quorum struct {
 	Before  []string // the previous list, while a reconfiguration is in progress
 	Size    int      // the length of Names
 	Need    int      // how many of Names form a majority
-	Reached int      // how many voters are alive and have echoed this node, including this node if it is a voter
-	Missing []string // the other members that are not reachable voters, and so are not counted in Reached
+	Reached int      // how many voters are alive and confirm this node's heartbeats; includes this node if it votes
+	Missing []string // the other members that Reached does not count, such as unreachable members and non-voters
 	Whole   bool     // this node is a voter
 
 	Blocked string   // why this node cannot state a staleness bound; empty if it can
@@ -159,9 +159,9 @@ func (s *staticMembership) notes(now time.Duration) (notes []string) {
 	return append(notes, s.roster.refusalNotes()...)
 }
 
-// changeNote explains what a reconfiguration is waiting for. A member that is being removed is still needed until the
-// new member list is in effect. The reason is that the change needs a majority of the old list. Otherwise the cluster
-// could miss records that were acknowledged under the old list, as gossip/model shows.
+// changeNote explains what a change of the member list is waiting for. The change needs a majority of the old list, so
+// a removed member may be needed until the new list is in effect. Without that majority, the cluster could miss records
+// that were acknowledged under the old list, as gossip/model shows.
 func (s *staticMembership) changeNote(now time.Duration) string {
 	var absent []string
 	for _, name := range s.state.majorities.Names() {

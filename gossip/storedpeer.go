@@ -20,8 +20,8 @@ const (
 	Removed                     // an administrator removed the member
 )
 
-// StoredPeer is what a node stores about a member beside its watermark. Without it, a restart would bring back members
-// that are gone, and would lose their names.
+// StoredPeer is what a node stores about another member, in addition to how many of that member's records it holds.
+// Without a StoredPeer, a restarted node would treat departed members as present, and would not know any member's name.
 type StoredPeer struct {
 	Name  string
 	Fate  PeerStatus
@@ -33,7 +33,7 @@ type StoredPeer struct {
 // storedState mirrors what the data directory holds about a peer.
 type storedState struct {
 	StoredPeer
-	loaded bool // the peer's watermark came from storage or from a tombstone
+	loaded bool // the peer's watermark was restored from storage, or from the tombstone of a former peer
 }
 
 // silentAfter is how long a member must be unreachable before its status is stored as Silent. The delay keeps a single
@@ -68,10 +68,10 @@ func encodeLeave(leave *Message) string {
 
 // silence estimates how long the member has already been unreachable at the time when this node starts.
 //
-// The estimate uses Config.Confirmed as the current time, because a wrong wall clock at startup cannot change that
-// value. Config.Confirmed is behind the real time by this node's downtime, so the member may stay on the member list
-// longer than necessary. The result is capped. The cap keeps the member's watermark from being deleted if the clock was
-// wrong when s was stored.
+// The estimate takes the current time from Config.Confirmed, the last trusted time before the restart, because the wall
+// clock may be wrong at startup. Config.Confirmed does not include this node's downtime, so the member may stay on the
+// member list longer than necessary. The result is capped at half of rememberFor, the silence after which a member's
+// watermark is deleted. A wrong timestamp in s therefore cannot cause that deletion.
 func (s StoredPeer) silence(confirmed rescind.Millis) time.Duration {
 	return min(max(0, sinceEpoch(confirmed)-sinceEpoch(s.Heard)), rememberFor/2)
 }
@@ -80,8 +80,8 @@ func (s StoredPeer) silence(confirmed rescind.Millis) time.Duration {
 // cluster, the result is also true while the storage still records an earlier epoch of p. If this node restarted before
 // storing the new epoch, a relayed Leave message from the earlier epoch would make this node treat p as departed.
 //
-// This node does not echo p's heartbeats while the result is true. An echo would allow p to acknowledge writes, and
-// this node's staleness bound has to cover those writes even after this node restarts.
+// This node does not echo (confirm) p's heartbeats while the result is true. An echo would allow p to acknowledge
+// writes, and this node's staleness bound has to cover those writes even after this node restarts.
 func (p *peer) hasUnstoredReturn() bool {
 	restarted := p.epoch() > p.stored.Epoch
 	switch p.stored.Fate {
@@ -96,7 +96,8 @@ func (p *peer) hasUnstoredReturn() bool {
 	return isDynamic && isStored && isBack
 }
 
-// restore creates the peer for a stored watermark. If there is no capacity, it keeps a tombstone and returns nil.
+// restore adds a peer to the table at startup, from its stored watermark at and its stored state s. If the table is
+// full, restore keeps only a tombstone (a minimal record of the peer) and returns nil.
 func (t *peerTable) restore(now time.Duration, o Origin, at Position, s StoredPeer) *peer {
 	silence := s.silence(t.cfg.Confirmed)
 	if s.Fate == Forgotten {
@@ -128,14 +129,15 @@ func (t *peerTable) remove(now time.Duration, p *peer) {
 	t.scannedAt = now - persistView
 }
 
-// statusOf returns the status to store for a peer whose stream has not ended.
+// statusOf returns the status to store for p. It never returns Left: the caller sets that status once p has left and
+// all of p's records are stored.
 func (t *peerTable) statusOf(now time.Duration, p *peer) PeerStatus {
 	switch {
 	case p.liveness.isRemoved():
 		return Removed
 	case !t.isListed(now, p):
 		return Forgotten
-	case p.hasLeft(): // some of its records are still missing
+	case p.hasLeft(): // p is not stored as Left while some of its records are missing
 		return Silent
 	case p.liveness.silence(now) > min(silentAfter, t.cfg.ForgetAfter/2):
 		return Silent

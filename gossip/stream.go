@@ -10,28 +10,30 @@ import (
 
 // These constants bound the memory that one stream uses.
 const (
-	maxAhead   = 1 << 15 // out-of-order records that are kept for the repair log
+	maxAhead   = 1 << 15 // out-of-order records that are kept, so that they can be served to peers later
 	maxAheads  = 64      // separate ranges of out-of-order records that are tracked
-	maxPending = 8       // echoes that wait for the watermark to advance
+	maxPending = 8       // heartbeat confirmations (echoes) that are queued until missing records arrive
 )
 
-// stream tracks which records have arrived from one origin in one epoch. Records may arrive in any order and more than
-// once. The watermark advances only over records that have arrived, with one exception: the method skip advances it
-// over records that this node has obtained in another way.
+// stream tracks which records have arrived from one origin (node) in one epoch (process run). Records may arrive in any
+// order and more than once. The watermark is the sequence number up to which no record is missing. It advances only
+// over records that have arrived, with one exception: the method skip advances it over records that this node has
+// obtained in another way.
 type stream struct {
 	epoch uint64
 
 	// received is the watermark: the records 1..received have all been passed to the caller.
 	received uint64
 
-	// head is the known length of the stream. Invariant: it is at least received, and at least the end of every run.
+	// head is the known length of the stream. Invariant: it is at least received, and at least the end of every range
+	// in the field ahead.
 	head uint64
 
 	// log holds the most recent records, ending at sequence number received.
 	log repairLog
 
-	// ahead holds the runs (ranges of consecutive records) that arrived out of order. Invariant: the runs are in ascending
-	// order, they neither overlap nor touch, and the first starts after received+1.
+	// ahead holds the runs (ranges of consecutive records) that arrived out of order. Invariant: the runs are in
+	// ascending order, they neither overlap nor touch, and the first starts after received+1.
 	ahead []run
 }
 
@@ -59,8 +61,9 @@ func (s run) followedBy(next run) run {
 	return run{s.first, next.last, append(s.records, next.records...)}
 }
 
-// add takes records that start at sequence number first, and returns those that are new. If there are too many runs to
-// remember a new one, add still returns its records, and repair fetches them again later.
+// add takes records that start at sequence number first, and returns those that are new. The stream tracks at most
+// maxAheads out-of-order ranges. add returns the records of any further range too, but forgets that they arrived, so
+// repair fetches them again later.
 func (s *stream) add(first uint64, records []rescind.Record) (fresh []rescind.Record) {
 	if first == 0 || first+uint64(len(records)) < first {
 		return nil
@@ -106,7 +109,8 @@ func (s *stream) unseen(first uint64) uint64 {
 	return ^uint64(0)
 }
 
-// remember adds a run of new records, and merges it with the watermark or with adjacent runs.
+// remember notes that the new records in a have arrived. If they directly follow the watermark, it advances the
+// watermark. Otherwise it inserts a into s.ahead, merged with any adjacent ranges.
 func (s *stream) remember(a run) {
 	if a.first == s.received+1 {
 		s.extend(a.records)
@@ -182,9 +186,9 @@ func (s *stream) skip(seq uint64) {
 	s.join()
 }
 
-// gap returns the range from the first to the last missing sequence number. It considers only sequence numbers that are
-// greater than its argument. The range may include records that have already arrived, because one request for the whole
-// range repairs many losses in a single round trip.
+// gap returns the range from the first to the last missing sequence number. It ignores sequence numbers up to and
+// including the argument after. The range may include records that have already arrived, because one request for the
+// whole range repairs many losses in a single round trip.
 func (s *stream) gap(after uint64) (from, to uint64, ok bool) {
 	if after >= s.head {
 		return 0, 0, false
@@ -196,8 +200,8 @@ func (s *stream) gap(after uint64) (from, to uint64, ok bool) {
 	return from, to, from <= to
 }
 
-// slice returns the records from..to, or as many of them as have arrived and fit in a message. ok is false if the
-// range is empty or its start has left the repair log.
+// slice returns the records from..to, or as many of them as have arrived and fit in a message. ok is false if the range
+// is empty or its first record is too old to be in the log of recent records.
 func (s *stream) slice(from, to uint64) (records []rescind.Record, ok bool) {
 	first := s.received + 1 - uint64(s.log.n)
 	if from < first || from > to {
@@ -210,8 +214,8 @@ func (s *stream) slice(from, to uint64) (records []rescind.Record, ok bool) {
 	return s.log.from(int(from-first), int(to+1-from)), true
 }
 
-// dropRunsIfCrowded forgets the out-of-order runs that end at or before seq, if more than half of the capacity for
-// runs is in use.
+// dropRunsIfCrowded frees space in s.ahead if that list of out-of-order ranges is more than half full. It forgets the
+// ranges that end at or before seq, which the caller expects a snapshot to cover.
 func (s *stream) dropRunsIfCrowded(seq uint64) {
 	if len(s.ahead) > maxAheads/2 {
 		s.ahead = slices.DeleteFunc(s.ahead, func(a run) bool { return a.last <= seq })

@@ -9,8 +9,8 @@ package gossip
 //   - W2: an entry never decreases. This holds even if its origin starts a new epoch, if earlier records turn out to be
 //     missing, or if this node restarts.
 
-// advancedWatermarks returns the version vector entries that have advanced since they were last stored. The second
-// result is true if a peer is waiting for one of them to be committed.
+// advancedWatermarks returns the version vector entries that have advanced since they were last stored. awaited is true
+// if a peer is waiting for this node to commit and acknowledge one of those entries.
 func (c *Core) advancedWatermarks() (entries map[Origin]Position, awaited bool) {
 	entries = map[Origin]Position{}
 	for _, p := range c.peers.all() {

@@ -6,7 +6,8 @@ import (
 	"rescind/gossip/internal/wire"
 )
 
-// olderFor is how long broadcasts use the older protocol version after the last heartbeat of a node that needs it.
+// olderFor is how long this node keeps broadcasting in the older protocol version. The period restarts with each
+// heartbeat from a node that cannot read the newer version.
 const olderFor = 5 * time.Second
 
 // observeVersion switches broadcasts to the older protocol version if the sender of m needs the older version. It is

@@ -18,7 +18,8 @@ import (
 type wallClock struct {
 	peers *peerTable
 
-	// offset is the wall clock, as a duration since the Unix epoch, minus the monotonic clock, at the last reading.
+	// offset converts monotonic time to wall time: monotonic time plus offset is the time since the Unix epoch. It is
+	// updated at every reading of the wall clock.
 	offset time.Duration
 }
 
@@ -49,8 +50,8 @@ func sinceEpoch(m rescind.Millis) time.Duration {
 // observe takes a reading of the wall clock, which may have jumped, and returns the new offset.
 func (w *wallClock) observe(now time.Duration, wall rescind.Millis) (offset time.Duration) {
 	offset = sinceEpoch(wall) - now
-	// If the local wall clock has jumped, shift every peer's skew by the size of the jump. The peers' clocks are assumed
-	// not to have jumped. The shifted values apply until each skew is measured again.
+	// If the local wall clock has jumped, shift every peer's skew by the size of the jump. The peers' clocks are
+	// assumed not to have jumped. The shifted values apply until each skew is measured again.
 	for _, p := range w.peers.all() {
 		p.skew.least -= offset - w.offset
 		p.skew.most -= offset - w.offset
