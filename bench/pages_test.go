@@ -47,6 +47,14 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			[]string{"followers.region.p50_ms", "followers.spread.p50_ms", "followers.join.ratio.tcp"},
 			[]string{"followers.lost", "followers.understated"}, nil,
 		},
+		{ // without Redis, which may not be installed
+			[]string{"fleet", "--systems", "rescind,nats", "--nodes", "3", "--rates", "100", "--duration", "100ms",
+				"--rounds", "1", "--loss=false"},
+			[]string{"fleet.rescind.n3.r100.p50_ms", "fleet.rescind.n3.r100.acknowledged.p50_ms",
+				"fleet.nats.n3.r100.p99_ms", "fleet.rescind.n3.r100.ratio.nats.p50_ms"},
+			[]string{"fleet.rescind.n3.r100.late_or_failed", "fleet.nats.n3.r100.late_or_failed"},
+			[]string{"fleet.rescind.n3.r100.p50_ms"},
+		},
 		{
 			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10", "--active", "50"},
 			[]string{"check.http.ratio.empty", "check.grpc.allocs", "verify.cached.es256.ratio.golang_jwt",
@@ -117,6 +125,9 @@ func TestQuickFlagsAreKnown(t *testing.T) {
 	names := parts(true)
 	if slices.Contains(names, "regions") || !slices.Contains(parts(false), "regions") {
 		t.Error("regions takes a minute: it is for the long page")
+	}
+	if !slices.Contains(parts(false), "fleet") {
+		t.Error("the full bench all leaves fleet out")
 	}
 	for _, name := range []string{"propagation", "check", "memory", "verify", "simulate"} {
 		if !slices.Contains(names, name) {

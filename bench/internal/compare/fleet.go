@@ -93,7 +93,7 @@ func (b *fleetBench) parse(args []string) error {
 	case len(b.rates) == 0 || !b.rates.Within(1, maxFleetRate):
 		return fmt.Errorf("use --rates from 1 to %d", maxFleetRate)
 	case b.rounds < 1 || min(b.duration, b.outage) <= 0:
-		return errors.New("use at least 1 round, and a positive --duration and --outage")
+		return errors.New("use positive values for --rounds, --duration and --outage")
 	}
 	return nil
 }
