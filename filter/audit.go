@@ -6,23 +6,23 @@ import (
 
 // Audit recomputes the sums of one shard from its records, and reports whether the stored sums and the Bloom filter
 // agreed with them. A mismatch indicates a memory fault or a bug. Audit then corrects the sums, so that
-// anti-entropy finds any missing records, and restores the Bloom filter's bits. turn selects the shard, as for
+// anti-entropy finds any missing records, and rebuilds the shard's Bloom filter. turn selects the shard, as for
 // Sweep.
 func (s *Set) Audit(turn uint64) bool {
 	shard := turn % numShards
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	found, sound := newTally(), true
+	found, matched := newTally(), true
 	for r := range s.views[shard].Load().all(shard) {
 		found.add(s.summing, r)
-		if s.filter.Load().mayHold(uint128{r.Digest.Hi, r.Digest.Lo}) == 0 {
-			s.remember(r.Digest)
-			s.counts.cachedScopeAdds.Add(1) // a check may have cached the record as absent
-			sound = false
-		}
+		matched = matched && s.mayHold(uint128{r.Digest.Hi, r.Digest.Lo})
 	}
-	sound = sound && maps.Equal(found.sums, w.sums)
+	if !matched {
+		s.rebuildFilter(shard)
+		s.counts.cachedScopeAdds.Add(1) // a check may have cached a record as absent
+	}
+	sound := matched && maps.Equal(found.sums, w.sums)
 	w.tally = found
 	return sound
 }

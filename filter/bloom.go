@@ -4,142 +4,154 @@ import (
 	"math"
 	"math/bits"
 	"sync/atomic"
-	"unsafe"
 
 	"github.com/bits-and-blooms/bloom/v3"
-
-	"rescind"
 )
 
 const (
-	// designRate is what a filter is sized for: of this share of absent
-	// identifiers it says "maybe" when it holds as many as it was made for. A
-	// lower rate needs a larger filter, which misses the processor's caches more
-	// often, and that costs more than the few look-ups it spares.
-	//
-	// bloom.EstimateParameters computes for bits that are spread over the whole
-	// filter; those of one record share a block, which costs a factor of three,
-	// so it is asked for a third: 13 bits a record.
-	designRate = 0.006
+	// bitsPerRecord is the size of a Bloom filter for each record that the shard's tables have capacity for.
+	bitsPerRecord = 16
 
-	// maxFill is the share of bits that may be set. A filter that holds what it
-	// was made for has 0.265 set; with 0.315 its rate would have doubled. Only
-	// digests that somebody has chosen who knows the key can come here first.
-	maxFill = 0.29
+	// probes is the number of bits that a record sets. More probes would give fewer false positives but slower
+	// checks: the library stops at the first clear bit, so the processor mispredicts a branch whenever the first bit
+	// is set.
+	probes = 3
 
-	blockWords = 4 // 32 bytes, never in two cache lines; a record sets one bit in each word
-	blockBits  = blockWords * 64
+	// blockBits is the size of a cache line. All bits of a record lie in one block.
+	blockBits = 512
+
+	// A filter takes one recent record for every recentShare records of its capacity, and at least minRecent. Then
+	// it is copied. An addition therefore pays for copying recentShare*bitsPerRecord bits, whatever the set's size.
+	recentShare = 128
+	minRecent   = 4
 )
 
-// blockedBloom is a blocked Bloom filter (Putze, Sanders and Singler, "Cache-,
-// Hash- and Space-Efficient Bloom Filters", 2007): all bits of a record are in
-// one cache line. Once it has readers, Go accesses its words atomically, and their
-// bits are never cleared, so readers and writers need nothing else.
+// shardFilter rules out most digests that a shard does not hold. It is a blocked Bloom filter (Putze, Sanders and
+// Singler, "Cache-, Hash- and Space-Efficient Bloom Filters", 2007): this package chooses bit positions within one
+// cache line, and the library stores and tests the bits.
 //
-// The library only sizes and holds the bits: its own Test spreads a record over many cache lines. One filter serves
-// all shards, so that a check need not read a shard's header first. Blocks of 64 bytes and huge pages are no faster.
-type blockedBloom struct {
-	blocks []block
-	bloom  *bloom.BloomFilter // holds the memory of blocks
-	limit  int                // how many records it is made for
+// The library's filter is not safe for reads beside writes, so it never changes once it is published. Records that
+// arrive later are marked in a small atomic bitmap, until the writer publishes a copy that includes them.
+//
+// The methods take a digest or the hash of an identifier. They ignore the bits that a digest uses for its scope and
+// issuer, so a hash, its digest and the digests of a subject's decisions all select the same bits.
+type shardFilter struct {
+	// settled holds the records that the shard had when the filter was published. It is stored by value to save
+	// checks a dependent load.
+	settled bloom.BloomFilter
 
-	_     [64]byte     // what writers change is not in the line that readers read
-	added atomic.Int64 // records, those that are gone included
-	ones  atomic.Int64 // bits that are set; one that two writers set at once may count twice
+	// recent is the bitmap of the records that were added since. Its length is the number of records that it is
+	// sized for. Each record sets two bits in one word, and bits are never cleared.
+	recent []atomic.Uint64
+
+	ones int // the number of bits that are set in settled
 }
 
-type block [blockWords]uint64
+// Shards share these two filters, to which nothing is ever added.
+var (
+	// matchNone is the filter of a shard without tables.
+	matchNone = constantFilter(0)
 
-// newBlockedBloom returns an empty filter for n records.
-func newBlockedBloom(n int) *blockedBloom {
-	m, _ := bloom.EstimateParameters(uint(n), designRate/3)
-	f := bloom.New((m+blockBits-1)/blockBits*blockBits, blockWords)
-	words := f.BitSet().Words()
-	return &blockedBloom{
-		blocks: unsafe.Slice((*block)(unsafe.Pointer(unsafe.SliceData(words))), len(words)/blockWords),
-		bloom:  f,
-		limit:  n,
+	// matchAll stands in for a filter that has not been built yet; see Options.Loading.
+	matchAll = constantFilter(math.MaxUint64)
+)
+
+func constantFilter(recent uint64) *shardFilter {
+	f := freeze(bloom.New(blockBits, probes), 1)
+	f.recent[0].Store(recent)
+	return f
+}
+
+// newShardFilter returns a filter of the records in v, sized for the capacity of v's tables. Only the shard's writer
+// may call it.
+func newShardFilter(v *view) *shardFilter {
+	capacity := v.narrow.limit + v.wide.limit
+	if capacity == 0 {
+		return matchNone
 	}
-}
-
-// newSaturated returns a filter that is full, and says "maybe" of everything.
-func newSaturated() *blockedBloom {
-	const ones = math.MaxUint64
-	return &blockedBloom{blocks: []block{{ones, ones, ones, ones}}}
-}
-
-// at returns the block of a digest. The first bits of its hash map evenly onto
-// any number of blocks (Lemire, "Fast Random Integer Generation in an
-// Interval", 2019).
-func (f *blockedBloom) at(hi uint64) *block {
-	i, _ := bits.Mul64(hi, uint64(len(f.blocks))) // less than len(f.blocks), which the compiler doesn't see
-	return (*block)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(f.blocks)), i*(blockBits/8)))
-}
-
-// mayHold returns 1 if a digest with this hash may have been added, else 0.
-func (f *blockedBloom) mayHold(h uint128) uint64 { return f.at(h.hi).has(h.lo) }
-
-// mayHoldEach is mayHold for several: bit i+1 is the answer for hashes[i].
-func (f *blockedBloom) mayHoldEach(hashes []uint128) (maybe uint64) {
-	for i := len(hashes) - 1; i >= 0; i-- {
-		maybe = maybe<<1 | f.at(hashes[i].hi).has(hashes[i].lo)
-	}
-	return maybe << 1
-}
-
-// mayHoldThreePortable is mayHoldThree in Go. With a loop, a check would take a tenth longer.
-func mayHoldThreePortable(f *blockedBloom, hashes *[3]uint128) uint64 {
-	a, b, c := &hashes[0], &hashes[1], &hashes[2]
-	return f.at(a.hi).has(a.lo)<<1 | f.at(b.hi).has(b.lo)<<2 | f.at(c.hi).has(c.lo)<<3
-}
-
-// has returns 1 if the bits that lo selects are set, else 0. It looks at all words: where it would
-// stop at the first bit that is not set, the processor could not guess. It spells [selected] out,
-// or the compiler would not inline it.
-func (b *block) has(lo uint64) uint64 {
-	return (atomic.LoadUint64(&b[0]) >> (lo >> 58)) & (atomic.LoadUint64(&b[1]) >> (lo >> 52 & 63)) &
-		(atomic.LoadUint64(&b[2]) >> (lo >> 46 & 63)) & (atomic.LoadUint64(&b[3]) >> (lo >> 40 & 63)) & 1
-}
-
-// selected returns which bit of word i lo selects. It reads the top 24 bits,
-// since the lowest in a digest are the scope.
-func selected(i int, lo uint64) uint64 { return lo >> (58 - 6*i) & 63 }
-
-func (f *blockedBloom) add(d rescind.Digest) {
-	f.ones.Add(f.at(d.Hi).set(d.Lo))
-	f.added.Add(1)
-}
-
-// set sets the bits that lo selects, and returns how many were not set.
-func (b *block) set(lo uint64) (fresh int64) {
-	for i := range b {
-		if bit := uint64(1) << selected(i, lo); atomic.LoadUint64(&b[i])&bit == 0 {
-			atomic.OrUint64(&b[i], bit)
-			fresh++
+	blocks := (capacity*bitsPerRecord + blockBits - 1) / blockBits
+	settled := bloom.New(uint(blocks)*blockBits, probes)
+	for _, slots := range [][]slot{v.narrow.keys, v.wide.keys} {
+		for _, s := range slots {
+			if s.low != 0 {
+				setBits(settled, uint128{s.high >> shardBits, s.low})
+			}
 		}
 	}
-	return fresh
+	return freeze(settled, max(minRecent, capacity/recentShare))
 }
 
-// setAlone is set for a block that nobody else reads or writes.
-func (b *block) setAlone(lo uint64) (fresh int64) {
-	for i := range b {
-		fresh += int64(^b[i] >> selected(i, lo) & 1)
-		b[i] |= 1 << selected(i, lo)
+// freeze returns a filter with capacity for the given number of recent records. The caller must not change settled
+// afterwards.
+func freeze(settled *bloom.BloomFilter, recent int) *shardFilter {
+	return &shardFilter{settled: *settled, recent: make([]atomic.Uint64, recent), ones: int(settled.BitSet().Count())}
+}
+
+// with returns a copy of f whose Bloom filter includes the given records, and whose bitmap is empty.
+func (f *shardFilter) with(records []uint128) *shardFilter {
+	settled := f.settled.Copy()
+	for _, h := range records {
+		setBits(settled, h)
 	}
-	return fresh
+	return freeze(settled, len(f.recent))
 }
 
-// full reports whether more records, or these bits, would make it say "maybe"
-// too often.
-func (f *blockedBloom) full() bool {
-	return f.added.Load() >= int64(f.limit) || f.fill() > maxFill
+// mayHold reports whether a record with the hash h may have been added. It is safe to call beside the writer.
+func (f *shardFilter) mayHold(h uint128) bool {
+	if word, mask := f.recentBits(h); word.Load()&mask == mask {
+		return true
+	}
+	// The first bit rules out most identifiers. Testing it separately saves computing the other positions.
+	first, second, third := locations(h, f.settled.Cap())
+	return f.settled.TestLocations([]uint64{first}) && f.settled.TestLocations([]uint64{second, third})
 }
 
-// bytes returns the memory of f.
-func (f *blockedBloom) bytes() int { return blockBits / 8 * len(f.blocks) }
+// addRecent makes mayHold match h.
+func (f *shardFilter) addRecent(h uint128) {
+	word, mask := f.recentBits(h)
+	word.Or(mask)
+}
 
-// fill returns the share of bits that are set.
-func (f *blockedBloom) fill() float64 {
-	return float64(f.ones.Load()) / float64(blockBits*len(f.blocks))
+// recentBits returns the position of h in the bitmap of recent records.
+func (f *shardFilter) recentBits(h uint128) (word *atomic.Uint64, mask uint64) {
+	return &f.recent[scale(h, uint(len(f.recent)))], 1<<(h.lo>>58) | 1<<(h.lo>>52%64)
+}
+
+// shared reports whether f is matchNone or matchAll.
+func (f *shardFilter) shared() bool { return f == matchNone || f == matchAll }
+
+// size returns the number of bits in the Bloom filter. The shared filters count as 0.
+func (f *shardFilter) size() int {
+	if f.shared() {
+		return 0
+	}
+	return int(f.settled.Cap())
+}
+
+// bytes returns the memory of f, including the writer's list of its recent records. The shared filters count as 0.
+func (f *shardFilter) bytes() int {
+	if f.shared() {
+		return 0
+	}
+	const perRecent = 8 + 16 // a word of the bitmap and an entry of the list
+	return f.size()/8 + perRecent*len(f.recent)
+}
+
+// locations returns the positions of h's bits in a Bloom filter of the given size, a multiple of blockBits.
+func locations(h uint128, size uint) (first, second, third uint64) {
+	first = scale(h, size)
+	return first, first ^ (h.lo >> 55), first ^ (h.lo >> 46 % blockBits)
+}
+
+// setBits adds h to a Bloom filter that has no readers yet.
+func setBits(f *bloom.BloomFilter, h uint128) {
+	first, second, third := locations(h, f.Cap())
+	f.BitSet().Set(uint(first)).Set(uint(second)).Set(uint(third))
+}
+
+// scale maps the hashes of one shard evenly onto [0, n) (Lemire, "Fast Random Integer Generation in an Interval",
+// 2019). It preserves their order, so building a filter from a table writes memory sequentially.
+func scale(h uint128, n uint) uint64 {
+	i, _ := bits.Mul64(h.hi<<shardBits, uint64(n))
+	return i
 }

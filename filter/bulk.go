@@ -10,10 +10,6 @@ import (
 // minRun is from how many records on it pays to merge them into their shard together.
 const minRun = 64
 
-// renewRatio is how many records each of those moves to the next Bloom filter, so that a renewal
-// ends well within its headroom.
-const renewRatio = 16
-
 // MergeAll merges records into the set. For each record that changes the set, it calls changed with the merged
 // record, without holding a lock. If many consecutive records belong to one shard, as in the output of Scan, the
 // shard grows once for all of them. MergeAll neither modifies nor retains records.
@@ -22,7 +18,6 @@ func (s *Set) MergeAll(records []rescind.Record, changed func(joined rescind.Rec
 		var inserted []bool
 		if len(run) >= minRun {
 			inserted = s.insertRun(shard, run)
-			s.renew(len(run) * renewRatio)
 		}
 		for i, r := range run {
 			if inserted != nil && inserted[i] {
@@ -52,7 +47,7 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 		}
 	}
 	s.counts.addAll(counted)
-	if v == emptyView && shard > 0 && s.renewal.held.Load() {
+	if v == emptyView && shard > 0 && s.loading.Load() {
 		more = more.atLeast(s.sizeOf(shard - 1)) // a transfer brings one shard after the other, in parts
 	}
 	v = v.withRoom(shard, more)
@@ -66,7 +61,7 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 	s.counts.remove(unused)
 	for i, r := range records {
 		if inserted[i] {
-			s.remember(r.Digest)
+			s.addToFilter(r.Digest)
 		}
 	}
 	w.addAll(s.summing, records, inserted)
@@ -119,8 +114,8 @@ func (s *Set) sizeOf(shard uint64) need {
 // Loaded ends the bulk load that Options.Loading started. It builds the Bloom filter for up to a million records,
 // which takes about ten milliseconds. Later sweeps and changes build the rest. Loaded may be called more than once.
 func (s *Set) Loaded() {
-	s.renewal.held.Store(false)
-	s.renew(1 << 20)
+	s.loading.Store(false)
+	s.buildMissingFilters(1 << 20)
 }
 
 // maxSorted is how many records a Loader gathers: 8 MiB.

@@ -94,7 +94,7 @@ func TestChecksAreExactWhileLoading(t *testing.T) {
 		}
 		s.Loaded()
 	}
-	if rate := falsePositives(s); rate > designRate {
+	if rate := falsePositives(s); rate > maxFalsePositives {
 		t.Errorf("once loaded, its filter says maybe of %v", rate)
 	}
 }
@@ -143,10 +143,10 @@ func TestShardSumsLeaveOutEarlyBuckets(t *testing.T) {
 	}
 }
 
-func TestAuditMendsTheBloomFilter(t *testing.T) {
+func TestAuditRepairsTheBloomFilter(t *testing.T) {
 	s, r := newSet(0), record("gone", 1<<50)
 	s.Merge(r)
-	s.filter.Load().at(r.Digest.Hi)[0] = 0
+	clear(s.filters[r.Digest.Hi>>shardShift].Load().recent)
 	if shard := r.Digest.Hi >> shardShift; s.Audit(shard) || !s.Audit(shard) {
 		t.Error("a lost bit is not found, or not put back")
 	}

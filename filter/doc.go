@@ -8,27 +8,32 @@
 //
 // The identifier is hashed with PMAC over AES-128, keyed with the cluster's secret, so that an attacker who can
 // choose a sub cannot make it collide with another. This takes a few nanoseconds with the AES instructions of amd64
-// and arm64; other processors use the standard library's AES. The hash selects a 32-byte block of a Bloom filter.
-// The filter rules out all but 6 in 1,000 unrevoked identifiers, at the cost of one hash and one cache line. For
-// the rest, an exact hash table decides.
+// and arm64; other processors use the standard library's AES. The hash selects a shard, and one cache line of
+// that shard's Bloom filter, which github.com/bits-and-blooms/bloom/v3 tests. The filter rules out nearly all
+// unrevoked identifiers. For the rest, an exact hash table decides.
 //
-// A token's jti, sid and sub are hashed together, and their cache lines are loaded in parallel. A negative result
-// for its client_id, kid and issuer is cached until the next revocation in one of those scopes.
+// A token's jti, sid and sub are hashed together. A negative result for its client_id, kid and issuer is cached until
+// the next revocation in one of those scopes.
 //
 // # Memory
 //
-// A record takes about 27 bytes, including the Bloom filter and the sums. Its table entry has 20 bytes if it covers
-// tokens regardless of their issue time, as revocations of tokens and sessions do, and 32 bytes otherwise. Tables
-// are at most 7/8 full, and the filter uses 13 bits per record. Neither contains pointers, so the garbage collector
-// does not scan them. Fuller tables would save about 4 bytes a record, but make checks and additions much slower.
+// A record's table entry has 20 bytes if it covers tokens regardless of their issue time, as revocations of tokens
+// and sessions do, and 32 bytes otherwise. Tables are at most 7/8 full, and the Bloom filter has 16 bits for each
+// record that they have capacity for. Neither contains pointers, so the garbage collector does not scan them.
+// docs/performance.md gives the measured memory per record and the time of a check.
 //
 // # How it changes
 //
-// The exact tables are split into 256 shards by the first byte of the digest. A writer inserts concurrently with
-// readers. A shard that is full or holds expired records is rebuilt at the right size and published with an atomic
-// pointer swap, so readers of the old copy are not disturbed. The single Bloom filter is replaced in the same way,
-// but because it is large, each change rebuilds only a part of it ([Set.Add], [Set.Sweep]). There are no tombstones
-// and no pauses, and memory is released as records expire.
+// The set is split into 256 shards by the first byte of the digest. Each shard has its own exact tables and its own
+// Bloom filter. A writer inserts into the tables concurrently with readers. A shard that is full or holds expired
+// records is rebuilt at the right size, together with its filter, and published with atomic pointer swaps, so readers
+// of the old copy are not disturbed. There are no tombstones, a rebuild delays only the writers of one shard, and
+// memory is released as records expire.
+//
+// The library's filter must not be written while it is read, so a published filter never changes. The writer marks a
+// new record in a small atomic bitmap beside the filter, and a check that matches the bitmap goes on to the exact
+// table. When the recent records reach 1/128 of the shard's capacity, the writer publishes a copy of the filter that
+// includes them, with an empty bitmap. The amortized cost of an addition thus does not depend on the size of the set.
 //
 // For anti-entropy, the set maintains sums of its records by expiry bucket and digest prefix; see [Set.SumRange].
 //

@@ -26,7 +26,7 @@ func (p *prf) digest(k rescind.Key) rescind.Digest {
 }
 
 // digest returns the digest of an identifier with hash b, of the issuer with these
-// bits. A Bloom filter does not read the bits that they replace ([selected]).
+// bits. A Bloom filter does not read the bits that they replace ([shardFilter]).
 func (b uint128) digest(scope rescind.Scope, issuer uint32) rescind.Digest {
 	return recordfmt.MakeDigest(scope, b.hi, b.lo).OfIssuer(issuer)
 }

@@ -90,7 +90,7 @@ func (s *Set) revokedByLegacy(t *rescind.Token, held uint64) bool {
 	}
 	hashes := [rescind.ScopeIss]uint128{rescind.ScopeIss - 1: k.self}
 	hash(h.prf, &k.start, &t.ID, int(rescind.ScopeKID), &hashes[0])
-	return s.confirmAny(&legacyIssuer, t, held&s.filter.Load().mayHoldEach(hashes[:]), hashes[:])
+	return s.confirmAny(&legacyIssuer, t, s.mayHoldEach(hashes[:], held), hashes[:])
 }
 
 // noteLegacy turns the second look-up on if r is a legacy record. Writers call it before r becomes visible.

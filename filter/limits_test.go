@@ -10,12 +10,9 @@ import (
 
 // walked is the memory of s, counted anew.
 func walked(s *Set) int {
-	n := s.filter.Load().bytes()
-	if next := s.renewal.next.Load(); next != nil {
-		n += next.bytes()
-	}
+	n := 0
 	for i := range s.views {
-		n += s.views[i].Load().bytes()
+		n += s.views[i].Load().bytes() + s.filters[i].Load().bytes()
 	}
 	return n
 }

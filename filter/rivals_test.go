@@ -13,16 +13,16 @@ import (
 	"github.com/dchest/siphash"
 	"github.com/minio/highwayhash"
 	"golang.org/x/crypto/blake2s"
+
+	"rescind"
 )
 
 // BenchmarkKeyedHashes sets our PMAC beside established keyed hashes that need no assembly of
 // ours. It times what a check of a token does: three identifiers are hashed and looked up in the
 // Bloom filter of a million records. It reports the medians of the ratios to PMAC.
 func BenchmarkKeyedHashes(b *testing.B) {
-	p, f := newPRF([16]byte{}), newBlockedBloom(1_250_000)
-	for i := range f.blocks {
-		f.blocks[i][0] = 1 // so that each page is one of its own
-	}
+	p, s := newPRF([16]byte{}), newSet(0)
+	s.MergeAll(mixed(1_000_000, numShards), func(rescind.Record) {})
 	blockCipher, _ := aes.NewCipher(testKey[:16])
 	gcm, _ := cipher.NewGCM(blockCipher)
 	blake, _ := blake2s.New128(testKey[:])
@@ -58,7 +58,7 @@ func BenchmarkKeyedHashes(b *testing.B) {
 		began := time.Now()
 		for ids := range slices.Chunk(text, 3*size) {
 			hashAll(ids)
-			made += f.mayHoldEach(hashes)
+			made += s.mayHoldEach(hashes, 1<<rescind.ScopeJTI|1<<rescind.ScopeSID|1<<rescind.ScopeSub)
 		}
 		return float64(time.Since(began)) / tokens
 	}

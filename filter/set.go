@@ -26,25 +26,32 @@ type Set struct {
 	summing *prf
 	issuers issuerCache
 
-	filter atomic.Pointer[blockedBloom]    // holds every record of views
-	views  [numShards]atomic.Pointer[view] // what readers see; never nil
+	// Readers load a shard's filter first and its view second. Neither is ever nil. Once a writer has released the
+	// shard's lock, the filter matches every record of the view.
+	filters [numShards]atomic.Pointer[shardFilter]
+	views   [numShards]atomic.Pointer[view]
 
 	_ [64]byte
 
 	counts         recordCounts
 	withdrawn      withdrawn
 	falsePositives atomic.Uint64
+	filterBits     atomic.Int64 // the size of all Bloom filters
+	filterOnes     atomic.Int64 // the number of bits that are set in them
+
+	loading     atomic.Bool   // true from New until Loaded if Options.Loading is set; every filter is then matchAll
+	nextToBuild atomic.Uint64 // the first shard that buildMissingFilters has not visited
 
 	writers [numShards]writer
-	renewal renewal
 	legacy  legacyState
 }
 
-// writer is who may change the view of one shard.
+// writer holds the lock that serializes changes to one shard, and the state that only the lock's holder uses.
 type writer struct {
 	mu sync.Mutex // never held by Revoked
 	tally
-	_ [8]byte // one cache line each
+	recent []uint128 // the digests in the bitmap of the shard's filter, which the next copy of the filter must include
+	_      [48]byte  // keeps writers on separate cache lines
 }
 
 // Options configures a Set.
@@ -69,14 +76,13 @@ func New(o Options) *Set {
 		summing: newPRF([16]byte(o.Key[16:])),
 		counts:  recordCounts{max: o.Max, maxBytes: o.MaxBytes},
 	}
-	first := newBlockedBloom(minFilter)
+	s.loading.Store(o.Loading)
+	first := matchNone
 	if o.Loading {
-		first = newSaturated()
-		s.renewal.held.Store(true)
+		first = matchAll
 	}
-	s.filter.Store(first)
-	s.counts.bytes.Add(int64(first.bytes()))
 	for i := range s.views {
+		s.filters[i].Store(first)
 		s.views[i].Store(emptyView)
 		s.writers[i].tally = newTally()
 	}
@@ -105,7 +111,7 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 		return s.revokedByAny(k, t, held)
 	}
 	h := s.prf.one(&k.start, t.ID)
-	return s.filter.Load().mayHold(h) != 0 && t.ID != "" && s.confirm(k, rescind.ScopeJTI, h, t.IssuedAt)
+	return s.mayHold(h) && t.ID != "" && s.confirm(k, rescind.ScopeJTI, h, t.IssuedAt)
 }
 
 // revokedByAny is Revoked for the scopes in held. It hashes first and reads
@@ -117,7 +123,7 @@ func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
 	if held&cachedScopes != 0 && !k.negatives.holds(t, added) { // compared while the cipher's rounds are under way
 		return s.revokedByAll(k, t, held, added, &hashes)
 	}
-	maybe := held & mayHoldThree(s.filter.Load(), &hashes)
+	maybe := s.mayHoldEach(hashes[:], held)
 	return maybe != 0 && s.confirmAny(k, t, maybe, hashes[:])
 }
 
@@ -126,7 +132,7 @@ func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
 func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64, own *[rescind.ScopeSub]uint128) bool {
 	hashes := [rescind.ScopeIss]uint128{own[0], own[1], own[2], rescind.ScopeIss - 1: k.self}
 	hash(s.prf, &k.start, &t.ClientID, int(rescind.ScopeKID-rescind.ScopeSub), &hashes[rescind.ScopeClientID-1])
-	maybe := s.filter.Load().mayHoldEach(hashes[:])
+	maybe := s.mayHoldEach(hashes[:], held|cachedScopes)
 	if maybe&cachedScopes == 0 {
 		k.negatives.remember(t, added, hashes[0].hi)
 	}
@@ -164,7 +170,7 @@ func (s *Set) confirm(k *knownIssuer, scope rescind.Scope, hash uint128, issuedA
 			return decided.Covers(issuedAt)
 		}
 	}
-	if !ok && s.filter.Load().limit > 0 { // a saturated one can't be wrong
+	if !ok && s.filters[d.Hi>>shardShift].Load() != matchAll {
 		s.falsePositives.Add(1)
 	}
 	return false
@@ -187,25 +193,20 @@ func (s *Set) Lookup(d rescind.Digest) (rescind.Record, bool) {
 // Add merges r into the set. It returns the resulting record for r's digest, and whether the set changed. It
 // returns rescind.ErrFull if the digest is new and the set has reached one of its limits.
 func (s *Set) Add(r rescind.Record) (joined rescind.Record, changed bool, err error) {
-	joined, changed, err = s.join(r, ordinary)
-	s.renew(renewStep)
-	return joined, changed, err
+	return s.join(r, ordinary)
 }
 
 // AddByAdministrator is like Add, but may exceed the limit by a reserve of 1/64 of it, or 1,024 records if that is
 // more. Records for keys, issuers and clients have a separate reserve of the same size, so that an attacker who
 // fills the set can still be stopped.
 func (s *Set) AddByAdministrator(r rescind.Record) (joined rescind.Record, changed bool, err error) {
-	joined, changed, err = s.join(r, administrator)
-	s.renew(renewStep)
-	return joined, changed, err
+	return s.join(r, administrator)
 }
 
 // Merge is like Add, but ignores the limits. Use it for records that another node has already accepted, because
 // rejecting those would lose an acknowledged revocation.
 func (s *Set) Merge(r rescind.Record) (joined rescind.Record, changed bool) {
 	joined, changed, _ = s.join(r, replicated)
-	s.renew(renewStep)
 	return joined, changed
 }
 
@@ -229,7 +230,7 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	w := &s.writers[shard]
 	v := s.views[shard].Load()
 	s.noteLegacy(r)
-	if s.filter.Load().mayHold(uint128{r.Digest.Hi, r.Digest.Lo}) != 0 {
+	if s.mayHold(uint128{r.Digest.Hi, r.Digest.Lo}) {
 		if t, i, ok := v.find(r.Digest); ok {
 			old := t.record(shard, i)
 			joined := old.Join(r)
@@ -253,7 +254,7 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 		v = v.withRoom(shard, need{}.and(r))
 		s.publish(shard, v)
 	}
-	s.remember(r.Digest)
+	s.addToFilter(r.Digest)
 	if cachedScopes>>r.Digest.Scope()&1 != 0 {
 		s.counts.cachedScopeAdds.Add(1) // last: a check that has counted this one finds it
 	}
@@ -261,10 +262,15 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	return r, true, nil
 }
 
-// publish makes v the view of a shard, whose lock the caller holds.
+// publish makes v the view of a shard, and builds a filter that fits v's tables. The caller holds the shard's lock.
 func (s *Set) publish(shard uint64, v *view) {
-	s.counts.bytes.Add(int64(v.bytes() - s.views[shard].Load().bytes()))
+	old := s.views[shard].Load()
+	if v == old {
+		return
+	}
+	s.counts.bytes.Add(int64(v.bytes() - old.bytes()))
 	s.views[shard].Store(v)
+	s.rebuildFilter(shard)
 }
 
 // SetLimits replaces Options.Max and MaxBytes. It drops nothing.
@@ -279,7 +285,7 @@ func (s *Set) SetLimits(records, bytes int) {
 // permanent, so now must not be ahead of the true time. A caller that distrusts its clock passes 0, which deletes
 // only withdrawn records.
 func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
-	defer s.renew(max(renewStep, s.Len()/(numShards/4))) // done in a quarter of a round
+	defer s.buildMissingFilters(1 + s.Len()/(numShards/4)) // finishes within a quarter of a round
 	s.sweepLegacy(now)
 	shard := turn % numShards
 	w := &s.writers[shard]

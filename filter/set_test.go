@@ -160,8 +160,7 @@ func checkSums(t *rapid.T, s *Set, model map[rescind.Digest]rescind.Record) {
 var everything = recordfmt.Range{To: recordfmt.End}
 
 // TestNoFalseNegative checks tokens that have been revoked while one goroutine
-// adds and another sweeps at full speed, all in one shard. With the lock taken
-// out of Sweep it fails five times out of six (tried on 2026-11-25).
+// adds and another sweeps at full speed, all in one shard.
 func TestNoFalseNegative(t *testing.T) {
 	const n = 8_000
 	s := newSet(0)
@@ -289,13 +288,8 @@ func TestDigestSeparatesItsInputs(t *testing.T) {
 	}
 }
 
-// TestFlood grows a set 200 times over and lets nearly all of it lapse. All
-// the while what has been added is found, the filter is as rarely wrong as it
-// is made for, and in the end memory is back.
-//
-// It fails if a record that is added during a renewal goes into only one of
-// the two filters, and if the new one takes over before it holds all (tried on
-// 2026-11-23).
+// TestFlood grows a set to 200,000 records and lets nearly all of them expire. Throughout, every added record is found
+// and false positives stay rare. In the end the memory is released.
 func TestFlood(t *testing.T) {
 	s := newSet(0)
 	const n = 200_000
@@ -312,8 +306,8 @@ func TestFlood(t *testing.T) {
 			t.Fatalf("%d is not found when it has just been added", i)
 		}
 		if i%9973 == 0 {
-			if rate := falsePositives(s); rate > 2*designRate {
-				t.Errorf("%d records: false-positive rate %.4f, made for %.4f", i, rate, designRate)
+			if rate := falsePositives(s); rate > maxFalsePositives {
+				t.Errorf("%d records: false-positive rate %.4f, want at most %.4f", i, rate, maxFalsePositives)
 			}
 		}
 	}
@@ -338,34 +332,30 @@ func TestFlood(t *testing.T) {
 	for i := range n {
 		s.Revoked(token(n + i))
 	}
-	if counted := float64(s.Stats().FalsePositives) / n; counted == 0 || counted > 2*designRate {
-		t.Errorf("counted %.4f false positives per check, made for %.4f", counted, designRate)
+	if counted := float64(s.Stats().FalsePositives) / n; counted == 0 || counted > maxFalsePositives {
+		t.Errorf("counted %.4f false positives per check, want at most %.4f", counted, maxFalsePositives)
 	}
-	if rate := falsePositives(s); rate > 2*designRate {
-		t.Errorf("after the sweep: false-positive rate %.4f, made for %.4f", rate, designRate)
+	if rate := falsePositives(s); rate > maxFalsePositives {
+		t.Errorf("after the sweep: false-positive rate %.4f, want at most %.4f", rate, maxFalsePositives)
 	}
 }
 
-// TestChosenDigests: somebody who knows the key chooses digests that share no
-// bit of the filter and so set more of them than chance would. It grows by its
-// measured fill, before it holds what it was made for.
+// TestChosenDigests adds digests that share no bit of the filter, as an attacker who knows the key could. They set
+// more bits than random digests, but the filter grows with their number, so its fill stays bounded.
 func TestChosenDigests(t *testing.T) {
 	s := newSet(0)
-	f := s.filter.Load()
-	for hi := uint64(1); s.filter.Load() == f; hi += 1 << 40 {
-		lo := hi * 0x9e3779b97f4a7c15
-		if b := *f.at(hi); b.setAlone(lo) < blockWords {
+	random := rand.New(rand.NewPCG(1, 2))
+	for s.Len() < 5000 {
+		d := recordfmt.MakeDigest(rescind.ScopeJTI, random.Uint64()>>shardBits, random.Uint64())
+		settled := &s.filters[0].Load().settled
+		first, second, third := locations(uint128{d.Hi, d.Lo}, settled.Cap())
+		if set := settled.BitSet(); set.Test(uint(first)) || set.Test(uint(second)) || set.Test(uint(third)) {
 			continue
 		}
-		if f.fill() > maxFill+0.02 {
-			t.Fatalf("%.2f of the bits are set, and the filter goes on", f.fill())
+		s.Merge(rescind.Record{Digest: d, IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50})
+		if fill := s.Stats().Fill; fill > float64(probes)/bitsPerRecord {
+			t.Fatalf("%.3f of the bits are set with %d records", fill, s.Len())
 		}
-		s.Merge(rescind.Record{
-			Digest: recordfmt.MakeDigest(rescind.ScopeJTI, hi, lo), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50,
-		})
-	}
-	if held := f.added.Load(); held >= int64(f.limit) {
-		t.Errorf("the filter was replaced at %d records, when it was full anyway", held)
 	}
 }
 
@@ -389,13 +379,17 @@ func TestCrowdedDigests(t *testing.T) {
 	}
 }
 
-// falsePositives returns the share of absent identifiers of which the filter
-// says "maybe".
+// maxFalsePositives bounds the share of absent identifiers that the filters match, recent records included.
+const maxFalsePositives = 0.012
+
+// falsePositives returns the share of absent identifiers that the filters match.
 func falsePositives(s *Set) float64 {
 	const n = 20_000
-	positives, absent := uint64(0), testPRF.one(&testPRF.start, "absent")
+	positives, absent := 0, testPRF.one(&testPRF.start, "absent")
 	for i := range n {
-		positives += s.filter.Load().mayHold(testPRF.one(&absent, fmt.Sprint(i)))
+		if s.mayHold(testPRF.one(&absent, fmt.Sprint(i))) {
+			positives++
+		}
 	}
 	return float64(positives) / n
 }

@@ -168,24 +168,6 @@ func (t *table) all(shard uint64) iter.Seq[rescind.Record] {
 	}
 }
 
-// addTo adds the records to a filter that has no readers yet. Only the writer may call it.
-// Blocks are in the order of digests, so a shard shares only its first and last with others.
-func (t *table) addTo(shard uint64, f *blockedBloom) {
-	first, last := f.at(shard<<shardShift), f.at((shard+1)<<shardShift-1)
-	var fresh int64
-	for _, k := range t.keys {
-		switch b := f.at(shard<<shardShift | k.high>>shardBits); {
-		case k.low == 0:
-		case b == first || b == last:
-			fresh += b.set(k.low)
-		default:
-			fresh += b.setAlone(k.low)
-		}
-	}
-	f.added.Add(int64(t.used))
-	f.ones.Add(fresh)
-}
-
 // takes reports whether there is room for n more records, wherever the first one goes.
 func (t *table) takes(n int) bool {
 	return n == 0 || t.used+n <= t.limit && t.keys[len(t.keys)-1].low == 0

@@ -127,6 +127,9 @@ func (n need) atLeast(m need) need { return need{max(n.narrow, m.narrow), max(n.
 // withRoom returns a view of the same records with room for more. A table that has room already
 // is shared with v, into which nothing may be inserted any more.
 func (v *view) withRoom(shard uint64, more need) *view {
+	if v.narrow.takes(more.narrow) && v.wide.takes(more.wide) {
+		return v
+	}
 	next := *v
 	if !v.narrow.takes(more.narrow) {
 		next.narrow = v.narrow.grown(shard, more.narrow, newNarrow)

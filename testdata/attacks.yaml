@@ -424,7 +424,7 @@ attacks:
     outcome: the recipes don't count that as a failure, or ask nodes that are out when all are
     tests: [TestProxies, TestNodeThatCannotKnow]
   - attack: a Bloom filter filled with chosen identifiers
-    outcome: digests are keyed, and a filter that fills up is replaced
+    outcome: digests are keyed, and the filter grows with the number of records
     tests: [TestChosenDigests, TestDigestSeparatesItsInputs]
   - attack: a flood of revocations
     outcome: refused at the limit; none is evicted
