@@ -4,24 +4,31 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
+	"sync"
 	"time"
 
 	"rescind"
 	"rescind/follow"
 	"rescind/follow/stream"
+	"rescind/internal/replica"
 	"rescind/internal/telemetry"
 )
 
-// link holds the node's connection to its parent, or its search for a parent. A single goroutine owns it.
+// link holds the node's connection to its parent, or its search for a parent.
+//
+// Each event is handled under a lock by the goroutine that sees it. A revocation therefore takes effect on the
+// goroutine that reads it from the connection, without waiting for another goroutine to be scheduled.
 type link struct {
 	*Node
-	child  *follow.Child
 	dialer *stream.Dialer
-	conn   *stream.Conn // nil: none
 
-	dialed   chan dialed
-	received chan received
-	surveyed chan surveyed
+	mu    sync.Mutex // guards the fields below; see handle
+	child *follow.Child
+	conn  *stream.Conn // nil: none
+
+	timer   *time.Timer   // fires at timerAt, when the child or a background retry may have work
+	timerAt time.Duration // on the steady clock; 0 if the timer is not set
 
 	statedLifetime time.Duration // the members' maximum token lifetime; 0 until a parent has stated it
 	conflicts      conflicts
@@ -30,112 +37,123 @@ type link struct {
 	troubles int   // consecutive failures since the node last had a parent
 }
 
-// dialed is the result of an attempt to connect to a parent.
-type dialed struct {
-	conn *stream.Conn
-	err  error
-}
-
-// received is a batch of frames from one connection. err is set if the connection has ended.
-type received struct {
-	conn   *stream.Conn
-	frames []follow.Frame
-	err    error
-}
-
 func newLink(n *Node, d *stream.Dialer, cfg follow.ChildConfig) *link {
-	l := &link{
-		Node:     n,
-		child:    follow.NewChild(cfg),
-		dialer:   d,
-		dialed:   make(chan dialed),
-		received: make(chan received),
-		surveyed: make(chan surveyed),
-	}
+	l := &link{Node: n, dialer: d, child: follow.NewChild(cfg), timer: time.NewTimer(0)}
 	l.child.SetParents(d.Parents())
 	return l
 }
 
-// run follows one parent after the other until ctx ends.
+// run handles the timer and the callers' requests until ctx ends, and then closes the connection.
 func (l *link) run(ctx context.Context) {
-	tick := time.NewTimer(0)
-	defer tick.Stop()
-	defer l.disconnect()
-	l.child.Tick(l.now())
 	for {
-		l.work(ctx)
-		l.publish()
-		at := l.now().Steady
-		tick.Reset(max(min(l.child.Next(), l.writes.next(at))-at, 0))
 		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			l.child.Tick(l.now())
-		case d := <-l.dialed:
-			l.connect(ctx, d)
-		case r := <-l.received:
-			l.take(ctx, r)
-		case s := <-l.surveyed:
-			l.consider(ctx, s)
+		case <-l.timer.C:
+			l.handle(ctx, func(now follow.Now) {
+				l.timerAt = 0
+				l.child.Tick(now)
+			})
 		case <-l.writes.wake:
-			if l.writes.draining() {
-				l.child.Hurry(l.now())
-			}
-		}
-	}
-}
-
-func (l *link) connect(ctx context.Context, d dialed) {
-	l.child.SetParents(l.dialer.Parents())
-	if d.err != nil {
-		l.failed(d.err)
-		l.child.Lost(l.now())
-		return
-	}
-	l.conn = d.conn
-	l.running.Go(func() { l.read(ctx, d.conn) })
-	l.child.Connected(l.now())
-}
-
-// read passes the frames from c to the link's goroutine until the connection or ctx ends.
-func (l *link) read(ctx context.Context, c *stream.Conn) {
-	for {
-		r := received{conn: c}
-		for r.err == nil && (r.frames == nil || c.Buffered()) {
-			var f follow.Frame
-			if f, r.err = c.Receive(); r.err == nil {
-				r.frames = append(r.frames, f)
-			}
-		}
-		select {
-		case l.received <- r:
+			l.handle(ctx, func(now follow.Now) {
+				if l.writes.draining() {
+					l.child.Hurry(now)
+				}
+			})
 		case <-ctx.Done():
-			return
-		}
-		if r.err != nil {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.timer.Stop()
+			l.disconnect()
 			return
 		}
 	}
 }
 
-// take handles a batch of frames. It discards them once their connection has been abandoned.
-func (l *link) take(ctx context.Context, r received) {
-	for _, f := range r.frames {
-		if r.conn != l.conn {
+// handle calls event under the lock, carries out the work that results, and publishes the new state. Once ctx has
+// ended, it does nothing and returns false.
+func (l *link) handle(ctx context.Context, event func(now follow.Now)) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ctx.Err() != nil {
+		return false
+	}
+	now := l.now()
+	event(now)
+	l.work(ctx, now)
+	l.publish()
+	l.setTimer(now.Steady)
+	return true
+}
+
+// setTimer makes the timer fire earlier if work is due before l.timerAt. It never makes the timer fire later: an early
+// Tick is harmless, and resetting the timer for every frame is not free.
+func (l *link) setTimer(now time.Duration) {
+	if due := min(l.child.Next(), l.writes.next(now)); l.timerAt == 0 || due < l.timerAt {
+		l.timerAt = due
+		l.timer.Reset(due - replica.SteadyClock())
+	}
+}
+
+// dial connects to the next parent.
+func (l *link) dial(ctx context.Context) {
+	c, err := l.dialer.Dial(ctx)
+	handled := l.handle(ctx, func(now follow.Now) {
+		if err == nil {
+			l.connect(ctx, now, c)
+			return
+		}
+		l.child.SetParents(l.dialer.Parents())
+		l.failed(err)
+		l.child.Lost(now)
+	})
+	if !handled && err == nil {
+		c.Close()
+	}
+}
+
+// connect makes c the connection to the parent.
+func (l *link) connect(ctx context.Context, now follow.Now, c *stream.Conn) {
+	l.child.SetParents(l.dialer.Parents())
+	l.conn = c
+	l.running.Go(func() { l.read(ctx, c) })
+	l.child.Connected(now)
+}
+
+// read handles the frames from c until the connection or ctx ends. Frames that arrive together are one event.
+func (l *link) read(ctx context.Context, c *stream.Conn) {
+	var frames []follow.Frame
+	for {
+		var err error
+		for err == nil && (len(frames) == 0 || c.Buffered()) {
+			var f follow.Frame
+			if f, err = c.Receive(); err == nil {
+				frames = append(frames, f)
+			}
+		}
+		if !l.handle(ctx, func(now follow.Now) { l.take(ctx, now, c, frames, err) }) || err != nil {
+			return
+		}
+		frames = slices.Delete(frames, 0, len(frames))
+	}
+}
+
+// take handles frames that c has delivered, followed by the error that ended c, if any. It discards both once c has
+// been abandoned.
+func (l *link) take(ctx context.Context, now follow.Now, c *stream.Conn, frames []follow.Frame, ended error) {
+	for _, f := range frames {
+		if c != l.conn {
 			return
 		}
 		if receipt, ok := f.(*follow.Receipt); ok {
-			l.writes.answered(receipt, l.now().Steady)
+			l.writes.answered(receipt, now.Steady)
 			continue
 		}
-		_ = l.child.Step(l.now(), f) // on an error, the next Ready asks to hang up
-		l.work(ctx)
+		_ = l.child.Step(now, f) // on an error, the next Ready asks to hang up
+		l.work(ctx, now)
 	}
-	if r.err != nil && r.conn == l.conn {
-		l.failed(r.err)
+	if ended != nil && c == l.conn {
+		l.failed(ended)
 		l.disconnect()
-		l.child.Lost(l.now())
+		l.child.Lost(now)
 	}
 }
 
@@ -164,7 +182,7 @@ func (l *link) disconnect() {
 
 // work carries out the child's pending actions in the order that package follow requires, and sends queued requests
 // to the parent.
-func (l *link) work(ctx context.Context) {
+func (l *link) work(ctx context.Context, now follow.Now) {
 	r := l.child.Ready()
 	if r.Refused != nil {
 		l.refuse(r.Refused)
@@ -194,22 +212,13 @@ func (l *link) work(ctx context.Context) {
 		l.disconnect()
 	}
 	if r.Dial {
-		l.running.Go(func() {
-			c, err := l.dialer.Dial(ctx)
-			select {
-			case l.dialed <- dialed{c, err}:
-			case <-ctx.Done():
-				if c != nil {
-					c.Close()
-				}
-			}
-		})
+		l.running.Go(func() { l.dial(ctx) })
 	}
-	if parent := l.conn; r.Survey != nil {
-		l.running.Go(func() { l.survey(ctx, r.Survey, parent) })
+	if order, parent := r.Survey, l.conn; order != nil {
+		l.running.Go(func() { l.survey(ctx, order, parent) })
 	}
 	if l.child.MayWrite() {
-		r.Send = append(r.Send, l.writes.due(l.now())...)
+		r.Send = append(r.Send, l.writes.due(now)...)
 	}
 	if l.conn == nil || len(r.Send) == 0 {
 		return

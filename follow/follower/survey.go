@@ -7,44 +7,31 @@ import (
 	"rescind/follow/stream"
 )
 
-// surveyed is one answer to a survey, or the survey's end.
-type surveyed struct {
-	stream.Answer              // zero at the end
-	during        *stream.Conn // the connection to the parent when the survey began
-	unanswered    bool         // see follow.Child.Surveyed
-}
-
-// survey asks the other parents how stale they are. It ends within two seconds, or with ctx.
+// survey asks the other parents how stale they are. It ends within two seconds, or with ctx. during is the connection
+// to the current parent; the answers are discarded once it has been abandoned.
 func (l *link) survey(ctx context.Context, order *follow.Survey, during *stream.Conn) {
-	deliver := func(s surveyed) {
-		select {
-		case l.surveyed <- s:
-		case <-ctx.Done():
-			if s.Conn != nil {
-				s.Conn.Close()
-			}
-		}
-	}
 	unanswered := l.dialer.Survey(ctx, order, during, func(a stream.Answer) {
-		deliver(surveyed{Answer: a, during: during})
+		moved := false
+		l.handle(ctx, func(now follow.Now) {
+			if moved = during == l.conn && l.child.Offered(now, a.Offer); moved {
+				l.moveTo(ctx, now, a)
+			}
+		})
+		if !moved {
+			a.Conn.Close()
+		}
 	})
-	deliver(surveyed{during: during, unanswered: unanswered})
+	l.handle(ctx, func(now follow.Now) {
+		if during == l.conn {
+			l.child.Surveyed(now, unanswered)
+		}
+	})
 }
 
-// consider handles one answer to a survey, or the survey's end. It moves to the answering parent if the child
-// prefers that parent.
-func (l *link) consider(ctx context.Context, s surveyed) {
-	current := s.during == l.conn
-	switch {
-	case s.Offer == nil && current:
-		l.child.Surveyed(l.now(), s.unanswered)
-	case s.Offer == nil:
-	case current && l.child.Offered(l.now(), s.Offer):
-		stale, _ := l.child.Parent()
-		l.cfg.Logger.Info("leaving a stale parent", "node", l.cfg.Name, "from", stale, "to", s.Offer.Name)
-		l.disconnect()
-		l.connect(ctx, dialed{conn: s.Conn})
-	default:
-		s.Conn.Close()
-	}
+// moveTo leaves the current parent for the one that gave the answer a.
+func (l *link) moveTo(ctx context.Context, now follow.Now, a stream.Answer) {
+	stale, _ := l.child.Parent()
+	l.cfg.Logger.Info("leaving a stale parent", "node", l.cfg.Name, "from", stale, "to", a.Offer.Name)
+	l.disconnect()
+	l.connect(ctx, now, a.Conn)
 }
