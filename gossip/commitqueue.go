@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// gather is how long records from peers wait before they are committed. Several records then share one fsync,
-	// and the disk does not compete for the processor with messages that are still arriving. The wait puts no record
-	// at risk: it only delays the acknowledgement.
+	// gather is the longest that records from peers wait before they are committed. Several records then share one
+	// fsync, and the disk does not compete for the processor with messages that are still arriving. The wait puts no
+	// record at risk: it only delays the acknowledgement.
 	gather = time.Millisecond
 
 	// persistView is the longest that changed metadata, such as a watermark, waits to share a commit with records. After
@@ -45,6 +45,10 @@ type commitQueue struct {
 	inFlight  *Commit
 	startedAt time.Duration
 
+	// peersWait is true if a peer's client usually waits for this node to store that peer's records. Those records are
+	// then delayed only until gather has passed since the previous commit started, so an idle disk starts at once.
+	peersWait bool
+
 	// gatherUntil is the time until which the next commit is delayed to collect more records. It is 0 if no commit is
 	// being delayed.
 	gatherUntil time.Duration
@@ -61,6 +65,9 @@ type commitQueue struct {
 func newCommitQueue(complete bool) *commitQueue {
 	return &commitQueue{complete: complete, completeStored: complete}
 }
+
+// expectWaitingPeers tells the queue that revocations at other members usually wait for this node's commits.
+func (q *commitQueue) expectWaitingPeers() { q.peersWait = true }
 
 // add queues records for the next commit.
 func (q *commitQueue) add(records []rescind.Record) { q.records = append(q.records, records...) }
@@ -119,9 +126,13 @@ func (q *commitQueue) delay(now time.Duration, ownSeq uint64, isJoining bool) bo
 		return false
 	}
 	if q.gatherUntil == 0 {
-		q.gatherUntil = now + gather
-		if isJoining && len(q.records) >= largePage {
+		switch {
+		case isJoining && len(q.records) >= largePage:
 			q.gatherUntil = now + transferGather
+		case q.peersWait:
+			q.gatherUntil = q.startedAt + gather
+		default:
+			q.gatherUntil = now + gather
 		}
 	}
 	if now >= q.gatherUntil {

@@ -46,6 +46,25 @@ func TestCommitQueueDefersMetadata(t *testing.T) {
 	}
 }
 
+func TestFixedMembersCommitPeersRecordsAtOnceOnAnIdleDisk(t *testing.T) {
+	q := staticMember(nil).core.commits
+	q.start(machineTime, &Commit{})
+	q.finish(false)
+	q.add(blankRecords(1))
+	if !q.delay(machineTime+gather/2, 0, false) || q.due() != machineTime+gather {
+		t.Errorf("right after a commit, the next is due at %v", q.due()-machineTime)
+	}
+	if q.delay(machineTime+gather, 0, false) {
+		t.Error("the commit is delayed beyond the time when it was due")
+	}
+	q.start(machineTime+gather, &Commit{})
+	q.finish(false)
+	q.add(blankRecords(1))
+	if q.delay(machineTime+time.Second, 0, false) || q.due() != 0 {
+		t.Error("a record waits although the disk has been idle")
+	}
+}
+
 // Records from peers wait until Ready.Due, so that several share an fsync. A record of this node starts a commit at
 // once, and that commit includes the waiting records.
 func TestOthersRecordsGather(t *testing.T) {

@@ -73,6 +73,7 @@ func newStaticMembership(c *Core) *staticMembership {
 	s.state.onChange = s.tally.invalidate
 	s.state.configure(m.Names)
 	c.previous = s.rollback.storedWatermark()
+	c.commits.expectWaitingPeers() // With a fixed member list, a revocation waits for a majority by default.
 	return s
 }
 
