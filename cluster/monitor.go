@@ -269,10 +269,9 @@ func (m *monitor) fillStatus(s *Status, delays map[gossip.Origin]rescind.Histogr
 // gaps maps each peer from which this node is missing records (a gap) to the time at which the gap was first seen.
 type gaps map[gossip.Origin]time.Duration
 
-// update measures how long records from each peer stay missing. It notes when this node falls behind a peer, and adds
-// the elapsed time to the histogram ended once this node has caught up. If the peer is removed first, no sample is
-// taken.
-func (g gaps) update(now time.Duration, members []gossip.Member, ended *telemetry.Histogram) {
+// update measures how long records from each peer stay missing. It notes when this node falls behind a peer. Once this
+// node has caught up, it adds the elapsed time to gapLengths. If the peer is removed first, no sample is taken.
+func (g gaps) update(now time.Duration, members []gossip.Member, gapLengths *telemetry.Histogram) {
 	if len(g) > 0 {
 		listed := make(map[gossip.Origin]bool, len(members))
 		for _, m := range members {
@@ -290,7 +289,7 @@ func (g gaps) update(now time.Duration, members []gossip.Member, ended *telemetr
 		case m.Behind > 0 && !open:
 			g[m.Origin] = now
 		case m.Behind == 0 && open:
-			ended.Observe(now - since)
+			gapLengths.Observe(now - since)
 			delete(g, m.Origin)
 		}
 	}

@@ -125,10 +125,10 @@ func (t *tally) holdsAll(vector []VectorEntry) bool {
 	return true
 }
 
-// voteOf returns a vote in which p confirms all values up to upTo. r is the member configuration that p had when it
-// voted, and knows looks up the incarnation that p has reported for a member.
-func voteOf(p *peer, r *MemberConfig, knows func(string) Incarnation, upTo uint64) quorum.Vote {
-	return quorum.Vote{Name: p.name, Is: Incarnation{Number: r.Number, Origin: p.origin}, Knows: knows, UpTo: upTo}
+// voteOf returns the vote of peer p, which confirms every time or sequence number up to upTo. r is the member
+// configuration that p had when it voted. The function lookUp returns the incarnation that p has reported for a member.
+func voteOf(p *peer, r *MemberConfig, lookUp func(string) Incarnation, upTo uint64) quorum.Vote {
+	return quorum.Vote{Name: p.name, Is: Incarnation{Number: r.Number, Origin: p.origin}, Knows: lookUp, UpTo: upTo}
 }
 
 // computeBound returns this node's staleness bound. That is the latest time T for which two conditions hold. First,
