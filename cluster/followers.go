@@ -119,15 +119,20 @@ func (f *followerFeed) append(records ...rescind.Record) {
 	}
 }
 
-// publish tells the followers up to which sequence number the feed holds each member's records. Only the loop calls it.
-func (f *followerFeed) publish(core *gossip.Core, v *view) {
-	if !f.enabled() || !v.synced {
-		return
+// describe tells the followers the cluster's identity and limits. Only the loop calls it.
+func (f *followerFeed) describe(v *view) {
+	if f.enabled() && v.synced {
+		f.feed.Describe(f.describeCluster(v))
 	}
-	f.feed.Describe(f.describeCluster(v))
-	// Records from the shared log arrive in no particular order, so followers cannot resume from a position.
-	resumable := core.Gapless() && !f.state.traits.sharedStorage
-	f.feed.Publish(core.Held(), resumable)
+}
+
+// publish tells the followers up to which sequence number the feed holds each member's records. held and gapless are
+// the results of the core's methods Held and Gapless. Only the loop calls it.
+func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *view) {
+	if f.enabled() && v.synced {
+		// Records from the shared log arrive in no particular order, so followers cannot resume from a position.
+		f.feed.Publish(held, gapless && !f.state.traits.sharedStorage)
+	}
 }
 
 // describeCluster returns the cluster's identity and limits, which followers adopt.

@@ -22,6 +22,10 @@ const (
 	// maxPerTurn limits how many messages or proposals the loop takes before it handles other events.
 	maxPerTurn = 256
 
+	// publishWithin is the longest that the published view lags behind an event. Waking an idle process for a tick
+	// costs about as much processor time as a revocation does. Under steady load, the next event comes first.
+	publishWithin = 4 * gossip.TickWithin
+
 	// limitsEvery is how often the loop asks the transports for their message size limits.
 	limitsEvery = 250 * time.Millisecond
 )
@@ -57,6 +61,8 @@ type loop struct {
 	lastTick    time.Duration // The time of the last tick.
 	lastLimits  time.Duration // The last time at which the core was given the message size limits.
 	batch       []proposal    // New records to pass to the core. It is empty between loop iterations.
+
+	proposed []rescind.Record // Records that the core has taken, and that processReady has not yet given to the feed.
 }
 
 // command is a function that another goroutine wants the loop to run on the core.
@@ -193,6 +199,9 @@ func (l *loop) handleEvents(ctx context.Context) error {
 func (l *loop) tick() error {
 	now := steady()
 	if next := l.lastTick + gossip.TickWithin; l.lastTick != 0 && now < next {
+		if l.life.isReady() {
+			next = max(next, min(l.core.Next(), l.lastTick+publishWithin))
+		}
 		l.tickTimer.Reset(next - now)
 		return nil
 	}
@@ -313,7 +322,7 @@ func (l *loop) proposeBatch() {
 		records[i] = p.record
 		l.counters.accepted[p.record.Digest.Scope()].Add(1)
 	}
-	l.feed.append(records...)
+	l.proposed = append(l.proposed, records...)
 	last := l.core.Propose(records)
 	for i, p := range l.batch {
 		l.writer.acks.Enter(p.waiter, last-uint64(len(records)-1-i))
@@ -345,7 +354,6 @@ func (l *loop) processReady() {
 	r := l.core.Ready(now)
 	r.Send = slices.DeleteFunc(r.Send, l.sendIfSnapshotRequest)
 	l.records.mergeAll(r.Apply)
-	l.feed.append(r.Apply...)
 	l.records.mergeRepairs(r.Heal, l.feed)
 	for _, a := range r.Acks {
 		l.writer.acks.Acked(a, l.monitor.propagation)
@@ -356,6 +364,7 @@ func (l *loop) processReady() {
 	for _, out := range r.Send {
 		l.network.send(out)
 	}
+	l.announce(r.Apply)
 	if r.Commit != nil {
 		// If only one caller of Revoke is waiting, yield so that the transports send before the disk write starts. Sending
 		// takes microseconds, while the write occupies this processor for longer. If several callers are waiting, the write
@@ -369,6 +378,18 @@ func (l *loop) processReady() {
 		l.commitTimer.Reset(r.Due - now)
 	}
 	l.readers.submit(l.core, r)
+}
+
+// announce gives the followers' feed this node's new records and those received from peers. It publishes the new stream
+// positions without waiting for the next tick, so that a follower usually gets records and positions in one write.
+func (l *loop) announce(received []rescind.Record) {
+	if len(l.proposed)+len(received) == 0 {
+		return
+	}
+	l.feed.append(l.proposed...)
+	l.feed.append(received...)
+	l.proposed = l.proposed[:0]
+	l.publisher.publishPositions(l.core, l.state.latest())
 }
 
 // sendIfSnapshotRequest sends the message out immediately if it requests the next chunk of a snapshot, and reports

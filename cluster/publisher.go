@@ -59,13 +59,13 @@ func (p *publisher) publish(core *gossip.Core) *view {
 	v.clockOff = clockOff
 	v.reasons = append(reasons, p.monitor.warnings(core, v, skew)...)
 
-	p.versions.Publish(core.Held())
 	if ready && !p.life.isReady() {
 		// set.Loaded builds the Bloom filter, which takes milliseconds. Call it before publishing v, so that there is
 		// no delay between publishing v and marking the node ready.
 		p.set.Loaded()
 	}
-	p.feed.publish(core, v)
+	p.feed.describe(v)
+	p.publishPositions(core, v)
 	previous := p.state.publish(v)
 	if previous != nil && (previous.metPeer != v.metPeer || previous.counted != v.counted) {
 		p.acks.Again() // Waiting calls of Revoke may now be confirmable, so check them again.
@@ -75,6 +75,14 @@ func (p *publisher) publish(core *gossip.Core) *view {
 		p.log.Info("ready", "revocations", p.set.Len())
 	}
 	return v
+}
+
+// publishPositions tells the callers of WaitFor and the followers up to which sequence number this node holds each
+// member's records. Those records must already be in the set and in the followers' feed.
+func (p *publisher) publishPositions(core *gossip.Core, v *view) {
+	held := core.Held()
+	p.versions.Publish(held)
+	p.feed.publish(held, core.Gapless(), v)
 }
 
 // trackEchoes returns the last time at which a peer is known to have received this node's heartbeat. Only the peer's

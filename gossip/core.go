@@ -13,7 +13,8 @@ const (
 	// HeartbeatEvery is the interval between a node's heartbeats.
 	HeartbeatEvery = 250 * time.Millisecond
 
-	// TickWithin is how soon the caller must call Tick after any other input to a Core.
+	// TickWithin is the interval between ticks while a Core is waiting for something; see [Core.Next]. The caller
+	// should also call Tick about this soon after any other input. A later Tick is safe, and only delays progress.
 	TickWithin = 5 * time.Millisecond
 
 	// aliveWithin is how long a peer counts as reachable after its last heartbeat.
