@@ -66,6 +66,7 @@ func (s scenario) busyUntil(l load, within time.Duration, done func() bool) {
 
 // In a busy cluster, a starting node becomes ready, and still finds the records that its snapshot omitted.
 func TestReadyWhileOthersWrite(t *testing.T) {
+	t.Parallel()
 	for _, l := range loads {
 		t.Run(l.String(), func(t *testing.T) {
 			s := behindAfterRestart(t)
@@ -83,6 +84,7 @@ func TestReadyWhileOthersWrite(t *testing.T) {
 }
 
 func TestHealedWhileOthersWrite(t *testing.T) {
+	t.Parallel()
 	for _, l := range loads {
 		t.Run(l.String(), func(t *testing.T) {
 			s := newScenario(t, 3)
@@ -97,6 +99,7 @@ func TestHealedWhileOthersWrite(t *testing.T) {
 
 // During this snapshot transfer, each stream grows by more than the repair logs hold, and some batches are lost.
 func TestTransferOutlastsTheLogs(t *testing.T) {
+	t.Parallel()
 	s, l := behindAfterRestart(t), load{perSecond: 20_000, latency: 40 * time.Millisecond}
 	s.busyUntil(l, time.Minute, func() bool { return s.next > 140_000 })
 	s.scanPart, s.latency = 2048, l.latency
@@ -122,6 +125,7 @@ func TestTransferOutlastsTheLogs(t *testing.T) {
 
 // Records that arrive during a repair must not need another repair, however slow the reply is.
 func TestRepairEndsWhileOthersWrite(t *testing.T) {
+	t.Parallel()
 	for _, l := range append(loads, load{perSecond: 2_000, latency: 300 * time.Millisecond}) {
 		t.Run(l.String(), func(t *testing.T) {
 			s := newScenario(t, 3)
@@ -141,6 +145,7 @@ func TestRepairEndsWhileOthersWrite(t *testing.T) {
 
 // If a member never lets an anti-entropy pass advance, a starting node tries another member.
 func TestReadyBesideAMemberThatCutsEveryRound(t *testing.T) {
+	t.Parallel()
 	for cutter := range 2 {
 		s := behindAfterRestart(t)
 		s.alter = func(from int, b gossip.Body) {
@@ -155,6 +160,7 @@ func TestReadyBesideAMemberThatCutsEveryRound(t *testing.T) {
 
 // An anti-entropy round ends even if the peer keeps replying forever.
 func TestRoundEndsWhateverIsAnswered(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 2)
 	s.run(3 * time.Second) // Let the initial rounds finish.
 	var first *gossip.Compare
@@ -182,6 +188,7 @@ func TestRoundEndsWhateverIsAnswered(t *testing.T) {
 // verify a snapshot. They must not keep a starting node from a member that can, even if another member truncates
 // every round.
 func TestReadyBehindCutLinks(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		nodes, cutter int
 		unreachable   []int
@@ -221,6 +228,7 @@ func TestReadyBehindCutLinks(t *testing.T) {
 // An anti-entropy pass restarts when the peer reports that it has caught up. A peer that reports this repeatedly
 // and never replies must not be asked forever.
 func TestReadyBesideAMemberThatKeepsCatchingUp(t *testing.T) {
+	t.Parallel()
 	s := behindAfterRestart(t)
 	s.scanPart, s.latency = 20, 40*time.Millisecond
 	rogue := s.nodes[1]

@@ -8,6 +8,7 @@ import (
 // A node whose clock is ten minutes ahead or behind becomes ready only after the clock is corrected, and then holds
 // everything. The other nodes keep working, and no record is dropped early or resurrected.
 func TestClockTenMinutesOff(t *testing.T) {
+	t.Parallel()
 	for _, off := range []time.Duration{10 * time.Minute, -10 * time.Minute, 24 * time.Hour, -24 * time.Hour} {
 		s := newScenario(t, 3)
 		s.writes(0, 20)
@@ -37,6 +38,7 @@ func TestClockTenMinutesOff(t *testing.T) {
 // A node whose clock jumps by a day drops nothing, and anti-entropy does not keep exchanging records that only some
 // nodes consider expired.
 func TestClockJumpsWhileRunning(t *testing.T) {
+	t.Parallel()
 	for _, jump := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
 		s := newScenario(t, 3)
 		for i := range 3 {
@@ -59,6 +61,7 @@ func TestClockJumpsWhileRunning(t *testing.T) {
 // All clocks jump together and are corrected after a minute, while nodes restart. No record is lost in memory or on
 // disk.
 func TestClocksJumpTogether(t *testing.T) {
+	t.Parallel()
 	for _, jump := range []time.Duration{2 * time.Hour, 24 * time.Hour, 3 * 366 * 24 * time.Hour, -24 * time.Hour} {
 		s := newScenario(t, 3)
 		for i := range 3 {
@@ -92,6 +95,7 @@ func TestClocksJumpTogether(t *testing.T) {
 
 // If all clocks stay ahead, the nodes eventually accept that time and release the memory of expired records.
 func TestClocksThatStayAheadAreBelieved(t *testing.T) {
+	t.Parallel()
 	s := scenario{
 		New(1, Options{Nodes: 3, Commit: 4 * time.Millisecond, ForgetAfter: 5 * time.Second, Believe: 5 * time.Second}), t,
 	}

@@ -31,6 +31,7 @@ func (s scenario) identities() (all []string) {
 // Two clusters that were bootstrapped separately merge when they meet, and each member reports this once.
 // Restarting all members changes nothing.
 func TestClustersMeet(t *testing.T) {
+	t.Parallel()
 	s := apart(t, 2, 15*time.Second)
 	s.writes(0, 3)
 	s.writes(3, 3)
@@ -69,6 +70,7 @@ func TestClustersMeet(t *testing.T) {
 // When several clusters meet at once, they agree on one identity, and each member reports the merges at a limited
 // rate.
 func TestManyClustersMeet(t *testing.T) {
+	t.Parallel()
 	s := apart(t, 4, 15*time.Second)
 	one := slices.Min(s.identities())
 	clear(s.cut)
@@ -89,6 +91,7 @@ func TestManyClustersMeet(t *testing.T) {
 
 // Halves of a cluster that are partitioned during their first seconds form one cluster, and report no merge.
 func TestSplitAtTheStart(t *testing.T) {
+	t.Parallel()
 	s := apart(t, 2, 5*time.Second)
 	clear(s.cut)
 	s.run(20 * time.Second)

@@ -8,16 +8,20 @@ import (
 	"rescind/internal/recordfmt"
 )
 
+// commonRecords is how many records two compared sets share. .ci/nightly passes -sim.large.
+func commonRecords() int {
+	if *large {
+		return 1_000_000
+	}
+	return 100_000
+}
+
 // compareSets gives two nodes many common records plus the given ones, runs anti-entropy until they agree, and
 // returns the bytes that it sent.
 func compareSets(t *testing.T, first, second []rescind.Record) (bytes int) {
 	t.Helper()
-	n := 1_000_000
-	if testing.Short() {
-		n = 100_000
-	}
 	s := newScenario(t, 2)
-	for i := range n {
+	for i := range commonRecords() {
 		r := rescind.Record{
 			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()),
 			IssuedBefore: rescind.Ever,
@@ -53,12 +57,14 @@ func extra(i uint64, hi uint64) rescind.Record {
 }
 
 func TestComparisonOfEqualSetsIsCheap(t *testing.T) {
+	t.Parallel()
 	if bytes := compareSets(t, nil, nil); bytes > 300 {
 		t.Errorf("%d bytes for at most two rounds", bytes)
 	}
 }
 
 func TestComparisonFindsOneDifference(t *testing.T) {
+	t.Parallel()
 	bytes := compareSets(t, []rescind.Record{extra(1, 1<<63)}, nil)
 	t.Logf("%d bytes", bytes)
 	if bytes > 16<<10 {
@@ -68,6 +74,7 @@ func TestComparisonFindsOneDifference(t *testing.T) {
 
 // Anti-entropy finds 100 differing records with neighbouring digests.
 func TestComparisonFindsNeighbours(t *testing.T) {
+	t.Parallel()
 	var first, second []rescind.Record
 	for i := range uint64(50) {
 		first = append(first, extra(i, 1<<63+i))
@@ -82,6 +89,7 @@ func TestComparisonFindsNeighbours(t *testing.T) {
 
 // If two nodes hold the same revocation with different times, both end up with the merged record.
 func TestComparisonFindsTwoAnswers(t *testing.T) {
+	t.Parallel()
 	older, newer := extra(1, 1<<63), extra(1, 1<<63)
 	older.IssuedBefore, newer.IssuedBefore = dawn, dawn+1
 	older.ExpiresAt += 5000

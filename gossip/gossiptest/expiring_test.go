@@ -27,6 +27,7 @@ func behindAfterRestart(t *testing.T) scenario {
 // A node sweeps nothing before it is ready, so it holds records that its peers have swept. That difference cannot
 // be repaired, and must not keep the node from becoming ready.
 func TestReadyWhileRecordsExpire(t *testing.T) {
+	t.Parallel()
 	s := behindAfterRestart(t)
 	for range 40_000 {
 		r := rescind.Record{
@@ -52,6 +53,7 @@ func TestReadyWhileRecordsExpire(t *testing.T) {
 // A ready node excludes records that expire soon from anti-entropy, so it must find them all before it becomes
 // ready.
 func TestExpiringRecordsAreHealedFirst(t *testing.T) {
+	t.Parallel()
 	s := behindAfterRestart(t)
 	var missed []rescind.Record
 	s.lose = func(b gossip.Body) bool { // Simulate a snapshot that omits these records.
@@ -82,6 +84,7 @@ func TestExpiringRecordsAreHealedFirst(t *testing.T) {
 // The requester decides the size of a snapshot page. Earlier timeouts of the source's own requests must not turn a
 // transfer into thousands of round trips.
 func TestDonorSendsWhatIsAskedFor(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 2)
 	s.scanPart, s.lasting = 16384, true
 	s.lose = func(b gossip.Body) bool { _, is := b.(*gossip.Compare); return is }

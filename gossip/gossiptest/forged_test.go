@@ -12,6 +12,7 @@ import (
 // Forged records with the next sequence numbers of a member's stream are merged, but do not occupy those numbers.
 // The member's real records still arrive without anti-entropy, and only nodes that hold them acknowledge them.
 func TestForgedNumbers(t *testing.T) {
+	t.Parallel()
 	for i, lie := range lies {
 		if !strings.Contains(lie.name, "records") {
 			continue
@@ -35,6 +36,7 @@ func TestForgedNumbers(t *testing.T) {
 
 // Only the source of a snapshot transfer can complete it.
 func TestForgedTransfer(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.down(1)
 	s.wipe(1)

@@ -138,6 +138,7 @@ var bodies = []gossip.Body{
 
 // Handling a message terminates whatever numbers it contains, and so do the scans of the set that it triggers.
 func TestEveryMessageIsDoneWith(t *testing.T) {
+	t.Parallel()
 	taken := map[string]int{}
 	for seed := range uint64(40) {
 		rng, v := rand.New(rand.NewPCG(seed, 9)), newVictim()
@@ -173,6 +174,7 @@ func encoded(m gossip.Message) (wire []byte) {
 
 // A Compare for the last buckets must not make the scan loop forever while it holds a lock on the set.
 func TestCompareOfTheLastBuckets(t *testing.T) {
+	t.Parallel()
 	part := func(from, to recordfmt.Bound) gossip.Message {
 		p := recordfmt.Part{Range: recordfmt.Range{From: from, To: to}, Sum: recordfmt.Sum{Hi: 1, Lo: 2, Count: 3}}
 		return gossip.Message{From: 1, Epoch: 1, Body: &gossip.Compare{Round: 1, Parts: []gossip.Part{{Part: p}}}}

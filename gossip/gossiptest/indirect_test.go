@@ -7,6 +7,7 @@ import (
 
 // If only the link between two members is down, both still state a bound, using the heartbeats that a third relays.
 func TestThroughAThird(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.run(2 * time.Second)
 	s.cut[[2]int{0, 2}], s.cut[[2]int{2, 0}] = never, never
@@ -33,6 +34,7 @@ func TestThroughAThird(t *testing.T) {
 // Two empty nodes do not make each other ready while either of them hears a third node that has data, even if that
 // node cannot hear them.
 func TestNewcomersThatAreNotHeard(t *testing.T) {
+	t.Parallel()
 	for _, both := range []bool{true, false} {
 		s := newScenario(t, 3)
 		s.down(1)

@@ -26,6 +26,7 @@ func (s scenario) quorum(i int) gossip.Quorum {
 
 // No witness gives the name of a live member to a second process, and all members report the conflict.
 func TestNameOfALiveMember(t *testing.T) {
+	t.Parallel()
 	for name, happen := range map[string]func(s scenario){
 		"the witnesses start again, and hear the namesake first": func(s scenario) {
 			s.namesake()
@@ -90,6 +91,7 @@ func (s scenario) allWell() {
 // A second process with a member's name must not accept a loss. It would then need only one witness, and each side
 // of a partition could have a majority.
 func TestNamesakeAcceptsNoLoss(t *testing.T) {
+	t.Parallel()
 	for _, hearsHolder := range []bool{true, false} {
 		s := founded(t, 3)
 		if !hearsHolder {
@@ -113,6 +115,7 @@ func TestNamesakeAcceptsNoLoss(t *testing.T) {
 }
 
 func TestFolderReplacedBeforeTheFounding(t *testing.T) {
+	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.down(2)
 	s.run(time.Second)
@@ -131,6 +134,7 @@ func TestFolderReplacedBeforeTheFounding(t *testing.T) {
 // the original member any more, because the second process may have become a voter and acknowledged records with
 // the third member. Both must report this, because the cluster cannot survive the loss of the third member.
 func TestNamesakeThatWasNoted(t *testing.T) {
+	t.Parallel()
 	noted := func(t *testing.T) scenario {
 		s := founded(t, 3)
 		x := s.namesake()

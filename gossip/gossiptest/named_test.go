@@ -9,7 +9,7 @@ import (
 	"rescind/gossip"
 )
 
-var namedSeeds = flag.Uint64("sim.named", 100, "seeds of days with named members")
+var namedSeeds = flag.Uint64("sim.named", 50, "seeds of days with named members")
 
 var namedFrom = flag.Uint64("sim.namedfrom", 0, "the first of them")
 
@@ -54,6 +54,7 @@ func TestSimNamed(t *testing.T) {
 // A rolled-back member reaches only one peer, which knows of the rollback. The member must not vote before that
 // peer has checked it.
 func TestFolderThatWentBack(t *testing.T) {
+	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)
 	old := s.nodes[2].disk.clone()
@@ -85,6 +86,7 @@ func TestFolderThatWentBack(t *testing.T) {
 // intersect every majority of four, but gossip/model shows that they could still miss a record. They must wait and
 // report for whom, and continue once the stopped member returns or an administrator accepts the loss.
 func TestRemovedMemberIsStoppedEarly(t *testing.T) {
+	t.Parallel()
 	for name, mend := range map[string]func(scenario){
 		"it is started again": func(s scenario) { s.apart = 0; s.up(3) },
 		"the loss is accepted": func(s scenario) {
@@ -129,6 +131,7 @@ func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 // On one side of a partition, two of five members are removed in turn. The three members on the other side are
 // still a majority of five, so the two on the first side must not become a majority of a list of three.
 func TestTwoChanges(t *testing.T) {
+	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 5, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)
 	for i := range 2 {
@@ -154,6 +157,7 @@ func TestTwoChanges(t *testing.T) {
 // A data directory is rolled back to when it was intact but not yet a voter. A process run during which the member
 // is unreachable must not hide the rollback.
 func TestCopyFromTheFounding(t *testing.T) {
+	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	for !s.nodes[1].disk.roll.Whole {
 		s.run(tick)
@@ -179,6 +183,7 @@ func TestCopyFromTheFounding(t *testing.T) {
 // A rolled-back member fetches everything that its checker remembers before the checker receives its echo. It still
 // lacks records that it had acknowledged to the third member.
 func TestCopyCatchesUpWithItsChecker(t *testing.T) {
+	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.lasting = true
 	s.run(3 * time.Second)

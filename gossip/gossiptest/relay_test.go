@@ -30,6 +30,7 @@ func (s scenario) copies() float64 {
 
 // Overload causes delay. If delay made members send more, the overload would reinforce itself.
 func TestDelayIsNotAmplified(t *testing.T) {
+	t.Parallel()
 	for _, latency := range []time.Duration{0, 20, 80, 120, 300, 1000} {
 		latency *= time.Millisecond
 		t.Run(latency.String(), func(t *testing.T) {
@@ -59,6 +60,7 @@ func (s scenario) bridge(until time.Duration) {
 
 // Relaying keeps the staleness bounds small for as long as the links are down.
 func TestDetoursLast(t *testing.T) {
+	t.Parallel()
 	bridge := func(s scenario) { s.bridge(never) }
 	pair := func(s scenario) { s.cut[[2]int{1, 2}], s.cut[[2]int{2, 1}] = never, never }
 	trickle := func(s scenario) {
@@ -102,6 +104,7 @@ func TestDetoursLast(t *testing.T) {
 
 // Overload also causes loss, which must not increase traffic either.
 func TestLossIsNotAmplified(t *testing.T) {
+	t.Parallel()
 	s := staggered(t, Options{Nodes: 20, Loss: 0.3}, 0)
 	if copies := s.copies(); copies > 0.1 {
 		t.Errorf("%.2f copies for each heartbeat", copies)
@@ -110,6 +113,7 @@ func TestLossIsNotAmplified(t *testing.T) {
 
 // A busy relay forwards a joining node's first heartbeat before other heartbeats.
 func TestNewcomerBehindABusyThird(t *testing.T) {
+	t.Parallel()
 	const newcomer = 20
 	s := scenario{New(1, Options{Nodes: newcomer + 1}), t}
 	s.down(newcomer)
@@ -125,6 +129,7 @@ func TestNewcomerBehindABusyThird(t *testing.T) {
 
 // Every reply arrives after its timeout, when the node has already asked another source.
 func TestTransferFromSlowDonors(t *testing.T) {
+	t.Parallel()
 	const newcomer = 5
 	s := scenario{New(1, Options{Nodes: newcomer + 1}), t}
 	s.down(newcomer)

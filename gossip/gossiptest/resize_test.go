@@ -61,6 +61,7 @@ func (s scenario) confirms(i int) {
 }
 
 func TestListGrowsAndShrinksWhileMembersRun(t *testing.T) {
+	t.Parallel()
 	s := newResizing(t, 1, 9)
 	for _, size := range []int{3, 9, 5, 3, 6} { // the last step brings removed members back with their old disks
 		running := make([]int, min(size, len(s.setting())))
@@ -80,6 +81,7 @@ func TestListGrowsAndShrinksWhileMembersRun(t *testing.T) {
 
 // A longer list needs a larger majority. Members must not begin a step that takes their majority away.
 func TestListDoesNotGrowBeyondItsMajority(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		from, to, absent int
 		running          []int
@@ -100,6 +102,7 @@ func TestListDoesNotGrowBeyondItsMajority(t *testing.T) {
 }
 
 func TestFirstMemberRestartsWhileItsListGrows(t *testing.T) {
+	t.Parallel()
 	s := newResizing(t, 1, 3)
 	s.setSize(3, 0)
 	for s.nodes[0].disk.roll.Before == nil {
@@ -115,6 +118,7 @@ func TestFirstMemberRestartsWhileItsListGrows(t *testing.T) {
 // The first member may not know yet that the other two have formed a majority without it. It then cannot be the only
 // witness of a replaced disk.
 func TestFirstMemberAloneWitnessesNoReplacedDisk(t *testing.T) {
+	t.Parallel()
 	s := newResizing(t, 1, 3)
 	s.setSize(3, 0)
 	for roll := &s.nodes[0].disk.roll; len(roll.Known) < 3; {
@@ -130,6 +134,7 @@ func TestFirstMemberAloneWitnessesNoReplacedDisk(t *testing.T) {
 
 // A copy from before the growth has a list of one, which is a majority without any peer.
 func TestOldCopyOfTheFirstMemberRejoins(t *testing.T) {
+	t.Parallel()
 	s := newResizing(t, 1, 3)
 	old := s.nodes[0].disk.clone()
 	s.setSize(3, 0)
@@ -151,6 +156,7 @@ func TestOldCopyOfTheFirstMemberRejoins(t *testing.T) {
 
 // Added nodes start before the members have loaded the setting, and the members ignore them until then.
 func TestAddedNodesBootstrapNoSecondCluster(t *testing.T) {
+	t.Parallel()
 	s := newResizing(t, 1, 3)
 	s.setSize(3)
 	s.run(time.Second)
@@ -166,6 +172,7 @@ func TestAddedNodesBootstrapNoSecondCluster(t *testing.T) {
 }
 
 func TestOneMembersSettingChangesNoList(t *testing.T) {
+	t.Parallel()
 	s := newResizing(t, 5, 5)
 	s.setSize(3, 0)
 	s.run(5 * time.Second)

@@ -7,6 +7,7 @@ import (
 
 // TestClockIsConfirmedAcrossRestarts restarts all members together, more often than a trial of the clock takes.
 func TestClockIsConfirmedAcrossRestarts(t *testing.T) {
+	t.Parallel()
 	for _, named := range []bool{false, true} {
 		options := Options{Nodes: 3, Named: named, Commit: 4 * time.Millisecond, Believe: 10 * time.Second}
 		s := scenario{New(1, options), t}

@@ -11,6 +11,7 @@ import (
 // No single false message about a member stops a node, removes a member or changes a staleness bound. A member that
 // starts at that moment becomes ready, and acknowledgements stay truthful.
 func TestOneRogueMessage(t *testing.T) {
+	t.Parallel()
 	for i, lie := range lies {
 		t.Run(strings.ReplaceAll(lie.name, " ", "_"), func(t *testing.T) {
 			s := newScenario(t, 5)
@@ -70,6 +71,7 @@ func countsAt(now time.Duration, n, at *node) bool {
 // Two starting nodes become ready even if each first receives a false epoch for the other. They must not each wait
 // for the other's echo.
 func TestFalseEpochsOfTwo(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 2)
 	s.run(2 * time.Second)
 	s.writes(0, 5)

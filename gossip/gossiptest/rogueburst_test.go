@@ -28,6 +28,7 @@ func rollOf(list uint64, known gossip.Incarnation, names ...string) *gossip.Memb
 
 // A single message that claims a list of named members keeps no node from becoming ready.
 func TestRogueNamesMembers(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.writes(0, 5)
 	s.run(2 * time.Second)
@@ -47,6 +48,7 @@ func TestRogueNamesMembers(t *testing.T) {
 
 // A lone node that serves from its own disk stays ready after a rogue's message.
 func TestRogueMeetsALoneNode(t *testing.T) {
+	t.Parallel()
 	for name, say := range map[string]func(s scenario) gossip.Message{
 		"no room":   func(s scenario) gossip.Message { return s.forged(s.nodes[0], 5, &gossip.Full{Limit: 1}) },
 		"heartbeat": func(s scenario) gossip.Message { return s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "rogue"}) },
@@ -74,6 +76,7 @@ func TestRogueMeetsALoneNode(t *testing.T) {
 
 // A member can leave normally after a rogue has sent a record far ahead in its stream.
 func TestRogueRecordsFarAhead(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 4)
 	s.writes(2, 5)
 	s.run(2 * time.Second)
@@ -98,6 +101,7 @@ func TestRogueRecordsFarAhead(t *testing.T) {
 
 // A forged reply that records are gone does not make a node wait for records that do not exist.
 func TestRogueSaysGone(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.run(2 * time.Second)
 	s.tell(
@@ -117,6 +121,7 @@ func TestRogueSaysGone(t *testing.T) {
 
 // A single message changes neither the list of members nor the voters.
 func TestRogueAmongNamed(t *testing.T) {
+	t.Parallel()
 	for name, say := range map[string]func(s scenario) *gossip.MemberConfig{
 		"a later list": func(s scenario) *gossip.MemberConfig { return rollOf(huge, gossip.Incarnation{}, "rogue") },
 		"a later self": func(s scenario) *gossip.MemberConfig {
@@ -145,6 +150,7 @@ func TestRogueAmongNamed(t *testing.T) {
 
 // A rogue that uses the names of a majority cannot convince a member that it was replaced.
 func TestRogueReplacesNobody(t *testing.T) {
+	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)
 	for i, name := range []string{"n1", "n2"} {
@@ -163,6 +169,7 @@ func TestRogueReplacesNobody(t *testing.T) {
 
 // A member is a voter again after a restart, even if a rogue used its name while it was down.
 func TestRogueUnderANameThatIsDown(t *testing.T) {
+	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)
 	s.down(1)
@@ -180,6 +187,7 @@ func TestRogueUnderANameThatIsDown(t *testing.T) {
 
 // Origins that a rogue invents under a member's name are forgotten as quickly as in an open cluster.
 func TestInventedFoldersOfNamed(t *testing.T) {
+	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	for i := range 3 { // Stagger their heartbeats.
 		s.run(time.Second + 80*time.Millisecond)
@@ -211,6 +219,7 @@ func TestInventedFoldersOfNamed(t *testing.T) {
 // A single false message that is signed with a real member's key stops no other member and changes no list. The
 // member is then replaced with an empty data directory.
 func TestCompromisedMemberOnce(t *testing.T) {
+	t.Parallel()
 	names := []string{"n0", "n1", "n2"}
 	for name, roll := range map[string]*gossip.MemberConfig{
 		"a later list":              rollOf(huge, gossip.Incarnation{}, "n1"),

@@ -81,6 +81,7 @@ func (s scenario) known(i int) bool {
 
 // Two empty nodes that start together are not ready until they hold the records of an existing member.
 func TestNewcomersDoNotVouchForEachOther(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.down(1)
 	s.down(2)
@@ -98,6 +99,7 @@ func TestNewcomersDoNotVouchForEachOther(t *testing.T) {
 }
 
 func TestColdStart(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.writes(0, 5)
 	s.run(time.Second)
@@ -112,6 +114,7 @@ func TestColdStart(t *testing.T) {
 
 // The records of a member that is gone permanently reach a node that was down or partitioned the whole time.
 func TestForgottenMember(t *testing.T) {
+	t.Parallel()
 	for _, partition := range []bool{false, true} {
 		s := newScenario(t, 3)
 		s.writes(0, 3)
@@ -144,6 +147,7 @@ func TestForgottenMember(t *testing.T) {
 
 // A restarted node that remembers a dead member does not make the others list that member again.
 func TestRestartRevivesNobody(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 4)
 	s.writes(3, 2)
 	s.run(2 * time.Second)
@@ -166,6 +170,7 @@ func TestRestartRevivesNobody(t *testing.T) {
 // A node that restarts from an old copy of its disk is not ready until it holds everything that it had
 // acknowledged.
 func TestRolledBackFolder(t *testing.T) {
+	t.Parallel()
 	for _, away := range []time.Duration{
 		0, 50 * time.Millisecond, 100 * time.Millisecond, 150 * time.Millisecond, 200 * time.Millisecond,
 		250 * time.Millisecond,
@@ -193,6 +198,7 @@ func TestRolledBackFolder(t *testing.T) {
 
 // A departed member still counts until the others hold all records that it acknowledged.
 func TestLeaverWithAGap(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.run(time.Second)
 	s.cut[[2]int{0, 1}] = s.now + 300*time.Millisecond
@@ -213,6 +219,7 @@ func TestLeaverWithAGap(t *testing.T) {
 
 // A snapshot transfer completes after every source has timed out once and the current source has died.
 func TestTransferLeavesADeadDonor(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.down(2)
 	s.wipe(2)
@@ -237,6 +244,7 @@ func TestTransferLeavesADeadDonor(t *testing.T) {
 // If every restart creates a new data directory, heartbeats stay bounded, acknowledged positions are remembered
 // (W2), and no node requests snapshots repeatedly.
 func TestManyForgottenMembers(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 40)
 	for i := range 38 {
 		s.writes(i, 1)
@@ -278,6 +286,7 @@ func TestManyForgottenMembers(t *testing.T) {
 
 // Records that a partitioned node acknowledged before it crashed reach the others when it returns much later.
 func TestAcknowledgedAndDeadBeforeSending(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.run(time.Second)
 	for i := 1; i < 3; i++ {
@@ -303,6 +312,7 @@ func TestAcknowledgedAndDeadBeforeSending(t *testing.T) {
 
 // If a node's last batch is lost, its heartbeats reveal the gap.
 func TestLastMessageBeforeSilence(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.run(time.Second)
 	for i := 1; i < 3; i++ {
@@ -317,6 +327,7 @@ func TestLastMessageBeforeSilence(t *testing.T) {
 
 // Heartbeats that arrive a minute late, or twice, do not lower a staleness bound.
 func TestHeartbeatsHeldBack(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.run(time.Second)
 	held := map[time.Duration][]delivery{}
@@ -345,6 +356,7 @@ func TestHeartbeatsHeldBack(t *testing.T) {
 
 // A node that was paused for ten seconds reports that staleness until it has caught up.
 func TestPausedNode(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.run(2 * time.Second)
 	paused := s.nodes[1]
@@ -366,6 +378,7 @@ func TestPausedNode(t *testing.T) {
 // A node that learns indirectly of a departure counts the departed member until it holds all of that member's
 // records, even if the reporting peer lacks some.
 func TestLeaverWithAGapByHearsay(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	s.run(time.Second)
 	for i := 1; i < 3; i++ {
@@ -390,6 +403,7 @@ func TestLeaverWithAGapByHearsay(t *testing.T) {
 
 // Nodes that start simultaneously become ready even if each cannot reach one of the others.
 func TestColdStartOfAPartialMesh(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 4)
 	s.writes(0, 5)
 	s.run(2 * time.Second)
@@ -409,6 +423,7 @@ func TestColdStartOfAPartialMesh(t *testing.T) {
 
 // A record that a snapshot omitted is present by the time the node is ready.
 func TestTransferIsVerified(t *testing.T) {
+	t.Parallel()
 	// The number of records determines which side of the anti-entropy round lists them.
 	for _, writes := range []int{10, 30, 100, 300, 1000} {
 		s := newScenario(t, 2)
@@ -432,6 +447,7 @@ func TestTransferIsVerified(t *testing.T) {
 // A node whose clock stepped back by a day keeps its records, but does not resurrect them on nodes that have
 // dropped them.
 func TestClockSteppedBackBringsNothingBack(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3)
 	for range 300 {
 		s.write(s.nodes[0])

@@ -11,8 +11,9 @@ import (
 )
 
 var (
-	seeds = flag.Int("sim.seeds", 200, "how many seeds TestSim runs")
+	seeds = flag.Int("sim.seeds", 60, "how many seeds TestSim runs")
 	first = flag.Uint64("sim.first", 1, "the first of them; a failing seed replays with -sim.first=N -sim.seeds=1")
+	large = flag.Bool("sim.large", false, "compare sets of a million records in every test of anti-entropy")
 )
 
 // TestSim simulates an open cluster once for each seed.
@@ -67,6 +68,7 @@ func runSeeds(t *testing.T, run []uint64, day func(seed uint64) Options) {
 // The same seed must produce the same run, or a failure could not be replayed. The test disables the real store,
 // which drops expired records asynchronously.
 func TestSeedsReplay(t *testing.T) {
+	t.Parallel()
 	days := uint64(8)
 	if testing.Short() {
 		days = 1

@@ -7,6 +7,7 @@ import (
 
 // Over either transport, every revocation reaches every node despite loss, and within milliseconds without loss.
 func TestSpread(t *testing.T) {
+	t.Parallel()
 	for name, s := range map[string]Spread{
 		"memberlist": {Gossip: true, Network: LAN(0)},
 		"NATS":       {NATS: true, Network: LAN(0)},

@@ -239,7 +239,7 @@ func (s *Sim) upTo(most time.Duration) time.Duration {
 
 // persist writes n's commit to its disk.
 func (s *Sim) persist(n *node) {
-	if s.rng.IntN(50) == 0 {
+	if s.rng.IntN(50) == 0 && s.opt.Rollback > 0 { // Only a rollback reads the copy, which is costly to make.
 		n.old = n.disk.clone()
 		if n.folder != nil {
 			n.copyFolder()

@@ -36,6 +36,7 @@ func mustKeep(t *testing.T, fs vfs.FS, b Batch, acknowledged bool) {
 // TestTableFailsAtEveryStep breaks the disk at each write of a table's commit in turn, and then
 // restarts, with and without a loss of power.
 func TestTableFailsAtEveryStep(t *testing.T) {
+	t.Parallel()
 	b := part()
 	for step, done := int64(0), false; !done; step++ {
 		if testing.Short() {
@@ -66,6 +67,7 @@ func TestTableFailsAtEveryStep(t *testing.T) {
 
 // TestTableJoins: a table takes nothing from what was stored, its size is counted, and it needs no hard links.
 func TestTableJoins(t *testing.T) {
+	t.Parallel()
 	for _, withoutLinks := range []bool{false, true} {
 		disk := newFaulty(vfs.NewMem(), syscall.EPERM, on("", errorfs.OpLink))
 		disk.broken.Store(withoutLinks)
@@ -84,6 +86,7 @@ func TestTableJoins(t *testing.T) {
 }
 
 func TestKeyOrder(t *testing.T) {
+	t.Parallel()
 	var s sorter
 	for _, buckets := range []int{1, 300, 100_000} {
 		records := scattered(minSorted, buckets)
@@ -106,6 +109,7 @@ func TestKeyOrder(t *testing.T) {
 // TestCompactionsArePostponed: none runs while a new folder is filled, and they begin when it is
 // complete, when records are dropped, or when too many tables wait.
 func TestCompactionsArePostponed(t *testing.T) {
+	t.Parallel()
 	for _, how := range []string{"complete", "drop", "too many"} {
 		s := open(t, vfs.NewMem())
 		addTable := func() {

@@ -9,6 +9,7 @@ import (
 
 // TestTrialsAcrossADowngrade lets an older version, which knows no trials, store the clock in between.
 func TestTrialsAcrossADowngrade(t *testing.T) {
+	t.Parallel()
 	s, err := Open(t.TempDir(), Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 // TestPowerLoss takes the power again and again. All that was not synced is
 // lost, or half of it, or none; what Commit had returned nil for is there.
 func TestPowerLoss(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(30) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
@@ -50,6 +51,7 @@ func TestPowerLoss(t *testing.T) {
 // TestPowerLossAmidCommits takes the power while eight goroutines commit. What
 // was acknowledged before is there; each batch is there as a whole or not at all.
 func TestPowerLossAmidCommits(t *testing.T) {
+	t.Parallel()
 	const writers, perBatch = 8, 5
 	for seed := range uint64(10) {
 		rng := rand.New(rand.NewPCG(seed, 2))
@@ -106,6 +108,7 @@ func TestPowerLossAmidCommits(t *testing.T) {
 // TestCommitsOfOneDigestJoin lets commits overtake one another: the join of all
 // is what stays, in memory and after a crash.
 func TestCommitsOfOneDigestJoin(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	var done sync.WaitGroup
@@ -142,6 +145,7 @@ func TestCommitsOfOneDigestJoin(t *testing.T) {
 }
 
 func TestWatermarksAreKeptAndForgotten(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	commit(t, s, Batch{Watermarks: []Watermark{{1, Position{2, 3}}, {4, Position{5, 9}}, {8, Position{1, 1}}}})

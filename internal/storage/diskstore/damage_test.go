@@ -115,8 +115,9 @@ func written(name string, data []byte) int {
 // TestFlippedBitIsFoundOrHarmless flips one bit of each byte, in tables of each
 // fifth, by itself. Either the folder is refused as damaged, or not a record is
 // missing; but for the last commit, in the few bytes of it that share no sector
-// with the rest.
+// with the rest. Without -damage.all, which .ci/nightly passes, it takes every third of those bytes.
 func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
+	t.Parallel()
 	want, crashed, closed := used(t)
 	for state, files := range map[string]folder{"crashed": crashed, "closed": closed} {
 		for name, good := range files {
@@ -130,8 +131,11 @@ func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
 				if isTable(name) {
 					step = 5
 				}
-				if testing.Short() {
+				switch {
+				case testing.Short():
 					step *= 16
+				case !*allDamage:
+					step *= 3
 				}
 				end := written(name, good)
 				for at := 0; at < min(len(good), end+2*logForm.header); at += step {
@@ -160,6 +164,7 @@ func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
 // TestTornLog cuts the log at every length, and leaves zeros in the sectors after
 // every one. What is lost is an end: the records that stay are those before.
 func TestTornLog(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	const n = 12
@@ -179,7 +184,8 @@ func TestTornLog(t *testing.T) {
 			if tail != nil && length%sector != 0 {
 				continue
 			}
-			s, err := Open("data", Options{Logger: quiet, FS: files.disk(t, name, append(good[:length:length], tail...))})
+			torn := files.disk(t, name, append(good[:length:length], tail...))
+			s, err := Open("data", Options{Logger: quiet, FS: torn, MemTable: smallMemTable})
 			if err != nil {
 				t.Fatalf("cut at %d of %d with %d zeros: %v", length, len(good), len(tail), err)
 			}
@@ -206,6 +212,7 @@ func TestTornLog(t *testing.T) {
 
 // TestLongLog has more than one block and a chunk across their border.
 func TestLongLog(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	want := set{}
@@ -238,6 +245,7 @@ func TestLongLog(t *testing.T) {
 }
 
 func TestMissingFiles(t *testing.T) {
+	t.Parallel()
 	_, crashed, closed := used(t)
 	for state, files := range map[string]folder{"crashed": crashed, "closed": closed} {
 		for name := range files {
@@ -258,6 +266,7 @@ func TestMissingFiles(t *testing.T) {
 // TestTornFirstOpen: a crash at any point of the very first Open leaves a folder
 // that opens.
 func TestTornFirstOpen(t *testing.T) {
+	t.Parallel()
 	for after := range 200 {
 		mem := vfs.NewCrashableMem()
 		// Pebble deletes what it no longer needs from a goroutine of its own.
@@ -306,6 +315,7 @@ func (h hook) OpenDir(name string) (vfs.File, error) {
 }
 
 func TestDamagedEntries(t *testing.T) {
+	t.Parallel()
 	for name, e := range map[string]struct{ key, value []byte }{
 		"record in another bucket": {recordKey(record(1, far)), recordValue(record(1, far*2))},
 		"record without a digest":  {recordKey(rescind.Record{ExpiresAt: far}), recordValue(record(1, far))},

@@ -20,6 +20,7 @@ import (
 // disk. The store waits and goes on, wherever it was about to open one, and loses
 // nothing. It used to stop for ever, and the node with it.
 func TestTooManyFilesPass(t *testing.T) {
+	t.Parallel()
 	for name, fail := range map[string]func(errorfs.Op) bool{
 		"a log":   on(".log", errorfs.OpCreate, errorfs.OpReuseForWrite),
 		"a table": on(".sst", errorfs.OpCreate),
@@ -89,6 +90,7 @@ func (f renamesFirst) ReuseForWrite(from, to string, category vfs.DiskWriteCateg
 
 // TestTooManyFilesEndWithTheStore: who closes does not wait for a descriptor.
 func TestTooManyFilesEndWithTheStore(t *testing.T) {
+	t.Parallel()
 	disk := newFaulty(vfs.NewCrashableMem(), syscall.EMFILE, on(".sst", errorfs.OpCreate))
 	s, err := Open("data", Options{Logger: quiet, FS: disk})
 	if err != nil {

@@ -39,6 +39,7 @@ func spent(t testing.TB, dir string) (blocks, bytes uint64) {
 // TestDiskIsSpentOnRecords: an operator sizes a volume by its records. Of an empty
 // store nearly nothing is taken, and what Stats tells is what is taken.
 func TestDiskIsSpentOnRecords(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	const block = 4096
 	check := func(s *Store, when string, most uint64) {
@@ -72,6 +73,7 @@ func TestDiskIsSpentOnRecords(t *testing.T) {
 
 // TestLogIsFilledAhead: small commits seldom change the size of the log, and large ones pay for no zeros.
 func TestLogIsFilledAhead(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	commit(t, s, Batch{Records: scattered(2000, 1)})
@@ -102,6 +104,7 @@ func newestLog(t *testing.T, fs *vfs.MemFS) (name string, data []byte) {
 // TestDiskIsGivenBack: logs that are no longer needed go, also after a time of many
 // writes, when Pebble would keep several of full length.
 func TestDiskIsGivenBack(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	s, err := Open(dir, Options{Logger: quiet, MemTable: 256 << 10})
 	if err != nil {
@@ -143,6 +146,7 @@ var kinds = map[string]errorfs.OpKind{
 // refused, and the others are there after a restart. On the operating system's file
 // system, too, whose errors have other names than those of one in memory.
 func TestNoFailingOperationEndsTheProcess(t *testing.T) {
+	t.Parallel()
 	for name, kind := range kinds {
 		for _, file := range []string{".log", ".sst", "MANIFEST", ""} {
 			for _, where := range []string{"memory", "disk"} {
@@ -194,6 +198,7 @@ func TestNoFailingOperationEndsTheProcess(t *testing.T) {
 // TestLogThatCannotBeLookedAt: Pebble ends the process where it can't tell how long a
 // log is that it writes over. It is told, and the store has failed.
 func TestLogThatCannotBeLookedAt(t *testing.T) {
+	t.Parallel()
 	disk := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileStat {
 			return syscall.EIO
@@ -220,6 +225,7 @@ func TestLogThatCannotBeLookedAt(t *testing.T) {
 // TestDamageIsCalledDamage: a table that was cut, or a file that is gone, is what the
 // runbook calls damage, whichever file system says so.
 func TestDamageIsCalledDamage(t *testing.T) {
+	t.Parallel()
 	_, _, files := used(t)
 	for name, good := range files {
 		if !isTable(name) && !strings.HasPrefix(name, "MANIFEST") {

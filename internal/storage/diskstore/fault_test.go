@@ -76,6 +76,7 @@ func many(i uint64) (b Batch) {
 // fail. The store must say so, in bounded time and without ending the process;
 // go on reading; and lose nothing that it acknowledged.
 func TestFailedWriteStopsTheStore(t *testing.T) {
+	t.Parallel()
 	for name, fail := range map[string]func(errorfs.Op) bool{
 		"sync of the log":       on(".log", errorfs.OpFileSync, errorfs.OpFileSyncData),
 		"write of the log":      on(".log", errorfs.OpFileWrite),
@@ -162,6 +163,7 @@ func mustHold(t *testing.T, s *Store, want set) {
 // TestNoCommitIsAcknowledgedOnceASyncFailed: of a group of commits that wait for
 // one sync, and of those behind it, none may pass because a later sync works.
 func TestNoCommitIsAcknowledgedOnceASyncFailed(t *testing.T) {
+	t.Parallel()
 	for after := range int64(20) {
 		var syncs, acked atomic.Int64
 		disk := newFaulty(vfs.NewCrashableMem(), syscall.EIO, func(op errorfs.Op) bool {
@@ -196,6 +198,7 @@ func TestNoCommitIsAcknowledgedOnceASyncFailed(t *testing.T) {
 // TestFullDiskAtOpen: Open says so instead of trying for ever, and the folder
 // opens once there is room.
 func TestFullDiskAtOpen(t *testing.T) {
+	t.Parallel()
 	for name, fail := range map[string]func(errorfs.Op) bool{
 		"tables":   on(".sst", errorfs.OpCreate),
 		"log":      on(".log", errorfs.OpCreate, errorfs.OpReuseForWrite),
@@ -240,6 +243,7 @@ func TestFullDiskAtOpen(t *testing.T) {
 // TestUnreadableDisk: a read that fails is an error of Load, and an error alone:
 // it does not pass for damage.
 func TestUnreadableDisk(t *testing.T) {
+	t.Parallel()
 	disk := newFaulty(vfs.NewCrashableMem(), syscall.EIO, on(".sst", errorfs.OpFileReadAt, errorfs.OpFileRead))
 	s := open(t, disk)
 	commit(t, s, many(1))

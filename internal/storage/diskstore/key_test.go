@@ -13,6 +13,7 @@ import (
 // TestFolderGetsAKey: a folder of a version that made no key gets one when it is
 // opened, keeps it, and goes on building on what the folder held.
 func TestFolderGetsAKey(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	if err := s.Commit(Batch{Own: 7, Records: []rescind.Record{record(1, 1<<40)}}); err != nil {
@@ -52,6 +53,7 @@ func TestFolderGetsAKey(t *testing.T) {
 // TestForeignKeyIsFound: a key that does not belong to the folder's identity is
 // damage.
 func TestForeignKeyIsFound(t *testing.T) {
+	t.Parallel()
 	for name, seed := range map[string][]byte{"another": make([]byte, 32), "cut": make([]byte, 31)} {
 		fs := vfs.NewCrashableMem()
 		s := open(t, fs)

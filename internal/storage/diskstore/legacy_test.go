@@ -86,6 +86,7 @@ func TestConversionSurvivesCrashes(t *testing.T) {
 
 // A conversion that was interrupted left some records converted, under the old key check.
 func TestConversionResumes(t *testing.T) {
+	t.Parallel()
 	fs, records := vfs.NewCrashableMem(), scattered(10, 3)
 	recordfmt.AllToLegacy(records[:5])
 	first, err := openWith(t, fs, firstCheck, [16]byte{})
@@ -98,6 +99,7 @@ func TestConversionResumes(t *testing.T) {
 }
 
 func TestFormatFollowsLegacyRecords(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s, records := open(t, fs), scattered(1, 1)
 	commit(t, s, Batch{Records: records})

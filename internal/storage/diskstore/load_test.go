@@ -40,6 +40,7 @@ func byPlace(a, b rescind.Record) int { return recordfmt.PlaceOf(a).Compare(reco
 
 // TestLoadShards: however a folder is divided among the readers, every record comes once.
 func TestLoadShards(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ records, buckets int }{
 		"one section": {50, 7}, "some sections": {20_000, 5}, "all sections": {60_000, 1},
 		"more than a reader holds": {maxHeld + 1000, 4000},
@@ -76,6 +77,7 @@ func TestLoadShards(t *testing.T) {
 // TestLoadBringsWithdrawalsFirst: a withdrawal comes before what it may replace, although its key is the
 // last of all, and it leaves the disk like any other record.
 func TestLoadBringsWithdrawalsFirst(t *testing.T) {
+	t.Parallel()
 	withdrawalComesFirst(t, Batch{Records: scattered(50, 7)})
 	withdrawalComesFirst(t, part())
 }

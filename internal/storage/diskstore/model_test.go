@@ -11,6 +11,7 @@ import (
 // TestDropFreesTheDisk: what was dropped is not there after a crash and a
 // reopen, and takes no room for long.
 func TestDropFreesTheDisk(t *testing.T) {
+	t.Parallel()
 	s := open(t, vfs.NewMem())
 	for i := range uint64(50) {
 		commit(t, s, many(i))

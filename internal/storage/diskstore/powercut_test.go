@@ -18,8 +18,9 @@ import (
 // folder is made, opened again with a new manifest each time, written, and its
 // tables are merged. The file system keeps no order: of what was not synced, each
 // name and each block is there or not by chance. Every folder opens, and holds what
-// was acknowledged before the cut.
+// was acknowledged before the cut. .ci/nightly passes -damage.all, which tries more outcomes of each cut.
 func TestPowerCutAtEveryStep(t *testing.T) {
+	t.Parallel()
 	var (
 		mu      sync.Mutex
 		acked   = set{} // guarded by mu
@@ -29,7 +30,7 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 		mem     = vfs.NewCrashableMem()
 		rng     = rand.New(rand.NewPCG(7, 7)) // guarded by mu
 	)
-	const every = 7 // of the others; all of them on 2026-11-29, three times each: no folder was lost, two of 1,440 before
+	const every = 7 // of the steps that change no name
 	steps := 0
 	cut := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() != errorfs.OpIsWrite && op.Kind != errorfs.OpOpenDir {
@@ -44,9 +45,9 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 		}
 		cutsHere := 1
 		if names {
-			cutsHere = 12
-			if testing.Short() { // the race detector looks for something else
-				cutsHere = 2
+			cutsHere = 2
+			if *allDamage {
+				cutsHere = 12
 			}
 		}
 		what := fmt.Sprintf("cut %d, before %v of %s", steps, op.Kind, op.Path)
@@ -61,7 +62,7 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 			running.Go(func() {
 				slots <- struct{}{}
 				defer func() { <-slots }()
-				s, err := Open("data", Options{Logger: quiet, FS: disk})
+				s, err := Open("data", Options{Logger: quiet, FS: disk, MemTable: smallMemTable})
 				if err != nil {
 					t.Errorf("%s, %d %% of what was not synced: %v", what, percent, err)
 					return
@@ -111,6 +112,7 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 // TestSectorsLandInAnyOrder cuts the power at each sync of a log. A commit overwrites zeros, so the size of the
 // file does not hide what was half written: each sector is there or not by chance.
 func TestSectorsLandInAnyOrder(t *testing.T) {
+	t.Parallel()
 	type cut struct {
 		files folder
 		acked set

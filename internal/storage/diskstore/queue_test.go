@@ -27,6 +27,7 @@ func queued(t testing.TB, s *Store, queue string, from uint64) (all []string) {
 
 // TestQueuesSurviveACrash, and don't mix with each other or with revocations.
 func TestQueuesSurviveACrash(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	commit(t, s, Batch{Records: []rescind.Record{record(1, far)}})
@@ -65,6 +66,7 @@ func TestQueuesSurviveACrash(t *testing.T) {
 }
 
 func TestQueuesAreBounded(t *testing.T) {
+	t.Parallel()
 	s := open(t, vfs.NewMem())
 	for _, e := range []Queued{
 		{"", 1, nil}, {"a b", 1, nil}, {"a\x00", 1, nil}, {strings.Repeat("a", 65), 1, nil},

@@ -2,6 +2,7 @@ package diskstore
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -19,6 +20,11 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+var allDamage = flag.Bool("damage.all", false, "flip a bit of every byte, and repeat power cuts more often")
+
+// smallMemTable is for tests that open thousands of stores, where allocating memtables takes most of the time.
+const smallMemTable = 256 << 10
 
 var quiet = slog.New(slog.DiscardHandler)
 
@@ -73,6 +79,7 @@ func load(t testing.TB, s *Store) set {
 }
 
 func TestFolderIsPrivateAndItsParentsAreDurable(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	s, err := Open(dir+"/", Options{Logger: quiet})
 	if err != nil {
@@ -133,6 +140,7 @@ func TestOneStorePerFolder(t *testing.T) {
 }
 
 func TestOpenRefusals(t *testing.T) {
+	t.Parallel()
 	set := func(key, value []byte) func(*Store) error {
 		return func(s *Store) error { return s.db.Set(key, value, pebble.Sync) }
 	}
@@ -175,6 +183,7 @@ func TestOpenRefusals(t *testing.T) {
 }
 
 func TestNewerPebbleIsRefused(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	open(t, fs).Close()
 	if f, err := fs.Create("data/marker.format-version.999999.999", vfs.WriteCategoryUnspecified); err != nil ||
@@ -187,6 +196,7 @@ func TestNewerPebbleIsRefused(t *testing.T) {
 }
 
 func TestEpochsRise(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	now := time.UnixMilli(1e12)
 	var last Identity
@@ -214,6 +224,7 @@ func TestEpochsRise(t *testing.T) {
 // TestRolledBackFolderStartsAnUnusedEpoch restores an old copy of the folder
 // while the clock goes on.
 func TestRolledBackFolderStartsAnUnusedEpoch(t *testing.T) {
+	t.Parallel()
 	now := time.UnixMilli(1e12)
 	openAt := func(fs vfs.FS) *Store {
 		now = now.Add(5 * time.Millisecond)
@@ -240,6 +251,7 @@ func TestRolledBackFolderStartsAnUnusedEpoch(t *testing.T) {
 }
 
 func TestClosedStore(t *testing.T) {
+	t.Parallel()
 	s := open(t, vfs.NewMem())
 	commit(t, s, Batch{Records: []rescind.Record{record(1, far)}})
 	s.Close()

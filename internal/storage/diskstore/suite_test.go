@@ -45,6 +45,7 @@ func (f *folder) Crash(storetest.T) {
 }
 
 func TestSuite(t *testing.T) {
+	t.Parallel()
 	seed := uint64(0)
 	storetest.Run(t, storetest.Backend{
 		New: func(storetest.T) storetest.Place {

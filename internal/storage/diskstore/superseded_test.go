@@ -11,6 +11,7 @@ import (
 // TestSupersededStaysClosed: a folder that was superseded is not opened again, also after a
 // loss of power, until the file that says so is removed; then nothing is missing.
 func TestSupersededStaysClosed(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	open := func() (*Store, error) { return Open("data", Options{FS: fs, Logger: slog.New(slog.DiscardHandler)}) }
 	s, err := open()
