@@ -20,6 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	fixtures.RunInParallel(6) // These tests mostly wait for heartbeats and timeouts.
 	// memberlist's timers end a little after it has been stopped.
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).pushPullTrigger"),
@@ -157,6 +158,7 @@ func TestFollower(t *testing.T) {
 
 // A one-time token is used up by a member, whoever is asked.
 func TestFollowerConsumes(t *testing.T) {
+	t.Parallel()
 	nodes, parents := members(t, 1)
 	one, other := open(t, nil, parents...), open(t, nil, parents...)
 	if err := one.Consume(t.Context(), tokenOf("link"), rescind.Available); err != nil {
@@ -216,6 +218,7 @@ func TestFollowerChangesParent(t *testing.T) {
 
 // A relay is followed like a member, and passes on what its followers revoke.
 func TestRelay(t *testing.T) {
+	t.Parallel()
 	nodes, parents := members(t, 1)
 	relay := open(t, func(c *follower.Config) {
 		c.Name, c.Listen, c.Key = "relay", "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").RelayText()
@@ -288,6 +291,7 @@ func TestFollowerSaysWhatIsWrong(t *testing.T) {
 
 // What is revoked here is not used up, even if no member knows of it yet.
 func TestFollowerUsesNothingRevoked(t *testing.T) {
+	t.Parallel()
 	n, err := follower.Start(follower.Config{Parents: []string{"127.0.0.1:1"}, Logger: quiet})
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestAnotherKeyIsRefused(t *testing.T) {
+	t.Parallel()
 	url := single(t, "one").ClientURL()
 	if _, err := openStore(t, url, 4, 1).Claim(t.Context(), digest(1), use(1), in(time.Hour)); err != nil {
 		t.Fatal(err)
@@ -22,6 +23,7 @@ func TestAnotherKeyIsRefused(t *testing.T) {
 }
 
 func TestUnknownFormatsAreRefused(t *testing.T) {
+	t.Parallel()
 	url := single(t, "one").ClientURL()
 	for value, reason := range map[string]string{
 		`{"version":3}`:                "format version 3",
@@ -52,6 +54,7 @@ func wantRefusal(t *testing.T, s *Store, reason string) {
 // Unversioned buckets need the legacy digest only if a claim in them may be of the first release. Otherwise the
 // upgrade from a later release would shut out the nodes that still run that release.
 func TestUnversionedBuckets(t *testing.T) {
+	t.Parallel()
 	type claim struct {
 		issuer  uint32
 		expires time.Duration

@@ -207,11 +207,17 @@ func TestNoQuorumNoWinner(t *testing.T) {
 		t.Error("a server without a majority let a second use win")
 	}
 	c.Kill(1)
+	var claims sync.WaitGroup // Each claim waits for its timeout.
 	for token := 10; token < 13; token++ {
-		if h.claim(alone, 2, token) == won || h.claim(others, 1, token) == won {
-			t.Error("somebody won without a majority")
+		for client, s := range map[int]*Store{1: others, 2: alone} {
+			claims.Go(func() {
+				if h.claim(s, client, token) == won {
+					t.Error("somebody won without a majority")
+				}
+			})
 		}
 	}
+	claims.Wait()
 	c.Start(1)
 	c.Isolate(0, false)
 	natstest.Await(t, "the majority back", func() bool { return h.claim(alone, 2, 20) != unknown })

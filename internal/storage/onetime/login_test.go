@@ -27,10 +27,12 @@ func claimed(t *testing.T, s *Store, n int) error {
 // TestLogin: in each way to log in, a login that is refused is why nothing can be
 // decided, and claims are decided again once the file is right.
 func TestLogin(t *testing.T) {
+	t.Parallel()
 	for _, d := range natstest.Doors(t, func(o *server.Options) {
 		o.ServerName, o.JetStream, o.SyncAlways = "test", true, true
 	}) {
 		t.Run(d.Name, func(t *testing.T) {
+			t.Parallel()
 			d.Write(natstest.Wrong)
 			s, err := Open(Config{Cluster: "test", URL: d.URL(), Login: d.Login, DangerouslyAssumeSync: true, Logger: quiet})
 			if err != nil {
@@ -74,6 +76,7 @@ func nodeRights() *server.Permissions {
 // TestRights: a user with the rights that the documentation lists can do all that
 // strict one-time tokens need; with one less, the claim says which is missing.
 func TestRights(t *testing.T) {
+	t.Parallel()
 	try := func(rights *server.Permissions) error {
 		s, err := server.NewServer(&server.Options{
 			ServerName: "test", Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(),

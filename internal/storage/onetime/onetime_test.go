@@ -14,10 +14,14 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m, natstest.Leftovers...) }
+func TestMain(m *testing.M) {
+	fixtures.RunInParallel(4) // These tests mostly wait for elections and timeouts.
+	goleak.VerifyTestMain(m, natstest.Leftovers...)
+}
 
 var quiet = slog.New(slog.DiscardHandler)
 
