@@ -31,18 +31,12 @@ var binaryDir string
 
 // builds has a function for each program, which builds it at the first call.
 var builds = map[string]func() error{
-	"rescind":     buildOnce("rescind", "."),
+	"rescind":     buildOnce("rescind", "rescind/cmd/node"),
 	"nats-server": buildOnce("nats-server", "github.com/nats-io/nats-server/v2"),
 }
 
 func buildOnce(name, pkg string) func() error {
-	return sync.OnceValue(func() error {
-		build := exec.Command("go", "build", "-ldflags=-s -w", "-o", filepath.Join(binaryDir, name), pkg)
-		if out, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("build %s: %w\n%s", pkg, err, out)
-		}
-		return nil
-	})
+	return sync.OnceValue(func() error { return proc.Build(context.Background(), pkg, filepath.Join(binaryDir, name)) })
 }
 
 func TestMain(m *testing.M) {

@@ -51,6 +51,7 @@ func write(t *testing.T, path, text string) {
 }
 
 func TestImpossibleResizesAreRefused(t *testing.T) {
+	t.Parallel()
 	const open, bootstrap = "\nmembers: false", "\nsettings: {cluster: {bootstrap: true}}"
 	for _, c := range []struct {
 		from, to     string // replicas, and further values

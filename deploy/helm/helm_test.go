@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"rescind/internal/testing/proc"
 )
 
 // needed are the values that have no default.
@@ -83,6 +85,7 @@ func at(t *testing.T, o any, path ...any) any {
 }
 
 func TestChartIsClean(t *testing.T) {
+	t.Parallel()
 	for name, values := range map[string]string{
 		"disk":      needed,
 		"jetstream": needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n",
@@ -100,6 +103,7 @@ func TestChartIsClean(t *testing.T) {
 }
 
 func TestReadinessCanFollowStaleness(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string][2]string{
 		"followers: {enabled: true, secret: s}\nreadyOnlyIfFresh: true\n": {"/readyz/fresh", "/readyz"},
 		"followers: {enabled: true, secret: s, readyOnlyIfFresh: true}\n": {"/readyz", "/readyz/fresh"},
@@ -116,6 +120,7 @@ func TestReadinessCanFollowStaleness(t *testing.T) {
 
 // TestProbesSpeakTLS where the node does.
 func TestProbesSpeakTLS(t *testing.T) {
+	t.Parallel()
 	for settings, want := range map[string]string{
 		"": "HTTP", "settings: {http: {tls-cert-file: /tls/tls.crt, tls-key-file: /tls/tls.key}}\n": "HTTPS",
 	} {
@@ -130,6 +135,7 @@ func TestProbesSpeakTLS(t *testing.T) {
 
 // TestWrongValuesAreRefused before Kubernetes sees anything.
 func TestWrongValuesAreRefused(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string]string{
 		"":                                                    "secret.name",
 		"secret: {name: keys}":                                "issuers and issuer.url are empty",
@@ -156,6 +162,7 @@ func TestWrongValuesAreRefused(t *testing.T) {
 // TestGossipFindsPodsThatAreNotReady: else a cluster that starts cold waits for
 // itself.
 func TestGossipFindsPodsThatAreNotReady(t *testing.T) {
+	t.Parallel()
 	o := render(t, needed)
 	service := o["Service/r-rescind-gossip"]
 	if at(t, service, "spec", "publishNotReadyAddresses") != true || at(t, service, "spec", "clusterIP") != "None" {
@@ -173,6 +180,7 @@ func TestGossipFindsPodsThatAreNotReady(t *testing.T) {
 
 // TestPodsAreNamedMembers where they have disks and are few enough.
 func TestPodsAreNamedMembers(t *testing.T) {
+	t.Parallel()
 	const three = "[r-rescind-0 r-rescind-1 r-rescind-2]"
 	for values, want := range map[string]string{
 		needed: three, needed + "replicas: 2\n": "<nil>", needed + "replicas: 12\n": "<nil>",
@@ -198,6 +206,7 @@ func nodeConfig(t *testing.T, objects map[string]map[string]any) map[string]any 
 
 // TestStatelessPodsHaveNoVolume of their own.
 func TestStatelessPodsHaveNoVolume(t *testing.T) {
+	t.Parallel()
 	o := render(t, needed+"store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n")
 	deployment := o["Deployment/r-rescind"]
 	if deployment == nil || at(t, deployment, "spec", "volumeClaimTemplates") != nil || o["StatefulSet/r-rescind"] != nil {
@@ -210,6 +219,7 @@ func TestStatelessPodsHaveNoVolume(t *testing.T) {
 
 // TestMemoryLimit: the garbage collector is told of the container's limit.
 func TestMemoryLimit(t *testing.T) {
+	t.Parallel()
 	for limit, want := range map[string]string{"1Gi": "858993459", "512Mi": "429496729", "2G": "1600000000"} {
 		pod := render(t, needed+"resources: {limits: {memory: "+limit+"}}\n")["StatefulSet/r-rescind"]
 		found := false
@@ -231,9 +241,8 @@ func build(t *testing.T) string {
 		t.Skip("helm is not on the PATH")
 	}
 	binary := filepath.Join(t.TempDir(), "rescind")
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w",
-		"-o", binary, "rescind/cmd/node").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	if err := proc.Build(t.Context(), "rescind/cmd/node", binary); err != nil {
+		t.Fatal(err)
 	}
 	return binary
 }
@@ -251,6 +260,7 @@ settings:
 `
 
 func TestFollowersInheritSettings(t *testing.T) {
+	t.Parallel()
 	const fleet = `
 secret: {name: keys}
 issuer: {url: "https://auth.example", dpop-nonce: true}
@@ -294,6 +304,7 @@ followers: {enabled: true, secret: f, settings: {checks: {on-stale: serve}, http
 
 // Members may read their issuers from a file in their own Secret. Followers then get the value "issuers".
 func TestFollowersInheritNoFileOfIssuers(t *testing.T) {
+	t.Parallel()
 	o := render(t, needed+`
 issuer: {url: "https://auth.example"}
 settings: {tokens: {issuers: /etc/rescind/secrets/issuers.yaml}}
@@ -310,6 +321,7 @@ followers: {enabled: true, secret: f}
 // TestNodeTakesTheSettings: what the chart writes passes "rescind config check",
 // with what settings adds, and with the secrets where the test can put them.
 func TestNodeTakesTheSettings(t *testing.T) {
+	t.Parallel()
 	dir, binary := t.TempDir(), build(t)
 	if out, err := exec.Command(binary, "keys", "generate", "--dir", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -351,6 +363,7 @@ const listeners = "grpc: {enabled: true}\nadmin: {enabled: true}\n"
 
 // TestMembersAndFollowersAlike: a listener is in the settings, the pod, a Service and the policy of both.
 func TestMembersAndFollowersAlike(t *testing.T) {
+	t.Parallel()
 	o := render(t, needed+listeners+`
 followers: {enabled: true, secret: f}
 serviceMonitor: {enabled: true}
@@ -392,6 +405,7 @@ var schemas = flag.String("schemas", "", "kubeconform's schema locations, separa
 // TestChartFitsTheSchemas of the oldest Kubernetes that the chart allows, and of later ones.
 // A field that a version does not know fails, and so does a kind without a schema.
 func TestChartFitsTheSchemas(t *testing.T) {
+	t.Parallel()
 	if *schemas == "" {
 		t.Skip("it runs with -schemas, as in .ci/step schemas")
 	}

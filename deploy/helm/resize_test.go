@@ -236,6 +236,7 @@ func (s *statefulSet) resize(to int) {
 }
 
 func TestResize(t *testing.T) {
+	t.Parallel()
 	program := build(t)
 	install := func(t *testing.T, replicas int) *statefulSet {
 		if !*allResizes && replicas != 1 {

@@ -49,6 +49,7 @@ func checkingProxies() []proxy { return slices.Concat(proxies, luaGateways, []pr
 
 // TestOnlyNamedExceptionsSkipTheCheck refuses every check, so a request gets past the proxy only as an exception.
 func TestOnlyNamedExceptionsSkipTheCheck(t *testing.T) {
+	t.Parallel()
 	const origin, method = "\r\nOrigin: " + page, "\r\nAccess-Control-Request-Method: PUT"
 	for _, p := range checkingProxies() {
 		t.Run(p.name, func(t *testing.T) {
@@ -85,6 +86,7 @@ func TestOnlyNamedExceptionsSkipTheCheck(t *testing.T) {
 // TestLogoutRouteReachesOnlyLogouts sends paths that are a logout only after normalization. A proxy may refuse them
 // or forward the normalized path. It must not forward the original, which is another endpoint of the node.
 func TestLogoutRouteReachesOnlyLogouts(t *testing.T) {
+	t.Parallel()
 	for _, p := range checkingProxies() {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
@@ -111,6 +113,7 @@ func TestLogoutRouteReachesOnlyLogouts(t *testing.T) {
 }
 
 func TestOnlyAnAcceptedCheckPasses(t *testing.T) {
+	t.Parallel()
 	for _, p := range checkingProxies() {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
@@ -125,6 +128,7 @@ func TestOnlyAnAcceptedCheckPasses(t *testing.T) {
 
 // TestNoOtherUpgradeHidesBehindWebSocket: after an upgrade to h2c, the proxy would check no further request.
 func TestNoOtherUpgradeHidesBehindWebSocket(t *testing.T) {
+	t.Parallel()
 	for _, p := range checkingProxies() {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()

@@ -14,6 +14,7 @@ import (
 // TestForwardedByClient: a thief who has a bound token, and a proof that was made for
 // another request, can't make the node believe that this is the other request.
 func TestForwardedByClient(t *testing.T) {
+	t.Parallel()
 	for _, p := range checkingProxies() {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
@@ -53,6 +54,7 @@ const nonceIssuer = "https://nonces.example"
 
 // TestNonceReachesTheClient: it gets through every proxy, and counts at both nodes.
 func TestNonceReachesTheClient(t *testing.T) {
+	t.Parallel()
 	for _, p := range slices.Concat(proxies, luaGateways) {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()

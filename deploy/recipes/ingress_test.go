@@ -38,6 +38,7 @@ func ingressRecipe(t testing.TB) (settings map[string]string, api, logout ingres
 }
 
 func TestIngressNginxChecksEveryIngressAlike(t *testing.T) {
+	t.Parallel()
 	settings, api, _ := ingressRecipe(t)
 	for _, name := range []string{"auth-url", "auth-method", "auth-response-headers", "auth-snippet"} {
 		global, own := settings["global-"+name], api.Metadata.Annotations[annotation+name]

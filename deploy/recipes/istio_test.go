@@ -126,6 +126,7 @@ func (v virtualService) place(r istioRequest) string {
 
 // TestIstioChecksAllButTheExceptions tries every combination of the attributes below.
 func TestIstioChecksAllButTheExceptions(t *testing.T) {
+	t.Parallel()
 	var policy istioPolicy
 	var service virtualService
 	decode(t, "istio.yaml", "AuthorizationPolicy/api", &policy)
@@ -173,6 +174,7 @@ func TestIstioChecksAllButTheExceptions(t *testing.T) {
 
 // TestIstioPoliciesSelectTheGateway: Istio ignores a policy that selects no pod, and the API would be open.
 func TestIstioPoliciesSelectTheGateway(t *testing.T) {
+	t.Parallel()
 	var policy istioPolicy
 	var service virtualService
 	var gateway, filter struct {

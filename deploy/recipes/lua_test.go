@@ -24,6 +24,7 @@ import (
 var luaGateways = []proxy{{name: "kong", imitate: imitateKong}, {name: "apisix", imitate: imitateAPISIX}}
 
 func TestLuaGateways(t *testing.T) {
+	t.Parallel()
 	for _, p := range luaGateways {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()

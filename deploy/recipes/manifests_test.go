@@ -55,6 +55,7 @@ func decodeText(t testing.TB, text []byte, name string, into any) {
 
 // TestRecipesUseTheChartsService compares every reference to Rescind with the Service that the chart renders.
 func TestRecipesUseTheChartsService(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("helm"); err != nil {
 		t.Skip("helm is not on the PATH")
 	}
@@ -111,6 +112,7 @@ func TestRecipesUseTheChartsService(t *testing.T) {
 }
 
 func TestEnvoyGatewayExemptsOnlyLogouts(t *testing.T) {
+	t.Parallel()
 	type target struct{ Kind, Name string }
 	var all, exception struct {
 		Spec struct {
@@ -149,6 +151,7 @@ func TestEnvoyGatewayExemptsOnlyLogouts(t *testing.T) {
 }
 
 func TestEnvoyExemptsOnlyLogouts(t *testing.T) {
+	t.Parallel()
 	type route struct {
 		Match struct {
 			SafeRegex struct{ Regex string } `yaml:"safe_regex"`

@@ -55,6 +55,7 @@ type matrixCase struct {
 // TestMatrix keeps the page true that says what each proxy answers. Of one that is not here
 // it keeps what the page says.
 func TestMatrix(t *testing.T) {
+	t.Parallel()
 	told := cells(t)
 	missing := map[string]bool{}
 	for _, p := range proxies {

@@ -93,6 +93,7 @@ func isUnavailable(t *testing.T, p proxy, resp *http.Response) {
 
 // TestNodeThatCannotKnow: its 503 is not passed on while another node knows.
 func TestNodeThatCannotKnow(t *testing.T) {
+	t.Parallel()
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
@@ -118,6 +119,7 @@ func TestNodeThatCannotKnow(t *testing.T) {
 
 // TestRestart: one of two nodes is restarted under load, and no request is refused.
 func TestRestart(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("builds the node and restarts it")
 	}
@@ -161,7 +163,7 @@ func TestRestart(t *testing.T) {
 		t.Run(p.name, func(t *testing.T) {
 			url := p.start(t, backend.URL, addrs)
 			for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-				asked, slowest := underLoad(t, url, func(answered func()) {
+				asked, slowest := underLoad(t, url, 5*time.Millisecond, func(answered func()) {
 					for i := range nodes { // one after the other, as an upgrade does
 						nodes[i].Stop(signal, 10*time.Second)
 						nodes[i] = start(i)
@@ -199,7 +201,7 @@ func TestReplacedNodes(t *testing.T) {
 // replaced takes away one node after the other for a while, under load.
 func (s *site) replaced(t *testing.T, url string, away time.Duration) (asked int64, slowest time.Duration) {
 	t.Helper()
-	return underLoad(t, url, func(answered func()) {
+	return underLoad(t, url, min(away/20, 20*time.Millisecond), func(answered func()) {
 		for i, node := range s.asked {
 			node.CloseClientConnections()
 			node.Close()
@@ -225,8 +227,8 @@ func listen(t testing.TB, addr string) net.Listener {
 
 // underLoad sends requests until do is done, none of which may fail, and says how many, and
 // how long the slowest took. answered waits for those under way: one that finds a node not yet back,
-// and then the other just gone, has asked all that there are.
-func underLoad(t *testing.T, url string, do func(answered func())) (int64, time.Duration) {
+// and then the other just gone, has asked all that there are. Each of four clients sends a request per interval.
+func underLoad(t *testing.T, url string, interval time.Duration, do func(answered func())) (int64, time.Duration) {
 	t.Helper()
 	raw, done := mint(t, "a"), make(chan struct{})
 	var asked, slowest atomic.Int64
@@ -237,7 +239,7 @@ func underLoad(t *testing.T, url string, do func(answered func())) (int64, time.
 		idle = append(idle, between)
 		workers.Go(func() {
 			defer close(between)
-			pace := time.NewTicker(5 * time.Millisecond)
+			pace := time.NewTicker(interval)
 			defer pace.Stop()
 			for {
 				select {
@@ -268,6 +270,8 @@ func underLoad(t *testing.T, url string, do func(answered func())) (int64, time.
 }
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(3)
+	fixtures.RunInParallel(6) // These tests mostly wait for the timeouts and health checks of the proxies.
+	// Every httptest server that closes would close the default transport's connections, which other tests are using.
+	http.DefaultClient.Transport = &http.Transport{MaxIdleConnsPerHost: 8}
 	m.Run()
 }

@@ -14,6 +14,7 @@ import (
 // TestOddRequests: what is rare, allowed and read differently by a proxy, a node and a
 // backend must neither pass without a check nor with another identity.
 func TestOddRequests(t *testing.T) {
+	t.Parallel()
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
@@ -58,6 +59,7 @@ func TestOddRequests(t *testing.T) {
 
 // TestHalfAnswers: a node that breaks off is one that fails.
 func TestHalfAnswers(t *testing.T) {
+	t.Parallel()
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()

@@ -14,8 +14,10 @@ import (
 )
 
 func TestProxies(t *testing.T) {
+	t.Parallel()
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
+			t.Parallel()
 			s := newSite(t)
 			url := p.start(t, s.backend.URL, s.addrs())
 			s.meet(t)

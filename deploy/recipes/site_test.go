@@ -108,7 +108,7 @@ var quiet = slog.New(slog.DiscardHandler)
 func open(t testing.TB, name string, join []string) *cluster.Node {
 	t.Helper()
 	node, err := cluster.Start(cluster.Config{
-		Name: name, DataDir: t.TempDir(), JoinTimeout: time.Second, Logger: quiet,
+		Name: name, DataDir: t.TempDir(), JoinTimeout: time.Second, Bootstrap: join == nil, Logger: quiet,
 		Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: join},
 	})
 	if err != nil {

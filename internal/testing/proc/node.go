@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 )
 
@@ -28,16 +27,12 @@ func NodeProgram(ctx context.Context, named, dir string) (string, error) {
 		}
 	}
 	out := filepath.Join(dir, "rescind")
-	build := exec.CommandContext(ctx, "go", "build", "-o", out, "rescind/cmd/node")
-	if text, err := build.CombinedOutput(); err == nil {
+	if err := Build(ctx, "rescind/cmd/node", out); err == nil {
 		return out, nil
 	} else if path, lookErr := exec.LookPath("rescind"); lookErr == nil {
 		return path, nil
 	} else {
-		return "", &Missing{
-			What: fmt.Sprintf("there is no program rescind, and go build rescind/cmd/node fails here (%v): %s",
-				err, strings.TrimSpace(string(text))),
-		}
+		return "", &Missing{What: "there is no program rescind, and it cannot be built here: " + err.Error()}
 	}
 }
 
