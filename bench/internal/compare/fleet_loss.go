@@ -14,8 +14,9 @@ import (
 	"rescind/internal/testing/netfault"
 )
 
-// recoveryLimit is the longest wait for the nodes to catch up after the last logout.
-const recoveryLimit = 20 * time.Second
+// recoveryLimit is the longest wait for the nodes to catch up after the last logout. A NATS cluster has
+// taken almost 20 s, and a shorter wait would count late logouts as lost.
+const recoveryLimit = 40 * time.Second
 
 // fleetFault is a failure that is injected while logouts go on.
 type fleetFault struct {
