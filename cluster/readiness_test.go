@@ -199,7 +199,7 @@ func TestKeyThatDoesNotFit(t *testing.T) {
 // it is back.
 func TestPeerMetIsNotAlone(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1, true, false)
+	r := newRigWith(t, 1, true, false, func(c *Config) { c.JoinTimeout = 100 * time.Millisecond })
 	for i := range 50 {
 		r.revoke(0, fmt.Sprint(i), rescind.AckLocal)
 	}

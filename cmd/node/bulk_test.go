@@ -30,7 +30,8 @@ func startImportSite(t *testing.T) importSite {
 	put(t, filepath.Join(s.dir, "app.yaml"),
 		"- {issuer: app, issuer-aliases: [old], audience: api, hs256-secret-file: secret, refresh-window: 2h}\n")
 	start(t, s.dir, binary(t, "rescind"), "serve", "--http.addr", s.addr, "--data.dir", "data",
-		"--gossip.bind", "127.0.0.1:0", "--admin.token-file", "admin.token", "--tokens.issuers", "app.yaml")
+		"--gossip.bind", "127.0.0.1:0", "--admin.token-file", "admin.token", "--tokens.issuers", "app.yaml",
+		noPeers)
 	fixtures.Eventually(t, "it is ready", func() bool {
 		code, _ := request(t, "GET", "http://"+s.addr+"/readyz", "")
 		return code == 200

@@ -117,7 +117,7 @@ func startOpenNode(t *testing.T, prepare string, more ...string) *openNode {
 	args := append([]string{
 		"serve", "--http.addr", addrs[0], "--admin.addr", addrs[1], "--grpc.addr", addrs[2], "--gossip.bind", addrs[3],
 		"--cluster.key-file", filepath.Join(keys, "cluster.key"), "--admin.token-file", filepath.Join(keys, "admin.token"),
-		"--data.dir", filepath.Join(dir, "data"), "--shutdown.delay", "0s",
+		"--data.dir", filepath.Join(dir, "data"), "--shutdown.delay", "0s", noPeers,
 	}, more...)
 	p := start(t, dir, "/bin/sh", append([]string{"-c", prepare + ` exec "$0" "$@"`, binary(t, "rescind")}, args...)...)
 	n := &openNode{

@@ -64,6 +64,9 @@ func binary(t *testing.T, name string) string {
 // Nearly every test here reads and writes files, so those two fixtures get short names.
 var get, put = fixtures.ReadText, fixtures.ReplaceFile
 
+// noPeers is for a node that gossips and stays alone. It becomes ready only after its join timeout.
+const noPeers = "--cluster.join-timeout=100ms"
+
 // process is a running command.
 type process struct {
 	cmd  *exec.Cmd

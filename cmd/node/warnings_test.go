@@ -17,7 +17,7 @@ func TestRevokePrintsWarningsOnStandardError(t *testing.T) {
 		t.Fatal(err)
 	}
 	start(t, dir, binary(t, "rescind"), "serve", "--http.addr", addr, "--data.dir", "data", "--gossip.bind", "127.0.0.1:0",
-		"--admin.token-file", "admin.token", "--tokens.issuers", "issuers.yaml")
+		"--admin.token-file", "admin.token", "--tokens.issuers", "issuers.yaml", noPeers)
 	fixtures.Eventually(t, "it is ready", func() bool {
 		code, _ := request(t, "GET", "http://"+addr+"/readyz", "")
 		return code == 200
