@@ -422,8 +422,10 @@ func TestLogWithoutQuorum(t *testing.T) {
 	}
 	servers.Start(1)
 	servers.Start(2)
-	natstest.Await(t, "revocations again", func() bool { return revoke("after") == nil })
-	natstest.Await(t, "no reason any more", func() bool { return !Has(r.nodes[0].Status().Reasons, ReasonStoreAway) })
+	fixtures.Eventually(t, "revocations again", func() bool { return revoke("after") == nil })
+	fixtures.Eventually(t, "no reason any more", func() bool {
+		return !Has(r.nodes[0].Status().Reasons, ReasonStoreAway)
+	})
 	for i := range r.nodes {
 		r.kill(i)
 	}

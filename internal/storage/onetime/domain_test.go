@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/testing/natstest"
+	"rescind/internal/testing/fixtures"
 )
 
 func serverIn(t *testing.T, domain string) *server.Server {
@@ -25,7 +25,7 @@ func serverIn(t *testing.T, domain string) *server.Server {
 	}
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	natstest.Await(t, "the server", func() bool { return s.ReadyForConnections(time.Second) })
+	fixtures.Eventually(t, "the server", func() bool { return s.ReadyForConnections(time.Second) })
 	return s
 }
 

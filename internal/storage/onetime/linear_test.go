@@ -11,6 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"rescind/internal/retry"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
 
@@ -105,7 +106,7 @@ func TestNeverTwoWinners(t *testing.T) {
 		stores[i] = openStore(t, c.URLs(i%3), 2, 3)
 	}
 	h := &history{start: time.Now()}
-	natstest.Await(t, "the buckets", func() bool {
+	fixtures.Eventually(t, "the buckets", func() bool {
 		return h.claim(stores[0], 0, -1) != unknown && h.claim(stores[0], 0, -2) != unknown
 	})
 
@@ -131,7 +132,7 @@ func TestNeverTwoWinners(t *testing.T) {
 	}
 	faults := torment(ctx, c, rand.New(rand.NewPCG(seed, 99)))
 	wg.Wait()
-	natstest.Await(t, "a decision after all is well again", func() bool { return h.claim(stores[0], 0, -3) != unknown })
+	fixtures.Eventually(t, "a decision after the faults", func() bool { return h.claim(stores[0], 0, -3) != unknown })
 
 	model := firstUse.ToModel()
 	result := porcupine.CheckOperationsTimeout(model, h.ops, time.Minute)
@@ -197,12 +198,12 @@ func TestNoQuorumNoWinner(t *testing.T) {
 	alone := openStore(t, all.cfg.URL[:len("nats://127.0.0.1:00000")], 1, 3)
 	others := openStore(t, c.URLs(1)[:2*len("nats://127.0.0.1:00000")+1], 1, 3)
 	h := &history{start: time.Now()}
-	natstest.Await(t, "the bucket", func() bool { return h.claim(all, 0, 0) != unknown })
-	natstest.Await(t, "the same bucket elsewhere", func() bool {
+	fixtures.Eventually(t, "the bucket", func() bool { return h.claim(all, 0, 0) != unknown })
+	fixtures.Eventually(t, "the same bucket elsewhere", func() bool {
 		return h.claim(alone, 0, 0) == lost && h.claim(others, 0, 0) == lost
 	})
 	c.Isolate(0, true)
-	natstest.Await(t, "a majority of two", func() bool { return h.claim(others, 1, 1) != unknown })
+	fixtures.Eventually(t, "a majority of two", func() bool { return h.claim(others, 1, 1) != unknown })
 	if out := h.claim(alone, 2, 1); out == won {
 		t.Error("a server without a majority let a second use win")
 	}
@@ -220,7 +221,7 @@ func TestNoQuorumNoWinner(t *testing.T) {
 	claims.Wait()
 	c.Start(1)
 	c.Isolate(0, false)
-	natstest.Await(t, "the majority back", func() bool { return h.claim(alone, 2, 20) != unknown })
+	fixtures.Eventually(t, "the majority back", func() bool { return h.claim(alone, 2, 20) != unknown })
 	if porcupine.CheckOperations(firstUse.ToModel(), h.ops) != true {
 		t.Error("the history is not linearizable")
 	}

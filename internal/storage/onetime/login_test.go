@@ -12,6 +12,7 @@ import (
 
 	"rescind"
 	"rescind/internal/natsconn"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
 
@@ -41,7 +42,7 @@ func TestLogin(t *testing.T) {
 			t.Cleanup(s.Close)
 			refused := func(n int) {
 				t.Helper()
-				natstest.Await(t, "the refusal is told", func() bool {
+				fixtures.Eventually(t, "the refusal is told", func() bool {
 					err = claimed(t, s, n)
 					_, ok := errors.AsType[*natsconn.RefusedError](err)
 					return ok && errors.Is(err, rescind.ErrUndecided)
@@ -52,11 +53,11 @@ func TestLogin(t *testing.T) {
 			}
 			refused(1)
 			d.Write(1)
-			natstest.Await(t, "the right secret is used", func() bool { return claimed(t, s, 2) == nil })
+			fixtures.Eventually(t, "the right secret is used", func() bool { return claimed(t, s, 2) == nil })
 			d.Accept(2)
 			refused(3)
 			d.Write(2)
-			natstest.Await(t, "the new secret is used", func() bool { return claimed(t, s, 4) == nil })
+			fixtures.Eventually(t, "the new secret is used", func() bool { return claimed(t, s, 4) == nil })
 		})
 	}
 }

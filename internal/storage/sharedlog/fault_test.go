@@ -426,7 +426,7 @@ func TestThreeServers(t *testing.T) {
 		before = acked.Load()
 		fixtures.Eventually(t, "commits without one server", func() bool { return acked.Load() > before+20 })
 		servers.Start(i)
-		natstest.Await(t, "all replicas current", func() bool {
+		fixtures.Eventually(t, "all replicas current", func() bool {
 			s, err := admin(t, servers.URLs(0)).Stream(t.Context(), "rescind-log-test")
 			if err != nil || s.CachedInfo().Cluster == nil {
 				return false

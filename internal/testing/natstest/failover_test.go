@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
 
@@ -32,7 +33,7 @@ func TestOneOfThreeServersDies(t *testing.T) {
 			nodes := []*cluster.Node{start(t, cfg, "a"), start(t, cfg, "b"), start(t, cfg, "c")}
 			awaitHealthy(t, nodes...)
 			victim := -1
-			natstest.Await(t, name, func() bool {
+			fixtures.Eventually(t, name, func() bool {
 				victim = slices.IndexFunc(servers.Servers[:], isVictim)
 				return victim >= 0
 			})
@@ -42,7 +43,7 @@ func TestOneOfThreeServersDies(t *testing.T) {
 			servers.Isolate(victim, true) // first, so that the server cannot hand over what it leads
 			servers.Kill(victim)
 			killed, peaks := time.Now(), make([]time.Duration, len(nodes))
-			natstest.Await(t, "a staleness below the time since the death", func() bool {
+			fixtures.Eventually(t, "a staleness below the time since the death", func() bool {
 				since, recovered := time.Since(killed), true
 				for i, n := range nodes {
 					staleness := n.Status().Staleness

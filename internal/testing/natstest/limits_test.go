@@ -14,7 +14,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/testing/natstest"
+	"rescind/internal/testing/fixtures"
 )
 
 // tier is a provider's tier: it has little storage, and every stream must have a size.
@@ -131,12 +131,12 @@ func works(t *testing.T, cfg cluster.Config) {
 	if verdict := b.Check(token("revoked")); verdict != rescind.Revoked {
 		t.Errorf("the new node answers %v", verdict)
 	}
-	natstest.Await(t, "messages over the transport", func() bool { return b.Status().Transports[0].Received > 0 })
+	fixtures.Eventually(t, "messages over the transport", func() bool { return b.Status().Transports[0].Received > 0 })
 }
 
 func awaitReason(t *testing.T, n *cluster.Node, kind cluster.ReasonKind, names string) {
 	t.Helper()
-	natstest.Await(t, fmt.Sprintf("a reason %s that names %s", kind, names), func() bool {
+	fixtures.Eventually(t, fmt.Sprintf("a reason %s that names %s", kind, names), func() bool {
 		return slices.ContainsFunc(n.Status().Reasons, func(r cluster.Reason) bool {
 			return r.Kind == kind && strings.Contains(r.Text, names)
 		})
@@ -188,13 +188,13 @@ func TestFullBucket(t *testing.T) {
 	js := must(jetstream.New(connect(t, nats.URL)))
 	editStream(t, js, bucket, func(c *jetstream.StreamConfig) { c.MaxBytes = 4 << 10 })
 	refusesStrictUses(t, n)
-	natstest.Await(t, "a reason that names max_bytes", func() bool {
+	fixtures.Eventually(t, "a reason that names max_bytes", func() bool {
 		_ = n.Consume(t.Context(), token(time.Now().String()), rescind.Strict) // takes the space of expired probes
 		return strings.Contains(fmt.Sprint(n.Status().Reasons), "max_bytes")
 	})
 
 	editStream(t, js, bucket, func(c *jetstream.StreamConfig) { c.MaxBytes = -1 })
-	natstest.Await(t, "the end of the reason", func() bool {
+	fixtures.Eventually(t, "the end of the reason", func() bool {
 		return !cluster.Has(n.Status().Reasons, cluster.ReasonStrictUnusable)
 	})
 	if err := n.Consume(t.Context(), token("refused199"), rescind.Strict); err != nil {
@@ -209,7 +209,7 @@ func TestReaderWithoutConsumer(t *testing.T) {
 	n := start(t, nodeConfig(nats, 1), "a")
 	awaitHealthy(t, n)
 	stream := must(must(jetstream.New(connect(t, nats.URL))).Stream(t.Context(), "rescind-log-test"))
-	natstest.Await(t, "another client takes the only consumer", func() bool {
+	fixtures.Eventually(t, "another client takes the only consumer", func() bool {
 		for name := range stream.ConsumerNames(t.Context()).Name() {
 			_ = stream.DeleteConsumer(t.Context(), name) // if this fails, so does the next request
 		}

@@ -9,7 +9,6 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/internal/testing/fixtures"
-	"rescind/internal/testing/natstest"
 )
 
 var long = flag.Bool("nats.long", false, "also run the rows and tests that need three NATS servers")
@@ -52,7 +51,7 @@ func start(t *testing.T, cfg cluster.Config, name string) *cluster.Node {
 func awaitHealthy(t *testing.T, nodes ...*cluster.Node) {
 	t.Helper()
 	for _, n := range nodes {
-		natstest.Await(t, "a node that is ready and reports nothing", func() bool {
+		fixtures.Eventually(t, "a node that is ready and reports nothing", func() bool {
 			s := n.Status()
 			return s.Ready && s.Staleness.Known && len(s.Reasons) == 0 && s.Transports[0].Connected
 		})

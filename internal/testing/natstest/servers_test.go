@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"rescind/cluster"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
 
@@ -85,7 +86,10 @@ func leaf(config string) site {
 		s := serve(t, fmt.Sprintf("server_name: leaf\n%s\nleafnodes { remotes: [{url: \"nats://127.0.0.1:%d\"}] }",
 			config, port))
 		js := must(jetstream.NewWithDomain(connect(t, s.ClientURL()), "hub"))
-		natstest.Await(t, "the hub's JetStream", func() bool { _, err := js.AccountInfo(t.Context()); return err == nil })
+		fixtures.Eventually(t, "the hub's JetStream", func() bool {
+			_, err := js.AccountInfo(t.Context())
+			return err == nil
+		})
 		return cluster.NATS{URL: s.ClientURL()}
 	}
 }

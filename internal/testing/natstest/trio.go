@@ -13,24 +13,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"go.uber.org/goleak"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 )
-
-const deadline = 60 * time.Second
-
-// Await polls until ok, or fails the test.
-func Await(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	end := time.Now().Add(deadline)
-	poll := time.NewTicker(10 * time.Millisecond)
-	defer poll.Stop()
-	for !ok() {
-		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", deadline, what)
-		}
-		<-poll.C
-	}
-}
 
 // Trio is a JetStream cluster of three servers in this process.
 type Trio struct {
@@ -79,7 +64,7 @@ func NewTrio(t testing.TB) *Trio {
 			c.Kill(i)
 		}
 	})
-	Await(t, "a leader that knows all three", func() bool {
+	fixtures.Eventually(t, "a leader that knows all three", func() bool {
 		for _, s := range c.Servers {
 			if s.JetStreamIsLeader() {
 				return len(s.JetStreamClusterPeers()) == 3
@@ -95,7 +80,7 @@ func (c *Trio) Start(i int) {
 	c.t.Helper()
 	o := c.options[i]
 	var s *server.Server
-	Await(c.t, "the server's ports", func() bool {
+	fixtures.Eventually(c.t, "the server's ports", func() bool {
 		var err error
 		if s, err = server.NewServer(o.Clone()); err != nil {
 			c.t.Fatal(err)
@@ -145,7 +130,7 @@ func (c *Trio) Isolate(i int, cut bool) {
 		}
 	}
 	if cut {
-		Await(c.t, "the server without routes", func() bool { return c.Servers[i].NumRoutes() == 0 })
+		fixtures.Eventually(c.t, "the server without routes", func() bool { return c.Servers[i].NumRoutes() == 0 })
 	}
 }
 
