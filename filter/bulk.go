@@ -7,7 +7,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// minRun is from how many records on it pays to merge them into their shard together.
+// minRun is the smallest number of consecutive records of one shard that is worth inserting as a batch.
 const minRun = 64
 
 // MergeAll merges records into the set. For each record that changes the set, it calls changed with the merged
@@ -29,8 +29,8 @@ func (s *Set) MergeAll(records []rescind.Record, changed func(joined rescind.Rec
 	}
 }
 
-// insertRun does the common part of Merge for records of one shard: it inserts those of tokens,
-// sessions and subjects that the set knows nothing of, and returns which these were.
+// insertRun is the fast path of Merge for records of one shard. It inserts the new records of tokens, sessions and
+// subjects, and reports which records it inserted. The caller must merge the others.
 func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool) {
 	w := &s.writers[shard]
 	w.mu.Lock()
@@ -48,12 +48,12 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 	}
 	s.counts.addAll(counted)
 	if v == emptyView && shard > 0 && s.loading.Load() {
-		more = more.atLeast(s.sizeOf(shard - 1)) // a transfer brings one shard after the other, in parts
+		more = more.atLeast(s.sizeOf(shard - 1)) // a transfer sends shards in order, each in several batches
 	}
 	v = v.withRoom(shard, more)
 	s.publish(shard, v)
 	for i, r := range records {
-		if inserted[i] && (v.holds(r.Digest) || !v.insert(r)) { // it came twice, or its place is crowded
+		if inserted[i] && (v.holds(r.Digest) || !v.insert(r)) { // a duplicate, or no free slot
 			inserted[i] = false
 			unused[r.Digest.Scope()]++
 		}
@@ -84,7 +84,7 @@ func (s *Set) JoinAll(records []rescind.Record) {
 	}
 }
 
-// runs yields the stretches of records that belong to one shard.
+// runs yields each run of consecutive records that belong to one shard.
 func runs(records []rescind.Record) iter.Seq2[uint64, []rescind.Record] {
 	return func(yield func(uint64, []rescind.Record) bool) {
 		for len(records) > 0 {
@@ -100,7 +100,7 @@ func runs(records []rescind.Record) iter.Seq2[uint64, []rescind.Record] {
 	}
 }
 
-// sizeOf returns how many records a shard holds, or none if somebody is writing to it.
+// sizeOf returns the number of records in a shard, or zero if the shard is locked.
 func (s *Set) sizeOf(shard uint64) need {
 	w := &s.writers[shard]
 	if !w.mu.TryLock() {
@@ -111,14 +111,14 @@ func (s *Set) sizeOf(shard uint64) need {
 	return need{v.narrow.used, v.wide.used}
 }
 
-// Loaded ends the bulk load that Options.Loading started. It builds the Bloom filter for up to a million records,
-// which takes about ten milliseconds. Later sweeps and changes build the rest. Loaded may be called more than once.
+// Loaded ends the bulk load that Options.Loading started. It builds the Bloom filters for about a million records, and
+// later sweeps build the rest. Loaded may be called more than once.
 func (s *Set) Loaded() {
 	s.loading.Store(false)
 	s.buildMissingFilters(1 << 20)
 }
 
-// maxSorted is how many records a Loader gathers: 8 MiB.
+// maxSorted is the number of records that a Loader queues before it flushes. They take 8 MiB.
 const maxSorted = 1 << 18
 
 // Loader efficiently merges records that arrive in arbitrary order, as from a log, by batching them per shard. It
@@ -127,8 +127,8 @@ type Loader struct {
 	set     *Set
 	changed func(rescind.Record)
 	waiting [numShards][]rescind.Record
-	count   int    // of waiting
-	last    uint64 // the shard of the latest
+	count   int    // the number of records in waiting
+	last    uint64 // the shard of the latest record
 }
 
 // NewLoader returns a Loader that calls changed as MergeAll does.
@@ -138,7 +138,7 @@ func (s *Set) NewLoader(changed func(joined rescind.Record)) *Loader {
 
 // Add queues r, which is merged by the next Flush at the latest.
 func (l *Loader) Add(r rescind.Record) {
-	if r.Withdraws() { // at once, so that what it replaces takes no memory
+	if r.Withdraws() { // merge it now, so that the records that it replaces are never stored
 		l.set.MergeAll([]rescind.Record{r}, l.changed)
 		return
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // legacyHeld is the bit of counts.scopes that is set while the set may hold a live legacy record
-// (see package legacy). A check loads that word anyway, so a set without such records pays nothing.
+// (see package legacy). A check loads that word anyway, so the bit costs nothing while it is clear.
 const legacyHeld = 1 << 7
 
 // legacyState is what a set needs to look tokens up under their legacy digests.
@@ -85,8 +85,8 @@ func (s *Set) revokedByLegacy(t *rescind.Token, held uint64) bool {
 	}
 	k := h.issuers.same(t.Issuer)
 	if k == nil {
-		var stranger knownIssuer
-		k = h.issuers.get(h.prf, t.Issuer, &stranger)
+		var uncached knownIssuer
+		k = h.issuers.get(h.prf, t.Issuer, &uncached)
 	}
 	hashes := [rescind.ScopeIss]uint128{rescind.ScopeIss - 1: k.self}
 	hash(h.prf, &k.start, &t.ID, int(rescind.ScopeKID), &hashes[0])

@@ -101,8 +101,8 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 	}
 	k := s.issuers.same(t.Issuer)
 	if k == nil {
-		var stranger knownIssuer
-		k = s.issuers.get(s.prf, t.Issuer, &stranger)
+		var uncached knownIssuer
+		k = s.issuers.get(s.prf, t.Issuer, &uncached)
 	}
 	if held != 1<<rescind.ScopeJTI {
 		if held&legacyHeld != 0 && s.revokedByLegacy(t, held) {
@@ -114,13 +114,13 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 	return s.mayHold(h) && t.ID != "" && s.confirm(k, rescind.ScopeJTI, h, t.IssuedAt)
 }
 
-// revokedByAny is Revoked for the scopes in held. It hashes first and reads
-// memory afterwards, so that the processor waits for all cache lines at once.
+// revokedByAny is Revoked for the scopes in held. It computes all hashes before it reads any filter, so that the
+// processor can overlap the work.
 func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
-	var hashes [rescind.ScopeSub]uint128 // by scope, from 1 on
+	var hashes [rescind.ScopeSub]uint128 // indexed by scope-1
 	hash(s.prf, &k.start, &t.ID, len(hashes), &hashes[0])
 	added := s.counts.cachedScopeAdds.Load()
-	if held&cachedScopes != 0 && !k.negatives.holds(t, added) { // compared while the cipher's rounds are under way
+	if held&cachedScopes != 0 && !k.negatives.holds(t, added) { // overlaps with the hashing
 		return s.revokedByAll(k, t, held, added, &hashes)
 	}
 	maybe := s.mayHoldEach(hashes[:], held)
@@ -139,9 +139,8 @@ func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64,
 	return s.confirmAny(k, t, maybe&held, hashes[:])
 }
 
-// hash takes a token's identifiers from where they lie: one after the other, in
-// the order of their scopes. If they no longer did, this would not compile, or
-// TestRevokedByEachScope would fail.
+// hash reads a token's identifiers as an array, so the fields must be adjacent and in the order of their scopes.
+// Otherwise this declaration does not compile, or TestRevokedByEachScope fails.
 var _ = [1]struct{}{}[unsafe.Offsetof(rescind.Token{}.KeyID)-unsafe.Offsetof(rescind.Token{}.ID)-unsafe.Sizeof("")*
 	uintptr(rescind.ScopeKID-rescind.ScopeJTI)]
 
@@ -156,8 +155,8 @@ func (s *Set) confirmAny(k *knownIssuer, t *rescind.Token, maybe uint64, hashes 
 	return false
 }
 
-// confirm asks the exact tables whether they hold a record of an identifier of k
-// with the given hash that covers a token issued at issuedAt.
+// confirm reports whether the exact tables hold a record that covers a token issued at issuedAt. The record is
+// identified by its issuer k, its scope and the hash of its identifier.
 func (s *Set) confirm(k *knownIssuer, scope rescind.Scope, hash uint128, issuedAt rescind.Millis) bool {
 	d := hash.digest(scope, k.self.issuer())
 	v := s.views[d.Hi>>shardShift].Load()
@@ -219,12 +218,12 @@ func (s *Set) join(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	defer w.mu.Unlock()
 	joined, changed, err := s.put(r, by)
 	if changed && joined.Withdraws() {
-		s.withdrawn.add(joined) // last: what it replaces may go once it is found
+		s.withdrawn.add(joined) // last, because sweeps may then drop the records that it replaces
 	}
 	return joined, changed, err
 }
 
-// put joins r into its shard, whose lock the caller holds.
+// put merges r into its shard. The caller holds the shard's lock.
 func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	shard := r.Digest.Hi >> shardShift
 	w := &s.writers[shard]
@@ -256,7 +255,7 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	}
 	s.addToFilter(r.Digest)
 	if cachedScopes>>r.Digest.Scope()&1 != 0 {
-		s.counts.cachedScopeAdds.Add(1) // last: a check that has counted this one finds it
+		s.counts.cachedScopeAdds.Add(1) // last, so a check that sees the new count also finds the record
 	}
 	w.add(s.summing, r)
 	return r, true, nil
@@ -300,7 +299,7 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 		gone[r.Digest.Scope()]++
 		w.remove(s.summing, r)
 		if r.Withdraws() {
-			s.withdrawn.remove(r) // what it replaced has lapsed before
+			s.withdrawn.remove(r) // the records that it replaced have already expired
 		}
 	}))
 	w.soonest = s.views[shard].Load().soonest(shard)

@@ -8,21 +8,18 @@ import (
 	"rescind"
 )
 
-// table holds the records of one shard exactly: a hash table with open
-// addressing and linear probing, at most 7/8 full. The place that a record
-// prefers grows with its digest, so that the table is nearly sorted, a rebuild
-// reads and writes memory in order, and a scan can start anywhere.
+// table is the exact store for the records of one shard: a hash table with open addressing and linear probing. A
+// record's home slot grows with its digest, so the table is nearly sorted, a rebuild accesses memory sequentially, and
+// a scan can start anywhere.
 //
-// It is stored as columns. Most records revoke one token or session for good:
-// IssuedBefore is Ever. A narrow table holds only such, in 20 bytes each: the
-// first byte of the digest is the shard's and makes room for the top of the
-// expiry. A wide table holds any record, in 32.
+// The table is stored as columns. Most records revoke one token or session regardless of its issue time, so their
+// IssuedBefore is Ever. A narrow table holds only such records, in 20 bytes each: the shard implies the first byte of
+// the digest, and the top byte of the expiry takes its place. A wide table holds any record, in 32 bytes.
 //
-// A fuller table would save a few bytes a record, but at 95 % an insert probes some 200 slots and checks slow down.
+// A table is at most 7/8 full. A fuller table would save a few bytes per record, but lengthen the probe sequences.
 //
-// One writer at a time; readers of find need no lock. Invariant: low is
-// written last, and once it is not 0, the digest in its slot never changes and
-// issuedBefore only grows.
+// There is one writer at a time, and callers of find need no lock. The writer stores slot.low last. Once low is not 0,
+// the slot's digest never changes and its issuedBefore only grows.
 type table struct {
 	keys []slot
 
@@ -32,7 +29,7 @@ type table struct {
 	expiresAt    []uint64 // wide
 
 	used, limit int
-	spill       int // slots after the last preferred one, so that no search wraps around
+	spill       int // slots after the last home slot, so that no search wraps around
 }
 
 // slot holds a digest, if it is not empty.
@@ -65,7 +62,7 @@ func newWide(n, spill int) table {
 	return t
 }
 
-// newTable returns a table for n records, or one without memory for none.
+// newTable returns a table for n records. It allocates nothing if n is 0.
 func newTable(n, spill int) table {
 	if n == 0 {
 		return table{}
@@ -75,7 +72,7 @@ func newTable(n, spill int) table {
 	return t
 }
 
-// home returns the slot that a record prefers.
+// home returns the slot at which the search for a record starts.
 func (t *table) home(hi uint64) int {
 	i, _ := bits.Mul64(hi<<shardBits, uint64(len(t.keys)-t.spill))
 	return int(i)
@@ -105,8 +102,8 @@ func (t *table) covers(i int, issuedAt rescind.Millis) bool {
 	return t.soon != nil || issuedAt <= rescind.Millis(atomic.LoadUint64(&t.issuedBefore[i]))
 }
 
-// insert adds a record that the table may hold but does not. It reports false
-// if there is no room where the record must go.
+// insert adds a record that is not in the table yet and suits the table's width. It returns false if the table is at
+// its limit or has no free slot from the record's home slot on.
 func (t *table) insert(r rescind.Record) bool {
 	if t.used >= t.limit {
 		return false
@@ -122,13 +119,12 @@ func (t *table) insert(r rescind.Record) bool {
 	return false
 }
 
-// store writes all of r but Digest.Lo into slot i. The table must be able to
-// hold it.
+// store writes all of r except Digest.Lo into slot i. The record must suit the table's width.
 func (t *table) store(i int, r rescind.Record) {
 	atomic.StoreUint64(&t.keys[i].high, t.storeTimes(i, r))
 }
 
-// storeTimes writes the columns of r's times, and returns what slot.high is to be.
+// storeTimes writes r's times into their columns, and returns the value for slot.high.
 func (t *table) storeTimes(i int, r rescind.Record) (high uint64) {
 	high = r.Digest.Hi << shardBits
 	if t.soon != nil {
@@ -141,8 +137,7 @@ func (t *table) storeTimes(i int, r rescind.Record) (high uint64) {
 	return high
 }
 
-// record returns what slot i, which is not empty, holds in a table of the
-// given shard. Only the writer may call it.
+// record returns the record in slot i, which must not be empty. Only the writer may call it.
 func (t *table) record(shard uint64, i int) rescind.Record {
 	r := rescind.Record{
 		Digest:       rescind.Digest{Hi: shard<<shardShift | t.keys[i].high>>shardBits, Lo: t.keys[i].low},
@@ -168,23 +163,24 @@ func (t *table) all(shard uint64) iter.Seq[rescind.Record] {
 	}
 }
 
-// takes reports whether there is room for n more records, wherever the first one goes.
+// takes reports whether the table has capacity for n more records, and a free slot for the first of them.
 func (t *table) takes(n int) bool {
 	return n == 0 || t.used+n <= t.limit && t.keys[len(t.keys)-1].low == 0
 }
 
-// grown returns a copy of t with room for so many more records, and for one more behind the
-// last. Only the writer may call it.
+// grown returns a copy of t that has capacity for more additional records, and whose last slot is free. Only the writer
+// may call it.
 func (t *table) grown(shard uint64, more int, empty func(n, spill int) table) table {
 	for spill := minSpill; ; spill *= 2 {
 		if next := empty(room(shard, t.used+more), spill); t.copyTo(&next) {
 			return next
-		} // else the last slots are crowded: by chance, or by somebody who knows the key
+		}
+		// The last slots are crowded, by chance or by an attacker who knows the key.
 	}
 }
 
-// copyTo fills an empty table of the same kind, which has no readers yet. It reports false if
-// that takes the last slot.
+// copyTo fills an empty table of the same width, which has no readers yet. It returns false if a record would take the
+// last slot.
 func (t *table) copyTo(to *table) bool {
 	for i, k := range t.keys {
 		if k.low == 0 {

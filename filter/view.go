@@ -7,22 +7,19 @@ import (
 	"rescind"
 )
 
-// view is what readers see of one shard's records. A writer inserts beside
-// them; nothing in a view ever moves or is forgotten, a rebuild makes a new
-// one.
+// view holds the tables of one shard. The writer inserts concurrently with readers. A record never moves within a view
+// and is never deleted from it; a rebuild creates a new view instead.
 type view struct{ narrow, wide table }
 
 const (
-	// growth is how much larger than the last the next view of a shard is. The
-	// sizes of shard n are n/256 of a step ahead of shard 0, so that not all
-	// shards grow at once, and memory follows the number of records evenly.
+	// growth is the ratio between successive capacities of a table. The capacities of shard n are n/256 of a step ahead
+	// of those of shard 0, so shards grow at different times and memory follows the number of records smoothly.
 	growth = 1.25
 
 	minRoom = 8
 )
 
-// room returns how many records a table of the given shard is made for when it
-// must hold n.
+// room returns the capacity for a table of the given shard that must hold n records.
 func room(shard uint64, n int) int {
 	if n == 0 {
 		return 0
@@ -49,11 +46,12 @@ func newView(shard uint64, records iter.Seq[rescind.Record]) *view {
 		v := &view{narrow: newNarrow(narrow, spill), wide: newWide(wide, spill)}
 		if v.insertAll(records) {
 			return v
-		} // else the last slots are crowded: by chance, or by somebody who knows the key
+		}
+		// The last slots are crowded, by chance or by an attacker who knows the key.
 	}
 }
 
-// find returns where d is.
+// find returns the table and the slot that hold d.
 func (v *view) find(d rescind.Digest) (*table, int, bool) {
 	if i, ok := v.narrow.find(d); ok {
 		return &v.narrow, i, true
@@ -94,8 +92,7 @@ func (v *view) all(shard uint64) iter.Seq[rescind.Record] {
 	}
 }
 
-// with returns a view of what v holds and r, which replaces the record of the
-// same digest.
+// with returns a view of v's records and r, which replaces the record with the same digest.
 func (v *view) with(shard uint64, r rescind.Record) *view {
 	return newView(shard, func(yield func(rescind.Record) bool) {
 		for old := range v.all(shard) {
@@ -112,7 +109,7 @@ func (v *view) holds(d rescind.Digest) bool {
 	return ok
 }
 
-// need counts records by the table that they belong into.
+// need counts records by the width of the table that they require.
 type need struct{ narrow, wide int }
 
 func (n need) and(r rescind.Record) need {
@@ -124,8 +121,8 @@ func (n need) and(r rescind.Record) need {
 
 func (n need) atLeast(m need) need { return need{max(n.narrow, m.narrow), max(n.wide, m.wide)} }
 
-// withRoom returns a view of the same records with room for more. A table that has room already
-// is shared with v, into which nothing may be inserted any more.
+// withRoom returns a view of the same records with capacity for more, which is v itself if v has that capacity.
+// Otherwise the new view may share a table with v, so the caller must not insert into v again.
 func (v *view) withRoom(shard uint64, more need) *view {
 	if v.narrow.takes(more.narrow) && v.wide.takes(more.wide) {
 		return v
@@ -149,10 +146,10 @@ func (v *view) soonest(shard uint64) rescind.Millis {
 	return at
 }
 
-// without returns a view without the records that are to be forgotten, and calls
-// forgotten for each of them. What forget says does not go back.
+// without returns a view without the records that forget matches, and calls forgotten for each of them. It returns v
+// itself if there are none.
 func (v *view) without(shard uint64, forget func(rescind.Record) bool, forgotten func(rescind.Record)) *view {
-	var gone []rescind.Digest // not asked twice: more may be to be forgotten by then
+	var gone []rescind.Digest // remembered, because forget may match more records on a second pass
 	for r := range v.all(shard) {
 		if forget(r) {
 			gone = append(gone, r.Digest)
