@@ -15,7 +15,7 @@ const (
 	// probes is the number of bits that a record sets. More probes would give fewer false positives but slower
 	// checks: the library stops at the first clear bit, so the processor mispredicts a branch whenever the first bit
 	// is set.
-	probes = 3
+	probes = 2
 
 	// blockBits is the size of a cache line. All bits of a record lie in one block.
 	blockBits = 512
@@ -101,9 +101,9 @@ func (f *shardFilter) mayHold(h uint128) bool {
 	if word, mask := f.recentBits(h); word.Load()&mask == mask {
 		return true
 	}
-	// The first bit rules out most identifiers. Testing it separately saves computing the other positions.
-	first, second, third := locations(h, f.settled.Cap())
-	return f.settled.TestLocations([]uint64{first}) && f.settled.TestLocations([]uint64{second, third})
+	// The first bit rules out most identifiers. A separate call for it is faster than one call for both bits.
+	first, second := locations(h, f.settled.Cap())
+	return f.settled.TestLocations([]uint64{first}) && f.settled.TestLocations([]uint64{second})
 }
 
 // addRecent makes mayHold match h.
@@ -138,15 +138,15 @@ func (f *shardFilter) bytes() int {
 }
 
 // locations returns the positions of h's bits in a Bloom filter of the given size, a multiple of blockBits.
-func locations(h uint128, size uint) (first, second, third uint64) {
+func locations(h uint128, size uint) (first, second uint64) {
 	first = scale(h, size)
-	return first, first ^ (h.lo >> 55), first ^ (h.lo >> 46 % blockBits)
+	return first, first ^ (h.lo >> 55)
 }
 
 // setBits adds h to a Bloom filter that has no readers yet.
 func setBits(f *bloom.BloomFilter, h uint128) {
-	first, second, third := locations(h, f.Cap())
-	f.BitSet().Set(uint(first)).Set(uint(second)).Set(uint(third))
+	first, second := locations(h, f.Cap())
+	f.BitSet().Set(uint(first)).Set(uint(second))
 }
 
 // scale maps the hashes of one shard evenly onto [0, n) (Lemire, "Fast Random Integer Generation in an Interval",

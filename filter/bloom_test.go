@@ -35,9 +35,9 @@ func TestLocationsShareOneBlock(t *testing.T) {
 	}
 	for _, size := range []uint{blockBits, 3 * blockBits, 100_003 * blockBits} {
 		for _, h := range hashes {
-			first, second, third := locations(h, size)
-			if block := first / blockBits; first >= uint64(size) || second/blockBits != block || third/blockBits != block {
-				t.Fatalf("%x has the locations %d, %d and %d among %d bits", h, first, second, third, size)
+			first, second := locations(h, size)
+			if first >= uint64(size) || second/blockBits != first/blockBits {
+				t.Fatalf("%x has the locations %d and %d among %d bits", h, first, second, size)
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func TestRecentRecordsSettleAtBoundedCost(t *testing.T) {
 		t.Fatalf("%d records are recent, want at most %d", recent, limit)
 	}
 	for _, r := range records[:len(records)-recent] {
-		if a, b, c := locations(hashOf(r), f.settled.Cap()); !f.settled.TestLocations([]uint64{a, b, c}) {
+		if a, b := locations(hashOf(r), f.settled.Cap()); !f.settled.TestLocations([]uint64{a, b}) {
 			t.Fatalf("%v is neither recent nor in the Bloom filter", r.Digest)
 		}
 	}
@@ -155,7 +155,7 @@ func TestSweepsBuildMissingFilters(t *testing.T) {
 			t.Fatalf("the filter does not match %v", r.Digest)
 		}
 	}
-	if stats := s.Stats(); stats.Fill < 0.1 || stats.Fill > 0.19 || stats.Bytes != walked(s) {
+	if stats := s.Stats(); stats.Fill < 0.05 || stats.Fill > 0.125 || stats.Bytes != walked(s) {
 		t.Errorf("the statistics are %+v, and the set takes %d bytes", stats, walked(s))
 	}
 }

@@ -348,8 +348,8 @@ func TestChosenDigests(t *testing.T) {
 	for s.Len() < 5000 {
 		d := recordfmt.MakeDigest(rescind.ScopeJTI, random.Uint64()>>shardBits, random.Uint64())
 		settled := &s.filters[0].Load().settled
-		first, second, third := locations(uint128{d.Hi, d.Lo}, settled.Cap())
-		if set := settled.BitSet(); set.Test(uint(first)) || set.Test(uint(second)) || set.Test(uint(third)) {
+		first, second := locations(uint128{d.Hi, d.Lo}, settled.Cap())
+		if set := settled.BitSet(); set.Test(uint(first)) || set.Test(uint(second)) {
 			continue
 		}
 		s.Merge(rescind.Record{Digest: d, IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50})
@@ -380,7 +380,7 @@ func TestCrowdedDigests(t *testing.T) {
 }
 
 // maxFalsePositives bounds the share of absent identifiers that the filters match, recent records included.
-const maxFalsePositives = 0.012
+const maxFalsePositives = 0.02
 
 // falsePositives returns the share of absent identifiers that the filters match.
 func falsePositives(s *Set) float64 {

@@ -4,8 +4,8 @@ package filter
 type Stats struct {
 	Bytes int // the memory that the Bloom filters and the tables use
 
-	// Fill is the fraction of the Bloom filters' bits that are set. The filters grow with the tables, so it stays
-	// below 0.19. It does not count each shard's most recent records, and is 0 during a bulk load.
+	// Fill is the fraction of the Bloom filters' bits that are set. The filters grow with the tables, so it never
+	// exceeds 1/8. It does not count each shard's most recent records, and is 0 during a bulk load.
 	Fill float64
 
 	// FalsePositives counts the lookups, since the set was created, that matched in the Bloom filter but not in the
