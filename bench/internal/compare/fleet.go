@@ -73,8 +73,8 @@ func (b *fleetBench) parse(args []string) error {
 	fs.Var(&b.nodes, "nodes", "`numbers` of API nodes, separated by commas")
 	fs.Var(&b.rates, "rates", "`numbers` of logouts a second, separated by commas")
 	fs.IntVar(&b.rounds, "rounds", 3, "rounds; the tables show the median of each figure")
-	fs.DurationVar(&b.duration, "duration", 1200*time.Millisecond,
-		"how long each rate is measured in a round, after a warm-up of a fifth of that")
+	fs.DurationVar(&b.duration, "duration", 2*time.Second,
+		"how long each rate is measured in a round, after a warm-up")
 	fs.BoolVar(&b.loss, "loss", true,
 		"also kill a server and cut a connection, with the fewest --nodes and the lowest of --rates")
 	fs.DurationVar(&b.outage, "outage", 2*time.Second, "how long the server or the connection stays down")

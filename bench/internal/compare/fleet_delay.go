@@ -76,10 +76,12 @@ func (b *fleetBench) takeTurn(ctx context.Context, f *fixture.Fixture, s fleetSy
 		return err
 	}
 	load := &fleetLoad{nodes: nodes}
+	warmUp := b.duration // The first warm-up is longer, because servers do some work only once after their start.
 	for _, rate := range b.rates {
-		if _, err := load.deliver(ctx, b.newIDs(rate, b.duration/5), rate); err != nil {
+		if _, err := load.deliver(ctx, b.newIDs(rate, warmUp), rate); err != nil {
 			return err
 		}
+		warmUp = b.duration / 5
 		if err := b.measureWindow(ctx, servers, load, rate, delayPrefix(s.key, n, rate)); err != nil {
 			return err
 		}
