@@ -27,10 +27,10 @@
 //
 // # What it costs
 //
-// In addition to the signature check, verifying a 400-byte token takes less than five microseconds and allocates 2
-// kB, a third of what golang-jwt needs. A cached token takes a quarter of a microsecond in total (BenchmarkVerify,
-// AMD EPYC, Go 1.26). At most [VerifierConfig].MaxTokenBytes are decoded before the signature is verified. They are
-// decoded once, without building maps.
+// The signature check is most of the cost of a new token. A verifier caches the tokens that it sees most, and
+// remembers the good signatures of many more, which it then only parses again. docs/performance.md has measurements.
+// At most [VerifierConfig].MaxTokenBytes are decoded before the signature is verified. They are decoded once, without
+// building maps.
 //
 // # Sources
 //

@@ -39,8 +39,8 @@
 //
 // A commit costs one fsync, which concurrent commits share. Writing a table during a snapshot transfer costs several.
 // The store fills the log with zeros up to 256 KiB ahead. That makes a sync cheaper than on a file that grows
-// (BenchmarkCommit), but the disk fills up 256 KiB sooner. Loading takes about 0.2 µs per record. Stats reports the
-// disk usage. Old logs are deleted, because Pebble would otherwise keep up to seventeen for reuse, at 17.6 MiB each.
+// (BenchmarkCommit), but the disk fills up 256 KiB sooner. Stats reports the disk usage. Old logs are deleted, because
+// Pebble would otherwise keep up to seventeen for reuse, at 17.6 MiB each.
 // Memory does not grow with the number of records: Pebble normally uses up to two memtables of Options.MemTable bytes
 // (16 MiB), and a cache of 8 MiB.
 //
