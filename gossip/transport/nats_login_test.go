@@ -38,6 +38,7 @@ func (b *lockedBuffer) String() string {
 // credentials are reported with the name of their setting. The node recovers without a restart once the file is
 // corrected, and no error text contains a secret.
 func TestNATSLogin(t *testing.T) {
+	t.Parallel()
 	for _, d := range natstest.Doors(t, nil) {
 		t.Run(d.Name, func(t *testing.T) {
 			t.Parallel()

@@ -21,6 +21,7 @@ func TestLogin(t *testing.T) {
 		o.ServerName, o.JetStream, o.SyncAlways = syncing, true, true
 	}) {
 		t.Run(d.Name, func(t *testing.T) {
+			t.Parallel()
 			cfg := config(d.URL())
 			cfg.Login = d.Login
 			d.Write(natstest.Wrong)

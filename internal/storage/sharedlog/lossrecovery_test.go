@@ -200,6 +200,7 @@ func TestPurge(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			s := newSite(t, 2)
 			s.revoke(30)
 			known := s.members[0].stream.Load()
