@@ -103,7 +103,12 @@ type remoteError struct {
 	problem string
 }
 
-func (e *remoteError) Error() string { return e.error.Error() + ": " + e.problem }
+func (e *remoteError) Error() string {
+	if strings.HasPrefix(e.problem, " (") || strings.HasPrefix(e.problem, "; ") { // it has its own separator
+		return e.error.Error() + e.problem
+	}
+	return e.error.Error() + ": " + e.problem
+}
 
 func (e *remoteError) Unwrap() error { return e.error }
 

@@ -127,3 +127,12 @@ func TestErrorsTravel(t *testing.T) {
 		t.Errorf("an invalid field arrives as %v", err)
 	}
 }
+
+func TestErrorTextSurvivesARelay(t *testing.T) {
+	for _, detail := range []string{": a cause", " (a cause); a consequence", "; a consequence"} {
+		sent := fmt.Errorf("%w%s", rescind.ErrPending, detail)
+		if got := Outcome(Outcome(sent).Err()).Err(); got.Error() != sent.Error() {
+			t.Errorf("%q arrives as %q", sent, got)
+		}
+	}
+}
