@@ -32,6 +32,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"syscall"
 
 	"rescind/bench/internal/check"
 	"rescind/bench/internal/compare"
@@ -116,7 +117,7 @@ func find(args []string) (c command, found bool) {
 }
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	c, found := find(os.Args[1:])
 	if !found {
@@ -124,6 +125,9 @@ func main() {
 		os.Exit(2)
 	}
 	if err := c.measure(ctx, os.Args[2:]); err != nil {
+		if ctx.Err() != nil {
+			err = errors.New("interrupted")
+		}
 		fmt.Fprintf(os.Stderr, "bench %s: %v\n", c.name, err)
 		os.Exit(1)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,16 @@ func (o *Output) Flags(fs *flag.FlagSet) {
 	fs.StringVar(&o.HTML, "out", "", "write a page to this `file`: report.html")
 }
 
+// checkDirectories fails if a file's directory is missing, so that a long run does not end without its results.
+func (o *Output) checkDirectories() error {
+	for _, path := range []string{o.JSON, o.HTML} {
+		if _, err := os.Stat(filepath.Dir(path)); err != nil {
+			return fmt.Errorf("cannot write %s: %w", path, err)
+		}
+	}
+	return nil
+}
+
 // Quick adds --quick to a command's flags. If it is given, Parse calls shorten, which sets other defaults: a flag that
 // is given as well keeps its value.
 func (r *Result) Quick(fs *flag.FlagSet, usage string, shorten func()) {
@@ -39,7 +50,10 @@ func (r *Result) Parse(fs *flag.FlagSet, args []string) error {
 		return err
 	}
 	if fs.NArg() > 0 {
-		return fmt.Errorf("there are only flags, but %q is none", fs.Arg(0))
+		return fmt.Errorf("unexpected argument %q; to switch a flag off, write --name=false", fs.Arg(0))
+	}
+	if err := r.Output.checkDirectories(); err != nil {
+		return err
 	}
 	if !r.quick {
 		return nil

@@ -180,3 +180,13 @@ func TestQuickOnlyChangesDefaults(t *testing.T) {
 		}
 	}
 }
+
+func TestParseRefusesAMissingOutputDirectory(t *testing.T) {
+	for _, name := range []string{"--json", "--out"} {
+		path := filepath.Join(t.TempDir(), "missing", "result")
+		err := New("x").Parse(flag.NewFlagSet("x", flag.ContinueOnError), []string{name, path})
+		if err == nil || !strings.Contains(err.Error(), path) {
+			t.Errorf("%s: error = %v", name, err)
+		}
+	}
+}

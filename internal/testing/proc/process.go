@@ -83,7 +83,7 @@ func (p *Process) Await(ctx context.Context, atMost time.Duration, ok func(conte
 		select {
 		case <-poll.C:
 		case <-p.done:
-			return fmt.Errorf("%s has ended: %s", p.name, p.Output())
+			return fmt.Errorf("%s has ended with %v: %s", p.name, p.cmd.ProcessState, p.Output())
 		case <-ctx.Done():
 			return fmt.Errorf("%s is not there: %w: %s", p.name, ctx.Err(), p.Output())
 		}
