@@ -35,7 +35,7 @@ func outlast(t *testing.T, r *rig, history func()) {
 		fixtures.Eventually(t, "the member is ready", to.life.isReady)
 		way.Lead(to.FollowAddr())
 		way.Break()
-		way.Mend()
+		way.Restore()
 	}
 	send(r.nodes[0])
 	r.revoke(0, "later", rescind.AckLocal)

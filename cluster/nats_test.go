@@ -122,7 +122,7 @@ func TestNATSWriteDeadline(t *testing.T) {
 	if r.nodes[1].Check(tokenOf(ids[99])) == rescind.Revoked {
 		t.Error("the clogged node has heard of it: nothing was lost")
 	}
-	wire.Mend()
+	wire.Restore()
 	for _, id := range ids {
 		r.refused(id)
 	}
@@ -156,7 +156,7 @@ func TestNATSBlackHole(t *testing.T) {
 	})
 	t.Logf("noticed after %v", time.Since(began))
 	wire.Break() // bytes are missing from its connections
-	wire.Mend()
+	wire.Restore()
 	for _, id := range ids {
 		r.refused(id)
 	}
@@ -209,7 +209,7 @@ func TestLeafNodeFlaps(t *testing.T) {
 			}
 			return !s.Known || s.Bound > time.Second
 		})
-		wire.Mend()
+		wire.Restore()
 		for _, id := range ids {
 			r.refused(id)
 		}

@@ -113,7 +113,7 @@ func TestHealedSplit(t *testing.T) {
 		t.Fatal("they were not parted")
 	}
 	_, _, wrong := s.during(records, func() {
-		s.wire.Mend()
+		s.wire.Restore()
 		fixtures.Eventually(t, "both hold everything", func() bool { return s.whole(records) })
 	})
 	if wrong != 0 {
@@ -146,7 +146,7 @@ func BenchmarkHealedSplit(b *testing.B) {
 	most := before
 	b.ResetTimer()
 	p50, p99, wrong := s.during(b.N, func() {
-		s.wire.Mend()
+		s.wire.Restore()
 		for end := time.Now().Add(10 * time.Minute); !s.whole(b.N); {
 			if time.Now().After(end) {
 				b.Fatal("not equal within ten minutes")

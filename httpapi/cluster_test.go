@@ -123,7 +123,7 @@ func TestReadYourLogout(t *testing.T) {
 		return rigs[2].Ask("/v1/check", raw, "Rescind-Max-Staleness", "1s").Code == http.StatusServiceUnavailable
 	})
 
-	wire.Mend()
+	wire.Restore()
 	fixtures.Eventually(t, "401", func() bool {
 		rec := rigs[2].Ask("/v1/check", raw, "Rescind-Version", version)
 		if rec.Code == http.StatusOK {

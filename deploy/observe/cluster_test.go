@@ -226,7 +226,7 @@ func flappingBalancer(f *fixture) (fault, fix func()) {
 	broker := f.broker("")
 	balancer := natstest.NewLink(f, broker.addr)
 	a := f.add("a", object{"nats.url": "nats://" + balancer.Addr()}).start()
-	fault = func() { f.repeat(2*time.Second, func() { balancer.Break(); balancer.Mend() }) }
+	fault = func() { f.repeat(2*time.Second, func() { balancer.Break(); balancer.Restore() }) }
 	return fault, func() { a.set(object{"nats.url": broker.url()}).restart() }
 }
 
@@ -241,7 +241,7 @@ func (f *fixture) pair(settings object) (a, b *node, way *netfault.Link) {
 
 func isolated(f *fixture) (fault, fix func()) {
 	_, b, way := f.pair(object{"revocations.isolated": "refuse", "cluster.forget-after": "15s"})
-	return func() { way.Break(); b.keepRevoking() }, way.Mend
+	return func() { way.Break(); b.keepRevoking() }, way.Restore
 }
 
 // parentLost also shows that healthy followers raise no alert that is meant for members.
@@ -254,7 +254,7 @@ func parentLost(f *fixture) (fault, fix func()) {
 		delete(n.settings, "data.dir")
 		n.set(object{"cluster.follow": way.Addr()}).start().job = "followers"
 	}
-	return way.Break, way.Mend
+	return way.Break, way.Restore
 }
 
 func useInAPartition(f *fixture) (fault, fix func()) {
@@ -264,7 +264,7 @@ func useInAPartition(f *fixture) (fault, fix func()) {
 		use := func() bool { token = f.token(); return a.consume(token, mode) == 200 }
 		f.await("the mode to work", use) // the nodes agree on JetStream at the first strict use
 		way.Break()
-		defer way.Mend()
+		defer way.Restore()
 		f.await("a first use", use)
 		if got := b.consume(token, mode); got != want {
 			f.Fatalf("the second use in mode %s gets %d, want %d", mode, got, want)
@@ -284,5 +284,5 @@ func checksInAPartition(f *fixture) (fault, fix func()) {
 				f.repeat(5*time.Second, func() { b.as(token, "GET", "/v1/check", "Rescind-Version", version) })
 			}
 		}
-	}, way.Mend
+	}, way.Restore
 }

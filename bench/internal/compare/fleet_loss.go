@@ -171,7 +171,7 @@ func (t *lossTrial) fail() {
 
 func (t *lossTrial) repair(ctx context.Context) error {
 	for _, link := range t.links {
-		link.Mend()
+		link.Restore()
 	}
 	if t.victim != nil {
 		return t.victim.Start(ctx)

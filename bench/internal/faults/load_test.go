@@ -108,7 +108,7 @@ func TestLoadSeesANodeThatIsCutOff(t *testing.T) {
 	if d.lag.Get() < testWindow {
 		t.Errorf("accepted at most %v late", d.lag.Get())
 	}
-	s.link.Mend()
+	s.link.Restore()
 }
 
 // Each kind of wrong answer is counted as what it is, by either path.

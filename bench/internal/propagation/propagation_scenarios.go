@@ -109,7 +109,7 @@ func loseOne(ctx context.Context, link *netfault.Link, nodes []*cluster.Node, id
 	if err != nil || refuses(nodes[1], id) {
 		return cmp.Or(err, errors.New("a message that was to be lost has arrived"))
 	}
-	link.Mend()
+	link.Restore()
 	return measure.WaitUntil(ctx, func() bool { return refuses(nodes[1], id) })
 }
 

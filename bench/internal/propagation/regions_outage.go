@@ -133,7 +133,7 @@ func (p *regionsBench) outage(ctx context.Context, r *regionCluster, how linkFai
 	how.begin(last)
 	o.began = time.Now()
 	measure.Sleep(ctx, p.cut)
-	last.Mend()
+	last.Restore()
 	o.ended, o.carried = time.Now(), -r.traffic()["link"]
 	if revoking.Wait(); err != nil {
 		return err

@@ -153,7 +153,7 @@ func checkRecovery(t *testing.T, r *regionCluster, how linkFailure) {
 		t.Errorf("%s: a revocation came back over a link that is cut", how.name)
 	default:
 	}
-	last.Mend()
+	last.Restore()
 	awaitClosed(t, how.name+": it arrives after all", arrivesThere)
 	awaitClosed(t, how.name+": and the other way", arrivesHere)
 	if near.Check(there) != rescind.Revoked || far.Check(here) != rescind.Revoked {

@@ -38,7 +38,7 @@ func balancer(t *testing.T, to string) *netfault.Link {
 func redirect(l *netfault.Link, to *cluster.Node) {
 	l.Break()
 	l.Lead(to.FollowAddr())
-	l.Mend()
+	l.Restore()
 }
 
 func asRelay(c *follower.Config) {

@@ -96,7 +96,7 @@ func TestBalancerResets(t *testing.T) {
 		}
 		must(nodes[0].Revoke(t.Context(), revocation(down), rescind.AckLocal))
 		balancer.Break()
-		balancer.Mend()
+		balancer.Restore()
 		refusesTruthfully(t, n, down)
 		refuses(t, nodes[0], up)
 	}

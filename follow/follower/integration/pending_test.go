@@ -164,7 +164,7 @@ func TestCloseHandsOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	path.Break()
-	path.Mend()
+	path.Restore()
 	n.Close()
 	if v := member.Check(tokenOf("t")); v != rescind.Revoked {
 		t.Errorf("after Close the member calls the token %v", v)
@@ -275,7 +275,7 @@ func TestRelaysPendingRevocationIsUnconfirmedBelow(t *testing.T) {
 			t.Errorf("%s: %+v", id, f)
 		}
 	}
-	way.Mend()
+	way.Restore()
 	refuses(t, child, "early")
 	fixtures.Eventually(t, "a confirmed revocation", func() bool { return !isUnconfirmed(child, "late") })
 }

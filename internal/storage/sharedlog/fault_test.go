@@ -129,7 +129,7 @@ func TestLostAnswers(t *testing.T) {
 		go func() { done <- l.Commit(t.Context(), batch(i+1)) }()
 		fixtures.Eventually(t, "the message in the stream", func() bool { return messages(t, js, l.cfg.Stream) == i+1 })
 		wire.Break() // bytes are missing from its connections
-		wire.Mend()
+		wire.Restore()
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}

@@ -119,7 +119,7 @@ var Leftovers = []goleak.Option{
 
 // Isolate parts server i from the others, or joins it to them again.
 func (c *Trio) Isolate(i int, cut bool) {
-	change := (*netfault.Link).Mend
+	change := (*netfault.Link).Restore
 	if cut {
 		change = (*netfault.Link).Break
 	}

@@ -122,7 +122,7 @@ func (l *Link) Lead(to string) {
 	l.to = to
 }
 
-// Break ends every connection and refuses new ones, until Mend.
+// Break ends every connection and refuses new ones, until Restore.
 func (l *Link) Break() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -132,14 +132,14 @@ func (l *Link) Break() {
 	}
 }
 
-// Silence holds both directions, until Mend.
+// Silence holds both directions, until Restore.
 func (l *Link) Silence() {
 	l.There.Set(Hold)
 	l.Back.Set(Hold)
 }
 
-// Mend accepts connections again, and lets both directions pass.
-func (l *Link) Mend() {
+// Restore accepts connections again, and lets both directions pass.
+func (l *Link) Restore() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.broken = false

@@ -167,7 +167,7 @@ func TestBreakEndsAndRefuses(t *testing.T) {
 	if err := ask(open(t, l), "meanwhile"); err == nil {
 		t.Error("a broken link took a connection")
 	}
-	l.Mend()
+	l.Restore()
 	if err := ask(open(t, l), "after"); err != nil {
 		t.Error(err)
 	}
@@ -195,7 +195,7 @@ func TestSilenceKeeps(t *testing.T) {
 	if err := c.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	l.Mend()
+	l.Restore()
 	if err := answer(c, "meanwhile"); err != nil {
 		t.Error(err)
 	}
