@@ -140,23 +140,35 @@ func sameHeld(v Vector, held []gossip.StreamProgress) bool {
 	return slices.EqualFunc(v, held, func(a, b gossip.StreamProgress) bool { b.Entry = gossip.Position{}; return a == b })
 }
 
-// noteLocked adds a checkpoint at the end of the feed. When there are too many, it drops every second checkpoint of the
-// older half.
+// noteLocked adds a checkpoint at the end of the feed.
 func (f *Feed) noteLocked() {
 	if n := len(f.points); n > 0 && f.points[n-1].at == f.ring.end {
 		return // keep the existing checkpoint: its older vector lets more children resume
 	}
 	f.points = append(f.points, point{f.ring.end, f.held})
 	if len(f.points) > maxPoints {
-		kept := f.points[:0]
-		for i, p := range f.points {
-			if p.at >= f.ring.start() && (i > maxPoints/2 || i%2 == 0) {
-				kept = append(kept, p)
+		f.thinLocked()
+	}
+}
+
+// thinLocked drops checkpoints so that their spacing grows with their age. A child that resumes is then sent at most a
+// quarter more records than it would be with every checkpoint. In the largest ring, about 100 checkpoints remain.
+func (f *Feed) thinLocked() {
+	kept := f.points[:0]
+	for i, p := range f.points {
+		if p.at < f.ring.start() {
+			continue
+		}
+		if len(kept) > 0 && i+1 < len(f.points) {
+			before, after := kept[len(kept)-1].at, f.points[i+1].at
+			if after-before <= (f.ring.end-after)/4 {
+				continue
 			}
 		}
-		clear(f.points[len(kept):])
-		f.points = kept
+		kept = append(kept, p)
 	}
+	clear(f.points[len(kept):])
+	f.points = kept
 }
 
 // Interrupt disconnects all children, and rejects new ones until the next Publish. Call it when the node loads a
