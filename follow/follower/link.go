@@ -129,7 +129,7 @@ func (l *link) read(ctx context.Context, c *stream.Conn) {
 				frames = append(frames, f)
 			}
 		}
-		if !l.handle(ctx, func(now follow.Now) { l.take(ctx, now, c, frames, err) }) || err != nil {
+		if !l.handle(ctx, func(follow.Now) { l.take(ctx, c, frames, err) }) || err != nil {
 			return
 		}
 		frames = slices.Delete(frames, 0, len(frames))
@@ -138,11 +138,12 @@ func (l *link) read(ctx context.Context, c *stream.Conn) {
 
 // take handles frames that c has delivered, followed by the error that ended c, if any. It discards both once c has
 // been abandoned.
-func (l *link) take(ctx context.Context, now follow.Now, c *stream.Conn, frames []follow.Frame, ended error) {
+func (l *link) take(ctx context.Context, c *stream.Conn, frames []follow.Frame, ended error) {
 	for _, f := range frames {
 		if c != l.conn {
 			return
 		}
+		now := l.now() // merging the previous frame's records may have taken long
 		if receipt, ok := f.(*follow.Receipt); ok {
 			l.writes.answered(receipt, now.Steady)
 			continue
@@ -153,7 +154,7 @@ func (l *link) take(ctx context.Context, now follow.Now, c *stream.Conn, frames 
 	if ended != nil && c == l.conn {
 		l.failed(ended)
 		l.disconnect()
-		l.child.Lost(now)
+		l.child.Lost(l.now())
 	}
 }
 
