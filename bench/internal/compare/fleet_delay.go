@@ -75,36 +75,32 @@ func (b *fleetBench) takeTurn(ctx context.Context, f *fixture.Fixture, s fleetSy
 	if err != nil {
 		return err
 	}
-	load := &fleetLoad{nodes: nodes}
 	warmUp := b.duration // The first warm-up is longer, because servers do some work only once after their start.
 	for _, rate := range b.rates {
-		if _, err := load.deliver(ctx, b.newIDs(rate, warmUp), rate); err != nil {
+		if _, err := deliver(ctx, nodes, b.newIDs(rate, warmUp), rate); err != nil {
 			return err
 		}
 		warmUp = b.duration / 5
-		if err := b.measureWindow(ctx, servers, load, rate, delayPrefix(s.key, n, rate)); err != nil {
+		if err := b.measureWindow(ctx, servers, nodes, rate, delayPrefix(s.key, n, rate)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// fleetLoad makes logouts at a set of nodes.
-type fleetLoad struct {
-	nodes []apiNode
-	made  int // the number of logouts so far
-}
-
-// deliver makes the logouts, and waits up to delayTimeout until every node holds all logouts so far.
-func (l *fleetLoad) deliver(ctx context.Context, ids []string, rate int) ([]logoutCall, error) {
-	calls, err := makeLogouts(ctx, l.nodes, ids, rate, delayTimeout)
-	l.made += len(ids)
-	behind := l.nodes
+// deliver makes the logouts, and waits up to delayTimeout until they have reached every node.
+func deliver(ctx context.Context, nodes []apiNode, ids []string, rate int) ([]logoutCall, error) {
+	want := make([]int, len(nodes))
+	for i, node := range nodes {
+		want[i] = node.held() + len(ids)
+	}
+	calls, err := makeLogouts(ctx, nodes, ids, rate, delayTimeout)
+	done := 0
 	waitFor(ctx, delayTimeout, func() bool {
-		for len(behind) > 0 && behind[0].held() >= l.made {
-			behind = behind[1:]
+		for done < len(nodes) && nodes[done].held() >= want[done] {
+			done++
 		}
-		return len(behind) == 0
+		return done == len(nodes)
 	})
 	return calls, err
 }
@@ -112,20 +108,20 @@ func (l *fleetLoad) deliver(ctx context.Context, ids []string, rate int) ([]logo
 // measureWindow records one round of the figures whose names begin with prefix. CPU time counts from the first call
 // until the last node holds the last logout.
 func (b *fleetBench) measureWindow(
-	ctx context.Context, servers *fleetServers, load *fleetLoad, rate int, prefix string,
+	ctx context.Context, servers *fleetServers, nodes []apiNode, rate int, prefix string,
 ) error {
 	ids := b.newIDs(rate, b.duration)
 	runtime.GC() // no system pays for another's garbage
 	serversBefore := servers.cpu()
 	nodesBefore := measure.CPUTime()
-	calls, err := load.deliver(ctx, ids, rate)
+	calls, err := deliver(ctx, nodes, ids, rate)
 	nodesUsed := measure.CPUTime() - nodesBefore
 	serversUsed := servers.cpu() - serversBefore
 	if err != nil {
 		return err
 	}
-	arrivals := make([][]time.Time, len(load.nodes))
-	for i, node := range load.nodes {
+	arrivals := make([][]time.Time, len(nodes))
+	for i, node := range nodes {
 		arrivals[i] = node.arrivals(ctx, ids)
 	}
 	d := delaysOf(calls, arrivals, delayTimeout)
@@ -144,7 +140,7 @@ func (b *fleetBench) measureWindow(
 type logoutDelays struct {
 	lastNode     []float64
 	acknowledged []float64
-	lateOrFailed int // logouts of which either delay counts at the timeout
+	lateOrFailed int // logouts that failed, or reached the timeout on either delay
 }
 
 // delaysOf evaluates a window. arrivals[node][i] is when call i arrived at a node, or zero if it never did.
