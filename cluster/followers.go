@@ -126,8 +126,8 @@ func (f *followerFeed) describe(v *view) {
 	}
 }
 
-// publish tells the followers up to which sequence number the feed holds each member's records. held and gapless are
-// the results of the core's methods Held and Gapless. Only the loop calls it.
+// publish tells the followers the feed's position in each member's stream. The parameters held and gapless are the
+// results of the core's methods Held and Gapless. Only the loop calls it.
 func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *view) {
 	if f.enabled() && v.synced {
 		// Records from the shared log arrive in no particular order, so followers cannot resume from a position.

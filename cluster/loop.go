@@ -22,8 +22,8 @@ const (
 	// maxPerTurn limits how many messages or proposals the loop takes before it handles other events.
 	maxPerTurn = 256
 
-	// publishWithin is the longest that the published view lags behind an event. Waking an idle process for a tick
-	// costs about as much processor time as a revocation does. Under steady load, the next event comes first.
+	// publishWithin is the longest that the published view lags behind an event. It exceeds gossip.TickWithin because
+	// waking a process only to tick is expensive. Under steady load, the next event triggers the tick sooner.
 	publishWithin = 4 * gossip.TickWithin
 
 	// limitsEvery is how often the loop asks the transports for their message size limits.
@@ -195,7 +195,8 @@ func (l *loop) handleEvents(ctx context.Context) error {
 }
 
 // tick advances the core's time and publishes a new view. The loop calls it after every event, but tick does its work
-// at most once per gossip.TickWithin, and otherwise sets a timer. An idle node wakes only at the core's next deadline.
+// at most once per gossip.TickWithin, and otherwise sets a timer. A ready node lets that timer wait for up to
+// publishWithin. An idle node wakes only at the core's next deadline.
 func (l *loop) tick() error {
 	now := steady()
 	if next := l.lastTick + gossip.TickWithin; l.lastTick != 0 && now < next {
@@ -380,7 +381,7 @@ func (l *loop) processReady() {
 	l.readers.submit(l.core, r)
 }
 
-// announce gives the followers' feed this node's new records and those received from peers. It publishes the new stream
+// announce appends this node's new records, and those from peers, to the followers' feed. It publishes the new stream
 // positions without waiting for the next tick, so that a follower usually gets records and positions in one write.
 func (l *loop) announce(received []rescind.Record) {
 	if len(l.proposed)+len(received) == 0 {

@@ -12,16 +12,15 @@ const (
 	// bitsPerRecord is the size of a Bloom filter for each record that the shard's tables have capacity for.
 	bitsPerRecord = 16
 
-	// probes is the number of bits that a record sets. More probes would give fewer false positives but slower
-	// checks: the library stops at the first clear bit, so the processor mispredicts a branch whenever the first bit
-	// is set.
+	// probes is the number of bits that a record sets. More probes would give fewer false positives, but would set more
+	// bits. An absent identifier would then pass the first probe more often, and each pass costs a mispredicted branch.
 	probes = 2
 
 	// blockBits is the size of a cache line. All bits of a record lie in one block.
 	blockBits = 512
 
-	// A filter takes one recent record for every recentShare records of its capacity, and at least minRecent. Then
-	// it is copied. An addition therefore pays for copying recentShare*bitsPerRecord bits, whatever the set's size.
+	// A filter is copied once its recent records reach 1/recentShare of its capacity, or minRecent if that is
+	// more. An addition therefore pays for copying recentShare*bitsPerRecord bits, whatever the set's size.
 	recentShare = 128
 	minRecent   = 4
 )
@@ -30,8 +29,8 @@ const (
 // Singler, "Cache-, Hash- and Space-Efficient Bloom Filters", 2007): this package chooses bit positions within one
 // cache line, and the library stores and tests the bits.
 //
-// The library's filter is not safe for reads beside writes, so it never changes once it is published. Records that
-// arrive later are marked in a small atomic bitmap, until the writer publishes a copy that includes them.
+// The library's filter must not be read and written concurrently, so this package never changes a published one. Later
+// records are marked in a small atomic bitmap, until the writer publishes a copy that includes them.
 //
 // The methods take a digest or the hash of an identifier. They ignore the bits that a digest uses for its scope and
 // issuer, so a hash, its digest and the digests of a subject's decisions all select the same bits.
@@ -40,14 +39,14 @@ type shardFilter struct {
 	// checks a dependent load.
 	settled bloom.BloomFilter
 
-	// recent is the bitmap of the records that were added since. Its length is the number of records that it is
-	// sized for. Each record sets two bits in one word, and bits are never cleared.
+	// recent is the bitmap of the records that were added since. It has one word for each record that may be added
+	// before the next copy. Each record sets two bits in one word, and bits are never cleared.
 	recent []atomic.Uint64
 
 	ones int // the number of bits that are set in settled
 }
 
-// Shards share these two filters, to which nothing is ever added.
+// These two filters are shared by all shards, and never modified.
 var (
 	// matchNone is the filter of a shard without tables.
 	matchNone = constantFilter(0)

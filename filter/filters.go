@@ -5,8 +5,8 @@ import "rescind"
 // mayHold reports whether the set may hold a record whose digest or identifier has the hash h.
 func (s *Set) mayHold(h uint128) bool { return s.filters[h.hi>>shardShift].Load().mayHold(h) }
 
-// mayHoldEach returns the scopes among the given ones for which mayHold is true. Both are bit sets. hashes[i] belongs
-// to scope i+1.
+// mayHoldEach returns the subset of scopes for which mayHold is true. The parameter scopes and the result are bit sets.
+// hashes[i] belongs to scope i+1.
 func (s *Set) mayHoldEach(hashes []uint128, scopes uint64) (maybe uint64) {
 	for i, h := range hashes {
 		if scope := uint64(2) << i; scopes&scope != 0 && s.mayHold(h) {
@@ -62,7 +62,8 @@ func (s *Set) buildMissingFilters(records int) {
 	}
 }
 
-// buildIfMissing builds the filter of a shard that has none, and returns the number of records that this took.
+// buildIfMissing builds the filter of a shard that has none, and returns the number of records in the new filter. It
+// returns 0 if the shard already has a filter.
 func (s *Set) buildIfMissing(shard uint64) int {
 	w := &s.writers[shard]
 	w.mu.Lock()

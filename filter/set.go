@@ -284,7 +284,7 @@ func (s *Set) SetLimits(records, bytes int) {
 // permanent, so now must not be ahead of the true time. A caller that distrusts its clock passes 0, which deletes
 // only withdrawn records.
 func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
-	defer s.buildMissingFilters(1 + s.Len()/(numShards/4)) // finishes within a quarter of a round
+	defer s.buildMissingFilters(1 + s.Len()/(numShards/4)) // builds all of them within 64 sweeps
 	s.sweepLegacy(now)
 	shard := turn % numShards
 	w := &s.writers[shard]

@@ -163,13 +163,14 @@ func (t *table) all(shard uint64) iter.Seq[rescind.Record] {
 	}
 }
 
-// takes reports whether the table has capacity for n more records, and a free slot for the first of them.
+// takes reports whether the table has capacity for n more records. Its last slot must also be free, which guarantees
+// that the next insert succeeds.
 func (t *table) takes(n int) bool {
 	return n == 0 || t.used+n <= t.limit && t.keys[len(t.keys)-1].low == 0
 }
 
-// grown returns a copy of t that has capacity for more additional records, and whose last slot is free. Only the writer
-// may call it.
+// grown returns a copy of t that has capacity for the given number of further records, and whose last slot is free.
+// Only the writer may call it.
 func (t *table) grown(shard uint64, more int, empty func(n, spill int) table) table {
 	for spill := minSpill; ; spill *= 2 {
 		if next := empty(room(shard, t.used+more), spill); t.copyTo(&next) {

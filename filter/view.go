@@ -121,7 +121,7 @@ func (n need) and(r rescind.Record) need {
 
 func (n need) atLeast(m need) need { return need{max(n.narrow, m.narrow), max(n.wide, m.wide)} }
 
-// withRoom returns a view of the same records with capacity for more, which is v itself if v has that capacity.
+// withRoom returns a view of the same records with room for further ones. It returns v if v already has that room.
 // Otherwise the new view may share a table with v, so the caller must not insert into v again.
 func (v *view) withRoom(shard uint64, more need) *view {
 	if v.narrow.takes(more.narrow) && v.wide.takes(more.wide) {

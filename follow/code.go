@@ -104,7 +104,7 @@ type remoteError struct {
 }
 
 func (e *remoteError) Error() string {
-	if strings.HasPrefix(e.problem, " (") || strings.HasPrefix(e.problem, "; ") { // it has its own separator
+	if strings.HasPrefix(e.problem, " (") || strings.HasPrefix(e.problem, "; ") { // already starts with a separator
 		return e.error.Error() + e.problem
 	}
 	return e.error.Error() + ": " + e.problem

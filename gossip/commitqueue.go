@@ -45,8 +45,8 @@ type commitQueue struct {
 	inFlight  *Commit
 	startedAt time.Duration
 
-	// peersWait is true if a peer's client usually waits for this node to store that peer's records. Those records are
-	// then delayed only until gather has passed since the previous commit started, so an idle disk starts at once.
+	// peersWait is true if revocations at other members usually wait for this node's commit. The delay for records from
+	// peers then counts from the start of the previous commit, so an idle node commits at once.
 	peersWait bool
 
 	// gatherUntil is the time until which the next commit is delayed to collect more records. It is 0 if no commit is

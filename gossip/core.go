@@ -310,9 +310,9 @@ func (c *Core) matchedPeer(now time.Duration, p *peer) {
 	}
 }
 
-// Tick does the work that is due: heartbeats, repairs and time-outs. The caller must call Tick within [TickWithin]
-// after any other input, and also at the time that Next returns. The parameters now and wall are readings of the
-// monotonic clock and the wall clock, taken at the same moment.
+// Tick does the work that is due: heartbeats, repairs and time-outs. The caller must call Tick at the time that Next
+// returns, and soon after any other input; see [TickWithin]. The parameters now and wall are readings of the monotonic
+// clock and the wall clock, taken at the same moment.
 func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.tickedAt = now
 	c.observeWall(now, wall)

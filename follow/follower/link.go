@@ -84,8 +84,8 @@ func (l *link) handle(ctx context.Context, event func(now follow.Now)) bool {
 	return true
 }
 
-// setTimer makes the timer fire earlier if work is due before l.timerAt. It never makes the timer fire later: an early
-// Tick is harmless, and resetting the timer for every frame is not free.
+// setTimer sets the timer if it is unset, or if work is due before it would fire. It never postpones the timer: an
+// early Tick is harmless, and resetting the timer for every frame is not free.
 func (l *link) setTimer(now time.Duration) {
 	if due := min(l.child.Next(), l.writes.next(now)); l.timerAt == 0 || due < l.timerAt {
 		l.timerAt = due

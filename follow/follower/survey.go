@@ -7,13 +7,13 @@ import (
 	"rescind/follow/stream"
 )
 
-// survey asks the other parents how stale they are. It ends within two seconds, or with ctx. during is the connection
-// to the current parent; the answers are discarded once it has been abandoned.
-func (l *link) survey(ctx context.Context, order *follow.Survey, during *stream.Conn) {
-	unanswered := l.dialer.Survey(ctx, order, during, func(a stream.Answer) {
+// survey asks the other parents how stale they are. It ends within two seconds, or with ctx. The answers are discarded
+// if the node has left its current parent by then.
+func (l *link) survey(ctx context.Context, order *follow.Survey, current *stream.Conn) {
+	unanswered := l.dialer.Survey(ctx, order, current, func(a stream.Answer) {
 		moved := false
 		l.handle(ctx, func(now follow.Now) {
-			if moved = during == l.conn && l.child.Offered(now, a.Offer); moved {
+			if moved = current == l.conn && l.child.Offered(now, a.Offer); moved {
 				l.moveTo(ctx, now, a)
 			}
 		})
@@ -22,7 +22,7 @@ func (l *link) survey(ctx context.Context, order *follow.Survey, during *stream.
 		}
 	})
 	l.handle(ctx, func(now follow.Now) {
-		if during == l.conn {
+		if current == l.conn {
 			l.child.Surveyed(now, unanswered)
 		}
 	})

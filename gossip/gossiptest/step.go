@@ -94,8 +94,8 @@ func (s *Sim) turn() error {
 	return s.broken
 }
 
-// touched notes that the core of n has received input. A core needs a Tick within gossip.TickWithin of any input, and
-// touched schedules that Tick as late as is allowed.
+// touched notes that the core of n has received input. A core needs a Tick soon after any input, and touched schedules
+// that Tick up to gossip.TickWithin later.
 func (s *Sim) touched(n *node) {
 	n.tickAt, n.changed, n.works = min(n.tickAt, s.now+gossip.TickWithin/tick*tick), true, true
 }

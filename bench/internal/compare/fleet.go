@@ -76,7 +76,7 @@ func (b *fleetBench) parse(args []string) error {
 	fs.DurationVar(&b.duration, "duration", 2*time.Second,
 		"how long each rate is measured in a round, after a warm-up")
 	fs.BoolVar(&b.loss, "loss", true,
-		"also kill a server and cut a connection, with the fewest --nodes and the lowest of --rates")
+		"also kill a server and cut a connection, at the smallest values of --nodes and --rates")
 	fs.DurationVar(&b.outage, "outage", 2*time.Second, "how long the server or the connection stays down")
 	fs.StringVar(&b.program, "node-program", "", fixture.ProgramUsage)
 	b.r.Quick(fs, "50 nodes, 1 round and no failures", func() {
@@ -146,7 +146,7 @@ func (b *fleetBench) checkGuarantee() error {
 		lost += int(b.r.Figures[lossPrefix(rescindKey, fault)+"lost"])
 	}
 	if lost > 0 {
-		return fmt.Errorf("after recovery, a follower still accepted %d tokens whose logout was acknowledged", lost)
+		return fmt.Errorf("%d acknowledged logouts had not reached every follower when the trial ended", lost)
 	}
 	return nil
 }

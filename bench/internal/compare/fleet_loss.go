@@ -64,7 +64,7 @@ func (b *fleetBench) measureLosses(ctx context.Context) error {
 	return steps.Run(ctx)
 }
 
-// measureLoss makes logouts for twice the length of the outage, which begins after a quarter of its length.
+// measureLoss makes logouts for twice b.outage. The fault begins after a quarter of b.outage.
 func (b *fleetBench) measureLoss(ctx context.Context, f *fixture.Fixture, s fleetSystem, fault fleetFault) error {
 	t, err := startLossTrial(ctx, f, s, b.nodes[0], fault)
 	if err != nil {
@@ -180,7 +180,7 @@ func (t *lossTrial) repair(ctx context.Context) error {
 }
 
 // awaitRecovery waits until a new logout of the token probe has reached every node, which shows that all nodes are
-// connected again. If logouts are still missing then, it waits until no more have arrived for the time quiet. It
+// connected again. If logouts are still missing then, it waits until none has arrived for the duration quiet. It
 // returns false if recoveryLimit passes first.
 func awaitRecovery(ctx context.Context, nodes []apiNode, calls []logoutCall, probe string, quiet time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, recoveryLimit)

@@ -28,7 +28,7 @@ func (b *fleetBench) showDelays() {
 		Columns: slices.Concat(delayColumns, []report.Label{{"late or failed", "late_or_failed"}}),
 		Caption: fmt.Sprintf(
 			"Delays count from the time when a call was due. A logout that fails or takes longer than %v "+
-				"counts at that value; the last column is the number of those in all rounds. The p99 is the "+
+				"is recorded as that; the last column is the number of those in all rounds. The p99 is the "+
 				"median of the rounds' p99, so at a low rate it rests on few logouts; raise --duration for a "+
 				"steadier value. CPU time is the sum over all servers or all API nodes, and the latter includes "+
 				"the load generator. Servers and API nodes share this machine's processors and disk, so a system "+
@@ -80,9 +80,10 @@ func (b *fleetBench) showLosses() {
 		},
 		Caption: fmt.Sprintf(
 			"A logout is lost if some node still accepts its token after recovery. A call fails if it returns "+
-				"an error; its deadline is %v, and only the client library retries it. A failed call is delivered "+
-				"if every node refuses its token after recovery. Calls end %v after the outage, so a slower "+
-				"recovery would fail more calls than the table shows. A server is killed with SIGKILL and "+
+				"an error; its deadline is %v, and only the client library retries it. A failed call counts as "+
+				"delivered if every node refuses its token after recovery. Calls stop %v after the "+
+				"outage ends, so the table understates the failures of a slower recovery. "+
+				"A server is killed with SIGKILL and "+
 				"restarted on the same data, which tests a crash of the process but not a power failure. A cut "+
 				"closes the node's connections and refuses new ones. Each row is one trial.",
 			b.outage/2, b.outage*3/4),
