@@ -29,11 +29,11 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		{
 			[]string{
 				"propagation", "--nodes", "2", "--rate", "100", "--duration", "200ms", "--warm-up", "50ms", "--rounds",
-				"1", "--carriers", "gossip,both", "--rivals=false", "--scopes", "jti=1,sid=1,sub=1", "--id-bytes", "36",
+				"1", "--carriers", "both", "--rivals=false", "--scopes", "jti=1,sid=1,sub=1", "--id-bytes", "36",
 			},
-			[]string{"window.gossip.n2.p50_ms", "window.gossip.n2.p90_ms", "window.gossip.n2.each.p90_ms",
+			[]string{"window.both.n2.p50_ms", "window.both.n2.p90_ms", "window.both.n2.each.p90_ms",
 				"window.acknowledged.p50_ms", "window.refused.p50_ms"}, []string{"window.lost"},
-			[]string{"window.gossip.n2.p50_ms"},
+			[]string{"window.both.n2.p50_ms"},
 		},
 		{
 			[]string{"simulate", "--seeds", "1", "--nodes", "10,100", "--real", "0", "--followers", "3",

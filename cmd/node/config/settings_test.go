@@ -128,30 +128,41 @@ func settled(c *Config) Config {
 func TestPrecedence(t *testing.T) {
 	for _, s := range Settings() {
 		t.Run(s.Key, func(t *testing.T) {
-			rapid.Check(t, func(t *rapid.T) { checkPrecedence(t, s) })
+			values := good[s.Key]
+			for _, file := range []bool{false, true} {
+				for _, environment := range []string{"unset", "empty", "set"} {
+					for _, form := range []string{"", "--key value", "--key=value", "-key value"} {
+						checkPrecedence(t, s, values, file, environment, form)
+						values = [3]string{values[1], values[2], values[0]} // each source gets each value
+					}
+				}
+			}
 		})
 	}
 }
 
-func checkPrecedence(t *rapid.T, s Setting) {
-	values := rapid.Permutation(append([]string(nil), sliceOf(good[s.Key])...)).Draw(t, "values")
+// checkPrecedence gives s the first of the values in a file, the second in the environment and the third as a flag of
+// the given form. It leaves out the sources that are false, unset or empty.
+func checkPrecedence(t *testing.T, s Setting, values [3]string, hasFile bool, environment, form string) {
 	var args, environ []string
 	file, want, source := "", s.Default, "default"
-	if rapid.Bool().Draw(t, "file") {
+	if hasFile {
 		file, want, source = inFile(s.Key, values[0]), values[0], "node.yaml:2"
 	}
-	switch rapid.IntRange(0, 2).Draw(t, "environment") {
-	case 1:
+	switch environment {
+	case "empty":
 		environ = []string{s.Env + "="} // counts as not set
-	case 2:
+	case "set":
 		environ = []string{s.Env + "=" + values[1]}
 		want, source = values[1], s.Env
 	}
-	if rapid.Bool().Draw(t, "flag") {
+	if form != "" {
 		want, source = values[2], "--"+s.Key
-		args = rapid.SampledFrom([][]string{
-			{"--" + s.Key, want}, {"--" + s.Key + "=" + want}, {"-" + s.Key, want},
-		}).Draw(t, "form")
+		args = map[string][]string{
+			"--key value": {"--" + s.Key, want},
+			"--key=value": {"--" + s.Key + "=" + want},
+			"-key value":  {"-" + s.Key, want},
+		}[form]
 	}
 	got, err := load(args, append(environ, needs[s.Key]...), file)
 	if err != nil {
@@ -168,8 +179,6 @@ func checkPrecedence(t *rapid.T, s Setting) {
 		t.Fatalf("%s as %q from %s gives %+v, as a flag %+v", s.Key, want, source, got, direct)
 	}
 }
-
-func sliceOf(a [3]string) []string { return a[:] }
 
 // TestRoundTrip: each way of setting a key has the same effect, has one at
 // all, and what Print shows loads to the same settings.
