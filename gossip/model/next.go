@@ -183,8 +183,8 @@ func (t *turn) take(p *process, i int, num uint8) {
 	p.Knows = p.Knows.with(t.name(i), t.incarnation(i, num))
 }
 
-// newcomer emits the steps by which process i, which started with an empty data directory, catches up and becomes a
-// full (intact) member. These are the rules I1 and I2 of docs/protocol.md.
+// newcomer emits the steps of a new member: process i started with an empty data directory, and catches up until it
+// is a full (intact) member. These are the rules I1 and I2 of docs/protocol.md.
 func (t *turn) newcomer(i int) {
 	for j := range t.count() {
 		if t.name(i) != t.name(j) && t.s.P[j].is(exists) && t.counts(&t.s.P[j]) {

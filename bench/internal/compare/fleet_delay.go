@@ -46,8 +46,8 @@ func waitFor(ctx context.Context, limit time.Duration, ok func() bool) bool {
 	return true
 }
 
-// measureDelays runs the rounds. Each turn starts its servers and nodes anew, so that no idle system uses CPU time
-// during the turn of another. The order of the systems rotates from round to round.
+// measureDelays runs the rounds. A system's servers and nodes run only during its own turn, so that they use no CPU
+// time while another system is measured. The order of the systems rotates from round to round.
 func (b *fleetBench) measureDelays(ctx context.Context) error {
 	var steps report.Steps
 	for round := range b.rounds {
