@@ -31,7 +31,8 @@ const (
 type Conn struct {
 	conn net.Conn
 	in   *bufio.Reader
-	most int // the maximum size in bytes of a received frame
+	head [4]byte // the length prefix that Receive is reading; a local variable would be allocated for each frame
+	most int     // the maximum size in bytes of a received frame
 
 	address string // the parent's address, if a Dialer made the connection
 }
@@ -42,6 +43,13 @@ func newConn(c net.Conn, most int) *Conn {
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
+// acquire returns an empty buffer from the pool.
+func acquire() *[]byte {
+	b := buffers.Get().(*[]byte)
+	*b = (*b)[:0]
+	return b
+}
+
 func release(b *[]byte) {
 	if cap(*b) <= keepBuffer {
 		buffers.Put(b)
@@ -51,15 +59,22 @@ func release(b *[]byte) {
 // Send writes frames, each prefixed with its length in four bytes. It fails if the peer does not read them within
 // 10 s. The connection is unusable after an error.
 func (c *Conn) Send(frames ...follow.Frame) error {
-	b := buffers.Get().(*[]byte)
+	_ = c.conn.SetWriteDeadline(time.Now().Add(writeWait)) // if this fails, Write fails too
+	return c.write(frames...)
+}
+
+// write is Send without a deadline.
+func (c *Conn) write(frames ...follow.Frame) error {
+	if len(frames) == 0 {
+		return nil
+	}
+	b := acquire()
 	defer release(b)
-	*b = (*b)[:0]
 	for _, f := range frames {
 		at := len(*b)
 		*b = follow.Append(append(*b, 0, 0, 0, 0), f)
 		binary.BigEndian.PutUint32((*b)[at:], uint32(len(*b)-at-4)) // #nosec G115 -- bounded by what a frame may hold
 	}
-	_ = c.conn.SetWriteDeadline(time.Now().Add(writeWait)) // if this fails, Write fails too
 	if _, err := c.conn.Write(*b); err != nil {
 		return fmt.Errorf("send on the feed: %w", foreign(err))
 	}
@@ -68,18 +83,17 @@ func (c *Conn) Send(frames ...follow.Frame) error {
 
 // Receive waits for the next frame and returns it.
 func (c *Conn) Receive() (follow.Frame, error) {
-	var head [4]byte
-	if _, err := io.ReadFull(c.in, head[:]); err != nil {
+	if _, err := io.ReadFull(c.in, c.head[:]); err != nil {
 		return nil, fmt.Errorf("receive from the feed: %w", foreign(err))
 	}
-	n := binary.BigEndian.Uint32(head[:])
+	n := binary.BigEndian.Uint32(c.head[:])
 	if int64(n) > int64(c.most) {
 		return nil, fmt.Errorf("%w: it has %d bytes, and at most %d are allowed", follow.ErrMalformed, n, c.most)
 	}
-	b := buffers.Get().(*[]byte)
+	b := acquire()
 	defer release(b)
 	// Grow the buffer as bytes arrive, so that a false length prefix cannot force a large allocation.
-	for *b = (*b)[:0]; len(*b) < int(n); {
+	for len(*b) < int(n) {
 		have, more := len(*b), min(int(n)-len(*b), 64<<10)
 		*b = slices.Grow(*b, more)[:have+more]
 		if _, err := io.ReadFull(c.in, (*b)[have:]); err != nil {

@@ -93,8 +93,9 @@ type Server struct {
 	end     context.CancelFunc
 	running sync.WaitGroup
 
-	mu       sync.Mutex // guards children
-	children map[*session]bool
+	mu       sync.Mutex    // guards children
+	children []*session    // replaced, never modified in place
+	entered  chan struct{} // holds one token when a follower has been added to children
 
 	turnedAway, crowdedOut, cut, foreign atomic.Uint64
 }
@@ -113,7 +114,7 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 		cfg.Logger = slog.Default()
 	}
 	s := &Server{
-		cfg: cfg, listener: l, settings: settings, log: cfg.Logger, children: map[*session]bool{},
+		cfg: cfg, listener: l, settings: settings, log: cfg.Logger, entered: make(chan struct{}, 1),
 		said:   telemetry.LogLimiter{Period: sayingWait},
 		lobby:  newLobby(cfg.Logger),
 		writes: limiter(cfg.WritesPerSecond),
@@ -121,6 +122,7 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 	s.over, s.end = context.WithCancel(context.Background())
 	s.ctx, s.stop = context.WithCancel(s.over)
 	s.running.Go(s.accept)
+	s.running.Go(func() { s.fanOut(s.ctx) })
 	return s, nil
 }
 
@@ -183,7 +185,8 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 	ctx, cancel := context.WithTimeout(s.ctx, greetWait)
 	defer cancel()
 	end := context.AfterFunc(ctx, func() { tcp.Close() })
-	stranger := &strangerConn{Conn: tcp}
+	socket := &backlogConn{Conn: tcp}
+	stranger := &strangerConn{Conn: socket}
 	conn := tls.Server(stranger, s.settings)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		if err = foreign(err); errors.Is(err, ErrForeign) {
@@ -206,10 +209,10 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 		s.say("a follower did not complete the handshake", errors.Join(err, ctx.Err()))
 		return nil, nil
 	}
-	child := newSession(s, c, hello)
+	child := newSession(s, c, socket, hello)
 	if !s.enter(child) {
 		s.turnedAway.Add(1)
-		_ = c.Send(&follow.Busy{
+		_ = child.out.send(&follow.Busy{
 			After: 5 * time.Second, Reason: fmt.Sprintf("the parent has reached its limit of %d followers "+
 				"(follow.max)", s.cfg.Max),
 		})
@@ -224,14 +227,23 @@ func (s *Server) enter(c *session) bool {
 	if len(s.children) >= s.cfg.Max {
 		return false
 	}
-	s.children[c] = true
+	s.children = append(slices.Clip(s.children), c)
+	signal(s.entered)
 	return true
 }
 
 func (s *Server) leave(c *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.children, c)
+	i := slices.Index(s.children, c)
+	s.children = slices.Concat(s.children[:i], s.children[i+1:])
+}
+
+// sessions returns the sessions of the connected followers. The caller must not modify the slice.
+func (s *Server) sessions() []*session {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.children
 }
 
 // limiter returns a rate limiter for n events per second, with a burst of n. 0 means no limit.
@@ -278,13 +290,11 @@ func (s *Server) Stats() Stats {
 		Most: s.cfg.Max, TurnedAway: s.turnedAway.Load(), CrowdedOut: s.crowdedOut.Load(), Cut: s.cut.Load(),
 		Foreign: s.foreign.Load(),
 	}
-	s.mu.Lock()
-	for c := range s.children {
+	for _, c := range s.sessions() {
 		f := c.follower(s.cfg.Steady())
 		st.Followers = append(st.Followers, f)
 		st.Below, st.Oldest = st.Below+f.Below, st.Oldest.Or(f.Oldest)
 	}
-	s.mu.Unlock()
 	slices.SortFunc(st.Followers, func(a, b Follower) int { return strings.Compare(a.Name, b.Name) })
 	return st
 }
@@ -292,9 +302,7 @@ func (s *Server) Stats() Stats {
 // Below returns how many followers there are, at any depth, and which is furthest behind.
 func (s *Server) Below() (count int, oldest follow.Oldest) {
 	now := s.cfg.Steady()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for c := range s.children {
+	for _, c := range s.sessions() {
 		f := c.follower(now)
 		count, oldest = count+1+f.Below, oldest.Or(f.Oldest)
 	}

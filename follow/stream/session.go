@@ -29,16 +29,15 @@ const (
 	// loadFor is the longest time that a follower may take to read a snapshot.
 	loadFor = 15 * time.Minute
 
-	maxWrites  = 1024    // unanswered requests per follower
-	maxAtOnce  = 32      // frames per Send
-	largeFrame = 1 << 10 // a frame with this many records is sent without further batching
-	maxWait    = time.Minute
+	maxWrites = 1024 // unanswered requests per follower
+	maxWait   = time.Minute
 )
 
 // session is one follower's connection.
 type session struct {
 	server  *Server
 	conn    *Conn
+	out     *sender
 	name    string
 	address string
 	since   time.Duration
@@ -48,7 +47,6 @@ type session struct {
 	mu     sync.Mutex // guards parent
 	parent *follow.Parent
 
-	stepped chan struct{}     // holds one token when parent has something to answer
 	answers chan follow.Frame // receipts to send; it has capacity for every request in progress
 	writes  chan struct{}     // a semaphore with one token per request in progress
 	rate    *rate.Limiter
@@ -60,13 +58,16 @@ type report struct {
 	at time.Duration
 }
 
-func newSession(s *Server, c *Conn, h *follow.Hello) *session {
-	return &session{
+// newSession returns the session of the follower that has sent h over c. socket is the connection below c.
+func newSession(s *Server, c *Conn, socket *backlogConn, h *follow.Hello) *session {
+	child := &session{
 		server: s, conn: c, name: h.Name, address: c.RemoteAddr().String(), since: s.cfg.Steady(),
 		parent:  follow.NewParent(s.cfg.Feed),
-		stepped: make(chan struct{}, 1), answers: make(chan follow.Frame, maxWrites), writes: make(chan struct{}, maxWrites),
+		answers: make(chan follow.Frame, maxWrites), writes: make(chan struct{}, maxWrites),
 		rate: limiter((s.cfg.WritesPerSecond + 3) / 4),
 	}
+	child.out = newSender(c, socket, child.next)
+	return child
 }
 
 func (s *session) follower(now time.Duration) Follower {
@@ -85,6 +86,7 @@ func (s *session) run(ctx context.Context, hello *follow.Hello) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer s.parent.Close()
+	defer s.out.stop()
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	defer s.conn.Close() // unblocks the reading goroutine
@@ -120,6 +122,7 @@ func (s *session) read() error {
 			if err := s.step(f); err != nil {
 				return err
 			}
+			s.out.push()
 			wait = quietFor
 		}
 	}
@@ -136,10 +139,6 @@ func (s *session) step(f follow.Frame) error {
 	}
 	if hello, _ := s.parent.Child(); hello.Newest < follow.SuspensionVersion {
 		s.server.cfg.Feed.NoteOutdated("the follower "+s.name, time.Now().Add(outdatedFor))
-	}
-	select {
-	case s.stepped <- struct{}{}:
-	default:
 	}
 	return nil
 }
@@ -163,7 +162,7 @@ func (s *session) refused() error {
 	return nil
 }
 
-// serve runs a follower's Write or Use in a new goroutine, and queues the receipt.
+// serve runs a follower's Write or Use in a new goroutine, and sends the receipt.
 func (s *session) serve(id uint64, wait time.Duration, do func(context.Context) *follow.Receipt) {
 	select {
 	case s.writes <- struct{}{}:
@@ -174,7 +173,7 @@ func (s *session) serve(id uint64, wait time.Duration, do func(context.Context) 
 	}
 	if err := s.refused(); err != nil {
 		code, problem := follow.CodeOf(err)
-		s.answers <- &follow.Receipt{ID: id, Code: code, Problem: problem}
+		s.answer(&follow.Receipt{ID: id, Code: code, Problem: problem})
 		return
 	}
 	s.server.running.Go(func() {
@@ -183,35 +182,54 @@ func (s *session) serve(id uint64, wait time.Duration, do func(context.Context) 
 		defer cancel()
 		r := do(ctx)
 		r.ID = id
-		s.answers <- r
+		s.answer(r)
 	})
 }
 
-// write sends frames and receipts to the follower until the connection must end.
+func (s *session) answer(r *follow.Receipt) {
+	s.answers <- r
+	s.out.push()
+}
+
+// next is the session's frameSource. Receipts go first, because callers are waiting for them.
+func (s *session) next() (follow.Frame, time.Duration, error) {
+	select {
+	case receipt := <-s.answers:
+		<-s.writes
+		return receipt, 0, nil
+	default:
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.server.cfg.Steady()
+	f, again, err := s.parent.Next(now)
+	if e, ok := f.(*follow.Echo); ok {
+		e.Clock = s.server.cfg.Wall()
+	}
+	if again > 0 {
+		return f, max(again-now, time.Microsecond), err
+	}
+	return f, 0, err
+}
+
+// write does the sending that sender.push leaves over, until the connection must end.
 func (s *session) write(ctx context.Context) error {
 	age := s.server.cfg.MaxAge
 	old := time.NewTimer(age*2/3 + rand.N(age*2/3))
 	defer old.Stop()
-	again := time.NewTimer(0)
-	defer again.Stop()
+	batching := time.NewTimer(time.Hour)
+	defer batching.Stop()
 	for {
-		news := s.server.cfg.Feed.News() // subscribe before flushing, so that no wake-up is missed
-		wait, err := s.flush()
+		wait, err := s.out.flush()
 		if err != nil {
 			return errors.Join(err, s.bye(err.Error()))
 		}
 		if wait > 0 {
-			again.Reset(wait)
-			news = nil // records that arrive during the wait join the same batch
+			batching.Reset(wait)
 		}
 		select {
-		case <-news:
-		case <-s.stepped:
-		case <-again.C:
-		case a := <-s.answers:
-			if err := s.answer(a); err != nil {
-				return err
-			}
+		case <-s.out.pending:
+		case <-batching.C:
 		case <-old.C:
 			// Closing now would lose the pending receipts, and a follower would not learn whether it consumed a token.
 			if len(s.writes) > 0 {
@@ -223,53 +241,26 @@ func (s *session) write(ctx context.Context) error {
 			if s.server.ctx.Err() == nil {
 				return context.Cause(ctx)
 			}
-			for len(s.writes) > 0 { // Server.Close cancels these requests after closeWait
-				if err := s.answer(<-s.answers); err != nil {
-					return err
-				}
-			}
-			return s.bye("the parent is shutting down")
+			return s.shutDown()
 		}
 	}
 }
 
-func (s *session) answer(a follow.Frame) error {
-	<-s.writes
-	return s.conn.Send(a)
-}
-
-func (s *session) bye(why string) error { return s.conn.Send(&follow.Bye{Reason: why}) }
-
-// flush sends every frame that is ready for the follower. It returns how long to wait before the next flush, or 0 to
-// wait for the next event.
-func (s *session) flush() (wait time.Duration, err error) {
-	var frames []follow.Frame
-	for {
-		s.mu.Lock()
-		now := s.server.cfg.Steady()
-		f, again, err := s.parent.Next(now)
-		s.mu.Unlock()
-		if e, ok := f.(*follow.Echo); ok {
-			e.Clock = s.server.cfg.Wall()
-		}
-		if f != nil {
-			frames = append(frames, f)
-		}
-		records, _ := f.(*follow.Records)
-		if len(frames) > 0 && (f == nil || len(frames) == maxAtOnce || records != nil && len(records.Records) >= largeFrame) {
-			if err := s.conn.Send(frames...); err != nil {
-				return 0, err
-			}
-			frames = frames[:0]
-		}
-		switch {
-		case err != nil:
-			return 0, err
-		case f != nil:
-		case again > 0:
-			return max(again-now, time.Microsecond), nil
-		default:
-			return 0, nil
+// shutDown sends the receipts of the requests in progress, and then says goodbye. Server.Close cancels those requests
+// after closeWait.
+func (s *session) shutDown() error {
+	s.out.stop()
+	for len(s.writes) > 0 {
+		receipt := <-s.answers
+		<-s.writes
+		if err := s.out.send(receipt); err != nil {
+			return err
 		}
 	}
+	return s.bye("the parent is shutting down")
+}
+
+func (s *session) bye(why string) error {
+	s.out.stop()
+	return s.out.send(&follow.Bye{Reason: why})
 }
