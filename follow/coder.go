@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync"
 	"time"
 
 	"rescind"
@@ -61,7 +62,9 @@ func (*Offer) kind() byte   { return 18 }
 // Append appends the binary form of f to b: its kind and its fields, numbers as
 // unsigned varints and digests and records in their fixed big-endian forms.
 func Append(b []byte, f Frame) []byte {
-	c := &coder{out: append(b, f.kind()), writes: true}
+	c := coders.Get().(*coder)
+	defer c.release()
+	c.out, c.writes = append(b, f.kind()), true
 	f.code(c)
 	return c.out
 }
@@ -73,7 +76,9 @@ func Decode(b []byte) (Frame, error) {
 		return nil, fmt.Errorf("%w: unknown kind", ErrMalformed)
 	}
 	f := kinds[b[0]]()
-	c := &coder{in: recordfmt.NewReader(b[1:])}
+	c := coders.Get().(*coder)
+	defer c.release()
+	c.in = recordfmt.NewReader(b[1:])
 	f.code(c)
 	if !c.in.Done() {
 		return nil, ErrMalformed
@@ -211,6 +216,14 @@ type coder struct {
 	writes bool
 	out    []byte           // the output, if writes is set
 	in     recordfmt.Reader // the input otherwise; its errors have no effect on the output
+}
+
+// coders is a pool of zero coders. A coder is passed through an interface, so each new one would be on the heap.
+var coders = sync.Pool{New: func() any { return new(coder) }}
+
+func (c *coder) release() {
+	*c = coder{}
+	coders.Put(c)
 }
 
 func (c *coder) number(v *uint64) {

@@ -27,6 +27,10 @@ type link struct {
 	child *follow.Child
 	conn  *stream.Conn // nil: none
 
+	// onlyData is true during an event that changes nothing in linkState unless it ends the connection. Nearly all events
+	// are like that, and a new linkState for each would make much garbage.
+	onlyData bool
+
 	timer   *time.Timer   // fires at timerAt, when the child or a background retry may have work
 	timerAt time.Duration // on the steady clock; 0 if the timer is not set
 
@@ -79,7 +83,10 @@ func (l *link) handle(ctx context.Context, event func(now follow.Now)) bool {
 	now := l.now()
 	event(now)
 	l.work(ctx, now)
-	l.publish()
+	if !l.onlyData || l.child.State() != follow.Following {
+		l.publish()
+	}
+	l.onlyData = false
 	l.setTimer(now.Steady)
 	return true
 }
@@ -139,6 +146,7 @@ func (l *link) read(ctx context.Context, c *stream.Conn) {
 // take handles frames that c has delivered, followed by the error that ended c, if any. It discards both once c has
 // been abandoned.
 func (l *link) take(ctx context.Context, c *stream.Conn, frames []follow.Frame, ended error) {
+	l.onlyData = l.child.State() == follow.Following && !slices.ContainsFunc(frames, changesState)
 	for _, f := range frames {
 		if c != l.conn {
 			return
@@ -156,6 +164,15 @@ func (l *link) take(ctx context.Context, c *stream.Conn, frames []follow.Frame, 
 		l.disconnect()
 		l.child.Lost(l.now())
 	}
+}
+
+// changesState reports whether f can change the linkState of a node that keeps following its parent.
+func changesState(f follow.Frame) bool {
+	switch f.(type) {
+	case *follow.Records, *follow.Mark, *follow.Receipt:
+		return false
+	}
+	return true
 }
 
 // failed records why the node has no parent, and logs a sample of such failures. The first failure is not a

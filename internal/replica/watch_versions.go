@@ -115,7 +115,7 @@ func parseVersions(list string) ([]Version, error) {
 // reach is how far each origin's stream is held here.
 type reach struct {
 	held   []gossip.StreamProgress // by origin
-	passed chan struct{}           // closed when there is a later reach
+	passed chan struct{}           // closed when there is a later reach, if a caller waits for one
 }
 
 // Versions lets callers wait for versions. Its zero value holds nothing, not even the
@@ -131,11 +131,17 @@ type Versions struct {
 // anything has moved. It is for one goroutine.
 func (v *Versions) Publish(held []gossip.StreamProgress) {
 	last := v.reach.Load()
-	if last != nil && slices.Equal(last.held, held) {
+	if last == nil {
+		v.reach.Store(&reach{held: held, passed: make(chan struct{})})
 		return
 	}
-	v.reach.Store(&reach{held: held, passed: make(chan struct{})})
-	if last != nil {
+	if slices.Equal(last.held, held) {
+		return
+	}
+	// Usually nobody waits, and the channel can stay. A caller that begins to wait after the test below sees this reach.
+	v.reach.Store(&reach{held: held, passed: last.passed})
+	if v.waiting.len() > 0 {
+		v.reach.Store(&reach{held: held, passed: make(chan struct{})})
 		close(last.passed)
 	}
 }
@@ -182,7 +188,8 @@ func (v *Versions) WaitFor(ctx context.Context, version string, most time.Durati
 	v.Waits.Add(1)
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	for ; !r.covers(versions); r = v.reach.Load() {
+	// Load the reach again, because Publish did not know of this caller until now.
+	for r = v.reach.Load(); !r.covers(versions); r = v.reach.Load() {
 		select {
 		case <-r.passed:
 		case <-alive.Done():

@@ -1,0 +1,80 @@
+package follower
+
+import (
+	"log/slog"
+	"net"
+	"testing"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/follow"
+	"rescind/follow/stream"
+	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
+)
+
+// unreadParent starts a parent to send to. The test does not read its frames, and supplies others instead.
+func unreadParent(t *testing.T, keys stream.Keys) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	feed := follow.NewFeed(follow.FeedConfig{
+		Set: filter.New(filter.Options{}), Tell: func() follow.Told { return follow.Told{} },
+	})
+	feed.Publish(nil, true)
+	server, err := stream.Serve(l, stream.ServerConfig{
+		Feed: feed, Keys: keys, Steady: replica.SteadyClock, Wall: func() rescind.Millis { return 1 },
+		Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { server.Close() })
+	return server.Addr().String()
+}
+
+func TestLinkPublishesItsStateUnlessOnlyDataArrives(t *testing.T) {
+	keys := stream.DeriveKeys(make([]byte, 32), "c")
+	dialer, err := stream.NewDialer([]string{unreadParent(t, keys)}, keys)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := dialer.Dial(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	n := &Node{cfg: Config{Logger: slog.New(slog.DiscardHandler)}, set: filter.New(filter.Options{}), alive: t.Context()}
+	n.replica = replica.New(replica.Config{Set: n.set, Alive: n.alive, Ready: n.KnowsTime, Staleness: n.Staleness})
+	n.writes = newWrites(n.replica, n.cfg.Logger)
+	n.linkState.Store(&linkState{})
+	l := newLink(n, dialer, follow.ChildConfig{Instance: 1})
+	l.handle(t.Context(), func(now follow.Now) {
+		l.conn = conn
+		l.child.Connected(now)
+	})
+
+	records := &follow.Records{Records: []rescind.Record{{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 1)}}}
+	for _, step := range []struct {
+		name      string
+		frames    []follow.Frame
+		published bool
+		want      follow.State
+	}{
+		{"a welcome", []follow.Frame{&follow.Welcome{Version: follow.Version}}, true, follow.Loading},
+		{"the end of the snapshot", []follow.Frame{&follow.Mark{Loaded: true}}, true, follow.Following},
+		{"only data", []follow.Frame{records, &follow.Mark{}, &follow.Receipt{}}, false, follow.Following},
+		{"data and an echo", []follow.Frame{records, &follow.Echo{N: 1}}, true, follow.Following},
+		{"data that ends the connection", []follow.Frame{&follow.Mark{Loaded: true}}, true, follow.Seeking},
+	} {
+		before := n.linkState.Load()
+		l.handle(t.Context(), func(follow.Now) { l.take(t.Context(), conn, step.frames, nil) })
+		if after := n.linkState.Load(); (after != before) != step.published || after.state != step.want {
+			t.Errorf("%s: published %t, state %v", step.name, after != before, after.state)
+		}
+	}
+	if n.set.Len() != 1 {
+		t.Errorf("the set has %d records, want 1", n.set.Len())
+	}
+}
