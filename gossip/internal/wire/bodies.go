@@ -2,6 +2,7 @@ package wire
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"rescind"
 )
@@ -25,7 +26,9 @@ func (m *Batch) read(r *reader) {
 	m.First = r.Uvarint()
 	m.Head = r.Uvarint()
 	m.Records = r.records()
-	for range r.Count(MaxBatchMACs, BatchMACSize) {
+	macs := r.Count(MaxBatchMACs, BatchMACSize)
+	m.Codes = slices.Grow(m.Codes, macs)
+	for range macs {
 		m.Codes = append(m.Codes, r.Uint64())
 	}
 }
