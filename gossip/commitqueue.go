@@ -13,6 +13,12 @@ const (
 	// record at risk: it only delays the acknowledgement.
 	gather = time.Millisecond
 
+	// When records from several peers arrive for each commit, the commits start further apart: by spacingPerPeer for each
+	// peer of this node, up to maxSpacing. Every member syncs and acknowledges every record, so without larger batches
+	// that work would grow with the square of the cluster's size. Up to five members, the spacing does not exceed gather.
+	spacingPerPeer = gather / 4
+	maxSpacing     = 10 * time.Millisecond
+
 	// persistView is the longest that changed metadata, such as a watermark, waits to share a commit with records. After
 	// that time, the metadata is committed alone.
 	persistView = time.Second
@@ -45,8 +51,11 @@ type commitQueue struct {
 	inFlight  *Commit
 	startedAt time.Duration
 
-	// peersWait is true if revocations at other members usually wait for this node's commit. The delay for records from
-	// peers then counts from the start of the previous commit, so an idle node commits at once.
+	// spacing is the least time from startedAt to the next commit that has only records from peers.
+	spacing time.Duration
+
+	// peersWait is true if revocations at other members usually wait for this node's commit. Only spacing then delays
+	// the records from peers, so an idle node commits at once.
 	peersWait bool
 
 	// gatherUntil is the time until which the next commit is delayed to collect more records. It is 0 if no commit is
@@ -130,9 +139,9 @@ func (q *commitQueue) delay(now time.Duration, ownSeq uint64, isJoining bool) bo
 		case isJoining && len(q.records) >= largePage:
 			q.gatherUntil = now + transferGather
 		case q.peersWait:
-			q.gatherUntil = q.startedAt + gather
+			q.gatherUntil = q.startedAt + q.spacing
 		default:
-			q.gatherUntil = now + gather
+			q.gatherUntil = max(now+gather, q.startedAt+q.spacing)
 		}
 	}
 	if now >= q.gatherUntil {
@@ -141,14 +150,18 @@ func (q *commitQueue) delay(now time.Duration, ownSeq uint64, isJoining bool) bo
 	return q.gatherUntil != 0
 }
 
-// start moves everything that is queued into commit, which is then in flight. The queue must not be busy.
-func (q *commitQueue) start(now time.Duration, commit *Commit) {
+// start moves everything that is queued into commit, which is then in flight. The queue must not be busy. peers is
+// the number of this node's peers.
+func (q *commitQueue) start(now time.Duration, commit *Commit, peers int) {
 	commit.Records = q.records
 	commit.Forget = q.forgotten
 	commit.Complete = q.complete && !q.completeStored
 	q.records, q.forgotten = nil, nil
 	q.inFlight = commit
-	q.startedAt = now
+	q.startedAt, q.spacing = now, gather
+	if len(commit.Watermarks) > 1 {
+		q.spacing = min(max(gather, time.Duration(peers)*spacingPerPeer), maxSpacing)
+	}
 	q.ownStarted = commit.Own
 }
 

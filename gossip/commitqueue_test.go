@@ -13,7 +13,7 @@ func TestCommitQueueReportsDurabilityOnlyAfterFinish(t *testing.T) {
 	q.forget(7)
 	q.markComplete()
 	first := &Commit{Own: 3}
-	q.start(machineTime, first)
+	q.start(machineTime, first, 2)
 	q.add(blankRecords(1))
 	if len(first.Records) != 3 || len(first.Forget) != 1 || !first.Complete {
 		t.Errorf("first commit = %+v", first)
@@ -25,7 +25,7 @@ func TestCommitQueueReportsDurabilityOnlyAfterFinish(t *testing.T) {
 		t.Errorf("finish did not return the commit exactly once; durable = %d", q.durable())
 	}
 	second := &Commit{Own: 3}
-	q.start(machineTime, second)
+	q.start(machineTime, second, 2)
 	if len(second.Records) != 1 || len(second.Forget) != 0 || second.Complete {
 		t.Errorf("the second commit repeats the first: %+v", second)
 	}
@@ -33,7 +33,7 @@ func TestCommitQueueReportsDurabilityOnlyAfterFinish(t *testing.T) {
 
 func TestCommitQueueDefersMetadata(t *testing.T) {
 	q := newCommitQueue(true)
-	q.start(machineTime, &Commit{})
+	q.start(machineTime, &Commit{}, 2)
 	q.finish(false)
 	if q.hasWork(machineTime+persistView, false, false) {
 		t.Error("an idle queue wants to commit")
@@ -48,7 +48,7 @@ func TestCommitQueueDefersMetadata(t *testing.T) {
 
 func TestFixedMembersCommitPeersRecordsAtOnceOnAnIdleDisk(t *testing.T) {
 	q := staticMember(nil).core.commits
-	q.start(machineTime, &Commit{})
+	q.start(machineTime, &Commit{}, 2)
 	q.finish(false)
 	q.add(blankRecords(1))
 	if !q.delay(machineTime+gather/2, 0, false) || q.due() != machineTime+gather {
@@ -57,7 +57,7 @@ func TestFixedMembersCommitPeersRecordsAtOnceOnAnIdleDisk(t *testing.T) {
 	if q.delay(machineTime+gather, 0, false) {
 		t.Error("the commit is delayed beyond the time when it was due")
 	}
-	q.start(machineTime+gather, &Commit{})
+	q.start(machineTime+gather, &Commit{}, 2)
 	q.finish(false)
 	q.add(blankRecords(1))
 	if q.delay(machineTime+time.Second, 0, false) || q.due() != 0 {
@@ -101,5 +101,34 @@ func TestOthersRecordsGather(t *testing.T) {
 	c.Step(30*time.Millisecond, news(4))
 	if next := c.Ready(30 * time.Millisecond); next.Commit != nil || next.Due != 30*time.Millisecond+gather {
 		t.Fatalf("after one of our own, the next of another: commit %v, due %v", next.Commit, next.Due)
+	}
+}
+
+func TestCommitsAreSpacedOnlyWhenManyPeersAreBusy(t *testing.T) {
+	one, two := map[Origin]Position{1: {}}, map[Origin]Position{1: {}, 2: {}}
+	for _, c := range []struct {
+		name        string
+		peers       int
+		watermarks  map[Origin]Position // of the previous commit
+		after, want time.Duration       // from its start to the next record, and to the next commit
+	}{
+		{"five members", 4, two, 0, gather},
+		{"twenty members, one busy peer", 19, one, 0, gather},
+		{"twenty members, two busy peers", 19, two, 0, 19 * spacingPerPeer},
+		{"twenty members after a pause", 19, two, time.Second, time.Second + gather},
+		{"a thousand members", 999, two, 0, maxSpacing},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			q := newCommitQueue(true)
+			q.start(machineTime, &Commit{Watermarks: c.watermarks}, c.peers)
+			q.finish(false)
+			q.add(blankRecords(1))
+			if !q.delay(machineTime+c.after, 0, false) || q.due() != machineTime+c.want {
+				t.Errorf("the next commit is due after %v, want %v", q.due()-machineTime, c.want)
+			}
+			if q.delay(machineTime+c.after, 1, false) {
+				t.Error("a record of this node waits")
+			}
+		})
 	}
 }

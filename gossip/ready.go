@@ -106,7 +106,7 @@ func (c *Core) nextCommit(now time.Duration) *Commit {
 		p.watermarks.beginCommit()
 	}
 	c.membership.fillCommit(now, commit)
-	c.commits.start(now, commit)
+	c.commits.start(now, commit, len(c.peers.all()))
 	return commit
 }
 

@@ -59,6 +59,7 @@ func TestVouch(t *testing.T) {
 	c.Advance()
 
 	// In a later epoch with its own disk, the peer is an ordinary member.
+	now += 2 * gather
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Heartbeat{N: 1}})
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Batch{First: 1, Head: 1, Records: make([]rescind.Record, 1)}})
 	c.Vouch(now, now, map[Origin]Position{1: pos(5, 9)})
