@@ -362,10 +362,12 @@ func (l *loop) processReady() {
 	if static, ok := l.mode.(quorumTracker); ok && static.trackStored(l.core) {
 		l.writer.acks.Again()
 	}
+	// Go prefers the goroutine that was woken most recently. Waking the transports after the feed therefore lets the
+	// peers work on a record while this node is still sending it to its followers.
+	l.announce(r.Apply)
 	for _, out := range r.Send {
 		l.network.send(out)
 	}
-	l.announce(r.Apply)
 	if r.Commit != nil {
 		// If only one caller of Revoke is waiting, yield so that the transports send before the disk write starts. Sending
 		// takes microseconds, while the write occupies this processor for longer. If several callers are waiting, the write
