@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -59,8 +60,12 @@ type Summary struct{ Value, Low, High float64 }
 
 // Summary summarizes a figure. The quartiles are 0 if the figure has no rounds.
 func (r *Result) Summary(figure string) Summary {
-	rounds := r.Samples[figure]
-	return Summary{r.Figures[figure], Quantile(rounds, 0.25), Quantile(rounds, 0.75)}
+	rounds := slices.Sorted(slices.Values(r.Samples[figure]))
+	if len(rounds) == 0 {
+		return Summary{Value: r.Figures[figure]}
+	}
+	outside := (len(rounds) - 1) / 4 // the same number of rounds lies below Low and above High
+	return Summary{r.Figures[figure], rounds[outside], rounds[len(rounds)-1-outside]}
 }
 
 // List adds a table of figures that were measured once. The returned function records the figure prefix+figure and

@@ -120,7 +120,7 @@ func TestToldOnce(t *testing.T) {
 		Columns: []Label{{"time", "ns"}, {"times ours", "ratio"}},
 	})
 	r.Note("It was calm.")
-	const want = "time times ours Ours 3,000 (3,000 to 4,000) - Rival 21,000 (21,000 to 28,000) 7 It was calm."
+	const want = "time times ours Ours 3,000 (2,000 to 4,000) - Rival 21,000 (14,000 to 28,000) 7 It was calm."
 	for _, shown := range []string{r.Text(), regexp.MustCompile("<[^>]*>").ReplaceAllString(pageOf(t, r), " ")} {
 		if !strings.Contains(strings.Join(strings.Fields(shown), " "), want) {
 			t.Errorf("%q is not in:\n%s", want, shown)
