@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// gather is the longest that records from peers wait before they are committed. Several records then share one
+	// gather is how long records from peers usually wait before they are committed. Several records then share one
 	// fsync, and the disk does not compete for the processor with messages that are still arriving. The wait puts no
 	// record at risk: it only delays the acknowledgement.
 	gather = time.Millisecond
 
-	// When records from several peers arrive for each commit, the commits start further apart: by spacingPerPeer for each
-	// peer of this node, up to maxSpacing. Every member syncs and acknowledges every record, so without larger batches
-	// that work would grow with the square of the cluster's size. Up to five members, the spacing does not exceed gather.
+	// After a commit with records from several peers, the next one starts no sooner than spacingPerPeer times the number
+	// of peers, up to maxSpacing. Every member syncs and acknowledges every record, so a large cluster needs larger
+	// batches. With up to five members, that spacing does not exceed gather.
 	spacingPerPeer = gather / 4
 	maxSpacing     = 10 * time.Millisecond
 
@@ -51,7 +51,7 @@ type commitQueue struct {
 	inFlight  *Commit
 	startedAt time.Duration
 
-	// spacing is the least time from startedAt to the next commit that has only records from peers.
+	// spacing is the minimum time between startedAt and the next commit, unless that commit has this node's own records.
 	spacing time.Duration
 
 	// peersWait is true if revocations at other members usually wait for this node's commit. Only spacing then delays
@@ -150,19 +150,23 @@ func (q *commitQueue) delay(now time.Duration, ownSeq uint64, isJoining bool) bo
 	return q.gatherUntil != 0
 }
 
-// start moves everything that is queued into commit, which is then in flight. The queue must not be busy. peers is
-// the number of this node's peers.
-func (q *commitQueue) start(now time.Duration, commit *Commit, peers int) {
+// start moves everything that is queued into commit, which is then in flight. The queue must not be busy.
+func (q *commitQueue) start(now time.Duration, commit *Commit) {
 	commit.Records = q.records
 	commit.Forget = q.forgotten
 	commit.Complete = q.complete && !q.completeStored
 	q.records, q.forgotten = nil, nil
 	q.inFlight = commit
 	q.startedAt, q.spacing = now, gather
-	if len(commit.Watermarks) > 1 {
+	q.ownStarted = commit.Own
+}
+
+// noteWriters sets the spacing after the commit in flight. That commit has records from the given number of writers,
+// out of all of this node's peers.
+func (q *commitQueue) noteWriters(writers, peers int) {
+	if writers > 1 {
 		q.spacing = min(max(gather, time.Duration(peers)*spacingPerPeer), maxSpacing)
 	}
-	q.ownStarted = commit.Own
 }
 
 // finish marks the commit in flight as durable and returns it, or returns nil if there is none. If keepBuffer is

@@ -13,7 +13,7 @@ func TestCommitQueueReportsDurabilityOnlyAfterFinish(t *testing.T) {
 	q.forget(7)
 	q.markComplete()
 	first := &Commit{Own: 3}
-	q.start(machineTime, first, 2)
+	q.start(machineTime, first)
 	q.add(blankRecords(1))
 	if len(first.Records) != 3 || len(first.Forget) != 1 || !first.Complete {
 		t.Errorf("first commit = %+v", first)
@@ -25,7 +25,7 @@ func TestCommitQueueReportsDurabilityOnlyAfterFinish(t *testing.T) {
 		t.Errorf("finish did not return the commit exactly once; durable = %d", q.durable())
 	}
 	second := &Commit{Own: 3}
-	q.start(machineTime, second, 2)
+	q.start(machineTime, second)
 	if len(second.Records) != 1 || len(second.Forget) != 0 || second.Complete {
 		t.Errorf("the second commit repeats the first: %+v", second)
 	}
@@ -33,7 +33,7 @@ func TestCommitQueueReportsDurabilityOnlyAfterFinish(t *testing.T) {
 
 func TestCommitQueueDefersMetadata(t *testing.T) {
 	q := newCommitQueue(true)
-	q.start(machineTime, &Commit{}, 2)
+	q.start(machineTime, &Commit{})
 	q.finish(false)
 	if q.hasWork(machineTime+persistView, false, false) {
 		t.Error("an idle queue wants to commit")
@@ -48,7 +48,7 @@ func TestCommitQueueDefersMetadata(t *testing.T) {
 
 func TestFixedMembersCommitPeersRecordsAtOnceOnAnIdleDisk(t *testing.T) {
 	q := staticMember(nil).core.commits
-	q.start(machineTime, &Commit{}, 2)
+	q.start(machineTime, &Commit{})
 	q.finish(false)
 	q.add(blankRecords(1))
 	if !q.delay(machineTime+gather/2, 0, false) || q.due() != machineTime+gather {
@@ -57,7 +57,7 @@ func TestFixedMembersCommitPeersRecordsAtOnceOnAnIdleDisk(t *testing.T) {
 	if q.delay(machineTime+gather, 0, false) {
 		t.Error("the commit is delayed beyond the time when it was due")
 	}
-	q.start(machineTime+gather, &Commit{}, 2)
+	q.start(machineTime+gather, &Commit{})
 	q.finish(false)
 	q.add(blankRecords(1))
 	if q.delay(machineTime+time.Second, 0, false) || q.due() != 0 {
@@ -105,22 +105,22 @@ func TestOthersRecordsGather(t *testing.T) {
 }
 
 func TestCommitsAreSpacedOnlyWhenManyPeersAreBusy(t *testing.T) {
-	one, two := map[Origin]Position{1: {}}, map[Origin]Position{1: {}, 2: {}}
 	for _, c := range []struct {
 		name        string
 		peers       int
-		watermarks  map[Origin]Position // of the previous commit
-		after, want time.Duration       // from its start to the next record, and to the next commit
+		writers     int           // in the previous commit
+		after, want time.Duration // from its start to the next record, and to the next commit
 	}{
-		{"five members", 4, two, 0, gather},
-		{"twenty members, one busy peer", 19, one, 0, gather},
-		{"twenty members, two busy peers", 19, two, 0, 19 * spacingPerPeer},
-		{"twenty members after a pause", 19, two, time.Second, time.Second + gather},
-		{"a thousand members", 999, two, 0, maxSpacing},
+		{"five members", 4, 2, 0, gather},
+		{"twenty members, one busy peer", 19, 1, 0, gather},
+		{"twenty members, two busy peers", 19, 2, 0, 19 * spacingPerPeer},
+		{"twenty members after a pause", 19, 2, time.Second, time.Second + gather},
+		{"a thousand members", 999, 2, 0, maxSpacing},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			q := newCommitQueue(true)
-			q.start(machineTime, &Commit{Watermarks: c.watermarks}, c.peers)
+			q.start(machineTime, &Commit{})
+			q.noteWriters(c.writers, c.peers)
 			q.finish(false)
 			q.add(blankRecords(1))
 			if !q.delay(machineTime+c.after, 0, false) || q.due() != machineTime+c.want {

@@ -102,11 +102,16 @@ func (c *Core) nextCommit(now time.Duration) *Commit {
 		return nil
 	}
 	commit := &Commit{Own: c.own.received, Watermarks: watermarks, Frontiers: watermarks, Notes: notes}
+	writers := 0 // watermarks may also have an entry for this node, which does not count
 	for _, p := range c.peers.all() {
 		p.watermarks.beginCommit()
+		if _, advanced := watermarks[p.origin]; advanced {
+			writers++
+		}
 	}
 	c.membership.fillCommit(now, commit)
-	c.commits.start(now, commit, len(c.peers.all()))
+	c.commits.start(now, commit)
+	c.commits.noteWriters(writers, len(c.peers.all()))
 	return commit
 }
 
