@@ -362,8 +362,8 @@ func (l *loop) processReady() {
 	if static, ok := l.mode.(quorumTracker); ok && static.trackStored(l.core) {
 		l.writer.acks.Again()
 	}
-	// Go prefers the goroutine that was woken most recently. Waking the transports after the feed therefore lets the
-	// peers work on a record while this node is still sending it to its followers.
+	// Go's scheduler runs the most recently woken goroutine first. Wake the transports last, so that the peers get a
+	// record before the followers do.
 	l.announce(r.Apply)
 	for _, out := range r.Send {
 		l.network.send(out)

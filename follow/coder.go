@@ -218,7 +218,7 @@ type coder struct {
 	in     recordfmt.Reader // the input otherwise; its errors have no effect on the output
 }
 
-// coders is a pool of zero coders. A coder is passed through an interface, so each new one would be on the heap.
+// coders holds unused coders. A coder escapes to the heap through Frame.code, so the pool saves an allocation.
 var coders = sync.Pool{New: func() any { return new(coder) }}
 
 func (c *coder) release() {

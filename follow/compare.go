@@ -74,6 +74,9 @@ func (c *comparison) look(parents, own [numShards]uint64) (again bool) {
 	return c.again
 }
 
+// Comparing reports whether the child awaits the answer to a Compare. Next may then read the set, which can be slow.
+func (p *Parent) Comparing() bool { return p.compare != nil }
+
 // compared returns the next part of the answer to p.compare, or nil.
 func (p *Parent) compared(now time.Duration) Frame {
 	c := p.compare

@@ -27,8 +27,8 @@ type link struct {
 	child *follow.Child
 	conn  *stream.Conn // nil: none
 
-	// onlyData is true during an event that changes nothing in linkState unless it ends the connection. Nearly all events
-	// are like that, and a new linkState for each would make much garbage.
+	// onlyData is true while the current event has only Records, Marks and Receipts. Such an event changes linkState only
+	// if it ends the connection, so handle saves allocating a new one.
 	onlyData bool
 
 	timer   *time.Timer   // fires at timerAt, when the child or a background retry may have work

@@ -13,7 +13,8 @@ import (
 	"rescind/internal/replica"
 )
 
-// unreadParent starts a parent to send to. The test does not read its frames, and supplies others instead.
+// unreadParent starts a parent that accepts the link's frames. The test ignores its replies, and passes its own frames
+// to link.take.
 func unreadParent(t *testing.T, keys stream.Keys) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"rescind/follow"
 )
 
-// maxBacklog limits the bytes that a backlogConn keeps. It is more than one batch of frames needs.
+// maxBacklog limits the size of a backlog in bytes. The largest batch of frames fits.
 const maxBacklog = follow.MaxFrame
 
 var errBacklog = fmt.Errorf("%w: more than %d bytes are waiting to be sent", follow.ErrSlow, maxBacklog)
@@ -18,11 +18,14 @@ var errBacklog = fmt.Errorf("%w: more than %d bytes are waiting to be sent", fol
 // does not accept at once wait in a backlog until drain is called. It lies below TLS, because a TLS connection cannot
 // continue after a partial write.
 //
-// Write may be called concurrently with drain. Only one goroutine may call drain.
+// Write may be called concurrently with drain. Calls of drain must not overlap.
 type backlogConn struct {
 	net.Conn
 	writeNow  func(p []byte) (n int) // writes as much of p as the socket accepts without blocking
 	onBacklog func()                 // nil until stopBlocking is called
+
+	// drainErr is the error of an earlier drain. It is final, because that drain may have sent a part of the backlog.
+	drainErr error
 
 	mu      sync.Mutex
 	backlog *[]byte // a buffer from the pool, or nil if no bytes are waiting
@@ -35,7 +38,7 @@ func (c *backlogConn) stopBlocking(onBacklog func()) {
 	c.writeNow, c.onBacklog = nonBlockingWriter(c.Conn), onBacklog
 }
 
-// Write sends p or adds it to the backlog. If the socket has failed, drain returns the error.
+// Write sends p or adds it to the backlog. It fails only if the backlog is full; drain reports errors of the socket.
 func (c *backlogConn) Write(p []byte) (int, error) {
 	if c.onBacklog == nil {
 		return c.Conn.Write(p)
@@ -66,8 +69,8 @@ func (c *backlogConn) hasBacklog() bool {
 
 // drain sends the backlog. It fails if the peer does not read it within writeWait.
 func (c *backlogConn) drain() error {
-	if !c.hasBacklog() {
-		return nil
+	if c.drainErr != nil || !c.hasBacklog() {
+		return c.drainErr
 	}
 	_ = c.SetWriteDeadline(time.Now().Add(writeWait)) // if this fails, Write fails too
 	for sent := 0; ; {
@@ -76,13 +79,14 @@ func (c *backlogConn) drain() error {
 			return nil
 		}
 		if _, err := c.Conn.Write(unsent); err != nil {
-			return fmt.Errorf("send on the feed: %w", err)
+			c.drainErr = fmt.Errorf("send on the feed: %w", err)
+			return c.drainErr
 		}
 		sent += len(unsent)
 	}
 }
 
-// backlogAfter returns the backlog without its first bytes, which have been sent. If none are left, the backlog ends.
+// backlogAfter returns the backlog from the offset sent. If nothing remains, it releases the buffer and returns nil.
 func (c *backlogConn) backlogAfter(sent int) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -95,5 +99,5 @@ func (c *backlogConn) backlogAfter(sent int) []byte {
 	return nil
 }
 
-// writeNothing stands in for a non-blocking write where there is none. All bytes then go through the backlog.
+// writeNothing is used for connections that have no non-blocking write. All their bytes go through the backlog.
 func writeNothing([]byte) int { return 0 }

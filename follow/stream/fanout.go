@@ -12,12 +12,12 @@ import (
 const fanOutGroup = 32
 
 // fanOut sends the feed's news to all followers until ctx ends. Sending from one loop costs far less than waking a
-// goroutine for each follower. A slow follower cannot delay the others, because sender.push never blocks.
+// goroutine for each follower. A follower that reads slowly delays no other: push never waits for a socket.
 func (s *Server) fanOut(ctx context.Context) {
 	batching := time.NewTimer(time.Hour)
 	defer batching.Stop()
 	for {
-		var news <-chan struct{} // stays nil without followers, so that their absence costs nothing
+		var news <-chan struct{} // nil while there are no followers, so that new records do not wake this loop
 		if len(s.sessions()) > 0 {
 			news = s.cfg.Feed.News() // subscribe before sending, so that no wake-up is missed
 			if wait := pushAll(s.sessions()); wait > 0 {
@@ -35,8 +35,9 @@ func (s *Server) fanOut(ctx context.Context) {
 	}
 }
 
-// pushAll sends each follower the frames that are ready for it. It returns how long it takes until all records that are
-// being batched are due, or 0 if there are none.
+// pushAll sends each follower the frames that are ready for it. It returns the longest remaining batching delay,
+// or 0 if no follower has one. Waiting for the longest keeps the followers in step, so that one pass serves them all. A
+// follower that is out of step may wait for up to twice the batching delay.
 func pushAll(sessions []*session) (wait time.Duration) {
 	if len(sessions) <= fanOutGroup {
 		for _, s := range sessions {

@@ -16,7 +16,7 @@ const (
 // sender sends one follower its frames, in order.
 //
 // While the follower keeps up, any goroutine that has something new calls push, which sends it without blocking.
-// Whatever takes longer, such as a snapshot or a full socket, is left to the session's goroutine. That goroutine calls
+// The session's goroutine does the slow work: snapshots, anti-entropy and waiting for a full socket. It calls
 // flush whenever the channel pending has a token.
 type sender struct {
 	conn    *Conn
@@ -26,14 +26,17 @@ type sender struct {
 
 	mu sync.Mutex // is held while sending, and guards the fields below
 
-	// caughtUp is true from a successful flush until push leaves work to the next one. push sends only while it is true.
+	// caughtUp is true if push may send. A successful flush sets it. stop clears it, and so does push when it leaves work
+	// for flush.
 	caughtUp bool
-	failed   error // the error that push has met, for flush to return
+	failed   error // the error from push, which the next flush returns
 }
 
 // frameSource returns the next frame to send. If there is none, it returns nil and the time until records that are
 // being batched are due, or 0 if there are none. After an error, the connection must end.
-type frameSource func() (f follow.Frame, wait time.Duration, err error)
+//
+// If quick is true and the next frame could be slow to produce, the source returns nil and calls sender.askToFlush.
+type frameSource func(quick bool) (f follow.Frame, wait time.Duration, err error)
 
 func newSender(conn *Conn, socket *backlogConn, next frameSource) *sender {
 	s := &sender{conn: conn, socket: socket, next: next, pending: make(chan struct{}, 1)}
@@ -54,7 +57,7 @@ func (s *sender) push() time.Duration {
 	if !s.caughtUp {
 		return 0
 	}
-	more, wait, err := s.sendBatchLocked()
+	more, wait, err := s.sendBatchLocked(true)
 	if more || err != nil || s.socket.hasBacklog() {
 		s.caughtUp, s.failed = false, err
 		s.askToFlush()
@@ -72,7 +75,7 @@ func (s *sender) flush() (wait time.Duration, err error) {
 	}
 	err = s.socket.drain()
 	for more := true; more && err == nil; {
-		if more, wait, err = s.sendBatchLocked(); err == nil {
+		if more, wait, err = s.sendBatchLocked(false); err == nil {
 			err = s.socket.drain()
 		}
 	}
@@ -97,12 +100,13 @@ func (s *sender) stop() {
 	s.caughtUp = false
 }
 
-// sendBatchLocked sends the next frames in one write. more is true if further frames may be ready.
-func (s *sender) sendBatchLocked() (more bool, wait time.Duration, err error) {
+// sendBatchLocked sends the next frames in one write. more is true if further frames may be ready. For quick, see
+// frameSource.
+func (s *sender) sendBatchLocked(quick bool) (more bool, wait time.Duration, err error) {
 	batch := make([]follow.Frame, 0, maxAtOnce)
 	for full := false; !full; {
 		var f follow.Frame
-		if f, wait, err = s.next(); f == nil {
+		if f, wait, err = s.next(quick); f == nil {
 			return false, wait, errors.Join(err, s.conn.write(batch...))
 		}
 		batch = append(batch, f)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"os"
 	"testing"
 	"time"
 
@@ -87,13 +88,39 @@ func TestBacklogIsBounded(t *testing.T) {
 	}
 }
 
+// halfWritingConn takes half of each write, and then fails as if its deadline had passed.
+type halfWritingConn struct {
+	net.Conn
+	writes int
+}
+
+func (c *halfWritingConn) Write(p []byte) (int, error) {
+	c.writes++
+	return len(p) / 2, os.ErrDeadlineExceeded
+}
+
+func TestFailedDrainIsNotRepeated(t *testing.T) {
+	near, _ := socketPair(t)
+	socket := &halfWritingConn{Conn: near}
+	c := &backlogConn{Conn: socket}
+	c.stopBlocking(func() {})
+	for range 2 {
+		if _, err := c.Write([]byte("frame")); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.drain(); !errors.Is(err, os.ErrDeadlineExceeded) || socket.writes != 1 {
+			t.Fatalf("got %v after %d writes to the socket", err, socket.writes)
+		}
+	}
+}
+
 // frameQueue is a frameSource that a test fills. It returns its error once, after the frames.
 type frameQueue struct {
 	frames []follow.Frame
 	err    error
 }
 
-func (q *frameQueue) next() (f follow.Frame, wait time.Duration, err error) {
+func (q *frameQueue) next(bool) (f follow.Frame, wait time.Duration, err error) {
 	if len(q.frames) == 0 {
 		err, q.err = q.err, nil
 		return nil, 0, err
@@ -148,7 +175,31 @@ func TestFlushReturnsTheErrorThatPushHasMet(t *testing.T) {
 	}
 }
 
-// The followers need more than one goroutine, and records arrive both singly and faster than they are sent.
+func TestPushLeavesAntiEntropyToFlush(t *testing.T) {
+	near, far := socketPair(t)
+	socket, hello := &backlogConn{Conn: near}, &follow.Hello{Newest: follow.Version, Oldest: follow.OldestVersion}
+	s := newSession(newSite(t, nil).server, newConn(socket, maxQuestion), socket, hello)
+	defer s.parent.Close()
+	flush := func() {
+		if _, err := s.out.flush(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.step(hello); err != nil {
+		t.Fatal(err)
+	}
+	flush()
+	if err := s.step(&follow.Compare{}); err != nil {
+		t.Fatal(err)
+	}
+	if s.out.push(); !s.parent.Comparing() || len(s.out.pending) != 1 {
+		t.Fatal("push has read the set, or has not asked for a flush")
+	}
+	flush()
+	await[*follow.Sums](t, newConn(far, follow.MaxFrame))
+}
+
+// There are enough followers for two fan-out groups. Records arrive singly and in bursts.
 func TestEveryFollowerGetsEveryRecordInOrder(t *testing.T) {
 	s, key := newSite(t, nil), DeriveKeys(secret, "c").FollowerText()
 	conns := make([]*Conn, fanOutGroup+3)

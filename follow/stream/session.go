@@ -192,7 +192,7 @@ func (s *session) answer(r *follow.Receipt) {
 }
 
 // next is the session's frameSource. Receipts go first, because callers are waiting for them.
-func (s *session) next() (follow.Frame, time.Duration, error) {
+func (s *session) next(quick bool) (follow.Frame, time.Duration, error) {
 	select {
 	case receipt := <-s.answers:
 		<-s.writes
@@ -201,6 +201,10 @@ func (s *session) next() (follow.Frame, time.Duration, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if quick && s.parent.Comparing() {
+		s.out.askToFlush()
+		return nil, 0, nil
+	}
 	now := s.server.cfg.Steady()
 	f, again, err := s.parent.Next(now)
 	if e, ok := f.(*follow.Echo); ok {
@@ -212,7 +216,7 @@ func (s *session) next() (follow.Frame, time.Duration, error) {
 	return f, 0, err
 }
 
-// write does the sending that sender.push leaves over, until the connection must end.
+// write sends whatever sender.push could not send without blocking, until the connection must end.
 func (s *session) write(ctx context.Context) error {
 	age := s.server.cfg.MaxAge
 	old := time.NewTimer(age*2/3 + rand.N(age*2/3))

@@ -115,7 +115,7 @@ func parseVersions(list string) ([]Version, error) {
 // reach is how far each origin's stream is held here.
 type reach struct {
 	held   []gossip.StreamProgress // by origin
-	passed chan struct{}           // closed when there is a later reach, if a caller waits for one
+	passed chan struct{}           // closed by a later reach if a caller waits; otherwise that reach reuses it
 }
 
 // Versions lets callers wait for versions. Its zero value holds nothing, not even the
@@ -138,7 +138,8 @@ func (v *Versions) Publish(held []gossip.StreamProgress) {
 	if slices.Equal(last.held, held) {
 		return
 	}
-	// Usually nobody waits, and the channel can stay. A caller that begins to wait after the test below sees this reach.
+	// Reuse the channel unless a caller waits. Store before checking, so that a caller that registers after the check
+	// loads the new reach.
 	v.reach.Store(&reach{held: held, passed: last.passed})
 	if v.waiting.len() > 0 {
 		v.reach.Store(&reach{held: held, passed: make(chan struct{})})
@@ -188,7 +189,7 @@ func (v *Versions) WaitFor(ctx context.Context, version string, most time.Durati
 	v.Waits.Add(1)
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	// Load the reach again, because Publish did not know of this caller until now.
+	// Load the reach again: a Publish before waiting.enter did not close the channel.
 	for r = v.reach.Load(); !r.covers(versions); r = v.reach.Load() {
 		select {
 		case <-r.passed:
