@@ -97,9 +97,12 @@ func (c *logoutCluster) addFollowers() {
 // newNode returns a node that has not been started. feeds says whether other nodes may follow it.
 func (c *logoutCluster) newNode(name string, feeds bool, parents ...*logoutNode) *logoutNode {
 	addrs := freePorts(c.t, 2)
+	// Concurrent requests leave spare connections in the pool, and the server closes a connection that has sent nothing
+	// for five seconds. The client must drop them first, because it does not repeat a POST that meets such a close.
+	transport := &http.Transport{MaxIdleConnsPerHost: len(entrances), IdleConnTimeout: time.Second}
 	n := &logoutNode{
 		name: name, httpAddr: addrs[0], feedAddr: addrs[1], parents: parents, logged: new(lockedBuffer),
-		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: len(entrances)}, Timeout: time.Minute},
+		client: &http.Client{Transport: transport, Timeout: time.Minute},
 	}
 	n.flags = []string{
 		"--node.name", name, "--http.addr", n.httpAddr, "--cluster.key-file", c.file("cluster.key"),
