@@ -11,7 +11,7 @@ import (
 // goroutines pay off only for many followers.
 const fanOutGroup = 32
 
-// fanOut sends the feed's news to all followers until ctx ends. Sending from one loop costs far less than waking a
+// fanOut sends the feed's news to all followers until ctx ends. Sending from one loop costs less than waking a
 // goroutine for each follower. A follower that reads slowly delays no other: push never waits for a socket.
 func (s *Server) fanOut(ctx context.Context) {
 	batching := time.NewTimer(time.Hour)

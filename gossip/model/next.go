@@ -91,7 +91,7 @@ func (q *Quorum) Next(s State, emit func(Step, State)) {
 			if q.Founding && s.P[i].Num == 0 {
 				t.founding(i)
 			}
-			t.newcomer(i)
+			t.joiningMember(i)
 		}
 		if len(q.Lists) > 1 {
 			t.lists(i)
@@ -183,9 +183,9 @@ func (t *turn) take(p *process, i int, num uint8) {
 	p.Knows = p.Knows.with(t.name(i), t.incarnation(i, num))
 }
 
-// newcomer emits the steps of a new member: process i started with an empty data directory, and catches up until it
-// is a full (intact) member. These are the rules I1 and I2 of docs/protocol.md.
-func (t *turn) newcomer(i int) {
+// joiningMember emits the steps of a new member: process i started with an empty data directory, and catches up until
+// it is a full (intact) member. These are the rules I1 and I2 of docs/protocol.md.
+func (t *turn) joiningMember(i int) {
 	for j := range t.count() {
 		if t.name(i) != t.name(j) && t.s.P[j].is(exists) && t.counts(&t.s.P[j]) {
 			t.meets(i, j)
