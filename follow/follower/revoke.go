@@ -63,9 +63,9 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 
 // write sends q to a member and waits for the receipt. For apply, see writes.add.
 func (n *Node) write(ctx context.Context, q *request, apply func()) (rescind.Receipt, error) {
-	ctx, cancel, wait := bounded(ctx)
+	ctx, cancel, remaining := bounded(ctx)
 	defer cancel()
-	q.write.Wait = wait
+	q.deadline = n.now().Steady + remaining
 	r, err := n.ask(ctx, q, apply)
 	switch {
 	case err == nil:
@@ -145,9 +145,9 @@ func (n *Node) use(ctx context.Context, u *follow.Use) (*follow.Receipt, error) 
 		return nil, fmt.Errorf("%w: no member is reachable%s; the token has not been consumed",
 			rescind.ErrUnavailable, n.why())
 	}
-	ctx, cancel, wait := bounded(ctx)
+	ctx, cancel, remaining := bounded(ctx)
 	defer cancel()
-	u.Wait = wait
+	u.Wait = membersShare(remaining)
 	r, err := n.ask(ctx, &request{use: u}, nil)
 	if errors.Is(err, errNoAnswer) {
 		return nil, fmt.Errorf("%w: no member has answered in time%s; the token may have been consumed",
@@ -174,16 +174,19 @@ func (n *Node) why() string {
 	return ""
 }
 
-// bounded gives ctx a deadline if it has none, and returns how long the member may take. That time is a little
-// shorter than the deadline, so that the answer arrives before it.
+// bounded gives ctx a deadline if it has none, and returns the time that remains until the deadline.
 func bounded(ctx context.Context) (context.Context, context.CancelFunc, time.Duration) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		deadline = time.Now().Add(memberWait)
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
-	return ctx, cancel, time.Until(deadline) * 9 / 10
+	return ctx, cancel, time.Until(deadline)
 }
+
+// membersShare returns how much of the caller's remaining time a member may take. The rest lets the member's answer
+// arrive before the caller's deadline.
+func membersShare(remaining time.Duration) time.Duration { return remaining * 9 / 10 }
 
 // errNoAnswer is the error of a request that was queued and not answered in time.
 var errNoAnswer = errors.New("no answer")

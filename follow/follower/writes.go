@@ -16,6 +16,10 @@ import (
 const (
 	maxKept     = 1 << 16 // bounds the pending revocations, and separately the unsent requests
 	maxUnderWay = 1000    // the maximum number of unanswered requests; a parent allows 1,024
+
+	// closingPause is how long the follower sends no requests after its parent has answered ErrClosed. A closing parent
+	// disconnects within closeWait of package stream, which ends the pause early.
+	closingPause = time.Second
 )
 
 // request is one write or one use of a one-time token, on its way to a member.
@@ -31,6 +35,10 @@ type request struct {
 	// pending is the revocation that the write delivers. It is nil for a write that a relay
 	// forwards, because the follower that made the write retries it.
 	pending *pendingWrite
+
+	// deadline is when the caller of a write stops waiting, on the steady clock. It is 0 if the write has no caller. A
+	// write that is sent late, or sent again, gives the member only the time that remains.
+	deadline time.Duration
 
 	sentUnder time.Duration // the maximum token lifetime when the write was last sent
 	shortened bool          // sentUnder was too short for the expiry that the caller had named
@@ -55,6 +63,9 @@ type writes struct {
 	underWay map[uint64]*request
 	last     uint64 // the latest request ID
 	outbox   outbox
+
+	// pausedUntil is the time, on the steady clock, before which due returns no requests. It is 0 if there is no pause.
+	pausedUntil time.Duration
 
 	// A background retry delivers a write with AckLocal. A confirmation then repeats that write with the caller's
 	// ack. Its result only updates the ledger, so each confirmation is sent once.
@@ -82,6 +93,8 @@ func (w *writes) add(q *request, apply func()) error {
 		return rescind.ErrClosed
 	case len(w.waiting) >= maxKept:
 		return errQueueFull
+	case q.use != nil && w.pausedUntil != 0:
+		return errParentClosing
 	case apply != nil:
 		if q.pending = w.outbox.add(q.write, apply); q.pending == nil {
 			return errQueueFull
@@ -120,6 +133,10 @@ func (w *writes) signal() {
 func (w *writes) due(now follow.Now) (frames []follow.Frame) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if now.Steady < w.pausedUntil {
+		return nil
+	}
+	w.pausedUntil = 0
 	batch := takeFirst(&w.waiting, maxUnderWay-len(w.underWay))
 	batch = append(batch, w.outbox.due(now, maxUnderWay-len(w.underWay)-len(batch))...)
 	// A confirmation can wait for seconds, so confirmations leave half of the slots free.
@@ -136,6 +153,9 @@ func (w *writes) due(now follow.Now) (frames []follow.Frame) {
 		q.sentUnder = w.replica.MaxLifetime()
 		write := *q.write
 		write.ID = w.last
+		if q.deadline != 0 {
+			write.Wait = membersShare(q.deadline - now.Steady)
+		}
 		if q.pending != nil { // the record may predate the parent's statement of a shorter lifetime
 			write.Record.ExpiresAt = min(write.Record.ExpiresAt, w.replica.LatestExpiry(now.Wall))
 			q.shortened = q.open == (openExpiry{}) && write.Record.ExpiresAt < q.write.Record.ExpiresAt
@@ -172,10 +192,14 @@ func takeFirst(queue *[]*request, n int) []*request {
 	return first
 }
 
-// next returns the time after now, on the steady clock, at which a background retry is due.
+// next returns when the pause ends or, without a pause, when a background retry is due. The result is on the steady
+// clock, and is later than now.
 func (w *writes) next(now time.Duration) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.pausedUntil > now {
+		return w.pausedUntil
+	}
 	if at := w.outbox.nextRetry; at > now {
 		return min(at, now+retryMax)
 	}
@@ -191,6 +215,12 @@ func (w *writes) answered(r *follow.Receipt, now time.Duration) {
 		return
 	}
 	delete(w.underWay, r.ID)
+	if errors.Is(r.Err(), rescind.ErrClosed) {
+		// The parent is shutting down. A caller that got ErrClosed would conclude that this node is closed.
+		w.pausedUntil = now + closingPause
+		w.repeatOrFailLocked(q, errParentClosing)
+		return
+	}
 	if q.pending != nil && q.sentUnder != w.replica.MaxLifetime() {
 		w.repeatLocked(q) // a relay has held the write while the lifetime changed, so the expiry may be wrong
 		return
@@ -237,13 +267,20 @@ func (w *writes) lost() {
 	defer w.mu.Unlock()
 	for id, q := range w.underWay {
 		delete(w.underWay, id)
-		if q.use != nil {
-			q.reply(follow.Outcome(errCut))
-			continue
-		}
-		w.repeatLocked(q)
+		w.repeatOrFailLocked(q, errCut)
 	}
+	w.pausedUntil = 0
 	w.outbox.retryNow() // the next parent may take what this one refused
+}
+
+// repeatOrFailLocked handles a request that the current parent will not carry out. It passes a write to repeatLocked.
+// It fails the use of a one-time token with useErr, because a use is never sent twice.
+func (w *writes) repeatOrFailLocked(q *request, useErr error) {
+	if q.use != nil {
+		q.reply(follow.Outcome(useErr))
+		return
+	}
+	w.repeatLocked(q)
 }
 
 // repeatLocked queues a write again if its caller still waits, and otherwise leaves it to the background retries.
@@ -255,8 +292,12 @@ func (w *writes) repeatLocked(q *request) {
 	w.outbox.release(q.pending)
 }
 
-var errCut = fmt.Errorf("%w: the connection ended before a member had answered; the token may have been consumed",
-	rescind.ErrUndecided)
+var (
+	errCut = fmt.Errorf("%w: the connection ended before a member had answered; the token may have been consumed",
+		rescind.ErrUndecided)
+	errParentClosing = fmt.Errorf("%w: the parent is shutting down; the token has not been consumed, so try again",
+		rescind.ErrUnavailable)
+)
 
 // drain refuses new requests and retries the pending revocations without backoff. The channel
 // is closed when none is left.

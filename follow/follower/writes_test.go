@@ -208,3 +208,62 @@ func TestForgetsByTheParentsClock(t *testing.T) {
 		}
 	})
 }
+
+func TestWriteThatAClosingParentRefusesIsSentAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		resume         func(*writes)
+		resendAtSecond time.Duration
+	}{
+		"the connection ends":     {(*writes).lost, 1},
+		"the connection survives": {func(*writes) {}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := testQueue(t)
+			q := logOut(t, w, 20, rescind.AckAll)
+			q.deadline = 5 * time.Second
+			answer(w, due(t, w, 1), rescind.ErrClosed, 1)
+			if len(q.answer) > 0 {
+				t.Fatalf("the caller got %v, want no answer yet", (<-q.answer).Err())
+			}
+			if sent := due(t, w, 1); sent != nil {
+				t.Fatalf("sent %+v to the closing parent", sent)
+			}
+			if got, want := w.next(time.Second), time.Second+closingPause; got != want {
+				t.Fatalf("the pause ends at %v, want %v", got, want)
+			}
+			c.resume(w)
+			again, wait := due(t, w, c.resendAtSecond), membersShare(q.deadline-c.resendAtSecond*time.Second)
+			if again == nil || again.Ack != rescind.AckAll || again.Wait != wait {
+				t.Fatalf("sent %+v, want ack all and a wait of %v", again, wait)
+			}
+			answer(w, again, nil, c.resendAtSecond)
+			if err := (<-q.answer).Err(); err != nil {
+				t.Error(err)
+			}
+			wantBacklog(t, w, 0, false)
+		})
+	}
+}
+
+func TestUseThatAClosingParentRefusesIsUnavailable(t *testing.T) {
+	w, q := testQueue(t), &request{use: new(follow.Use)}
+	if err := w.add(q, nil); err != nil {
+		t.Fatal(err)
+	}
+	w.due(follow.Now{})
+	refusal := follow.Outcome(rescind.ErrClosed)
+	refusal.ID = q.use.ID
+	w.answered(refusal, 0)
+	if err := (<-q.answer).Err(); !errors.Is(err, rescind.ErrUnavailable) || errors.Is(err, rescind.ErrClosed) {
+		t.Errorf("got %v, want %v", err, rescind.ErrUnavailable)
+	}
+	if err := w.add(&request{use: new(follow.Use)}, nil); !errors.Is(err, errParentClosing) {
+		t.Errorf("a use during the pause: got %v, want %v", err, errParentClosing)
+	}
+	if len(w.due(follow.Now{Steady: closingPause})) > 0 {
+		t.Error("the use is sent again")
+	}
+	if err := w.add(&request{use: new(follow.Use)}, nil); err != nil {
+		t.Errorf("a use after the pause: %v", err)
+	}
+}

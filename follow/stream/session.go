@@ -182,6 +182,10 @@ func (s *session) serve(id uint64, wait time.Duration, do func(context.Context) 
 		defer cancel()
 		r := do(ctx)
 		r.ID = id
+		if s.server.over.Err() != nil {
+			// Server.Close has cut the request short. Send no receipt, so that the follower repeats a Write elsewhere.
+			s.conn.Close()
+		}
 		s.answer(r)
 	})
 }

@@ -153,6 +153,44 @@ func TestRefusedWriteStaysPending(t *testing.T) {
 	})
 }
 
+// The first logout asks for more acknowledgements than the cluster can give yet. The closing parent keeps the
+// connection open for that logout, so the second logout reaches the parent during its shutdown.
+func TestLogoutsSucceedWhileTheParentShutsDown(t *testing.T) {
+	t.Parallel()
+	nodes, parents := members(t, 2)
+	n := open(t, nil, parents...)
+	parent, other := nodes[0], nodes[1]
+	if n.Status().Parent != parent.Status().Name {
+		parent, other = other, parent
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() {
+		if _, err := n.Revoke(ctx, revocation("first"), rescind.Ack(2)); err != nil {
+			t.Errorf("the logout that was in progress: %v", err)
+		}
+	})
+	refuses(t, other, "first")
+	background.Go(func() { parent.Close() })
+	fixtures.Eventually(t, "the parent is closing", func() bool {
+		_, err := parent.Revoke(ctx, revocation("first"), rescind.AckLocal)
+		return errors.Is(err, rescind.ErrClosed)
+	})
+	if _, err := n.Revoke(ctx, revocation("second"), rescind.AckLocal); err != nil {
+		t.Errorf("the logout during the shutdown: %v", err)
+	}
+	if v := other.Check(tokenOf("second")); v != rescind.Revoked {
+		t.Errorf("Check on the other member returned %v, want %v", v, rescind.Revoked)
+	}
+	for _, name := range []string{"m3", "m4"} { // Start the members that the first logout is waiting for.
+		loneMember(t, func(c *cluster.Config) {
+			c.Name, c.Gossip = name, &cluster.Gossip{Bind: "127.0.0.1:0", Join: []string{other.GossipAddr()}}
+		})
+	}
+}
+
 func TestCloseHandsOver(t *testing.T) {
 	t.Parallel()
 	member := loneMember(t, nil)
