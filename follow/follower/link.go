@@ -126,21 +126,39 @@ func (l *link) connect(ctx context.Context, now follow.Now, c *stream.Conn) {
 }
 
 // read handles the frames from c until the connection or ctx ends. Frames that arrive together are one event.
+//
+// While a snapshot is loading, another goroutine merges one part while read receives the next. read waits for that
+// merge before it handles more frames, so the frames stay in order.
 func (l *link) read(ctx context.Context, c *stream.Conn) {
-	var frames []follow.Frame
+	var merging sync.WaitGroup
+	var buffer []follow.Frame
 	for {
-		var err error
-		for err == nil && (len(frames) == 0 || c.Buffered()) {
-			var f follow.Frame
-			if f, err = c.Receive(); err == nil {
-				frames = append(frames, f)
-			}
+		frames, err := receiveTogether(c, buffer)
+		merging.Wait()
+		if err == nil && l.linkState.Load().state == follow.Loading {
+			merging.Go(func() { l.handle(ctx, func(follow.Now) { l.take(ctx, c, frames, nil) }) })
+			buffer = nil
+			continue
 		}
 		if !l.handle(ctx, func(follow.Now) { l.take(ctx, c, frames, err) }) || err != nil {
 			return
 		}
-		frames = slices.Delete(frames, 0, len(frames))
+		buffer = slices.Delete(frames, 0, len(frames))
 	}
+}
+
+// receiveTogether waits for one frame from c, and also reads the frames that are already buffered. It appends all of
+// them to buffer, which must be empty. After an error, it returns the frames that preceded the error.
+func receiveTogether(c *stream.Conn, buffer []follow.Frame) ([]follow.Frame, error) {
+	frames := buffer
+	for len(frames) == 0 || c.Buffered() {
+		f, err := c.Receive()
+		if err != nil {
+			return frames, err
+		}
+		frames = append(frames, f)
+	}
+	return frames, nil
 }
 
 // take handles frames that c has delivered, followed by the error that ended c, if any. It discards both once c has

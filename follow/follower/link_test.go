@@ -1,31 +1,32 @@
 package follower
 
 import (
+	"context"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"testing"
+	"time"
 
 	"rescind"
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
+	"rescind/gossip"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 )
 
-// unreadParent starts a parent that accepts the link's frames. The test ignores its replies, and passes its own frames
-// to link.take.
-func unreadParent(t *testing.T, keys stream.Keys) string {
+// parentOf starts a parent that serves set, and returns its address.
+func parentOf(t *testing.T, set *filter.Set, keys stream.Keys) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	feed := follow.NewFeed(follow.FeedConfig{
-		Set: filter.New(filter.Options{}), Tell: func() follow.Told { return follow.Told{} },
-	})
-	feed.Publish(nil, true)
+	feed := follow.NewFeed(follow.FeedConfig{Set: set, Tell: func() follow.Told { return follow.Told{Known: true} }})
+	feed.Publish([]gossip.StreamProgress{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}, true)
 	server, err := stream.Serve(l, stream.ServerConfig{
-		Feed: feed, Keys: keys, Steady: replica.SteadyClock, Wall: func() rescind.Millis { return 1 },
+		Feed: feed, Keys: keys, Steady: replica.SteadyClock, Wall: func() rescind.Millis { return now().Wall },
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
@@ -35,9 +36,32 @@ func unreadParent(t *testing.T, keys stream.Keys) string {
 	return server.Addr().String()
 }
 
+// A follower that loads a snapshot of several parts holds every record when Open returns.
+func TestFollowerIsReadyOnlyWithEveryPartOfTheSnapshot(t *testing.T) {
+	const records = 150_000 // ten parts
+	set, random := filter.New(filter.Options{}), rand.New(rand.NewPCG(1, 1))
+	for range records {
+		d := recordfmt.MakeDigest(rescind.ScopeJTI, random.Uint64(), random.Uint64())
+		set.Merge(rescind.Record{Digest: d, IssuedBefore: rescind.Ever, ExpiresAt: now().Wall.Add(time.Hour)})
+	}
+	keys := stream.DeriveKeys(make([]byte, 32), "rescind")
+	parents := []string{parentOf(t, set, keys)}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n, err := Open(ctx, Config{Parents: parents, Key: keys.FollowerText(), Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	if got := n.set.Len(); got != records {
+		t.Errorf("the follower is ready with %d records, want %d", got, records)
+	}
+}
+
+// The test ignores the parent's replies, and passes its own frames to link.take.
 func TestLinkPublishesItsStateUnlessOnlyDataArrives(t *testing.T) {
 	keys := stream.DeriveKeys(make([]byte, 32), "c")
-	dialer, err := stream.NewDialer([]string{unreadParent(t, keys)}, keys)
+	dialer, err := stream.NewDialer([]string{parentOf(t, filter.New(filter.Options{}), keys)}, keys)
 	if err != nil {
 		t.Fatal(err)
 	}
