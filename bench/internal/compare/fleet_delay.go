@@ -122,7 +122,9 @@ func (b *fleetBench) measureWindow(
 	}
 	arrivals := make([][]time.Time, len(nodes))
 	for i, node := range nodes {
-		arrivals[i] = node.arrivals(ctx, ids)
+		if arrivals[i], err = node.arrivals(ctx, ids); err != nil {
+			return err
+		}
 	}
 	d := delaysOf(calls, arrivals, delayTimeout)
 	b.r.Sample(prefix+"p50_ms", report.Quantile(d.lastNode, 0.5))

@@ -2,6 +2,7 @@ package compare
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"math/rand/v2"
 	"net/http"
@@ -147,24 +148,39 @@ func (n *fleetFollower) held() int { return n.node.Status().Revocations[rescind.
 
 func (n *fleetFollower) server() string { return n.node.Status().Parent }
 
-func (n *fleetFollower) arrivals(ctx context.Context, ids []string) []time.Time {
+func (n *fleetFollower) arrivals(ctx context.Context, ids []string) ([]time.Time, error) {
 	held := n.held()
-	waitFor(ctx, 10*watchPause, func() bool { // until record has caught up
+	err := measure.WaitUntil(ctx, func() bool { // until record has caught up
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		return len(n.log)+n.dropped >= held
 	})
+	if err != nil {
+		return nil, fmt.Errorf("wait for a follower's events: %w", err)
+	}
+	since, err := n.arrivalTimes()
+	if err != nil {
+		return nil, err
+	}
+	times := make([]time.Time, len(ids))
+	for i, id := range ids {
+		times[i] = since[n.node.Digest(tokenKey(id))]
+	}
+	return times, nil
+}
+
+// arrivalTimes returns when each revocation first took effect. It fails if the watch has ever dropped an event.
+func (n *fleetFollower) arrivalTimes() (map[rescind.Digest]time.Time, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.dropped > 0 {
+		return nil, fmt.Errorf("the benchmark missed %d arrivals at a follower; lower --rates", n.dropped)
+	}
 	since := make(map[rescind.Digest]time.Time, len(n.log))
 	for _, a := range n.log {
 		if _, known := since[a.digest]; !known {
 			since[a.digest] = a.at
 		}
 	}
-	times := make([]time.Time, len(ids))
-	for i, id := range ids {
-		times[i] = since[n.node.Digest(tokenKey(id))]
-	}
-	return times
+	return since, nil
 }

@@ -71,7 +71,8 @@ type apiNode interface {
 	held() int
 
 	// arrivals returns when the node began to refuse each token. The time is zero for a token that has not arrived.
-	arrivals(ctx context.Context, ids []string) []time.Time
+	// An error means that the times could not be recorded.
+	arrivals(ctx context.Context, ids []string) ([]time.Time, error)
 
 	// server returns the address to which the node is connected.
 	server() string
@@ -107,14 +108,14 @@ func (m *arrivalMap) held() int {
 	return len(m.since)
 }
 
-func (m *arrivalMap) arrivals(_ context.Context, ids []string) []time.Time {
+func (m *arrivalMap) arrivals(_ context.Context, ids []string) ([]time.Time, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	times := make([]time.Time, len(ids))
 	for i, id := range ids {
 		times[i] = m.since[id]
 	}
-	return times
+	return times, nil
 }
 
 // freeAddrs returns n unused loopback addresses.
