@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"strconv"
 	"testing"
 	"time"
 
@@ -44,5 +45,20 @@ func TestFollowersWriteWithinBounds(t *testing.T) {
 		} else if err != nil || c.field != "" {
 			t.Errorf("%s: %v, want %q", name, err, c.field)
 		}
+	}
+}
+
+// The node publishes a record's position with the record, not at the next tick, so WaitFor returns at once after
+// Revoke.
+func TestPositionIsPublishedWithItsRecord(t *testing.T) {
+	n := alone(t, followed)
+	for i := range 50 {
+		receipt := must(n.Revoke(t.Context(), revocationOf(rescind.ScopeJTI, iss, strconv.Itoa(i)), rescind.AckLocal))
+		if err := n.WaitFor(t.Context(), receipt.Version); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if waits := n.replica.Versions.Waits.Load(); waits > 0 {
+		t.Errorf("%d calls of WaitFor had to wait for a record that was already stored", waits)
 	}
 }

@@ -132,3 +132,28 @@ func TestCommitsAreSpacedOnlyWhenManyPeersAreBusy(t *testing.T) {
 		})
 	}
 }
+
+// The writers of a commit are the peers whose records it contains.
+func TestCoreCountsTheWritersOfACommit(t *testing.T) {
+	const peers, start = 8, 2 * persistView
+	for writers, want := range map[Origin]time.Duration{1: gather, 2: peers * spacingPerPeer} {
+		c := New(Config{Origin: peers + 1, Epoch: 20}, 0, 0)
+		for o := range Origin(peers) {
+			c.Step(0, Message{From: o + 1, Epoch: 5, Body: &Heartbeat{N: 1}})
+			c.peers.get(o + 1).admission.admit()
+		}
+		committed(c, persistView) // stores the first watermark of each peer
+		for o := range writers {
+			c.Step(start, Message{From: o + 1, Epoch: 5, Body: &Batch{First: 1, Head: 1, Records: blankRecords(1)}})
+		}
+		c.Propose(blankRecords(1)) // starts the commit at once
+		if c.Ready(start).Commit == nil {
+			t.Fatal("no commit has started")
+		}
+		c.Advance()
+		c.Step(start, Message{From: 1, Epoch: 5, Body: &Batch{First: 2, Head: 2, Records: blankRecords(1)}})
+		if got := c.Ready(start).Due - start; got != want {
+			t.Errorf("after a commit with records from %d peers, the next is due in %v, want %v", writers, got, want)
+		}
+	}
+}

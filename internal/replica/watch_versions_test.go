@@ -124,6 +124,29 @@ func TestWaitEndsWhenTheVersionIsHeld(t *testing.T) {
 	})
 }
 
+// hookedContext calls hook when a value is looked up.
+type hookedContext struct {
+	context.Context
+	hook func()
+}
+
+func (c hookedContext) Value(key any) any {
+	c.hook()
+	return c.Context.Value(key)
+}
+
+// WaitFor calls ctx.Value after it finds the version missing and before it registers as a waiter. The hook publishes
+// the version in that gap. Publish then sees no waiter and closes no channel, so WaitFor must check again.
+func TestWaitSeesAVersionThatArrivesBeforeItRegisters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newWaitingNode()
+		ctx := hookedContext{t.Context(), sync.OnceFunc(func() { n.Publish([]gossip.StreamProgress{heldTo(1, 5, 11)}) })}
+		if err := n.WaitFor(ctx, versionOf(1, 5, 11)); err != nil || n.Waits.Load() != 1 {
+			t.Errorf("WaitFor returned %v after %d waits, want nil after 1", err, n.Waits.Load())
+		}
+	})
+}
+
 func TestWaitingCallersAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, start := newWaitingNode(), time.Now()
