@@ -21,7 +21,8 @@ const memberWait = 5 * time.Second
 //
 // Revoke returns an *rescind.InvalidError if rev is invalid, rescind.ErrUnconfirmed together with a receipt if too
 // few members acknowledged in time, rescind.ErrPending if no member answered, or any error from the member's
-// Revoke.
+// Revoke. If the parent is shutting down, Revoke tries the next parent, so rescind.ErrClosed always refers to this
+// node.
 //
 // A revocation that no member has stored stays in effect on this node, counts in Status.Pending, and is retried for
 // as long as the process runs. Once 65,536 revocations are pending, further ones have no effect and fail with
@@ -101,7 +102,8 @@ func (n *Node) handOver() {
 // Consume asks a member to consume a one-time token whose signature and times have been verified. It returns nil
 // for the first use, and checks on this node reject the token from then on. The errors are those of
 // cluster.Node.Consume. If the connection ends before the member answers, the error is rescind.ErrUndecided, and
-// the token may have been consumed even though no request succeeded.
+// the token may have been consumed even though no request succeeded. If the parent is unreachable, or refuses the
+// request because it is shutting down, the error is rescind.ErrUnavailable and the token has not been consumed.
 func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
 	if err := n.accepting(); err != nil {
 		return err
