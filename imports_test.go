@@ -21,6 +21,7 @@ var layers = map[string][]string{
 	"cluster":          {"filter", "gossip", "follow"},
 	"rescindtest":      {"filter", "gossip", "token"},
 	"httpapi":          {"filter", "gossip", "follow", "cluster", "token"},
+	"guard":            {"token", "httpapi"},
 	"cmd":              {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"bench":            {"filter", "gossip", "follow", "cluster", "token", "httpapi", "cmd"},
 
@@ -100,7 +101,7 @@ func TestImportsPointOneWay(t *testing.T) {
 // only a few modules.
 func TestFollowersAreLight(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}",
-		"./follow/follower", "./token").Output()
+		"./follow/follower", "./token", "./guard").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

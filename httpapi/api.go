@@ -261,7 +261,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("httpapi: Config.MaxLifetime is %v; use at most %v", c.MaxLifetime, most)
 	}
 	if c.AckTimeout == 0 {
-		c.AckTimeout = 2 * time.Second
+		c.AckTimeout = logout.DefaultAckTimeout
 	}
 	if c.AckTimeout < 0 || c.AckTimeout > revoke.MaxWait {
 		return c, fmt.Errorf("httpapi: Config.AckTimeout is %v; use at most %v", c.AckTimeout, revoke.MaxWait)

@@ -64,6 +64,10 @@ type TrustedIssuer struct {
 	// filed under Issuer, which can then be any name. At most one issuer has AllowNoIss.
 	AllowNoIss bool `json:"allow-no-iss" yaml:"allow-no-iss"`
 
+	// AllowAnyIss accepts every value of iss, and files the revocations of all such tokens under Issuer. It needs an
+	// HMAC secret, because a provider's tenants may share public keys. The verifier can then have no other issuer.
+	AllowAnyIss bool `json:"-" yaml:"-"`
+
 	// IssuerAliases are further values of iss that count as Issuer. An alias that ends in /* covers every URL below
 	// it, for libraries that put the URL of the request into iss. That form is refused with a remote key set, which a
 	// provider's tenants may share. No alias may overlap with another issuer. Logout tokens and security events need

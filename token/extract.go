@@ -91,9 +91,10 @@ func only(values []string) (string, error) {
 	return values[0], nil
 }
 
-// firstOf returns an Extractor that tries the extractors in order, until one finds a token or rejects the request as
-// malformed.
-func firstOf(extractors []Extractor) Extractor {
+// FirstOf returns an Extractor that tries the extractors in order, until one finds a token or rejects the request as
+// malformed. Use it to give a logout route the same places as [TokenFrom].
+func FirstOf(extractors ...Extractor) Extractor {
+	extractors = slices.Clone(extractors)
 	return func(r *http.Request) (raw string, err error) {
 		for _, extract := range extractors {
 			if raw, err = extract(r); !errors.Is(err, ErrNoToken) {

@@ -63,6 +63,12 @@ func (n *issuerNames) add(t *trusted) error {
 			n.exact[name] = t
 		}
 	}
+	if t.AllowAnyIss {
+		if other := n.overlapping(t, "", true); other != nil {
+			return fmt.Errorf("with AllowAnyIss there can be no other issuer, but %.80q is trusted too", other.Issuer)
+		}
+		n.prefixes = append(n.prefixes, issuerPrefix{"", t})
+	}
 	return nil
 }
 

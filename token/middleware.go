@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -41,12 +42,17 @@ func ErrorHandler(h func(http.ResponseWriter, *http.Request, error)) Option {
 // TokenFrom sets where to look for the token. The extractors are tried in order. The default is [Bearer] alone. For
 // other schemes of the Authorization header, see [FromAuthorization].
 func TokenFrom(extractors ...Extractor) Option {
-	return func(m *middleware) { m.extract = firstOf(extractors) }
+	return func(m *middleware) { m.extract = FirstOf(extractors...) }
 }
 
 // Optional lets requests without a token through, and [FromContext] then returns false. A request that has a token
 // is verified as usual, so a client learns that its session has ended. Options such as RequireScope do not block
 // requests without a token, so the handler must check FromContext.
+//
+// The middleware looks for a token only where [TokenFrom] says. A token anywhere else is not checked, and its request
+// passes as anonymous. If the application also reads tokens itself, for example from a cookie, it then accepts revoked
+// tokens. Take the user from FromContext alone, or list every such place in TokenFrom. The middleware logs a warning
+// the first time that an anonymous request seems to carry a JWT.
 func Optional() Option {
 	return func(m *middleware) { m.optional = true }
 }
@@ -104,6 +110,8 @@ type middleware struct {
 	open     []func(*http.Request) bool
 	watcher  Watcher // nil unless EndWithToken is set
 	onError  func(http.ResponseWriter, *http.Request, error)
+
+	warned atomic.Bool // warnOfUnreadToken has logged its warning.
 }
 
 // Middleware passes a request to the handler only if it has a token that v accepts. The handler gets the token from
@@ -155,6 +163,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 func (m *middleware) admit(r *http.Request) (*Verified, error) {
 	raw, err := m.extract(r)
 	if m.optional && errors.Is(err, ErrNoToken) {
+		m.warnOfUnreadToken(r)
 		return nil, nil
 	}
 	if err != nil {

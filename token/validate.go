@@ -193,6 +193,8 @@ func (c TrustedIssuer) validateSource() error {
 		return errors.New("at most one source of keys is used: " + keySources)
 	case !secret && len(c.HS256MoreSecrets)+len(c.HS256MoreSecretFiles) > 0:
 		return errors.New("more secrets go with hs256-secret-file or, in code, HS256Secret")
+	case c.AllowAnyIss && !secret:
+		return errors.New("an issuer with AllowAnyIss needs an HMAC secret; list the values of iss in IssuerAliases")
 	case c.AllowUnsignedJWE && !slices.ContainsFunc(c.DecryptionKeys, jwe.Key.IsDirect):
 		return errors.New("allow-unsigned-jwe needs a key with alg dir in decryption-keys-file or, in code, DecryptionKeys")
 	case c.signsNothing() && sources > 0:

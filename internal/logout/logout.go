@@ -26,6 +26,9 @@ import (
 // LocalWait bounds a revocation that waits for no other node: a disk may hang.
 const LocalWait = 10 * time.Second
 
+// DefaultAckTimeout is the usual value of Service.AckTimeout.
+const DefaultAckTimeout = 2 * time.Second
+
 // Node holds revocations. *cluster.Node and *follower.Node implement it.
 type Node interface {
 	// Revoke returns once the revocation is durable here and on as many other nodes
@@ -42,6 +45,10 @@ type Service struct {
 
 	// AckTimeout is how long other nodes may take where a Request does not say.
 	AckTimeout time.Duration
+
+	// AwaitNextLogin delays the answer to the logout or reinstatement of a subject until the subject's next token
+	// would pass. That takes up to a second, because most issuers round iat down to a second.
+	AwaitNextLogin bool
 
 	// Complete returns a revocation so that it ends all that it names, and what is to be
 	// revoked before it for that. nil means that revocations are taken as they are.
@@ -137,6 +144,9 @@ func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
 	}
 	if err = cmp.Or(err, req.Incomplete); err == nil && req.Used.Key != (rescind.Key{}) {
 		s.markUsed(ctx, req)
+	}
+	if err == nil && s.AwaitNextLogin && req.Scope == rescind.ScopeSub && req.Action != Suspend {
+		err = awaitNextLogin(ctx, out.IssuedBefore)
 	}
 	return out, err
 }

@@ -1,0 +1,112 @@
+package guard
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"crypto/sha512"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"rescind"
+	"rescind/token"
+)
+
+// DefaultIssuer is the issuer name under which a guard files its revocations if Config.Issuer names none. Commands
+// such as 'rescind suspend' need that name.
+const DefaultIssuer = "app"
+
+// Config describes the application's tokens. Set Lifetime, and Secret or Issuer.
+type Config struct {
+	// Secret is the application's HMAC secret, of at least 32 random bytes. HS384 needs 48 bytes, and HS512 needs 64.
+	// Users may be named by numbers. Unless Issuer says otherwise, tokens may have any iss and aud, or none.
+	Secret []byte
+
+	// Issuer holds public keys, a provider's URL, a preset and all finer settings. The zero value means that Secret
+	// says everything. Revocations are filed under Issuer.Issuer, so a change of that name undoes earlier logouts.
+	Issuer token.TrustedIssuer
+
+	// Lifetime is the longest life of any token, refresh tokens included. It is required, and tokens that live longer
+	// are refused. An access token without iat counts as issued Lifetime before its exp.
+	Lifetime time.Duration
+
+	// UserClaim is the claim that names the user. Empty means sub.
+	UserClaim string
+
+	// TokenFrom lists where requests carry the token, in the order in which to look. Protect and the logout handlers
+	// both use it. Empty means the header "Authorization: Bearer".
+	TokenFrom []token.Extractor
+}
+
+func (c Config) validate() error {
+	switch {
+	case c.Lifetime < time.Second || c.Lifetime > rescind.MaxLifetimeLimit:
+		return fmt.Errorf("set Config.Lifetime to the longest life of any token, such as 24 * time.Hour; it is %v, and "+
+			"must be between 1s and %v", c.Lifetime, rescind.MaxLifetimeLimit)
+	case len(c.Secret) == 0 && reflect.ValueOf(c.Issuer).IsZero():
+		return errors.New("set Config.Secret to the secret that signs your tokens, or Config.Issuer for public keys; " +
+			"both are empty")
+	case len(c.Secret) > 0 && len(c.Issuer.HS256Secret) > 0:
+		return errors.New("both Config.Secret and Config.Issuer.HS256Secret are set; remove one")
+	case c.UserClaim != "" && c.Issuer.SubjectClaim != "" && c.UserClaim != c.Issuer.SubjectClaim:
+		return errors.New("the fields Config.UserClaim and Config.Issuer.SubjectClaim differ; remove one")
+	}
+	for i, extract := range c.TokenFrom {
+		if extract == nil {
+			return fmt.Errorf("entry %d of Config.TokenFrom is nil; use token.Bearer, token.FromCookie or the like", i)
+		}
+	}
+	return nil
+}
+
+// trustedIssuer returns c.Issuer, completed by the other fields of c.
+func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
+	issuer := c.Issuer
+	if err := c.validate(); err != nil {
+		return issuer, err
+	}
+	issuer.SubjectClaim = cmp.Or(c.UserClaim, issuer.SubjectClaim)
+	if len(c.Secret) > 0 {
+		issuer.HS256Secret, issuer.LenientClaims = c.Secret, true
+		if issuer.Issuer == "" {
+			issuer.Issuer, issuer.AllowNoIss, issuer.AllowAnyIss = DefaultIssuer, true, true
+		}
+	}
+	issuer, err := issuer.WithPreset()
+	if err != nil {
+		return issuer, fmt.Errorf("check Config.Issuer.Preset: %w", err)
+	}
+	if len(c.Secret) > 0 && len(issuer.Algorithms) == 0 {
+		issuer.Algorithms = algorithmsFor(c.Secret)
+	}
+	issuer.AccessLifetime = cmp.Or(issuer.AccessLifetime, max(0, c.Lifetime-issuer.RefreshWindow))
+	return issuer, nil
+}
+
+// algorithmsFor returns the HMAC algorithms for which secret is long enough. The result always has HS256, so that the
+// verifier reports a secret that is too short.
+func algorithmsFor(secret []byte) []string {
+	switch {
+	case len(secret) >= sha512.Size:
+		return []string{"HS256", "HS384", "HS512"}
+	case len(secret) >= sha512.Size384:
+		return []string{"HS256", "HS384"}
+	}
+	return []string{"HS256"}
+}
+
+// keyField names the field that is most likely at fault if the verifier refuses the issuer.
+func (c Config) keyField() string {
+	if len(c.Secret) > 0 && (len(c.Secret) < sha256.Size || reflect.ValueOf(c.Issuer).IsZero()) {
+		return "Config.Secret"
+	}
+	return "Config.Issuer"
+}
+
+func (c Config) extractor() token.Extractor {
+	if len(c.TokenFrom) == 0 {
+		return token.Bearer
+	}
+	return token.FirstOf(c.TokenFrom...)
+}

@@ -1,0 +1,169 @@
+// Package guard adds logout to a Go API that already mints its own JWTs.
+//
+//	g, err := guard.New(ctx, node, guard.Config{Secret: secret, Lifetime: 24 * time.Hour})
+//	if err != nil {
+//		log.Fatal(err)
+//	}
+//	defer g.Close()
+//	http.Handle("GET /me", g.Protect(me))
+//	http.HandleFunc("POST /logout", g.Logout)
+//
+// The node comes from cluster.Open or follower.Open. This package links neither, so a program that only follows a
+// cluster links no storage engine. For anything that a Guard does not offer, use package token.
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
+
+	"rescind"
+	"rescind/httpapi/access"
+	"rescind/httpapi/revoke"
+	"rescind/httpapi/wire"
+	"rescind/internal/logout"
+	"rescind/internal/problem"
+	"rescind/token"
+)
+
+// realm names the API in WWW-Authenticate challenges.
+const realm = "api"
+
+// Node holds the revocations. *cluster.Node, *follower.Node and *rescindtest.Node implement it.
+type Node interface {
+	token.Checker
+	token.Revoker
+	Suspend(context.Context, rescind.Suspension, rescind.Ack) (rescind.Receipt, error)
+	Reinstate(context.Context, rescind.Reinstatement, rescind.Ack) (rescind.Receipt, error)
+}
+
+// Guard checks and ends the tokens of one issuer. It is safe for concurrent use.
+type Guard struct {
+	node      Node
+	issuer    token.TrustedIssuer
+	verifier  *token.Verifier
+	tokenFrom token.Extractor
+	revoker   revoke.Revoker
+	log       *slog.Logger
+
+	closed      atomic.Bool
+	warnUndated sync.Once // Clients can repeat the cause of this warning at will, so the guard logs it once.
+}
+
+// New returns a Guard that keeps its revocations in node. ctx governs construction only. The guard logs to
+// slog.Default. The caller closes the guard, and then the node.
+func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
+	if node == nil {
+		return nil, errors.New("guard: the node is nil; pass the result of cluster.Open or follower.Open")
+	}
+	issuer, err := cfg.trustedIssuer()
+	if err != nil {
+		return nil, fmt.Errorf("guard: %w", err)
+	}
+	if kept := token.Remembers(node); cfg.Lifetime > kept {
+		return nil, fmt.Errorf("guard: Config.Lifetime is %v, but the node keeps a logout for only %v; raise "+
+			"MaxLifetime (tokens.max-lifetime) on every member", cfg.Lifetime, kept)
+	}
+	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
+		Checker: node, Issuers: []token.TrustedIssuer{issuer}, MaxLifetime: cfg.Lifetime,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(), err)
+	}
+	log := slog.Default().With("component", "rescind")
+	service := &logout.Service{
+		Node: node, Log: log, AckTimeout: logout.DefaultAckTimeout, AwaitNextLogin: true,
+		Complete: verifier.Complete, Aliases: verifier.Aliases,
+		Warnings: &logout.Warnings{OfIssuer: verifier.Warnings, OfSubject: verifier.SubjectWarnings},
+	}
+	return &Guard{
+		node: node, issuer: issuer, verifier: verifier, tokenFrom: cfg.extractor(), log: log,
+		revoker: revoke.Revoker{Logout: service, Access: new(access.Rules), Verifier: verifier},
+	}, nil
+}
+
+// Close stops fetching the issuer's keys, and makes Ready answer 503. It leaves the node open, and is safe to call
+// twice.
+func (g *Guard) Close() error {
+	g.closed.Store(true)
+	g.verifier.Close()
+	return nil
+}
+
+// Protect passes a request to next only if the request has a valid access token that has not been logged out. The
+// handler gets the token from token.FromContext. Other requests get 401, or 503 while the node cannot decide.
+func (g *Guard) Protect(next http.Handler) http.Handler {
+	refuse := func(w http.ResponseWriter, r *http.Request, err error) {
+		raw, _ := g.tokenFrom(r)
+		token.WriteError(w, g.explainUndated(raw, err), realm)
+	}
+	return token.Middleware(g.verifier, token.TokenFrom(g.tokenFrom), token.ErrorHandler(refuse))(next)
+}
+
+// Check returns the verified access token, or the reason to refuse it. It is Protect for other routers.
+// token.WriteError and token.Status turn the error into an HTTP answer.
+func (g *Guard) Check(ctx context.Context, raw string) (*token.Verified, error) {
+	return g.check(ctx, raw, g.verifier.Verify)
+}
+
+// CheckRefresh is Check for the application's refresh route, which would otherwise renew sessions that have ended. It
+// accepts only refresh tokens, which a claim such as "token_type": "refresh" must mark.
+func (g *Guard) CheckRefresh(ctx context.Context, raw string) (*token.Verified, error) {
+	return g.check(ctx, raw, g.verifier.ForRefresh().Verify)
+}
+
+func (g *Guard) check(
+	ctx context.Context, raw string, verify func(string) (*token.Verified, error),
+) (*token.Verified, error) {
+	verified, err := g.verifier.Observe(ctx, func() (*token.Verified, error) { return verify(raw) })
+	return verified, g.explainUndated(raw, err)
+}
+
+var errUndated = &token.Error{
+	Check: "revocation", Err: token.ErrRevoked, Claim: "iat", Advice: "add iat to the tokens that you mint",
+	Reason: "the token has no iat, so it counts as older than the last logout of its user",
+}
+
+// explainUndated replaces err by errUndated if the refused token has no time of issue and would pass if it had been
+// issued after every logout. Such a token may come from a new login.
+func (g *Guard) explainUndated(raw string, err error) error {
+	if !errors.Is(err, token.ErrRevoked) || errors.Is(err, rescind.ErrSuspended) {
+		return err
+	}
+	inspected, invalid := g.verifier.VerifyIgnoringRevocation(raw, token.Inspection{Types: []string{token.TypeRefresh}})
+	if invalid != nil {
+		return err
+	}
+	refused := (*token.Verified)(inspected)
+	dated := refused.Claim("iat") != nil || g.issuer.IssuedAtClaim != "" && refused.Claim(g.issuer.IssuedAtClaim) != nil
+	newest := refused.Token
+	newest.IssuedAt = rescind.Ever
+	if dated || g.node.Check(newest) == rescind.Revoked {
+		return err
+	}
+	g.warnUndated.Do(func() {
+		g.log.Warn("refused a token without iat that may be newer than the logout of its user; " + errUndated.Advice)
+	})
+	return errUndated
+}
+
+// Ready is the handler of a readiness probe. It answers 200 if the guard can check tokens. It answers 503 while the
+// node is not ready or the issuer's keys have not arrived, and after Close.
+func (g *Guard) Ready(w http.ResponseWriter, _ *http.Request) {
+	keys := g.status().Keys
+	lacksKeys := keys.URL != "" && keys.Keys == 0
+	if g.closed.Load() || lacksKeys || g.node.Check(rescind.Token{}) == rescind.Unknown {
+		token.WriteError(w, problem.ErrNotReady, realm)
+		return
+	}
+	wire.Write(w, http.StatusOK, map[string]bool{"ready": true})
+}
+
+func (g *Guard) status() token.IssuerStatus {
+	status, _ := g.verifier.Issuer(g.issuer.Issuer)
+	return status
+}
