@@ -35,7 +35,9 @@ type Config struct {
 	// Config.Key.
 	TransportKeys [][]byte
 
-	// DataDir is the node's data directory. It is created if it does not exist.
+	// DataDir is the node's data directory. It is created if it does not exist. The directory must outlive the process:
+	// if all members restart with empty directories, as containers without volumes do, every revoked token is accepted
+	// again. Replicas without disks use SharedLog, or package follower.
 	DataDir string
 
 	// Gossip configures memberlist; nil turns it off.
@@ -75,6 +77,10 @@ type Config struct {
 	// Bootstrap declares that this node is the first of its cluster. The node may then become ready with an empty or
 	// incomplete data directory, even though no node in Gossip.Join answers. Bootstrap has no effect once the node has
 	// reached a peer, or has detected a node with a different key.
+	//
+	// Set Bootstrap on one node, for its first start only. A node with an empty data directory cannot tell a new cluster
+	// from failing DNS or a partition. With Bootstrap, it then accepts revoked tokens until it reaches a peer. Never put
+	// Bootstrap into settings that autoscaled replicas share.
 	//
 	// If Members is set, Bootstrap lets a majority of the members create the cluster while the others are
 	// unavailable. Use it for the first start only.

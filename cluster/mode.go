@@ -131,6 +131,10 @@ func (m *openMode) decideReady(core *gossip.Core, v *view) (reasons []Reason, re
 		core.MarkFirstNode()
 		v.synced = true
 		m.log.Info("no other node was found: this is the first node of its cluster", "bootstrap", m.cfg.Bootstrap)
+		if alone, _ := m.network.survey(); m.cfg.Bootstrap && !alone {
+			m.log.Warn("ready only because cluster.bootstrap is set: if other members are running but unreachable, " +
+				"this node accepts the tokens that they have revoked; remove cluster.bootstrap after the first start")
+		}
 	}
 	if state == gossip.StateOwnDisk && !m.warnedNoPeer {
 		m.warnedNoPeer = true
@@ -187,7 +191,8 @@ func (m *openMode) reasonFor(s gossip.State) Reason {
 	case gossip.StateEmpty:
 		return because(ReasonEmpty,
 			"no peer reached, and this node's data directory is empty or incomplete; an unreachable seed may hold "+
-				"revocations that are missing here. If this is the first node of a new cluster, set cluster.bootstrap: true")
+				"revocations that are missing here. If this is the first node of a new cluster, set cluster.bootstrap: true "+
+				"for this start only. If gossip.join is a DNS name, it must also list nodes that are not ready yet")
 	case gossip.StateOwnDiskOnly:
 		return because(ReasonNoPeer, "no peer reached; this node has only the revocations on its own disk, and "+
 			"checks.on-stale is reject")

@@ -47,7 +47,8 @@ func (c Config) withDefaults() (Config, error) {
 		return c, err
 	}
 	if c.DataDir == "" && c.needsDataDir() {
-		return c, errors.New("cluster: Config.DataDir is empty; set a data directory for the node's revocations")
+		return c, errors.New("cluster: Config.DataDir is empty; set a data directory for the node's revocations. It must " +
+			"survive restarts, or revoked tokens pass again; without a disk, set Config.SharedLog or use package follower")
 	}
 	if _, encoded := keys.Decode(string(c.Key)); encoded {
 		return c, errors.New("cluster: Config.Key is still in base64; read the key file with LoadKey")
