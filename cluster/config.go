@@ -78,8 +78,8 @@ type Config struct {
 	// incomplete data directory, even though no node in Gossip.Join answers. Bootstrap has no effect once the node has
 	// reached a peer, or has detected a node with a different key.
 	//
-	// Set Bootstrap on one node, for its first start only. A node with an empty data directory cannot tell a new cluster
-	// from failing DNS or a partition. With Bootstrap, it then accepts revoked tokens until it reaches a peer. Never put
+	// Set Bootstrap on one node, for its first start only. If DNS fails or the network is partitioned, a new node with
+	// Bootstrap becomes ready with an empty list, and accepts revoked tokens until it reaches a peer. Never put
 	// Bootstrap into settings that autoscaled replicas share.
 	//
 	// If Members is set, Bootstrap lets a majority of the members create the cluster while the others are

@@ -62,8 +62,8 @@ type Node struct {
 //   - Config.DataDir must survive a restart of all members, or their revocations are lost.
 //   - The DNS name in Gossip.Join must list replicas that are not ready yet. Otherwise no replica finds another at a
 //     cold start, and Open does not return. In Kubernetes, set publishNotReadyAddresses on the headless Service.
-//   - Without Config.Members, a killed replica counts for Config.ForgetAfter. Until then, the ack levels "all" and
-//     "majority" may wait for it, and RejectStale refuses checks.
+//   - Without Config.Members, a killed replica stays in the member list for Config.ForgetAfter. Until then, the ack
+//     levels "all" and "majority" may wait for it, and RejectStale refuses checks.
 //   - Without Config.Members, Revoke by default succeeds once this node alone has stored the record; see Config.Ack.
 //
 // ctx applies only to the wait. If ctx ends first, Open closes the node, and the error says what the node was

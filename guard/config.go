@@ -13,22 +13,25 @@ import (
 	"rescind/token"
 )
 
-// DefaultIssuer is the issuer name under which a guard files its revocations if Config.Issuer names none. Commands
-// such as 'rescind suspend' need that name.
+// DefaultIssuer is the issuer name under which a guard files its revocations if Config.Secret is set and
+// Config.Issuer.Issuer is empty. Commands such as 'rescind suspend' need that name.
 const DefaultIssuer = "app"
 
 // Config describes the application's tokens. Set Lifetime, and Secret or Issuer.
 type Config struct {
 	// Secret is the application's HMAC secret, of at least 32 random bytes. HS384 needs 48 bytes, and HS512 needs 64.
-	// Users may be named by numbers. Unless Issuer says otherwise, tokens may have any iss and aud, or none.
+	// The user claim may be a number. Tokens may have any iss or none, unless Issuer.Issuer or Issuer.IssuerAliases is
+	// set. aud is checked only if Issuer.Audience is set.
 	Secret []byte
 
-	// Issuer holds public keys, a provider's URL, a preset and all finer settings. The zero value means that Secret
-	// says everything. Revocations are filed under Issuer.Issuer, so a change of that name undoes earlier logouts.
+	// Issuer holds public keys, a provider's URL, a preset and all finer settings. Leave it empty if Secret is all
+	// that you need. Revocations are filed under Issuer.Issuer. If you change that name, or set it in place of
+	// DefaultIssuer, tokens that were logged out are accepted again.
 	Issuer token.TrustedIssuer
 
 	// Lifetime is the longest life of any token, refresh tokens included. It is required, and tokens that live longer
-	// are refused. An access token without iat counts as issued Lifetime before its exp.
+	// are refused. By default, an access token without iat counts as issued Lifetime before its exp.
+	// Issuer.AccessLifetime replaces that period, and Issuer.RefreshWindow shortens it.
 	Lifetime time.Duration
 
 	// UserClaim is the claim that names the user. Empty means sub.
@@ -70,17 +73,22 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 	if len(c.Secret) > 0 {
 		issuer.HS256Secret, issuer.LenientClaims = c.Secret, true
 		if issuer.Issuer == "" {
-			issuer.Issuer, issuer.AllowNoIss, issuer.AllowAnyIss = DefaultIssuer, true, true
+			issuer.Issuer, issuer.AllowNoIss, issuer.AllowAnyIss = DefaultIssuer, true, len(issuer.IssuerAliases) == 0
 		}
 	}
 	issuer, err := issuer.WithPreset()
 	if err != nil {
 		return issuer, fmt.Errorf("check Config.Issuer.Preset: %w", err)
 	}
+	if issuer.RefreshWindow >= c.Lifetime {
+		return issuer, fmt.Errorf("raise Config.Lifetime: it must cover a token's life and the refresh window of %v",
+			issuer.RefreshWindow)
+	}
 	if len(c.Secret) > 0 && len(issuer.Algorithms) == 0 {
 		issuer.Algorithms = algorithmsFor(c.Secret)
 	}
-	issuer.AccessLifetime = cmp.Or(issuer.AccessLifetime, max(0, c.Lifetime-issuer.RefreshWindow))
+	// A preset knows only its library's default lifetime, so Config.Lifetime takes precedence.
+	issuer.AccessLifetime = cmp.Or(c.Issuer.AccessLifetime, c.Lifetime-issuer.RefreshWindow)
 	return issuer, nil
 }
 

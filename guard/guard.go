@@ -45,6 +45,7 @@ type Node interface {
 type Guard struct {
 	node      Node
 	issuer    token.TrustedIssuer
+	userClaim string
 	verifier  *token.Verifier
 	tokenFrom token.Extractor
 	revoker   revoke.Revoker
@@ -52,6 +53,9 @@ type Guard struct {
 
 	closed      atomic.Bool
 	warnUndated sync.Once // Clients can repeat the cause of this warning at will, so the guard logs it once.
+
+	// sawUser is set once an accepted token has named its user, and missedUser once such a token has not.
+	sawUser, missedUser atomic.Bool
 }
 
 // New returns a Guard that keeps its revocations in node. ctx governs construction only. The guard logs to
@@ -81,7 +85,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		Warnings: &logout.Warnings{OfIssuer: verifier.Warnings, OfSubject: verifier.SubjectWarnings},
 	}
 	return &Guard{
-		node: node, issuer: issuer, verifier: verifier, tokenFrom: cfg.extractor(), log: log,
+		node: node, issuer: issuer, userClaim: cfg.UserClaim, verifier: verifier, tokenFrom: cfg.extractor(), log: log,
 		revoker: revoke.Revoker{Logout: service, Access: new(access.Rules), Verifier: verifier},
 	}, nil
 }
@@ -99,9 +103,14 @@ func (g *Guard) Close() error {
 func (g *Guard) Protect(next http.Handler) http.Handler {
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) {
 		raw, _ := g.tokenFrom(r)
-		token.WriteError(w, g.explainUndated(raw, err), realm)
+		token.WriteError(w, g.explain(raw, err), realm)
 	}
-	return token.Middleware(g.verifier, token.TokenFrom(g.tokenFrom), token.ErrorHandler(refuse))(next)
+	accept := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		verified, _ := token.FromContext(r.Context())
+		g.noteUser(verified)
+		next.ServeHTTP(w, r)
+	})
+	return token.Middleware(g.verifier, token.TokenFrom(g.tokenFrom), token.ErrorHandler(refuse))(accept)
 }
 
 // Check returns the verified access token, or the reason to refuse it. It is Protect for other routers.
@@ -110,8 +119,8 @@ func (g *Guard) Check(ctx context.Context, raw string) (*token.Verified, error) 
 	return g.check(ctx, raw, g.verifier.Verify)
 }
 
-// CheckRefresh is Check for the application's refresh route, which would otherwise renew sessions that have ended. It
-// accepts only refresh tokens, which a claim such as "token_type": "refresh" must mark.
+// CheckRefresh is Check for the application's refresh route. Call it before you renew a token, so that a session that
+// has ended cannot be renewed. A claim such as "token_type": "refresh" must mark the token as a refresh token.
 func (g *Guard) CheckRefresh(ctx context.Context, raw string) (*token.Verified, error) {
 	return g.check(ctx, raw, g.verifier.ForRefresh().Verify)
 }
@@ -120,35 +129,11 @@ func (g *Guard) check(
 	ctx context.Context, raw string, verify func(string) (*token.Verified, error),
 ) (*token.Verified, error) {
 	verified, err := g.verifier.Observe(ctx, func() (*token.Verified, error) { return verify(raw) })
-	return verified, g.explainUndated(raw, err)
-}
-
-var errUndated = &token.Error{
-	Check: "revocation", Err: token.ErrRevoked, Claim: "iat", Advice: "add iat to the tokens that you mint",
-	Reason: "the token has no iat, so it counts as older than the last logout of its user",
-}
-
-// explainUndated replaces err by errUndated if the refused token has no time of issue and would pass if it had been
-// issued after every logout. Such a token may come from a new login.
-func (g *Guard) explainUndated(raw string, err error) error {
-	if !errors.Is(err, token.ErrRevoked) || errors.Is(err, rescind.ErrSuspended) {
-		return err
+	if err != nil {
+		return nil, g.explain(raw, err)
 	}
-	inspected, invalid := g.verifier.VerifyIgnoringRevocation(raw, token.Inspection{Types: []string{token.TypeRefresh}})
-	if invalid != nil {
-		return err
-	}
-	refused := (*token.Verified)(inspected)
-	dated := refused.Claim("iat") != nil || g.issuer.IssuedAtClaim != "" && refused.Claim(g.issuer.IssuedAtClaim) != nil
-	newest := refused.Token
-	newest.IssuedAt = rescind.Ever
-	if dated || g.node.Check(newest) == rescind.Revoked {
-		return err
-	}
-	g.warnUndated.Do(func() {
-		g.log.Warn("refused a token without iat that may be newer than the logout of its user; " + errUndated.Advice)
-	})
-	return errUndated
+	g.noteUser(verified)
+	return verified, nil
 }
 
 // Ready is the handler of a readiness probe. It answers 200 if the guard can check tokens. It answers 503 while the

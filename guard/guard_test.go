@@ -137,6 +137,22 @@ func TestNamedIssuerIsEnforced(t *testing.T) {
 	})
 }
 
+func TestAliasesRestrictTheIssuer(t *testing.T) {
+	cfg := guard.Config{Issuer: token.TrustedIssuer{IssuerAliases: []string{"shop"}}}
+	withGuard(t, cfg, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		want(t, call(me(g), "/", mint(claims{"sub": "ada", "iss": "shop"})), 200, "ada")
+		want(t, call(me(g), "/", mint(claims{"sub": "ada", "iss": "other"})), 401, "")
+	})
+}
+
+func TestLifetimeReplacesThatOfAPreset(t *testing.T) {
+	cfg := guard.Config{Issuer: token.TrustedIssuer{Preset: "echo-jwt"}} // The preset assumes 72 hours.
+	withGuard(t, cfg, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		wantErr(t, g.LogoutUser(t.Context(), "ada"), nil)
+		want(t, call(me(g), "/", mint(claims{"sub": "ada", "iat": nil, "exp": time.Now().Add(lifetime).Unix()})), 200, "ada")
+	})
+}
+
 func TestPublicKeys(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(secret[:ed25519.SeedSize])
 	g := must(guard.New(t.Context(), rescindtest.NewNode(time.Now), guard.Config{
@@ -260,6 +276,24 @@ func TestCallsThatEndNothingFail(t *testing.T) {
 	})
 }
 
+func TestTokensWithoutTheUserClaimAreNoticed(t *testing.T) {
+	withGuard(t, guard.Config{UserClaim: "userId"}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		want(t, call(me(g), "/", mint(claims{"sub": "ada", "user_id": 7})), 200, "ada")
+		if err := g.Suspend(t.Context(), "7"); err == nil || !strings.Contains(err.Error(), "userId") {
+			t.Errorf("got the error %v, want one that names the claim", err)
+		}
+	})
+	withGuard(t, guard.Config{UserClaim: "user_id"}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+		wantErr(t, errOf(g.Check(t.Context(), mint(claims{"user_id": 7}))), nil)
+		for range 2 {
+			wantErr(t, errOf(g.CheckRefresh(t.Context(), mint(claims{"uid": 7, "token_type": "refresh"}))), nil)
+		}
+		if n := strings.Count(log.String(), "UserClaim"); n != 1 {
+			t.Errorf("the log names UserClaim %d times, want once: %s", n, log)
+		}
+	})
+}
+
 func TestUnconfirmedLogoutIsNoSuccess(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -271,6 +305,11 @@ func TestUnconfirmedLogoutIsNoSuccess(t *testing.T) {
 			want(t, call(me(g), "/", raw), 401, "revoked")
 		}
 		wantErr(t, g.LogoutUser(t.Context(), "bob"), rescind.ErrUnconfirmed)
+		// Only the logout of its user refuses this token, so LogoutToken must not report that its session has ended.
+		bob := mint(claims{"sub": "bob", "sid": "phone", "iat": time.Now().Add(-time.Minute).Unix()})
+		if err := g.LogoutToken(t.Context(), bob); token.Status(err) != http.StatusServiceUnavailable {
+			t.Errorf("got the error %v, want one to retry", err)
+		}
 	})
 }
 
@@ -286,7 +325,7 @@ func TestLogoutAtFollowerSurvivesRestart(t *testing.T) {
 	wantErr(t, atFollower.LogoutUser(t.Context(), "ada"), nil)
 	want(t, call(me(atFollower), "/", mint(claims{"sub": "ada"})), 200, "ada")
 	want(t, call(atMember.Logout, "/", bob), 200, "")
-	fixtures.Eventually(t, "the follower refuses the token", func() bool { return call(me(atFollower), "/", bob).Code == 401 })
+	fixtures.Eventually(t, "the follower refuses it", func() bool { return call(me(atFollower), "/", bob).Code == 401 })
 
 	wantErr(t, member.Close(), nil)
 	want(t, call(atMember.Ready, "/", ""), 503, "")
@@ -316,6 +355,8 @@ func TestBadSettingsNameTheField(t *testing.T) {
 		{guard.Config{Secret: secret}, "Config.Lifetime"},
 		{guard.Config{Secret: secret, Lifetime: 3600}, "Config.Lifetime"},
 		{guard.Config{Secret: secret, Lifetime: 2 * lifetime}, "tokens.max-lifetime"},
+		{guard.Config{Secret: secret, Lifetime: lifetime, Issuer: token.TrustedIssuer{RefreshWindow: lifetime}},
+			"Config.Lifetime"},
 		{guard.Config{Lifetime: lifetime}, "Config.Secret"},
 		{guard.Config{Secret: secret[:8], Lifetime: lifetime}, "Config.Secret"},
 		{guard.Config{Secret: secret, Lifetime: lifetime, Issuer: token.TrustedIssuer{Preset: "x"}}, "Preset"},

@@ -11,21 +11,23 @@ import (
 	"rescind"
 	"rescind/httpapi/revoke"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/token"
 )
+
+// endpoint marks the guard's method calls in the audit log.
+const endpoint = "guard"
 
 // Logout is the handler that ends the session of the request's token, or only that token if it has no sid claim. It
 // answers as DELETE /v1/session does: 200 with a receipt, or 202 if too few nodes have confirmed the logout yet.
 //
-// Do not wrap Logout in Protect. Logout verifies the token itself, and also accepts retries and expired tokens whose
-// sessions can still be refreshed.
+// Do not wrap Logout in Protect. Logout verifies the token itself, and also accepts the retry of an unconfirmed
+// logout, and an expired token whose session can still be refreshed.
 func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
 	g.serve(w, r, g.revoker.LogOutSession)
 }
 
-// LogoutEverywhere is like Logout, but ends all tokens of the user, as DELETE /v1/sessions does. It answers only when
-// a new login would pass, as LogoutUser does.
+// LogoutEverywhere is like Logout, but ends all tokens of the user, as DELETE /v1/sessions does. It refuses an expired
+// token. Like LogoutUser, it delays its answer until a newly minted token would be accepted.
 func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
 	g.serve(w, r, g.revoker.LogOutSubject)
 }
@@ -42,7 +44,7 @@ func (g *Guard) serve(
 		err = g.errNoUser("this token has")
 	}
 	if err != nil {
-		token.WriteError(w, g.explainUndated(raw, err), realm)
+		token.WriteError(w, g.explain(raw, err), realm)
 	}
 }
 
@@ -56,21 +58,24 @@ func withLogoutQuery(r *http.Request) *http.Request {
 	return r
 }
 
-// LogoutToken ends the session of a token, or only that token if it has no sid claim. The error is token.ErrRevoked if
-// the token has ended before.
+// LogoutToken ends the session of a token, or only that token if it has no sid claim. If another revocation already
+// refuses the token, LogoutToken ends nothing more, and returns token.ErrRevoked once that revocation is confirmed.
 //
 // Like the methods below, LogoutToken completes the logout even if ctx ends. It returns rescind.ErrUnconfirmed if the
 // logout is in effect but too few nodes have confirmed it. Repeating the call is safe.
 func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 	verified, err := g.verifier.VerifyToEndSession(raw)
 	if earlier, ok := errors.AsType[*token.UnconfirmedError](err); ok {
-		if err := g.revoke(ctx, logout.Request{Revocation: earlier.Revocation}); err != nil {
+		// The earlier revocation may be narrower than this logout, so ErrUnconfirmed would promise too much. Without a
+		// Protocol, the service reports an unconfirmed record as a failure to retry.
+		again := logout.Request{Revocation: earlier.Revocation, Endpoint: endpoint}
+		if _, err := g.revoker.Logout.Revoke(ctx, again); err != nil {
 			return err
 		}
 		return token.VerdictError(rescind.Revoked)
 	}
 	if err != nil {
-		return g.explainUndated(raw, err)
+		return g.explain(raw, err)
 	}
 	session := verified.Session()
 	return g.revoke(ctx, logout.Request{Revocation: session, Before: revoke.InList(verified, session)})
@@ -79,7 +84,11 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 // LogoutUser ends all tokens of a user, for example after a change of the password. Pass a numeric user in decimal.
 //
 // The claim iat has whole seconds, so a token minted in the second of the logout is refused too. LogoutUser therefore
-// returns only when that second is over. Mint the user's next token after it returns.
+// returns only when that second is over. Mint the user's next token after it returns. If ctx ends during that wait,
+// LogoutUser returns the context's error, although the logout is stored.
+//
+// If the guard has seen tokens and none had Config.UserClaim, LogoutUser, Suspend and Reinstate store their record but
+// return an error, because the record matches none of those tokens.
 func (g *Guard) LogoutUser(ctx context.Context, user string) error {
 	return g.revokeUser(ctx, user, logout.Revoke)
 }
@@ -95,8 +104,7 @@ func (g *Guard) Reinstate(ctx context.Context, user string) error {
 	return g.revokeUser(ctx, user, logout.Reinstate)
 }
 
-// revokeUser carries out action for a user. If no token seen so far names a user, it still stores the record, because
-// other tokens may, and then returns an error.
+// revokeUser carries out action for a user, and returns an error if the call visibly ends nothing.
 func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Action) error {
 	if user == "" {
 		return &rescind.InvalidError{Field: "user", Problem: "must not be empty"}
@@ -108,7 +116,7 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	if err := g.revoke(ctx, logout.Request{Revocation: rescind.Revocation{Key: key}, Action: action}); err != nil {
 		return err
 	}
-	if status := g.status(); status.Seen && !status.WithSubject {
+	if g.lacksUsers() {
 		return g.errNoUser("the tokens seen so far have")
 	}
 	return nil
@@ -123,12 +131,10 @@ func (g *Guard) errNoUser(which string) error {
 
 // revoke carries out a logout that the program has asked for, and logs its warnings.
 func (g *Guard) revoke(ctx context.Context, req logout.Request) error {
-	req.Protocol, req.Endpoint = logout.Session, "guard"
+	req.Protocol, req.Endpoint = logout.Session, endpoint
 	out, err := g.revoker.Logout.Revoke(ctx, req)
 	for _, warning := range out.Warnings {
-		if warning != problem.NoTokenSeen {
-			g.log.WarnContext(ctx, "a logout may not have the intended effect", "warning", warning)
-		}
+		g.log.WarnContext(ctx, "a logout may not have the intended effect", "warning", warning)
 	}
 	if err == nil && !out.Confirmed {
 		return rescind.ErrUnconfirmed

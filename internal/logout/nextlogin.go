@@ -19,5 +19,5 @@ func awaitNextLogin(ctx context.Context, cutoff time.Time) error {
 	if wait <= 0 || wait > maxLoginWait || retry.Pause(ctx, wait) {
 		return nil
 	}
-	return fmt.Errorf("the logout is stored, but a token that is minted now would be refused too: %w", context.Cause(ctx))
+	return fmt.Errorf("the change is stored, but a token that is minted now would be refused: %w", context.Cause(ctx))
 }
