@@ -136,7 +136,7 @@ func (g *Guard) revoke(ctx context.Context, req logout.Request) error {
 	for _, warning := range out.Warnings {
 		g.log.WarnContext(ctx, "a logout may not have the intended effect", "warning", warning)
 	}
-	if err == nil && !out.Confirmed {
+	if out.HasReceipt && !out.Confirmed { // This matters more than an interrupted wait for the next login.
 		return rescind.ErrUnconfirmed
 	}
 	return err

@@ -16,6 +16,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/follow/follower"
+	"rescind/guard"
 	"rescind/httpapi"
 	"rescind/token"
 	"rescind/token/issuer"
@@ -28,7 +29,7 @@ var notEntrances = map[string][]string{
 		"POST /oauth2/introspect", "POST /dashboard/check", "POST /dashboard/revoke",
 		"rescind backup", "rescind check", "rescind healthcheck", "rescind members", "rescind status", "rescind watch",
 		"Node.Backup", "Node.WaitFor", "Node.Watch", "Verifier.Observe", "Verifier.VerifyFresh",
-		"API.Judge", "API.RefusalOf",
+		"API.Judge", "API.RefusalOf", "Guard.Check", "Guard.CheckRefresh",
 	},
 	"It talks to no node.": {
 		"rescind completion bash", "rescind completion fish", "rescind completion powershell", "rescind completion zsh",
@@ -64,7 +65,8 @@ var notEntrances = map[string][]string{
 // TestLogouts, or a reason in notEntrances.
 func TestEveryEntranceHasARow(t *testing.T) {
 	existing := slices.Concat(writingRoutes(t), dashboardForms(t), runnableCommands(commands()), methodsWithContext(
-		(*cluster.Node)(nil), (*follower.Node)(nil), (*issuer.Issuer)(nil), (*token.Verifier)(nil), (*httpapi.API)(nil)))
+		(*cluster.Node)(nil), (*follower.Node)(nil), (*issuer.Issuer)(nil), (*token.Verifier)(nil), (*httpapi.API)(nil),
+		(*guard.Guard)(nil)))
 	listed := slices.Concat(slices.Collect(maps.Values(notEntrances))...)
 	for _, e := range entrances {
 		listed = append(listed, e.via)
@@ -136,7 +138,7 @@ func methodsWithContext(pointers ...any) (names []string) {
 var revokingPackages = []string{
 	// TestLogouts covers their entrances.
 	"httpapi", "httpapi/admin", "httpapi/dashboard", "httpapi/oauth", "httpapi/provider", "httpapi/revoke",
-	"httpapi/sessions", "internal/logout", "internal/logout", "token/internal/issuing",
+	"httpapi/sessions", "guard", "internal/logout", "token/internal/issuing",
 
 	"httpapi/ssf", // It keeps the settings of streams in records.
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -10,6 +11,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/guard"
+	"rescind/token"
 	"rescind/token/issuer"
 )
 
@@ -305,6 +308,28 @@ var entrances = []entrance{
 		logOut: inGo(reinstateInGo),
 	},
 
+	// A program with a guard. The guard's handlers run the code of DELETE /v1/session and /v1/sessions.
+	{
+		via: "Guard.LogoutToken", ends: endsSession, receipt: true, endsCredential: true,
+		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error {
+			return g.LogoutToken(ctx, tr.target.Access)
+		}),
+	},
+	{
+		via: "Guard.LogoutUser", ends: endsUser, receipt: true,
+		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error { return g.LogoutUser(ctx, tr.user) }),
+	},
+	{
+		via: "Guard.Suspend", ends: endsUser, receipt: true, suspends: true,
+		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error { return g.Suspend(ctx, tr.user) }),
+	},
+	{
+		via: "Guard.Reinstate", ends: endsUser, receipt: true, reinstates: true, reserve: true,
+		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error {
+			return g.Reinstate(ctx, tr.user)
+		}),
+	},
+
 	// A program that embeds an issuer.
 	{
 		via: "Issuer.Logout", ends: endsSession, receipt: true, endsCredential: true,
@@ -382,6 +407,26 @@ func inGo(call func(context.Context, *trial) error) func(*trial) answer {
 		ctx, cancel := context.WithTimeout(tr.t.Context(), tr.timeout)
 		defer cancel()
 		return answerOfError(call(ctx, tr))
+	}
+}
+
+// inGuard returns a logOut that calls a method of a guard on the entry node. The context of the call is cancelled, so
+// the guard completes the logout but does not wait for the next login. That wait would last as long as the issuer's
+// clock is ahead, and would end that condition for the other rows.
+func inGuard(call func(context.Context, *guard.Guard, *trial) error) func(*trial) answer {
+	return func(tr *trial) answer {
+		ctx, cancel := context.WithCancel(tr.t.Context())
+		node := tr.entry.Node().(guard.Node)
+		g, err := guard.New(ctx, node, guard.Config{Issuer: tr.entry.Issuer().Trust(), Lifetime: token.Remembers(node)})
+		cancel()
+		if err != nil {
+			return answerOfError(err)
+		}
+		defer g.Close()
+		if err = call(ctx, g, tr); errors.Is(err, context.Canceled) {
+			err = nil
+		}
+		return answerOfError(err)
 	}
 }
 
