@@ -50,6 +50,7 @@ type Guard struct {
 	tokenFrom token.Extractor
 	revoker   revoke.Revoker
 	log       *slog.Logger
+	backend   Backend // nil unless the guard owns its node
 
 	closed      atomic.Bool
 	warnUndated sync.Once // Clients can repeat the cause of this warning at will, so the guard logs it once.
@@ -90,12 +91,15 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	}, nil
 }
 
-// Close stops fetching the issuer's keys, and makes Ready answer 503. It leaves the node open, and is safe to call
-// twice.
+// Close stops fetching the issuer's keys, and makes Ready answer 503. It closes a node that auto.Open has opened, and
+// leaves open a node that was passed to New. It is safe to call twice.
 func (g *Guard) Close() error {
 	g.closed.Store(true)
-	g.verifier.Close()
-	return nil
+	defer g.verifier.Close()
+	if g.backend == nil {
+		return nil
+	}
+	return g.backend.Close()
 }
 
 // Protect passes a request to next only if the request has a valid access token that has not been logged out. The

@@ -1,0 +1,64 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"rescind/token"
+)
+
+// Backend is a node that a guard owns, with whatever runs beside it. Package auto has one. An application that opens
+// its own node calls New, and needs no Backend.
+type Backend interface {
+	// Start starts the node, and does not wait until the node is ready. If Start fails, it leaves nothing open.
+	Start() (Node, error)
+
+	// Serve receives the guard's verifier and the name of its issuer, and returns when the node is ready.
+	Serve(ctx context.Context, verifier *token.Verifier, issuer string) error
+
+	// Close stops all that Start and Serve have started. It must be safe to call twice.
+	Close() error
+}
+
+// Open returns a Guard that owns the node of b: Guard.Close closes b. Open checks cfg first, so that a mistake in cfg
+// starts no node. ctx governs only the wait in b.Serve.
+func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
+	if err := cfg.checkKeys(); err != nil {
+		return nil, fmt.Errorf("guard: %w", err)
+	}
+	node, err := b.Start()
+	if err != nil {
+		return nil, err
+	}
+	g, err := New(context.WithoutCancel(ctx), node, cfg)
+	if err != nil {
+		return nil, errors.Join(err, b.Close())
+	}
+	g.backend = b
+	if err := b.Serve(ctx, g.verifier, g.issuer.Issuer); err != nil {
+		return nil, errors.Join(err, g.Close())
+	}
+	return g, nil
+}
+
+// checkKeys returns the error that New would return for c with any node. It reads key files, but fetches nothing.
+func (c Config) checkKeys() error {
+	issuer, err := c.trustedIssuer()
+	if err != nil {
+		return err
+	}
+	var neverAsked struct{ token.Checker }
+	verifier, err := token.NewVerifier(context.Background(), token.VerifierConfig{
+		Checker: neverAsked, MaxLifetime: c.Lifetime, Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return err
+	}
+	defer verifier.Close()
+	if _, err := verifier.PrepareIssuers([]token.TrustedIssuer{issuer}); err != nil {
+		return fmt.Errorf("%s: %w", c.keyField(), err)
+	}
+	return nil
+}
