@@ -25,11 +25,15 @@ type loadSettings struct {
 	users      int
 	mix        map[string]float64
 	nodes      string // a number, or URLs
+	api        string // the URL of an application's API; empty: load the nodes
 	transports string
 	access     fixture.RemoteAccess
 }
 
-const standardMix = "check=95,login=1.4,refresh=2,logout=1.2,everywhere=0.4"
+const (
+	standardMix = "check=95,login=1.4,refresh=2,logout=1.2,everywhere=0.4"
+	apiMix      = "check=96.4,login=2,logout=1.2,everywhere=0.4" // An application's API has no refresh route.
+)
 
 // RunLoad runs bench load. It puts an API under load and verifies every response.
 func RunLoad(ctx context.Context, args []string, r *report.Result) (err error) {
@@ -37,6 +41,8 @@ func RunLoad(ctx context.Context, args []string, r *report.Result) (err error) {
 	s := loadSettings{access: fixture.RemoteAccess{Issuer: demoIssuer}}
 	fs.StringVar(&s.nodes, "nodes", "3",
 		"how many nodes in this process, or the URLs of a cluster, separated by commas")
+	fs.StringVar(&s.api, "api", "",
+		"instead of nodes, the `URL` of an API with the routes of examples/replicas; the default mix then has no refreshes")
 	fs.IntVar(&s.rate, "rate", 1000, "requests per second in all, sent when they are due")
 	fs.DurationVar(&s.duration, "duration", time.Minute, "how long")
 	fs.DurationVar(&s.window, "window", time.Second, "what is accepted this long after its logout is a violation")
@@ -48,8 +54,19 @@ func RunLoad(ctx context.Context, args []string, r *report.Result) (err error) {
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
+	given := map[string]bool{}
+	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	if given["api"] && (s.api == "" || given["nodes"]) {
+		return errors.New("give --api with a URL, or --nodes, but not both")
+	}
+	if s.api != "" && !given["mix"] {
+		*mix = apiMix
+	}
 	if s.mix, err = parseLoadMix(*mix); err != nil {
 		return err
+	}
+	if s.api != "" && s.mix[opRefresh] > 0 {
+		return errors.New("--api uses no refresh route: remove refresh from --mix")
 	}
 	if min(s.rate, s.users) < 1 || min(s.duration, s.window) <= 0 {
 		return errors.New("use at least 1 request a second, 1 user, a duration and a window")
@@ -64,6 +81,9 @@ func RunLoad(ctx context.Context, args []string, r *report.Result) (err error) {
 }
 
 func (s loadSettings) site(ctx context.Context, f *fixture.Fixture) (*loadSite, error) {
+	if s.api != "" {
+		return apiSite(ctx, f, s.access, s.api)
+	}
 	n, err := strconv.Atoi(s.nodes)
 	if err != nil {
 		return runningSite(ctx, f, s.access, s.nodes)
@@ -121,6 +141,7 @@ func parseLoadMix(text string) (map[string]float64, error) {
 var requestLabels = map[string]report.Label{
 	checkPath:      {"GET " + checkPath + ", the HTTP interface", "face"},
 	middlewarePath: {"GET " + middlewarePath + ", a handler behind the middleware", "middleware"},
+	apiCheckPath:   {"GET " + apiCheckPath + ", a protected route", "api"},
 	opLogout:       {"log out this device", opLogout},
 	opEverywhere:   {"log out everywhere", opEverywhere},
 }
@@ -128,9 +149,12 @@ var requestLabels = map[string]report.Label{
 // show records figures and makes tables. It returns an error if an answer was
 // wrong.
 func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) error {
+	target := fmt.Sprint(len(d.site.remotes), " nodes")
+	if d.site.api != nil {
+		target = d.site.api.URL
+	}
 	t := report.Table{
-		Title: fmt.Sprintf("An API under load: %d nodes, %d requests per second asked for",
-			len(d.site.remotes), s.rate),
+		Title:   fmt.Sprintf("An API under load: %s, %d requests per second asked for", target, s.rate),
 		Columns: []string{"", "requests", "p50 ms", "p99 ms", "p99.9 ms", "max ms", "failed"},
 		Caption: "Times from when a request was due, so that a slow answer delays none that comes after it. One " +
 			"that failed counts as a minute.",
@@ -159,11 +183,18 @@ func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) erro
 	r.Table(t)
 	r.Percentiles(p)
 	s.showTruth(d, r)
+	var unavailable error
+	if d.site.api != nil {
+		unavailable = d.site.api.show(r)
+	}
 	if n := d.tally.Wrong(); n > 0 {
 		return fmt.Errorf("%d of %d answers were wrong", n, d.tally.Total())
 	}
 	if d.first != nil {
 		return fmt.Errorf("not all requests succeeded, the first: %w", d.first)
+	}
+	if unavailable != nil {
+		return unavailable
 	}
 	if idle := d.idle.Load(); idle*100 > requests {
 		return fmt.Errorf("%d requests of %d found no user or token to act for, so the load was less than it says: "+
@@ -174,12 +205,16 @@ func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) erro
 
 // showTruth shows the verdicts on all responses.
 func (s loadSettings) showTruth(d *driver, r *report.Result) {
+	sweep := "every node was asked about every token"
+	if d.site.api != nil {
+		sweep = "every token was checked once more"
+	}
 	t := report.Table{
 		Title:   "Every answer, held against what must be true",
 		Columns: []string{"", "answers"},
 		Caption: fmt.Sprintf("A token whose logout was acknowledged more than %v before the request must be refused "+
 			"by every node, one that nobody logged out must be accepted, "+
-			"and in between both are right. At the end every node was asked about every token.", s.window),
+			"and in between both are right. At the end %s.", s.window, sweep),
 	}
 	for v := measure.Correct; v <= measure.Unanswered; v++ {
 		t.Row(v.String(), d.tally.Of(v))

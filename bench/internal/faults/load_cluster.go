@@ -15,12 +15,15 @@ import (
 	"rescind/token/signing"
 )
 
-// loadSite is a cluster under load. It has an HTTP client and a token issuer for each node.
+// loadSite is a cluster under load. It has an HTTP client and a token issuer for each node. If the site is an
+// application's API, it has one client, for the load balancer, and no issuer.
 type loadSite struct {
 	remotes []*fixture.RemoteNode
-	paths   []string // paths that take a token: of the HTTP interface, of the middleware
+	paths   []string         // paths that take a token: of the HTTP interface, of the middleware
+	logouts map[string]route // by operation
 	issuers []*issuer.Issuer
 
+	api   *remoteAPI      // nil unless the site is an application's API
 	nodes []*cluster.Node // nil unless the nodes run in this process
 	link  *netfault.Link  // nil unless the cluster is lossy
 }
@@ -47,7 +50,9 @@ func (c localCluster) site(ctx context.Context, f *fixture.Fixture) (*loadSite, 
 	if err != nil {
 		return nil, err
 	}
-	s := &loadSite{paths: []string{checkPath, middlewarePath}, nodes: started.Nodes, link: started.Link}
+	s := &loadSite{
+		paths: []string{checkPath, middlewarePath}, logouts: nodeLogouts, nodes: started.Nodes, link: started.Link,
+	}
 	for i, n := range s.nodes {
 		sessions, err := issuer.New(issuer.Config{
 			Issuer: demoIssuer, Keys: c.keys, Checker: n, Revoker: n, Logger: fixture.Quiet, AccessLifetime: time.Hour,
@@ -100,7 +105,7 @@ func runningSite(ctx context.Context, f *fixture.Fixture, access fixture.RemoteA
 	if err != nil {
 		return nil, err
 	}
-	s := &loadSite{paths: []string{checkPath}}
+	s := &loadSite{paths: []string{checkPath}, logouts: nodeLogouts}
 	for _, n := range nodes {
 		sessions, err := access.NewIssuer(n, time.Hour)
 		if err != nil {

@@ -3,6 +3,7 @@ package faults
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -40,7 +41,7 @@ type driver struct {
 	mu     sync.Mutex                   // guards the fields below
 	times  map[string]measure.Latencies // by operation, or path of a check, from when it was due
 	failed map[string]int
-	first  error // the first failure
+	first  error // the first failure other than errUnavailable
 }
 
 func newDriver(s *loadSite, window time.Duration, mix map[string]float64, users int) *driver {
@@ -48,8 +49,12 @@ func newDriver(s *loadSite, window time.Duration, mix map[string]float64, users 
 		site: s, window: window, mix: mix, clock: measure.NewClock(), tokens: newTokenPool(),
 		times: map[string]measure.Latencies{}, failed: map[string]int{},
 	}
+	prefix := "user-"
+	if s.api != nil { // An API has users of its own, and perhaps another run's.
+		prefix = fmt.Sprintf("load-%08x-", rand.Uint32())
+	}
 	for i := range users {
-		d.users = append(d.users, &user{name: fmt.Sprint("user-", i), everywhere: new(measure.Logout)})
+		d.users = append(d.users, &user{name: fmt.Sprint(prefix, i), everywhere: new(measure.Logout)})
 	}
 	return d
 }
@@ -60,7 +65,11 @@ const maxDevices = 3
 // logInAll gives every user a session, before the load begins.
 func (d *driver) logInAll(ctx context.Context) error {
 	return measure.Parallel(ctx, 16, len(d.users), func(i int) error {
-		return d.logIn(ctx, d.users[i], i%len(d.site.remotes))
+		err := d.logIn(ctx, d.users[i], i%len(d.site.remotes))
+		if errors.Is(err, errUnavailable) {
+			return nil // The user logs in later, as part of the mix.
+		}
+		return err
 	})
 }
 
@@ -142,15 +151,17 @@ func (d *driver) one(ctx context.Context, due time.Time) {
 
 // prepareLogin prepares the locked user u for a login, and returns the node to log in at. After a logout everywhere,
 // that is the node that handled the logout, because its issuer dates the login after the logout. The local issuer of a
-// remote cluster does not know of the logout and its clock may be behind, so there the user gets a new name.
+// remote cluster does not know of the logout and its clock may be behind, so there the user gets a new name. An
+// application's API must accept the user's next login at any replica, once it has acknowledged the logout.
 func (d *driver) prepareLogin(u *user, node int) int {
 	if !u.everywhere.Called() {
 		return node
 	}
-	u.everywhere = new(measure.Logout)
-	if d.site.nodes == nil {
+	keepsName := d.site.nodes != nil || d.site.api != nil && u.everywhere.Acked()
+	if !keepsName {
 		u.name += "+"
 	}
+	u.everywhere = new(measure.Logout)
 	return u.home
 }
 
@@ -184,7 +195,9 @@ func (d *driver) took(what string, due time.Time, err error) {
 	if err != nil {
 		took = measure.MaxLatency // a failed request counts as the maximum
 		d.failed[what]++
-		d.first = cmp.Or(d.first, fmt.Errorf("%s: %w", what, err))
+		if !errors.Is(err, errUnavailable) {
+			d.first = cmp.Or(d.first, fmt.Errorf("%s: %w", what, err))
+		}
 	}
 	d.times[what].Add(took)
 }

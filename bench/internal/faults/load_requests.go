@@ -13,14 +13,27 @@ import (
 	"rescind/token/issuer"
 )
 
+// send sends a request with a token to one node, and times the response. Without a response, the status is 0.
+func (d *driver) send(ctx context.Context, node int, method, path, raw string) (a measure.Response, err error) {
+	a = measure.Response{Node: node, Asked: d.clock.Now()}
+	if api := d.site.api; api != nil {
+		a.Node = measure.AnyNode
+		a.Status, err = api.do(ctx, method, path, raw, "", nil)
+	} else {
+		a.Status, err = d.site.remotes[node].Do(ctx, method, path, raw, "", nil)
+	}
+	a.Answered = d.clock.Now()
+	return a, err
+}
+
 // check checks one token at one node and judges the response. It returns an error if there was no response.
 func (d *driver) check(ctx context.Context, node int, path string, t *accessToken) error {
-	a := measure.Response{Node: node, Asked: d.clock.Now()}
-	var err error
-	a.Status, err = d.site.remotes[node].Do(ctx, http.MethodGet, path, t.raw, "", nil) // no answer is status 0
-	a.Answered = d.clock.Now()
+	a, err := d.send(ctx, node, http.MethodGet, path, t.raw)
 	if ctx.Err() != nil {
 		return nil // cut short by us
+	}
+	if errors.Is(err, errUnavailable) {
+		return err
 	}
 	if a.Status == http.StatusOK {
 		d.lag.Observe(t.truth.Overdue(a))
@@ -30,8 +43,13 @@ func (d *driver) check(ctx context.Context, node int, path string, t *accessToke
 }
 
 // logIn opens a session of u, which is locked.
-func (d *driver) logIn(ctx context.Context, u *user, node int) error {
-	pair, err := d.site.issuers[node].Login(ctx, u.name, issuer.LoginOptions{ClientID: "load"})
+func (d *driver) logIn(ctx context.Context, u *user, node int) (err error) {
+	var pair issuer.Pair
+	if api := d.site.api; api != nil {
+		pair.AccessToken, err = api.logIn(ctx, u.name)
+	} else {
+		pair, err = d.site.issuers[node].Login(ctx, u.name, issuer.LoginOptions{ClientID: "load"})
+	}
 	if err != nil {
 		return err
 	}
@@ -71,7 +89,7 @@ func (d *driver) logOut(ctx context.Context, u *user, node int) ([]*accessToken,
 	i := rand.N(len(u.sessions))
 	s := u.sessions[i]
 	u.sessions = slices.Delete(u.sessions, i, i+1)
-	return s.tokens, d.endTokens(ctx, node, "/v1/session", s.end, s.tokens)
+	return s.tokens, d.endTokens(ctx, node, opLogout, s.end, s.tokens)
 }
 
 // logOutEverywhere ends all sessions of u, which is locked, and returns their
@@ -82,20 +100,34 @@ func (d *driver) logOutEverywhere(ctx context.Context, u *user, node int) ([]*ac
 		tokens = append(tokens, s.tokens...)
 	}
 	u.sessions, u.home = nil, node
-	return tokens, d.endTokens(ctx, node, "/v1/sessions", u.everywhere, tokens)
+	return tokens, d.endTokens(ctx, node, opEverywhere, u.everywhere, tokens)
 }
 
-// endTokens calls a logout with the latest of the tokens that it ends.
-func (d *driver) endTokens(ctx context.Context, node int, path string, e *measure.Logout, tokens []*accessToken) error {
+// route is the method and path of a request.
+type route struct{ method, path string }
+
+// nodeLogouts has the routes at which a node takes each kind of logout.
+var nodeLogouts = map[string]route{
+	opLogout:     {http.MethodDelete, "/v1/session"},
+	opEverywhere: {http.MethodDelete, "/v1/sessions"},
+}
+
+// endTokens calls the logout op with the latest of the tokens that it ends. A refusal counts as a wrong response,
+// because nobody has logged that token out.
+func (d *driver) endTokens(ctx context.Context, node int, op string, e *measure.Logout, tokens []*accessToken) error {
 	e.Call(d.clock.Now())
 	d.tokens.end(tokens...)
-	status, err := d.site.remotes[node].Do(ctx, http.MethodDelete, path, tokens[len(tokens)-1].raw, "", nil)
+	to := d.site.logouts[op]
+	a, err := d.send(ctx, node, to.method, to.path, tokens[len(tokens)-1].raw)
 	if err != nil {
 		return err
 	}
-	if status != http.StatusOK && status != http.StatusAccepted {
-		return fmt.Errorf("%s answers %d to a logout", d.site.remotes[node].URL, status)
+	if a.Status == http.StatusUnauthorized {
+		d.tally.Count(measure.WronglyRefused, a, to.path)
 	}
-	e.Ack(d.clock.Now())
+	if a.Status != http.StatusOK && a.Status != http.StatusAccepted {
+		return fmt.Errorf("%s answers %d to a logout", d.site.remotes[node].URL, a.Status)
+	}
+	e.Ack(a.Answered)
 	return nil
 }

@@ -32,6 +32,9 @@ func (e *Logout) Ack(now time.Duration) { e.acked.CompareAndSwap(0, int64(now)) 
 // Called reports whether Call has been called.
 func (e *Logout) Called() bool { return e.called.Load() != 0 }
 
+// Acked reports whether Ack has been called.
+func (e *Logout) Acked() bool { return e.acked.Load() != 0 }
+
 // TokenHistory is a test oracle for one token. It is safe for concurrent use once Logouts is complete.
 //
 // Every node must refuse the token once a logout has been acknowledged for longer than the window. Before that, or if
@@ -51,6 +54,10 @@ type Response struct {
 	Asked, Answered time.Duration
 	Status          int
 }
+
+// AnyNode is the Node of a response that came through a load balancer. Two such responses may come from different
+// nodes, so an acceptance after a refusal is correct within the window.
+const AnyNode = -1
 
 // Verdict classifies a response as correct or as one kind of error.
 type Verdict uint8
@@ -77,7 +84,7 @@ func (t *TokenHistory) Judge(a Response, window time.Duration) Verdict {
 		switch {
 		case must:
 			return WronglyAccepted
-		case t.refusedBefore(a):
+		case a.Node != AnyNode && t.refusedBefore(a):
 			return AcceptedAgain
 		}
 	case http.StatusUnauthorized:
@@ -146,8 +153,12 @@ func (t *Tally) Count(v Verdict, a Response, what string) {
 	defer t.mu.Unlock()
 	t.counts[v]++
 	if v != Correct && len(t.examples) < maxExamples {
-		t.examples = append(t.examples, fmt.Sprintf("node %d at %.3f s: %s: %s (status %d)",
-			a.Node+1, a.Asked.Seconds(), what, v, a.Status))
+		who := fmt.Sprint("node ", a.Node+1)
+		if a.Node == AnyNode {
+			who = "a replica"
+		}
+		t.examples = append(t.examples, fmt.Sprintf("%s at %.3f s: %s: %s (status %d)",
+			who, a.Asked.Seconds(), what, v, a.Status))
 	}
 }
 

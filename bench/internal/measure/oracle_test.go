@@ -63,6 +63,8 @@ func TestJudgeMonotone(t *testing.T) {
 		{Response{Node: 0, Asked: 2 * s, Answered: 4 * s, Status: 200}, Correct}, // it began before
 		{Response{Node: 1, Asked: 9 * s, Answered: 9 * s, Status: 200}, Correct},
 		{Response{Node: 0, Asked: 9 * s, Answered: 9 * s, Status: 200}, AcceptedAgain},
+		{Response{Node: AnyNode, Asked: 2 * s, Answered: 3 * s, Status: 401}, Correct},
+		{Response{Node: AnyNode, Asked: 9 * s, Answered: 9 * s, Status: 200}, Correct}, // perhaps another node
 	} {
 		if got := token.Judge(step.answer, s); got != step.want {
 			t.Errorf("%+v: %v, want %v", step.answer, got, step.want)
