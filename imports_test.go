@@ -17,6 +17,7 @@ var layers = map[string][]string{
 	"token":            {},
 	"internal":         {},
 	"internal/replica": {"filter", "gossip"},
+	"internal/config":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"follow":           {"filter", "gossip"},
 	"cluster":          {"filter", "gossip", "follow"},
 	"rescindtest":      {"filter", "gossip", "token"},

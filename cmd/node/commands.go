@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"rescind/cmd/node/config"
 	"rescind/cmd/node/internal/client"
+	"rescind/internal/config"
 )
 
 // commands returns the command tree. Help, shell completion and docs/reference/cli.md are all generated from it.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rescind/cmd/node/config"
 	"rescind/cmd/node/internal/client"
 	"rescind/cmd/node/internal/server"
+	"rescind/internal/config"
 )
 
 // configCommand returns 'rescind config', which examines the settings of serve without starting anything.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/cmd/node/config"
 	"rescind/cmd/node/internal/client"
+	"rescind/internal/config"
 )
 
 // TestConfigCheckFindsWhatStopsServe: systemd asks it before each start, and people before they

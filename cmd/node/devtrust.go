@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"slices"
 
-	"rescind/cmd/node/config"
 	"rescind/cmd/node/internal/server"
 	"rescind/httpapi/forwardauth"
 	"rescind/httpapi/provider"
+	"rescind/internal/config"
 	"rescind/token"
 )
 

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"rescind"
-	"rescind/cmd/node/config"
 	"rescind/cmd/node/internal/client"
 	"rescind/follow/stream"
+	"rescind/internal/config"
 	"rescind/internal/userfile"
 	"rescind/token/issuer"
 	"rescind/token/signing"

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"rescind/cmd/node/config"
 	"rescind/cmd/node/internal/client"
 	"rescind/cmd/node/internal/server"
 	"rescind/internal/admission"
+	"rescind/internal/config"
 )
 
 func serveCommand() *cobra.Command {

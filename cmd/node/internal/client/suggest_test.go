@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 	"rescind/internal/preset"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"

@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 
-	"rescind/cmd/node/config"
 	"rescind/httpapi"
+	"rescind/internal/config"
 	"rescind/internal/userfile"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 	"rescind/internal/testing/fixtures"
 )
 

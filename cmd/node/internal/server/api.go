@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 
-	"rescind/cmd/node/config"
 	"rescind/httpapi"
 	"rescind/httpapi/forwardauth"
 	"rescind/httpapi/provider"
 	"rescind/httpapi/statuslist"
+	"rescind/internal/config"
 	"rescind/token/signing"
 )
 

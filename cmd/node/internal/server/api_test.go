@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 )
 
 func TestDeprecatedMetricsHaveASetting(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/cmd/node/config"
 	"rescind/httpapi"
+	"rescind/internal/config"
 )
 
 // certExpiry tracks when the configured certificate files expire.

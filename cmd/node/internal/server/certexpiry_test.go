@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 	"rescind/internal/testing/fixtures"
 )
 

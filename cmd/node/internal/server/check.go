@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"rescind/cmd/node/config"
 	"rescind/httpapi"
+	"rescind/internal/config"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
 )

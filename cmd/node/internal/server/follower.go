@@ -10,9 +10,9 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/cmd/node/config"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
+	"rescind/internal/config"
 	"rescind/internal/keys"
 	"rescind/internal/telemetry"
 	"rescind/internal/userfile"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 	"rescind/internal/netpolicy"
 )
 

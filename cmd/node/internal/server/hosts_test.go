@@ -6,7 +6,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 )
 
 // TestAttackRebinding: a foreign site whose name resolves to loopback reads nothing of a

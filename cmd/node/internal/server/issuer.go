@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/cmd/node/config"
 	"rescind/httpapi"
+	"rescind/internal/config"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
 	"rescind/token/jwe"

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"rescind/cmd/node/config"
 	"rescind/internal/admission"
+	"rescind/internal/config"
 )
 
 // limits bound the connections, requests and memory that unauthenticated clients can take. A nil limiter admits

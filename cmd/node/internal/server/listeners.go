@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 
-	"rescind/cmd/node/config"
 	"rescind/internal/admission"
+	"rescind/internal/config"
 )
 
 // listeners are the node's HTTP and gRPC sockets. admin and grpc are nil unless their addresses are set.

@@ -7,8 +7,8 @@ import (
 	"math"
 	"runtime/debug"
 
-	"rescind/cmd/node/config"
 	"rescind/internal/admission"
+	"rescind/internal/config"
 )
 
 const (

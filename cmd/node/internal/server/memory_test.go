@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 )
 
 func TestMemoryIsSharedOut(t *testing.T) {

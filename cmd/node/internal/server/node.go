@@ -5,10 +5,10 @@ import (
 	"log/slog"
 
 	"rescind/cluster"
-	"rescind/cmd/node/config"
 	"rescind/gossip/transport/embedded"
 	"rescind/httpapi"
 	"rescind/httpapi/ssf"
+	"rescind/internal/config"
 )
 
 // Node is what a [Service] serves: a member, which is a [cluster.Node], or a follower.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"rescind/cmd/node/config"
 	"rescind/httpapi"
 	"rescind/httpapi/ssf"
+	"rescind/internal/config"
 )
 
 // eventPollers fetch security events from the issuers that have an events-poll-url. The zero value polls nothing.

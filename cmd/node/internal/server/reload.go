@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"rescind/cmd/node/config"
 	"rescind/httpapi"
+	"rescind/internal/config"
 )
 
 // reloadEvery is how often the reloader looks for changed files. Polling is cheap and works on every file system, also

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 	"rescind/internal/testing/fixtures"
 )
 

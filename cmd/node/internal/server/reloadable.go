@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"rescind/cluster"
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 )
 
 // reloadables returns the parts of s that follow changed settings, in the order in which they commit. The verifier

@@ -15,9 +15,9 @@ import (
 	"os/signal"
 	"syscall"
 
-	"rescind/cmd/node/config"
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
+	"rescind/internal/config"
 	"rescind/internal/replica"
 	"rescind/token"
 )

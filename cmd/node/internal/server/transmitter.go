@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"path/filepath"
 
-	"rescind/cmd/node/config"
 	"rescind/httpapi"
 	"rescind/httpapi/ssf"
+	"rescind/internal/config"
 	"rescind/token/signing"
 )
 

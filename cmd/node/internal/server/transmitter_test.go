@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/cmd/node/config"
 	"rescind/httpapi"
+	"rescind/internal/config"
 	"rescind/internal/testing/fixtures"
 	"rescind/token/signing"
 )

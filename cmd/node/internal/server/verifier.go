@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 
-	"rescind/cmd/node/config"
 	"rescind/httpapi/statuslist"
+	"rescind/internal/config"
 	"rescind/token"
 	"rescind/token/jwe"
 )

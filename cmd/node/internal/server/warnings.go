@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"slices"
 
-	"rescind/cmd/node/config"
+	"rescind/internal/config"
 	"rescind/internal/userfile"
 	"rescind/token"
 )

@@ -45,8 +45,8 @@ func TestTextsNameSettings(t *testing.T) {
 			rest = rest[at[7]:]
 		}
 	}
-	root := filepath.Join("..", "..", "..")
-	for _, dir := range []string{"cluster", "cmd", "gossip", "httpapi", "internal", "token"} {
+	root := filepath.Join("..", "..")
+	for _, dir := range []string{"cluster", "cmd", "gossip", "guard", "httpapi", "internal", "token"} {
 		err := filepath.WalkDir(filepath.Join(root, dir), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
