@@ -51,6 +51,9 @@ var (
 	// ErrRevoked means that the token, or its session, subject, client, signing key or issuer, has been revoked.
 	ErrRevoked = errors.New("token revoked")
 
+	// ErrPredated means that the token was issued before the start time of the revocation list; see [Predated].
+	ErrPredated = errors.New("token issued before the revocation list was started")
+
 	// ErrStale means that the node may lag further behind the cluster than its policy allows.
 	ErrStale = errors.New("revocations may be out of date")
 

@@ -77,6 +77,11 @@ const (
 	Valid                  // no revocation on this node covers the token
 	Revoked                // a revocation covers the token
 	Stale                  // no revocation was found, but the node may lag more than its policy allows
+
+	// Predated means that the token was issued before the start time of the revocation list, so the token may have had
+	// a logout that no node remembers. The user must log in again. Only a node that keeps its list in memory alone has
+	// a start time; see cluster.Memory.
+	Predated
 )
 
 // String returns the verdict in lower case, as metrics and JSON show it.
@@ -88,6 +93,8 @@ func (v Verdict) String() string {
 		return "revoked"
 	case Stale:
 		return "stale"
+	case Predated:
+		return "predated"
 	default:
 		return "unknown"
 	}

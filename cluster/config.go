@@ -11,9 +11,9 @@ import (
 	"rescind/internal/natsconn"
 )
 
-// Config configures a node. The only required setting is the storage: set either DataDir, or both SharedLog and NATS.
-// Numbers and durations must not be negative. A field has a special value for "never" or "no limit" only if the field's
-// comment says so.
+// Config configures a node. The only required setting is the storage: set Memory, or DataDir, or both SharedLog and
+// NATS. Numbers and durations must not be negative. A field has a special value for "never" or "no limit" only if the
+// field's comment says so.
 type Config struct {
 	// Cluster is the name that all members share. The node ignores messages from other clusters. Empty means
 	// "rescind".
@@ -37,7 +37,7 @@ type Config struct {
 
 	// DataDir is the node's data directory. It is created if it does not exist. The directory must outlive the process:
 	// if all members restart with empty directories, as containers without volumes do, every revoked token is accepted
-	// again. Replicas without disks use SharedLog, or package follower.
+	// again. Replicas without disks use Memory, SharedLog, or package follower.
 	DataDir string
 
 	// Gossip configures memberlist; nil turns it off.
@@ -49,6 +49,10 @@ type Config struct {
 	// SharedLog stores the revocations in a JetStream stream that all members share, instead of on this node's
 	// disk. If it is nil, they are stored in DataDir.
 	SharedLog *SharedLog
+
+	// Memory keeps the revocations only in the memory of the running nodes, for replicas without disks. It cannot be
+	// combined with DataDir, SharedLog, Members, Bootstrap or Followers.
+	Memory *Memory
 
 	// Members lists the names of all nodes that store revocations, including Name. It must have 3 to 9 entries, or 1
 	// for a standalone node, and be the same on every node. If the list is set, ack=majority and the staleness bound
@@ -87,8 +91,9 @@ type Config struct {
 	Bootstrap bool
 
 	// ForgetAfter is how long a peer may be unreachable before the node removes it from the member list. Until
-	// then, the peer counts towards the staleness bound and the ack levels "all" and "majority". 0 means one hour.
-	// The maximum is rescind.MaxLifetimeLimit, after which all of the peer's records would have expired.
+	// then, the peer counts towards the staleness bound and the ack levels "all" and "majority". 0 means one hour,
+	// or 30 s with Memory. The maximum is rescind.MaxLifetimeLimit, after which all of the peer's records would have
+	// expired.
 	ForgetAfter time.Duration
 
 	// MaxLifetime is the longest lifetime of any token, and therefore the lifetime of a revocation that has no
@@ -114,8 +119,8 @@ type Config struct {
 	MaxBytes int
 
 	// Ack is the default for how many nodes must store a revocation. It applies when the caller passes
-	// rescind.AckDefault. If Members is set, 0 means rescind.AckMajority. If Members is empty, 0 means
-	// rescind.AckLocal.
+	// rescind.AckDefault. 0 means rescind.AckMajority with Members, one other node with Memory, and
+	// rescind.AckLocal otherwise.
 	Ack rescind.Ack
 
 	// RefuseIsolated makes Revoke fail with rescind.ErrIsolated once the node has had no contact with any peer for
@@ -256,5 +261,5 @@ func (c Config) expectsPeers() bool {
 
 // needsDataDir reports whether the node, or its embedded NATS server, stores anything on the local disk.
 func (c Config) needsDataDir() bool {
-	return c.SharedLog == nil || c.NATS != nil && c.NATS.Embed != nil
+	return c.Memory == nil && (c.SharedLog == nil || c.NATS != nil && c.NATS.Embed != nil)
 }

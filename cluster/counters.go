@@ -78,7 +78,7 @@ type reason uint8
 const (
 	reasonInvalid   reason = iota
 	reasonUsed             // the one-time token was already used
-	reasonRevoked          // the one-time token is revoked
+	reasonRevoked          // the one-time token is revoked, or older than the list
 	reasonUndecided        // JetStream could not decide whether this is the token's first use
 	reasonFull             // the node has reached a limit such as Config.MaxRevocations
 	reasonNotReady         // the node is still loading, or its clock is wrong
@@ -103,7 +103,7 @@ func reasonOf(err error) reason {
 		return reasonInvalid
 	case errors.Is(err, rescind.ErrConsumed):
 		return reasonUsed
-	case errors.Is(err, rescind.ErrRevoked):
+	case errors.Is(err, rescind.ErrRevoked), errors.Is(err, rescind.ErrPredated):
 		return reasonRevoked
 	case errors.Is(err, rescind.ErrUndecided):
 		return reasonUndecided

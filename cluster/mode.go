@@ -12,13 +12,14 @@ import (
 	"rescind/internal/storage/sharedlog"
 )
 
-// mode is the behaviour that depends on how the cluster is organised. Start chooses one of four implementations, and
+// mode is the behaviour that depends on how the cluster is organised. Start chooses one of five implementations, and
 // the choice never changes:
 //
 //   - standaloneMode: the node has no transport, and therefore no peers.
 //   - openMode: every node that has the cluster key and can be reached is a member.
 //   - staticMode: Config.Members lists the members, and a node needs a majority of them to become ready.
 //   - sharedLogMode: an open cluster whose nodes all store their records in one JetStream stream.
+//   - memoryMode: an open cluster whose nodes store nothing, or one such node without a transport.
 type mode interface {
 	// boundKind, requireAcks and memberList are safe for concurrent use.
 
@@ -52,11 +53,14 @@ type modeTraits struct {
 	hasPeers      bool // The node has a transport.
 	sharedStorage bool // The storage holds the records of all nodes, including nodes that have stopped.
 	acksNeedEcho  bool // Revoke cannot succeed until a peer has answered this node's heartbeat; see ackGate.
+	inMemory      bool // The nodes store nothing, so only live members count for acknowledgements.
 }
 
 func traitsOf(cfg Config) modeTraits {
 	hasPeers, shared := !cfg.isStandalone(), cfg.SharedLog != nil
-	return modeTraits{hasPeers: hasPeers, sharedStorage: shared, acksNeedEcho: hasPeers && !shared}
+	return modeTraits{
+		hasPeers: hasPeers, sharedStorage: shared, acksNeedEcho: hasPeers && !shared, inMemory: cfg.Memory != nil,
+	}
 }
 
 // chooseMode returns the mode for a valid configuration and the storage that was opened for it.
@@ -66,6 +70,8 @@ func chooseMode(cfg Config, state *nodeState, store storage, network *network, l
 		return &sharedLogMode{openMode: open, stream: shared}
 	}
 	switch {
+	case cfg.Memory != nil:
+		return &memoryMode{openMode: open, census: newCensusTaker(network, log)}
 	case len(cfg.Members) > 0:
 		return &staticMode{cfg: cfg, state: state, disk: store.(*diskStorage)}
 	case cfg.isStandalone():

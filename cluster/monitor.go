@@ -27,6 +27,7 @@ func (n *Node) Status() Status {
 		Counters: n.counters.snapshot(), Accepted: n.counters.acceptedByScope(), Refused: n.counters.refused(),
 		InboxBytes: n.network.inbox.bytes.Load(), Transports: n.network.statuses(), Store: storeStatsOf(n.store),
 		Followers: n.feed.stats(), NotEnforcing: n.suspensions.notEnforcing(),
+		InMemory: n.InMemory(), ListStart: n.ListStart(),
 		Queues: []Queue{
 			queueOf("inbox", n.network.inbox.messages),
 			queueOf("proposals", n.writer.proposals),

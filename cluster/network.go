@@ -20,7 +20,8 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// messageTransport carries opaque messages between nodes. It may lose, duplicate or reorder them, and it never blocks.
+// messageTransport carries opaque messages between nodes. It may lose, duplicate or reorder them. Sending never
+// blocks.
 type messageTransport interface {
 	Name() string
 	Broadcast(msg []byte)
@@ -29,6 +30,9 @@ type messageTransport interface {
 	// Limit returns the maximum size in bytes of a message to the given node. If the parameter to is 0, Limit returns
 	// the maximum size of a broadcast. The result is 0 if the transport currently has no route.
 	Limit(to transport.Node) int
+
+	// Census returns nil if the transport works, and shows no node other than the heard ones. It may take seconds.
+	Census(ctx context.Context, heard []transport.Node) error
 
 	Status() transport.Status
 	Close(ctx context.Context) error
@@ -51,8 +55,9 @@ type network struct {
 	guard  transport.Guard // The guard rejects duplicates and replays.
 
 	transports []messageTransport
-	// The memberlist transport, which is also in the slice above; nil if gossip is off.
+	// These two transports are also in the slice above. Each is nil if it is off.
 	memberlist *transport.Memberlist
+	nats       *transport.NATS
 	rotation   atomic.Uint64 // A round-robin counter that picks the transport for large messages.
 
 	inbox   inbox
@@ -91,14 +96,14 @@ func (n *network) open(self transport.Node, natsURL string) (err error) {
 		n.transports = append(n.transports, n.memberlist)
 	}
 	if c := n.cfg.NATS; c != nil {
-		t, err := transport.NewNATS(transport.NATSConfig{
+		n.nats, err = transport.NewNATS(transport.NATSConfig{
 			Cluster: n.cfg.Cluster, URL: natsURL, Login: c.login(), Name: n.cfg.Name, Node: self,
 			MaxPending: c.maxPending, Handler: n.receive, OnChange: onChange, Logger: n.log,
 		})
 		if err != nil {
 			return fmt.Errorf("start NATS: %w", err)
 		}
-		n.transports = append(n.transports, t)
+		n.transports = append(n.transports, n.nats)
 	}
 	return nil
 }

@@ -57,7 +57,8 @@ type Node struct {
 //   - It has reached no peer within Config.JoinTimeout, but may answer checks from its own data directory, which was
 //     fully synchronised in an earlier run.
 //
-// Replicas that come and go have four things to consider:
+// Replicas that come and go should use Config.Memory, for which [Memory] describes readiness. With a data directory,
+// they have four things to consider:
 //
 //   - Config.DataDir must survive a restart of all members, or their revocations are lost.
 //   - The DNS name in Gossip.Join must list replicas that are not ready yet. Otherwise no replica finds another at a
@@ -158,7 +159,7 @@ func (n *Node) assemble() {
 		committer: newCommitter(n.store, n.set, n.life), readers: newReaders(n.set, cfg.Now, n.counters),
 		commands: make(chan command),
 		publisher: &publisher{
-			life: n.life, state: n.state, mode: n.mode, set: n.set, versions: &n.replica.Versions, acks: &n.writer.acks,
+			life: n.life, state: n.state, mode: n.mode, set: n.set, replica: n.replica, acks: &n.writer.acks,
 			feed: n.feed, monitor: n.monitor, log: n.log,
 			upgrade: upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},
 		},
@@ -215,6 +216,9 @@ func (n *Node) run(ctx context.Context) {
 			n.life.fail(err)
 		}
 	})
+	if m, ok := n.mode.(*memoryMode); ok && n.state.traits.hasPeers {
+		workers.Go(func() { m.census.run(ctx, func() { signal(n.network.changed) }) })
+	}
 	workers.Go(func() { n.records.sweep(ctx) })
 	workers.Go(func() { n.oneTime.monitorStrictMode(ctx, n.Ready()) })
 	n.loop.run(ctx)
@@ -222,7 +226,8 @@ func (n *Node) run(ctx context.Context) {
 
 // Check returns the verdict on a token whose signature and times the caller has verified. A token that is known to
 // be revoked is Revoked even while the node is not ready or is stale. No token is Valid while most members disagree
-// with this machine's clock, because the token's times were verified against that clock.
+// with this machine's clock, because the token's times were verified against that clock. With Config.Memory, a token
+// that was issued before the list's start time is Predated.
 //
 // Check does no I/O and never waits. It allocates only to add a cache entry, when the same client and signing key
 // appear in many tokens. Check does not retain the strings in t, so they may point into a buffer that the caller
@@ -339,8 +344,11 @@ func (n *Node) awaitHandOver(ctx context.Context) {
 		case <-n.Failed():
 			return
 		case <-ctx.Done():
-			n.log.Warn("leaving before every peer has acknowledged this node's revocations; they are on disk and will " +
-				"replicate when the node returns")
+			fate := "they are on disk and will replicate when the node returns"
+			if n.InMemory() {
+				fate = "those that no other replica holds are lost"
+			}
+			n.log.Warn("leaving before every peer has acknowledged this node's revocations; " + fate)
 			return
 		}
 	}

@@ -24,9 +24,9 @@ import (
 // another node succeeds unless the earlier use has already replicated.
 //
 // The errors are rescind.ErrConsumed, ErrRevoked, ErrUndecided, ErrStrictOff, ErrStale (with Config.RejectStale),
-// *rescind.InvalidError, and those of Revoke. The outcome is unknown if the error is ErrUndecided, if ctx ends, or if
-// the disk fails. The token may then be permanently consumed although no call succeeded. The exception is an error that
-// also matches rescind.ErrNotConsumed: the token is then still unused.
+// ErrPredated (with Config.Memory), *rescind.InvalidError, and those of Revoke. The outcome is unknown if the error is
+// ErrUndecided, if ctx ends, or if the disk fails. The token may then be permanently consumed although no call
+// succeeded. The exception is an error that also matches rescind.ErrNotConsumed: the token is then still unused.
 func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
 	return n.oneTime.countResult(n.oneTime.consume(ctx, t, mode))
 }
@@ -130,7 +130,7 @@ func (o *oneTimeTokens) countResult(err error) error {
 	switch {
 	case err == nil:
 		o.counters.Consumed.Add(1)
-	case errors.Is(err, rescind.ErrConsumed), errors.Is(err, rescind.ErrRevoked):
+	case errors.Is(err, rescind.ErrConsumed), errors.Is(err, rescind.ErrRevoked), errors.Is(err, rescind.ErrPredated):
 		o.counters.ConsumeRefused.Add(1)
 	case errors.Is(err, rescind.ErrUndecided):
 		if o.strict != nil {

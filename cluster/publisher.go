@@ -16,20 +16,22 @@ import (
 // the revocation set and the feed to the followers. Next, the view that accounts for those records is published. Only
 // then does the node become ready.
 type publisher struct {
-	life     *lifecycle
-	state    *nodeState
-	mode     mode
-	set      *filter.Set
-	versions *replica.Versions
-	acks     *ackTracker
-	feed     *followerFeed
-	monitor  *monitor
-	log      *slog.Logger
-	upgrade  upgradeGate
+	life    *lifecycle
+	state   *nodeState
+	mode    mode
+	set     *filter.Set
+	replica *replica.Replica
+	acks    *ackTracker
+	feed    *followerFeed
+	monitor *monitor
+	log     *slog.Logger
+	upgrade upgradeGate
 
 	// lastEcho is when a peer last confirmed a heartbeat of this node. Until the first confirmation, lastEcho is the
 	// time at which the first view was published.
 	lastEcho time.Duration
+
+	loggedOtherStore bool // The node that is refused because of its store has been logged.
 }
 
 // publish takes a snapshot (view) of the protocol core, makes it visible to other goroutines, and returns it. The
@@ -41,6 +43,11 @@ func (p *publisher) publish(core *gossip.Core) *view {
 	v := &view{
 		at: now, wallAhead: p.state.wallAhead(), members: core.Members(now), durable: core.Durable(),
 		synced: standalone || core.Synced(), metPeer: core.Met(), counted: core.Counted(), clusterID: core.Identity(),
+	}
+	for _, m := range v.members {
+		if m.Alive {
+			v.live++
+		}
 	}
 	v.lastEcho = p.trackEchoes(now, v.members)
 	p.acks.Meet(v.members)
@@ -64,10 +71,13 @@ func (p *publisher) publish(core *gossip.Core) *view {
 		// no delay between publishing v and marking the node ready.
 		p.set.Loaded()
 	}
+	if v.listStart != 0 {
+		p.replica.SetListStart(v.listStart, p.state.now())
+	}
 	p.feed.describe(v)
 	p.publishPositions(core, v)
 	previous := p.state.publish(v)
-	if previous != nil && (previous.metPeer != v.metPeer || previous.counted != v.counted) {
+	if previous != nil && !v.confirmsLike(previous) {
 		p.acks.Again() // Waiting calls of Revoke may now be confirmable, so check them again.
 	}
 	if ready && p.life.markReady() {
@@ -81,7 +91,7 @@ func (p *publisher) publish(core *gossip.Core) *view {
 // member's records. Those records must already be in the set and in the followers' feed.
 func (p *publisher) publishPositions(core *gossip.Core, v *view) {
 	held := core.Held()
-	p.versions.Publish(held)
+	p.replica.Versions.Publish(held)
 	p.feed.publish(held, core.Gapless(), v)
 }
 
@@ -112,11 +122,31 @@ func (p *publisher) decideReady(core *gossip.Core, v *view) (reasons []Reason, r
 		v.synced = false
 		return reasons, false
 	}
+	otherStore := p.otherStore(core, v.at)
+	if otherStore != nil && !wasReady && !core.Synced() && !p.state.traits.inMemory {
+		return otherStore, false // This node would start with none of the other nodes' revocations.
+	}
 	listening := !wasReady && p.upgrade.isListening(v)
 	reasons, ready = p.mode.decideReady(core, v)
+	reasons = append(otherStore, reasons...)
 	if ready && listening {
 		v.synced = false
 		return []Reason{because(ReasonLooking, "listening for further peers")}, false
 	}
 	return reasons, ready
+}
+
+// otherStore returns a reason if the core refuses a running node because only one of the two has Config.Memory.
+func (p *publisher) otherStore(core *gossip.Core, now time.Duration) []Reason {
+	name, found := core.OtherStore(now)
+	wasLogged := p.loggedOtherStore
+	if p.loggedOtherStore = found; !found {
+		return nil
+	}
+	reason := because(ReasonOtherStore, "this node and the node %.80q ignore each other, because only one of them keeps "+
+		"its revocations in memory: give all nodes the same store.kind, or give the two groups a different cluster.name", name)
+	if !wasLogged {
+		p.log.Warn(reason.Text)
+	}
+	return []Reason{reason}
 }

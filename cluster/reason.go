@@ -54,6 +54,17 @@ const (
 	// ReasonStrictUnusable means that strict one-time tokens are configured but cannot be consumed. The node stays
 	// ready.
 	ReasonStrictUnusable ReasonKind = "strict-unusable"
+
+	// ReasonNoList means that a node with Config.Memory has found no peer that holds a revocation list, and that a
+	// transport cannot prove that there is none. The node is not ready.
+	ReasonNoList ReasonKind = "no-list"
+
+	// ReasonEmptyUntil means that Memory.EmptyUntil has not passed yet, so a restart of all nodes undoes logouts. The
+	// node stays ready.
+	ReasonEmptyUntil ReasonKind = "empty-until"
+
+	// ReasonOtherStore means that this node ignores a peer, because only one of the two has Config.Memory.
+	ReasonOtherStore ReasonKind = "other-store"
 )
 
 // ReasonKinds returns every ReasonKind, for callers that must handle each of them.
@@ -64,6 +75,7 @@ func ReasonKinds() []ReasonKind {
 		ReasonNarrow, ReasonUnreachable, ReasonWritesPending, ReasonStoreUnread, ReasonStrictUnusable,
 		ReasonStoreAway, ReasonStoreFull, ReasonStoreLost, ReasonStoreUnfit, ReasonStoreRollup, ReasonStrangers,
 		ReasonMerged, ReasonNoParent, ReasonNoTransport, ReasonOtherCluster, ReasonMixedParents, ReasonLifetime,
+		ReasonNoList, ReasonEmptyUntil, ReasonOtherStore,
 	}
 }
 

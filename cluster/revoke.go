@@ -46,6 +46,9 @@ func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	}
 	n.counters.countRevokeError(err)
 	receipt.Warnings = rev.Key.Warnings()
+	if rev.Scope == rescind.ScopeKID || rev.Scope == rescind.ScopeClientID || rev.Scope == rescind.ScopeIss {
+		receipt.Warnings = append(receipt.Warnings, n.cfg.forgottenAtRestart("revocation")...)
+	}
 	return receipt, err
 }
 

@@ -131,6 +131,7 @@ type view struct {
 
 	clusterID string
 	members   []gossip.Member
+	live      int            // The number of members that are alive.
 	quorum    *gossip.Quorum // The quorum state of Config.Members; nil if Config.Members is empty.
 	durable   uint64         // This node's own records are stored up to this sequence number.
 	reasons   []Reason
@@ -141,6 +142,11 @@ type view struct {
 	lastEcho  time.Duration // The last time at which a peer is known to have received this node's heartbeat.
 	metPeer   bool          // The node has heard from another member since it started.
 	counted   bool          // The peers know that this node is running, so they will notice if they lack its records.
+
+	// These fields are set only with Config.Memory.
+	listStart       rescind.Millis // The start time of the list; see gossip.Core.ListStart.
+	alone           bool           // The transports show that no other replica is running.
+	awaitsSuccessor bool           // Stopping now would lose the list or a record that a peer may still take over.
 
 	clockOff      bool           // This machine's wall clock differs too much from the clocks of most members.
 	expiryTime    rescind.Millis // The current time for the purpose of expiring records.
@@ -153,6 +159,11 @@ type view struct {
 // counts reports whether the member m counts towards the ack levels "all" and "majority". A member that Config.Members
 // lists always counts, even after it has stopped.
 func (v *view) counts(m gossip.Member) bool { return v.quorum != nil || m.Counts && !m.Left }
+
+// confirmsLike reports whether a waiting call of Revoke needs the same acknowledgements in the views v and w.
+func (v *view) confirmsLike(w *view) bool {
+	return v.metPeer == w.metPeer && v.counted == w.counted && v.live == w.live && v.alone == w.alone
+}
 
 // nodeState holds the latest snapshot of the protocol's state (a view) and the current Policy. From these it determines
 // whether the node may answer checks, how stale the node is, and whether the node may accept a revocation.
@@ -258,22 +269,22 @@ func (s *nodeState) ackMembers() map[gossip.Origin]string {
 		switch {
 		case m.Origin == 0: // This member has never been reached, so its ID is unknown. Use a placeholder.
 			names[gossip.Origin(i+1)] = m.Name
-		case v.counts(m):
+		case v.counts(m) && (m.Alive || !s.traits.inMemory):
 			names[m.Origin] = m.Name
 		}
 	}
 	return names
 }
 
-// handedOver reports whether every reachable member has acknowledged all of this node's revocations. It returns false
-// until the event loop has published a snapshot of its state (a view) that is newer than the parameter since. An older
-// view may not include the last revocation.
+// handedOver reports whether every reachable member has acknowledged all of this node's revocations, and whether a
+// replica in memory has a successor. It returns false until the event loop has published a snapshot of its state (a
+// view) that is newer than the parameter since. An older view may not include the last revocation.
 func (s *nodeState) handedOver(since time.Duration) bool {
 	v := s.latest()
 	if v == nil {
 		return true
 	}
-	return v.at > since && !slices.ContainsFunc(v.members, func(m gossip.Member) bool {
+	return v.at > since && !v.awaitsSuccessor && !slices.ContainsFunc(v.members, func(m gossip.Member) bool {
 		return stateOf(m) == MemberAlive && v.counts(m) && m.Acked < v.durable
 	})
 }

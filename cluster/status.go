@@ -62,6 +62,9 @@ type Status struct {
 
 	Store StoreStats
 
+	InMemory  bool      // Config.Memory is set
+	ListStart time.Time // see [Node.ListStart]
+
 	Followers *FollowStats // the followers of this node; nil if it does not accept followers
 	Follows   *Following   // set on a follower; nil on a member
 

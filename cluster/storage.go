@@ -17,7 +17,7 @@ import (
 // (logStorage).
 //
 // Once the method commit has returned nil, its records are durable: the method load returns them until they expire,
-// even if every node is killed in between.
+// even if every node is killed in between. The exception is memoryStorage, which keeps nothing.
 type storage interface {
 	Identity() diskstore.Identity
 	Stats() diskstore.Stats
@@ -95,7 +95,10 @@ func (c Config) keyCheck() [16]byte { return keys.Check(keys.OfDigests(c.Key, c.
 
 // openStorage opens the storage that cfg selects. Only the shared log uses natsURL.
 func openStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) {
-	if cfg.SharedLog != nil {
+	switch {
+	case cfg.Memory != nil:
+		return newMemoryStorage(cfg), nil
+	case cfg.SharedLog != nil:
 		return openLogStorage(cfg, natsURL, log)
 	}
 	s, err := diskstore.Open(cfg.DataDir, diskstore.Options{

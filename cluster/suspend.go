@@ -27,7 +27,7 @@ func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ac
 		receipt, err = n.suspensions.decide(ctx, s.Key().Issuer, request, ack)
 	}
 	n.counters.countRevokeError(err)
-	receipt.Warnings = append(s.Key().Warnings(), receipt.Warnings...)
+	receipt.Warnings = slices.Concat(s.Key().Warnings(), receipt.Warnings, n.cfg.forgottenAtRestart("suspension"))
 	return receipt, err
 }
 

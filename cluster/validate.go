@@ -43,12 +43,19 @@ func (c Config) withDefaults() (Config, error) {
 		own := *c.NATS
 		own.URL, c.NATS = cmp.Or(strings.Join(own.Conn.Opts.Servers, ","), own.Conn.Opts.Url, nats.DefaultURL), &own
 	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if err := c.checkMemory(); err != nil {
+		return c, err
+	}
 	if err := c.checkSharedLog(); err != nil {
 		return c, err
 	}
 	if c.DataDir == "" && c.needsDataDir() {
 		return c, errors.New("cluster: Config.DataDir is empty; set a data directory for the node's revocations. It must " +
-			"survive restarts, or revoked tokens pass again; without a disk, set Config.SharedLog or use package follower")
+			"survive restarts, or revoked tokens pass again; without a disk, set Config.Memory or Config.SharedLog, or use " +
+			"package follower")
 	}
 	if _, encoded := keys.Decode(string(c.Key)); encoded {
 		return c, errors.New("cluster: Config.Key is still in base64; read the key file with LoadKey")
@@ -76,6 +83,10 @@ func (c Config) withDefaults() (Config, error) {
 	if len(c.Members) > 0 {
 		setDefault(&c.Ack, rescind.AckMajority)
 	}
+	if c.Memory != nil {
+		setDefault(&c.Ack, ackOnePeer)
+		setDefault(&c.ForgetAfter, forgetReplicaAfter)
+	}
 	setDefault(&c.Cluster, "rescind")
 	setDefault(&c.JoinTimeout, 10*time.Second)
 	setDefault(&c.ForgetAfter, time.Hour)
@@ -99,9 +110,6 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
-	}
-	if c.Now == nil {
-		c.Now = time.Now
 	}
 	return c, nil
 }

@@ -179,6 +179,9 @@ func (a *antiEntropy) snapshotInstalled(now time.Duration, source Origin) {
 	a.requireVerification(now)
 }
 
+// compareSoon makes the next anti-entropy round due early, with p as the preferred partner.
+func (a *antiEntropy) compareSoon(p *peer) { a.lastSource = p.origin }
+
 // thirdPartyRepaired notes that this node received some of p's records from another peer, source. A later anti-entropy
 // round with p verifies those records.
 func (a *antiEntropy) thirdPartyRepaired(p *peer, source Origin) {

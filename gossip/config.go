@@ -97,6 +97,9 @@ type Config struct {
 	// every node that can be reached is a member.
 	Members *Membership
 
+	// Memory, if not nil, declares that the caller discards commits. Members must then be nil.
+	Memory *Memory
+
 	// Deprecated: Use Watermarks.
 	Frontiers map[Origin]Position
 

@@ -57,7 +57,8 @@ type Core struct {
 	// started is when New was called, and tickedAt is when Tick was last called.
 	started, tickedAt time.Duration
 
-	refused Refused
+	refused    Refused
+	otherStore otherStore
 
 	peers       *peerTable
 	out         *outbox
@@ -139,6 +140,9 @@ func (c *Core) Step(now time.Duration, m Message) {
 	at, fresh := c.replay.effectiveSendTime(now, m, c.cfg.ForgetAfter)
 	if m.From == c.cfg.Origin {
 		c.handleOwnOrigin(now, m, fresh)
+		return
+	}
+	if c.otherStore.refuses(now, m, fresh, c.cfg.Memory != nil) {
 		return
 	}
 	c.heartbeats.observeVersion(now, m)
@@ -281,10 +285,11 @@ func (c *Core) stepRangeReply(now time.Duration, sender *peer, r *RangeReply) {
 // stepStateReply processes one message of a snapshot download. After the last message, it adopts the snapshot's version
 // vector.
 func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
-	vector, done := c.snapshot.stepReply(now, source, r, c.readiness.hasCaughtUp())
-	if !done {
+	finished := c.snapshot.stepReply(now, source, r, c.readiness.hasCaughtUp())
+	if finished == nil {
 		return
 	}
+	vector := finished.vector
 	// Use the version vector that came with the snapshot, not the one in the source's latest heartbeat. The heartbeat
 	// may be newer than the snapshot. This node could then conclude that it has recovered records of its own earlier
 	// process runs that the snapshot did not contain.
@@ -295,6 +300,7 @@ func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
 		}
 	}
 	c.antiEntropy.snapshotInstalled(now, source.origin)
+	c.membership.snapshotInstalled(finished.listStart)
 }
 
 // matchedPeer is called when anti-entropy has proven that this node holds all of p's records. With dynamic membership,
@@ -375,5 +381,5 @@ func (c *Core) Leave() { c.out.broadcast(&Leave{Head: c.own.head}) }
 // Synced reports whether this node has caught up since it started. With dynamic membership, this means that the node
 // has at some point held everything that a member reported holding, or that it is the first node of its cluster. With
 // static membership, it means that the node counts towards majorities (is a voter), and has at some point held
-// everything that a majority held.
+// everything that a majority held. With Config.Memory, it means that the node holds a list.
 func (c *Core) Synced() bool { return c.membership.isSynced() }

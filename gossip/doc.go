@@ -50,7 +50,8 @@
 //
 // To decide which records have expired, the caller uses the clock reading from [Core.Lapsing]. It deletes records only
 // while Lapsing reports that reading as trusted.
-// If the nodes share one durable log, the caller also reports what it has read there to [Core.Vouch].
+// If the nodes share one durable log, the caller also reports what it has read there to [Core.Vouch]. If the nodes
+// have no storage ([Memory]), the caller takes the censuses that [Core.WantsCensus] asks for.
 //
 // # Map of the source
 //
@@ -76,8 +77,11 @@
 //	relay.go        heartbeatRelay    forwards heartbeats around broken links
 //	readiness.go    readiness         tracks whether this node has caught up
 //	ackgate.go      ackGate           decides whether this node may acknowledge writes
-//	membership.go   membership        is the interface of the two kinds of membership
+//	membership.go   membership        is the interface of the kinds of membership
 //	dynamic.go      dynamicMembership admits every node that can be reached
+//	memory.go       memoryMembership  adds the list's start time, for nodes without storage
+//	census.go       census            tracks what the transports prove about silent nodes
+//	otherstore.go   otherStore        keeps nodes with and without storage apart
 //	static.go       staticMembership  admits a configured list, and works with majorities; its parts are in static_*.go
 //
 // Package internal/wire holds the message formats, and internal/quorum the arithmetic of majorities.

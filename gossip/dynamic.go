@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"rescind"
 )
 
 // After a peer has left, this node keeps that peer's recent records available for the duration lingerFor, so that other
@@ -56,6 +58,19 @@ type dynamicPeer struct {
 	// guideOwed is how many version vector entries this node has yet to send to the peer. It is set when the peer
 	// returns after being unreachable, because the peer then needs the full vector again.
 	guideOwed int
+
+	// echoedAt is when the last heartbeat of the peer arrived that echoed one of this node, or 0 before the first. Only
+	// memoryMembership uses it.
+	echoedAt time.Duration
+}
+
+// dynamic returns the dynamic membership of c, or nil if c has a static membership.
+func (c *Core) dynamic() *dynamicMembership {
+	if m, ok := c.membership.(*memoryMembership); ok {
+		return m.dynamicMembership
+	}
+	d, _ := c.membership.(*dynamicMembership)
+	return d
 }
 
 func newDynamicMembership(c *Core) *dynamicMembership {
@@ -269,6 +284,8 @@ func (d *dynamicMembership) retireFormer(now time.Duration, p *peer, b *Heartbea
 func (d *dynamicMembership) observeAck(*peer, uint64, *MemberConfig) bool { return true }
 
 func (d *dynamicMembership) advance(time.Duration) {}
+
+func (d *dynamicMembership) snapshotInstalled(rescind.Millis) {}
 
 func (d *dynamicMembership) needsAdvance() bool { return !d.core.readiness.hasCaughtUp() }
 

@@ -171,8 +171,8 @@ func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 func (h *heartbeater) answers() []Answer {
 	answers := formerOrigin(&h.core.cfg)
 	for _, p := range h.peers.all() {
-		// Leave room for one more Answer, which the encoder may add to state the newest protocol version.
-		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxAnswers-1 {
+		// Leave room for two more Answers, which the encoder may add for the protocol version and the list's start time.
+		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxAnswers-2 {
 			answers = append(answers, Answer{Origin: p.origin, Epoch: disputed.Epoch, N: disputed.Seq})
 			p.current.heartbeats.disputed = Position{}
 		}

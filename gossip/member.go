@@ -15,7 +15,7 @@ type Member struct {
 	Protocol int
 
 	// These flags are copied from the fields of the same names in the member's latest Heartbeat.
-	ReadsLegacy, EnforcesSuspensions, FeedsOutdated bool
+	Synced, ReadsLegacy, EnforcesSuspensions, FeedsOutdated bool
 
 	Alive  bool          // the member has not left, and some node has recently received its heartbeat
 	Left   bool          // the member announced that it is leaving
@@ -48,7 +48,7 @@ type Member struct {
 func (p *peer) member(now time.Duration) Member {
 	beat := p.current.claims.latestHeartbeat()
 	return Member{
-		Origin: p.origin, Name: p.shown(), Epoch: p.epoch(), Protocol: p.protocol(),
+		Origin: p.origin, Name: p.shown(), Epoch: p.epoch(), Protocol: p.protocol(), Synced: beat.Synced,
 		ReadsLegacy: beat.ReadsLegacy, EnforcesSuspensions: beat.EnforcesSuspensions, FeedsOutdated: beat.FeedsOutdated,
 		Alive: p.alive(now), Left: p.hasLeft(), Echoes: p.hasEchoed(), Heard: max(0, p.liveness.silence(now)),
 		Staleness: now - p.bound.asOf, Known: p.bound.proven,
@@ -68,7 +68,7 @@ func (c *Core) Members(now time.Duration) []Member { return c.membership.members
 // Remove affects only this node, because no message can remove a member. A removed member's records are kept, and the
 // member is listed again when its next heartbeat arrives. Remove fails with static membership.
 func (c *Core) Remove(now time.Duration, name string) error {
-	if d, ok := c.membership.(*dynamicMembership); ok {
+	if d := c.dynamic(); d != nil {
 		return d.remove(now, name)
 	}
 	return errors.New("cannot be removed this way, because cluster.members is set; remove it from cluster.members")
@@ -104,7 +104,7 @@ func (c *Core) Identity() string { return c.membership.identity() }
 // Meeting reports when this node last came into contact with another cluster, one that was bootstrapped separately from
 // its own. m describes the contact. ok is false if there has been no such contact since this process started.
 func (c *Core) Meeting() (m Meeting, at time.Duration, ok bool) {
-	if d, ok := c.membership.(*dynamicMembership); ok {
+	if d := c.dynamic(); d != nil {
 		return d.cluster.lastMeeting()
 	}
 	return Meeting{}, 0, false

@@ -1,15 +1,20 @@
 package gossip
 
-import "time"
+import (
+	"time"
+
+	"rescind"
+)
 
 // membership decides which nodes belong to the cluster. That determines whose acknowledgements count, and which nodes
-// Core.Staleness must take into account. New chooses one of two implementations:
+// Core.Staleness must take into account. New chooses one of three implementations:
 //
 //   - dynamicMembership accepts every node that it can reach, and measures staleness against all of them.
+//   - memoryMembership is a dynamicMembership for nodes without storage, whose list has a start time.
 //   - staticMembership has a configured list of names, and works with majorities of that list.
 //
-// The protocol code never asks which implementation it has. Only the exported methods in member.go that apply to a
-// single kind of membership do so. The methods of the interface are grouped by their caller.
+// The protocol code never asks which implementation it has. Only the exported methods that apply to a single kind of
+// membership do so. The methods of the interface are grouped by their caller.
 type membership interface {
 	admissionPolicy
 	heartbeatPolicy
@@ -78,6 +83,10 @@ type progressPolicy interface {
 	// advance updates the membership's state after watermarks have advanced.
 	advance(now time.Duration)
 
+	// snapshotInstalled is called when a snapshot download is complete. The snapshot has every record since the time
+	// listStart, unless listStart is 0.
+	snapshotInstalled(listStart rescind.Millis)
+
 	// needsAdvance reports whether the Core has to call the advance method after every message. If the result is false,
 	// calling advance at the next Tick is soon enough.
 	needsAdvance() bool
@@ -137,8 +146,11 @@ type memberStatus interface {
 
 // newMembership returns the membership that c's configuration asks for.
 func newMembership(c *Core) membership {
-	if c.cfg.Members != nil {
+	switch {
+	case c.cfg.Members != nil:
 		return newStaticMembership(c)
+	case c.cfg.Memory != nil:
+		return newMemoryMembership(c)
 	}
 	return newDynamicMembership(c)
 }

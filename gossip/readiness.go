@@ -59,6 +59,8 @@ func (r *readiness) markCaughtUp() { r.caughtUp = true }
 
 func (r *readiness) markFirstNode() { r.firstNode = true }
 
+func (r *readiness) isFirstNode() bool { return r.firstNode }
+
 func (r *readiness) hasMet() bool { return r.met }
 
 // observeMember records that another member is running, because a recently sent message of that member has arrived.

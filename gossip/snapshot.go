@@ -41,6 +41,9 @@ type snapshotTransfer struct {
 	commits *commitQueue
 	replay  *replayGuard
 
+	// isWanted reports whether this node needs a peer's snapshot whatever the version vectors say. It may be nil.
+	isWanted func(*peer) bool
+
 	// download is nil unless a download is in progress.
 	download *download
 }
@@ -54,6 +57,10 @@ type download struct {
 	// vector is the entry-wise minimum of the version vectors that came with the snapshot pages so far. It is nil
 	// before the first page.
 	vector map[Origin]VectorEntry
+
+	// listStart is the latest list start time that any source had announced when it was asked for a page. It is 0 if a
+	// source held no list. The pages together have every record since that time.
+	listStart rescind.Millis
 
 	// paused is true while the download waits between two pages for the commit queue to drain. No request is
 	// outstanding then.
@@ -106,8 +113,8 @@ func (s *snapshotTransfer) tick(now time.Duration, ownPrevious Position) {
 
 // start begins a download from source, unless a download is in progress or the source is unknown.
 func (s *snapshotTransfer) start(now time.Duration, source Origin) {
-	if s.download == nil && s.peers.get(source) != nil {
-		s.download = &download{source: source, failed: map[Origin]bool{}, asked: map[Origin]int{}}
+	if p := s.peers.get(source); s.download == nil && p != nil {
+		s.download = &download{source: source, listStart: p.listStart(), failed: map[Origin]bool{}, asked: map[Origin]int{}}
 		s.requestPage(now)
 	}
 }
@@ -132,6 +139,9 @@ func (s *snapshotTransfer) requestPage(now time.Duration) {
 	size := snapshotPageSize
 	if p := s.peers.get(d.source); p != nil {
 		size = p.batchSize.forRequest(snapshotPageSize)
+		if isEarlier(d.listStart, p.listStart()) {
+			d.listStart = p.listStart()
+		}
 	}
 	// The time-out grows slowly, because retries ask for fewer records and a late answer is still accepted.
 	d.deadline = now + snapshotRetry<<min(d.requests/4, 2)
@@ -187,6 +197,9 @@ func (s *snapshotTransfer) bestSource(now time.Duration, ownPrevious Position, e
 		if source.watermarks.isOursBeyond(ownPrevious) {
 			n++
 		}
+		if s.isWanted != nil && s.isWanted(source) {
+			n += len(needy) + 2 // This outweighs all the other reasons together.
+		}
 		if n > most {
 			best, most = source.origin, n
 		}
@@ -215,14 +228,12 @@ func wouldAdvance(source, p *peer) bool {
 }
 
 // stepReply processes one page of a snapshot from p. caughtUp states whether this node has caught up since it started.
-// After the last page, stepReply ends the download and returns the version vector that the snapshot covers.
-func (s *snapshotTransfer) stepReply(
-	now time.Duration, p *peer, r *StateReply, caughtUp bool,
-) (vector map[Origin]VectorEntry, done bool) {
+// After the last page, stepReply ends the download and returns it. After any other page, it returns nil.
+func (s *snapshotTransfer) stepReply(now time.Duration, p *peer, r *StateReply, caughtUp bool) (finished *download) {
 	d := s.download
 	requested := d != nil && d.asked[p.origin] > 0 && r.Cursor == d.cursor
 	if !requested || s.commits.isFull() { // If the commit queue is full, the page is requested again later.
-		return nil, false
+		return nil
 	}
 	if p.usesSharedLog() {
 		// These records need no local commit. p uses the shared log, so that log already stores everything that p
@@ -236,13 +247,13 @@ func (s *snapshotTransfer) stepReply(
 		s.commits.add(r.Records)
 	}
 	if !r.Done && !d.cursor.Less(r.Next) {
-		return nil, false // The page does not advance the cursor. After the time-out, another source is tried.
+		return nil // The page does not advance the cursor. After the time-out, another source is tried.
 	}
 	d.lowerVector(r.Views)
 	s.dropCoveredRuns()
 	if r.Done {
 		s.download = nil
-		return d.vector, true
+		return d
 	}
 	p.batchSize.answered(d.asked[p.origin])
 	d.cursor = r.Next
@@ -251,7 +262,7 @@ func (s *snapshotTransfer) stepReply(
 	clear(d.failed)
 	d.paused = true
 	s.resume(now)
-	return nil, false
+	return nil
 }
 
 // dropCoveredRuns frees capacity for records that arrive out of order during a download. A stream can track only a

@@ -20,19 +20,19 @@ func TestSnapshotReturnsTheLowestVectorOfItsParts(t *testing.T) {
 	last := &StateReply{Cursor: middle, Done: true, Views: []VectorEntry{entry(1, 7), entry(2, 8), entry(4, 1)}}
 
 	s.start(machineTime, 1)
-	if _, done := s.stepReply(machineTime, source, last, false); done {
+	if s.stepReply(machineTime, source, last, false) != nil {
 		t.Fatal("the download skipped its first part")
 	}
 	s.stepReply(machineTime, source, first, false)
-	if _, done := s.stepReply(machineTime, c.peers.get(2), last, false); done {
+	if s.stepReply(machineTime, c.peers.get(2), last, false) != nil {
 		t.Fatal("the download accepted a part from a peer that was not asked")
 	}
-	vector, done := s.stepReply(machineTime, source, last, false)
-	if !done || s.isActive() {
+	finished := s.stepReply(machineTime, source, last, false)
+	if finished == nil || s.isActive() {
 		t.Fatal("the last part did not end the download")
 	}
-	if want := (map[Origin]VectorEntry{1: entry(1, 3), 2: entry(2, 8)}); !maps.Equal(vector, want) {
-		t.Errorf("vector = %v, want %v", vector, want)
+	if want := (map[Origin]VectorEntry{1: entry(1, 3), 2: entry(2, 8)}); !maps.Equal(finished.vector, want) {
+		t.Errorf("vector = %v, want %v", finished.vector, want)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"rescind"
 	"rescind/gossip/internal/quorum"
 )
 
@@ -254,6 +255,8 @@ func (s *staticMembership) setMembers(now time.Duration, names []string) error {
 func (s *staticMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
 	return s.tally.staleness(now)
 }
+
+func (s *staticMembership) snapshotInstalled(rescind.Millis) {}
 
 func (s *staticMembership) needsAdvance() bool { return true }
 

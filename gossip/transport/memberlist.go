@@ -97,6 +97,7 @@ type Memberlist struct {
 	gate      gate
 	counters  counters
 	changed   chan struct{} // wakes the goroutine that calls OnChange; has capacity 1
+	joinNow   chan struct{} // makes keepJoined contact the seeds at once; has capacity 1
 
 	nobody    atomic.Bool // There are no seeds, or the latest attempt to join had no error and found no member.
 	paths     paths
@@ -135,6 +136,7 @@ func NewMemberlist(cfg MemberlistConfig) (*Memberlist, error) {
 		roster:    newRoster(),
 		datagrams: make(chan datagram, maxDatagrams),
 		changed:   make(chan struct{}, 1),
+		joinNow:   make(chan struct{}, 1),
 		stop:      stop,
 	}
 	m.gate = gate{handler: cfg.Handler, counters: &m.counters}

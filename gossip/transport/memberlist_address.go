@@ -19,7 +19,7 @@ const resolveTimeout = 5 * time.Second
 
 // resolve parses host:port, and looks up the host if it is a name. The result is not empty and lists IPv4 addresses
 // first.
-func resolve(ctx context.Context, hostport string) ([]netip.AddrPort, error) {
+func resolve(ctx context.Context, r *net.Resolver, hostport string) ([]netip.AddrPort, error) {
 	host, port, err := splitHostPort(hostport)
 	if err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func resolve(ctx context.Context, hostport string) ([]netip.AddrPort, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	addrs, err := r.LookupNetIP(ctx, "ip", host)
 	if err != nil {
 		return nil, err
 	}
@@ -43,32 +43,32 @@ func resolve(ctx context.Context, hostport string) ([]netip.AddrPort, error) {
 	return slices.Compact(all), nil
 }
 
-// lookUp returns the addresses of a seed.
-func lookUp(ctx context.Context, seed string) ([]netip.AddrPort, error) {
+// lookUp returns the addresses of a seed. If only some targets of an SRV record resolve, it returns both their
+// addresses and an error.
+func lookUp(ctx context.Context, r *net.Resolver, seed string) ([]netip.AddrPort, error) {
 	name, srv := strings.CutPrefix(seed, srvPrefix)
 	if !srv {
-		return resolve(ctx, strings.TrimPrefix(seed, dnsPrefix))
+		return resolve(ctx, r, strings.TrimPrefix(seed, dnsPrefix))
 	}
 	bounded, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	_, records, err := net.DefaultResolver.LookupSRV(bounded, "", "", name)
+	_, records, err := r.LookupSRV(bounded, "", "", name)
 	if err != nil {
 		return nil, err
 	}
 	found := make([][]netip.AddrPort, len(records))
 	errs := make([]error, len(records))
 	var targets sync.WaitGroup
-	for i, r := range records {
-		targets.Go(func() {
-			found[i], errs[i] = resolve(ctx, net.JoinHostPort(strings.TrimSuffix(r.Target, "."), strconv.Itoa(int(r.Port))))
-		})
+	for i, record := range records {
+		target := net.JoinHostPort(strings.TrimSuffix(record.Target, "."), strconv.Itoa(int(record.Port)))
+		targets.Go(func() { found[i], errs[i] = resolve(ctx, r, target) })
 	}
 	targets.Wait()
 	addrs := slices.Concat(found...)
 	if len(addrs) == 0 {
-		return nil, errors.Join(append(errs, fmt.Errorf("%s has no SRV records with addresses", name))...)
+		errs = append(errs, &net.DNSError{Err: "it has no SRV records with addresses", Name: name, IsNotFound: true})
 	}
-	return addrs, nil
+	return addrs, errors.Join(errs...)
 }
 
 func splitHostPort(hostport string) (host string, port uint16, err error) {
@@ -91,7 +91,7 @@ func bindAddress(setting, bind string) (netip.AddrPort, error) {
 		}
 		bind = everywhere(found) + bind
 	}
-	addrs, err := resolve(context.Background(), bind)
+	addrs, err := resolve(context.Background(), net.DefaultResolver, bind)
 	if err != nil {
 		return netip.AddrPort{}, fmt.Errorf("%s %q: %w", setting, bind, err)
 	}
@@ -113,7 +113,7 @@ func everywhere(found []candidate) string {
 // listening address, and the parameter advertise is the value of the setting gossip.advertise.
 func advertiseAddress(ctx context.Context, bound netip.AddrPort, advertise string) (netip.AddrPort, error) {
 	if advertise != "" {
-		addrs, err := resolve(ctx, advertise)
+		addrs, err := resolve(ctx, net.DefaultResolver, advertise)
 		if err != nil {
 			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: %w", advertise, err)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"strings"
 	"sync"
@@ -77,7 +78,7 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 			wait = withPeers.NextBackOff()
 			settling = wait < rejoinEvery/3
 		}
-		if !retry.Pause(ctx, wait) {
+		if !retry.PauseUnless(ctx, wait, m.joinNow) {
 			return
 		}
 	}
@@ -137,8 +138,8 @@ func (c *contacts) first(addr netip.AddrPort) bool {
 // joinSeed resolves a seed and contacts its addresses. It skips the remaining addresses once maxTargets have
 // responded in this round.
 func (m *Memberlist) joinSeed(ctx context.Context, seed string, c *contacts) error {
-	addrs, err := lookUp(ctx, seed)
-	if err != nil {
+	addrs, err := lookUp(ctx, net.DefaultResolver, seed)
+	if len(addrs) == 0 {
 		return fmt.Errorf("seed %s: %w", seed, err)
 	}
 	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })

@@ -53,6 +53,8 @@ type Path struct {
 	TCPOut, TCPIn, UDPOut, UDPIn bool
 	Why                          string // the error text of a failed connection attempt
 	Family                       bool   // This host has no address in the member's IP family.
+
+	closed bool // The address refused the TCP connection.
 }
 
 // Whole reports whether UDP and TCP both work in both directions.
@@ -311,7 +313,7 @@ func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 		path.UDPOut = report.SawUDP
 		path.Why = report.Dial
 	case refused && !errors.Is(err, io.EOF): // The connection could not be established.
-		path.Why = err.Error()
+		path.Why, path.closed = err.Error(), isConnectionRefused(err)
 		_, path.Family = errors.AsType[*familyError](err)
 	default:
 		return Path{}, err

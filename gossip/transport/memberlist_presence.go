@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -105,7 +106,7 @@ func (m *Memberlist) stopWatchingAddress() {
 // configured Advertise host still resolves to it or, if Advertise is empty, a network interface still has it.
 func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (netip.AddrPort, error) {
 	if m.cfg.Advertise != "" {
-		addrs, err := resolve(ctx, m.cfg.Advertise)
+		addrs, err := resolve(ctx, net.DefaultResolver, m.cfg.Advertise)
 		if err != nil || slices.ContainsFunc(addrs, func(a netip.AddrPort) bool { return a.Addr() == before.Addr() }) {
 			return before, err
 		}

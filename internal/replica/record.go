@@ -57,7 +57,7 @@ func (r *Replica) SessionRecord(t *rescind.Token, now time.Time) rescind.Record 
 }
 
 // Usable returns nil if the one-time token t, whose jti has digest d, may be consumed as far
-// as this node knows. Otherwise it returns rescind.ErrConsumed, ErrRevoked, ErrStale or ErrNotReady.
+// as this node knows. Otherwise it returns rescind.ErrConsumed, ErrRevoked, ErrPredated, ErrStale or ErrNotReady.
 func (r *Replica) Usable(t *rescind.Token, d rescind.Digest) error {
 	switch r.Check(t) {
 	case rescind.Valid:
@@ -74,6 +74,8 @@ func (r *Replica) Usable(t *rescind.Token, d rescind.Digest) error {
 			return rescind.ErrConsumed
 		}
 		return rescind.ErrRevoked
+	case rescind.Predated:
+		return rescind.ErrPredated
 	case rescind.Stale:
 		return rescind.ErrStale
 	default:

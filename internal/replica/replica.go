@@ -65,8 +65,9 @@ type Replica struct {
 
 	storeFailing func() bool
 
-	policy      atomic.Pointer[Policy] // never nil
-	maxLifetime atomic.Int64           // a time.Duration
+	policy      atomic.Pointer[Policy]    // never nil
+	maxLifetime atomic.Int64              // a time.Duration
+	listStart   atomic.Pointer[listStart] // nil if the list has no start time
 	sweeper     sweeper
 }
 
@@ -85,10 +86,10 @@ func New(cfg Config) *Replica {
 // Check answers for a verified token. A token that is known to be revoked is Revoked even
 // while the node is not ready or is stale. Check does no I/O, takes no lock and does not allocate.
 func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
-	// Readiness and staleness are read before the set. The set only grows, so at the lookup it holds every record
-	// that those two values promise. In the other order, the node could catch up between the two reads and vouch
-	// for a lookup that missed a revocation.
-	ready, p := r.ready(), r.policy.Load()
+	// Readiness, the start time and staleness are read before the set. The set only grows, so at the lookup it holds
+	// every record that those values promise. In the other order, the node could catch up between the two reads and
+	// vouch for a lookup that missed a revocation.
+	ready, start, p := r.ready(), r.listStart.Load(), r.policy.Load()
 	stale := p.RejectStale && !r.FreshWithin(p.MaxStaleness)
 	switch {
 	case r.set.Revoked(t):
@@ -97,6 +98,8 @@ func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
 		return rescind.Unknown
 	case stale:
 		return rescind.Stale
+	case start.isAfter(t):
+		return rescind.Predated
 	}
 	return rescind.Valid
 }

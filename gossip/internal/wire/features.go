@@ -24,7 +24,7 @@ func (b *Heartbeat) features() [3]feature {
 }
 
 // packFeatures returns b in its wire form. For a heartbeat, that is a copy whose feature fields are encoded as bits of
-// Heartbeat.Newest.
+// Heartbeat.Newest, and whose list start time is encoded as an Answer.
 func packFeatures(b Body) Body {
 	beat, ok := b.(*Heartbeat)
 	if !ok {
@@ -36,6 +36,7 @@ func packFeatures(b Body) Body {
 			packed.Newest |= f.bit
 		}
 	}
+	packed.packMemory()
 	return &packed
 }
 
@@ -46,5 +47,6 @@ func unpackFeatures(b Body) {
 			*f.field = beat.Newest&f.bit != 0
 			beat.Newest &^= f.bit
 		}
+		beat.unpackMemory()
 	}
 }

@@ -81,6 +81,11 @@ type Heartbeat struct {
 	EnforcesSuspensions bool // The sender rejects the tokens of suspended subjects.
 	FeedsOutdated       bool // Some follower or feed reader that the sender serves ignores suspensions.
 
+	// InMemory is true if the sender has no storage. ListStart is then the start time of the sender's list, or 0 while
+	// the sender holds no list.
+	InMemory  bool
+	ListStart rescind.Millis
+
 	// Views is a part of the sender's version vector, and After and UpTo say which part. Views has the sender's own
 	// entry, and the entries for all known origins in the interval (After, UpTo]. The interval wraps around after the
 	// largest origin. If After equals UpTo, it contains all origins.

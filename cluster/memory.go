@@ -1,0 +1,121 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/internal/identity"
+	"rescind/internal/storage/diskstore"
+)
+
+// Memory configures a replica without a disk. The replicas hold the revocation list in memory, and spread it through
+// Config.Gossip, Config.NATS or both. While one replica that holds a revocation lives, the revocation holds. If all
+// replicas stop, users must log in again: a total restart never revives a token.
+//
+// For that purpose the list has a start time, and knows every revocation since then. Check returns rescind.Predated for
+// a token that was issued earlier. A token without a time of issue gets that verdict until the list is older than
+// Config.MaxLifetime.
+//
+// A starting replica copies the list and its start time from a peer. It starts a new list only after all transports
+// have worked for about three seconds and have shown no peer that holds one. While DNS or NATS fails, it stays unready.
+//
+// By default, Revoke succeeds once one other live replica holds the revocation, or at once if all transports show that
+// this replica is alone. The ack levels "all" and "majority" count live replicas.
+//
+// A total restart forgets suspensions and the revocations of keys, clients and issuers, which also cover future tokens.
+// Their receipts warn of that.
+type Memory struct {
+	// EmptyUntil is for the first deployment, when valid tokens exist but none has been revoked. A list that starts
+	// before this time has no start time, so existing tokens pass. Until then, a total restart does undo revocations.
+	// The time may be at most seven days ahead. A time in the past has no effect.
+	EmptyUntil time.Time
+}
+
+const (
+	// ackOnePeer and forgetReplicaAfter are the defaults of Config.Ack and Config.ForgetAfter with Config.Memory.
+	ackOnePeer         rescind.Ack = 1
+	forgetReplicaAfter             = 30 * time.Second
+
+	// maxEmptyUntil limits how far Memory.EmptyUntil may be ahead, so that the setting cannot stay in effect unnoticed.
+	maxEmptyUntil = 7 * 24 * time.Hour
+)
+
+// checkMemory returns an error if Config.Memory is invalid or conflicts with another setting.
+func (c Config) checkMemory() error {
+	const conflict = "cluster: Config.Memory cannot be combined with "
+	switch {
+	case c.Memory == nil:
+		return nil
+	case c.DataDir != "":
+		return errors.New(conflict + "Config.DataDir, because a node has one store; remove one of them")
+	case c.SharedLog != nil:
+		return errors.New(conflict + "Config.SharedLog, because a node has one store; remove one of them")
+	case len(c.Members) > 0:
+		return errors.New(conflict + "Config.Members, which needs disks; remove Members, or use Config.DataDir")
+	case c.Bootstrap:
+		return errors.New(conflict + "Config.Bootstrap, because the first replica starts the list by itself; remove " +
+			"Bootstrap")
+	case c.Followers != nil:
+		return errors.New(conflict + "Config.Followers, because a follower does not know the list's start time; run the " +
+			"followers as replicas, or use Config.DataDir or Config.SharedLog")
+	case c.OneTime != nil && c.NATS != nil && c.NATS.Embed != nil:
+		return errors.New(conflict + "Config.OneTime on an embedded NATS server, which would write to disk; set " +
+			"Config.NATS.URL to separate servers, and remove Config.NATS.Embed")
+	case c.Memory.EmptyUntil.After(c.Now().Add(maxEmptyUntil)):
+		return fmt.Errorf("cluster: Config.Memory.EmptyUntil is %s, more than seven days ahead; set it to a time shortly "+
+			"after the first deployment", c.Memory.EmptyUntil.UTC().Format(time.RFC3339))
+	}
+	return nil
+}
+
+// InMemory reports whether Config.Memory is set.
+func (n *Node) InMemory() bool { return n.cfg.Memory != nil }
+
+// ListStart returns the start time of the revocation list; see [Memory]. It returns the zero time if the list has no
+// start time, or if this node holds no list yet.
+func (n *Node) ListStart() time.Time {
+	if v := n.state.latest(); v != nil && v.listStart > gossip.Always {
+		return v.listStart.Time()
+	}
+	return time.Time{}
+}
+
+// forgottenAtRestart returns the warnings for a record that also covers future tokens. The start time of a new list
+// does not cover those tokens, so a total restart lets them pass. what names the record in a sentence.
+func (c Config) forgottenAtRestart(what string) []string {
+	if c.Memory == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("The replicas keep this %s only in memory, and forget it if all of them stop. "+
+		"Repeat it after a total restart, or use JetStream or disks.", what)}
+}
+
+// memoryStorage is the storage of a node with Config.Memory. It keeps nothing, so the node has a new ID at every start.
+type memoryStorage struct {
+	id  diskstore.Identity
+	now func() time.Time
+}
+
+func newMemoryStorage(cfg Config) *memoryStorage {
+	key := identity.New()
+	return &memoryStorage{id: diskstore.Identity{Origin: key.Origin(), Key: key, Epoch: 1}, now: cfg.Now}
+}
+
+func (s *memoryStorage) Identity() diskstore.Identity { return s.id }
+
+// load starts the expiry clock at the wall clock's time. Without a stored time, a node would expire nothing during its
+// first hour, and replicas that live for less than an hour would pass on a list that only grows.
+func (s *memoryStorage) load(context.Context, *filter.Set, func(rescind.Record)) (storedState, error) {
+	return storedState{clock: diskstore.Clock{Confirmed: rescind.MillisOf(s.now())}}, nil
+}
+
+func (*memoryStorage) loadingReason() Reason                         { return Reason{ReasonLoading, "starting"} }
+func (*memoryStorage) commit(context.Context, diskstore.Batch) error { return nil }
+func (*memoryStorage) maintain(context.Context, storageHost) error   { return nil }
+func (*memoryStorage) Stats() diskstore.Stats                        { return diskstore.Stats{} }
+func (*memoryStorage) Close() error                                  { return nil }

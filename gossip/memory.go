@@ -1,0 +1,177 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+
+	"rescind"
+)
+
+// Memory configures a node that has no storage: its commits are discarded, and it has a new origin at every start.
+//
+// Such a cluster forgets all records when all of its nodes stop. Its revocation list therefore has a start time. The
+// list knows every logout since that time, and the caller must refuse the tokens that were issued before it. See
+// [Core.ListStart].
+type Memory struct {
+	// EmptyUntil is for a cluster's first deployment, when no token has been revoked yet. A list that starts before
+	// this time gets the start time [Always].
+	EmptyUntil rescind.Millis
+}
+
+// Always is the start time of a list that has known every logout. It is earlier than any real time of issue.
+const Always rescind.Millis = 1
+
+// listQuiet is how long the censuses must show that no node holds a list before this node starts one. Censuses are a
+// second apart, so the wait takes three seconds. That exceeds the time that a peer needs to reconnect to NATS, and the
+// difference between the clocks of two nodes.
+const listQuiet = 2500 * time.Millisecond
+
+// memoryMembership is the dynamic membership of nodes without storage. It adds the start time of the list.
+//
+// It guarantees that this node holds the logouts since the start time that it announces. A node gets a start time in
+// one of two ways:
+//
+//   - It copies the list of a peer (a holder): it downloads a snapshot, verifies the snapshot, and catches up with the
+//     holder's version vector. Only then does it take the holder's start time. The version vector alone would not do,
+//     because it omits replicas that are long gone. A holder that meets a holder with an earlier start time does the
+//     same, so two lists that meet end up with the earlier start time.
+//   - It starts a new list, once the transports have shown for listQuiet that there is no holder.
+//
+// A node counts as caught up if and only if it has a start time. The start time only ever moves back.
+type memoryMembership struct {
+	*dynamicMembership
+	census census
+
+	// start is the start time of this node's list. It is 0 while this node holds no list.
+	start rescind.Millis
+
+	// copied is the start time of a list whose snapshot this node has downloaded, while this node still has to catch up
+	// with a holder of that list. It is 0 at all other times. If both are set, copied is before start.
+	copied rescind.Millis
+
+	// holderAt is the last time at which a peer was alive that held a list, or might have held one.
+	holderAt time.Duration
+}
+
+func newMemoryMembership(c *Core) *memoryMembership {
+	m := &memoryMembership{dynamicMembership: newDynamicMembership(c), census: census{peers: c.peers}}
+	c.snapshot.isWanted = m.hasEarlierList
+	return m
+}
+
+// ListStart returns the start time of the list, or 0 if this node holds no list or has no Config.Memory. The time is
+// a whole second or [Always]. It may be up to a second ahead, and the node must not become ready before then: a token
+// that is issued after readiness has to pass.
+func (c *Core) ListStart() rescind.Millis {
+	if m, ok := c.membership.(*memoryMembership); ok {
+		return m.start
+	}
+	return 0
+}
+
+// listStart returns the start time that p announced last, or 0 if p holds no list.
+func (p *peer) listStart() rescind.Millis { return p.current.claims.latestHeartbeat().ListStart }
+
+// isEarlier reports whether a is a start time, and is better than b. Any start time is better than 0.
+func isEarlier(a, b rescind.Millis) bool { return a != 0 && (b == 0 || a < b) }
+
+// hasEarlierList reports whether this node should download p's snapshot in order to take p's start time.
+func (m *memoryMembership) hasEarlierList(p *peer) bool {
+	return p.hasEchoed() && isEarlier(p.listStart(), m.start) && isEarlier(p.listStart(), m.copied)
+}
+
+func (m *memoryMembership) describe(b *Heartbeat) {
+	m.dynamicMembership.describe(b)
+	b.InMemory, b.ListStart = true, m.start
+}
+
+// observeHeartbeat schedules an anti-entropy round with a holder that is new or was unreachable. Such a holder may have
+// records of replicas that have come and gone in the meantime, and that its version vector omits.
+func (m *memoryMembership) observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat) {
+	m.dynamicMembership.observeHeartbeat(now, p, b)
+	if !b.echoed {
+		return
+	}
+	last := &p.current.dynamic.echoedAt
+	if b.ListStart != 0 && m.start != 0 && (*last == 0 || now-*last >= aliveWithin) {
+		m.core.antiEntropy.compareSoon(p)
+	}
+	*last = now
+}
+
+func (m *memoryMembership) snapshotInstalled(listStart rescind.Millis) {
+	if isEarlier(listStart, m.start) && isEarlier(listStart, m.copied) {
+		m.copied = listStart
+	}
+}
+
+func (m *memoryMembership) prune(now time.Duration) {
+	m.census.removeGone(now)
+	m.dynamicMembership.prune(now)
+}
+
+func (m *memoryMembership) advance(now time.Duration) {
+	if m.copied != 0 {
+		m.finishCopy(now)
+	}
+	if m.start == 0 && m.mayStartList(now) {
+		m.startList(now)
+	}
+}
+
+// finishCopy takes the start time of the downloaded list once this node has caught up with a holder of that list. If
+// no such holder is alive, the download is useless, because it lacks the logouts that came after it.
+func (m *memoryMembership) finishCopy(now time.Duration) {
+	c := m.core
+	mayFinish := !c.wall.isOff(now) && !c.antiEntropy.isVerifying() && !c.awaitsPeer(now)
+	hasHolder := false
+	for _, p := range m.peers.all() {
+		if !p.alive(now) || p.listStart() == 0 || p.listStart() > m.copied {
+			continue
+		}
+		hasHolder = true
+		if mayFinish && m.holdsVectorOf(p) {
+			m.start, m.copied = m.copied, 0
+			c.heartbeats.sendBy(now)
+			return
+		}
+	}
+	if !hasHolder {
+		m.copied = 0
+	}
+}
+
+// mayStartList reports whether it is established that no other node holds a list.
+func (m *memoryMembership) mayStartList(now time.Duration) bool {
+	if m.core.readiness.isFirstNode() {
+		return true
+	}
+	if m.mayHaveHolder(now) {
+		m.holderAt = now
+	}
+	return m.census.covers(m.holderAt, listQuiet) && !m.core.wall.isOff(now)
+}
+
+// mayHaveHolder reports whether a live peer holds a list, or has yet to say whether it does.
+func (m *memoryMembership) mayHaveHolder(now time.Duration) bool {
+	return slices.ContainsFunc(m.peers.all(), func(p *peer) bool {
+		return p.alive(now) && (p.listStart() != 0 || !p.current.claims.hasHeartbeat())
+	})
+}
+
+// startList starts a new list at the next whole second. Tokens are dated in whole seconds, rounded down, so an earlier
+// start time would admit tokens from before the list existed.
+func (m *memoryMembership) startList(now time.Duration) {
+	wall := m.core.wall.at(now)
+	m.start = wall - wall%1000 + 1000
+	if wall < m.core.cfg.Memory.EmptyUntil {
+		m.start = Always
+	}
+	m.core.heartbeats.sendBy(now)
+}
+
+func (m *memoryMembership) isCaughtUp(time.Duration) bool { return m.start != 0 }
+
+func (m *memoryMembership) isSynced() bool { return m.start != 0 }
+
+func (m *memoryMembership) catchesUpByAntiEntropy() bool { return false }

@@ -1,0 +1,41 @@
+package replica
+
+import (
+	"time"
+
+	"rescind"
+)
+
+// listStart is the time since which the set knows every revocation. A value is immutable.
+type listStart struct {
+	at rescind.Millis
+
+	// lastExpiry is the latest time at which a token that was issued before the start can expire. isAged is true once
+	// that time has passed.
+	lastExpiry rescind.Millis
+	isAged     bool
+}
+
+// isAfter reports whether t may have been issued before the start. If s is nil, the list has no start time.
+func (s *listStart) isAfter(t *rescind.Token) bool {
+	switch {
+	case s == nil:
+		return false
+	case t.IssuedAt != 0:
+		return t.IssuedAt < s.at
+	}
+	// A verifier's leeway can let a token from before the start pass for a little longer than lastExpiry.
+	return !s.isAged || t.ExpiresAt != 0 && t.ExpiresAt <= s.lastExpiry
+}
+
+// SetListStart makes Check return rescind.Predated for the tokens that were issued before the time at. A token without
+// a time of issue gets that verdict until the list is older than the maximum token lifetime, so the node repeats the
+// call as its clock advances. The set must already hold the revocations since that time. Only one goroutine may call
+// SetListStart.
+func (r *Replica) SetListStart(at rescind.Millis, now time.Time) {
+	lastExpiry := at.Add(time.Duration(r.maxLifetime.Load()))
+	next := listStart{at: at, lastExpiry: lastExpiry, isAged: rescind.MillisOf(now) > lastExpiry}
+	if current := r.listStart.Load(); current == nil || *current != next {
+		r.listStart.Store(new(next))
+	}
+}
