@@ -26,7 +26,7 @@ var updateAPI = flag.Bool("update-api", false, "write docs/reference/api.txt ane
 var embeddersImport = []string{
 	".", "cluster", "follow/follower", "gossip/transport/embedded", "httpapi", "httpapi/extauthz", "httpapi/metrics",
 	"rescindtest", "token", "token/issuer", "token/jwe", "token/jwks", "token/signing", "token/statuslist",
-	"token/tokengrpc", "token/tokenmetrics", "follow/followermetrics", "guard",
+	"token/tokengrpc", "token/tokenmetrics", "follow/followermetrics", "guard", "guard/auto",
 }
 
 // TestAPI makes each change of what embedders use show in a diff, and wants a comment on every

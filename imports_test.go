@@ -18,11 +18,13 @@ var layers = map[string][]string{
 	"internal":         {},
 	"internal/replica": {"filter", "gossip"},
 	"internal/config":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
+	"internal/launch":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"follow":           {"filter", "gossip"},
 	"cluster":          {"filter", "gossip", "follow"},
 	"rescindtest":      {"filter", "gossip", "token"},
 	"httpapi":          {"filter", "gossip", "follow", "cluster", "token"},
 	"guard":            {"token", "httpapi"},
+	"guard/auto":       {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"cmd":              {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"bench":            {"filter", "gossip", "follow", "cluster", "token", "httpapi", "cmd"},
 
@@ -39,7 +41,10 @@ var forbidden = map[string][]string{
 	"rescind/gossip":           {"rescind/gossip/transport", "rescind/internal/storage"},
 	"rescind/gossip/transport": {"rescind/gossip/internal/wire"},
 	"rescind/gossip/model":     {"rescind"},
-	"rescind/follow":           {"rescind/filter", "rescind/follow/stream"},
+	"rescind/guard/auto": {
+		"google.golang.org/grpc", "github.com/nats-io/nats-server", "github.com/spf13/cobra", "go.opentelemetry.io/otel/sdk",
+	},
+	"rescind/follow": {"rescind/filter", "rescind/follow/stream"},
 }
 
 // within reports whether path is dir or lies below it.

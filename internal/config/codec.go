@@ -52,13 +52,6 @@ func text(field func(*Config) *string, check func(string) (string, error)) codec
 
 func anyText(s string) (string, error) { return s, nil }
 
-func notEmpty(s string) (string, error) {
-	if s == "" {
-		return "", errors.New("a value that is not empty")
-	}
-	return s, nil
-}
-
 func optional(check func(string) (string, error)) func(string) (string, error) {
 	return func(s string) (string, error) {
 		if s == "" {

@@ -1,4 +1,4 @@
-// Package config reads the settings of 'node serve'.
+// Package config reads the settings of 'rescind serve' and of package guard/auto.
 //
 // Every setting is a key in the YAML file (nested: section, then key), an
 // environment variable RESCIND_SECTION_KEY and a flag --section.key. A flag
@@ -19,8 +19,8 @@
 // A relative path starts at the working directory. If nothing is there, a path
 // that stands in a file starts at that file's directory.
 //
-// Secrets are read from files only, and no message repeats
-// the content of such a file, a password in a URL, or the value of a key that
+// Secrets are read from files, except that [KeyVariable] may hold the cluster key.
+// No message repeats a secret, a password in a URL, or the value of a key that
 // is unknown.
 package config
 
@@ -42,8 +42,9 @@ type Config struct {
 		Name                     string
 		JoinTimeout, ForgetAfter time.Duration // positive
 		Bootstrap                bool          // the first node of a new cluster
+		Alone                    bool          // the node is meant to have no peers
 		MaxMembers               int           // of an open cluster; from 2 to 1000
-		KeyFile                  string        // empty: no key, loopback addresses only
+		KeyFile                  string        // empty: KeyVariable, or loopback addresses only
 		TransportKeysFile        string        // empty: messages are encrypted with KeyFile's key
 		Members                  []string      // names; empty: an open cluster
 	}
@@ -85,7 +86,7 @@ type Config struct {
 	}
 	NATS   NATS
 	Follow Follow
-	Data   struct{ Dir string } // not empty
+	Data   struct{ Dir string } // empty only with the memory store
 	Tokens struct {
 		Leeway      time.Duration // 0 to rescind.MaxLeeway
 		MaxLifetime time.Duration // 1m to rescind.MaxLifetimeLimit
@@ -124,6 +125,7 @@ type Config struct {
 		Format string // "text" or "json"
 	}
 
+	key     *[]byte                      // from KeyVariable, or nil; behind a pointer, so that printing a Config does not show it
 	sources map[string]string            // of each key, for Print
 	files   []string                     // that were read for this
 	empty   []string                     // the files that held only white space

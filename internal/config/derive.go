@@ -14,9 +14,9 @@ import (
 // Settings that could not be read are empty in c and raise nothing further.
 func (r *reading) derive(c *Config) {
 	if c.Gossip.Bind == "" && len(c.Gossip.Join) > 0 {
-		c.Gossip.Bind = "127.0.0.1:" + gossipPort
-		if c.Cluster.KeyFile != "" {
-			c.Gossip.Bind = "0.0.0.0:" + gossipPort
+		c.Gossip.Bind = "127.0.0.1:" + r.portToBind(c)
+		if c.HasClusterKey() {
+			c.Gossip.Bind = "0.0.0.0:" + r.portToBind(c)
 		}
 		c.sources["gossip.bind"] = "from gossip.join and cluster.key-file"
 	}
@@ -26,6 +26,8 @@ func (r *reading) derive(c *Config) {
 	if c.NATS.Embedded == "true" {
 		r.deriveEmbedded(c)
 	}
+	r.memoryStore(c)
+	r.alone(c)
 	r.namedMembers(c)
 	r.following(c)
 	r.followerAck(c)
@@ -33,8 +35,31 @@ func (r *reading) derive(c *Config) {
 	r.oneStore(c)
 	r.issuing(c)
 	r.sharedStore(c)
-	if c.Cluster.KeyFile == "" && c.Follow.KeyFile == "" {
+	if !c.HasClusterKey() && c.Follow.KeyFile == "" {
 		r.onlyLoopback(c)
+	}
+}
+
+// portToBind returns the gossip port of a node without gossip.bind. Replicas share their settings, so a replica must
+// listen on the port at which its own DNS seed makes the others look for it.
+func (r *reading) portToBind(c *Config) string {
+	for _, seed := range c.Gossip.Join {
+		if address, ok := strings.CutPrefix(seed, "dns+"); ok && (r.auto || c.InMemory()) {
+			return portOf(address)
+		}
+	}
+	return gossipPort
+}
+
+// SeeksPeers reports whether the settings name a place where the node finds other nodes.
+func (c *Config) SeeksPeers() bool {
+	return len(c.Gossip.Join) > 0 || c.NATS.URL != "" || len(c.Follow.Parents) > 0
+}
+
+// alone refuses cluster.alone on a node that has peers.
+func (r *reading) alone(c *Config) {
+	if c.Cluster.Alone && c.SeeksPeers() {
+		r.refuse("cluster.alone", "remove it when gossip.join, nats.url or cluster.follow is set: the node then has peers")
 	}
 }
 
@@ -111,8 +136,7 @@ func (r *reading) onlyLoopback(c *Config) {
 	} {
 		for _, a := range s.addresses {
 			if a != "" && !netpolicy.IsLoopback(strings.TrimPrefix(a, "dns+")) {
-				r.bad(s.key, r.values[s.key],
-					"a non-loopback address needs cluster.key-file; create the key with `rescind keys generate`")
+				r.refuse(s.key, "a non-loopback address needs "+needsKey)
 				break
 			}
 		}

@@ -18,6 +18,10 @@ var injected = regexp.MustCompile(
 // injectedPort matches one more.
 var injectedPort = regexp.MustCompile(`^RESCIND_([A-Z0-9_]+_)?PORT$`)
 
+// linked matches the name and the variables of a container that Docker has linked under the alias rescind. The
+// variables for its ports are those of Kubernetes.
+var linked = regexp.MustCompile(`^RESCIND_([A-Z0-9_]+_)?(NAME=/[^/]+/[^/]+$|ENV_[^=]+=)`)
+
 // byKubernetes reports whether Kubernetes may have set a variable. Its values
 // are checked too, because RESCIND_HTTP_PORT=80 and RESCIND_SERVICE_HOST=db are
 // somebody's mistakes.
@@ -53,7 +57,7 @@ func IgnoredVariables(environ []string) (warnings []string) {
 // environ reads the variables that begin with RESCIND_. An empty one counts as
 // not set, but its name is checked.
 func (r *reading) environ(environ []string) map[string]value {
-	keys := map[string]string{envName(configKey): configKey}
+	keys := map[string]string{envName(configKey): configKey, KeyVariable: keyName}
 	for _, s := range r.settings {
 		keys[s.Env] = s.Key
 	}
@@ -67,7 +71,7 @@ func (r *reading) environ(environ []string) map[string]value {
 		case !ours || known && blank || slices.Contains(ofOtherPrograms, name):
 		case known:
 			values[key] = value{text: text, source: name}
-		case !byKubernetes(name, text):
+		case !byKubernetes(name, text) && !linked.MatchString(pair):
 			r.unknown(name, "environment", strings.ToLower(rest), envName)
 		}
 	}

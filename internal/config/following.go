@@ -101,14 +101,14 @@ func (r *reading) following(c *Config) {
 			bad(key, "remove it when cluster.follow is set: a follower is not a member")
 		}
 	}
-	if c.Store.Kind == "jetstream" {
+	if c.Store.Kind == "jetstream" || c.Store.Kind == "memory" {
 		bad("store.kind", "remove it when cluster.follow is set: a follower holds revocations in memory only")
 	}
-	if c.Follow.KeyFile != "" && c.Cluster.KeyFile != "" {
+	if c.Follow.KeyFile != "" && c.HasClusterKey() {
 		bad("follow.key-file", "set either this or cluster.key-file; prefer this, because a follower key cannot be used "+
 			"to act as a member")
 	}
-	if c.Follow.KeyFile == "" && c.Cluster.KeyFile == "" {
+	if c.Follow.KeyFile == "" && !c.HasClusterKey() {
 		for _, a := range c.Follow.Parents {
 			if !netpolicy.IsLoopback(strings.TrimPrefix(a, "dns+")) {
 				bad(

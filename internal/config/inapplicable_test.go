@@ -19,7 +19,7 @@ func TestEverySettingIsDecidedForFollowers(t *testing.T) {
 	honoured := []string{
 		"cluster.name", "cluster.key-file", "cluster.follow", "follow.listen", "follow.key-file", "revocations.ack",
 	}
-	refused := []string{"cluster.members", "cluster.bootstrap"}
+	refused := []string{"cluster.members", "cluster.bootstrap", "cluster.alone"}
 	c := mustLoad(t, asFollower, nil, "")
 	for _, s := range table() {
 		section, _, _ := strings.Cut(s.Key, ".")

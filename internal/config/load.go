@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"flag"
+	"slices"
 	"unicode/utf8"
 
 	"rescind/internal/userfile"
@@ -18,6 +19,10 @@ type Loader struct {
 	// CgroupMemory returns the memory limit of the control group that the process is
 	// in, in bytes, or 0. nil means that there is none.
 	CgroupMemory func() int64
+
+	// Auto reads the settings for package guard/auto. The default store is then memory, and a setting that such a
+	// program cannot honour is a problem.
+	Auto bool
 }
 
 // Load reads, merges and checks all settings. The error is flag.ErrHelp after
@@ -41,8 +46,15 @@ func (l Loader) Load() (*Config, error) {
 	}
 	r.merge(environ)
 	r.merge(flags)
+	if r.auto {
+		r.autoDefaults()
+	}
 	c := r.store()
+	r.keyFromVariable(c, environ[keyName])
 	r.derive(c)
+	if r.auto {
+		r.checkAuto(c)
+	}
 	r.checkDataDir(c)
 	r.deriveMemory(c, l)
 	if len(r.problems) > 0 {
@@ -57,6 +69,7 @@ const configKey = "config"
 
 // reading collects values and problems.
 type reading struct {
+	auto     bool // see Loader.Auto
 	settings []setting
 	known    map[string]bool  // keys of settings
 	values   map[string]value // of every key, the one that wins so far
@@ -68,6 +81,7 @@ type reading struct {
 
 func newReading(l Loader) *reading {
 	r := &reading{settings: table(), known: map[string]bool{}, values: map[string]value{}, read: l.ReadFile}
+	r.auto = l.Auto
 	if r.read == nil {
 		r.read = readFile
 	}
@@ -125,6 +139,17 @@ func (r *reading) readSettings(path string) ([]byte, error) {
 	return content, nil
 }
 
+// refuse reports a problem with the value of key that wins.
+func (r *reading) refuse(key, want string) { r.bad(key, r.values[key], want) }
+
+// parsed reports whether no problem with key has been found so far.
+func (r *reading) parsed(key string) bool {
+	return !slices.ContainsFunc(r.problems, func(p Problem) bool { return p.Key == key })
+}
+
 func (r *reading) bad(key string, v value, want string) {
+	if r.auto && v.source == envName(key) { // Package guard/auto names a setting by its variable.
+		v.source = "environment"
+	}
 	r.problems = append(r.problems, Problem{key, withoutPassword(v.text), v.source, want})
 }

@@ -26,7 +26,7 @@ func members() codec {
 
 // namedMembers checks what goes with cluster.members.
 func (r *reading) namedMembers(c *Config) {
-	if len(c.Cluster.Members) == 0 {
+	if len(c.Cluster.Members) == 0 || c.InMemory() {
 		return
 	}
 	bad := func(key, want string) { r.bad(key, r.values[key], want) }

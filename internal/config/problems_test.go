@@ -134,26 +134,26 @@ func TestProblems(t *testing.T) {
 		},
 		"no key, gossip": {
 			args: []string{"--gossip.bind", "0.0.0.0:1"}, want: "gossip.bind is \"0.0.0.0:1\" (--gossip.bind): " +
-				"a non-loopback address needs cluster.key-file; create the key with `rescind keys generate`",
+				"a non-loopback address needs " + needsKey,
 		},
 		"no key, advertise": {
 			args: []string{"--gossip.advertise", "10.0.0.1"},
 			want: "gossip.advertise is \"10.0.0.1\" (--gossip.advertise): a non-loopback address needs " +
-				"cluster.key-file; create the key with `rescind keys generate`",
+				needsKey,
 		},
 		"no key, join": {
 			args: []string{"--gossip.join", "localhost,dns+peers:1"},
 			want: "gossip.join is \"localhost,dns+peers:1\" (--gossip.join): a non-loopback address needs " +
-				"cluster.key-file; create the key with `rescind keys generate`",
+				needsKey,
 		},
 		"no key, NATS": {
 			args: []string{"--nats.url", "nats://127.0.0.1,nats://nats"},
 			want: "nats.url is \"nats://127.0.0.1,nats://nats\" (--nats.url): a non-loopback address needs " +
-				"cluster.key-file; create the key with `rescind keys generate`",
+				needsKey,
 		},
 		"no key, embedded": {
 			args: []string{"--nats.embedded", ":4222"}, want: "nats.embedded is \":4222\" (--nats.embedded): " +
-				"a non-loopback address needs cluster.key-file; create the key with `rescind keys generate`",
+				"a non-loopback address needs " + needsKey,
 		},
 		"which is embedded": {
 			args: []string{"--nats.embedded", "--nats.url=nats://[::1]:1,nats://[::1]:2"},
@@ -206,7 +206,7 @@ func TestProblems(t *testing.T) {
 				"log.level is \"x\" (--log.level): use debug, info, warn or error\n" +
 				"log.format is \"y\" (RESCIND_LOG_FORMAT): use text or json\n" +
 				"gossip.bind is \"10.1.1.1\" (--gossip.bind): a non-loopback address needs " +
-				"cluster.key-file; create the key with `rescind keys generate`"},
+				needsKey},
 	} {
 		t.Run(name, func(t *testing.T) { wantProblems(t, c.args, c.environ, c.file, c.want) })
 	}

@@ -15,9 +15,43 @@ const maxFile = userfile.MaxBytes
 
 func readFile(path string) ([]byte, error) { return userfile.Read(path, maxFile) }
 
-// ClusterKey reads cluster.key-file. It returns nil if none is set, else what
-// cluster.Config.Key takes. Errors never repeat the content.
+// KeyVariable holds the cluster key itself, for platforms without secret files. It is not a [Setting], so it is never
+// a flag or a key of the settings file, and is never printed.
+const KeyVariable = "RESCIND_CLUSTER_KEY"
+
+// keyName stands for KeyVariable among the keys of the settings.
+const keyName = "cluster.key"
+
+// needsKey says how to get a cluster key.
+const needsKey = "cluster.key-file or " + KeyVariable + "; create the key with `rescind keys generate` or " +
+	"`openssl rand -base64 32`"
+
+// keyFromVariable stores v, the value of KeyVariable. Its problems never repeat that value.
+func (r *reading) keyFromVariable(c *Config, v value) {
+	if v.text == "" {
+		return
+	}
+	key, err := keys.FromFile([]byte(userfile.Value(v.text)))
+	c.key = &key // Even a wrong key counts as given, so that no other problem asks for a key.
+	bad := func(want string) { r.bad(KeyVariable, value{source: "environment"}, want) }
+	switch {
+	case c.Cluster.KeyFile != "":
+		bad("set either this or cluster.key-file (" + c.sources["cluster.key-file"] + ")")
+	case err != nil:
+		bad("use 32 random bytes in base64, as `openssl rand -base64 32` prints them, or the content of a key file; " +
+			"the path of a file belongs in " + envName("cluster.key-file"))
+	}
+}
+
+// HasClusterKey reports whether cluster.key-file or KeyVariable is set.
+func (c *Config) HasClusterKey() bool { return c.Cluster.KeyFile != "" || c.key != nil }
+
+// ClusterKey returns the key in KeyVariable or cluster.key-file as cluster.Config.Key takes it, or nil if neither is
+// set. Errors never repeat the content.
 func (c *Config) ClusterKey() ([]byte, error) {
+	if c.key != nil {
+		return bytes.Clone(*c.key), nil
+	}
 	b, err := c.secret("cluster.key-file", c.Cluster.KeyFile)
 	if b == nil || err != nil {
 		return nil, err
@@ -36,7 +70,7 @@ func (c *Config) TransportKeys() (all [][]byte, err error) {
 	if b == nil || err != nil {
 		return nil, err
 	}
-	if c.Cluster.KeyFile == "" {
+	if !c.HasClusterKey() {
 		return nil, errors.New("cluster.transport-keys-file: set cluster.key-file too; the digests of revocations are " +
 			"derived from it")
 	}

@@ -15,6 +15,7 @@ type Setting struct {
 	Doc     string // one line
 	Env     string // the environment variable
 	Live    bool   // a running node applies a new value; others need a restart
+	Auto    bool   // package guard/auto honours the setting; it refuses the others
 
 	Entry []Field // of the list in the value, or in the file that it names; nil: it is not a list of entries
 }
@@ -43,8 +44,8 @@ func table() []setting {
 		row("cluster.name", "rescind", text(func(c *Config) *string { return &c.Cluster.Name }, clusterName),
 			"name of the cluster, the same on all nodes: 1 to 64 letters, digits, - and _"),
 		row("cluster.key-file", "", text(func(c *Config) *string { return &c.Cluster.KeyFile }, anyText),
-			"file with the cluster key (32 bytes in base64); rotate it with 'rescind keys cluster'; without a key, only "+
-				"loopback addresses are allowed").own(),
+			"file with the cluster key (32 bytes in base64); rotate it with 'rescind keys cluster'; the variable "+
+				KeyVariable+" can hold the key instead; without a key, only loopback addresses are allowed").own(),
 		row("cluster.transport-keys-file", "",
 			text(func(c *Config) *string { return &c.Cluster.TransportKeysFile }, anyText),
 			"file with the keys that encrypt messages between nodes, one per line, each 32 bytes in base64; the first key "+
@@ -61,12 +62,16 @@ func table() []setting {
 			"set to true on the first node of a new cluster, so that it becomes ready with an empty data directory even "+
 				"if no seed answers; ignored once the node has met a member; with cluster.members, it lets a majority of "+
 				"the members bootstrap the cluster, on the first start only").own(),
+		row("cluster.alone", "false", onOff(func(c *Config) *bool { return &c.Cluster.Alone }),
+			"set to true to declare that this node has no peers on purpose; without it, auto.Open refuses to run alone on "+
+				"a platform that runs replicas").own(),
 		row("cluster.max-members", "64", between(func(c *Config) *int { return &c.Cluster.MaxMembers }, 2, 1000),
 			"maximum number of members if cluster.members is unset; further nodes are refused; run nodes that only check "+
 				"tokens as followers (cluster.follow), which cost far less"),
 		row("cluster.forget-after", "1h",
 			duration(func(c *Config) *time.Duration { return &c.Cluster.ForgetAfter }, 1, 0),
-			"how long an unreachable member still counts toward staleness and acknowledgements").live(),
+			"how long an unreachable member still counts toward staleness and acknowledgements; with store.kind memory "+
+				"the default is 30s").live(),
 		row("http.addr", "127.0.0.1:8080", text(func(c *Config) *string { return &c.HTTP.Addr }, listenAddr),
 			"host:port on which the HTTP API listens").own(),
 		row("http.trusted-proxies", "", proxies(),
@@ -135,8 +140,9 @@ func table() []setting {
 			"set to true if gossip stays within a region and NATS connects the regions; members that gossip cannot reach "+
 				"are then not reported as a problem"),
 	}, natsRows(), []setting{
-		row("data.dir", "./rescind-data", text(func(c *Config) *string { return &c.Data.Dir }, notEmpty),
-			"data directory in which this node stores revocations; each node needs its own").own(),
+		row("data.dir", "./rescind-data", text(func(c *Config) *string { return &c.Data.Dir }, anyText),
+			"data directory in which this node stores revocations; each node needs its own; must be unset with "+
+				"store.kind memory").own(),
 		row("tokens.leeway", "5s",
 			duration(func(c *Config) *time.Duration { return &c.Tokens.Leeway }, 0, rescind.MaxLeeway),
 			"clock skew allowed when checking exp, nbf and iat, at most 60s; iat may always be up to 30s in the future"),
@@ -163,9 +169,9 @@ func table() []setting {
 			"percentage of revocations.max that a node accepts for one issuer if several are trusted; administrators' "+
 				"revocations are exempt; 0 means no limit").live(),
 		row("revocations.ack", "local", ack(),
-			"which nodes must have a revocation on disk before it is acknowledged: local, majority, all, or a number of "+
-				"other nodes; with cluster.members the default is majority, and with cluster.follow it is the member's "+
-				"setting").live(),
+			"which nodes must have stored a revocation before it is acknowledged: local, majority, all, or a number of "+
+				"other nodes; with cluster.members the default is majority, with store.kind memory it is 1, and with "+
+				"cluster.follow it is the member's setting").live(),
 		row("revocations.isolated", "accept",
 			text(func(c *Config) *string { return &c.Revocations.Isolated }, oneOf("accept", "refuse")),
 			"whether to accept or refuse revocations when no peer has been reachable for cluster.forget-after").live(),
@@ -209,7 +215,9 @@ func table() []setting {
 }
 
 func row(key, standard string, c codec, doc string) setting {
-	return setting{Setting: Setting{Key: key, Default: standard, Doc: doc, Env: envName(key)}, codec: c}
+	return setting{
+		Setting: Setting{Key: key, Default: standard, Doc: doc, Env: envName(key), Auto: autoHonours(key)}, codec: c,
+	}
 }
 
 // live marks a setting whose new value a running node applies.

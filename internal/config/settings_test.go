@@ -77,9 +77,11 @@ var good = map[string][3]string{
 	"one-time.dangerously-assume-sync": {"true", "false", "true"},
 	"one-time.on-double-use":           {"end-session", "report", "end-session"},
 	"store.kind":                       {"jetstream", "disk", "jetstream"}, "store.stream": {"a", "b", "c"},
-	"store.domain":    {"a", "b", "c"},
-	"store.replicas":  {"3", "5", "1"},
-	"store.max-bytes": {"1MiB", "512MiB", "30GiB"}, "store.dangerously-assume-sync": {"true", "false", "true"},
+	"store.empty-until": {"2020-01-01T00:00:00Z", "2021-02-03T04:05:06+02:00", "2022-01-01T00:00:00.5Z"},
+	"cluster.alone":     {"true", "false", "true"},
+	"store.domain":      {"a", "b", "c"},
+	"store.replicas":    {"3", "5", "1"},
+	"store.max-bytes":   {"1MiB", "512MiB", "30GiB"}, "store.dangerously-assume-sync": {"true", "false", "true"},
 	"shutdown.delay":        {"0s", "1s", "100h"},
 	"metrics.deprecated":    {"false", "true", "false"},
 	"tracing.otlp-endpoint": {"http://c:4318", "https://c/v1/traces", "http://127.0.0.1:1"},
@@ -88,9 +90,10 @@ var good = map[string][3]string{
 
 // needs are variables without which a setting is refused.
 var needs = map[string][]string{
-	"follow.key-file": {"RESCIND_CLUSTER_FOLLOW=127.0.0.1:1"},
-	"cluster.members": {"RESCIND_NATS_URL=nats://127.0.0.1:1"},
-	"one-time.strict": {"RESCIND_NATS_URL=nats://127.0.0.1:1"}, "store.kind": {"RESCIND_NATS_URL=nats://127.0.0.1:1"},
+	"follow.key-file":   {"RESCIND_CLUSTER_FOLLOW=127.0.0.1:1"},
+	"store.empty-until": {"RESCIND_STORE_KIND=memory"},
+	"cluster.members":   {"RESCIND_NATS_URL=nats://127.0.0.1:1"},
+	"one-time.strict":   {"RESCIND_NATS_URL=nats://127.0.0.1:1"}, "store.kind": {"RESCIND_NATS_URL=nats://127.0.0.1:1"},
 }
 
 // load reads settings with a file system that holds file as node.yaml and the

@@ -1,21 +1,35 @@
 package config
 
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"rescind"
+)
+
 // Store says where revocations are kept.
 type Store struct {
-	Kind                  string // "disk" or "jetstream"
-	Stream                string // empty: rescind-log- and the cluster's name
-	Domain                string // JetStream domain; empty: the servers' own
-	Replicas              int    // 1, 3 or 5
-	MaxBytes              int64  // 0: 1 GiB
+	Kind                  string    // "disk", "jetstream" or "memory"
+	EmptyUntil            time.Time // zero: every new list in memory has a start time
+	Stream                string    // empty: rescind-log- and the cluster's name
+	Domain                string    // JetStream domain; empty: the servers' own
+	Replicas              int       // 1, 3 or 5
+	MaxBytes              int64     // 0: 1 GiB
 	DangerouslyAssumeSync bool
 }
 
 // storeRows are the settings of section store.
 func storeRows() []setting {
 	return []setting{
-		row("store.kind", "disk", text(func(c *Config) *string { return &c.Store.Kind }, oneOf("disk", "jetstream")),
-			"where revocations are stored: disk (in data.dir) or jetstream (in one shared stream on the servers in "+
-				"nats.url, so that nodes need no disk)"),
+		row("store.kind", "disk",
+			text(func(c *Config) *string { return &c.Store.Kind }, oneOf("disk", "jetstream", "memory")),
+			"where revocations are stored: disk (in data.dir), jetstream (in one shared stream on the servers in "+
+				"nats.url, so that nodes need no disk) or memory (only in the running nodes; if all of them stop, users "+
+				"must log in again); for auto.Open the default is memory, unless data.dir is set"),
+		row("store.empty-until", "", emptyUntil(),
+			"for the first deployment with store.kind memory: a time in RFC 3339 form, at most seven days ahead; until "+
+				"then a new list accepts the tokens that already exist, so a restart of all nodes undoes logouts"),
 		row("store.stream", "", text(func(c *Config) *string { return &c.Store.Stream }, optional(clusterName)),
 			"name of the JetStream stream; the default is rescind-log- followed by cluster.name"),
 		row("store.domain", "", text(func(c *Config) *string { return &c.Store.Domain }, optional(clusterName)),
@@ -41,3 +55,91 @@ func (r *reading) sharedStore(c *Config) {
 			"set nats.url to the NATS servers that all nodes share, also on a node that embeds one")
 	}
 }
+
+// maxEmptyFor is how far ahead store.empty-until may be. Package cluster enforces the same limit.
+const maxEmptyFor = 7 * 24 * time.Hour
+
+func emptyUntil() codec {
+	return codec{
+		store: func(c *Config, v value) error {
+			if v.text == "" {
+				return nil
+			}
+			until, err := time.Parse(time.RFC3339, v.text)
+			if err != nil || time.Until(until) > maxEmptyFor {
+				return errors.New("a time at most seven days ahead, such as " +
+					time.Now().Add(time.Hour).UTC().Truncate(time.Hour).Add(time.Hour).Format(time.RFC3339))
+			}
+			c.Store.EmptyUntil = until.UTC()
+			return nil
+		},
+		show: func(c *Config) any {
+			if c.Store.EmptyUntil.IsZero() {
+				return ""
+			}
+			return c.Store.EmptyUntil.Format(time.RFC3339Nano)
+		},
+	}
+}
+
+// InMemory reports whether the node is a member with the memory store.
+func (c *Config) InMemory() bool { return c.Store.Kind == "memory" && len(c.Follow.Parents) == 0 }
+
+// memoryStore applies the defaults of the memory store, and refuses what that store cannot be combined with.
+func (r *reading) memoryStore(c *Config) {
+	if !c.InMemory() {
+		if !c.Store.EmptyUntil.IsZero() {
+			r.refuse("store.empty-until", "remove it: it applies only to a member whose store.kind is memory")
+		}
+		if c.Data.Dir == "" && r.values[dataDirKey].text == "" {
+			r.refuse(dataDirKey, "use a value that is not empty")
+		}
+		return
+	}
+	if c.Given(dataDirKey) && c.Data.Dir != "" {
+		r.refuse(dataDirKey, "remove it, or set store.kind to disk: the memory store writes nothing to disk; if a "+
+			"container image sets "+envName(dataDirKey)+", set that variable to an empty value")
+	}
+	c.Data.Dir = ""
+	// These two values are for Print. The node gets zero for a setting that was not given, and applies its own default.
+	if !c.Given("revocations.ack") {
+		c.Revocations.Ack = rescind.Ack(1)
+	}
+	if !c.Given("cluster.forget-after") {
+		c.Cluster.ForgetAfter = 30 * time.Second
+	}
+	r.refuseWithMemory(c)
+}
+
+func (r *reading) refuseWithMemory(c *Config) {
+	const noStartTime = " cannot know the start time of a list in memory, and would accept logged-out tokens after a " +
+		"restart of all nodes"
+	publishes := slices.ContainsFunc(c.Tokens.Issuers, func(i Issuer) bool { return len(i.PublishStatus) > 0 })
+	for _, s := range []struct {
+		key         string
+		set         bool
+		remove, why string
+	}{
+		{"cluster.members", len(c.Cluster.Members) > 0, "it", "named members need disks"},
+		{"cluster.bootstrap", c.Cluster.Bootstrap, "it", "a node in memory starts a list by itself if it finds no peer"},
+		{"follow.listen", c.Follow.Listen != "", "it", "followers and readers of the feed" + noStartTime},
+		{"tokens.issuers", publishes, "publish-status", "readers of a status list" + noStartTime},
+		{"events.receivers-file", c.Events.ReceiversFile != "", "it", "undelivered events are kept on disk"},
+		{"issuer.rotate-every", c.Issuer.RotateEvery != 0, "it", "rotation writes issuer.keys-file"},
+		{"nats.embedded", c.NATS.Embedded != "" && c.OneTime.Strict, "it",
+			"with one-time.strict, the embedded server stores on disk"},
+	} {
+		if s.set {
+			r.refuse(s.key, "remove "+s.remove+", or use a store.kind other than memory: "+s.why)
+		}
+	}
+	defaults := newReading(Loader{}).store()
+	for _, s := range r.settings {
+		if slices.Contains(streamKeys, s.Key) && s.show(c) != s.show(defaults) && r.parsed(s.Key) {
+			r.refuse(s.Key, "remove it, or set store.kind to jetstream: the memory store has no stream")
+		}
+	}
+}
+
+// streamKeys are the settings that only the store jetstream uses.
+var streamKeys = []string{"store.stream", "store.replicas", "store.max-bytes", "store.dangerously-assume-sync"}

@@ -12,8 +12,14 @@ func (r *reading) unknown(given, source, key string, spell func(string) string) 
 	for _, s := range r.settings {
 		candidates = append(candidates, s.Key)
 	}
+	if spell(keyName) == KeyVariable {
+		candidates = append(candidates, keyName)
+	}
 	want := "there is no such setting; `rescind serve --help` lists them all"
-	if near := Nearest(key, candidates); near != "" {
+	if key == keyName {
+		want = "the key is never a flag or a line of the settings file; use " + spell("cluster.key-file") + " or " +
+			KeyVariable
+	} else if near := Nearest(key, candidates); near != "" {
 		want = "there is no such setting; did you mean " + spell(near) + "?"
 	}
 	r.problems = append(r.problems, Problem{Key: given, Source: source, Want: want})

@@ -40,6 +40,12 @@ Each setting is a key in the YAML file, nested below its section, an environment
 ` + "`rescind config check`" + ` lists every mistake. There is a commented [example file](node.yaml).
 
 *Reload* says what a running node does about a new value: it applies it, or a restart is required.
+
+*Auto* marks the settings that a Go program takes from its environment with ` + "`auto.Open`" + `. It reads them once,
+and fails if any other is set.
+
+` + "`RESCIND_CLUSTER_KEY`" + ` holds the cluster key itself, for platforms without secret files. It is never a flag or a
+key of the file, and is never printed.
 `)
 	section := ""
 	var lists []Setting
@@ -47,7 +53,7 @@ Each setting is a key in the YAML file, nested below its section, an environment
 		if name, _, _ := strings.Cut(s.Key, "."); name != section {
 			section = name
 			fmt.Fprintf(&b, "\n## %s\n\n", name)
-			b.WriteString("| setting, variable, flag | default | reload | meaning |\n|---|---|---|---|\n")
+			b.WriteString("| setting, variable, flag | default | reload | auto | meaning |\n|---|---|---|---|---|\n")
 		}
 		reload, standard, doc := "restart", "", cell(s.Doc)
 		if s.Live {
@@ -60,7 +66,11 @@ Each setting is a key in the YAML file, nested below its section, an environment
 			lists = append(lists, s)
 			doc += fmt.Sprintf("; [its fields](#%s)", anchor(s.Key))
 		}
-		fmt.Fprintf(&b, "| `%s`<br>`%s`<br>`--%s` | %s | %s | %s |\n", s.Key, s.Env, s.Key, standard, reload, doc)
+		auto := ""
+		if s.Auto {
+			auto = "yes"
+		}
+		fmt.Fprintf(&b, "| `%s`<br>`%s`<br>`--%[1]s` | %[3]s | %s | %s | %s |\n", s.Key, s.Env, standard, reload, auto, doc)
 	}
 	for _, s := range lists {
 		fmt.Fprintf(&b, "\n## Entries of `%s`\n\n| field | meaning |\n|---|---|\n", s.Key)

@@ -9,35 +9,24 @@ import (
 	"rescind/httpapi/provider"
 	"rescind/httpapi/statuslist"
 	"rescind/internal/config"
+	"rescind/internal/launch"
 	"rescind/token/signing"
 )
 
 // APIConfig returns the configuration of the HTTP API that cfg and the files that it names describe.
 func APIConfig(cfg *config.Config) (httpapi.Config, error) {
-	admin, err := cfg.AdminToken()
+	c, err := launch.AdminConfig(cfg)
 	if err != nil {
 		return httpapi.Config{}, err
 	}
-	admins, err := cfg.Admins()
-	if err != nil {
+	if c.Clients, err = cfg.Clients(); err != nil {
 		return httpapi.Config{}, err
 	}
-	clients, err := cfg.Clients()
-	if err != nil {
+	if c.AdminCertificates, err = adminCertificates(cfg); err != nil {
 		return httpapi.Config{}, err
 	}
-	certificates, err := adminCertificates(cfg)
-	if err != nil {
-		return httpapi.Config{}, err
-	}
-	c := httpapi.Config{
-		Issuer: onlyIssuer(cfg), AdminToken: admin, Admins: admins, AdminCertificates: certificates, Clients: clients,
-		MaxLifetime:    cfg.OwnMaxLifetime(),
-		TrustedProxies: cfg.HTTP.TrustedProxies, ClientRate: float64(cfg.HTTP.ClientRate),
-		AnonymousRate: anonymousRate(cfg), AdminRate: float64(cfg.Admin.Rate),
-		AdminScope: cfg.Admin.Scope, Origins: cfg.HTTP.Origins, Name: cfg.OAuth.Issuer, Resource: cfg.OAuth.Resource,
-		NoDeprecatedMetrics: !cfg.Metrics.Deprecated,
-	}
+	c.Issuer, c.Name, c.Resource = onlyIssuer(cfg), cfg.OAuth.Issuer, cfg.OAuth.Resource
+	c.ClientRate, c.AnonymousRate, c.Origins = float64(cfg.HTTP.ClientRate), anonymousRate(cfg), cfg.HTTP.Origins
 	c.ForwardAuth = forwardauth.Settings{
 		TokenSchemes: cfg.Checks.TokenSchemes,
 		TokenCookie:  cfg.Checks.TokenCookie,

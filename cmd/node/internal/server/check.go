@@ -8,6 +8,7 @@ import (
 
 	"rescind/httpapi"
 	"rescind/internal/config"
+	"rescind/internal/launch"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
 )
@@ -38,22 +39,7 @@ func checkNode(cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
-	if len(cfg.Follow.Parents) > 0 {
-		c, err := followerConfig(cfg, nil)
-		if err != nil {
-			return err
-		}
-		return c.Validate()
-	}
-	key, err := cfg.ClusterKey()
-	if err != nil {
-		return err
-	}
-	c := clusterConfig(cfg, budget, key, nil)
-	if c.TransportKeys, err = cfg.TransportKeys(); err != nil {
-		return err
-	}
-	return c.Validate()
+	return launch.Validate(cfg, launchOptions(cfg, budget, limits{}, nil))
 }
 
 // stubNode stands in for the node while checkAPI builds a verifier and an API. They call only MaxLifetime, so the

@@ -9,6 +9,7 @@ import (
 
 	"rescind/internal/admission"
 	"rescind/internal/config"
+	"rescind/internal/launch"
 )
 
 const (
@@ -33,6 +34,10 @@ type memoryBudget struct {
 	clients  int64 // bytes for unauthenticated clients; 0 means unknown
 	setBytes int   // bytes for the revocations' tables and filter; 0 means no bound
 	records  int   // the most revocations that the node stores
+}
+
+func (m memoryBudget) capacity() launch.Capacity {
+	return launch.Capacity{Records: m.records, Bytes: m.setBytes}
 }
 
 // budgetOf divides the memory limit, which comes from memory.limit, GOMEMLIMIT or the control group, in that order.

@@ -8,6 +8,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/internal/config"
+	"rescind/internal/launch"
 )
 
 // reloadables returns the parts of s that follow changed settings, in the order in which they commit. The verifier
@@ -77,7 +78,7 @@ func (s *Service) prepareAPI(c *config.Config) (func(), error) {
 	return func() {
 		commit()
 		s.limits.trustProxies(c.HTTP.TrustedProxies)
-		s.hosts.update(c)
+		s.hosts.Update(c)
 		s.expiry.update(c)
 	}, nil
 }
@@ -101,7 +102,7 @@ func (s *Service) prepareTransport(c *config.Config) (func(), error) {
 		key, readErr := c.ClusterKey()
 		err = errors.Join(readErr, cluster.CheckTransportKeys(key, keys))
 	}
-	if err != nil || c.Cluster.KeyFile == "" {
+	if err != nil || !c.HasClusterKey() {
 		return noChange, err
 	}
 	return func() {
@@ -133,7 +134,7 @@ func (s *Service) preparePolicy(c *config.Config) (func(), error) {
 	if err != nil {
 		return nil, err
 	}
-	policy := policyOf(c, budget)
+	policy := launch.Policy(c, budget.capacity())
 	if err := policy.Validate(); err != nil {
 		return nil, err
 	}

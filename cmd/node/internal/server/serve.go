@@ -18,6 +18,7 @@ import (
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
 	"rescind/internal/config"
+	"rescind/internal/launch"
 	"rescind/internal/replica"
 	"rescind/token"
 )
@@ -97,11 +98,11 @@ func assemble(
 	budget.applyToRuntime()
 	s.expiry.update(cfg)
 	s.limits.trustProxies(cfg.HTTP.TrustedProxies)
-	s.hosts.update(cfg)
+	s.hosts.Update(cfg)
 	if s.traces, err = tracing.Open(cfg.Tracing.OTLPEndpoint, cfg.Node.Name, opts.Version, log); err != nil {
 		return nil, err
 	}
-	if s.node, err = startNode(cfg, budget, l.limits, log); err != nil {
+	if s.node, err = launch.Start(cfg, launchOptions(cfg, budget, l.limits, log)); err != nil {
 		return nil, err
 	}
 	defer func() {

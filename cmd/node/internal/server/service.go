@@ -15,6 +15,7 @@ import (
 
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
+	"rescind/internal/launch"
 	"rescind/internal/replica"
 	"rescind/internal/retry"
 	"rescind/token"
@@ -36,7 +37,7 @@ type Service struct {
 	// The zero values of these parts are ready to use.
 	pollers eventPollers
 	limits  limits
-	hosts   hostCheck
+	hosts   launch.HostCheck
 	expiry  certExpiry
 
 	// Each of these parts is nil if the settings do not ask for it, and in a Service from New.
@@ -118,7 +119,7 @@ func (s *Service) buildServers(c httpapi.Config, l listeners, wrap func(http.Han
 // addHTTP adds a server for h on l. adminOnly marks the listener of admin.addr, whose TLS handshake rejects client
 // certificates other than an administrator's.
 func (s *Service) addHTTP(l net.Listener, h http.Handler, adminOnly bool) {
-	server := s.api.NewServer(l.Addr().String(), s.limits.requests.Handler(s.hosts.handler(l, s.traces.Handler(h))))
+	server := s.api.NewServer(l.Addr().String(), s.limits.requests.Handler(s.hosts.Handler(l, s.traces.Handler(h))))
 	if s.cert != nil {
 		server.TLSConfig = s.api.ServerTLS(s.cert.config(), adminOnly)
 	}

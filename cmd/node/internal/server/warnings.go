@@ -77,7 +77,7 @@ func Warnings(cfg *config.Config) []string {
 		found = append(found, "tokens.issuers is empty: every token is refused")
 	}
 	hasTransport := cfg.Gossip.Bind != "" || cfg.NATS.URL != "" || cfg.NATS.Embedded != ""
-	if !hasTransport && len(cfg.Follow.Parents) == 0 {
+	if !hasTransport && len(cfg.Follow.Parents) == 0 && !cfg.Cluster.Alone {
 		found = append(
 			found,
 			"neither gossip.join nor nats.url is set: the node is alone, and its revocations reach no other node",

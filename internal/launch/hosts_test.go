@@ -1,4 +1,4 @@
-package server
+package launch
 
 import (
 	"net"
@@ -45,11 +45,11 @@ func TestAttackRebinding(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		check := new(hostCheck)
-		check.update(cfg)
+		check := new(HostCheck)
+		check.Update(cfg)
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", c.path, nil)
 		r.Host = c.host
-		check.handler(fixedListener{c.at}, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
+		check.Handler(fixedListener{c.at}, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
 		if w.Code != c.answer {
 			t.Errorf("%s: %d, want %d", name, w.Code, c.answer)
 		}
@@ -75,7 +75,7 @@ func TestLogoutByAnyHost(t *testing.T) {
 		{"POST", "/v1/sessions", false},
 		{"DELETE", "/v1/sessions/one", false},
 	} {
-		if got := new(hostCheck).accepts(httptest.NewRequest(c.method, "http://api.example"+c.path, nil)); got != c.want {
+		if got := new(HostCheck).accepts(httptest.NewRequest(c.method, "http://api.example"+c.path, nil)); got != c.want {
 			t.Errorf("%s %s for api.example is taken: %v", c.method, c.path, got)
 		}
 	}

@@ -1,4 +1,4 @@
-package server
+package launch
 
 import (
 	"context"
@@ -32,7 +32,7 @@ func followerConfig(cfg *config.Config, log *slog.Logger) (follower.Config, erro
 	return follower.Config{
 		Parents: cfg.Follow.Parents, Key: key, Listen: cfg.Follow.Listen, Limits: followLimits(cfg.Follow),
 		Name: cfg.Node.Name, MaxLifetime: cfg.OwnMaxLifetime(),
-		Policy: followPolicy(policyOf(cfg, memoryBudget{})), Logger: log,
+		Policy: followPolicy(Policy(cfg, Capacity{})), Logger: log,
 	}, err
 }
 

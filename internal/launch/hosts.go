@@ -1,4 +1,4 @@
-package server
+package launch
 
 import (
 	"net"
@@ -13,21 +13,21 @@ import (
 	"rescind/internal/netpolicy"
 )
 
-// hostCheck protects listeners on loopback from DNS rebinding. A foreign site can make its own name resolve to
+// HostCheck protects listeners on loopback from DNS rebinding. A foreign site can make its own name resolve to
 // 127.0.0.1, and its page can then read the node's responses in a visitor's browser. Such requests carry the site's
 // name in Host, so the check accepts only loopback names, and the hosts of oauth.issuer and issuer.url.
 //
 // A proxy on the same machine forwards other names, so the check is off if http.trusted-proxies has a loopback address.
 // /v1/check and logouts accept every host, because they answer only a client that presents a token.
-type hostCheck struct{ rules atomic.Pointer[hostRules] }
+type HostCheck struct{ rules atomic.Pointer[hostRules] }
 
 type hostRules struct {
 	off  bool     // accept every host
 	also []string // host names to accept besides those of loopback
 }
 
-// update applies the settings of c.
-func (h *hostCheck) update(c *config.Config) {
+// Update applies the settings of c.
+func (h *HostCheck) Update(c *config.Config) {
 	rules := &hostRules{off: slices.ContainsFunc(c.HTTP.TrustedProxies, func(p netip.Prefix) bool {
 		return p.Addr().Unmap().IsLoopback() || p.Contains(netip.MustParseAddr("127.0.0.1")) ||
 			p.Contains(netip.IPv6Loopback())
@@ -40,8 +40,8 @@ func (h *hostCheck) update(c *config.Config) {
 	h.rules.Store(rules)
 }
 
-// handler returns next behind the check if l is on loopback, and next itself otherwise.
-func (h *hostCheck) handler(l net.Listener, next http.Handler) http.Handler {
+// Handler returns next behind the check if l is on loopback, and next itself otherwise.
+func (h *HostCheck) Handler(l net.Listener, next http.Handler) http.Handler {
 	tcp, ok := l.Addr().(*net.TCPAddr)
 	if !ok || !tcp.IP.IsLoopback() {
 		return next
@@ -57,7 +57,7 @@ func (h *hostCheck) handler(l net.Listener, next http.Handler) http.Handler {
 	})
 }
 
-func (h *hostCheck) accepts(r *http.Request) bool {
+func (h *HostCheck) accepts(r *http.Request) bool {
 	rules := h.rules.Load()
 	if rules == nil {
 		rules = new(hostRules)

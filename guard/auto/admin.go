@@ -1,0 +1,81 @@
+package auto
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"rescind/httpapi"
+	"rescind/internal/admission"
+	"rescind/internal/launch"
+	"rescind/token"
+)
+
+const (
+	// adminConnections bounds the file descriptors and the memory that the admin listener takes from the application.
+	adminConnections = 128
+
+	// adminGrace is how long a closing admin server waits for requests in progress.
+	adminGrace = 2 * time.Second
+)
+
+// adminServer serves the admin API, the metrics and the dashboard.
+type adminServer struct {
+	api     *httpapi.API
+	server  *http.Server
+	stop    context.CancelFunc
+	running sync.WaitGroup
+}
+
+// serveAdmin listens on admin.addr. The API shares the guard's verifier and issuer name, so that what an administrator
+// revokes is what the guard checks.
+func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminServer, error) {
+	c, err := launch.AdminConfig(r.settings)
+	if err != nil {
+		return nil, err
+	}
+	log := r.log.With("component", "rescind")
+	c.Node, c.Verifier, c.Issuer, c.Logger = r.node, verifier, issuer, log
+	api, err := httpapi.New(c)
+	if err != nil {
+		return nil, err
+	}
+	listener, err := net.Listen("tcp", r.settings.Admin.Addr)
+	if err != nil {
+		return nil, fmt.Errorf("admin.addr: %w; each replica on a host needs its own port", err)
+	}
+	if c.AdminToken == nil && len(c.Admins) == 0 && c.AdminScope == "" {
+		r.warn("admin.addr serves only metrics and health; for 'rescind status', 'rescind suspend' and the dashboard, " +
+			"set admin.token-file too")
+	}
+	var hosts launch.HostCheck
+	hosts.Update(r.settings)
+	limited := admission.NewLimiter("connections to admin.addr", adminConnections, log).Listener(listener)
+
+	ctx, stop := context.WithCancel(context.Background())
+	s := &adminServer{api: api, server: api.NewServer("", hosts.Handler(listener, api.AdminHandler())), stop: stop}
+	s.running.Go(func() { api.Run(ctx) })
+	s.running.Go(func() {
+		if err := s.server.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
+			log.Error("the admin API has stopped; restart the program", "error", err)
+		}
+	})
+	log.Info("serving the admin API", "address", listener.Addr().String())
+	return s, nil
+}
+
+func (s *adminServer) close() error {
+	defer s.running.Wait()
+	defer s.stop()
+	s.api.Drain() // Open event streams would otherwise last for all of adminGrace.
+	ctx, cancel := context.WithTimeout(context.Background(), adminGrace)
+	defer cancel()
+	if s.server.Shutdown(ctx) != nil {
+		return s.server.Close()
+	}
+	return nil
+}

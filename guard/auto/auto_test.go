@@ -1,0 +1,384 @@
+package auto
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/gossip/transport/embedded"
+	"rescind/guard"
+	"rescind/internal/testing/fixtures"
+	"rescind/token"
+)
+
+const (
+	withKey    = "RESCIND_CLUSTER_KEY=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
+	adminToken = "an-admin-token-for-tests"
+)
+
+var (
+	app   = guard.Config{Secret: []byte("q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1uXo5NiC0eTzWb"), Lifetime: 24 * time.Hour}
+	quiet = slog.New(slog.DiscardHandler)
+)
+
+func TestMain(m *testing.M) {
+	slog.SetDefault(quiet)
+	fixtures.RunInParallel(8)
+	m.Run()
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func mint(user string) string {
+	claims := jwt.MapClaims{"sub": user, "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix()}
+	return must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(app.Secret))
+}
+
+// freeAddr returns a loopback address on which nothing listens.
+func freeAddr() string {
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// natsURL starts a NATS server, with JetStream if storeDir is set, and returns the variable that names it.
+func natsURL(t *testing.T, storeDir string) string {
+	server := must(embedded.Start(embedded.Config{Listen: "127.0.0.1:0", StoreDir: storeDir, Logger: quiet}))
+	t.Cleanup(server.Shutdown)
+	return "RESCIND_NATS_URL=" + server.ClientURL()
+}
+
+// running is an open guard with its backend and its log.
+type running struct {
+	*guard.Guard
+	*replica
+
+	mu     sync.Mutex
+	logged strings.Builder
+}
+
+func (r *running) Write(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.logged.Write(p)
+}
+
+func (r *running) hasLogged(text string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return strings.Contains(r.logged.String(), text)
+}
+
+// start opens a guard with a context that ends as soon as the guard is open.
+func start(t *testing.T, environ ...string) *running {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	r := new(running)
+	r.replica = &replica{environ: environ, lifetime: app.Lifetime, log: slog.New(slog.NewTextHandler(r, nil))}
+	var err error
+	if r.Guard, err = guard.Open(ctx, r.replica, app); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { r.stop(t) })
+	return r
+}
+
+func (r *running) stop(t *testing.T) {
+	if err := r.Guard.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+func (r *running) expect(t *testing.T, raw string, want error) {
+	t.Helper()
+	if _, err := r.Check(t.Context(), raw); !errors.Is(err, want) {
+		t.Errorf("the check returned %v, want %v", err, want)
+	}
+}
+
+// logOut ends a new token, and returns that token and one that is still good.
+func (r *running) logOut(t *testing.T) (ended, good string) {
+	t.Helper()
+	ended, good = mint("ada"), mint("bob")
+	r.expect(t, ended, nil)
+	if err := r.LogoutToken(t.Context(), ended); err != nil {
+		t.Fatal(err)
+	}
+	return ended, good
+}
+
+func openWith(ctx context.Context, cfg guard.Config, environ ...string) error {
+	g, err := guard.Open(ctx, &replica{environ: environ, lifetime: cfg.Lifetime, log: quiet}, cfg)
+	if err == nil {
+		g.Close()
+	}
+	return err
+}
+
+func expectError(t *testing.T, err error, words ...string) {
+	t.Helper()
+	for _, want := range words {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the error does not say %q: %v", want, err)
+		}
+	}
+}
+
+func TestMembersInMemory(t *testing.T) {
+	t.Parallel()
+	for name, environs := range map[string]func(*testing.T) (first, second []string){
+		"gossip": func(*testing.T) (first, second []string) {
+			seed := freeAddr()
+			join := "RESCIND_GOSSIP_JOIN=" + seed
+			return []string{withKey, join, "RESCIND_GOSSIP_BIND=" + seed},
+				[]string{withKey, join, "RESCIND_GOSSIP_BIND=127.0.0.1:0"}
+		},
+		"NATS": func(t *testing.T) (first, second []string) {
+			both := []string{withKey, natsURL(t, ""), "KUBERNETES_SERVICE_HOST=127.0.0.1"}
+			return both, both
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			first, second := environs(t)
+			a, b := start(t, first...), start(t, second...)
+			if s := a.node.Status(); !s.InMemory || s.Name == b.node.Status().Name || a.hasLogged("replica is alone") {
+				t.Errorf("the first replica is %+v", s)
+			}
+			if gossips := a.node.GossipAddr() != ""; gossips != (name == "gossip") {
+				t.Errorf("the gossip address is %q", a.node.GossipAddr())
+			}
+			ended, good := b.logOut(t)
+			b.stop(t)
+			a.expect(t, ended, rescind.ErrRevoked)
+			a.expect(t, good, nil)
+
+			a.stop(t)
+			a = start(t, first...)
+			a.expect(t, ended, rescind.ErrPredated)
+			a.expect(t, mint("ada"), nil)
+		})
+	}
+}
+
+func TestStoresSurviveATotalRestart(t *testing.T) {
+	t.Parallel()
+	for name, environ := range map[string][]string{
+		"jetstream": {withKey, natsURL(t, t.TempDir()), "RESCIND_STORE_KIND=jetstream"},
+		"disk":      {withKey, natsURL(t, ""), "RESCIND_DATA_DIR=" + t.TempDir(), "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := start(t, environ...)
+			ended, good := r.logOut(t)
+			r.stop(t)
+			r = start(t, environ...)
+			r.expect(t, ended, rescind.ErrRevoked)
+			r.expect(t, good, nil)
+		})
+	}
+}
+
+func TestFollower(t *testing.T) {
+	t.Parallel()
+	addr := freeAddr()
+	parent := start(t, withKey, "RESCIND_DATA_DIR="+t.TempDir(), "RESCIND_FOLLOW_LISTEN="+addr)
+	follows := []string{withKey, "RESCIND_CLUSTER_FOLLOW=" + addr, "DYNO=web.1"}
+	r := start(t, follows...)
+	ended, good := r.logOut(t)
+	parent.expect(t, ended, rescind.ErrRevoked)
+	r.expect(t, good, nil)
+	if r.node.Status().Follows == nil {
+		t.Error("the replica is no follower")
+	}
+
+	longer := app
+	longer.Lifetime *= 2
+	expectError(t, openWith(t.Context(), longer, follows...), "Lifetime is 48h", "RESCIND_TOKENS_MAX_LIFETIME")
+}
+
+func TestAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, "DYNO=", "RESCIND_GOSSIP_JOIN=", "RESCIND_TOKENS_MAX_LIFETIME=24h")
+		ended, _ := r.logOut(t)
+		r.expect(t, ended, rescind.ErrRevoked)
+		if !r.hasLogged(`level=WARN msg="this replica is alone`) || !r.node.Status().InMemory {
+			t.Error("the replica is not alone in memory with a warning")
+		}
+		if got := token.Remembers(r.node); got != app.Lifetime {
+			t.Errorf("the maximum token lifetime is %v", got)
+		}
+
+		existing := mint("bob")
+		time.Sleep(time.Minute)
+		start(t).expect(t, existing, rescind.ErrPredated)
+	})
+}
+
+func TestFirstDeployment(t *testing.T) {
+	t.Parallel()
+	claims := jwt.MapClaims{"sub": "ada", "iat": time.Now().Unix() - 600, "exp": time.Now().Unix() + 600}
+	existing := must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(app.Secret))
+	start(t, "RESCIND_STORE_EMPTY_UNTIL="+time.Now().Add(time.Hour).Format(time.RFC3339)).expect(t, existing, nil)
+}
+
+func TestAloneOnAPlatform(t *testing.T) {
+	for variable, platform := range map[string]string{
+		"KUBERNETES_SERVICE_HOST": "Kubernetes", "ECS_CONTAINER_METADATA_URI_V4": "ECS", "K_SERVICE": "Cloud Run",
+		"FLY_APP_NAME": "Fly", "DYNO": "Heroku", "NOMAD_ALLOC_ID": "Nomad",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			for _, store := range []string{"", "RESCIND_DATA_DIR=" + t.TempDir()} {
+				expectError(t, openWith(t.Context(), app, variable+"=x", withKey, store),
+					platform, variable, "RESCIND_GOSSIP_JOIN", "RESCIND_CLUSTER_ALONE=true")
+			}
+			start(t, variable+"=x", "RESCIND_CLUSTER_ALONE=true").logOut(t)
+		})
+	}
+}
+
+func TestBadSettings(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "data")
+	busy := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer busy.Close()
+	expand := strings.NewReplacer("$KEY", withKey, "$DIR", dir, "$BUSY", busy.Addr().String())
+	for _, c := range []struct{ environ, variable, cure string }{
+		{"RESCIND_GOSSIP_JOIN=$BUSY", "RESCIND_GOSSIP_JOIN", "RESCIND_CLUSTER_KEY"},
+		{"RESCIND_NATS_URL=nats://$BUSY", "RESCIND_NATS_URL", "RESCIND_CLUSTER_KEY"},
+		{"RESCIND_CLUSTER_KEY=short", "RESCIND_CLUSTER_KEY", "32 random bytes"},
+		{"RESCIND_STORE_KIND=memory RESCIND_DATA_DIR=$DIR", "RESCIND_DATA_DIR", "RESCIND_STORE_KIND"},
+		{"$KEY RESCIND_NATS_URL=nats://$BUSY RESCIND_STORE_KIND=jetstream RESCIND_DATA_DIR=$DIR",
+			"RESCIND_DATA_DIR", "RESCIND_STORE_KIND"},
+		{"RESCIND_STORE_KIND=jetstream", "RESCIND_STORE_KIND", "set RESCIND_NATS_URL"},
+		{"RESCIND_STORE_KIND=disk", "RESCIND_STORE_KIND", "set RESCIND_DATA_DIR"},
+		{"RESCIND_DATA_DIR=$DIR RESCIND_STORE_STREAM=s", "RESCIND_STORE_STREAM", "jetstream"},
+		{"RESCIND_DATA_DIR=$DIR RESCIND_STORE_EMPTY_UNTIL=2020-01-01T00:00:00Z", "RESCIND_STORE_EMPTY_UNTIL", "memory"},
+		{"RESCIND_CLUSTER_FOLLOW=$BUSY RESCIND_DATA_DIR=$DIR", "RESCIND_DATA_DIR", "RESCIND_CLUSTER_FOLLOW"},
+		{"RESCIND_CLUSTER_FOLLOW=$BUSY RESCIND_REVOCATIONS_MAX=5", "RESCIND_REVOCATIONS_MAX", "on the members"},
+		{"RESCIND_CLUSTER_FOLLOW=$BUSY RESCIND_CLUSTER_ALONE=true", "RESCIND_CLUSTER_ALONE", "remove it"},
+		{"RESCIND_CLUSTER_BOOTSTRAP=true", "RESCIND_CLUSTER_BOOTSTRAP", "remove it"},
+		{"RESCIND_HTTP_ADDR=127.0.0.1:0", "RESCIND_HTTP_ADDR", "RESCIND_ADMIN_ADDR"},
+		{"RESCIND_NATS_EMBEDDED=127.0.0.1:0", "RESCIND_NATS_EMBEDDED", "RESCIND_NATS_URL"},
+		{"RESCIND_LOG_LEVEL=debug", "RESCIND_LOG_LEVEL", "slog.Default"},
+		{"RESCIND_TOKENS_MAX_LIFETIME=1h", "RESCIND_TOKENS_MAX_LIFETIME", "guard.Config.Lifetime"},
+		{"RESCIND_GOSIP_JOIN=$BUSY", "RESCIND_GOSIP_JOIN", "did you mean RESCIND_GOSSIP_JOIN"},
+		{"RESCIND_ADMIN_TOKEN_FILE=$DIR", "RESCIND_ADMIN_TOKEN_FILE", "set RESCIND_ADMIN_ADDR"},
+		{"RESCIND_ADMIN_ADDR=127.0.0.1:0 RESCIND_ADMIN_TOKEN_FILE=$DIR", "RESCIND_ADMIN_TOKEN_FILE", "can be read"},
+		{"RESCIND_ADMIN_ADDR=$BUSY", "RESCIND_ADMIN_ADDR", "its own port"},
+		{"$KEY RESCIND_GOSSIP_JOIN=$BUSY RESCIND_GOSSIP_BIND=$BUSY", "RESCIND_GOSSIP_BIND", "in use"},
+	} {
+		err := openWith(t.Context(), app, strings.Fields(expand.Replace(c.environ))...)
+		expectError(t, err, c.variable, c.cure)
+		t.Log(err)
+	}
+	if _, err := os.Stat(dir); err == nil {
+		t.Error("bad settings have created a data directory")
+	}
+}
+
+func TestBadConfigStartsNoNode(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "data")
+	t.Setenv("RESCIND_DATA_DIR", dir)
+	for field, cfg := range map[string]guard.Config{
+		"Config.Lifetime": {Secret: app.Secret},
+		"Config.Secret":   {Secret: []byte("short"), Lifetime: time.Hour},
+		"Config.Issuer":   {Issuer: token.TrustedIssuer{Issuer: "a", JWKSFile: dir}, Lifetime: time.Hour},
+	} {
+		_, err := Open(t.Context(), cfg)
+		expectError(t, err, field)
+	}
+	if _, err := os.Stat(dir); err == nil {
+		t.Error("a node has started")
+	}
+}
+
+// ask returns the status and the body of an administrator's request, or 0 if nobody answers.
+func ask(method, url, body string) (int, string) {
+	r := must(http.NewRequest(method, url, strings.NewReader(body)))
+	r.Header.Set("Authorization", "Bearer "+adminToken)
+	r.Header.Set("Content-Type", "application/json")
+	r.Close = true
+	answer, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer answer.Body.Close()
+	return answer.StatusCode, string(must(io.ReadAll(answer.Body)))
+}
+
+func TestAdminAPI(t *testing.T) {
+	t.Parallel()
+	addr, tokenFile := freeAddr(), filepath.Join(t.TempDir(), "admin.token")
+	fixtures.ReplaceFile(t, tokenFile, adminToken)
+	r := start(t, "RESCIND_ADMIN_ADDR="+addr, "RESCIND_ADMIN_TOKEN_FILE="+tokenFile)
+	ada, bob := mint("ada"), mint("bob")
+	for _, c := range []struct {
+		method, path, body string
+		want               int
+	}{
+		{"POST", "/v1/revocations", `{"scope": "sub", "id": "ada"}`, 201},
+		{"POST", "/v1/revocations", fmt.Sprintf(`{"token": %q}`, bob), 201},
+		{"GET", "/v1/cluster", "", 200},
+		{"GET", "/metrics", "", 200},
+		{"GET", "/dashboard/", "", 200},
+		{"GET", "/v1/check", "", 404},
+	} {
+		if got, body := ask(c.method, "http://"+addr+c.path, c.body); got != c.want {
+			t.Errorf("%s %s: %d %.300s", c.method, c.path, got, body)
+		}
+	}
+	r.expect(t, ada, rescind.ErrRevoked)
+	r.expect(t, bob, rescind.ErrRevoked)
+
+	r.stop(t)
+	must(net.Listen("tcp", addr)).Close()
+	if r.node.Check(rescind.Token{}) != rescind.Unknown {
+		t.Error("the node is still open")
+	}
+}
+
+// While Open waits, the admin API says why. When the context ends, the error says so too, and nothing stays open.
+func TestContextEndsTheWait(t *testing.T) {
+	t.Parallel()
+	addr := freeAddr()
+	server := must(embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet}))
+	server.Shutdown()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := make(chan error, 1)
+	go func() {
+		result <- openWith(ctx, app, withKey, "RESCIND_NATS_URL="+server.ClientURL(), "RESCIND_ADMIN_ADDR="+addr)
+	}()
+	fixtures.Eventually(t, "the replica reports that it has no list", func() bool {
+		status, body := ask("GET", "http://"+addr+"/readyz", "")
+		return status == http.StatusServiceUnavailable && strings.Contains(body, string(cluster.ReasonNoList))
+	})
+	cancel()
+	err := <-result
+	if expectError(t, err, "NATS"); !errors.Is(err, context.Canceled) {
+		t.Errorf("Open returned %v", err)
+	}
+	must(net.Listen("tcp", addr)).Close()
+}

@@ -1,0 +1,114 @@
+package config
+
+// This file holds what differs when package guard/auto reads the settings; see Loader.Auto.
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// autoHonours reports whether package guard/auto honours the setting key. A new setting outside the sections that
+// describe the node is refused until it is listed here.
+func autoHonours(key string) bool {
+	switch section, _, _ := strings.Cut(key, "."); section {
+	case "node", "cluster", "gossip", "nats", "data", "store", "follow":
+		return key != "nats.embedded"
+	}
+	return slices.Contains(ofAdminListener, key) || slices.Contains([]string{
+		"revocations.max", "revocations.ack", "revocations.isolated", "checks.on-stale", "checks.max-staleness",
+		"tokens.max-lifetime", "admin.addr",
+	}, key)
+}
+
+// ofAdminListener are the settings that package guard/auto applies to the listener of admin.addr.
+var ofAdminListener = []string{
+	"admin.token-file", "admin.tokens-file", "admin.rate", "admin.scope", "http.trusted-proxies", "metrics.deprecated",
+}
+
+// insteadInAuto says what to do instead of a setting that package guard/auto does not honour.
+func insteadInAuto(key string) string {
+	switch section, _, _ := strings.Cut(key, "."); {
+	case key == "http.addr":
+		return "the program serves HTTP itself, and " + envName("admin.addr") + " serves the admin API"
+	case key == "tokens.issuers":
+		return "set Secret or Issuer in guard.Config"
+	case strings.HasPrefix(key, "checks.token-"):
+		return "set TokenFrom in guard.Config"
+	case key == "nats.embedded":
+		return "run a NATS server and set " + envName("nats.url") + ", or use " + envName("gossip.join")
+	case key == "memory.limit":
+		return "set GOMEMLIMIT for the program, and " + envName("revocations.max") + " for the list"
+	case section == "log":
+		return "the guard logs to slog.Default, which the program configures"
+	}
+	return "only `rescind serve` has this setting"
+}
+
+// given reports whether any layer has set key.
+func (r *reading) given(key string) bool { return r.values[key].source != "default" }
+
+// autoDefaults selects the memory store, unless the settings name another store or a parent.
+func (r *reading) autoDefaults() {
+	if !r.given("store.kind") && !r.given(dataDirKey) && r.values["cluster.follow"].text == "" {
+		r.values["store.kind"] = value{text: "memory", source: "default"}
+	}
+}
+
+// checkAuto refuses each given setting that would have no effect, and a member that has no key or no clear store. It
+// reports at most one problem for a setting.
+func (r *reading) checkAuto(c *Config) {
+	for _, s := range r.settings {
+		if !r.given(s.Key) || !r.parsed(s.Key) {
+			continue
+		}
+		if want := c.autoProblem(s.Key); want != "" {
+			r.refuse(s.Key, want)
+		}
+	}
+}
+
+// autoProblem returns what to do about the given setting key, or "" if package guard/auto can apply it.
+func (c *Config) autoProblem(key string) string {
+	follows := len(c.Follow.Parents) > 0
+	isTransport := key == "gossip.join" && len(c.Gossip.Join) > 0 || key == "nats.url" && c.NATS.URL != ""
+	switch {
+	case !autoHonours(key):
+		return "remove it, because auto.Open cannot honour it: " + insteadInAuto(key)
+	case slices.Contains(ofAdminListener, key) && c.Admin.Addr == "":
+		return "set " + envName("admin.addr") + " too, or remove it: it applies to the admin API"
+	case follows && key == dataDirKey:
+		return "remove it, or remove " + envName("cluster.follow") + ": a follower keeps revocations in memory only"
+	case follows && c.whyInapplicable(key) != "":
+		return "remove it when " + envName("cluster.follow") + " is set: " + c.whyInapplicable(key)
+	case isTransport && !c.HasClusterKey():
+		return "replicas that talk to each other need " + needsKey
+	case key == dataDirKey && c.Store.Kind == "jetstream":
+		return "remove it, or remove " + envName("store.kind") + ": a replica has one store, and jetstream needs no disk"
+	case key == "store.kind" && c.Store.Kind == "disk" && !c.Given(dataDirKey):
+		return "set " + envName(dataDirKey) + " to a directory that outlives the program"
+	case slices.Contains(streamKeys, key) && c.Store.Kind != "jetstream":
+		return "remove it, or set " + envName("store.kind") + " to jetstream: no other store has a stream"
+	}
+	return ""
+}
+
+// SetMaxLifetime sets tokens.max-lifetime to the program's own value, which then counts as given.
+func (c *Config) SetMaxLifetime(lifetime time.Duration) {
+	c.Tokens.MaxLifetime, c.sources["tokens.max-lifetime"] = lifetime, "guard.Config.Lifetime"
+}
+
+// word matches one word, which may be the key of a setting, a host name or a path.
+var word = regexp.MustCompile(`[\w./-]*\w`)
+
+// InVariables returns text with the key of each setting replaced by its environment variable.
+func InVariables(text string) string {
+	known := newReading(Loader{}).known
+	return word.ReplaceAllStringFunc(text, func(w string) string {
+		if known[w] {
+			return envName(w)
+		}
+		return w
+	})
+}
