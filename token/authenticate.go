@@ -142,6 +142,7 @@ func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verifie
 		Audience:  cl.aud,
 		scopes:    cl.scope,
 		claims:    c.payload,
+		hasIat:    cl.iat != 0,
 
 		confirmation:  cl.confirmation,
 		holderIgnored: t.SenderConstrained == BoundIgnore,

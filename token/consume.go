@@ -37,7 +37,10 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 			}
 		}
 	}
-	if err := c.Consume(ctx, verified.Token, mode); err != nil {
+	switch err := c.Consume(ctx, verified.Token, mode); {
+	case errors.Is(err, rescind.ErrPredated):
+		return nil, v.predatedError(verified)
+	case err != nil:
 		return nil, ConsumeError(err)
 	}
 	return verified, nil
@@ -73,6 +76,8 @@ func ConsumeError(err error) error {
 			"strict one-time tokens are not configured; use mode available, or set one-time.strict on the members")
 	case errors.Is(err, rescind.ErrRevoked):
 		return verdictError(rescind.Revoked, false)
+	case errors.Is(err, rescind.ErrPredated):
+		return errPredated
 	case errors.Is(err, rescind.ErrStale):
 		return errStale
 	case errors.Is(err, rescind.ErrNotReady):

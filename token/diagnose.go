@@ -60,6 +60,14 @@ func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diag
 	case refusal.Check == "claims" && d.Claim == "":
 		d.Claim, d.Found = strict.Diagnose(t.payload, v.config.MaxDepth, names.Claims)
 		d.Advice = wantObject
+	case errors.Is(refusal, ErrPredated):
+		d.Claim = "iat"
+		if t.issuer != nil && t.claims.iat == 0 {
+			d.Claim = cmp.Or(t.issuer.IssuedAtClaim, d.Claim)
+		}
+		d.Found = t.quote(d.Claim, refusal)
+		d.Advice = cmp.Or(d.Advice, "the user must have logged in after the list's start time, which 'rescind status' "+
+			"shows; the list is kept in memory, and knows no earlier logout")
 	case refusal.Check == "revocation":
 		if i := slices.IndexFunc(findings, func(f Finding) bool { return f.Covers }); i >= 0 {
 			d = Diagnosis{findings[i].Name, findings[i].Value, findings[i].Why()}
@@ -109,7 +117,8 @@ func (t refusedToken) quote(claim string, refusal *Error) string {
 	if value == nil {
 		return "missing"
 	}
-	if at, flaw := strict.ClaimTime(value); refusal.Check == "time" && (flaw == nil || flaw.Tolerable) {
+	isTime := refusal.Check == "time" || errors.Is(refusal, ErrPredated)
+	if at, flaw := strict.ClaimTime(value); isTime && (flaw == nil || flaw.Tolerable) {
 		return fmt.Sprintf("%s (%s)", value, formatTime(at))
 	}
 	return fmt.Sprintf("%.200s", value)

@@ -37,6 +37,10 @@ var (
 
 	ErrRevoked = rescind.ErrRevoked
 
+	// ErrPredated means that the token is older than the revocation list, so the user must log in again; see
+	// rescind.Predated. It does not match ErrRevoked, because no record ends the token.
+	ErrPredated = rescind.ErrPredated
+
 	// ErrSignedInElsewhere means that a later login has ended the token's session, because the issuer allows only
 	// one. It matches ErrRevoked too.
 	ErrSignedInElsewhere = problem.ErrSignedInElsewhere

@@ -28,8 +28,8 @@ func (v *Verified) displacedByLogin(c Checker) bool {
 
 // surviveLogins moves the issue time of a one-time token past the logins that have ended its subject's sessions, so
 // that an emailed link still works after a login. Such a login revokes the subject and records its cutoff under
-// names.DisplacedID. The token keeps its issue time if any logout covers it, or if it belongs to a session, which the
-// login has ended.
+// names.DisplacedID. The token keeps its issue time if any logout covers it, if it belongs to a session, which the login
+// has ended, or if it predates the list, which may have forgotten its use.
 func (v *Verified) surviveLogins(c Checker, loginAt rescind.Millis) {
 	t := v.Token
 	if t.Session != "" {
@@ -46,7 +46,8 @@ func (v *Verified) surviveLogins(c Checker, loginAt rescind.Millis) {
 	if revoked(names.LoginsID(t.Subject), loginAt) || revoked(names.LinksID(t.Subject), t.IssuedAt) {
 		return
 	}
-	if t.ID, t.Subject = "", ""; c.Check(t) != rescind.Revoked { // by its client, key or issuer
+	t.ID, t.Subject = "", "" // What remains is the client, the key, the issuer and the time of issue.
+	if verdict := c.Check(t); verdict != rescind.Revoked && verdict != rescind.Predated {
 		v.Token.IssuedAt = displaced + 1
 	}
 }

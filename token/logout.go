@@ -19,6 +19,7 @@ import (
 //   - The refresh token of a library, which many clients send to log out. Those of package issuer are refused.
 //   - A token that only its own unconfirmed logout refuses, so that a failed logout can be
 //     repeated. If another unconfirmed revocation refuses it, the error is an *UnconfirmedError.
+//   - A token that predates the list, because it is accepted again if the list's start time moves back.
 //   - Any token while this node is stale or lacks the issuer's status list, and a bound token
 //     without a proof. Refusing those would leave the user logged in.
 //
@@ -35,6 +36,9 @@ func (v *Verifier) VerifyToEndSession(raw string) (*Verified, error) {
 // to [Verifier.Complete] and revoke the results. VerifyToEndSubject rejects expired tokens, except within the
 // issuer's RefreshWindow. If the logout is a retry, Subject keeps the first attempt's IssuedBefore, so that later
 // logins are not affected.
+//
+// A token that predates the list is refused with ErrPredated: it may be a stolen token whose logout was forgotten, so
+// it must not end later logins. End its own session with VerifyToEndSession, and then answer with that error.
 func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 	verified, repeated, err := v.verifyToLogOut(raw, (*Verified).Subject)
 	switch {
@@ -43,6 +47,8 @@ func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 	case repeated != nil:
 		verified.firstCutoff = repeated.Record.IssuedBefore
 		return verified, nil
+	case v.config.Checker != nil && check(v.config.Checker, verified) == rescind.Predated:
+		return nil, v.predatedError(verified)
 	}
 	r := Inspection{}.options()
 	r.foreignRefresh, r.inWindow = true, true

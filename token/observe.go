@@ -26,11 +26,13 @@ const (
 	ResultMalformed        // 400: a Rescind header or a request parameter is malformed
 	ResultUnknown          // 503: the node is not ready, or the keys are not loaded
 	ResultAnonymous        // 200: no token, on a route where it is optional
+	ResultPredated         // 401: older than the revocation list
 	numResults
 )
 
 var resultNames = [numResults]string{
 	"valid", "revoked", "expired", "invalid", "scope", "missing", "stale", "behind", "malformed", "unknown", "anonymous",
+	"predated",
 }
 
 // String returns the label of the result in metrics.
@@ -48,6 +50,8 @@ func ResultOf(err error) Result {
 		return ResultMissing
 	case errors.Is(err, ErrRevoked):
 		return ResultRevoked
+	case errors.Is(err, ErrPredated):
+		return ResultPredated
 	case errors.Is(err, ErrStale):
 		return ResultStale
 	case errors.Is(err, rescind.ErrBehind), errors.Is(err, rescind.ErrBusy):

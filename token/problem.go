@@ -11,7 +11,7 @@ import (
 //   - 200 for nil;
 //   - 202 for rescind.ErrUnconfirmed, because the revocation is in effect;
 //   - 400 for a malformed request;
-//   - 401 for an invalid or revoked token;
+//   - 401 for an invalid, revoked or predated token;
 //   - 403 for a valid token that does not meet the route's requirements;
 //   - 409 for a one-time token that was already used;
 //   - 503 if this node cannot decide, or cannot store a revocation;

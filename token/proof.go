@@ -181,6 +181,9 @@ func (v *Verifier) useProof(ctx context.Context, issuer string, p proof) error {
 	if errors.Is(err, rescind.ErrConsumed) || errors.Is(err, rescind.ErrRevoked) {
 		return refuseProof("the DPoP proof has been used before")
 	}
+	if errors.Is(err, rescind.ErrPredated) { // The token may be good, so the client needs no new login.
+		return refuseProof("the DPoP proof is older than the revocation list and may have been used; send a new proof")
+	}
 	return err
 }
 

@@ -37,6 +37,8 @@ type Verified struct {
 	verifier *Verifier // nil unless a Verifier made this
 	issuer   *trusted  // likewise
 
+	hasIat bool // the token states its time of issue, in iat or in the issuer's IssuedAtClaim
+
 	// lifetimeFrom is iat if the token has no exp and expires by the maximum lifetime, else 0.
 	lifetimeFrom rescind.Millis
 

@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/internal/telemetry"
+	"rescind/token/internal/names"
 	"rescind/token/jwe"
 )
 
@@ -24,6 +25,8 @@ type Verifier struct {
 	mu      sync.Mutex // held while the issuers are replaced
 	closed  bool
 	running sync.WaitGroup // the loops of the remote key sets and the status lists
+
+	nextNoIatLog atomic.Int64 // a rescind.Millis; see predatedError
 
 	times   *telemetry.Histogram
 	_       [64]byte // each check writes a result, and reads the fields above
@@ -371,6 +374,9 @@ func (v *Verifier) checkRevocation(t *Verified, r verifyOptions) error {
 	if err == errRevoked && t.displacedByLogin(v.config.Checker) {
 		return errSignedInElsewhere
 	}
+	if err == errPredated {
+		return v.predatedError(t)
+	}
 	return err
 }
 
@@ -386,11 +392,7 @@ func check(c Checker, v *Verified) rescind.Verdict {
 		return verdict
 	}
 	for name := range v.aliases {
-		again := c.Check(name)
-		if again == rescind.Revoked || verdict == rescind.Valid {
-			verdict = again
-		}
-		if verdict == rescind.Revoked {
+		if verdict = names.Combine(verdict, c.Check(name)); verdict == rescind.Revoked {
 			break
 		}
 	}
@@ -407,6 +409,8 @@ func verdictError(verdict rescind.Verdict, acceptStale bool) error {
 		return nil
 	case verdict == rescind.Revoked:
 		return errRevoked
+	case verdict == rescind.Predated:
+		return errPredated
 	case verdict == rescind.Stale:
 		return errStale
 	default:

@@ -110,13 +110,19 @@ func (ru *Rules) consume(ctx context.Context, claims *jwt.RegisteredClaims) erro
 	if node, ok := ru.once.(token.LifetimeChecker); ok && time.Until(expires) > node.MaxLifetime()+rescind.MaxClockSkew {
 		return badAssertion("must not live longer than the maximum token lifetime of " + node.MaxLifetime().String())
 	}
+	// An assertion without iat counts as new. Otherwise a node in memory would refuse every assertion of its client.
+	issued := cmp.Or(claims.IssuedAt, jwt.NewNumericDate(time.Now()))
 	err := ru.once.Consume(ctx, rescind.Token{
 		Issuer:    assertionIssuer,
 		ID:        fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q%q", claims.Issuer, claims.ID))),
+		IssuedAt:  rescind.MillisOf(issued.Time),
 		ExpiresAt: rescind.MillisOf(expires),
 	}, rescind.Available)
-	if errors.Is(err, rescind.ErrConsumed) {
+	switch {
+	case errors.Is(err, rescind.ErrConsumed):
 		return badAssertion("has already been used")
+	case errors.Is(err, rescind.ErrPredated):
+		return badAssertion("is older than the revocation list and may have been used; sign a new one")
 	}
 	return err
 }

@@ -20,8 +20,28 @@ func (v *Revoker) LogOutSession(w http.ResponseWriter, r *http.Request, raw stri
 }
 
 // LogOutSubject is like LogOutSession, but ends all tokens that were issued to the token's subject up to now.
+//
+// A token that predates the list may be a stolen one, so it ends only its own session. The error is then
+// token.ErrPredated, or a 503 until that logout is confirmed.
 func (v *Revoker) LogOutSubject(w http.ResponseWriter, r *http.Request, raw string) error {
-	return v.logOut(w, r, raw, v.Verifier.VerifyToEndSubject, (*token.Verified).Subject)
+	err := v.logOut(w, r, raw, v.Verifier.VerifyToEndSubject, (*token.Verified).Subject)
+	if errors.Is(err, token.ErrPredated) {
+		return cmp.Or(v.endSessionInstead(w, r, raw), err)
+	}
+	return err
+}
+
+// endSessionInstead ends the session of raw, and writes no receipt, because the caller has asked for another logout.
+func (v *Revoker) endSessionInstead(w http.ResponseWriter, r *http.Request, raw string) error {
+	verified, err := v.Verifier.VerifyToEndSession(raw)
+	if err != nil {
+		return err
+	}
+	req, err := v.ownRequest(r, verified, verified.Session())
+	if err == nil {
+		_, err = v.Revoke(w, r, req)
+	}
+	return err
 }
 
 // proxiedWait is how long a logout that comes through a proxy waits for other nodes. After 1.2 s the recipes ask
@@ -49,15 +69,25 @@ func (v *Revoker) logOut(
 	if err != nil {
 		return err
 	}
-	req := logout.Request{Revocation: pick(verified), Protocol: logout.Session}
-	if req.Ack, req.Timeout, err = Confirmation(r); err != nil {
+	req, err := v.ownRequest(r, verified, pick(verified))
+	if err != nil {
 		return err
 	}
 	if req.Scope == rescind.ScopeSub && req.ID == "" {
 		return ErrNoSubject
 	}
-	req.Before, req.Timeout = InList(verified, req.Revocation), cmp.Or(req.Timeout, v.defaultWait(r))
+	req.Protocol = logout.Session
 	return v.Serve(w, r, req)
+}
+
+// ownRequest returns the request for rev, which the holder of verified has asked for with r. It has no Protocol.
+func (v *Revoker) ownRequest(
+	r *http.Request, verified *token.Verified, rev rescind.Revocation,
+) (logout.Request, error) {
+	ack, timeout, err := Confirmation(r)
+	return logout.Request{
+		Revocation: rev, Before: InList(verified, rev), Ack: ack, Timeout: cmp.Or(timeout, v.defaultWait(r)),
+	}, err
 }
 
 // confirmEarlier repeats earlier, an unconfirmed revocation that covers the caller's token. The caller has asked

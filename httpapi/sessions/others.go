@@ -99,8 +99,8 @@ func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) 
 		if problem.Of(err).Status == http.StatusUnauthorized { // which would be about the caller
 			err = &rescind.InvalidError{
 				Field: "except",
-				Problem: "is not the refresh token of an active session, so no session was ended; omit it to end " +
-					"all sessions",
+				Problem: "is not the refresh token of an active session, so no other session was ended; omit it to " +
+					"end all sessions",
 			}
 		}
 	default:

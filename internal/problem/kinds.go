@@ -108,6 +108,13 @@ var (
 		OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated,
 	}
 
+	// Predated is a genuine token that is older than the revocation list. A refresh fails in the same way.
+	Predated = Kind{
+		Name: "predated", Title: "Log in again", Status: Token.Status, Bearer: Token.Bearer,
+		OAuth: invalidGrant, OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated,
+		Detail: "the token was issued before the revocation list was started; log in again",
+	}
+
 	// OtherType is a token that is genuine, and of a type that is not taken here.
 	OtherType = Kind{
 		Name: Token.Name, Title: Token.Title, Status: Token.Status, Bearer: Token.Bearer,
@@ -307,7 +314,7 @@ func Kinds() []Kind {
 		InvalidField, Malformed, TooLarge, MediaType, SlowBody, Accept, NotFound, Method, NotHere, TooMany,
 		GrantType, StrictOff,
 		Target, StreamExists, MemberTooOld,
-		Token, NoToken, OtherType, Proof, Header, OtherIssuer, OtherClaim, Scope, Superseded, Consumed,
+		Token, NoToken, Predated, OtherType, Proof, Header, OtherIssuer, OtherClaim, Scope, Superseded, Consumed,
 		Admin, Receiver, Feed, AdminOff, InvalidClient, OtherClient, MayNot,
 		CannotKnow, Stale, Undecided, Behind, Busy, Full, FullStore, FullWithdrawals, NotReady, Closing, Isolated,
 		NotConsumed, Pending, Unstored, NotConfirmed, Timeout, Unconfirmed, Unexpected,

@@ -64,6 +64,7 @@ var table = []row{
 	{rescind.ErrSuspended, Token},
 	{ErrSignedInElsewhere, Token},
 	{rescind.ErrRevoked, Token},
+	{rescind.ErrPredated, Predated},
 	{ErrMalformed, Token},
 	{ErrTooLarge, Token},
 	{ErrAlgorithm, Token},

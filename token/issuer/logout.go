@@ -40,6 +40,8 @@ func (i *Issuer) LogoutAll(ctx context.Context, subject string, ack rescind.Ack)
 // The call counts as a refresh, so its errors are those of Refresh and of LogoutAll. If several sessions call it
 // concurrently, one survives, as with LoginOptions.Only. LogoutOthers is safe for concurrent use.
 //
+// A refresh token that predates the list ends only its own session, and the error is then token.ErrPredated.
+//
 // With rescind.ErrUnconfirmed, the returned tokens are valid and must be passed to the client. After any other
 // failure to revoke, the client can repeat the call with the same token at this Issuer for an hour.
 func (i *Issuer) LogoutOthers(

@@ -254,6 +254,9 @@ func (i *Issuer) authenticated(s *session, kid string, o LoginOptions) (rescind.
 			"revocation",
 			"the subject was logged out after it had authenticated; authenticate again",
 		)
+	case i.predates(first): // The tokens would be refused at once.
+		return 0, i.tokens.Refuse(problem.ErrSuperseded, "revocation",
+			"the subject authenticated before the revocation list was started; authenticate again")
 	}
 	return first, nil
 }
@@ -282,11 +285,8 @@ func (i *Issuer) covering(s *session, kid string) []rescind.Token {
 func (i *Issuer) check(all []rescind.Token) rescind.Verdict {
 	verdict := rescind.Valid
 	for _, t := range all {
-		switch answer := i.Config.Checker.Check(t); {
-		case answer == rescind.Revoked:
-			return answer
-		case verdict == rescind.Valid:
-			verdict = answer
+		if verdict = names.Combine(verdict, i.Config.Checker.Check(t)); verdict == rescind.Revoked {
+			break
 		}
 	}
 	return verdict

@@ -29,7 +29,7 @@ func (i *Issuer) LogoutOthers(
 	repeated := i.resumeUnfinished(v, &s)
 	proven, err := i.checkHolder(ctx, v, &o)
 	if err != nil {
-		return Pair{}, receipt, err
+		return Pair{}, receipt, i.endIfPredated(ctx, v, ack, err)
 	}
 	next, err := i.acquireSubject(ctx, v.Token.Subject)
 	if err != nil {
@@ -37,7 +37,7 @@ func (i *Issuer) LogoutOthers(
 	}
 	defer next()
 	if _, err := i.checkUse(ctx, v, &s); err != nil {
-		return Pair{}, receipt, err
+		return Pair{}, receipt, i.endIfPredated(ctx, v, ack, err)
 	}
 	if err := i.change(ctx, &o, v, &s, proven); err != nil {
 		return Pair{}, receipt, err

@@ -1,0 +1,32 @@
+package issuing
+
+import (
+	"context"
+	"errors"
+
+	"rescind"
+	"rescind/internal/problem"
+)
+
+// predates reports whether a token with this time of issue is older than the Checker's list, revoked or not.
+func (i *Issuer) predates(issued rescind.Millis) bool {
+	return i.Config.Checker.Check(rescind.Token{IssuedAt: issued}) == rescind.Predated
+}
+
+// endIfPredated returns the answer to a LogoutOthers whose refresh token v was refused with refusal.
+//
+// A predated token may be a stolen one whose logout was forgotten, so it must not end later logins. It is accepted
+// again if the list's start time moves back, so its own session is ended before the caller gets a 401.
+func (i *Issuer) endIfPredated(ctx context.Context, v *Verified, ack rescind.Ack, refusal error) error {
+	isRetry := errors.Is(refusal, rescind.ErrRevoked) && i.endIsUnconfirmed(v) && i.predates(v.Token.IssuedAt)
+	if !isRetry && !errors.Is(refusal, rescind.ErrPredated) {
+		return refusal
+	}
+	switch _, err := i.Logout(ctx, v, ack); {
+	case errors.Is(err, rescind.ErrUnconfirmed): // which would tell the caller that the other sessions have ended
+		return problem.ErrNotConfirmed
+	case err != nil:
+		return err
+	}
+	return i.tokens.VerdictError(rescind.Predated)
+}
