@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"rescind"
@@ -30,8 +31,8 @@ type Config struct {
 	Issuer token.TrustedIssuer
 
 	// Lifetime is the longest life of any token, refresh tokens included. It is required, and tokens that live longer
-	// are refused. By default, an access token without iat counts as issued Lifetime before its exp.
-	// Issuer.AccessLifetime replaces that period, and Issuer.RefreshWindow shortens it.
+	// are refused. A token without iat counts as issued Lifetime before its exp. Issuer.AccessLifetime and
+	// Issuer.RefreshLifetime replace that period, and Issuer.RefreshWindow shortens it.
 	Lifetime time.Duration
 
 	// UserClaim is the claim that names the user. Empty means sub.
@@ -89,8 +90,12 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 	}
 	// A preset knows only its library's default lifetime, so Config.Lifetime takes precedence.
 	issuer.AccessLifetime = cmp.Or(c.Issuer.AccessLifetime, c.Lifetime-issuer.RefreshWindow)
+	issuer.RefreshLifetime = cmp.Or(c.Issuer.RefreshLifetime, c.Lifetime-issuer.RefreshWindow)
 	return issuer, nil
 }
+
+// secretBytes is the shortest secret that each HMAC algorithm allows (RFC 7518 section 3.2).
+var secretBytes = map[string]int{"HS256": sha256.Size, "HS384": sha512.Size384, "HS512": sha512.Size}
 
 // algorithmsFor returns the HMAC algorithms for which secret is long enough. The result always has HS256, so that the
 // verifier reports a secret that is too short.
@@ -106,7 +111,9 @@ func algorithmsFor(secret []byte) []string {
 
 // keyField names the field that is most likely at fault if the verifier refuses the issuer.
 func (c Config) keyField() string {
-	if len(c.Secret) > 0 && (len(c.Secret) < sha256.Size || reflect.ValueOf(c.Issuer).IsZero()) {
+	needsMore := func(algorithm string) bool { return len(c.Secret) < secretBytes[algorithm] }
+	isShort := needsMore("HS256") || slices.ContainsFunc(c.Issuer.Algorithms, needsMore)
+	if len(c.Secret) > 0 && (isShort || reflect.ValueOf(c.Issuer).IsZero()) {
 		return "Config.Secret"
 	}
 	return "Config.Issuer"

@@ -2,42 +2,55 @@ package guard
 
 import (
 	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
 	"rescind/token"
 )
-
-// noteUser records whether an accepted token names its user. LogoutUser and Suspend cannot end a token that does not.
-// Once one token has named its user, only refresh tokens are examined, so that most requests skip the search.
-func (g *Guard) noteUser(accepted *token.Verified) {
-	if g.sawUser.Load() && accepted.Type != token.TypeRefresh {
-		return
-	}
-	if accepted.Token.Subject != "" && (g.userClaim == "" || accepted.Claim(g.userClaim) != nil) {
-		g.sawUser.Store(true)
-	} else if !g.missedUser.Swap(true) {
-		g.log.Warn("accepted a token that lacks the claim that names its user, so LogoutUser and Suspend may not end " +
-			"it; add the claim to all tokens, or correct guard.Config.UserClaim")
-	}
-}
-
-// lacksUsers reports whether the guard has seen tokens, and none of them has named its user.
-func (g *Guard) lacksUsers() bool {
-	status := g.status()
-	return status.Seen && !status.WithSubject || g.missedUser.Load() && !g.sawUser.Load()
-}
 
 var errTooLong = &token.Error{
 	Check: "time", Err: token.ErrLifetime, Claim: "exp", Reason: "the token lives longer than allowed",
 	Advice: "set guard.Config.Lifetime to the longest life of any token, plus any Issuer.RefreshWindow",
 }
 
+var errHasScheme = &token.Error{
+	Check: "form", Err: token.ErrMalformed, Reason: "the token starts with the word Bearer",
+	Advice: "pass only the token; token.Bearer takes it from a request's Authorization header",
+}
+
 // explain returns err, or an equivalent error whose advice suits a program with a guard.
 func (g *Guard) explain(raw string, err error) error {
-	if errors.Is(err, token.ErrLifetime) {
+	switch scheme, _, _ := strings.Cut(raw, " "); {
+	case errors.Is(err, token.ErrLifetime):
 		return errTooLong
+	case errors.Is(err, token.ErrMalformed) && strings.EqualFold(scheme, "Bearer"):
+		return errHasScheme
+	case errors.Is(err, token.ErrAlgorithm):
+		return g.explainAlgorithm(raw, err)
 	}
 	return g.explainUndated(raw, err)
+}
+
+// explainAlgorithm adds advice to err if the secret is too short for the token's algorithm. Protect shows no advice to
+// clients, so explainAlgorithm also logs it.
+func (g *Guard) explainAlgorithm(raw string, err error) error {
+	refusal, ok := errors.AsType[*token.Error](err)
+	unverified, _, unreadable := jwt.NewParser().ParseUnverified(raw, jwt.MapClaims{})
+	if !ok || unreadable != nil || len(g.issuer.HS256Secret) == 0 {
+		return err
+	}
+	algorithm := unverified.Method.Alg()
+	if len(g.issuer.HS256Secret) >= secretBytes[algorithm] {
+		return err
+	}
+	advised := *refusal
+	advised.Claim, advised.Advice = "alg", fmt.Sprintf("%s needs a guard.Config.Secret of at least %d bytes; "+
+		"use a longer secret, or sign with HS256", algorithm, secretBytes[algorithm])
+	g.warnShortSecret.Do(func() { g.log.Warn("refused a token for its algorithm; " + advised.Advice) })
+	return &advised
 }
 
 var errUndated = &token.Error{

@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"reflect"
 	"sync"
 	"sync/atomic"
 
@@ -52,18 +53,18 @@ type Guard struct {
 	log       *slog.Logger
 	backend   Backend // nil unless the guard owns its node
 
-	closed      atomic.Bool
-	warnUndated sync.Once // Clients can repeat the cause of this warning at will, so the guard logs it once.
+	closed atomic.Bool
 
-	// sawUser is set once an accepted token has named its user, and missedUser once such a token has not.
-	sawUser, missedUser atomic.Bool
+	// Clients can repeat the causes of these warnings at will, so the guard logs each once.
+	warnUndated, warnShortSecret sync.Once
 }
 
 // New returns a Guard that keeps its revocations in node. ctx governs construction only. The guard logs to
 // slog.Default. The caller closes the guard, and then the node.
 func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
-	if node == nil {
-		return nil, errors.New("guard: the node is nil; pass the result of cluster.Open or follower.Open")
+	if v := reflect.ValueOf(node); node == nil || v.Kind() == reflect.Pointer && v.IsNil() {
+		return nil, errors.New("guard: the node is nil; pass the result of cluster.Open or follower.Open, and check " +
+			"their error first")
 	}
 	issuer, err := cfg.trustedIssuer()
 	if err != nil {
@@ -109,12 +110,7 @@ func (g *Guard) Protect(next http.Handler) http.Handler {
 		raw, _ := g.tokenFrom(r)
 		token.WriteError(w, g.explain(raw, err), realm)
 	}
-	accept := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		verified, _ := token.FromContext(r.Context())
-		g.noteUser(verified)
-		next.ServeHTTP(w, r)
-	})
-	return token.Middleware(g.verifier, token.TokenFrom(g.tokenFrom), token.ErrorHandler(refuse))(accept)
+	return token.Middleware(g.verifier, token.TokenFrom(g.tokenFrom), token.ErrorHandler(refuse))(next)
 }
 
 // Check returns the verified access token, or the reason to refuse it. It is Protect for other routers.
@@ -136,7 +132,6 @@ func (g *Guard) check(
 	if err != nil {
 		return nil, g.explain(raw, err)
 	}
-	g.noteUser(verified)
 	return verified, nil
 }
 

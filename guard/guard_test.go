@@ -111,6 +111,13 @@ func wantErr(t *testing.T, got, target error) {
 	}
 }
 
+func wantText(t *testing.T, got error, text string) {
+	t.Helper()
+	if got == nil || !strings.Contains(got.Error(), text) {
+		t.Errorf("got the error %v, want one with %q", got, text)
+	}
+}
+
 func errOf(_ *token.Verified, err error) error { return err }
 
 func TestSecretAloneAcceptsOrdinaryTokens(t *testing.T) {
@@ -253,6 +260,43 @@ func TestTokensWithoutIssueTime(t *testing.T) {
 	})
 }
 
+func TestRefreshTokensWithoutIssueTime(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		undated := func(life time.Duration) string {
+			return mint(claims{"sub": "ada", "token_type": "refresh", "iat": nil, "exp": time.Now().Add(life).Unix()})
+		}
+		old := undated(lifetime)
+		wantErr(t, g.LogoutUser(t.Context(), "ada"), nil)
+		wantErr(t, errOf(g.CheckRefresh(t.Context(), old)), token.ErrRevoked)
+		wantErr(t, errOf(g.CheckRefresh(t.Context(), undated(lifetime))), nil)
+		wantText(t, errOf(g.CheckRefresh(t.Context(), undated(time.Hour))), "iat")
+		wantText(t, errOf(g.CheckRefresh(t.Context(), undated(2*lifetime))), "Config.Lifetime")
+	})
+}
+
+func TestErrorsNameTheCure(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+		ada := claims{"sub": "ada", "exp": time.Now().Add(time.Hour).Unix()}
+		hs512 := must(jwt.NewWithClaims(jwt.SigningMethodHS512, ada).SignedString(secret))
+		for raw, cure := range map[string]string{
+			hs512:                 "Config.Secret of at least 64 bytes",
+			"Bearer " + mint(ada): "pass only the token",
+			mint(claims{"sub": "ada", "token_type": "refresh"}): "Guard.CheckRefresh",
+		} {
+			wantText(t, errOf(g.Check(t.Context(), raw)), cure)
+		}
+		wantText(t, g.LogoutToken(t.Context(), "Bearer "+mint(ada)), "pass only the token")
+		want(t, call(me(g), "/", hs512), 401, "algorithm")
+		if n := strings.Count(log.String(), "64 bytes"); n != 1 {
+			t.Errorf("the log names the secret's length %d times, want once: %s", n, log)
+		}
+	})
+	for _, node := range []guard.Node{nil, (*cluster.Node)(nil), (*follower.Node)(nil)} {
+		_, err := guard.New(t.Context(), node, guard.Config{Secret: secret, Lifetime: lifetime})
+		wantText(t, err, "the node is nil")
+	}
+}
+
 func TestCallsThatEndNothingFail(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
 		raw := mint(claims{"user_id": 7})
@@ -359,6 +403,8 @@ func TestBadSettingsNameTheField(t *testing.T) {
 			"Config.Lifetime"},
 		{guard.Config{Lifetime: lifetime}, "Config.Secret"},
 		{guard.Config{Secret: secret[:8], Lifetime: lifetime}, "Config.Secret"},
+		{guard.Config{Secret: secret, Lifetime: lifetime, Issuer: token.TrustedIssuer{Algorithms: []string{"HS512"}}},
+			"Config.Secret"},
 		{guard.Config{Secret: secret, Lifetime: lifetime, Issuer: token.TrustedIssuer{Preset: "x"}}, "Preset"},
 		{guard.Config{Secret: secret, Lifetime: lifetime, TokenFrom: []token.Extractor{nil}}, "Config.TokenFrom"},
 	} {

@@ -27,7 +27,8 @@ func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
 }
 
 // LogoutEverywhere is like Logout, but ends all tokens of the user, as DELETE /v1/sessions does. It refuses an expired
-// token. Like LogoutUser, it delays its answer until a newly minted token would be accepted.
+// token. Like LogoutUser, it delays its answer until a newly minted token would be accepted. A token that predates the
+// list ends only its own session, and gets 401.
 func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
 	g.serve(w, r, g.revoker.LogOutSubject)
 }
@@ -116,7 +117,8 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	if err := g.revoke(ctx, logout.Request{Revocation: rescind.Revocation{Key: key}, Action: action}); err != nil {
 		return err
 	}
-	if g.lacksUsers() {
+	// A preset only guesses the user claim, so sub may take the place of that claim, but not of Config.UserClaim.
+	if seen := g.status(); seen.LacksUsers && (g.userClaim != "" || !seen.WithSubject) {
 		return g.errNoUser("the tokens seen so far have")
 	}
 	return nil

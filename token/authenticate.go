@@ -98,6 +98,7 @@ func (v *Verifier) newSignedToken(
 	a.Token.ExpiresAt = v.expiry(a, verifyOptions{})
 	a.former = formerNames(&cl, a.Token)
 	t.seen.note(a)
+	t.seen.noteUser(a, v.config.Logger)
 	return a, nil
 }
 
@@ -227,7 +228,8 @@ func (a *signedToken) checkType(r verifyOptions) error {
 		return nil
 	case a.Type == TypeRefresh:
 		return refuseClaim(ErrType, "type", claim, "the token is a refresh token, not an access token",
-			"send the access token; a refresh route asks with require_type=refresh, or in Go with ForRefresh")
+			"send the access token; a refresh route asks with require_type=refresh, or in Go with Guard.CheckRefresh or "+
+				"Verifier.ForRefresh")
 	case a.Type == typeIncomplete:
 		return refuseClaim(ErrType, "type", claim, "the token lacks a claim that access tokens of its issuer have",
 			"require-claims asks for it")

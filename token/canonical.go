@@ -160,6 +160,8 @@ func (t *trusted) date(c *claims, payload jsontext.Value) error {
 		c.issued = c.iat.Add(t.IssuedAtOffset)
 	case c.iat == 0 && c.exp != 0 && isAccess && t.AccessLifetime != 0:
 		c.issued = max(c.exp.Add(-t.AccessLifetime), 0)
+	case c.iat == 0 && c.exp != 0 && c.typ == TypeRefresh && t.RefreshLifetime != 0:
+		c.issued = max(c.exp.Add(-t.RefreshLifetime), 0)
 	}
 	return nil
 }

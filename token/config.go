@@ -169,6 +169,9 @@ type TrustedIssuer struct {
 	// issuer's longest lifetime. A token whose exp lies further ahead is refused, and would look new near its end.
 	AccessLifetime time.Duration `json:"access-lifetime" yaml:"access-lifetime"`
 
+	// RefreshLifetime is AccessLifetime for refresh tokens. Package guard sets it.
+	RefreshLifetime time.Duration `json:"-" yaml:"-"`
+
 	// RefreshWindow is how long after exp the application still refreshes a token. Revocations of the token last that
 	// much longer, and a RefreshVerifier accepts it until then. A token's lifetime plus RefreshWindow must fit within
 	// the maximum lifetime.

@@ -22,6 +22,10 @@ type IssuerStatus struct {
 	// revokes nothing.
 	Seen, WithSession, WithSubject bool
 
+	// LacksUsers reports that a token has lacked the claim that names its user, and that no access token has had it.
+	// Unlike WithSubject, it also shows a wrong SubjectClaim if the tokens have sub.
+	LacksUsers bool
+
 	// Undated reports that the issuer's tokens have no time of issue, so that "log out everywhere" also refuses
 	// later ones. That holds if no access token seen here had one, or if a refresh token had none.
 	Undated bool
@@ -67,8 +71,8 @@ func (v *Verifier) statusOf(t *trusted) IssuerStatus {
 	status := IssuerStatus{
 		Issuer: t.Issuer, AnyAudience: len(t.Audience) == 0 && !t.EventsOnly,
 		Seen: t.seen.shown(rescind.ScopeIss), WithSession: t.seen.shown(rescind.ScopeSID),
-		WithSubject: t.seen.shown(rescind.ScopeSub),
-		EventsOnly:  t.EventsOnly, Ahead: t.Clock.Ahead(v.config.Now()),
+		WithSubject: t.seen.shown(rescind.ScopeSub), LacksUsers: t.seen.lacksUsers(),
+		EventsOnly: t.EventsOnly, Ahead: t.Clock.Ahead(v.config.Now()),
 		IssuedAtPrecision: t.IssuedAtPrecision,
 		Keys:              v.keySource(t),
 	}
@@ -108,6 +112,8 @@ type seen struct {
 	undatedRefresh, tooLong, notBackdated atomic.Bool
 
 	prefixed atomic.Bool // a token had the SubjectPrefixClaim
+
+	namedUser, missedUser atomic.Bool // see noteUser
 }
 
 // noteRefusal remembers a refusal that indicates a wrong setting.

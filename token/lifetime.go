@@ -60,6 +60,9 @@ func (v *Verifier) checkLifetime(a *signedToken, r verifyOptions, now rescind.Mi
 	case c.exp == 0 && c.iat == 0:
 		return refuseClaim(ErrClaims, "time", "exp", "the token has neither an expiry nor an issue time",
 			"such a token would outlive every revocation; have the issuer add exp or iat, or set issued-at-claim")
+	case c.issued > v.latestIssue(now, r) && c.iat == 0 && !r.toRevoke && a.Type == TypeRefresh:
+		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
+			"set RefreshLifetime to the longest lifetime that the issuer gives a refresh token")
 	case c.issued > v.latestIssue(now, r) && c.iat == 0 && !r.toRevoke:
 		return errLongerThanAccessLifetime
 	case c.issued > v.latestIssue(now, r) && c.iat != c.issued && !r.toRevoke:

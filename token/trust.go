@@ -91,7 +91,7 @@ func (t *trusted) readsClaimsLike(c TrustedIssuer) bool {
 	sameNames := t.SessionClaim == c.SessionClaim && t.SubjectClaim == c.SubjectClaim &&
 		t.SubjectPrefixClaim == c.SubjectPrefixClaim
 	sameDates := t.IssuedAtClaim == c.IssuedAtClaim && t.IssuedAtOffset == c.IssuedAtOffset &&
-		t.AccessLifetime == c.AccessLifetime
+		t.AccessLifetime == c.AccessLifetime && t.RefreshLifetime == c.RefreshLifetime
 	return sameNames && sameDates
 }
 

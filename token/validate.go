@@ -158,6 +158,9 @@ func (c TrustedIssuer) validateClaimSettings(maxLifetime time.Duration) error {
 	case c.AccessLifetime > maxLifetime-c.RefreshWindow:
 		return fmt.Errorf("access-lifetime: %v plus refresh-window exceeds the maximum lifetime of %v; "+
 			"raise tokens.max-lifetime on every node", c.AccessLifetime, maxLifetime)
+	case c.RefreshLifetime < 0 || c.RefreshLifetime > maxLifetime-c.RefreshWindow:
+		return fmt.Errorf("a RefreshLifetime of %v; use a duration from 0 to the maximum lifetime of %v, less any "+
+			"refresh-window", c.RefreshLifetime, maxLifetime)
 	case c.IssuedAtOffset < 0 || c.IssuedAtOffset > maxIssuedAtOffset:
 		return fmt.Errorf("issued-at-offset: %v; use a duration from 0 to 1h, such as 5m", c.IssuedAtOffset)
 	case slices.ContainsFunc(c.RequireClaims, lacksPath):
