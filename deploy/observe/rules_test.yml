@@ -305,6 +305,18 @@ tests:
       - expr: count(ALERTS{alertname="RescindTransportDown", alertstate="firing"})
         eval_time: 8m
         exp_samples: []
+  - name: RescindTransportDown is silent about the gossip of the only replica in memory
+    interval: 15s
+    input_series:
+      - {series: 'rescind_transport_connected{job="one",instance="a",transport="gossip"}', values: '0x40'}
+      - {series: 'rescind_list_start_timestamp_seconds{job="one",instance="a"}', values: '1x40'}
+      - {series: 'rescind_transport_connected{job="two",instance="b",transport="gossip"}', values: '0x40'}
+      - {series: 'rescind_list_start_timestamp_seconds{job="two",instance="b"}', values: '1x40'}
+      - {series: 'rescind_list_start_timestamp_seconds{job="two",instance="c"}', values: '1x40'}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="RescindTransportDown", alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{labels: '{job="two"}', value: 1}]
   - name: RescindTransportRefused fires
     interval: 15s
     input_series:

@@ -23,6 +23,8 @@ type ClusterStatus struct {
 	UptimeMS    float64          `json:"uptime_ms"`
 	Ready       bool             `json:"ready"`
 	Draining    bool             `json:"draining"`
+	InMemory    bool             `json:"in_memory"`
+	ListStart   time.Time        `json:"list_start,omitzero"` // left out if the list has no start time
 	Reasons     []string         `json:"reasons"`
 	Problems    []problemJSON    `json:"problems"`
 	StalenessMS *float64         `json:"staleness_ms"`
@@ -169,6 +171,8 @@ func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 		UptimeMS:    wire.Millis(st.Uptime),
 		Ready:       st.Ready && !e.Draining(),
 		Draining:    e.Draining(),
+		InMemory:    st.InMemory,
+		ListStart:   st.ListStart.UTC(),
 		Reasons:     cluster.Words(st.Reasons),
 		Problems:    problemsOf(e.Problems()),
 		StalenessMS: wire.MillisOrNull(st.Staleness.Bound, st.Staleness.Known),

@@ -27,14 +27,24 @@ func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 	if f.Action != "" {
 		return dashboard.Plan{
 			Action: f.Action, Revocation: rescind.Revocation{Key: rev.Key}, Until: f.Until, Ack: f.Ack,
-			Reason: f.Reason, Warnings: e.Logout.Warnings.Of(rev.Key),
+			Reason: f.Reason, Warnings: e.warningsOf(f.Action, rev.Key),
 		}, rev.Validate()
 	}
 	_, until, err := rev.Times(time.Now(), e.maxLifetime())
 	return dashboard.Plan{
 		Revocation: rev, Before: before, Until: until.Time(), Ack: f.Ack, Reason: f.Reason,
-		Warnings: e.Logout.Warnings.Of(rev.Key),
+		Warnings: e.warningsOf(f.Action, rev.Key),
 	}, err
+}
+
+// warningsOf returns what an operator should know before confirming action for key.
+func (e *Endpoints) warningsOf(action dashboard.Action, key rescind.Key) []string {
+	warnings := e.Logout.Warnings.Of(key)
+	blocks := key.Scope == rescind.ScopeKID || key.Scope == rescind.ScopeClientID || key.Scope == rescind.ScopeIss
+	if (blocks || action == dashboard.Suspend) && e.Node.Status().InMemory {
+		warnings = append(warnings, "The replicas keep the list only in memory, so a total restart will forget this.")
+	}
+	return warnings
 }
 
 // RevokePlan carries out a plan from [Endpoints.PlanForm].

@@ -158,7 +158,7 @@ func rowOf(m cluster.Member) memberRow {
 	return row
 }
 
-// tiles returns the four figures that matter, and the others.
+// tiles returns the figures that matter most, and the others.
 func tiles(st cluster.Status) (first, internals []tile) {
 	note := "this node has not synchronised with any peer"
 	if len(st.Members) > 0 {
@@ -186,11 +186,10 @@ func tiles(st cluster.Status) (first, internals []tile) {
 		{"Live revocations", showCount(st.Total), limit},
 		{"Accepted here", showCount(st.Counters.Revoked), showCount(st.Counters.Applied) + " came from other nodes"},
 	}
-	return first, []tile{
+	internals = []tile{
 		{"Filter fill", fmt.Sprintf("%.1f %%", 100*st.Filter.Fill),
 			showCount(st.Filter.FalsePositives) + " false positives, all corrected by the exact table"},
 		{"Revocation memory", showBytes(st.Filter.Bytes), perRecord},
-		{"Commits to disk", showCount(st.Counters.Commits), batch},
 		{
 			"Repairs", showCount(st.Counters.Repairs),
 			fmt.Sprintf("gaps requested; anti-entropy rounds: %d equal, %d different, %d unanswered",
@@ -198,6 +197,22 @@ func tiles(st cluster.Status) (first, internals []tile) {
 		},
 		{"Uptime", telemetry.FormatDuration(st.Uptime), "origin " + st.Origin + ", epoch " + fmt.Sprint(st.Epoch)},
 	}
+	if st.InMemory {
+		return append(first, listTile(st)), internals
+	}
+	return first, append(internals, tile{"Commits to disk", showCount(st.Counters.Commits), batch})
+}
+
+// listTile shows the start time of a list that is kept in memory.
+func listTile(st cluster.Status) tile {
+	const name = "List in memory since"
+	switch start := st.ListStart.UTC(); {
+	case !start.IsZero():
+		return tile{name, start.Format("15:04:05"), start.Format("UTC on 2006-01-02") + "; older tokens get 401"}
+	case st.Ready:
+		return tile{name, "no start time", "tokens of any age are accepted"}
+	}
+	return tile{name, "unknown", "this node is not ready"}
 }
 
 // reachTile says whom the node reaches: its parent, or how many members, and of named ones how many are needed.

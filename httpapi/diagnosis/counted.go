@@ -21,7 +21,7 @@ func counted(v View) (found []Problem) {
 		{now.Healed - before.Healed,
 			Problem{"healed", Notice, "Anti-entropy found records that this node was missing",
 				"The records are repaired. A few are normal after a crash, or after a start in a busy cluster.",
-				"If this continues, look for a node with failing memory or a failing disk."}},
+				"If this continues, look for a node with failing hardware."}},
 		{now.Malformed - before.Malformed, Problem{"malformed", Warning,
 			"Messages were encrypted with the right key but could not be parsed",
 			"The messages were ignored. This node requests their contents again.",

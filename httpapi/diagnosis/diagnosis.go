@@ -95,13 +95,21 @@ const (
 // Problems returns the problems in the view, the most severe first. An empty result means that this node knows of
 // none.
 func Problems(v View) []Problem {
-	var found []Problem
+	find := applyRules
+	if v.InMemory {
+		find = ofReplica
+	}
+	found := find(v)
+	slices.SortStableFunc(found, func(a, b Problem) int { return int(b.Severity) - int(a.Severity) })
+	return found
+}
+
+func applyRules(v View) (found []Problem) {
 	for _, rule := range []func(View) []Problem{
 		readiness, reach, crowd, members, clocks, limits, certificates, issuers, transports, counted, uses, reasons,
 		revocationWarnings, suspensions,
 	} {
 		found = append(found, rule(v)...)
 	}
-	slices.SortStableFunc(found, func(a, b Problem) int { return int(b.Severity) - int(a.Severity) })
 	return found
 }

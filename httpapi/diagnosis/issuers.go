@@ -48,7 +48,7 @@ const (
 func issuers(v View) (found []Problem) {
 	for _, i := range v.Issuers {
 		found = append(found, i.keys(v.Uptime)...)
-		found = append(found, i.dates()...)
+		found = append(found, i.dates(!v.ListStart.IsZero())...)
 		found = append(found, i.messages("logouts", i.Logouts)...)
 		found = append(found, i.messages("security events", i.Events)...)
 		if i.AnyAudience {
@@ -68,12 +68,18 @@ func issuers(v View) (found []Problem) {
 	return found
 }
 
-// dates reports tokens whose time of issue is unknown or wrong, which "log out everywhere" depends on.
-func (i Issuer) dates() (found []Problem) {
+// dates reports tokens whose time of issue is unknown or wrong, which "log out everywhere" and a list's start time
+// depend on.
+func (i Issuer) dates(listHasStart bool) (found []Problem) {
 	if i.Undated {
-		found = append(found, Problem{"issuer-tokens-undated", Notice,
-			fmt.Sprintf("Tokens from %s have no iat.", i.Name),
-			"Logging a user out everywhere also rejects the user's later logins, until the revocation expires.",
+		severity, meaning := Notice,
+			"Logging a user out everywhere also rejects the user's later logins, until the revocation expires."
+		if listHasStart {
+			severity = Warning
+			meaning = "Such tokens get 401 until the list is older than the maximum token lifetime. " + meaning
+		}
+		found = append(found, Problem{"issuer-tokens-undated", severity,
+			fmt.Sprintf("Tokens from %s have no iat.", i.Name), meaning,
 			"Have the issuer add iat, or set issued-at-claim in its entry in tokens.issuers. For access tokens, " +
 				"access-lifetime works too."})
 	}

@@ -21,10 +21,10 @@ var known = map[cluster.ReasonKind]advice{
 		severity: Notice, meaning: "The node has shut down and answers no requests.", do: "Start the node again.",
 	},
 	cluster.ReasonLoading: {severity: Notice, meaning: "The node has not loaded its revocations yet.", do: "Wait."},
-	cluster.ReasonLooking: {severity: Warning, meaning: "The node has only the revocations on its own disk so far.",
+	cluster.ReasonLooking: {severity: Warning, meaning: "The node has no revocations from its peers yet.",
 		do: "Wait. If this persists, check gossip.join, nats.url and the firewall."},
 	cluster.ReasonSynchronising: {severity: Warning,
-		meaning: "The node is serving from its own disk while it catches up.",
+		meaning: "The node is serving the revocations that it has while it catches up.",
 		do:      "Wait. If this persists, check TCP between the nodes, which large messages need."},
 	cluster.ReasonNoPeer: {said: true},
 	cluster.ReasonEmpty: {severity: Critical,
@@ -127,6 +127,19 @@ var known = map[cluster.ReasonKind]advice{
 		"in the stream.",
 		do: "The log lists the subjects. Allow only Rescind nodes to publish to them; " +
 			"see docs/nats.md."},
+	cluster.ReasonNoList: {severity: Critical,
+		meaning: "A replica that this node cannot reach may hold logouts, so this node starts no list of its own.",
+		do: "Repair what the reason names: DNS for gossip.join, the connection to nats.url, or a firewall that drops " +
+			"gossip. The node then joins the other replicas or starts a list by itself."},
+	cluster.ReasonEmptyUntil: {severity: Warning,
+		meaning: "Until store.empty-until, a total restart undoes logouts: a list that starts before that time " +
+			"accepts tokens of any age.",
+		do: "Keep at least one replica running until then, and afterwards remove the setting. This finding clears by " +
+			"itself."},
+	cluster.ReasonOtherStore: {severity: Critical,
+		meaning: "Nodes that keep the list in memory and nodes with another store ignore each other, so logouts do " +
+			"not cross between them.",
+		do: "Set the same store.kind on all nodes, or give the two groups their own cluster.name and addresses."},
 }
 
 // reasons passes on what the node itself says and no other rule has said.

@@ -80,7 +80,7 @@ func OfNode(n Node) prometheus.Collector {
 	return nodeCollector(n, func() bool { return false }, ofStatus)
 }
 
-var ofStatus = slices.Concat(ofNode, ofPeers, ofReplication, ofStore, ofTransports)
+var ofStatus = slices.Concat(ofNode, ofPeers, ofReplication, unlessInMemory(ofStore), ofTransports)
 
 func nodeCollector(n Node, draining func() bool, rows []metric[status]) prometheus.Collector {
 	look := func() status {

@@ -45,6 +45,16 @@ var ofNode = []metric[status]{
 				put(s.Quorum.Reached)
 			}
 		}},
+	{
+		"list_start_timestamp_seconds",
+		"Start time of the revocation list, or 0 if it has none; older tokens are rejected. Absent unless " +
+			"store.kind is memory.",
+		"",
+		func(s status, put put) {
+			if s.InMemory {
+				put(max(s.ListStart.Unix(), 0))
+			}
+		}},
 	{"revocations", "Unexpired revocations on this node.", "scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {
@@ -230,6 +240,20 @@ var ofReplication = []metric[status]{
 		}},
 	{"reconciliation_bytes_total", "Bytes sent for anti-entropy, before encryption.", "",
 		func(s status, put put) { put(s.Counters.CompareBytes) }},
+}
+
+// unlessInMemory returns rows that have no series on a node which keeps its list in memory.
+func unlessInMemory(rows []metric[status]) (limited []metric[status]) {
+	for _, row := range rows {
+		values := row.Values
+		row.Values = func(s status, put put) {
+			if !s.InMemory {
+				values(s, put)
+			}
+		}
+		limited = append(limited, row)
+	}
+	return limited
 }
 
 var ofStore = []metric[status]{

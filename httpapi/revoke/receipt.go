@@ -37,7 +37,7 @@ type Acknowledgement struct {
 	MS   float64 `json:"ms"`
 }
 
-const unconfirmedNote = "the revocation is durable on the member that accepted it and is propagating, but fewer " +
+const unconfirmedNote = "the revocation is stored on the member that accepted it and is propagating, but fewer " +
 	"nodes than requested acknowledged it in time; nothing is rolled back"
 
 // NewReceipt converts a receipt to its JSON form. Pass false for confirmed if fewer nodes than requested have

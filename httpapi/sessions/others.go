@@ -3,10 +3,12 @@ package sessions
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 
 	"rescind"
+	"rescind/httpapi/forwardauth"
 	"rescind/httpapi/oauth"
 	"rescind/httpapi/revoke"
 	"rescind/httpapi/wire"
@@ -64,6 +66,10 @@ func (e *Endpoints) EndOtherSessions(w http.ResponseWriter, r *http.Request) err
 	}
 	if err == nil {
 		err = e.keepOne(w, r, verified.Token.Subject, form.Get(RefreshToken), e.holder(r, form, client), logout.Request{})
+	}
+	if errors.Is(err, token.ErrPredated) { // As at DELETE /v1/sessions, because OAuth has no error that says so.
+		problem.Write(w, err, forwardauth.Realm)
+		return nil
 	}
 	return err
 }

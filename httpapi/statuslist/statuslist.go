@@ -153,6 +153,8 @@ func (c Config) check(l List) error {
 	switch {
 	case c.Signer == nil:
 		return errors.New("httpapi: Config.StatusLists requires Config.Signer")
+	case c.Node.Status().InMemory:
+		return errors.New("httpapi: Config.StatusLists: " + problem.NoCopyOfMemory("status lists"))
 	case !validName.MatchString(l.Name):
 		return fmt.Errorf("httpapi: %.80q is not a valid status list name", l.Name)
 	case l.Size <= 0 || l.Size%8 != 0 || l.Size > MaxSize:

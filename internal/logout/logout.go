@@ -188,11 +188,8 @@ func (s *Service) Run(
 	receipt, err := store(ctx)
 	req.Key = cmp.Or(req.Announced, req.Key)
 	if s.Warnings != nil && Stored(err) {
-		ofNode := receipt.Warnings
-		receipt.Warnings = s.Warnings.note(req.Key, req.Protocol.HasReceipt, time.Now())
-		if req.Action != Revoke {
-			receipt.Warnings = s.Warnings.add(receipt.Warnings, ofNode)
-		}
+		noted := s.Warnings.note(req.Key, req.Protocol.HasReceipt, time.Now())
+		receipt.Warnings = s.Warnings.add(noted, receipt.Warnings)
 	}
 	s.audit(ctx, req, receipt, err)
 	out, err := req.Protocol.answer(receipt, err)

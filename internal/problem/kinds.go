@@ -286,7 +286,7 @@ var (
 var Unconfirmed = Kind{Name: "unconfirmed", Title: "Fewer nodes acknowledged than requested",
 	Status: http.StatusAccepted, OAuth: unavailable, OAuthStatus: http.StatusServiceUnavailable,
 	GRPC: CodeDeadlineExceeded,
-	Detail: "the revocation is durable on the member that accepted it and is propagating, but fewer nodes than " +
+	Detail: "the revocation is stored on the member that accepted it and is propagating, but fewer nodes than " +
 		"requested acknowledged it in time; nothing is rolled back"}
 
 // Unexpected is what has no row. RFC 7009 has clients try again after a 503.

@@ -31,8 +31,8 @@ var sentinels = map[string]error{
 	"rescind.ErrClosed":  rescind.ErrClosed, "rescind.ErrIsolated": rescind.ErrIsolated,
 	"rescind.ErrUnconfirmed": rescind.ErrUnconfirmed,
 	"rescind.ErrBehind":      rescind.ErrBehind, "rescind.ErrConsumed": rescind.ErrConsumed,
-	"rescind.ErrRevoked": rescind.ErrRevoked,
-	"rescind.ErrStale":   rescind.ErrStale, "rescind.ErrUndecided": rescind.ErrUndecided,
+	"rescind.ErrRevoked": rescind.ErrRevoked, "rescind.ErrPredated": rescind.ErrPredated,
+	"rescind.ErrStale": rescind.ErrStale, "rescind.ErrUndecided": rescind.ErrUndecided,
 	"rescind.ErrStrictOff": rescind.ErrStrictOff,
 	"rescind.ErrBusy":      rescind.ErrBusy,
 

@@ -63,6 +63,12 @@ var ErrNotConfirmed = errors.New("the revocation is not confirmed yet")
 const NoTokenSeen = "This node has seen no token of the issuer. It cannot tell whether the tokens have sub, or " +
 	"whether the issuer's clock is ahead. Check a token afterwards, or revoke at a node that checks tokens."
 
+// NoCopyOfMemory explains why a node that keeps its list in memory refuses to hand out the list as what.
+func NoCopyOfMemory(what string) string {
+	return "a node with store.kind memory cannot serve " + what + ": the readers would not know the list's start " +
+		"time, and would accept tokens whose logouts are forgotten; use a data directory or JetStream as the store"
+}
+
 // Error is a failure of a request that is described where it is found.
 type Error struct {
 	Kind   Kind

@@ -171,7 +171,14 @@ groups:
           do: "Run 'rescind status' to see the settings. Restart one node at a time."
           runbook_url: docs/runbooks.md#rescindrestartrequired
       - alert: RescindTransportDown
-        expr: 'rescind_transport_connected == 0'
+        # A replica in memory may be the only one, and then has no peer to gossip with.
+        expr: |
+          rescind_transport_connected == 0
+          unless (
+            rescind_transport_connected{transport="gossip"}
+            and on (job, instance) rescind_list_start_timestamp_seconds
+            and on (job) count by (job) (rescind_list_start_timestamp_seconds) == 1
+          )
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -116,6 +116,12 @@ func statusTable(w io.Writer, v admin.ClusterStatus) {
 	} else { // a follower whose parent states no limit
 		row("revocations", "%d", v.Revocations.Total)
 	}
+	switch {
+	case !v.ListStart.IsZero():
+		row("list", "in memory, started %s; older tokens are rejected", v.ListStart.Format(time.RFC3339))
+	case v.InMemory:
+		row("list", "in memory, no start time")
+	}
 	if f := v.Follows; f != nil {
 		row(f.State, "%s, at depth %d", cmp.Or(f.Parent, "no parent yet"), f.Relays+1)
 		row("members", "%s", cmp.Or(strings.Join(f.Members, ", "), "unknown"))
