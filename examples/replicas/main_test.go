@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/proc"
+)
+
+// TestOneReplica runs the program alone, from its start to its shutdown. .ci/replicas-test runs several.
+func TestOneReplica(t *testing.T) {
+	addr, err := proc.FreeAddr()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("LISTEN_ADDR", addr)
+	t.Setenv("JWT_SECRET", "a secret of thirty-two bytes ...")
+	t.Setenv("RESCIND_CLUSTER_ALONE", "true")
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- run(ctx) }()
+	defer func() {
+		stop()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	}()
+	fixtures.Eventually(t, "the replica is ready", func() bool {
+		status, _ := proc.Get(ctx, http.DefaultClient, "http://"+addr+"/ready")
+		return status == http.StatusOK
+	})
+
+	expect := func(want int, route, raw, form string) string {
+		t.Helper()
+		method, path, _ := strings.Cut(route, " ")
+		req, _ := http.NewRequest(method, "http://"+addr+path, strings.NewReader(form))
+		req.Header.Set("Authorization", "Bearer "+raw)
+		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		if err != nil || resp.StatusCode != want {
+			t.Fatalf("%s answers %d, want %d: %v", route, resp.StatusCode, want, err)
+		}
+		return string(body)
+	}
+	expect(400, "POST /login", "", "")
+	phone, laptop := expect(200, "POST /login", "", "user=ada"), expect(200, "POST /login", "", "user=ada")
+	expect(200, "POST /logout", phone, "")
+	expect(401, "GET /me", phone, "")
+	expect(401, "POST /password", phone, "")
+
+	renewed := expect(200, "POST /password", laptop, "")
+	expect(401, "GET /me", laptop, "")
+	if user := expect(200, "GET /me", renewed, ""); user != "ada\n" {
+		t.Errorf("the new token is for %q", user)
+	}
+	expect(200, "POST /logout-everywhere", renewed, "")
+	expect(401, "GET /me", renewed, "")
+}
