@@ -3,23 +3,36 @@
 package docs_test
 
 import (
-	"net"
 	"slices"
 	"strings"
 	"testing"
 )
 
 func TestReadmeShowsTheExampleService(t *testing.T) {
-	_, program, _ := strings.Cut(read(t, "examples/api/main.go"), "\n") // without the package comment
+	_, program, _ := strings.Cut(read(t, "examples/hello/main.go"), "\n") // without the package comment
 	if !slices.Contains(goBlocks(read(t, "README.md")), program) {
-		t.Error("the Go program in README.md differs from examples/api/main.go")
+		t.Error("the Go program in README.md differs from examples/hello/main.go")
+	}
+	head, imports, _ := strings.Cut(program, "import (\n")
+	_, code, _ := strings.Cut(imports, "\n)\n")
+	if lines := strings.Count(head+code, "\n"); lines > 25 {
+		t.Errorf("the program has %d lines without its imports, want at most 25", lines)
 	}
 }
 
-// TestTutorialsInTheReadme does the three steps of "Try it". Each terminal of the reader is a job of one shell.
+// TestTutorialsInTheReadme pastes the section "Try it", which builds the README's program outside the repository.
 func TestTutorialsInTheReadme(t *testing.T) {
 	t.Run("readme", func(t *testing.T) {
-		steps := []step{{commands: `set -m
+		text := section(t, "README.md", "Try it")
+		tryOut(t, tutorialPort.FindAllString(text, -1), sessionOf(t, text))
+	})
+}
+
+// TestTutorialsInTheGoGuide does the three steps of "Follow a cluster". Each terminal of the reader is a job of one
+// shell.
+func TestTutorialsInTheGoGuide(t *testing.T) {
+	t.Run("followers", func(t *testing.T) {
+		start := step{commands: `set -m
 go run ./cmd/node dev >"$TMPDIR/dev.log" &
 DEV=$!
 curl -fs --retry 600 --retry-delay 1 --retry-all-errors -o /dev/null localhost:8080/readyz
@@ -29,34 +42,41 @@ REPLICAS=$!
 for port in 9001 9002 9003; do
   curl -s --retry 120 --retry-delay 1 --retry-connrefused -o /dev/null localhost:$port
 done
-`}}
-		for _, m := range codeBlock.FindAllStringSubmatch(read(t, "README.md"), -1) {
-			if m[1] != "console" {
-				continue
-			}
+`}
+		stop := step{commands: "kill -INT -- -$DEV ${REPLICAS:+-$REPLICAS}\n"} // as Ctrl-C does
+		session := sessionOf(t, section(t, "docs/go.md", "Follow a cluster"))
+		ports := []string{"8080", "8081", "8082", "9001", "9002", "9003"}
+		tryOut(t, ports, slices.Concat([]step{start}, session, []step{stop}))
+	})
+}
+
+// section returns the text between a second-level heading and the next one.
+func section(t *testing.T, page, title string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(read(t, page), "\n## "+title+"\n")
+	if !found {
+		t.Fatalf("%s has no section %q", page, title)
+	}
+	text, _, _ := strings.Cut(rest, "\n## ")
+	return text
+}
+
+// sessionOf returns each block of "sh" as one step, and each command of a block of "console" with its output.
+func sessionOf(t *testing.T, text string) (steps []step) {
+	t.Helper()
+	for _, m := range codeBlock.FindAllStringSubmatch(text, -1) {
+		switch m[1] {
+		case "sh":
+			steps = append(steps, step{commands: m[2]})
+		case "console":
 			for _, pasted := range strings.Split("\n"+m[2], "\n$ ")[1:] {
 				commands, want, _ := strings.Cut(pasted, "\n")
 				steps = append(steps, step{commands + "\n", want})
 			}
 		}
-		if len(steps) == 1 {
-			t.Fatal("README.md has no console block")
-		}
-		if !*runTutorials {
-			t.Skip("run .ci/step tutorials")
-		}
-		for _, port := range []string{"8080", "8081", "8082", "9001", "9002", "9003"} {
-			l, err := net.Listen("tcp", "127.0.0.1:"+port)
-			if err != nil {
-				t.Skipf("the README needs port %s: %v", port, err)
-			}
-			l.Close()
-		}
-		steps = append(steps, step{commands: "kill -INT -- -$DEV ${REPLICAS:+-$REPLICAS}\n"}) // as Ctrl-C does
-		for i, got := range paste(t, steps) {
-			if s := steps[i]; s.want != "" && !matches(got, s.want) {
-				t.Errorf("%s\nprinted\n%s\nbut the README shows\n%s", s.commands, got, s.want)
-			}
-		}
-	})
+	}
+	if !slices.ContainsFunc(steps, func(s step) bool { return s.want != "" }) {
+		t.Fatal("the section shows no command with its output")
+	}
+	return steps
 }

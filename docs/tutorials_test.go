@@ -21,7 +21,7 @@ var runTutorials = flag.Bool("tutorials", false, "run the tutorials, which need 
 
 var (
 	saveAs       = regexp.MustCompile("Save this as\\s`([^`]+)`:\\s+$")
-	tutorialPort = regexp.MustCompile(`\b(7947|8000|808\d|9000)\b`)
+	tutorialPort = regexp.MustCompile(`\b(700\d|7947|8000|808\d|900\d)\b`)
 )
 
 // step is something that the reader pastes. If the page shows its output, that is in want.
@@ -34,23 +34,28 @@ func TestTutorials(t *testing.T) {
 	for _, page := range files(t, "docs/tutorials", ".md") {
 		t.Run(strings.TrimSuffix(path.Base(page), ".md"), func(t *testing.T) {
 			text := read(t, page)
-			steps := stepsOf(t, text)
-			if !*runTutorials {
-				t.Skip("run .ci/step tutorials")
-			}
-			for _, port := range tutorialPort.FindAllString(text, -1) {
-				l, err := net.Listen("tcp", "127.0.0.1:"+port)
-				if err != nil {
-					t.Skipf("the tutorial needs port %s: %v", port, err)
-				}
-				l.Close()
-			}
-			for i, got := range paste(t, steps) {
-				if s := steps[i]; s.want != "" && !matches(got, s.want) {
-					t.Errorf("%s\nprinted\n%s\nbut the page shows\n%s", s.commands, got, s.want)
-				}
-			}
+			tryOut(t, tutorialPort.FindAllString(text, -1), stepsOf(t, text))
 		})
+	}
+}
+
+// tryOut runs the steps, which listen on the given ports, and compares their output with what the page shows.
+func tryOut(t *testing.T, ports []string, steps []step) {
+	t.Helper()
+	if !*runTutorials {
+		t.Skip("run .ci/step tutorials")
+	}
+	for _, port := range ports {
+		l, err := net.Listen("tcp", "127.0.0.1:"+port)
+		if err != nil {
+			t.Skipf("the page needs port %s: %v", port, err)
+		}
+		l.Close()
+	}
+	for i, got := range paste(t, steps) {
+		if s := steps[i]; s.want != "" && !matches(got, s.want) {
+			t.Errorf("%s\nprinted\n%s\nbut the page shows\n%s", s.commands, got, s.want)
+		}
 	}
 }
 
