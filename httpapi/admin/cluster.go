@@ -23,7 +23,7 @@ type ClusterStatus struct {
 	UptimeMS    float64          `json:"uptime_ms"`
 	Ready       bool             `json:"ready"`
 	Draining    bool             `json:"draining"`
-	InMemory    bool             `json:"in_memory"`
+	InMemory    bool             `json:"in_memory,omitzero"`
 	ListStart   time.Time        `json:"list_start,omitzero"` // left out if the list has no start time
 	Reasons     []string         `json:"reasons"`
 	Problems    []problemJSON    `json:"problems"`
