@@ -66,9 +66,9 @@ func TestServeInMemory(t *testing.T) {
 
 	s.nodes[0].cmd.Process.Signal(syscall.SIGHUP)
 	fixtures.Eventually(t, "the reload", func() bool { return strings.Contains(s.nodes[0].out.String(), "SIGHUP") })
-	var receipt struct{ Ack string }
+	var receipt struct{ Acknowledged []any }
 	code, body := request(t, "DELETE", "http://"+s.http[0]+"/v1/session", ended)
-	if json.Unmarshal([]byte(body), &receipt); code != 200 || receipt.Ack != "1" {
+	if json.Unmarshal([]byte(body), &receipt); code != 200 || len(receipt.Acknowledged) != 1 {
 		t.Errorf("after a reload, the logout does not wait for one other node: %d %s", code, body)
 	}
 	s.expect(401, ended)
@@ -118,7 +118,9 @@ func TestCommandsReachAGuard(t *testing.T) {
 	if got := says(t, 0, "status"); !strings.Contains(got, "ready") {
 		t.Errorf("status prints %s", got)
 	}
-	for user, command := range map[any][]string{"ada": {"suspend", "ada"}, 42: {"revoke", "--subject", "42"}} {
+	for user, command := range map[any][]string{
+		"ada": {"suspend", "ada"}, 42: {"revoke", "--scope=sub", "--id=42"},
+	} {
 		claims := jwt.MapClaims{"sub": user, "iss": "any", "iat": time.Now().Unix(), "exp": time.Now().Unix() + 60}
 		raw, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
 		_, before := g.Check(t.Context(), raw)

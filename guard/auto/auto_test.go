@@ -19,7 +19,6 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/cluster"
 	"rescind/gossip/transport/embedded"
 	"rescind/guard"
 	"rescind/internal/testing/fixtures"
@@ -152,7 +151,7 @@ func TestMembersInMemory(t *testing.T) {
 			seed := freeAddr()
 			join := "RESCIND_GOSSIP_JOIN=" + seed
 			return []string{withKey, join, "RESCIND_GOSSIP_BIND=" + seed},
-				[]string{withKey, join, "RESCIND_GOSSIP_BIND=127.0.0.1:0"}
+				[]string{withKey, join, "RESCIND_GOSSIP_BIND=127.0.0.1:0", "RESCIND_REVOCATIONS_ACK=local"}
 		},
 		"NATS": func(t *testing.T) (first, second []string) {
 			both := []string{withKey, natsURL(t, ""), "KUBERNETES_SERVICE_HOST=127.0.0.1"}
@@ -170,7 +169,7 @@ func TestMembersInMemory(t *testing.T) {
 				t.Errorf("the gossip address is %q", a.node.GossipAddr())
 			}
 			ended, good := b.logOut(t)
-			b.stop(t)
+			b.stop(t) // With ack local, only the hand-over in Close makes sure that a has the logout.
 			a.expect(t, ended, rescind.ErrRevoked)
 			a.expect(t, good, nil)
 
@@ -184,9 +183,10 @@ func TestMembersInMemory(t *testing.T) {
 
 func TestStoresSurviveATotalRestart(t *testing.T) {
 	t.Parallel()
+	const shortWait = "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms"
 	for name, environ := range map[string][]string{
-		"jetstream": {withKey, natsURL(t, t.TempDir()), "RESCIND_STORE_KIND=jetstream"},
-		"disk":      {withKey, natsURL(t, ""), "RESCIND_DATA_DIR=" + t.TempDir(), "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms"},
+		"jetstream": {withKey, natsURL(t, t.TempDir()), "RESCIND_STORE_KIND=jetstream", shortWait},
+		"disk":      {withKey, natsURL(t, ""), "RESCIND_DATA_DIR=" + t.TempDir(), shortWait},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -289,9 +289,7 @@ func TestBadSettings(t *testing.T) {
 		{"RESCIND_ADMIN_ADDR=$BUSY", "RESCIND_ADMIN_ADDR", "its own port"},
 		{"$KEY RESCIND_GOSSIP_JOIN=$BUSY RESCIND_GOSSIP_BIND=$BUSY", "RESCIND_GOSSIP_BIND", "in use"},
 	} {
-		err := openWith(t.Context(), app, strings.Fields(expand.Replace(c.environ))...)
-		expectError(t, err, c.variable, c.cure)
-		t.Log(err)
+		expectError(t, openWith(t.Context(), app, strings.Fields(expand.Replace(c.environ))...), c.variable, c.cure)
 	}
 	if _, err := os.Stat(dir); err == nil {
 		t.Error("bad settings have created a data directory")
@@ -342,7 +340,7 @@ func TestAdminAPI(t *testing.T) {
 		{"POST", "/v1/revocations", fmt.Sprintf(`{"token": %q}`, bob), 201},
 		{"GET", "/v1/cluster", "", 200},
 		{"GET", "/metrics", "", 200},
-		{"GET", "/dashboard/", "", 200},
+		{"GET", "/dashboard/check", "", 200},
 		{"GET", "/v1/check", "", 404},
 	} {
 		if got, body := ask(c.method, "http://"+addr+c.path, c.body); got != c.want {
@@ -371,9 +369,9 @@ func TestContextEndsTheWait(t *testing.T) {
 	go func() {
 		result <- openWith(ctx, app, withKey, "RESCIND_NATS_URL="+server.ClientURL(), "RESCIND_ADMIN_ADDR="+addr)
 	}()
-	fixtures.Eventually(t, "the replica reports that it has no list", func() bool {
+	fixtures.Eventually(t, "the replica reports that NATS is away", func() bool {
 		status, body := ask("GET", "http://"+addr+"/readyz", "")
-		return status == http.StatusServiceUnavailable && strings.Contains(body, string(cluster.ReasonNoList))
+		return status == http.StatusServiceUnavailable && strings.Contains(body, "NATS")
 	})
 	cancel()
 	err := <-result
