@@ -89,6 +89,11 @@ func (s *suspender) decide(
 	if suspends && len(outdated.Members) > 0 {
 		return rescind.Receipt{}, fmt.Errorf("%w: upgrade %s first", rescind.ErrMemberTooOld, listNames(outdated.Members))
 	}
+	if !suspends && s.set.Decision(request.Subject).Kind == recordfmt.Lift {
+		// A repeated reinstatement needs a new record, although the first one needed none. A full list must not make
+		// the retry fail, so this one record per reinstated subject may use the administrators' reserve.
+		ctx = rescind.AsAdministrator(ctx)
+	}
 	submit := func(r rescind.Record, ack rescind.Ack) (rescind.Receipt, error) {
 		return s.writer.submit(ctx, start, issuer, r, ack)
 	}

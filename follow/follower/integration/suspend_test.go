@@ -147,3 +147,23 @@ func TestSuspensionInASharedLog(t *testing.T) {
 		}
 	})
 }
+
+// A caller repeats a reinstatement that is unconfirmed, and a follower repeats one whose connection has ended.
+func TestReinstatementCanBeRepeatedWhenTheListIsFull(t *testing.T) {
+	t.Parallel()
+	member := loneMember(t, func(c *cluster.Config) { c.MaxRevocations = 2 })
+	pod := open(t, nil, member.FollowAddr())
+	must(member.Suspend(t.Context(), suspendU, rescind.AckLocal)) // It stores a decision and a logout.
+	for attempt := range 3 {
+		if _, err := pod.Reinstate(t.Context(), reinstateU, rescind.AckDefault); err != nil {
+			t.Fatalf("attempt %d: %v", attempt, err)
+		}
+	}
+	if until, suspended := pod.SuspendedUntil("iss", "u"); suspended {
+		t.Errorf("the subject is suspended until %v", until)
+	}
+	neverSuspended := rescind.Reinstatement{Issuer: "iss", Subject: "other"}
+	if _, err := pod.Reinstate(t.Context(), neverSuspended, rescind.AckDefault); !errors.Is(err, rescind.ErrFull) {
+		t.Errorf("the reinstatement of a subject that was never suspended returns %v, want ErrFull", err)
+	}
+}
