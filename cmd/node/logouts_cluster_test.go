@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -147,9 +148,29 @@ func (c *logoutCluster) stop() {
 	for _, n := range slices.Backward(c.all()) {
 		n.crash()
 		if c.t.Failed() && testing.Verbose() {
-			c.t.Logf("the log of %s:\n%s", n.name, n.logged)
+			c.t.Logf("the log of %s:\n%s", n.name, withoutRepeats(n.logged.String()))
 		}
 	}
+}
+
+var logMessage = regexp.MustCompile(`msg=("[^"]*"|\S*)`)
+
+// withoutRepeats keeps the first line of each message in a log, and counts the others. The retries of the trials log
+// thousands of lines.
+func withoutRepeats(log string) string {
+	var first []string
+	counts := map[string]int{}
+	message := func(line string) string { return cmp.Or(logMessage.FindString(line), line) }
+	for line := range strings.Lines(log) {
+		if counts[message(line)]++; counts[message(line)] == 1 {
+			first = append(first, line)
+		}
+	}
+	var short strings.Builder
+	for _, line := range first {
+		fmt.Fprintf(&short, "%dx %s", counts[message(line)], line)
+	}
+	return short.String()
 }
 
 // crashMajority leaves m0 as the only member.
@@ -179,9 +200,17 @@ func (c *logoutCluster) limitList(records int) {
 
 // fillList revokes until m0 refuses. The repair raises the limit.
 func (c *logoutCluster) fillList() (repair func()) {
-	for i := 0; ; i++ {
+	fill := func(at *logoutNode, i int, ack rescind.Ack) error {
 		filler := rescind.Key{Scope: rescind.ScopeJTI, Issuer: backendIssuer, ID: fmt.Sprint("filler", i)}
-		_, err := c.members[0].Node().Revoke(c.t.Context(), rescind.Revocation{Key: filler}, rescind.AckLocal)
+		return errorOf(at.Node().Revoke(c.t.Context(), rescind.Revocation{Key: filler}, ack))
+	}
+	// A reinstatement takes no capacity only if m0 has the logout that came with the suspension. m1 has made that
+	// logout without waiting for other nodes, and m0 has it once m0 acknowledges a later record of m1.
+	if err := untilSuccess(func() error { return fill(c.members[1], 0, rescind.AckAll) }); err != nil {
+		c.t.Fatalf("fill the list at m1: %v", err)
+	}
+	for i := 1; ; i++ {
+		err := fill(c.members[0], i, rescind.AckLocal)
 		if errors.Is(err, rescind.ErrFull) {
 			return func() { c.limitList(largeList) }
 		}

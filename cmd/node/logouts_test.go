@@ -140,6 +140,17 @@ func wantWhenExpired(e entrance, _ logoutRole) reply {
 }
 
 func runLogouts(t *testing.T, role logoutRole, condition logoutCondition) {
+	// The failures are printed after the logs of the nodes, because CI shows only the end of a long output.
+	var failures []string
+	t.Cleanup(func() {
+		for _, failure := range failures {
+			t.Error(failure)
+		}
+	})
+	fail := func(who any, err error) {
+		t.Fail() // The cluster prints its logs only if the test has failed.
+		failures = append(failures, fmt.Sprintf("%v: %v", who, err))
+	}
 	c := startLogoutCluster(t, role, condition)
 	bystanders := c.logInBystanders()
 	var all trials
@@ -163,12 +174,12 @@ func runLogouts(t *testing.T, role logoutRole, condition logoutCondition) {
 
 	for _, s := range bystanders {
 		if err := c.expectAlive(s); err != nil {
-			t.Errorf("a bystander of %s: %v", s.issuer.name(), err)
+			fail("a bystander of "+s.issuer.name(), err)
 		}
 	}
 	for _, tr := range all {
 		if tr.err != nil {
-			t.Errorf("%s: %v", tr.entrance, tr.err)
+			fail(tr.entrance, tr.err)
 		}
 	}
 }
