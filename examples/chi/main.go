@@ -1,11 +1,10 @@
 // Command chi is an application that has its own login with go-chi/jwtauth.
 // The lines that end in "// +" add logout:
 //
-//	POST /oauth2/revoke    revokes the token in the form field "token"
-//	DELETE /v1/session     logs out this device
-//	DELETE /v1/sessions    logs out everywhere
+//	POST /logout               logs out this device
+//	POST /logout-everywhere    logs out all devices
 //
-// The tokens are dated in whole seconds, so a login in the same second as "log out everywhere" is refused too.
+// Without RESCIND_* variables, it runs alone. docs/replicas.md shows how replicas find each other.
 package main
 
 import (
@@ -18,25 +17,23 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/go-chi/chi/v5"
 	"github.com/go-chi/jwtauth/v5"
 	"github.com/lestrrat-go/jwx/v2/jwt"
 
-	"rescind/cluster" // +
-	"rescind/httpapi" // +
-	"rescind/token"   // +
+	"rescind/guard"      // +
+	"rescind/guard/auto" // +
+	"rescind/token"      // +
 )
 
-// newApp returns the application, and a function that stops it. dir is the data directory for revocations.
+// newApp returns the application, and a function that stops it.
 func newApp(
-	ctx context.Context, dir string, secret []byte, password string, now func() time.Time,
-) (handler http.Handler, closeApp func()) {
-	node := must(cluster.Open(ctx, cluster.Config{DataDir: dir}))                                 // +
-	trust := []token.TrustedIssuer{{Issuer: "shop", Preset: "jwtauth", HS256Secret: secret}}      // +
-	verifier := must(token.NewVerifier(ctx, token.VerifierConfig{Checker: node, Issuers: trust})) // +
-	logout := must(httpapi.New(httpapi.Config{Node: node, Verifier: verifier})).PublicHandler()   // +
+	ctx context.Context, secret []byte, password string, now func() time.Time,
+) (handler http.Handler, closeApp func() error) {
+	g := must(auto.Open(ctx, guard.Config{Secret: secret, Lifetime: 24 * time.Hour, UserClaim: "user_id"})) // +
 
 	auth := jwtauth.New("HS256", secret, nil, jwt.WithClock(jwt.ClockFunc(now)))
 
@@ -70,15 +67,19 @@ func newApp(
 		})
 	})
 	private := router.With(jwtauth.Verifier(auth), jwtauth.Authenticator(auth))
+	private.Post("/refresh", func(w http.ResponseWriter, r *http.Request) {
+		if _, err := g.CheckRefresh(r.Context(), jwtauth.TokenFromHeader(r)); err != nil { // +
+			token.WriteError(w, err, "api") // +
+			return                          // +
+		} // +
+		issue(w, claimsOf(r))
+	})
 	private.
-		With(token.Middleware(verifier, token.RequireRefreshToken())). // +
-		Post("/refresh", func(w http.ResponseWriter, r *http.Request) { issue(w, claimsOf(r)) })
-	private.
-		With(token.Middleware(verifier)). // +
+		With(g.Protect). // +
 		Get("/hello", func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, "hello", claimsOf(r)["user_id"]) })
-	router.Delete("/v1/*", logout.ServeHTTP)                 // +
-	router.Post("/oauth2/revoke", logout.ServeHTTP)          // +
-	return router, func() { verifier.Close(); node.Close() } // +
+	router.Post("/logout", g.Logout)                      // +
+	router.Post("/logout-everywhere", g.LogoutEverywhere) // +
+	return router, g.Close                                // +
 }
 
 func claimsOf(r *http.Request) map[string]any {
@@ -87,13 +88,13 @@ func claimsOf(r *http.Request) map[string]any {
 }
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	secret, password := os.Getenv("JWT_SECRET"), os.Getenv("PASSWORD")
 	if len(secret) < 32 || password == "" {
 		log.Fatal("set JWT_SECRET to 32 or more random characters, and PASSWORD to the users' password")
 	}
-	handler, closeApp := newApp(ctx, "data", []byte(secret), password, time.Now)
+	handler, closeApp := newApp(ctx, []byte(secret), password, time.Now)
 	defer closeApp()
 	server := &http.Server{Addr: "127.0.0.1:8000", Handler: handler, ReadHeaderTimeout: 5 * time.Second}
 	context.AfterFunc(ctx, func() { server.Close() })

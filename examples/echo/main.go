@@ -1,11 +1,10 @@
 // Command echo is an application that has its own login with labstack/echo-jwt.
 // The lines that end in "// +" add logout:
 //
-//	POST /oauth2/revoke    revokes the token in the form field "token"
-//	DELETE /v1/session     logs out this device
-//	DELETE /v1/sessions    logs out everywhere
+//	POST /logout               logs out this device
+//	POST /logout-everywhere    logs out all devices
 //
-// The tokens are dated in whole seconds, so a login in the same second as "log out everywhere" is refused too.
+// Without RESCIND_* variables, it runs alone. docs/replicas.md shows how replicas find each other.
 package main
 
 import (
@@ -16,25 +15,23 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 	echojwt "github.com/labstack/echo-jwt/v4"
 	"github.com/labstack/echo/v4"
 
-	"rescind/cluster" // +
-	"rescind/httpapi" // +
-	"rescind/token"   // +
+	"rescind/guard"      // +
+	"rescind/guard/auto" // +
+	"rescind/token"      // +
 )
 
-// newApp returns the application, and a function that stops it. dir is the data directory for revocations.
+// newApp returns the application, and a function that stops it.
 func newApp(
-	ctx context.Context, dir string, secret []byte, password string, now func() time.Time,
-) (handler http.Handler, closeApp func()) {
-	node := must(cluster.Open(ctx, cluster.Config{DataDir: dir}))                                 // +
-	trust := []token.TrustedIssuer{{Issuer: "shop", Preset: "echo-jwt", HS256Secret: secret}}     // +
-	verifier := must(token.NewVerifier(ctx, token.VerifierConfig{Checker: node, Issuers: trust})) // +
-	logout := must(httpapi.New(httpapi.Config{Node: node, Verifier: verifier})).PublicHandler()   // +
+	ctx context.Context, secret []byte, password string, now func() time.Time,
+) (handler http.Handler, closeApp func() error) {
+	g := must(auto.Open(ctx, guard.Config{Secret: secret, Lifetime: 24 * time.Hour})) // +
 
 	// issue answers with an access token and a refresh token that have these claims.
 	issue := func(c echo.Context, claims jwt.MapClaims) (err error) {
@@ -59,17 +56,20 @@ func newApp(
 			"sid": rand.Text(), // +
 		})
 	})
-	router.POST("/refresh", func(c echo.Context) error { return issue(c, claimsOf(c)) },
-		echo.WrapMiddleware(token.Middleware(verifier, token.RequireRefreshToken())), // +
-		echojwt.JWT(secret),
-	)
+	router.POST("/refresh", func(c echo.Context) error {
+		raw, _ := token.Bearer(c.Request())                                   // +
+		if _, err := g.CheckRefresh(c.Request().Context(), raw); err != nil { // +
+			return echo.NewHTTPError(token.Status(err)) // +
+		} // +
+		return issue(c, claimsOf(c))
+	}, echojwt.JWT(secret))
 	router.GET("/hello", hello,
-		echo.WrapMiddleware(token.Middleware(verifier)), // +
+		echo.WrapMiddleware(g.Protect), // +
 		echojwt.JWT(secret),
 	)
-	router.DELETE("/v1/*", echo.WrapHandler(logout))         // +
-	router.POST("/oauth2/revoke", echo.WrapHandler(logout))  // +
-	return router, func() { verifier.Close(); node.Close() } // +
+	router.POST("/logout", echo.WrapHandler(http.HandlerFunc(g.Logout)))                      // +
+	router.POST("/logout-everywhere", echo.WrapHandler(http.HandlerFunc(g.LogoutEverywhere))) // +
+	return router, g.Close                                                                    // +
 }
 
 func claimsOf(c echo.Context) jwt.MapClaims { return c.Get("user").(*jwt.Token).Claims.(jwt.MapClaims) }
@@ -80,13 +80,13 @@ func hello(c echo.Context) error {
 }
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	secret, password := os.Getenv("JWT_SECRET"), os.Getenv("PASSWORD")
 	if len(secret) < 32 || password == "" {
 		log.Fatal("set JWT_SECRET to 32 or more random characters, and PASSWORD to the users' password")
 	}
-	handler, closeApp := newApp(ctx, "data", []byte(secret), password, time.Now)
+	handler, closeApp := newApp(ctx, []byte(secret), password, time.Now)
 	defer closeApp()
 	server := &http.Server{Addr: "127.0.0.1:8000", Handler: handler, ReadHeaderTimeout: 5 * time.Second}
 	context.AfterFunc(ctx, func() { server.Close() })

@@ -1,11 +1,10 @@
 // Command gin is an application that has its own login with appleboy/gin-jwt.
 // The lines that end in "// +" add logout:
 //
-//	POST /oauth2/revoke    revokes the token in the form field "token"
-//	DELETE /v1/session     logs out this device
-//	DELETE /v1/sessions    logs out everywhere
+//	POST /logout               logs out this device
+//	POST /logout-everywhere    logs out all devices
 //
-// The tokens are dated in whole seconds, so a login in the same second as "log out everywhere" is refused too.
+// Without RESCIND_* variables, it runs alone. docs/replicas.md shows how replicas find each other.
 package main
 
 import (
@@ -16,20 +15,24 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 
 	jwt "github.com/appleboy/gin-jwt/v2"
 	"github.com/gin-gonic/gin"
 
-	"rescind/cluster" // +
-	"rescind/httpapi" // +
-	"rescind/token"   // +
+	"rescind/guard"      // +
+	"rescind/guard/auto" // +
+	"rescind/token"      // +
 )
 
-// newApp returns the application, and a function that stops it. dir is the data directory for revocations.
+// newApp returns the application, and a function that stops it.
 func newApp(
-	ctx context.Context, dir string, secret []byte, password string, now func() time.Time,
-) (handler http.Handler, closeApp func()) {
+	ctx context.Context, secret []byte, password string, now func() time.Time,
+) (handler http.Handler, closeApp func() error) {
+	issuer := token.TrustedIssuer{Preset: "gin-jwt", RefreshWindow: day}                               // +
+	g := must(auto.Open(ctx, guard.Config{Secret: secret, Issuer: issuer, Lifetime: time.Hour + day})) // +
+
 	auth := must(jwt.New(&jwt.GinJWTMiddleware{
 		Key: secret, Timeout: time.Hour, MaxRefresh: day, TimeFunc: now,
 		Authenticator: func(c *gin.Context) (any, error) {
@@ -48,33 +51,40 @@ func newApp(
 	gin.SetMode(gin.ReleaseMode)
 	router := gin.New()
 	router.POST("/login", auth.LoginHandler)
-	router.POST("/refresh", auth.RefreshHandler)
-	router.GET("/hello", auth.MiddlewareFunc(), func(c *gin.Context) {
-		c.String(http.StatusOK, "hello %s\n", c.GetString(jwt.IdentityKey))
-	})
-
-	node := must(cluster.Open(ctx, cluster.Config{DataDir: dir}))                                                // +
-	trust := []token.TrustedIssuer{{Issuer: "shop", Preset: "gin-jwt", HS256Secret: secret, RefreshWindow: day}} // +
-	verifier := must(token.NewVerifier(ctx, token.VerifierConfig{Checker: node, Issuers: trust}))                // +
-	logout := must(httpapi.New(httpapi.Config{Node: node, Verifier: verifier})).PublicHandler()                  // +
-	mux := http.NewServeMux()                                                                                    // +
-	mux.Handle("/", token.Middleware(verifier, token.Public("/login"))(router))                                  // +
-	mux.Handle("/refresh", token.Middleware(verifier, token.RequireRefreshToken())(router))                      // +
-	mux.Handle("DELETE /v1/", logout)                                                                            // +
-	mux.Handle("POST /oauth2/revoke", logout)                                                                    // +
-	return mux, func() { verifier.Close(); node.Close() }                                                        // +
+	router.POST("/refresh",
+		require(g.CheckRefresh), // +
+		auth.RefreshHandler,
+	)
+	router.GET("/hello",
+		require(g.Check), // +
+		auth.MiddlewareFunc(),
+		func(c *gin.Context) { c.String(http.StatusOK, "hello %s\n", c.GetString(jwt.IdentityKey)) },
+	)
+	router.POST("/logout", gin.WrapF(g.Logout))                      // +
+	router.POST("/logout-everywhere", gin.WrapF(g.LogoutEverywhere)) // +
+	return router, g.Close                                           // +
 }
+
+// require turns one of the guard's checks into middleware.
+func require(check func(context.Context, string) (*token.Verified, error)) gin.HandlerFunc { // +
+	return func(c *gin.Context) { // +
+		raw, _ := token.Bearer(c.Request)                          // +
+		if _, err := check(c.Request.Context(), raw); err != nil { // +
+			c.AbortWithStatus(token.Status(err)) // +
+		} // +
+	} // +
+} // +
 
 const day = 24 * time.Hour
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	secret, password := os.Getenv("JWT_SECRET"), os.Getenv("PASSWORD")
 	if len(secret) < 32 || password == "" {
 		log.Fatal("set JWT_SECRET to 32 or more random characters, and PASSWORD to the users' password")
 	}
-	handler, closeApp := newApp(ctx, "data", []byte(secret), password, time.Now)
+	handler, closeApp := newApp(ctx, []byte(secret), password, time.Now)
 	defer closeApp()
 	server := &http.Server{Addr: "127.0.0.1:8000", Handler: handler, ReadHeaderTimeout: 5 * time.Second}
 	context.AfterFunc(ctx, func() { server.Close() })

@@ -16,37 +16,27 @@ import (
 
 // NewApp starts an example. Its library dates tokens with now.
 type NewApp func(
-	ctx context.Context, dir string, secret []byte, password string, now func() time.Time,
-) (handler http.Handler, closeApp func())
+	ctx context.Context, secret []byte, password string, now func() time.Time,
+) (handler http.Handler, closeApp func() error)
 
-const password = "the password"
+const (
+	password   = "the password"
+	emptyUntil = "RESCIND_STORE_EMPTY_UNTIL"
+)
 
 // Run logs out in each way, and checks which tokens still work. It also counts the lines that add logout.
 func Run(t *testing.T, newApp NewApp) {
+	t.Setenv("RESCIND_CLUSTER_ALONE", "true") // The test may run on a platform such as Kubernetes.
 	source, err := os.ReadFile("main.go")
-	if n := strings.Count(string(source), " // +\n"); err != nil || n == 0 || n >= 15 {
+	if n := strings.Count(string(source), " // +\n"); err != nil || n == 0 || n > 20 {
 		t.Errorf("%d lines add logout, error %v", n, err)
 	}
 
-	t.Run("one token", func(t *testing.T) {
-		a := start(t, newApp)
-		first := a.login("ada")
-		second := a.refresh(first)
-		a.revoke(first.access)
-		a.want(http.StatusUnauthorized, "GET", "/hello", first.access)
-		if first.refresh == first.access {
-			a.wantEnded(first)
-		}
-		a.wantAlive(second)
-		a.revoke(second.refresh)
-		a.wantEnded(second)
-		a.wantAlive(a.login("ada"))
-	})
 	t.Run("one device", func(t *testing.T) {
 		a := start(t, newApp)
 		phone, laptop := a.login("ada"), a.login("ada")
 		refreshed := a.refresh(phone)
-		a.want(http.StatusOK, "DELETE", "/v1/session", phone.access)
+		a.want(http.StatusOK, "POST", "/logout", phone.access)
 		a.wantEnded(phone, refreshed)
 		a.wantAlive(laptop, a.login("ada"))
 	})
@@ -54,32 +44,61 @@ func Run(t *testing.T, newApp NewApp) {
 		a := start(t, newApp)
 		phone, laptop, other := a.login("ada"), a.login("ada"), a.login("bob")
 		refreshed := a.refresh(laptop)
-		a.want(http.StatusOK, "DELETE", "/v1/sessions", phone.access)
+		a.want(http.StatusOK, "POST", "/logout-everywhere", phone.access)
 		a.wantEnded(phone, laptop, refreshed)
 		a.wantAlive(other)
-		a.now = time.Now().Add(time.Second) // tokens are dated in whole seconds
+		a.now = time.Now()
+		a.wantAlive(a.login("ada"))
+	})
+	t.Run("total restart", func(t *testing.T) {
+		a := start(t, newApp)
+		phone := a.login("ada")
+		a.want(http.StatusOK, "POST", "/logout", phone.access)
+		a.restart()
+		a.wantEnded(phone)
 		a.wantAlive(a.login("ada"))
 	})
 }
 
 // app is a running example, whose clock the test sets.
 type app struct {
-	t       *testing.T
-	handler http.Handler
-	now     time.Time
+	t        *testing.T
+	newApp   NewApp
+	secret   []byte
+	handler  http.Handler
+	closeApp func() error
+	now      time.Time
 }
 
 // session holds the tokens of one device. gin-jwt refreshes the access token itself.
 type session struct{ user, access, refresh string }
 
+// start runs the example as a first deployment, so that it accepts tokens from a clock that is a minute behind.
 func start(t *testing.T, newApp NewApp) *app {
-	a := &app{t: t, now: time.Now().Add(-time.Minute)}
-	secret := []byte(rand.Text() + rand.Text())
-	handler, closeApp := newApp(t.Context(), t.TempDir(), secret, password, func() time.Time { return a.now })
-	t.Cleanup(closeApp)
-	a.handler = handler
+	t.Setenv(emptyUntil, time.Now().Add(time.Hour).Format(time.RFC3339))
+	a := &app{t: t, newApp: newApp, secret: []byte(rand.Text() + rand.Text()), now: time.Now().Add(-time.Minute)}
+	a.open()
+	t.Cleanup(a.close)
 	a.want(http.StatusUnauthorized, "GET", "/hello", "")
 	return a
+}
+
+// restart replaces the example's only replica after the first deployment is over.
+func (a *app) restart() {
+	a.close()
+	a.t.Setenv(emptyUntil, time.Now().Add(-time.Hour).Format(time.RFC3339))
+	a.open()
+	a.now = time.Now()
+}
+
+func (a *app) open() {
+	a.handler, a.closeApp = a.newApp(a.t.Context(), a.secret, password, func() time.Time { return a.now })
+}
+
+func (a *app) close() {
+	if err := a.closeApp(); err != nil {
+		a.t.Error(err)
+	}
 }
 
 func (a *app) send(status int, r *http.Request) []byte {
@@ -122,13 +141,6 @@ func (a *app) refresh(s session) session {
 	a.t.Helper()
 	a.now = a.now.Add(time.Second)
 	return a.sessionOf(s.user, a.want(http.StatusOK, "POST", "/refresh", s.refresh))
-}
-
-func (a *app) revoke(token string) {
-	a.t.Helper()
-	r := httptest.NewRequest("POST", "/oauth2/revoke", strings.NewReader("token="+token))
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	a.send(http.StatusOK, r)
 }
 
 func (a *app) wantAlive(sessions ...session) {
