@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"rescind/httpapi/admin"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -55,6 +57,19 @@ critical     NATS is down.
 `
 	if out.String() != want {
 		t.Errorf("it prints\n%s", out.String())
+	}
+}
+
+func TestStatusShowsTheStartOfAListInMemory(t *testing.T) {
+	start := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	for want, status := range map[string]admin.ClusterStatus{
+		"in memory, started 2030-01-02T03:04:05Z": {InMemory: true, ListStart: start},
+		"in memory, no start time":                {InMemory: true},
+	} {
+		var out strings.Builder
+		if statusTable(&out, status); !strings.Contains(out.String(), want) {
+			t.Errorf("the status lacks %q:\n%s", want, &out)
+		}
 	}
 }
 
