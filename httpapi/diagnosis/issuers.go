@@ -72,16 +72,16 @@ func issuers(v View) (found []Problem) {
 // depend on.
 func (i Issuer) dates(listHasStart bool) (found []Problem) {
 	if i.Undated {
-		severity, meaning := Notice,
-			"Logging a user out everywhere also rejects the user's later logins, until the revocation expires."
-		if listHasStart {
-			severity = Warning
-			meaning = "Such tokens get 401 until the list is older than the maximum token lifetime. " + meaning
-		}
-		found = append(found, Problem{"issuer-tokens-undated", severity,
-			fmt.Sprintf("Tokens from %s have no iat.", i.Name), meaning,
+		p := Problem{"issuer-tokens-undated", Notice,
+			fmt.Sprintf("Tokens from %s have no iat.", i.Name),
+			"Logging a user out everywhere also rejects the user's later logins, until the revocation expires.",
 			"Have the issuer add iat, or set issued-at-claim in its entry in tokens.issuers. For access tokens, " +
-				"access-lifetime works too."})
+				"access-lifetime works too."}
+		if listHasStart {
+			p.Severity = Warning
+			p.Meaning = "Such tokens get 401 until the list is older than the maximum token lifetime. " + p.Meaning
+		}
+		found = append(found, p)
 	}
 	if i.Misdated != "" {
 		found = append(found, Problem{"issuer-tokens-misdated", Warning,
