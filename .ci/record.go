@@ -11,6 +11,8 @@
 //	backup        that member's backup
 //	outbox/       one security event that waits for the receiver "partner"
 //	shared-log/   the store of a NATS server with the shared log and the buckets of a member without a disk
+//
+// For a release that has suspensions, record-suspensions.go adds to these.
 package main
 
 import (
@@ -53,16 +55,27 @@ var (
 	quiet = slog.New(slog.DiscardHandler)
 )
 
+var partner = ssf.Receiver{
+	Name: "partner", Audience: "partner", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("partner"))),
+}
+
+// record-suspensions.go replaces these functions. It is a separate file, because the first releases cannot compile it.
+var (
+	recordSuspensionFiles = func(dir string) {}
+	recordSuspensions     = func(*cluster.Node) {}
+)
+
 func main() {
 	dir := must(os.MkdirTemp("", "record-"))
 	defer os.RemoveAll(dir)
 
+	recordSuspensionFiles(dir) // first, so that the later decisions win
 	backup := recordMember(filepath.Join(dir, "buckets"), cluster.Config{DataDir: filepath.Join(dir, "data")})
 	check(os.WriteFile(filepath.Join(dir, "backup"), backup, 0o600))
 	recordMember(filepath.Join(dir, "shared-log"), cluster.Config{
 		SharedLog: &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true},
 	})
-	recordOutbox(filepath.Join(dir, "outbox"))
+	recordOutbox(filepath.Join(dir, "outbox"), partner, map[string]ssf.Origin{"alice": {Txn: "t1"}})
 	check(os.WriteFile(filepath.Join(dir, "recorded-at"), []byte(time.Now().UTC().Format(time.RFC3339Nano)), 0o600))
 
 	var packed bytes.Buffer
@@ -83,11 +96,9 @@ func recordMember(natsDir string, cfg cluster.Config) []byte {
 	if !nats.ReadyForConnections(time.Minute) {
 		log.Fatal("the NATS server did not start")
 	}
-	cfg.Name, cfg.Key, cfg.Logger = "n0", bytes.Repeat([]byte{7}, 32), quiet
-	cfg.MaxLifetime, cfg.JoinTimeout = lifetime, time.Second
 	cfg.NATS = &cluster.NATS{URL: nats.ClientURL()}
 	cfg.OneTime = &cluster.OneTime{DangerouslyAssumeSync: true}
-	node := must(cluster.Open(ctx, cfg))
+	node := openMember(cfg)
 	for _, key := range revoked {
 		must(node.Revoke(ctx, rescind.Revocation{Key: key}, rescind.AckLocal))
 	}
@@ -95,6 +106,17 @@ func recordMember(natsDir string, cfg cluster.Config) []byte {
 	for i := range 10 {
 		check(node.Consume(ctx, oneTime(fmt.Sprint("strict ", i)), rescind.Strict))
 	}
+	recordSuspensions(node)
+	return backUpAndClose(node)
+}
+
+func openMember(cfg cluster.Config) *cluster.Node {
+	cfg.Name, cfg.Key, cfg.Logger = "n0", bytes.Repeat([]byte{7}, 32), quiet
+	cfg.MaxLifetime, cfg.JoinTimeout = lifetime, time.Second
+	return must(cluster.Open(ctx, cfg))
+}
+
+func backUpAndClose(node *cluster.Node) []byte {
 	var backup bytes.Buffer
 	must(node.Backup(ctx, &backup))
 	check(node.Close())
@@ -108,20 +130,21 @@ func oneTime(id string) rescind.Token {
 	}
 }
 
-// recordOutbox leaves one event waiting. A transmitter has no clock that a test could set, so the revocation in
-// the event lasts for a century.
-func recordOutbox(dir string) {
+// recordOutbox leaves the events about each subject waiting. A transmitter has no clock that a test could set, so the
+// revocations in the events last for a century.
+func recordOutbox(dir string, receiver ssf.Receiver, subjects map[string]ssf.Origin) {
 	outbox := must(ssf.OpenLog(dir, quiet))
 	transmitter := must(ssf.NewTransmitter(ssf.TransmitterConfig{
 		Issuer: "https://rescind.example", Signer: unusedSigner{}, Log: outbox, Logger: quiet,
-		Receivers: []ssf.Receiver{
-			{Name: "partner", Audience: "partner", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("partner")))},
-		},
+		Receivers: []ssf.Receiver{receiver},
 	}))
 	var receipt rescind.Receipt
 	setTime(&receipt.IssuedBefore, time.Now())
 	setTime(&receipt.ExpiresAt, time.Now().AddDate(100, 0, 0))
-	transmitter.Announce(rescind.Revocation{Key: revoked[2]}, receipt, ssf.Origin{Txn: "t1"})
+	for subject, origin := range subjects {
+		key := rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}
+		transmitter.Announce(rescind.Revocation{Key: key}, receipt, origin)
+	}
 	transmitter.Close()
 	check(outbox.Close())
 }

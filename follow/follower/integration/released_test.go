@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,12 +46,17 @@ var recordedRevoked = map[rescind.Scope]rescind.Token{
 
 const recordedStrictUses = 10
 
+// beforeSuspensions lists the releases that cannot suspend.
+var beforeSuspensions = []string{"f5fbbc1", "6b55d7a"}
+
 // recording is a private copy of what one release has written.
 type recording struct {
 	t      *testing.T
 	dir    string
 	at     time.Time     // when the recording ended
 	behind time.Duration // how far the clocks of the nodes are behind real time
+
+	hasSuspensions bool // The recording has what .ci/record-suspensions.go describes.
 }
 
 // eachRelease runs test with the recording of each commit in .ci/releases.
@@ -68,7 +74,7 @@ func eachRelease(t *testing.T, test func(*testing.T, *recording)) {
 				t.Fatalf("%v; record it with .ci/record-release %s", err, commit)
 			}
 			defer archive.Close()
-			r := &recording{t: t, dir: t.TempDir()}
+			r := &recording{t: t, dir: t.TempDir(), hasSuspensions: !slices.Contains(beforeSuspensions, commit)}
 			must(0, os.CopyFS(r.dir, archive))
 			r.at = must(time.Parse(time.RFC3339, string(must(os.ReadFile(r.path("recorded-at"))))))
 			r.behind = time.Since(r.at) - time.Minute
@@ -122,6 +128,7 @@ func (r *recording) member(cfg cluster.Config) *cluster.Node {
 type consumer interface {
 	checker
 	Consume(context.Context, rescind.Token, rescind.Mode) error
+	SuspendedUntil(issuer, subject string) (time.Time, bool)
 }
 
 // withFollower returns the member and a new follower of it, by a name for messages.
@@ -147,7 +154,7 @@ func (r *recording) consume(n consumer, id string, mode rescind.Mode) (err error
 	return err
 }
 
-// wantEverything checks that a member and its follower know every recorded revocation and use.
+// wantEverything checks that a member and its follower know every recorded revocation, use and suspension.
 func (r *recording) wantEverything(member *cluster.Node) {
 	for name, n := range r.withFollower(member) {
 		for _, scope := range rescind.Scopes() {
@@ -170,6 +177,45 @@ func (r *recording) wantEverything(member *cluster.Node) {
 				r.t.Errorf("%s: a second use of %q returns %v", name, id, err)
 			}
 		}
+	}
+	if r.hasSuspensions {
+		r.wantSuspensions(member)
+		// Only the stored reinstatements keep this backup from suspending their subjects again.
+		r.restore(member, "earlier-backup")
+		r.wantSuspensions(member)
+	}
+}
+
+// wantSuspensions checks that a member and its follower enforce the recorded suspensions and reinstatements.
+func (r *recording) wantSuspensions(member *cluster.Node) {
+	for name, n := range r.withFollower(member) {
+		for subject, lasts := range map[string]time.Duration{
+			"suspended": rescind.MaxSuspension, "suspended for a day": 24 * time.Hour, "reinstated": 0, "reinstated unseen": 0,
+		} {
+			until, suspended := n.SuspendedUntil(recordedIssuer, subject)
+			if suspended != (lasts != 0) || suspended && until.Sub(r.at.Add(lasts)).Abs() > time.Minute {
+				r.t.Errorf("%s: subject %q is suspended: %v, until %v; want a suspension of %v",
+					name, subject, suspended, until, lasts)
+			}
+			want := rescind.Valid
+			if lasts != 0 {
+				want = rescind.Revoked
+			}
+			login := rescind.Token{Issuer: recordedIssuer, Subject: subject, IssuedAt: rescind.MillisOf(r.now())}
+			if v := n.Check(login); v != want {
+				r.t.Errorf("%s: a later login of subject %q is %v, want %v", name, subject, v, want)
+			}
+		}
+		if v := n.Check(r.dated(rescind.Token{Issuer: recordedIssuer, Subject: "reinstated"})); v != rescind.Revoked {
+			r.t.Errorf("%s: a token from before the lifted suspension is %v", name, v)
+		}
+	}
+}
+
+func (r *recording) restore(member *cluster.Node, backup string) {
+	r.t.Helper()
+	if _, err := member.Restore(r.t.Context(), bytes.NewReader(must(os.ReadFile(r.path(backup))))); err != nil {
+		r.t.Fatalf("restore %s: %v", backup, err)
 	}
 }
 
@@ -211,9 +257,15 @@ func TestReleasedDataDirectory(t *testing.T) {
 func TestReleasedBackup(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
 		member := r.member(cluster.Config{})
-		if _, err := member.Restore(t.Context(), bytes.NewReader(must(os.ReadFile(r.path("backup"))))); err != nil {
-			t.Fatal(err)
+		if r.hasSuspensions { // The later backup must lift what the earlier one suspends.
+			r.restore(member, "earlier-backup")
+			for _, subject := range []string{"reinstated", "reinstated unseen"} {
+				if _, suspended := member.SuspendedUntil(recordedIssuer, subject); !suspended {
+					t.Errorf("the earlier backup does not suspend subject %q", subject)
+				}
+			}
 		}
+		r.restore(member, "backup")
 		r.wantEverything(member)
 	})
 }
@@ -253,30 +305,51 @@ func (claimsInHex) SignJWT(_ string, claims any) (string, error) {
 	return hex.EncodeToString(text), err
 }
 
-func TestReleasedOutbox(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *recording) {
-		outbox := must(ssf.OpenLog(r.path("outbox"), quiet))
-		defer outbox.Close()
-		transmitter := must(ssf.NewTransmitter(ssf.TransmitterConfig{
-			Issuer: "https://rescind.example", Signer: claimsInHex{}, Log: outbox, Logger: quiet,
-			Receivers: []ssf.Receiver{
-				{Name: "partner", Audience: "partner", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("partner")))},
-			},
-		}))
-		defer transmitter.Close()
-		var answer struct{ Sets map[string]string }
-		body := must(transmitter.Poll(t.Context(), "partner", []byte(`{"returnImmediately":true}`)))
-		must(0, json.Unmarshal(body, &answer))
-		if len(answer.Sets) != 1 {
-			t.Errorf("%d events wait, want 1", len(answer.Sets))
+// wantEvents checks that exactly these events wait in a recorded outbox. An event is given by parts of its claims.
+func (r *recording) wantEvents(dir string, events ...[]string) {
+	outbox := must(ssf.OpenLog(r.path(dir), quiet))
+	defer outbox.Close()
+	transmitter := must(ssf.NewTransmitter(ssf.TransmitterConfig{
+		Issuer: "https://rescind.example", Signer: claimsInHex{}, Log: outbox, Logger: quiet,
+		Receivers: []ssf.Receiver{{
+			Name: "partner", Audience: "partner", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("partner"))),
+			Suspensions: dir == "account-outbox",
+		}},
+	}))
+	defer transmitter.Close()
+	var answer struct{ Sets map[string]string }
+	body := must(transmitter.Poll(r.t.Context(), "partner", []byte(`{"returnImmediately":true}`)))
+	must(0, json.Unmarshal(body, &answer))
+	var waiting []string
+	for jti, event := range answer.Sets {
+		claims := string(must(hex.DecodeString(event)))
+		if !containsAll(claims, jti, recordedIssuer) {
+			r.t.Errorf("the event %s lacks its jti or the subject's issuer: %s", jti, claims)
 		}
-		for jti, event := range answer.Sets {
-			claims := string(must(hex.DecodeString(event)))
-			for _, want := range []string{jti, recordedIssuer, `"sub":"alice"`, `"txn":"t1"`, "session-revoked"} {
-				if !strings.Contains(claims, want) {
-					t.Errorf("the event lacks %s: %s", want, claims)
-				}
-			}
+		waiting = append(waiting, claims)
+	}
+	if len(waiting) != len(events) {
+		r.t.Errorf("%d events wait in %s, want %d", len(waiting), dir, len(events))
+	}
+	for _, parts := range events {
+		if !slices.ContainsFunc(waiting, func(claims string) bool { return containsAll(claims, parts...) }) {
+			r.t.Errorf("no event in %s has %s: %s", dir, parts, waiting)
+		}
+	}
+}
+
+func containsAll(text string, parts ...string) bool {
+	return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(text, part) })
+}
+
+func TestReleasedOutbox(t *testing.T) {
+	eachRelease(t, func(_ *testing.T, r *recording) {
+		r.wantEvents("outbox", []string{`"sub":"alice"`, `"txn":"t1"`, "session-revoked"})
+		if r.hasSuspensions {
+			r.wantEvents("account-outbox",
+				[]string{`"sub":"suspended"`, `"txn":"t2"`, "session-revoked"},
+				[]string{`"sub":"suspended"`, `"txn":"t2"`, "account-disabled"},
+				[]string{`"sub":"reinstated"`, `"txn":"t3"`, "account-enabled"})
 		}
 	})
 }
