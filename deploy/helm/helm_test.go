@@ -428,20 +428,43 @@ extraVolumes: [{name: tls, emptyDir: {}}]
 extraVolumeMounts: [{name: tls, mountPath: /tls}]
 `,
 	} {
-		for _, version := range []string{"1.27.0", "1.31.0", "1.35.0"} {
+		for _, version := range kubeVersions {
 			objects, err := helm(t, values, "template", "r", "rescind", "--kube-version", version)
 			if err != nil {
 				t.Fatalf("%v\n%s", err, objects)
 			}
-			cmd := exec.Command("kubeconform", "-strict", "-summary", "-kubernetes-version", version)
-			for location := range strings.SplitSeq(*schemas, ",") {
-				cmd.Args = append(cmd.Args, "-schema-location", location)
-			}
-			cmd.Stdin = strings.NewReader(objects)
-			out, err := cmd.CombinedOutput()
-			if t.Logf("%s, %s: %s", name, version, out); err != nil {
-				t.Error(err)
-			}
+			validate(t, name, version, objects)
 		}
+	}
+}
+
+// TestReplicasFitTheSchemas validates the plain manifest in the same way as the chart.
+func TestReplicasFitTheSchemas(t *testing.T) {
+	t.Parallel()
+	if *schemas == "" {
+		t.Skip("it runs with -schemas, as in .ci/step schemas")
+	}
+	objects, err := os.ReadFile("../kubernetes/replicas.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, version := range kubeVersions {
+		validate(t, "replicas.yaml", version, string(objects))
+	}
+}
+
+var kubeVersions = []string{"1.27.0", "1.31.0", "1.35.0"}
+
+// validate checks objects against the schemas of one version of Kubernetes.
+func validate(t *testing.T, name, version, objects string) {
+	t.Helper()
+	cmd := exec.Command("kubeconform", "-strict", "-summary", "-kubernetes-version", version)
+	for location := range strings.SplitSeq(*schemas, ",") {
+		cmd.Args = append(cmd.Args, "-schema-location", location)
+	}
+	cmd.Stdin = strings.NewReader(objects)
+	out, err := cmd.CombinedOutput()
+	if t.Logf("%s, %s: %s", name, version, out); err != nil {
+		t.Error(err)
 	}
 }

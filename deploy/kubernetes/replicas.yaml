@@ -1,0 +1,106 @@
+# The API of examples/replicas, as replicas that keep their logouts in memory and find each other by gossip.
+# This file is validated against the schemas of Kubernetes, but it has not run on a cluster.
+# Set the image, and create the Secret first:
+#
+#   kubectl create secret generic api --from-literal=jwt-secret="$(openssl rand -base64 32)" \
+#     --from-literal=cluster-key="$(openssl rand -base64 32)"
+#   kubectl apply -f deploy/kubernetes/replicas.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: api
+spec:
+  replicas: 3
+  selector:
+    matchLabels: {app.kubernetes.io/name: api}
+  # An old pod stops only after a new one has copied the logouts and become ready. With the type Recreate, every
+  # rollout would make all users log in again.
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+  minReadySeconds: 5
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: api}
+    spec:
+      # This covers SHUTDOWN_DELAY, 10 s for running requests, and the handover of unconfirmed logouts.
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      # Otherwise a Service named rescind would add RESCIND_* variables that are not settings.
+      enableServiceLinks: false
+      # The loss of one machine should not stop all replicas.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: api}
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: api
+          image: registry.example.com/api:0.1.0
+          ports:
+            - {name: http, containerPort: 8000}
+            - {name: gossip-tcp, containerPort: 7946}
+            - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+          env:
+            - {name: LISTEN_ADDR, value: "0.0.0.0:8000"}
+            # The pod keeps serving while Kubernetes takes it out of the Service.
+            - {name: SHUTDOWN_DELAY, value: 5s}
+            - name: JWT_SECRET
+              valueFrom:
+                secretKeyRef: {name: api, key: jwt-secret}
+            - name: RESCIND_CLUSTER_KEY
+              valueFrom:
+                secretKeyRef: {name: api, key: cluster-key}
+            - name: POD_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
+            - {name: RESCIND_GOSSIP_BIND, value: "$(POD_IP):7946"} # For IPv6, write [$(POD_IP)]:7946.
+            - {name: RESCIND_GOSSIP_JOIN, value: "dns+api-gossip:7946"}
+          # Do not use /ready for a liveness probe. Restarting all replicas at once makes all users log in again.
+          readinessProbe:
+            httpGet: {path: /ready, port: http}
+            periodSeconds: 2
+          resources:
+            requests: {cpu: 100m, memory: 128Mi}
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+---
+# Clients use this Service, which includes only ready pods.
+apiVersion: v1
+kind: Service
+metadata:
+  name: api
+spec:
+  selector: {app.kubernetes.io/name: api}
+  ports:
+    - {name: http, port: 80, targetPort: http}
+---
+# The replicas find each other through this headless Service. It includes unready pods, so that a new replica also
+# finds one that holds logouts but fails its probe.
+apiVersion: v1
+kind: Service
+metadata:
+  name: api-gossip
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: api}
+  ports:
+    - {name: gossip-tcp, port: 7946}
+    - {name: gossip-udp, port: 7946, protocol: UDP}
+---
+# Draining machines evicts one replica at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: api
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: api}
