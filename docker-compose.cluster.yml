@@ -25,6 +25,13 @@
 # mount a folder that user 65532 may write, as -v "$PWD/pages:/pages", and add
 # --out /pages/load.html.
 #
+# The profile "replicas" needs no nodes. It runs examples/replicas, an API whose replicas keep the
+# logouts in memory, behind a load balancer on port 8000. Name the balancer, or the nodes start too:
+#
+#   docker compose -f docker-compose.cluster.yml --profile replicas up --build -d balancer
+#   docker compose -f docker-compose.cluster.yml --profile replicas up -d --scale replica=8 replica
+#   docker compose -f docker-compose.cluster.yml run --rm replica-load
+#
 # Set NODE1_PORT, API1_PORT and so on where a port is taken.
 
 x-node: &node
@@ -241,6 +248,57 @@ services:
     command: ["api3:9000"]
     depends_on: [api1]
     ports: ["127.0.0.1:${API3_PORT:-9003}:9000"]
+
+  # The replicas have no volume, and cannot write to their file system.
+  replica:
+    image: ${REPLICA_IMAGE:-rescind-replica:local}
+    build: {context: ., dockerfile: deploy/Dockerfile, target: replica}
+    profiles: [replicas]
+    deploy: {replicas: 3}
+    restart: unless-stopped
+    stop_grace_period: 20s
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    depends_on: [replica-nats]
+    environment:
+      LISTEN_ADDR: 0.0.0.0:8000
+      # The balancer notices within about a second that a replica is not ready.
+      SHUTDOWN_DELAY: 2s
+      # These two defaults are public. Outside a demo, make each with: openssl rand -base64 32
+      JWT_SECRET: ${REPLICA_JWT_SECRET:-a public secret, for this demo only}
+      RESCIND_CLUSTER_KEY: ${REPLICA_CLUSTER_KEY:-YSBwdWJsaWMga2V5LCBmb3IgdGhpcyBkZW1vIG9ubHk=}
+      # Either transport is enough.
+      RESCIND_GOSSIP_JOIN: dns+replica:7946
+      RESCIND_NATS_URL: nats://replica-nats:4222
+
+  # This server only passes messages on, so it needs neither JetStream nor a volume.
+  replica-nats:
+    <<: *nats
+    profiles: [replicas]
+    command: ["--http_port", "8222"]
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+
+  balancer:
+    image: haproxy:3.2-alpine
+    profiles: [replicas]
+    restart: unless-stopped
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    depends_on: [replica]
+    ports: ["127.0.0.1:${BALANCER_PORT:-8000}:8000"]
+    volumes: ["./deploy/replicas-haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+
+  # The load waits for the balancer by itself. With depends_on, Compose could undo --scale.
+  replica-load:
+    <<: *bench
+    profiles: [replica-load]
+    entrypoint: ["/bench", "load", "--api", "http://balancer:8000"]
+    volumes: []
+    depends_on: {}
 
   # The window: from a logout on one node to the refusal on each other.
   window:

@@ -35,6 +35,15 @@ COPY --from=api-build /out/api /api
 USER 65532:65532
 ENTRYPOINT ["/api"]
 
+# The example API whose replicas are the cluster, for the profile "replicas": --target replica.
+FROM build AS replica-build
+RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/replica examples/replicas/main.go
+
+FROM scratch AS replica
+COPY --from=replica-build /out/replica /replica
+USER 65532:65532
+ENTRYPOINT ["/replica"]
+
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY LICENSE NOTICE /
