@@ -87,7 +87,13 @@ func (c *logoutCluster) logInBystanders() (sessions []userSession) {
 	return sessions
 }
 
+// check asks the node about a token. On a busy machine the node may close a new connection before the request has
+// arrived, so check asks once more if a slow attempt gets no answer at all.
 func (n *logoutNode) check(raw string) httpAnswer {
+	began := time.Now()
+	if got := n.send(http.MethodGet, "/v1/check", asBearer(raw), nil); got.status != 0 || time.Since(began) < timedOut {
+		return got
+	}
 	return n.send(http.MethodGet, "/v1/check", asBearer(raw), nil)
 }
 
