@@ -48,6 +48,12 @@ promises:
     tests: [TestClustersMeet, TestSplitAtTheStart]
   - promise: An administrator's removal of a member affects one node only
     tests: [TestRemovedMember]
+  - promise: While one replica in memory holds a logout, the logout holds, and a total restart revives no token
+    tests: [TestSimReplicas, TestReplicasKeepLogoutsUntilATotalRestart, TestLogoutsOutliveTheMemoryOfTheirReplica]
+  - promise: A replica in memory starts a list, or confirms a logout alone, only if every transport proves it right
+    tests: [TestNATSOutageProvesNothing, TestSilentSeedProvesNothing, TestLastReplicaDropsKilledPeers]
+  - promise: Two lists that meet take the earlier start time, and nodes with another store are refused
+    tests: [TestTwoListsMeet, TestStoresRefuseEachOther]
 
   # These tests show known limits.
   - promise: A witness that has recorded a second data directory under a name never counts the first again

@@ -48,6 +48,20 @@ var namedBugs = []bug{
 		"case len(e.vector) == 0:"},
 }
 
+// replicaBugs holds one-line bugs that each break the promise of replicas without disks.
+var replicaBugs = []bug{
+	{"the start time is taken before catching up", "gossip/memory.go", "*last = now",
+		"*last = now; if isEarlier(b.ListStart, m.start) { m.start, m.copied = b.ListStart, 0 }"},
+	{"a version vector stands in for the snapshot", "gossip/memory.go", "*last = now",
+		"*last = now; m.snapshotInstalled(b.ListStart)"},
+	{"two lists keep their start times", "gossip/memory.go", "return p.hasEchoed() &&",
+		"return m.start == 0 && p.hasEchoed() &&"},
+	{"a new list reaches into the past", "gossip/memory.go", "wall%1000 + 1000", "wall%1000 - 4000"},
+	{"a list starts beside a live holder", "gossip/memory.go", "if m.mayHaveHolder(now) {", "if m.copied != 0 {"},
+	{"a failed census counts", "gossip/census.go", "case !complete || c.", "case c."},
+	{"lists that meet are not compared", "gossip/memory.go", "m.core.antiEntropy.compareSoon(p)", ""},
+}
+
 type bug struct{ name, file, right, wrong string }
 
 // bugs holds one-line bugs that each break an invariant of an open cluster.
@@ -107,7 +121,7 @@ func (b bug) planted(t *testing.T, root string) string {
 
 // Every injected bug must match exactly one place in the current code.
 func TestBugsCanBePlanted(t *testing.T) {
-	for _, bug := range append(slices.Clone(bugs), namedBugs...) {
+	for _, bug := range slices.Concat(bugs, namedBugs, replicaBugs) {
 		bug.planted(t, "../..")
 	}
 }
@@ -121,10 +135,13 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, bug := range append(slices.Clone(bugs), namedBugs...) {
+	for _, bug := range slices.Concat(bugs, namedBugs, replicaBugs) {
 		days := []string{"-run", "^TestSim$", "-sim.seeds", "400"}
-		if i >= len(bugs) {
+		switch {
+		case slices.Contains(namedBugs, bug):
 			days = []string{"-run", "^TestSimNamed$", "-sim.named", "400"}
+		case slices.Contains(replicaBugs, bug):
+			days = []string{"-run", "^Test(SimReplicas|LogoutsOutlive.*)$", "-sim.replicas", "400"}
 		}
 		t.Run(strings.ReplaceAll(bug.name, " ", "_"), func(t *testing.T) {
 			wrong := overlay(t, filepath.Join(root, bug.file), bug.planted(t, root))

@@ -1,0 +1,301 @@
+package gossiptest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/internal/identity"
+	"rescind/internal/recordfmt"
+)
+
+// fleet simulates replicas without disks: real cores with gossip.Memory, on a model of DNS, memberlist and NATS.
+// replicas_test.go injects the faults, and replicas_oracle_test.go checks the promise.
+type fleet struct {
+	rng *rand.Rand
+	now time.Duration
+
+	gossip, nats bool // the transports in use
+	listsUnready bool // DNS also lists replicas that are not ready.
+	loss         float64
+
+	replicas []*replica // the running replicas
+	started  int
+	queue    map[time.Duration][]letter
+
+	natsUpAt  time.Duration // The NATS server is down until this time.
+	dnsUpAt   time.Duration // All lookups fail until this time.
+	dnsFastAt time.Duration // Lookups take seconds until this time.
+	pagesAt   time.Duration // Snapshot pages are lost until this time, so copying a list takes long.
+
+	// The replicas with the flag replica.apart are cut off from the others until healsAt. If isHidden is false, they
+	// have lost NATS, and their addresses time out. If it is true, each side has a DNS name and a NATS server of its own.
+	healsAt  time.Duration
+	isHidden bool
+
+	oracle oracle
+}
+
+type letter struct {
+	to    *replica
+	bytes []byte
+}
+
+type replica struct {
+	name   string
+	origin gossip.Origin
+	core   *gossip.Core // nil once the replica has stopped
+	set    *filter.Set
+	skew   time.Duration
+	tickAt time.Duration
+	dueAt  time.Duration // when Core.Ready must be called even without input; 0 for never
+
+	readyAt time.Duration // 0 until the replica is ready
+	stopBy  time.Duration // if not 0, the replica is handing over, and stops at this time at the latest
+	apart   bool
+	mesh    int           // Replicas with the same number have joined each other through memberlist.
+	joinAt  time.Duration // when the replica next contacts its seeds
+	natsAt  time.Duration // when the replica's connection to NATS was or will be established
+	dnsUpAt time.Duration // The replica's own lookups fail until this time.
+
+	census   *pendingCensus
+	censusAt time.Duration // the earliest time for the next census
+
+	acked   uint64    // A peer has acknowledged the replica's records up to this number.
+	waiting []*logout // the logouts that are not confirmed yet
+}
+
+type pendingCensus struct {
+	askedAt, endsAt time.Duration
+	heard           []gossip.Origin
+}
+
+const fleetTick = 5 * time.Millisecond
+
+func (f *fleet) upTo(most time.Duration) time.Duration {
+	return time.Duration(f.rng.Int64N(int64(most/fleetTick)+1)) * fleetTick
+}
+
+func (f *fleet) wall(r *replica) rescind.Millis { return dawn.Add(f.now + r.skew) }
+
+func (f *fleet) start() *replica {
+	f.started++
+	key := keyOf(0, f.started)
+	r := &replica{
+		name: fmt.Sprint("r", f.started), origin: gossip.Origin(key.Origin()), mesh: f.started,
+		set: filter.New(filter.Options{Key: [32]byte{1}}), skew: f.upTo(time.Second) - time.Second/2,
+		apart: f.now < f.healsAt && f.rng.IntN(2) == 0, natsAt: f.now,
+	}
+	r.core = gossip.New(gossip.Config{
+		Origin: r.origin, Key: key, Epoch: 1, Name: r.name, Memory: &gossip.Memory{},
+		ForgetAfter: 30 * time.Second, MaxMembers: 64, Confirmed: f.wall(r),
+	}, f.now, f.wall(r))
+	f.replicas = append(f.replicas, r)
+	f.note("%s starts", r.name)
+	return r
+}
+
+func (f *fleet) kill(r *replica) {
+	f.note("%s is gone", r.name)
+	r.core = nil
+	f.replicas = slices.DeleteFunc(slices.Clone(f.replicas), func(q *replica) bool { return q == r })
+}
+
+func (f *fleet) areApart(a, b *replica) bool { return f.now < f.healsAt && a.apart != b.apart }
+
+func (f *fleet) canReachNATS(r *replica) bool {
+	return f.nats && f.now >= f.natsUpAt && (f.now >= f.healsAt || f.isHidden || !r.apart)
+}
+
+func (f *fleet) isOnNATS(r *replica) bool { return f.canReachNATS(r) && f.now >= r.natsAt }
+
+// connected reports whether messages pass between a and b.
+func (f *fleet) connected(a, b *replica) bool {
+	return !f.areApart(a, b) && (f.gossip && a.mesh == b.mesh || f.isOnNATS(a) && f.isOnNATS(b))
+}
+
+// isListedFor reports whether the DNS name that asker resolves lists r.
+func (f *fleet) isListedFor(asker, r *replica) bool {
+	return (f.listsUnready || r.readyAt != 0) && !(f.isHidden && f.areApart(asker, r))
+}
+
+// resolve looks up r's seeds, and joins the replicas that answer. It returns the other listed replicas.
+func (f *fleet) resolve(r *replica) (listed []*replica, ok bool) {
+	if f.now < f.dnsUpAt || f.now < r.dnsUpAt {
+		return nil, false
+	}
+	for _, q := range f.replicas {
+		if q == r || !f.isListedFor(r, q) {
+			continue
+		}
+		listed = append(listed, q)
+		if joined := q.mesh; joined != r.mesh && !f.areApart(r, q) {
+			for _, member := range f.replicas {
+				if member.mesh == joined {
+					member.mesh = r.mesh
+				}
+			}
+		}
+	}
+	return listed, true
+}
+
+// takeCensus does for r what the transports' Census methods do.
+func (f *fleet) takeCensus(r *replica) {
+	c := r.census
+	if c == nil {
+		if heard, wanted := r.core.WantsCensus(f.now); wanted && f.now >= r.censusAt {
+			r.census, r.censusAt = &pendingCensus{askedAt: f.now, endsAt: f.now, heard: heard}, f.now+gossip.CensusEvery
+			if f.gossip && f.now < f.dnsFastAt {
+				r.census.endsAt += f.upTo(4 * time.Second)
+			}
+		}
+		return
+	}
+	if f.now < c.endsAt || f.isOnNATS(r) && f.now < r.natsAt+2*time.Second {
+		return
+	}
+	complete := !f.nats || f.isOnNATS(r)
+	if f.gossip {
+		listed, ok := f.resolve(r)
+		isUnheard := func(q *replica) bool { return !slices.Contains(c.heard, q.origin) }
+		complete = complete && ok && !slices.ContainsFunc(listed, isUnheard)
+	}
+	r.core.ObserveCensus(c.askedAt, complete)
+	r.census = nil
+}
+
+// step advances time by one tick.
+func (f *fleet) step() error {
+	f.now += fleetTick
+	for _, l := range f.queue[f.now] {
+		if l.to.core == nil {
+			continue
+		}
+		m, err := gossip.DecodeBy(l.bytes, func([identity.PublicSize]byte, []byte, [identity.SigSize]byte) bool {
+			return true
+		})
+		if err != nil {
+			return err
+		}
+		l.to.core.Step(f.now, m)
+		l.to.tickAt = f.now
+		f.work(l.to)
+	}
+	delete(f.queue, f.now)
+	for _, r := range f.replicas {
+		f.run(r)
+	}
+	return f.oracle.check(f)
+}
+
+func (f *fleet) run(r *replica) {
+	if !f.canReachNATS(r) {
+		r.natsAt = f.now + fleetTick + f.upTo(2400*time.Millisecond) // the pause before the next attempt
+	}
+	if f.gossip && f.now >= r.joinAt && f.now >= f.dnsFastAt {
+		f.resolve(r)
+		r.joinAt = f.now + time.Second + f.upTo(4*time.Second)
+	}
+	if f.now < r.tickAt && (r.dueAt == 0 || f.now < r.dueAt) && r.census == nil {
+		return
+	}
+	r.core.Tick(f.now, f.wall(r))
+	r.tickAt = r.core.Next()
+	f.takeCensus(r)
+	f.work(r)
+	if start := r.core.ListStart(); r.readyAt == 0 && start != 0 && f.wall(r) >= start {
+		r.readyAt = f.now
+		f.note("%s is ready", r.name)
+	}
+	f.confirm(r)
+	if r.stopBy != 0 && (len(r.waiting) == 0 || f.now >= r.stopBy) {
+		r.core.Leave()
+		f.work(r)
+		f.kill(r)
+	}
+}
+
+// work carries out the core's output. Commits finish at once, because they store nothing.
+func (f *fleet) work(r *replica) {
+	for {
+		w := r.core.Ready(f.now)
+		r.dueAt = w.Due
+		for _, record := range slices.Concat(w.Apply, w.Heal) {
+			r.set.Merge(record)
+		}
+		for _, a := range w.Acks {
+			r.acked = max(r.acked, a.Seq)
+		}
+		for _, out := range w.Send {
+			f.send(r, out)
+		}
+		for _, scan := range w.Scans {
+			records, next, done := r.set.Scan(scan.Cursor, min(20, scan.Most))
+			r.core.Scanned(scan, records, next, done)
+		}
+		for _, c := range w.Compares {
+			r.core.Compared(f.now, c, c.Against(r.set, recordfmt.FirstUnswept(f.wall(r), gossip.CompareSpan)))
+		}
+		if w.Commit != nil {
+			r.core.Advance()
+		} else if len(w.Scans)+len(w.Compares) == 0 {
+			return
+		}
+	}
+}
+
+func (f *fleet) send(from *replica, out gossip.Outgoing) {
+	if _, isPage := out.Message.Body.(*gossip.StateReply); isPage && f.now < f.pagesAt {
+		return
+	}
+	bytes := out.Message.Append(nil)
+	for _, to := range f.replicas {
+		if to != from && (out.To == 0 || out.To == to.origin) && f.connected(from, to) && f.rng.Float64() >= f.loss {
+			at := f.now + fleetTick + f.upTo(2*fleetTick)
+			f.queue[at] = append(f.queue[at], letter{to, bytes})
+		}
+	}
+}
+
+// logout is the revocation of one token.
+type logout struct {
+	issuedAt rescind.Millis
+	record   rescind.Record
+	seq      uint64
+}
+
+// logOut revokes, at r, a token that was issued at the given time.
+func (f *fleet) logOut(r *replica, issuedAt rescind.Millis) *logout {
+	l := &logout{issuedAt: issuedAt - issuedAt%1000, record: rescind.Record{
+		Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, f.rng.Uint64(), f.rng.Uint64()<<36),
+		IssuedBefore: rescind.Ever, ExpiresAt: dawn.Add(24 * time.Hour),
+	}}
+	r.set.Merge(l.record)
+	l.seq = r.core.Propose([]rescind.Record{l.record})
+	r.waiting, r.tickAt = append(r.waiting, l), f.now
+	f.work(r)
+	return l
+}
+
+// confirm reports success for r's logouts by the default rule: another replica holds the record, or r is alone.
+func (f *fleet) confirm(r *replica) {
+	for len(r.waiting) > 0 && r.core.Counted() && (r.acked >= r.waiting[0].seq || r.core.Alone(f.now)) {
+		f.oracle.confirmed(f, r, r.waiting[0])
+		r.waiting = r.waiting[1:]
+	}
+}
+
+func (r *replica) holds(l *logout) bool {
+	_, ok := r.set.Lookup(l.record.Digest)
+	return ok
+}
+
+// covers reports whether r holds a list that claims to know every logout of a token issued at the given time.
+func (r *replica) covers(issuedAt rescind.Millis) bool {
+	return r.core.ListStart() != 0 && r.core.ListStart() <= issuedAt
+}
