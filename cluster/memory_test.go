@@ -257,6 +257,18 @@ func TestTokensOlderThanTheList(t *testing.T) {
 	wantVerdict(t, n, token(0, end), rescind.Predated) // Only a verifier's leeway lets this token get here.
 }
 
+// A caller may choose to accept a token with the verdict Stale, so that verdict must not hide the start time.
+func TestStaleReplicaRefusesOlderTokens(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, 2, false, true, func(c *Config) {
+		inMemory(c)
+		c.RejectStale, c.MaxStaleness = true, time.Nanosecond
+	})
+	r.awaitOneList()
+	wantVerdict(t, r.nodes[0], tokenOf("new"), rescind.Stale)
+	wantVerdict(t, r.nodes[0], rescind.Token{Issuer: iss, ID: "old", IssuedAt: 1000}, rescind.Predated)
+}
+
 func TestEmptyUntil(t *testing.T) {
 	t.Parallel()
 	old := rescind.Token{Issuer: iss, ID: "old", IssuedAt: rescind.MillisOf(time.Now().Add(-time.Hour))}

@@ -96,10 +96,10 @@ func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
 		return rescind.Revoked
 	case !ready:
 		return rescind.Unknown
+	case start.isAfter(t): // This comes before Stale, because some callers accept a token with that verdict.
+		return rescind.Predated
 	case stale:
 		return rescind.Stale
-	case start.isAfter(t):
-		return rescind.Predated
 	}
 	return rescind.Valid
 }
