@@ -235,11 +235,13 @@ func TestReplicaWarnsOfWhatARestartForgets(t *testing.T) {
 	})
 }
 
-func TestReplicaHandsOutNoCopyOfItsList(t *testing.T) {
+func TestReplicaServesNoReadersOfItsList(t *testing.T) {
 	withReplica(t, func(t *testing.T, restart func(...func(*cluster.Config)) replica) {
 		r := restart()
 		wantBody(t, r.Ask("/v1/feed", "any"), 501, "start time")
-		wantBody(t, r.Ask("/v1/backup", apitest.AdminToken), 501, "start time")
+		if rec := r.Ask("/v1/backup", apitest.AdminToken); rec.Code != 200 {
+			t.Errorf("a backup, which only adds revocations where it is restored, got %d", rec.Code)
+		}
 		r.Config.Name, r.Config.Signer = apitest.BaseURL, r.keys
 		r.Config.StatusLists = []statuslist.List{{Name: "idp", Size: 64}}
 		if _, err := httpapi.New(r.Config); err == nil || !strings.Contains(err.Error(), "start time") {

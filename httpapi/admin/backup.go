@@ -47,11 +47,8 @@ func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 		problem.NotHere.Write(w, "this node does not support backups")
 		return nil
 	}
-	switch st := e.Node.Status(); {
-	case st.InMemory:
-		problem.NotHere.Write(w, problem.NoCopyOfMemory("backups"))
-		return nil
-	case !st.Ready && st.Follows == nil: // A follower may still hold the last copy of the list, so its Backup decides.
+	// A follower may still hold the last copy of the list, so its Backup decides.
+	if st := e.Node.Status(); !st.Ready && st.Follows == nil {
 		problem.NotReady.Write(w, problem.NotReady.Detail)
 		return nil
 	}
