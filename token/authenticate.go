@@ -25,16 +25,20 @@ type signedToken struct {
 func (a *signedToken) current() bool { return !a.issuer.replaced.Load() && a.issuer.keys() == a.set }
 
 // authenticate decrypts raw if it is encrypted, parses it and checks its signature.
+//
+// All steps use the same trust. Otherwise a token that a removed key has decrypted could be attributed to the issuer
+// that has replaced the key's owner, and would stay current.
 func (v *Verifier) authenticate(raw string) (*signedToken, error) {
-	if v.looksEncrypted(raw) {
-		return v.authenticateEncrypted(raw)
+	trust := v.trust.Load()
+	if v.looksEncrypted(trust, raw) {
+		return v.authenticateEncrypted(trust, raw)
 	}
-	return v.authenticateSigned(raw)
+	return v.authenticateSigned(trust, raw)
 }
 
 // authenticateSigned parses raw and checks its signature. The cheap checks come first. The claims name the issuer, so
 // they are parsed before the signature is checked; that parse is strict and bounded by MaxTokenBytes.
-func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
+func (v *Verifier) authenticateSigned(trust *trust, raw string) (*signedToken, error) {
 	c, err := splitCompact(raw, v.config.MaxTokenBytes)
 	if err != nil {
 		return nil, err
@@ -51,7 +55,7 @@ func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
 		return nil, err
 	}
 	cl.nonStandard = cmp.Or(h.nonStandard, cl.nonStandard)
-	t, err := v.trust.Load().issuerOf(&cl)
+	t, err := trust.issuerOf(&cl)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +79,7 @@ func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, err := v.newSignedToken(c, h, cl, t, key, set)
+	a, err := v.newSignedToken(trust, c, h, cl, t, key, set)
 	if err == nil {
 		a.seenBefore = seenBefore
 	}
@@ -84,12 +88,12 @@ func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
 
 // newSignedToken builds the canonical token from claims that key, a key of the issuer t, has authenticated.
 func (v *Verifier) newSignedToken(
-	c compact, h header, cl claims, t *trusted, key *jwks.Key, set *jwks.Set,
+	trust *trust, c compact, h header, cl claims, t *trusted, key *jwks.Key, set *jwks.Set,
 ) (*signedToken, error) {
 	if err := t.canonicalize(&cl, h.typ, c.payload); err != nil {
 		return nil, err
 	}
-	if isMessage(cl.typ) && v.trust.Load().names.exact[cl.iss] == nil {
+	if isMessage(cl.typ) && trust.names.exact[cl.iss] == nil {
 		return nil, refuseClaim(ErrUnknownIssuer, "issuer", "iss", "the issuer is not trusted here",
 			"in a logout token or security event it must equal the issuer or one of its issuer-aliases")
 	}

@@ -82,8 +82,9 @@ func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diag
 const wantObject = "it must be one JSON object in UTF-8 that has each name once, and the standard names in lower case"
 
 func (v *Verifier) readRefused(raw string) (t refusedToken) {
-	if v.looksEncrypted(raw) {
-		d, _ := v.decrypt(raw)
+	trust := v.trust.Load()
+	if v.looksEncrypted(trust, raw) {
+		d, _ := v.decrypt(trust, raw)
 		raw, t.encryption = d.plaintext, d.header
 		if c, unsigned := d.unsigned(v.config.MaxDepth); unsigned {
 			t.header, t.payload, t.issuer = c.header, c.payload, d.issuer
@@ -94,7 +95,7 @@ func (v *Verifier) readRefused(raw string) (t refusedToken) {
 	if c, err := splitCompact(raw, v.config.MaxTokenBytes); err == nil {
 		t.header, t.payload = c.header, c.payload
 		t.claims, _ = parseClaims(c.payload, v.config.MaxDepth)
-		t.issuer = v.trust.Load().names.find(t.claims.iss)
+		t.issuer = trust.names.find(t.claims.iss)
 	}
 	return t
 }

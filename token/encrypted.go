@@ -15,22 +15,22 @@ import (
 
 // looksEncrypted reports whether raw has the five parts of a JWE. It reads no
 // further than the size limit.
-func (v *Verifier) looksEncrypted(raw string) bool {
-	return len(v.trust.Load().decryption) > 0 && len(raw) <= v.config.MaxTokenBytes && jwe.LooksEncrypted(raw)
+func (v *Verifier) looksEncrypted(trust *trust, raw string) bool {
+	return len(trust.decryption) > 0 && len(raw) <= v.config.MaxTokenBytes && jwe.LooksEncrypted(raw)
 }
 
 // authenticateEncrypted decrypts raw and authenticates the inner token, whose issuer must own the decryption key. An
 // encrypted token has the identity of its inner token, so encrypting that again does not escape a revocation.
-func (v *Verifier) authenticateEncrypted(raw string) (*signedToken, error) {
-	d, err := v.decrypt(raw)
+func (v *Verifier) authenticateEncrypted(trust *trust, raw string) (*signedToken, error) {
+	d, err := v.decrypt(trust, raw)
 	if e, ok := errors.AsType[*jwe.Error](err); ok {
 		return nil, refuse(e.Err, "encryption", e.Reason)
 	}
 	var a *signedToken
 	if c, unsigned := d.unsigned(v.config.MaxDepth); unsigned {
-		a, err = v.authenticateUnsigned(&d, c)
+		a, err = v.authenticateUnsigned(trust, &d, c)
 	} else {
-		a, err = v.authenticateSigned(d.plaintext)
+		a, err = v.authenticateSigned(trust, d.plaintext)
 	}
 	switch issuer := d.key.Issuer; {
 	case err != nil:
@@ -56,14 +56,13 @@ type decrypted struct {
 }
 
 // decrypt returns as much of raw as it can read. Errors are of type *jwe.Error.
-func (v *Verifier) decrypt(raw string) (d decrypted, err error) {
+func (v *Verifier) decrypt(trust *trust, raw string) (d decrypted, err error) {
 	if d.header, err = jwe.Parse(raw, v.config.MaxDepth, d.replicated.read); err != nil {
 		return d, err
 	}
 	if cmp.Or(d.replicated.nonStandard, d.replicated.compositeSub) != nil {
 		return d, &jwe.Error{Err: ErrMalformed, Reason: "a claim in the encryption header has a wrong type"}
 	}
-	trust := v.trust.Load()
 	if d.plaintext, d.key, err = trust.decryption.Decrypt(raw, d.header); err == nil {
 		d.issuer = trust.issuers[d.key.Issuer]
 	}
@@ -89,7 +88,7 @@ func (d *decrypted) unsigned(maxDepth int) (c compact, ok bool) {
 }
 
 // authenticateUnsigned accepts unsigned claims if a dir key has encrypted them, since only its holders can do that.
-func (v *Verifier) authenticateUnsigned(d *decrypted, c compact) (*signedToken, error) {
+func (v *Verifier) authenticateUnsigned(trust *trust, d *decrypted, c compact) (*signedToken, error) {
 	const notSigned = "the token is encrypted but not signed"
 	t := d.issuer
 	switch {
@@ -109,7 +108,7 @@ func (v *Verifier) authenticateUnsigned(d *decrypted, c compact) (*signedToken, 
 		return nil, err
 	}
 	if cl.iss != "" {
-		named, err := v.trust.Load().issuerOf(&cl)
+		named, err := trust.issuerOf(&cl)
 		if err != nil {
 			return nil, err
 		}
@@ -117,7 +116,7 @@ func (v *Verifier) authenticateUnsigned(d *decrypted, c compact) (*signedToken, 
 			return nil, errKeyOfAnotherIssuer
 		}
 	}
-	return v.newSignedToken(c, h, cl, t, &jwks.Key{KeyID: d.key.KeyID}, t.keys())
+	return v.newSignedToken(trust, c, h, cl, t, &jwks.Key{KeyID: d.key.KeyID}, t.keys())
 }
 
 // signsNothing reports whether the issuer's only tokens are unsigned and encrypted, so that it has no signing keys.

@@ -267,7 +267,7 @@ func (v *Verifier) stepsOf(raw string, err error) []Step {
 	outcome := Passed
 	var out []Step
 	for _, s := range steps {
-		if s.Check == "encryption" && !v.looksEncrypted(raw) {
+		if s.Check == "encryption" && !v.looksEncrypted(v.trust.Load(), raw) {
 			continue
 		}
 		if s.Outcome = outcome; s.Check == failed {

@@ -4,15 +4,19 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"errors"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"rescind/token/jwks"
+	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rescind/token/jwe"
+	"rescind/token/jwks"
 )
 
 // Issuers and the files of their keys are replaced while tokens are verified;
@@ -145,5 +149,30 @@ func TestKeysFromFiles(t *testing.T) {
 
 	if got := jwks.TrimNewline([]byte("\x00\x01\n")); len(got) != 3 {
 		t.Error("a line break was cut from random bytes")
+	}
+}
+
+// A token must not stay in the cache when its decryption key is removed, even if that happens during its first check.
+func TestRemovedDecryptionKey(t *testing.T) {
+	slow := jwe.Key{KeyID: "r", Algorithm: "RSA-OAEP-256", Encryption: "A128GCM", Key: testRSAKey()}
+	raw := encrypt(t, signHS(hsHeader, payload("")), slow.Algorithm, slow.Encryption, &testRSAKey().PublicKey, nil)
+	v := newVerifier(t, nil, nil, withKeys(dirKey()))
+	for round := range 20 {
+		wantError(t, v.SetIssuers([]TrustedIssuer{withKeys(dirKey(), slow)}), nil)
+		removeKey := must(v.PrepareIssuers([]TrustedIssuer{withKeys(dirKey())}))
+		var first sync.WaitGroup
+		misses := v.CacheStats().Misses
+		first.Go(func() { v.Verify(raw) })
+		for v.CacheStats().Misses == misses { // The decryption follows the miss.
+			runtime.Gosched()
+		}
+		if round == 0 {
+			first.Wait()
+		}
+		removeKey()
+		first.Wait()
+		if _, err := v.Verify(raw); !errors.Is(err, ErrUnknownKey) {
+			t.Fatalf("round %d: the error is %v; want %v", round, err, ErrUnknownKey)
+		}
 	}
 }

@@ -97,10 +97,9 @@ func TestServeEncrypts(t *testing.T) {
 	}
 }
 
-// TestServeUnsignedJWE: an entry for Auth.js has no signing key, and its tokens have no iss.
-func TestServeUnsignedJWE(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "keys")
-	put(t, file, newEncryptionKey())
+// unsignedJWE saves key in file, and returns a token of Auth.js that is encrypted with that key.
+func unsignedJWE(t *testing.T, file, key string) string {
+	put(t, file, key)
 	keys, err := jwe.Load(file)
 	if err != nil {
 		t.Fatal(err)
@@ -109,9 +108,31 @@ func TestServeUnsignedJWE(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	raw := encrypter.Encrypt(fmt.Sprintf(`{"sub":"ada","exp":%d}`, time.Now().Add(time.Hour).Unix()))
+	return encrypter.Encrypt(fmt.Sprintf(`{"sub":"ada","exp":%d}`, time.Now().Add(time.Hour).Unix()))
+}
+
+// TestServeUnsignedJWE: an entry for Auth.js has no signing key, and its tokens have no iss.
+func TestServeUnsignedJWE(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "keys")
+	raw := unsignedJWE(t, file, newEncryptionKey())
 	s := serveIn(t, "tokens: {issuers: [{issuer: app, allow-unsigned-jwe: true, decryption-keys-file: "+file+"}]}\n")
 	s.want(200, "before the logout", "GET", "/v1/check", raw, "")
 	s.want(200, "the logout", "DELETE", "/v1/session", raw, "")
 	s.want(401, "after the logout", "GET", "/v1/check", raw, "")
+}
+
+// TestServeDropsADecryptionKey: the node notices the changed file by itself, and refuses a token that it has cached.
+func TestServeDropsADecryptionKey(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "keys")
+	kept, dropped := newEncryptionKey(), newEncryptionKey()
+	ofKept, ofDropped := unsignedJWE(t, file, kept), unsignedJWE(t, file, dropped)
+	put(t, file, kept+"\n"+dropped)
+	s := serveIn(t, "tokens: {issuers: [{issuer: app, allow-unsigned-jwe: true, decryption-keys-file: "+file+"}]}\n")
+	s.want(200, "before its key is dropped", "GET", "/v1/check", ofDropped, "")
+	put(t, file, kept)
+	fixtures.Eventually(t, "the refusal of the cached token", func() bool {
+		status, _ := s.ask("GET", "/v1/check", ofDropped, "")
+		return status == 401
+	})
+	s.want(200, "a token of the other key", "GET", "/v1/check", ofKept, "")
 }
