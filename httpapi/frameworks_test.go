@@ -98,6 +98,18 @@ func TestEveryLogoutCoversTheRefreshWindow(t *testing.T) {
 	}
 }
 
+func TestAUseCoversTheRefreshWindow(t *testing.T) {
+	const window = 14 * 24 * time.Hour
+	r := apitest.NewFrameworkRig(t, func(i *token.TrustedIssuer) { i.RefreshWindow = window })
+	exp := time.Now().Add(time.Minute).Truncate(time.Second)
+	raw := apitest.AccessToken(t, "exp", exp.Unix())
+	apitest.WantStatus(t, r.Do("POST", "/v1/tokens/consume", raw, "application/json", `{"mode":"available"}`), 200)
+	wantReason(t, r.Do("GET", refreshRoute, raw, "", ""), "revoked")
+	if use := r.Config.Verifier.Explain(raw).Findings[0].Record; use.ExpiresAt.Time().Before(exp.Add(window)) {
+		t.Errorf("the use is forgotten at %v, within the window", use.ExpiresAt.Time())
+	}
+}
+
 func TestTokensWithoutATimeOfIssueAreAFinding(t *testing.T) {
 	for finding, lifetime := range map[string]time.Duration{
 		"issuer-tokens-undated": 0, "issuer-tokens-misdated": time.Minute,

@@ -14,7 +14,8 @@ type Consumer interface {
 }
 
 // Consume verifies raw like Verify, and then consumes it at c, so that it works only once. It accepts tokens from
-// Issuer.OneTime and any access token. The caller may act on the token only if the error is nil.
+// Issuer.OneTime and any access token. The caller may act on the token only if the error is nil. The use is
+// remembered for as long as [Verified.This] would last, so the token cannot be refreshed after it expires either.
 //
 // An unexpired token that was already used fails with ErrConsumed, for which [Status] returns 409. In mode
 // rescind.Strict, the error matches ErrUndecided if the store could not decide, or ErrStrictOff if it is not
@@ -37,7 +38,9 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 			}
 		}
 	}
-	switch err := c.Consume(ctx, verified.Token, mode); {
+	used := verified.Token
+	used.ExpiresAt = rescind.MillisOf(verified.lastExpiry())
+	switch err := c.Consume(ctx, used, mode); {
 	case errors.Is(err, rescind.ErrPredated):
 		return nil, v.predatedError(verified)
 	case err != nil:

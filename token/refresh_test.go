@@ -1,10 +1,13 @@
 package token
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"rescind"
 )
 
 func TestRefreshTokensAreNotAccessTokens(t *testing.T) {
@@ -94,5 +97,30 @@ func TestRefreshWindow(t *testing.T) {
 			_, err = a.ForRefresh().Verify(raw)
 			wantError(t, err, ErrExpired)
 		}
+	}
+}
+
+// expiryConsumer records a use as a node does: until the ExpiresAt of the token that it is given.
+type expiryConsumer struct{ *node }
+
+func (c expiryConsumer) Consume(ctx context.Context, t rescind.Token, _ rescind.Mode) error {
+	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}
+	_, err := c.Revoke(ctx, rescind.Revocation{Key: key, ExpiresAt: t.ExpiresAt.Time()}, rescind.AckLocal)
+	return err
+}
+
+func TestConsumedTokenCannotBeRefreshed(t *testing.T) {
+	const window = 14 * 24 * time.Hour
+	a := newApp(t, func(i *TrustedIssuer) { i.RefreshWindow = window })
+	raw := mint(`"iss":"ISS","sub":"a","jti":"j","iat":T-60,"exp":T+60`)
+	exp := epoch.Add(time.Minute)
+	verified := must(a.Consume(t.Context(), expiryConsumer{a.node}, raw, rescind.Available))
+	if got := verified.Token.ExpiresAt.Time(); !got.Equal(exp) {
+		t.Errorf("the caller is told that the token expires at %v; want %v", got, exp)
+	}
+	for _, a.now = range []time.Time{epoch, exp.Add(time.Hour), exp.Add(window - time.Second)} {
+		a.node.Lapse()
+		_, err := a.ForRefresh().Verify(raw)
+		wantError(t, err, ErrRevoked)
 	}
 }
