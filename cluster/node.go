@@ -229,6 +229,9 @@ func (n *Node) run(ctx context.Context) {
 // with this machine's clock, because the token's times were verified against that clock. With Config.Memory, a token
 // that was issued before the list's start time is Predated.
 //
+// Check does not read the clock, so a suspension covers the tokens that are dated up to its end. For a token that is
+// dated in the future, also ask [Node.SuspendedUntil], as token.Verifier does.
+//
 // Check does no I/O and never waits. It allocates only to add a cache entry, when the same client and signing key
 // appear in many tokens. Check does not retain the strings in t, so they may point into a buffer that the caller
 // reuses.

@@ -3,6 +3,7 @@ package rescindtest_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -133,4 +134,53 @@ func TestIssuerHonorsASuspension(t *testing.T) {
 	if ahead := verified.Token.IssuedAt.Time().Sub(k.Clock.Now()); ahead > time.Second {
 		t.Errorf("the next login is dated %v ahead", ahead)
 	}
+}
+
+// An issuer whose clock is ahead dates tokens after the end of a suspension that is still in effect.
+func TestSuspensionRefusesTokensDatedAfterItsEnd(t *testing.T) {
+	k, ctx := rescindtest.New(t), t.Context()
+	noon := k.Clock.Now().Add(time.Minute).Truncate(time.Second)
+	k.Clock.Set(noon.Add(10 * time.Second))
+	session, err := k.Issuer.Login(ctx, "alice", issuer.LoginOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ofBob := k.Token("bob", nil)
+	k.Clock.Set(noon.Add(-10 * time.Second))
+	if _, err := k.Verifier.Verify(session.AccessToken); err != nil { // The token is now in the cache.
+		t.Fatal(err)
+	}
+	suspension := rescind.Suspension{Issuer: rescindtest.Issuer, Subject: "alice", Until: noon}
+	if _, err := k.Node.Suspend(ctx, suspension, 0); err != nil {
+		t.Fatal(err)
+	}
+
+	errorOf := func(_ any, err error) error { return err }
+	want := func(want error) {
+		t.Helper()
+		for name, err := range map[string]error{
+			"check":   errorOf(k.Verifier.Verify(session.AccessToken)),
+			"explain": k.Verifier.Explain(session.AccessToken).Err,
+			"refresh": errorOf(k.Issuer.Refresh(ctx, session.RefreshToken)),
+		} {
+			if !errors.Is(err, want) {
+				t.Errorf("%s at %v from the end: got %v, want %v", name, k.Clock.Now().Sub(noon), err, want)
+			}
+		}
+	}
+	want(rescind.ErrSuspended)
+	if advice := k.Verifier.Explain(session.AccessToken).Diagnosis.Advice; !strings.Contains(advice, "suspended until") {
+		t.Errorf("the explanation is %q", advice)
+	}
+	if _, err := k.Verifier.VerifyToEndSession(session.AccessToken); err != nil {
+		t.Errorf("the token will pass again, so its holder must be able to log out: %v", err)
+	}
+	allocations := testing.AllocsPerRun(100, func() { _, err = k.Verifier.Verify(ofBob) })
+	if allocations != 0 || err != nil {
+		t.Errorf("another user's token from the future: %v, with %v allocations", err, allocations)
+	}
+	k.Clock.Set(noon)
+	want(rescind.ErrSuspended)
+	k.Clock.Advance(time.Millisecond)
+	want(nil)
 }

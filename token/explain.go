@@ -186,9 +186,10 @@ func (v *Verifier) findings(t *Verified) []Finding {
 	for i := range found {
 		f := &found[i]
 		f.SameSecond = f.Covers && t.Token.IssuedAt%1000 == 0 && f.Record.IssuedBefore/1000 == t.Token.IssuedAt/1000
-		f.SuspendedUntil = f.suspendedUntil(v.config.Checker)
 		f.undated = f.Covers && t.Token.IssuedAt == 0
 		f.backdated = f.Covers && mayBeBackdated && f.Record.IssuedBefore <= ifBackdated.Add(time.Second)
+		f.SuspendedUntil = f.suspendedUntil(v.config.Checker)
+		f.Covers = f.Covers || !f.SuspendedUntil.IsZero() // also if the token is dated after the suspension's end
 	}
 	return found
 }

@@ -41,7 +41,7 @@ func (v *Verified) revokedError(checker any) error {
 
 // suspendedUntil returns the end of the suspension that f has found, or the zero time.
 func (f Finding) suspendedUntil(checker Checker) time.Time {
-	if !f.Covers || f.Scope != rescind.ScopeSub {
+	if f.Scope != rescind.ScopeSub {
 		return time.Time{}
 	}
 	until, _ := names.SuspendedUntil(checker, f.key.Issuer, f.key.ID)

@@ -343,7 +343,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 // precedence over the other being unable to decide.
 func (v *Verifier) checkRevocationAndStatus(a *signedToken, r verifyOptions, now rescind.Millis) (err error) {
 	if !r.ignoreRevocation {
-		err = v.checkRevocation(&a.Verified, r)
+		err = v.checkRevocation(&a.Verified, r, now)
 	}
 	if r.ignoreRevocation && !r.checkStatus || err != nil && !isUndecided(err) {
 		return err
@@ -359,17 +359,19 @@ func (v *Verifier) checkRevocationAndStatus(a *signedToken, r verifyOptions, now
 func isUndecided(err error) bool { return errors.Is(err, ErrStale) || errors.Is(err, ErrNotReady) }
 
 // checkRevocation consults the Checker. It fails closed: a verdict that a later version might add is rejected.
-func (v *Verifier) checkRevocation(t *Verified, r verifyOptions) error {
+func (v *Verifier) checkRevocation(t *Verified, r verifyOptions, now rescind.Millis) error {
 	if v.config.Checker == nil {
 		return nil
 	}
 	fresh := v.freshWithin(r.maxStaleness)
 	err := verdictError(check(v.config.Checker, t), r.acceptStale)
+	// Check refuses the tokens that are dated up to the end of a suspension. A token that is dated in the future may lie
+	// beyond the end of a suspension that is still in effect.
+	if (err == errRevoked || t.Token.IssuedAt > now) && t.suspended(v.config.Checker) {
+		return errSuspended
+	}
 	if err == nil && !fresh {
 		return errStale
-	}
-	if err == errRevoked && t.suspended(v.config.Checker) {
-		return errSuspended
 	}
 	if err == errRevoked && t.displacedByLogin(v.config.Checker) {
 		return errSignedInElsewhere

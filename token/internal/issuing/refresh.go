@@ -178,6 +178,9 @@ func (i *Issuer) checkUse(ctx context.Context, v *Verified, s *session) (used re
 	if used = i.lastUse(v.Token.ID, s); i.isReused(v, s, used) {
 		return 0, i.endReused(ctx, v)
 	}
+	if err := i.checkSuspended(s.subject); err != nil { // v may be dated after the suspension's end
+		return 0, err
+	}
 	if used == 0 {
 		return 0, i.checkByID(v, v.Token.ID, s.refreshID)
 	}
