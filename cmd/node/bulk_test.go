@@ -6,7 +6,9 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,10 +42,15 @@ func startImportSite(t *testing.T) importSite {
 }
 
 // token returns a token that was issued age ago, and is valid for an hour.
-func (importSite) token(jti, sub string, age time.Duration) string {
+func (s importSite) token(jti, sub string, age time.Duration) string {
+	return s.tokenWith(fmt.Sprintf(`"jti":%q,"sub":%q`, jti, sub), age)
+}
+
+// tokenWith is like token, for any claims.
+func (importSite) tokenWith(claims string, age time.Duration) string {
 	encode, issued := base64.RawURLEncoding.EncodeToString, time.Now().Add(-age).Unix()
 	input := encode([]byte(`{"alg":"HS256"}`)) + "." + encode(fmt.Appendf(nil,
-		`{"iss":"app","aud":"api","jti":%q,"sub":%q,"iat":%d,"exp":%d}`, jti, sub, issued, issued+3600))
+		`{"iss":"app","aud":"api",%s,"iat":%d,"exp":%d}`, claims, issued, issued+3600))
 	mac := hmac.New(sha256.New, []byte(importSecret))
 	mac.Write([]byte(input))
 	return input + "." + encode(mac.Sum(nil))
@@ -55,6 +62,18 @@ func (s importSite) expect(t *testing.T, want int, query string, tokens map[stri
 		if got, body := request(t, "GET", "http://"+s.addr+"/v1/check"+query, token); got != want {
 			t.Errorf("%s: got %d, want %d: %s", name, got, want, body)
 		}
+	}
+}
+
+// send imports file, and expects the exit code and a part of the output.
+func (s importSite) send(t *testing.T, flags, file string, code int, want string) {
+	t.Helper()
+	var out strings.Builder
+	args := strings.Fields("revoke --file - --addr " + s.addr + " " + flags)
+	args = append(args, "--admin-token-file", filepath.Join(s.dir, "admin.token"))
+	got := run(t.Context(), args, strings.NewReader(file), &out, &out)
+	if got != code || !strings.Contains(out.String(), want) || strings.Contains(out.String(), "eyJ") {
+		t.Errorf("exit code %d, want %d and %q in\n%s", got, code, want, &out)
 	}
 }
 
@@ -82,18 +101,84 @@ func TestImportEndsTheTokensItCounts(t *testing.T) {
 		{"--scope jti", "\n1.23E+15\n" + s.token("kept", "a", 0) + "x\n", 1, "line 3: token was rejected"},
 		{"", `{"scope":"jti","id":"kept\r"}` + "\n" + `{"scope":"jti","id":"kept","iss":"app/"}` + "\n" +
 			`{"scope":"jti","id":"` + s.token("kept", "a", 0) + `"}`, 0, "0 revoked, 0 failed, 3 stored but matching no token"},
-		{"", `["x", "y`, 1, "1 items, 1 revoked"},
+		{"--iss app/", "jti\nkept\n", 1, "1 of the revocations match no token"},
+		{"--iss app/ --insist", "jti\nkept\n", 0, "1 stored but matching no token"},
+		{"", `["x", "y`, 1, ", 1 revoked"},
 		{"", "", 0, "0 lines, 0 revoked, 0 failed"},
 	} {
-		var out strings.Builder
-		args := strings.Fields("revoke --file - --addr " + s.addr + " " + c.flags)
-		args = append(args, "--admin-token-file", filepath.Join(s.dir, "admin.token"))
-		code := run(t.Context(), args, strings.NewReader(c.file), &out, &out)
-		if code != c.code || !strings.Contains(out.String(), c.want) || strings.Contains(out.String(), "eyJ") {
-			t.Errorf("exit code %d, want %d and %q in\n%s", code, c.code, c.want, &out)
-		}
+		s.send(t, c.flags, c.file, c.code, c.want)
 	}
 	s.expect(t, 401, "", live)
 	s.expect(t, 401, "?require_type=refresh", refreshable)
 	s.expect(t, 200, "", map[string]string{"kept": s.token("kept", "a", 0)})
+}
+
+// TestImportOfWholeTokensSparesTheirSessions imports refresh tokens that rotation has replaced.
+func TestImportOfWholeTokensSparesTheirSessions(t *testing.T) {
+	t.Parallel()
+	s := startImportSite(t)
+	const asRefresh = "?require_type=refresh"
+	refresh := func(sid, jti string, age time.Duration) string {
+		return s.tokenWith(fmt.Sprintf(`"token_type":"refresh","sub":"7","sid":%q,"jti":%q`, sid, jti), age)
+	}
+	replaced := map[string]string{
+		"without jti": s.tokenWith(`"token_type":"refresh","sub":"7","sid":"b"`, time.Minute),
+		"refreshable": refresh("c", "c1", 2*time.Hour),
+	}
+	for i := range 40 {
+		replaced[fmt.Sprint(i)] = refresh("a", fmt.Sprint("a", i), time.Minute)
+	}
+	current := map[string]string{"b without jti": s.tokenWith(`"token_type":"refresh","sub":"7","sid":"b"`, 0)}
+	for _, sid := range []string{"a", "b", "c", "d"} {
+		current[sid] = refresh(sid, sid+"-current", 0)
+	}
+	expired := refresh("d", "d1", 4*time.Hour)
+	tokens := append(slices.Collect(maps.Values(replaced)), expired)
+	s.expect(t, 200, asRefresh, replaced)
+	for _, file := range []string{
+		strings.Join(tokens, "\n"),
+		"id,token\r\n1," + strings.Join(tokens, "\r\n1,"),
+		`{"token":"` + strings.Join(tokens, `"}`+"\n"+`{"token":"`) + `"}`,
+		`["` + strings.Join(tokens, `","`) + `"]`,
+	} {
+		s.send(t, "", file, 0, "42 revoked, 0 failed, 1 skipped")
+		s.expect(t, 401, asRefresh, replaced)
+		s.expect(t, 200, asRefresh, current)
+	}
+
+	s.send(t, "--scope sid", "jti,token\nx,"+replaced["0"]+"\ny,"+expired, 0, "1 revoked, 0 failed, 1 skipped")
+	s.send(t, "--scope sid", s.tokenWith(`"jti":"access","sid":"b"`, 0), 0, "1 revoked")
+	s.send(t, "--scope sid", s.token("alone", "7", 0), 1, "names no session")
+	s.send(t, "", `{"token":"`+current["c"]+`","withdraw":false}`, 1, "can be combined only")
+	s.expect(t, 401, asRefresh, map[string]string{"a": current["a"], "b": current["b"]})
+	s.expect(t, 200, asRefresh, map[string]string{"c": current["c"], "d": current["d"]})
+}
+
+// TestImportRevokesWhatTheFileMeans imports files that are easy to misread.
+func TestImportRevokesWhatTheFileMeans(t *testing.T) {
+	t.Parallel()
+	s := startImportSite(t)
+	tokens := func(ids ...string) map[string]string {
+		all := make(map[string]string)
+		for _, id := range ids {
+			all[id] = s.token(id, "7", 0)
+		}
+		return all
+	}
+	ids := []string{"3c1d5b7e-0a42-4e19-b6f8-27d9c0e4a153", "e85a2f60-7b13-4c9d-a4e2-90c6d1f3b748", "5a5a"}
+	s.send(t, "--id-column 1", strings.Join(ids, ",refresh_token\n")+",refresh_token\n", 0, "3 revoked")
+	s.expect(t, 401, "", tokens(ids...))
+
+	const keys = "laravel-cache-Hn42kQx9BvTe71Lm\nlaravel-cache-c0RfW8yJ3pZa6DsU\n"
+	s.send(t, "", keys, 1, `--strip-prefix "laravel-cache-"`)
+	s.send(t, "--strip-prefix laravel-cache-", keys, 0, "2 revoked")
+	s.expect(t, 401, "", tokens("Hn42kQx9BvTe71Lm", "c0RfW8yJ3pZa6DsU"))
+
+	valid := tokens("outstanding", "allowed")
+	outstanding := "id,token,created_at,expires_at,user_id,jti\n1," + valid["outstanding"] + ",,,7,outstanding\n"
+	s.send(t, "", outstanding, 1, "join token_blacklist_blacklistedtoken")
+	s.send(t, "", "id,jti,aud,exp,user_id\n1,allowed,,,7\n", 1, "from jwt_denylist")
+	s.expect(t, 200, "", valid)
+	s.send(t, "--insist", outstanding, 0, "1 revoked")
+	s.expect(t, 401, "", tokens("outstanding"))
 }

@@ -54,7 +54,7 @@ var roles = func() map[string]role {
 		roleCutoff:    "issuedbefore",
 		roleReason:    "reason",
 		roleRevoked:   "revoked isrevoked blacklisted isblacklisted",
-		roleRevokedAt: "revokedat blacklistedat",
+		roleRevokedAt: "revokedat revokedon revokeddate revocationdate blacklistedat blacklistedon invalidatedat",
 		roleOther:     "createdat updatedat ttl",
 	} {
 		for name := range strings.FieldsSeq(names) {
@@ -82,24 +82,6 @@ func roleOf(name string) role {
 		return ""
 	}
 	return roles[plainName(name)]
-}
-
-// headerScore says how much fields look like a header. It is 0 if they name no known column.
-func headerScore(fields []string, opts *Options) (score int) {
-	for _, field := range fields {
-		if isNamed(field, opts.IDColumn) {
-			score += len(roles)
-		} else if r := roleOf(field); r != "" && r != roleRevoked { // "Revoked" is a likely title
-			score++
-		}
-	}
-	// With a column chosen by position, the file may have no header. A row of data is then no header merely because
-	// one of its fields is a word such as "token".
-	isValue := func(field string) bool { return field != "" && !columnName.MatchString(field) }
-	if isDigits(opts.IDColumn) && slices.ContainsFunc(fields, isValue) {
-		return 0
-	}
-	return score
 }
 
 func isNamed(field, name string) bool {
@@ -186,6 +168,9 @@ func chooseColumns(header []string, opts *Options) (c columns, err error) {
 		return c, err
 	}
 	c.takeScopeFrom(roleOf(header[c.id-1]), at, opts)
+	if err := c.refuseValidTokens(header, opts); err != nil {
+		return c, err
+	}
 	if opts.ExpiresColumn != "" {
 		c.expires, err = findColumn(header, "--expires-column", opts.ExpiresColumn)
 	} else if len(at[roleExpires]) > 1 {
@@ -227,6 +212,8 @@ func guessIDColumn(header []string, at positions, scope role) (int, error) {
 		if i >= 0 && preferred[i] != scope {
 			found = slices.Concat(found, at[preferred[i]])
 		}
+	case scope == roleSID && len(at[roleToken]) > 0: // A token names its session, and a jti does not.
+		found = at[roleToken]
 	case i >= 0:
 		found = at[preferred[i]]
 	case len(at[roleHash]) > 0:
@@ -270,9 +257,6 @@ func isAboutTokens(name string) bool {
 		strings.HasSuffix(plain, "jwt") || strings.HasSuffix(plain, "hash"))
 }
 
-// outstandingTokens are the columns of simplejwt's table of all issued tokens, sorted.
-var outstandingTokens = []string{"created_at", "expires_at", "id", "jti", "token", "user_id"}
-
 // describe returns the notes that tell the user how the columns are read.
 func (c *columns) describe(header []string) []string {
 	note := "reading each line as "
@@ -280,8 +264,10 @@ func (c *columns) describe(header []string) []string {
 		note = "reading column " + nameOf(header, c.id) + " as "
 	}
 	switch {
+	case c.tokens && c.scopeName == "sid":
+		return []string{note + "a whole token, and ending its session"}
 	case c.tokens:
-		return []string{note + "a whole token"}
+		return []string{note + "a whole token, and ending only that token (--scope sid ends its session)"}
 	case c.scope > 0:
 		note += "an identifier of the scope in column " + nameOf(header, c.scope)
 	case c.scopeName == "":
@@ -296,10 +282,6 @@ func (c *columns) describe(header []string) []string {
 	}
 	if c.scopeName == "sub" && c.cutoff == 0 {
 		return []string{note, "no column is named issued_before, so each user is logged out everywhere as of now"}
-	}
-	if slices.Equal(slices.Sorted(slices.Values(header)), outstandingTokens) {
-		return []string{note, "these are the columns of simplejwt's token_blacklist_outstandingtoken, which lists " +
-			"valid tokens too; export only the rows that token_blacklist_blacklistedtoken refers to"}
 	}
 	return []string{note}
 }

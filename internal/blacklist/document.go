@@ -13,13 +13,13 @@ import (
 type document struct {
 	budget  io.LimitedReader // bounds what the decoder buffers for one item
 	decoder *jsontext.Decoder
-	objects objects
+	objects *objects
 	list    columns // for items that are strings or numbers
 	number  int
 }
 
-func newDocument(in io.Reader, opts *Options) *document {
-	d := &document{objects: objects{opts: opts}, list: columns{id: 1, scopeName: opts.Scope}}
+func newDocument(in io.Reader, objects *objects) *document {
+	d := &document{objects: objects, list: columns{id: 1, scopeName: objects.opts.Scope}}
 	d.budget.R = in
 	// A bad string or a repeated member is the failure of one item, which objects reports.
 	d.decoder = jsontext.NewDecoder(&d.budget, jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))

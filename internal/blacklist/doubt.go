@@ -1,10 +1,6 @@
 package blacklist
 
-import (
-	"regexp"
-
-	"github.com/go-json-experiment/json"
-)
+import "regexp"
 
 // doubts lists the forms of an identifier that a store has probably derived from the token's claim. Some issuers
 // write such claims themselves, so these forms are imported, with a warning. The first match applies.
@@ -13,7 +9,7 @@ var doubts = []struct {
 	cause string
 }{
 	{
-		regexp.MustCompile(`(?i).` + uuidPattern + `|` + uuidPattern + `.|:`),
+		regexp.MustCompile(`(?i).` + uuidPattern + `|` + uuidPattern + `.|:|cache[_-]`),
 		"seems to have a key prefix or other added text (see --strip-prefix)",
 	},
 	{
@@ -28,19 +24,15 @@ var doubts = []struct {
 
 const uuidPattern = `[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`
 
-// doubtAbout returns a warning if the jti or sid in request may differ from the claim in the token, or else "".
-// The node cannot notice such a difference: it would confirm a revocation that matches no token.
-func doubtAbout(request []byte) string {
-	var r struct {
-		Scope string `json:"scope"`
-		ID    string `json:"id"`
-	}
-	if json.Unmarshal(request, &r) != nil || r.Scope != "jti" && r.Scope != "sid" {
+// doubtAbout returns a warning if a jti or sid may differ from the claim in the token, or else "". The node cannot
+// notice such a difference: it would confirm a revocation that matches no token.
+func doubtAbout(id, scope string) string {
+	if scope != "jti" && scope != "sid" {
 		return ""
 	}
 	for _, doubt := range doubts {
-		if doubt.form.MatchString(r.ID) {
-			return "the first identifier " + doubt.cause + ". Unless a token's " + r.Scope + " is exactly that text, " +
+		if doubt.form.MatchString(id) {
+			return "the first identifier " + doubt.cause + ". Unless a token's " + scope + " is exactly that text, " +
 				"the token stays valid; try a blacklisted token with 'rescind check'"
 		}
 	}

@@ -14,13 +14,9 @@ import (
 var errEncoding = errors.New("the row is not UTF-8; save the file as UTF-8")
 
 // cleanIdentifier returns a field without quotes and the key prefix, and reports whether it is a whole token.
-func cleanIdentifier(field string, prefix *string) (id string, isToken bool, err error) {
-	id = unwrap(field)
-	if prefix != nil && *prefix != "" {
-		var had bool
-		if id, had = strings.CutPrefix(id, *prefix); !had && (strings.Contains(id, ":") || listPrefix.MatchString(id)) {
-			return "", false, errors.New("the key has another prefix; give --strip-prefix the exact text, without *")
-		}
+func cleanIdentifier(field string, opts *Options) (id string, isToken bool, err error) {
+	if id, err = opts.strip(unwrap(field)); err != nil {
+		return "", false, err
 	}
 	if !utf8.ValidString(id) {
 		return "", false, errEncoding
@@ -56,7 +52,7 @@ var (
 	formattedNumber = regexp.MustCompile(`^(\d+[.,]0+|\d{1,3}([, ]\d{3})+|\d{1,3}(\.\d{3}){1,2}|'\d+)$`)
 	cellError       = regexp.MustCompile(`^#(#+|[A-Z/0]+[!?]|N/A)$`)
 	escape          = regexp.MustCompile(`\\\\|\\[rnt]$|^\\x`)
-	partOfToken     = regexp.MustCompile(`(^|[^A-Za-z\d])eyJ[\w-]{12}`)
+	partOfToken     = regexp.MustCompile(`(^|[^A-Za-z\d])eyJ[\w-]{12}|eyJ[\w-]{12,}\.[\w-]*\.`)
 )
 
 var errRounded = errors.New("the identifier is a number that a spreadsheet has rounded, like 1.23E+15; export the " +
@@ -99,38 +95,5 @@ func findDamage(id string) error {
 func isInvisible(c rune) bool {
 	return c < ' ' || c > '~' && (!unicode.IsPrint(c) || c == utf8.RuneError)
 }
-
-var (
-	// listPrefix matches a key prefix that names a blacklist.
-	listPrefix = regexp.MustCompile(`(?i)^([\w{}.:-]*((black|block|deny)_?list(ed)?(_tokens?|_jti)?[_/-]|` +
-		`((black|block|deny)_?list|revo[kc])[\w{}.:-]*:)|bl_|:(\d+:)?)`)
-
-	// tokenPrefix matches a key prefix of a token or a session. A colon alone is no evidence, since some issuers
-	// put one into the jti.
-	tokenPrefix = regexp.MustCompile(`(?i)^([\w{}.:-]*(jwt|jti|token|logout|sess|auth|invalid)[\w{}.:-]*|bl|sid):`)
-)
-
-// findKeyPrefix returns an error if id seems to be the key of a cache, which no token has as its claim.
-func findKeyPrefix(id, scope string, stripped *string) error {
-	if stripped != nil && *stripped == "" || !strings.ContainsAny(id, ":_/") && !hasListWord(id) {
-		return nil
-	}
-	prefix := listPrefix.FindString(id)
-	if scope != "sub" && scope != "client_id" && scope != "kid" {
-		if longer := tokenPrefix.FindString(id); len(longer) > len(prefix) {
-			prefix = longer
-		}
-	}
-	if prefix == "" {
-		return nil
-	}
-	if stripped != nil {
-		prefix = *stripped + prefix
-	}
-	return fmt.Errorf("the identifier seems to have a key prefix; pass --strip-prefix %.40q, or --strip-prefix \"\" "+
-		"if tokens have it too", prefix)
-}
-
-func hasListWord(id string) bool { return strings.Contains(id, "list") }
 
 func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }

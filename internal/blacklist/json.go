@@ -23,6 +23,9 @@ type objects struct {
 	values  []string // strings without their quotes, other values as they are written
 	kinds   []jsontext.Kind
 
+	// verbatim says that the last object was a revocation as the node takes it.
+	verbatim bool
+
 	// The columns are chosen again only if the names change.
 	header     []string
 	columns    columns
@@ -51,7 +54,7 @@ func (o *objects) request(text []byte) ([]byte, error) {
 	if !o.parse(text) {
 		return nil, errNotJSON
 	}
-	if o.isRevocation() {
+	if o.verbatim = o.isRevocation(); o.verbatim {
 		return o.revocation()
 	}
 	if !slices.Equal(o.names, o.header) {
@@ -163,7 +166,7 @@ func (o *objects) revocation() (_ []byte, err error) {
 		hasScope, hasToken = hasScope || name == "scope", hasToken || name == "token"
 		hasIssuer = hasIssuer || name == "iss" || name == "scope" && value == "iss"
 	}
-	if !hasScope && !hasToken {
+	if !hasScope && (!hasToken || o.opts.Scope == "sid") {
 		body = body.text("scope", o.opts.Scope)
 	}
 	if !hasIssuer && !hasToken {

@@ -4,6 +4,7 @@
 // spreadsheets write them, and lists with one identifier or token on each line. It guarantees:
 //
 //   - A row is sent only if its meaning is certain; otherwise it fails with the cause. Later rows are still read.
+//   - No row is dropped as a header or a title unless it cannot be data.
 //   - Memory does not grow with the file.
 //   - No error or note contains a token or an identifier.
 //
@@ -15,6 +16,8 @@ import (
 	"io"
 	"regexp"
 	"time"
+
+	"github.com/go-json-experiment/json"
 )
 
 // Options supply what a file does not state itself. The zero value suits a file with a well-known header.
@@ -26,12 +29,17 @@ type Options struct {
 	// header decides.
 	IDColumn, ExpiresColumn string
 
-	// StripPrefix is removed from identifiers and tokens. If it is nil, an identifier fails if it seems
-	// to have a key prefix; an empty prefix turns that test off.
+	// StripPrefix is removed from identifiers and tokens. An identifier fails if it still seems to have a key
+	// prefix; an empty prefix turns that test off.
 	StripPrefix *string
 
 	// Zone is the time zone of dates that have none. If it is nil, such dates fail.
 	Zone *time.Location
+
+	// Insist accepts a table that seems to list valid tokens, and identifiers that seem to have a key prefix.
+	Insist bool
+
+	stripped string // StripPrefix, once a row has had it
 }
 
 // Row is one entry of a file. Either Request or Err is set.
@@ -67,8 +75,22 @@ type Reader struct {
 	// have the same form, so the first one stands for all.
 	Warning string
 
-	lines *lines
-	next  func() (Row, error)
+	// Verbatim is set if the file starts with revocations that are written for the node, and so is no export.
+	Verbatim bool
+
+	lines   *lines
+	next    func() (Row, error)
+	sampled []result // rows that Open has read, and that come before those of next
+
+	inspect  func(token string) (Claims, error) // see NarrowTokens
+	narrowed []result                           // rows that come before those in sampled
+	asked    bool                               // the last row has come from narrowed
+}
+
+// result is a row, or the error that has ended the file.
+type result struct {
+	Row
+	err error
 }
 
 // Open detects the format of in from its first lines. An error says what to change in the file or the options.
@@ -78,40 +100,91 @@ func Open(in io.Reader, opts Options) (*Reader, error) {
 		return nil, err
 	}
 	r := &Reader{Unit: "line", lines: lines}
-	var ifEmpty error
+	objects := &objects{opts: &opts}
 	switch {
 	case lines.startsDocument():
-		r.Unit, r.next = "item", newDocument(lines.in, &opts).next
+		r.Unit, r.next = "item", newDocument(lines.in, objects).next
 	case lines.hasObjects():
-		r.next = (&objects{opts: &opts}).from(lines)
+		r.next = objects.from(lines)
 	default:
 		t, err := newTable(lines, &opts)
 		if err != nil {
 			return nil, err
 		}
 		r.next, r.Notes = t.next, t.notes
-		ifEmpty = t.ifEmpty
 	}
-	if empty := r.inspectFirstRow(); empty && ifEmpty != nil {
-		return nil, ifEmpty
+	// Revocations that are written for the node keep their identifiers, and are sent as they arrive.
+	for more := true; more; {
+		row, err := r.next()
+		r.sampled, r.Verbatim = append(r.sampled, result{row, err}), objects.verbatim
+		more = err == nil && !r.Verbatim && len(r.sampled) < lookAhead
+	}
+	if err := r.judgeSample(&opts); err != nil {
+		return nil, err
 	}
 	return r, nil
 }
 
-// inspectFirstRow reads one row ahead, and adds the note or the warning that the row calls for.
-func (r *Reader) inspectFirstRow() (empty bool) {
-	rest := r.next
-	first, err := rest()
-	r.next = func() (Row, error) {
-		r.next = rest
-		return first, err
-	}
-	if err == io.EOF {
+// judgeSample returns an error if the first rows show that nothing must be sent. Otherwise it adds the note or the
+// warning that they call for.
+func (r *Reader) judgeSample(opts *Options) error {
+	if r.sampled[0].err == io.EOF {
 		r.Notes = append(r.Notes, "the file has no rows; check that the export has worked")
 	}
-	r.Warning = doubtAbout(first.Request)
-	return err == io.EOF
+	ids := make(map[string][]string)
+	for i, row := range r.sampled {
+		if errors.Is(row.Err, errValidTokens) {
+			return row.Err
+		}
+		var named struct {
+			Scope string `json:"scope"`
+			ID    string `json:"id"`
+		}
+		if json.Unmarshal(row.Request, &named) != nil || named.ID == "" {
+			continue
+		}
+		if ids[named.Scope] = append(ids[named.Scope], named.ID); i == 0 {
+			r.Warning = doubtAbout(named.ID, named.Scope)
+		}
+	}
+	if r.Verbatim {
+		return nil
+	}
+	for _, scope := range []string{"jti", "sid", "sub", "client_id", "kid"} {
+		if err := findSharedPrefix(ids[scope], scope, opts); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Next returns the next row, or io.EOF after the last one. After any other error, the rest of the file is unread.
-func (r *Reader) Next() (Row, error) { return r.next() }
+func (r *Reader) Next() (Row, error) {
+	if r.asked = len(r.narrowed) > 0; !r.asked {
+		next := r.take()
+		if r.inspect == nil || !hasToken(next.Row) {
+			return next.Row, next.err
+		}
+		r.narrowAhead(next.Row)
+	}
+	next := r.narrowed[0]
+	r.narrowed, r.asked = r.narrowed[1:], true
+	return next.Row, next.err
+}
+
+// take returns the next row as the file has it.
+func (r *Reader) take() (next result) {
+	if len(r.sampled) > 0 {
+		next, r.sampled = r.sampled[0], r.sampled[1:]
+		return next
+	}
+	next.Row, next.err = r.next()
+	return next
+}
+
+// mayWait reports whether Next may have to wait, for a slow pipe or for the node.
+func (r *Reader) mayWait() bool { return len(r.narrowed) == 0 && (r.asked || r.fileMayWait()) }
+
+func (r *Reader) fileMayWait() bool {
+	return len(r.sampled) == 0 && r.Unit == "line" && r.lines.mayWait()
+}

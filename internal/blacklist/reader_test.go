@@ -148,7 +148,7 @@ func TestTables(t *testing.T) {
 }
 
 func TestOnlyAnEmptyExportHasNoRows(t *testing.T) {
-	const dump, data = "0 !SQL dump", "0 !taken for the header"
+	const dump, data = "0 !SQL dump", "0 !no header names"
 	check(t, map[string]file{
 		"inserts":   {text: "INSERT INTO denylist (id, jti, exp) VALUES (1, 'a', 2);\n", want: dump},
 		"pg_dump":   {text: "SET x = 0;\nCOPY public.denylist (id, jti, exp) FROM stdin;\n1\ta\t2\n\\.\n", want: dump},
@@ -174,7 +174,8 @@ func TestColumns(t *testing.T) {
 		"flask-jwt-extended": {text: "id,jti,type,user_id,created_at\n1,a,access,7,2020-01-01 00:00:00\n", want: "2 jti a"},
 		"with valid tokens":  {text: "id,jti,revoked\n1,a,f\n2,b,t\n", want: "2 !not revoked / 3 jti b"},
 		"simplejwt, joined": {
-			text: "id,token,created_at,expires_at,user_id,jti\n1," + jwt + ",,1798711200,7,a\n", want: "2 jti a END",
+			text: "id,token,created_at,expires_at,user_id,jti,blacklisted_at\n1," + jwt + ",,1798711200,7,a,2026-01-01\n",
+			want: "2 jti a END",
 		},
 		"simplejwt, not joined": {text: "id,blacklisted_at,token_id\n1,2026-01-01,9\n", want: "2 !join", opts: jtis},
 		"a primary key":         {text: "id,created_at\n1,\n", want: "2 !key of the database", opts: jtis},
@@ -269,7 +270,7 @@ func TestDoubtfulIdentifiersGetAWarning(t *testing.T) {
 		strings.Repeat("0a", 32):             "hash", strings.Repeat("x", 43): "signature",
 		"jti\n" + strings.ToUpper(uuid): "upper case",
 	} {
-		r, err := Open(strings.NewReader(text), Options{})
+		r, err := Open(strings.NewReader(text), Options{Insist: true})
 		if err != nil {
 			t.Fatalf("%q: %v", text, err)
 		}

@@ -28,14 +28,16 @@ func (c *columns) request(fields []string, opts *Options) ([]byte, error) {
 	}
 	scope := cmp.Or(strings.ToLower(field(c.scope)), c.scopeName)
 	issuer := cmp.Or(field(c.issuer), opts.Issuer)
-	id, isToken, err := cleanIdentifier(field(c.id), opts.StripPrefix)
+	id, isToken, err := cleanIdentifier(field(c.id), opts)
 	if err != nil {
 		return nil, err
 	}
 	body := make(object, 0, 128+len(id)).text("reason", shortened(field(c.reason)))
 	switch {
-	case isToken && scope != "" && scope != "jti":
-		return nil, errors.New("the row has a whole token, but its scope is not jti; give the value of that claim")
+	case isToken && !namesTokens(scope):
+		return nil, errors.New("the row has a whole token, but its scope is not jti or sid; give the value of that claim")
+	case isToken && scope == "sid":
+		return body.text("scope", scope).text("token", id).close()
 	case isToken:
 		return body.text("token", id).close()
 	case id == "" && scope != "iss":
@@ -107,12 +109,12 @@ func (c *columns) checkIdentifier(id, scope string, opts *Options) error {
 	case scope == "" && (isDigits(id) || strings.Contains(id, "@")):
 		return errors.New("the identifier looks like a user or a row number; say what it is with --scope sub or " +
 			"--scope jti, or choose another column with --id-column")
-	case strings.Contains(id, " ") && (scope == "" || scope == "jti" || scope == "sid"):
+	case strings.Contains(id, " ") && namesTokens(scope):
 		return errors.New("the identifier contains a blank; remove titles and totals, or write the row as NDJSON")
 	case scope == "iss":
 		return nil
 	}
-	return findKeyPrefix(id, scope, opts.StripPrefix)
+	return findKeyPrefix(id, scope, opts)
 }
 
 // shortened cuts reason to the node's limit. A reason is only for the log, so it must not fail its row.

@@ -17,9 +17,6 @@ type table struct {
 	width     int      // how many fields a row has
 	columns   columns
 	notes     []string
-
-	// ifEmpty is the error of a table without rows whose supposed header or title may be data.
-	ifEmpty error
 }
 
 var (
@@ -38,10 +35,16 @@ func newTable(lines *lines, opts *Options) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.findHeader(candidates) {
+	hasHeader, err := t.findHeader(candidates)
+	if err != nil {
+		return nil, err
+	}
+	if hasHeader {
 		t.columns, err = chooseColumns(t.header, opts)
 	} else if first, ok := t.firstRow(); ok {
-		t.columns, err = t.withoutHeader(first, candidates)
+		if t.columns, err = t.withoutHeader(first, candidates); err == nil {
+			err = t.checkUnknownHeader(first)
+		}
 	} else {
 		return t, nil
 	}
@@ -94,62 +97,6 @@ func (t *table) firstRow() (line, bool) {
 	}
 }
 
-// findHeader takes the line with the most known column names for the header, and the lines above it for a title.
-func (t *table) findHeader(candidates []string) bool {
-	best, at := 0, 0
-	titlesOnly := true // Below an identifier, a line with only "id" is another identifier, not a header.
-	for i := range lookAhead {
-		candidate, ok := t.lines.peek(i)
-		if !ok {
-			break
-		}
-		for _, separator := range append(slices.Clip(candidates), oneColumn) {
-			fields, _ := split(candidate.text, separator)
-			lone := len(fields) == 1 && separator == oneColumn && titlesOnly && !itemNumber.MatchString(candidate.text)
-			if score := headerScore(fields, t.opts); score > best && (len(fields) > 1 || lone) {
-				best, at, t.separator, t.header = score, i, separator, fields
-			}
-		}
-		titlesOnly = titlesOnly && isTitle(candidate.text)
-	}
-	if best == 0 {
-		return false
-	}
-	header, _ := t.lines.peek(at)
-	if t.mayBeData(at) {
-		t.ifEmpty = fmt.Errorf("line %d is taken for the header and no rows follow it, but the file seems to hold "+
-			"data; add a header such as jti,exp as the first line, and put one entry on each line", header.number)
-	}
-	if at > 0 {
-		t.notes = append(t.notes, fmt.Sprintf("line %d is the header; the lines above it are ignored", header.number))
-	}
-	t.lines.skip(at + 1)
-	t.width = len(t.header)
-	return true
-}
-
-// mayBeData reports whether the header, or one of the lines above it, looks like a row of data.
-func (t *table) mayBeData(linesAbove int) bool {
-	for i := range linesAbove {
-		above, _ := t.lines.peek(i)
-		if fields, _ := split(above.text, t.separator); !isTitle(above.text) && !isEmpty(fields) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(t.header, func(field string) bool {
-		known := field == "" || roleOf(field) != "" || isNamed(field, t.opts.IDColumn)
-		return !known && (!columnName.MatchString(field) || threeDigits.MatchString(field))
-	})
-}
-
-// threeDigits matches most random identifiers, and hardly any name of a column.
-var threeDigits = regexp.MustCompile(`\d.*\d.*\d`)
-
-func isTitle(text string) bool {
-	hasWords := strings.Contains(unquoteItem(strings.TrimSpace(text)), " ")
-	return hasWords || strings.HasPrefix(text, "#") || isDecoration(text)
-}
-
 // withoutHeader returns the columns of a list, or of a table whose columns the options give by position.
 func (t *table) withoutHeader(first line, candidates []string) (columns, error) {
 	for _, separator := range candidates {
@@ -199,7 +146,7 @@ func (t *table) next() (Row, error) {
 			continue
 		}
 		fields := t.fieldsOf(next.text)
-		if isEmpty(fields) || slices.Equal(fields, t.header) { // Joined exports repeat the header.
+		if filled(fields) == 0 || slices.Equal(fields, t.header) { // Joined exports repeat the header.
 			continue
 		}
 		row := Row{Number: next.number, Err: t.checkWidth(next.text, fields)}
@@ -237,15 +184,11 @@ func isQuotedOverLines(fields []string) bool {
 	})
 }
 
-func isEmpty(fields []string) bool {
-	return !slices.ContainsFunc(fields, func(field string) bool { return field != "" })
-}
-
 // checkWidth returns an error if the fields of a row may have slipped into other columns. Missing or extra empty
 // fields at the end of a row are allowed, because spreadsheets write both.
 func (t *table) checkWidth(text string, fields []string) error {
 	switch {
-	case len(fields) > t.width && !isEmpty(fields[t.width:]), len(fields) < t.width && t.separator == aligned:
+	case len(fields) > t.width && filled(fields[t.width:]) > 0, len(fields) < t.width && t.separator == aligned:
 		return fmt.Errorf("the row has %d fields, but the table has %d columns; export it as CSV with quotes",
 			len(fields), t.width)
 	case len(fields) > 1 || t.columns.scopeName == "sub" && strings.HasPrefix(text, `"`):

@@ -29,7 +29,7 @@ func NewUpload(rows *Reader, unsent func(Row)) *Upload {
 // Read implements io.Reader. If the file cannot be read to its end, the body still ends properly, so that the node
 // answers the earlier rows; Finish returns the error.
 func (u *Upload) Read(p []byte) (int, error) {
-	for !u.ended && u.buffer.Len() < len(p) && (u.buffer.Len() == 0 || !u.mayWait()) {
+	for !u.ended && u.buffer.Len() < len(p) && (u.buffer.Len() == 0 || !u.rows.mayWait()) {
 		row, err := u.rows.Next()
 		u.add(row, err)
 	}
@@ -38,9 +38,6 @@ func (u *Upload) Read(p []byte) (int, error) {
 	}
 	return u.buffer.Read(p)
 }
-
-// mayWait reports whether reading another row could delay the buffered ones, as with a slow pipe.
-func (u *Upload) mayWait() bool { return u.rows.Unit == "line" && u.rows.lines.mayWait() }
 
 func (u *Upload) add(row Row, err error) {
 	u.mu.Lock()

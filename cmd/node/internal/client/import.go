@@ -10,21 +10,27 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"time"
 
 	"github.com/spf13/pflag"
 
+	"rescind"
+	"rescind/httpapi/admin"
 	"rescind/internal/blacklist"
 	"rescind/internal/telemetry"
+	"rescind/token"
 )
 
 // fileFlags are the flags of `revoke` that only --file takes.
-var fileFlags = []string{"id-column", "expires-column", "strip-prefix", "timezone", "dry-run"}
+var fileFlags = []string{"id-column", "expires-column", "strip-prefix", "timezone", "insist", "dry-run"}
 
 func addFileFlags(fs *pflag.FlagSet) {
 	fs.String("id-column", "", "with --file: the column with the identifier or token, by name or by position from 1")
 	fs.String("expires-column", "", "with --file: the column with the token's expiry, by name or by position from 1")
 	fs.String("strip-prefix", "", "with --file: a key prefix to remove from each identifier, such as blacklist:")
 	fs.String("timezone", "", "with --file: the time zone of dates that have none, such as UTC or Europe/Berlin")
+	fs.Bool("insist", false, "with --file: accept a table that seems to list valid tokens, identifiers that seem to "+
+		"have a key prefix, and rows that match no token at this node")
 	fs.Bool("dry-run", false, "with --file: print how the first rows are understood and check the others, without "+
 		"asking a node")
 }
@@ -35,6 +41,7 @@ func (f revokeFlags) fileOptions() (opts blacklist.Options, err error) {
 	opts = blacklist.Options{
 		Scope: value("scope"), Issuer: value("iss"), IDColumn: value("id-column"), ExpiresColumn: value("expires-column"),
 	}
+	opts.Insist, _ = f.GetBool("insist")
 	if f.Changed("strip-prefix") {
 		opts.StripPrefix = new(value("strip-prefix"))
 	}
@@ -83,6 +90,10 @@ func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags, qu
 	if dryRun {
 		return previewRows(ctx, rows, report)
 	}
+	if transport, ok := c.http.Transport.(*http.Transport); ok {
+		transport.MaxIdleConnsPerHost = blacklist.Inspections
+	}
+	rows.NarrowTokens(func(raw string) (blacklist.Claims, error) { return c.inspect(ctx, raw) })
 	upload := blacklist.NewUpload(rows, report.Unsent)
 	done, err := c.sendRows(ctx, query, upload, report)
 	readErr := upload.Finish()
@@ -95,7 +106,49 @@ func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags, qu
 	if readErr != nil {
 		return fmt.Errorf("--file: %w; the rest of the file was not sent", readErr)
 	}
-	return importError(report, done)
+	err = importError(report, done)
+	if err == nil && report.Unmatched > 0 && !rows.Verbatim && !opts.Insist {
+		return fmt.Errorf("%d of the revocations match no token at this node; correct what the warnings name and send "+
+			"the file again, or pass --insist if other nodes check these tokens", report.Unmatched)
+	}
+	return err
+}
+
+// inspectTimeout is shorter than the time for which a node waits for the next line of a bulk request.
+const inspectTimeout = 20 * time.Second
+
+// inspect asks the node for the claims of a whole token. Only the node knows the issuer's keys and claim names.
+func (c *apiClient) inspect(ctx context.Context, raw string) (blacklist.Claims, error) {
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	status, header, answer, err := c.exchange(ctx, http.MethodPost, "/v1/explain", c.admin,
+		map[string]string{"token": raw})
+	if err != nil {
+		return blacklist.Claims{}, err
+	}
+	if status != http.StatusOK {
+		return blacklist.Claims{}, problemOf(status, answer)
+	}
+	var v admin.Explanation
+	if err := decodeResponse(answer, &v); err != nil {
+		return blacklist.Claims{}, fmt.Errorf("read the node's answer: %w", err)
+	}
+	if v.Token == nil {
+		return blacklist.Claims{Rejection: cmp.Or(v.Reason, "the node gives no reason")}, nil
+	}
+	for _, s := range v.Scopes {
+		if s.Scope == "kid" && s.Outcome == string(token.CoveredBy) { // A stolen key must not log users out.
+			return blacklist.Claims{Rejection: "its signing key is revoked"}, nil
+		}
+	}
+	now, err := http.ParseTime(header.Get("Date"))
+	if err != nil {
+		now = time.Now()
+	}
+	return blacklist.Claims{
+		Issuer: v.Token.Issuer, ID: v.Token.TokenID, Session: v.Token.Session, ExpiresAt: v.Token.ExpiresAt,
+		Expired: v.Token.ExpiresAt.Add(rescind.MaxLeeway).Before(now), IsRefresh: v.Token.Type == token.TypeRefresh,
+	}, nil
 }
 
 // sendRows posts upload and reports each answer. done is false if the node has stopped reading early.

@@ -46,6 +46,7 @@ func RevokeCommand() *cobra.Command {
 --file takes NDJSON, a JSON array, a table with a header (CSV, TSV, or as psql and mysql print it), or one
 identifier or token on each line. --scope and --iss apply to rows that name none. Expired rows are skipped and
 counted. A row that fails stops no other, and it is safe to send a file again. Try a file with --dry-run first.
+A whole token in a file ends only that token; with --scope sid, it ends its session.
 
 A revocation does not end exactly at its expiry. To allow for clock skew, each node enforces it for at least
 90 seconds longer, until a background sweep removes it. So --expires-in 5s blocks tokens for 95 seconds or more.
