@@ -3,7 +3,6 @@ package token
 import (
 	"hash/maphash"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -119,7 +118,7 @@ func (c *cache) get(raw string) *signedToken {
 	return a
 }
 
-// put caches the verified token raw. It copies raw, because the caller may reuse that memory for an unverified token.
+// put caches the verified token raw. It retains raw, so raw must not point into a buffer that is reused.
 // It also drops some tokens that expired at or before cutoff.
 func (c *cache) put(raw string, a *signedToken, cutoff rescind.Millis) {
 	if c == nil {
@@ -137,7 +136,7 @@ func (c *cache) put(raw string, a *signedToken, cutoff rescind.Millis) {
 		s.dropLocked(old)
 	}
 	if size(raw, a) <= s.maxBytes {
-		s.seen[strings.Clone(raw)] = a
+		s.seen[raw] = a
 		s.bytes += size(raw, a)
 	}
 }

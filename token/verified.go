@@ -37,6 +37,11 @@ type Verified struct {
 	verifier *Verifier // nil unless a Verifier made this
 	issuer   *trusted  // likewise
 
+	// signed and terms let UntilRevoked repeat the check. signed is nil unless the check included revocations. It is a
+	// pointer, so that printing a Verified does not print the token.
+	signed *signedToken
+	terms  checkTerms
+
 	hasIat bool // the token states its time of issue, in iat or in the issuer's IssuedAtClaim
 
 	// lifetimeFrom is iat if the token has no exp and expires by the maximum lifetime, else 0.

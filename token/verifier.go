@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,8 @@ type Verifier struct {
 	mu      sync.Mutex // held while the issuers are replaced
 	closed  bool
 	running sync.WaitGroup // the loops of the remote key sets and the status lists
+
+	streams streamSet // the open calls of UntilRevoked
 
 	nextNoIatLog atomic.Int64 // a rescind.Millis; see predatedError
 
@@ -298,8 +301,9 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 		if a, err = v.authenticate(raw); err != nil {
 			return nil, err
 		}
+		a.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
 		if !a.seenBefore || v.cache.readmits(raw) {
-			v.cache.put(raw, a, v.expiryCutoff())
+			v.cache.put(a.raw, a, v.expiryCutoff())
 		}
 	}
 	now := v.config.Now()
@@ -330,6 +334,9 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 		verified.refreshableFor = a.refreshWindow()
 	}
 	verified.at, verified.leeway = now, v.config.Leeway
+	if !r.ignoreRevocation {
+		verified.signed, verified.terms = a, r.terms()
+	}
 	if a.claims.exp == 0 && r.withoutExp == 0 {
 		verified.lifetimeFrom = a.claims.iat
 	}

@@ -3,6 +3,7 @@ package token
 import (
 	"context"
 	"net/http"
+	"sync"
 	"time"
 
 	"rescind"
@@ -24,9 +25,9 @@ type AliveWatcher interface {
 	Alive() context.Context
 }
 
-// EndWithToken cancels a request's context as soon as its token is revoked or expires. Use it for long-lived
-// connections, such as WebSockets and event streams. The context's cause is an [*Error] that matches ErrRevoked or
-// ErrExpired, or ErrNotReady if w is an [AliveWatcher] that was closed or has failed. Handlers must watch the
+// EndWithToken cancels a request's context when the route's check of its token would stop passing: the token is
+// revoked or expires, its key or issuer is removed, or the node cannot decide. Use it for long-lived connections, such
+// as WebSockets and event streams. [UntilRevoked] describes the timing and the context's cause. Handlers must watch the
 // context, and a handler that has hijacked the connection must close it.
 //
 // w is usually the Checker. EndWithToken panics if w is nil, because connections would then silently outlive a
@@ -41,36 +42,128 @@ func EndWithToken(w Watcher) Option {
 	return func(m *middleware) { m.watcher = w }
 }
 
-// UntilRevoked returns a context that ends when ctx ends, when w reports that v is revoked, or when v expires,
-// allowing for the verifier's leeway. Use it where [EndWithToken] does not fit, such as for a token that arrives
-// over an open connection. The caller must call stop, which releases about 1 KiB.
+// UntilRevoked returns a context that ends when ctx ends, or when the check that returned v would stop passing. Use it
+// where [EndWithToken] does not fit, such as for a token that arrives over an open connection. The caller must call
+// stop, which releases the watch.
 //
-// Unless ctx ended first, [context.Cause] returns an [*Error] that matches ErrRevoked or ErrExpired. It matches
-// ErrNotReady instead if w is a [ClockChecker] that distrusts the clock when the token expires, or an
-// [AliveWatcher] that has stopped receiving revocations.
+// The context ends as soon as w reports that v is revoked, or v expires, allowing for the verifier's leeway. It ends
+// about a second after any other change that refuses the token: its key, secret or issuer is removed, its status list
+// marks it, or the node becomes unready or too stale for the check's [Freshness]. A change that leaves the token valid
+// does not end the context. If no check returned v, as with a converted [Inspected], only w and the expiry count.
+//
+// Unless ctx ended first, [context.Cause] returns an [*Error], such as one that matches ErrRevoked or ErrExpired. If
+// the node cannot decide, the error matches ErrStale or ErrNotReady, and the token may still be valid. That includes a
+// w that is a [ClockChecker] and distrusts the clock when the token expires, and an [AliveWatcher] that has stopped.
 func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	end := func() { cancel(v.revokedError(w)) }
-	stopAliveWatch := func() bool { return true }
-	if a, ok := w.(AliveWatcher); ok {
-		stopAliveWatch = context.AfterFunc(a.Alive(), func() { cancel(errWatcherStopped) })
-	}
-	stops := []func(){w.WatchToken(v.Token, end)}
-	for name := range v.aliases {
-		stops = append(stops, w.WatchToken(name, end))
-	}
-	if v.except != "" {
-		stops = append(stops, v.watchAsOther(w, end))
-	}
-	expiry := time.AfterFunc(v.Token.ExpiresAt.Time().Add(v.leeway).Sub(v.at), func() { cancel(expiredBy(w)) })
+	s := &stream{end: cancel, watcher: w}
+	s.open(v)
+	stopRelease := context.AfterFunc(ctx, s.release)
 	return ctx, func() {
-		for _, stop := range stops {
-			stop()
-		}
-		expiry.Stop()
-		stopAliveWatch()
+		stopRelease()
+		s.release()
 		cancel(nil)
 	}
+}
+
+// stream is one call of UntilRevoked.
+type stream struct {
+	end     context.CancelCauseFunc // end takes none of the locks below, so a Watcher may call it under its own.
+	watcher Watcher
+
+	// mu guards the fields below. It is taken before streamSet.mu.
+	mu        sync.Mutex
+	token     *Verified // token is the result of the latest check, or nil after release.
+	watches   []func()  // Each function stops the watch of one of the token's names.
+	expiry    *time.Timer
+	stopAlive func() bool  // stopAlive is nil unless watcher is an AliveWatcher.
+	group     *streamGroup // group is nil if the check cannot be repeated.
+}
+
+func (s *stream) open(v *Verified) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.token = v
+	if a, ok := s.watcher.(AliveWatcher); ok {
+		s.stopAlive = context.AfterFunc(a.Alive(), func() { s.end(errWatcherStopped) })
+	}
+	s.watchNames()
+	s.expiry = time.AfterFunc(v.timeLeft(), func() { s.end(expiredBy(s.watcher)) })
+	if v.signed != nil {
+		v.verifier.fileStream(s, premises{})
+	}
+}
+
+// watchNames watches every name under which s.token can be revoked, in place of the names watched so far.
+func (s *stream) watchNames() {
+	v, w := s.token, s.watcher
+	revoked := func() { s.end(v.revokedError(w)) }
+	watches := []func(){w.WatchToken(v.Token, revoked)}
+	for name := range v.aliases {
+		watches = append(watches, w.WatchToken(name, revoked))
+	}
+	if v.except != "" {
+		watches = append(watches, v.watchAsOther(w, revoked))
+	}
+	s.stopWatches()
+	s.watches = watches
+}
+
+func (s *stream) stopWatches() {
+	for _, stop := range s.watches {
+		stop()
+	}
+}
+
+// checkAgain ends the stream if its token is refused now. Otherwise the stream takes over the names and the expiry
+// that today's settings give the token.
+func (s *stream) checkAgain(clockStepped bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old := s.token
+	if old == nil {
+		return
+	}
+	v, p, err := old.verifier.checkAgain(old)
+	if err != nil {
+		s.end(err)
+		return
+	}
+	s.token = v
+	if v.issuer != old.issuer || v.Token != old.Token {
+		s.watchNames()
+	}
+	if clockStepped || v.Token.ExpiresAt != old.Token.ExpiresAt {
+		s.expiry.Reset(v.timeLeft())
+	}
+	v.verifier.fileStream(s, p)
+}
+
+// release stops all that could end the stream. It may be called more than once.
+func (s *stream) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.token == nil {
+		return
+	}
+	s.stopWatches()
+	s.expiry.Stop()
+	if s.stopAlive != nil {
+		s.stopAlive()
+	}
+	if s.group != nil {
+		s.token.verifier.streams.remove(s)
+	}
+	s.token, s.watches = nil, nil
+}
+
+// timeLeft returns how long it is until checks refuse v as expired.
+func (v *Verified) timeLeft() time.Duration {
+	now := v.at
+	if v.verifier != nil {
+		now = v.verifier.config.Now()
+	}
+	return v.Token.ExpiresAt.Time().Add(v.leeway).Sub(now)
 }
 
 // expiredBy returns the error for a token whose expiry timer has fired: errExpired, or errClock if w distrusts the
@@ -88,7 +181,7 @@ var (
 	errExpired        = refuseClaim(ErrExpired, "time", "exp", "the token has expired", "")
 )
 
-// serveUntilRevoked serves r with a context that ends when its token is revoked or expires.
+// serveUntilRevoked serves r with a context that ends when a check of its token would stop passing.
 func (m *middleware) serveUntilRevoked(w http.ResponseWriter, r *http.Request, v *Verified, next http.Handler) {
 	ctx, stop := UntilRevoked(NewContext(r.Context(), v), m.watcher, v)
 	defer stop()

@@ -19,7 +19,7 @@ type sessionEnd struct {
 	Reason string `json:"reason"`
 }
 
-// GetSessionEvents notifies the bearer as soon as this node knows that the presented token is revoked or expired.
+// GetSessionEvents notifies the bearer when a check of the presented token would stop passing at this node.
 // Backends that embed no node use it for connections that outlive their check. The response is a stream of one
 // event or, with ?timeout=, a long poll.
 //
@@ -103,8 +103,8 @@ func (e *Endpoints) pollSession(ctx context.Context, w http.ResponseWriter, wait
 	return nil
 }
 
-// sessionEnded writes why the token is over. Where the node no longer knows, or closes,
-// there is nothing to say about the token, and the stream just ends.
+// sessionEnded writes the event for a revoked or expired token. For any other cause the stream ends without an event,
+// and the client's next request gets the answer of a check.
 func sessionEnded(out sse.Stream, cause error) {
 	switch {
 	case errors.Is(cause, token.ErrRevoked):

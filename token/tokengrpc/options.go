@@ -37,9 +37,9 @@ func Require(q token.Requirement) Option {
 	return func(g *guard) { g.require = g.require.And(q) }
 }
 
-// EndWithToken ends a stream as soon as its token is revoked or expires, even if the stream is idle. The stream's
-// context is cancelled, and the client gets codes.Unauthenticated, or codes.Unavailable if the node has closed. w
-// is usually the Checker. EndWithToken panics if w is nil.
+// EndWithToken ends a stream when a check of its token would stop passing, even if the stream is idle; see
+// [token.UntilRevoked]. The stream's context is cancelled, and the client gets codes.Unauthenticated, or
+// codes.Unavailable if the node cannot decide. w is usually the Checker. EndWithToken panics if w is nil.
 func EndWithToken(w token.Watcher) Option {
 	if w == nil {
 		panic("tokengrpc: EndWithToken needs a Watcher, and got nil")

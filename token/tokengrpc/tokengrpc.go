@@ -181,7 +181,7 @@ func (s *stream) RecvMsg(m any) error {
 	return s.judge()
 }
 
-// receive waits for a message. With EndWithToken, it also returns when the token is revoked or expires. Its goroutine
+// receive waits for a message. With EndWithToken, it also returns when the token stops passing. Its goroutine
 // then waits until the stream ends, which happens when the handler returns the error.
 func (s *stream) receive(m any) error {
 	if s.guard.watcher == nil {
@@ -208,6 +208,9 @@ func (s *stream) SendMsg(m any) error {
 }
 
 func (s *stream) judge() error {
+	if why, ended := errors.AsType[*token.Error](context.Cause(s.ctx)); ended {
+		return statusError(why) // The stream stays ended, even if the node has recovered since.
+	}
 	_, err := s.guard.verify(s.ctx, s.bearer.raw, s.bearer.fresh)
 	return statusError(err)
 }
