@@ -13,9 +13,9 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// censusTaker asks the transports whether any node exists that this node does not hear; see gossip.Core.WantsCensus.
-// A census takes DNS lookups and connections, so censusTaker has a goroutine of its own. It is idle unless the core
-// wants a census.
+// censusTaker asks the transports whether a node is running whose heartbeats do not arrive; see
+// gossip.Core.WantsCensus. A census blocks on DNS lookups and connections, so censusTaker has a goroutine of its own.
+// That goroutine is idle unless the core wants a census.
 type censusTaker struct {
 	network *network
 	log     *slog.Logger

@@ -27,8 +27,9 @@ import (
 // By default, Revoke succeeds once one other live replica holds the revocation, or at once if all transports show that
 // this replica is alone. The ack levels "all" and "majority" count live replicas.
 //
-// A total restart forgets suspensions and the revocations of keys, clients and issuers, which also cover future tokens.
-// Their receipts warn of that.
+// A suspension, or the revocation of a key, a client or an issuer, can also cover future tokens. A total restart
+// forgets such records, and the new list accepts the tokens that are issued after its start. Their receipts warn of
+// that.
 type Memory struct {
 	// EmptyUntil is for the first deployment, when valid tokens exist but none has been revoked. A list that starts
 	// before this time has no start time, so existing tokens pass. Until then, a total restart does undo revocations.

@@ -101,7 +101,7 @@ func (m *memoryMode) logListStart(start rescind.Millis) {
 	switch {
 	case start == m.listStart:
 	case start == gossip.Always:
-		m.log.Info("holding a revocation list without a start time: tokens pass whenever they were issued")
+		m.log.Info("holding a revocation list without a start time: no token is refused because of its age")
 	default:
 		m.log.Info("holding a revocation list: tokens issued before its start are refused", "start", start.Time())
 	}

@@ -314,8 +314,9 @@ func (n *Node) Close() error {
 // revocations that it has already accepted, notifies the peers that this node is leaving, and releases all resources.
 // Later calls do nothing.
 //
-// The node is closed even if Shutdown returns an error, and no acknowledged revocation is lost. On a closed node,
-// Check returns rescind.Unknown unless the token is known to be revoked.
+// The node is closed even if Shutdown returns an error. No acknowledged revocation is lost, except that a node with
+// Config.Memory loses those that no other replica holds. On a closed node, Check returns rescind.Unknown unless the
+// token is known to be revoked.
 func (n *Node) Shutdown(ctx context.Context) (err error) {
 	n.shutdown.Do(func() {
 		n.life.beginClosing()

@@ -90,8 +90,8 @@ func (s *suspender) decide(
 		return rescind.Receipt{}, fmt.Errorf("%w: upgrade %s first", rescind.ErrMemberTooOld, listNames(outdated.Members))
 	}
 	if !suspends && s.set.Decision(request.Subject).Kind == recordfmt.Lift {
-		// A repeated reinstatement needs a new record, although the first one needed none. A full list must not make
-		// the retry fail, so this one record per reinstated subject may use the administrators' reserve.
+		// The first reinstatement updates the suspension's records, but a repeat finds no suspension and adds a record.
+		// A full list must not make the retry fail, so that one record may use the administrators' reserve.
 		ctx = rescind.AsAdministrator(ctx)
 	}
 	submit := func(r rescind.Record, ack rescind.Ack) (rescind.Receipt, error) {

@@ -13,12 +13,12 @@ const (
 	censusValid = 3 * CensusEvery
 )
 
-// census tracks what the transports have proven about nodes that this node does not hear. Only a node with
+// census tracks the evidence that no node is running other than the peers whose heartbeats arrive. Only a node with
 // Config.Memory uses it.
 //
-// Silence alone proves nothing, because the network may have failed. So the caller takes a census: it makes every
-// transport show that the transport works, and that no node exists apart from the peers whose heartbeats arrive. A node
-// needs that proof to start a list, to confirm a record by itself, and to drop a killed peer before Config.ForgetAfter.
+// Missing heartbeats prove nothing, because the network may have failed. So the caller takes a census: it checks that
+// every transport works, and that no transport finds any other node. A node needs a successful census to start a list,
+// to confirm a record by itself, and to remove a killed peer before Config.ForgetAfter.
 type census struct {
 	peers *peerTable
 
@@ -28,8 +28,9 @@ type census struct {
 }
 
 // WantsCensus reports whether the caller should take a census every [CensusEvery] and pass the result to
-// [Core.ObserveCensus]. That is so while a node with Config.Memory holds no list, has no live peer, or lists a peer that
-// has stopped sending heartbeats. heard holds the peers that need no accounting for, because their heartbeats arrive.
+// [Core.ObserveCensus]. A node with Config.Memory wants a census while it holds no list, has no live peer, or has a
+// member whose heartbeats have stopped. The result heard lists the peers whose heartbeats arrive. A census succeeds if
+// it finds no node other than those peers.
 func (c *Core) WantsCensus(now time.Duration) (heard []Origin, wanted bool) {
 	m, ok := c.membership.(*memoryMembership)
 	if !ok {
@@ -76,9 +77,9 @@ func (c *census) covers(since, length time.Duration) bool {
 	return c.last != 0 && c.last-max(c.first, since) >= length
 }
 
-// removeGone takes the peers off the member list that were already silent at the last census, and so do not exist any
-// more. Such a peer stays listed while a live peer has records of it that this node lacks. Until they have arrived,
-// the staleness bound must not advance.
+// removeGone removes from the member list each peer that was already unreachable at the last successful census, which
+// showed that the peer has stopped. A stopped peer stays listed while this node lacks some of its records and a live
+// peer has them, because the staleness bound must not advance until those records arrive.
 func (c *census) removeGone(now time.Duration) {
 	for _, p := range c.peers.all() {
 		isGone := c.last != 0 && p.liveness.silence(c.last) >= aliveWithin

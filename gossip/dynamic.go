@@ -59,7 +59,7 @@ type dynamicPeer struct {
 	// returns after being unreachable, because the peer then needs the full vector again.
 	guideOwed int
 
-	// echoedAt is when the last heartbeat of the peer arrived that echoed one of this node, or 0 before the first. Only
+	// echoedAt is when the peer last echoed (confirmed) a heartbeat of this node, or 0 if it never has. Only
 	// memoryMembership uses it.
 	echoedAt time.Duration
 }

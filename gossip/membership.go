@@ -83,8 +83,8 @@ type progressPolicy interface {
 	// advance updates the membership's state after watermarks have advanced.
 	advance(now time.Duration)
 
-	// snapshotInstalled is called when a snapshot download is complete. The snapshot has every record since the time
-	// listStart, unless listStart is 0.
+	// snapshotInstalled is called when a snapshot download is complete. listStart is the start time of the list that
+	// the snapshot was taken from, or 0 if a source held no list or has storage.
 	snapshotInstalled(listStart rescind.Millis)
 
 	// needsAdvance reports whether the Core has to call the advance method after every message. If the result is false,

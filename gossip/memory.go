@@ -33,8 +33,8 @@ const listQuiet = 2500 * time.Millisecond
 //
 //   - It copies the list of a peer (a holder): it downloads a snapshot, verifies the snapshot, and catches up with the
 //     holder's version vector. Only then does it take the holder's start time. The version vector alone would not do,
-//     because it omits replicas that are long gone. A holder that meets a holder with an earlier start time does the
-//     same, so two lists that meet end up with the earlier start time.
+//     because it omits replicas that stopped long ago. A node that already holds a list also copies from a holder with
+//     an earlier start time, so two lists that meet end up with the earlier start time.
 //   - It starts a new list, once the transports have shown for listQuiet that there is no holder.
 //
 // A node counts as caught up if and only if it has a start time. The start time only ever moves back.
@@ -72,7 +72,8 @@ func (c *Core) ListStart() rescind.Millis {
 // listStart returns the start time that p announced last, or 0 if p holds no list.
 func (p *peer) listStart() rescind.Millis { return p.current.claims.latestHeartbeat().ListStart }
 
-// isEarlier reports whether a is a start time, and is better than b. Any start time is better than 0.
+// isEarlier reports whether the start time a is before the start time b. The value 0 means "no list", and counts as
+// later than every start time.
 func isEarlier(a, b rescind.Millis) bool { return a != 0 && (b == 0 || a < b) }
 
 // hasEarlierList reports whether this node should download p's snapshot in order to take p's start time.
@@ -159,8 +160,8 @@ func (m *memoryMembership) mayHaveHolder(now time.Duration) bool {
 	})
 }
 
-// startList starts a new list at the next whole second. Tokens are dated in whole seconds, rounded down, so an earlier
-// start time would admit tokens from before the list existed.
+// startList starts a new list at the next whole second, because iat is rounded down to a second. A start time at the
+// beginning of the current second would admit tokens from before the list existed.
 func (m *memoryMembership) startList(now time.Duration) {
 	wall := m.core.wall.at(now)
 	m.start = wall - wall%1000 + 1000

@@ -31,8 +31,8 @@ type Config struct {
 	Issuer token.TrustedIssuer
 
 	// Lifetime is the longest life of any token, refresh tokens included. It is required, and tokens that live longer
-	// are refused. A token without iat counts as issued Lifetime before its exp. Issuer.AccessLifetime and
-	// Issuer.RefreshLifetime replace that period, and Issuer.RefreshWindow shortens it.
+	// are refused. A token without iat is dated as its exp minus its assumed lifetime. That lifetime is
+	// Issuer.AccessLifetime or Issuer.RefreshLifetime if set, and otherwise Lifetime minus Issuer.RefreshWindow.
 	Lifetime time.Duration
 
 	// UserClaim is the claim that names the user. Empty means sub.

@@ -120,7 +120,8 @@ func (g *Guard) Check(ctx context.Context, raw string) (*token.Verified, error) 
 }
 
 // CheckRefresh is Check for the application's refresh route. Call it before you renew a token, so that a session that
-// has ended cannot be renewed. A claim such as "token_type": "refresh" must mark the token as a refresh token.
+// has ended cannot be renewed. A claim such as "token_type": "refresh" must mark the token as a refresh token. If the
+// application renews the access token itself, set Config.Issuer.RefreshWindow, and CheckRefresh accepts that token too.
 func (g *Guard) CheckRefresh(ctx context.Context, raw string) (*token.Verified, error) {
 	return g.check(ctx, raw, g.verifier.ForRefresh().Verify)
 }

@@ -117,7 +117,8 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	if err := g.revoke(ctx, logout.Request{Revocation: rescind.Revocation{Key: key}, Action: action}); err != nil {
 		return err
 	}
-	// A preset only guesses the user claim, so sub may take the place of that claim, but not of Config.UserClaim.
+	// Tokens that have only sub are no error if the user claim came from a preset, which merely guesses that claim.
+	// They are an error if the application has named another claim in Config.UserClaim.
 	if seen := g.status(); seen.LacksUsers && (g.userClaim != "" || !seen.WithSubject) {
 		return g.errNoUser("the tokens seen so far have")
 	}

@@ -19,7 +19,8 @@ import (
 //   - The refresh token of a library, which many clients send to log out. Those of package issuer are refused.
 //   - A token that only its own unconfirmed logout refuses, so that a failed logout can be
 //     repeated. If another unconfirmed revocation refuses it, the error is an *UnconfirmedError.
-//   - A token that predates the list, because it is accepted again if the list's start time moves back.
+//   - A token that predates the list. Without a logout, that token would pass again if the list met
+//     an older list and took its start time.
 //   - Any token while this node is stale or lacks the issuer's status list, and a bound token
 //     without a proof. Refusing those would leave the user logged in.
 //

@@ -15,8 +15,9 @@ import (
 	"rescind/internal/retry"
 )
 
-// A census proves that no member exists apart from those that the caller hears. A transport's Census method returns nil
-// if it has that proof, and otherwise the reason why it has none. A failure or a timeout proves nothing.
+// A census checks that no member is running other than the heard nodes, which are those whose heartbeats reach the
+// caller. A transport's Census method returns nil if the transport works and finds no other member. Otherwise it
+// returns the reason. A failure or a timeout is an error too, because it can hide a running member.
 
 // Census returns nil if every other member's messages would reach this node through NATS: the connection has been up
 // for two seconds, and the server answers now. Census waits for the rest of those two seconds.

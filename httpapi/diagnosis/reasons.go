@@ -134,8 +134,8 @@ var known = map[cluster.ReasonKind]advice{
 	cluster.ReasonEmptyUntil: {severity: Warning,
 		meaning: "Until store.empty-until, a total restart undoes logouts: a list that starts before that time " +
 			"accepts tokens of any age.",
-		do: "Keep at least one replica running until then, and afterwards remove the setting. This finding clears by " +
-			"itself."},
+		do: "Keep at least one replica running until then. Afterwards the setting has no effect, and this finding " +
+			"clears by itself."},
 	cluster.ReasonOtherStore: {severity: Critical,
 		meaning: "Nodes that keep the list in memory and nodes with another store ignore each other, so logouts do " +
 			"not cross between them.",

@@ -71,7 +71,7 @@ func table() []setting {
 		row("cluster.forget-after", "1h",
 			duration(func(c *Config) *time.Duration { return &c.Cluster.ForgetAfter }, 1, 0),
 			"how long an unreachable member still counts toward staleness and acknowledgements; with store.kind memory "+
-				"the default is 30s").live(),
+				"only toward staleness, and the default is 30s").live(),
 		row("http.addr", "127.0.0.1:8080", text(func(c *Config) *string { return &c.HTTP.Addr }, listenAddr),
 			"host:port on which the HTTP API listens").own(),
 		row("http.trusted-proxies", "", proxies(),

@@ -24,7 +24,8 @@ func (s *listStart) isAfter(t *rescind.Token) bool {
 	case t.IssuedAt != 0:
 		return t.IssuedAt < s.at
 	}
-	// A verifier's leeway can let a token from before the start pass for a little longer than lastExpiry.
+	// The token has no time of issue. Its expiry is compared too, because a verifier's leeway would otherwise let a
+	// token from before the start pass for a short time after lastExpiry.
 	return !s.isAged || t.ExpiresAt != 0 && t.ExpiresAt <= s.lastExpiry
 }
 

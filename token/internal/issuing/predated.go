@@ -15,8 +15,9 @@ func (i *Issuer) predates(issued rescind.Millis) bool {
 
 // endIfPredated returns the answer to a LogoutOthers whose refresh token v was refused with refusal.
 //
-// A predated token may be a stolen one whose logout was forgotten, so it must not end later logins. It is accepted
-// again if the list's start time moves back, so its own session is ended before the caller gets a 401.
+// A predated token may be a stolen one whose logout was forgotten, so it must not end later logins. However, the token
+// would pass again if this list met an older list and took its start time. endIfPredated therefore ends the token's own
+// session before the caller gets a 401.
 func (i *Issuer) endIfPredated(ctx context.Context, v *Verified, ack rescind.Ack, refusal error) error {
 	isRetry := errors.Is(refusal, rescind.ErrRevoked) && i.endIsUnconfirmed(v) && i.predates(v.Token.IssuedAt)
 	if !isRetry && !errors.Is(refusal, rescind.ErrPredated) {
