@@ -156,7 +156,7 @@ func (f *fleet) takeCensus(r *replica) {
 		}
 		return
 	}
-	if f.now < c.endsAt || f.isOnNATS(r) && f.now < r.natsAt+2*time.Second {
+	if f.now < c.endsAt || f.isOnNATS(r) && f.now < r.natsAt+3*time.Second {
 		return
 	}
 	complete := !f.nats || f.isOnNATS(r)

@@ -19,16 +19,21 @@ import (
 // caller. A transport's Census method returns nil if the transport works and finds no other member. Otherwise it
 // returns the reason. A failure or a timeout is an error too, because it can hide a running member.
 
+// reconnectedWithin is how long after this node the other members may need to return from an outage of the NATS server.
+// It covers the longest pause of redialDelay, and a heartbeat.
+const reconnectedWithin = maxRedial + time.Second
+
 // Census returns nil if every other member's messages would reach this node through NATS: the connection has been up
-// for two seconds, and the server answers now. Census waits for the rest of those two seconds.
+// for three seconds, and the server answers now. Census waits for the rest of those three seconds.
 func (n *NATS) Census(ctx context.Context, _ []Node) error {
-	if n.link.up.Load() && !retry.Pause(ctx, quietPeriod-time.Since(time.Unix(0, n.link.upSince.Load()))) {
+	wasUp, upSince := n.link.up.Load(), n.link.upSince.Load()
+	if wasUp && !retry.Pause(ctx, reconnectedWithin-time.Since(time.Unix(0, upSince))) {
 		return context.Cause(ctx)
 	}
 	if broken := n.probes.broken.Load(); broken != nil {
 		return errors.New(*broken)
 	}
-	if !n.link.quiet() {
+	if !wasUp || !n.link.quiet() || n.link.upSince.Load() != upSince {
 		return errors.New("there is no working connection to a NATS server")
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
