@@ -119,8 +119,10 @@ func statusTable(w io.Writer, v admin.ClusterStatus) {
 	switch {
 	case !v.ListStart.IsZero():
 		row("list", "in memory, started %s; older tokens are rejected", v.ListStart.Format(time.RFC3339))
-	case v.InMemory:
+	case v.InMemory && v.Ready:
 		row("list", "in memory, no start time")
+	case v.InMemory:
+		row("list", "in memory; the node is not ready")
 	}
 	if f := v.Follows; f != nil {
 		row(f.State, "%s, at depth %d", cmp.Or(f.Parent, "no parent yet"), f.Relays+1)

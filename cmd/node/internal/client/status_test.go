@@ -64,7 +64,8 @@ func TestStatusShowsTheStartOfAListInMemory(t *testing.T) {
 	start := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 	for want, status := range map[string]admin.ClusterStatus{
 		"in memory, started 2030-01-02T03:04:05Z": {InMemory: true, ListStart: start},
-		"in memory, no start time":                {InMemory: true},
+		"in memory, no start time":                {InMemory: true, Ready: true},
+		"in memory; the node is not ready":        {InMemory: true},
 	} {
 		var out strings.Builder
 		if statusTable(&out, status); !strings.Contains(out.String(), want) {
