@@ -59,7 +59,6 @@ var replicaBugs = []bug{
 	{"a new list reaches into the past", "gossip/memory.go", "wall%1000 + 1000", "wall%1000 - 4000"},
 	{"a list starts beside a live holder", "gossip/memory.go", "if m.mayHaveHolder(now) {", "if m.copied != 0 {"},
 	{"a failed census counts", "gossip/census.go", "case !complete || c.", "case c."},
-	{"lists that meet are not compared", "gossip/memory.go", "m.core.antiEntropy.compareSoon(p)", ""},
 }
 
 type bug struct{ name, file, right, wrong string }

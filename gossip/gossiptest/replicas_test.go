@@ -81,11 +81,36 @@ func TestLogoutsOutliveTheMemoryOfTheirReplica(t *testing.T) {
 	first := f.logOut(f.replicas[0], f.wall(f.replicas[0])+1000)
 	for range 40 {
 		f.start()
+		f.logOut(f.replicas[0], f.wall(f.replicas[0])) // Only replicas with records take up entries of a vector.
 		err = errors.Join(err, f.await(10*time.Second, f.hasOneList), f.pass(2*time.Second))
 		f.kill(f.replicas[0])
 	}
 	if err != nil || !f.replicas[1].holds(first) {
 		t.Errorf("after 40 replacements, the newest replica holds the first logout: %v; %v", f.replicas[1].holds(first), err)
+	}
+}
+
+// After a long partition, a logout whose replica is long gone must not wait for the periodic anti-entropy round.
+func TestLogoutsOutliveALongPartition(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(3) {
+		f := newFleet(seed)
+		f.loss = 0
+		f.scaleTo(4, f.kill)
+		err := f.await(10*time.Second, f.hasOneList)
+		cutOff := f.replicas[0]
+		cutOff.apart, f.replicas[1].apart, f.healsAt, f.isHidden = true, true, f.now+time.Hour, true
+		missed := f.logOut(f.replicas[3], f.wall(f.replicas[3])+1000)
+		for range 40 {
+			f.start().apart = false
+			err = errors.Join(err, f.pass(2*time.Second))
+			f.kill(f.replicas[3])
+		}
+		// Both sides have two replicas, because a lone replica would compare with the first peer that it meets.
+		f.healsAt = 0
+		if err := errors.Join(err, f.await(10*time.Second, func() bool { return cutOff.holds(missed) })); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
 	}
 }
 
