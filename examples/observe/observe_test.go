@@ -168,8 +168,8 @@ func TestEveryAlertSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// scrapeNodes returns the labels of every metric that two kinds of node export:
-// those of 'dev', which have peers and an issuer, and one of 'serve', which has
+// scrapeNodes returns the labels of every metric that three kinds of node export:
+// those of 'dev', which have peers and an issuer, one that keeps its list in memory, and one of 'serve', which has
 // settings, a certificate, keys and status lists at a URL, and security events both ways.
 func scrapeNodes(t *testing.T) map[string]map[string]bool {
 	dir := t.TempDir()
@@ -200,6 +200,8 @@ func scrapeNodes(t *testing.T) map[string]map[string]bool {
 	dev := start(t, rescind, "dev", "--nodes", "2", "--http", "127.0.0.1:0", "--data", filepath.Join(dir, "dev"))
 	scrape(t, http.DefaultClient, "http://"+dev, found)
 	scrape(t, client, "https://"+start(t, rescind, "serve", "--config", config), found)
+	inMemory := start(t, rescind, "serve", "--store.kind", "memory", "--http.addr", "127.0.0.1:0")
+	scrape(t, http.DefaultClient, "http://"+inMemory, found)
 	return found
 }
 
