@@ -32,7 +32,7 @@ import (
 	"rescind"
 )
 
-// Config holds the settings in force of one node. [Loader.Load] makes it; all
+// Config holds the settings that are in effect on one node. [Loader.Load] makes it; all
 // of its values are checked and nothing is left to be derived.
 type Config struct {
 	Node struct {
