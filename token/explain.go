@@ -158,9 +158,19 @@ var steps = []Step{
 
 // Explain verifies raw as Verify does, and reports each step. It is meant for diagnosis rather than for the request
 // path: it allocates, and may wait for writers of the revocation set.
-func (v *Verifier) Explain(raw string) Explanation {
+func (v *Verifier) Explain(raw string) Explanation { return v.explain(raw, verifyOptions{}) }
+
+// Explain is [Verifier.Explain] for a refresh route.
+func (r RefreshVerifier) Explain(raw string) Explanation {
+	e := r.verifier.explain(raw, refreshOptions)
+	e.Steps[slices.IndexFunc(e.Steps, func(s Step) bool { return s.Check == "type" })].Asks = "Is it a refresh token?"
+	return e
+}
+
+func (v *Verifier) explain(raw string, options verifyOptions) Explanation {
 	var e Explanation
-	_, e.Err = v.verify(raw, verifyOptions{held: true})
+	options.held = true
+	_, e.Err = v.verify(raw, options)
 	verified, err := v.verify(raw, Inspection{
 		AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: otherTypes, AnyAudience: true,
 	}.options())
@@ -168,7 +178,7 @@ func (v *Verifier) Explain(raw string) Explanation {
 		e.Verified, e.Findings = verified, v.findings(verified)
 	}
 	if e.Err == nil && slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Covers }) {
-		_, e.Err = v.verify(raw, verifyOptions{held: true}) // it was revoked in between
+		_, e.Err = v.verify(raw, options) // it was revoked in between
 	}
 	e.Steps = v.stepsOf(raw, e.Err)
 	if refusal, ok := errors.AsType[*Error](e.Err); ok {

@@ -12,7 +12,8 @@ import (
 
 // explainRequest is the body of POST /v1/explain.
 type explainRequest struct {
-	Token wire.Text `json:"token"`
+	Token       wire.Text `json:"token"`
+	RequireType wire.Text `json:"require_type"`
 }
 
 // Explanation is the JSON form of a [token.Explanation].
@@ -76,7 +77,14 @@ func (e *Endpoints) PostExplain(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	wire.Write(w, http.StatusOK, newExplanation(e.Verifier.Explain(req.Token.Value)))
+	explain := e.Verifier.Explain
+	switch {
+	case req.RequireType.Value == "refresh":
+		explain = e.Verifier.ForRefresh().Explain
+	case req.RequireType.Set && req.RequireType.Value != "access":
+		return &rescind.InvalidError{Field: "require_type", Problem: "must be refresh or access"}
+	}
+	wire.Write(w, http.StatusOK, newExplanation(explain(req.Token.Value)))
 	return nil
 }
 

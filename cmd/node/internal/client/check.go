@@ -27,8 +27,12 @@ Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not
 	fs := Flags(cmd)
 	explain := fs.Bool("explain", false,
 		"print the reason for the result; requires admin credentials, and uses RESCIND_ADMIN_ADDR if that is set")
+	kind := fs.String("require-type", "access", "access, or refresh to check the token as a refresh route does")
 	flags := addClientFlags(fs)
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
+		if *kind != "access" && *kind != "refresh" {
+			return Usage("check: --require-type is %q; use access or refresh", *kind)
+		}
 		raw, err := readToken(e, operand(e))
 		if err != nil {
 			return err
@@ -41,20 +45,24 @@ Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not
 			return err
 		}
 		if *explain {
-			return c.explain(ctx, e, raw)
+			return c.explain(ctx, e, raw, *kind == "refresh")
 		}
-		return c.check(ctx, e, raw)
+		return c.check(ctx, e, raw, *kind == "refresh")
 	})
 	return cmd
 }
 
 // check prints whether the node accepts a token. The exit code is that of the verdict.
-func (c *apiClient) check(ctx context.Context, e Env, raw string) error {
+func (c *apiClient) check(ctx context.Context, e Env, raw string, refresh bool) error {
 	damage := userfile.Damage(raw)
 	if strings.ContainsFunc(raw, unicode.IsControl) { // No header can carry it.
 		return Usage("the token was not checked: %v", cmp.Or(damage, errors.New("the input has control characters")))
 	}
-	status, header, answer, err := c.exchange(ctx, http.MethodGet, "/v1/check", raw, nil)
+	path := "/v1/check"
+	if refresh {
+		path += "?require_type=refresh"
+	}
+	status, header, answer, err := c.exchange(ctx, http.MethodGet, path, raw, nil)
 	switch {
 	case err != nil:
 		return err
@@ -79,5 +87,15 @@ func (c *apiClient) check(ctx context.Context, e Env, raw string) error {
 	if code == ExitOK {
 		return nil
 	}
-	return &ExitError{code, problemOf(status, answer)}
+	refusal := problemOf(status, answer)
+	return &ExitError{code, errors.Join(refusal, typeHint(refusal.Error()))}
+}
+
+// typeHint returns advice if reason says that a refresh token was checked as an access token, and otherwise nil. Such
+// a refusal is easily mistaken for a revocation.
+func typeHint(reason string) error {
+	if !strings.Contains(reason, "is a refresh token") {
+		return nil
+	}
+	return errors.New("to learn whether a refresh token is revoked, add --require-type refresh")
 }

@@ -15,8 +15,12 @@ import (
 
 // explain asks why a token is accepted or refused, and prints it step by step and
 // scope by scope. The exit code is that of the verdict.
-func (c *apiClient) explain(ctx context.Context, e Env, raw string) error {
-	status, answer, err := c.do(ctx, http.MethodPost, "/v1/explain", c.admin, map[string]string{"token": raw})
+func (c *apiClient) explain(ctx context.Context, e Env, raw string, refresh bool) error {
+	body := map[string]string{"token": raw}
+	if refresh {
+		body["require_type"] = "refresh"
+	}
+	status, answer, err := c.do(ctx, http.MethodPost, "/v1/explain", c.admin, body)
 	if err != nil {
 		return err
 	}
@@ -40,7 +44,7 @@ func (c *apiClient) explain(ctx context.Context, e Env, raw string) error {
 	case http.StatusServiceUnavailable:
 		return &ExitError{Code: ExitStale}
 	default:
-		return &ExitError{Code: ExitRefused}
+		return &ExitError{ExitRefused, typeHint(v.Reason)}
 	}
 }
 
