@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -90,6 +91,18 @@ func findDamage(id string) error {
 			"line, and remove a key prefix with --strip-prefix")
 	}
 	return nil
+}
+
+// findCategories returns an error if the sampled identifiers of tokens or sessions are words that repeat. Such a column
+// holds a type or a reason, and revoking its values would end nothing.
+func findCategories(sample []string, scope string, opts *Options) error {
+	distinct := slices.Compact(slices.Sorted(slices.Values(sample)))
+	if opts.Insist || !namesTokens(scope) || len(distinct) == len(sample) ||
+		slices.ContainsFunc(distinct, func(id string) bool { return !word.MatchString(id) }) {
+		return nil
+	}
+	return errors.New("the identifiers are words that repeat, like a type or a reason; choose the column with the " +
+		"jti or the token by --id-column, or pass --insist if tokens have such identifiers")
 }
 
 func isInvisible(c rune) bool {

@@ -96,6 +96,17 @@ func TestASharedPrefixStopsTheImport(t *testing.T) {
 	})
 }
 
+func TestAColumnOfTypesStopsTheImport(t *testing.T) {
+	const stops, rows = "0 !words that repeat", "refresh," + uuid1 + "\naccess,a1b2\nrefresh," + uuid2 + "\n"
+	check(t, map[string]file{
+		"by position":     {text: rows, want: stops, opts: Options{IDColumn: "1"}},
+		"by its name":     {text: "id,exp\nLogout,\nLogout,\n", want: stops},
+		"insisted":        {text: "jti\nabc\nabc\n", want: "2 jti abc / 3 jti abc", opts: Options{Insist: true}},
+		"a repeated jti":  {text: uuid1 + "\n" + uuid1, want: "1 jti " + uuid1 + " / 2 jti " + uuid1},
+		"a repeated user": {text: "sub\nada\nada\n", want: "2 sub ada / 3 sub ada"},
+	})
+}
+
 // TestRandomIdentifiersAreAllRead: no usual form of identifier passes for a header, a title or a key, even if sorted.
 func TestRandomIdentifiersAreAllRead(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))

@@ -151,6 +151,9 @@ func (r *Reader) judgeSample(opts *Options) error {
 		return nil
 	}
 	for _, scope := range []string{"jti", "sid", "sub", "client_id", "kid"} {
+		if err := findCategories(ids[scope], scope, opts); err != nil {
+			return err
+		}
 		if err := findSharedPrefix(ids[scope], scope, opts); err != nil {
 			return err
 		}
