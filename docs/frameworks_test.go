@@ -106,6 +106,7 @@ func filledFields(p preset.Preset) string {
 		{"allow-short-secret", f.AllowShortSecret}, {"lenient-claims", f.LenientClaims},
 		{"subject-claim", f.SubjectClaim}, {"subject-prefix-claim", f.SubjectPrefixClaim},
 		{"session-claim", f.SessionClaim}, {"client-claim", f.ClientClaim}, {"require-claims", f.RequireClaims},
+		{"refuse-claims", f.RefuseClaims},
 		{"allow-no-exp", f.AllowNoExp}, {"issued-at-claim", f.IssuedAtClaim}, {"issued-at-offset", f.IssuedAtOffset},
 		{"access-lifetime", f.AccessLifetime}, {"refresh-window", f.RefreshWindow},
 	} {

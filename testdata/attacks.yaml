@@ -108,7 +108,7 @@ attacks:
   - attack: flood of dots, giant token, deep JSON
     outcome: refused early
     tests: [TestAttackSizeAndDepth]
-  - attack: duplicate or case-variant names, invalid UTF-8, NUL (3.7)
+  - attack: duplicate names, two spellings of a registered claim, invalid UTF-8, NUL (3.7)
     outcome: refused
     tests: [TestAttackJSON]
   - attack: NFC against NFD
@@ -143,7 +143,8 @@ attacks:
     tests: [TestNeverRefusedByAClockInDoubt]
   - attack: wrong `aud`; another kind of token used as access token (3.9, 3.11, 3.12; RFC 9700 2.3)
     outcome: refused
-    tests: [TestAttackAudienceAndType]
+    tests: [TestAttackAudienceAndType, TestAllowIDTokensAdmitsNoOtherKind, TestLaterClaimsDoNotHideARefreshToken,
+      TestRefuseClaims]
   - attack: "verified-token cache: confusion, stale hit"
     outcome: whole token is the key; revocation and expiry on every hit
     tests: [TestAttackCache]

@@ -150,7 +150,8 @@ func TestAttackAudienceAndType(t *testing.T) {
 	refuseAll(t, v, ErrType, map[string]string{
 		"refresh token":          signHS(`{"alg":"HS256","typ":"rt+jwt"}`, payload("")),
 		"logout token":           signHS(`{"alg":"HS256","typ":"Logout+JWT"}`, payload("")),
-		"logout token as JWT":    signHS(`{"alg":"HS256","typ":"JWT"}`, payload(`"events":{}`)),
+		"logout token as JWT":    signHS(`{"alg":"HS256","typ":"JWT"}`, payload(`"events":{"urn:logout":{}}`)),
+		"empty events":           signHS(hsHeader, payload(`"events":{}`)),
 		"ID token":               signHS(hsHeader, payload(`"at_hash":"x"`)),
 		"ID token of Keycloak":   signHS(hsHeader, payload(`"typ":"ID"`)),
 		"refresh of Keycloak":    signHS(hsHeader, payload(`"typ":"Refresh"`)),

@@ -22,6 +22,8 @@ var relaxations = map[string]struct {
 	"access-lifetime":      {func(i *TrustedIssuer) { i.AccessLifetime = DefaultMaxLifetime }, nil},
 	"refresh-window":       {func(i *TrustedIssuer) { i.RefreshWindow = time.Hour }, nil},
 	"require-claims":       {func(i *TrustedIssuer) { i.RequireClaims = []string{"iss"} }, nil},
+	"refuse-claims":        {func(i *TrustedIssuer) { i.RefuseClaims = []string{"reset_for"} }, nil},
+	"allow-id-tokens":      {allowIDTokens, regexp.MustCompile(`^AudienceAndType/(ID_token.*|empty_events)$`)},
 	"subject-prefix-claim": {func(i *TrustedIssuer) { i.SubjectPrefixClaim = "tenant" }, nil},
 	"allow-short-secret":   {func(i *TrustedIssuer) { i.AllowShortSecret = true }, nil},
 	"allow-unsigned-jwe": {func(i *TrustedIssuer) {

@@ -238,8 +238,15 @@ func (a *signedToken) checkType(r verifyOptions) error {
 	case a.Type == typeIncomplete:
 		return refuseClaim(ErrType, "type", claim, "the token lacks a claim that access tokens of its issuer have",
 			"require-claims asks for it")
+	case a.Type == typeRefused:
+		return refuseClaim(ErrType, "type", claim, "the token has a claim that access tokens of its issuer do not have",
+			"refuse-claims lists it; send an access token")
+	case a.Type == typeID && a.claims.typeClaim != "":
+		return refuseClaim(ErrType, "type", claim, otherType, "it usually marks an ID token or a logout token; "+
+			"send an access token, or set allow-id-tokens if the tokens for your API have it")
 	case a.claims.typeClaim != "":
-		return refuseClaim(ErrType, "type", claim, otherType, "it marks an ID token or a logout token; send an access token")
+		return refuseClaim(ErrType, "type", claim, otherType,
+			"it marks a logout token or a security event; send an access token")
 	}
 	return refuseClaim(ErrType, "type", claim, otherType, "")
 }

@@ -136,7 +136,7 @@ func TestNoSettingAccepts(t *testing.T) {
 		{mint(good + `"sub":["7"]`), ErrClaims, "sub", `["7"]`},
 		{mint(good + `"sub":"a\u0000"`), ErrClaims, "sub", `u0000`},
 		{mint(good + `"sub":"a","sub":"b"`), ErrClaims, "sub", "twice"},
-		{mint(good + `"Sub":"a"`), ErrClaims, "Sub", "letter case"},
+		{mint(good + `"sub":"a","Sub":"a"`), ErrClaims, "Sub", "letter case"},
 		{mint(good + `"sub":"a","prv":{}`), ErrClaims, "prv", "{}"},
 		{mint(good + `"iat":T-1000000`), nil, "", ""},
 		{mint(good + `"iat":1700000000000`), ErrClaims, "iat", "1700000000000"},

@@ -33,11 +33,7 @@ type claims struct {
 
 	scope, scp []string // the scopes in each of these claims
 
-	// hint is the type that the claim hintClaim indicates: an ID token, a logout token or a refresh token.
-	hint, hintClaim string
-
-	nonce  bool // the token has a nonce claim, as ID tokens do
-	access bool // a claim marks the token as an access token
+	marks marks
 
 	// nonStandard is the refusal for the first claim in a form that only LenientClaims accepts. compositeSub is the
 	// refusal for a sub that is an object or array, which only SubjectClaim accepts. Which of them apply is known
@@ -61,15 +57,15 @@ type claims struct {
 // whether they are allowed.
 func parseClaims(raw []byte, maxDepth int) (claims, error) {
 	var c claims
-	if err := strict.ReadObject(raw, maxDepth, names.Claims, c.read); err != nil {
+	if err := strict.ReadClaims(raw, maxDepth, names.Claims, c.read); err != nil {
 		if _, named := errors.AsType[*Error](err); !named {
 			err = refuse(ErrClaims, "claims", "the claims are not a valid JSON object, or have an ambiguous name")
 		}
 		return claims{}, err
 	}
 	// Every ID token has iss. Keycloak's access tokens have a nonce too, and say that they are access tokens.
-	if c.hint == "" && c.nonce && !c.access && c.iss != "" {
-		c.hint, c.hintClaim = typeID, "nonce"
+	if m := &c.marks; m.id == "" && m.nonce && !m.access && c.iss != "" {
+		m.id = "nonce"
 	}
 	return c, nil
 }
@@ -101,7 +97,7 @@ func (c *claims) read(name string, dec *jsontext.Decoder) (err error) {
 	case "scope":
 		// Some tutorials mark a refresh token by this scope alone.
 		if c.scope, err = readScopes(dec); len(c.scope) == 1 && strict.IsRefresh(c.scope[0]) {
-			c.noteHint(TypeRefresh, name)
+			c.marks.refresh = name
 		}
 	case "scp":
 		c.scp, err = readScopes(dec)
@@ -120,7 +116,7 @@ func (c *claims) read(name string, dec *jsontext.Decoder) (err error) {
 	case names.ClientSession:
 		c.clientSession, err = strict.ReadBool(dec)
 	default:
-		return c.readHint(name, dec)
+		return c.marks.read(name, dec)
 	}
 	return err
 }
@@ -199,39 +195,6 @@ func (c *claims) readAudience(name string, dec *jsontext.Decoder) (aud []string,
 	}
 	return aud, nil
 }
-
-// readHint notes what an unregistered claim says about the token's purpose.
-// OpenID Connect marks ID tokens with at_hash, c_hash and nonce and logout tokens with
-// events; Keycloak and Cognito name the purpose in typ and token_use.
-func (c *claims) readHint(name string, dec *jsontext.Decoder) error {
-	value, err := dec.ReadValue()
-	if err != nil {
-		return strict.ErrJSON
-	}
-	switch name {
-	case "events":
-		c.noteHint(TypeLogout, name)
-	case "at_hash", "c_hash":
-		c.noteHint(typeID, name)
-	case "nonce":
-		c.nonce = true
-	case "typ", "token_use":
-		c.noteHint(purposes[strict.ClaimText(value)], name)
-	}
-	if strict.SaysRefresh(name, value) {
-		c.noteHint(TypeRefresh, name)
-	}
-	c.access = c.access || strict.SaysAccess(name, value)
-	return nil
-}
-
-func (c *claims) noteHint(typ, claim string) {
-	if typ != "" {
-		c.hint, c.hintClaim = typ, claim
-	}
-}
-
-var purposes = map[string]string{"ID": typeID, "id": typeID, "Offline": TypeRefresh, "Logout": TypeLogout}
 
 // readScopes reads a space-separated string (RFC 9068 section 2.2.3), or a list of strings as some issuers write it.
 // Any other value grants no scope.

@@ -10,32 +10,97 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// classify sets the type of the token.
+// marks records what the claims say about a token's purpose. Each string is the name of a claim, or "". The kinds are
+// kept apart, so that neither the order of the claims nor AllowIDTokens lets one mark hide another.
+type marks struct {
+	logout  string // This claim marks a logout token or a security event.
+	refresh string // This claim marks a refresh token.
+	id      string // This claim refuses the token, unless its issuer has AllowIDTokens.
+
+	nonce  bool // The token has a nonce, as ID tokens do.
+	access bool // A claim says that the token is an access token.
+}
+
+// read notes what an unregistered claim says. OpenID Connect marks ID tokens with at_hash, c_hash and nonce, and logout
+// tokens with events. Keycloak and Cognito name the purpose in typ and token_use.
+func (m *marks) read(name string, dec *jsontext.Decoder) error {
+	value, err := dec.ReadValue()
+	if err != nil {
+		return strict.ErrJSON
+	}
+	switch name {
+	case "events":
+		if strict.IsSecurityEvent(value) {
+			m.logout = name
+		} else {
+			m.id = name
+		}
+	case "at_hash", "c_hash":
+		m.id = name
+	case "nonce":
+		m.nonce = true
+	case "typ", "token_use":
+		switch strict.ClaimText(value) {
+		case "ID", "id":
+			m.id = name
+		case "Offline":
+			m.refresh = name
+		case "Logout":
+			m.logout = name
+		}
+	}
+	if strict.SaysRefresh(name, value) {
+		m.refresh = name
+	}
+	m.access = m.access || strict.SaysAccess(name, value)
+	return nil
+}
+
+// classify sets the type of the token. typ is the type in its header.
 func (t *trusted) classify(c *claims, typ string, payload jsontext.Value) {
-	c.typ = typ
+	c.typ, c.typeClaim = t.typeOf(&c.marks, typ, payload)
+	c.foreignRefresh = c.typ == TypeRefresh && typ != TypeRefresh
+}
+
+// typeOf returns the type of a token, and the claim that decides it. The claim is "" if the header decides.
+func (t *trusted) typeOf(m *marks, typ string, payload jsontext.Value) (kind, claim string) {
 	isAccess := slices.Contains(t.types, typ)
 	vague := typ == "" || typ == TypeJWT
 	switch {
 	case !isAccess && strict.IsRefresh(typ):
-		c.typ, c.foreignRefresh = TypeRefresh, true
-	case c.hint != "" && vague, c.hint == TypeRefresh && isAccess && t.Keys == nil:
+		return TypeRefresh, ""
+	case m.logout != "" && vague:
+		return TypeLogout, m.logout
+	case m.refresh != "" && (vague || isAccess && t.Keys == nil):
 		// With Keys the issuer is ours. Its header is always right, whatever claims an application adds.
-		c.typ, c.typeClaim, c.foreignRefresh = c.hint, c.hintClaim, c.hint == TypeRefresh
-	case isAccess:
-		if i := slices.IndexFunc(t.RequireClaims, func(r string) bool { return !hasClaim(payload, r) }); i >= 0 {
-			c.typ, c.typeClaim = typeIncomplete, t.RequireClaims[i]
+		return TypeRefresh, m.refresh
+	case !isAccess && !vague:
+		return typ, ""
+	}
+	for _, refused := range t.RefuseClaims {
+		if hasClaim(payload, refused) {
+			return typeRefused, refused
 		}
 	}
+	if m.id != "" && vague && !t.AllowIDTokens {
+		return typeID, m.id
+	}
+	for _, required := range t.RequireClaims {
+		if isAccess && !hasClaim(payload, required) {
+			return typeIncomplete, required
+		}
+	}
+	return typ, ""
 }
 
-// hasClaim reports whether payload has what required asks for: a path, or path:value. Both parts may contain colons,
-// so each colon is tried as the separator.
-func hasClaim(payload jsontext.Value, required string) bool {
-	if value := strict.FindClaim(payload, required); value != nil && value.Kind() != jsontext.KindNull {
+// hasClaim reports whether payload has what entry names: a path, or path:value. Both parts may contain colons, so each
+// colon is tried as the separator.
+func hasClaim(payload jsontext.Value, entry string) bool {
+	if value := strict.FindClaim(payload, entry); value != nil && value.Kind() != jsontext.KindNull {
 		return true
 	}
-	for i, c := range required {
-		if c == ':' && (ClaimValue{Value: required[i+1:]}).meets(strict.FindClaim(payload, required[:i])) {
+	for i, c := range entry {
+		if c == ':' && (ClaimValue{Value: entry[i+1:]}).meets(strict.FindClaim(payload, entry[:i])) {
 			return true
 		}
 	}

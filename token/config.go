@@ -36,12 +36,15 @@ const (
 	// a user out everywhere.
 	TypeGlobalRevocation = names.GlobalRevocation
 
-	// typeID is the type assigned to an ID token whose typ is JWT or absent. TrustedIssuer.Types cannot include it,
-	// so an ID token is never accepted as an access token.
+	// typeID is the type of a token whose typ is JWT or absent, and that needs TrustedIssuer.AllowIDTokens.
+	// TrustedIssuer.Types cannot include it.
 	typeID = "id token"
 
 	// typeIncomplete is the type of a token that would be an access token if it had its issuer's RequireClaims.
 	typeIncomplete = "token without a required claim"
+
+	// typeRefused is the type of a token that has one of its issuer's RefuseClaims.
+	typeRefused = "token with a refused claim"
 )
 
 // TrustedIssuer configures an issuer whose tokens a Verifier accepts: its name, its keys and the claims that its
@@ -148,12 +151,21 @@ type TrustedIssuer struct {
 
 	// LenientClaims reads standard claims in forms that RFC 7519 does not allow: whole numbers as identifiers (7 is
 	// "7"), null and an empty identifier as absent, and times in quotes or with an exponent. It also reads
-	// ASP.NET Core's XML names for HS256, HS384 and HS512.
+	// ASP.NET Core's XML names for algorithms.
 	LenientClaims bool `json:"lenient-claims" yaml:"lenient-claims"`
 
 	// RequireClaims lists what every access token must have, each as a path or as path:value; see ClaimValue. Other
 	// tokens are refused with ErrType. Use it if the same key also signs other tokens, such as password resets.
 	RequireClaims []string `json:"require-claims" yaml:"require-claims"`
+
+	// RefuseClaims lists what no access token may have, written and matched like RequireClaims. A token that has one
+	// of them is refused with ErrType, whatever else allows it. Use it if only the other tokens have a mark.
+	RefuseClaims []string `json:"refuse-claims" yaml:"refuse-claims"`
+
+	// AllowIDTokens accepts tokens that look like ID tokens: those with nonce, at_hash or c_hash, and those whose typ
+	// or token_use claim says ID. It also accepts an events claim that is not a security event. Logout tokens,
+	// security events and refresh tokens stay refused. Set Audience too, or the ID tokens of every client pass.
+	AllowIDTokens bool `json:"allow-id-tokens" yaml:"allow-id-tokens"`
 
 	// IssuedAtClaim names the claim with the time of issue, such as orig_iat. If a token has iat too, the earlier
 	// time counts.
@@ -185,7 +197,7 @@ type TrustedIssuer struct {
 
 	// DecryptionKeys decrypt this issuer's encrypted tokens, which are signed tokens nested in a JWE. If it is
 	// empty, encrypted tokens are rejected. Unencrypted tokens are accepted either way, because encryption only
-	// hides the claims and does not prove who made them.
+	// hides the claims and does not prove who made them. Several issuers may have the same key.
 	DecryptionKeys []jwe.Key `json:"-" yaml:"-"`
 
 	// AllowUnsignedJWE also accepts claims that are not signed, if they are encrypted with one of the DecryptionKeys
@@ -194,8 +206,9 @@ type TrustedIssuer struct {
 	AllowUnsignedJWE bool `json:"allow-unsigned-jwe" yaml:"allow-unsigned-jwe"`
 
 	// Types lists the typ values of the issuer's access tokens. Case and the prefix "application/" are ignored, and
-	// "" matches a token without typ. The default is "", JWT and at+jwt. Refresh, logout and ID tokens are never
-	// accepted as access tokens, even if only a claim such as "token_type": "refresh" identifies them.
+	// "" matches a token without typ. The default is "", JWT and at+jwt. Refresh and logout tokens are never
+	// accepted as access tokens, even if only a claim such as "token_type": "refresh" identifies them. For ID tokens,
+	// see AllowIDTokens.
 	Types []string `json:"types" yaml:"types"`
 
 	// EventsOnly accepts only security events from this issuer. Use it for a transmitter that issues no access

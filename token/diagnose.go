@@ -56,10 +56,10 @@ func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diag
 		}
 	case refusal.Check == "header" && d.Claim == "":
 		d.Claim, d.Found = strict.Diagnose(t.header, v.config.MaxDepth, headerNames)
-		d.Advice = wantObject
+		d.Advice = wantObject + ", and the standard names in lower case"
 	case refusal.Check == "claims" && d.Claim == "":
-		d.Claim, d.Found = strict.Diagnose(t.payload, v.config.MaxDepth, names.Claims)
-		d.Advice = wantObject
+		d.Claim, d.Found = strict.DiagnoseClaims(t.payload, v.config.MaxDepth, names.Claims)
+		d.Advice = wantObject + ", and each standard name in one spelling"
 	case errors.Is(refusal, ErrPredated):
 		d.Claim = "iat"
 		if t.issuer != nil && t.claims.iat == 0 {
@@ -79,7 +79,7 @@ func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diag
 	return d
 }
 
-const wantObject = "it must be one JSON object in UTF-8 that has each name once, and the standard names in lower case"
+const wantObject = "it must be one JSON object in UTF-8 that has each name once"
 
 func (v *Verifier) readRefused(raw string) (t refusedToken) {
 	trust := v.trust.Load()
@@ -87,8 +87,8 @@ func (v *Verifier) readRefused(raw string) (t refusedToken) {
 		d, _ := v.decrypt(trust, raw)
 		raw, t.encryption = d.plaintext, d.header
 		if c, unsigned := d.unsigned(v.config.MaxDepth); unsigned {
-			t.header, t.payload, t.issuer = c.header, c.payload, d.issuer
-			t.claims, _ = parseClaims(c.payload, v.config.MaxDepth)
+			t.header, t.payload = c.header, c.payload
+			t.claims, t.issuer, _ = d.unsignedClaims(trust, c.payload, v.config.MaxDepth)
 			return t
 		}
 	}
@@ -111,7 +111,7 @@ func (t refusedToken) quote(claim string, refusal *Error) string {
 		value = strict.FindClaim(t.header, strings.TrimPrefix(claim, "header "))
 	}
 	for i := len(claim) - 1; value == nil && refusal.Check == "type" && i > 0; i-- {
-		if claim[i] == ':' { // an entry of RequireClaims that names a value
+		if claim[i] == ':' { // an entry of RequireClaims or RefuseClaims that names a value
 			value = strict.FindClaim(t.payload, claim[:i])
 		}
 	}

@@ -32,27 +32,28 @@ func (v *Verifier) authenticateEncrypted(trust *trust, raw string) (*signedToken
 	} else {
 		a, err = v.authenticateSigned(trust, d.plaintext)
 	}
-	switch issuer := d.key.Issuer; {
+	switch {
 	case err != nil:
 		return nil, err
-	case a.Token.Issuer != issuer:
+	case d.keyOf(a.issuer) == nil:
 		return nil, errKeyOfAnotherIssuer
-	case !d.replicated.agree(&a.claims):
-		return nil, refuse(ErrClaims, "encryption", "a claim in the encryption header differs from the one inside")
+	}
+	if err := d.checkReplicated(a, v.config.MaxDepth); err != nil {
+		return nil, err
 	}
 	a.seenBefore = false // only the cache of whole tokens saves the decryption
 	return a, nil
 }
 
-var errKeyOfAnotherIssuer = refuse(ErrUnknownIssuer, "encryption", "the token is encrypted for another issuer's key")
+var errKeyOfAnotherIssuer = refuseClaim(ErrUnknownIssuer, "encryption", "",
+	"the token is encrypted for another issuer's key", "the decryption-keys-file of the token's issuer must hold the key")
 
 // decrypted holds the parts of an encrypted token.
 type decrypted struct {
 	header     *jwe.Header // nil if it cannot be read
 	replicated claims      // the claims that the header repeats
 	plaintext  string
-	key        *jwe.IssuerKey
-	issuer     *trusted // the owner of key
+	keys       []*jwe.IssuerKey // the key that decrypted the token, once for each issuer that has it
 }
 
 // decrypt returns as much of raw as it can read. Errors are of type *jwe.Error.
@@ -60,13 +61,39 @@ func (v *Verifier) decrypt(trust *trust, raw string) (d decrypted, err error) {
 	if d.header, err = jwe.Parse(raw, v.config.MaxDepth, d.replicated.read); err != nil {
 		return d, err
 	}
-	if cmp.Or(d.replicated.nonStandard, d.replicated.compositeSub) != nil {
-		return d, &jwe.Error{Err: ErrMalformed, Reason: "a claim in the encryption header has a wrong type"}
-	}
-	if d.plaintext, d.key, err = trust.decryption.Decrypt(raw, d.header); err == nil {
-		d.issuer = trust.issuers[d.key.Issuer]
+	var key *jwe.IssuerKey
+	if d.plaintext, key, err = trust.decryption.Decrypt(raw, d.header); err == nil {
+		d.keys = trust.decryption.Sharing(d.header, key)
 	}
 	return d, err
+}
+
+// keyOf returns t's copy of the key that decrypted the token, or nil if t does not have that key.
+func (d *decrypted) keyOf(t *trusted) *jwe.IssuerKey {
+	for _, key := range d.keys {
+		if key.Issuer == t.Issuer {
+			return key
+		}
+	}
+	return nil
+}
+
+// checkReplicated refuses a token whose encryption header has an iss, sub or aud that differs from the one in a. It
+// compares them with the claims as the issuer wrote them, before any setting renamed the subject.
+func (d *decrypted) checkReplicated(a *signedToken, maxDepth int) error {
+	outer := &d.replicated
+	switch {
+	case outer.compositeSub != nil || outer.nonStandard != nil && !a.issuer.LenientClaims:
+		return refuseClaim(ErrMalformed, "encryption", "", "a claim in the encryption header has a wrong type",
+			"iss, sub and aud must be strings there; set lenient-claims to accept a number or null")
+	case outer.iss == "" && outer.sub == "" && outer.aud == nil:
+		return nil
+	}
+	inner, err := parseClaims(a.Claims(), maxDepth)
+	if err == nil && !outer.agree(&inner) {
+		err = refuse(ErrClaims, "encryption", "a claim in the encryption header differs from the one inside")
+	}
+	return err
 }
 
 // unsigned returns the plaintext as a token without a signature, if it is one. Most libraries encrypt the bare claims.
@@ -89,34 +116,57 @@ func (d *decrypted) unsigned(maxDepth int) (c compact, ok bool) {
 
 // authenticateUnsigned accepts unsigned claims if a dir key has encrypted them, since only its holders can do that.
 func (v *Verifier) authenticateUnsigned(trust *trust, d *decrypted, c compact) (*signedToken, error) {
-	const notSigned = "the token is encrypted but not signed"
-	t := d.issuer
-	switch {
-	case !d.key.IsDirect(): // anybody can encrypt for a public key
+	if !d.keys[0].IsDirect() { // anybody can encrypt for a public key
 		return nil, refuseClaim(ErrMalformed, "encryption", "", notSigned,
 			"have the issuer sign the claims before it encrypts them; allow-unsigned-jwe accepts only alg dir")
-	case !t.AllowUnsignedJWE:
-		return nil, refuseClaim(ErrMalformed, "encryption", "", notSigned,
-			"set allow-unsigned-jwe if only the issuer and its verifiers hold the key")
 	}
-	h := header{alg: d.key.Algorithm, kid: d.header.KeyID(), typ: d.header.Type()}
+	cl, t, err := d.unsignedClaims(trust, c.payload, v.config.MaxDepth)
+	if err != nil {
+		return nil, err
+	}
+	key := d.keyOf(t)
+	h := header{alg: key.Algorithm, kid: d.header.KeyID(), typ: d.header.Type()}
 	if inner, err := parseHeader(c.header, v.config.MaxDepth); err == nil {
 		h.typ = cmp.Or(inner.typ, h.typ)
 	}
-	cl, err := parseClaims(c.payload, v.config.MaxDepth)
-	if err = cmp.Or(err, t.admitForms(&cl)); err != nil {
-		return nil, err
-	}
-	if cl.iss != "" {
-		named, err := trust.issuerOf(&cl)
-		if err != nil {
-			return nil, err
+	return v.newSignedToken(trust, c, h, cl, t, &jwks.Key{KeyID: key.KeyID}, t.keys())
+}
+
+const notSigned = "the token is encrypted but not signed"
+
+var errUnsignedJWE = refuseClaim(ErrMalformed, "encryption", "", notSigned,
+	"set allow-unsigned-jwe if only the issuer and its verifiers hold the key")
+
+// unsignedClaims reads unsigned claims and returns their issuer, which has the key and accepts such claims. Without
+// iss, the key decides. If several such issuers have it, AllowNoIss decides: their order must not, because a change of
+// that order would revive tokens.
+func (d *decrypted) unsignedClaims(trust *trust, payload []byte, maxDepth int) (claims, *trusted, error) {
+	var accepting []*trusted
+	for _, key := range d.keys {
+		if t := trust.issuers[key.Issuer]; t.AllowUnsignedJWE {
+			accepting = append(accepting, t)
 		}
-		if named.Issuer != t.Issuer {
-			return nil, errKeyOfAnotherIssuer
-		}
 	}
-	return v.newSignedToken(trust, c, h, cl, t, &jwks.Key{KeyID: d.key.KeyID}, t.keys())
+	if accepting = slices.Compact(accepting); len(accepting) == 0 {
+		return claims{}, nil, errUnsignedJWE
+	}
+	cl, err := parseClaims(payload, maxDepth)
+	switch {
+	case err != nil:
+		return cl, nil, err
+	case cl.iss == "" && len(accepting) == 1:
+		return cl, accepting[0], accepting[0].admitForms(&cl)
+	}
+	t, err := trust.issuerOf(&cl)
+	switch {
+	case err != nil:
+		return cl, nil, err
+	case d.keyOf(t) == nil:
+		return cl, t, errKeyOfAnotherIssuer
+	case !t.AllowUnsignedJWE:
+		return cl, t, errUnsignedJWE
+	}
+	return cl, t, nil
 }
 
 // signsNothing reports whether the issuer's only tokens are unsigned and encrypted, so that it has no signing keys.

@@ -63,14 +63,18 @@ func checkOneSpelling(t *testing.T, raw string) {
 		t.Fatalf("another spelling: %q", again)
 	}
 	cl, err := parseClaims(c.payload, DefaultMaxDepth)
-	if err != nil {
+	if err != nil || cl.nonStandard != nil {
 		return
 	}
-	var lax struct{ Iss, Sub, Jti, Sid string }
-	if err := json.Unmarshal(c.payload, &lax); err != nil {
+	var lax struct{ Iss, Sub, Jti, Sid any }
+	dec := json.NewDecoder(strings.NewReader(string(c.payload)))
+	dec.UseNumber()
+	if err := dec.Decode(&lax); err != nil {
 		t.Fatalf("encoding/json refuses what was accepted: %v", err)
 	}
-	if lax.Iss != cl.iss || lax.Sub != cl.sub || lax.Jti != cl.jti || lax.Sid != cl.sid {
+	// A claim that only this reader finds, such as Sid, is the application's own.
+	differ := func(checked string, read any) bool { return checked != "" && read != checked }
+	if differ(cl.iss, lax.Iss) || differ(cl.sub, lax.Sub) || differ(cl.jti, lax.Jti) || differ(cl.sid, lax.Sid) {
 		t.Fatalf("two identities: %+v, %+v", cl, lax)
 	}
 	for _, m := range []rescind.Millis{cl.exp, cl.iat, cl.nbf, cl.authTime} {

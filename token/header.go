@@ -5,6 +5,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"rescind/internal/preset"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 )
@@ -27,16 +28,8 @@ const headerType = "header typ"
 
 const wantAlgorithm = "it must be RS, PS, ES or HS with 256, 384 or 512, or EdDSA"
 
-// xmlAlgorithms are the names of XML Signature, which ASP.NET Core writes into alg if an application picks
-// SecurityAlgorithms.HmacSha256Signature or the like.
-var xmlAlgorithms = map[string]string{
-	"http://www.w3.org/2001/04/xmldsig-more#hmac-sha256": "HS256",
-	"http://www.w3.org/2001/04/xmldsig-more#hmac-sha384": "HS384",
-	"http://www.w3.org/2001/04/xmldsig-more#hmac-sha512": "HS512",
-}
-
 var errXMLAlgorithm = refuseClaim(ErrAlgorithm, "header", "alg", "the algorithm has its XML Signature name",
-	"it must be HS256, HS384 or HS512; set lenient-claims to accept it as it is")
+	"it must be a name such as HS256 or RS256; set lenient-claims to accept it as it is")
 
 // parseHeader reads a JOSE header. It refuses unencoded payloads (RFC 7797) and all critical extensions, because the
 // verifier supports none of them.
@@ -59,7 +52,7 @@ func (h *header) read(name string, dec *jsontext.Decoder) (err error) {
 	switch name {
 	case "alg":
 		h.alg, err = strict.ReadString(dec, 64)
-		if standard, ok := xmlAlgorithms[h.alg]; ok {
+		if standard := preset.XMLAlgorithm(h.alg); standard != "" {
 			h.alg, h.nonStandard = standard, errXMLAlgorithm
 		}
 	case "kid":

@@ -76,6 +76,9 @@ func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
 	if c.RequireClaims == nil {
 		c.RequireClaims = f.RequireClaims
 	}
+	if c.RefuseClaims == nil {
+		c.RefuseClaims = f.RefuseClaims
+	}
 	setDefault(&c.AllowNoIss, f.AllowNoIss)
 	setDefault(&c.SubjectClaim, f.SubjectClaim)
 	setDefault(&c.SubjectPrefixClaim, f.SubjectPrefixClaim)
@@ -117,6 +120,7 @@ func (c TrustedIssuer) owned() TrustedIssuer {
 	c.SubjectPrefixClaim = strings.Clone(c.SubjectPrefixClaim)
 	c.IssuedAtClaim = strings.Clone(c.IssuedAtClaim)
 	c.IssuerAliases, c.RequireClaims = owned(c.IssuerAliases), owned(c.RequireClaims)
+	c.RefuseClaims = owned(c.RefuseClaims)
 	return c
 }
 
@@ -141,14 +145,16 @@ func (c TrustedIssuer) validate() error {
 }
 
 // otherTypes are the known types of tokens that are not access tokens.
-var otherTypes = []string{TypeRefresh, TypeOneTime, TypeLogout, TypeEvent, TypeGlobalRevocation, typeID, typeIncomplete}
+var otherTypes = []string{
+	TypeRefresh, TypeOneTime, TypeLogout, TypeEvent, TypeGlobalRevocation, typeID, typeIncomplete, typeRefused,
+}
 
 // maxIssuedAtOffset bounds IssuedAtOffset. Issuers backdate iat to allow for slow clocks, which takes minutes.
 const maxIssuedAtOffset = time.Hour
 
 // validateClaimSettings reports what is wrong with the settings that describe the issuer's claims.
 func (c TrustedIssuer) validateClaimSettings(maxLifetime time.Duration) error {
-	lacksPath := func(required string) bool { return strings.TrimSpace(required) == "" || required[0] == ':' }
+	lacksPath := func(entry string) bool { return strings.TrimSpace(entry) == "" || entry[0] == ':' }
 	switch {
 	case c.AccessLifetime < 0 || c.RefreshWindow < 0:
 		return errors.New("access-lifetime and refresh-window must not be negative")
@@ -165,6 +171,8 @@ func (c TrustedIssuer) validateClaimSettings(maxLifetime time.Duration) error {
 		return fmt.Errorf("issued-at-offset: %v; use a duration from 0 to 1h, such as 5m", c.IssuedAtOffset)
 	case slices.ContainsFunc(c.RequireClaims, lacksPath):
 		return errors.New("require-claims: an entry names no claim; write each as path or path:value")
+	case slices.ContainsFunc(c.RefuseClaims, lacksPath):
+		return errors.New("refuse-claims: an entry names no claim; write each as path or path:value")
 	}
 	return nil
 }

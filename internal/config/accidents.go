@@ -185,7 +185,7 @@ func entryWarnings[T any](key string, entries []T, fields []field[T]) (warnings 
 
 // separatorIn names the separator in a list of one value that was probably meant as several, or returns "".
 func separatorIn(field string, values []string) string {
-	mayHaveSpaces := namesFile(field) || field == "require-claims"
+	mayHaveSpaces := namesFile(field) || field == "require-claims" || field == "refuse-claims"
 	switch {
 	case len(values) != 1:
 	case strings.Contains(values[0], ","):

@@ -101,9 +101,14 @@ var issuerFields = []field[Issuer]{
 		"claim that holds the client ID; the default is client_id, or azp if a token has no client_id"),
 	in("lenient-claims", func(i *Issuer) any { return &i.LenientClaims },
 		"set to true to read whole numbers as identifiers, null and empty identifiers as absent, times in quotes or "+
-			"with an exponent, and ASP.NET Core's XML names for HMAC algorithms"),
+			"with an exponent, and ASP.NET Core's XML names for algorithms"),
 	in("require-claims", func(i *Issuer) any { return &i.RequireClaims },
 		"claims that every access token must have, each as path or path:value"),
+	in("refuse-claims", func(i *Issuer) any { return &i.RefuseClaims },
+		"claims that no access token may have, each as path or path:value; a token with one of them is rejected"),
+	in("allow-id-tokens", func(i *Issuer) any { return &i.AllowIDTokens },
+		"set to true to accept tokens that look like ID tokens (nonce, at_hash, c_hash), or that have an events claim "+
+			"that is not a security event; set audience too"),
 	in("forward-claims", func(i *Issuer) any { return &i.ForwardClaims },
 		"additional claims that /v1/check returns as headers, such as {realm_access.roles: X-Auth-Roles}; also list "+
 			"these headers in your proxy's configuration"),
@@ -124,7 +129,7 @@ var issuerFields = []field[Issuer]{
 		"names of the status lists that this cluster publishes for the issuer's tokens"),
 	in("types", func(i *Issuer) any { return &i.Types },
 		"accepted typ headers of access tokens, such as at+jwt; if unset, at+jwt, JWT and no typ are accepted, but "+
-			"tokens that look like ID, refresh or logout tokens are rejected"),
+			"refresh and logout tokens are rejected, and so are ID tokens without allow-id-tokens"),
 	in("auth-time", func(i *Issuer) any { return &i.AuthTime },
 		"set to true to compare revocations with a token's auth_time if that is earlier than its iat, so that a refresh "+
 			"does not escape a logout"),

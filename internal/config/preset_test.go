@@ -53,3 +53,22 @@ func TestUnknownPreset(t *testing.T) {
 		}
 	}
 }
+
+func TestFieldsThatChooseWhichTokensCount(t *testing.T) {
+	const entry = "- {issuer: a, hs256-secret-file: s, allow-id-tokens: true, refuse-claims: [tt:1, reset_for]}\n"
+	path := write(t, "issuers.yaml", entry)
+	for name, loader := range map[string]Loader{
+		"file":     {Args: []string{"--config", write(t, "node.yaml", "tokens:\n  issuers:\n    "+entry)}},
+		"flag":     {Args: []string{"--tokens.issuers", path}},
+		"variable": {Environ: []string{"RESCIND_TOKENS_ISSUERS=" + path}},
+	} {
+		c, err := loader.Load()
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		got := c.Tokens.Issuers[0]
+		if !got.AllowIDTokens || !reflect.DeepEqual(got.RefuseClaims, []string{"tt:1", "reset_for"}) {
+			t.Errorf("%s: %+v", name, got.TrustedIssuer)
+		}
+	}
+}

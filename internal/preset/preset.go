@@ -60,8 +60,8 @@ type Fields struct {
 
 	SubjectClaim, SubjectPrefixClaim, SessionClaim, ClientClaim string
 
-	RequireClaims []string
-	LenientClaims bool
+	RequireClaims, RefuseClaims []string
+	LenientClaims               bool
 
 	AllowNoExp                                    bool
 	IssuedAtClaim                                 string

@@ -9,9 +9,6 @@ const (
 	readDocs   = "made from its documentation"
 )
 
-// dotnetNameIdentifier is the value of ClaimTypes.NameIdentifier in .NET.
-const dotnetNameIdentifier = "http://schemas.xmlsoap.org/ws/2005/05/identity/claims/nameidentifier"
-
 // All returns the table. The caller owns the result.
 func All() []Preset {
 	return []Preset{{

@@ -8,5 +8,8 @@ func (all Keys) For(h *Header) (*IssuerKey, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(all.candidates(h)) > 1 {
+		return nil, errTooManyKeys
+	}
 	return candidates[0], nil
 }

@@ -129,7 +129,7 @@ func (all *Keys) Add(issuer string, keys []Key) error {
 			return fmt.Errorf("issuer %.80q: decryption key %d: %w", issuer, n+1, err)
 		}
 		for _, other := range *all {
-			if k.KeyID != "" && k.KeyID == other.KeyID {
+			if k.KeyID != "" && k.KeyID == other.KeyID && (other.Issuer == issuer || !k.decryptsLike(other.Key)) {
 				return fmt.Errorf("issuer %.80q: decryption key %d: its KeyID is used twice", issuer, n+1)
 			}
 		}
@@ -140,6 +140,8 @@ func (all *Keys) Add(issuer string, keys []Key) error {
 
 // maxCandidates bounds the keys that one token is tried with, since a forged token costs an operation with each.
 const maxCandidates = 4
+
+var errTooManyKeys = refuse(problem.ErrUnknownKey, "too many decryption keys fit; the token must name one by kid")
 
 // Decrypt returns the plaintext of raw, whose header is h, and the key that decrypted it. Errors are of type
 // *Error.
@@ -156,14 +158,25 @@ func (all Keys) Decrypt(raw string, h *Header) (plaintext string, key *IssuerKey
 	return "", nil, err
 }
 
-// fitting returns the candidates for h, or an error if there are none or more than most.
-func (all Keys) fitting(h *Header, most int) ([]*IssuerKey, error) {
-	candidates := all.candidates(h)
+// Sharing returns the keys that fit h and are the same as key, which Decrypt has returned. The result has several
+// entries if several issuers have that key.
+func (all Keys) Sharing(h *Header, key *IssuerKey) []*IssuerKey {
+	return slices.DeleteFunc(all.candidates(h), func(k *IssuerKey) bool { return !k.decryptsLike(key.Key) })
+}
+
+// fitting returns the different keys among the candidates for h, or an error if there are none or more than most.
+func (all Keys) fitting(h *Header, most int) (candidates []*IssuerKey, err error) {
+	for _, key := range all.candidates(h) {
+		isSame := func(k *IssuerKey) bool { return k.decryptsLike(key.Key) }
+		if len(candidates) <= most && !slices.ContainsFunc(candidates, isSame) {
+			candidates = append(candidates, key)
+		}
+	}
 	switch {
 	case len(candidates) == 0:
 		return nil, refuse(problem.ErrUnknownKey, "no decryption key has the kid of the token and fits its alg and enc")
 	case len(candidates) > most:
-		return nil, refuse(problem.ErrUnknownKey, "too many decryption keys fit; the token must name one by kid")
+		return nil, errTooManyKeys
 	case h.hasKey != algorithms[h.alg].wraps: // RFC 7516 section 5.2, steps 9 and 10
 		return nil, refuse(problem.ErrMalformed,
 			"there is an encrypted key where there must be none, or none where there must be one")

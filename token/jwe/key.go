@@ -5,6 +5,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rsa"
+	"crypto/subtle"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,7 +18,7 @@ import (
 // Key decrypts tokens that an issuer encrypts for this service (JWE,
 // RFC 7516). Algorithm, Encryption and Key are required.
 type Key struct {
-	// KeyID is compared with the kid of the JWE header byte for byte. Two keys
+	// KeyID is compared with the kid of the JWE header byte for byte. Two different keys
 	// of a Verifier must not share one. A key without KeyID is tried for tokens whose kid no key has.
 	// A token without kid is tried with each key that fits its alg and enc, if there are at most four.
 	KeyID string
@@ -43,6 +44,25 @@ type Key struct {
 
 // IsDirect reports whether the key is for dir. Only a holder of such a key can write a token that it decrypts.
 func (k Key) IsDirect() bool { return k.Algorithm == algDir }
+
+// decryptsLike reports whether k and other decrypt the same tokens, whatever their KeyID.
+func (k Key) decryptsLike(other Key) bool {
+	if k.Algorithm != other.Algorithm || k.Encryption != other.Encryption {
+		return false
+	}
+	switch key := k.Key.(type) {
+	case []byte:
+		secret, _ := other.Key.([]byte)
+		return subtle.ConstantTimeCompare(key, secret) == 1
+	case *rsa.PrivateKey:
+		private, ok := other.Key.(*rsa.PrivateKey)
+		return ok && key.PublicKey.Equal(&private.PublicKey)
+	case *ecdsa.PrivateKey:
+		private, ok := other.Key.(*ecdsa.PrivateKey)
+		return ok && key.PublicKey.Equal(&private.PublicKey)
+	}
+	return false
+}
 
 // owned returns k with a copy of its secret, which the caller may wipe.
 func (k Key) owned() Key {

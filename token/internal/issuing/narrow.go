@@ -12,6 +12,7 @@ import (
 	"rescind"
 	"rescind/internal/problem"
 	"rescind/token/internal/names"
+	"rescind/token/internal/strict"
 )
 
 // scopeClaim holds a session's scopes, separated by spaces (RFC 9068 section 2.2.3).
@@ -87,7 +88,7 @@ func (i *Issuer) change(ctx context.Context, o *RefreshOptions, v *Verified, s *
 // add puts claims into both tokens of s.
 func (s *session) add(claims map[string]any) error {
 	for name, value := range claims {
-		if slices.Contains(names.Claims, name) {
+		if slices.Contains(names.Claims, name) || strict.CaseVariant(name, names.Claims) {
 			return &rescind.InvalidError{Field: name, Problem: "is a claim that the issuer sets itself"}
 		}
 		b, err := json.Marshal(value, json.Deterministic(true)) // so that a retry gets the very same token

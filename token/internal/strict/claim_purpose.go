@@ -1,8 +1,10 @@
 package strict
 
 import (
+	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 )
 
@@ -26,6 +28,29 @@ func SaysAccess(name string, value jsontext.Value) bool {
 
 // IsRefresh reports whether word, the value of a claim or of the header typ, means a refresh token.
 func IsRefresh(word string) bool { return isOneOf(word, "refresh", "refreshtoken", "refresh+jwt") }
+
+// IsSecurityEvent reports whether events, the value of that claim, makes its token a security event or a logout token.
+// Those map a URI to an object (RFC 8417 section 2.2). A standard event counts in a malformed claim too.
+func IsSecurityEvent(events jsontext.Value) bool {
+	var members map[string]jsontext.Value
+	if json.Unmarshal(events, &members) == nil {
+		for name, value := range members {
+			if isStandardEvent(name) || strings.Contains(name, ":") && value.Kind() == jsontext.KindBeginObject {
+				return true
+			}
+		}
+		return false
+	}
+	var list []jsontext.Value
+	if json.Unmarshal(events, &list) != nil {
+		list = []jsontext.Value{events}
+	}
+	return slices.ContainsFunc(list, func(event jsontext.Value) bool { return isStandardEvent(ClaimText(event)) })
+}
+
+func isStandardEvent(name string) bool {
+	return strings.Contains(name, "://schemas.openid.net/") || strings.HasPrefix(name, "urn:ietf:params:")
+}
 
 func namesPurpose(claim string) bool {
 	return isOneOf(claim, "typ", "type", "tokentype", "use", "tokenuse", "kind", "tokenkind", "purpose")

@@ -30,3 +30,12 @@ func Diagnose(raw []byte, maxDepth int, known []string) (member, problem string)
 	}
 	return "", "JSON that is not an object"
 }
+
+// DiagnoseClaims is Diagnose for ReadClaims.
+func DiagnoseClaims(raw []byte, maxDepth int, registered []string) (member, problem string) {
+	err := ReadClaims(raw, maxDepth, registered, func(_ string, dec *jsontext.Decoder) error { return Skip(dec) })
+	if spelling, ok := errors.AsType[*spellingError](err); ok {
+		return spelling.name, spelling.problem
+	}
+	return Diagnose(raw, maxDepth, nil)
+}

@@ -31,7 +31,7 @@ var (
 	userIDClaims  = []string{
 		"user_id", "userId", "userID", "uid", "id", "_id", "nameid",
 		"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/nameidentifier", "identity", "oid",
-		"sub.id", "sub.user_id", "identity.id", "user.id", "user._id", "data.user.id", "data.id", "user",
+		"sub.id", "sub.user_id", "identity.id", "user.id", "user._id", "data.user.id", "data.id", "user", "Sid",
 	}
 	userNameClaims = []string{
 		"username", "user_name", "unique_name", "http://schemas.xmlsoap.org/ws/2005/05/identity/claims/name", "email",
@@ -41,13 +41,16 @@ var (
 	issuedAtClaims = []string{"iat", "orig_iat", "nbf"}
 )
 
+// idTokenClaims state that a token is an ID token. nonce and at_hash only suggest that.
+var idTokenClaims = []string{"typ:ID", "typ:id", "token_use:ID", "token_use:id"}
+
 // loginRoute matches an iss that is the URL of the request that minted the token.
 var loginRoute = regexp.MustCompile(`^https?://[^/]+/(.*/)?(login|signin|register|refresh)$`)
 
 // otherType matches a header typ, in lower case, that marks a refresh token, an ID token or a logout token.
 var otherType = regexp.MustCompile(`^(refresh|rt|id|logout)([_ -]?token)?(\+jwt)?$`)
 
-var errNoAccessToken = errors.New("the sample is a refresh token, an ID token or a logout token; give an access token")
+var errNoAccessToken = errors.New("the sample is a refresh token, an ID token or the like; give an access token")
 
 const day = 24 * time.Hour
 
@@ -115,8 +118,12 @@ func suggestEntry(ctx context.Context, raw string, now time.Time) (string, error
 		return "", err
 	}
 	verified, err := s.try(ctx)
-	if err != nil && !s.entry.LenientClaims {
+	if err != nil && !errors.Is(err, token.ErrType) && !s.entry.LenientClaims {
 		s.entry.LenientClaims = true
+		verified, err = s.try(ctx)
+	}
+	if errors.Is(err, token.ErrType) && !slices.ContainsFunc(idTokenClaims, s.sample.has) {
+		s.entry.AllowIDTokens = true
 		verified, err = s.try(ctx)
 	}
 	switch {
@@ -132,8 +139,8 @@ func (s *suggestion) hasSecret() bool { return strings.HasPrefix(s.entry.Algorit
 
 func (s *suggestion) chooseHeaderFields() error {
 	alg, _ := s.sample.header["alg"].(string)
-	if bits, ok := strings.CutPrefix(alg, "http://www.w3.org/2001/04/xmldsig-more#hmac-sha"); ok {
-		alg, s.entry.LenientClaims = "HS"+bits, true // ASP.NET Core's name for the algorithm
+	if standard := preset.XMLAlgorithm(alg); standard != "" {
+		alg, s.entry.LenientClaims = standard, true
 	}
 	if jwks.Algorithms[alg] == nil {
 		return fmt.Errorf("no entry accepts the token's alg; sign tokens with one of %s",
@@ -190,6 +197,10 @@ func (s *suggestion) chooseClaims() {
 	e.LenientClaims = e.LenientClaims || known.LenientClaims
 	if !slices.ContainsFunc(known.RequireClaims, func(claim string) bool { return !s.sample.has(claim) }) {
 		e.RequireClaims = known.RequireClaims
+	}
+	e.RefuseClaims = known.RefuseClaims
+	if kind := s.sample.text("tt"); kind == "0" || kind == "1" {
+		e.RefuseClaims = []string{"tt:1"} // Gitea and Forgejo number the kinds of tokens, and 1 is a refresh token.
 	}
 	if s.sample.claims["cnf"] != nil {
 		e.SenderConstrained = token.BoundCheck

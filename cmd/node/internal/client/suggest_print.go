@@ -81,6 +81,13 @@ func (s *suggestion) printClaims(out *entryPrinter) {
 	out.field("session-claim", e.SessionClaim, "")
 	out.field("client-claim", e.ClientClaim, "")
 	out.field("require-claims", e.RequireClaims, "Other tokens with the same key are not access tokens.")
+	out.field("refuse-claims", e.RefuseClaims, "These claims mark other tokens that the same key signs.")
+	if len(e.RequireClaims)+len(e.RefuseClaims) == 0 {
+		out.option("refuse-claims: [CLAIM]", "If the key also signs other tokens, such as password resets, add a claim "+
+			"that only they have:")
+	}
+	out.field("allow-id-tokens", e.AllowIDTokens, "The token has a claim that usually marks an ID token or a logout "+
+		"token. Check that it is an access token. With this field, ID tokens pass too, unless audience excludes them.")
 	out.field("lenient-claims", e.LenientClaims, "Accepts numbers as IDs, null as absent, and times in quotes.")
 	out.field("sender-constrained", e.SenderConstrained, "The token has cnf, so requests need a proof of its key.")
 	out.field("issued-at-claim", e.IssuedAtClaim, "The token has no iat. Check that this claim is its time of issue.")
