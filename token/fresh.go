@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/duration"
 )
 
 // A request can use these headers to ask for a fresher check than the node and the route require. In lower case,
@@ -98,14 +99,9 @@ func (f Freshness) within(values []string) Freshness {
 	return f
 }
 
-// parseStaleness reads a duration as Go writes it, or a plain number of
-// seconds.
+// parseStaleness reads one duration, or a plain number of seconds.
 func parseStaleness(values []string) (time.Duration, bool) {
-	s := values[0]
-	if strings.Trim(s, "0123456789.") == "" {
-		s += "s"
-	}
-	d, err := time.ParseDuration(s)
+	d, err := duration.ParseOrSeconds(values[0])
 	return d, err == nil && d > 0 && len(values) == 1
 }
 

@@ -180,7 +180,7 @@ func keysTokenCommand() *cobra.Command {
 	flags := client.Flags(cmd)
 	user := flags.String("user", "", "subject of the token")
 	device := flags.String("device", "", "device name to put in the token")
-	life := flags.Duration("lifetime", time.Hour, "how long the token is valid")
+	life := client.Duration(flags, "lifetime", time.Hour, "how long the token is valid")
 	dir := keysDir(cmd)
 	cmd.RunE = client.Action(func(ctx context.Context, e client.Env) error {
 		if *user == "" {

@@ -27,10 +27,10 @@ func keysRotateCommand() *cobra.Command {
 	}
 	flags := client.Flags(cmd)
 	dir := keysDir(cmd)
-	ahead := flags.Duration("ahead", server.PublishAhead,
+	ahead := client.Duration(flags, "ahead", server.PublishAhead,
 		"how long to publish the new key before it starts signing; verifiers fetch keys every 10 minutes")
-	keep := flags.Duration("keep", token.DefaultMaxLifetime, "how long to keep old keys for verification; use the "+
-		"longest lifetime of any token")
+	keep := client.Duration(flags, "keep", token.DefaultMaxLifetime,
+		"how long to keep old keys for verification; use the longest lifetime of any token")
 	algorithm := flags.String("algorithm", "", "algorithm of the new key: ES256, RS256 or EdDSA; the default is the "+
 		"newest key's algorithm")
 	leaked := flags.String("leaked", "", "kid of a leaked key to remove immediately; tokens signed with it become "+

@@ -23,6 +23,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/duration"
 	"rescind/internal/problem"
 	"rescind/internal/recordfmt"
 	"rescind/token"
@@ -148,7 +149,7 @@ func parse(query string) (after string, wait time.Duration, err error) {
 		case name == "after":
 			after = v[0]
 		default:
-			if wait, err = time.ParseDuration(v[0]); err != nil || wait < 0 || wait > MaxWait {
+			if wait, err = duration.Parse(v[0]); err != nil || wait < 0 || wait > MaxWait {
 				return "", 0, errors.New("wait must be a duration such as 250ms, at most 30s")
 			}
 		}

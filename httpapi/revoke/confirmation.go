@@ -4,10 +4,10 @@ import (
 	"net/http"
 	"net/url"
 	"rescind/httpapi/wire"
-	"strings"
 	"time"
 
 	"rescind"
+	"rescind/internal/duration"
 )
 
 // MaxWait is the maximum of the parameter ?timeout=. It bounds how long a client can keep a revocation request
@@ -48,12 +48,9 @@ func Confirmation(r *http.Request) (ack rescind.Ack, timeout time.Duration, err 
 	return ack, timeout, err
 }
 
-// ParseWait parses a duration in Go's syntax, or a plain number of seconds.
+// ParseWait parses a duration such as 500ms, or a plain number of seconds.
 func ParseWait(s string) (time.Duration, error) {
-	if strings.Trim(s, "0123456789.") == "" {
-		s += "s"
-	}
-	d, err := time.ParseDuration(s)
+	d, err := duration.ParseOrSeconds(s)
 	if err != nil || d <= 0 || d > MaxWait {
 		return 0, &rescind.InvalidError{
 			Field: "timeout", Problem: "must be a duration such as 500ms, or a number of seconds, above 0 and at most 60s",

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/duration"
 )
 
 // Text is a JSON string that records whether it was present. An omitted identifier takes a default, whereas an
@@ -137,7 +138,7 @@ func (l *Lifetime) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	case jsontext.KindString:
 		var s string
 		if err = json.Unmarshal(val, &s); err == nil {
-			d, err = time.ParseDuration(s)
+			d, err = duration.Parse(s)
 		}
 	case jsontext.KindNumber:
 		var seconds int32
@@ -145,7 +146,7 @@ func (l *Lifetime) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		d = time.Duration(seconds) * time.Second
 	}
 	if err != nil || d <= 0 || d > 365*24*time.Hour {
-		return &rescind.InvalidError{Problem: "must be a duration such as 5m, or a whole number of seconds"}
+		return &rescind.InvalidError{Problem: "must be a duration such as 5m or 3d, or whole seconds, at most 365d"}
 	}
 	*l = Lifetime(d)
 	return nil

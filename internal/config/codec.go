@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"rescind"
+	userduration "rescind/internal/duration"
 )
 
 // value is a setting as given.
@@ -95,15 +96,18 @@ func duration(field func(*Config) *time.Duration, least, most time.Duration) cod
 	want := "a duration of at least " + short(least)
 	switch {
 	case most != 0:
-		want = fmt.Sprintf("a duration from %s to %s", short(least), short(most))
+		want = fmt.Sprintf("a duration from %s to %s", short(least), inDays(most))
 	case least == 1:
 		want = "a duration of more than 0s"
 	}
 	return codec{
 		store: func(c *Config, v value) error {
-			d, err := time.ParseDuration(v.text)
-			if err != nil || d < least || most != 0 && d > most {
-				return errors.New(want + ", with a unit, such as 500ms, 10s or 1h")
+			d, err := userduration.Parse(v.text)
+			if err != nil {
+				return errors.New(userduration.Form)
+			}
+			if d < least || most != 0 && d > most {
+				return errors.New(want)
 			}
 			*field(c) = d
 			return nil
@@ -122,6 +126,14 @@ func short(d time.Duration) string {
 		s = strings.TrimSuffix(s, "0m")
 	}
 	return s
+}
+
+// inDays is like short, but writes several whole days as such.
+func inDays(d time.Duration) string {
+	if d > userduration.Day && d%userduration.Day == 0 {
+		return fmt.Sprintf("%dd", d/userduration.Day)
+	}
+	return short(d)
 }
 
 // count is a positive number.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	userduration "rescind/internal/duration"
 )
 
 // Field describes one field of the entries of a list, such as tokens.issuers.
@@ -174,9 +176,9 @@ func (f field[T]) read(entry *T, v *yaml.Node) (want string) {
 			return "use true or false"
 		}
 	case *time.Duration:
-		d, err := time.ParseDuration(v.Value)
+		d, err := userduration.Parse(v.Value)
 		if !plain || err != nil || d < 0 {
-			return "use a duration with a unit, such as 500ms, 10s or 1h"
+			return "use " + userduration.Form
 		}
 		*to = d
 	case encoding.TextUnmarshaler:

@@ -59,11 +59,11 @@ func TestProblems(t *testing.T) {
 		},
 		"leeway": {
 			args: []string{"--tokens.leeway=61s"}, want: `tokens.leeway is "61s" (--tokens.leeway): ` +
-				`use a duration from 0s to 1m, with a unit, such as 500ms, 10s or 1h`,
+				`use a duration from 0s to 1m`,
 		},
 		"no unit": {
 			file: "checks:\n  max-staleness: 10", want: `checks.max-staleness is "10" (node.yaml:2): ` +
-				`use a duration of more than 0s, with a unit, such as 500ms, 10s or 1h`,
+				`use a duration with a unit, such as 500ms, 10s, 1h or 30d`,
 		},
 		"size": {
 			args: []string{"--store.max-bytes=1TB"}, want: `store.max-bytes is "1TB" (--store.max-bytes): ` +
@@ -80,7 +80,7 @@ func TestProblems(t *testing.T) {
 		},
 		"negative delay": {
 			args: []string{"--shutdown.delay", "-1s"}, want: `shutdown.delay is "-1s" (--shutdown.delay): ` +
-				`use a duration of at least 0s, with a unit, such as 500ms, 10s or 1h`,
+				`use a duration of at least 0s`,
 		},
 		"ack": {
 			args: []string{"--revocations.ack", "some"}, want: `revocations.ack is "some" (--revocations.ack): ` +

@@ -65,10 +65,13 @@ func emptyUntil() codec {
 			if v.text == "" {
 				return nil
 			}
+			example := time.Now().UTC().Truncate(time.Hour).Add(2 * time.Hour).Format(time.RFC3339)
 			until, err := time.Parse(time.RFC3339, v.text)
-			if err != nil || time.Until(until) > maxEmptyFor {
-				return errors.New("a time at most seven days ahead, such as " +
-					time.Now().Add(time.Hour).UTC().Truncate(time.Hour).Add(time.Hour).Format(time.RFC3339))
+			if err != nil {
+				return errors.New("a date with a time of day and a time zone (RFC 3339), such as " + example)
+			}
+			if time.Until(until) > maxEmptyFor {
+				return errors.New("a time at most seven days ahead, such as " + example)
 			}
 			c.Store.EmptyUntil = until.UTC()
 			return nil

@@ -39,6 +39,8 @@ Each setting is a key in the YAML file, nested below its section, an environment
 ` + "`--config`" + ` or ` + "`RESCIND_CONFIG`" + ` names the file. An empty environment variable counts as not set.
 ` + "`rescind config check`" + ` lists every mistake. There is a commented [example file](node.yaml).
 
+A duration has a unit: ms, s, m, h, or d for a day of 24 hours. Examples are 500ms, 30d and 1d12h.
+
 *Reload* says what a running node does about a new value: it applies it, or a restart is required.
 
 *Auto* marks the settings that a Go program takes from its environment with ` + "`auto.Open`" + `. It reads them once,

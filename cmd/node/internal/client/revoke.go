@@ -65,7 +65,7 @@ prints a warning on standard error.`}
 	}
 	what := revokeFlags{
 		FlagSet: fs,
-		expiresIn: fs.Duration("expires-in", 0, "time until the revocation expires, such as 12h, instead of "+
+		expiresIn: Duration(fs, "expires-in", 0, "time until the revocation expires, such as 12h or 3d, instead of "+
 			"--expires-at; nodes enforce it for at least 90s longer"),
 		withdraw: fs.Bool("withdraw", false,
 			"with --scope iss --iss ISSUER: reject every token of the issuer, including future ones, for "+
@@ -75,7 +75,7 @@ prints a warning on standard error.`}
 			"file with a list to revoke, such as an exported blacklist, or - for standard input"),
 		ack: fs.String("ack", "", "which nodes must confirm the revocation: local, majority, all or a number of "+
 			"other nodes; the default is the node's revocations.ack"),
-		timeout: fs.Duration("timeout", 2*time.Second, "how long to wait for other nodes, at most 1m"),
+		timeout: Duration(fs, "timeout", 2*time.Second, "how long to wait for other nodes, at most 1m"),
 	}
 	addFileFlags(fs)
 	flags := addClientFlags(fs, adminAddr)

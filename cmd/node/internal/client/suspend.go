@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rescind"
+	"rescind/internal/duration"
 )
 
 const decisionExitCodes = `Exit code: 0 done, 1 refused, 2 usage, 3 unreachable, 5 not confirmed. Code 5 means that
@@ -27,17 +28,17 @@ The node refuses to suspend while a member runs a release that does not enforce 
 
 ` + decisionExitCodes}
 	until := Flags(cmd).String("until", "", "when the suspension ends: a time (RFC 3339), or a duration from now "+
-		"such as 72h; the default and the maximum is 1,830 days")
+		"such as 3d; the default and the maximum is 1,830 days")
 	return decisionCommand(cmd, "suspended", func(body map[string]any) error {
 		if !cmd.Flags().Changed("until") {
 			return nil
 		}
 		at, err := time.Parse(time.RFC3339, *until)
-		if d, notDuration := time.ParseDuration(*until); notDuration == nil && d > 0 {
+		if d, notDuration := duration.Parse(*until); notDuration == nil && d > 0 {
 			at, err = time.Now().Add(d), nil
 		}
 		if err != nil {
-			return Usage("suspend: --until is %q; use a time such as %s, or a duration such as 72h",
+			return Usage("suspend: --until is %q; use a time such as %s, or a duration such as 3d",
 				*until, time.Now().AddDate(0, 0, 3).UTC().Format(time.RFC3339))
 		}
 		body["until"] = at.UTC().Format(time.RFC3339Nano)
@@ -66,7 +67,7 @@ func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]
 	fs.String("reason", "", "reason to record in the audit log")
 	ack := fs.String("ack", "", "which nodes must confirm the decision: local, majority, all or a number of "+
 		"other nodes; the default is the node's revocations.ack")
-	timeout := fs.Duration("timeout", 2*time.Second, "how long to wait for other nodes, at most 1m")
+	timeout := Duration(fs, "timeout", 2*time.Second, "how long to wait for other nodes, at most 1m")
 	flags := addClientFlags(fs, adminAddr)
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
