@@ -34,6 +34,11 @@ func (l Loader) Load() (*Config, error) {
 	if help {
 		return nil, flag.ErrHelp
 	}
+	state := ""
+	if !r.auto { // The state directory of a program that embeds a node is that program's own.
+		state = stateDirectory(l.Environ)
+	}
+	r.defaultToStateDirectory(state)
 	environ := r.environ(l.Environ)
 	path, given := flags[configKey]
 	if !given {
@@ -56,6 +61,7 @@ func (l Loader) Load() (*Config, error) {
 		r.checkAuto(c)
 	}
 	r.checkDataDir(c)
+	r.checkStateDirectory(c, state)
 	r.deriveMemory(c, l)
 	if len(r.problems) > 0 {
 		return nil, &Error{r.problems}
