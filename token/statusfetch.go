@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -153,7 +154,7 @@ func (s *statusLists) fetch(ctx context.Context, l *statusList) error {
 	if err != nil {
 		return err
 	}
-	next, err := s.read(string(body), l.uri, began)
+	next, err := s.read(strings.Trim(string(body), "\uFEFF \t\r\n"), l.uri, began)
 	if err != nil {
 		return err
 	}

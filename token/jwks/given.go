@@ -2,6 +2,7 @@ package jwks
 
 import (
 	"crypto"
+	"crypto/ecdh"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -41,6 +42,9 @@ func secretSet(secrets [][]byte, check func([]byte) error) (*Set, error) {
 func PublicKeys(public []crypto.PublicKey) (*Set, error) {
 	keys := make([]*Key, len(public))
 	for i, p := range public {
+		if k, ok := p.(*ecdh.PublicKey); ok && k.Curve() == ecdh.X25519() {
+			return nil, fmt.Errorf("key %d: %w", i+1, unsupportedCurve("X25519"))
+		}
 		m, err := Of(p, "")
 		if err != nil {
 			return nil, fmt.Errorf("key %d: a %T can't verify signatures", i+1, p)

@@ -67,6 +67,9 @@ func (m JWK) Private() (any, error) {
 	if m.D == "" && m.K == "" {
 		return nil, errors.New("it has no private part")
 	}
+	if err := m.checkCurve(); err != nil {
+		return nil, err
+	}
 	m.Use, m.Operations, m.Algorithm = "", nil, ""
 	raw, err := json.Marshal(m)
 	if err != nil {
@@ -82,6 +85,9 @@ func (m JWK) Private() (any, error) {
 // Public returns the public key as the standard library's type for it. Unlike go-jose, it accepts keys of any size,
 // so that [CheckPublic] can report precisely what is wrong with a key.
 func (m JWK) Public() (any, error) {
+	if err := m.checkCurve(); err != nil {
+		return nil, err
+	}
 	var b [4][]byte
 	for i, s := range []string{m.X, m.Y, m.N, m.E} {
 		b[i], _ = strict.DecodeSegment(s) // checkMembers has refused non-canonical encodings
@@ -98,6 +104,22 @@ func (m JWK) Public() (any, error) {
 		return ed25519.PublicKey(x), nil
 	}
 	return nil, errMaterial
+}
+
+// checkCurve refuses a key on a curve that no algorithm here uses. It quotes only registered names, because any other
+// text may be a secret.
+func (m JWK) checkCurve() error {
+	switch {
+	case m.Curve == "" || coordinateBytes[m.Curve] > 0 || m.Type != TypeEC && m.Type != TypeOKP:
+		return nil
+	case slices.Contains([]string{"X25519", "X448", "Ed448", "secp256k1"}, m.Curve):
+		return unsupportedCurve(m.Curve)
+	}
+	return unsupportedCurve("in crv")
+}
+
+func unsupportedCurve(name string) error {
+	return fmt.Errorf("the curve %s is not supported; use RSA, P-256, P-384 or P-521, or Ed25519 for signatures", name)
 }
 
 var curves = map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()}

@@ -183,6 +183,8 @@ func checkPurpose(m JWK) error {
 		return fmt.Errorf("%w: its key_ops are for encryption, too", ErrForeign)
 	case m.Type == "":
 		return errors.New("the key has no kty")
+	case m.checkCurve() != nil:
+		return fmt.Errorf("%w: %w", ErrForeign, m.checkCurve())
 	case !supportedShape(m.Type, m.Curve):
 		return fmt.Errorf("%w: its kty or crv is not supported", ErrForeign)
 	case m.Algorithm != "" && !known:

@@ -1,0 +1,23 @@
+package token
+
+import (
+	"io"
+	"testing"
+	"testing/synctest"
+)
+
+// A list that is served from a file often ends in a newline.
+func TestListInWhiteSpace(t *testing.T) {
+	for _, around := range [][2]string{{"", "\n"}, {"", "\r\n"}, {"\n ", " \n\n"}, {"\uFEFF", "\r\n"}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := new(listSite)
+			s.serve(listAt, func() string { return around[0] + listToken(nil, nil) + around[1] })
+			v := listVerifier(t, s, io.Discard, func(c *TrustedIssuer) { c.StatusLists = []string{listAt} })
+			defer v.Close()
+			synctest.Wait()
+			if _, err := v.Verify(referring(listAt, 0)); err != nil {
+				t.Errorf("%q: %v", around, err)
+			}
+		})
+	}
+}
