@@ -38,8 +38,9 @@ type Config struct {
 	// UserClaim is the claim that names the user. Empty means sub.
 	UserClaim string
 
-	// TokenFrom lists where requests carry the token, in the order in which to look. Protect and the logout handlers
-	// both use it. Empty means the header "Authorization: Bearer".
+	// TokenFrom lists where requests carry the token, in order of precedence. Protect refuses a request with a revoked
+	// token in any of these places. The logout handlers end the tokens in all of them, and clear the cookies that
+	// token.FromCookie has read. Empty means the header "Authorization: Bearer".
 	TokenFrom []token.Extractor
 }
 
@@ -117,11 +118,4 @@ func (c Config) keyField() string {
 		return "Config.Secret"
 	}
 	return "Config.Issuer"
-}
-
-func (c Config) extractor() token.Extractor {
-	if len(c.TokenFrom) == 0 {
-		return token.Bearer
-	}
-	return token.FirstOf(c.TokenFrom...)
 }

@@ -19,6 +19,7 @@ import (
 	"log/slog"
 	"net/http"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -48,7 +49,7 @@ type Guard struct {
 	issuer    token.TrustedIssuer
 	userClaim string
 	verifier  *token.Verifier
-	tokenFrom token.Extractor
+	places    token.Places
 	revoker   revoke.Revoker
 	log       *slog.Logger
 	backend   Backend // nil unless the guard owns its node
@@ -87,7 +88,8 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		Warnings: &logout.Warnings{OfIssuer: verifier.Warnings, OfSubject: verifier.SubjectWarnings},
 	}
 	return &Guard{
-		node: node, issuer: issuer, userClaim: cfg.UserClaim, verifier: verifier, tokenFrom: cfg.extractor(), log: log,
+		node: node, issuer: issuer, userClaim: cfg.UserClaim, verifier: verifier, log: log,
+		places:  slices.Clone(cfg.TokenFrom),
 		revoker: revoke.Revoker{Logout: service, Access: new(access.Rules), Verifier: verifier},
 	}, nil
 }
@@ -107,10 +109,15 @@ func (g *Guard) Close() error {
 // handler gets the token from token.FromContext. Other requests get 401, or 503 while the node cannot decide.
 func (g *Guard) Protect(next http.Handler) http.Handler {
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) {
-		raw, _ := g.tokenFrom(r)
-		token.WriteError(w, g.explain(raw, err), realm)
+		found, _ := g.places.Read(r)
+		token.WriteError(w, g.explain(found.Token, err), realm)
 	}
-	return token.Middleware(g.verifier, token.TokenFrom(g.tokenFrom), token.ErrorHandler(refuse))(next)
+	return token.Middleware(g.verifier, token.TokenFrom(g.places...), token.ErrorHandler(refuse))(next)
+}
+
+func (g *Guard) tokenFrom(r *http.Request) (string, error) {
+	found, err := g.places.Read(r)
+	return found.Token, err
 }
 
 // Check returns the verified access token, or the reason to refuse it. It is Protect for other routers.

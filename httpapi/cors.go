@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 	"slices"
+	"strings"
 )
 
 const requestedMethod = "Access-Control-Request-Method"
@@ -36,8 +37,8 @@ func (f *router) shareWith(w http.ResponseWriter, r *http.Request, here []route)
 		return false // a proxy's question about such a request is a check like any other
 	}
 	h.Set("Access-Control-Allow-Methods", allowed(here))
-	h.Set("Access-Control-Allow-Headers",
-		"Authorization, Content-Type, DPoP, Rescind-Version, Rescind-Max-Staleness")
+	headers := []string{"Authorization, Content-Type, DPoP, Rescind-Version, Rescind-Max-Staleness"}
+	h.Set("Access-Control-Allow-Headers", strings.Join(append(headers, f.settings.forward.TokenHeaders...), ", "))
 	if here[0].document() {
 		h.Set("Access-Control-Allow-Headers", "*")
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 
 	"rescind/cluster"
@@ -65,7 +66,8 @@ func (a *API) Judge(ctx context.Context, q Question) (*token.Verified, error) {
 		},
 		Terms: func() (terms forwardauth.Terms, err error) {
 			// Authorize also calls Terms when the token is missing. Question.Require must not be called then.
-			_, missing := a.ForwardAuth().TokenSchemes.TokenOf(q.Authorization)
+			r := &http.Request{URL: new(url.URL), Header: http.Header{"Authorization": q.Authorization}}
+			_, missing := a.ForwardAuth().TokensOf(r)
 			if missing == nil && q.Require != nil {
 				terms.Requirement, err = q.Require()
 			}

@@ -1,10 +1,19 @@
 package token
 
 import (
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
+)
+
+var (
+	errNoBearer      = refuse(ErrNoToken, "request", "a bearer token is required")
+	errNoToken       = refuse(ErrNoToken, "request", "a token is required")
+	errSeveralTokens = refuse(ErrRequest, "request", "there is more than one token in the request")
+	errBareToken     = refuse(ErrNoToken, "request", "the Authorization header has no scheme; send Bearer before the "+
+		"token, or add Authorization to checks.token-headers, or in Go to TokenFrom with FromHeader")
+	errOtherScheme = refuse(ErrRequest, "request", "the header with the token has a scheme that is not accepted; "+
+		"add it to checks.token-schemes, or in Go to Schemes")
 )
 
 // Extractor finds the token in a request. It returns ErrNoToken if there is none, and any other error if the
@@ -29,23 +38,57 @@ func (s Schemes) TokenOf(values []string) (string, error) {
 		return "", refuse(ErrRequest, "request", "there is more than one Authorization header")
 	}
 	if len(values) == 0 {
-		return "", refuse(ErrNoToken, "request", "a bearer token is required")
+		return "", errNoBearer
 	}
-	// A tab ends the scheme too. Some backends split there, so such a header must not count as one without a token.
-	scheme, raw := values[0], ""
-	if i := strings.IndexAny(scheme, " \t"); i >= 0 {
-		scheme, raw = scheme[:i], strings.Trim(scheme[i:], " ")
-	}
+	scheme, raw := cutScheme(values[0])
 	switch accepted := s.accepts(scheme); {
 	case !accepted && strings.HasPrefix(raw, "eyJ"): // the start of a JWT
 		return "", refuse(ErrNoToken, "request", "the scheme of the Authorization header is not accepted; "+
 			"add it to checks.token-schemes, or in Go to FromAuthorization")
+	case !accepted && strings.HasPrefix(scheme, "eyJ"):
+		return "", errBareToken
 	case !accepted:
-		return "", refuse(ErrNoToken, "request", "a bearer token is required")
+		return "", errNoBearer
 	case raw == "" || strings.ContainsAny(raw, " ,\t"):
 		return "", refuse(ErrRequest, "request", "the Authorization header does not hold exactly one token")
 	}
 	return raw, nil
+}
+
+// cutScheme splits a header's value after its first word. A tab ends that word too. Some backends split there, so such
+// a header must not count as one without a token.
+func cutScheme(value string) (scheme, rest string) {
+	if i := strings.IndexAny(value, " \t"); i >= 0 {
+		return value[:i], strings.Trim(value[i:], " ")
+	}
+	return value, ""
+}
+
+// FromHeader takes the token from the named header, where it may stand alone or after one of the schemes. An
+// Authorization header with another scheme, such as Basic, counts as one without a token.
+func (s Schemes) FromHeader(name string) Extractor {
+	s, name = owned(s), http.CanonicalHeaderKey(strings.Clone(name))
+	return func(r *http.Request) (string, error) {
+		values := r.Header[name]
+		value, err := only(values)
+		if err != nil {
+			return "", err
+		}
+		scheme, raw := cutScheme(value)
+		switch hasScheme := scheme != value || s.accepts(scheme); {
+		case hasScheme && name == "Authorization":
+			return s.TokenOf(values)
+		case strings.Contains(value, ","): // Some proxies join repeated headers.
+			return "", errSeveralTokens
+		case !hasScheme:
+			return value, nil
+		case !s.accepts(scheme):
+			return "", errOtherScheme
+		case raw == "" || strings.ContainsAny(raw, " \t"):
+			return "", refuse(ErrRequest, "request", "the header does not hold exactly one token")
+		}
+		return raw, nil
+	}
 }
 
 func (s Schemes) accepts(scheme string) bool {
@@ -53,24 +96,11 @@ func (s Schemes) accepts(scheme string) bool {
 	return len(s) == 0 && is("Bearer") || slices.ContainsFunc(s, is) || is("DPoP")
 }
 
-// FromHeader takes the token from the named header, whose entire value is the token.
+// FromHeader takes the token from the named header, whose entire value is the token. [Schemes.FromHeader] also
+// accepts a scheme before the token.
 func FromHeader(name string) Extractor {
 	name = strings.Clone(name)
 	return func(r *http.Request) (string, error) { return only(r.Header.Values(name)) }
-}
-
-// FromCookie takes the token from a cookie. A browser sends cookies with
-// requests that other sites make: set SameSite, or check Origin
-// ([http.CrossOriginProtection]).
-func FromCookie(name string) Extractor {
-	name = strings.Clone(name)
-	return func(r *http.Request) (string, error) {
-		var values []string
-		for _, c := range r.CookiesNamed(name) {
-			values = append(values, c.Value)
-		}
-		return only(values)
-	}
 }
 
 // FromQuery takes the token from a query parameter. Use it for a browser's WebSocket and EventSource, which cannot
@@ -84,23 +114,9 @@ func FromQuery(name string) Extractor {
 func only(values []string) (string, error) {
 	switch {
 	case len(values) > 1:
-		return "", refuse(ErrRequest, "request", "there is more than one token in the request")
+		return "", errSeveralTokens
 	case len(values) == 0 || values[0] == "":
-		return "", refuse(ErrNoToken, "request", "a token is required")
+		return "", errNoToken
 	}
 	return values[0], nil
-}
-
-// FirstOf returns an Extractor that tries the extractors in order, until one finds a token or rejects the request as
-// malformed. Use it to give a logout route the same places as [TokenFrom].
-func FirstOf(extractors ...Extractor) Extractor {
-	extractors = slices.Clone(extractors)
-	return func(r *http.Request) (raw string, err error) {
-		for _, extract := range extractors {
-			if raw, err = extract(r); !errors.Is(err, ErrNoToken) {
-				break
-			}
-		}
-		return raw, err
-	}
 }

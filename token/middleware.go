@@ -39,10 +39,12 @@ func ErrorHandler(h func(http.ResponseWriter, *http.Request, error)) Option {
 	return func(m *middleware) { m.onError = h }
 }
 
-// TokenFrom sets where to look for the token. The extractors are tried in order. The default is [Bearer] alone. For
-// other schemes of the Authorization header, see [FromAuthorization].
+// TokenFrom sets where to look for the token. The first place that has a token identifies the caller, and a revoked
+// token in any other place refuses the request; see [Places]. The default is [Bearer] alone. For other schemes of the
+// Authorization header, see [FromAuthorization].
 func TokenFrom(extractors ...Extractor) Option {
-	return func(m *middleware) { m.extract = FirstOf(extractors...) }
+	places := Places(slices.Clone(extractors))
+	return func(m *middleware) { m.places = places }
 }
 
 // Optional lets requests without a token through, and [FromContext] then returns false. A request that has a token
@@ -102,7 +104,7 @@ func DangerouslySkip(open func(*http.Request) bool) Option {
 type middleware struct {
 	verifier *Verifier
 	realm    string
-	extract  Extractor
+	places   Places
 	fresh    Freshness
 	require  Requirement
 	options  verifyOptions
@@ -126,7 +128,7 @@ func Middleware(v *Verifier, opts ...Option) func(http.Handler) http.Handler {
 	if v == nil {
 		panic("token: Middleware needs a Verifier, and got nil")
 	}
-	m := &middleware{verifier: v, realm: "rescind", extract: Bearer}
+	m := &middleware{verifier: v, realm: "rescind"}
 	for _, o := range opts {
 		o(m)
 	}
@@ -161,7 +163,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 
 // admit verifies the token of r and checks the route's requirements.
 func (m *middleware) admit(r *http.Request) (*Verified, error) {
-	raw, err := m.extract(r)
+	found, err := m.places.Read(r)
 	if m.optional && errors.Is(err, ErrNoToken) {
 		m.warnOfUnreadToken(r)
 		return nil, nil
@@ -170,7 +172,10 @@ func (m *middleware) admit(r *http.Request) (*Verified, error) {
 		return nil, err
 	}
 	fresh := m.fresh.Tighten(r.Header[VersionHeader], r.Header[MaxStalenessHeader])
-	verified, err := m.verifier.verifyHeld(r.Context(), raw, fresh, HolderOf(r), m.options)
+	verified, err := m.verifier.verifyHeld(r.Context(), found.Token, fresh, HolderOf(r), m.options)
+	if err == nil {
+		err = m.verifier.VerifyOthers(r.Context(), found.Others, fresh)
+	}
 	if err != nil {
 		return nil, err
 	}

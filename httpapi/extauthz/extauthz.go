@@ -50,7 +50,7 @@ func authorize(
 ) (*auth.CheckResponse, error) {
 	request := attributes.GetRequest().GetHttp()
 	verified, err := authorizer.Authorize(ctx, forwardauth.Request{
-		Header:      checkedHeaders(request),
+		Header:      checkedHeaders(request, authorizer.TokenHeaders...),
 		Certificate: attributes.GetSource().GetCertificate(), // Envoy sends it with include_peer_certificate.
 		Terms:       func() (forwardauth.Terms, error) { return forwardauth.TermsIn(attributes.GetContextExtensions()) },
 	})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"net/http"
+	"slices"
 	"strings"
 
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
@@ -42,12 +43,18 @@ var canonicalNames = func() map[string]string {
 	return names
 }()
 
-// checkedHeaders returns the headers that a check reads, including the method, host and path that Envoy reports.
-func checkedHeaders(r *httpRequest) http.Header {
+// checkedHeaders returns the headers that a check reads, including the method, host and path that Envoy reports. It
+// also returns other headers that seem to hold a JWT, so that a refusal can name the setting that would read them.
+func checkedHeaders(r *httpRequest, tokenHeaders ...string) http.Header {
 	header := http.Header{}
 	for name, value := range headersOf(r) {
-		if name, ok := canonicalNames[name]; ok {
-			header[name] = append(header[name], value)
+		canonical, ok := canonicalNames[name]
+		isNamed := func(named string) bool { return strings.EqualFold(named, name) }
+		if !ok && (slices.ContainsFunc(tokenHeaders, isNamed) || name != ":path" && strings.Contains(value, ".eyJ")) {
+			canonical, ok = http.CanonicalHeaderKey(name), true
+		}
+		if ok {
+			header[canonical] = append(header[canonical], value)
 		}
 	}
 	forwardauth.SetOriginal(header, r.GetMethod(), r.GetHost(), r.GetPath())

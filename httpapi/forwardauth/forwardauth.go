@@ -4,6 +4,7 @@
 //
 // The package guarantees:
 //   - A token that is known to be revoked gets 401. If the node cannot tell, the answer is 503 and never 401.
+//   - A revoked token refuses the request from any place that the settings name, even beside a valid token.
 //   - The response to an accepted request has every identity header, empty if the token lacks the claim. A header
 //     of the same name that the client sent can therefore never take its place.
 //   - The client cannot weaken a route's requirements, even though some proxies append the client's path and query.
@@ -30,6 +31,9 @@ const Path = "/v1/check"
 // Realm is the realm in the WWW-Authenticate challenges of endpoints that take a bearer token.
 const Realm = "rescind"
 
+// problemHeader repeats the problem type of a denial, for proxies such as nginx that drop the body.
+const problemHeader = "Rescind-Problem"
+
 // Config configures an [Authorizer]. Verifier and Logger are required.
 type Config struct {
 	Verifier *token.Verifier
@@ -48,9 +52,13 @@ type Settings struct {
 	// TokenSchemes are the schemes of the Authorization header that carry a user's token. Empty means Bearer.
 	TokenSchemes token.Schemes
 
-	// TokenCookie names a cookie, and TokenQuery a parameter of the original URL, that may hold the token if there
-	// is no bearer token. Browsers need them for WebSocket and EventSource. The cookie is ignored on a cross-site
-	// request, unless the user followed a link. An empty name disables that source.
+	// TokenHeaders names further headers that may hold the token, with or without one of the schemes. Naming
+	// Authorization allows a token without a scheme there.
+	TokenHeaders []string
+
+	// TokenCookie names a cookie, and TokenQuery a parameter of the original URL, that may hold the token. Browsers
+	// need them for WebSocket and EventSource. The cookie identifies nobody on a cross-site request, unless the user
+	// followed a link. An empty name disables that place.
 	TokenCookie, TokenQuery string
 
 	// CertificateHeader names the header in which the proxy sends the client's certificate, for certificate-bound
@@ -67,17 +75,20 @@ type Settings struct {
 type Authorizer struct {
 	Config
 	forwarded []forwarded // headers beside the standard's, of all issuers
+	places    places      // of the requests that proxies ask about
 }
 
-// New returns an Authorizer, or an error if a header name in cfg.Claims is invalid.
+// New returns an Authorizer, or an error if a header name in cfg.Claims or cfg.TokenHeaders is invalid.
 func New(cfg Config) (*Authorizer, error) {
 	all, err := newForwarded(cfg.Claims)
-	return &Authorizer{cfg, all}, err
+	a := &Authorizer{cfg, all, newPlaces(cfg.Settings, fromOriginalQuery)}
+	return a, cmp.Or(err, checkTokenHeaders(cfg.TokenHeaders))
 }
 
 // Request describes the original request that a proxy asks about.
 type Request struct {
-	// Header holds the headers of the original request. Only those in [AskedHeaders] are read.
+	// Header holds the headers of the original request. Only those in [AskedHeaders] and Settings.TokenHeaders
+	// affect the decision.
 	Header http.Header
 
 	// Certificate is the client's certificate in one of the formats of Settings.CertificateHeader, or "".
@@ -88,7 +99,7 @@ type Request struct {
 	Terms func() (Terms, error)
 }
 
-// AskedHeaders returns the canonical names of the headers that a check reads.
+// AskedHeaders returns the canonical names of the headers that a check reads under any settings.
 func AskedHeaders() []string {
 	return []string{
 		"Authorization", token.VersionHeader, token.MaxStalenessHeader, "Cookie", fetchSite, fetchMode,
@@ -101,35 +112,39 @@ func AskedHeaders() []string {
 // [Authorizer.DenialOf].
 func (a *Authorizer) Authorize(ctx context.Context, r Request) (*token.Verified, error) {
 	return a.Verifier.Observe(ctx, func() (*token.Verified, error) {
-		return a.authorize(ctx, r.Header, r.Certificate, r.Terms)
+		return a.authorize(ctx, &http.Request{Header: r.Header}, r.Certificate, r.Terms)
 	})
 }
 
 // authorize takes the fields of a Request one by one: in a struct, termsOf would escape to the heap with the others.
 func (a *Authorizer) authorize(
-	ctx context.Context, h http.Header, certificate string, termsOf func() (Terms, error),
+	ctx context.Context, r *http.Request, certificate string, termsOf func() (Terms, error),
 ) (*token.Verified, error) {
-	raw, err := a.tokenOf(h)
+	h := r.Header
+	fresh := token.Freshness{}.Tighten(h[token.VersionHeader], h[token.MaxStalenessHeader])
+	found, err := a.forwardedPlaces().read(r, h.Get(forwardedMethod))
 	if errors.Is(err, token.ErrNoToken) {
 		if terms, bad := termsOf(); bad == nil && terms.Optional {
-			return nil, nil
+			return nil, a.Verifier.VerifyOthers(ctx, found.Others, fresh)
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	fresh := token.Freshness{}.Tighten(h[token.VersionHeader], h[token.MaxStalenessHeader])
 	holder := holderOf(h, certificate)
-	verified, err := a.Verifier.VerifyHeld(ctx, raw, fresh, holder)
+	verified, err := a.Verifier.VerifyHeld(ctx, found.Token, fresh, holder)
 	if err != nil && !errors.Is(err, token.ErrType) && !errors.Is(err, token.ErrExpired) {
 		return nil, err
 	}
 	terms, unreadable := termsOf()
 	if unreadable == nil && terms.Refresh {
 		holder.Elsewhere = err == nil // then the first check has consumed the proof
-		verified, err = a.Verifier.ForRefresh().VerifyHeld(ctx, raw, fresh, holder)
+		verified, err = a.Verifier.ForRefresh().VerifyHeld(ctx, found.Token, fresh, holder)
 	}
 	if err := cmp.Or(err, unreadable); err != nil {
+		return nil, err
+	}
+	if err := a.Verifier.VerifyOthers(ctx, found.Others, fresh); err != nil {
 		return nil, err
 	}
 	if err := terms.Check(verified); err != nil {
@@ -143,7 +158,7 @@ func (a *Authorizer) authorize(
 func (a *Authorizer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	verified, err := a.Verifier.Observe(r.Context(), func() (*token.Verified, error) {
 		terms := func() (Terms, error) { return TermsOf(r) }
-		return a.authorize(r.Context(), r.Header, a.certificateIn(r.Header), terms)
+		return a.authorize(r.Context(), r, a.certificateIn(r.Header), terms)
 	})
 	if err != nil {
 		a.Deny(r.Context(), w, err)
@@ -167,6 +182,7 @@ func (a *Authorizer) Deny(ctx context.Context, w http.ResponseWriter, err error)
 		a.Logger.LogAttrs(ctx, slog.LevelError, "request failed", slog.String("endpoint", Path), slog.Any("error", err))
 	}
 	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set(problemHeader, kind.Type())
 	kind.WriteError(w, err)
 }
 

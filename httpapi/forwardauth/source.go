@@ -3,7 +3,6 @@ package forwardauth
 import (
 	"encoding/base64"
 	"encoding/pem"
-	"errors"
 	"net/http"
 	"net/url"
 	"strings"
@@ -21,39 +20,6 @@ const (
 	fetchSite       = "Sec-Fetch-Site"
 	fetchMode       = "Sec-Fetch-Mode"
 )
-
-// tokenOf returns the token of a request: the bearer's, or else that of the cookie, or
-// else that of the URL, as far as the settings let them count. The error is
-// token.ErrNoToken where there is none.
-func (a *Authorizer) tokenOf(h http.Header) (string, error) {
-	raw, err := a.TokenSchemes.TokenOf(h["Authorization"])
-	if a.TokenCookie != "" && errors.Is(err, token.ErrNoToken) && ownSite(h) {
-		raw, err = token.FromCookie(a.TokenCookie)(&http.Request{Header: h})
-	}
-	if a.TokenQuery != "" && errors.Is(err, token.ErrNoToken) {
-		raw, err = token.FromQuery(a.TokenQuery)(&http.Request{URL: originalURL(h)})
-	}
-	return raw, err
-}
-
-// TokenOf returns the token of a request that is addressed to the node itself. It looks in the same places as a
-// check.
-func (a *Authorizer) TokenOf(r *http.Request) (string, error) {
-	h := r.Header.Clone()
-	SetOriginal(h, r.Method, r.Host, r.URL.RequestURI())
-	return a.tokenOf(h)
-}
-
-// ownSite reports whether cookies may speak for a request. A browser says of one that
-// another site made it send; then they count as those with SameSite=Lax do: where
-// somebody followed a link. A proxy that does not tell the method can't have meant that.
-func ownSite(h http.Header) bool {
-	if h.Get(fetchSite) != "cross-site" {
-		return true
-	}
-	method := h.Get(forwardedMethod)
-	return h.Get(fetchMode) == "navigate" && (method == http.MethodGet || method == http.MethodHead)
-}
 
 // SetOriginal records the method, host and path of the original request in h, for callers that learn them other
 // than from X-Forwarded headers.

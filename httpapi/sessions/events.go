@@ -61,11 +61,16 @@ func (e *Endpoints) GetSessionEvents(w http.ResponseWriter, r *http.Request) err
 }
 
 func (e *Endpoints) verifyBearer(r *http.Request) (*token.Verified, error) {
-	raw, err := e.Checks.TokenOf(r)
+	found, err := e.Checks.TokensOf(r)
 	if err != nil {
 		return nil, err
 	}
-	return e.Verifier.VerifyHeld(r.Context(), raw, token.FreshnessOf(r.Header), token.Holder{Elsewhere: true})
+	fresh := token.FreshnessOf(r.Header)
+	verified, err := e.Verifier.VerifyHeld(r.Context(), found.Token, fresh, token.Holder{Elsewhere: true})
+	if err != nil {
+		return nil, err
+	}
+	return verified, e.Verifier.VerifyOthers(r.Context(), found.Others, fresh)
 }
 
 // pollTime reads ?timeout=; 0 where there is none.

@@ -94,6 +94,7 @@ var lists = map[string]string{
 	"admin.client-names":   "names",
 	"issuer.audience":      "names",
 	"checks.token-schemes": "schemes",
+	"checks.token-headers": "names",
 }
 
 // proxies is http.trusted-proxies.

@@ -111,6 +111,7 @@ type Config struct {
 		VersionWait  time.Duration // positive, at most 1m
 
 		TokenSchemes            []string // of the Authorization header; not empty
+		TokenHeaders            []string // besides Authorization with a scheme
 		TokenCookie, TokenQuery string   // empty: no token is looked for there
 		CertificateHeader       string   // empty: no certificate of a client is known
 	}

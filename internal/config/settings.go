@@ -189,8 +189,12 @@ func table() []setting {
 			"schemes of the Authorization header that carry a user's token, such as Bearer, JWT; list all that your "+
 				"application accepts, because a request with another scheme counts as anonymous; DPoP is always "+
 				"accepted").live(),
+		row("checks.token-headers", "", tokenHeaders(),
+			"further request headers that may carry the token in checks and logouts, with or without a scheme, such as "+
+				"X-Forwarded-Access-Token; naming Authorization allows a token without a scheme there").live(),
 		row("checks.token-cookie", "", text(func(c *Config) *string { return &c.Checks.TokenCookie }, optional(tokenName)),
-			"name of a cookie that may carry the token in forward-auth requests; if unset, cookies are ignored").live(),
+			"name of a cookie that may carry the token in checks and logouts; NAME.0, NAME.1 and so on are joined, and a "+
+				"logout clears them; if unset, cookies are ignored").live(),
 		row("checks.token-query", "", text(func(c *Config) *string { return &c.Checks.TokenQuery }, optional(tokenName)),
 			"name of a query parameter that may carry the token in forward-auth requests, for browsers' WebSockets; "+
 				"beware that URLs end up in logs; if unset, the query is ignored").live(),

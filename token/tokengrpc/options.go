@@ -2,7 +2,6 @@ package tokengrpc
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -89,25 +88,22 @@ func RequireClaim(path, value string) Option {
 // TokenFrom sets where to look for the token, like [token.TokenFrom]. The extractors see the call's metadata as the
 // headers of a request.
 func TokenFrom(extractors ...token.Extractor) Option {
+	places := token.Places(slices.Clone(extractors))
 	return func(g *guard) {
-		g.extract = func(ctx context.Context) (raw string, err error) {
+		g.extract = func(ctx context.Context) (token.Presented, error) {
 			md, _ := metadata.FromIncomingContext(ctx)
 			r := &http.Request{URL: new(url.URL), Header: make(http.Header, len(md))}
 			for name, values := range md {
 				r.Header[http.CanonicalHeaderKey(name)] = values
 			}
-			for _, extract := range extractors {
-				if raw, err = extract(r); !errors.Is(err, token.ErrNoToken) {
-					break
-				}
-			}
-			return raw, err
+			return places.Read(r)
 		}
 	}
 }
 
-func bearerOf(ctx context.Context) (string, error) {
-	return token.BearerOf(metadata.ValueFromIncomingContext(ctx, "authorization"))
+func bearerOf(ctx context.Context) (token.Presented, error) {
+	raw, err := token.BearerOf(metadata.ValueFromIncomingContext(ctx, "authorization"))
+	return token.Presented{Token: raw}, err
 }
 
 // ErrorHandler sets a function that chooses the error for a rejected call. h receives the default status error,

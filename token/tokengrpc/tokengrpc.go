@@ -96,7 +96,7 @@ type guard struct {
 	watcher  token.Watcher // nil: an idle stream outlives its token
 	optional bool
 	open     []func(context.Context, string) bool
-	extract  func(context.Context) (string, error)
+	extract  func(context.Context) (token.Presented, error)
 	onError  func(context.Context, error) error // may be nil
 }
 
@@ -127,15 +127,20 @@ type bearer struct {
 func (g *guard) admit(ctx context.Context) (context.Context, bearer, error) {
 	var b bearer
 	verified, err := g.verifier.Observe(ctx, func() (verified *token.Verified, err error) {
-		if b.raw, err = g.extract(ctx); err != nil {
+		found, err := g.extract(ctx)
+		if err != nil {
 			if g.optional && errors.Is(err, token.ErrNoToken) {
 				return nil, nil
 			}
 			return nil, err
 		}
+		b.raw = found.Token
 		b.fresh = g.fresh.Tighten(
 			metadata.ValueFromIncomingContext(ctx, versionKey), metadata.ValueFromIncomingContext(ctx, stalenessKey))
 		if verified, err = g.verify(ctx, b.raw, b.fresh); err != nil {
+			return nil, err
+		}
+		if err := g.verifier.VerifyOthers(ctx, found.Others, b.fresh); err != nil {
 			return nil, err
 		}
 		return verified, g.require.Check(verified)

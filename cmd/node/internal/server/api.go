@@ -29,6 +29,7 @@ func APIConfig(cfg *config.Config) (httpapi.Config, error) {
 	c.ClientRate, c.AnonymousRate, c.Origins = float64(cfg.HTTP.ClientRate), anonymousRate(cfg), cfg.HTTP.Origins
 	c.ForwardAuth = forwardauth.Settings{
 		TokenSchemes: cfg.Checks.TokenSchemes,
+		TokenHeaders: cfg.Checks.TokenHeaders,
 		TokenCookie:  cfg.Checks.TokenCookie,
 		TokenQuery:   cfg.Checks.TokenQuery,
 

@@ -1,0 +1,149 @@
+package token
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// maxChunks bounds the cookies of one request that belong to one name. A browser holds about 4 KiB in each.
+const maxChunks = 32
+
+var (
+	errTooManyChunks = refuse(ErrRequest, "request",
+		fmt.Sprintf("the token's cookie has more than %d chunks and repetitions", maxChunks))
+	errMissingChunk = refuse(ErrRequest, "request", "a chunk of the token's cookie is missing")
+)
+
+// FromCookie takes the token from a cookie. It joins a token that is split into the cookies name.0, name.1 and so on.
+// It refuses cookies that hold different tokens, because a backend might use any of them. A logout through
+// [Places.ReadLogout] ends them all.
+//
+// A browser sends cookies with requests that other sites make: set SameSite, or check Origin
+// ([http.CrossOriginProtection]).
+func FromCookie(name string) Extractor {
+	name = strings.Clone(name)
+	return func(r *http.Request) (string, error) {
+		var c tokenCookie
+		if err := c.read(r, name); err != nil {
+			return "", err
+		}
+		return c.token()
+	}
+}
+
+// ambiguousCookie is the ErrRequest of cookies that are not exactly one token. An Extractor can return only one token,
+// so the error carries the others to [Places].
+type ambiguousCookie struct {
+	error
+	candidates []string // not empty
+}
+
+func (e *ambiguousCookie) Unwrap() error { return e.error }
+
+// tokenCookie holds the values that a request has for one cookie and its chunks. A browser repeats a name if it holds
+// that cookie for several paths or domains.
+type tokenCookie struct {
+	whole  []string
+	chunks [][]string // by the chunk's number
+}
+
+// read collects the values of the cookie name. It does not use net/http's parser, which silently drops a value with a
+// quote or a backslash that other frameworks decode.
+func (c *tokenCookie) read(r *http.Request, name string) error {
+	count := 0
+	for _, line := range r.Header["Cookie"] {
+		for pair := range strings.SplitSeq(line, ";") {
+			key, value, _ := strings.Cut(pair, "=")
+			key = strings.TrimSpace(key)
+			number, belongs := chunkNumber(key, name)
+			if !belongs {
+				continue
+			}
+			if count++; count > maxChunks || number >= maxChunks {
+				return errTooManyChunks
+			}
+			noteCookie(r, key)
+			c.add(number, unquote(strings.TrimSpace(value)))
+		}
+	}
+	return nil
+}
+
+// notSplit is the chunk number of a cookie that holds a whole token.
+const notSplit = -1
+
+// chunkNumber reports whether key names the cookie name or one of its chunks.
+func chunkNumber(key, name string) (number int, belongs bool) {
+	suffix, ok := strings.CutPrefix(key, name)
+	if !ok || suffix == "" {
+		return notSplit, ok
+	}
+	digits, ok := strings.CutPrefix(suffix, ".")
+	if !ok || digits == "" || strings.Trim(digits, "0123456789") != "" {
+		return 0, false
+	}
+	number, _ = strconv.Atoi(digits) // An overflow yields the largest int.
+	return number, true
+}
+
+func unquote(value string) string {
+	if len(value) > 1 && value[0] == '"' && value[len(value)-1] == '"' {
+		return value[1 : len(value)-1]
+	}
+	return value
+}
+
+func (c *tokenCookie) add(number int, value string) {
+	switch {
+	case value == "": // Some servers delete a cookie by emptying it.
+	case number == notSplit:
+		c.whole = append(c.whole, value)
+	default:
+		for len(c.chunks) <= number {
+			c.chunks = append(c.chunks, nil)
+		}
+		c.chunks[number] = append(c.chunks[number], value)
+	}
+}
+
+// token returns the one token that c holds. Repetitions of that token count once.
+func (c *tokenCookie) token() (string, error) {
+	var found Presented
+	found.add(c.whole...)
+	found.add(c.joined()...)
+	switch {
+	case slices.ContainsFunc(c.chunks, func(copies []string) bool { return len(copies) == 0 }):
+		return "", &ambiguousCookie{errMissingChunk, found.All()}
+	case len(found.Others) > 0:
+		return "", &ambiguousCookie{errSeveralTokens, found.All()}
+	case found.Token == "":
+		return "", errNoToken
+	}
+	return found.Token, nil
+}
+
+// joined returns the tokens that the chunks may form. A browser sends the copies of each chunk in the same order, so
+// the n-th copies belong together. Where the next chunk has fewer copies, any of the tokens may have ended, and each is
+// a candidate. Only a real token has a valid signature.
+func (c *tokenCookie) joined() (candidates []string) {
+	tokens := 0
+	for _, copies := range c.chunks {
+		tokens = max(tokens, len(copies))
+	}
+	for n := range tokens {
+		var text strings.Builder
+		for i, copies := range c.chunks {
+			if len(copies) == 0 {
+				continue
+			}
+			text.WriteString(copies[min(n, len(copies)-1)])
+			if i+1 == len(c.chunks) || len(c.chunks[i+1]) < len(copies) {
+				candidates = append(candidates, text.String())
+			}
+		}
+	}
+	return candidates
+}

@@ -1,0 +1,166 @@
+package token
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+var errCrossSite = refuse(ErrNoToken, "request",
+	"nothing was logged out, because the request comes from another site; send the token in the Authorization header")
+
+// LogoutRequest holds what [Places.ReadLogout] has found in a request.
+type LogoutRequest struct {
+	// Tokens are all tokens of the request. End each one that is valid.
+	Tokens []string
+
+	request *http.Request
+	cookies []string // the names of the cookies that were read, once for each value
+}
+
+// ReadLogout is like Read, but for a logout route. It also accepts a cookie that is repeated with different tokens.
+// w is the response, of which only the CORS headers are read.
+//
+// Another site must not be able to log a user out, so the cookies of a cross-site request are ignored. A proxy may
+// derive other headers from cookies, so of those only Authorization counts, unless w allows the request's origin.
+func (p Places) ReadLogout(w http.ResponseWriter, r *http.Request) (LogoutRequest, error) {
+	l := LogoutRequest{request: r}
+	r = r.WithContext(context.WithValue(r.Context(), cookiesKey{}, &l.cookies))
+	origin := r.Header.Get("Origin")
+	allowed := origin != "" && w.Header().Get("Access-Control-Allow-Origin") == origin
+	foreign := isCrossSite(r, allowed)
+	switch {
+	case foreign && allowed:
+		r.Header = r.Header.Clone()
+		r.Header.Del("Cookie")
+	case foreign:
+		r.Header = http.Header{"Authorization": r.Header["Authorization"]}
+	}
+	found, _, err := p.read(r)
+	if foreign && errors.Is(err, ErrNoToken) {
+		err = errCrossSite
+	}
+	l.Tokens = found.All()
+	return l, err
+}
+
+// isCrossSite reports whether a page of another site has caused r. allowed says that CORS admits the page's origin.
+// Browsers omit Sec-Fetch-Site over plain HTTP, and the origin is then compared with the host.
+func isCrossSite(r *http.Request, allowed bool) bool {
+	if sites := r.Header["Sec-Fetch-Site"]; len(sites) > 0 {
+		return slices.Contains(sites, "cross-site")
+	}
+	origin := r.Header.Get("Origin")
+	if origin == "" || allowed {
+		return false
+	}
+	// A proxy may have replaced the host. A browser sends DELETE to another origin only if a preflight allows it.
+	if r.Method == http.MethodDelete && r.Header["X-Forwarded-For"] != nil {
+		return false
+	}
+	page, err := url.Parse(origin)
+	return err != nil || !strings.EqualFold(page.Hostname(), publicHost(r))
+}
+
+// publicHost returns the host that the client has addressed, without the port.
+func publicHost(r *http.Request) string {
+	host, _, _ := strings.Cut(cmp.Or(r.Header.Get("X-Forwarded-Host"), r.Host), ",")
+	return (&url.URL{Host: host}).Hostname()
+}
+
+// cookiesKey is the context key under which FromCookie reports the cookies that it reads. An Extractor is a plain
+// function, and may wrap another, so ReadLogout cannot ask it for the names.
+type cookiesKey struct{}
+
+func noteCookie(r *http.Request, name string) {
+	if names, ok := r.Context().Value(cookiesKey{}).(*[]string); ok {
+		*names = append(*names, name)
+	}
+}
+
+// clearingBytes is the size of the Set-Cookie headers beyond which ClearCookies adds no further scope. By default,
+// nginx fails on a response with more than 4 KiB of headers.
+const clearingBytes = 3 << 10
+
+// ClearCookies adds the headers that make a browser delete each cookie that was read. Call it only once the logout is
+// confirmed, because a retry needs the cookies.
+//
+// A browser deletes a cookie only if the path and the domain match, and a request shows neither. ClearCookies therefore
+// clears each cookie at the path "/", for the host and for each domain above it. A repeated name is also cleared at the
+// paths that lead to the request's.
+func (l LogoutRequest) ClearCookies(w http.ResponseWriter) {
+	if len(l.cookies) == 0 {
+		return
+	}
+	names := slices.Compact(slices.Sorted(slices.Values(l.cookies)))
+	paths := []string{"/"}
+	if len(names) < len(l.cookies) {
+		paths = cookiePaths(l.request.URL.EscapedPath())
+	}
+	domains, size := cookieDomains(publicHost(l.request)), 0
+	for _, path := range paths {
+		for _, domain := range domains {
+			for _, name := range names {
+				header := l.clearing(name, domain, path)
+				if size += len("Set-Cookie: \r\n") + len(header); size > clearingBytes && (path != "/" || domain != "") {
+					return
+				}
+				if header != "" {
+					w.Header().Add("Set-Cookie", header)
+				}
+			}
+		}
+	}
+}
+
+// clearing returns the Set-Cookie value that deletes a cookie, or "" if no such cookie can exist.
+func (l LogoutRequest) clearing(name, domain, path string) string {
+	hasPrefix := func(prefix string) bool { return strings.HasPrefix(strings.ToLower(name), prefix) }
+	r := l.request
+	overTLS := r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" ||
+		strings.HasPrefix(r.Header.Get("Origin"), "https:") && r.Header.Get("Sec-Fetch-Site") == "same-origin"
+	c := http.Cookie{ // #nosec G124 -- over plain HTTP, a browser would ignore the header if it had Secure
+		Name: name, Domain: domain, Path: path, MaxAge: -1, Expires: time.Unix(0, 0), HttpOnly: true,
+		Secure: overTLS || hasPrefix("__host-") || hasPrefix("__secure-") || hasPrefix("__http-"),
+	}
+	if c.Valid() != nil || hasPrefix("__host-") && (domain != "" || path != "/") {
+		return ""
+	}
+	return c.String()
+}
+
+// maxScopes bounds the domains, and the paths, at which a cookie is cleared.
+const maxScopes = 6
+
+// cookieDomains returns the values of Domain with which host can have received a cookie, the most likely first.
+func cookieDomains(host string) []string {
+	domains := []string{""}
+	if net.ParseIP(host) != nil {
+		return domains
+	}
+	labels := strings.Split(host, ".")
+	for i := len(labels) - 2; i >= 0 && len(domains) < maxScopes; i-- {
+		domains = append(domains, strings.Join(labels[i:], "."))
+	}
+	return domains
+}
+
+// cookiePaths returns the values of Path with which a browser sends a cookie to path, the shortest first.
+func cookiePaths(path string) []string {
+	paths := []string{"/"}
+	for i := 1; i < len(path) && len(paths) < maxScopes-1; i++ {
+		if path[i] == '/' {
+			paths = append(paths, path[:i], path[:i+1])
+		}
+	}
+	if path != "" && !slices.Contains(paths, path) {
+		paths = append(paths, path)
+	}
+	return paths
+}

@@ -1,0 +1,127 @@
+package token
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// maxPresented bounds the different tokens of one request, each of which may cost a signature check.
+const maxPresented = 8
+
+var errTooManyTokens = refuse(ErrRequest, "request",
+	fmt.Sprintf("the request carries more than %d tokens", maxPresented))
+
+// Places lists where requests carry tokens, in order of precedence. Empty means [Bearer] alone. [Middleware], the
+// guard and a node's checks, logouts and streams all read requests through it.
+type Places []Extractor
+
+// Presented holds the tokens of one request.
+type Presented struct {
+	// Token is the token in the first place that has one. It identifies the caller.
+	Token string
+
+	// Others are the request's further tokens, without repetitions. An application that reads the request itself might
+	// use one of them, so pass them to [Verifier.VerifyOthers].
+	Others []string
+}
+
+// All returns Token, if there is one, and Others.
+func (p Presented) All() []string {
+	if p.Token == "" {
+		return p.Others
+	}
+	return append([]string{p.Token}, p.Others...)
+}
+
+// Read returns the tokens in all places of r. The error is ErrNoToken if there is none. It is ErrRequest if a place is
+// malformed, if the first place with a token has several, or if r has more than eight tokens.
+func (p Places) Read(r *http.Request) (Presented, error) {
+	found, ambiguous, err := p.read(r)
+	if err := cmp.Or(err, ambiguous); err != nil {
+		return Presented{}, err
+	}
+	return found, nil
+}
+
+// read is like Read, but reports separately that the first place has several tokens, which a logout tolerates.
+func (p Places) read(r *http.Request) (found Presented, ambiguous, err error) {
+	if len(p) == 0 {
+		p = bearerAlone
+	}
+	var missing error
+	for _, extract := range p {
+		raw, err := extract(r)
+		several, isSeveral := errors.AsType[*ambiguousCookie](err)
+		switch {
+		case err == nil:
+			found.add(raw)
+		case isSeveral:
+			if found.Token == "" {
+				ambiguous = err
+			}
+			found.add(several.candidates...)
+		case errors.Is(err, ErrNoToken):
+			missing = cmp.Or(missing, err)
+		case found.Token == "" || errors.Is(err, ErrRequest):
+			return Presented{}, nil, err
+		}
+	}
+	switch {
+	case found.Token == "":
+		return Presented{}, nil, explainMissing(r, missing)
+	case len(found.Others) >= maxPresented:
+		return Presented{}, nil, errTooManyTokens
+	}
+	return found, ambiguous, nil
+}
+
+var bearerAlone = Places{Bearer}
+
+func (p *Presented) add(tokens ...string) {
+	for _, raw := range tokens {
+		if p.Token == "" {
+			p.Token = raw
+		} else if raw != "" && raw != p.Token && !slices.Contains(p.Others, raw) {
+			p.Others = append(p.Others, raw)
+		}
+	}
+}
+
+// VerifyOthers returns an error if a token in others, which come from [Presented], must not reach the application. That
+// is so if the token is revoked, or if this verifier cannot rule that out. It accepts a token that has expired or is
+// not a trusted issuer's, because browsers keep sending old cookies.
+func (v *Verifier) VerifyOthers(ctx context.Context, others []string, f Freshness) error {
+	for _, raw := range others {
+		_, err := v.verifyFresh(ctx, raw, f, anyUse)
+		isHarmless := func(harmless error) bool { return errors.Is(err, harmless) }
+		switch {
+		case err == nil:
+		case errors.Is(err, ErrNotReady): // Pending keys also match ErrUnknownKey.
+			return err
+		case errors.Is(err, ErrMalformed) && !mayBeRespelled(raw), slices.ContainsFunc(neverLive, isHarmless):
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+// anyUse reaches the revocation check with every token that some route could accept.
+var anyUse = verifyOptions{types: []string{TypeRefresh, TypeOneTime}, inWindow: true, anyAudience: true, anyHolder: true}
+
+// neverLive are the errors of tokens that grant nothing here, whether or not they are revoked.
+var neverLive = []error{
+	ErrExpired, ErrUnknownIssuer, ErrUnknownKey, ErrAlgorithm, ErrSignature, ErrDecryption, ErrType,
+}
+
+// mayBeRespelled reports whether a malformed value could be a token with padding or escapes, which a lenient library
+// would accept.
+func mayBeRespelled(raw string) bool {
+	const shortestToken = 64 // a header and an HS256 signature
+	return len(raw) >= shortestToken && strings.ContainsAny(raw, `.%\`)
+}

@@ -1,0 +1,73 @@
+package token
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// These errors refuse a request whose token is in a place that is not read. Each names the setting that reads it.
+var (
+	errUnreadHeader = refuse(ErrNoToken, "request", "a header that is not read seems to hold the token; "+
+		"add it to checks.token-headers, or in Go to TokenFrom")
+	errUnreadCookie = refuse(ErrNoToken, "request", "a cookie that is not read seems to hold the token; "+
+		"name it in checks.token-cookie, or in Go add it to TokenFrom")
+	errUnreadQuery = refuse(ErrNoToken, "request", "a query parameter that is not read seems to hold the token; "+
+		"name it in checks.token-query, or in Go add it to TokenFrom")
+)
+
+// explainMissing returns the error for a request in whose places no token was found. missing is the error of the first
+// place, or nil if a custom Extractor has returned an empty token.
+func explainMissing(r *http.Request, missing error) error {
+	switch {
+	case missing == nil:
+		return errEmptyToken
+	case missing != errNoBearer && missing != errNoToken: // The place has its own explanation.
+		return missing
+	}
+	if unread := unreadToken(r); unread != nil {
+		return unread
+	}
+	return missing
+}
+
+var errEmptyToken = refuse(ErrMalformed, "form", "the token is empty")
+
+// unreadToken returns the error that says where r seems to carry a JWT, or nil if r carries none.
+func unreadToken(r *http.Request) error {
+	for name, values := range r.Header {
+		switch name {
+		case "Cookie", "X-Forwarded-Uri", "X-Original-Url", "Referer", "Dpop": // A DPoP proof is a JWT, but no token.
+		default:
+			if slices.ContainsFunc(values, holdsJWT) {
+				return errUnreadHeader
+			}
+		}
+	}
+	switch {
+	case slices.ContainsFunc(r.Header["Cookie"], holdsJWT):
+		return errUnreadCookie
+	case r.URL != nil && holdsJWT(r.URL.RawQuery), slices.ContainsFunc(r.Header["X-Forwarded-Uri"], holdsJWT):
+		return errUnreadQuery
+	}
+	return nil
+}
+
+// holdsJWT looks for a JSON object in base64, which begins with "eyJ", and then for a second one after a dot, or for
+// the empty key of a directly encrypted token.
+func holdsJWT(text string) bool {
+	_, rest, found := strings.Cut(text, "eyJ")
+	return found && (strings.Contains(rest, ".eyJ") || strings.Contains(rest, ".."))
+}
+
+// warnOfUnreadToken logs a warning if r, which is about to pass as anonymous, carries a JWT where the middleware does
+// not look. A handler that reads that JWT itself would accept it after its logout. Clients can repeat the cause at
+// will, so each middleware logs the warning once.
+func (m *middleware) warnOfUnreadToken(r *http.Request) {
+	if m.warned.Load() || unreadToken(r) == nil || m.warned.Swap(true) {
+		return
+	}
+	m.verifier.config.Logger.Warn("a request passed token.Optional as anonymous, although a header, cookie or query " +
+		"parameter seems to hold a JWT; if the application reads tokens from there, revoked tokens pass: " +
+		"add that place to token.TokenFrom")
+}
