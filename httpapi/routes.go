@@ -159,9 +159,10 @@ func (f *router) issuing(next handler) http.HandlerFunc {
 	return f.api.answered(f.sessions.Issuing(next))
 }
 
-// managingUsers admits administrators and the clients that may issue tokens, also on a node without an issuer.
+// managingUsers admits administrators and the clients that may issue tokens, also on a node without an issuer. It is
+// limited like a logout, because each request stores a record.
 func (f *router) managingUsers(next handler) http.HandlerFunc {
-	return f.api.answered(f.sessions.ManagingUsers(next))
+	return f.limited(f.sessions.ManagingUsers(next))
 }
 
 // limited bounds how often one address may use next.

@@ -140,9 +140,14 @@ func Policy(c *config.Config, capacity Capacity) cluster.Policy {
 	return p
 }
 
-// issuerShare returns the per-issuer quota, or 0 (no quota) if fewer than two issuers are configured.
+// issuerShare returns the per-issuer quota, or 0 (no quota) if the node trusts fewer than two issuers. Rescind's own
+// issuer counts as one.
 func issuerShare(c *config.Config) int {
-	if len(c.Tokens.Issuers) < 2 {
+	issuers := len(c.Tokens.Issuers)
+	if c.Issuer.URL != "" {
+		issuers++
+	}
+	if issuers < 2 {
 		return 0
 	}
 	return c.Revocations.IssuerShare

@@ -134,7 +134,9 @@ func (s *Service) preparePolicy(c *config.Config) (func(), error) {
 	if err != nil {
 		return nil, err
 	}
-	policy := launch.Policy(c, budget.capacity())
+	inEffect := *c
+	inEffect.Issuer.URL = s.reloader.started.Issuer.URL // Only a restart starts or stops the node's own issuer.
+	policy := launch.Policy(&inEffect, budget.capacity())
 	if err := policy.Validate(); err != nil {
 		return nil, err
 	}
