@@ -44,6 +44,7 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 			inserted[i], more = true, more.and(r)
 			counted[scope]++
 			s.noteLegacy(r)
+			s.holdings.note(r)
 		}
 	}
 	s.counts.addAll(counted)

@@ -44,6 +44,8 @@ type Set struct {
 
 	writers [numShards]writer
 	legacy  legacyState
+
+	holdings holdings
 }
 
 // writer holds the lock that serializes changes to one shard, and the state that only the lock's holder uses.
@@ -229,6 +231,7 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	w := &s.writers[shard]
 	v := s.views[shard].Load()
 	s.noteLegacy(r)
+	s.holdings.note(r)
 	if s.mayHold(uint128{r.Digest.Hi, r.Digest.Lo}) {
 		if t, i, ok := v.find(r.Digest); ok {
 			old := t.record(shard, i)

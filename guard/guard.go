@@ -56,6 +56,8 @@ type Guard struct {
 
 	closed atomic.Bool
 
+	stopWatching func() // ends Verifier.WatchNames, and waits for it
+
 	// Clients can repeat the causes of these warnings at will, so the guard logs each once.
 	warnUndated, warnShortSecret sync.Once
 }
@@ -87,7 +89,12 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		Complete: verifier.Complete, Aliases: verifier.Aliases,
 		Warnings: &logout.Warnings{OfIssuer: verifier.Warnings, OfSubject: verifier.SubjectWarnings},
 	}
+	var watching sync.WaitGroup
+	background, stop := context.WithCancel(context.Background())
+	watching.Go(func() { verifier.WatchNames(background) })
 	return &Guard{
+		stopWatching: func() { stop(); watching.Wait() },
+
 		node: node, issuer: issuer, userClaim: cfg.UserClaim, verifier: verifier, log: log,
 		places:  slices.Clone(cfg.TokenFrom),
 		revoker: revoke.Revoker{Logout: service, Access: new(access.Rules), Verifier: verifier},
@@ -98,6 +105,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 // leaves open a node that was passed to New. It is safe to call twice.
 func (g *Guard) Close() error {
 	g.closed.Store(true)
+	g.stopWatching()
 	defer g.verifier.Close()
 	if g.backend == nil {
 		return nil

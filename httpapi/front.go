@@ -26,6 +26,7 @@ func (a *API) newDashboard() *dashboard.Dashboard {
 		Node: a.cfg.Node, Version: a.cfg.Version, Links: a.cfg.Links, Logger: a.log,
 		Draining: a.draining.Load, Drained: a.drained, Certificates: a.cfg.Certificates, Issuers: a.issuers,
 		Admit: a.admit, Explain: a.cfg.Verifier.Explain, RevocationWarnings: a.revocationWarnings,
+		NamingProblems: a.namingProblems,
 		Plan: func(form dashboard.Form) (dashboard.Plan, error) {
 			return a.settings.Load().routers[admins].admin.PlanForm(form)
 		},

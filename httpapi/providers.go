@@ -41,6 +41,13 @@ func (a *API) revocationWarnings() (all []diagnosis.RevocationWarning) {
 	return all
 }
 
+func (a *API) namingProblems() (all []diagnosis.NamingProblem) {
+	for _, p := range a.cfg.Verifier.NamingProblems() {
+		all = append(all, diagnosis.NamingProblem(p))
+	}
+	return all
+}
+
 func messagesOf(e provider.Entry) (m diagnosis.Messages) {
 	if time.Since(e.LatestAt) < inVainFor {
 		m = diagnosis.Messages{

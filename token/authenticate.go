@@ -101,7 +101,9 @@ func (v *Verifier) newSignedToken(
 	a := &signedToken{Verified: describe(c, h, cl, key, t), set: set, key: key, claims: cl}
 	a.verifier, a.issuer = v, t
 	a.Token.ExpiresAt = v.expiry(a, verifyOptions{})
-	a.former = formerNames(&cl, a.Token)
+	if err := t.assignNames(&a.Verified, &cl, h.typ); err != nil {
+		return nil, err
+	}
 	t.seen.note(a)
 	t.seen.noteUser(a, v.config.Logger)
 	return a, nil
@@ -129,16 +131,13 @@ func isMessage(typ string) bool {
 	return typ == TypeLogout || typ == TypeEvent || typ == TypeGlobalRevocation
 }
 
-// describe builds the Verified that callers receive. KeyID is the kid of the verifying key, so that revoking a key also
-// covers its tokens that have no kid.
+// describe builds the Verified that callers receive, except for what assignNames adds. KeyID is the kid of the
+// verifying key, so that revoking a key also covers its tokens that have no kid.
 func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verified {
 	v := Verified{
 		Token: rescind.Token{
 			Issuer:    t.Issuer, // not cl.iss, which may be an alias or absent
 			ID:        cl.jti,
-			Session:   cl.sid,
-			Subject:   cl.sub,
-			ClientID:  cl.clientID,
 			KeyID:     cmp.Or(key.KeyID, h.kid),
 			IssuedAt:  cl.issued,
 			ExpiresAt: cl.exp,
@@ -164,15 +163,6 @@ func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verifie
 		v.Token.IssuedAt = min(cl.issued, begun)
 	}
 	v.Token.IssuedAt = t.latest(v.Token.IssuedAt)
-	if cl.clientSession {
-		v.clientSession = names.ClientSessionID(v.Token.Subject, v.Token.ClientID)
-	}
-	if cl.sessionIssued != 0 && t.AuthTime {
-		v.login, v.loginAt = names.LoginsID(v.Token.Subject), cl.authTime
-	}
-	if t.AuthTime && cl.authTime != 0 && (h.typ == TypeAccess || h.typ == TypeRefresh || h.typ == TypeOneTime) {
-		v.except, v.loginAt = names.ExceptID(v.Token.Subject), cl.authTime
-	}
 	v.status = cl.status.StatusReference
 	if slices.Contains(t.PublishedLists, v.status.URI) {
 		v.published = v.status.Key()

@@ -192,8 +192,8 @@ func (s *shard) dropLocked(raw string) {
 // size estimates the memory of a cache entry: the token, its decoded claims, the strings that are copied from the
 // claims, and the structures that hold them. A list of short scopes takes several times the length of its text.
 func size(raw string, a *signedToken) int {
-	const entryBytes, stringBytes, formerNameBytes = 1100, 16, 160
+	const entryBytes, stringBytes = 1100, 16
 	c := &a.claims
 	listed := cap(c.aud) + cap(c.sessionAud) + cap(c.scope) + cap(c.scp)
-	return entryBytes + len(raw) + 2*len(a.Verified.claims) + stringBytes*listed + formerNameBytes*len(a.former)
+	return entryBytes + len(raw) + 2*len(a.Verified.claims) + stringBytes*listed + a.names.size()
 }

@@ -2,6 +2,7 @@ package token
 
 // This file turns a library's token into the canonical one. The settings of TrustedIssuer that describe an issuer's
 // claims are applied here, once for each token, so that the rest of the verifier sees only standard claims.
+// names.go applies the settings that name the session, subject and client.
 
 import (
 	"slices"
@@ -17,9 +18,6 @@ import (
 // canonicalize rewrites c, the claims of a token that t has signed. typ is the type in the token's header.
 func (t *trusted) canonicalize(c *claims, typ string, payload jsontext.Value) error {
 	t.classify(c, typ, payload)
-	if err := t.rename(c, payload); err != nil {
-		return err
-	}
 	return t.date(c, payload)
 }
 

@@ -48,9 +48,6 @@ type claims struct {
 
 	iatClaim string         // the claim that iat came from; "" for iat itself
 	issued   rescind.Millis // iat as the issuer's settings correct or infer it; 0 if unknown
-
-	prefixed bool // sub begins with the value of the SubjectPrefixClaim
-	former   []formerName
 }
 
 // parseClaims reads a claims set (RFC 7519 section 4). It only records non-standard forms; trusted.admitForms decides

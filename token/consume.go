@@ -32,8 +32,8 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 		if _, ended := verified.endedAsOther(v.config.Checker); ended {
 			return nil, errRevoked
 		}
-		for name := range verified.aliases { // the Consumer does not know these names
-			if v.config.Checker.Check(name) == rescind.Revoked {
+		for name := range verified.heldNames { // the Consumer does not know these names
+			if v.config.Checker.Check(name.Token) == rescind.Revoked {
 				return nil, verdictError(rescind.Revoked, false)
 			}
 		}

@@ -8,25 +8,30 @@ import (
 	"rescind/token/internal/names"
 )
 
-// exception returns the lookup that finds a "log out all other sessions" for v's subject.
-func (v *Verified) exception() rescind.Token {
-	return rescind.Token{Issuer: v.Token.Issuer, ID: v.except, IssuedAt: v.loginAt}
+// exceptions returns the lookups that find a "log out all other sessions" for v's subject.
+func (v *Verified) exceptions() []rescind.Token {
+	if v.names == nil {
+		return nil
+	}
+	return v.names.exceptions
 }
 
 // halves returns the 32 subset-cover keys of v's session; see names.Halves. "Log out all other sessions" revokes at
 // least one of them for every session but the surviving one.
-func (v *Verified) halves() []rescind.Token {
-	return names.Halves(v.exception(), v.Token.Session, false)
+func (v *Verified) halves(exception rescind.Token) []rescind.Token {
+	return names.Halves(exception, v.Token.Session, false)
 }
 
 // endedAsOther reports whether "log out all other sessions" has ended v's session, and returns the revoked key.
 func (v *Verified) endedAsOther(c Checker) (half rescind.Token, ended bool) {
-	if v.except == "" || c.Check(v.exception()) != rescind.Revoked {
-		return half, false
-	}
-	for _, half := range v.halves() {
-		if c.Check(half) == rescind.Revoked {
-			return half, true
+	for _, exception := range v.exceptions() {
+		if c.Check(exception) != rescind.Revoked {
+			continue
+		}
+		for _, half := range v.halves(exception) {
+			if c.Check(half) == rescind.Revoked {
+				return half, true
+			}
 		}
 	}
 	return half, false
@@ -34,17 +39,17 @@ func (v *Verified) endedAsOther(c Checker) (half rescind.Token, ended bool) {
 
 // watchAsOther calls end when "log out all other sessions" ends v's session. To save memory, it watches the
 // subset-cover keys only after the first such logout of the subject.
-func (v *Verified) watchAsOther(w Watcher, end func()) (stop func()) {
+func (v *Verified) watchAsOther(w Watcher, exception rescind.Token, end func()) (stop func()) {
 	excepted, begin := context.WithCancel(context.Background())
 	watching := make(chan []func(), 1)
 	notBegun := context.AfterFunc(excepted, func() { // runs on its own goroutine; the Watcher may hold a lock
 		var stops []func()
-		for _, half := range v.halves() {
+		for _, half := range v.halves(exception) {
 			stops = append(stops, w.WatchToken(half, end))
 		}
 		watching <- stops
 	})
-	stopFirst := w.WatchToken(v.exception(), begin)
+	stopFirst := w.WatchToken(exception, begin)
 	return sync.OnceFunc(func() {
 		if stopFirst(); !notBegun() {
 			for _, stop := range <-watching {

@@ -213,54 +213,33 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 	if !ok {
 		return nil
 	}
-	var findings []Finding
-	for _, f := range explainer.Explain(t.Token) {
-		value := t.Token.Value(f.Scope)
-		if strings.HasPrefix(value, rescind.DerivedIDPrefix) {
-			value = "" // the verifier derived this ID; the token has no jti
-		}
-		findings = append(findings, Finding{Finding: f, Name: f.Scope.String(), Value: value, key: keyOf(t.Token, f)})
+	findings := name{Token: t.Token}.lookUp(explainer)
+	for name := range t.heldNames {
+		findings = append(findings, name.lookUp(explainer)...)
 	}
-	aliases := slices.Collect(t.aliases)
-	half, ended := t.endedAsOther(v.config.Checker)
-	if ended {
-		aliases = append(aliases, half)
-	}
-	for _, alias := range aliases {
-		if i := slices.IndexFunc(t.former, func(n formerName) bool { return n.Token == alias }); i >= 0 {
-			findings = append(findings, t.formerLookUps(explainer, t.former[i])...)
-			continue
-		}
-		name := ClientSession
-		switch {
-		case alias.Issuer == t.published.Issuer:
-			name = StatusEntry
-		case alias.ID == t.login || alias == half:
-			name = Login
-		}
-		for _, f := range explainer.Explain(alias) {
-			if f.Scope == rescind.ScopeJTI {
-				findings = append(findings, Finding{Finding: f, Name: name, key: keyOf(alias, f)})
-			}
-		}
+	if half, ended := t.endedAsOther(v.config.Checker); ended {
+		findings = append(findings, name{half, Login, true}.lookUp(explainer)...)
 	}
 	return findings
 }
 
-// formerLookUps looks up each identifier of a former name.
-func (v *Verified) formerLookUps(explainer Explainer, name formerName) (findings []Finding) {
-	for _, f := range explainer.Explain(name.Token) {
-		value := name.Value(f.Scope)
-		// All former names under one iss give the same finding for that iss. Keep it only for the name with an ID.
-		if value == "" || f.Scope == rescind.ScopeIss && name.ID == "" {
+// lookUp returns a finding for each identifier of n. For the token's current name, it lists absent claims too.
+func (n name) lookUp(explainer Explainer) (findings []Finding) {
+	for _, f := range explainer.Explain(n.Token) {
+		found := Finding{Finding: f, Name: f.Scope.String(), Value: n.Value(f.Scope), key: keyOf(n.Token, f)}
+		switch {
+		case n.label == "":
+		case found.Value == "", f.Scope == rescind.ScopeIss && (n.ID == "" || n.derived): // Another name shows that iss.
 			continue
+		case n.derived:
+			found.Name, found.Value = n.label, ""
+		default:
+			found.Name += " (" + n.label + ")"
 		}
-		if strings.HasPrefix(value, rescind.DerivedIDPrefix) {
-			value = ""
+		if strings.HasPrefix(found.Value, rescind.DerivedIDPrefix) {
+			found.Value = "" // the verifier derived this ID; the token has no jti
 		}
-		findings = append(findings, Finding{
-			Finding: f, Name: f.Scope.String() + " (" + name.label + ")", Value: value, key: keyOf(name.Token, f),
-		})
+		findings = append(findings, found)
 	}
 	return findings
 }

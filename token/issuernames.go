@@ -6,9 +6,57 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"unique"
 
 	"rescind"
+	"rescind/token/internal/names"
 )
+
+// issuerName is one name under which an entry's revocations may be stored: the entry's own, or one that it may have
+// had before that name became an alias.
+type issuerName struct {
+	name    string
+	standIn string // the issuer name of the revocations for tokens that lack a configured claim; see nameSet
+
+	mayHold, mayHoldStandIn func() bool // see HoldingsChecker
+}
+
+const standIn = "stand-in"
+
+func (t *trusted) newIssuerName(name string) issuerName {
+	mayHold := func(issuer string) func() bool {
+		if t.holdings == nil {
+			return func() bool { return true }
+		}
+		return t.holdings.MayHold(issuer)
+	}
+	n := issuerName{name: unique.Make(name).Value(), standIn: names.Beside(name, standIn)}
+	n.mayHold, n.mayHoldStandIn = mayHold(n.name), mayHold(n.standIn)
+	return n
+}
+
+// listIssuerNames returns the name of t, and then each alias that is not a prefix.
+func (t *trusted) listIssuerNames() []issuerName {
+	all := []issuerName{t.newIssuerName(t.Issuer)}
+	for _, alias := range t.IssuerAliases {
+		if !strings.HasSuffix(alias, "*") && !hasName(all, alias) {
+			all = append(all, t.newIssuerName(alias))
+		}
+	}
+	return slices.Clip(all)
+}
+
+// issuerNamesWith returns the issuer names of t, and also iss, which a prefix may cover. iss may be "".
+func (t *trusted) issuerNamesWith(iss string) []issuerName {
+	if iss == "" || hasName(t.issuerNames, iss) {
+		return t.issuerNames
+	}
+	return append(t.issuerNames, t.newIssuerName(iss)) // This copies, because the list is clipped.
+}
+
+func hasName(all []issuerName, name string) bool {
+	return slices.ContainsFunc(all, func(n issuerName) bool { return n.name == name })
+}
 
 // issuerNames finds the trusted issuer for a value of iss. Each value belongs to at most one issuer.
 type issuerNames struct {
@@ -131,6 +179,23 @@ func (v *Verifier) Resolve(r rescind.Revocation) rescind.Revocation {
 		}
 	}
 	return r
+}
+
+// Names returns key under each issuer name by which checks look it up. The first has the name of the issuer's entry,
+// under which new revocations are stored. If the issuer is not trusted, the result is only key. Names is safe for
+// concurrent use.
+func (v *Verifier) Names(key rescind.Key) (all []rescind.Key) {
+	r, t := v.resolveAlias(rescind.Revocation{Key: key})
+	if t == nil {
+		return []rescind.Key{key}
+	}
+	for _, issuer := range t.issuerNamesWith(key.Issuer) {
+		if r.Issuer = issuer.name; r.Scope == rescind.ScopeIss && r.ID != "" {
+			r.ID = issuer.name
+		}
+		all = append(all, r.Key)
+	}
+	return all
 }
 
 // Aliases returns the IssuerAliases of a trusted issuer, without those that end in /*. It is safe for concurrent use.

@@ -114,6 +114,10 @@ type seen struct {
 	prefixed atomic.Bool // a token had the SubjectPrefixClaim
 
 	namedUser, missedUser atomic.Bool // see noteUser
+
+	// refreshLacksSubject and refreshLacksPrefix are set once a refresh token had no SubjectClaim or no
+	// SubjectPrefixClaim, although the issuer has that setting.
+	refreshLacksSubject, refreshLacksPrefix atomic.Bool
 }
 
 // noteRefusal remembers a refusal that indicates a wrong setting.
@@ -131,11 +135,19 @@ func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scop
 // note records which claims a has. It writes only when something changes, because a write invalidates the cache line
 // for every processor that reads it.
 func (s *seen) note(a *signedToken) {
-	if a.claims.prefixed && !s.prefixed.Load() {
+	if a.prefixed && !s.prefixed.Load() {
 		s.prefixed.Store(true)
 	}
 	if a.Type == TypeRefresh && a.claims.issued == 0 && !s.undatedRefresh.Load() {
 		s.undatedRefresh.Store(true)
+	}
+	if t := a.issuer; a.Type == TypeRefresh {
+		if t.SubjectClaim != "" && !s.refreshLacksSubject.Load() && a.Claim(t.SubjectClaim) == nil {
+			s.refreshLacksSubject.Store(true)
+		}
+		if t.SubjectPrefixClaim != "" && !a.prefixed && !s.refreshLacksPrefix.Load() {
+			s.refreshLacksPrefix.Store(true)
+		}
 	}
 	if !a.isAccessToken() {
 		return

@@ -16,9 +16,10 @@ func (v *Verified) displacedByLogin(c Checker) bool {
 		return false
 	}
 	revoked := func(id string, at rescind.Millis) bool {
-		return id != "" && c.Check(rescind.Token{Issuer: t.Issuer, ID: id, IssuedAt: at}) == rescind.Revoked
+		return c.Check(rescind.Token{Issuer: t.Issuer, ID: id, IssuedAt: at}) == rescind.Revoked
 	}
-	displaced := revoked(v.clientSession, t.IssuedAt) || revoked(names.DisplacedID(t.Subject), t.IssuedAt)
+	displaced := v.onePerClient && revoked(names.ClientSessionID(t.Subject, t.ClientID), t.IssuedAt) ||
+		revoked(names.DisplacedID(t.Subject), t.IssuedAt)
 	if !displaced || revoked(names.LoginsID(t.Subject), cmp.Or(v.loginAt, t.IssuedAt)) {
 		return false
 	}

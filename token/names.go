@@ -6,84 +6,255 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"unique"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/token/internal/names"
 )
 
-// rename takes the session, subject and client from the claims that the settings name. It keeps the values that it
-// replaces in c.former, so that a change of the settings revives no revoked token.
-func (t *trusted) rename(c *claims, payload jsontext.Value) error {
-	c.clientID = cmp.Or(c.clientID, c.azp)
-	var standard rescind.Token
-	for _, r := range []struct {
-		path     string
-		to, kept *string
-	}{
-		{t.SessionClaim, &c.sid, &standard.Session},
-		{t.SubjectClaim, &c.sub, &standard.Subject},
-		{t.ClientClaim, &c.clientID, &standard.ClientID},
-	} {
-		name, err := t.identifierAt(payload, r.path)
-		if err != nil {
-			return err
-		}
-		if name != "" && name != *r.to {
-			*r.kept, *r.to = *r.to, name
-		}
-	}
-	if standard != (rescind.Token{}) {
-		c.former = append(c.former, formerName{standard, "standard"})
-	}
+// nameSet holds every name under which today's settings file a token, or would file it without one of the issuer's
+// aliases, its prefix claim or a renamed claim. A revocation under any of them refuses the token, so adding a setting
+// revives no token. naming.go reports the changes that can.
+//
+// Each identifier counts under each issuer name. The set does not change once it is built.
+type nameSet struct {
+	issuers []issuerName // the first is the name of the issuer's entry
+	ids     []name       // the first is Verified.Token
 
-	prefix, err := t.identifierAt(payload, t.SubjectPrefixClaim)
-	if prefix == "" || c.sub == "" {
+	// standIns are the identifiers that the token has in place of a configured claim that it lacks. They are looked up
+	// under issuerName.standIn. replaced are the identifiers that it would have in that role if it lacked the claims.
+	standIns []name
+	replaced rescind.Token
+
+	exceptions []rescind.Token // the lookups of "log out all other sessions"; see except.go
+}
+
+// name is one lookup.
+type name struct {
+	rescind.Token
+	label   string // how an explanation tells it from the token's current name
+	derived bool   // ID is Rescind's own, and label is the Finding.Name
+}
+
+// aliasLabel is the label of a claim under another issuer name than the entry's.
+const aliasLabel = "alias"
+
+// assignNames sets the session, subject and client of v as the settings of t define them, and gives v its set of
+// names. It is the only place that decides under which names a token is revoked.
+func (t *trusted) assignNames(v *Verified, c *claims, headerType string) error {
+	standard := rescind.Token{Session: c.sid, Subject: c.sub, ClientID: cmp.Or(c.clientID, c.azp)}
+	configured, prefix, err := t.configuredClaims(v.claims)
+	if err != nil {
 		return err
 	}
-	c.prefixed = true
-	if standard.Subject != "" {
-		prefixed := rescind.Token{Subject: PrefixedSubject(prefix, standard.Subject)}
-		c.former = append(c.former, formerName{prefixed, "standard"})
-	}
-	c.former = append(c.former, formerName{rescind.Token{Subject: c.sub}, "without prefix"})
-	if c.sub = PrefixedSubject(prefix, c.sub); len(c.sub) > rescind.MaxIDLen {
+	tok := &v.Token
+	tok.Session = cmp.Or(configured.Session, standard.Session)
+	tok.ClientID = cmp.Or(configured.ClientID, standard.ClientID)
+	bare := cmp.Or(configured.Subject, standard.Subject)
+	if tok.Subject = t.subject(prefix, bare, c.typ); len(tok.Subject) > rescind.MaxIDLen {
 		return refuseClaim(ErrClaims, "claims", t.SubjectPrefixClaim,
 			"the subject is too long with its prefix", "together they may have 1024 bytes")
+	}
+	v.prefixed = prefix != "" && bare != ""
+
+	set := nameSet{issuers: t.issuerNamesWith(c.iss), ids: append(make([]name, 0, 1), name{Token: *tok})}
+	set.replaced = rescind.Token{
+		Session:  unless(tok.Session, standard.Session),
+		Subject:  unless(tok.Subject, t.subject(prefix, standard.Subject, c.typ)),
+		ClientID: unless(tok.ClientID, standard.ClientID),
+	}
+	set.add(&set.ids, "standard", set.replaced)
+	set.add(&set.ids, "without prefix", rescind.Token{Subject: unless(tok.Subject, bare)})
+	if standard.Subject != bare {
+		set.add(&set.ids, "standard", rescind.Token{Subject: unless(set.replaced.Subject, standard.Subject)})
+	}
+	if t.SessionClaim != "" && configured.Session == "" {
+		set.add(&set.standIns, standIn, rescind.Token{Session: tok.Session})
+	}
+	if configured.Subject == "" && (t.SubjectClaim != "" || t.SubjectPrefixClaim != "" && prefix == "") {
+		set.add(&set.standIns, standIn, rescind.Token{Subject: tok.Subject})
+		set.add(&set.standIns, standIn, rescind.Token{Subject: unless(tok.Subject, bare)})
+	}
+	if t.ClientClaim != "" && configured.ClientID == "" {
+		set.add(&set.standIns, standIn, rescind.Token{ClientID: tok.ClientID})
+	}
+	if c.clientSession || t.AuthTime {
+		t.addDerived(&set, v, c, headerType)
+	}
+	if len(set.issuers)+len(set.ids) > 2 || set.standIns != nil || set.exceptions != nil || v.published.ID != "" {
+		v.names = new(set)
 	}
 	return nil
 }
 
+// configuredClaims returns the values of the claims that the settings name. A value is "" if the token lacks it.
+func (t *trusted) configuredClaims(payload jsontext.Value) (ids rescind.Token, prefix string, err error) {
+	var errs [4]error
+	ids.Session, errs[0] = t.identifierAt(payload, t.SessionClaim)
+	ids.Subject, errs[1] = t.identifierAt(payload, t.SubjectClaim)
+	ids.ClientID, errs[2] = t.identifierAt(payload, t.ClientClaim)
+	prefix, errs[3] = t.identifierAt(payload, t.SubjectPrefixClaim)
+	return ids, prefix, cmp.Or(errs[:]...)
+}
+
+// subject joins prefix and bare. A subject that only looks prefixed gets the empty prefix, or its logouts would end
+// the tokens of the user whom it resembles. An issuer's message without a prefix means its subject under every prefix.
+func (t *trusted) subject(prefix, bare, typ string) string {
+	looksPrefixed := t.SubjectPrefixClaim != "" && strings.Contains(bare, ":") && !isMessage(typ)
+	if bare == "" || prefix == "" && !looksPrefixed {
+		return bare
+	}
+	return PrefixedSubject(prefix, bare)
+}
+
+// unless returns id, or "" if id equals known.
+func unless(known, id string) string {
+	if id == known {
+		return ""
+	}
+	return id
+}
+
+// add appends ids to list, with the token's times. It does nothing if ids is empty.
+func (s *nameSet) add(list *[]name, label string, ids rescind.Token) {
+	if ids != (rescind.Token{}) {
+		ids.IssuedAt, ids.ExpiresAt = s.ids[0].IssuedAt, s.ids[0].ExpiresAt
+		*list = append(*list, name{Token: ids, label: label})
+	}
+}
+
+// addDerived adds the names that package issuer derives from a subject, for each subject in the set.
+func (t *trusted) addDerived(set *nameSet, v *Verified, c *claims, headerType string) {
+	hasLogin := t.AuthTime && c.sessionIssued != 0
+	hasException := t.AuthTime && c.authTime != 0 &&
+		(headerType == TypeAccess || headerType == TypeRefresh || headerType == TypeOneTime)
+	if hasLogin || hasException {
+		v.loginAt = c.authTime
+	}
+	if v.onePerClient = c.clientSession; hasLogin {
+		v.login = names.LoginsID(v.Token.Subject)
+	}
+	derive := func(label, id string, at rescind.Millis) {
+		set.ids = append(set.ids, name{rescind.Token{ID: id, IssuedAt: at}, label, true})
+	}
+	for i, n := range slices.Clip(set.ids) {
+		if n.Subject == "" && i > 0 {
+			continue
+		}
+		if c.clientSession {
+			derive(ClientSession, names.ClientSessionID(n.Subject, v.Token.ClientID), n.IssuedAt)
+			if client := set.replaced.ClientID; client != "" {
+				derive(ClientSession, names.ClientSessionID(n.Subject, client), n.IssuedAt)
+			}
+		}
+		if hasLogin {
+			derive(Login, names.LoginsID(n.Subject), c.authTime)
+		}
+		if hasException {
+			lookup := rescind.Token{ID: names.ExceptID(n.Subject), IssuedAt: c.authTime}
+			for _, issuer := range set.issuers {
+				lookup.Issuer = issuer.name
+				set.exceptions = append(set.exceptions, lookup)
+			}
+		}
+	}
+}
+
 // PrefixedSubject returns the subject of a token whose issuer has a SubjectPrefixClaim. Use it to revoke such a
-// subject by name. It writes % and : in prefix as %25 and %3A, so that different users never get the same name.
+// subject by name. It writes % and : in prefix as %25 and %3A, so that different users never get the same name. A
+// token without the claim has the prefix "" if its subject contains a colon, and otherwise no prefix.
 func PrefixedSubject(prefix, subject string) string {
 	return prefixEscaper.Replace(prefix) + ":" + subject
 }
 
 var prefixEscaper = strings.NewReplacer("%", "%25", ":", "%3A")
 
-// formerName holds the identifiers that a token would have if one of the issuer's settings were off. The token is
-// looked up under them too, because revocations that predate the setting use them, and so do logout messages.
-type formerName struct {
-	rescind.Token
-	label string // distinguishes this name from the current one in an explanation
+// size estimates the memory of s, which may be nil.
+func (s *nameSet) size() int {
+	if s == nil {
+		return 0
+	}
+	const setBytes, nameBytes = 300, 160
+	return setBytes + nameBytes*(cap(s.ids)+cap(s.standIns)+cap(s.exceptions)+len(s.issuers)/2)
 }
 
-// formerNames completes c.former for the token whose current name is current. If the token's iss is an alias, every
-// name is also looked up under that iss.
-func formerNames(c *claims, current rescind.Token) []formerName {
-	names := c.former
-	for i := range names {
-		names[i].Issuer, names[i].IssuedAt, names[i].ExpiresAt = current.Issuer, current.IssuedAt, current.ExpiresAt
+// heldNames yields the token's names other than v.Token. It skips the issuer names under which the verifier's Checker
+// holds nothing, so an alias costs a lookup only if something was revoked under it.
+func (v *Verified) heldNames(yield func(name) bool) { v.otherNames(false, yield) }
+
+// allNames is heldNames for callers that wait for future revocations.
+func (v *Verified) allNames(yield func(name) bool) { v.otherNames(true, yield) }
+
+func (v *Verified) otherNames(all bool, yield func(name) bool) {
+	s := v.names
+	if s == nil {
+		return
 	}
-	if c.iss == "" || c.iss == current.Issuer {
-		return names
+	for i := range s.issuers {
+		issuer := &s.issuers[i]
+		switch {
+		case i == 0:
+			if len(s.ids) > 1 && !under(issuer.name, "", s.ids[1:], yield) {
+				return
+			}
+		case all || issuer.mayHold():
+			if !under(issuer.name, aliasLabel, s.ids, yield) {
+				return
+			}
+		}
+		if s.standIns != nil && (all || issuer.mayHoldStandIn()) && !under(issuer.standIn, "", s.standIns, yield) {
+			return
+		}
 	}
-	alias := unique.Make(c.iss).Value()
-	for _, name := range slices.Concat([]formerName{{Token: current}}, c.former) {
-		name.Issuer, name.label = alias, "alias"
-		names = append(names, name)
+	if v.published.ID != "" {
+		entry := rescind.Token{Issuer: v.published.Issuer, ID: v.published.ID, IssuedAt: v.Token.IssuedAt}
+		yield(name{entry, StatusEntry, true})
 	}
-	return names
+}
+
+// under yields ids under one issuer name. A label that is not empty replaces that of a claim.
+func under(issuer, label string, ids []name, yield func(name) bool) bool {
+	for _, n := range ids {
+		if n.Issuer = issuer; label != "" && !n.derived {
+			n.label = label
+		}
+		if !yield(n) {
+			return false
+		}
+	}
+	return true
+}
+
+// Companions returns the revocations to store before r, which revokes this token or its session, subject or client.
+// They have the times of r. They end the token's entry in a published status list, and the tokens of the same
+// session, subject or client that lack the issuer's configured claim, as refresh tokens often do.
+func (v *Verified) Companions(r rescind.Revocation) (before []rescind.Revocation) {
+	if entry, ok := v.Published(r); ok {
+		before = append(before, entry)
+	}
+	if v.names == nil || r.ID != v.Token.Value(r.Scope) {
+		return before
+	}
+	// A record under the standard claim itself would be too wide: many applications give all users the same sub.
+	if id := v.names.replaced.Value(r.Scope); id != "" && len(id) <= rescind.MaxIDLen {
+		r.Issuer, r.ID = v.names.issuers[0].standIn, id
+		before = append(before, r)
+	}
+	return before
+}
+
+// droppedPrefixClaim is the prefix claim of tymon/jwt-auth, which a token loses when that library refreshes it.
+const droppedPrefixClaim = "prv"
+
+// companions returns the revocations to store before r, a resolved revocation of t that has its cutoff. Unlike
+// Verified.Companions, they do not depend on a token.
+func (v *Verifier) companions(t *trusted, r rescind.Revocation) []rescind.Revocation {
+	before := v.markersFor(t, r)
+	if prefix, bare, _ := strings.Cut(r.ID, ":"); r.Scope == rescind.ScopeSub && prefix != "" && bare != "" &&
+		t.SubjectPrefixClaim == droppedPrefixClaim {
+		r.Issuer, r.ID = t.issuerNames[0].standIn, bare
+		before = append(before, r)
+	}
+	return before
 }

@@ -23,8 +23,8 @@ func (v *Verified) suspended(checker any) bool {
 	if _, ok := names.SuspendedUntil(checker, v.Token.Issuer, v.Token.Subject); ok {
 		return true
 	}
-	for _, name := range v.former {
-		if _, ok := names.SuspendedUntil(checker, name.Token.Issuer, name.Token.Subject); ok {
+	for name := range v.heldNames {
+		if _, ok := names.SuspendedUntil(checker, name.Issuer, name.Subject); ok {
 			return true
 		}
 	}

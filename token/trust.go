@@ -31,6 +31,10 @@ type trusted struct {
 
 	seen *seen // which claims the issuer's tokens have had; it survives SetIssuers
 
+	issuerNames []issuerName    // Issuer, and then each alias that is not a prefix
+	ownMarkers  []marker        // the markers of revocations under Issuer
+	holdings    HoldingsChecker // the verifier's Checker if it is one, or nil
+
 	salts atomic.Pointer[keySalts] // kept for signatureCache
 
 	replaced atomic.Bool // set by SetIssuers; it invalidates the issuer's entries in the token cache
@@ -58,6 +62,8 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 	}
 	t := &trusted{TrustedIssuer: c, name: unique.Make(c.Issuer), allowed: allowed, types: c.accessTypes()}
 	t.Issuer = t.name.Value()
+	t.holdings, _ = v.Checker.(HoldingsChecker)
+	t.issuerNames, t.ownMarkers = t.listIssuerNames(), t.markers(t.Issuer)
 	if t.seen = new(seen); old != nil && old.readsClaimsLike(c) {
 		t.seen = old.seen
 	}

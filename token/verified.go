@@ -50,20 +50,16 @@ type Verified struct {
 	// firstCutoff is the IssuedBefore of a "log out everywhere" that is being repeated, else 0.
 	firstCutoff rescind.Millis
 
-	// clientSession is the ID that revokes all of the subject's sessions at the token's client, or "" if the session
-	// was not opened with OnePerClient.
-	clientSession string
+	// names holds all names under which the token can be revoked. It is nil if Token is the only one.
+	names *nameSet
 
 	// login is the ID that revokes the subject's sessions by their login time, which is loginAt. It is "" unless the
-	// session is dated later than its login.
+	// session is dated later than its login. The names of "log out all other sessions" are compared with loginAt too.
 	login   string
 	loginAt rescind.Millis
 
-	// except is "", or the names.ExceptID of its subject, which is compared with loginAt, too.
-	except string
-
-	// former lists the names that the token would have without its issuer's settings. It is usually nil.
-	former []formerName
+	onePerClient bool // the session was opened with OnePerClient
+	prefixed     bool // the token has the issuer's SubjectPrefixClaim
 
 	// refreshableFor is how long after Token.ExpiresAt the application still refreshes the token.
 	refreshableFor time.Duration
@@ -86,25 +82,6 @@ func (v *Verified) StatusReference() (r StatusReference, ok bool) {
 // node that has r has both.
 func (v *Verified) Published(r rescind.Revocation) (rescind.Revocation, bool) {
 	return rescind.Revocation{Key: v.published, ExpiresAt: r.ExpiresAt}, v.published.ID != ""
-}
-
-// aliases yields the other names under which the token can be revoked.
-func (v *Verified) aliases(yield func(rescind.Token) bool) {
-	t := &v.Token
-	for _, name := range [...]rescind.Token{
-		{Issuer: t.Issuer, ID: v.clientSession, IssuedAt: t.IssuedAt},
-		{Issuer: t.Issuer, ID: v.login, IssuedAt: v.loginAt},
-		{Issuer: v.published.Issuer, ID: v.published.ID, IssuedAt: t.IssuedAt},
-	} {
-		if name.ID != "" && !yield(name) {
-			return
-		}
-	}
-	for _, name := range v.former {
-		if !yield(name.Token) {
-			return
-		}
-	}
 }
 
 // Claim returns the JSON value of the claim named path, or nil. If no claim has exactly that name, dots in path

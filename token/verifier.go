@@ -41,6 +41,7 @@ type trust struct {
 	issuers    map[string]*trusted
 	names      issuerNames // of the same issuers, with their aliases
 	decryption jwe.Keys    // of all issuers; usually none
+	past       pastNames
 }
 
 // NewVerifier returns a Verifier, or an error if c is invalid. It loads and validates all local keys. Remote keys
@@ -100,6 +101,7 @@ func (v *Verifier) PrepareIssuers(issuers []TrustedIssuer) (commit func(), err e
 			return
 		}
 		old := v.trust.Load()
+		next.past = v.retire(old, next)
 		v.trust.Store(next)
 		v.follow(old, next)
 	}, nil
@@ -255,7 +257,14 @@ func (v *Verifier) checkSigner(verified *Verified) error {
 	}
 	t := verified.Token
 	signer := rescind.Token{Issuer: t.Issuer, KeyID: t.KeyID, IssuedAt: rescind.Ever, ExpiresAt: t.ExpiresAt}
-	switch v.config.Checker.Check(signer) {
+	verdict := v.config.Checker.Check(signer)
+	for name := range verified.heldNames {
+		if name.label == aliasLabel && name.ID != "" {
+			signer.Issuer = name.Issuer
+			verdict = names.Combine(verdict, v.config.Checker.Check(signer))
+		}
+	}
+	switch verdict {
 	case rescind.Valid, rescind.Stale: // a stale node must not block logouts
 		if !KnowsTime(v.config.Checker) {
 			return errClock // a wrong clock could make a live token look expired
@@ -394,14 +403,16 @@ var errStale = refuse(ErrStale, "revocation", "this node may be too far behind t
 // check asks c about every name under which the token can be revoked.
 func check(c Checker, v *Verified) rescind.Verdict {
 	verdict := c.Check(v.Token)
-	if _, ended := v.endedAsOther(c); ended {
-		return rescind.Revoked
-	}
-	if v.clientSession == "" && v.login == "" && v.published.ID == "" && v.former == nil {
+	if v.names == nil {
 		return verdict
 	}
-	for name := range v.aliases {
-		if verdict = names.Combine(verdict, c.Check(name)); verdict == rescind.Revoked {
+	if v.names.exceptions != nil {
+		if _, ended := v.endedAsOther(c); ended {
+			return rescind.Revoked
+		}
+	}
+	for name := range v.heldNames {
+		if verdict = names.Combine(verdict, c.Check(name.Token)); verdict == rescind.Revoked {
 			break
 		}
 	}

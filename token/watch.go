@@ -99,11 +99,11 @@ func (s *stream) watchNames() {
 	v, w := s.token, s.watcher
 	revoked := func() { s.end(v.revokedError(w)) }
 	watches := []func(){w.WatchToken(v.Token, revoked)}
-	for name := range v.aliases {
-		watches = append(watches, w.WatchToken(name, revoked))
+	for name := range v.allNames {
+		watches = append(watches, w.WatchToken(name.Token, revoked))
 	}
-	if v.except != "" {
-		watches = append(watches, v.watchAsOther(w, revoked))
+	for _, exception := range v.exceptions() {
+		watches = append(watches, v.watchAsOther(w, exception, revoked))
 	}
 	s.stopWatches()
 	s.watches = watches

@@ -53,6 +53,7 @@ var notEntrances = map[string][]string{
 		"DELETE /v1/security-events/stream",
 	},
 	"It records that a key has stopped signing, which ends no token.": {"Issuer.RetireKeys"},
+	"It records an issuer's settings, which ends no token.":           {"Verifier.WatchNames"},
 	"It concerns an operator's dashboard session.": {
 		"POST /dashboard/sign-in", "POST /dashboard/sign-out",
 	},
@@ -141,6 +142,7 @@ var revokingPackages = []string{
 	"httpapi/sessions", "guard", "internal/logout", "token/internal/issuing",
 
 	"httpapi/ssf", // It keeps the settings of streams in records.
+	"token",       // It keeps the markers of issuers' settings in records.
 
 	"internal/testing/natstest", "token/internal/tokentest", // They help tests.
 }

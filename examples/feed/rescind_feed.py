@@ -250,15 +250,24 @@ class Token:
             "client_id": text_claim(claims, "client_id", lenient) or text_claim(claims, "azp", lenient),
             "kid": kid or text_claim(header, "kid"),
         }
-        self._iss = text_claim(claims, "iss", lenient) or issuer.issuer
-        self._session = configured_claim(claims, issuer.session_claim, lenient) or self._standard["sid"]
-        self._client = configured_claim(claims, issuer.client_claim, lenient) or self._standard["client_id"]
-        self._subjects = [configured_claim(claims, issuer.subject_claim, lenient) or self._standard["sub"],
-                          self._standard["sub"]]
-        if prefix := configured_claim(claims, issuer.subject_prefix_claim, lenient):
-            prefix = prefix.replace("%", "%25").replace(":", "%3A")
-            self._subjects = [f"{prefix}:{subject}" for subject in self._subjects if subject] + self._subjects
-        self._subject = self._subjects[0]
+        exact = (alias for alias in issuer.issuer_aliases if not alias.endswith("/*"))
+        self._issuer_names = {issuer.issuer, text_claim(claims, "iss", lenient), *exact} - {""}
+        session = configured_claim(claims, issuer.session_claim, lenient)
+        client = configured_claim(claims, issuer.client_claim, lenient)
+        subject = configured_claim(claims, issuer.subject_claim, lenient)
+        prefix = configured_claim(claims, issuer.subject_prefix_claim, lenient).replace("%", "%25").replace(":", "%3A")
+        self._session = session or self._standard["sid"]
+        self._client = client or self._standard["client_id"]
+        self._subjects = {subject, self._standard["sub"]} - {""}
+        if issuer.subject_prefix_claim:
+            self._subjects |= {f"{prefix}:{name}" for name in self._subjects if prefix or ":" in name}
+        self._stand_ins: set[tuple[str, str]] = set()  # standard claims in place of configured ones that are absent
+        if issuer.session_claim and not session:
+            self._stand_ins.add(("sid", self._session))
+        if issuer.client_claim and not client:
+            self._stand_ins.add(("client_id", self._client))
+        if not subject and (issuer.subject_claim or issuer.subject_prefix_claim and not prefix):
+            self._stand_ins.update(("sub", name) for name in self._subjects)
         self._login = time_claim(claims, "auth_time", lenient)
         self._session_issued = time_claim(claims, "urn:rescind:session_iat", lenient)
         self._exp = time_claim(claims, "exp", lenient)
@@ -293,16 +302,19 @@ class Token:
 
     def names(self) -> list[Name]:
         """Returns the token's names. A record under any one of them can revoke the token."""
-        issuer = self._issuer.issuer
-        subject = self._subject.encode()
         values = {*self._standard.items(), ("sid", self._session), ("client_id", self._client)}
         values.update(("sub", name) for name in self._subjects)
+        subjects = [name.encode() for name in self._subjects] or [b""]
         if self._claims.get("urn:rescind:client_session") is True:
-            values.add(("jti", derived(len(subject).to_bytes(8, "big") + subject + self._client.encode())))
-        names = [Name(scope, iss, value, self._issued)
-                 for iss in {issuer, self._iss} for scope, value in (*values, ("iss", iss)) if value]
-        if self._issuer.auth_time and self._session_issued:
-            names.append(Name("jti", issuer, derived(b"logins\0" + subject), self._login))
+            values.update(("jti", derived(len(subject).to_bytes(8, "big") + subject + client.encode()))
+                          for subject in subjects for client in (self._client, self._standard["client_id"]))
+        names = []
+        for iss in self._issuer_names:
+            stand_in = "urn:rescind:stand-in:" + derived(iss.encode()).removeprefix("\0sha256:")
+            names += [Name(scope, iss, value, self._issued) for scope, value in (*values, ("iss", iss)) if value]
+            names += [Name(scope, stand_in, value, self._issued) for scope, value in self._stand_ins if value]
+            if self._issuer.auth_time and self._session_issued:
+                names += [Name("jti", iss, derived(b"logins\0" + subject), self._login) for subject in subjects]
         return names + self._status_entry()
 
     def _status_entry(self) -> list[Name]:
@@ -313,12 +325,13 @@ class Token:
         index = entry.get("idx")
         return [Name("jti", entry["uri"], index, self._issued)] if isinstance(index, Number) else []
 
-    def exception(self) -> Name | None:
-        """Returns the name that is revoked when all of the subject's sessions but one end, if that rule applies."""
+    def exceptions(self) -> list[Name]:
+        """Returns the names that are revoked when all of the subject's sessions but one end, if that rule applies."""
         typ = str(self._header.get("typ", "")).lower().removeprefix("application/")
         if not self._issuer.auth_time or not self._login or typ not in ("at+jwt", "rt+jwt"):
-            return None
-        return Name("jti", self._issuer.issuer, derived(b"except\0" + self._subject.encode()), self._login)
+            return []
+        return [Name("jti", iss, derived(b"except\0" + subject.encode()), self._login)
+                for iss in self._issuer_names for subject in self._subjects or [""]]
 
     def halves(self, exception: Name) -> list[Name]:
         """Returns the session's 32 further names. At least one is revoked with exception, unless the session stays."""
@@ -424,8 +437,7 @@ class Feed:
             return True
         if any(map(self._covered, token.names())):
             return True
-        exception = token.exception()
-        if exception and self._covered(exception) and any(map(self._covered, token.halves(exception))):
+        if any(self._covered(name) and any(map(self._covered, token.halves(name))) for name in token.exceptions()):
             return True
         if not ready:
             raise NotReady(self.trouble or "the revocations are being read")

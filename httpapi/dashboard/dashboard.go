@@ -59,6 +59,9 @@ type Config struct {
 	// RevocationWarnings returns the warnings that recent revocations got and whose causes persist. nil means none.
 	RevocationWarnings func() []diagnosis.RevocationWarning
 
+	// NamingProblems returns the stored revocations that the issuers' settings do not look up. nil means none.
+	NamingProblems func() []diagnosis.NamingProblem
+
 	// Draining reports whether the node is shutting down. The context Drained ends when the shutdown begins, which ends
 	// the event streams.
 	Draining func() bool
@@ -199,6 +202,9 @@ func (d *Dashboard) problems(st cluster.Status) []diagnosis.Problem {
 	}
 	if d.cfg.RevocationWarnings != nil {
 		v.RevocationWarnings = d.cfg.RevocationWarnings()
+	}
+	if d.cfg.NamingProblems != nil {
+		v.NamingProblems = d.cfg.NamingProblems()
 	}
 	d.history.before(&v)
 	return diagnosis.Problems(v)

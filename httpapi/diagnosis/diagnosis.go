@@ -69,6 +69,8 @@ type View struct {
 
 	RevocationWarnings []RevocationWarning
 
+	NamingProblems []NamingProblem
+
 	// DroppedBefore holds, for each transport, how many messages it had dropped when the counters in Before were read.
 	DroppedBefore map[string]uint64
 }
@@ -107,7 +109,7 @@ func Problems(v View) []Problem {
 func applyRules(v View) (found []Problem) {
 	for _, rule := range []func(View) []Problem{
 		readiness, reach, crowd, members, clocks, limits, certificates, issuers, transports, counted, uses, reasons,
-		revocationWarnings, suspensions,
+		revocationWarnings, suspensions, naming,
 	} {
 		found = append(found, rule(v)...)
 	}

@@ -32,6 +32,9 @@ const (
 	// alias stands for the iss of a case whose issuer has an alias. Such a case gives the alias as a path.
 	alias = "(alias)"
 
+	// standIn stands for the issuer name of the stand-ins of the case's issuer.
+	standIn = "(stand-in)"
+
 	issued   rescind.Millis = 1_800_000_000_000
 	loggedIn rescind.Millis = 1_799_999_000_000
 	renewed  rescind.Millis = 1_799_999_500_000
@@ -50,6 +53,8 @@ func (c vectorCase) vector() vector {
 		claims = strings.Replace(claims, fmt.Sprintf(`"iss":%q,`, issuer), "", 1)
 	case c.settings.IssuerAliases != nil:
 		claims = strings.Replace(claims, issuer, aliasURL, 1)
+	}
+	if c.settings.IssuerAliases != nil {
 		c.settings.IssuerAliases = []string{issuer + c.settings.IssuerAliases[0]}
 	}
 	claims = strings.ReplaceAll(claims, list, listURL)
@@ -62,8 +67,9 @@ func (c vectorCase) vector() vector {
 	if c.settings.PublishedLists != nil {
 		v.Issuer.PublishedLists = []string{listURL}
 	}
+	standInName := "urn:rescind:stand-in:" + strings.TrimPrefix(derived(issuer), rescind.DerivedIDPrefix)
 	for _, r := range c.revoked {
-		r.Issuer = strings.NewReplacer(list, listURL, alias, aliasURL).Replace(cmp.Or(r.Issuer, issuer))
+		r.Issuer = strings.NewReplacer(list, listURL, alias, aliasURL, standIn, standInName).Replace(cmp.Or(r.Issuer, issuer))
 		r.ID = strings.ReplaceAll(cmp.Or(r.ID, r.Issuer), thisToken, derived(signed))
 		v.Revocations = append(v.Revocations, r)
 	}
@@ -205,6 +211,17 @@ func libraryCases() []vectorCase {
 		{"a URL below an alias", "revoked", below, "", standard, upTo(issued, "sub", "ada")},
 		{"a name under the alias", "revoked", below, "", standard, []revokedName{{Scope: "sid", Issuer: alias, ID: "s1"}}},
 		{"the alias itself", "revoked", exact, "", standard, []revokedName{{"iss", alias, "", issued}}},
+		{"an alias that the token does not name", "revoked", settings{AllowNoIss: true, IssuerAliases: exact.IssuerAliases},
+			"", standard, []revokedName{{Scope: "sid", Issuer: alias, ID: "s1"}}},
+		{"a stand-in subject", "revoked", settings{SubjectClaim: "uid"}, "", standard,
+			[]revokedName{{"sub", standIn, "ada", issued}}},
+		{"sub is no stand-in beside subject-claim", "valid", prefix, "", tenant,
+			[]revokedName{{"sub", standIn, "ada", issued}}},
+		{"a stand-in session", "revoked", settings{SessionClaim: "device"}, "", standard,
+			[]revokedName{{Scope: "sid", Issuer: standIn, ID: "s1"}}},
+		{"a stand-in for a subject with a prefix", "revoked", settings{SubjectPrefixClaim: "prv"}, "", standard,
+			[]revokedName{{"sub", standIn, "ada", issued}}},
+		{"a colon without a prefix", "revoked", prefix, "", iat + `"sub":"a:b"`, upTo(issued, "sub", ":a:b")},
 		{"lenient forms, nothing revoked", "valid", lenient, "", `"iat":null,"sub":7,"jti":null,"sid":""`, nil},
 		{"a lenient number", "revoked", lenient, "", iat + `"sub":18446744073709551615`,
 			upTo(issued, "sub", "18446744073709551615")},

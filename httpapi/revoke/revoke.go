@@ -70,13 +70,10 @@ func (v *Revoker) Verify(raw string) (*token.Verified, error) {
 	})
 }
 
-// InList returns the revocation of v's entry in a status list that this service publishes, if rev calls for one.
-// The caller makes that revocation before rev, so that the list reflects it.
+// InList returns the revocations that the caller makes before rev; see token.Verified.Companions. One of them is v's
+// entry in a status list that this service publishes.
 func InList(v *token.Verified, rev rescind.Revocation) []rescind.Revocation {
-	if entry, ok := v.Published(rev); ok {
-		return []rescind.Revocation{entry}
-	}
-	return nil
+	return v.Companions(rev)
 }
 
 // Expired reports whether t has expired for every verifier, whatever its leeway. Only then may a revocation of t be

@@ -1,0 +1,104 @@
+package filter
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/internal/recordfmt"
+)
+
+const (
+	maxHoldings = 4096 // bounds the result of Holdings, because callers choose the issuer of a record
+	maxSample   = 64
+
+	// recordsPerMilli sets how long a result of Holdings is reused: a millisecond for this many records.
+	recordsPerMilli = 200
+)
+
+// holdings tracks under which issuer names the set holds records.
+type holdings struct {
+	// ever has a flag for each group of issuers. A writer sets the flag before an issuer's first record becomes
+	// visible, and nothing clears it.
+	ever [1024]atomic.Bool
+
+	mu      sync.Mutex // guards the fields below
+	last    map[uint32]rescind.Holding
+	lastAt  rescind.Millis
+	lastLen int
+}
+
+// flag ignores the two lowest issuer bits, in which a subject's decisions differ from its other records.
+func (h *holdings) flag(d rescind.Digest) *atomic.Bool {
+	return &h.ever[d.Issuer()>>2%uint32(len(h.ever))]
+}
+
+// note records that r is about to be inserted.
+func (h *holdings) note(r rescind.Record) {
+	if flag := h.flag(r.Digest); !flag.Load() {
+		flag.Store(true)
+	}
+}
+
+// MayHold returns a function that reports whether the set may hold a record under this issuer name. If it returns
+// false, no lookup under that name can succeed. The function takes no lock and does not allocate.
+func (s *Set) MayHold(issuer string) func() bool {
+	flag := s.holdings.flag(s.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: issuer}))
+	return func() bool { return flag.Load() || s.counts.scopes.Load()&legacyHeld != 0 }
+}
+
+// Holdings summarises the records that can still refuse a token, by their issuer bits. It leaves out legacy records,
+// whose issuer is unknown. The caller must not modify the result.
+//
+// Holdings reads the whole set, so a large set reuses its last result: for five seconds per million records.
+func (s *Set) Holdings(now rescind.Millis, maxLifetime time.Duration) map[uint32]rescind.Holding {
+	h := &s.holdings
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if age := now - h.lastAt; age >= 0 && age < rescind.Millis(h.lastLen/recordsPerMilli) {
+		return h.last
+	}
+	found := make(map[uint32]*rescind.Holding)
+	for shard := range uint64(numShards) {
+		s.addHoldings(found, shard, now, maxLifetime)
+	}
+	h.last, h.lastAt, h.lastLen = make(map[uint32]rescind.Holding, len(found)), now, s.Len()
+	for issuer, held := range found {
+		h.last[issuer] = *held
+	}
+	return h.last
+}
+
+func (s *Set) addHoldings(
+	found map[uint32]*rescind.Holding, shard uint64, now rescind.Millis, maxLifetime time.Duration,
+) {
+	w := &s.writers[shard]
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	v := s.views[shard].Load()
+	for r := range v.all(shard) {
+		suspends := false
+		if recordfmt.IsDecision(r) { // A decision is kept long after the last token that it refuses has expired.
+			d := v.decision(recordfmt.DecisionOf(r).Subject)
+			r.Digest, r.ExpiresAt, suspends = d.Subject, d.End.Add(maxLifetime), d.SuspendsAt(now)
+		}
+		if r.ExpiresAt < now || recordfmt.IsLegacy(r) {
+			continue
+		}
+		held := found[r.Digest.Issuer()]
+		if held == nil {
+			if len(found) == maxHoldings {
+				continue
+			}
+			held = new(rescind.Holding)
+			found[r.Digest.Issuer()] = held
+		}
+		held.Records++
+		held.Scopes |= 1 << r.Digest.Scope()
+		held.Suspensions = held.Suspensions || suspends
+		if len(held.Sample) < maxSample {
+			held.Sample = append(held.Sample, r.Digest)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package guard_test
+
+import (
+	"bytes"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/guard"
+	"rescind/rescindtest"
+	"rescind/token"
+)
+
+// atEachRole runs test with a member, and with a follower of another member.
+func atEachRole(t *testing.T, test func(*testing.T, guard.Node)) {
+	captureLog(t)
+	key := bytes.Repeat([]byte{7}, 32)
+	t.Run("member", func(t *testing.T) { test(t, openMember(t, cluster.Config{DataDir: t.TempDir()})) })
+	t.Run("follower", func(t *testing.T) {
+		member := openMember(t, cluster.Config{
+			DataDir: t.TempDir(), Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		})
+		node := must(follower.Open(t.Context(), follower.Config{
+			Parents: []string{member.FollowAddr()}, Key: stream.DeriveKeys(key, "rescind").FollowerText(),
+			Logger: slog.New(slog.DiscardHandler),
+		}))
+		t.Cleanup(func() { node.Close() })
+		test(t, node)
+	})
+}
+
+func TestRenamedIssuerKeepsItsRevocations(t *testing.T) {
+	atEachRole(t, func(t *testing.T, node guard.Node) {
+		old, ada := newGuard(t, node, guard.Config{}), mint(claims{"sub": "ada", "iss": "shop"})
+		want(t, call(old.Logout, "/", ada), 200, "")
+		wantErr(t, old.Suspend(t.Context(), "bob"), nil)
+
+		renamed := newGuard(t, node, guard.Config{
+			Issuer: token.TrustedIssuer{Issuer: "shop", IssuerAliases: []string{guard.DefaultIssuer}},
+		})
+		want(t, call(me(renamed), "/", ada), 401, "revoked")
+		wantErr(t, errOf(renamed.Check(t.Context(), mint(claims{"sub": "bob", "iss": "shop"}))), rescind.ErrSuspended)
+		wantErr(t, renamed.Reinstate(t.Context(), "bob"), nil)
+		want(t, call(me(renamed), "/", mint(claims{"sub": "bob", "iss": "shop"})), 200, "bob")
+	})
+}
+
+func TestLogoutEndsRefreshTokenWithoutUserClaim(t *testing.T) {
+	atEachRole(t, func(t *testing.T, node guard.Node) {
+		g := newGuard(t, node, guard.Config{UserClaim: "uid"})
+		ada, bob := mint(claims{"sub": "ada", "type": "refresh"}), mint(claims{"sub": "bob", "type": "refresh"})
+		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "ada", "uid": 7})), 200, "")
+		wantErr(t, errOf(g.CheckRefresh(t.Context(), ada)), token.ErrRevoked)
+		wantErr(t, errOf(g.CheckRefresh(t.Context(), bob)), nil)
+		wantErr(t, errOf(g.CheckRefresh(t.Context(), mint(claims{"sub": "ada", "type": "refresh"}))), nil)
+	})
+}
+
+func TestSubjectThatLooksPrefixedEndsOnlyItself(t *testing.T) {
+	atEachRole(t, func(t *testing.T, node guard.Node) {
+		g := newGuard(t, node, guard.Config{Issuer: token.TrustedIssuer{SubjectPrefixClaim: "tenant"}})
+		user, other := mint(claims{"sub": "1", "tenant": "acme"}), mint(claims{"sub": "acme:1", "jti": "other"})
+		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "acme:1"})), 200, "")
+		want(t, call(me(g), "/", other), 401, "revoked")
+		want(t, call(me(g), "/", user), 200, "acme:1")
+	})
+}
+
+func TestGuardLogsRevocationsUnderAnotherName(t *testing.T) {
+	log := captureLog(t)
+	synctest.Test(t, func(t *testing.T) {
+		node := rescindtest.NewNode(time.Now)
+		named := newGuard(t, node, guard.Config{Issuer: token.TrustedIssuer{Issuer: "shop"}})
+		synctest.Wait()
+		want(t, call(newGuard(t, node, guard.Config{}).Logout, "/", mint(claims{"sub": "ada", "iss": "shop"})), 200, "")
+		<-time.After(5 * time.Minute)
+		wantErr(t, named.Close(), nil)
+	})
+	if strings.Count(log.String(), `revocations for the issuer \"app\"`) != 1 {
+		t.Errorf("the log does not name the issuer once:\n%s", log)
+	}
+}

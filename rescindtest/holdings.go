@@ -1,0 +1,9 @@
+package rescindtest
+
+import "rescind"
+
+// MayHold implements token.HoldingsChecker.
+func (n *Node) MayHold(issuer string) func() bool { return n.replica.MayHold(issuer) }
+
+// Holdings implements token.HoldingsChecker.
+func (n *Node) Holdings() map[uint32]rescind.Holding { return n.replica.Holdings(n.now()) }

@@ -1,0 +1,337 @@
+package token
+
+// This file finds stored revocations that today's settings do not look up.
+//
+// A record holds only a digest, so a node cannot tell which claim a subject came from. It therefore stores a marker
+// beside its revocations: a record that refuses no token, and whose ID is the value of a setting. Markers reach every
+// node and survive a restart as revocations do. A marker for any other value than today's shows a change.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/token/internal/names"
+)
+
+// HoldingsChecker is a Checker that knows under which issuer names it holds records. *cluster.Node and *follower.Node
+// implement it. With any other Checker, each alias costs a lookup, and [Verifier.NamingProblems] finds nothing.
+type HoldingsChecker interface {
+	Digester
+	Explainer
+
+	// MayHold returns a function that reports whether there may be a record under this issuer name. That function must
+	// not block or allocate.
+	MayHold(issuer string) func() bool
+
+	// Holdings summarises the records in effect by their rescind.Digest.Issuer. The result may be some seconds old,
+	// and must not be modified.
+	Holdings() map[uint32]rescind.Holding
+}
+
+// internalIssuers are the issuer names of the records that Rescind stores for its own purposes.
+var internalIssuers = []string{
+	"urn:rescind:account-events", "urn:rescind:client-assertion", "urn:rescind:idempotency-key",
+	"urn:rescind:retired-key", "urn:rescind:ssf-stream", "rescind.invalid/one-time",
+}
+
+// guardIssuer is guard.DefaultIssuer.
+const guardIssuer = "app"
+
+// namingSetting is a setting whose removal or change can revive tokens.
+type namingSetting struct {
+	name   string
+	scope  rescind.Scope // the scope of the revocations that depend on it
+	values func(*trusted) []string
+}
+
+// anyScope marks the settings that assign tokens to an entry. They matter only if another entry can take the tokens.
+const anyScope rescind.Scope = 0
+
+const allowNoIss = "allow-no-iss"
+
+var namingSettings = []namingSetting{
+	{"session-claim", rescind.ScopeSID, func(t *trusted) []string { return claimOtherThan("sid", t.SessionClaim) }},
+	{"subject-claim", rescind.ScopeSub, func(t *trusted) []string { return claimOtherThan("sub", t.SubjectClaim) }},
+	{"subject-prefix-claim", rescind.ScopeSub,
+		func(t *trusted) []string { return claimOtherThan("", t.SubjectPrefixClaim) }},
+	{"issued-at-claim", rescind.ScopeSub, func(t *trusted) []string { return claimOtherThan("iat", t.IssuedAtClaim) }},
+	{"client-claim", rescind.ScopeClientID,
+		func(t *trusted) []string { return claimOtherThan("client_id", t.ClientClaim) }},
+	{"issuer-aliases", anyScope, func(t *trusted) []string { return t.IssuerAliases }},
+	{allowNoIss, anyScope, func(t *trusted) []string {
+		if !t.AllowNoIss {
+			return nil
+		}
+		return []string{"true"}
+	}},
+}
+
+func claimOtherThan(standard, claim string) []string {
+	if claim == "" || claim == standard {
+		return nil
+	}
+	return []string{claim}
+}
+
+// affects reports whether a revocation of one of these scopes depends on s.
+func (s namingSetting) affects(scopes uint8) bool {
+	return s.scope == anyScope && scopes != 0 || scopes&(1<<s.scope) != 0
+}
+
+// marker is the record that shows that revocations under one issuer name depend on one value of a setting.
+type marker struct {
+	rescind.Key
+	setting namingSetting
+}
+
+// markers returns the markers of today's settings of t, for revocations under one of its names.
+func (t *trusted) markers(issuer string) (all []marker) {
+	for _, s := range namingSettings {
+		for _, value := range s.values(t) {
+			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: names.Beside(issuer, s.name), ID: names.MarkerID(value)}
+			all = append(all, marker{key, s})
+		}
+	}
+	return all
+}
+
+// isDue reports whether m, a marker of t, would expire before a new revocation does.
+func (v *Verifier) isDue(t *trusted, m marker) bool {
+	held := t.holdings.Explain(rescind.Token{Issuer: m.Issuer, ID: m.ID})[0]
+	return !held.Held || held.Record.ExpiresAt < rescind.MillisOf(v.config.Now().Add(v.clusterLifetime()))
+}
+
+// markersFor returns the markers to store before r, a resolved revocation of t.
+func (v *Verifier) markersFor(t *trusted, r rescind.Revocation) (due []rescind.Revocation) {
+	if t.holdings == nil || r.Withdraw || r.Key.Validate() != nil {
+		return nil
+	}
+	for _, m := range t.ownMarkers {
+		// Most applications have one entry with allow-no-iss. Its tokens have no other entry to go to yet, so its
+		// logouts leave that marker to WatchNames.
+		canWait := m.setting.name == allowNoIss && len(v.trust.Load().issuers) == 1
+		if !canWait && m.setting.affects(1<<r.Scope) && v.isDue(t, m) {
+			due = append(due, rescind.Revocation{Key: m.Key})
+		}
+	}
+	return due
+}
+
+// pastNames is what a Verifier remembers of its earlier settings. It covers the revocations that have no marker yet.
+type pastNames struct {
+	issuers []string                  // the latest names that entries have lost, for messages
+	markers map[rescind.Key]time.Time // until when revocations depend on each of these markers
+}
+
+const maxPastIssuers = 16
+
+// retire returns the pastNames of next, which replaces old.
+func (v *Verifier) retire(old, next *trust) pastNames {
+	now := v.config.Now()
+	past := pastNames{slices.Clone(old.past.issuers), map[rescind.Key]time.Time{}}
+	maps.Copy(past.markers, old.past.markers)
+	maps.DeleteFunc(past.markers, func(_ rescind.Key, until time.Time) bool { return until.Before(now) })
+	problems := v.NamingProblems()
+	for _, t := range old.issuers {
+		for _, issuer := range t.issuerNames {
+			if next.names.exact[issuer.name] == nil && !slices.Contains(past.issuers, issuer.name) {
+				past.issuers = append(past.issuers, issuer.name)
+			}
+		}
+		var kept []marker
+		if heir := next.names.exact[t.Issuer]; heir != nil {
+			kept = heir.markers(t.Issuer)
+		}
+		for _, m := range t.ownMarkers {
+			isKept := slices.ContainsFunc(kept, func(k marker) bool { return k.Key == m.Key })
+			if !isKept && m.setting.affects(t.heldScopes()) && !isReported(problems, t, m.setting) {
+				past.markers[m.Key] = now.Add(v.clusterLifetime())
+			}
+		}
+	}
+	past.issuers = past.issuers[max(0, len(past.issuers)-maxPastIssuers):]
+	return past
+}
+
+// isReported reports whether problems has a change of s for t. The held revocations then depend on the earlier value.
+// A marker for today's value would keep the problem after that value is restored.
+func isReported(problems []NamingProblem, t *trusted, s namingSetting) bool {
+	return slices.ContainsFunc(problems, func(p NamingProblem) bool { return p.Issuer == t.Issuer && p.Setting == s.name })
+}
+
+// heldScopes returns the scopes of the revocations under the name of t.
+func (t *trusted) heldScopes() uint8 {
+	if t.holdings == nil {
+		return 0
+	}
+	return t.holdings.Holdings()[bitsOf(t.holdings, t.Issuer)].Scopes
+}
+
+func bitsOf(d Digester, issuer string) uint32 {
+	return d.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: issuer}).Issuer()
+}
+
+// NamingProblem describes stored revocations that a Verifier's settings do not look up. The tokens that they were
+// meant for may be accepted.
+type NamingProblem struct {
+	// Setting is the field of Issuer's entry that had another value when revocations were stored. It is "" if no entry
+	// has the issuer name of the revocations. Issuer is then that name, or "" if the Verifier cannot guess it.
+	Issuer, Setting string
+
+	What, Do string // what is wrong and what to do about it, as sentences
+}
+
+// NamingProblems compares the stored revocations with the issuers' settings. A Verifier without issuers accepts no
+// token, and has no such problems. NamingProblems is meant for diagnosis, and is safe for concurrent use.
+func (v *Verifier) NamingProblems() (found []NamingProblem) {
+	trust := v.trust.Load()
+	node, ok := v.config.Checker.(HoldingsChecker)
+	if !ok || len(trust.issuers) == 0 {
+		return nil
+	}
+	unclaimed := maps.Clone(node.Holdings())
+	claim := func(issuer string) rescind.Holding {
+		defer delete(unclaimed, bitsOf(node, issuer))
+		return unclaimed[bitsOf(node, issuer)]
+	}
+	for _, t := range trust.issuers {
+		for _, issuer := range t.issuerNames {
+			claim(issuer.name)
+			claim(issuer.standIn)
+			for _, s := range namingSettings {
+				stored := claim(names.Beside(issuer.name, s.name))
+				if v.hadOtherValue(trust, t, issuer.name, s, stored) {
+					found = append(found, changedSetting(t.Issuer, s))
+				}
+			}
+		}
+		for _, uri := range t.PublishedLists {
+			claim(uri)
+		}
+	}
+	for _, issuer := range internalIssuers {
+		claim(issuer)
+	}
+	for _, issuer := range slices.Concat(trust.past.issuers, []string{guardIssuer}) {
+		if claim(issuer).Records > 0 {
+			found = append(found, lostIssuer(issuer))
+		}
+		claim(names.Beside(issuer, standIn))
+		for _, s := range namingSettings {
+			claim(names.Beside(issuer, s.name))
+		}
+	}
+	if len(unclaimed) > 0 {
+		found = append(found, lostIssuer(""))
+	}
+	slices.SortFunc(found, func(a, b NamingProblem) int { return cmp.Compare(a.What, b.What) })
+	return slices.Compact(found)
+}
+
+// hadOtherValue reports whether revocations under issuer, a name of t, depend on a value of s that t lacks. markers are
+// those of s under that name.
+func (v *Verifier) hadOtherValue(
+	trust *trust, t *trusted, issuer string, s namingSetting, markers rescind.Holding,
+) bool {
+	if s.scope == anyScope && len(trust.issuers) == 1 {
+		return false
+	}
+	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: names.Beside(issuer, s.name)}
+	stored := slices.Clone(markers.Sample)
+	for past, until := range trust.past.markers {
+		if past.Issuer == key.Issuer && until.After(v.config.Now()) {
+			stored = append(stored, t.holdings.Digest(past))
+		}
+	}
+	values := s.values(t)
+	if s.name == "issuer-aliases" { // An alias may have become the entry's name.
+		values = append(slices.Clip(values), t.Issuer)
+	}
+	for _, value := range values {
+		key.ID = names.MarkerID(value)
+		stored = slices.DeleteFunc(stored, func(d rescind.Digest) bool { return d == t.holdings.Digest(key) })
+	}
+	return len(stored) > 0
+}
+
+func changedSetting(issuer string, s namingSetting) NamingProblem {
+	do := "Restore the earlier value, and give all nodes the same one. "
+	if s.scope == anyScope {
+		do = "If another entry now takes those tokens, give them back to this one. "
+	}
+	return NamingProblem{
+		Issuer: issuer, Setting: s.name,
+		What: fmt.Sprintf("Revocations for the issuer %q were stored with another value of %s than this node has.",
+			issuer, s.name),
+		Do: do + "To keep the change, revoke the issuer's earlier tokens (rescind revoke --scope iss), and repeat " +
+			"the suspensions.",
+	}
+}
+
+func lostIssuer(issuer string) NamingProblem {
+	p := NamingProblem{
+		Issuer: issuer,
+		What:   fmt.Sprintf("This node holds revocations for the issuer %q, and no entry has that name.", issuer),
+		Do: "If an entry was renamed, or another node knows it by another name, add that name to its issuer-aliases " +
+			"(in Go, TrustedIssuer.IssuerAliases). No action is needed if this node accepts no tokens of that issuer.",
+	}
+	switch issuer {
+	case "":
+		p.What = "This node holds revocations for an issuer name that no entry has."
+	case guardIssuer:
+		p.What += " A guard with only a Secret files its logouts under it."
+	}
+	return p
+}
+
+// watchNamesEvery is the interval of WatchNames.
+const watchNamesEvery = time.Minute
+
+// WatchNames logs each of the NamingProblems when it appears, until ctx ends. If the Checker is a Revoker, WatchNames
+// also stores the records by which a later process notices a change of the settings. Logouts that pass through Complete
+// store them too, but a suspension outlasts them. Packages httpapi and guard call WatchNames.
+func (v *Verifier) WatchNames(ctx context.Context) {
+	var logged []NamingProblem
+	// The node may not be ready at first, so the first looks come sooner.
+	for wait := time.Second; ; wait = min(2*wait, watchNamesEvery) {
+		problems := v.NamingProblems()
+		for _, p := range problems {
+			if !slices.Contains(logged, p) {
+				v.config.Logger.Warn("revoked tokens may be accepted", "cause", p.What, "advice", p.Do)
+			}
+		}
+		if logged = problems; wait == watchNamesEvery {
+			v.renewMarkers(ctx, problems)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+	}
+}
+
+// renewMarkers stores the markers that the held revocations need. The next call repeats what has failed.
+func (v *Verifier) renewMarkers(ctx context.Context, problems []NamingProblem) {
+	node, ok := v.config.Checker.(Revoker)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, watchNamesEvery)
+	defer cancel()
+	for _, t := range v.trust.Load().issuers {
+		for _, m := range t.ownMarkers {
+			if isReported(problems, t, m.setting) || !m.setting.affects(t.heldScopes()) || !v.isDue(t, m) {
+				continue
+			}
+			if _, err := node.Revoke(ctx, rescind.Revocation{Key: m.Key}, rescind.AckLocal); err != nil {
+				v.config.Logger.Debug("could not store the marker of a setting", "iss", t.Issuer, "error", err)
+			}
+		}
+	}
+}
