@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -76,8 +77,28 @@ func refuseOthers(c *cobra.Command) {
 	}
 }
 
+// synonyms lists the words that people try in place of a command. They go before similar spellings, which would offer
+// suspend for unsuspend.
+var synonyms = map[string][]string{
+	"reinstate": {"unsuspend", "unban", "unblock", "unlock", "resume", "enable", "reactivate"},
+	"suspend":   {"ban", "block", "lock", "disable", "deactivate"},
+	"revoke":    {"logout", "import", "blacklist", "invalidate"},
+	"check":     {"verify", "validate", "explain", "inspect"},
+	"serve":     {"run", "start"},
+}
+
 func noSuchCommand(c *cobra.Command, name string) error {
-	if near := c.SuggestionsFor(name); len(near) > 0 {
+	if name == "unrevoke" {
+		return client.Usage("a revocation cannot be undone; the user logs in again, and 'rescind reinstate' lifts a " +
+			"suspension")
+	}
+	near := c.SuggestionsFor(name)
+	for command, words := range synonyms {
+		if !c.HasParent() && slices.Contains(words, name) {
+			near = []string{command}
+		}
+	}
+	if len(near) > 0 {
 		return client.Usage("unknown command '%s %s'; did you mean '%s'?",
 			c.CommandPath(), name, strings.Join(near, "' or '"))
 	}
@@ -96,6 +117,9 @@ func help(c *cobra.Command, args []string) error {
 
 // flagError adds to err which flag the user probably meant.
 func flagError(c *cobra.Command, err error) error {
+	if c.Annotations["group"] != "" && c.Flags().NArg() > 0 { // The flag belongs to a command that does not exist.
+		return noSuchCommand(c, c.Flags().Arg(0))
+	}
 	var unknown *pflag.NotExistError
 	if errors.As(err, &unknown) {
 		var names []string
@@ -108,7 +132,7 @@ func flagError(c *cobra.Command, err error) error {
 }
 
 func versionCommand() *cobra.Command {
-	return &cobra.Command{Use: "version", Short: "Print the version", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "version", Short: "Print the version", Args: client.NoOperands(""),
 		RunE: client.Action(func(_ context.Context, e client.Env) error {
 			_, err := fmt.Fprintln(e.Stdout, buildVersion())
 			return err

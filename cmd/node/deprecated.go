@@ -40,6 +40,9 @@ func respell(root *cobra.Command, args []string) []string {
 		if current, ok := renamedFlags[name]; ok {
 			name = current
 		}
+		if len(name) == 1 { // No flag has a name of one letter, but -v is short for --version.
+			continue
+		}
 		args[i] = "--" + name
 		if joined {
 			args[i] += "=" + value

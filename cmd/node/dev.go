@@ -52,7 +52,10 @@ const (
 )
 
 func devCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "dev", Short: "Run a whole cluster in this process, with a demo issuer", Args: cobra.NoArgs}
+	cmd := &cobra.Command{
+		Use: "dev", Short: "Run a whole cluster in this process, with a demo issuer",
+		Args: client.NoOperands("give your issuers with --tokens.issuers FILE"),
+	}
 	flags := client.Flags(cmd)
 	nodes := flags.Int("nodes", 3, "number of nodes")
 	addr := flags.String("http", "127.0.0.1:8080", "HTTP address of the first node; the other nodes use the following "+

@@ -176,7 +176,10 @@ func keysAdminCommand() *cobra.Command {
 }
 
 func keysTokenCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "token --user NAME", Short: "Print an access token of the demo issuer", Args: cobra.NoArgs}
+	cmd := &cobra.Command{
+		Use: "token --user NAME", Short: "Print an access token of the demo issuer",
+		Args: client.NoOperands("name the user with --user NAME"),
+	}
 	flags := client.Flags(cmd)
 	user := flags.String("user", "", "subject of the token")
 	device := flags.String("device", "", "device name to put in the token")

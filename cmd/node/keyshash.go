@@ -15,7 +15,8 @@ import (
 )
 
 func keysHashCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "hash", Short: "Hash an admin token or a client secret", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "hash", Short: "Hash an admin token or a client secret",
+		Args: client.NoOperands("give the secret on standard input"),
 		Long: `Reads a secret from standard input and prints its hash. With --for admin, the hash is the sha256 field of
 admin.tokens-file. With --for client, it is the secret-hash field of oauth.clients-file.`}
 	use := client.Flags(cmd).String("for", "", "kind of secret: admin or client")

@@ -14,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind/internal/problem"
+	"rescind/internal/telemetry"
 )
 
 const (
@@ -181,7 +182,7 @@ func (r *Report) Summarize(done bool) {
 		}
 		fmt.Fprintln(r.Out, "}")
 	}
-	fmt.Fprintf(r.Log, "%d %ss, %d revoked, %d failed", r.Rows, r.Unit, r.Revoked, r.Failed)
+	fmt.Fprintf(r.Log, "%s, %d revoked, %d failed", telemetry.Plural(r.Rows, r.Unit), r.Revoked, r.Failed)
 	for _, count := range []struct {
 		rows int
 		what string

@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"io"
+	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -15,7 +17,11 @@ func (r *reading) flags(args []string) (values map[string]value, help bool) {
 		arg := args[0]
 		args = args[1:]
 		if !isFlag(arg) {
-			r.bad(withoutPassword(arg), value{source: "argument"}, "use flags only, as in --http.addr 127.0.0.1:8080")
+			want := "use flags only, as in --http.addr 127.0.0.1:8080"
+			if slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(arg)) {
+				want = "name a settings file with --config " + withoutPassword(arg)
+			}
+			r.bad(withoutPassword(arg), value{source: "argument"}, want)
 			continue
 		}
 		key, text, joined := strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")

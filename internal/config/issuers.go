@@ -175,6 +175,9 @@ func issuerList() codec {
 					return &Error{[]Problem{*p}}
 				}
 				file = v.text
+				if root, p = issuersIn(root, file); p != nil {
+					return &Error{[]Problem{*p}}
+				}
 				c.files = append(c.files, file)
 			}
 			if root == nil {

@@ -24,8 +24,8 @@ func TestProblems(t *testing.T) {
 			args: []string{"--leeway=1s"}, want: "--leeway (flag): there is no such setting; did you mean --tokens.leeway?",
 		},
 		"nothing near": {
-			args: []string{"--verbose"},
-			want: "--verbose (flag): there is no such setting; `rescind serve --help` lists them all",
+			args: []string{"--colourful"},
+			want: "--colourful (flag): there is no such setting; `rescind serve --help` lists them all",
 		},
 		"unknown key": {
 			file: "http:\n  adr: x\n", want: "http.adr (node.yaml:2): there is no such setting; did you mean http.addr?",

@@ -1,8 +1,15 @@
 package config
 
 import (
+	"cmp"
 	"strings"
 )
+
+// usualNames maps the flags of other programs to the settings that do the same here.
+var usualNames = map[string]string{
+	"v": "log.level", "verbose": "log.level", "debug": "log.level", "c": configKey, "f": configKey,
+	"p": "http.addr", "port": "http.addr",
+}
 
 // unknown reports a name that is not a setting. key is the name as a key, and
 // spell writes a key as it should have been written at that place. The value
@@ -19,7 +26,7 @@ func (r *reading) unknown(given, source, key string, spell func(string) string) 
 	if key == keyName {
 		want = "the key is never a flag or a line of the settings file; use " + spell("cluster.key-file") + " or " +
 			KeyVariable
-	} else if near := Nearest(key, candidates); near != "" {
+	} else if near := cmp.Or(usualNames[key], Nearest(key, candidates)); near != "" {
 		want = "there is no such setting; did you mean " + spell(near) + "?"
 	}
 	r.problems = append(r.problems, Problem{Key: given, Source: source, Want: want})

@@ -25,3 +25,11 @@ func FormatDuration(d time.Duration) string {
 		return fmt.Sprintf("%d days", int(d.Hours())/24)
 	}
 }
+
+// Plural writes a count with its noun, such as "1 line" or "2 lines". The noun's plural must end in an added s.
+func Plural[N int | int64 | uint64](n N, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(n, " ", noun)
+}

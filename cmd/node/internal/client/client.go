@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -240,7 +241,23 @@ func (c *apiClient) send(
 		resp.Body.Close()
 		return nil, fmt.Errorf("the node answers 401, and the token has %s; correct the token's file", accident)
 	}
+	needsAdmin := strings.HasPrefix(path, "/v1/") && !strings.HasPrefix(path, "/v1/check")
+	if resp.StatusCode == http.StatusUnauthorized && needsAdmin {
+		resp.Body.Close()
+		return nil, errNotAdmin(bearer)
+	}
 	return resp, nil
+}
+
+// errNotAdmin explains a 401 to a request with the admin token, which may be empty. The node's own text names a header,
+// which the user of a command does not write.
+func errNotAdmin(token string) error {
+	if token == "" {
+		return errors.New("the node answers 401: this command needs the admin token; name its file with " +
+			"--admin-token-file or RESCIND_ADMIN_TOKEN_FILE, or use an administrator's --cert-file")
+	}
+	return errors.New("the node answers 401: it does not accept the admin token in --admin-token-file " +
+		"(or RESCIND_ADMIN_TOKEN_FILE)")
 }
 
 var errWantsTLS = Usage("the node uses TLS at this address; use --addr https://HOST:PORT, and --ca-file if a " +

@@ -102,6 +102,23 @@ func operand(e Env) string {
 	return e.Args[0]
 }
 
+// NoOperands refuses operands, and adds advice on what to write instead. It does not repeat them, because one may be
+// a token.
+func NoOperands(advice string) cobra.PositionalArgs {
+	return func(c *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return nil
+		}
+		if advice == "" {
+			return Usage("%s takes only flags; run '%s --help' to see them", c.Name(), c.CommandPath())
+		}
+		return Usage("%s takes only flags; %s", c.Name(), advice)
+	}
+}
+
+// onlyAddr is the operand rule of a command that needs nothing but a node.
+var onlyAddr = NoOperands("name the node with --addr HOST:PORT")
+
 // oneOperand requires exactly one operand, which what describes.
 func oneOperand(what string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {

@@ -12,7 +12,7 @@ import (
 
 // HealthcheckCommand returns 'rescind healthcheck'.
 func HealthcheckCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "healthcheck", Short: "Exit with 0 if the node is ready", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "healthcheck", Short: "Exit with 0 if the node is ready", Args: onlyAddr}
 	fresh := Flags(cmd).Bool("fresh", false, "also fail while the node's staleness exceeds checks.max-staleness")
 	flags := addClientFlags(Flags(cmd))
 	cmd.RunE = Action(func(ctx context.Context, _ Env) error {

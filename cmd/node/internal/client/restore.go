@@ -80,7 +80,7 @@ func (c *apiClient) restore(ctx context.Context, e Env, path string, retired boo
 	if done.FromFollower {
 		source = " from a follower's backup"
 	}
-	_, err = fmt.Fprintf(e.Stdout, "restored %d revocations of %s%s; skipped %d expired\n",
-		done.Records-done.Lapsed, done.Taken.Format(time.RFC3339), source, done.Lapsed)
+	_, err = fmt.Fprintf(e.Stdout, "restored %s of %s%s; skipped %d expired\n",
+		telemetry.Plural(done.Records-done.Lapsed, "revocation"), done.Taken.Format(time.RFC3339), source, done.Lapsed)
 	return err
 }

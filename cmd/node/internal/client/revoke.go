@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"rescind"
+	"rescind/internal/duration"
 )
 
 // revocationFlags are the names and help texts of the flags that map to members of the JSON request. A flag has dashes
@@ -39,7 +40,7 @@ func RevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke {--scope SCOPE --id ID | --token FILE | --file FILE}",
 		Short: "Revoke a token, session, subject, client, key or issuer",
-		Args:  cobra.NoArgs,
+		Args:  NoOperands("use --scope SCOPE --id ID, --token FILE, or --file FILE for a list"),
 		Long: `Sends a revocation to a running node, which replicates it to the cluster. Name what to revoke with
 --scope and --id, pass a token with --token, or pass many revocations with --file.
 
@@ -125,6 +126,9 @@ func (f revokeFlags) validate() error {
 	}
 	for _, name := range []string{"issued-before", "expires-at"} {
 		given := f.Lookup(name).Value.String()
+		if _, err := duration.Parse(given); err == nil && name == "expires-at" {
+			return Usage("revoke: --expires-at takes a time; for a duration, use --expires-in %s", given)
+		}
 		if _, err := time.Parse(time.RFC3339, given); err != nil && f.Changed(name) {
 			return Usage("revoke: --%s is %q; use a time such as %s", name, given, time.Now().UTC().Format(time.RFC3339))
 		}

@@ -62,7 +62,7 @@ func followerTree(v admin.ClusterStatus) (lines []string) {
 
 // StatusCommand returns 'rescind status'.
 func StatusCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "status", Short: "Show a node's status and problems", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "status", Short: "Show a node's status and problems", Args: onlyAddr,
 		Long: `Shows a node's status and staleness, any problems, and how to fix them.
 
 With --check, the exit code reflects the worst problem: 0 none or a notice, 1 a warning, 4 critical or not ready,

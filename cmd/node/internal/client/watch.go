@@ -13,12 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"rescind/httpapi/admin"
+	"rescind/internal/telemetry"
 )
 
 // WatchCommand returns 'rescind watch'.
 func WatchCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "watch", Short: "Print revocations and membership changes as they " +
-		"happen", Args: cobra.NoArgs}
+		"happen", Args: onlyAddr}
 	flags := addClientFlags(Flags(cmd), adminAddr)
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		c, err := flags.newClient()
@@ -61,7 +62,7 @@ func (c *apiClient) printEvents(w io.Writer, stream io.Reader) error {
 			continue
 		}
 		if v.Lost > 0 {
-			fmt.Fprintf(w, "%d events were lost\n", v.Lost)
+			fmt.Fprintf(w, "%s lost\n", telemetry.Plural(v.Lost, "event"))
 		}
 		fmt.Fprintln(w, v.At.Local().Format("15:04:05.000"), describeEvent(v))
 	}
