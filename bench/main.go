@@ -64,6 +64,8 @@ const (
 // commands are in the order of the page: what matters most comes first.
 func commands() []command {
 	return []command{
+		{"replicas", compare.Replicas, always,
+			"delay, CPU time and losses of a logout among API replicas without disks, compared with Redis"},
 		{"propagation", propagation.RunPropagation, always,
 			"delay from a revocation on one member until all other members refuse the token"},
 		{"fleet", compare.Fleet, inFull,
@@ -100,6 +102,7 @@ func commands() []command {
 		{"follow-other", propagation.RunFollowHelper, never, ""},
 		{"start-node", node.RunStartNode, never, ""},
 		{"faults-nats", fixture.RunNATS, never, ""},
+		{"replicas-one", compare.ServeReplica, never, ""},
 		{"fleet-nats", compare.ServeJetStream, never, ""},
 		{"front-ours", compare.ServeFront, never, ""},
 		{"front-rival", compare.ServeFront, never, ""},

@@ -55,6 +55,13 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			[]string{"fleet.rescind.n3.r100.late_or_failed", "fleet.nats.n3.r100.late_or_failed"},
 			[]string{"fleet.rescind.n3.r100.p50_ms"},
 		},
+		{ // without Redis, which may not be installed
+			[]string{"replicas", "--systems", "both", "--replicas", "3", "--duration", "200ms", "--idle", "50ms",
+				"--rounds", "1", "--records", "100", "--joining", "2"},
+			[]string{"replicas.n3.both.p50_ms", "replicas.n3.both.acknowledged_ms", "replicas.kill.both.calls",
+				"replicas.join.both.one_s", "replicas.join.both.many_s"},
+			[]string{"replicas.lost"}, []string{"replicas.n3.both.p50_ms"},
+		},
 		{
 			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10", "--active", "50"},
 			[]string{"check.http.ratio.empty", "check.grpc.allocs", "verify.cached.es256.ratio.golang_jwt",
@@ -112,7 +119,7 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			if !slices.ContainsFunc(r.Blocks, func(b report.Block) bool { return b.Table != nil }) {
 				t.Error("the page has no table")
 			}
-			wantPlot := c.args[0] == "propagation" || c.args[0] == "simulate"
+			wantPlot := slices.Contains([]string{"propagation", "simulate", "replicas"}, c.args[0])
 			if wantPlot && !bytes.Contains(html, []byte("<svg")) {
 				t.Error("the page has no plot")
 			}
@@ -134,7 +141,7 @@ func TestQuickFlagsAreKnown(t *testing.T) {
 			t.Errorf("bench all leaves %s out", name)
 		}
 	}
-	if names[0] != "propagation" {
+	if names[0] != "replicas" {
 		t.Errorf("the page begins with %s", names[0])
 	}
 	for _, name := range parts(false) {

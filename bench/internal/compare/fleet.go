@@ -17,7 +17,7 @@ import (
 // These limits apply to the flags of bench fleet.
 const (
 	maxFleetNodes = 1000
-	maxFleetRate  = 5000 // a higher rate would overflow a follower's watch; see fleetFollower.record
+	maxFleetRate  = 5000 // a higher rate would overflow a follower's watch; see recordArrivals
 )
 
 // fleetSettings holds the flags of bench fleet.

@@ -2,6 +2,7 @@ package compare
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -44,10 +45,7 @@ func redisSystem(r *report.Result) fleetSystem {
 			if err != nil {
 				return nil, err
 			}
-			if !slices.ContainsFunc(r.Modules, func(m report.Module) bool { return m.Name == "redis-server" }) {
-				info := newRedisClient(f, server.Addr).InfoMap(ctx, "server")
-				r.Uses("redis-server", info.Item("Server", "redis_version"))
-			}
+			noteRedisVersion(ctx, r, newRedisClient(f, server.Addr))
 			return &fleetServers{
 				services: []*fixture.Service{server}, addrs: []string{server.Addr},
 				connect: func(ctx context.Context, addrs []string) (apiNode, error) {
@@ -58,10 +56,17 @@ func redisSystem(r *report.Result) fleetSystem {
 	}
 }
 
+func noteRedisVersion(ctx context.Context, r *report.Result, client *redis.Client) {
+	if !slices.ContainsFunc(r.Modules, func(m report.Module) bool { return m.Name == "redis-server" }) {
+		r.Uses("redis-server", client.InfoMap(ctx, "server").Item("Server", "redis_version"))
+	}
+}
+
 // redisSubscriber is an API node that learns of logouts from a Redis channel.
 type redisSubscriber struct {
 	arrivalMap
-	client *redis.Client
+	client     *redis.Client
+	replicated bool // A logout waits until one replica of the server has it.
 }
 
 func subscribeToRedis(ctx context.Context, f *fixture.Fixture, addr string) (*redisSubscriber, error) {
@@ -99,8 +104,18 @@ func (n *redisSubscriber) logout(ctx context.Context, id string) error {
 	pipe := n.client.Pipeline()
 	pipe.Set(ctx, redisKey(id), "1", fixture.TokenLifetime)
 	pipe.Publish(ctx, logoutChannel, id)
-	_, err := pipe.Exec(ctx)
-	return err
+	if !n.replicated {
+		_, err := pipe.Exec(ctx)
+		return err
+	}
+	wait := pipe.Do(ctx, "WAIT", 1, delayTimeout.Milliseconds())
+	if _, err := pipe.Exec(ctx); err != nil {
+		return err
+	}
+	if replicas, _ := wait.Int(); replicas < 1 {
+		return errors.New("no replica of Redis has confirmed the logout")
+	}
+	return nil
 }
 
 func (n *redisSubscriber) server() string { return n.client.Options().Addr }

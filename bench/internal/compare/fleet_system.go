@@ -59,9 +59,17 @@ func (s *fleetServers) connectAll(ctx context.Context, n int, addrs func(i int) 
 	return nodes, nil
 }
 
-// apiNode is an API server that checks tokens in its own memory. It is safe for concurrent use.
+// apiNode is an API server that gets its logouts from a server.
 type apiNode interface {
-	// logout revokes a token. It returns nil once the servers have acknowledged that the revocation is on disk.
+	localList
+
+	// server returns the address to which the node is connected.
+	server() string
+}
+
+// localList is the revocation list that an API server holds in its own memory. It is safe for concurrent use.
+type localList interface {
+	// logout revokes a token. It returns nil once the system has acknowledged the revocation.
 	logout(ctx context.Context, id string) error
 
 	// refuses reports whether the node refuses the token now.
@@ -73,9 +81,6 @@ type apiNode interface {
 	// arrivals returns when the node began to refuse each token. The time is zero for a token that has not arrived.
 	// An error means that the times could not be recorded.
 	arrivals(ctx context.Context, ids []string) ([]time.Time, error)
-
-	// server returns the address to which the node is connected.
-	server() string
 }
 
 // arrivalMap is the denylist in an API node of Redis or NATS. The zero value is empty.

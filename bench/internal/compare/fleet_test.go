@@ -74,7 +74,7 @@ func TestDelaysOf(t *testing.T) {
 
 // An event that the watch has dropped must not count as a late logout.
 func TestDroppedEventsFailTheMeasurement(t *testing.T) {
-	n := &fleetFollower{dropped: 1}
+	n := &embeddedNode{dropped: 1}
 	if _, err := n.arrivalTimes(); err == nil || !strings.Contains(err.Error(), "--rates") {
 		t.Errorf("got %v", err)
 	}

@@ -14,6 +14,16 @@ import (
 // returned. A call starts on schedule even if earlier calls are still running, so a slow system does not get less load.
 // f receives the time at which its call was due. If ctx ends early, started is the number of calls made.
 func OpenLoop(ctx context.Context, rate, n int, f func(i int, due time.Time)) (started int, err error) {
+	start := time.Now()
+	return OnSchedule(ctx, n, func(i int) time.Time {
+		return start.Add(time.Duration(i) * time.Second / time.Duration(rate))
+	}, f)
+}
+
+// OnSchedule is like OpenLoop for any schedule. The times that dueAt returns must not decrease.
+func OnSchedule(
+	ctx context.Context, n int, dueAt func(i int) time.Time, f func(i int, due time.Time),
+) (started int, err error) {
 	clock, err := newPreciseTimer()
 	if err != nil {
 		return 0, err
@@ -21,9 +31,8 @@ func OpenLoop(ctx context.Context, rate, n int, f func(i int, due time.Time)) (s
 	defer clock.close()
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	start := time.Now()
 	for i := range n {
-		due := start.Add(time.Duration(i) * time.Second / time.Duration(rate))
+		due := dueAt(i)
 		clock.sleep(time.Until(due))
 		if ctx.Err() != nil {
 			return i, ctx.Err()

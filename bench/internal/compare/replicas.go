@@ -1,0 +1,141 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/report"
+	"rescind/internal/testing/proc"
+)
+
+// These limits apply to the flags of bench replicas.
+const (
+	maxReplicas = 64 // the default of cluster.max-members
+
+	// joinedReplicas is how many replicas run while others join.
+	joinedReplicas = 5
+)
+
+// replicasBench is one run of bench replicas.
+type replicasBench struct {
+	r        *report.Result
+	systems  []replicaSystem
+	sizes    report.Numbers
+	rate     int
+	rounds   int
+	duration time.Duration // of one measured window
+	idle     time.Duration
+	kill     bool
+	records  int // in the list that replicas join; 0 leaves that trial out
+	joining  int
+
+	random  *rand.Rand // chooses where a logout enters
+	logouts uint64     // the number of token IDs used so far
+}
+
+// Replicas measures API replicas that are the cluster, beside replicas that share a Redis.
+func Replicas(ctx context.Context, args []string, r *report.Result) error {
+	b := &replicasBench{r: r, random: rand.New(rand.NewPCG(1, 2))} // #nosec G404 -- it only spreads the load
+	if err := b.parse(ctx, args); err != nil {
+		return err
+	}
+	var steps report.Steps
+	add := func(s replicaSystem, n int, what string, trial func(context.Context, replicaSystem, *deployment) error) {
+		steps.Add(fmt.Sprintf("%s, %d replicas: %s", s.name, n, what), func() error {
+			return fixture.With("", func(f *fixture.Fixture) error {
+				d, err := s.start(ctx, f)
+				if err != nil {
+					return err
+				}
+				if _, err := d.add(ctx, n); err != nil {
+					return err
+				}
+				return trial(ctx, s, d)
+			})
+		})
+	}
+	steps.Add("a replica without a list", func() error { return b.measureBare(ctx) })
+	for round := range b.rounds {
+		for _, n := range b.sizes {
+			for turn := range b.systems { // A system runs only during its turn, and the order rotates.
+				add(b.systems[(round+turn)%len(b.systems)], n, fmt.Sprint("round ", round+1), b.measureRound)
+			}
+		}
+	}
+	for _, s := range b.systems {
+		if b.kill {
+			add(s, b.sizes[0], "a process is killed", b.measureKill)
+		}
+		if b.records > 0 && !s.isRedis {
+			add(s, min(joinedReplicas, b.sizes[0]), "others join", b.measureJoins)
+		}
+	}
+	if err := steps.Run(ctx); err != nil {
+		return err
+	}
+	b.show()
+	if lost := r.Figures[lostFigure]; lost > 0 {
+		return fmt.Errorf("%.0f acknowledged logouts did not reach every living replica", lost)
+	}
+	return nil
+}
+
+func (b *replicasBench) parse(ctx context.Context, args []string) error {
+	fs := flag.NewFlagSet("replicas", flag.ContinueOnError)
+	b.sizes = report.Numbers{5, 20, 50}
+	systems := fs.String("systems", "gossip,nats,both,redis,redis_replicated", "what to measure, separated by commas")
+	fs.Var(&b.sizes, "replicas", "`numbers` of replicas, separated by commas")
+	fs.IntVar(&b.rate, "rate", 200, "logouts a second, over all replicas")
+	fs.IntVar(&b.rounds, "rounds", 3, "rounds; the tables show the median of each figure")
+	fs.DurationVar(&b.duration, "duration", 3*time.Second, "how long logouts are measured in a round, after a warm-up")
+	fs.DurationVar(&b.idle, "idle", 2*time.Second, "how long idle replicas are measured in a round")
+	fs.BoolVar(&b.kill, "kill", true, "also kill one process during logouts, at the first value of --replicas")
+	fs.IntVar(&b.records, "records", 100_000, "revocations in the list that new replicas join; 0 leaves that out")
+	fs.IntVar(&b.joining, "joining", 20, "how many replicas join at once")
+	b.r.Quick(fs, "20 replicas, 1 short round, and no failures or joins", func() {
+		b.sizes, b.rounds, b.kill, b.records = report.Numbers{20}, 1, false, 0
+		b.duration, b.idle = 2*time.Second, time.Second
+	})
+	if err := b.r.Parse(fs, args); err != nil {
+		return err
+	}
+	switch mostJoining := maxReplicas - joinedReplicas - 1; {
+	case len(b.sizes) == 0 || !b.sizes.Within(3, maxReplicas):
+		return fmt.Errorf("use --replicas from 3 to %d", maxReplicas)
+	case b.rate < 1 || b.rate > maxFleetRate:
+		return fmt.Errorf("use a --rate from 1 to %d", maxFleetRate)
+	case b.joining < 1 || b.joining > mostJoining:
+		return fmt.Errorf("use --joining from 1 to %d", mostJoining)
+	case b.rounds < 1 || min(b.duration, b.idle) <= 0 || b.records < 0:
+		return errors.New("use positive values for --rounds, --duration, --idle and --records")
+	}
+	return b.selectSystems(ctx, strings.Split(*systems, ","))
+}
+
+// selectSystems resolves --systems. If Redis is not installed, it is left out and named in the report.
+func (b *replicasBench) selectSystems(ctx context.Context, keys []string) error {
+	known := replicaSystems(b.r)
+	for _, key := range keys {
+		if !slices.ContainsFunc(known, func(s replicaSystem) bool { return s.key == key }) {
+			return fmt.Errorf("there is no system %q; use --systems with gossip, nats, both, redis or redis_replicated", key)
+		}
+	}
+	b.systems = slices.DeleteFunc(known, func(s replicaSystem) bool { return !slices.Contains(keys, s.key) })
+	isRedis := func(s replicaSystem) bool { return s.isRedis }
+	if !slices.ContainsFunc(b.systems, isRedis) {
+		return nil
+	}
+	_, err := proc.Find(ctx, "redis-server", "redis-server")
+	if missing, ok := errors.AsType[*proc.Missing](err); ok && !b.systems[0].isRedis {
+		b.r.Doubt("Left out: " + missing.What)
+		b.systems, err = slices.DeleteFunc(b.systems, isRedis), nil
+	}
+	return err
+}

@@ -1,0 +1,135 @@
+package compare
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"os/exec"
+	"strings"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+	"rescind/internal/testing/proc"
+)
+
+// replicaSystem is one way to spread logouts among replicas without disks.
+type replicaSystem struct {
+	key, name string // in figures and flags; in tables
+	setup     string // how the system is configured
+	isRedis   bool
+
+	// start starts the system's servers, if it has any. They stop with f.
+	start func(ctx context.Context, f *fixture.Fixture) (*deployment, error)
+}
+
+// deployment is a running system.
+type deployment struct {
+	f        *fixture.Fixture
+	servers  []*fixture.Service // The first is the one that replicas connect to.
+	replicas []*replicaProcess
+
+	// nextArgs returns the kind of list and its arguments for one more replica.
+	nextArgs func() ([]string, error)
+}
+
+// add starts n more replicas at once, and returns them when all are ready.
+func (d *deployment) add(ctx context.Context, n int) (added []*replicaProcess, err error) {
+	args := make([][]string, n)
+	for i := range args {
+		if args[i], err = d.nextArgs(); err != nil {
+			return nil, err
+		}
+	}
+	added, err = startReplicas(ctx, d.f, args)
+	d.replicas = append(d.replicas, added...)
+	return added, err
+}
+
+// recommended is the key of the transports that the README shows.
+const recommended = "gossip"
+
+func replicaSystems(r *report.Result) []replicaSystem {
+	const memory = "each replica is a member with store.kind memory and the defaults of auto.Open, so a logout is " +
+		"acknowledged when one other replica holds it; "
+	return []replicaSystem{
+		{key: "gossip", name: "Rescind, gossip", setup: memory + "there is no server", start: inMemory(true, false)},
+		{key: "nats", name: "Rescind, NATS", setup: memory + "one NATS server relays", start: inMemory(false, true)},
+		{key: "both", name: "Rescind, both", setup: memory + "gossip and NATS both run", start: inMemory(true, true)},
+		{
+			key: "redis", name: "Redis", isRedis: true, start: onRedis(r, redisList),
+			setup: "one redis-server without persistence or TLS; a logout is SET and PUBLISH in one round trip; each " +
+				"replica has a go-redis client with default settings, and a subscriber that fills a map",
+		},
+		{
+			key: "redis_replicated", name: "Redis, replicated", isRedis: true, start: onRedis(r, replicatedList),
+			setup: "the same, with a second redis-server that replicates the first; a logout also waits for it, by " +
+				"WAIT 1 in the same round trip",
+		},
+	}
+}
+
+// gossipSeeds is how many of the first replicas every replica joins.
+const gossipSeeds = 3
+
+func inMemory(gossip, nats bool) func(context.Context, *fixture.Fixture) (*deployment, error) {
+	return func(ctx context.Context, f *fixture.Fixture) (*deployment, error) {
+		d, key := &deployment{f: f}, make([]byte, 32)
+		rand.Read(key)
+		shared := []string{rescindList, "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key)}
+		if nats {
+			command := func(addr string) *exec.Cmd { return fixture.Self("faults-nats", addr) }
+			server, err := f.Service(ctx, fixture.Service{Name: "NATS", Command: command})
+			if err != nil {
+				return nil, err
+			}
+			d.servers, shared = append(d.servers, server), append(shared, "RESCIND_NATS_URL=nats://"+server.Addr)
+		}
+		seeds, err := freeAddrs(gossipSeeds)
+		started := 0
+		d.nextArgs = func() (args []string, err error) {
+			started++
+			args = append(append(args, shared...), fmt.Sprint("RESCIND_NODE_NAME=replica-", started))
+			if !gossip {
+				return args, nil
+			}
+			var bind string
+			if started <= len(seeds) {
+				bind = seeds[started-1]
+			} else {
+				bind, err = proc.FreeAddr()
+			}
+			return append(args, "RESCIND_GOSSIP_BIND="+bind, "RESCIND_GOSSIP_JOIN="+strings.Join(seeds, ",")), err
+		}
+		return d, err
+	}
+}
+
+// volatileRedisConfig keeps Redis from writing to disk, and lets a replica of it start to copy at once.
+var volatileRedisConfig = []string{"--appendonly", "no", "--save", "", "--repl-diskless-sync-delay", "0"}
+
+func onRedis(r *report.Result, list string) func(context.Context, *fixture.Fixture) (*deployment, error) {
+	return func(ctx context.Context, f *fixture.Fixture) (*deployment, error) {
+		primary, err := newRedisWith(ctx, f, volatileRedisConfig)
+		if err != nil {
+			return nil, err
+		}
+		client := newRedisClient(f, primary.Addr)
+		noteRedisVersion(ctx, r, client)
+		d := &deployment{f: f, servers: []*fixture.Service{primary}}
+		d.nextArgs = func() ([]string, error) { return []string{list, primary.Addr}, nil }
+		if list != replicatedList {
+			return d, nil
+		}
+		host, port, _ := strings.Cut(primary.Addr, ":")
+		second, err := newRedisWith(ctx, f, append([]string{"--replicaof", host, port}, volatileRedisConfig...))
+		if err != nil {
+			return nil, err
+		}
+		d.servers = append(d.servers, second)
+		return d, measure.WaitUntil(ctx, func() bool {
+			return strings.Contains(client.Info(ctx, "replication").Val(), "state=online")
+		})
+	}
+}

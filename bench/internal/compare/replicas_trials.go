@@ -1,0 +1,239 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+	"rescind/internal/testing/proc"
+)
+
+const (
+	// planLead is how long before its first logout a plan is sent to the replicas.
+	planLead = 100 * time.Millisecond
+
+	// killTimeout is how long a logout may take to reach the living replicas after a kill, before it counts as lost.
+	killTimeout = 10 * time.Second
+
+	lostFigure = "replicas.lost"
+)
+
+func roundPrefix(n int, system string) string { return fmt.Sprintf("replicas.n%d.%s.", n, system) }
+
+// measureBare records the memory and the start-up time of a replica that opens no list.
+func (b *replicasBench) measureBare(ctx context.Context) error {
+	return fixture.With("", func(f *fixture.Fixture) error {
+		bare, err := startReplicas(ctx, f, [][]string{{noList}})
+		if err == nil {
+			b.r.Set("replicas.bare.resident_mb", residentMB(bare))
+			b.r.Set("replicas.bare.startup_s", bare[0].startup.Seconds())
+		}
+		return err
+	})
+}
+
+// residentMB returns the median resident memory of the replicas.
+func residentMB(replicas []*replicaProcess) float64 {
+	var sizes []float64
+	for _, p := range replicas {
+		sizes = append(sizes, report.ProcBytes(fmt.Sprint(p.ID(), "/status"), "VmRSS")/1e6)
+	}
+	return report.Median(sizes)
+}
+
+// cpu returns the CPU time that the replicas and the servers have used, or 0 if the system does not report it.
+func (d *deployment) cpu() (replicas, servers time.Duration) {
+	for _, p := range d.replicas {
+		used, _, _ := proc.Usage(p.ID())
+		replicas += used
+	}
+	for _, s := range d.servers {
+		used, _, _ := proc.Usage(s.ID())
+		servers += used
+	}
+	return replicas, servers
+}
+
+// measureRound records one round: first idle replicas with an empty list, and then logouts.
+func (b *replicasBench) measureRound(ctx context.Context, s replicaSystem, d *deployment) error {
+	prefix := roundPrefix(len(d.replicas), s.key)
+	measure.Sleep(ctx, b.idle) // Replicas that have just started are still getting to know each other.
+	before, _ := d.cpu()
+	began := time.Now()
+	measure.Sleep(ctx, b.idle)
+	after, _ := d.cpu()
+	cores := (after - before).Seconds() / time.Since(began).Seconds()
+	b.r.Sample(prefix+"idle_percent_cpu", 100*cores/float64(len(d.replicas)))
+	b.r.Sample(prefix+"resident_mb", residentMB(d.replicas))
+	b.r.Sample(prefix+"above_bare_mb", residentMB(d.replicas)-b.r.Figures["replicas.bare.resident_mb"])
+
+	if _, err := b.logOut(ctx, d.replicas, b.duration/3); err != nil { // the warm-up
+		return err
+	}
+	replicasBefore, serversBefore := d.cpu()
+	calls, err := b.logOut(ctx, d.replicas, b.duration)
+	if err != nil {
+		return err
+	}
+	replicasAfter, serversAfter := d.cpu()
+	arrivals, err := awaitArrivals(ctx, d.replicas, calls, delayTimeout)
+	if err != nil {
+		return err
+	}
+	delays, used := delaysOf(calls, arrivals, delayTimeout), replicasAfter-replicasBefore+serversAfter-serversBefore
+	b.r.Sample(prefix+"p50_ms", report.Quantile(delays.lastNode, 0.5))
+	b.r.Sample(prefix+"p99_ms", report.Quantile(delays.lastNode, 0.99))
+	b.r.Sample(prefix+"acknowledged_ms", report.Quantile(delays.acknowledged, 0.5))
+	b.r.Sample(prefix+"cpu_ms", measure.Millis(used)/float64(len(calls)))
+	b.countLosses(s, prefix, calls, arrivals)
+	return nil
+}
+
+// logOut makes logouts on schedule during d, each at a random one of the replicas.
+func (b *replicasBench) logOut(ctx context.Context, replicas []*replicaProcess, d time.Duration) ([]logoutCall, error) {
+	plans, start := make([][]Logout, len(replicas)), time.Now().Add(planLead)
+	for i := range max(1, int(float64(b.rate)*d.Seconds())) {
+		b.logouts++
+		at, due := b.random.IntN(len(plans)), start.Add(time.Duration(i)*time.Second/time.Duration(b.rate))
+		plans[at] = append(plans[at], Logout{ID: fixture.TokenID(b.logouts), Due: due})
+	}
+	done := make([][]Logout, len(replicas))
+	err := eachReplica(ctx, replicas, func(i int, p *replicaProcess) error { return p.call("LogOut", plans[i], &done[i]) })
+	var calls []logoutCall
+	for _, l := range slices.Concat(done...) {
+		call := logoutCall{id: l.ID, due: l.Due, returned: l.Returned}
+		if l.Failed {
+			call.err = errors.New("the replica did not acknowledge the logout")
+		}
+		calls = append(calls, call)
+	}
+	return calls, err
+}
+
+// awaitArrivals returns when each call arrived at each replica. It waits up to limit for the acknowledged calls.
+func awaitArrivals(
+	ctx context.Context, replicas []*replicaProcess, calls []logoutCall, limit time.Duration,
+) (arrivals [][]time.Time, err error) {
+	ids := make([]string, len(calls))
+	for i, call := range calls {
+		ids[i] = call.id
+	}
+	for end := time.Now().Add(limit); ; {
+		measure.Sleep(ctx, 100*time.Millisecond) // Asking would delay the last logouts on their way.
+		arrivals = make([][]time.Time, len(replicas))
+		err = eachReplica(ctx, replicas, func(i int, p *replicaProcess) error {
+			return p.call("Arrivals", ids, &arrivals[i])
+		})
+		if err != nil || lostCalls(calls, arrivals) == 0 || time.Now().After(end) {
+			return arrivals, err
+		}
+	}
+}
+
+// lostCalls counts the acknowledged calls that are missing at a replica.
+func lostCalls(calls []logoutCall, arrivals [][]time.Time) (lost int) {
+	for i, call := range calls {
+		if call.err == nil && slices.ContainsFunc(arrivals, func(times []time.Time) bool { return times[i].IsZero() }) {
+			lost++
+		}
+	}
+	return lost
+}
+
+// countLosses adds the calls of a trial to the counts below prefix, and Rescind's losses to its total.
+func (b *replicasBench) countLosses(s replicaSystem, prefix string, calls []logoutCall, arrivals [][]time.Time) {
+	lost, failed := float64(lostCalls(calls, arrivals)), 0.0
+	for _, call := range calls {
+		if call.err != nil {
+			failed++
+		}
+	}
+	b.r.Figures[prefix+"calls"] += float64(len(calls))
+	b.r.Figures[prefix+"failed"] += failed
+	b.r.Figures[prefix+"lost"] += lost
+	if !s.isRedis {
+		b.r.Figures[lostFigure] += lost
+	}
+}
+
+// measureKill makes logouts at one replica, kills the process that they passed through as soon as the last one is
+// acknowledged, and goes on at the other replicas. That process is the replica for Rescind, and the server for Redis.
+func (b *replicasBench) measureKill(ctx context.Context, s replicaSystem, d *deployment) error {
+	measure.Sleep(ctx, b.idle)
+	before, err := b.logOut(ctx, d.replicas[:1], b.duration/2)
+	if err != nil {
+		return err
+	}
+	if s.isRedis {
+		d.servers[0].Crash()
+	} else {
+		d.replicas[0].Crash()
+	}
+	living := d.replicas[1:]
+	after, err := b.logOut(ctx, living, b.duration/2)
+	if err != nil {
+		return err
+	}
+	calls := slices.Concat(before, after)
+	arrivals, err := awaitArrivals(ctx, living, calls, killTimeout)
+	if err != nil {
+		return err
+	}
+	prefix := "replicas.kill." + s.key + "."
+	b.countLosses(s, prefix, calls, arrivals)
+	b.r.Set(prefix+"slowest_ms", slices.Max(delaysOf(after, nil, delayTimeout).acknowledged))
+	return nil
+}
+
+// measureJoins fills the list, and lets first one replica join, and then many at once. Meanwhile a running replica
+// checks tokens.
+func (b *replicasBench) measureJoins(ctx context.Context, s replicaSystem, d *deployment) error {
+	prefix, checking := "replicas.join."+s.key+".", d.replicas[0]
+	if err := checking.call("Fill", b.records, new(struct{})); err != nil {
+		return err
+	}
+	measure.Sleep(ctx, b.idle)
+	var calm, during []time.Duration
+	if err := checking.call("TimeChecks", b.duration, &calm); err != nil {
+		return err
+	}
+	one, err := b.join(ctx, d, 1)
+	if err != nil {
+		return err
+	}
+	checks := checking.client.Go("Replica.TimeChecks", b.duration, &during, nil)
+	many, err := b.join(ctx, d, b.joining)
+	if err := errors.Join(err, (<-checks.Done).Error); err != nil {
+		return err
+	}
+	during = during[:max(1, min(len(during), int(many.Seconds()*checkRate)))]
+	b.r.Set(prefix+"one_s", one.Seconds())
+	b.r.Set(prefix+"many_s", many.Seconds())
+	b.r.Set(prefix+"calm.p99_ms", measure.Millis(report.Quantile(calm, 0.99)))
+	b.r.Set(prefix+"during.p99_ms", measure.Millis(report.Quantile(during, 0.99)))
+	return nil
+}
+
+// join starts n replicas at once, and returns how long it took until the last was ready.
+func (b *replicasBench) join(ctx context.Context, d *deployment, n int) (slowest time.Duration, err error) {
+	added, err := d.add(ctx, n)
+	if err != nil {
+		return 0, err
+	}
+	for _, p := range added {
+		var held int
+		if err := p.call("Held", struct{}{}, &held); err != nil {
+			return 0, err
+		}
+		if held < b.records {
+			return 0, fmt.Errorf("a new replica is ready with %d of %d revocations", held, b.records)
+		}
+		slowest = max(slowest, p.startup)
+	}
+	return slowest, nil
+}
