@@ -71,12 +71,21 @@ type Revocation struct {
 	//
 	// Withdraw requires ScopeIss, and IssuedBefore and ExpiresAt must be zero.
 	Withdraw bool
+
+	// Counter, if not 0, advances the [Counter] that Key names to this value, and revokes no token. IssuedBefore must
+	// be zero. A smaller value than the counter's has no effect.
+	Counter Counter
 }
 
 // Times applies the defaults to IssuedBefore and ExpiresAt and returns both. It returns an [*InvalidError] if the
 // revocation would last longer than maxLifetime, has already expired, or covers tokens issued in the future. The
 // checks allow [MaxLeeway] for ExpiresAt and [MaxClockSkew] for IssuedBefore.
 func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefore, expiresAt Millis, err error) {
+	if r.Counter != 0 {
+		if err := r.validateCounter(); err != nil {
+			return 0, 0, err
+		}
+	}
 	if r.Withdraw {
 		return r.withdrawal(now, maxLifetime)
 	}
@@ -94,6 +103,8 @@ func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefor
 		expiresAt = MillisOf(r.ExpiresAt.Add(time.Millisecond - 1)) // round up, so that it never expires early
 	}
 	switch {
+	case r.Counter != 0:
+		issuedBefore = r.Counter.IssuedBefore()
 	case r.IssuedBefore.IsZero() && r.Scope.coversEver():
 		issuedBefore = Ever
 	case r.IssuedBefore.IsZero():

@@ -43,6 +43,10 @@ type followerFeed struct {
 	state  *nodeState
 	mode   mode
 
+	set       *filter.Set
+	restarted bool // The data directory has been used before.
+	awaited   bool // awaitFollowers has run. Only the loop uses this field.
+
 	streamID     func() uint64 // streamID identifies the shared log. It is nil if the node has a disk.
 	feed         *follow.Feed
 	server       *stream.Server
@@ -59,6 +63,7 @@ func (f *followerFeed) listen(set *filter.Set, store storage, requests followerR
 	if err != nil {
 		return fmt.Errorf("listen for followers: %w", err)
 	}
+	f.set, f.restarted = set, store.Identity().Previous.Epoch != 0
 	if remote, ok := store.(remoteStorage); ok {
 		f.streamID = remote.StreamID
 	}
@@ -122,6 +127,7 @@ func (f *followerFeed) append(records ...rescind.Record) {
 // describe tells the followers the cluster's identity and limits. Only the loop calls it.
 func (f *followerFeed) describe(v *view) {
 	if f.enabled() && v.synced {
+		f.awaitFollowers()
 		f.feed.Describe(f.describeCluster(v))
 	}
 }
@@ -171,6 +177,7 @@ func (f *followerFeed) heartbeat() (told follow.Told) {
 		told.Lapsing = at
 	}
 	told.Members, told.Kind = f.mode.memberList()
+	told.Counters = f.keepsCounters(f.set)
 	return told
 }
 
@@ -257,7 +264,9 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 	}
 	scope := r.Digest.Scope()
 	ever := r.IssuedBefore == rescind.Ever && scope != rescind.ScopeSub // Every scope but sub may be revoked for ever.
-	if _, used := r.Use(); !used && !ever && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
+	_, used := r.Use()
+	_, counts := r.Counter()
+	if !used && !counts && !ever && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
 		return &rescind.InvalidError{
 			Field:   "issued_before",
 			Problem: "is in the future, which would also revoke the tokens of later logins",
@@ -292,6 +301,9 @@ func (f followerRequests) validateAndConsume(ctx context.Context, u *follow.Use)
 	}
 	if err := f.checkUsable(u); err != nil {
 		return rescind.Record{}, err
+	}
+	if counter, ok := claimedCounter(u.Mode, u.Session.Digest, u.IssuedAt, u.ExpiresAt); ok {
+		return rescind.Record{}, f.oneTime.strict.claimCounter(ctx, counter)
 	}
 	if err := f.oneTime.commit(ctx, p); err != nil {
 		return rescind.Record{}, err

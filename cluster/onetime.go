@@ -23,6 +23,8 @@ import (
 // Use the same mode for all tokens of one kind. An Available use is not recorded in JetStream, so a later Strict use on
 // another node succeeds unless the earlier use has already replicated.
 //
+// In the mode rescind.Strict, t may also name the value of a [rescind.Counter].
+//
 // The errors are rescind.ErrConsumed, ErrRevoked, ErrUndecided, ErrStrictOff, ErrStale (with Config.RejectStale),
 // ErrPredated (with Config.Memory), *rescind.InvalidError, and those of Revoke. The outcome is unknown if the error is
 // ErrUndecided, if ctx ends, or if the disk fails. The token may then be permanently consumed although no call
@@ -94,6 +96,12 @@ func (o *oneTimeTokens) consume(ctx context.Context, t rescind.Token, mode resci
 	if err := o.replica.Usable(&t, p.record.Digest); err != nil {
 		return err
 	}
+	if mode == rescind.Strict && t.Session != "" {
+		session := o.set.Digest(rescind.Key{Scope: rescind.ScopeSID, Issuer: t.Issuer, ID: t.Session})
+		if counter, ok := claimedCounter(mode, session, t.IssuedAt, p.record.ExpiresAt); ok {
+			return o.strict.claimCounter(ctx, counter)
+		}
+	}
 	if o.revokeDoubleUsed {
 		p.session = o.replica.SessionRecord(&t, o.state.now())
 	}
@@ -101,6 +109,29 @@ func (o *oneTimeTokens) consume(ctx context.Context, t rescind.Token, mode resci
 		p.legacyDigest, _ = o.set.LegacyDigest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID})
 	}
 	return o.commit(ctx, p)
+}
+
+// claimedCounter returns the record of the counter value that a use claims, given the token's session and times. ok is
+// false for the use of an ordinary token. See rescind.Counter.
+func claimedCounter(
+	mode rescind.Mode, session rescind.Digest, issuedAt, expiresAt rescind.Millis,
+) (counter rescind.Record, ok bool) {
+	counter = rescind.Record{Digest: session, IssuedBefore: issuedAt, ExpiresAt: expiresAt}
+	_, ok = counter.Counter()
+	return counter, ok && mode == rescind.Strict
+}
+
+// claimCounter claims the value of a counter in JetStream, and stores no record. It returns rescind.ErrConsumed if that
+// value or a greater one has been claimed before.
+func (s *strictClaims) claimCounter(ctx context.Context, counter rescind.Record) error {
+	if err := s.confirmSameBuckets(ctx); err != nil {
+		return err
+	}
+	won, err := s.buckets.ClaimCounter(ctx, counter)
+	if err == nil && !won {
+		return rescind.ErrConsumed
+	}
+	return err
 }
 
 // commit records p as the token's first use, or fails if the token is already used. In strict mode, it begins by

@@ -41,6 +41,7 @@ type tally struct {
 	soonest rescind.Millis // no record expires earlier
 
 	suspensions suspensions
+	counters    counters
 }
 
 func newTally() tally { return tally{sums: sums{}, soonest: rescind.Ever} }
@@ -49,6 +50,7 @@ func (t *tally) add(p *prf, r rescind.Record) {
 	t.addSum(bucketSum{recordfmt.BucketOf(r.ExpiresAt), p.sumOf(r)})
 	t.soonest = min(t.soonest, r.ExpiresAt)
 	t.suspensions.add(r)
+	t.counters.add(r, 1)
 }
 
 // addAll is add for the chosen ones among many records. It hashes several at a time, which the
@@ -71,6 +73,7 @@ func (t *tally) addAll(p *prf, records []rescind.Record, chosen []bool) {
 				continue
 			}
 			t.suspensions.add(r)
+			t.counters.add(r, 1)
 			b := recordfmt.BucketOf(r.ExpiresAt)
 			g := &gathered[uint8(b)]
 			if g.bucket != b {
@@ -101,6 +104,7 @@ func (t *tally) remove(p *prf, r rescind.Record) {
 	b, sum := recordfmt.BucketOf(r.ExpiresAt), p.sumOf(r)
 	t.total = t.total.Minus(sum)
 	t.suspensions.remove(r)
+	t.counters.add(r, -1)
 	if left := t.sums[b].Minus(sum); left.Count > 0 {
 		t.sums[b] = left
 	} else {

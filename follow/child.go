@@ -54,6 +54,9 @@ type ChildConfig struct {
 	// means never.
 	FeedsOutdated func() bool
 
+	// HasOldFollowers is Feed.HasOldFollowers of this node's feed. nil means that the node has no feed.
+	HasOldFollowers func() bool
+
 	compareEvery time.Duration // for tests
 }
 
@@ -253,7 +256,8 @@ func (c *Child) probe(now Now) {
 	c.sent[c.probes%maxProbes] = now
 	c.probeAt = now.Steady + probeEvery
 	below, oldest := c.cfg.Below()
-	c.ready.Send = append(c.ready.Send, &Probe{N: c.probes, Followers: uint64(below)})
+	oldBelow := c.version >= counterVersion && c.cfg.HasOldFollowers != nil && c.cfg.HasOldFollowers()
+	c.ready.Send = append(c.ready.Send, &Probe{N: c.probes, Followers: uint64(below), OldBelow: oldBelow})
 	if c.version >= SuspensionVersion && c.cfg.FeedsOutdated != nil && c.cfg.FeedsOutdated() {
 		c.ready.Send = append(c.ready.Send, &Outdated{})
 	}

@@ -117,6 +117,7 @@ func (f *Mark) code(c *coder) {
 func (f *Probe) code(c *coder) {
 	c.number(&f.N)
 	c.number(&f.Followers)
+	c.lastFlag(&f.OldBelow)
 }
 
 func (f *Echo) code(c *coder) {
@@ -128,6 +129,7 @@ func (f *Echo) code(c *coder) {
 	c.instant(&f.Lapsing)
 	each(c, &f.Path, maxPath, 1, c.number)
 	each(c, &f.Members, maxNames, 1, c.text)
+	c.lastFlag(&f.Counters)
 }
 
 func (f *Write) code(c *coder) {

@@ -11,8 +11,9 @@ import (
 // Version is the newest protocol version that this package supports, and OldestVersion is the oldest. Old versions
 // stay supported because followers are upgraded independently of the members. Version 2 added Report, Compare, Sums
 // and Shard. Version 3 added Cluster, Inquiry and Offer. Version 4 added LegacyKey. Version 5 added Outdated.
+// Version 6 added Probe.OldBelow and Told.Counters.
 const (
-	Version       = 5
+	Version       = 6
 	OldestVersion = 1
 )
 
@@ -60,6 +61,7 @@ type Mark struct {
 type Probe struct {
 	N         uint64
 	Followers uint64 // the number of the child's direct and indirect followers
+	OldBelow  bool   // one of those followers may be too old to read counters
 }
 
 // Report accompanies each Probe, and tells the parent how far followers lag. It is used only for monitoring.
@@ -104,6 +106,8 @@ type Told struct {
 	Lapsing rescind.Millis // the time at which followers may evaluate expiry to delete records; 0 forbids it
 	Path    []uint64       // as in Welcome
 	Members []string       // names of the members
+
+	Counters bool // every member and follower of the cluster reads a rescind.Counter
 }
 
 // Echo answers a Probe. It is sent after all records that its Bound covers.

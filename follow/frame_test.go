@@ -54,18 +54,22 @@ var (
 		&Offer{Name: "a", Known: true, Bound: time.Second, Busy: true, Cluster: Cluster{ID: "c"}},
 		&LegacyKey{[32]byte{0: 1, 31: 2}},
 		&Outdated{},
+		&Probe{N: 7, Followers: 3, OldBelow: true},
+		&Echo{N: 7, Told: Told{Counters: true}},
 	}
 )
 
 func TestFramesAreReadAsWritten(t *testing.T) {
+	tried := map[byte]bool{}
 	for _, f := range someFrames {
+		tried[f.kind()] = true
 		got, err := Decode(Append(nil, f))
 		if err != nil || !reflect.DeepEqual(got, f) {
 			t.Errorf("%T: got %+v, %v; want %+v", f, got, err, f)
 		}
 	}
-	if len(someFrames) != len(kinds)-1 {
-		t.Errorf("%d kinds of frames are tried, and there are %d", len(someFrames), len(kinds)-1)
+	if len(tried) != len(kinds)-1 {
+		t.Errorf("%d kinds of frames are tried, and there are %d", len(tried), len(kinds)-1)
 	}
 }
 

@@ -95,8 +95,14 @@ func (p *Parent) Step(f Frame) error {
 		}
 		p.child = *f
 		p.greeting = p.greet()
+		if f.Newest < counterVersion {
+			p.feed.ExpectOldFollowers()
+		}
 		return nil
 	case *Probe:
+		if f.OldBelow || p.child.Newest < counterVersion {
+			p.feed.ExpectOldFollowers()
+		}
 		if !p.greeted {
 			return fmt.Errorf("%w: a probe before the welcome", ErrUnexpected)
 		}
@@ -194,6 +200,7 @@ func (p *Parent) afterGreeting(now time.Duration) (f Frame, again time.Duration,
 	}
 	if p.probe != nil && p.echo == nil {
 		p.echo, p.probe = &Echo{N: p.probe.N, Told: p.feed.tell()}, nil
+		p.echo.Counters = p.echo.Counters && p.child.Newest >= counterVersion && !p.feed.HasOldFollowers()
 		p.feed.mu.Lock()
 		// Read the position after the bound, so that all records covered by the bound precede it.
 		p.echoAt = p.feed.ring.end

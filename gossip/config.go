@@ -45,6 +45,10 @@ type Config struct {
 	// that is too old to enforce suspensions. A nil function counts as false.
 	FeedsOutdated func() bool
 
+	// HasOldFollowers reports whether a follower below this node may be too old to read a rescind.Counter. A nil
+	// function counts as false.
+	HasOldFollowers func() bool
+
 	// Watermarks is the version vector that earlier process runs stored: for each origin, the position up to which this
 	// node holds all of that origin's records. It has an entry for this node's own origin only with static membership,
 	// that is, if Members is set.

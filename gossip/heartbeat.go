@@ -102,6 +102,7 @@ func (h *heartbeater) next(now time.Duration) *Heartbeat {
 		ReadsLegacy:         true,
 		EnforcesSuspensions: true,
 		FeedsOutdated:       c.cfg.FeedsOutdated != nil && c.cfg.FeedsOutdated(),
+		ReadsCounters:       c.cfg.HasOldFollowers == nil || !c.cfg.HasOldFollowers(),
 	}
 	c.membership.describe(b)
 	return b

@@ -108,6 +108,7 @@ func Start(cfg Config) (*Node, error) {
 	if n.followers != nil {
 		child.Below = n.followers.Below
 		child.FeedsOutdated = func() bool { return len(n.outdated()) > 0 }
+		child.HasOldFollowers = n.feed.HasOldFollowers
 	}
 	l := newLink(n, dialer, child)
 	n.running.Go(func() { l.run(n.alive) })
@@ -157,6 +158,9 @@ func (n *Node) tell() follow.Told {
 	told.Known = told.Known && s.ready && s.clockOff == 0
 	return told
 }
+
+// KeepsCounters is cluster.Node.KeepsCounters, as the parent has last stated it. It does no I/O.
+func (n *Node) KeepsCounters() bool { return n.linkState.Load().told.Counters }
 
 func (n *Node) wallClock() time.Time {
 	if n.cfg.Now != nil {

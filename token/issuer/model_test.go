@@ -26,6 +26,7 @@ import (
 func TestSessionsAgainstAModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newModel(rapid.Bool().Draw(rt, "in grace only"))
+		m.node.Outdated = rapid.Bool().Draw(rt, "without counters")
 		rt.Repeat(map[string]func(*rapid.T){
 			"":                m.check,
 			"login":           m.login,

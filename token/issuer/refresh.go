@@ -10,8 +10,9 @@ import (
 // Refresh consumes a refresh token and returns the next tokens of its session (RFC 6749 section 6, RFC 9700 section
 // 4.14.2). Presenting a token twice extends neither the idle timeout nor the absolute timeout:
 //
-//   - On the first use, the token is revoked, and that revocation and the time of use are on this node's disk
-//     before Refresh returns.
+//   - On the first use, the token's generation and the time of use are on this node's disk before Refresh returns.
+//     All refreshes of a session share one record, a [rescind.Counter], if Config.Checker is a node that reports
+//     KeepsCounters. Otherwise each refresh stores a record.
 //   - A retry gets the same successor, provided that the successor has not been used. This allows for a lost
 //     response, or two tabs that refresh at once. Within Config.RetryGrace the retry gets identical tokens; later
 //     it gets a newly dated access token. See also Config.RetryInGraceOnly. A retry writes nothing, and does not
@@ -21,7 +22,7 @@ import (
 //     Presenting the token again then repeats the revocation.
 //
 // These rules hold across all nodes whose Issuers have the same configuration and keys, because a successor is
-// derived from the used token and the time of use in its revocation. A node that has not yet received the first use
+// derived from the used token and the time of use in its record. A node that has not yet received the first use
 // treats a retry as a first use. It issues tokens with the same jti, even after a key rotation, so there is still
 // only one successor, and the later time of use wins on all nodes. The grace period starts by the first node's
 // clock and is checked by the second node's, so clock skew shortens or lengthens it.

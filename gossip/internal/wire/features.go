@@ -7,6 +7,7 @@ const (
 	readsLegacyBit         = legacyBit
 	enforcesSuspensionsBit = 0x40
 	feedsOutdatedBit       = 0x20
+	readsCountersBit       = 0x10
 )
 
 // feature ties a field of a Heartbeat to its bit.
@@ -15,11 +16,12 @@ type feature struct {
 	field *bool
 }
 
-func (b *Heartbeat) features() [3]feature {
+func (b *Heartbeat) features() [4]feature {
 	return [...]feature{
 		{readsLegacyBit, &b.ReadsLegacy},
 		{enforcesSuspensionsBit, &b.EnforcesSuspensions},
 		{feedsOutdatedBit, &b.FeedsOutdated},
+		{readsCountersBit, &b.ReadsCounters},
 	}
 }
 

@@ -81,6 +81,8 @@ type Heartbeat struct {
 	EnforcesSuspensions bool // The sender rejects the tokens of suspended subjects.
 	FeedsOutdated       bool // Some follower or feed reader that the sender serves ignores suspensions.
 
+	ReadsCounters bool // The sender and all followers below it read a rescind.Counter.
+
 	// InMemory is true if the sender has no storage. ListStart is then the start time of the sender's list, or 0 while
 	// the sender holds no list.
 	InMemory  bool

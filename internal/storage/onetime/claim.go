@@ -50,35 +50,54 @@ type Outcome struct {
 // A lost answer is settled by asking again: the value holds a nonce of this
 // claim, so a key that is there already may be found to be our own.
 func (s *Store) Claim(ctx context.Context, d rescind.Digest, use rescind.Use, expires rescind.Millis) (Outcome, error) {
+	mine := newClaim(use)
+	winner, err := s.settle(ctx, mine, expires, func(ctx context.Context) ([]byte, bool, error) {
+		return s.attempt(ctx, d, mine, expires)
+	})
+	switch {
+	case err != nil:
+		return Outcome{}, err
+	case winner != nil:
+		return Outcome{Use: useOf(winner)}, nil
+	}
+	return Outcome{Won: true, Use: use}, nil
+}
+
+// settle repeats try, which has the results of attempt, until the claim mine has won or lost. It returns the claim that
+// has won instead, or nil if mine has.
+func (s *Store) settle(
+	ctx context.Context, mine []byte, expires rescind.Millis, try func(context.Context) ([]byte, bool, error),
+) (winner []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
-	mine := newClaim(use)
 	before, err := s.Identity(ctx)
 	if err != nil {
-		return Outcome{}, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err)
+		return nil, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err)
 	}
 	for failure := rescind.ErrNotConsumed; ; {
-		held, mayExist, err := s.attempt(ctx, d, mine, expires)
+		held, mayExist, err := try(ctx)
 		if mayExist {
 			failure = rescind.ErrUndecided
 		}
 		switch {
 		case err == nil && bytes.Equal(held, mine):
 			if s.lapsed(expires) {
-				return Outcome{}, fmt.Errorf("%w: the token expired during the request", rescind.ErrUndecided)
+				return nil, fmt.Errorf("%w: the token expired during the request", rescind.ErrUndecided)
 			}
 			if after, err := s.Identity(ctx); err != nil || after != before {
-				return Outcome{}, fmt.Errorf("%w: the connection moved to a server with different buckets during the "+
+				return nil, fmt.Errorf("%w: the connection moved to a server with different buckets during the "+
 					"request", rescind.ErrUndecided)
 			}
-			return Outcome{Won: true, Use: use}, nil
+			return nil, nil
 		case err == nil:
-			return Outcome{Use: useOf(held)}, nil
+			return held, nil
 		case NeedsOperator(err) || !retry.Pause(ctx, retryPause):
-			return Outcome{}, fmt.Errorf("%w: %w", failure, err)
+			return nil, fmt.Errorf("%w: %w", failure, err)
 		}
 	}
 }
+
+var errUnknownClaim = errors.New("the claim in the bucket has an unknown format")
 
 // errFull means that a bucket has reached its MaxBytes.
 var errFull = errors.New("a bucket is full; raise its max_bytes (nats stream edit), or wait for tokens to expire")
@@ -143,7 +162,7 @@ func (s *Store) attempt(
 		return nil, true, err // a replica that is behind may not have it yet
 	}
 	if len(entry.Value()) != claimSize {
-		return nil, true, errors.New("the claim in the bucket has an unknown format")
+		return nil, true, errUnknownClaim
 	}
 	return entry.Value(), true, nil
 }
@@ -161,17 +180,20 @@ func (s *Store) lapsed(expires rescind.Millis) bool {
 	return s.cfg.Now().After(expires.Time().Add(rescind.MaxLeeway))
 }
 
-func newClaim(use rescind.Use) []byte {
+func newClaim(use rescind.Use) []byte { return claimOf(use.IssuedBefore()) }
+
+// claimOf returns a claim of value, which is the IssuedBefore of a use or of a counter.
+func claimOf(value rescind.Millis) []byte {
 	b := make([]byte, claimSize)
-	binary.BigEndian.PutUint64(b, uint64(use.IssuedBefore()))
+	binary.BigEndian.PutUint64(b, uint64(value))
 	rand.Read(b[8:]) // never fails
 	return b
 }
 
+func valueOf(claim []byte) rescind.Millis { return rescind.Millis(binary.BigEndian.Uint64(claim)) }
+
 func useOf(claim []byte) rescind.Use {
-	r := rescind.Record{
-		Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 0), IssuedBefore: rescind.Millis(binary.BigEndian.Uint64(claim)),
-	}
+	r := rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 0), IssuedBefore: valueOf(claim)}
 	use, _ := r.Use() // the zero Use if somebody else wrote it
 	return use
 }

@@ -14,6 +14,9 @@
 // servers that are not known to sync. It also rests on nobody deleting keys by
 // hand.
 //
+// The refreshes of one session share a key, which holds the greatest value that
+// has been claimed and moves by compare-and-set: see [Store.ClaimCounter].
+//
 // The first bucket holds the format version of all buckets and a check value of
 // the cluster key. A Store refuses buckets with another version or check value.
 // Unversioned buckets get both at their first use.

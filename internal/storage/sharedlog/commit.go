@@ -115,31 +115,45 @@ func (l *Log) number(parts []part) []part {
 	return parts
 }
 
-// part is the content of one message: some or all of a batch's records for one expiry bucket.
+// part is the content of one message: some or all of a batch's records for one expiry bucket, or of its counters.
 type part struct {
-	bucket  uint64
-	number  uint64
-	records []rescind.Record
-	at      diskstore.Position
+	counters bool
+	bucket   uint64 // 0 for counters
+	number   uint64
+	records  []rescind.Record
+	at       diskstore.Position
 }
 
-// split groups records into messages by expiry bucket, so that each message can be deleted with its bucket. It also
-// keeps each message within the size limit.
-func (l *Log) split(records []rescind.Record) (parts []part) {
-	most := maxRecords
+// recordsPerMessage returns how many records keep a message within the size limit.
+func (l *Log) recordsPerMessage() int {
 	if payload := l.link.MaxPayload(); payload > 0 {
-		most = min(most, max(1, (int(payload)-4096)/recordfmt.Size))
+		return min(maxRecords, max(1, (int(payload)-4096)/recordfmt.Size))
 	}
+	return maxRecords
+}
+
+// split groups records into messages by expiry bucket, so that each message can be deleted with its bucket. Counters
+// get messages of their own. It also keeps each message within the size limit.
+func (l *Log) split(records []rescind.Record) (parts []part) {
+	most := l.recordsPerMessage()
+	var counters []rescind.Record
 	sorted := slices.SortedStableFunc(slices.Values(records), func(a, b rescind.Record) int {
 		return cmp.Compare(bucketOf(a.ExpiresAt), bucketOf(b.ExpiresAt))
 	})
 	for _, r := range sorted {
+		if isCounter(r) {
+			counters = append(counters, r)
+			continue
+		}
 		bucket := bucketOf(r.ExpiresAt)
 		if n := len(parts); n == 0 || parts[n-1].bucket != bucket || len(parts[n-1].records) == most {
 			parts = append(parts, part{bucket: bucket})
 		}
 		p := &parts[len(parts)-1]
 		p.records = append(p.records, r)
+	}
+	for records := range slices.Chunk(counters, most) {
+		parts = append(parts, part{counters: true, records: records})
 	}
 	return parts
 }
@@ -152,6 +166,9 @@ func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() err
 		records: p.records,
 	}
 	m := &nats.Msg{Subject: s.bucketSubject(p.bucket)}
+	if p.counters {
+		m.Subject = s.prefix + counterUpdates
+	}
 	key, id := -1, ""
 	return l.persuade(ctx, allowed, func(ctx context.Context) error {
 		if now := l.sealingKey(); now != key {
@@ -183,6 +200,9 @@ func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() err
 		if now, _ := l.history.state(); now != age {
 			id = newID()
 			return errSuperseded
+		}
+		if p.counters { // Marks do not count these messages, because compactions delete them.
+			return nil
 		}
 		l.writing.Lock()
 		defer l.writing.Unlock()

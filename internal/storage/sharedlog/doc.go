@@ -9,8 +9,9 @@
 // before the call.
 //
 // Drop deletes expired records one expiry bucket at a time. A record is never deleted early, and may stay for up to
-// [BucketWidth] after its expiry, plus the wait for the next call of Drop. No other record is deleted: a full stream
-// refuses new messages. If a node finds that records are missing anyway, it acknowledges nothing until a running node
+// [BucketWidth] after its expiry, plus the wait for the next call of Drop. No other record is deleted, except for the
+// earlier values of a rescind.Counter, which Follow compacts. A full stream refuses new messages.
+// If a node finds that records are missing anyway, it acknowledges nothing until a running node
 // has written them back.
 //
 // # Who writes what

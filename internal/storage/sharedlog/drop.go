@@ -25,6 +25,7 @@ func (l *Log) Drop(ctx context.Context, now rescind.Millis) error {
 		return diskstore.ErrClosed
 	}
 	defer done()
+	l.noteExpiry(now)
 	s := l.stream.Load()
 	if s == nil {
 		return nil
@@ -54,6 +55,13 @@ func (l *Log) Drop(ctx context.Context, now rescind.Millis) error {
 		}
 	}
 	return l.adjustFormat(ctx, s, info.Config, now)
+}
+
+// noteExpiry records that this node drops the records that have expired at now.
+func (l *Log) noteExpiry(now rescind.Millis) {
+	for at := l.expiredAt.Load(); at < int64(now) && !l.expiredAt.CompareAndSwap(at, int64(now)); {
+		at = l.expiredAt.Load()
+	}
 }
 
 // dropped records that bucket was purged, so that its messages are not reported as lost.

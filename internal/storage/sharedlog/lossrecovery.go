@@ -2,6 +2,7 @@ package sharedlog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"iter"
@@ -70,12 +71,17 @@ func (l *Log) compareOnce(ctx context.Context, s *stream) error {
 			return err
 		}
 		l.reader.stamped(rescind.MillisOf(info.TimeStamp))
-		bucket, missing := lacking(expected, info, s, l.reader.lapsing())
+		var loss error
+		if bucket, missing := lacking(expected, info, s, l.reader.lapsing()); missing > 0 {
+			loss = fmt.Errorf("%w (%d messages of the bucket that expires about %s)", ErrLost, missing, endOf(bucket))
+		} else {
+			loss = l.checkCounters(ctx, s)
+		}
 		switch {
-		case missing == 0:
-			return nil
+		case !errors.Is(loss, ErrLost):
+			return loss
 		case turn == 1:
-			l.lose(age, fmt.Errorf("%w (%d messages of the bucket that expires about %s)", ErrLost, missing, endOf(bucket)))
+			l.lose(age, loss)
 		case !retry.Pause(ctx, time.Second):
 			return context.Cause(ctx)
 		}

@@ -30,10 +30,14 @@ type reader struct {
 	taken   atomic.Uint64 // the sequence number of the last fully processed message
 	retired retirement
 
+	// isLate reports whether a mark that was sent at the given time has taken longer than purgeDelay to come back.
+	isLate func(sentAt time.Duration) bool
+
 	mu         sync.Mutex                    // guards the fields below
 	positions  map[uint64]diskstore.Position // by origin; only if all messages in its last mark were read
 	origins    map[uint64]*origin
 	seen       map[uint64]uint64 // how many messages the stream must hold in each bucket
+	counters   counterLog
 	clock      rescind.Millis    // the latest timestamp from a NATS server
 	earlier    rescind.Millis    // when an earlier release last wrote a mark; 0 if never
 	claim      uint64            // the sequence number of the last claim to write back lost records
@@ -65,6 +69,7 @@ func (r *reader) reset(recovering bool) {
 	r.retired.last.Store(nil)
 	r.positions, r.origins, r.seen = map[uint64]diskstore.Position{}, map[uint64]*origin{}, map[uint64]uint64{}
 	r.claim, r.claimAt, r.earlier = 0, 0, 0
+	r.counters = counterLog{}
 }
 
 // ofLocked returns the reader's state for origin id, creating it if necessary. The caller must hold r.mu.
@@ -121,6 +126,11 @@ func (r *reader) takeEntry(e entry, bucket, self uint64) {
 	if e.number > 0 {
 		o.counts.add(bucket, e.number)
 	}
+	r.advanceLocked(e, self)
+}
+
+// advanceLocked moves the position of e's origin to the one that e states.
+func (r *reader) advanceLocked(e entry, self uint64) {
 	if known, met := r.positions[e.origin]; met && e.origin != self && !before(e.at, known) {
 		r.positions[e.origin] = e.at
 	}
@@ -128,7 +138,7 @@ func (r *reader) takeEntry(e entry, bucket, self uint64) {
 
 // takeMark processes the mark m, which the server received at time at. news is true if the result of Held has changed
 // enough to notify the caller of Follow. lost is true if m is this node's own mark and counts messages that are missing
-// from the stream.
+// from the stream. An own mark that arrives late proves nothing about counters, so it does not advance asOf.
 func (r *reader) takeMark(m mark, at rescind.Millis, self uint64) (news, lost bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -146,7 +156,7 @@ func (r *reader) takeMark(m mark, at rescind.Millis, self uint64) (news, lost bo
 			return false, true
 		}
 		n := uint64(len(r.sentAt))
-		if m.number > r.marks || m.number+n <= r.marks || !r.wholeLocked(self) {
+		if m.number > r.marks || m.number+n <= r.marks || r.isLate(r.sentAt[m.number%n]) || !r.wholeLocked(self) {
 			return false, false
 		}
 		r.asOf = max(r.asOf, r.sentAt[m.number%n])
@@ -226,7 +236,7 @@ func (l *Log) Blank() bool {
 			return false
 		}
 	}
-	return len(l.reader.seen) == 0
+	return len(l.reader.seen) == 0 && l.reader.counters.last == 0
 }
 
 // Load yields every record that was acknowledged before the call and has not expired at now. A record that was written
@@ -239,6 +249,7 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 	}
 	defer done()
 	l.reader.reset(false)
+	l.noteExpiry(now)
 	err := l.load(ctx, func(e entry) {
 		for _, r := range e.records {
 			if !r.Lapsed(now) {
@@ -282,17 +293,21 @@ func (l *Log) readToEnd(ctx context.Context, handle func(entry)) error {
 		}
 		l.stream.Store(s)
 	}
-	end, err := l.end(ctx, s)
-	if err != nil {
-		return err
+	for {
+		began := l.cfg.Steady()
+		end, err := l.end(ctx, s)
+		if err != nil || end < l.reader.next {
+			return err
+		}
+		err = l.read(ctx, s, func(seq uint64, e entry) (more bool) {
+			handle(e)
+			return seq < end
+		}, func() {})
+		// After a slow read, a compaction may have moved counters beyond end.
+		if err != nil || !l.reader.isLate(began) {
+			return err
+		}
 	}
-	if end < l.reader.next {
-		return nil
-	}
-	return l.read(ctx, s, func(seq uint64, e entry) (more bool) {
-		handle(e)
-		return seq < end
-	}, func() {})
 }
 
 // end returns a sequence number at or after every message that was acknowledged before the call. It publishes a mark
@@ -316,7 +331,8 @@ func (l *Log) end(ctx context.Context, s *stream) (seq uint64, err error) {
 
 // Follow continues reading where Load stopped, until ctx ends or the Log is closed. It passes other nodes' records to
 // merge, and calls held when the result of Held should be read again. merge and held are never called concurrently.
-// holding must yield all of this node's records; Follow writes them back if the stream has lost them.
+// holding must yield all of this node's records; Follow writes them back if the stream has lost them, and
+// compacts the counters from them.
 func (l *Log) Follow(ctx context.Context, merge func(rescind.Record), holding iter.Seq[rescind.Record], held func()) {
 	ctx, done, ok := l.during(ctx)
 	if !ok {
@@ -327,6 +343,7 @@ func (l *Log) Follow(ctx context.Context, merge func(rescind.Record), holding it
 	defer others.Wait()
 	others.Go(func() { l.writeMarks(ctx) })
 	others.Go(func() { l.compareCounts(ctx) })
+	others.Go(func() { l.compactCounters(ctx, holding) })
 	for pauses := retry.Backoff(retryPause, retryMost); ctx.Err() == nil; {
 		err := l.followOn(ctx, merge, holding, held)
 		l.log.Debug("restarting the reader of the stream of revocations", "error", err)
@@ -399,6 +416,9 @@ func (l *Log) take(
 	kind := strings.TrimPrefix(m.Subject(), s.prefix)
 	if text, records := strings.CutPrefix(kind, "r."); records {
 		return l.takeRecords(m, text, seq, handle)
+	}
+	if kind == counterUpdates || kind == counterCopies {
+		return l.takeCounters(m, kind == counterCopies, seq, handle)
 	}
 	if kind == noticeSubject {
 		l.takeNotice(s, m, seq)

@@ -89,6 +89,7 @@ type Config struct {
 
 	anyClock   bool          // for tests: Drop does not check its time against the server's clock
 	countEvery time.Duration // how often to check the stream for lost messages; 0 means 15 s
+	purgeDelay time.Duration // for tests; 0 means defaultPurgeDelay
 }
 
 // DefaultMarkEvery is the default for Config.MarkEvery. A node's staleness bound grows to this interval plus a round
@@ -103,6 +104,7 @@ var names = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
 func (c *Config) validate() error {
 	c.Stream = cmp.Or(c.Stream, "rescind-log-"+c.Cluster)
 	c.Replicas, c.MaxBytes = cmp.Or(c.Replicas, 1), cmp.Or(c.MaxBytes, DefaultMaxBytes)
+	c.purgeDelay = cmp.Or(c.purgeDelay, defaultPurgeDelay)
 	c.countEvery = cmp.Or(c.countEvery, 15*time.Second)
 	c.MarkEvery, c.Logger = cmp.Or(c.MarkEvery, DefaultMarkEvery), cmp.Or(c.Logger, slog.Default())
 	switch {
@@ -144,6 +146,7 @@ type Log struct {
 	clocks    clocks
 
 	legacyUntil atomic.Int64 // the latest expiry of the legacy records that were read or written
+	expiredAt   atomic.Int64 // the latest time at which this node may have dropped expired records from its set
 
 	marking chan struct{} // a semaphore that is held while a mark is being written
 
@@ -175,6 +178,7 @@ func Open(cfg Config) (*Log, error) {
 	}
 	l.closed, l.close = context.WithCancel(context.Background())
 	l.written, l.marking = counts{}, make(chan struct{}, 1)
+	l.reader.isLate = func(sentAt time.Duration) bool { return cfg.Steady()-sentAt > cfg.purgeDelay }
 	l.reader.reset(false)
 	l.trouble.init()
 	l.js, err = link.JetStream(cfg.Domain, natsconn.Settings{Replicas: "store.replicas", Size: "store.max-bytes"})

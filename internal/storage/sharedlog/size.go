@@ -40,9 +40,11 @@ func (s *size) get() (bytes, limit uint64) {
 func (s *size) fits(bytes int) (ok bool, known time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	reserve := min(s.limit/16, maxReserve)
-	return s.limit == 0 || s.bytes+uint64(bytes)+messageOverhead+reserve <= s.limit, s.at
+	return s.limit == 0 || s.bytes+uint64(bytes)+messageOverhead+reserveOf(s.limit) <= s.limit, s.at
 }
+
+// reserveOf returns the space that is reserved for marks in a stream with the given size limit.
+func reserveOf(limit uint64) uint64 { return min(limit/16, maxReserve) }
 
 const (
 	maxReserve      = 4 << 20

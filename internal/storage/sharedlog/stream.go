@@ -21,6 +21,8 @@ import (
 // stream is an opened stream. Its subjects are
 //
 //	rescind.CLUSTER.log.ID.r.BUCKET   records that expire in that bucket
+//	rescind.CLUSTER.log.ID.c.update   new values of counters
+//	rescind.CLUSTER.log.ID.c.copy     copies of all counters, which replace the earlier values
 //	rescind.CLUSTER.log.ID.m.ORIGIN   the latest marks of a node
 //	rescind.CLUSTER.log.ID.w          who writes back what the stream has lost
 //	rescind.CLUSTER.log.ID.k          notices that keys are retired

@@ -65,8 +65,8 @@ type Issuer struct {
 	rotating map[string]chan struct{}
 
 	// claimed holds the refresh tokens that StrictRefresh has granted to this node but whose use is not recorded yet,
-	// so that a retry can proceed. contested holds those that StrictRefresh has granted to another node. Expired tokens
-	// are swept from both. mu guards them.
+	// so that a retry can proceed. contested holds those that StrictRefresh has granted to another node. Both are keyed
+	// by session, so a refresh loop does not grow them. Expired tokens are swept from both. mu guards them.
 	claimed, contested map[string]claim
 
 	unfinished unfinished

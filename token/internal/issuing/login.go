@@ -66,6 +66,7 @@ func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pai
 	if err != nil {
 		return Pair{}, err
 	}
+	s.generation = i.startGenerations(firstCounted)
 	key, err := i.nextSigner()
 	if err != nil {
 		return Pair{}, err

@@ -43,6 +43,9 @@ type session struct {
 	clientSession       bool   // opened with OnePerClient
 	accessID, refreshID string // the jti of the tokens to be minted
 
+	presented  generation // of the refresh token that the client has presented
+	generation generation // of the refresh token to be minted
+
 	began  rescind.Millis // the login: auth_time
 	dated  rescind.Millis // 0, or the later instant that revocations compare with: see LogoutOthers
 	issued rescind.Millis // iat of the tokens to be minted; never before valid
@@ -81,6 +84,9 @@ func (i *Issuer) mint(s session, key *signing.Key) (Pair, error) {
 				"this node cannot confirm right now that its clock is correct")
 		}
 		return Pair{}, i.tokens.Refuse(problem.ErrExpired, "time", "the session has reached its hard time-out")
+	}
+	if err := i.checkGeneration(&s); err != nil {
+		return Pair{}, err
 	}
 	access, err := i.sign(key, names.Access, s, s.accessID, accessEnd, i.audienceOf(&s))
 	if err != nil {
@@ -149,13 +155,14 @@ func (i *Issuer) sign(
 		payload[names.ClientSession] = true
 	}
 	claims := s.extra
-	switch typ {
-	case names.Access:
+	switch {
+	case typ == names.Access:
 		claims = s.accessClaims()
-	case names.Refresh, names.OneTime:
-		if len(s.audience) > 0 {
-			payload[names.SessionAudience] = s.audience
-		}
+	case s.generation != noGeneration:
+		payload[names.Generation] = generationClaim{s.generation, s.audience}
+		payload[names.SessionAudience] = names.Generation
+	case len(s.audience) > 0:
+		payload[names.SessionAudience] = s.audience
 	}
 	for name, value := range claims {
 		payload[name] = value

@@ -46,7 +46,7 @@ func (i *Issuer) LogoutOthers(
 	if err != nil {
 		return Pair{}, receipt, err
 	}
-	if err := i.claim(ctx, v); err != nil {
+	if err := i.claim(ctx, v, &s); err != nil {
 		return Pair{}, receipt, err
 	}
 	if !repeated {
@@ -89,6 +89,7 @@ func (i *Issuer) keepOnly(
 	// from the IDs of an ordinary refresh, whose tokens may have been used without this node's knowledge.
 	s.accessID = successorID("kept "+names.Access, v.Token.ID)
 	s.refreshID = successorID("kept "+names.Refresh, v.Token.ID)
+	i.advance(&s, keptGap)
 	pair, err := i.mint(s, key)
 	if err == nil && !repeated {
 		err = i.claimDate(ctx, &s)

@@ -65,6 +65,7 @@ func (i *Issuer) rotate(ctx context.Context, v *Verified, key string, o RefreshO
 	if err := i.change(ctx, &o, v, &s, key); err != nil {
 		return Pair{}, err
 	}
+	i.advance(&s, 1)
 	next, err := i.successor(s)
 	if err != nil {
 		return Pair{}, err
@@ -115,17 +116,10 @@ func (i *Issuer) consume(ctx context.Context, v *Verified, s session) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), consumeTimeout)
 	defer cancel()
-	if err := i.claim(ctx, v); err != nil {
+	if err := i.claim(ctx, v, &s); err != nil {
 		return err
 	}
-	use := rescind.Revocation{
-		Key: rescind.Key{
-			Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: derivedID("refresh use", v.Token.ID),
-		},
-		IssuedBefore: s.issued.Time(),
-		ExpiresAt:    max(v.Token.ExpiresAt, s.began.Add(i.sessionLifetime())).Time(), // a copy may live longer than v
-	}
-	if err := i.revoke(ctx, use); err != nil {
+	if err := i.revoke(ctx, i.useRecord(v, &s)); err != nil {
 		return fmt.Errorf("issuer: consuming the refresh token: %w", err)
 	}
 	i.unclaim(v)
@@ -169,13 +163,13 @@ func (i *Issuer) release(id string, done chan struct{}) {
 // the time of the first use and returns that time.
 func (i *Issuer) checkUse(ctx context.Context, v *Verified, s *session) (used rescind.Millis, err error) {
 	if err := i.tokens.VerdictError(i.check(i.family(v, s))); err != nil {
-		if i.endIsUnconfirmed(v) && i.isReused(v, s, i.lastUse(v.Token.ID, s)) {
+		if i.endIsUnconfirmed(v) && i.isReused(v, s, i.useTime(v, s)) {
 			_, err = i.Logout(ctx, v, rescind.AckDefault)
 			return 0, i.reuseError(err)
 		}
 		return 0, cmp.Or(i.checkSuspended(s.subject), err)
 	}
-	if used = i.lastUse(v.Token.ID, s); i.isReused(v, s, used) {
+	if used = i.useTime(v, s); i.isReused(v, s, used) {
 		return 0, i.endReused(ctx, v)
 	}
 	if err := i.checkSuspended(s.subject); err != nil { // v may be dated after the suspension's end
@@ -217,8 +211,8 @@ func (i *Issuer) family(v *Verified, s *session) []rescind.Token {
 	return all
 }
 
-// lastUse returns when the refresh token of s with the given jti was used, or 0. The Checker answers only yes or no,
-// but its answer is monotonic in the issue time, so a binary search finds the time.
+// lastUse returns the time in the token's own record of its use, or 0, for the refresh token of s with the given jti.
+// The Checker answers only yes or no, but its answer is monotonic in the issue time, so a binary search finds the time.
 func (i *Issuer) lastUse(id string, s *session) rescind.Millis {
 	use := rescind.Token{Issuer: i.Config.Issuer, ID: derivedID("refresh use", id)}
 	from := s.valid()
@@ -267,6 +261,9 @@ func (i *Issuer) reuseError(ending error) error {
 
 // isReused reports whether two parties hold v. used is when v was used, or 0 if there is no record of that.
 func (i *Issuer) isReused(v *Verified, s *session, used rescind.Millis) bool {
+	if i.isSuperseded(s) {
+		return true
+	}
 	revokedByID := errors.Is(i.checkByID(v, v.Token.ID), rescind.ErrRevoked)
 	if used == 0 {
 		return revokedByID && i.usedUnderFirstRelease(v)
@@ -310,6 +307,7 @@ func (i *Issuer) resume(v *Verified) (session, error) {
 		began:         c.authTime,
 		dated:         c.sessionIssued,
 		audience:      c.audience,
+		presented:     c.generation,
 	}
 	s.issued = max(i.now(), s.valid()) // a login may have been dated ahead
 	if err := v.Decode(&s.extra); err != nil {
@@ -335,6 +333,7 @@ type sessionClaims struct {
 	authTime, sessionIssued rescind.Millis
 	clientSession           bool
 	audience                []string
+	generation              generation
 }
 
 func (c *sessionClaims) read(name string, dec *jsontext.Decoder) (err error) {
@@ -346,7 +345,16 @@ func (c *sessionClaims) read(name string, dec *jsontext.Decoder) (err error) {
 	case names.ClientSession:
 		c.clientSession, err = strict.ReadBool(dec)
 	case names.SessionAudience:
+		if dec.PeekKind() == '"' { // The audiences are in names.Generation.
+			return strict.Skip(dec)
+		}
 		err = json.UnmarshalDecode(dec, &c.audience)
+	case names.Generation:
+		var claim generationClaim
+		if err = json.UnmarshalDecode(dec, &claim); claim.Number < transitional || claim.Number > lastGeneration {
+			return errors.New("the generation is out of range")
+		}
+		c.generation, c.audience = claim.Number, claim.Audience
 	default:
 		err = strict.Skip(dec)
 	}

@@ -10,27 +10,36 @@ import (
 	"rescind"
 )
 
-// claim records when StrictRefresh first answered for a refresh token, and when that token expires.
-type claim struct{ since, expires time.Time }
+// claim records when StrictRefresh first answered for the refresh token with the jti id, and when that token expires.
+type claim struct {
+	id             string
+	since, expires time.Time
+}
 
 // SweepClaims is the number of claims at which those of expired tokens are removed. Most claims are settled
 // immediately, so the maps are usually smaller.
 const SweepClaims = 256
 
 // claim asks StrictRefresh, if it is set, whether this node may consume v. The caller must have acquired v.
-func (i *Issuer) claim(ctx context.Context, v *Verified) error {
+func (i *Issuer) claim(ctx context.Context, v *Verified, s *session) error {
 	if i.Config.StrictRefresh == nil || i.hasClaimed(v) {
 		return nil
 	}
-	err := i.Config.StrictRefresh.Consume(ctx, rescind.Token{
-		Issuer: v.Token.Issuer, ID: derivedID("strict refresh", v.Token.ID), IssuedAt: v.Token.IssuedAt,
-		ExpiresAt: v.Token.ExpiresAt,
-	}, rescind.Strict)
+	use := rescind.Token{Issuer: v.Token.Issuer, IssuedAt: v.Token.IssuedAt, ExpiresAt: v.Token.ExpiresAt}
+	counted := s.presented >= firstCounted
+	if counted { // A node claims the value of the counter. Any other Consumer goes by the ID.
+		use = i.counterLookup(s, s.presented)
+		use.ExpiresAt = i.rememberUntil(v, s)
+	}
+	use.ID = derivedID("strict refresh", v.Token.ID)
+	err := i.Config.StrictRefresh.Consume(ctx, use, rescind.Strict)
+	// A counter that has reached the value looks like a revocation.
+	taken := errors.Is(err, rescind.ErrConsumed) || counted && errors.Is(err, rescind.ErrRevoked)
 	switch {
 	case err == nil:
 		i.remember(i.claimed, v)
 		return nil
-	case !errors.Is(err, rescind.ErrConsumed):
+	case !taken:
 		return fmt.Errorf("issuer: consuming the refresh token: %w", i.tokens.ConsumeError(err))
 	case i.Config.Now().Sub(i.remember(i.contested, v)) > i.Config.RetryGrace+rescind.MaxClockSkew:
 		return i.tokens.Refuse(rescind.ErrRevoked, "use",
@@ -44,11 +53,11 @@ func (i *Issuer) claim(ctx context.Context, v *Verified) error {
 func (i *Issuer) hasClaimed(v *Verified) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	_, ok := i.claimed[v.Token.ID]
-	return ok
+	return i.claimed[v.Token.Session].id == v.Token.ID
 }
 
-// remember adds v to claims, which is i.claimed or i.contested, and returns when v was first added.
+// remember adds v to claims, which is i.claimed or i.contested, and returns when v was first added. It replaces
+// another token of the same session.
 func (i *Issuer) remember(claims map[string]claim, v *Verified) (since time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -56,10 +65,10 @@ func (i *Issuer) remember(claims map[string]claim, v *Verified) (since time.Time
 	if len(claims) >= SweepClaims {
 		maps.DeleteFunc(claims, func(_ string, c claim) bool { return c.expires.Before(now) })
 	}
-	c, ok := claims[v.Token.ID]
-	if !ok {
-		c = claim{now, v.Token.ExpiresAt.Time()}
-		claims[v.Token.ID] = c
+	c := claims[v.Token.Session]
+	if c.id != v.Token.ID {
+		c = claim{v.Token.ID, now, v.Token.ExpiresAt.Time()}
+		claims[v.Token.Session] = c
 	}
 	return c.since
 }
@@ -68,5 +77,7 @@ func (i *Issuer) remember(claims map[string]claim, v *Verified) (since time.Time
 func (i *Issuer) unclaim(v *Verified) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	delete(i.claimed, v.Token.ID)
+	if i.claimed[v.Token.Session].id == v.Token.ID {
+		delete(i.claimed, v.Token.Session)
+	}
 }

@@ -41,12 +41,17 @@ const (
 	// SessionAudience, in a refresh token, holds the audiences that the login chose for the session's access tokens. In
 	// a one-time token, it holds the audiences that may consume the token.
 	SessionAudience = "urn:rescind:aud"
+
+	// Generation, in a refresh token, holds the token's position in its session, and the session's audiences. The
+	// token's SessionAudience is then this name, as a string. Releases that know no generations verify and revoke such a
+	// token, but refuse to refresh it, because they need an array there. They could not tell whether it was used before.
+	Generation = "urn:rescind:gen"
 )
 
 // Claims lists the claims that a verifier checks. The issuer sets them itself, and applications must not.
 var Claims = []string{
 	"iss", "sub", "aud", "exp", "nbf", "iat", "jti", "sid", "client_id", "azp", "auth_time",
-	SessionIssued, ClientSession, SessionAudience,
+	SessionIssued, ClientSession, SessionAudience, Generation,
 }
 
 // ClientSessionID returns the ID that revokes a subject's OnePerClient sessions at a client, whatever their sid. It has

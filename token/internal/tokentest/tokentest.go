@@ -49,6 +49,7 @@ type Node struct {
 	Fail     error           // fails every Revoke without storing
 	After    error           // fails every Revoke after storing
 	Ahead    time.Duration   // of the clock of some other node
+	Outdated bool            // some other node reads no counters
 }
 
 // NewNode returns a node on which nothing is revoked.
@@ -81,6 +82,13 @@ func (n *Node) ClocksAhead() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.Ahead
+}
+
+// KeepsCounters answers as a cluster's node would.
+func (n *Node) KeepsCounters() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.Outdated
 }
 
 // Revoke stores r, or fails as the test wants.

@@ -1,0 +1,230 @@
+package integration_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/follow"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
+	"rescind/token"
+	"rescind/token/issuer"
+	"rescind/token/signing"
+)
+
+type issuingNode interface {
+	token.Checker
+	token.Revoker
+	token.Consumer
+	KeepsCounters() bool
+}
+
+var signingKeys = sync.OnceValue(func() *signing.KeySet { return must(signing.Generate()) })
+
+// issuerAt returns an issuer on n, once n knows that all nodes read counters.
+func issuerAt(t *testing.T, n issuingNode, strict bool) *issuer.Issuer {
+	t.Helper()
+	fixtures.Eventually(t, "all nodes read counters", n.KeepsCounters)
+	c := issuer.Config{Issuer: "https://auth.example", Keys: signingKeys(), Checker: n, Revoker: n, Logger: quiet}
+	if strict {
+		c.StrictRefresh = n
+	}
+	return must(issuer.New(c))
+}
+
+// refreshed logs a user in, refreshes the session n times, and returns all its tokens.
+func refreshed(t *testing.T, i *issuer.Issuer, user string, n int) []issuer.Pair {
+	t.Helper()
+	chain := []issuer.Pair{must(i.Login(t.Context(), user, issuer.LoginOptions{}))}
+	for k := range n {
+		next, err := i.Refresh(t.Context(), chain[k].RefreshToken)
+		if err != nil {
+			t.Fatalf("refresh %d: %v", k+1, err)
+		}
+		chain = append(chain, next)
+	}
+	return chain
+}
+
+// wantRetryAndReuse checks that the last used token of chain gets its successor again, and that the one before it ends
+// the session.
+func wantRetryAndReuse(t *testing.T, i *issuer.Issuer, chain []issuer.Pair) {
+	t.Helper()
+	last := len(chain) - 1
+	again, err := i.Refresh(t.Context(), chain[last-1].RefreshToken)
+	if err != nil || again.RefreshToken != chain[last].RefreshToken {
+		t.Errorf("a retry got another successor, or %v", err)
+	}
+	if _, err := i.Refresh(t.Context(), chain[last-2].RefreshToken); !errors.Is(err, token.ErrReused) {
+		t.Errorf("an older token: %v", err)
+	}
+	if _, err := i.Refresh(t.Context(), chain[last].RefreshToken); !errors.Is(err, token.ErrRevoked) {
+		t.Errorf("the newest token, after a reuse: %v", err)
+	}
+}
+
+func jetStream(t *testing.T) *cluster.NATS {
+	s := must(server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoSigs: true,
+	}))
+	s.Start()
+	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	if !s.ReadyForConnections(patience) {
+		t.Fatal("the NATS server does not start")
+	}
+	return &cluster.NATS{URL: s.ClientURL()}
+}
+
+func TestRefreshLoopLeavesRoomForLogouts(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		store              string
+		atFollower, strict bool
+		limit              int
+	}{
+		{"memory", false, false, 2000},
+		{"disk", false, false, 20},
+		{"disk", true, false, 20},
+		{"jetstream", false, true, 20},
+		{"jetstream", true, true, 20},
+	} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			t.Parallel()
+			dir, nats := t.TempDir(), (*cluster.NATS)(nil)
+			if c.store == "jetstream" {
+				nats = jetStream(t)
+			}
+			start := func() (*cluster.Node, *issuer.Issuer) {
+				member := loneMember(t, func(cfg *cluster.Config) {
+					cfg.DataDir, cfg.MaxRevocations, cfg.NATS = dir, c.limit, nats
+					switch c.store {
+					case "memory":
+						cfg.DataDir, cfg.Followers, cfg.Memory = "", nil, &cluster.Memory{}
+					case "jetstream":
+						cfg.DataDir, cfg.JoinTimeout = "", 50*time.Millisecond
+						cfg.SharedLog = &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true}
+						cfg.OneTime = &cluster.OneTime{DangerouslyAssumeSync: true}
+					}
+				})
+				if c.atFollower {
+					return member, issuerAt(t, open(t, nil, member.FollowAddr()), c.strict)
+				}
+				return member, issuerAt(t, member, c.strict)
+			}
+			member, i := start()
+			chain := refreshed(t, i, "mallory", c.limit+100)
+			if n := member.Status().Revocations; n[rescind.ScopeSID] != 1 || n[rescind.ScopeJTI] > 1 {
+				t.Errorf("the list holds %v; want the session's counter, and at most the name of the buckets", n)
+			}
+			if _, err := i.LogoutAll(t.Context(), "alice", rescind.AckDefault); err != nil {
+				t.Errorf("another user cannot log out: %v", err)
+			}
+			if c.store != "memory" {
+				member.Close()
+				member, i = start()
+			}
+			wantRetryAndReuse(t, i, chain)
+			if n := member.Status().Revocations[rescind.ScopeSID]; n != 2 {
+				t.Errorf("the ended session has %d records", n)
+			}
+		})
+	}
+}
+
+func TestSessionIsRefreshedWhileTheListIsFull(t *testing.T) {
+	t.Parallel()
+	member := loneMember(t, func(c *cluster.Config) { c.MaxRevocations = 1 })
+	p := refreshed(t, issuerAt(t, member, false), "alice", 1)[1]
+	if _, err := member.Revoke(t.Context(), revocation("one more"), rescind.AckLocal); !errors.Is(err, rescind.ErrFull) {
+		t.Fatalf("the list is not full: %v", err)
+	}
+	for _, n := range []issuingNode{member, open(t, nil, member.FollowAddr())} {
+		p = must(issuerAt(t, n, false).Refresh(t.Context(), p.RefreshToken))
+	}
+}
+
+// Two followers are asked at once. If both answer, the slower one has seen the refresh and repeats it.
+func TestStrictRefreshHappensOnce(t *testing.T) {
+	t.Parallel()
+	member := loneMember(t, func(c *cluster.Config) {
+		c.NATS, c.OneTime, c.Bootstrap = jetStream(t), &cluster.OneTime{DangerouslyAssumeSync: true}, true
+		c.JoinTimeout = 50 * time.Millisecond
+	})
+	var issuers [2]*issuer.Issuer
+	for k := range issuers {
+		issuers[k] = issuerAt(t, open(t, nil, member.FollowAddr()), true)
+	}
+	const rounds = 20
+	p := refreshed(t, issuers[0], "alice", 0)[0]
+	for range rounds {
+		var next [2]issuer.Pair
+		var both sync.WaitGroup
+		for k, i := range issuers {
+			both.Go(func() {
+				var err error
+				fixtures.Poll(func() bool {
+					next[k], err = i.Refresh(t.Context(), p.RefreshToken)
+					return !errors.Is(err, token.ErrUndecided)
+				})
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		if both.Wait(); next[0].RefreshToken != next[1].RefreshToken {
+			t.Fatal("one token has two successors")
+		}
+		p = next[0]
+	}
+	if n := issuers[0].Stats().Refreshed + issuers[1].Stats().Refreshed; n != rounds {
+		t.Errorf("%d tokens were consumed %d times", rounds, n)
+	}
+}
+
+// A backup brings a session's counter, and an older backup does not move it back.
+func TestReuseIsNoticedAfterARestore(t *testing.T) {
+	t.Parallel()
+	source, target := loneMember(t, nil), loneMember(t, nil)
+	i := issuerAt(t, source, false)
+	chain := refreshed(t, i, "alice", 1)
+	var older, newer bytes.Buffer
+	must(source.Backup(t.Context(), &older))
+	for k := 1; k < 4; k++ {
+		chain = append(chain, must(i.Refresh(t.Context(), chain[k].RefreshToken)))
+	}
+	must(source.Backup(t.Context(), &newer))
+	must(target.Restore(t.Context(), &newer))
+	must(target.Restore(t.Context(), &older))
+	wantRetryAndReuse(t, issuerAt(t, target, false), chain)
+}
+
+// An old follower below a relay of one member keeps the other member and its follower from starting counters.
+func TestOldFollowerHoldsCountersBack(t *testing.T) {
+	t.Parallel()
+	nodes, parents := members(t, 2)
+	relay := open(t, func(c *follower.Config) {
+		c.Name, c.Listen, c.Key = "relay", "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").RelayText()
+	}, parents[0])
+	all := []issuingNode{nodes[0], nodes[1], relay, open(t, nil, parents[1])}
+	for _, n := range all {
+		fixtures.Eventually(t, "counters start", n.KeepsCounters)
+	}
+	feed, _ := relay.Feed()
+	for _, n := range all {
+		fixtures.Eventually(t, "counters stop", func() bool {
+			connection := follow.NewParent(feed)
+			defer connection.Close()
+			must(0, connection.Step(&follow.Hello{Newest: 5, Oldest: 1, Instance: 1, Name: "old"}))
+			return !n.KeepsCounters()
+		})
+	}
+}
