@@ -24,8 +24,14 @@ type MemberConfigState struct {
 	Before []string `json:"before,omitempty"`
 	Caught bool     `json:"caught,omitempty"`
 
+	// Skipped and Unaccepted describe a change that is not complete. Skipped is how many of the numbers just below List
+	// went to proposals that this one supersedes. Unaccepted is true if this node saw Before in effect, and has not
+	// caught up with any proposal since. Earlier releases store neither field.
+	Skipped    uint64 `json:"skipped,omitempty"`
+	Unaccepted bool   `json:"unaccepted,omitempty"`
+
 	// Configured is the latest value of the cluster.members setting. Requested becomes true when that setting changes,
-	// and stays true until the active member list (Names) equals the setting.
+	// and stays true until that list is in effect.
 	Configured []string `json:"configured"`
 	Requested  bool     `json:"requested,omitempty"`
 
@@ -65,6 +71,12 @@ func DecodeMemberConfigState(b []byte) (s MemberConfigState, err error) {
 		return s, fmt.Errorf("read the state of the named members: %w", err)
 	}
 	return s, nil
+}
+
+// list returns the version of the member list that s holds.
+func (s *MemberConfigState) list() memberList {
+	basis := basisOf(s.List, s.Skipped)
+	return memberList{number: s.List, names: s.Names, before: s.Before, basis: basis, caught: s.Caught}
 }
 
 func (s MemberConfigState) clone() MemberConfigState {

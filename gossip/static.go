@@ -110,7 +110,7 @@ func (s *staticMembership) config() *MemberConfig {
 	r := &MemberConfig{
 		Cluster: stored.Cluster, List: stored.List, Caught: stored.Caught,
 		Whole: stored.Whole && s.state.pending.Whole, Sure: s.rollback.isPassDurable(), Before: stored.Opened,
-		Bootstrap: s.recovery.mayBootstrap(), Number: stored.Number, Vote: stored.Vote,
+		Bootstrap: s.recovery.mayBootstrap(), Number: stored.Number, Vote: stored.Vote, Skipped: stored.Skipped,
 	}
 	for _, name := range quorum.New(stored.Names, stored.Before).Names() {
 		p := s.roster.peerNamed(name)

@@ -1,11 +1,15 @@
 package gossip
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // staticPeer is the state that staticMembership keeps for one epoch (process run) of a peer.
 type staticPeer struct {
 	announced *MemberConfig // from the peer's latest heartbeat; nil if it has no member list
-	list      uint64        // the highest version of the member list that the peer is known to have
+	list      uint64        // the highest number of a member list that the peer has announced while it was intact
+	rank      uint64        // the highest rank of such a list; see memberList.rank
 	echoed    bool          // the peer, while it had a member list, has confirmed a heartbeat of this node
 
 	// checked is true if this node has verified that the peer was not restored from an older copy of its data
@@ -31,8 +35,20 @@ func (s *staticPeer) hasEchoed() bool { return s.echoed }
 // isChecked reports whether this node has checked the peer and found no rollback.
 func (s *staticPeer) isChecked() bool { return s.checked }
 
-// listVersion returns the highest version of the member list that the peer is known to have.
-func (s *staticPeer) listVersion() uint64 { return s.list }
+// highestList returns the highest number and the highest rank of the member lists that the peer has announced.
+func (s *staticPeer) highestList() (number, rank uint64) { return s.list, s.rank }
+
+// observeList notes the member list in r, which comes from a heartbeat or an acknowledgement of the peer.
+func (s *staticPeer) observeList(r *MemberConfig) {
+	if !r.Whole {
+		return
+	}
+	rank := r.List
+	if !r.Caught && slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.InBefore }) {
+		rank = basisOf(r.List, r.Skipped)
+	}
+	s.list, s.rank = max(s.list, r.List), max(s.rank, rank)
+}
 
 // ackedAsVoter returns the highest sequence number of this node's stream that the peer has acknowledged as a voter.
 func (s *staticPeer) ackedAsVoter() uint64 { return s.acked }
@@ -54,9 +70,10 @@ func (s *staticPeer) announce(r *MemberConfig) { s.announced = r }
 // observeMember processes the heartbeat b, whose member configuration belongs to this cluster. It reports whether b has
 // a newer member list than the peer's earlier messages.
 func (s *staticPeer) observeMember(b receivedHeartbeat) (hasNewerList bool) {
-	hasNewerList = s.list < b.Roll.List
-	s.list, s.echoed = max(s.list, b.Roll.List), s.echoed || b.echoed
-	return hasNewerList
+	list, rank := s.highestList()
+	s.observeList(b.Roll)
+	s.echoed = s.echoed || b.echoed
+	return list < s.list || rank < s.rank
 }
 
 // recordCheck records the result of this node's latest rollback check of the peer.
@@ -73,7 +90,8 @@ func (s *staticPeer) recordAck(r *MemberConfig, seq uint64) {
 			s.knew[e.Name] = e.Known
 		}
 	}
-	s.acked, s.list = max(s.acked, seq), max(s.list, r.List)
+	s.acked = max(s.acked, seq)
+	s.observeList(r)
 }
 
 // recordEcho queues an echo until this node holds the records that the echo's version vector covers.

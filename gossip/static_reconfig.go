@@ -12,13 +12,16 @@ import (
 // It guarantees that a majority of the new list holds every record that a majority of the old list has acknowledged.
 // The list changes in steps of one name, and each step takes effect before the next begins (see changeList). All
 // members derive the same steps from the same setting. The progress of a step must survive a restart, so it is kept in
-// the memberState.
+// the memberState. While their settings differ, members can begin different steps. At most one of those takes effect
+// (see memberList), and static_rivals.go moves the members on from the others.
 type reconfiguration struct {
 	peers    *peerTable
 	state    *memberState
 	roster   *roster
 	rollback *rollbackCheck
 	tally    *tally
+
+	checkAt time.Duration // when settleRivalry next looks at the peers' lists
 }
 
 // advance completes the current step if possible, and begins the next one.
@@ -27,6 +30,7 @@ func (re *reconfiguration) advance(now time.Duration) {
 		re.changeList(now)
 	}
 	re.proposeList(now)
+	re.settleRivalry(now)
 }
 
 // nextList returns the member list after one step from currentList towards goalList. It returns nil if there is no such
@@ -56,18 +60,14 @@ func isPlausible(known, claimed uint64) bool {
 }
 
 // proposeList begins the next step from the active member list towards the cluster.members setting, if that setting has
-// changed. It normally waits until the previous step is complete. A step that undoes the previous step need not wait,
-// because both steps need majorities of the same two lists.
+// changed and the previous step is complete.
 func (re *reconfiguration) proposeList(now time.Duration) {
-	if !re.state.pending.Requested || !re.state.pending.Whole || !slices.Contains(re.state.pending.Names, re.state.self) {
+	state := &re.state.pending
+	if !state.Requested || !state.Whole || state.Before != nil || !slices.Contains(state.Names, re.state.self) {
 		return
 	}
-	next := nextList(re.state.pending.Names, re.state.pending.Configured)
-	if next == nil {
-		return
-	}
-	if slices.Equal(next, re.state.pending.Before) || re.state.pending.Before == nil && re.canGrowTo(now, next) {
-		re.setList(now, re.state.pending.List+1, next, re.state.pending.Names)
+	if next := nextList(state.Names, state.Configured); next != nil && re.canGrowTo(now, next) {
+		re.setList(now, memberList{number: state.List + 1, names: next, before: state.Names, basis: state.List})
 	}
 }
 
@@ -92,73 +92,98 @@ func (re *reconfiguration) canGrowTo(now time.Duration, newList []string) bool {
 	return voters > len(newList)/2
 }
 
-// learnList adopts a newer member list from a peer's configuration r, or learns from r that a reconfiguration is
-// complete.
-//
-// Any single peer may be compromised, so this node adopts a newer list in only two cases. Either this node's own
-// cluster.members setting calls for that list, or a majority of the members already has it. In the meantime, a member
-// whose list is one version ahead still counts towards this node's majorities.
+// learnList adopts a later version of the member list from a peer's configuration r, or learns from r that this node's
+// proposal has taken effect.
 func (re *reconfiguration) learnList(now time.Duration, r *MemberConfig, lossAccepted bool) {
-	if r == nil || !r.Whole || re.state.isForeign(r) {
+	if r == nil || !r.Whole || re.state.isForeign(r) || r.List < re.state.pending.List {
 		return
 	}
-	names, before := r.Lists()
+	own, its := re.state.list(), announcedList(r)
 	switch {
-	case r.List > re.state.pending.List:
-		valid := CheckMembers(names) == nil && len(before) <= MaxMembers && isPlausible(re.state.pending.List, r.List)
-		if valid && (re.state.asksFor(names) || re.majorityHasList(r.List, names, lossAccepted)) {
-			re.setList(now, r.List, names, before)
+	case own.isProposal() && its.supports(own):
+		if !its.isProposal() || its.basis > own.basis {
+			re.follow(now, its)
 		}
-	case r.List == re.state.pending.List && slices.Equal(names, re.state.pending.Names):
-		if before == nil && re.state.pending.Before != nil {
-			re.setList(now, r.List, names, nil)
+	case its.number > own.number, own.isProposal() && !its.isProposal():
+		if own.mayYieldTo(its) && re.believes(its, lossAccepted) {
+			its.basis = max(its.basis, own.rank())
+			re.follow(now, its)
 		}
 	}
 }
 
-// majorityHasList reports whether a majority of the members announces the member list with the given version number and
-// names. One member is enough if lossAccepted is true, which means that an administrator has declared the majority lost
-// (Core.AcceptLoss).
+// follow takes over a peer's version of the member list. This node has to catch up by itself.
+func (re *reconfiguration) follow(now time.Duration, l memberList) {
+	own := re.state.list()
+	l.caught = own.caught && l.supports(own)
+	re.setList(now, l)
+}
+
+// believes reports whether this node has reason to adopt the version l, which a peer announces.
 //
-// A node with a new data directory is a special case too. Such a node knows only its cluster.members setting, which
-// may have more names than the announced list. A majority of the shorter, announced list is then enough, provided that
-// the announced list includes this node.
-func (re *reconfiguration) majorityHasList(number uint64, names []string, lossAccepted bool) bool {
-	var agree quorum.Set
+// Any single peer may be compromised, so its word is enough only if l lies on the way to this node's own setting, or if
+// lossAccepted is true: an administrator has then declared the majority lost (Core.AcceptLoss). Otherwise half of the
+// members must have l, so that the others are too few to choose another list. In the meantime, a member whose list is
+// one step ahead still counts towards this node's majorities.
+func (re *reconfiguration) believes(l memberList, lossAccepted bool) bool {
+	own, goal := re.state.list(), re.state.pending.Configured
+	if CheckMembers(l.names) != nil || len(l.before) > MaxMembers || !isPlausible(own.number, l.number) {
+		return false
+	}
+	if l.isSameChange(own) || l.approaches(goal) && own.isOnWayTo(goal, l.names) {
+		return true
+	}
+	members, holders := re.state.majorities, re.holdersOf(l)
+	switch {
+	case lossAccepted:
+		return holders != 0
+	case re.state.hasNoCluster():
+		// A node with a new data directory knows only its setting, which may have more names than the cluster's list.
+		if slices.Contains(l.names, re.state.self) && len(quorum.Without(l.names, goal)) == 0 {
+			members = members.Only(l.names)
+		}
+	case !l.sharesList(own) && !slices.Equal(own.names, goal) && holders.Size() > 1:
+		// Earlier releases could bring two lists into effect at once, each with fewer than half of the other's members.
+		// Two members are enough to lead a node out of that state, unless the node already has the list that it wants.
+		return true
+	}
+	return members.IsHalf(holders)
+}
+
+// isCredible reports whether p's statements about the member list count.
+func (re *reconfiguration) isCredible(p *peer) bool {
+	return p.current.static.isIntact() && !re.state.isForeign(p.config()) && !re.state.isImpostor(p)
+}
+
+// holdersOf returns the other members that announce the number and the names of l.
+func (re *reconfiguration) holdersOf(l memberList) (holders quorum.Set) {
 	for _, p := range re.peers.all() {
-		r := p.config()
-		isCredible := p.current.static.isIntact() && !re.state.isForeign(r) && !re.state.isImpostor(p)
-		if !isCredible || r.List != number {
+		if !re.isCredible(p) || p.config().List != l.number {
 			continue
 		}
-		if theirs, _ := r.Lists(); slices.Equal(theirs, names) {
-			agree |= re.state.majorities.SetOf(p.name)
+		if theirs, _ := p.config().Lists(); slices.Equal(theirs, l.names) {
+			holders |= re.state.majorities.SetOf(p.name)
 		}
 	}
-	needed := re.state.majorities
-	isSubset := len(quorum.Without(names, re.state.pending.Names)) == 0
-	if re.state.hasNoCluster() && slices.Contains(names, re.state.self) && isSubset {
-		needed = needed.Only(names)
-	}
-	return needed.IsMajority(agree) || lossAccepted && agree != 0
+	return holders
 }
 
-// setList replaces the active member list with the given names and version number. During a reconfiguration, oldNames
-// is the previous list, and decisions need a majority of both lists. At other times, oldNames is nil.
-func (re *reconfiguration) setList(now time.Duration, version uint64, names, oldNames []string) {
+// setList replaces this node's version of the member list.
+func (re *reconfiguration) setList(now time.Duration, l memberList) {
 	re.tally.beforeListChange(now)
-	re.state.setList(version, names, oldNames)
+	re.state.setList(l)
 }
 
 // changeList completes a change of the member list when that is safe. First, this node catches up: it fetches every
-// record that a majority of the old list has reported. A member's report counts only if that member already knew the
-// new list. The change is complete once a majority of the new list has caught up in this way.
+// record that a majority of the old list has reported. A member's report counts only if that member already held the
+// same proposal. The change is complete once a majority of the new list has caught up in this way.
 func (re *reconfiguration) changeList(now time.Duration) {
-	list := re.state.pending.List
-	if !re.state.pending.Caught && re.state.persisted.List == list && re.rollback.isVoter() {
-		reported := re.state.majorities.SetOf(re.state.self)
+	own, stored := re.state.list(), re.state.persisted.list()
+	self := re.state.majorities.SetOf(re.state.self)
+	if !own.caught && stored.supports(own) && re.rollback.isVoter() {
+		reported := self
 		for _, p := range re.peers.all() {
-			if proof := p.vectorProof; proof != nil && proof.config.IsVoter() && proof.config.List == list {
+			if proof := p.vectorProof; proof != nil && proof.config.IsVoter() && announcedList(proof.config).supports(own) {
 				reported |= re.state.majorities.SetOf(p.name)
 			}
 		}
@@ -167,15 +192,15 @@ func (re *reconfiguration) changeList(now time.Duration) {
 		}
 	}
 	var caught quorum.Set
-	if re.state.persisted.Caught && re.state.persisted.List == list {
-		caught |= re.state.majorities.SetOf(re.state.self)
+	if stored.caught && stored.supports(own) {
+		caught |= self
 	}
 	for _, p := range re.peers.all() {
-		if r := p.config(); r.IsVoter() && r.List == list && r.Caught {
+		if r := p.config(); r.IsVoter() && r.Caught && announcedList(r).supports(own) {
 			caught |= re.state.majorities.SetOf(p.name)
 		}
 	}
 	if after := re.state.majorities.Incoming(); after.IsMajority(caught) {
-		re.setList(now, list, re.state.pending.Names, nil)
+		re.setList(now, memberList{number: own.number, names: own.names, caught: re.state.pending.Caught})
 	}
 }

@@ -186,7 +186,8 @@ func (rc *recovery) nextIncarnation() {
 // accepts p.
 func (rc *recovery) observeWitness(p *peer, b receivedHeartbeat) {
 	r := b.Roll
-	if rc.state.pending.Whole || rc.state.pending.Number == 0 || !rc.state.hasCompatibleList(p, r) {
+	isFarAhead := r.List > rc.state.pending.List+1 // this node's earlier directory may have supported p's proposal
+	if rc.state.pending.Whole || rc.state.pending.Number == 0 || isFarAhead || !rc.state.hasCompatibleList(p, r) {
 		return
 	}
 	rc.state.adoptIncarnations(r)

@@ -96,25 +96,24 @@ func (m *memberState) canVote(p *peer, r *MemberConfig) bool {
 	return r.IsVoter() && isOtherMember && m.hasCompatibleList(p, r)
 }
 
-// hasCompatibleList reports whether p's member list, which r describes, allows this node to count p's vote. The list
-// must not conflict with this node's list, and must be at most one version ahead of it. A list that is further ahead
-// may differ by several names, so its majorities need not overlap this node's majorities.
-func (m *memberState) hasCompatibleList(p *peer, r *MemberConfig) bool {
-	return p.current.static.listVersion() <= m.pending.List+1 && !m.conflictsWith(r)
-}
+// list returns this node's version of the member list.
+func (m *memberState) list() memberList { return m.pending.list() }
 
-// conflictsWith reports whether the member list in r conflicts with this node's list. Two lists conflict if they have
-// the same version number but different names, which happens if two administrators change the list at once. They also
-// conflict if r's version number is one higher, but no single valid change turns this node's list into r's list.
-func (m *memberState) conflictsWith(r *MemberConfig) bool {
-	names, _ := r.Lists()
-	switch r.List {
-	case m.pending.List:
-		return !slices.Equal(names, m.pending.Names)
-	case m.pending.List + 1:
-		return quorum.CheckChange(m.pending.Names, names) != nil
+// hasCompatibleList reports whether p's member list, which r describes, allows this node to count p's vote. It does
+// not if p may know of a list in effect that differs from this node's lists by several names. The majorities of such a
+// list need not overlap this node's majorities. A mere proposal of p does not matter, even if it is a rival.
+func (m *memberState) hasCompatibleList(p *peer, r *MemberConfig) bool {
+	own, its := m.list(), announcedList(r)
+	number, rank := p.current.static.highestList()
+	switch {
+	case number <= own.number && its.supports(own):
+		return true
+	case rank <= own.rank():
+		return its.number < own.number || its.sharesList(own)
 	}
-	return false
+	return number <= own.rank()+1 && slices.ContainsFunc(own.lists(), func(names []string) bool {
+		return quorum.Distance(names, its.names) <= 1
+	})
 }
 
 func (m *memberState) ownVote() quorum.Vote {
@@ -147,18 +146,6 @@ func (m *memberState) hasNameConflict(p *peer) bool {
 	return peerIsReplaced || m.successorAt(p) != 0
 }
 
-// asksFor reports whether this node's cluster.members setting calls for the given member list. The list changes in
-// steps of one member, so the setting calls for the list after each step, as well as for the final list.
-func (m *memberState) asksFor(names []string) bool {
-	goal := m.pending.Configured
-	for step := nextList(m.pending.Names, goal); step != nil; step = nextList(step, goal) {
-		if slices.Equal(step, names) {
-			return true
-		}
-	}
-	return slices.Equal(names, goal)
-}
-
 // changed schedules an urgent commit and recomputes the majorities. Call it after every change of m.pending, unless
 // only m.pending.Stated has changed.
 func (m *memberState) changed() {
@@ -176,23 +163,37 @@ func (m *memberState) configure(names []string) {
 	if m.hasNoCluster() {
 		m.pending.Names = slices.Clone(names)
 	}
-	m.pending.Requested = m.pending.Requested && !slices.Equal(m.pending.Names, names)
 	m.pending.Configured = slices.Clone(names)
+	m.updateRequest()
 	m.changed()
 }
 
-// setList replaces the member list. oldNames is the previous list during a reconfiguration, and otherwise nil.
-func (m *memberState) setList(version uint64, names, oldNames []string) {
-	m.pending.Caught = m.pending.Caught && version == m.pending.List
-	m.pending.List = version
-	m.pending.Names, m.pending.Before = names, oldNames
-	m.pending.Requested = m.pending.Requested && !slices.Equal(names, m.pending.Configured)
+// updateRequest ends the request for the cluster.members setting once that list is in effect. While the list is only
+// proposed, the request stands, because a rival proposal may still win.
+func (m *memberState) updateRequest() {
+	if slices.Equal(m.pending.Names, m.pending.Configured) {
+		m.pending.Requested = m.pending.Before != nil
+	}
+}
+
+// setList replaces this node's version of the member list.
+func (m *memberState) setList(l memberList) {
+	own := m.list()
+	wasInEffect := !own.isProposal() && slices.Equal(own.names, l.before) ||
+		m.pending.Unaccepted && slices.Equal(own.before, l.before)
+	m.pending.Unaccepted = wasInEffect && l.basis == own.rank()
+	m.pending.List, m.pending.Names, m.pending.Before = l.number, l.names, l.before
+	m.pending.Caught, m.pending.Skipped = l.caught, 0
+	if l.isProposal() {
+		m.pending.Skipped = l.number - 1 - l.basis
+	}
+	m.updateRequest()
 	m.changed()
 }
 
 // markCaughtUp records that this node holds everything that a majority of the previous member list has reported.
 func (m *memberState) markCaughtUp() {
-	m.pending.Caught = true
+	m.pending.Caught, m.pending.Unaccepted = true, false
 	m.changed()
 }
 
@@ -214,8 +215,8 @@ func (m *memberState) createCluster(id ClusterID, voters map[string]Incarnation)
 // cluster, so it takes incarnation number 1. r is the configuration of a member of that cluster.
 func (m *memberState) joinAsInitialMember(r *MemberConfig) {
 	m.pending.Cluster, m.pending.Number = r.Cluster, 1
-	m.pending.List = r.List
-	m.pending.Names, _ = r.Lists()
+	m.pending.List, m.pending.Skipped = r.List, r.Skipped
+	m.pending.Names, m.pending.Before = r.Lists()
 	m.adoptIncarnations(r)
 	m.changed()
 }

@@ -126,9 +126,8 @@ func (s *staticMembership) waitingFor(now time.Duration) string {
 			reasons = append(reasons, name+" does not count yet")
 		case s.state.hasNameConflict(p):
 			reasons = append(reasons, s.roster.nameConflictNote(now, p))
-		case s.state.conflictsWith(p.config()):
-			reasons = append(reasons,
-				name+" has another list of members with the same number: undo one of the two changes")
+		case !s.state.hasCompatibleList(p, p.config()):
+			reasons = append(reasons, name+" has another list of members: set the same cluster.members on all members")
 		case p.vectorProof == nil:
 			reasons = append(reasons, name+" has revocations that have not arrived here yet")
 		}

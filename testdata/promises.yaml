@@ -6,6 +6,9 @@ promises:
     tests: [TestNamedFolderLost, TestFolderThatWentBack, TestNamedAcceptLoss]
   - promise: The member list changes by one name at a time, and no record is missed meanwhile
     tests: [TestNamedListGrowsAndShrinks, TestTwoChanges, TestRemovedMemberIsStoppedEarly]
+  - promise: Members with the same setting reach that list, whatever changes overlapped before
+    tests: [TestOverlappingListChanges, TestOverlappingEditsConverge, TestStuckMembersOfEarlierReleasesConverge,
+      TestSimEdits, TestRivalsHold]
   - promise: A node that is not named is directed to follow
     tests: [TestNotNamed]
   - promise: No timeout makes a node ready once it has met a member or begun a transfer

@@ -213,7 +213,10 @@ func (s *Sim) converged() error {
 	if s.opt.Change > 0 {
 		return errors.New("a change of the list of members is not in force")
 	}
-	for _, n := range s.nodes {
+	if s.opt.Edit > 0 && !s.resized() {
+		return fmt.Errorf("the list is not %v:%s", s.setting(), s.storedLists())
+	}
+	for _, n := range s.remaining() {
 		if n.core == nil {
 			return fmt.Errorf("n%d is down", n.index)
 		}
@@ -241,7 +244,8 @@ func (s *Sim) converged() error {
 // unfindable reports whether r is beyond repair. That happens if an injected fault (Options.Skip) made a node drop r,
 // and every data directory that did hold r has been replaced.
 func (s *Sim) unfindable(r rescind.Record) bool {
-	return s.opt.Named && s.skipped[r.Digest] && !slices.ContainsFunc(s.nodes, func(n *node) bool { return n.refuses(r) })
+	return s.opt.Named && s.skipped[r.Digest] &&
+		!slices.ContainsFunc(s.remaining(), func(n *node) bool { return n.refuses(r) })
 }
 
 // refuses reports whether the records on the disk revoke every token that r revokes.
@@ -266,8 +270,9 @@ func (s *Sim) usualStaleness() time.Duration {
 func (s *Sim) equal() error {
 	from := recordfmt.Bound{Bucket: recordfmt.FirstUnswept(s.trueTime(), s.opt.Skew)}
 	g := recordfmt.Range{From: from, To: recordfmt.End}
-	first := s.nodes[0].set.SumRange(g)
-	for _, n := range s.nodes[1:] {
+	nodes := s.remaining()
+	first := nodes[0].set.SumRange(g)
+	for _, n := range nodes[1:] {
 		if sum := n.set.SumRange(g); sum != first {
 			return fmt.Errorf("n%d holds other records than n0: %d and %d", n.index, sum.Count, first.Count)
 		}

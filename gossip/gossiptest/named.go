@@ -14,7 +14,7 @@ func (s *Sim) membership(n *node) *gossip.Membership {
 	if !s.opt.Named {
 		return nil
 	}
-	if names := s.setting(); n.setting == nil || slices.Contains(names, n.name) {
+	if names := s.setting(); s.edited == nil && (n.setting == nil || slices.Contains(names, n.name)) {
 		n.setting = names
 	}
 	return &gossip.Membership{
@@ -27,6 +27,9 @@ func (s *Sim) membership(n *node) *gossip.Membership {
 // setting returns the member list that the simulated operator currently configures. The other comments call this list
 // "the setting".
 func (s *Sim) setting() []string {
+	if s.edited != nil {
+		return s.edited[len(s.edited)-1]
+	}
 	names := make([]string, s.opt.Nodes)
 	for i := range names {
 		names[i] = fmt.Sprint("n", i)
@@ -56,6 +59,9 @@ func (s *Sim) changeList() {
 // injected. Afterwards a removed member starts again with its old list, because the cluster may need that member to
 // complete the removal.
 func (s *Sim) mayStart(n *node) bool {
+	if s.edited != nil {
+		return n.setting != nil
+	}
 	return s.apart == 0 || n.index < s.opt.Nodes-s.apart || n.ghost || s.calm && n.setting != nil
 }
 
@@ -194,7 +200,7 @@ func (s *Sim) empty(n *node) {
 // not counting n, to have intact directories.
 func (s *Sim) remembered(n *node) bool {
 	others := s.others(n, func(*node) bool { return true })
-	if s.opt.Change > 0 || s.opt.Resize > 0 { // The list may change, so require all other members.
+	if s.opt.Change > 0 || s.opt.Resize > 0 || s.opt.Edit > 0 { // The list may change, so require all other members.
 		return others == s.opt.Nodes-1
 	}
 	return others > s.opt.Nodes/2

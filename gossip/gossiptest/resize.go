@@ -45,9 +45,9 @@ func (s *Sim) reload(n *node) {
 // directory, and must have stored that list with no change in progress.
 func (s *Sim) resized() bool {
 	names := s.setting()
-	return !slices.ContainsFunc(s.nodes[:len(names)], func(n *node) bool {
+	return !slices.ContainsFunc(s.nodes[:s.opt.Nodes], func(n *node) bool {
 		roll := n.disk.roll
-		return !roll.Whole || roll.Before != nil || !slices.Equal(roll.Names, names)
+		return slices.Contains(names, n.name) && (!roll.Whole || roll.Before != nil || !slices.Equal(roll.Names, names))
 	})
 }
 

@@ -54,6 +54,8 @@ type Options struct {
 	Ghost    float64       // per Wipe: the process with the old directory keeps running
 	Change   float64       // per tick: the last named member is removed from the list, or added again
 	Resize   float64       // per tick: the member list is resized without restarts; do not combine with Change
+	Edit     float64       // per tick: the member list is edited at random; do not combine with Change or Resize
+	Staying  int           // how many of the first nodes every Edit keeps in the list
 	Founders int           // the number of nodes in the initial member list; 0 means all
 	Replay   float64       // per tick: a recorded message is sent again, to its receiver or a random node
 	// Night is the length of an outage of all nodes early in the run. Messages from before the outage are replayed
@@ -95,6 +97,8 @@ type Sim struct {
 	verified map[[identity.SigSize]byte]bool // caches the result of verifying each signature
 	folders  int                             // the number of data directories that were replaced
 	apart    int                             // how many of the last entries of Sim.nodes are not in the member list
+	edited   [][]string                      // the values that the setting has had, if Options.Edit is set
+	inEffect map[uint64][]string             // the member lists that have taken effect, by number; nil skips the check
 	lost     map[rescind.Digest]bool         // records lost in a rollback; no node is required to hold them
 	broken   error                           // the errors of stores and cores, which end the run
 	recorded []delivery                      // the messages kept for replay
@@ -155,6 +159,7 @@ type node struct {
 	heartbeatN uint64        // the number of the node's latest heartbeat
 	setting    []string      // the node's configured list of members
 	reloadAt   time.Duration // when the running node reloads the list; 0 for never
+	edits      []edit        // the values of the setting that have yet to reach the node
 	ghost      bool          // The process still runs although it was replaced.
 	core       *gossip.Core  // nil while the node is down
 	set        *filter.Set
@@ -216,10 +221,13 @@ func New(seed uint64, opt Options) *Sim {
 		scanPart: 20,
 		opt:      opt, rng: rand.New(rand.NewPCG(seed, 0)), now: time.Second,
 		queue: map[time.Duration][]delivery{}, cut: map[[2]int]time.Duration{}, lost: map[rescind.Digest]bool{},
-		verified: map[[identity.SigSize]byte]bool{},
-		written:  map[rescind.Digest]rescind.Record{}, skipped: map[rescind.Digest]bool{},
+		verified: map[[identity.SigSize]byte]bool{}, inEffect: map[uint64][]string{},
+		written: map[rescind.Digest]rescind.Record{}, skipped: map[rescind.Digest]bool{},
 	}
 	s.apart = opt.Nodes - cmp.Or(opt.Founders, opt.Nodes)
+	if opt.Edit > 0 {
+		s.edited = [][]string{s.setting()}
+	}
 	for i := range opt.Nodes {
 		n := &node{
 			index: i, key: keyOf(i, 0), origin: origin(i), name: fmt.Sprint("n", i), disk: emptyDisk(),
@@ -233,6 +241,9 @@ func New(seed uint64, opt Options) *Sim {
 		}
 		n.skew = time.Duration(s.rng.Int64N(2*int64(opt.Skew)+1)) - opt.Skew
 		s.nodes = append(s.nodes, n)
+		if opt.Edit > 0 && s.isMember(n) {
+			n.setting = s.setting()
+		}
 		if s.mayStart(n) {
 			s.open(n)
 		}
@@ -257,6 +268,7 @@ func (s *Sim) Run() (err error) {
 	for end := s.now + s.opt.Bound; s.now < end; {
 		s.endChanges()
 		s.endResizing()
+		s.endEdits()
 		s.replay(s.ancient)
 		if err := s.step(); err != nil {
 			return err
@@ -380,6 +392,9 @@ func (s *Sim) trouble() {
 	}
 	if s.opt.Resize > 0 && s.rng.Float64() < s.opt.Resize {
 		s.resize()
+	}
+	if s.opt.Edit > 0 && len(s.inEffect) > 0 && s.rng.Float64() < s.opt.Edit {
+		s.editSetting()
 	}
 	if s.rng.Float64() < s.opt.Leave {
 		if n := s.nodes[s.rng.IntN(len(s.nodes))]; n.core != nil {

@@ -55,6 +55,7 @@ func (s *Sim) turn() error {
 	}
 	delete(s.queue, s.now)
 	for _, n := range s.nodes {
+		s.loadEdits(n)
 		if n.core == nil {
 			if s.now >= n.upAt && s.mayStart(n) {
 				s.open(n)
@@ -256,6 +257,7 @@ func (s *Sim) persist(n *node) {
 	maps.Copy(n.disk.notes, n.commit.Notes)
 	if n.commit.Roll != nil {
 		n.disk.roll = *n.commit.Roll
+		s.broken = errors.Join(s.broken, s.checkOneList(n))
 	}
 	for _, o := range n.commit.Forget {
 		delete(n.disk.watermarks, o)
@@ -345,4 +347,5 @@ func (s *Sim) heal() {
 	clear(s.cut)
 	s.endGhosts()
 	s.settleSetting()
+	s.settleEdits()
 }

@@ -16,10 +16,15 @@
 // crashes, state transfers, version vectors that arrive in parts, and members that lack the origin's earlier epoch (the
 // base).
 //
-// The model has no clock, only one marked moment, σ. At σ one member, the reader, sends a heartbeat, and only replies
-// to that heartbeat (echoes) count. After every step, the model checks for a violation: the reader could claim to be up
-// to date as of σ, or become ready, although it lacks a record that a majority had acknowledged before σ. A message may
-// be delayed arbitrarily, and reflects what its sender knew when it was sent.
+// [Rivals] models overlapping changes of the member list. Members propose, withdraw and supersede lists in any order,
+// and act on anything that a peer has ever announced. It checks that one list takes effect under each number, that
+// successive lists differ by at most one name, and that every majority holds an acknowledged record. It loses no disk,
+// and writes and reads the record in one step each. Quorum covers those for a fixed sequence of lists.
+//
+// Quorum and Streams have no clock, only one marked moment, σ. At σ one member, the reader, sends a heartbeat, and only
+// replies to that heartbeat (echoes) count. After every step, the model checks for a violation: the reader could claim
+// to be up to date as of σ, or become ready, although it lacks a record that a majority had acknowledged before σ. A
+// message may be delayed arbitrarily, and reflects what its sender knew when it was sent.
 //
 // rules_test.go explores four more rules, each exhaustively and in a separate small model:
 //
@@ -44,7 +49,8 @@
 //
 // "go test ./gossip/model" explores the small configurations, and ".ci/step model" explores all of them, up to 40
 // million states each. Two searches reach that limit without a violation and are incomplete: Streams with one crash
-// (complete to 19 steps), and three members with three replacements, two of the same name (complete to 24 steps).
+// (complete to 19 steps), and three members with three replacements, two of the same name (complete to 24 steps). The
+// searches of Rivals with four or five members and two numbers, or with three numbers, may stop at that limit too.
 //
 // # Why each rule exists
 //
@@ -74,6 +80,10 @@
 //	the new majority catching up          the new majority holds nothing
 //	a full majority of the old list       two lists with the same number take effect
 //	discarding echoes at a new list       an echo counts from before its sender had caught up
+//	matching reports by their lists       two rival lists take effect under one number
+//	yielding only to a rank as high       a rival takes effect after the list that it competed with
+//	both majorities for a withdrawal      the old list returns, although the cluster has moved two steps on
+//	not counting a peer of a higher rank  a member that lags reads from a majority of a list that is long gone
 //
 // Majorities of member lists that differ by one name always overlap. Three rules in the table make it safe to change
 // from any list to any other: both majorities, catching up and discarding echoes. The second round of I1, in which the

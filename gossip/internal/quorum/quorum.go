@@ -10,17 +10,18 @@
 package quorum
 
 import (
-	"fmt"
 	"math"
 	"math/bits"
 	"slices"
-	"strings"
 
 	"rescind/gossip/internal/wire"
 )
 
 // Set is a set of the members of one Config. Bit i stands for the i-th element of Config.Names.
 type Set uint32
+
+// Size returns the number of members in s.
+func (s Set) Size() int { return bits.OnesCount32(uint32(s)) }
 
 // Config holds the list of members and, during a reconfiguration, the previous list. It is immutable.
 type Config struct {
@@ -68,11 +69,16 @@ func (c Config) SetOf(names ...string) (s Set) {
 // IsMajority reports whether s contains more than half of each list.
 func (c Config) IsMajority(s Set) bool {
 	for _, list := range c.lists {
-		if bits.OnesCount32(uint32(s&list)) <= bits.OnesCount32(uint32(list))/2 {
+		if (s & list).Size() <= list.Size()/2 {
 			return false
 		}
 	}
 	return true
+}
+
+// IsHalf reports whether s contains at least half of each list.
+func (c Config) IsHalf(s Set) bool {
+	return !slices.ContainsFunc(c.lists, func(list Set) bool { return 2*(s&list).Size() < list.Size() })
 }
 
 // IsAll reports whether s contains every member of both lists.
@@ -128,15 +134,16 @@ func (c Config) Best(self Vote, votes []Vote, suffices func(Set) bool) (upTo uin
 	return upTo, ok
 }
 
-// CheckChange returns an error unless exactly one name is added or removed. This restriction makes every
-// majority of one list intersect every majority of the next.
-func CheckChange(from, to []string) error {
-	added, removed := Without(to, from), Without(from, to)
-	if len(added)+len(removed) == 1 {
-		return nil
+// Distance returns how many names are in only one of the two lists. If the distance is at most 1, every majority of one
+// list intersects every majority of the other.
+func Distance(a, b []string) int {
+	shared := 0
+	for _, name := range a {
+		if slices.Contains(b, name) {
+			shared++
+		}
 	}
-	return fmt.Errorf("the list goes from %s to %s; add or remove one name at a time",
-		strings.Join(from, ","), strings.Join(to, ","))
+	return len(a) + len(b) - 2*shared
 }
 
 // Without returns the names in the first list that are not in the second.

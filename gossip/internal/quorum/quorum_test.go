@@ -79,10 +79,19 @@ func TestBest(t *testing.T) {
 	}
 }
 
-func TestCheckChange(t *testing.T) {
-	for to, valid := range map[string]bool{"abcd": true, "ab": true, "abc": false, "abd": false, "abcde": false} {
-		if err := CheckChange(list("abc"), list(to)); (err == nil) != valid {
-			t.Errorf("abc to %s: %v", to, err)
+func TestDistance(t *testing.T) {
+	for to, want := range map[string]int{"abcd": 1, "ab": 1, "abc": 0, "abd": 2, "abcde": 2, "xyz": 6} {
+		if got := Distance(list("abc"), list(to)); got != want {
+			t.Errorf("abc to %s: got %d, want %d", to, got, want)
+		}
+	}
+}
+
+func TestIsHalf(t *testing.T) {
+	c := New(list("abcd"), list("abc"))
+	for set, want := range map[string]bool{"ab": true, "ad": false, "a": false, "bcd": true} {
+		if c.IsHalf(c.SetOf(list(set)...)) != want {
+			t.Errorf("%s: IsHalf is %v", set, !want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 )
@@ -50,6 +51,11 @@ type MemberConfig struct {
 	Number    uint64 // the number of the sender's incarnation, or 0 if it has none yet
 	Vote      Origin // the node for which the sender voted to bootstrap the cluster, or 0
 	Entries   []Entry
+
+	// Skipped is how many of the numbers just below List went to proposals that the sender's proposal supersedes. It is
+	// less than List. The encoding has no field for it, so it takes the place of Vote, which receivers read only while
+	// List is 0. A real vote is a hash, and is therefore not less than List.
+	Skipped uint64
 }
 
 // Entry describes one member in a MemberConfig. The field Known is the latest incarnation of that member that the
@@ -106,7 +112,7 @@ func appendMemberConfig(b []byte, r *MemberConfig) []byte {
 	b = binary.AppendUvarint(b, r.List)
 	b = appendBool(appendBool(appendBool(appendBool(appendBool(b, r.Caught), r.Whole), r.Sure), r.Before), r.Bootstrap)
 	b = binary.AppendUvarint(b, r.Number)
-	b = binary.BigEndian.AppendUint64(b, uint64(r.Vote))
+	b = binary.BigEndian.AppendUint64(b, cmp.Or(r.Skipped, uint64(r.Vote)))
 	b = append(b, byte(len(r.Entries)))
 	for _, e := range r.Entries {
 		b = append(append(b, byte(len(e.Name))), e.Name...)
@@ -130,7 +136,9 @@ func (r *reader) memberConfig() *MemberConfig {
 	m.Before = r.Bool()
 	m.Bootstrap = r.Bool()
 	m.Number = r.Uvarint()
-	m.Vote = r.origin()
+	if m.Vote = r.origin(); uint64(m.Vote) < m.List {
+		m.Skipped, m.Vote = uint64(m.Vote), 0
+	}
 	n := int(r.Byte())
 	r.FailIf(n > maxEntries)
 	for range n {
