@@ -82,7 +82,8 @@ func TestFrameworksPage(t *testing.T) {
 		}
 	}
 	text := strings.NewReplacer("~", "`").Replace
-	want := text(frameworksIntroduction) + entries + text(frameworksLogouts) + logouts + text(frameworksEvidence) + notes
+	want := text(frameworksIntroduction) + entries + text(frameworksKinds) + otherTokensTable() +
+		text(frameworksLogouts) + logouts + text(frameworksEvidence) + notes
 	if *update {
 		if err := os.WriteFile("frameworks.md", []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -110,12 +111,15 @@ func filledFields(p preset.Preset) string {
 		{"allow-no-exp", f.AllowNoExp}, {"issued-at-claim", f.IssuedAtClaim}, {"issued-at-offset", f.IssuedAtOffset},
 		{"access-lifetime", f.AccessLifetime}, {"refresh-window", f.RefreshWindow},
 	} {
+		if list, ok := field.value.([]string); ok {
+			field.value = "[" + strings.Join(list, ", ") + "]"
+		}
 		switch value := fmt.Sprint(field.value); value {
 		case "", "false", "[]", "0s":
 		case "true":
 			all = append(all, code(field.name))
 		default:
-			all = append(all, code(field.name+": "+strings.NewReplacer("h0m0s", "h", "m0s", "m", " ", ", ").Replace(value)))
+			all = append(all, code(field.name+": "+strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(value)))
 		}
 	}
 	return cmp.Or(strings.Join(all, ", "), "nothing")

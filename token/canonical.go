@@ -39,13 +39,13 @@ func (t *trusted) identifierAt(payload jsontext.Value, path string) (string, err
 	if path == "" {
 		return "", nil
 	}
-	value := strict.FindClaim(payload, path)
+	value := findNamed(payload, path)
 	if value == nil {
 		return "", nil
 	}
 	name, flaw := strict.Identifier(value)
 	_, notInt64 := strconv.ParseInt(string(value), 10, 64)
-	if t.tolerates(flaw) || notInt64 == nil || value.Kind() == jsontext.KindNull {
+	if t.tolerates(flaw) || notInt64 == nil {
 		return name, nil
 	}
 	return "", refuseValue(path, "a claim that names the session, subject or client", flaw)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"rescind/internal/preset"
 	"rescind/token/internal/strict"
 )
 
@@ -93,16 +94,29 @@ func (t *trusted) typeOf(m *marks, typ string, payload jsontext.Value) (kind, cl
 	return typ, ""
 }
 
-// hasClaim reports whether payload has what entry names: a path, or path:value. Both parts may contain colons, so each
-// colon is tried as the separator.
+// hasClaim reports whether payload has what entry names: a path, path:value, or any of several that "or" joins. Paths
+// and values may contain colons, so each colon is tried as the separator.
 func hasClaim(payload jsontext.Value, entry string) bool {
-	if value := strict.FindClaim(payload, entry); value != nil && value.Kind() != jsontext.KindNull {
+	if findNamed(payload, entry) != nil {
 		return true
 	}
-	for i, c := range entry {
-		if c == ':' && (ClaimValue{Value: entry[i+1:]}).meets(strict.FindClaim(payload, entry[:i])) {
-			return true
+	for claim := range preset.Alternatives(entry) {
+		for i, c := range claim {
+			if c == ':' && (ClaimValue{Value: claim[i+1:]}).meets(strict.FindClaim(payload, claim[:i])) {
+				return true
+			}
 		}
 	}
 	return false
+}
+
+// findNamed returns the claim at the path that a setting names, or the first of several paths that "or" joins. It
+// returns nil if those claims are absent or null.
+func findNamed(payload jsontext.Value, paths string) jsontext.Value {
+	for path := range preset.Alternatives(paths) {
+		if value := strict.FindClaim(payload, path); value != nil && value.Kind() != jsontext.KindNull {
+			return value
+		}
+	}
+	return nil
 }

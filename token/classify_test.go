@@ -119,7 +119,7 @@ func TestRefuseClaims(t *testing.T) {
 	_, err := a.ForRefresh().Verify(mintUser(`"type":"refresh"`))
 	wantError(t, err, nil) // the setting concerns access tokens only
 
-	for _, entry := range []string{"", " ", ":1"} {
+	for _, entry := range []string{"", " ", ":1", "tt or ", "tt or :1"} {
 		err := a.SetIssuers([]TrustedIssuer{appIssuer(func(i *TrustedIssuer) { i.RefuseClaims = []string{entry} })})
 		if err == nil || !strings.Contains(err.Error(), "refuse-claims") {
 			t.Errorf("the entry %q: %v", entry, err)
@@ -177,6 +177,27 @@ func TestClaimsInAnotherLetterCase(t *testing.T) {
 		a.want(t, mintUser(claims), ErrClaims)
 		if d := a.Explain(mintUser(claims)).Diagnosis; d.Claim != second || !strings.Contains(d.Found, "second spelling") {
 			t.Errorf("%s: %+v", claims, d)
+		}
+	}
+}
+
+func TestAlternativeClaims(t *testing.T) {
+	a := newApp(t, func(i *TrustedIssuer) {
+		i.RequireClaims, i.RefuseClaims = []string{"typ:Bearer or app.id"}, []string{"tt:1 or reset_for"}
+		i.SubjectClaim = "id or user.id"
+	})
+	for claims, subject := range map[string]string{
+		`"typ":"Bearer"`:                             "7",
+		`"app":{"id":1},"id":8,"user":{"id":9}`:      "8",
+		`"typ":"Bearer","id":null,"user":{"id":"9"}`: "9",
+		`"typ":"Basic"`:                              "",
+		`"typ":"Bearer","tt":1`:                      "",
+		`"typ":"Bearer","reset_for":7`:               "",
+	} {
+		if subject == "" {
+			a.want(t, mintUser(claims), ErrType)
+		} else if got := a.want(t, mintUser(claims), nil).Token.Subject; got != subject {
+			t.Errorf("%s: the subject is %q; want %s", claims, got, subject)
 		}
 	}
 }

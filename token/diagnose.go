@@ -106,6 +106,9 @@ func (t refusedToken) quote(claim string, refusal *Error) string {
 		return ""
 	}
 	value := strict.FindClaim(t.payload, claim)
+	if value == nil {
+		value = findNamed(t.payload, claim)
+	}
 	inHeader := slices.Contains([]string{"header", "algorithm", "key", "signature"}, refusal.Check)
 	if inHeader || claim == headerType {
 		value = strict.FindClaim(t.header, strings.TrimPrefix(claim, "header "))

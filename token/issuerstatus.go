@@ -142,7 +142,7 @@ func (s *seen) note(a *signedToken) {
 		s.undatedRefresh.Store(true)
 	}
 	if t := a.issuer; a.Type == TypeRefresh {
-		if t.SubjectClaim != "" && !s.refreshLacksSubject.Load() && a.Claim(t.SubjectClaim) == nil {
+		if t.SubjectClaim != "" && !s.refreshLacksSubject.Load() && findNamed(a.Claims(), t.SubjectClaim) == nil {
 			s.refreshLacksSubject.Store(true)
 		}
 		if t.SubjectPrefixClaim != "" && !a.prefixed && !s.refreshLacksPrefix.Load() {

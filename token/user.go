@@ -15,7 +15,7 @@ func (s *seen) noteUser(a *signedToken, log *slog.Logger) {
 		return
 	}
 	switch {
-	case a.Token.Subject == "" || t.SubjectClaim != "" && a.Claim(t.SubjectClaim) == nil:
+	case a.Token.Subject == "" || t.SubjectClaim != "" && findNamed(a.Claims(), t.SubjectClaim) == nil:
 		if !s.missedUser.Load() && !s.missedUser.Swap(true) {
 			log.Warn(`a token lacks the claim that names its user, so suspensions and "log out everywhere" by that `+
 				"name do not end such tokens; set the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or "+

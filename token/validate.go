@@ -93,6 +93,17 @@ func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
 	return c, nil
 }
 
+// beside returns c as one of these entries. An Amazon Cognito pool has two issuer URLs, and the preset makes each an
+// alias of the other. If the other URL has an entry of its own, its tokens and revocations stay with that entry.
+func (c TrustedIssuer) beside(entries []TrustedIssuer) TrustedIssuer {
+	other := preset.OtherCognitoURL(c.Issuer)
+	if other != "" && slices.ContainsFunc(entries, func(entry TrustedIssuer) bool { return entry.Issuer == other }) {
+		aliases := append([]string{}, c.IssuerAliases...) // not nil, so that the preset adds none
+		c.IssuerAliases = slices.DeleteFunc(aliases, func(alias string) bool { return alias == other })
+	}
+	return c
+}
+
 // owned returns a deep copy of list. A caller's strings may point into a buffer that is reused, as the request strings
 // of some web frameworks do.
 func owned(list []string) []string {
@@ -154,7 +165,6 @@ const maxIssuedAtOffset = time.Hour
 
 // validateClaimSettings reports what is wrong with the settings that describe the issuer's claims.
 func (c TrustedIssuer) validateClaimSettings(maxLifetime time.Duration) error {
-	lacksPath := func(entry string) bool { return strings.TrimSpace(entry) == "" || entry[0] == ':' }
 	switch {
 	case c.AccessLifetime < 0 || c.RefreshWindow < 0:
 		return errors.New("access-lifetime and refresh-window must not be negative")
@@ -175,6 +185,16 @@ func (c TrustedIssuer) validateClaimSettings(maxLifetime time.Duration) error {
 		return errors.New("refuse-claims: an entry names no claim; write each as path or path:value")
 	}
 	return nil
+}
+
+// lacksPath reports whether an entry of RequireClaims or RefuseClaims has an alternative that names no claim.
+func lacksPath(entry string) bool {
+	for claim := range preset.Alternatives(entry) {
+		if strings.TrimSpace(claim) == "" || claim[0] == ':' {
+			return true
+		}
+	}
+	return false
 }
 
 func (c TrustedIssuer) usesSecret() bool {

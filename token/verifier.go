@@ -115,7 +115,7 @@ func newTrust(issuers []TrustedIssuer, c *VerifierConfig, old *trust) (*trust, e
 		}
 	}
 	for i, ic := range issuers {
-		t, err := newTrusted(ic, c, old.issuers[ic.Issuer])
+		t, err := newTrusted(ic.beside(issuers), c, old.issuers[ic.Issuer])
 		if err != nil {
 			return nil, fmt.Errorf("token: issuer %d (%.80q): %w", i+1, ic.Issuer, err)
 		}

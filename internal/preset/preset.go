@@ -2,11 +2,12 @@
 //
 // One table has a row for each of them. Package token fills in a TrustedIssuer from a row, the command
 // "rescind issuers suggest" recognizes a row's tokens, and docs/frameworks.md is generated from the table. A new row
-// also needs a sample in package presettest, with which the tests check what the row promises.
+// also needs samples of its tokens in package fixtures, with which the tests check what the row promises.
 package preset
 
 import (
 	"fmt"
+	"iter"
 	"net/url"
 	"slices"
 	"strings"
@@ -56,7 +57,9 @@ type Fields struct {
 
 	// IssIsRequestURL means that iss is the URL of the route that minted the token. See Aliases.
 	IssIsRequestURL bool
-	AllowNoIss      bool
+	// IssIsCognitoPool means that iss is either URL of an Amazon Cognito user pool. See Aliases.
+	IssIsCognitoPool bool
+	AllowNoIss       bool
 
 	SubjectClaim, SubjectPrefixClaim, SessionClaim, ClientClaim string
 
@@ -109,9 +112,16 @@ func (f Fields) Algorithms(secret bool) []string {
 // Aliases returns the issuer-aliases of an entry for issuer. Where iss is the URL of a request, the alias covers
 // every route on the issuer's host, so that the login route and the refresh route count as one issuer.
 func (f Fields) Aliases(issuer string) []string {
+	if other := OtherCognitoURL(issuer); f.IssIsCognitoPool && other != "" {
+		return []string{other}
+	}
 	u, err := url.Parse(issuer)
 	if !f.IssIsRequestURL || err != nil || u.Scheme == "" || u.Host == "" {
 		return nil
 	}
 	return []string{u.Scheme + "://" + u.Host + "/*"}
 }
+
+// Alternatives yields the parts of a setting's value that names several claims, as "id or userId" does. It yields any
+// other value whole.
+func Alternatives(claims string) iter.Seq[string] { return strings.SplitSeq(claims, " or ") }

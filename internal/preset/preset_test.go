@@ -20,36 +20,51 @@ type site struct {
 	*testing.T
 	row      preset.Preset
 	sample   fixtures.PresetSample
+	entry    token.TrustedIssuer
 	clock    rescindtest.Clock
 	node     *rescindtest.Node
 	verifier *token.Verifier
 }
 
-// forEachPreset runs test on a site whose entry has only a name, a preset and a key.
+// newSite returns a site whose entry has only a name, a preset and a key.
+func newSite(t *testing.T, name string) *site {
+	row, err := preset.Find(name)
+	s := &site{T: t, row: row, sample: fixtures.PresetSamples[name]}
+	if err != nil || s.sample.Access == "" {
+		t.Fatalf("package fixtures has no sample for this preset: %v", err)
+	}
+	s.clock.Set(time.Date(2030, 1, 2, 3, 4, 5, 6e8, time.UTC))
+	s.node = rescindtest.NewNode(s.clock.Now)
+	s.entry = token.TrustedIssuer{Issuer: row.Issuer, Preset: row.Name, HS256SecretFile: s.sample.KeyFile(t)}
+	if s.sample.SecretBytes == 0 {
+		s.entry.JWKSFile, s.entry.HS256SecretFile = s.entry.HS256SecretFile, ""
+	}
+	s.verifier, err = token.NewVerifier(t.Context(), token.VerifierConfig{
+		Issuers: []token.TrustedIssuer{s.entry}, Checker: s.node, Now: s.clock.Now,
+		Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.verifier.Close)
+	return s
+}
+
 func forEachPreset(t *testing.T, test func(*site)) {
 	for _, row := range preset.All() {
-		t.Run(row.Name, func(t *testing.T) {
-			s := &site{T: t, row: row, sample: fixtures.PresetSamples[row.Name]}
-			if s.sample.Access == "" {
-				t.Fatal("package presettest has no sample for this preset")
-			}
-			s.clock.Set(time.Date(2030, 1, 2, 3, 4, 5, 6e8, time.UTC))
-			s.node = rescindtest.NewNode(s.clock.Now)
-			entry := token.TrustedIssuer{Issuer: row.Issuer, Preset: row.Name, HS256SecretFile: s.sample.KeyFile(t)}
-			if s.sample.SecretBytes == 0 {
-				entry.JWKSFile, entry.HS256SecretFile = entry.HS256SecretFile, ""
-			}
-			var err error
-			s.verifier, err = token.NewVerifier(t.Context(), token.VerifierConfig{
-				Issuers: []token.TrustedIssuer{entry}, Checker: s.node, Now: s.clock.Now,
-				Logger: slog.New(slog.DiscardHandler),
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(s.verifier.Close)
-			test(s)
-		})
+		t.Run(row.Name, func(t *testing.T) { test(newSite(t, row.Name)) })
+	}
+}
+
+// trust reloads the site's first entry, with a change that may be nil.
+func (s *site) trust(change func(*token.TrustedIssuer)) {
+	s.Helper()
+	entry := s.entry
+	if change != nil {
+		change(&entry)
+	}
+	if err := s.verifier.SetIssuers([]token.TrustedIssuer{entry}); err != nil {
+		s.Fatal(err)
 	}
 }
 
@@ -96,16 +111,22 @@ func (s *site) revoke(r rescind.Revocation) {
 	}
 }
 
+// logOutEverywhere stores what a node stores for that request.
+func (s *site) logOutEverywhere(raw string) {
+	s.Helper()
+	verified := s.verified(raw)
+	whole, before := s.verifier.Complete(verified.Subject())
+	for _, r := range slices.Concat(before, verified.Companions(whole), []rescind.Revocation{whole}) {
+		s.revoke(r)
+	}
+}
+
 func TestOnlyAccessTokensAreAccepted(t *testing.T) {
 	forEachPreset(t, func(s *site) {
 		d := s.login("7", "phone")
 		s.want(nil, "a login", d)
 		if s.row.Refresh == preset.RefreshJWT {
 			s.want(token.ErrType, "swapped tokens", device{access: d.refresh, refresh: d.access})
-		}
-		if s.sample.Other != "" {
-			l := fixtures.PresetLogin{Issuer: s.row.Issuer, User: "7", Session: "phone", At: s.clock.Now()}
-			s.want(token.ErrType, "another kind of token", device{access: s.sample.Mint(s, s.sample.Other, l, time.Hour)})
 		}
 	})
 }

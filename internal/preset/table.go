@@ -20,8 +20,10 @@ func All() []Preset {
 		Marks:  []string{"iss", "prv"},
 		Issuer: "https://app.example.com", Key: "`JWT_SECRET`",
 		NamesUser: true, Refresh: RefreshExpired,
-		Add:      "`sid` in `claims()`, listed in `persistent_claims`",
-		Note:     "`issuer` is the application's URL. `refresh-window` must be at least `JWT_REFRESH_TTL`.",
+		Add: "`sid` in `claims()`, listed in `persistent_claims`",
+		Note: "`issuer` is the application's URL. `refresh-window` must be at least `JWT_REFRESH_TTL`. With several " +
+			"user models, list `prv` in `persistent_claims`. A refreshed token can lose it otherwise, and then counts " +
+			"as the user with that ID in every model.",
 		Evidence: ranLibrary,
 	}, {
 		Name: "lexik", Title: "LexikJWTAuthenticationBundle",
@@ -46,7 +48,7 @@ func All() []Preset {
 		Evidence: ranLibrary,
 	}, {
 		Name: "flask-jwt-extended", Title: "Flask-JWT-Extended", OtherNames: []string{"flask", "flask_jwt_extended"},
-		Fields: Fields{AllowNoIss: true, LenientClaims: true},
+		Fields: Fields{AllowNoIss: true, LenientClaims: true, RequireClaims: []string{"type:access"}},
 		Marks:  []string{"type:access", "fresh"},
 		Issuer: "app", Key: "`JWT_SECRET_KEY`",
 		NamesUser: true, Refresh: RefreshJWT,
@@ -54,7 +56,12 @@ func All() []Preset {
 		Evidence: ranLibrary,
 	}, {
 		Name: "fastapi", Title: "FastAPI's tutorial",
-		Fields: Fields{AllowNoIss: true, AccessLifetime: 30 * time.Minute},
+		Fields: Fields{
+			AllowNoIss: true, AccessLifetime: 30 * time.Minute,
+			RefuseClaims: []string{
+				"aud:fastapi-users:reset", "aud:fastapi-users:verify", "aud:fastapi-users:oauth-state",
+			},
+		},
 		Issuer: "app", Key: "`SECRET_KEY`",
 		NamesUser: true,
 		Add:       "`iat`",
@@ -75,7 +82,10 @@ func All() []Preset {
 		Marks:  []string{"typ:access", "iss", "aud", "nbf"},
 		Issuer: "my_app", Key: "`secret_key`",
 		NamesUser: true, Refresh: RefreshJWT,
-		Add:      "`sid` in both tokens' claims",
+		Add: "`sid` in both tokens' claims",
+		Note: "Check a refresh token with `require_type=refresh` before `exchange`. `refresh` also renews an access " +
+			"token under a new `jti`, so check that token first too. Every `token_ttl` must fit within " +
+			"`tokens.max-lifetime`.",
 		Evidence: readSource,
 	}, {
 		Name: "jsonwebtoken", Title: "jsonwebtoken", OtherNames: []string{"node-jsonwebtoken", "express", "express-jwt"},
@@ -142,13 +152,15 @@ func All() []Preset {
 	}, {
 		Name: "strapi", Title: "Strapi",
 		Fields: Fields{
-			AllowNoIss: true, LenientClaims: true, AllowShortSecret: true, SubjectClaim: "id", SessionClaim: "sessionId",
+			AllowNoIss: true, LenientClaims: true, AllowShortSecret: true,
+			SubjectClaim: "id or userId", SessionClaim: "sessionId", RequireClaims: []string{"id or userId"},
 		},
 		Marks: []string{"id", "iat", "exp"}, OnlyMarks: true,
 		Issuer: "strapi", Key: "`JWT_SECRET`",
 		NamesUser: true,
-		Note:      "With `jwtManagement: refresh`, tokens name their session; set `subject-claim: userId`.",
-		Evidence:  readSource,
+		Note: "With `jwtManagement: refresh`, a logout ends the session, and the refresh token is a JWT. " +
+			"Keep `JWT_SECRET` different from the admin panel's secret.",
+		Evidence: readSource,
 	}, {
 		Name: "directus", Title: "Directus",
 		// Directus signs password resets and invitations with the same key. They have no id. The claim "session" is
@@ -157,20 +169,22 @@ func All() []Preset {
 		Marks:  []string{"iss:directus"},
 		Issuer: "directus", Key: "`SECRET`",
 		NamesUser: true, Refresh: RefreshPrivate,
-		Note:     "Tokens of password resets, invitations and shares are refused.",
 		Evidence: readSource,
 	}, {
 		Name: "keycloak", Title: "Keycloak",
+		Fields:       Fields{RequireClaims: []string{"typ:Bearer or typ:DPoP"}},
 		Marks:        []string{"typ:Bearer", "azp"},
 		Issuer:       "https://HOST/realms/REALM",
 		NamesSession: true, NamesUser: true, Refresh: RefreshPrivate,
 		Evidence: readSource,
 	}, {
 		Name: "auth0", Title: "Auth0",
+		// Auth0's own profile for access tokens has azp, and that of RFC 9068 has client_id.
+		Fields:    Fields{RequireClaims: []string{"azp or client_id"}},
 		Issuer:    "https://TENANT.auth0.com/",
 		NamesUser: true, Refresh: RefreshPrivate,
 		Add:      "a session ID in an Action, named by `session-claim`",
-		Note:     "Set `audience`, or ID tokens can pass as access tokens.",
+		Note:     "Set `audience`, or the tokens for all APIs of the tenant pass.",
 		Evidence: readDocs,
 	}, {
 		Name: "okta", Title: "Okta",
@@ -182,27 +196,34 @@ func All() []Preset {
 		Evidence: readDocs,
 	}, {
 		Name: "entra", Title: "Microsoft Entra ID", OtherNames: []string{"entra-id", "azure-ad", "azuread", "azure"},
-		// A user's sub differs between applications. Only version 1 tokens have appid; version 2 has azp.
-		Fields:    Fields{SubjectClaim: "oid", ClientClaim: "appid", IssuedAtOffset: 5 * time.Minute},
+		// A user's sub differs between applications. Access tokens of version 1 have appid, those of version 2 have
+		// azp, and ID tokens have neither.
+		Fields: Fields{
+			SubjectClaim: "oid", ClientClaim: "appid", RequireClaims: []string{"azp or appid"},
+			IssuedAtOffset: 5 * time.Minute,
+		},
 		Marks:     []string{"tid", "uti"},
 		Issuer:    "https://login.microsoftonline.com/TENANT/v2.0",
 		NamesUser: true, Refresh: RefreshPrivate,
 		Add: "the optional claim `sid`",
-		Note: "Set `audience`, or ID tokens can pass as access tokens. " +
+		Note: "Set `audience`, or the tokens for all APIs of the tenant pass. " +
 			"Version 1 tokens have the issuer `https://sts.windows.net/TENANT/`.",
 		Evidence: readDocs,
 	}, {
 		Name: "cognito", Title: "Amazon Cognito", OtherNames: []string{"aws-cognito", "amazon-cognito"},
-		Fields:       Fields{SessionClaim: "origin_jti", RequireClaims: []string{"token_use:access"}},
+		Fields: Fields{
+			IssIsCognitoPool: true, SessionClaim: "origin_jti", RequireClaims: []string{"token_use:access"},
+		},
 		Marks:        []string{"token_use:access"},
 		Issuer:       "https://cognito-idp.REGION.amazonaws.com/POOL",
 		NamesSession: true, NamesUser: true, Refresh: RefreshPrivate,
-		Note:     "Access tokens have no `aud`: leave `audience` out.",
+		Note: "Access tokens have no `aud`: leave `audience` out. Both issuer URLs of the pool count as one issuer, " +
+			"unless each has an entry.",
 		Evidence: readDocs,
 	}, {
 		Name: "supabase", Title: "Supabase", OtherNames: []string{"gotrue"},
-		// A project's API keys are signed with the same secret. They have no sub.
-		Fields:       Fields{SessionClaim: "session_id", RequireClaims: []string{"sub"}},
+		// A project's API keys and ID tokens have the same key. API keys have no sub, and neither has a session.
+		Fields:       Fields{SessionClaim: "session_id", RequireClaims: []string{"sub", "session_id"}},
 		Marks:        []string{"session_id", "aal"},
 		Issuer:       "https://PROJECT.supabase.co/auth/v1",
 		Key:          "the legacy JWT secret, or `jwks-url`",

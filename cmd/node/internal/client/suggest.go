@@ -166,7 +166,7 @@ func (s *suggestion) chooseIssuer() {
 	}
 	known := s.library.Fields
 	known.IssIsRequestURL = known.IssIsRequestURL || loginRoute.MatchString(s.entry.Issuer)
-	if s.entry.IssuerAliases = known.Aliases(s.entry.Issuer); s.entry.IssuerAliases != nil {
+	if s.entry.IssuerAliases = known.Aliases(s.entry.Issuer); s.issIsRoute() {
 		s.entry.Issuer = strings.TrimSuffix(s.entry.IssuerAliases[0], "/*")
 	}
 	for _, aud := range s.sample.audiences() {
@@ -181,7 +181,12 @@ func (s *suggestion) chooseIssuer() {
 // discoverable reports whether the issuer's name can lead to its keys.
 func (s *suggestion) discoverable() bool {
 	u, err := url.Parse(s.entry.Issuer)
-	return err == nil && u.Scheme == "https" && u.Host != "" && s.entry.IssuerAliases == nil
+	return err == nil && u.Scheme == "https" && u.Host != "" && !s.issIsRoute()
+}
+
+// issIsRoute reports whether the sample's iss is the URL of the request that minted it.
+func (s *suggestion) issIsRoute() bool {
+	return slices.ContainsFunc(s.entry.IssuerAliases, func(alias string) bool { return strings.HasSuffix(alias, "/*") })
 }
 
 func (s *suggestion) chooseClaims() {
@@ -195,7 +200,7 @@ func (s *suggestion) chooseClaims() {
 	e.SubjectPrefixClaim = s.sample.first(known.SubjectPrefixClaim)
 	e.ClientClaim = s.sample.first(known.ClientClaim)
 	e.LenientClaims = e.LenientClaims || known.LenientClaims
-	if !slices.ContainsFunc(known.RequireClaims, func(claim string) bool { return !s.sample.has(claim) }) {
+	if !slices.ContainsFunc(known.RequireClaims, func(claim string) bool { return !s.sample.meets(claim) }) {
 		e.RequireClaims = known.RequireClaims
 	}
 	e.RefuseClaims = known.RefuseClaims

@@ -46,7 +46,11 @@ func (s *suggestion) printIssuer(out *entryPrinter) {
 	}
 	fmt.Fprintf(out, "- issuer: %s\n", yamlString(e.Issuer))
 	out.field("allow-no-iss", e.AllowNoIss, "The token has no iss. Its revocations are filed under the name above.")
-	out.field("issuer-aliases", e.IssuerAliases, "The token's iss is the URL of the route that minted it.")
+	whyAliases := "The issuer has this URL too."
+	if s.issIsRoute() {
+		whyAliases = "The token's iss is the URL of the route that minted it."
+	}
+	out.field("issuer-aliases", e.IssuerAliases, whyAliases)
 	out.field("audience", e.Audience, "Check that this names your API.")
 	out.field("types", e.Types, "The header's typ is not a standard one.")
 	out.field("algorithms", e.Algorithms, "")

@@ -84,11 +84,13 @@ func (s *sample) text(path string) string {
 	return ""
 }
 
-// first returns the first of the paths that holds an identifier, or "".
+// first returns the first of the paths that holds an identifier, or "". A path may have alternatives.
 func (s *sample) first(paths ...string) string {
 	for _, path := range paths {
-		if path != "" && s.text(path) != "" {
-			return path
+		for alternative := range preset.Alternatives(path) {
+			if alternative != "" && s.text(alternative) != "" {
+				return path
+			}
 		}
 	}
 	return ""
@@ -160,6 +162,11 @@ func (s *sample) library() preset.Preset {
 		}
 	}
 	return preset.Preset{}
+}
+
+// meets reports whether the sample has one of the alternatives in an entry of require-claims.
+func (s *sample) meets(entry string) bool {
+	return slices.ContainsFunc(slices.Collect(preset.Alternatives(entry)), s.has)
 }
 
 // has reports whether the sample has the claim "name", or "name:value".

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -237,5 +238,23 @@ func TestSamplesThatNoEntryAccepts(t *testing.T) {
 			t.Errorf("want an error with %q; got %q\n%s", c.want, err, entry)
 		}
 		wantPrivate(t, err.Error(), c.raw)
+	}
+}
+
+// A recognized library's entry must refuse what its preset refuses.
+func TestEntryRefusesALibrarysOtherTokens(t *testing.T) {
+	for _, row := range preset.All() {
+		entry, err := suggestEntry(t.Context(), mint(t, fixtures.PresetSamples[row.Name], row.Issuer), now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, claim := range slices.Concat(row.Fields.RequireClaims, row.Fields.RefuseClaims) {
+			if len(row.Marks) > 0 && !regexp.MustCompile(`\n  re\w+-claims: .*`+claim).MatchString(entry) {
+				t.Errorf("%s: the entry lacks %s\n%s", row.Name, claim, entry)
+			}
+		}
+		if row.Name == "cognito" && !strings.Contains(entry, "issuer-aliases: [\"https://issuer-cognito-idp.") {
+			t.Errorf("the entry lacks the pool's other URL\n%s", entry)
+		}
 	}
 }
