@@ -87,6 +87,7 @@ type ackTracker struct {
 	mu      sync.Mutex
 	unsaved []*ackWaiter // waiters whose records are not on this node's disk yet, by sequence number
 	waiting map[*ackWaiter]bool
+	latest  map[gossip.Origin]gossip.PeerAck // each peer's latest acknowledgement
 
 	// started holds the start times of recent calls of Revoke. It is a ring buffer, indexed by the record's sequence
 	// number.
@@ -121,26 +122,42 @@ func (t *ackTracker) Enter(w *ackWaiter, seq uint64) {
 	t.last = seq
 }
 
+// Rejoin registers a waiter for a record that this node has stored earlier, under the sequence number seq.
+func (t *ackTracker) Rejoin(w *ackWaiter, seq uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	w.seq = seq // No other goroutine knows w yet.
+	now := time.Now()
+	for _, a := range t.latest {
+		w.acked(a, now)
+	}
+	t.markStoredLocked(w)
+}
+
 // Durable records that all sequence numbers up to seq are on this node's disk, and wakes their waiters.
 func (t *ackTracker) Durable(seq uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	i := 0
 	for ; i < len(t.unsaved) && t.unsaved[i].seq <= seq; i++ {
-		w := t.unsaved[i]
-		w.mu.Lock()
-		if w.done = w.done || w.need(w); w.done {
-			w.confirmed = w.stored
-		} else {
-			if t.waiting == nil {
-				t.waiting = map[*ackWaiter]bool{}
-			}
-			t.waiting[w], w.confirmed = true, make(chan struct{})
-		}
-		w.mu.Unlock()
-		close(w.stored)
+		t.markStoredLocked(t.unsaved[i])
 	}
 	t.unsaved = slices.Delete(t.unsaved, 0, i)
+}
+
+// markStoredLocked wakes w, whose record is on this node's disk, and keeps tracking w if it still needs peers.
+func (t *ackTracker) markStoredLocked(w *ackWaiter) {
+	w.mu.Lock()
+	if w.done = w.done || w.need(w); w.done {
+		w.confirmed = w.stored
+	} else {
+		if t.waiting == nil {
+			t.waiting = map[*ackWaiter]bool{}
+		}
+		t.waiting[w], w.confirmed = true, make(chan struct{})
+	}
+	w.mu.Unlock()
+	close(w.stored)
 }
 
 // Again checks once more whether each waiting call of Revoke has enough acknowledgements. Call it when the number or
@@ -162,6 +179,10 @@ func (t *ackTracker) Again() {
 func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.latest == nil {
+		t.latest = map[gossip.Origin]gossip.PeerAck{}
+	}
+	t.latest[a.Origin] = a
 	now := time.Now()
 	for _, w := range t.unsaved {
 		w.acked(a, now) // the peer may have stored the record before this node has
@@ -189,7 +210,7 @@ func (t *ackTracker) Meet(members []gossip.Member) {
 			t.windowOf(m.Origin) // create the histogram now, so that Status shows it before the first sample
 		}
 	}
-	if max(len(t.windows), len(t.measured)) > len(members) {
+	if max(len(t.windows), len(t.measured), len(t.latest)) > len(members) {
 		t.forget(members)
 	}
 }
@@ -203,6 +224,7 @@ func (t *ackTracker) forget(members []gossip.Member) {
 	}
 	gone := func(o gossip.Origin) bool { return !listed[o] }
 	maps.DeleteFunc(t.windows, func(o gossip.Origin, _ *telemetry.Histogram) bool { return gone(o) })
+	maps.DeleteFunc(t.latest, func(o gossip.Origin, _ gossip.PeerAck) bool { return gone(o) })
 	maps.DeleteFunc(t.measured, func(o gossip.Origin, _ uint64) bool { return gone(o) })
 }
 

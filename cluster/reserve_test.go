@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -165,5 +166,30 @@ func TestRepeatsAreBounded(t *testing.T) {
 		if n := len(r.recent) + len(r.older); n > 2*dedupGeneration {
 			t.Fatalf("%d are remembered", n)
 		}
+	}
+}
+
+// Whoever holds a token can repeat its logout with an ack that no cluster meets.
+func TestUnconfirmedRepeatsAreNotWrittenForEver(t *testing.T) {
+	t.Parallel()
+	n := newRig(t, 2, false, true).nodes[0]
+	rev, versions := revocationOf(rescind.ScopeJTI, iss, "token"), map[string]bool{}
+	rev.ExpiresAt = time.Now().Add(time.Hour)
+	for range 10 {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		receipt, err := n.Revoke(ctx, rev, 9)
+		if cancel(); errors.Is(err, rescind.ErrUnconfirmed) {
+			versions[receipt.Version] = true
+		}
+	}
+	if len(versions) != maxWrites {
+		t.Errorf("the record was written %d times", len(versions))
+	}
+	// Forget the cached acknowledgements, as if the peer had been away until now.
+	entry := n.writer.dedup.recent[n.Digest(rev.Key)]
+	entry.origins, entry.by = nil, nil
+	n.writer.dedup.recent[n.Digest(rev.Key)] = entry
+	if receipt, err := n.Revoke(t.Context(), rev, 1); err != nil || !versions[receipt.Version] {
+		t.Errorf("with an ack that the cluster meets: %+v, %v", receipt, err)
 	}
 }

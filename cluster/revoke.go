@@ -156,7 +156,9 @@ func (w *writer) replicate(
 		if !changed {
 			waiter = w.newWaiter(start, ack) // Use a fresh waiter: dedup.satisfies may have modified the old one.
 		}
-		if err := w.propose(ctx, record, waiter); err != nil {
+		if seq, ok := w.dedup.writtenEnough(record); ok && !changed {
+			w.acks.Rejoin(waiter, seq)
+		} else if err := w.propose(ctx, record, waiter); err != nil {
 			return rescind.Receipt{}, err
 		}
 		err = w.await(ctx, waiter)
@@ -316,31 +318,53 @@ type dedupEntry struct {
 	seq     uint64            // The sequence number that this node gave the record.
 	origins []gossip.Origin   // The peers that acknowledged the record.
 	by      []rescind.NodeAck // by[i] is the acknowledgement from the peer origins[i].
+	writes  int               // How many calls have stored the record or waited for it.
 }
 
 // remember caches a stored record together with the acknowledgements that w has collected.
 func (c *dedupCache) remember(record rescind.Record, w *ackWaiter) {
 	w.mu.Lock()
-	entry := dedupEntry{record, w.seq, slices.Clone(w.origins), slices.Clone(w.by)}
+	entry := dedupEntry{record, w.seq, slices.Clone(w.origins), slices.Clone(w.by), 1}
 	w.mu.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if earlier, ok := c.findLocked(record); ok {
+		entry.writes += earlier.writes
+	}
 	if c.recent == nil || len(c.recent) == dedupGeneration {
 		c.recent, c.older = map[rescind.Digest]dedupEntry{}, c.recent
 	}
 	c.recent[record.Digest] = entry
 }
 
-// satisfies reports whether the cache already has all the acknowledgements that the waiter w needs for the record. As a
-// side effect, it copies any cached acknowledgements into w, even if they are too few.
-func (c *dedupCache) satisfies(record rescind.Record, w *ackWaiter) bool {
-	c.mu.Lock()
+func (c *dedupCache) findLocked(record rescind.Record) (dedupEntry, bool) {
 	entry, ok := c.recent[record.Digest]
 	if !ok {
 		entry, ok = c.older[record.Digest]
 	}
+	return entry, ok && entry.record == record
+}
+
+// maxWrites is how often one record is written because it lacks acknowledgements. A new write reaches the peers sooner
+// than a repair does. But anyone with a token can ask for more acknowledgements than there are nodes, and each write
+// lengthens a shared log.
+const maxWrites = 3
+
+// writtenEnough reports whether the record has been written maxWrites times, and returns its sequence number.
+func (c *dedupCache) writtenEnough(record rescind.Record) (seq uint64, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	entry, ok := c.findLocked(record)
+	return entry.seq, ok && entry.writes >= maxWrites
+}
+
+// satisfies reports whether the cache already has all the acknowledgements that the waiter w needs for the record. As a
+// side effect, it copies any cached acknowledgements into w, even if they are too few.
+func (c *dedupCache) satisfies(record rescind.Record, w *ackWaiter) bool {
+	c.mu.Lock()
+	entry, ok := c.findLocked(record)
 	c.mu.Unlock()
-	if !ok || entry.record != record {
+	if !ok {
 		return false
 	}
 	w.mu.Lock()

@@ -187,8 +187,8 @@ func TestLogoutEndsOneSession(t *testing.T) {
 		want(t, call(g.Logout, "/logout?next=/home", phone), 200, "digest")
 		want(t, call(me(g), "/", phone), 401, "revoked")
 		wantErr(t, errOf(g.CheckRefresh(t.Context(), refresh)), token.ErrRevoked)
-		want(t, call(g.Logout, "/logout", phone), 401, "")
-		wantErr(t, g.LogoutToken(t.Context(), phone), token.ErrRevoked)
+		want(t, call(g.Logout, "/logout", phone), 200, "")
+		wantErr(t, g.LogoutToken(t.Context(), phone), nil)
 		want(t, call(me(g), "/", laptop), 200, "ada")
 	})
 }
@@ -349,7 +349,6 @@ func TestUnconfirmedLogoutIsNoSuccess(t *testing.T) {
 			want(t, call(me(g), "/", raw), 401, "revoked")
 		}
 		wantErr(t, g.LogoutUser(t.Context(), "bob"), rescind.ErrUnconfirmed)
-		// Only the logout of its user refuses this token, so LogoutToken must not report that its session has ended.
 		bob := mint(claims{"sub": "bob", "sid": "phone", "iat": time.Now().Add(-time.Minute).Unix()})
 		if err := g.LogoutToken(t.Context(), bob); token.Status(err) != http.StatusServiceUnavailable {
 			t.Errorf("got the error %v, want one to retry", err)

@@ -11,42 +11,53 @@ import (
 	"rescind"
 	"rescind/httpapi/revoke"
 	"rescind/internal/logout"
+	"rescind/internal/problem"
 	"rescind/token"
 )
 
 // endpoint marks the guard's method calls in the audit log.
 const endpoint = "guard"
 
-// Logout is the handler that ends the session of the request's token, or only that token if it has no sid claim. It
-// answers as DELETE /v1/session does: 200 with a receipt, or 202 if too few nodes have confirmed the logout yet.
+// Logout is the handler that ends the session of the request's token, or only that token if it has no sid claim. A
+// refresh_token in the body, in JSON or as a form, ends too. Logout answers as DELETE /v1/session does: 200 with a
+// receipt that says what has ended, or 202 if too few nodes have confirmed the logout yet.
 //
-// Do not wrap Logout in Protect. Logout verifies the token itself, and also accepts the retry of an unconfirmed
-// logout, and an expired token whose session can still be refreshed.
+// Do not wrap Logout in Protect. Logout verifies the token itself, and also accepts one that is expired or revoked.
 func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
-	g.serve(w, r, g.revoker.LogOutSession)
+	g.serve(w, r, revoke.Own{})
 }
 
 // LogoutEverywhere is like Logout, but ends all tokens of the user, as DELETE /v1/sessions does. It refuses an expired
-// token. Like LogoutUser, it delays its answer until a newly minted token would be accepted. A token that predates the
-// list ends only its own session, and gets 401.
+// token, and a token that has ended cannot end later logins. Like LogoutUser, it delays its answer until a newly minted
+// token would be accepted. A token that predates the list ends only its own session, and gets 401.
 func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
-	g.serve(w, r, g.revoker.LogOutSubject)
+	g.serve(w, r, revoke.Own{Everywhere: true})
 }
 
-func (g *Guard) serve(
-	w http.ResponseWriter, r *http.Request, logOut func(http.ResponseWriter, *http.Request, string) error,
-) {
+func (g *Guard) serve(w http.ResponseWriter, r *http.Request, own revoke.Own) {
 	w.Header().Set("Cache-Control", "no-store")
 	raw, err := g.tokenFrom(r)
+	var ended revoke.Ended
 	if err == nil {
-		err = logOut(w, withLogoutQuery(r), raw)
-	}
-	if errors.Is(err, revoke.ErrNoSubject) {
-		err = g.errNoUser("this token has")
+		own.Tokens = []string{raw}
+		ended, err = g.revoker.LogOut(w, withLogoutQuery(r), own)
 	}
 	if err != nil {
-		token.WriteError(w, g.explain(raw, err), realm)
+		token.WriteError(w, g.explainLogout(raw, err), realm)
+		return
 	}
+	ended.Write(w)
+}
+
+// explainLogout is explain for the error of a logout. It keeps the status, because 401 says that the token has ended.
+func (g *Guard) explainLogout(raw string, err error) error {
+	switch {
+	case errors.Is(err, revoke.ErrNoSubject):
+		return g.errNoUser("this token has")
+	case token.Status(err) == http.StatusUnauthorized:
+		return g.explain(raw, err)
+	}
+	return err
 }
 
 // withLogoutQuery returns r with only the query parameters of a logout. The other parameters belong to the
@@ -59,27 +70,16 @@ func withLogoutQuery(r *http.Request) *http.Request {
 	return r
 }
 
-// LogoutToken ends the session of a token, or only that token if it has no sid claim. If another revocation already
-// refuses the token, LogoutToken ends nothing more, and returns token.ErrRevoked once that revocation is confirmed.
+// LogoutToken ends the session of a token, or only that token if it has no sid claim. It accepts the same tokens as
+// Logout.
 //
-// Like the methods below, LogoutToken completes the logout even if ctx ends. It returns rescind.ErrUnconfirmed if the
-// logout is in effect but too few nodes have confirmed it. Repeating the call is safe.
+// Like the methods below, LogoutToken completes the logout even if ctx ends. Its error matches rescind.ErrUnconfirmed
+// if the logout is in effect but too few nodes have confirmed it, and token.WriteError answers that with 503. Repeating
+// the call is safe.
 func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
-	verified, err := g.verifier.VerifyToEndSession(raw)
-	if earlier, ok := errors.AsType[*token.UnconfirmedError](err); ok {
-		// The earlier revocation may be narrower than this logout, so ErrUnconfirmed would promise too much. Without a
-		// Protocol, the service reports an unconfirmed record as a failure to retry.
-		again := logout.Request{Revocation: earlier.Revocation, Endpoint: endpoint}
-		if _, err := g.revoker.Logout.Revoke(ctx, again); err != nil {
-			return err
-		}
-		return token.VerdictError(rescind.Revoked)
-	}
-	if err != nil {
-		return g.explain(raw, err)
-	}
-	session := verified.Session()
-	return g.revoke(ctx, logout.Request{Revocation: session, Before: revoke.InList(verified, session)})
+	plan := g.verifier.PlanLogout(token.OwnLogout{Tokens: []string{raw}})
+	out, err := g.revoker.CarryOut(ctx, plan, logout.Request{Protocol: logout.Session, Endpoint: endpoint})
+	return g.explainLogout(raw, g.result(ctx, out, err))
 }
 
 // LogoutUser ends all tokens of a user, for example after a change of the password. Pass a numeric user in decimal.
@@ -114,7 +114,10 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 		return &rescind.InvalidError{Field: "user", Problem: "is a whole token; pass the user's ID, or call LogoutToken"}
 	}
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: g.issuer.Issuer, ID: user}
-	if err := g.revoke(ctx, logout.Request{Revocation: rescind.Revocation{Key: key}, Action: action}); err != nil {
+	out, err := g.revoker.Logout.Revoke(ctx, logout.Request{
+		Revocation: rescind.Revocation{Key: key}, Action: action, Protocol: logout.Session, Endpoint: endpoint,
+	})
+	if err := g.result(ctx, out, err); err != nil {
 		return err
 	}
 	// Tokens that have only sub are no error if the user claim came from a preset, which merely guesses that claim.
@@ -132,15 +135,16 @@ func (g *Guard) errNoUser(which string) error {
 		"is unknown: %s no claim %s; set guard.Config.UserClaim to the claim that names the user", which, claim)}
 }
 
-// revoke carries out a logout that the program has asked for, and logs its warnings.
-func (g *Guard) revoke(ctx context.Context, req logout.Request) error {
-	req.Protocol, req.Endpoint = logout.Session, endpoint
-	out, err := g.revoker.Logout.Revoke(ctx, req)
+// errUnconfirmed has the status 503. A method returns no receipt, and a client would take a bare 202 for a success.
+var errUnconfirmed = fmt.Errorf("%w: %w", problem.ErrNotConfirmed, rescind.ErrUnconfirmed)
+
+// result returns the error of a logout that the program has asked for, and logs its warnings.
+func (g *Guard) result(ctx context.Context, out logout.Outcome, err error) error {
 	for _, warning := range out.Warnings {
 		g.log.WarnContext(ctx, "a logout may not have the intended effect", "warning", warning)
 	}
 	if out.HasReceipt && !out.Confirmed { // This matters more than an interrupted wait for the next login.
-		return rescind.ErrUnconfirmed
+		return errUnconfirmed
 	}
 	return err
 }

@@ -336,6 +336,7 @@ func newLogout(cfg Config) *logout.Service {
 		Warnings: &logout.Warnings{OfIssuer: cfg.Verifier.Warnings, OfSubject: cfg.Verifier.SubjectWarnings},
 	}
 	if cfg.Transmitter != nil {
+		s.Repeats = new(logout.Repeats)
 		s.Announce = func(rev rescind.Revocation, receipt rescind.Receipt, from logout.Origin) {
 			cfg.Transmitter.Announce(rev, receipt, ssf.Origin(from))
 		}

@@ -88,6 +88,10 @@ func TestNoInterfaceRefusesByAClockInDoubt(t *testing.T) {
 				if endpoint == "log out" && what == "expired" && state == "sure" {
 					continue // it ends its session
 				}
+				if strings.HasPrefix(endpoint, "log out") && state == "sure" &&
+					(what == "of the future" || what == "not yet valid") {
+					continue // it would pass later, so its logout is not refused for good
+				}
 				rec := f(r.For(t), claims)
 				inactive := rec.Code == http.StatusOK && strings.Contains(rec.Body.String(), `"active":false`)
 				switch refused := rec.Code == http.StatusUnauthorized || rec.Code == http.StatusBadRequest || inactive; {

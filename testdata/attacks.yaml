@@ -218,6 +218,13 @@ attacks:
       /v1/session(s)`, to an operator by API, bulk and dashboard, as logout token or event
     outcome: nobody is logged out
     tests: [TestARevokedSignerRevokesNothing, TestVerifyToRevoke, TestEventsOfARevokedSigner]
+  - attack: a token that has been logged out asks to log out everywhere, again and again
+    outcome: later logins and spared sessions stay; no new record, write or security event after the first few
+    tests:
+      - TestEndedTokenCannotEndLaterLogins
+      - TestEndedTokenCannotEndTheSessionThatWasSpared
+      - TestUnconfirmedRepeatsAreNotWrittenForEver
+      - TestTokensRepeatsAreAnnouncedOnce
   - attack: >-
       token for global revocation that was meant for another application of the same provider, or was used before, with
       another user in the body

@@ -1,120 +1,232 @@
 package token
 
+// This file decides what the holder of a token may end. A refusal can be temporary, and the record behind it may be on
+// only one disk. A logout therefore never relies on such a record: it stores its own, which is safe to repeat.
+
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"rescind"
 	"rescind/internal/problem"
 	"rescind/token/internal/names"
+	"rescind/token/internal/strict"
 )
 
 // VerifyToEndSession verifies an access token whose holder logs out on this device. Revoke
 // [Verified.Session] afterwards. Use it in place of Middleware on a logout route, because it
 // accepts tokens that Verify refuses:
 //
-//   - An expired token, since its session can still be refreshed. It may have expired up to the
+//   - An expired token with a session, which can still be refreshed. It may have expired up to the
 //     maximum token lifetime ago.
 //   - The refresh token of a library, which many clients send to log out. Those of package issuer are refused.
-//   - A token that only its own unconfirmed logout refuses, so that a failed logout can be
-//     repeated. If another unconfirmed revocation refuses it, the error is an *UnconfirmedError.
-//   - A token that predates the list. Without a logout, that token would pass again if the list met
-//     an older list and took its start time.
-//   - Any token while this node is stale or lacks the issuer's status list, and a bound token
-//     without a proof. Refusing those would leave the user logged in.
+//   - A token that is revoked, suspended, predated or not valid yet, or that a status list refuses. Such a refusal
+//     may end, or may not cover the session. This also lets a caller repeat a logout.
+//   - Any token while this node is stale, and a bound token without a proof. Refusing those would leave the user
+//     logged in.
 //
-// A token that is durably revoked is refused with ErrRevoked.
+// A token whose signing key or issuer is revoked is refused with ErrRevoked. If a token cannot be ended but may pass
+// later, the error's Status is 400 or 503, and never 401.
 func (v *Verifier) VerifyToEndSession(raw string) (*Verified, error) {
-	verified, _, err := v.verifyToLogOut(raw, (*Verified).Session)
+	verified, err := v.verifyToLogOut(raw, Inspection{})
 	if err == nil && !verified.canEnd(verified.Session()) {
-		return nil, errExpired
+		err = errExpired
 	}
-	return verified, err
+	if err != nil {
+		return nil, err
+	}
+	return verified, nil
 }
 
 // VerifyToEndSubject is like VerifyToEndSession, but for "log out everywhere". Afterwards, pass [Verified.Subject]
-// to [Verifier.Complete] and revoke the results. VerifyToEndSubject rejects expired tokens, except within the
-// issuer's RefreshWindow. If the logout is a retry, Subject keeps the first attempt's IssuedBefore, so that later
-// logins are not affected.
+// to [Verifier.Complete] and revoke the results. VerifyToEndSubject rejects an expired token, except within the
+// issuer's RefreshWindow or to repeat a logout.
 //
-// A token that predates the list is refused with ErrPredated: it may be a stolen token whose logout was forgotten, so
-// it must not end later logins. End its own session with VerifyToEndSession, and then answer with that error.
+// A token that has already ended may be a stolen one, so it must not end later logins. Subject then keeps the
+// IssuedBefore of the earlier "log out everywhere", or else uses the token's own time of issue.
+//
+// After ErrPredated or ErrRevoked, end the token's own session with VerifyToEndSession, and then answer with that
+// error. [Verifier.PlanLogout] includes that step.
 func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
-	verified, repeated, err := v.verifyToLogOut(raw, (*Verified).Subject)
-	switch {
-	case err != nil:
-		return nil, err
-	case repeated != nil:
-		verified.firstCutoff = repeated.Record.IssuedBefore
-		return verified, nil
-	case v.config.Checker != nil && check(v.config.Checker, verified) == rescind.Predated:
-		return nil, v.predatedError(verified)
-	}
-	r := Inspection{}.options()
-	r.foreignRefresh, r.inWindow = true, true
-	return v.verify(raw, r)
-}
-
-// verifyToLogOut verifies the token of a logout. logout returns the revocation that the token's holder asks for. If
-// that revocation is unconfirmed and nothing else refuses the token, repeated is its record.
-func (v *Verifier) verifyToLogOut(
-	raw string, logout func(*Verified) rescind.Revocation,
-) (verified *Verified, repeated *Finding, err error) {
-	r := Inspection{AllowExpired: true}.options()
-	r.toRevoke, r.checkStatus, r.foreignRefresh = true, true, true
-	if verified, err = v.verify(raw, r); errors.Is(err, errStatusPending) {
-		r.checkStatus = false
-		verified, err = v.verify(raw, r)
+	verified, err := v.verifyToLogOut(raw, Inspection{})
+	if err == nil {
+		verified.firstCutoff, _, err = v.cutoffFor(raw, verified)
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if v.config.Checker != nil && check(v.config.Checker, verified) == rescind.Revoked {
-		if repeated, err = v.findRepeated(verified, logout(verified).Key); err != nil {
-			return nil, nil, err
-		}
-	}
-	if err := v.checkSigner(verified); err != nil {
-		return nil, nil, err
-	}
-	return verified, repeated, nil
+	return verified, nil
 }
 
-// findRepeated returns the unconfirmed record of key, if the revoked token t may submit it again.
-func (v *Verifier) findRepeated(t *Verified, key rescind.Key) (*Finding, error) {
-	covering := slices.DeleteFunc(v.lookUps(t), func(f Finding) bool { return !f.Covers })
-	var repeated *Finding
-	if i := slices.IndexFunc(covering, func(f Finding) bool { return f.key == key }); i >= 0 {
-		repeated = &covering[i]
+// These errors refuse the logout of a token that may pass later, so their status is not 401.
+var (
+	errOutlivesLogout = &problem.Error{
+		Kind: problem.Malformed,
+		Detail: "the token was not logged out: it would outlive its revocation, because its exp is further ahead " +
+			"than tokens.max-lifetime (guard.Config.Lifetime in Go); raise that setting or issue shorter-lived tokens",
 	}
-	durable := func(f Finding) bool {
-		// A logout stores these two before its main record, without waiting for other nodes.
-		partOfRepeated := repeated != nil && (f.Name == Login || f.Name == StatusEntry)
-		return !f.Unconfirmed && !partOfRepeated
+	errTooEarlyForSubject = &problem.Error{
+		Kind: problem.CannotKnow,
+		Detail: "the user was not logged out: the token's iat is in the future; correct the issuer's clock, retry " +
+			"once the token is valid, or end only its session",
+	}
+	errSignerBlocked = &problem.Error{
+		Kind: problem.CannotKnow,
+		Detail: "nothing was revoked: the token's signing key or issuer is blocked for less than the token's " +
+			"lifetime; retry once the block has ended",
+	}
+)
+
+// verifyToLogOut verifies the token of a logout. i lists the checks to relax in addition. If the token's signing key or
+// issuer is revoked for good, verifyToLogOut returns the token together with errSignerRevoked.
+func (v *Verifier) verifyToLogOut(raw string, i Inspection) (*Verified, error) {
+	i.AllowExpired, i.Early = true, rescind.MaxLifetimeLimit
+	r := i.options()
+	r.toRevoke, r.foreignRefresh = true, true
+	t, err := v.verify(raw, r)
+	if err == nil && t.lastExpiry().After(t.at.Add(v.clusterLifetime()+rescind.MaxLeeway)) {
+		err = ErrLifetime
 	}
 	switch {
-	case len(covering) == 0 || slices.ContainsFunc(covering, durable):
-		return nil, t.revokedError(v.config.Checker)
-	case repeated != nil:
-		return repeated, nil
+	case errors.Is(err, ErrLifetime):
+		return nil, fmt.Errorf("%w: %w", errOutlivesLogout, err)
+	case err != nil:
+		return nil, err
 	}
-	other := covering[0]
-	return nil, &UnconfirmedError{rescind.Revocation{
-		Key: other.key, IssuedBefore: other.Record.IssuedBefore.Time(),
-		// The stored expiry is rounded up and may exceed what Revoke takes. A merge keeps the later expiry.
-		ExpiresAt: min(other.Record.ExpiresAt, rescind.MillisOf(t.at.Add(v.clusterLifetime()))).Time(),
-	}}
+	if err = v.checkSigner(t); err == errSignerRevoked {
+		err = v.signerError(t)
+	} else if err == nil && len(v.signerRecords(t)) > 0 {
+		err = errSignerRevoked // The issuer is revoked up to a cutoff.
+	}
+	if err != nil && err != errSignerRevoked {
+		return nil, err
+	}
+	return t, err
 }
 
-// UnconfirmedError reports that a token can't log out because a different, unconfirmed revocation covers it. Its
-// Status is 503. Pass Revocation to Revoke again; once that succeeds, the token is refused with ErrRevoked.
-type UnconfirmedError struct{ Revocation rescind.Revocation }
+// signerRecords returns the revocations of the signing key and of the issuer that refuse t for the rest of its life.
+func (v *Verifier) signerRecords(t *Verified) []Finding {
+	return slices.DeleteFunc(v.lookUps(t), func(f Finding) bool {
+		return f.Scope != rescind.ScopeKID && f.Scope != rescind.ScopeIss || !f.endsForGood(t)
+	})
+}
 
-func (*UnconfirmedError) Error() string { return "token refused by a revocation that is not confirmed" }
+// signerError returns the error for a token whose signing key or issuer is revoked at present.
+func (v *Verifier) signerError(t *Verified) error {
+	_, explains := v.config.Checker.(Explainer)
+	if explains && len(v.signerRecords(t)) == 0 && !isMessage(t.Type) &&
+		t.lastExpiry().Before(t.at.Add(v.clusterLifetime())) {
+		return errSignerBlocked
+	}
+	return errSignerRevoked
+}
 
-// Unwrap returns an error that blames the node rather than the token.
-func (*UnconfirmedError) Unwrap() error { return problem.ErrNotConfirmed }
+// endsForGood reports whether the finding's record refuses t until t has expired.
+func (f Finding) endsForGood(t *Verified) bool {
+	outlasts := !f.Record.ExpiresAt.Add(rescind.MaxClockSkew).Time().Before(t.lastExpiry())
+	return f.Covers && (outlasts || f.Scope == rescind.ScopeIss && f.Record.IssuedBefore == rescind.Ever)
+}
+
+// cutoffFor returns the latest time of issue that "log out everywhere" may end if it is asked for with t. The cutoff is
+// 0 if there is no limit. repeated reports that the subject has been logged out up to that cutoff before.
+func (v *Verifier) cutoffFor(raw string, t *Verified) (cutoff rescind.Millis, repeated bool, err error) {
+	checker := v.config.Checker
+	if checker != nil && checker.Check(rescind.Token{IssuedAt: t.Token.IssuedAt}) == rescind.Predated {
+		return 0, false, v.predatedError(t) // The token may be a stolen one whose logout was forgotten.
+	}
+	ended := v.endingOf(raw, t)
+	if ended.bySubject && t.issuer.AuthTime {
+		// A subject's record may have spared a session, which Complete would end by its login time. Only the record
+		// that Complete adds proves that none was spared.
+		ended.loggedOut = v.loginsEndedUpTo(t)
+		ended.unknown = ended.loggedOut == 0
+	}
+	switch expiry := t.Token.ExpiresAt.Add(t.refreshableFor + t.leeway).Time(); {
+	case ended.loggedOut != 0 && t.withinLifetimeAfterExpiry():
+		return ended.loggedOut, true, nil
+	case !expiry.After(t.at):
+		return 0, false, errExpired
+	case t.Token.IssuedAt.Time().After(t.at.Add(rescind.MaxClockSkew)) && t.hasIat:
+		return 0, false, errTooEarlyForSubject
+	case t.Token.IssuedAt.Time().After(t.at.Add(rescind.MaxClockSkew)):
+		return 0, false, fmt.Errorf("%w: %w", errOutlivesLogout, errLongerThanAccessLifetime)
+	case ended.unknown, ended.alone && t.Token.IssuedAt == 0:
+		return 0, false, t.revokedError(checker)
+	case ended.alone:
+		return t.mintedAt(), false, nil
+	}
+	return ended.client, false, nil
+}
+
+// ending describes the refusals that have ended a token for good. The zero value means that there are none.
+type ending struct {
+	bySubject bool           // a record about the subject or its logins refuses the token
+	loggedOut rescind.Millis // the cutoff of the subject's "log out everywhere" that covers the token, or 0
+	client    rescind.Millis // the cutoff of the client's revocation that covers the token, or 0
+	alone     bool           // the token or its session has ended, at a time that no record states
+	unknown   bool           // the token is revoked, and the Checker does not explain why
+}
+
+// endingOf looks up what has ended t. It ignores a record that expires before t, because t could wait for that. It also
+// ignores a block of the whole client, which says nothing against this token's holder.
+func (v *Verifier) endingOf(raw string, t *Verified) (e ending) {
+	findings := v.lookUps(t)
+	e.unknown = findings == nil && v.config.Checker != nil && check(v.config.Checker, t) == rescind.Revoked
+	for _, f := range findings {
+		switch cutoff := f.Record.IssuedBefore; {
+		case !f.Covers:
+		case f.Name == Login:
+			e.bySubject = true
+		case f.Scope == rescind.ScopeSub && f.suspendedUntil(v.config.Checker).IsZero():
+			e.bySubject, e.loggedOut = true, max(e.loggedOut, cutoff)
+		case f.Scope == rescind.ScopeSub: // The suspension has logged the subject out, and its cutoff is its end.
+			e.bySubject, e.alone = true, true
+		case !f.endsForGood(t):
+		case f.Scope != rescind.ScopeClientID:
+			e.alone = true
+		case cutoff != rescind.Ever:
+			e.client = max(e.client, cutoff)
+		}
+	}
+	if t.issuer.lists != nil {
+		r := Inspection{AllowExpired: true}.options()
+		r.toRevoke, r.foreignRefresh, r.checkStatus = true, true, true
+		_, err := v.verify(raw, r)
+		e.alone = e.alone || errors.Is(err, ErrRevoked) || errors.Is(err, ErrStatus)
+	}
+	return e
+}
+
+// loginsEndedUpTo returns the cutoff of the record that ends the sessions of t's subject by their login time. It
+// returns 0 unless that record covers the login of t.
+func (v *Verifier) loginsEndedUpTo(t *Verified) rescind.Millis {
+	logins := rescind.Token{Issuer: t.Token.Issuer, ID: names.LoginsID(t.Token.Subject), IssuedAt: t.Token.IssuedAt}
+	if t.login != "" {
+		logins.IssuedAt = t.loginAt
+	}
+	for _, f := range v.config.Checker.(Explainer).Explain(logins) {
+		if f.Scope == rescind.ScopeJTI && f.Covers {
+			return f.Record.IssuedBefore
+		}
+	}
+	return 0
+}
+
+// mintedAt returns when the token itself was issued. With AuthTime, Token.IssuedAt is the earlier time of the login.
+func (v *Verified) mintedAt() rescind.Millis {
+	if iat := v.Claim("iat"); v.issuer.AuthTime && iat != nil {
+		if at, _ := strict.ClaimTime(iat); !at.Time().After(v.at) {
+			return max(at, v.Token.IssuedAt)
+		}
+	}
+	return v.Token.IssuedAt
+}
+
+func (v *Verified) withinLifetimeAfterExpiry() bool {
+	return v.canEnd(rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID}})
+}
 
 // Revocation returns the revocation to make when a caller submits this token to be revoked. For a refresh token,
 // used or not, and for an expired access token, the result is [Verified.Session], because newer tokens may have
@@ -157,8 +269,9 @@ func (v *Verified) lastExpiry() time.Time {
 // dated later than their login. Any other r is returned as it is, except that an alias is replaced by
 // the name of its issuer.
 //
-// Revoke each entry of before with rescind.AckLocal. Then revoke whole, even if an entry has failed. The
-// logout has succeeded only if all of these calls have.
+// Revoke each entry of before with rescind.AckLocal, and then whole. The logout has succeeded only if all of these
+// calls have. If a token has asked for the logout, stop when the node refuses an entry: after whole, the token could
+// not ask for that entry again.
 func (v *Verifier) Complete(r rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation) {
 	r, t := v.resolveAlias(r)
 	if t == nil || r.Withdraw || r.Scope != rescind.ScopeSub && r.Scope != rescind.ScopeIss {
@@ -176,3 +289,13 @@ func (v *Verifier) Complete(r rescind.Revocation) (whole rescind.Revocation, bef
 	}
 	return r, before
 }
+
+// UnconfirmedError reported that an unconfirmed revocation kept a token from logging out.
+//
+// Deprecated: No function returns it, because a revoked token can log out.
+type UnconfirmedError struct{ Revocation rescind.Revocation }
+
+func (*UnconfirmedError) Error() string { return "token refused by a revocation that is not confirmed" }
+
+// Unwrap returns an error that blames the node rather than the token.
+func (*UnconfirmedError) Unwrap() error { return problem.ErrNotConfirmed }

@@ -2,7 +2,7 @@ package token_test
 
 import (
 	"errors"
-	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -47,28 +47,64 @@ func TestExpiredTokenEndsOnlyItsSession(t *testing.T) {
 	expect(t, "after the maximum lifetime", err, token.ErrExpired)
 }
 
-func TestUnconfirmedLogoutCanBeRepeatedAndNothingElse(t *testing.T) {
-	k := rescindtest.New(t)
-	raw := k.Token("alice", nil)
-	v, err := k.Verifier.VerifyToEndSession(raw)
-	expect(t, "first attempt", err, nil)
-	k.Node.SetTrouble(rescindtest.Trouble{Unconfirmed: true})
-	revokeAt(t, k, v.Session(), rescind.ErrUnconfirmed)
-
-	_, err = k.Verifier.VerifyToEndSession(raw)
-	expect(t, "retry", err, nil)
-	_, err = k.Verifier.VerifyToEndSubject(raw)
-	earlier, ok := errors.AsType[*token.UnconfirmedError](err)
-	if !ok || earlier.Revocation.Key != v.Session().Key || token.Status(err) != http.StatusServiceUnavailable {
-		t.Fatalf("everywhere: %v", err)
+// carryOut stores the steps of a logout, and returns its plan.
+func carryOut(t *testing.T, k *rescindtest.Kit, req token.OwnLogout) token.LogoutPlan {
+	t.Helper()
+	plan := k.Verifier.PlanLogout(req)
+	for _, step := range plan.Steps {
+		whole, before := k.Verifier.Complete(step.Revocation)
+		for _, r := range slices.Concat(step.Before, before, []rescind.Revocation{whole}) {
+			revokeAt(t, k, r, nil)
+		}
 	}
+	return plan
+}
 
-	k.Node.SetTrouble(rescindtest.Trouble{})
-	revokeAt(t, k, earlier.Revocation, nil)
-	_, err = k.Verifier.VerifyToEndSession(raw)
-	expect(t, "once it is durable", err, token.ErrRevoked)
-	_, err = k.Verifier.VerifyToEndSubject(raw)
-	expect(t, "everywhere once it is durable", err, token.ErrRevoked)
+func TestLogoutEndsEveryValidToken(t *testing.T) {
+	k := rescindtest.New(t)
+	first, second := k.Token("alice", nil), k.Token("bob", rescindtest.Claims{"sid": nil})
+	plan := carryOut(t, k, token.OwnLogout{Tokens: []string{"junk", second, first, first}})
+	if plan.Err != nil || len(plan.Steps) != 2 || plan.Ends != rescind.ScopeSID {
+		t.Errorf("plan %+v", plan)
+	}
+	for _, raw := range []string{first, second} {
+		_, err := k.Verifier.Verify(raw)
+		expect(t, "afterwards", err, token.ErrRevoked)
+	}
+	expect(t, "no token", k.Verifier.PlanLogout(token.OwnLogout{}).Err, token.ErrNoToken)
+}
+
+func TestEndedTokenCannotEndTheSessionThatWasSpared(t *testing.T) {
+	for name, spare := range map[string]func(*rescindtest.Kit, issuer.Pair) (issuer.Pair, error){
+		"end others": func(k *rescindtest.Kit, p issuer.Pair) (issuer.Pair, error) {
+			p, _, err := k.Issuer.LogoutOthers(t.Context(), p.RefreshToken, issuer.RefreshOptions{}, rescind.AckLocal)
+			return p, err
+		},
+		"password change": func(k *rescindtest.Kit, p issuer.Pair) (issuer.Pair, error) {
+			_, err := k.Issuer.PasswordChangedExcept(t.Context(), "alice", p.SessionID, time.Time{}, rescind.AckLocal)
+			return p, err
+		},
+		"single session": func(k *rescindtest.Kit, _ issuer.Pair) (issuer.Pair, error) {
+			return k.Issuer.Login(t.Context(), "alice", issuer.LoginOptions{Only: issuer.OnePerSubject})
+		},
+	} {
+		k := rescindtest.New(t)
+		kept, err := k.Issuer.Login(t.Context(), "alice", issuer.LoginOptions{})
+		expect(t, "first login", err, nil)
+		k.Clock.Advance(time.Second)
+		stolen, err := k.Issuer.Login(t.Context(), "alice", issuer.LoginOptions{})
+		expect(t, "second login", err, nil)
+		k.Clock.Advance(time.Second)
+		kept, err = spare(k, kept)
+		expect(t, name, err, nil)
+		for range 2 {
+			k.Clock.Advance(time.Second)
+			plan := carryOut(t, k, token.OwnLogout{Tokens: []string{stolen.AccessToken}, Everywhere: true})
+			expect(t, name, plan.Err, token.ErrRevoked)
+			_, err := k.Verifier.Verify(kept.AccessToken)
+			expect(t, name+", the spared session", err, nil)
+		}
+	}
 }
 
 func TestRepeatedLogoutEverywhereKeepsItsCutoff(t *testing.T) {
@@ -92,14 +128,19 @@ func TestRepeatedLogoutEverywhereKeepsItsCutoff(t *testing.T) {
 	}
 }
 
-func TestRevokedBoundTokenCannotLogOutEverywhere(t *testing.T) {
+func TestRevokedBoundTokenCannotEndLaterLogins(t *testing.T) {
 	k := rescindtest.New(t)
 	raw := k.Token("alice", rescindtest.Claims{"cnf": map[string]any{"jkt": strings.Repeat("A", 43)}})
 	v, err := k.Verifier.VerifyToEndSession(raw)
 	expect(t, "without a proof", err, nil)
 	revokeAt(t, k, v.Session(), nil)
-	_, err = k.Verifier.VerifyToEndSubject(raw)
-	expect(t, "everywhere", err, token.ErrRevoked)
+	k.Clock.Advance(time.Second)
+	later := k.Token("alice", nil)
+	v, err = k.Verifier.VerifyToEndSubject(raw)
+	expect(t, "everywhere", err, nil)
+	revokeAt(t, k, v.Subject(), nil)
+	_, err = k.Verifier.Verify(later)
+	expect(t, "a later login", err, nil)
 }
 
 // provider is an issuer outside this module, with a verifier that trusts it.

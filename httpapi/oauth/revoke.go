@@ -42,7 +42,7 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return e.Serve(w, r, logout.Request{
-		Revocation: rev, Before: revoke.InList(verified, rev), Protocol: logout.RFC7009,
+		Revocation: rev, Before: revoke.InList(verified, rev), Protocol: logout.RFC7009, ByToken: true,
 	})
 }
 

@@ -2,103 +2,117 @@ package revoke
 
 import (
 	"cmp"
-	"errors"
+	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"rescind"
+	"rescind/httpapi/wire"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/token"
 )
 
-// LogOutSession ends the session of raw, the token that the sender of r has presented, and writes the receipt. It ends
-// only the token if that has no session. The token may have expired. If LogOutSession returns an error, it has
-// written no answer.
+// Own is the logout that the sender of a request asks for with its own tokens.
+type Own struct {
+	// Tokens are all the tokens that the request carries. An invalid token is skipped if another is valid.
+	Tokens []string
+
+	// Everywhere ends all tokens of the user, and not only the session.
+	Everywhere bool
+}
+
+// Ended is the answer to a user's own logout.
+type Ended struct {
+	Status  int // 200, or 202 if a record is not confirmed
+	Receipt Receipt
+}
+
+// Write answers the request.
+func (e Ended) Write(w http.ResponseWriter) { wire.Write(w, e.Status, e.Receipt) }
+
+// LogOut ends the tokens of own, and the refresh token in the body of r if there is one. [token.Verifier.PlanLogout]
+// decides what they end. LogOut sets the version header but writes no answer, so the caller can still clear cookies.
+func (v *Revoker) LogOut(w http.ResponseWriter, r *http.Request, own Own) (Ended, error) {
+	plan := v.Verifier.PlanLogout(token.OwnLogout{
+		Tokens: own.Tokens, Everywhere: own.Everywhere, RefreshToken: func() (string, error) { return refreshTokenOf(r) },
+	})
+	if len(plan.Steps) == 0 {
+		return Ended{}, plan.Err
+	}
+	ack, timeout, err := Confirmation(r)
+	if err != nil {
+		return Ended{}, err
+	}
+	req := logout.Request{Protocol: logout.Session, Ack: ack, Timeout: cmp.Or(timeout, v.defaultWait(r))}
+	out, err := v.CarryOut(r.Context(), plan, v.Asked(r, req))
+	if out.Version != "" {
+		w.Header().Set(token.VersionHeader, out.Version)
+	}
+	if err != nil {
+		return Ended{}, err
+	}
+	receipt := NewReceipt(out.Receipt, out.Confirmed)
+	receipt.Ended, receipt.RefreshTokenEnded = endedNames[plan.Ends], plan.EndsRefreshToken
+	return Ended{out.Status, receipt}, nil
+}
+
+var endedNames = map[rescind.Scope]string{
+	rescind.ScopeJTI: "token", rescind.ScopeSID: "session", rescind.ScopeSub: "user",
+}
+
+// CarryOut stores the steps of plan, each as a copy of req. It returns plan.Err only once all steps are confirmed.
+// Until then the error is a 503, so that no refusal suggests that the logout is over.
+func (v *Revoker) CarryOut(ctx context.Context, plan token.LogoutPlan, req logout.Request) (logout.Outcome, error) {
+	steps := slices.DeleteFunc(slices.Clone(plan.Steps), func(s token.LogoutStep) bool {
+		return s.Scope == rescind.ScopeSub && s.ID == ""
+	})
+	if len(steps) < len(plan.Steps) {
+		plan.Err = ErrNoSubject
+	}
+	if plan.Err != nil {
+		req.Protocol = logout.Protocol{}
+	}
+	req.ByToken, req.Warnings = true, plan.Warnings
+	var all []logout.Request
+	for _, step := range steps {
+		req.Revocation, req.Before = step.Revocation, step.Before
+		req.AwaitNextLogin = plan.Err == nil
+		all = append(all, req)
+		req.Warnings = nil
+	}
+	out, err := v.Logout.RevokeAll(ctx, all)
+	return out, cmp.Or(err, plan.Err)
+}
+
+// LogOutSession ends the session of raw, the token that the sender of r has presented, and writes the receipt. It is
+// [Revoker.LogOut] for one token. If LogOutSession returns an error, it has written no answer.
 func (v *Revoker) LogOutSession(w http.ResponseWriter, r *http.Request, raw string) error {
-	return v.logOut(w, r, raw, v.Verifier.VerifyToEndSession, (*token.Verified).Session)
+	return v.serveOwn(w, r, Own{Tokens: []string{raw}})
 }
 
 // LogOutSubject is like LogOutSession, but ends all tokens that were issued to the token's subject up to now.
-//
-// A token that predates the list may be a stolen one, so it ends only its own session. The error is then
-// token.ErrPredated, or a 503 until that logout is confirmed.
 func (v *Revoker) LogOutSubject(w http.ResponseWriter, r *http.Request, raw string) error {
-	err := v.logOut(w, r, raw, v.Verifier.VerifyToEndSubject, (*token.Verified).Subject)
-	if errors.Is(err, token.ErrPredated) {
-		return cmp.Or(v.endSessionInstead(w, r, raw), err)
-	}
-	return err
+	return v.serveOwn(w, r, Own{Tokens: []string{raw}, Everywhere: true})
 }
 
-// endSessionInstead ends the session of raw, and writes no receipt, because the caller has asked for another logout.
-func (v *Revoker) endSessionInstead(w http.ResponseWriter, r *http.Request, raw string) error {
-	verified, err := v.Verifier.VerifyToEndSession(raw)
-	if err != nil {
-		return err
-	}
-	req, err := v.ownRequest(r, verified, verified.Session())
+func (v *Revoker) serveOwn(w http.ResponseWriter, r *http.Request, own Own) error {
+	ended, err := v.LogOut(w, r, own)
 	if err == nil {
-		_, err = v.Revoke(w, r, req)
+		ended.Write(w)
 	}
 	return err
 }
 
-// proxiedWait is how long a logout that comes through a proxy waits for other nodes. After 1.2 s the recipes ask
-// the next node. That node may have the revocation by then, and would answer 401 in place of 202.
-const proxiedWait = time.Second
-
-// ErrNoSubject is the error of LogOutSubject for a token that names no user.
+// ErrNoSubject is the error of "log out everywhere" for a token that names no user.
 var ErrNoSubject error = &rescind.InvalidError{
 	Field: "sub", Problem: "is missing from this token, so there is no user to log out; use DELETE /v1/session, " +
 		"or set subject-claim if another claim names the user",
 }
 
-// logOut verifies the caller's own token, and makes the revocation that pick returns for it.
-func (v *Revoker) logOut(
-	w http.ResponseWriter,
-	r *http.Request,
-	raw string,
-	verify func(raw string) (*token.Verified, error),
-	pick func(*token.Verified) rescind.Revocation,
-) error {
-	verified, err := verify(raw)
-	if earlier, ok := errors.AsType[*token.UnconfirmedError](err); ok {
-		return v.confirmEarlier(w, r, earlier.Revocation)
-	}
-	if err != nil {
-		return err
-	}
-	req, err := v.ownRequest(r, verified, pick(verified))
-	if err != nil {
-		return err
-	}
-	if req.Scope == rescind.ScopeSub && req.ID == "" {
-		return ErrNoSubject
-	}
-	req.Protocol = logout.Session
-	return v.Serve(w, r, req)
-}
-
-// ownRequest returns the request for rev, which the holder of verified has asked for with r. It has no Protocol.
-func (v *Revoker) ownRequest(
-	r *http.Request, verified *token.Verified, rev rescind.Revocation,
-) (logout.Request, error) {
-	ack, timeout, err := Confirmation(r)
-	return logout.Request{
-		Revocation: rev, Before: InList(verified, rev), Ack: ack, Timeout: cmp.Or(timeout, v.defaultWait(r)),
-	}, err
-}
-
-// confirmEarlier repeats earlier, an unconfirmed revocation that covers the caller's token. The caller has asked
-// for a different logout, which is not carried out. The answer is 401 once earlier is confirmed, and 503 until
-// then.
-func (v *Revoker) confirmEarlier(w http.ResponseWriter, r *http.Request, earlier rescind.Revocation) error {
-	if _, err := v.Revoke(w, r, logout.Request{Revocation: earlier, Timeout: v.defaultWait(r)}); problem.OfNode(err) {
-		return err
-	}
-	return token.VerdictError(rescind.Revoked)
-}
+// proxiedWait is how long a logout that comes through a proxy waits for other nodes. After 1.2 s the recipes give up on
+// this node and ask the next.
+const proxiedWait = time.Second
 
 // defaultWait returns how long to wait for other nodes, or 0 for the default of the node.
 func (v *Revoker) defaultWait(r *http.Request) time.Duration {

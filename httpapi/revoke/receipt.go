@@ -3,9 +3,9 @@ package revoke
 import (
 	"time"
 
-	"rescind/httpapi/wire"
-
 	"rescind"
+	"rescind/httpapi/wire"
+	"rescind/internal/logout"
 )
 
 // Receipt is the JSON form of a [rescind.Receipt].
@@ -18,6 +18,15 @@ type Receipt struct {
 
 	// Until is when a suspension ends. Other receipts leave it out.
 	Until *time.Time `json:"until,omitempty"`
+
+	// Ended says what a user's own logout has ended: token, session or user. RefreshTokenEnded reports that the refresh
+	// token in its body has ended too. Other receipts leave both out.
+	Ended             string `json:"ended,omitempty"`
+	RefreshTokenEnded bool   `json:"refresh_token_ended,omitzero"`
+
+	// NextLoginAt is from when the subject's new tokens pass even if their iat has whole seconds. Receipts of other
+	// scopes leave it out.
+	NextLoginAt *time.Time `json:"next_login_at,omitempty"`
 
 	// Confirmed is false if fewer nodes than requested acknowledged in time. The revocation is still in effect, and
 	// Note says so.
@@ -56,6 +65,9 @@ func NewReceipt(r rescind.Receipt, confirmed bool) Receipt {
 	}
 	if t := r.IssuedBefore; !t.IsZero() {
 		out.IssuedBefore = &t
+		if r.Digest.Scope() == rescind.ScopeSub {
+			out.NextLoginAt = new(logout.NextLogin(t))
+		}
 	}
 	for _, a := range r.Acknowledged {
 		out.Acknowledged = append(out.Acknowledged, Acknowledgement{Node: a.Node, MS: wire.Millis(a.After)})

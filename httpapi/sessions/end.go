@@ -1,23 +1,25 @@
 package sessions
 
-import "net/http"
+import (
+	"net/http"
+
+	"rescind/httpapi/revoke"
+)
 
 // EndSession logs out the device that presents the token. It revokes the token's session, or only the token if it
 // has no session. The token may have expired.
 func (e *Endpoints) EndSession(w http.ResponseWriter, r *http.Request) error {
-	return e.endBy(w, r, e.LogOutSession)
+	return e.endOwn(w, r, revoke.Own{})
 }
 
 // EndSessions logs the token's subject out everywhere. It revokes all tokens that were issued to the subject up to
 // now.
 func (e *Endpoints) EndSessions(w http.ResponseWriter, r *http.Request) error {
-	return e.endBy(w, r, e.LogOutSubject)
+	return e.endOwn(w, r, revoke.Own{Everywhere: true})
 }
 
-// endBy applies the rate limit of unauthenticated clients, and passes the caller's own token to logOut.
-func (e *Endpoints) endBy(
-	w http.ResponseWriter, r *http.Request, logOut func(http.ResponseWriter, *http.Request, string) error,
-) error {
+// endOwn applies the rate limit of unauthenticated clients, and carries out own with the caller's token.
+func (e *Endpoints) endOwn(w http.ResponseWriter, r *http.Request, own revoke.Own) error {
 	if err := e.Access.Anonymous(r); err != nil {
 		return err
 	}
@@ -25,5 +27,10 @@ func (e *Endpoints) endBy(
 	if err != nil {
 		return err
 	}
-	return logOut(w, r, raw)
+	own.Tokens = []string{raw}
+	ended, err := e.LogOut(w, r, own)
+	if err == nil {
+		ended.Write(w)
+	}
+	return err
 }

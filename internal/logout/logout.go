@@ -64,6 +64,9 @@ type Service struct {
 	// Announce notifies others of a successful logout. It must not wait. nil means that nobody
 	// is notified.
 	Announce func(rescind.Revocation, rescind.Receipt, Origin)
+
+	// Repeats keeps a token's repeated logouts from being announced. nil means that each is announced.
+	Repeats *Repeats
 }
 
 // Request is one logout and who asks for it.
@@ -93,6 +96,18 @@ type Request struct {
 	// Announced is the key that the audit log and security events show if Revocation has an internal name. The zero
 	// value means Revocation.
 	Announced rescind.Key
+
+	// ByToken reports that the logout rests on nothing but a token, which may be stolen. A repeat is not announced.
+	// Revocation is stored only if the records before it are in effect: afterwards the token has ended, and may not
+	// be allowed to ask for them again.
+	ByToken bool
+
+	// AwaitNextLogin is like Service.AwaitNextLogin, but waits only for the current second to end. The receipt tells
+	// the caller of a later cutoff.
+	AwaitNextLogin bool
+
+	// Warnings are added to the receipt.
+	Warnings []string
 
 	// Protocol says how the caller is answered.
 	Protocol Protocol
@@ -138,15 +153,16 @@ func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
 			next.Timeout = afterFailureWait
 		}
 		nextOut, nextErr := s.revoke(ctx, next)
-		if err == nil || nextErr != nil && isInvalid(err) { // prefer a node's fault, which the sender retries
+		// Prefer a node's fault, which the sender retries. A confirmed record must not hide an unconfirmed one.
+		if err == nil && (nextErr != nil || out.Confirmed) || nextErr != nil && isInvalid(err) {
 			out, err = nextOut, nextErr
 		}
 	}
 	if err = cmp.Or(err, req.Incomplete); err == nil && req.Used.Key != (rescind.Key{}) {
 		s.markUsed(ctx, req)
 	}
-	if err == nil && s.AwaitNextLogin && req.Scope == rescind.ScopeSub && req.Action != Suspend {
-		err = awaitNextLogin(ctx, out.IssuedBefore)
+	if err == nil && req.Scope == rescind.ScopeSub && req.Action != Suspend {
+		err = awaitNextLogin(ctx, out.IssuedBefore, s.loginWait(req))
 	}
 	return out, err
 }
@@ -174,7 +190,11 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		if req.Announced == (rescind.Key{}) {
 			node = beforeAuditor{s, req}
 		}
-		return Store(ctx, node, req.Ack, req.Revocation, req.Before...)
+		failure := storeBefore(ctx, node, req.Before)
+		if failure != nil && req.ByToken && !s.inEffect(req.Before) {
+			return rescind.Receipt{}, failure
+		}
+		return storeMain(ctx, node, req.Ack, req.Revocation, failure)
 	})
 }
 
@@ -189,11 +209,11 @@ func (s *Service) Run(
 	req.Key = cmp.Or(req.Announced, req.Key)
 	if s.Warnings != nil && Stored(err) {
 		noted := s.Warnings.note(req.Key, req.Protocol.HasReceipt, time.Now())
-		receipt.Warnings = s.Warnings.add(noted, receipt.Warnings)
+		receipt.Warnings = s.Warnings.add(noted, slices.Concat(receipt.Warnings, req.Warnings))
 	}
 	s.audit(ctx, req, receipt, err)
 	out, err := req.Protocol.answer(receipt, err)
-	if err == nil && s.Announce != nil {
+	if err == nil && s.Announce != nil && (!req.ByToken || s.Repeats == nil || s.Repeats.isNews(receipt, time.Now())) {
 		s.Announce(req.Revocation, receipt, req.Origin)
 	}
 	return out, err

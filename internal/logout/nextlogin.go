@@ -13,10 +13,24 @@ import (
 // decision, such as a newer suspension, and waiting would not let the user log in.
 const maxLoginWait = rescind.MaxClockSkew + 2*time.Second
 
-// awaitNextLogin waits until a token whose iat is rounded down to a second would be dated after cutoff.
-func awaitNextLogin(ctx context.Context, cutoff time.Time) error {
-	wait := time.Until(cutoff.Truncate(time.Second).Add(time.Second))
-	if wait <= 0 || wait > maxLoginWait || retry.Pause(ctx, wait) {
+// NextLogin returns from when a token whose iat is rounded down to a second is dated after cutoff.
+func NextLogin(cutoff time.Time) time.Time { return cutoff.Truncate(time.Second).Add(time.Second) }
+
+// loginWait returns how long the answer to req may be delayed for the subject's next login.
+func (s *Service) loginWait(req Request) time.Duration {
+	switch {
+	case s.AwaitNextLogin:
+		return maxLoginWait
+	case req.AwaitNextLogin:
+		return time.Second + time.Millisecond // A cutoff is rounded up to a millisecond.
+	}
+	return 0
+}
+
+// awaitNextLogin waits until NextLogin(cutoff), unless that takes longer than limit.
+func awaitNextLogin(ctx context.Context, cutoff time.Time, limit time.Duration) error {
+	wait := time.Until(NextLogin(cutoff))
+	if wait <= 0 || wait > limit || retry.Pause(ctx, wait) {
 		return nil
 	}
 	return fmt.Errorf("the change is stored, but a token that is minted now would be refused: %w", context.Cause(ctx))

@@ -3,6 +3,7 @@ package logout
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"rescind"
@@ -18,11 +19,15 @@ type Revoker interface {
 //
 // The records of before need no acknowledgement of their own. A node's revocations are numbered and held without a
 // gap, so a node that acknowledges main has them too. Store attempts main even if a record of before fails, unless that
-// record is invalid. A follower keeps a failed record and delivers it later. Without main, that record would refuse the
-// token that has to retry the logout.
+// record is invalid. Many providers never retry, and a follower keeps a failed record and delivers it later.
 func Store(
 	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
+	return storeMain(ctx, n, ack, main, storeBefore(ctx, n, before))
+}
+
+// storeBefore stores the records that precede the main record of a logout, and returns the first failure.
+func storeBefore(ctx context.Context, n Revoker, before []rescind.Revocation) error {
 	var (
 		first   sync.WaitGroup // at once, so that they share a commit
 		failed  sync.Once
@@ -36,7 +41,14 @@ func Store(
 		})
 	}
 	first.Wait()
-	if _, invalid := errors.AsType[*rescind.InvalidError](failure); invalid {
+	return failure
+}
+
+// storeMain stores the main record of a logout. failure is the result of storeBefore.
+func storeMain(
+	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, failure error,
+) (rescind.Receipt, error) {
+	if isInvalid(failure) {
 		return rescind.Receipt{}, failure
 	}
 	receipt, err := n.Revoke(ctx, main, ack)
@@ -44,6 +56,26 @@ func Store(
 		return rescind.Receipt{}, failure
 	}
 	return receipt, err
+}
+
+// explainer is a Node that can look records up.
+type explainer interface {
+	Explain(rescind.Token) []rescind.Finding
+}
+
+// inEffect reports whether the node holds all the revocations in memory. A node that does so after a failed call will
+// still deliver them.
+func (s *Service) inEffect(revs []rescind.Revocation) bool {
+	node, ok := s.Node.(explainer)
+	return ok && !slices.ContainsFunc(revs, func(r rescind.Revocation) bool {
+		named := rescind.Token{Issuer: r.Issuer, ID: r.ID, Session: r.ID, Subject: r.ID}
+		if !r.IssuedBefore.IsZero() {
+			named.IssuedAt = rescind.MillisOf(r.IssuedBefore)
+		}
+		return !slices.ContainsFunc(node.Explain(named), func(f rescind.Finding) bool {
+			return f.Scope == r.Scope && f.Covers
+		})
+	})
 }
 
 // Stored reports whether a revocation that ended with err is durable on at least one member.

@@ -1,0 +1,316 @@
+package token
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"rescind"
+	"rescind/internal/problem"
+	"rescind/token/internal/strict"
+)
+
+// OwnLogout is what the holder of tokens sends to log out.
+type OwnLogout struct {
+	// Tokens are all the tokens that the request carries, such as several cookies. An invalid token is skipped if
+	// another is valid.
+	Tokens []string
+
+	// RefreshToken returns a refresh token that ends too, or "". That token must not name another user than Tokens do.
+	// The function may be nil. It is called only if one of Tokens is genuine, so it may read the request's body. After
+	// an error Tokens still end, because a client that ignores the error must not stay logged in.
+	RefreshToken func() (string, error)
+
+	// Everywhere asks to end all tokens of the user, and not only the session.
+	Everywhere bool
+}
+
+// LogoutPlan lists what a logout has to store, and how to answer it.
+type LogoutPlan struct {
+	// Steps must all be carried out, even if Err is set. There is at least one unless Err is set.
+	Steps []LogoutStep
+
+	// Err, if not nil, is the answer once all steps are confirmed.
+	Err error
+
+	// Ends is rescind.ScopeJTI, ScopeSID or ScopeSub: the most that any of the request's Tokens ends.
+	Ends rescind.Scope
+
+	// EndsRefreshToken reports that the request's RefreshToken is refused once the steps are carried out.
+	EndsRefreshToken bool
+
+	// Warnings say which tokens stay valid although the caller may mean them.
+	Warnings []string
+}
+
+// LogoutStep is one revocation of a logout. Pass it to [Verifier.Complete], and store Before first.
+type LogoutStep struct {
+	rescind.Revocation
+	Before []rescind.Revocation
+
+	limited bool // an ended token has asked for it, so the cutoff is in the past
+}
+
+const (
+	warnRefreshTokenLives = "Only this token has ended, because it has no session (sid). Its refresh token stays " +
+		"valid. Send that token as refresh_token in the body of the logout, or have the issuer add sid to both."
+	warnAccessTokensLive = "Only this refresh token has ended, because it has no session (sid). Its access tokens " +
+		"stay valid until they expire. Send the access token too, or have the issuer add sid to both."
+	warnLaterLoginsLive = "This token had already ended, so logins after issued_before stay valid. To end those " +
+		"too, log in again and repeat the request."
+)
+
+// PlanLogout decides what the holder of tokens may end. It accepts the same tokens as [Verifier.VerifyToEndSession] and
+// [Verifier.VerifyToEndSubject], and also an expired token without a session. It stores nothing, and is safe for
+// concurrent use.
+func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
+	p := logoutPlanner{verifier: v}
+	for _, raw := range req.Tokens {
+		p.note(p.addToken(raw, req.Everywhere))
+	}
+	if req.RefreshToken != nil && len(p.holders) > 0 {
+		if raw, err := req.RefreshToken(); err != nil {
+			p.Err = cmp.Or(p.Err, err)
+		} else if raw != "" {
+			p.addRefreshToken(raw, req.Everywhere)
+		}
+	}
+	if !p.succeeded {
+		p.Err = cmp.Or(p.Err, p.refusal, errNoToken)
+	}
+	p.Ends = cmp.Or(p.Ends, rescind.ScopeJTI)
+	p.addWarnings()
+	return p.LogoutPlan
+}
+
+// logoutPlanner builds a LogoutPlan from one token after the other.
+type logoutPlanner struct {
+	LogoutPlan
+	verifier *Verifier
+
+	holders   []*Verified // the genuine ones of OwnLogout.Tokens
+	succeeded bool        // a token has got what it asked for
+	refusal   error       // the first error with status 401, which is the answer only if no token has succeeded
+}
+
+// note records the result for one token.
+func (p *logoutPlanner) note(err error) {
+	switch {
+	case err == nil:
+		p.succeeded = true
+	case Status(err) == http.StatusUnauthorized && !errors.Is(err, ErrTooLarge): // Such a token may be genuine.
+		p.refusal = cmp.Or(p.refusal, err)
+	default:
+		p.Err = cmp.Or(p.Err, err)
+	}
+}
+
+func (p *logoutPlanner) addToken(raw string, everywhere bool) error {
+	t, err := p.verifier.verifyToLogOut(raw, Inspection{})
+	if err == errSignerRevoked {
+		p.confirmSigner(t)
+	}
+	if err != nil {
+		return err
+	}
+	p.holders = append(p.holders, t)
+	if everywhere {
+		return p.endSubject(raw, t)
+	}
+	if t.Token.Session != "" {
+		p.Ends = rescind.ScopeSID
+	}
+	return p.endSession(t)
+}
+
+// confirmSigner repeats the revocation of t's signing key or issuer, so that the refusal of t rests on a confirmed
+// record. It skips a withdrawal, which a repeat would extend.
+func (p *logoutPlanner) confirmSigner(t *Verified) {
+	for _, f := range p.verifier.signerRecords(t) {
+		expiry := min(f.Record.ExpiresAt, rescind.MillisOf(t.at.Add(p.verifier.clusterLifetime()))).Time()
+		isWithdrawal := f.Scope == rescind.ScopeIss && f.Record.IssuedBefore == rescind.Ever
+		if !isWithdrawal && expiry.After(t.at) {
+			r := rescind.Revocation{Key: f.key, IssuedBefore: f.Record.IssuedBefore.Time(), ExpiresAt: expiry}
+			p.add(LogoutStep{Revocation: r})
+			return
+		}
+	}
+}
+
+// endSession adds the revocation of t's session, or of t if it has none.
+func (p *logoutPlanner) endSession(t *Verified) error {
+	if !t.withinLifetimeAfterExpiry() {
+		return errExpired
+	}
+	r := t.Session()
+	if !t.canEnd(r) { // t has expired and has no session. Some issuers give its refresh token the same jti.
+		r.ExpiresAt = r.ExpiresAt.Add(p.verifier.clusterLifetime())
+	}
+	p.add(stepOf(t, r))
+	return nil
+}
+
+// endSubject adds the revocation of t's subject, as far as t may ask for it.
+func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
+	cutoff, repeated, err := p.verifier.cutoffFor(raw, t)
+	if errors.Is(err, ErrPredated) || errors.Is(err, ErrRevoked) {
+		return cmp.Or(p.endSession(t), err)
+	}
+	if err != nil {
+		return err
+	}
+	p.Ends = rescind.ScopeSub
+	r := t.Subject()
+	if cutoff != 0 {
+		// The expiry does not depend on the time of the request, so that every repeat yields the same record.
+		lifetime := p.verifier.clusterLifetime()
+		expiry := max(cutoff.Add(lifetime), rescind.MillisOf(t.lastExpiry()))
+		r.IssuedBefore, r.ExpiresAt = cutoff.Time(), min(expiry, rescind.MillisOf(t.at.Add(lifetime))).Time()
+		if !r.ExpiresAt.After(t.at) {
+			return errExpired
+		}
+	}
+	step := stepOf(t, r)
+	step.limited = cutoff != 0
+	p.add(step)
+	if cutoff != 0 && !repeated { // The session may have been refreshed after the cutoff.
+		return p.endSession(t)
+	}
+	return nil
+}
+
+func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
+	// Some issuers mark only their access tokens, or neither kind. The audience is often the issuer itself.
+	t, err := p.verifier.verifyToLogOut(raw, Inspection{Types: []string{TypeRefresh, typeIncomplete}, AnyAudience: true})
+	switch {
+	case err == errSignerRevoked:
+		p.confirmSigner(t)
+	case Status(err) == http.StatusUnauthorized:
+		p.Err = cmp.Or(p.Err, errRefreshToken(Reason(err)))
+		return
+	case err != nil:
+		p.note(err)
+		return
+	case !slices.ContainsFunc(p.holders, t.mayShareUser):
+		p.Err = cmp.Or(p.Err, errRefreshToken("it belongs to another user"))
+		return
+	case everywhere && p.speaksForUser(raw, t):
+		p.note(p.endSubject(raw, t))
+	case everywhere && len(p.Steps) == 0:
+		return // The logout is refused, and the client may need this token to get a fresh access token.
+	case t.canEnd(t.Session()):
+		p.add(stepOf(t, t.Session()))
+		p.succeeded = p.succeeded || !everywhere
+	}
+	p.EndsRefreshToken = true
+}
+
+// speaksForUser reports whether the refresh token t could ask for "log out everywhere" by itself, and for the same
+// subject as one of the request's other tokens.
+func (p *logoutPlanner) speaksForUser(raw string, t *Verified) bool {
+	_, err := p.verifier.verifyToLogOut(raw, Inspection{})
+	return err == nil && slices.ContainsFunc(p.holders, func(h *Verified) bool {
+		return t.Token.Subject != "" && h.Token.Issuer == t.Token.Issuer && h.Token.Subject == t.Token.Subject
+	})
+}
+
+func errRefreshToken(reason string) error {
+	return &problem.Error{
+		Kind: problem.InvalidField, Field: "refresh_token",
+		Detail: fmt.Sprintf("refresh_token was not revoked: %s; the rest of the logout was carried out", reason),
+	}
+}
+
+// mayShareUser reports whether the refresh token v can belong to the user of holder. Many refresh tokens lack claims
+// that access tokens have, so only a claim that both have can show that they differ. That is safe, because whoever
+// holds a refresh token can also revoke it alone.
+func (v *Verified) mayShareUser(holder *Verified) bool {
+	if v.Token.Issuer != holder.Token.Issuer {
+		return false
+	}
+	if v.Token.Subject == holder.Token.Subject {
+		return true
+	}
+	// compare returns whether both tokens have the claim, and whether its values differ then.
+	compare := func(path string) (both, differ bool) {
+		ours, theirs := v.Claim(path), holder.Claim(path)
+		both = path != "" && ours != nil && theirs != nil
+		return both, both && !bytes.Equal(bytes.Trim(ours, `"`), bytes.Trim(theirs, `"`))
+	}
+	if _, differ := compare(v.issuer.SubjectPrefixClaim); differ {
+		return false
+	}
+	both, differ := compare(v.issuer.SubjectClaim)
+	if !both {
+		both, differ = compare("sub")
+	}
+	if !both { // One token may name its user in sub, and the other in the configured claim.
+		return v.Token.Subject == "" || holder.Token.Subject == ""
+	}
+	return !differ
+}
+
+func stepOf(t *Verified, r rescind.Revocation) LogoutStep {
+	return LogoutStep{Revocation: r, Before: t.Companions(r)}
+}
+
+// add appends step to the plan, or merges it into the step that has the same key.
+func (p *logoutPlanner) add(step LogoutStep) {
+	i := slices.IndexFunc(p.Steps, func(s LogoutStep) bool { return s.Key == step.Key })
+	if i < 0 {
+		p.Steps = append(p.Steps, step)
+		return
+	}
+	held := &p.Steps[i]
+	held.Before = append(held.Before, step.Before...)
+	switch {
+	case held.limited == step.limited:
+		held.IssuedBefore, held.ExpiresAt = later(held.IssuedBefore, step.IssuedBefore), later(held.ExpiresAt, step.ExpiresAt)
+	case held.limited:
+		held.Revocation, held.limited = step.Revocation, false
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+func (p *logoutPlanner) addWarnings() {
+	if slices.ContainsFunc(p.Steps, func(s LogoutStep) bool { return s.limited }) {
+		p.Warnings = append(p.Warnings, warnLaterLoginsLive)
+	}
+	var access, refresh bool // whether such a token without a session ends
+	for _, t := range p.holders {
+		if p.Ends != rescind.ScopeSub && t.Token.Session == "" && t.issuerHasRefreshTokens() {
+			access, refresh = access || t.Type != TypeRefresh, refresh || t.Type == TypeRefresh
+		}
+	}
+	switch {
+	case access && !refresh && !p.EndsRefreshToken:
+		p.Warnings = append(p.Warnings, warnRefreshTokenLives)
+	case refresh && !access:
+		p.Warnings = append(p.Warnings, warnAccessTokensLive)
+	}
+}
+
+// issuerHasRefreshTokens reports whether the token's issuer is likely to have refresh tokens. A node may never see one,
+// but an issuer marks its access tokens only if it has tokens of another kind.
+func (v *Verified) issuerHasRefreshTokens() bool {
+	var claims map[string]jsontext.Value
+	_ = v.Decode(&claims) // The claims are a valid JSON object.
+	for name, value := range claims {
+		if strict.SaysAccess(name, value) {
+			return true
+		}
+	}
+	return v.Type == TypeRefresh || len(v.issuer.RequireClaims) > 0
+}
