@@ -220,7 +220,7 @@ func TestRevokeForm(t *testing.T) {
 		"forged": {url.Values{"scope": {"sub"}, "token": {raw[:len(raw)-4] + "AAAA"}}, 422, rescind.Key{},
 			"signature does not match"},
 		"a huge form": {url.Values{"scope": {"sid"}, "id": {strings.Repeat("x", 100<<10)}}, 422, rescind.Key{},
-			"larger than 64 KiB"},
+			"larger than 80 KiB"},
 		"an identifier of 2K": {url.Values{"scope": {"sid"}, "id": {strings.Repeat("x", 2000)}}, 422, rescind.Key{}, "id"},
 	} {
 		t.Run(name, func(t *testing.T) {

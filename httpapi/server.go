@@ -38,16 +38,15 @@ func newServer(addr string, h http.Handler, logger *slog.Logger, handshakes *ato
 		WriteTimeout:      revoke.MaxWait + 30*time.Second,
 		IdleTimeout:       2 * time.Minute,
 
-		// A token has up to 8 KiB, and a proxy that asks for each request adds
-		// the user's cookies.
-		MaxHeaderBytes: 32 << 10,
+		// A request may carry a token of 32 KiB twice, in a header and in a cookie, and 16 KiB of other headers.
+		// Package admission budgets the memory of a connection by this limit.
+		MaxHeaderBytes: 80 << 10,
 
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: 128,
 			MaxReadFrameSize:     16 << 10,
 
-			// What comes before a handler reads it. No body is longer but those in
-			// bulk and backups, which are read as they come.
+			// These bound the body data that has arrived and that no handler has read yet.
 			MaxReceiveBufferPerStream:     64 << 10,
 			MaxReceiveBufferPerConnection: 128 << 10,
 

@@ -99,7 +99,7 @@ func TestServerRefusesGiantHeaders(t *testing.T) {
 	t.Parallel()
 	r := apitest.New(t)
 	addr := serve(t, r, nil)
-	got := talk(t, addr, "GET /v1/check HTTP/1.1\r\nHost: x\r\nX-Big: "+strings.Repeat("x", 64<<10)+"\r\n\r\n")
+	got := talk(t, addr, "GET /v1/check HTTP/1.1\r\nHost: x\r\nX-Big: "+strings.Repeat("x", 96<<10)+"\r\n\r\n")
 	if got != "" && !strings.HasPrefix(got, "HTTP/1.1 431 ") {
 		t.Errorf("got %.80q", got)
 	}

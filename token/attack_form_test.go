@@ -48,7 +48,7 @@ func TestAttackSizeAndDepth(t *testing.T) {
 	refuseAll(t, v, ErrTooLarge, map[string]string{
 		"dots":       strings.Repeat(".", 1<<20),
 		"giant":      signHS(hsHeader, payload(`"x":"`+strings.Repeat("a", 1<<20)+`"`)),
-		"many names": signHS(hsHeader, payload(strings.Repeat(`"a":1,`, 2000)+`"b":1`)),
+		"many names": signHS(hsHeader, payload(strings.Repeat(`"a":1,`, 8000)+`"b":1`)),
 	})
 	refuseAll(t, v, ErrMalformed, map[string]string{"fewer dots": strings.Repeat(".", DefaultMaxTokenBytes)})
 	nested := func(n int) string { return payload(`"x":` + strings.Repeat("[", n) + strings.Repeat("]", n)) }

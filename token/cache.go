@@ -129,16 +129,17 @@ func (c *cache) put(raw string, a *signedToken, cutoff rescind.Millis) {
 	defer s.mu.Unlock()
 	s.dropLocked(raw)
 	s.expireLocked(cutoff)
+	if size(raw, a) > s.maxBytes {
+		return
+	}
 	for old := range s.seen {
 		if len(s.seen) < s.limit && s.bytes+size(raw, a) <= s.maxBytes {
 			break
 		}
 		s.dropLocked(old)
 	}
-	if size(raw, a) <= s.maxBytes {
-		s.seen[raw] = a
-		s.bytes += size(raw, a)
-	}
+	s.seen[raw] = a
+	s.bytes += size(raw, a)
 }
 
 // readmits reports whether to put a token back whose signature is cached anyway.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
+	"fmt"
 	"strings"
 
 	"rescind"
@@ -24,7 +25,8 @@ type compact struct {
 // in the length of raw, which it checks first.
 func splitCompact(raw string, maxBytes int) (compact, error) {
 	if len(raw) > maxBytes {
-		return compact{}, refuse(ErrTooLarge, "size", "the token is longer than allowed")
+		return compact{}, refuse(ErrTooLarge, "size",
+			fmt.Sprintf("the token is too large: it is longer than the limit of %d bytes", maxBytes))
 	}
 	if n := strings.Count(raw, "."); n != 2 {
 		return compact{}, refuse(ErrMalformed, "form", wrongDots(n))

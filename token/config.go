@@ -15,7 +15,7 @@ import (
 const (
 	DefaultLeeway        = 5 * time.Second
 	DefaultMaxLifetime   = 30 * 24 * time.Hour // the same as the default of cluster.Config.MaxLifetime
-	DefaultMaxTokenBytes = 8 << 10
+	DefaultMaxTokenBytes = 32 << 10
 	DefaultMaxDepth      = 16
 	DefaultCacheTokens   = 10_000
 	DefaultCacheBytes    = 32 << 20

@@ -66,7 +66,7 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 	expect(client.ExitOK, "valid", pasted, "check", "--addr", addr)
 	expect(client.ExitUsage, "copy the whole token", raw[:len(raw)-5], "check", "--addr", addr)
 	expect(client.ExitUsage, "looks like a token", "", "check", "--addr", addr, raw)
-	expect(client.ExitUsage, "larger than 64 KiB", strings.Repeat(raw, 1000), "check", "--addr", addr)
+	expect(client.ExitUsage, "larger than 128 KiB", strings.Repeat(raw, 1000), "check", "--addr", addr)
 	expect(client.ExitUsage, "is a directory", "", "restore", "--addr", addr, dir)
 	expect(client.ExitRefused, "has quotes", raw, "revoke", "--addr", addr, "--token=-", "--admin-token-file=quoted")
 
@@ -82,7 +82,7 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 	expect(client.ExitOK, "", pasted, append(revoke, "--token=-")...)
 	expect(client.ExitRefused, "refused", pasted, "check", "--addr", addr)
 
-	request = "GET /v1/check HTTP/1.1\r\nHost: localhost\r\nCookie: " + strings.Repeat("c", 40_000) + "\r\n\r\n"
+	request = "GET /v1/check HTTP/1.1\r\nHost: localhost\r\nCookie: " + strings.Repeat("c", 90_000) + "\r\n\r\n"
 	wantRawStatus(t, addr, request, http.StatusRequestHeaderFieldsTooLarge)
 }
 

@@ -63,11 +63,11 @@ func (f *flood) close() {
 func halfSent() []byte {
 	var b strings.Builder
 	b.WriteString("POST /oauth2/revoke HTTP/1.1\r\nHost: x\r\nContent-Type: " +
-		"application/x-www-form-urlencoded\r\nContent-Length: 65000\r\n")
-	for i := range 30 {
+		"application/x-www-form-urlencoded\r\nContent-Length: 81900\r\n")
+	for i := range 80 {
 		fmt.Fprintf(&b, "X-Filler-%d: %s\r\n", i, strings.Repeat("f", 1000))
 	}
-	b.WriteString("\r\ntoken=" + strings.Repeat("t", 64000))
+	b.WriteString("\r\ntoken=" + strings.Repeat("t", 81000))
 	return []byte(b.String())
 }
 

@@ -5,6 +5,11 @@
 # A Lua function makes the check, because the forward-auth plugin knows only one node. That plugin
 # also reports the host without its port and the path decoded, which breaks DPoP proofs.
 #
+# A token has up to 32 KiB, so config.yaml needs:
+#
+#   nginx_config:
+#     http_configuration_snippet: "large_client_header_buffers 2 80k;"
+#
 # List your nodes twice: in the upstream for logouts, and in the function for checks.
 upstreams:
   - id: rescind
@@ -105,6 +110,7 @@ global_rules:
               for _, name in ipairs({
                 "authorization", "dpop", "cookie", "sec-fetch-site", "sec-fetch-mode",
                 "rescind-version", "rescind-max-staleness",
+                "x-forwarded-access-token", "cf-access-jwt-assertion", -- list all of checks.token-headers
               }) do
                 headers[name] = sent[name]
               end

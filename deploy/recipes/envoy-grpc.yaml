@@ -11,6 +11,7 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: api
+                max_request_headers_kb: 120 # for a token of 32 KiB and its forwarded claims
                 # CGI treats X_Auth_Subject and X-Auth-Subject as the same header.
                 common_http_protocol_options: {headers_with_underscores_action: REJECT_REQUEST}
                 upgrade_configs: [{upgrade_type: websocket}]

@@ -12,6 +12,7 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: api
+                max_request_headers_kb: 120 # for a token of 32 KiB and its forwarded claims
                 # CGI treats X_Auth_Subject and X-Auth-Subject as the same header.
                 common_http_protocol_options: {headers_with_underscores_action: REJECT_REQUEST}
                 upgrade_configs: [{upgrade_type: websocket}]
@@ -70,8 +71,8 @@ static_resources:
                           allowed_upstream_headers: {patterns: [{prefix: x-auth-, ignore_case: true}]}
                           allowed_client_headers: {patterns: [{exact: www-authenticate, ignore_case: true}, {exact: retry-after, ignore_case: true}]}
                       # Only these headers reach Rescind, so a client cannot forge X-Forwarded-Uri
-                      # or the other X-Forwarded headers.
-                      allowed_headers: {patterns: [{exact: authorization, ignore_case: true}, {exact: cookie, ignore_case: true}, {exact: sec-fetch-site, ignore_case: true}, {exact: sec-fetch-mode, ignore_case: true}, {exact: rescind-version, ignore_case: true}, {exact: rescind-max-staleness, ignore_case: true}]}
+                      # or the other X-Forwarded headers. The list must have all of checks.token-headers.
+                      allowed_headers: {patterns: [{exact: authorization, ignore_case: true}, {exact: cookie, ignore_case: true}, {exact: sec-fetch-site, ignore_case: true}, {exact: sec-fetch-mode, ignore_case: true}, {exact: rescind-version, ignore_case: true}, {exact: rescind-max-staleness, ignore_case: true}, {exact: x-forwarded-access-token, ignore_case: true}, {exact: cf-access-jwt-assertion, ignore_case: true}]}
                       failure_mode_allow: false
                       status_on_error: {code: ServiceUnavailable}
                   - name: envoy.filters.http.router
@@ -80,6 +81,11 @@ static_resources:
   clusters:
     - name: rescind
       type: STRICT_DNS
+      typed_extension_protocol_options:
+        envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+          "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+          explicit_http_config: {http_protocol_options: {}}
+          common_http_protocol_options: {max_response_headers_kb: 80} # for forwarded claims
       health_checks:
         - {timeout: 1s, interval: 1s, unhealthy_threshold: 1, healthy_threshold: 1, http_health_check: {path: /readyz}}
       load_assignment:

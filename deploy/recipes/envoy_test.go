@@ -157,6 +157,7 @@ func askOne(ctx context.Context, addr string, r *http.Request) (*http.Response, 
 	}
 	for _, name := range []string{
 		"Authorization", "Cookie", "Sec-Fetch-Site", "Sec-Fetch-Mode", "Rescind-Version", "Rescind-Max-Staleness",
+		"X-Forwarded-Access-Token", "Cf-Access-Jwt-Assertion",
 	} {
 		req.Header[name] = r.Header[name]
 	}

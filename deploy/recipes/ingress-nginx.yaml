@@ -2,8 +2,8 @@
 # controller; see docs/proxies.md. The ingress-nginx project ended in March 2026, so prefer
 # another recipe for a new cluster.
 #
-# It expects the Helm release "rescind" in the namespace "default". If Rescind answers 400 or 503,
-# or does not answer, the client gets 500.
+# It expects the Helm release "rescind" in the namespace "default". If Rescind answers 400, 431 or
+# 503, or does not answer, the client gets 500.
 #
 # Keep enable-underscores-in-headers off and ignore-invalid-headers on. These defaults drop
 # lookalikes such as X_Auth_Subject, which CGI treats as an identity header.
@@ -17,6 +17,10 @@ data:
   # configure nginx and read the controller's secrets.
   allow-snippet-annotations: "true"
   annotations-risk-level: Critical
+  # A token has up to 32 KiB, and its forwarded claims come back as headers.
+  large-client-header-buffers: 2 80k
+  proxy-buffer-size: 80k
+  proxy-busy-buffers-size: 160k
   # The controller checks every Ingress, unless it has enable-global-auth: "false".
   global-auth-url: http://rescind.default.svc.cluster.local:8080/v1/check?require_aud=api
   global-auth-method: GET

@@ -75,10 +75,13 @@ func imitateIngressNginx(t testing.TB, backend string, nodes [2]string) string {
 				settings["location-snippet"], upstreams[path.Backend.Service.Name])
 		}
 	}
+	buffers := fmt.Sprintf("large_client_header_buffers %s; proxy_buffer_size %[2]s; proxy_buffers 4 %[2]s; "+
+		"proxy_busy_buffers_size %s;",
+		settings["large-client-header-buffers"], settings["proxy-buffer-size"], settings["proxy-busy-buffers-size"])
 	dir, front := t.TempDir(), freePort(t)
 	checkURL := strings.Replace(settings["global-auth-url"], "rescind.default.svc.cluster.local:8080", nodes[0], 1)
 	write(t, filepath.Join(dir, "main.conf"), fmt.Sprintf(`daemon off; pid %s/pid; error_log stderr; events {}
-		http { access_log off; server {
+		http { access_log off; %s server {
 			listen %s;
 			location = /_external-auth {
 				internal;
@@ -90,7 +93,7 @@ func imitateIngressNginx(t testing.TB, backend string, nodes [2]string) string {
 				proxy_pass %s;
 			}
 			%s
-		}}`, dir, front, settings["global-auth-method"], settings["global-auth-snippet"], checkURL, &locations))
+		}}`, dir, buffers, front, settings["global-auth-method"], settings["global-auth-snippet"], checkURL, &locations))
 	run(t, exec.Command("nginx", "-p", dir, "-c", filepath.Join(dir, "main.conf")))
 	awaitProxy(t, "nginx", front)
 	return "http://" + front

@@ -6,6 +6,10 @@
 #   untrusted_lua = lax                          # Kong 3.14 and later
 #   untrusted_lua_sandbox_requires = resty.http  # earlier versions
 #
+# A token has up to 32 KiB, so kong.conf also needs:
+#
+#   nginx_http_large_client_header_buffers = 2 80k
+#
 # List your nodes twice: in the upstream for logouts, and in the function for checks.
 _format_version: "3.0"
 
@@ -91,6 +95,7 @@ plugins:
           for _, name in ipairs({
             "authorization", "dpop", "cookie", "sec-fetch-site", "sec-fetch-mode",
             "rescind-version", "rescind-max-staleness",
+            "x-forwarded-access-token", "cf-access-jwt-assertion", -- list all of checks.token-headers
           }) do
             headers[name] = sent[name]
           end

@@ -33,7 +33,7 @@ func TestOddRequests(t *testing.T) {
 				"two tokens in one header": {"GET / HTTP/1.1\r\nAuthorization: Bearer " + good + ", Bearer " + bad, false},
 				"a name in capitals":       {"GET / HTTP/1.1\r\nAUTHORIZATION: BEARER " + good, true},
 				"cookies in two headers":   {"GET / HTTP/1.1\r\nCookie: a=b\r\nCookie: c=d; token=" + good, true},
-				"a token of 32 KiB": {"GET / HTTP/1.1\r\nAuthorization: Bearer " +
+				"a token of more than 32 KiB": {"GET / HTTP/1.1\r\nAuthorization: Bearer " +
 					mint(t, "a", "big", strings.Repeat("x", 24<<10)), false},
 				"the path of a node's own":         {"GET /v1/check?optional=true HTTP/1.1", false},
 				"an absolute URL":                  {"GET http://api/v1/session/../../x HTTP/1.1", false},

@@ -23,6 +23,8 @@ type proxy struct {
 	args  func(dir string) []string      // how to run it on the recipes in dir
 	wrap  func(dir string) (n, c string) // one more file: its name and content
 
+	edit *strings.Replacer // what a user changes in the recipes; may be nil
+
 	title, version string // for people
 	silent         bool   // it can't write a body of its own
 
@@ -93,6 +95,9 @@ func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 		content, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if p.edit != nil {
+			content = []byte(p.edit.Replace(string(content)))
 		}
 		write(t, filepath.Join(dir, name), replace.Replace(string(content)))
 	}

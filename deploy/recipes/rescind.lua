@@ -3,9 +3,10 @@
 -- request is refused by haproxy.cfg.
 
 -- Only these go to Rescind: the token, what a request may ask of a check, and what
--- browsers say of a page.
+-- browsers say of a page. The last line must list every header in checks.token-headers.
 local asked = {
     "authorization", "rescind-version", "rescind-max-staleness", "dpop", "cookie", "origin", "sec-fetch-site", "sec-fetch-mode",
+    "x-forwarded-access-token", "cf-access-jwt-assertion",
 }
 
 local answered = {
@@ -16,6 +17,7 @@ local answered = {
     ["x-auth-session"] = "txn.rescind_session",
     ["x-auth-token-id"] = "txn.rescind_token_id",
     ["x-auth-scope"] = "txn.rescind_scope",
+    -- ["x-auth-groups"] = "txn.rescind_groups",
 }
 
 local function milliseconds()

@@ -62,7 +62,7 @@ func newBackend(t testing.TB) *httptest.Server {
 }
 
 // serve returns the HTTP interface of a node, which also answers gRPC.
-func serve(t testing.TB, node *cluster.Node) *httptest.Server {
+func serve(t testing.TB, node *cluster.Node, changes ...func(*forwardauth.Settings)) *httptest.Server {
 	t.Helper()
 	verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 		Issuers: []token.TrustedIssuer{{
@@ -77,9 +77,13 @@ func serve(t testing.TB, node *cluster.Node) *httptest.Server {
 		t.Fatal(err)
 	}
 	t.Cleanup(verifier.Close)
+	settings := forwardauth.Settings{TokenCookie: "token", TokenQuery: "token"}
+	for _, change := range changes {
+		change(&settings)
+	}
 	api, err := httpapi.New(httpapi.Config{
 		Node: node, Verifier: verifier, Logger: quiet,
-		Origins: []string{page}, ForwardAuth: forwardauth.Settings{TokenCookie: "token", TokenQuery: "token"},
+		Origins: []string{page}, ForwardAuth: settings,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -93,6 +97,7 @@ func serve(t testing.TB, node *cluster.Node) *httptest.Server {
 			web.ServeHTTP(w, r)
 		}
 	}))
+	server.Config.MaxHeaderBytes = api.NewServer("", nil).MaxHeaderBytes
 	server.Config.Protocols = new(http.Protocols)
 	server.Config.Protocols.SetHTTP1(true)
 	server.Config.Protocols.SetUnencryptedHTTP2(true)

@@ -78,7 +78,8 @@ async function resetPassword(link) {
   return ask("POST", `/v1/subjects/${encodeURIComponent(used.sub)}/password-changed`, adminToken(), {});
 }
 
-createServer(async (request, response) => {
+// By default, Node takes 16 KiB of headers. A token has up to 32 KiB, and the proxy adds its claims.
+createServer({ maxHeaderSize: 128 * 1024 }, async (request, response) => {
   const url = new URL(request.url, "http://backend");
   const query = (name) => url.searchParams.get(name) ?? "";
   const routes = {

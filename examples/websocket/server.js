@@ -4,10 +4,13 @@
 //
 //   npm install ws   (Debian: apt install node-ws)
 //   PORT=9000 NODES=http://127.0.0.1:8080,http://127.0.0.1:8081 node server.js
+const { createServer } = require("node:http");
 const { WebSocketServer } = require("ws");
 
 const nodes = (process.env.NODES || "http://127.0.0.1:8080").split(",");
-const server = new WebSocketServer({ host: "127.0.0.1", port: process.env.PORT || 9000 });
+// By default, Node takes 16 KiB of headers. A token has up to 32 KiB, and the proxy adds its claims.
+const http = createServer({ maxHeaderSize: 128 * 1024 }, (_, response) => response.writeHead(426).end());
+const server = new WebSocketServer({ server: http.listen(process.env.PORT || 9000, "127.0.0.1") });
 
 server.on("connection", (socket, request) => {
   endWithToken(socket, tokenOf(request.headers));

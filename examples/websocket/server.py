@@ -4,6 +4,9 @@ can't, since it asks once, when the connection begins.
 
   pip install websockets   (Debian: apt install python3-websockets)
   PORT=9000 NODES=http://127.0.0.1:8080,http://127.0.0.1:8081 python3 server.py
+
+By default, websockets takes header lines of 8 KiB. For tokens of up to 32 KiB, use version 13
+or later, and set WEBSOCKETS_MAX_LINE_LENGTH=81920.
 """
 import asyncio
 import itertools

@@ -194,7 +194,7 @@ func (b *bulk) one(n int, line []byte) (result bulkLine) {
 }
 
 var errLongLine = &problem.Error{
-	Kind: problem.Malformed, Detail: "the line exceeds 64 KiB; send one revocation per line",
+	Kind: problem.Malformed, Detail: "the line exceeds 80 KiB; send one revocation per line",
 }
 
 // revoke handles one line.

@@ -135,7 +135,7 @@ func (d *Dashboard) refuse(w http.ResponseWriter, o Operator, f Form, err error)
 
 func formOf(r *http.Request) (Form, error) {
 	if err := r.ParseForm(); err != nil {
-		return Form{}, errors.New("the form is malformed, or is larger than 64 KiB")
+		return Form{}, errors.New("the form is malformed, or is larger than 80 KiB")
 	}
 	get := func(name string) string { return strings.TrimSpace(r.PostForm.Get(name)) }
 	f := Form{Token: userfile.Token(get("token")), Issuer: get("iss"), ID: get("id"), Reason: get("reason")}

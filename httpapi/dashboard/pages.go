@@ -1,9 +1,10 @@
 package dashboard
 
-import "net/http"
+import (
+	"net/http"
 
-// maxForm bounds a form: a token has at most 8 KiB, which encoding may triple.
-const maxForm = 64 << 10
+	"rescind/httpapi/wire"
+)
 
 // policy is the Content Security Policy of every page.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
@@ -26,7 +27,7 @@ func (p pages) guarded() http.Handler {
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
-		r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+		r.Body = http.MaxBytesReader(w, r.Body, wire.MaxBody)
 		next.ServeHTTP(w, r)
 	})
 }

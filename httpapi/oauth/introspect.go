@@ -80,6 +80,8 @@ func (e *Endpoints) PostIntrospect(w http.ResponseWriter, r *http.Request) error
 			})
 		}
 		return answer(w, caller.name, out)
+	case errors.Is(err, token.ErrTooLarge): // The token may well be active at its issuer.
+		return &problem.Error{Kind: problem.Malformed, Detail: token.Reason(err)}
 	case err != nil && saysNothing(err):
 		return err
 	}

@@ -18,9 +18,8 @@ const (
 	// poll's memory.
 	MaxEvents = 500
 
-	// maxSET is the room for one event in an answer, in bytes: twice what a
-	// verifier reads of a token.
-	maxSET = 16 << 10
+	// maxSET is the space for one event in an answer, in bytes: the largest token, and its identifier.
+	maxSET = 34 << 10
 
 	// answerRoom is for what surrounds the events of an answer.
 	answerRoom = 64 << 10

@@ -11,9 +11,8 @@ import (
 	"rescind/internal/problem"
 )
 
-// MaxBody is the maximum size of a request body in bytes. A token has at most 8 KiB and a revocation a few KiB, so
-// valid requests stay far below it.
-const MaxBody = 64 << 10
+// MaxBody is the maximum size of a request body in bytes. It holds two tokens of 32 KiB, and 16 KiB of other fields.
+const MaxBody = 80 << 10
 
 // Read returns the whole request body, which must have the given media type. It refuses a compressed body, because
 // a few bytes of gzip can expand to gigabytes. Errors are of type *problem.Error.

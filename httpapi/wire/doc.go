@@ -1,7 +1,7 @@
 // Package wire reads request bodies and writes JSON responses in the same way for all endpoints.
 //
 // The package guarantees:
-//   - A request body has at most 64 KiB, has the stated media type and is not compressed.
+//   - A request body has at most 80 KiB, has the stated media type and is not compressed.
 //   - JSON has no unknown or duplicate members, so two parsers cannot disagree about a request.
 //   - An error never quotes a value from the request, which might be a token.
 //   - A response is fully encoded before its first byte is sent.

@@ -25,8 +25,8 @@ type Plan struct {
 // An idle connection takes far less, but the client decides what its connection becomes. Idle connections are not
 // evicted, because that would also cost honest clients theirs.
 const (
-	connectionBytes = 128 << 10 // a header of 36 KiB and a body of 64 KiB, with what reading them left behind
-	requestBytes    = 64 << 10  // a header
+	connectionBytes = 224 << 10 // a header of 84 KiB and a body of 80 KiB, with what reading them left behind
+	requestBytes    = 192 << 10 // a header and a body
 	grpcBytes       = 256 << 10 // 128 calls, answered but not read, each with 2 KiB
 	callBytes       = 128 << 10 // a message
 )

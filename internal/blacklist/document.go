@@ -47,7 +47,7 @@ func (d *document) next() (Row, error) {
 // readItem returns the next value that is not an outermost array.
 func (d *document) readItem() (jsontext.Value, error) {
 	for {
-		d.budget.N = 16 * maxLine
+		d.budget.N = 1 << 20
 		if kind := d.decoder.PeekKind(); kind != ']' && (kind != '[' || d.decoder.StackDepth() > 0) {
 			return d.decoder.ReadValue()
 		}

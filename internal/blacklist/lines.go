@@ -13,13 +13,13 @@ import (
 
 const (
 	// maxLine is the node's limit for a line of a bulk request.
-	maxLine = 64 << 10
+	maxLine = 80 << 10
 
 	// lookAhead is how many lines with text are searched for a header or for the end of a quoted field.
 	lookAhead = 50
 )
 
-var errLongLine = errors.New("the row exceeds 64 KiB; put one entry on each line")
+var errLongLine = errors.New("the row exceeds 80 KiB; put one entry on each line")
 
 type line struct {
 	number  int

@@ -142,7 +142,7 @@ func TestTables(t *testing.T) {
 			want: "2 jti a / 3 jti b / 4 jti c / 5 !stray quote",
 		},
 		"slipped fields": {text: "note,jti\nx,y,a\n", want: "2 !3 fields"},
-		"long line":      {text: "jti\n" + strings.Repeat("x", 70_000) + "\na\n", want: "2 !64 KiB / 3 jti a"},
+		"long line":      {text: "jti\n" + strings.Repeat("x", 90_000) + "\na\n", want: "2 !80 KiB / 3 jti a"},
 		"workbook":       {text: "PK\x03\x04", want: "0 !as CSV"},
 	})
 }

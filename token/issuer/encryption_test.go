@@ -50,7 +50,7 @@ func TestEncryptedSession(t *testing.T) {
 	_, err = w.issuer.Refresh(t.Context(), next.RefreshToken)
 	wantError(t, err, token.ErrRevoked)
 
-	_, err = w.issuer.Login(t.Context(), "alice", LoginOptions{Claims: map[string]any{"x": strings.Repeat("x", 5000)}})
+	_, err = w.issuer.Login(t.Context(), "alice", LoginOptions{Claims: map[string]any{"x": strings.Repeat("x", 20_000)}})
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); !ok || !strings.Contains(invalid.Problem, "encrypted") {
 		t.Errorf("claims that fit only a signed token: %v", err)
 	}

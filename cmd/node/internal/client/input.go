@@ -6,8 +6,9 @@ import (
 	"rescind/internal/userfile"
 )
 
-// MaxInput bounds a token or a secret in a file or on standard input, in bytes.
-const MaxInput = 64 << 10
+// MaxInput bounds a token or a secret in a file or on standard input, in bytes. The largest token fits even in
+// UTF-16, which PowerShell writes.
+const MaxInput = 128 << 10
 
 // readToken returns the token in file or on standard input, without what saving or pasting has added.
 func readToken(e Env, file string) (string, error) {
