@@ -219,8 +219,8 @@ def find(claims: object, path: str) -> list[object]:
 
 def configured_claim(claims: Mapping[str, Any], path: str, lenient: bool = False) -> str:
     """Returns the claim that a setting such as session-claim names, or "" if the token lacks it."""
-    found = find(claims, path) if path else []
-    if not found or found[0] is None:
+    found = [value for one in path.split(" or ") if one for value in find(claims, one) if value is not None]
+    if not found:
         return ""
     value = found[0]
     if isinstance(value, Number) and re.fullmatch(r"-?\d{1,19}", value) and -1 << 63 <= int(value) < 1 << 63:

@@ -191,6 +191,11 @@ func claimSettingCases() []vectorCase {
 			iat + `"https://example.com/ctx":{"session":{"id":"s2"}}`, ever("sid", "s2")},
 		{"the whole path comes first", "valid", settings{SessionClaim: "a.b"}, "",
 			iat + `"a":{"b":"s2"},"a.b":"s3"`, ever("sid", "s2")},
+		{"the second of two claims", "revoked", settings{SubjectClaim: "id or userId"}, "",
+			iat + `"id":null,"userId":"7"`, upTo(issued, "sub", "7")},
+		{"the first of two claims counts", "valid", settings{SubjectClaim: "id or userId"}, "",
+			iat + `"userId":"7","id":8`, upTo(issued, "sub", "7")},
+		{"a claim in another letter case", "valid", settings{}, "", iat + `"Sid":"7"`, ever("sid", "7")},
 		{"a later dot of the path", "revoked", settings{SessionClaim: "a.b.c"}, "",
 			iat + `"a":{"x":1},"a.b":{"c":"s2"}`, ever("sid", "s2")},
 	}

@@ -93,7 +93,7 @@ var issuerFields = []field[Issuer]{
 	in("session-claim", func(i *Issuer) any { return &i.SessionClaim },
 		"claim that holds the session ID, such as session_id for Supabase; use dots for nested claims; the default is sid"),
 	in("subject-claim", func(i *Issuer) any { return &i.SubjectClaim },
-		"claim that holds the subject; the default is sub"),
+		"claim that holds the subject, or alternatives such as \"id or userId\"; the default is sub"),
 	in("subject-prefix-claim", func(i *Issuer) any { return &i.SubjectPrefixClaim },
 		"claim that is part of the user's identity, such as a tenant; the subject is then prefix:sub, with % and : in "+
 			"the prefix written as %25 and %3A"),
@@ -103,7 +103,7 @@ var issuerFields = []field[Issuer]{
 		"set to true to read whole numbers as identifiers, null and empty identifiers as absent, times in quotes or "+
 			"with an exponent, and ASP.NET Core's XML names for algorithms"),
 	in("require-claims", func(i *Issuer) any { return &i.RequireClaims },
-		"claims that every access token must have, each as path or path:value"),
+		"claims that every access token must have, each as path or path:value, or alternatives such as \"azp or appid\""),
 	in("refuse-claims", func(i *Issuer) any { return &i.RefuseClaims },
 		"claims that no access token may have, each as path or path:value; a token with one of them is rejected"),
 	in("allow-id-tokens", func(i *Issuer) any { return &i.AllowIDTokens },
