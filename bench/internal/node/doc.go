@@ -7,4 +7,5 @@
 //     how checks slow down while the set is being changed.
 //   - bench consume ([RunConsume]) measures how often mode available accepts a one-time token twice, and the
 //     throughput of both modes.
+//   - bench refresh ([RunRefresh]) measures the records, the disk space and the throughput of many refreshes.
 package node

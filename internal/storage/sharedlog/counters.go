@@ -100,20 +100,17 @@ func (r *reader) tookCounters(e entry, isCopy bool, seq, self uint64) {
 	}
 }
 
-// compactionDue returns the sequence number up to which the counters should be compacted now, or 0. Waiting until the
-// updates outweigh the last copy keeps the cost of the copies proportional to the updates.
-func (r *reader) compactionDue() (upTo uint64) {
+// compactionDue returns the sequence number up to which the counters should be compacted at now, or 0. Waiting until
+// the updates outweigh the last copy keeps the cost of the copies proportional to the updates.
+func (r *reader) compactionDue(now rescind.Millis) (upTo uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.counters
-	if r.recovering || c.updated <= max(minGarbage, c.copied) && !r.countersExpiredLocked() {
+	allExpired := rescind.Record{ExpiresAt: c.expiry}.Lapsed(now)
+	if r.recovering || c.updated <= max(minGarbage, c.copied) && !allExpired {
 		return 0
 	}
 	return c.last
-}
-
-func (r *reader) countersExpiredLocked() bool {
-	return rescind.Record{ExpiresAt: r.counters.expiry}.Lapsed(r.clock)
 }
 
 // purgedAllCounters notes that the counters up to the sequence number upTo were purged without a copy.
@@ -140,14 +137,16 @@ func (l *Log) compactCounters(ctx context.Context, holding iter.Seq[rescind.Reco
 // compactOnce compacts the counters if that is due.
 func (l *Log) compactOnce(ctx context.Context, s *stream, holding iter.Seq[rescind.Record]) error {
 	age, lost := l.history.state()
-	upTo := l.reader.compactionDue()
+	ownTime, serverTime := rescind.Millis(l.expiredAt.Load()), l.reader.now()
+	now := min(ownTime, serverTime) // As in Drop, a counter has expired only if both clocks say so.
+	upTo := l.reader.compactionDue(now)
 	// A node whose clock is ahead of the servers' may have dropped counters that have not expired.
-	if upTo == 0 || lost != nil || rescind.Millis(l.expiredAt.Load()) > l.reader.now().Add(serverSkew) {
+	if upTo == 0 || lost != nil || ownTime > serverTime.Add(serverSkew) {
 		return nil
 	}
 	var counters []rescind.Record
 	for r := range holding {
-		if isCounter(r) {
+		if isCounter(r) && !r.Lapsed(now) {
 			counters = append(counters, r)
 		}
 	}
@@ -166,7 +165,7 @@ func (l *Log) compactOnce(ctx context.Context, s *stream, holding iter.Seq[resci
 			return err
 		}
 	}
-	if now, _ := l.history.state(); now != age {
+	if current, _ := l.history.state(); current != age {
 		return nil
 	}
 	ctx, cancel := l.attempt(ctx, "STREAM.PURGE")

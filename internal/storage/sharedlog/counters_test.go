@@ -1,6 +1,7 @@
 package sharedlog
 
 import (
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -63,6 +64,23 @@ func TestCountersAreCompacted(t *testing.T) {
 	if noticed, _ := s.losses(); noticed != 0 {
 		t.Errorf("compactions were taken for %d losses", noticed)
 	}
+}
+
+func TestExpiredCountersArePurged(t *testing.T) {
+	t.Parallel()
+	s := compactingSite(t, 1, 1<<20)
+	m, now := s.members[0], rescind.MillisOf(time.Now())
+	expired := counter(1, 7)
+	expired.ExpiresAt = now.Add(-time.Hour)
+	m.count(t, expired)
+	if err := m.Drop(t.Context(), now); err != nil {
+		t.Fatal(err)
+	}
+	stream := m.stream.Load()
+	fixtures.Eventually(t, "the counter is purged", func() bool {
+		_, err := stream.GetLastMsgForSubject(t.Context(), stream.prefix+allCounters)
+		return errors.Is(err, jetstream.ErrMsgNotFound)
+	})
 }
 
 // A node loads so slowly that the counters which it has not read yet move beyond the end that it reads to.
