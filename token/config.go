@@ -140,6 +140,8 @@ type TrustedIssuer struct {
 	// SessionClaim, SubjectClaim and ClientClaim name the claims that the issuer uses instead of sid, sub and
 	// client_id, such as session_id at Supabase. Dots select members of nested objects. If a token lacks the named
 	// claim, the standard claim is used. If it has both, a revocation of either value covers it.
+	//
+	// A field may list alternatives, as in "id or userId". The first claim that a token has counts.
 	SessionClaim string `json:"session-claim" yaml:"session-claim"`
 	SubjectClaim string `json:"subject-claim" yaml:"subject-claim"`
 	ClientClaim  string `json:"client-claim" yaml:"client-claim"`
@@ -156,6 +158,7 @@ type TrustedIssuer struct {
 
 	// RequireClaims lists what every access token must have, each as a path or as path:value; see ClaimValue. Other
 	// tokens are refused with ErrType. Use it if the same key also signs other tokens, such as password resets.
+	// An entry may list alternatives, as in "azp or appid".
 	RequireClaims []string `json:"require-claims" yaml:"require-claims"`
 
 	// RefuseClaims lists what no access token may have, written and matched like RequireClaims. A token that has one
