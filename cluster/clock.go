@@ -37,6 +37,10 @@ func (n *Node) ClocksAhead() time.Duration {
 	return min(ahead, rescind.MaxClockSkew)
 }
 
+// RecentPause reports whether this process has just woken after being frozen for more than half a second, and how long
+// ago that pause began and ended. A request that the process reads now may have waited since the pause began.
+func (n *Node) RecentPause() (began, ended time.Duration, ok bool) { return n.pauses.Recent() }
+
 // wallAhead returns the wall clock minus the monotonic clock. The value changes only when the wall clock is adjusted.
 func (s *nodeState) wallAhead() time.Duration {
 	return time.Duration(s.now().UnixMilli())*time.Millisecond - steady()

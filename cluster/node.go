@@ -31,6 +31,7 @@ type Node struct {
 	mode    mode
 	set     *filter.Set
 	replica *replica.Replica // The token checks and other logic that members have in common with followers.
+	pauses  replica.Pauses
 	records *recordSet
 	events  hub
 
@@ -220,6 +221,8 @@ func (n *Node) run(ctx context.Context) {
 		workers.Go(func() { m.census.run(ctx, func() { signal(n.network.changed) }) })
 	}
 	workers.Go(func() { n.records.sweep(ctx) })
+	workers.Go(func() { n.pauses.Run(ctx) })
+	workers.Go(func() { (&liftKeeper{state: n.state, set: n.set, writer: n.writer}).run(ctx) })
 	workers.Go(func() { n.oneTime.monitorStrictMode(ctx, n.Ready()) })
 	n.loop.run(ctx)
 }

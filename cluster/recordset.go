@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
+	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 )
 
@@ -41,13 +42,14 @@ func (s *recordSet) add(r rescind.Record) (joined rescind.Record, err error) {
 }
 
 // addForIssuer is like add, but also applies the issuer's quota. An administrator is exempt from the quota, and may
-// exceed the set's size limit by a small reserve.
+// exceed the set's size limit by a small reserve. Provisional reinstatements have a limit of their own, and do not use
+// up the quota that the issuer's logouts need.
 func (s *recordSet) addForIssuer(issuer string, r rescind.Record, administrator bool) (
 	joined rescind.Record, changed bool, err error,
 ) {
 	p := s.state.currentPolicy()
 	limit := p.MaxRevocations * p.IssuerShare / 100
-	counted := limit > 0 && !administrator && revocableByHolder(r.Digest.Scope())
+	counted := limit > 0 && !administrator && revocableByHolder(r.Digest.Scope()) && !recordfmt.IsProvisional(r)
 	if counted {
 		_, known := s.set.Lookup(r.Digest)
 		counted = !known

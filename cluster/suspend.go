@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -33,7 +34,8 @@ func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ac
 
 // Reinstate lifts the suspension of a subject. It waits for the same acknowledgements and returns the same errors as
 // Revoke. Tokens that were issued up to the receipt's IssuedBefore stay refused. If the subject is not suspended,
-// Reinstate revokes no token, and the receipt has a warning.
+// Reinstate revokes no token, and the receipt has a warning. Its record is then kept only while an earlier suspension
+// may still arrive; see docs/suspension.md.
 func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
 	var receipt rescind.Receipt
 	request, err := n.replica.Reinstatement(r, ack, n.cfg.Now())
@@ -72,12 +74,28 @@ type suspender struct {
 	feed    *followerFeed
 }
 
+// checkStamp refuses a request that is dated in the future, because it would win over later decisions. It also refuses
+// an old request, because a reinstatement that followed it may have expired.
+func (s *suspender) checkStamp(request recordfmt.Decision) error {
+	now := s.state.nowMillis()
+	latest := max(now, s.set.Decision(request.Subject).Stamp).Add(2 * rescind.MaxClockSkew)
+	if request.Stamp.Add(recordfmt.MaxDecisionDelay) < now || request.Stamp > latest {
+		return fmt.Errorf("%w: the decision is dated %v away from the member's clock, because it was delayed or a "+
+			"follower's clock is wrong; try again",
+			rescind.ErrUnavailable, now.Time().Sub(request.Stamp.Time()).Abs().Round(time.Second))
+	}
+	return nil
+}
+
+var errTooManyProvisional = fmt.Errorf("%w for reinstatements of subjects that are not suspended, because the rest is "+
+	"kept for logouts; such records expire after %v", rescind.ErrFull, recordfmt.LiftUnknownRetention)
+
 // decide carries out a suspension or a reinstatement. The resulting records count towards the given issuer's quota.
 func (s *suspender) decide(
 	ctx context.Context, issuer string, request recordfmt.Decision, ack rescind.Ack,
 ) (rescind.Receipt, error) {
 	start := time.Now()
-	if err := s.state.checkAccepting(); err != nil {
+	if err := cmp.Or(s.state.checkAccepting(), s.checkStamp(request)); err != nil {
 		return rescind.Receipt{}, err
 	}
 	suspends := request.Kind == recordfmt.Suspend
@@ -89,12 +107,18 @@ func (s *suspender) decide(
 	if suspends && len(outdated.Members) > 0 {
 		return rescind.Receipt{}, fmt.Errorf("%w: upgrade %s first", rescind.ErrMemberTooOld, listNames(outdated.Members))
 	}
-	if !suspends && s.set.Decision(request.Subject).Kind == recordfmt.Lift {
+	repeat := !suspends && s.set.Decision(request.Subject).Kind == recordfmt.Lift
+	if repeat {
 		// The first reinstatement updates the suspension's records, but a repeat finds no suspension and adds a record.
 		// A full list must not make the retry fail, so that one record may use the administrators' reserve.
 		ctx = rescind.AsAdministrator(ctx)
 	}
 	submit := func(r rescind.Record, ack rescind.Ack) (rescind.Receipt, error) {
+		if recordfmt.IsProvisional(r) && !repeat {
+			if _, held := s.set.Lookup(r.Digest); !held && !s.set.TakesProvisional() {
+				return rescind.Receipt{}, errTooManyProvisional
+			}
+		}
 		return s.writer.submit(ctx, start, issuer, r, ack)
 	}
 	receipt, err := s.replica.Decide(request, ack, s.state.now(), submit)

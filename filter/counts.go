@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -39,6 +40,20 @@ func (c *recordCounts) add(scope rescind.Scope, by claim) bool {
 		c.scopes.Store(c.scopes.Load() | 1<<scope)
 	}
 	return true
+}
+
+// free estimates how many more records the limits allow.
+func (c *recordCounts) free() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	total, free := int(c.total.Load()), math.MaxInt
+	if c.max > 0 {
+		free = c.max - total
+	}
+	if bytes := int(c.bytes.Load()); c.maxBytes > 0 && total > 0 {
+		free = min(free, (c.maxBytes-bytes)/(bytes/total+1))
+	}
+	return max(free, 0)
 }
 
 // addAll counts replicated records that are about to be inserted, by scope.

@@ -55,7 +55,7 @@ func (s *Set) anySuspendedIn(shard int, now rescind.Millis) bool {
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for subject := range w.suspensions {
+	for subject := range w.decisions.suspended {
 		if s.Decision(subject).SuspendsAt(now) {
 			return true
 		}
@@ -63,20 +63,84 @@ func (s *Set) anySuspendedIn(shard int, now rescind.Millis) bool {
 	return false
 }
 
-// suspensions lists the subjects of one shard that have the record of a suspension, which may have ended.
-type suspensions map[rescind.Digest]struct{}
+// LastingLift returns the reinstatement that a member must store, so that the subject stays reinstated when its
+// provisional record expires. ok is false if none is needed. See recordfmt.LastingLift.
+func (s *Set) LastingLift(subject rescind.Digest) (lift recordfmt.Decision, ok bool) {
+	v := s.views[subject.Hi>>shardShift].Load()
+	main, liftUnknown := recordfmt.DecisionDigests(subject)
+	return recordfmt.LastingLift(v.wide.decision(main), v.wide.decision(liftUnknown))
+}
 
-func (s *suspensions) add(r rescind.Record) {
-	if d := recordfmt.DecisionOf(r); d.Kind == recordfmt.Suspend {
-		if *s == nil {
-			*s = suspensions{}
+// LastingLifts returns the records of LastingLift for all subjects of one shard. turn selects the shard, as for Sweep.
+func (s *Set) LastingLifts(turn uint64) (records []rescind.Record) {
+	w := &s.writers[turn%numShards]
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for subject := range w.decisions.suspended {
+		if lift, ok := s.LastingLift(subject); ok {
+			records = append(records, lift.Record())
 		}
-		(*s)[d.Subject] = struct{}{}
+	}
+	return records
+}
+
+// Provisional returns the records of one shard that reinstate a subject who was not known to be suspended; see
+// recordfmt.IsProvisional. turn selects the shard, as for Sweep.
+func (s *Set) Provisional(turn uint64) (records []rescind.Record) {
+	shard := turn % numShards
+	w := &s.writers[shard]
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.decisions.provisional == 0 {
+		return nil
+	}
+	for r := range s.views[shard].Load().wide.all(shard) {
+		if recordfmt.IsProvisional(r) {
+			records = append(records, r)
+		}
+	}
+	return records
+}
+
+// TakesProvisional reports whether provisional records occupy at most nine tenths of the capacity that the other
+// records leave. A caller that adds them only then can never fill the set with them.
+func (s *Set) TakesProvisional() bool {
+	allowed := 9 * min(s.counts.free(), s.Len())
+	if s.Len() <= allowed {
+		return true
+	}
+	for shard := range s.writers {
+		w := &s.writers[shard]
+		w.mu.Lock()
+		allowed -= w.decisions.provisional
+		w.mu.Unlock()
+	}
+	return allowed >= 0
+}
+
+// decisionIndex keeps track of the decisions in one shard.
+type decisionIndex struct {
+	suspended   map[rescind.Digest]struct{} // the subjects that have the record of a suspension, which may have ended
+	provisional int                         // the number of records for which recordfmt.IsProvisional holds
+}
+
+func (x *decisionIndex) add(r rescind.Record) {
+	switch d := recordfmt.DecisionOf(r); {
+	case d.Kind == recordfmt.Suspend:
+		if x.suspended == nil {
+			x.suspended = map[rescind.Digest]struct{}{}
+		}
+		x.suspended[d.Subject] = struct{}{}
+	case d.Kind != 0 && recordfmt.IsProvisional(r):
+		x.provisional++
 	}
 }
 
-func (s suspensions) remove(r rescind.Record) {
-	if d := recordfmt.DecisionOf(r); d.Kind == recordfmt.Suspend {
-		delete(s, d.Subject)
+func (x *decisionIndex) remove(r rescind.Record) {
+	switch d := recordfmt.DecisionOf(r); {
+	case d.Kind == recordfmt.Suspend:
+		delete(x.suspended, d.Subject)
+	case d.Kind != 0 && recordfmt.IsProvisional(r):
+		x.provisional--
 	}
 }

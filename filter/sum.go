@@ -40,8 +40,8 @@ type tally struct {
 	total   recordfmt.Sum  // of sums
 	soonest rescind.Millis // no record expires earlier
 
-	suspensions suspensions
-	counters    counters
+	decisions decisionIndex
+	counters  counters
 }
 
 func newTally() tally { return tally{sums: sums{}, soonest: rescind.Ever} }
@@ -49,7 +49,7 @@ func newTally() tally { return tally{sums: sums{}, soonest: rescind.Ever} }
 func (t *tally) add(p *prf, r rescind.Record) {
 	t.addSum(bucketSum{recordfmt.BucketOf(r.ExpiresAt), p.sumOf(r)})
 	t.soonest = min(t.soonest, r.ExpiresAt)
-	t.suspensions.add(r)
+	t.decisions.add(r)
 	t.counters.add(r, 1)
 }
 
@@ -72,7 +72,7 @@ func (t *tally) addAll(p *prf, records []rescind.Record, chosen []bool) {
 			if !chosen[i] {
 				continue
 			}
-			t.suspensions.add(r)
+			t.decisions.add(r)
 			t.counters.add(r, 1)
 			b := recordfmt.BucketOf(r.ExpiresAt)
 			g := &gathered[uint8(b)]
@@ -103,7 +103,7 @@ func (t *tally) addSum(s bucketSum) {
 func (t *tally) remove(p *prf, r rescind.Record) {
 	b, sum := recordfmt.BucketOf(r.ExpiresAt), p.sumOf(r)
 	t.total = t.total.Minus(sum)
-	t.suspensions.remove(r)
+	t.decisions.remove(r)
 	t.counters.add(r, -1)
 	if left := t.sums[b].Minus(sum); left.Count > 0 {
 		t.sums[b] = left

@@ -107,6 +107,7 @@ type Child struct {
 	proof  Proof
 	told   Told
 	skew   [2]time.Duration // the lower and upper bound on how far the parent's wall clock is ahead
+	offset time.Duration    // see ClockOffset
 	parent string
 
 	version    uint64 // the protocol version of this connection
@@ -436,6 +437,7 @@ func (c *Child) echo(now Now, e *Echo) error {
 		clock - time.Duration(now.Wall)*time.Millisecond,
 		clock + time.Millisecond - time.Duration(sent.Wall)*time.Millisecond,
 	}
+	c.offset = min(max(c.offset, c.skew[0]), c.skew[1])
 	b := longer(e.Bound)
 	asOf := Now{sent.Steady - b, sent.Wall - rescind.Millis((b+time.Millisecond-1)/time.Millisecond)}
 	if !c.proof.given || now.since(asOf) < now.since(c.proof.asOf) {
@@ -481,6 +483,10 @@ func (c *Child) ClockOff() (behind time.Duration, off bool) {
 
 // ClockAhead returns how far the parent's wall clock is proven to be ahead of this machine's, or 0.
 func (c *Child) ClockAhead() time.Duration { return max(0, c.skew[0]) }
+
+// ClockOffset returns what to add to this machine's wall clock to get the parent's. The estimate starts at 0, and moves
+// only as far as an echo proves it wrong, so a delayed echo cannot spoil it.
+func (c *Child) ClockOffset() time.Duration { return c.offset }
 
 // Held returns the arguments for Feed.Publish: the child's position in each member's stream, and whether the child
 // has no records beyond those positions. The caller must not modify held.

@@ -117,8 +117,9 @@ type Echo struct {
 	Told
 }
 
-// Write asks a member to store a revocation durably. It carries the record, never a raw identifier. For a
-// suspension or a reinstatement, the record is only a request, and the member assigns the final timestamp.
+// Write asks a member to store a revocation durably. It carries the record, never a raw identifier. The record is
+// dated by the follower where it entered, and every copy has that date. For a suspension or a reinstatement, the record
+// is a request, from which the member derives the records to store.
 type Write struct {
 	ID            uint64 // matches the ID of the Receipt
 	Record        rescind.Record

@@ -59,6 +59,8 @@ const (
 	noComparison  mistake = "a child never compares its set with its parent's"
 	noIdentity    mistake = "a parent does not say which cluster it belongs to"
 	muteRelay     mistake = "a relay does not pass on the members' limits"
+
+	stampedOnArrival mistake = "a member stamps a follower's decision when it reads the request"
 )
 
 type world struct {
@@ -76,6 +78,8 @@ type world struct {
 	acked   []ackedRecord
 	written int
 	claims  int
+
+	decisions *decisionLog // nil: nobody suspends, and no member freezes
 
 	// version2 makes every parent speak version 2, and leaves out surveys and the other cluster.
 	version2 bool
@@ -101,6 +105,9 @@ type simNode struct {
 	old  bool         // as a parent, it speaks version 2
 	of   *simFollower // nil: a member
 	held int          // of world.acked, as far as claims have spoken of them
+
+	frozen    time.Duration // until when it is paused
+	abandoned []*simLink    // connections that their followers have closed, with the frames that it has not read
 }
 
 func (n *simNode) Scan(from rescind.Digest, limit int) ([]rescind.Record, rescind.Digest, bool) {
@@ -152,7 +159,7 @@ func newSet() *filter.Set { return filter.New(filter.Options{Key: [32]byte{1}}) 
 
 func newWorld(seed uint64, plant mistake) *world {
 	w := newVersion2World(seed, plant)
-	w.version2 = false
+	w.version2, w.decisions = false, newDecisionLog()
 	for _, n := range w.all {
 		n.old = seed%2 == 0 && w.rng.IntN(3) == 0
 	}
@@ -232,6 +239,13 @@ func (w *world) stepMember(m *simMember) {
 		}
 		return
 	}
+	if w.now >= m.frozen && w.decisions != nil && w.happens(15*time.Second) {
+		m.frozen = w.aWhile()
+	}
+	if w.now < m.frozen {
+		return
+	}
+	w.readAbandoned(&m.simNode)
 	slices.SortStableFunc(m.inbox, func(a, b arriving) int { return int(a.at - b.at) })
 	for len(m.inbox) > 0 && m.inbox[0].at <= w.now {
 		in := m.inbox[0].m
@@ -425,7 +439,7 @@ func (w *world) checkVector(f *simFollower) error {
 func (w *world) run() error {
 	for ; w.now < w.day+simCalm; w.now += simTick {
 		if w.calm = w.now >= w.day; w.calm && w.now%(250*time.Millisecond) == 0 && w.converged() == nil {
-			return nil
+			return w.checkDecisions()
 		}
 		for _, m := range w.members {
 			w.stepMember(m)
@@ -506,6 +520,7 @@ func TestSimulationFindsMistakes(t *testing.T) {
 	for _, plant := range []mistake{
 		onlyNews, statedEarly, alwaysWhole, noBound, echoOvertakes,
 		markOvertakes, lateEcho, loadedEarly, skipsAhead, steadyOnly, noComparison, noIdentity, muteRelay,
+		stampedOnArrival,
 	} {
 		t.Run(string(plant), func(t *testing.T) {
 			for seed := uint64(1); seed <= 1000; seed++ {

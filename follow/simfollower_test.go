@@ -14,11 +14,12 @@ type simFollower struct {
 	simNode
 	w      *world
 	child  *Child
-	rate   float64       // of its clock
-	frozen time.Duration // until when it is paused
+	rate   float64 // of its clock
 	parent *simNode
 	link   *simLink
 	survey *simSurvey
+
+	decider *simDecider
 
 	moves, transfers int // connections that were welcomed, and those of them that began with the whole set
 
@@ -70,6 +71,7 @@ func (f *simFollower) restart() {
 	instance := f.w.rng.Uint64() | 1
 	f.disconnect()
 	f.set, f.held, f.covered, f.uncovered = newSet(), 0, 0, nil
+	f.decider = &simDecider{subject: f.set.Digest(rescind.Key{Scope: rescind.ScopeSub, ID: fmt.Sprint(instance)})}
 	cfg := ChildConfig{Name: f.name, Instance: instance, Rand: f.w.rng, compareEvery: 3 * time.Second}
 	if f.w.plant != noComparison {
 		cfg.Set = f
@@ -109,6 +111,10 @@ func (w *world) stepFollower(f *simFollower) error {
 	f.child.Tick(f.clock())
 	f.work()
 	f.stepSurvey()
+	w.readAbandoned(&f.simNode)
+	if err := f.stepDecisions(); err != nil {
+		return err
+	}
 	if l := f.link; l != nil {
 		if l.cut || f.parent.down || l.feed != f.parent.feed {
 			f.disconnect()
@@ -122,6 +128,10 @@ func (w *world) stepFollower(f *simFollower) error {
 				return err
 			}
 			l.down = l.down[1:]
+			if r, ok := frame.(*Receipt); ok {
+				f.answered(r)
+				continue
+			}
 			if e, ok := frame.(*Echo); ok && w.plant == lateEcho {
 				e.N = f.child.probes
 			}
@@ -185,6 +195,9 @@ func (f *simFollower) disconnect() {
 	f.survey = nil
 	if f.link != nil {
 		f.link.parent.Close()
+		if f.w.now < f.parent.frozen {
+			f.parent.abandoned = append(f.parent.abandoned, f.link)
+		}
 		f.link = nil
 	}
 }
@@ -261,7 +274,7 @@ func (w *world) delay(queue []moving) time.Duration {
 
 // serve is the parent's side of a link.
 func (w *world) serve(l *simLink, parent *simNode) {
-	if parent.of != nil && w.now < parent.of.frozen {
+	if w.now < parent.frozen {
 		return
 	}
 	for len(l.up) > 0 && l.up[0].at <= w.now {
@@ -270,7 +283,9 @@ func (w *world) serve(l *simLink, parent *simNode) {
 			panic(err)
 		}
 		l.up = l.up[1:]
-		if err := l.parent.Step(frame); err != nil {
+		if write, ok := frame.(*Write); ok {
+			w.receive(parent, l, write)
+		} else if err := l.parent.Step(frame); err != nil {
 			l.cut = true
 			return
 		}

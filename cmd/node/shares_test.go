@@ -17,7 +17,7 @@ func startLoneMember(t *testing.T, settings string) *logoutCluster {
 	put(t, c.file("admin.token"), logoutAdminToken)
 	put(t, c.file("cluster.key"), "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	put(t, c.file("members.yaml"), settings)
-	c.entry = c.newNode("m0", false)
+	c.entry = c.newNode("m0", true)
 	c.entry.flags = append(c.entry.flags, "--config", c.file("members.yaml"), "--data.dir", c.file("m0"))
 	t.Cleanup(c.entry.crash)
 	c.start(c.entry)

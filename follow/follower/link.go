@@ -283,6 +283,7 @@ func (l *link) publish() {
 	before := l.linkState.Load()
 	s := &linkState{state: l.child.State(), proof: l.child.Proof(), ready: l.child.Loaded(), ahead: l.child.ClockAhead()}
 	s.parent, s.told = l.child.Parent()
+	s.offset = l.child.ClockOffset()
 	if behind, off := l.child.ClockOff(); off {
 		s.clockOff = behind
 	}

@@ -29,6 +29,8 @@ type Node struct {
 	linkState atomic.Pointer[linkState] // never nil
 	events    replica.Hub[Event]
 	writes    *writes
+	stamps    replica.Stamps
+	pauses    replica.Pauses
 
 	healed, unsound atomic.Uint64 // see Status
 
@@ -50,6 +52,7 @@ type linkState struct {
 	ready    bool
 	clockOff time.Duration // how far the local clock is behind the parent's, if beyond the limit; else 0
 	ahead    time.Duration // by how much the parent's clock is proven to be ahead
+	offset   time.Duration // the best estimate of the parent's clock minus the local clock
 	parent   string
 	told     follow.Told
 	trouble  string // why no parent is followed, or ""
@@ -114,6 +117,7 @@ func Start(cfg Config) (*Node, error) {
 	n.running.Go(func() { l.run(n.alive) })
 	n.running.Go(func() { n.replica.Watches.Run(n.alive) })
 	n.running.Go(func() { n.sweep(n.alive) })
+	n.running.Go(func() { n.pauses.Run(n.alive) })
 	return n, nil
 }
 
@@ -322,6 +326,7 @@ func (n *Node) sweep(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
+		n.stamps.Prune(n.parentClock())
 		lapsing := n.linkState.Load().told.Lapsing
 		_, corrupted := n.replica.Sweep(lapsing, auditShards)
 		if corrupted > 0 && telemetry.ShouldLog(n.unsound.Add(uint64(corrupted))) {

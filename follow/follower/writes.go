@@ -40,6 +40,7 @@ type request struct {
 	// write that is sent late, or sent again, gives the member only the time that remains.
 	deadline time.Duration
 
+	sends     int           // how often the write has been sent
 	sentUnder time.Duration // the maximum token lifetime when the write was last sent
 	shortened bool          // sentUnder was too short for the expiry that the caller had named
 }
@@ -150,6 +151,7 @@ func (w *writes) due(now follow.Now) (frames []follow.Frame) {
 			continue
 		}
 		w.extend(q)
+		q.sends++
 		q.sentUnder = w.replica.MaxLifetime()
 		write := *q.write
 		write.ID = w.last

@@ -43,7 +43,8 @@ func (s *Sim) decide(n *node) rescind.Record {
 	default:
 		request.Kind, request.End = recordfmt.Lift, now
 	}
-	d := n.set.Decision(subject).Next(request, now)
+	held := n.set.Decision(subject)
+	d := held.Next(request.After(held.Stamp), now)
 	s.decided = append(s.decided, d)
 	return d.Record()
 }

@@ -59,14 +59,36 @@ func (p *Endpoints) decide(ctx context.Context, e accountEvent, from logout.Requ
 		return err
 	}
 	defer release()
-	order := e.outdates()
-	if p.Node.Check(rescind.Token{Issuer: order.Issuer, ID: order.ID, IssuedAt: e.at}) == rescind.Revoked {
-		return nil
+	if latest, err := p.markLatest(ctx, e); !latest {
+		return err
 	}
-	from.Action, from.Key, from.Before, from.Used = e.action, e.subject, []rescind.Revocation{order}, e.used
+	from.Action, from.Key, from.Used = e.action, e.subject, e.used
 	_, err = p.Logout.Revoke(ctx, from)
 	if problem.Of(err) == problem.MemberTooOld { // a 503, so that the transmitter sends the event again
 		return &problem.Error{Kind: problem.NotReady, Detail: problem.MemberTooOld.Detail}
 	}
 	return err
+}
+
+// markLatest marks the account events before e as outdated, and reports whether e is still the latest one.
+//
+// The decision is stamped only afterwards, so markLatest looks for a newer event after everything that can wait: for a
+// process that was frozen with the event in its socket, and for a follower whose parent is frozen.
+func (p *Endpoints) markLatest(ctx context.Context, e accountEvent) (bool, error) {
+	order := e.outdates()
+	latest := func() bool {
+		return p.Node.Check(rescind.Token{Issuer: order.Issuer, ID: order.ID, IssuedAt: e.at}) != rescind.Revoked
+	}
+	if !latest() {
+		return false, nil
+	}
+	storing, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.Logout.AckTimeout)
+	defer cancel()
+	if _, err := p.Logout.Node.Revoke(storing, order, rescind.AckLocal); !logout.Stored(err) {
+		return false, err
+	}
+	if err := p.Logout.AwaitCatchUp(context.WithoutCancel(ctx)); err != nil {
+		return false, err
+	}
+	return latest(), nil
 }

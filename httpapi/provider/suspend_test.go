@@ -1,10 +1,13 @@
 package provider_test
 
 import (
+	"context"
 	"net/http"
 	"testing"
 	"time"
 
+	"rescind"
+	"rescind/cluster"
 	"rescind/httpapi"
 	"rescind/httpapi/provider"
 	"rescind/internal/testing/apitest"
@@ -38,5 +41,39 @@ func TestAccountEventsSuspendBySetting(t *testing.T) {
 			}
 		}
 		r.WantCheck(apitest.AccessToken(t, "iat", now-11), http.StatusUnauthorized)
+	}
+}
+
+// slowNode is a node whose next revocation takes long, as at a follower whose parent is frozen.
+type slowNode struct {
+	*cluster.Node
+	meanwhile func()
+}
+
+func (n *slowNode) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	if meanwhile := n.meanwhile; meanwhile != nil && r.Scope == rescind.ScopeJTI {
+		n.meanwhile = nil
+		meanwhile()
+	}
+	return n.Node.Revoke(ctx, r, ack)
+}
+
+func TestDelayedAccountEventUndoesNoNewerOne(t *testing.T) {
+	t.Parallel()
+	_, member := apitest.NewSuspensionRig(t)
+	node, now := &slowNode{Node: member}, time.Now().Unix()
+	r := apitest.New(t, func(c *httpapi.Config) {
+		c.Node, c.Verifier = node, apitest.NewVerifier(t, member)
+		c.Providers = map[string]provider.Settings{
+			apitest.Issuer: {EventAudience: []string{apitest.EventAudience}, EventsSuspend: true},
+		}
+	})
+	push := func(kind, id string, at int64) {
+		apitest.WantStatus(t, r.Pushed(apitest.Event(kind, apitest.BySub, "jti", id, "iat", at)), http.StatusAccepted)
+	}
+	node.meanwhile = func() { push(apitest.AccountDisabled, "2", now-10) }
+	push(apitest.AccountEnabled, "1", now-20)
+	if _, suspended := member.SuspendedUntil(apitest.Issuer, "alice"); !suspended {
+		t.Error("the older event has lifted the suspension")
 	}
 }

@@ -138,6 +138,9 @@ func (e *Endpoints) PostSession(w http.ResponseWriter, r *http.Request) error {
 	if err == nil {
 		claims, err = e.claimsOfSession(&req)
 	}
+	if err == nil && e.Only != 0 { // A late copy of this login would end the sessions of later logins.
+		err = e.Logout.Abandoned(r.Context())
+	}
 	if err != nil {
 		return err
 	}

@@ -154,6 +154,9 @@ func (e *Endpoints) keepOne(
 		return &rescind.InvalidError{Field: "except", Problem: "must be a refresh token of one of that " +
 			"subject's sessions"}
 	}
+	if err := e.Logout.Abandoned(r.Context()); err != nil {
+		return err
+	}
 	req.Key = rescind.Key{Scope: rescind.ScopeSub, Issuer: e.Issuer.Name(), ID: subject}
 	req.Protocol, req.Ack, req.Timeout = logout.Session, ack, timeout
 	var pair issuer.Pair

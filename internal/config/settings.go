@@ -81,9 +81,9 @@ func table() []setting {
 			"origins of the web pages that may call the non-admin endpoints and read the responses, including rejections "+
 				"by /v1/check, as a list, comma-separated or in repeated flags; if unset, none may").live(),
 		row("http.client-rate", "0", number(func(c *Config) *int { return &c.HTTP.ClientRate }, 0),
-			"maximum logouts, OAuth revocations, refreshes, one-time uses and events per second from one client address; "+
-				"0 means no limit, except that a public address may make only 50 logouts, revocations and refreshes per "+
-				"second that are authorized by a token alone").live(),
+			"maximum logouts, OAuth revocations, suspensions, reinstatements, refreshes, one-time uses and events per "+
+				"second from one client address; 0 means no limit, except that a public address may make only 50 logouts, "+
+				"revocations and refreshes per second that are authorized by a token alone").live(),
 		row("http.tls-cert-file", "", text(func(c *Config) *string { return &c.HTTP.CertFile }, anyText),
 			"file with the TLS certificate chain, in PEM; reloaded when it changes; if unset, TLS is off").live().own(),
 		row("http.tls-key-file", "", text(func(c *Config) *string { return &c.HTTP.KeyFile }, anyText),
@@ -166,8 +166,8 @@ func table() []setting {
 				"memory.limit), the default is the number that fits").live(),
 		row("revocations.issuer-share", "50",
 			between(func(c *Config) *int { return &c.Revocations.IssuerShare }, 0, 100),
-			"percentage of revocations.max that a node accepts for one issuer if several are trusted; administrators' "+
-				"revocations are exempt; 0 means no limit").live(),
+			"percentage of revocations.max that a node accepts for one issuer if several are trusted, counting "+
+				"issuer.url; administrators' revocations are exempt; 0 means no limit").live(),
 		row("revocations.ack", "local", ack(),
 			"which nodes must have stored a revocation before it is acknowledged: local, majority, all, or a number of "+
 				"other nodes; with cluster.members the default is majority, with store.kind memory it is 1, and with "+

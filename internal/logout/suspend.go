@@ -25,6 +25,10 @@ type Suspender interface {
 	Reinstate(context.Context, rescind.Reinstatement, rescind.Ack) (rescind.Receipt, error)
 }
 
+// Superseded is the warning in the receipt of a decision that has lost to a later one. Followers recognize it in their
+// parents' receipts, so the text is part of their protocol.
+const Superseded = "A later suspension or reinstatement of the subject is in effect, and stays in effect."
+
 var errNoSuspender = &problem.Error{Kind: problem.NotHere, Detail: "this node does not support suspensions"}
 
 // decide carries out a suspension or a reinstatement of the subject that req.Key names.
@@ -41,18 +45,27 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	req.Revocation = logout
 	req.Origin.Reinstated = req.Action == Reinstate
 	req.Origin.Suspended = req.Action == Suspend && req.Until.IsZero()
-	return s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
-		for _, rev := range req.Before {
-			if _, err := s.Node.Revoke(ctx, rev, rescind.AckLocal); !Stored(err) {
-				return rescind.Receipt{}, err
-			}
-		}
+	return s.announcingWinners().Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		if req.Action == Reinstate {
 			lift := rescind.Reinstatement{Issuer: req.Issuer, Subject: req.ID, IssuedBefore: logout.IssuedBefore}
 			return node.Reinstate(ctx, lift, req.Ack)
 		}
 		return s.suspend(ctx, node, req, before)
 	})
+}
+
+// announcingWinners returns a Service that announces no superseded decision. Receivers would take it for the latest.
+func (s *Service) announcingWinners() *Service {
+	if s.Announce == nil {
+		return s
+	}
+	service := *s
+	service.Announce = func(rev rescind.Revocation, receipt rescind.Receipt, origin Origin) {
+		if !slices.Contains(receipt.Warnings, Superseded) {
+			s.Announce(rev, receipt, origin)
+		}
+	}
+	return &service
 }
 
 // suspend stores the suspension, with which the node also logs the subject out up to now. Tokens that the issuer has

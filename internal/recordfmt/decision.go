@@ -18,7 +18,9 @@ const (
 
 	// LiftUnknown is a reinstatement at a node that knew of no suspension. It must not log out a subject that was
 	// never suspended, but it must win over an earlier suspension that is still in transit. It is therefore stored
-	// under a second digest, and its only effect is to shorten a suspension under the main digest; see [Resolve].
+	// under a second digest, and its only effect is to shorten a suspension under the main digest; see
+	// [ResolveDecision]. Its record expires once no such suspension can arrive any more. If one does arrive, a member
+	// replaces the LiftUnknown by a Lift; see [LastingLift].
 	LiftUnknown
 )
 
@@ -80,15 +82,41 @@ const retention = MaxDecisionSpan + day + rescind.Millis(rescind.MaxLifetimeLimi
 // expiryStep is the unit to which a decision's expiry is rounded up, so that decisions occupy few expiry buckets.
 const expiryStep = 30 * day
 
+const (
+	// MaxDecisionDelay is the greatest age of a stamp that a member accepts from a follower. It allows for the longest
+	// wait of an HTTP request and for the clock skew of two hops.
+	MaxDecisionDelay = time.Minute + 2*rescind.MaxClockSkew
+
+	// LiftUnknownRetention is how long a LiftUnknown is kept after its stamp at first. Members extend that time while
+	// one of them is unreachable, up to MaxLiftUnknownRetention.
+	LiftUnknownRetention    = 15 * time.Minute
+	MaxLiftUnknownRetention = 7 * 24 * time.Hour
+)
+
 // Record returns the record of d, with the end rounded up. The end of a reinstatement may lie at most
 // rescind.MaxClockSkew after its stamp.
 func (d Decision) Record() rescind.Record {
 	stamp := min(max(d.Stamp, leastValue>>codeBits), lastStamp)
-	return rescind.Record{
+	r := rescind.Record{
 		Digest:       flip(d.Subject, d.Kind),
 		IssuedBefore: stamp<<codeBits | encodeEnd(d.Kind, stamp, max(d.End, stamp)),
-		ExpiresAt:    ((stamp+retention)/expiryStep + 1) * expiryStep,
+		ExpiresAt:    lastingExpiry(stamp),
 	}
+	if d.Kind == LiftUnknown {
+		r.ExpiresAt = stamp.Add(LiftUnknownRetention)
+	}
+	return r
+}
+
+func lastingExpiry(stamp rescind.Millis) rescind.Millis {
+	return ((stamp+retention)/expiryStep + 1) * expiryStep
+}
+
+// IsProvisional reports whether r holds a LiftUnknown that expires within MaxLiftUnknownRetention. Release 21033cc
+// keeps a LiftUnknown as long as any other decision.
+func IsProvisional(r rescind.Record) bool {
+	d := DecisionOf(r)
+	return d.Kind == LiftUnknown && r.ExpiresAt <= d.Stamp.Add(MaxLiftUnknownRetention)
 }
 
 func encodeEnd(kind DecisionKind, stamp, end rescind.Millis) (code rescind.Millis) {
@@ -139,30 +167,58 @@ func ResolveDecision(main, liftUnknown Decision) Decision {
 	return liftUnknown
 }
 
+// LastingLift returns the Lift that has the same effect as liftUnknown has on the suspension main. Without that Lift,
+// the suspension would take effect again when liftUnknown expires. ok is false if liftUnknown shortens no suspension.
+func LastingLift(main, liftUnknown Decision) (lift Decision, ok bool) {
+	if main.Kind != Suspend || liftUnknown.Stamp <= main.Stamp || liftUnknown.End >= main.End {
+		return Decision{}, false
+	}
+	liftUnknown.Kind = Lift
+	return liftUnknown, true
+}
+
 // Covers reports whether d refuses a token of its subject that was issued at issuedAt.
 func (d Decision) Covers(issuedAt rescind.Millis) bool { return d.End != 0 && issuedAt <= d.End }
 
 // SuspendsAt reports whether d is a suspension that has not ended at now.
 func (d Decision) SuspendsAt(now rescind.Millis) bool { return d.Kind == Suspend && now <= d.End }
 
-// Next returns the decision that follows d, the decision in effect, when a caller makes request at now. Next assigns
-// a new stamp. It reads request.Stamp only to recognize a suspension without an end, whose End is Stamp + MaxSpan.
-func (d Decision) Next(request Decision, now rescind.Millis) Decision {
-	next := Decision{Subject: request.Subject, Kind: request.Kind, Stamp: max(now, d.Stamp+1)}
+// WithStamp returns the request d with another stamp. A suspension without an end remains one.
+func (d Decision) WithStamp(stamp rescind.Millis) Decision {
 	switch {
-	case request.Kind != Suspend:
+	case d.Kind != Suspend:
+		d.End = min(d.End, stamp.Add(rescind.MaxClockSkew))
+	case d.End == d.Stamp+MaxDecisionSpan:
+		d.End = stamp + MaxDecisionSpan
+	}
+	d.Stamp = stamp
+	return d
+}
+
+// After returns the request d with a stamp that is greater than earlier.
+func (d Decision) After(earlier rescind.Millis) Decision { return d.WithStamp(max(d.Stamp, earlier+1)) }
+
+// Supersedes reports whether d, the decision in effect, wins over request. Of two decisions with the same stamp, the
+// longer suspension wins. A decision does not supersede its own request.
+func (d Decision) Supersedes(request Decision) bool {
+	if d.Stamp != request.Stamp {
+		return d.Stamp > request.Stamp
+	}
+	return d.Kind == Suspend && d.Record().IssuedBefore > request.Record().IssuedBefore
+}
+
+// Next returns the decision to store for request at now, given the decision d that is in effect. The result has the
+// request's stamp, so a copy of a request that arrives late cannot undo a later decision.
+func (d Decision) Next(request Decision, now rescind.Millis) Decision {
+	next, suspended := request, d.SuspendsAt(min(now, request.Stamp))
+	if request.Kind != Suspend {
 		next.Kind = LiftUnknown
-		if d.SuspendsAt(now) {
+		if repeated := d.Kind == Lift && d.Stamp == request.Stamp; suspended || repeated {
 			next.Kind = Lift
 		}
-		next.End = min(request.End, now.Add(rescind.MaxClockSkew))
-	case request.End == request.Stamp+MaxDecisionSpan:
-		next.End = next.Stamp + MaxDecisionSpan
-	default:
-		next.End = request.End
 	}
 	// The end of an earlier reinstatement may lie a little ahead of now. The tokens that it covers must stay refused.
-	if next.Kind != LiftUnknown && !d.SuspendsAt(now) {
+	if next.Kind != LiftUnknown && !suspended && !d.Supersedes(request) {
 		next.End = max(next.End, d.End)
 	}
 	return DecisionOf(next.Record())
@@ -170,7 +226,7 @@ func (d Decision) Next(request Decision, now rescind.Millis) Decision {
 
 // Revocation returns the ordinary record that refuses the same tokens as d. Nodes never store it.
 func (d Decision) Revocation() rescind.Record {
-	return rescind.Record{Digest: d.Subject, IssuedBefore: d.End, ExpiresAt: d.Record().ExpiresAt}
+	return rescind.Record{Digest: d.Subject, IssuedBefore: d.End, ExpiresAt: lastingExpiry(d.Stamp)}
 }
 
 // Public returns d as the watchers of a node see it.

@@ -92,7 +92,7 @@ func TestResolve(t *testing.T) {
 
 func TestStampExceedsTheHeldOne(t *testing.T) {
 	held := Decision{alice, Suspend, noon + 5*second, noon + day} // from a node whose clock is ahead
-	next := held.Next(Decision{alice, Lift, noon, noon}, noon)
+	next := held.Next(Decision{alice, Lift, noon, noon}.After(held.Stamp), noon)
 	if want := (Decision{alice, Lift, held.Stamp + 1, held.Stamp + 1}); next != want {
 		t.Errorf("got %+v, want %+v", next, want)
 	}

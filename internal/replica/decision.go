@@ -10,6 +10,7 @@ import (
 )
 
 // Suspension validates the arguments of a Suspend and returns the request to pass to Decide, here or at a member.
+// The request is stamped now, or just after the latest decision about the subject that this node holds.
 // Errors are of type *rescind.InvalidError.
 func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Time) (recordfmt.Decision, error) {
 	request, err := r.request(s.Key(), recordfmt.Suspend, ack, now)
@@ -27,11 +28,11 @@ func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Tim
 	default:
 		request.End = rescind.MillisOf(s.Until.Add(time.Millisecond - 1))
 	}
-	return request, err
+	return r.afterHeld(request), err
 }
 
-// Reinstatement validates the arguments of a Reinstate and returns the request to pass to Decide. Errors are of type
-// *rescind.InvalidError.
+// Reinstatement validates the arguments of a Reinstate and returns the request to pass to Decide. Its stamp and
+// its errors are as for Suspension.
 func (r *Replica) Reinstatement(s rescind.Reinstatement, ack rescind.Ack, now time.Time) (recordfmt.Decision, error) {
 	request, err := r.request(s.Key(), recordfmt.Lift, ack, now)
 	switch {
@@ -43,7 +44,7 @@ func (r *Replica) Reinstatement(s rescind.Reinstatement, ack rescind.Ack, now ti
 	case s.IssuedBefore.After(now):
 		request.End = rescind.MillisOf(s.IssuedBefore)
 	}
-	return request, err
+	return r.afterHeld(request), err
 }
 
 func (r *Replica) request(
@@ -56,8 +57,15 @@ func (r *Replica) request(
 	return recordfmt.Decision{Subject: r.Digest(key), Kind: kind, Stamp: at, End: at}, ack.Validate()
 }
 
-// Decide stamps a request and passes its records to store, which applies a record and makes it as durable as the
-// given ack requires. The receipt is that of the decision, with the subject's digest and the decision's end.
+func (r *Replica) afterHeld(request recordfmt.Decision) recordfmt.Decision {
+	return request.After(r.set.Decision(request.Subject).Stamp)
+}
+
+// Decide passes the records of a request to store, which applies a record and makes it as durable as the given ack
+// requires. The receipt is that of the decision in effect afterwards, with the subject's digest and the decision's end.
+//
+// The request may have waited, and other members may get copies of it. Its records are therefore dated by its stamp.
+// If a later decision is in effect, the receipt has the warning logout.Superseded, and ack applies to that decision.
 //
 // A suspension and its lifting each come with an ordinary "log out everywhere", so that followers and feed readers
 // that know nothing of decisions refuse at least the tokens that have been issued so far.
@@ -65,31 +73,48 @@ func (r *Replica) Decide(
 	request recordfmt.Decision, ack rescind.Ack, now time.Time,
 	store func(rescind.Record, rescind.Ack) (rescind.Receipt, error),
 ) (rescind.Receipt, error) {
-	next := r.set.Decision(request.Subject).Next(request, rescind.MillisOf(now))
-	logOut := func(cutoff rescind.Millis) error {
+	held := r.set.Decision(request.Subject)
+	next, superseded := held.Next(request, rescind.MillisOf(now)), held.Supersedes(request)
+	logoutUpTo := func(cutoff rescind.Millis) rescind.Record {
 		expiresAt := recordfmt.RoundExpiry(rescind.MillisOf(now.Add(r.MaxLifetime())), r.MaxLifetime())
-		logout := rescind.Record{Digest: next.Subject, IssuedBefore: cutoff, ExpiresAt: expiresAt}
-		_, err := store(logout, rescind.AckLocal)
-		return err
+		return rescind.Record{Digest: next.Subject, IssuedBefore: cutoff, ExpiresAt: expiresAt}
 	}
-	if next.Kind == recordfmt.Lift { // first, so that a failure leaves the subject suspended
-		if err := logOut(next.End); !logout.Stored(err) {
+	var first rescind.Record // stored first, so that a failure leaves the subject suspended
+	winner := next
+	switch {
+	case superseded:
+		if winner = held; next.Kind == recordfmt.Suspend { // The suspension refuses the tokens up to the later decision.
+			first = next.Record()
+		}
+	case next.Kind == recordfmt.Lift:
+		first = logoutUpTo(next.End)
+	case next.Kind == recordfmt.LiftUnknown:
+		// Otherwise next would take over the lifting of a suspension, and end the logins since the first reinstatement.
+		if lift, ok := r.set.LastingLift(next.Subject); ok {
+			first = lift.Record()
+		}
+	}
+	if first != (rescind.Record{}) {
+		if _, err := store(first, rescind.AckLocal); !logout.Stored(err) {
 			return rescind.Receipt{}, err
 		}
 	}
-	receipt, err := store(next.Record(), ack)
+	receipt, err := store(winner.Record(), ack)
 	if !logout.Stored(err) {
 		return rescind.Receipt{}, err
 	}
 	if next.Kind == recordfmt.Suspend { // last, so that watchers find the subject suspended when they are called
 		// If the decision is unconfirmed, the caller's deadline has passed and this logout may fail for that reason.
 		// The decision's error then takes precedence, and makes the caller retry.
-		if failure := logOut(rescind.MillisOf(now)); err == nil && !logout.Stored(failure) {
+		_, failure := store(logoutUpTo(min(rescind.MillisOf(now), next.Stamp)), rescind.AckLocal)
+		if err == nil && !logout.Stored(failure) {
 			return rescind.Receipt{}, failure
 		}
 	}
 	receipt.Digest, receipt.IssuedBefore = next.Subject, r.set.Decision(next.Subject).End.Time()
-	if next.Kind == recordfmt.LiftUnknown {
+	if superseded {
+		receipt.Warnings = append(receipt.Warnings, logout.Superseded)
+	} else if next.Kind == recordfmt.LiftUnknown {
 		receipt.Warnings = append(receipt.Warnings, "The subject was not suspended, as far as this node knows.")
 	}
 	return receipt, err

@@ -1,0 +1,321 @@
+package integration_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/follow/follower"
+	"rescind/internal/logout"
+	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/netfault"
+)
+
+// decider is a member or a follower.
+type decider interface {
+	checker
+	logout.Suspender
+	SuspendedUntil(issuer, subject string) (time.Time, bool)
+}
+
+// decide suspends or reinstates the subject u.
+func decide(ctx context.Context, n decider, suspend bool) (rescind.Receipt, error) {
+	if suspend {
+		return n.Suspend(ctx, suspendU, rescind.AckLocal)
+	}
+	return n.Reinstate(ctx, reinstateU, rescind.AckLocal)
+}
+
+func isSuspended(n decider) bool {
+	_, suspended := n.SuspendedUntil("iss", "u")
+	return suspended
+}
+
+// inBothOrders runs test for a first decision that suspends, and for one that reinstates.
+func inBothOrders(t *testing.T, test func(t *testing.T, suspendFirst bool)) {
+	for name, suspendFirst := range map[string]bool{"suspend first": true, "reinstate first": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, suspendFirst)
+		})
+	}
+}
+
+// freezer carries one connection to a parent. While it is frozen, the follower's bytes wait as they would in the socket
+// of a frozen process. Unlike with a netfault.Link, they still arrive after the follower has lost the connection.
+type freezer struct {
+	listener  net.Listener
+	near, far net.Conn
+
+	mu       sync.Mutex
+	frozen   bool
+	buffered []byte
+}
+
+// followThrough opens a follower whose connections go through the returned link, and whose first one also goes through
+// the returned freezer.
+func followThrough(
+	t *testing.T, parent string, change func(*follower.Config),
+) (*follower.Node, *netfault.Link, *freezer) {
+	f := &freezer{listener: must(net.Listen("tcp", "127.0.0.1:0")), far: must(net.Dial("tcp", parent))}
+	var carrying sync.WaitGroup
+	t.Cleanup(func() { f.listener.Close(); f.far.Close(); carrying.Wait() })
+	carrying.Go(func() {
+		var err error
+		if f.near, err = f.listener.Accept(); err != nil {
+			return
+		}
+		carrying.Go(func() {
+			io.Copy(f.near, f.far)
+			io.Copy(io.Discard, f.far)
+			f.near.Close()
+		})
+		io.Copy(f, f.near)
+	})
+	link := balancer(t, f.listener.Addr().String())
+	return open(t, change, link.Addr()), link, f
+}
+
+func (f *freezer) Write(b []byte) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.frozen {
+		f.buffered = append(f.buffered, b...)
+		return len(b), nil
+	}
+	return f.far.Write(b)
+}
+
+// freezeWith freezes, calls write in the background, and returns once the write is waiting in the buffer. done
+// waits for write to return.
+func (f *freezer) freezeWith(t *testing.T, write func()) (done func()) {
+	f.mu.Lock()
+	f.frozen = true
+	f.mu.Unlock()
+	var writing sync.WaitGroup
+	writing.Go(write)
+	t.Cleanup(writing.Wait)
+	for range 2 { // The second arrival is a probe, which comes long after the write.
+		before := f.size()
+		fixtures.Eventually(t, "the follower sends", func() bool { return f.size() > before })
+	}
+	return writing.Wait
+}
+
+func (f *freezer) size() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.buffered)
+}
+
+// wake lets the parent read what has waited.
+func (f *freezer) wake() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.far.Write(f.buffered)
+	f.frozen, f.buffered = false, nil
+}
+
+// clock is a wall clock that a test can set ahead or back.
+type clock struct{ offset atomic.Int64 }
+
+func (c *clock) now() time.Time          { return time.Now().Add(time.Duration(c.offset.Load())) }
+func (c *clock) advance(d time.Duration) { c.offset.Add(int64(d)) }
+
+func clockOffBy(d time.Duration) func(*follower.Config) {
+	return func(c *follower.Config) { c.Now = func() time.Time { return time.Now().Add(d) } }
+}
+
+// accepted counts the records about subjects that member has accepted.
+func accepted(member *cluster.Node) uint64 { return member.Status().Accepted[rescind.ScopeSub] }
+
+// wakeAndDrain wakes f, and waits until member has stored the records of the waiting write.
+func wakeAndDrain(t *testing.T, f *freezer, member *cluster.Node) {
+	t.Helper()
+	before := accepted(member)
+	f.wake()
+	fixtures.Eventually(t, "the member has handled the late copy", func() bool {
+		return accepted(member) > before
+	})
+	for i := range 2 { // A decision has up to two records, and each waits for a commit.
+		must(member.Revoke(t.Context(), revocation(fmt.Sprint("commit ", i)), rescind.AckAll))
+	}
+}
+
+// A request waits at a frozen parent, while its copy and the opposite decision succeed through the next parent.
+func TestLateCopyUndoesNoDecision(t *testing.T) {
+	t.Parallel()
+	for _, frozen := range []string{"member", "relay"} {
+		t.Run(frozen, func(t *testing.T) {
+			t.Parallel()
+			inBothOrders(t, func(t *testing.T, suspendFirst bool) {
+				nodes, parents := members(t, 2)
+				if frozen == "relay" {
+					parents[0] = open(t, asRelay, parents[0]).FollowAddr()
+				}
+				pod, link, f := followThrough(t, parents[0], nil)
+				must(decide(t.Context(), pod, !suspendFirst))
+				done := f.freezeWith(t, func() {
+					if _, err := decide(t.Context(), pod, suspendFirst); err != nil {
+						t.Error(err)
+					}
+				})
+				redirect(link, nodes[1])
+				done()
+				last := must(decide(t.Context(), pod, !suspendFirst))
+				login := tokenAt(last.IssuedBefore.Add(time.Millisecond))
+				fixtures.Eventually(t, "the login lies in the past", func() bool {
+					return !suspendFirst || time.Since(login.IssuedAt.Time()) > 0
+				})
+
+				wakeAndDrain(t, f, nodes[0])
+				for i, n := range nodes { // Every node then has what the members have stored so far.
+					must(n.Revoke(t.Context(), revocation(fmt.Sprint(i)), rescind.AckAll))
+					fixtures.Eventually(t, "the follower has caught up", func() bool {
+						return pod.Check(rescind.Token{Issuer: "iss", ID: fmt.Sprint(i)}) == rescind.Revoked
+					})
+				}
+				for i, n := range []decider{nodes[0], nodes[1], pod} {
+					if isSuspended(n) == suspendFirst || n.Check(login) != rescind.Valid {
+						t.Errorf("node %d: suspended is %v, and a login after the last decision is %v",
+							i, isSuspended(n), n.Check(login))
+					}
+				}
+			})
+		})
+	}
+}
+
+// The only copy of a request waits, while the opposite decision is made at a member. The follower's clock is wrong.
+func TestDelayedDecisionLosesToALaterOne(t *testing.T) {
+	t.Parallel()
+	for _, off := range []time.Duration{-20 * time.Second, 20 * time.Second} {
+		t.Run(off.String(), func(t *testing.T) {
+			t.Parallel()
+			inBothOrders(t, func(t *testing.T, suspendFirst bool) {
+				member := loneMember(t, nil)
+				pod, _, f := followThrough(t, member.FollowAddr(), clockOffBy(off))
+				done := f.freezeWith(t, func() {
+					receipt, err := decide(t.Context(), pod, suspendFirst)
+					if err != nil || !slices.Contains(receipt.Warnings, logout.Superseded) {
+						t.Errorf("warnings %q, %v", receipt.Warnings, err)
+					}
+				})
+				must(decide(t.Context(), member, !suspendFirst))
+				f.wake()
+				done()
+				if isSuspended(member) == suspendFirst || isSuspended(pod) == suspendFirst {
+					t.Error("the delayed decision has won")
+				}
+			})
+		})
+	}
+}
+
+// A decision at a follower follows one that the follower has not seen, whichever clock is wrong.
+func TestDecisionFollowsAnUnseenOne(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ follower, otherMember time.Duration }{
+		"slow follower": {follower: -20 * time.Second}, "fast member": {otherMember: 20 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inBothOrders(t, func(t *testing.T, suspendFirst bool) {
+				var wall clock
+				member := loneMember(t, func(c *cluster.Config) { c.Now = wall.now })
+				link := balancer(t, member.FollowAddr())
+				pod := open(t, clockOffBy(c.follower), link.Addr())
+				link.Back.Set(netfault.Hold)
+				wall.advance(c.otherMember)
+				must(decide(t.Context(), member, suspendFirst))
+				wall.advance(-c.otherMember)
+				before := link.There.Bytes()
+				var deciding sync.WaitGroup
+				deciding.Go(func() {
+					if receipt, err := decide(t.Context(), pod, !suspendFirst); err != nil || len(receipt.Warnings) > 0 {
+						t.Errorf("warnings %q, %v", receipt.Warnings, err)
+					}
+				})
+				fixtures.Eventually(t, "the follower sends", func() bool { return link.There.Bytes() > before })
+				link.Restore()
+				deciding.Wait()
+				if isSuspended(member) == suspendFirst {
+					t.Error("the earlier decision has won")
+				}
+			})
+		})
+	}
+}
+
+// A failed call may leave its request behind. The next decision wins even if the follower's clock was set back.
+func TestFailedDecisionStaysTheEarlierOne(t *testing.T) {
+	t.Parallel()
+	var wall clock
+	nodes, parents := members(t, 2)
+	member := nodes[0]
+	pod, link, f := followThrough(t, parents[0], func(c *follower.Config) { c.Now = wall.now })
+	ctx, giveUp := context.WithCancel(t.Context())
+	wall.advance(10 * time.Second)
+	done := f.freezeWith(t, func() {
+		if _, err := decide(ctx, pod, false); !errors.Is(err, rescind.ErrUnavailable) {
+			t.Errorf("got %v, want ErrUnavailable", err)
+		}
+	})
+	giveUp()
+	done()
+	wall.advance(-10 * time.Second)
+	redirect(link, nodes[1])
+	must(pod.Suspend(t.Context(), suspendU, rescind.AckAll))
+	wakeAndDrain(t, f, member)
+	if !isSuspended(member) {
+		t.Error("the failed reinstatement has undone the suspension")
+	}
+}
+
+// A logout everywhere that waits in a frozen parent and in the follower's outbox ends no later login.
+func TestLateLogoutEndsNoLaterLogin(t *testing.T) {
+	t.Parallel()
+	member := loneMember(t, nil)
+	pod, link, f := followThrough(t, open(t, asRelay, member.FollowAddr()).FollowAddr(), nil)
+	earlier := tokenAt(time.Now())
+	f.freezeWith(t, func() { pod.Revoke(impatient(t), rescind.Revocation{Key: suspendU.Key()}, rescind.AckLocal) })()
+	login := tokenAt(time.Now().Add(-time.Millisecond))
+	wakeAndDrain(t, f, member)
+	redirect(link, member)
+	fixtures.Eventually(t, "the outbox is empty", func() bool { return pod.Status().Pending == 0 })
+	if member.Check(earlier) != rescind.Revoked || member.Check(login) != rescind.Valid {
+		t.Errorf("the earlier token is %v, and the later login %v", member.Check(earlier), member.Check(login))
+	}
+}
+
+// The reinstatement that would win over such a suspension may have expired.
+func TestMemberRefusesAnOldDecision(t *testing.T) {
+	t.Parallel()
+	var wall clock
+	member := loneMember(t, func(c *cluster.Config) { c.Now = wall.now })
+	pod, _, f := followThrough(t, member.FollowAddr(), nil)
+	done := f.freezeWith(t, func() {
+		if _, err := decide(t.Context(), pod, true); !errors.Is(err, rescind.ErrUnavailable) {
+			t.Errorf("got %v, want ErrUnavailable", err)
+		}
+	})
+	wall.advance(3 * time.Minute)
+	fixtures.Eventually(t, "the member accepts writes", func() bool {
+		_, err := member.Revoke(t.Context(), revocation(fmt.Sprint(time.Now())), rescind.AckLocal)
+		return err == nil
+	})
+	f.wake()
+	done()
+	if isSuspended(member) {
+		t.Error("the subject is suspended")
+	}
+}

@@ -1,0 +1,108 @@
+package logout
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/internal/problem"
+	"rescind/internal/retry"
+)
+
+// An HTTP request carries no date, so a node dates it on arrival. That is right while the caller waits for the answer.
+// But a request can wait in the socket of a frozen process until its caller has given up, repeated it at another node
+// and moved on. Dated on arrival, it would then end later logins, or undo later decisions.
+
+// pausable is a Node that notices when its process was frozen. *cluster.Node and *follower.Node implement it.
+type pausable interface {
+	RecentPause() (began, ended time.Duration, ok bool)
+	FreshWithin(time.Duration) bool
+}
+
+const (
+	// hangUpWait is how long net/http may take to notice that a connection was closed before its request was read.
+	hangUpWait = 100 * time.Millisecond
+
+	// catchUpWait is how long AwaitCatchUp waits, and catchUpPoll how often it looks.
+	catchUpWait = time.Second
+	catchUpPoll = 20 * time.Millisecond
+)
+
+var (
+	errAbandoned = &problem.Error{
+		Kind: problem.NotReady, Detail: "this node was paused, and the caller has closed the connection; try again",
+	}
+	errJustWoken = &problem.Error{
+		Kind: problem.NotReady, Detail: "this node was paused, and has not caught up yet; try again",
+	}
+)
+
+// Abandoned returns an error if the process was just frozen and the caller of an HTTP request has hung up. ctx is the
+// context of that request, whose body must have been read. Abandoned waits briefly, but only after a pause.
+func (s *Service) Abandoned(ctx context.Context) error {
+	if node, ok := s.Node.(pausable); ok {
+		if _, _, paused := node.RecentPause(); paused && !retry.Pause(ctx, hangUpWait) {
+			return errAbandoned
+		}
+	}
+	return nil
+}
+
+// AwaitCatchUp returns nil unless the process was just frozen and the node still lacks what happened meanwhile.
+func (s *Service) AwaitCatchUp(ctx context.Context) error {
+	node, ok := s.Node.(pausable)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
+	defer cancel()
+	for {
+		if _, ended, paused := node.RecentPause(); !paused || node.FreshWithin(ended) {
+			return nil
+		}
+		if !retry.Pause(ctx, catchUpPoll) {
+			return errJustWoken
+		}
+	}
+}
+
+// allowForPause changes a request that was abandoned at a frozen node. A logout then ends only the tokens from before
+// the pause, and fails. A decision has no effect, and allowForPause returns an error for it.
+func (s *Service) allowForPause(ctx context.Context, req Request) (Request, error) {
+	node, ok := s.Node.(pausable)
+	datedBySender := req.Origin.Issuer != "" && req.Action == Revoke && req.Protocol != GlobalRevocation
+	if !ok || req.Remote == "" || datedBySender {
+		return req, nil
+	}
+	began, ended, paused := node.RecentPause()
+	if !paused {
+		return req, nil
+	}
+	now := time.Now()
+	if retry.Pause(ctx, hangUpWait) {
+		return req, nil
+	}
+	if req.Action != Revoke {
+		s.audit(ctx, req, rescind.Receipt{}, errAbandoned)
+		return req, errAbandoned
+	}
+	backdate := func(r *rescind.Revocation) {
+		switch {
+		case r.IssuedBefore.IsZero() && !r.Withdraw && (r.Scope == rescind.ScopeSub || r.Scope == rescind.ScopeIss):
+			r.IssuedBefore = now.Add(-began)
+		case r.IssuedBefore.After(now.Add(-ended - hangUpWait)): // An earlier cutoff was chosen by the caller.
+			r.IssuedBefore = r.IssuedBefore.Add(-began)
+		}
+	}
+	backdate(&req.Revocation)
+	req.Before, req.Also = slices.Clone(req.Before), slices.Clone(req.Also)
+	for _, others := range [][]rescind.Revocation{req.Before, req.Also} {
+		for i := range others {
+			backdate(&others[i])
+		}
+	}
+	req.Incomplete = cmp.Or(req.Incomplete, error(errAbandoned))
+	return req, nil
+}
