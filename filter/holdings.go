@@ -78,10 +78,9 @@ func (s *Set) addHoldings(
 	defer w.mu.Unlock()
 	v := s.views[shard].Load()
 	for r := range v.all(shard) {
-		suspends := false
 		if recordfmt.IsDecision(r) { // A decision is kept long after the last token that it refuses has expired.
 			d := v.decision(recordfmt.DecisionOf(r).Subject)
-			r.Digest, r.ExpiresAt, suspends = d.Subject, d.End.Add(maxLifetime), d.SuspendsAt(now)
+			r.Digest, r.ExpiresAt = d.Subject, d.End.Add(maxLifetime)
 		}
 		if r.ExpiresAt < now || recordfmt.IsLegacy(r) {
 			continue
@@ -96,7 +95,6 @@ func (s *Set) addHoldings(
 		}
 		held.Records++
 		held.Scopes |= 1 << r.Digest.Scope()
-		held.Suspensions = held.Suspensions || suspends
 		if len(held.Sample) < maxSample {
 			held.Sample = append(held.Sample, r.Digest)
 		}

@@ -164,12 +164,16 @@ func isReported(problems []NamingProblem, t *trusted, s namingSetting) bool {
 	return slices.ContainsFunc(problems, func(p NamingProblem) bool { return p.Issuer == t.Issuer && p.Setting == s.name })
 }
 
-// heldScopes returns the scopes of the revocations under the name of t.
-func (t *trusted) heldScopes() uint8 {
+// heldScopes returns the scopes of the revocations under the names of t.
+func (t *trusted) heldScopes() (scopes uint8) {
 	if t.holdings == nil {
 		return 0
 	}
-	return t.holdings.Holdings()[bitsOf(t.holdings, t.Issuer)].Scopes
+	held := t.holdings.Holdings()
+	for _, issuer := range t.issuerNames {
+		scopes |= held[bitsOf(t.holdings, issuer.name)].Scopes
+	}
+	return scopes
 }
 
 func bitsOf(d Digester, issuer string) uint32 {
@@ -292,9 +296,9 @@ func lostIssuer(issuer string) NamingProblem {
 // watchNamesEvery is the interval of WatchNames.
 const watchNamesEvery = time.Minute
 
-// WatchNames logs each of the NamingProblems when it appears, until ctx ends. If the Checker is a Revoker, WatchNames
-// also stores the records by which a later process notices a change of the settings. Logouts that pass through Complete
-// store them too, but a suspension outlasts them. Packages httpapi and guard call WatchNames.
+// WatchNames logs each of the NamingProblems when it appears, until ctx ends. At a member, it also stores the records
+// by which a later process notices a change of the settings. Logouts that pass through Complete store them too, but a
+// suspension outlasts those. Packages httpapi and guard call WatchNames.
 func (v *Verifier) WatchNames(ctx context.Context) {
 	var logged []NamingProblem
 	// The node may not be ready at first, so the first looks come sooner.
@@ -319,7 +323,7 @@ func (v *Verifier) WatchNames(ctx context.Context) {
 // renewMarkers stores the markers that the held revocations need. The next call repeats what has failed.
 func (v *Verifier) renewMarkers(ctx context.Context, problems []NamingProblem) {
 	node, ok := v.config.Checker.(Revoker)
-	if !ok {
+	if !ok || v.following != nil { // A follower that may not write would keep the markers as pending revocations.
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchNamesEvery)
