@@ -27,7 +27,7 @@ type Config struct {
 
 	// Issuer holds public keys, a provider's URL, a preset and all finer settings. Leave it empty if Secret is all
 	// that you need. Revocations are filed under Issuer.Issuer. If you change that name, or set it in place of
-	// DefaultIssuer, tokens that were logged out are accepted again.
+	// DefaultIssuer, list the old name in Issuer.IssuerAliases. Otherwise logged-out tokens are accepted again.
 	Issuer token.TrustedIssuer
 
 	// Lifetime is the longest life of any token, refresh tokens included. It is required, and tokens that live longer

@@ -86,7 +86,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	log := slog.Default().With("component", "rescind")
 	service := &logout.Service{
 		Node: node, Log: log, AckTimeout: logout.DefaultAckTimeout, AwaitNextLogin: true,
-		Complete: verifier.Complete, Aliases: verifier.Aliases,
+		Complete: verifier.Complete, Names: verifier.Names,
 		Warnings: &logout.Warnings{OfIssuer: verifier.Warnings, OfSubject: verifier.SubjectWarnings},
 	}
 	var watching sync.WaitGroup

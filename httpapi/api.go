@@ -326,13 +326,18 @@ func New(cfg Config) (*API, error) {
 }
 
 // Run samples the node's status and events until ctx ends. Without it, the dashboard and /v1/cluster have no
-// history.
-func (a *API) Run(ctx context.Context) { a.dashboard.Run(ctx) }
+// history. Run also calls token.Verifier.WatchNames.
+func (a *API) Run(ctx context.Context) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { a.cfg.Verifier.WatchNames(ctx) })
+	a.dashboard.Run(ctx)
+}
 
 func newLogout(cfg Config) *logout.Service {
 	s := &logout.Service{
 		Node: cfg.Node, Log: cfg.Logger, AckTimeout: cfg.AckTimeout, Complete: cfg.Verifier.Complete,
-		Aliases:  cfg.Verifier.Aliases,
+		Names:    cfg.Verifier.Names,
 		Warnings: &logout.Warnings{OfIssuer: cfg.Verifier.Warnings, OfSubject: cfg.Verifier.SubjectWarnings},
 	}
 	if cfg.Transmitter != nil {

@@ -266,23 +266,26 @@ func (v *Verified) lastExpiry() time.Time {
 // A revocation of a subject or an issuer that has no IssuedBefore gets one that covers every
 // token accepted here so far, also if the issuer's clock is ahead. If the issuer has AuthTime, as those of package
 // issuer do, the revocation of a subject also ends its sessions by their login time, since their tokens may be
-// dated later than their login. Any other r is returned as it is, except that an alias is replaced by
-// the name of its issuer.
+// dated later than their login. An alias is replaced by the name of its issuer. For any scope, before may also have
+// the records by which [Verifier.NamingProblems] notices a later change of the issuer's settings.
 //
 // Revoke each entry of before with rescind.AckLocal, and then whole. The logout has succeeded only if all of these
 // calls have. If a token has asked for the logout, stop when the node refuses an entry: after whole, the token could
 // not ask for that entry again.
 func (v *Verifier) Complete(r rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation) {
 	r, t := v.resolveAlias(r)
-	if t == nil || r.Withdraw || r.Scope != rescind.ScopeSub && r.Scope != rescind.ScopeIss {
+	if t == nil || r.Withdraw {
 		return r, nil
+	}
+	if r.Scope != rescind.ScopeSub && r.Scope != rescind.ScopeIss {
+		return r, v.companions(t, r)
 	}
 	if now := v.config.Now(); r.IssuedBefore.IsZero() {
 		if cutoff := v.cutoff(t, now); t.AuthTime || cutoff.After(now) {
 			r.IssuedBefore = cutoff
 		}
 	}
-	if t.AuthTime && r.Scope == rescind.ScopeSub {
+	if before = v.companions(t, r); t.AuthTime && r.Scope == rescind.ScopeSub {
 		logins := r
 		logins.Key = rescind.Key{Scope: rescind.ScopeJTI, Issuer: r.Issuer, ID: names.LoginsID(r.ID)}
 		before = append(before, logins)

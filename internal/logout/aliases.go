@@ -2,7 +2,6 @@ package logout
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"rescind"
@@ -26,17 +25,15 @@ type acrossAliases struct {
 // withAliases returns the Service that carries out a decision about key, whose issuer may be an alias.
 func (s *Service) withAliases(key rescind.Key) *Service {
 	node, ok := s.Node.(suspendingNode)
-	if !ok || s.Aliases == nil || s.Complete == nil {
+	if !ok || s.Names == nil {
 		return s
 	}
-	proper, _ := s.Complete(rescind.Revocation{Key: key})
-	// Only the caller can name an issuer that an alias covers by its prefix.
-	names := append([]string{key.Issuer}, s.Aliases(proper.Issuer)...)
-	slices.Sort(names)
-	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool {
-		_, suspended := node.SuspendedUntil(name, key.ID)
-		return name == proper.Issuer || !suspended
-	})
+	var names []string
+	for _, other := range s.Names(key)[1:] {
+		if _, suspended := node.SuspendedUntil(other.Issuer, other.ID); suspended {
+			names = append(names, other.Issuer)
+		}
+	}
 	if len(names) == 0 {
 		return s
 	}

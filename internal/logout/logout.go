@@ -54,8 +54,8 @@ type Service struct {
 	// revoked before it for that. nil means that revocations are taken as they are.
 	Complete func(rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation)
 
-	// Aliases returns the other names of an issuer. nil means that issuers have none.
-	Aliases func(issuer string) []string
+	// Names returns a key under each name of its issuer, as token.Verifier.Names does. nil means that issuers have one.
+	Names func(rescind.Key) []rescind.Key
 
 	// Warnings finds and counts the reasons why a revocation may end nothing. nil means that
 	// receipts have only the node's warnings.

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/fixtures"
+)
+
+// TestServeKeepsRevocationsAcrossChangesOfNames logs out at a member and at its follower, and restarts both with other
+// settings.
+func TestServeKeepsRevocationsAcrossChangesOfNames(t *testing.T) {
+	t.Parallel()
+	const secret = "q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1uXo5NiC0eTzWb"
+	const claims = "subject-claim: uid, subject-prefix-claim: tenant"
+	dir, addrs := t.TempDir(), freePorts(t, 3)
+	if err := generateKeys(client.Env{Stderr: io.Discard}, dir, "ES256"); err != nil {
+		t.Fatal(err)
+	}
+	put(t, filepath.Join(dir, "secret"), secret)
+	nodes := map[string]string{"member": addrs[0], "follower": addrs[1]}
+	var running []*process
+	restart := func(fields string) {
+		for _, p := range running {
+			_ = p.end(t, syscall.SIGTERM)
+		}
+		running = nil
+		put(t, filepath.Join(dir, "own.yaml"),
+			"- {allow-no-iss: true, algorithms: [HS256], hs256-secret-file: secret, "+fields+"}")
+		for i, role := range [][]string{
+			{"--data.dir", "data", "--gossip.bind", "127.0.0.1:0", "--follow.listen", addrs[2], noPeers},
+			{"--cluster.follow", addrs[2]},
+		} {
+			running = append(running, start(t, dir, binary(t, "rescind"), append([]string{
+				"serve", "--http.addr", addrs[i], "--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token",
+				"--tokens.issuers", "own.yaml", "--shutdown.delay", "0s",
+			}, role...)...))
+			fixtures.Eventually(t, "it is ready", func() bool {
+				code, _ := request(t, http.MethodGet, "http://"+addrs[i]+"/readyz", "")
+				return code == http.StatusOK
+			})
+		}
+	}
+	issued := time.Now()
+	mint := func(pairs ...string) string {
+		all := jwt.MapClaims{"iat": issued.Unix(), "exp": issued.Add(time.Hour).Unix()}
+		for i := 0; i < len(pairs); i += 2 {
+			all[pairs[i]] = pairs[i+1]
+		}
+		raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, all).SignedString([]byte(secret))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return raw
+	}
+	want := func(role, what string, status int, route, raw string) {
+		t.Helper()
+		method, path, _ := strings.Cut(route, " ")
+		if got, body := request(t, method, "http://"+nodes[role]+path, raw); got != status {
+			t.Errorf("%s, %s: %d %s; want %d", role, what, got, body, status)
+		}
+	}
+	admin := func(role string, args ...string) string {
+		var out strings.Builder
+		args = append(args, "--addr", nodes[role], "--admin-token-file", filepath.Join(dir, "admin.token"))
+		run(t.Context(), args, nil, &out, &out)
+		return out.String()
+	}
+
+	restart("issuer: app, " + claims)
+	for role := range nodes {
+		want(role, "a logout", 200, "DELETE /v1/session", mint("sid", role))
+		admin(role, "suspend", "banned-"+role)
+		want(role, "a suspended user", 401, "GET /v1/check", mint("uid", "banned-"+role))
+
+		want(role, "a logout everywhere", 200, "DELETE /v1/sessions", mint("sub", role, "uid", "7"+role))
+		want(role, "a refresh token without uid", 401, "GET /v1/check?require_type=refresh",
+			mint("sub", role, "type", "refresh"))
+
+		want(role, "a logout without a tenant", 200, "DELETE /v1/sessions", mint("sub", role+":1"))
+		want(role, "the tenant's user", 200, "GET /v1/check", mint("sub", "1", "tenant", role))
+	}
+
+	restart("issuer: shop, issuer-aliases: [app], " + claims)
+	for role := range nodes {
+		want(role, "a logout under the old name", 401, "GET /v1/check", mint("sid", role))
+		want(role, "a suspension under the old name", 401, "GET /v1/check", mint("uid", "banned-"+role))
+		if status := admin(role, "status"); strings.Contains(status, "those revocations ended") {
+			t.Errorf("%s has a finding although no token is revived:\n%s", role, status)
+		}
+	}
+
+	for fields, finding := range map[string]string{
+		"issuer: shop, " + claims:                   `revocations for the issuer "app", and no entry has that name`,
+		"issuer: app, subject-prefix-claim: tenant": "another value of subject-claim",
+	} {
+		restart(fields)
+		for role := range nodes {
+			if status := admin(role, "status"); !strings.Contains(strings.Join(strings.Fields(status), " "), finding) {
+				t.Errorf("%s with %s lacks the finding %q:\n%s", role, fields, finding, status)
+			}
+		}
+	}
+}
