@@ -22,31 +22,31 @@ const endpoint = "guard"
 // refresh_token in the body, in JSON or as a form, ends too. Logout answers as DELETE /v1/session does: 200 with a
 // receipt that says what has ended, or 202 if too few nodes have confirmed the logout yet.
 //
+// Logout ends every valid token in the places of Config.TokenFrom, and clears the cookies that it has read. It ignores
+// the cookies of a cross-site request; see token.Places.ReadLogout.
+//
 // Do not wrap Logout in Protect. Logout verifies the token itself, and also accepts one that is expired or revoked.
 func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
-	g.serve(w, r, revoke.Own{})
+	g.serve(w, r, false)
 }
 
 // LogoutEverywhere is like Logout, but ends all tokens of the user, as DELETE /v1/sessions does. It refuses an expired
 // token, and a token that has ended cannot end later logins. Like LogoutUser, it delays its answer until a newly minted
 // token would be accepted. A token that predates the list ends only its own session, and gets 401.
 func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
-	g.serve(w, r, revoke.Own{Everywhere: true})
+	g.serve(w, r, true)
 }
 
-func (g *Guard) serve(w http.ResponseWriter, r *http.Request, own revoke.Own) {
+func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 	w.Header().Set("Cache-Control", "no-store")
-	raw, err := g.tokenFrom(r)
-	var ended revoke.Ended
-	if err == nil {
-		own.Tokens = []string{raw}
-		ended, err = g.revoker.LogOut(w, withLogoutQuery(r), own)
-	}
+	presented, err := g.places.ReadLogout(w, r)
 	if err != nil {
-		token.WriteError(w, g.explainLogout(raw, err), realm)
+		token.WriteError(w, err, realm)
 		return
 	}
-	ended.Write(w)
+	if err := g.revoker.ServePresented(w, withLogoutQuery(r), presented, everywhere); err != nil {
+		token.WriteError(w, g.explainLogout(presented.Tokens[0], err), realm)
+	}
 }
 
 // explainLogout is explain for the error of a logout. It keeps the status, because 401 says that the token has ended.

@@ -327,6 +327,12 @@ attacks:
   - attack: foreign page that posts to the dashboard, or signs in there (CSRF)
     outcome: refused by Sec-Fetch-Site and Origin; the cookie is SameSite=Strict
     tests: [TestSignIn]
+  - attack: foreign page that logs a user out by the token's cookie (CSRF)
+    outcome: the cookie is neither read nor cleared
+    tests: [TestCrossSiteRequestNeitherLogsOutNorClears, TestLogoutByCookies, TestGuardLogoutByCookies]
+  - attack: a revoked token in a cookie or header, beside a valid one
+    outcome: refused, also if it is padded, escaped or marked as cross-site
+    tests: [TestRevokedTokenNeverHidesBehindAnother, TestUnclearPlacesAreRefusedOnOptionalRoutesToo]
   - attack: dashboard's cookie at the API
     outcome: it opens nothing there
     tests: [TestTheCookieOpensNothingElse]

@@ -3,6 +3,7 @@ package revoke
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -55,6 +56,23 @@ func (v *Revoker) LogOut(w http.ResponseWriter, r *http.Request, own Own) (Ended
 	receipt := NewReceipt(out.Receipt, out.Confirmed)
 	receipt.Ended, receipt.RefreshTokenEnded = endedNames[plan.Ends], plan.EndsRefreshToken
 	return Ended{out.Status, receipt}, nil
+}
+
+// ServePresented carries out the logout of all tokens that r has presented, and writes the receipt. If it returns an
+// error, it has written no answer. It clears the cookies that were read, unless a later logout still needs them.
+func (v *Revoker) ServePresented(
+	w http.ResponseWriter, r *http.Request, presented token.LogoutRequest, everywhere bool,
+) error {
+	ended, err := v.LogOut(w, r, Own{Tokens: presented.Tokens, Everywhere: everywhere})
+	// An expired token cannot log out everywhere, but can still end its session.
+	mayLiveOn := errors.Is(err, token.ErrTooLarge) || everywhere && errors.Is(err, token.ErrExpired)
+	if ended.Status == http.StatusOK || token.Status(err) == http.StatusUnauthorized && !mayLiveOn {
+		presented.ClearCookies(w)
+	}
+	if err == nil {
+		ended.Write(w)
+	}
+	return err
 }
 
 var endedNames = map[rescind.Scope]string{

@@ -266,7 +266,7 @@ func TestUnlistedClientIsPublic(t *testing.T) {
 
 // TestBadLoginIsNotTheCallersToken: 401 would say that the backend has not authenticated.
 func TestBadLoginIsNotTheCallersToken(t *testing.T) {
-	r, long := apitest.NewIssuingRig(t, issuer.AnyNumber), strings.Repeat("x", 9000)
+	r, long := apitest.NewIssuingRig(t, issuer.AnyNumber), strings.Repeat("x", 32<<10)
 	for _, body := range []string{
 		`"sub":"` + long[:1025] + `"`, `"sub":"a","device":"` + long + `"`, `"sub":"a","claims":{"SUB":"b"}`,
 		`"sub":"a","claims":{"cnf":"x"}`,
