@@ -108,6 +108,11 @@ func TestReinstatementWaitsForAMemberThatIsCutOff(t *testing.T) {
 				c.Members, c.Now = members, func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 			})
 			here, cutOff := r.nodes[0], r.nodes[1]
+			lagBehindAll := (&liftKeeper{state: here.state}).lagBehindAll
+			fixtures.Eventually(t, "every member is heard", func() bool {
+				_, known := lagBehindAll()
+				return known
+			})
 			wire.Silence()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
@@ -116,8 +121,8 @@ func TestReinstatementWaitsForAMemberThatIsCutOff(t *testing.T) {
 				t.Fatal(err)
 			}
 			fixtures.Eventually(t, "the member is missed", func() bool {
-				lag, _ := (&liftKeeper{state: here.state}).lagBehindAll()
-				return lag > 3*time.Second
+				lag, known := lagBehindAll()
+				return known && lag > 3*time.Second
 			})
 			reinstate(t, here, "banned")
 
