@@ -179,7 +179,7 @@ func isInvalid(err error) bool {
 // revoke carries out req.Revocation with all the records that belong to it.
 func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 	if req.Action != Revoke {
-		return s.withAliases(req.Key).decide(ctx, req)
+		return s.decide(ctx, req)
 	}
 	if s.Complete != nil && !req.AsItIs {
 		whole, before := s.Complete(req.Revocation)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"time"
 
 	"rescind"
 	"rescind/internal/problem"
@@ -37,6 +38,7 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	if !ok {
 		return Outcome{}, errNoSuspender
 	}
+	others := s.otherSuspensions(req.Key)
 	// Complete replaces an alias by the issuer's name, and chooses a cutoff that allows for the issuer's clock.
 	logout, before := rescind.Revocation{Key: req.Key}, []rescind.Revocation(nil)
 	if s.Complete != nil {
@@ -47,10 +49,15 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	req.Origin.Suspended = req.Action == Suspend && req.Until.IsZero()
 	return s.announcingWinners().Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		if req.Action == Reinstate {
-			lift := rescind.Reinstatement{Issuer: req.Issuer, Subject: req.ID, IssuedBefore: logout.IssuedBefore}
-			return node.Reinstate(ctx, lift, req.Ack)
+			return reinstate(ctx, node, append([]rescind.Key{req.Key}, others...), logout.IssuedBefore, req.Ack)
 		}
-		return s.suspend(ctx, node, req, before)
+		receipt, err := s.suspend(ctx, node, req, before)
+		if err == nil { // The new suspension is stored first, so that the subject's tokens are refused throughout.
+			if _, err := reinstate(ctx, node, others, time.Time{}, rescind.AckLocal); !Stored(err) {
+				return rescind.Receipt{}, err
+			}
+		}
+		return receipt, err
 	})
 }
 
@@ -66,6 +73,37 @@ func (s *Service) announcingWinners() *Service {
 		}
 	}
 	return &service
+}
+
+// otherSuspensions returns the subject's keys under which it is suspended, other than the key that new decisions get.
+// Such a suspension still refuses tokens, so a decision must replace it too.
+func (s *Service) otherSuspensions(subject rescind.Key) []rescind.Key {
+	node, ok := s.Node.(interface {
+		SuspendedUntil(issuer, subject string) (time.Time, bool)
+	})
+	if !ok || s.Names == nil {
+		return nil
+	}
+	return slices.DeleteFunc(s.Names(subject)[1:], func(key rescind.Key) bool {
+		_, suspended := node.SuspendedUntil(key.Issuer, key.ID)
+		return !suspended
+	})
+}
+
+// reinstate lifts the suspension under each key, and returns the last receipt. Only the last call needs ack; see Store.
+func reinstate(
+	ctx context.Context, node Suspender, keys []rescind.Key, cutoff time.Time, ack rescind.Ack,
+) (receipt rescind.Receipt, err error) {
+	for i, key := range keys {
+		lift := rescind.Reinstatement{Issuer: key.Issuer, Subject: key.ID, IssuedBefore: cutoff}
+		if i == len(keys)-1 {
+			return node.Reinstate(ctx, lift, ack)
+		}
+		if _, err := node.Reinstate(ctx, lift, rescind.AckLocal); !Stored(err) {
+			return rescind.Receipt{}, err
+		}
+	}
+	return receipt, nil
 }
 
 // suspend stores the suspension, with which the node also logs the subject out up to now. Tokens that the issuer has
