@@ -51,7 +51,7 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 		if req.Action == Reinstate {
 			return reinstate(ctx, node, append([]rescind.Key{req.Key}, others...), logout.IssuedBefore, req.Ack)
 		}
-		receipt, err := s.suspend(ctx, node, req, before)
+		receipt, err := s.suspend(ctx, node, req, slices.Concat(req.Before, before))
 		if err == nil { // The new suspension is stored first, so that the subject's tokens are refused throughout.
 			if _, err := reinstate(ctx, node, others, time.Time{}, rescind.AckLocal); !Stored(err) {
 				return rescind.Receipt{}, err
