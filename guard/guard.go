@@ -123,11 +123,6 @@ func (g *Guard) Protect(next http.Handler) http.Handler {
 	return token.Middleware(g.verifier, token.TokenFrom(g.places...), token.ErrorHandler(refuse))(next)
 }
 
-func (g *Guard) tokenFrom(r *http.Request) (string, error) {
-	found, err := g.places.Read(r)
-	return found.Token, err
-}
-
 // Check returns the verified access token, or the reason to refuse it. It is Protect for other routers.
 // token.WriteError and token.Status turn the error into an HTTP answer.
 func (g *Guard) Check(ctx context.Context, raw string) (*token.Verified, error) {

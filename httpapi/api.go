@@ -13,7 +13,7 @@
 //   - Admin endpoints and introspection are disabled unless an admin token or another authorised caller is
 //     configured. They accept tokens only in the Authorization header.
 //
-// A request body has at most 64 KiB, is uncompressed, and has the stated media type. JSON must not have unknown or
+// A request body has at most 80 KiB, is uncompressed, and has the stated media type. JSON must not have unknown or
 // duplicate members. Bulk uploads and backups are read as they arrive, in bounded pieces. Errors are RFC 9457
 // problems, except that the OAuth endpoints return RFC 6749 errors.
 package httpapi

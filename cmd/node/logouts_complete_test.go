@@ -45,7 +45,7 @@ var notEntrances = map[string][]string{
 	},
 	"It issues or consumes a one-time token, or a proof.": {
 		"POST /v1/one-time-tokens", "POST /v1/tokens/consume", "Issuer.OneTime", "Node.Consume", "Verifier.Consume",
-		"Verifier.VerifyHeld", "Verifier.VerifyProof",
+		"Verifier.VerifyHeld", "Verifier.VerifyOthers", "Verifier.VerifyProof",
 	},
 	"It manages the events that this node sends.": {
 		"POST /v1/security-events/poll", "POST /v1/security-events/verify", "POST /v1/security-events/status",
