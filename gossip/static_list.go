@@ -104,11 +104,17 @@ func (l memberList) isOnWayTo(goal, names []string) bool {
 // isRivalOf reports whether l competes with the version own, although l's number is not higher. It is false if the
 // holder of l merely lags behind own.
 func (l memberList) isRivalOf(own memberList) bool {
-	if l.number > own.number || l.isSameChange(own) {
+	switch {
+	case l.number > own.number || l.isSameChange(own):
 		return false
+	case l.number > own.rank():
+		return true
+	case !l.sharesList(own):
+		return !l.isProposal() || l.number == own.number
+	case l.number == own.number:
+		return own.isProposal() && !slices.Equal(l.names, own.names)
 	}
-	return l.number > own.rank() || !l.sharesList(own) && (!l.isProposal() || l.number == own.number) ||
-		l.number == own.number && own.isProposal() && !slices.Equal(l.names, own.names)
+	return l.caught && l.isProposal() && own.has(l.names) && own.has(l.before) // own withdraws l
 }
 
 // renumbered returns a proposal with the given number, which continues where l stands.

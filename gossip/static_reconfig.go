@@ -123,8 +123,8 @@ func (re *reconfiguration) follow(now time.Duration, l memberList) {
 //
 // Any single peer may be compromised, so its word is enough only if l lies on the way to this node's own setting, or if
 // lossAccepted is true: an administrator has then declared the majority lost (Core.AcceptLoss). Otherwise half of the
-// members must have l, so that the others are too few to choose another list. In the meantime, a member whose list is
-// one step ahead still counts towards this node's majorities.
+// members must have l, so that the others are too few to choose another list, or two members if this node has been left
+// behind in a change. In the meantime, a member whose list is one step ahead still counts towards majorities.
 func (re *reconfiguration) believes(l memberList, lossAccepted bool) bool {
 	own, goal := re.state.list(), re.state.pending.Configured
 	if CheckMembers(l.names) != nil || len(l.before) > MaxMembers || !isPlausible(own.number, l.number) {
@@ -142,10 +142,12 @@ func (re *reconfiguration) believes(l memberList, lossAccepted bool) bool {
 		if slices.Contains(l.names, re.state.self) && len(quorum.Without(l.names, goal)) == 0 {
 			members = members.Only(l.names)
 		}
-	case !l.sharesList(own) && !slices.Equal(own.names, goal) && holders.Size() > 1:
-		// Earlier releases could bring two lists into effect at once, each with fewer than half of the other's members.
-		// Two members are enough to lead a node out of that state, unless the node already has the list that it wants.
-		return true
+	case holders.Size() > 1 && (own.isProposal() || !slices.Equal(own.names, goal)):
+		// This node is in the middle of a change, and the members may have taken another way, on which they now need
+		// it. They can also be on a second list, which an earlier release has brought into effect beside this node's.
+		if l.rank() > own.rank() || !l.sharesList(own) {
+			return true
+		}
 	}
 	return members.IsHalf(holders)
 }
@@ -155,13 +157,15 @@ func (re *reconfiguration) isCredible(p *peer) bool {
 	return p.current.static.isIntact() && !re.state.isForeign(p.config()) && !re.state.isImpostor(p)
 }
 
-// holdersOf returns the other members that announce the number and the names of l.
+// holdersOf returns the other members that announce the number and the names of l, or a later step from that list.
 func (re *reconfiguration) holdersOf(l memberList) (holders quorum.Set) {
 	for _, p := range re.peers.all() {
-		if !re.isCredible(p) || p.config().List != l.number {
+		if !re.isCredible(p) {
 			continue
 		}
-		if theirs, _ := p.config().Lists(); slices.Equal(theirs, l.names) {
+		its := announcedList(p.config())
+		isSame := its.number == l.number && slices.Equal(its.names, l.names)
+		if isSame || its.isProposal() && its.basis == l.number && slices.Equal(its.before, l.names) {
 			holders |= re.state.majorities.SetOf(p.name)
 		}
 	}

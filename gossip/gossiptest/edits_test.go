@@ -22,7 +22,8 @@ func editingDay(seed uint64) Options {
 
 // TestSimEdits simulates overlapping changes of cluster.members.
 func TestSimEdits(t *testing.T) {
-	runSeeds(t, seedsFrom(*namedFrom, int(*namedSeeds)/4), editingDay)
+	const leftBehind = 1112 // Two members keep a proposal that has lost, while the others need them for the next step.
+	runSeeds(t, append(seedsFrom(*namedFrom, int(*namedSeeds)/4), leftBehind), editingDay)
 }
 
 // listOf turns "013" into the names n0, n1 and n3.

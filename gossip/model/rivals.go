@@ -213,7 +213,7 @@ func (r *Rivals) hears(s RivalState, i int, step rivalStep) {
 				if v.Basis > own.Basis {
 					step(rivalFollows, v.List, s.hold(i, number, v))
 				}
-			case number > rank || number == m.Number:
+			case number >= rank:
 				supersede(v, v.rank(number))
 			}
 		}
