@@ -9,6 +9,11 @@ promises:
   - promise: Members with the same setting reach that list, whatever changes overlapped before
     tests: [TestOverlappingListChanges, TestOverlappingEditsConverge, TestStuckMembersOfEarlierReleasesConverge,
       TestSimEdits, TestRivalsHold]
+  - promise: A client without the admin token adds no more records than docs/limits.md states
+    tests: [TestRecordsThatAClientCanAdd, TestRepeatedLogoutsShareTheirRecords, TestRefreshLoopLeavesRoomForLogouts,
+      TestReinstatementsLeaveCapacityForLogouts, TestReinstatementLastsOnlyIfItLiftsASuspension, TestStreamManagement,
+      TestFollowersGetOneIssuersShare, TestFollowersWriteWithinBounds, TestOneIssuerTakesItsShareOnly, TestRateLimits,
+      TestAnonymousRate, TestDecisionsAreRateLimited]
   - promise: A node that is not named is directed to follow
     tests: [TestNotNamed]
   - promise: No timeout makes a node ready once it has met a member or begun a transfer

@@ -101,6 +101,9 @@ func TestStreamManagement(t *testing.T) {
 			t.Fatalf("step %d, %s %s: %d %s", i, c.method, c.path, rec.Code, rec.Body)
 		}
 	}
+	if len(node.Records) != 1 {
+		t.Errorf("the changes of one stream have added %d records, want 1", len(node.Records))
+	}
 	apitest.WantStatus(t, nodes[1].Post("/v1/subjects/ada/password-changed", "{}"), http.StatusOK)
 	select {
 	case raw := <-pushed:
