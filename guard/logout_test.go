@@ -239,6 +239,8 @@ func TestReceiptSaysThatOnlyTheTokenHasEnded(t *testing.T) {
 			t.Errorf("nothing shows that the issuer has refresh tokens: %s", got.Body)
 		}
 		raw, renewal := access(claims{"sub": "ada"}), refresh(claims{"sub": "ada"})
+		wantRefresh(t, g, renewal, nil)
+		want(t, call(g.Logout, "/", mint(claims{"sub": "ada"})), 200, "Its refresh token stays valid")
 		want(t, call(g.Logout, "/", raw), 200, "Its refresh token stays valid")
 		want(t, call(g.Logout, "/", refresh(claims{"sub": "bob"})), 200, "Its access tokens stay valid")
 

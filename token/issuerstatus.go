@@ -113,6 +113,9 @@ type seen struct {
 
 	prefixed atomic.Bool // a token had the SubjectPrefixClaim
 
+	// tokenKinds is set once a token was marked as a refresh token or as an access token.
+	tokenKinds atomic.Bool
+
 	namedUser, missedUser atomic.Bool // see noteUser
 
 	// refreshLacksSubject and refreshLacksPrefix are set once a refresh token had no SubjectClaim or no
@@ -135,6 +138,9 @@ func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scop
 // note records which claims a has. It writes only when something changes, because a write invalidates the cache line
 // for every processor that reads it.
 func (s *seen) note(a *signedToken) {
+	if (a.Type == TypeRefresh || a.claims.marks.access) && !s.tokenKinds.Load() {
+		s.tokenKinds.Store(true)
+	}
 	if a.prefixed && !s.prefixed.Load() {
 		s.prefixed.Store(true)
 	}

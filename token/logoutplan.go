@@ -9,11 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
-
 	"rescind"
 	"rescind/internal/problem"
-	"rescind/token/internal/strict"
 )
 
 // OwnLogout is what the holder of tokens sends to log out.
@@ -290,7 +287,7 @@ func (p *logoutPlanner) addWarnings() {
 	}
 	var access, refresh bool // whether such a token without a session ends
 	for _, t := range p.holders {
-		if p.Ends != rescind.ScopeSub && t.Token.Session == "" && t.issuerHasRefreshTokens() {
+		if p.Ends != rescind.ScopeSub && t.Token.Session == "" && t.issuer.hasRefreshTokens() {
 			access, refresh = access || t.Type != TypeRefresh, refresh || t.Type == TypeRefresh
 		}
 	}
@@ -302,15 +299,8 @@ func (p *logoutPlanner) addWarnings() {
 	}
 }
 
-// issuerHasRefreshTokens reports whether the token's issuer is likely to have refresh tokens. A node may never see one,
-// but an issuer marks its access tokens only if it has tokens of another kind.
-func (v *Verified) issuerHasRefreshTokens() bool {
-	var claims map[string]jsontext.Value
-	_ = v.Decode(&claims) // The claims are a valid JSON object.
-	for name, value := range claims {
-		if strict.SaysAccess(name, value) {
-			return true
-		}
-	}
-	return v.Type == TypeRefresh || len(v.issuer.RequireClaims) > 0
+// hasRefreshTokens reports whether the issuer is likely to have refresh tokens. A node may never see one, but an issuer
+// marks its access tokens only if it has tokens of another kind.
+func (t *trusted) hasRefreshTokens() bool {
+	return t.seen.tokenKinds.Load() || len(t.RequireClaims) > 0
 }

@@ -271,7 +271,7 @@ func (v *Verifier) checkSigner(verified *Verified) error {
 		}
 		return nil
 	case rescind.Revoked:
-		return errSignerRevoked
+		return v.signerError(verified)
 	default:
 		return verdictError(rescind.Unknown, false)
 	}

@@ -19,7 +19,7 @@ func (i *Issuer) predates(issued rescind.Millis) bool {
 // would pass again if this list met an older list and took its start time. endIfPredated therefore ends the token's own
 // session before the caller gets a 401.
 func (i *Issuer) endIfPredated(ctx context.Context, v *Verified, ack rescind.Ack, refusal error) error {
-	isRetry := errors.Is(refusal, rescind.ErrRevoked) && i.endIsUnconfirmed(v) && i.predates(v.Token.IssuedAt)
+	isRetry := errors.Is(refusal, rescind.ErrRevoked) && i.sessionEnded(v) && i.predates(v.Token.IssuedAt)
 	if !isRetry && !errors.Is(refusal, rescind.ErrPredated) {
 		return refusal
 	}

@@ -9,7 +9,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -163,9 +162,10 @@ func (i *Issuer) release(id string, done chan struct{}) {
 // the time of the first use and returns that time.
 func (i *Issuer) checkUse(ctx context.Context, v *Verified, s *session) (used rescind.Millis, err error) {
 	if err := i.tokens.VerdictError(i.check(i.family(v, s))); err != nil {
-		if i.endIsUnconfirmed(v) && i.isReused(v, s, i.useTime(v, s)) {
-			_, err = i.Logout(ctx, v, rescind.AckDefault)
-			return 0, i.reuseError(err)
+		if i.sessionEnded(v) && i.isReused(v, s, i.useTime(v, s)) {
+			if _, ending := i.Logout(ctx, v, rescind.AckDefault); ending != nil {
+				return 0, i.reuseError(ending)
+			}
 		}
 		return 0, cmp.Or(i.checkSuspended(s.subject), err)
 	}
@@ -272,12 +272,12 @@ func (i *Issuer) isReused(v *Verified, s *session, used rescind.Millis) bool {
 	return revokedByID || !i.mayRetry(used) || i.lastUse(s.refreshID, s) != 0
 }
 
-// endIsUnconfirmed reports whether the session of v is revoked by a record that is not confirmed.
-func (i *Issuer) endIsUnconfirmed(v *Verified) bool {
-	checker, ok := i.Config.Checker.(explainer)
-	return ok && slices.ContainsFunc(checker.Explain(v.Token), func(f rescind.Finding) bool {
-		return f.Scope == rescind.ScopeSID && f.Unconfirmed
-	})
+// sessionEnded reports whether the session of v is revoked by its sid. That record may not be confirmed yet.
+func (i *Issuer) sessionEnded(v *Verified) bool {
+	t := v.Token
+	bySession := rescind.Token{Issuer: t.Issuer, Session: t.Session, IssuedAt: rescind.Ever, ExpiresAt: t.ExpiresAt}
+	byIssuer := rescind.Token{Issuer: t.Issuer, IssuedAt: rescind.Ever, ExpiresAt: t.ExpiresAt}
+	return i.Config.Checker.Check(bySession) == rescind.Revoked && i.Config.Checker.Check(byIssuer) != rescind.Revoked
 }
 
 // revoke stores r durably. Missing acknowledgements are not an error: the revocation is in effect and keeps
