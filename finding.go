@@ -10,9 +10,10 @@ type Finding struct {
 	Record Record // the node's record for Digest; valid only if Held is true
 	Covers bool   // whether Record revokes this token
 
-	// Unconfirmed reports that the record covers the token only because of an unconfirmed revocation. This node has
-	// accepted that revocation, but does not know whether it is as durable as its Ack requires: the call to Revoke
-	// is still running, or has returned an error. The token's holder may repeat such a logout. During an outage,
-	// Unconfirmed is also true for records that have arrived from other nodes since the outage began.
+	// Unconfirmed reports that the record covers the token, and that this node does not know whether the record is as
+	// durable as its Ack required. A node keeps no such knowledge, so the field equals Covers, except that it is false
+	// for a suspension.
+	//
+	// Deprecated: Call Revoke again, which is always safe and reports whether the record is confirmed.
 	Unconfirmed bool
 }

@@ -134,7 +134,6 @@ func (n *Node) assemble() {
 	n.replica = replica.New(replica.Config{
 		Set: n.set, Alive: n.life.alive, Ready: n.state.answersChecks, Staleness: n.state.staleness,
 		Changed: n.events.recordChanged, MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),
-		StoreFailing: func() bool { _, err := outageOf(n.store); return err != nil },
 	})
 	uses := newUseLog(recordfmt.NodeOf(origin), n.set, n.counters, n.log)
 	n.records = &recordSet{set: n.set, replica: n.replica, state: n.state, uses: uses, counters: n.counters, log: n.log}

@@ -31,8 +31,7 @@ import (
 // second is that the stream of Config.SharedLog is unreachable (rescind.ErrUnavailable) or full (rescind.ErrFull). The
 // revocation is then in effect here and replicates, but may never be stored.
 //
-// Until a revocation is as durable as ack requires, Explain reports it as Unconfirmed. Calling Revoke again is always
-// safe, and repeats any work that is unfinished.
+// Calling Revoke again is always safe, and repeats any work that is unfinished.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	start := time.Now()
 	var record rescind.Record
@@ -102,23 +101,12 @@ func (w *writer) submit(
 			"%w: %w (the limit is %d); revoke this issuer without withdrawing it, or wait for a withdrawal to expire",
 			rescind.ErrFull, rescind.ErrTooManyWithdrawals, maxWithdrawn)
 	}
-	ack = w.replica.Ack(ack)
-	var joined rescind.Record
-	var changed bool
-	err := w.replica.Ledger.Begin(record, ack, func() (err error) {
-		joined, changed, err = w.records.addForIssuer(issuer, record, rescind.ByAdministrator(ctx))
-		return err
-	})
+	joined, changed, err := w.records.addForIssuer(issuer, record, rescind.ByAdministrator(ctx))
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
-	defer w.replica.Ledger.End(record.Digest)
 	telemetry.MarkStage(w.name, telemetry.Merged)
-	receipt, err := w.replicate(ctx, start, joined, changed, ack)
-	if err == nil {
-		w.replica.Ledger.Confirm(joined, ack, receipt)
-	}
-	return receipt, err
+	return w.replicate(ctx, start, joined, changed, w.replica.Ack(ack))
 }
 
 // submitInternal is like submit, but for a revocation that the node itself initiates, such as ending a session after
@@ -127,20 +115,11 @@ func (w *writer) submitInternal(ctx context.Context, record rescind.Record) erro
 	if err := w.state.checkAccepting(); err != nil {
 		return err
 	}
-	var joined rescind.Record
-	err := w.replica.Ledger.Begin(record, rescind.AckLocal, func() (err error) {
-		joined, err = w.records.add(record)
-		return err
-	})
+	joined, err := w.records.add(record)
 	if err != nil {
 		return fmt.Errorf("revoke a session: %w", err)
 	}
-	defer w.replica.Ledger.End(record.Digest)
-	if err := w.persist(ctx, time.Now(), joined); err != nil {
-		return err
-	}
-	w.replica.Ledger.Confirm(joined, rescind.AckLocal, rescind.Receipt{})
-	return nil
+	return w.persist(ctx, time.Now(), joined)
 }
 
 // replicate stores a record and waits for the acknowledgements that the ack level requires. The record must already be

@@ -245,10 +245,9 @@ func TestStreamGoneForAWhile(t *testing.T) {
 		t.Errorf("revoke without a server: %v", err)
 	}
 	r.refused("retried elsewhere")
-	for id, want := range map[string]bool{"before": false, "retried elsewhere": true} {
-		if got := r.nodes[1].Explain(rescind.Token{Issuer: iss, ID: id})[0].Unconfirmed; got != want {
-			t.Errorf("%s: the other member says unconfirmed: %v", id, got)
-		}
+	again := revocationOf(rescind.ScopeJTI, iss, "retried elsewhere")
+	if _, err := r.nodes[1].Revoke(t.Context(), again, rescind.AckLocal); !errors.Is(err, rescind.ErrUnavailable) {
+		t.Errorf("the retry at the other member: %v", err)
 	}
 	r.serve()
 	fixtures.Eventually(t, "revocations again", func() bool { return revoke("after") == nil })

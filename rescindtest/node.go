@@ -84,15 +84,13 @@ func (n *Node) store(r rescind.Record, ack rescind.Ack) (receipt rescind.Receipt
 	defer n.replica.Watches.Flush()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	_ = n.replica.Ledger.Begin(r, ack, func() error { r = n.replica.Merge(r, true); return nil }) // Merge cannot fail
-	defer n.replica.Ledger.End(r.Digest)
+	r = n.replica.Merge(r, true)
 	n.version++
 	receipt.Digest, receipt.Version = r.Digest, fmt.Sprint(n.version)
 	receipt.IssuedBefore, receipt.ExpiresAt = r.IssuedBefore.Time(), r.ExpiresAt.Time()
 	if n.trouble.Load().Unconfirmed {
 		return receipt, rescind.ErrUnconfirmed
 	}
-	n.replica.Ledger.Confirm(r, ack, receipt)
 	return receipt, nil
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/replica"
 	"rescind/internal/telemetry"
 )
 
@@ -26,8 +25,6 @@ type pendingWrite struct {
 	record        rescind.Record // the join of all calls for the digest
 	open          openExpiry     // from the latest call that named no expiry
 	administrator bool
-	// The strongest ack that a caller asked for: an explicit ack replaces AckDefault, and both replace AckLocal.
-	ack rescind.Ack
 
 	requests int  // requests that are queued or in flight; a background retry starts only at 0
 	listed   bool // in outbox.retries
@@ -39,16 +36,15 @@ type pendingWrite struct {
 	retryAt  time.Duration // on the steady clock
 }
 
-func (p *pendingWrite) write(ack rescind.Ack) *follow.Write {
-	return &follow.Write{Record: p.record, Administrator: p.administrator, Ack: ack, Wait: memberWait}
+func (p *pendingWrite) write() *follow.Write {
+	return &follow.Write{Record: p.record, Administrator: p.administrator, Ack: rescind.AckLocal, Wait: memberWait}
 }
 
 // outbox holds one pendingWrite per digest until a member stores the record or the record
 // expires. A refusal never removes an entry: the record cannot be taken out of the set again,
 // and the operator may yet fix the cause. writes.mu guards the outbox.
 type outbox struct {
-	ledger *replica.Ledger // each entry counts as one unfinished call in the ledger
-	log    *slog.Logger
+	log *slog.Logger
 
 	byDigest  map[rescind.Digest]*pendingWrite
 	retries   []*pendingWrite
@@ -69,18 +65,13 @@ func (o *outbox) add(w *follow.Write, apply func()) *pendingWrite {
 	if p == nil && len(o.byDigest) >= maxKept {
 		return nil
 	}
-	_ = o.ledger.Begin(w.Record, w.Ack, func() error { apply(); return nil }) // Begin fails only if apply does
+	apply()
 	if p == nil {
-		p = &pendingWrite{record: w.Record, ack: w.Ack}
+		p = &pendingWrite{record: w.Record}
 		o.byDigest[d] = p
-	} else {
-		o.ledger.End(d) // the entry has an open call already
 	}
 	p.record = p.record.Join(w.Record)
 	p.administrator = p.administrator || w.Administrator
-	if explicit := w.Ack != rescind.AckLocal && w.Ack != rescind.AckDefault; explicit || p.ack == rescind.AckLocal {
-		p.ack = w.Ack
-	}
 	p.requests++
 	return p
 }
@@ -125,7 +116,7 @@ func (o *outbox) due(now follow.Now, limit int) (requests []*request) {
 			return false
 		default:
 			p.requests++
-			requests = append(requests, &request{write: p.write(rescind.AckLocal), pending: p})
+			requests = append(requests, &request{write: p.write(), pending: p})
 		}
 		p.listed = false
 		return true
@@ -133,15 +124,13 @@ func (o *outbox) due(now follow.Now, limit int) (requests []*request) {
 	return requests
 }
 
-// delivered notes that a member has stored record, and reports whether that completes p. If a member has rejected p
-// as invalid, a record with an earlier expiry completes p too.
-func (o *outbox) delivered(p *pendingWrite, record rescind.Record) bool {
+// delivered removes p if record, which a member has stored, covers it. If a member has rejected p as invalid, a record
+// with an earlier expiry covers p too.
+func (o *outbox) delivered(p *pendingWrite, record rescind.Record) {
 	covered := record.IssuedBefore >= p.record.IssuedBefore && (p.invalid || record.ExpiresAt >= p.record.ExpiresAt)
-	if p.done || !covered {
-		return false
+	if covered && !p.done {
+		o.remove(p)
 	}
-	o.remove(p)
-	return true
 }
 
 // refused schedules the next retry of p after a member's error.
@@ -169,7 +158,6 @@ func (o *outbox) refused(p *pendingWrite, err error, now time.Duration) {
 func (o *outbox) remove(p *pendingWrite) {
 	p.done = true
 	delete(o.byDigest, p.record.Digest)
-	o.ledger.End(p.record.Digest)
 	if p.overdue {
 		o.overdue--
 	}

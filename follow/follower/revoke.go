@@ -9,7 +9,6 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/replica"
 )
 
 // memberWait is how long a caller waits for a member's answer if the caller's context has no deadline.
@@ -28,8 +27,7 @@ const memberWait = 5 * time.Second
 // as long as the process runs. Once 65,536 revocations are pending, further ones have no effect and fail with
 // rescind.ErrUnavailable.
 //
-// Until a revocation is as durable as ack requires, Explain reports it as Unconfirmed. Calling Revoke again repeats
-// the work.
+// Calling Revoke again is always safe, and repeats the work.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	receipt, err := n.revoke(ctx, rev, ack)
 	receipt.Warnings = rev.Key.Warnings()
@@ -54,9 +52,8 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	w := &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}
 	receipt, err := n.write(ctx, &request{write: w, open: open}, func() { n.replica.Merge(record, true) })
 	// A relay's followers normally get the record after a member has stored it. If no member answers, the relay sends
-	// the record itself, but only while the relay is stale, which makes its followers stale too. A fresh follower would
-	// treat the record as durable and refuse the retry of the logout.
-	if n.feed != nil && errors.Is(err, rescind.ErrPending) && !n.FreshWithin(replica.DoubtAfter) {
+	// the record itself.
+	if n.feed != nil && errors.Is(err, rescind.ErrPending) {
 		n.feed.Append(record)
 	}
 	return receipt, err
@@ -214,9 +211,6 @@ type relayForwarder struct{ n *Node }
 func (f relayForwarder) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
 	up := *w
 	up.Ack = f.n.replica.Ack(w.Ack)
-	ledger := f.n.replica.Ledger
-	_ = ledger.Begin(up.Record, up.Ack, nil) // Begin fails only if apply does
-	defer ledger.End(up.Record.Digest)
 	return follow.ReceiptOf(f.n.write(ctx, &request{write: &up}, nil))
 }
 

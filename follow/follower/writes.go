@@ -29,7 +29,7 @@ type request struct {
 	open  openExpiry // set if a revocation made here names no expiry
 
 	// answer has capacity for the one answer. It is nil if no caller waits: the request is a
-	// background retry or a confirmation.
+	// background retry.
 	answer chan *follow.Receipt
 
 	// pending is the revocation that the write delivers. It is nil for a write that a relay
@@ -67,16 +67,12 @@ type writes struct {
 
 	// pausedUntil is the time, on the steady clock, before which due returns no requests. It is 0 if there is no pause.
 	pausedUntil time.Duration
-
-	// A background retry delivers a write with AckLocal. A confirmation then repeats that write with the caller's
-	// ack. Its result only updates the ledger, so each confirmation is sent once.
-	confirmations []*request
 }
 
 func newWrites(r *replica.Replica, log *slog.Logger) *writes {
 	return &writes{
 		replica: r, wake: make(chan struct{}, 1), underWay: map[uint64]*request{},
-		outbox: outbox{ledger: r.Ledger, log: log, byDigest: map[rescind.Digest]*pendingWrite{}},
+		outbox: outbox{log: log, byDigest: map[rescind.Digest]*pendingWrite{}},
 	}
 }
 
@@ -140,8 +136,6 @@ func (w *writes) due(now follow.Now) (frames []follow.Frame) {
 	w.pausedUntil = 0
 	batch := takeFirst(&w.waiting, maxUnderWay-len(w.underWay))
 	batch = append(batch, w.outbox.due(now, maxUnderWay-len(w.underWay)-len(batch))...)
-	// A confirmation can wait for seconds, so confirmations leave half of the slots free.
-	batch = append(batch, takeFirst(&w.confirmations, maxUnderWay/2-len(w.underWay)-len(batch))...)
 	for _, q := range batch {
 		w.last++
 		w.underWay[w.last] = q
@@ -231,22 +225,19 @@ func (w *writes) answered(r *follow.Receipt, now time.Duration) {
 	if q.shortened && r.Record.ExpiresAt != 0 {
 		answer = follow.Outcome(errShortened)
 	}
-	defer q.reply(answer) // last, so that the caller finds the ledger up to date
+	defer q.reply(answer) // last, so that the caller finds the outbox up to date
 	if q.write == nil {
 		return
 	}
-	receipt, err := r.Results()
-	if err == nil {
-		w.replica.Ledger.Confirm(q.write.Record, q.write.Ack, receipt)
-	}
+	_, err := r.Results()
 	p := q.pending
 	if p == nil {
 		return
 	}
 	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
 		w.outbox.refused(p, err, now)
-	} else if w.outbox.delivered(p, q.write.Record) && q.write.Ack == rescind.AckLocal {
-		w.confirmLocked(p)
+	} else {
+		w.outbox.delivered(p, q.write.Record)
 	}
 	w.outbox.release(p)
 }
@@ -254,13 +245,6 @@ func (w *writes) answered(r *follow.Receipt, now time.Duration) {
 var errShortened = &rescind.InvalidError{
 	Field:   "expires_at",
 	Problem: "lies further ahead than the members' tokens.max-lifetime; the revocation lasts only for that lifetime",
-}
-
-// confirmLocked asks whether p, which one member has stored, is also as durable as its caller wanted.
-func (w *writes) confirmLocked(p *pendingWrite) {
-	if p.ack != rescind.AckLocal && len(w.confirmations) < maxKept {
-		w.confirmations = append(w.confirmations, &request{write: p.write(p.ack)})
-	}
 }
 
 // lost handles the end of the connection. Writes whose callers still wait are sent again.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,9 +34,7 @@ func testQueue(t *testing.T) *writes {
 	return newWrites(r, slog.New(slog.DiscardHandler))
 }
 
-var testUser = rescind.Token{Issuer: "iss", Subject: "u", IssuedAt: 10}
-
-// logOut queues a revocation of testUser as Revoke does.
+// logOut queues a revocation of a user as Revoke does.
 func logOut(t *testing.T, w *writes, cutoff rescind.Millis, ack rescind.Ack) *request {
 	t.Helper()
 	d := w.replica.Digest(rescind.Key{Scope: rescind.ScopeSub, Issuer: "iss", ID: "u"})
@@ -55,30 +52,27 @@ func answer(w *writes, to *follow.Write, err error, second time.Duration) {
 	w.answered(r, second*time.Second)
 }
 
-func wantBacklog(t *testing.T, w *writes, pending int, unconfirmed bool) {
+func wantBacklog(t *testing.T, w *writes, pending int) {
 	t.Helper()
-	_, overdue, _ := w.backlog()
-	got := slices.ContainsFunc(w.replica.Explain(testUser), func(f rescind.Finding) bool { return f.Unconfirmed })
-	if overdue != pending || got != unconfirmed {
-		t.Fatalf("%d pending, unconfirmed %v; want %d, %v", overdue, got, pending, unconfirmed)
+	if _, overdue, _ := w.backlog(); overdue != pending {
+		t.Fatalf("%d pending, want %d", overdue, pending)
 	}
 }
 
-// A revocation is sent until a member has stored it, whatever the member's error. It stays
-// unconfirmed until the caller's ack is met.
+// A revocation is sent until a member has stored it, whatever the member's error.
 func TestWriteIsKeptUntilItsFateIsKnown(t *testing.T) {
 	for _, refusal := range []error{
 		context.DeadlineExceeded, rescind.ErrFull, &rescind.InvalidError{Field: "expires_at", Problem: "is too late"},
 	} {
 		w := testQueue(t)
 		logOut(t, w, 20, rescind.AckAll)
-		wantBacklog(t, w, 0, true)
+		wantBacklog(t, w, 0)
 		first := due(t, w, 1)
 		if first == nil || first.Ack != rescind.AckAll || first.Wait != time.Millisecond {
 			t.Fatalf("sent %+v", first)
 		}
 		answer(w, first, refusal, 1)
-		wantBacklog(t, w, 1, true)
+		wantBacklog(t, w, 1)
 		if _, _, why := w.backlog(); why != refusal.Error() || due(t, w, 1) != nil || w.next(time.Second) != 2*time.Second {
 			t.Fatalf("after %v: refusal %q, next retry at %v", refusal, why, w.next(time.Second))
 		}
@@ -87,13 +81,7 @@ func TestWriteIsKeptUntilItsFateIsKnown(t *testing.T) {
 			t.Fatalf("sent %+v after %v", again, refusal)
 		}
 		answer(w, again, nil, 10)
-		wantBacklog(t, w, 0, true)
-		confirmation := due(t, w, 10)
-		if confirmation == nil || confirmation.Ack != rescind.AckAll {
-			t.Fatalf("sent %+v to confirm", confirmation)
-		}
-		answer(w, confirmation, nil, 10)
-		wantBacklog(t, w, 0, false)
+		wantBacklog(t, w, 0)
 		if more := due(t, w, 1000); more != nil {
 			t.Errorf("a member has the record, and it is sent again: %+v", more)
 		}
@@ -105,14 +93,14 @@ func TestRepeatsShareOnePendingWrite(t *testing.T) {
 	for cutoff := range rescind.Millis(100) {
 		w.abandon(logOut(t, w, 20+cutoff, rescind.AckLocal))
 	}
-	wantBacklog(t, w, 1, true)
+	wantBacklog(t, w, 1)
 	sent := due(t, w, 1)
 	if sent == nil || sent.Record.IssuedBefore != 119 || sent.Record.ExpiresAt != w.replica.LatestExpiry(0) {
 		t.Fatalf("sent %+v; want the latest cutoff, and an expiry within the maximum lifetime", sent)
 	}
 	w.lost()
 	answer(w, due(t, w, 1), nil, 1)
-	wantBacklog(t, w, 0, false)
+	wantBacklog(t, w, 0)
 }
 
 func TestFullOutboxAppliesNothing(t *testing.T) {
@@ -138,7 +126,7 @@ func TestFullOutboxAppliesNothing(t *testing.T) {
 	if sent := w.due(follow.Now{Wall: 1 << 40}); len(sent) > 0 {
 		t.Errorf("%d expired records were sent", len(sent))
 	}
-	wantBacklog(t, w, 0, false)
+	wantBacklog(t, w, 0)
 }
 
 // A relay keeps no writes of its followers, because they retry themselves.
@@ -240,7 +228,7 @@ func TestWriteThatAClosingParentRefusesIsSentAgain(t *testing.T) {
 			if err := (<-q.answer).Err(); err != nil {
 				t.Error(err)
 			}
-			wantBacklog(t, w, 0, false)
+			wantBacklog(t, w, 0)
 		})
 	}
 }

@@ -1,7 +1,6 @@
 // Package replica implements what every node does with its copy of the revocation list,
 // whether the node is a member, a follower or the test kit's: it answers checks, turns
-// revocations into records, notifies watchers, drops expired records, and tracks which
-// revocations are not yet known to be durable.
+// revocations into records, notifies watchers, and drops expired records.
 //
 // A [Replica] does no I/O and starts no goroutine. The node that owns it fills the set,
 // replicates records, and states how far behind the set may be.
@@ -21,7 +20,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Config connects a Replica to its node. All fields but Changed and StoreFailing are required.
+// Config connects a Replica to its node. All fields but Changed are required.
 type Config struct {
 	// Set holds the records. The node calls [Replica.Notify] for each record that changes it.
 	Set *filter.Set
@@ -38,9 +37,6 @@ type Config struct {
 	// Changed receives every record passed to Notify. It must not block.
 	Changed func(r rescind.Record, here bool)
 
-	// StoreFailing reports whether writes to a store that all members share are failing. It must not block.
-	StoreFailing func() bool
-
 	// MaxLifetime and Policy are the initial values; both can change later.
 	MaxLifetime time.Duration
 	Policy      Policy
@@ -54,16 +50,11 @@ type Replica struct {
 	// Watches are the watched tokens. The node runs or flushes their callbacks.
 	Watches *Tokens
 
-	// Ledger tracks the revocations that this node accepted until they are durable.
-	Ledger *Ledger
-
 	set       *filter.Set
 	alive     context.Context
 	ready     func() bool
 	staleness func() (time.Duration, bool)
 	changed   func(rescind.Record, bool)
-
-	storeFailing func() bool
 
 	policy      atomic.Pointer[Policy]    // never nil
 	maxLifetime atomic.Int64              // a time.Duration
@@ -74,9 +65,8 @@ type Replica struct {
 // New returns the Replica of cfg.Set.
 func New(cfg Config) *Replica {
 	r := &Replica{
-		Watches: NewTokens(), Ledger: newLedger(cfg.Set, maxFailed),
-		set: cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
-		storeFailing: cfg.StoreFailing,
+		Watches: NewTokens(),
+		set:     cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
 	}
 	r.SetPolicy(cfg.Policy)
 	r.SetMaxLifetime(cfg.MaxLifetime)
@@ -122,13 +112,11 @@ func (r *Replica) FreshWithin(most time.Duration) bool {
 
 // Explain returns what the set holds against each claim of t, in the order of rescind.Scopes.
 func (r *Replica) Explain(t rescind.Token) []rescind.Finding {
-	findings := r.set.Explain(t) // before the ledger, which knows every record that the set shows
+	findings := r.set.Explain(t)
 	for i, f := range findings {
-		if f.Scope == rescind.ScopeSub && r.set.Decision(f.Digest).Covers(t.IssuedAt) {
-			continue // a token's holder may resubmit an unconfirmed logout, but never a suspension
-		}
-		doubted := r.Ledger.doubted.has(f.Record.Digest) && r.inOutage()
-		findings[i].Unconfirmed = f.Covers && (doubted || r.Ledger.unconfirmed(f.Record, t.IssuedAt))
+		suspended := f.Scope == rescind.ScopeSub && r.set.Decision(f.Digest).Covers(t.IssuedAt)
+		//lint:ignore SA1019 Released programs read the field.
+		findings[i].Unconfirmed = f.Covers && !suspended
 	}
 	return findings
 }
@@ -150,9 +138,6 @@ func (r *Replica) WaitFor(ctx context.Context, version string) error {
 // Notify reports to the watchers that record has changed the set. here is true if this node
 // accepted the revocation. Notify never blocks.
 func (r *Replica) Notify(record rescind.Record, here bool) {
-	if _, used := record.Use(); !here && !used && r.inOutage() {
-		r.Ledger.doubted.add(record.Digest)
-	}
 	if recordfmt.IsDecision(record) {
 		if d := r.set.Decision(recordfmt.DecisionOf(record).Subject); d.End != 0 {
 			r.Watches.Fire(d.Revocation())

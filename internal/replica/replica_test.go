@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/filter"
 )
 
 // A node that catches up during a check must not vouch for a lookup made before it did.
@@ -14,9 +15,9 @@ func TestCheckReadsTheSetLast(t *testing.T) {
 		r := newReplica(t)
 		r.SetPolicy(Policy{RejectStale: during == "staleness"})
 		if during == "readiness" {
-			r.ready = func() bool { arrives(20)(r, "u"); return true }
+			r.ready = func() bool { logOut(r, "u"); return true }
 		}
-		r.staleness = func() (time.Duration, bool) { arrives(20)(r, "u"); return 0, true }
+		r.staleness = func() (time.Duration, bool) { logOut(r, "u"); return 0, true }
 		var got rescind.Verdict
 		if during == "the caller's bound" {
 			got, _ = r.CheckWithin(&token, time.Second)
@@ -32,7 +33,7 @@ func TestCheckReadsTheSetLast(t *testing.T) {
 func TestCheckDoesNotAllocate(t *testing.T) {
 	r := newReplica(t)
 	r.SetPolicy(Policy{RejectStale: true})
-	arrives(20)(r, "other")
+	logOut(r, "other")
 	check := func() { r.CheckWithin(&rescind.Token{Issuer: "iss", Subject: "u", IssuedAt: 10}, time.Second) }
 	if n := testing.AllocsPerRun(100, check); n != 0 {
 		t.Errorf("%v allocations", n)
@@ -52,4 +53,17 @@ func TestRecordsFollowTheMaxLifetime(t *testing.T) {
 			}
 		}
 	}
+}
+
+func newReplica(t *testing.T) *Replica {
+	return New(Config{
+		Set: filter.New(filter.Options{}), Alive: t.Context(), MaxLifetime: time.Hour,
+		Ready: func() bool { return true }, Staleness: func() (time.Duration, bool) { return 0, true },
+	})
+}
+
+// logOut merges a record that covers the subject's tokens up to the time 20.
+func logOut(r *Replica, subject string) {
+	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: "iss", ID: subject}
+	r.Merge(rescind.Record{Digest: r.Digest(key), IssuedBefore: 20, ExpiresAt: 1 << 40}, false)
 }

@@ -12,11 +12,10 @@ const (
 
 	sweepShards  = 25      // of the set's 256 per call, so a pass takes about ten seconds
 	auditRecords = 1 << 14 // per call beyond the first shard: about a millisecond
-	ledgerEvery  = 60      // calls between two passes over the ledger
 )
 
 // sweeper is the position of the incremental sweep. Only Sweep uses it.
-type sweeper struct{ calls, swept, audited uint64 }
+type sweeper struct{ swept, audited uint64 }
 
 // Sweep does one step of upkeep and must not be called concurrently. It drops the records of
 // a few shards that had expired at now; if now is 0, it drops only the records of withdrawn
@@ -33,12 +32,6 @@ func (r *Replica) Sweep(now rescind.Millis, auditShards int) (dropped, corrupted
 			corrupted++
 		}
 		s.audited++
-	}
-	if !r.inOutage() {
-		r.Ledger.doubted.clear()
-	}
-	if s.calls++; s.calls%ledgerEvery == 0 {
-		r.Ledger.dropExpired(now)
 	}
 	return dropped, corrupted
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,14 +20,6 @@ import (
 	"rescind/internal/testing/netfault"
 	"rescind/rescindtest"
 )
-
-type explainer interface {
-	Explain(rescind.Token) []rescind.Finding
-}
-
-func isUnconfirmed(n explainer, id string) bool {
-	return slices.ContainsFunc(n.Explain(tokenOf(id)), func(f rescind.Finding) bool { return f.Unconfirmed })
-}
 
 // loneMember starts a cluster of one member that takes followers.
 func loneMember(t *testing.T, change func(*cluster.Config)) *cluster.Node {
@@ -68,8 +59,7 @@ func (l *logBuffer) has(text string) bool {
 	return strings.Contains(l.b.String(), text)
 }
 
-// A lone member cannot meet an ack of one other node. Every node on the write's path reports
-// the record as unconfirmed, and the follower's Policy.Ack is what asks for that node.
+// A lone member cannot meet an ack of one other node, which the follower's Policy.Ack asks for.
 func TestUnconfirmedAlongThePath(t *testing.T) {
 	t.Parallel()
 	member := loneMember(t, nil)
@@ -77,7 +67,6 @@ func TestUnconfirmedAlongThePath(t *testing.T) {
 		c.Listen, c.Key = "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").RelayText()
 	}, member.FollowAddr())
 	n := open(t, func(c *follower.Config) { c.Ack = 1 }, relay.FollowAddr())
-	path := map[string]explainer{"member": member, "relay": relay, "follower": n}
 	revoke := func(id string, ack rescind.Ack) error {
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		defer cancel()
@@ -89,10 +78,8 @@ func TestUnconfirmedAlongThePath(t *testing.T) {
 	}
 	refuses(t, relay, "t")
 	must(n.Revoke(t.Context(), revocation("t"), rescind.AckLocal))
-	for name, node := range path {
-		if !isUnconfirmed(node, "t") {
-			t.Errorf("the %s calls a record confirmed that only one disk has", name)
-		}
+	if revoke("t", rescind.AckDefault) == nil {
+		t.Error("a repeat confirms a record that only one disk has")
 	}
 	must(n.Revoke(t.Context(), revocation("t"), rescind.AckAll))
 	if err := n.SetPolicy(follower.Policy{}); err != nil {
@@ -102,11 +89,6 @@ func TestUnconfirmedAlongThePath(t *testing.T) {
 	refuses(t, relay, "durable")
 	if revoke("durable", 1) == nil {
 		t.Fatal("a lone member met an ack of one other node")
-	}
-	for name, node := range path {
-		if isUnconfirmed(node, "t") || isUnconfirmed(node, "durable") {
-			t.Errorf("the %s calls a durable record unconfirmed", name)
-		}
 	}
 }
 
@@ -118,13 +100,6 @@ func TestRevokeWarnsOnEveryNode(t *testing.T) {
 	} {
 		if receipt := must(revoke(t.Context(), revocation("id\r"), rescind.AckLocal)); len(receipt.Warnings) != 1 {
 			t.Errorf("warnings: %q", receipt.Warnings)
-		}
-	}
-	for _, fault := range []bool{true, false} {
-		kit.SetTrouble(rescindtest.Trouble{Unconfirmed: fault})
-		_, _ = kit.Revoke(t.Context(), revocation("t"), rescind.AckDefault)
-		if isUnconfirmed(kit, "t") != fault {
-			t.Errorf("the test kit with Unconfirmed %v explains the opposite", fault)
 		}
 	}
 }
@@ -141,15 +116,15 @@ func TestRefusedWriteStaysPending(t *testing.T) {
 		}
 	}
 	s := n.Status()
-	if s.Pending != 1 || s.Refusal == "" || !isUnconfirmed(n, "t") || !log.has("refused a revocation") {
-		t.Fatalf("%d pending, refusal %q, unconfirmed %v", s.Pending, s.Refusal, isUnconfirmed(n, "t"))
+	if s.Pending != 1 || s.Refusal == "" || !log.has("refused a revocation") {
+		t.Fatalf("%d pending, refusal %q", s.Pending, s.Refusal)
 	}
 	if err := member.SetPolicy(cluster.Policy{}); err != nil {
 		t.Fatal(err)
 	}
 	refuses(t, member, "t")
 	fixtures.Eventually(t, "the write is confirmed", func() bool {
-		return n.Status().Pending == 0 && !isUnconfirmed(n, "t")
+		return n.Status().Pending == 0
 	})
 }
 
@@ -295,25 +270,16 @@ func TestCallerLearnsThatItsExpiryWasCutShort(t *testing.T) {
 	refuses(t, member, "long")
 }
 
-// A load balancer may send the retry to a follower of the relay that could not deliver the logout.
-func TestRelaysPendingRevocationIsUnconfirmedBelow(t *testing.T) {
+// A relay that reaches no member passes its own revocations to its followers.
+func TestRelaysPendingRevocationIsRefusedBelow(t *testing.T) {
 	t.Parallel()
 	member := single(t, t.TempDir(), day)
 	way := balancer(t, member.FollowAddr())
 	relay := open(t, asRelay, way.Addr())
 	child := open(t, nil, relay.FollowAddr())
-	must(child.Revoke(t.Context(), revocation("durable"), rescind.AckLocal))
 	way.Break()
 	revokeInVain(t, relay, revocation("early"))
-	fixtures.Eventually(t, "a stale relay", func() bool { return !relay.FreshWithin(2 * time.Second) })
-	revokeInVain(t, relay, revocation("late"))
-	refuses(t, child, "late")
-	for id, want := range map[string]bool{"durable": true, "early": false, "late": false} {
-		if f := child.Explain(tokenOf(id))[0]; (f.Covers && !f.Unconfirmed) != want {
-			t.Errorf("%s: %+v", id, f)
-		}
-	}
-	way.Restore()
 	refuses(t, child, "early")
-	fixtures.Eventually(t, "a confirmed revocation", func() bool { return !isUnconfirmed(child, "late") })
+	way.Restore()
+	refuses(t, member, "early")
 }
