@@ -7,6 +7,7 @@ import (
 
 	"rescind/httpapi/dashboard"
 	"rescind/internal/problem"
+	"rescind/token"
 )
 
 // front serves / where the admin endpoints are: the dashboard to browsers, and
@@ -27,6 +28,16 @@ func (a *API) newDashboard() *dashboard.Dashboard {
 		Draining: a.draining.Load, Drained: a.drained, Certificates: a.cfg.Certificates, Issuers: a.issuers,
 		Admit: a.admit, Explain: a.cfg.Verifier.Explain, RevocationWarnings: a.revocationWarnings,
 		NamingProblems: a.namingProblems,
+		ExplainRefresh: a.cfg.Verifier.ForRefresh().Explain,
+		IssuerNames: func() (names []string) {
+			for _, s := range a.cfg.Verifier.Issuers() {
+				names = append(names, s.Issuer)
+			}
+			return names
+		},
+		LookUp: func(issuer, subject string) (token.SubjectStatus, []string, error) {
+			return a.settings.Load().routers[admins].admin.LookUpSubject(issuer, subject)
+		},
 		Plan: func(form dashboard.Form) (dashboard.Plan, error) {
 			return a.settings.Load().routers[admins].admin.PlanForm(form)
 		},

@@ -138,6 +138,8 @@ func TestDashboardInABrowser(t *testing.T) {
 	phone, laptop := s.login("ada", "phone"), s.login("ada", "laptop")
 	b.open("/dashboard/revoke")
 	b.fill("#token", phone.AccessToken)
+	ask(b, chromedp.Click(chromedp.CSS("input[value=sid]")))
+	b.fill("#ack", "all")
 	b.submit("main form button")
 	b.reads("form.danger", "One session will end")
 	if got := s.status(0, phone.AccessToken); got != 200 {
@@ -157,6 +159,22 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.submit("main form button")
 	b.reads("form.danger", "All users of this issuer")
 	b.picture("summary")
+
+	// Suspend a user for some days, and look the user up.
+	b.open("/dashboard/revoke")
+	ask(b, chromedp.Click(chromedp.CSS("input[value=suspend]")))
+	b.fill("#id", "eve")
+	b.fill("#until", "3d")
+	b.submit("main form button")
+	b.submit("button.danger")
+	b.reads("[role=status]", `The user "eve" of `+demoIssuer+" is suspended until")
+	b.open("/dashboard/user")
+	b.fill("#sub", "eve")
+	b.submit("main form button")
+	b.reads("[role=status] h2", "Suspended")
+	b.picture("user")
+	b.open("/")
+	b.reads("#live-transports tbody tr:last-child", "\t–\t")
 
 	// Why is it refused?
 	b.open("/dashboard/check")
@@ -210,6 +228,8 @@ func TestDashboardWithoutJavaScript(t *testing.T) {
 	raw := s.login("ada", "phone").AccessToken
 	b.open("/dashboard/revoke")
 	b.fill("#token", raw)
+	ask(b, chromedp.Click(chromedp.CSS("input[value=sid]")))
+	b.fill("#ack", "all")
 	b.submit("main form button")
 	b.submit("button.danger")
 	b.reads("[role=status]", "Revoked")

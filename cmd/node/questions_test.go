@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"io"
 	"maps"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -104,4 +105,58 @@ func TestCheckARefreshToken(t *testing.T) {
 	s.expect(0, "listed\n", "revoke --file -")
 	s.expect(1, refresh, "check --require-type refresh", "revoked")
 	s.expect(1, refresh, "check --explain --require-type refresh", "revoked: ", "listed")
+}
+
+// call sends a request as an administrator, and checks the status and a part of the answer.
+func (s *appSite) call(method, path, body string, status int, want string) {
+	s.t.Helper()
+	req, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.addr+path, strings.NewReader(body))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	req.Header = http.Header{"Authorization": {"Bearer " + s.admin}, "Content-Type": {"application/json"}}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if answer, _ := io.ReadAll(resp.Body); resp.StatusCode != status || !strings.Contains(string(answer), want) {
+		s.t.Errorf("%s %s: %d %s; want %d and %q", path, body, resp.StatusCode, answer, status, want)
+	}
+}
+
+func TestCheckASubject(t *testing.T) {
+	t.Parallel()
+	s := startAppSite(t, "issuer-aliases: [old], subject-prefix-claim: tenant")
+	s.expect(0, "", "check --subject 7", "not suspended", "no logout", "!warning")
+	s.expect(0, "", "reinstate 7")
+	s.expect(0, "", "check --subject 7", "not suspended", "no logout")
+
+	until := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	s.expect(0, "", "suspend 7 --until "+until)
+	for _, who := range []string{"7", "7 --iss app", "7 --iss old", "acme:7", "7 --explain"} {
+		s.expect(1, "", "check --subject "+who, "suspended until "+until, "!logged out")
+	}
+	s.expect(1, "", "check --subject 7 --json", `"suspended":true`, `"suspended_until":"`+until)
+	s.expect(0, "", "check --subject 7 --iss ap", "not suspended", "does not trust the issuer")
+	s.expect(0, "", "reinstate 7")
+	s.expect(0, "", "check --subject 7", "not suspended", "logged out everywhere")
+
+	before := time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)
+	s.expect(0, "", "revoke --scope sub --id 8 --issued-before "+before)
+	s.expect(0, "", "check --subject 8", "logged out everywhere: tokens issued up to "+before)
+	s.call("POST", "/v1/explain", `{"sub":"8","iss":"app"}`, 200, `"logged_out":true,"issued_before":"`+before)
+	s.expect(0, "", "revoke --scope iss --iss app")
+	s.expect(0, "", "check --subject 9", "All users of the issuer were logged out")
+	s.expect(0, "", "revoke --scope iss --iss app --withdraw")
+	s.expect(0, "", "check --subject 9", "including new ones")
+
+	for _, body := range []string{`{"sub":""}`, `{"sub":"7","token":"t"}`, `{"sub":"7","require_type":"access"}`} {
+		s.call("POST", "/v1/explain", body, 400, `"field":"sub"`)
+	}
+	s.call("POST", "/v1/explain", `{"token":"t","iss":"app"}`, 400, `"field":"iss"`)
+	s.expect(2, "", "check --subject 7 token.txt", "--subject")
+	s.expect(2, "", "check --subject=", "--subject")
+	s.expect(2, "", "check --iss app", "--iss needs --subject")
+	expectCommand(t, 2, "", "check --subject 7 --addr "+s.addr, "--admin-token-file")
 }

@@ -14,6 +14,9 @@ import (
 type explainRequest struct {
 	Token       wire.Text `json:"token"`
 	RequireType wire.Text `json:"require_type"`
+
+	Sub wire.Text `json:"sub"` // a user to look up instead of a token
+	Iss wire.Text `json:"iss"`
 }
 
 // Explanation is the JSON form of a [token.Explanation].
@@ -63,19 +66,23 @@ type findingJSON struct {
 	SuspendedUntil time.Time `json:"suspended_until,omitzero"`
 }
 
-// PostExplain reports whether this node accepts a token and why, for each scope. It logs nothing about the token,
-// and metrics do not count it as a check.
+// PostExplain reports whether this node accepts a token and why, for each scope, or what it holds against a
+// user. It logs nothing about either, and metrics do not count it as a check.
 func (e *Endpoints) PostExplain(w http.ResponseWriter, r *http.Request) error {
 	var req explainRequest
 	body, err := wire.Read(w, r, "application/json")
 	if err == nil {
 		err = wire.Decode(body, &req)
 	}
-	if err == nil && req.Token.Value == "" {
-		err = &rescind.InvalidError{Field: "token", Problem: "is missing"}
-	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case req.Sub.Set:
+		return e.explainSubject(w, req)
+	case req.Token.Value == "":
+		return &rescind.InvalidError{Field: "token", Problem: "is missing; give a token, or a user as sub"}
+	case req.Iss.Set:
+		return &rescind.InvalidError{Field: "iss", Problem: "cannot be combined with token, which determines it"}
 	}
 	explain := e.Verifier.Explain
 	switch {

@@ -1,5 +1,5 @@
 // Package dashboard serves a node's web pages. They show a live view of the cluster from this node and its current
-// problems, with forms to revoke and to explain why a token is refused.
+// problems, with forms to revoke, to explain why a token is refused, and to look a user up.
 //
 // The package guarantees:
 //   - Every page is complete without JavaScript. The script only swaps in HTML that the server has rendered.
@@ -80,6 +80,16 @@ type Config struct {
 	// Explain reports whether the node accepts a token, and why.
 	Explain func(raw string) token.Explanation
 
+	// ExplainRefresh is Explain for a refresh route. nil means that tokens are checked only as access tokens.
+	ExplainRefresh func(raw string) token.Explanation
+
+	// LookUp reports what the node holds against a user. An empty issuer means the only one. nil means that users
+	// cannot be looked up.
+	LookUp func(issuer, subject string) (s token.SubjectStatus, warnings []string, err error)
+
+	// IssuerNames returns the issuers that the forms offer. nil means that operators type the issuer.
+	IssuerNames func() []string
+
 	// Links are further pages that every page links to, such as a playground.
 	Links []Link
 
@@ -159,6 +169,8 @@ func New(cfg Config) *Dashboard {
 		"POST /dashboard/revoke/confirm": d.signedIn(d.revoke),
 		"GET /dashboard/check":           d.signedIn(d.checkPage),
 		"POST /dashboard/check":          d.signedIn(d.check),
+		"GET /dashboard/user":            d.signedIn(d.userPage),
+		"POST /dashboard/user":           d.signedIn(d.lookUpUser),
 		"GET " + stylePath:               serveFile("style.css", "text/css; charset=utf-8"),
 		"GET " + scriptPath:              serveFile("script.js", "text/javascript; charset=utf-8"),
 	}

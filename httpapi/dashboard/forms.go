@@ -48,23 +48,25 @@ func revokeChoices(chosen rescind.Scope) []revokeChoice {
 type revokeView struct {
 	head
 	Choices         []revokeChoice
-	Issuer, ID, Ack string // as they were typed
+	Issuers         issuerField
+	ID, Ack         string // as they were typed; an empty Ack is the node's default
 	Acks            []string
 	Action          Action
 	Until           time.Time
 	Reason, Failure string
 	Unconfirmed     string // why Config.Revoke has failed; a Failure comes before it is called
 	Receipt         *Revoked
+	Result          string  // what the receipt means, in words
 	Slowest         float64 // in seconds, for the bars
 }
 
 func (d *Dashboard) revokeView(o Operator, f Form) revokeView {
 	if f.Scope == 0 {
-		f.Scope = rescind.ScopeSID
+		f.Scope = rescind.ScopeJTI // as for a token in POST /v1/revocations
 	}
 	ack := f.Ack.String()
 	if f.Ack == rescind.AckDefault {
-		ack = "all"
+		ack = ""
 	}
 	choices := revokeChoices(f.Scope)
 	if f.Action != "" {
@@ -73,7 +75,8 @@ func (d *Dashboard) revokeView(o Operator, f Form) revokeView {
 	return revokeView{
 		head: d.head("Revoke", o.Name), Choices: append(choices, actionChoices(f.Action)...),
 		Action: f.Action, Until: f.Until,
-		Issuer: f.Issuer, ID: f.ID, Reason: f.Reason, Ack: ack, Acks: []string{"local", "majority", "all"},
+		Issuers: d.issuerField(f.Issuer), ID: f.ID, Reason: f.Reason, Ack: ack,
+		Acks: []string{"", "local", "majority", "all"},
 	}
 }
 
@@ -122,7 +125,7 @@ func (d *Dashboard) revoke(w http.ResponseWriter, r *http.Request, o Operator) {
 		return
 	}
 	view := d.revokeView(o, f)
-	view.Receipt, view.Slowest = &done, done.Window().Seconds()
+	view.Receipt, view.Result, view.Slowest = &done, resultOf(p, done), done.Window().Seconds()
 	write(w, http.StatusOK, "revoke.html", view)
 }
 
@@ -147,8 +150,8 @@ func formOf(r *http.Request) (Form, error) {
 		return f, errors.New("choose how many nodes must acknowledge the revocation")
 	}
 	switch {
-	case f.Token != "" && (f.ID != "" || f.Issuer != ""):
-		return f, errors.New("give a token, or an issuer and an identifier, not both")
+	case f.Token != "" && f.ID != "": // A token names its issuer, whatever the list of issuers shows.
+		return f, errors.New("give a token or an identifier, not both")
 	case f.Token == "" && f.ID == "" && f.Scope != rescind.ScopeIss:
 		return f, errors.New("give a token, or an identifier")
 	}
@@ -159,6 +162,7 @@ func formOf(r *http.Request) (Form, error) {
 type checkView struct {
 	head
 	Failure     string
+	AsRefresh   bool // the token is checked as a refresh route does
 	Explanation *token.Explanation
 	Verdict     string
 	Class       string
@@ -177,7 +181,11 @@ func (d *Dashboard) check(w http.ResponseWriter, r *http.Request, o Operator) {
 		write(w, http.StatusUnprocessableEntity, "check.html", view)
 		return
 	}
-	e := d.cfg.Explain(raw)
+	explain := d.cfg.Explain
+	if r.PostFormValue("require_type") == "refresh" && d.cfg.ExplainRefresh != nil {
+		explain, view.AsRefresh = d.cfg.ExplainRefresh, true
+	}
+	e := explain(raw)
 	view.Explanation = &e
 	view.Verdict, view.Class, view.Reason = verdictOf(e.Err)
 	write(w, http.StatusOK, "check.html", view)

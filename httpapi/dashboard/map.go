@@ -55,7 +55,8 @@ func newMap(st cluster.Status, bad map[string]bool) clusterMap {
 	for _, peer := range st.Members {
 		counts[peer.State]++
 	}
-	m.Summary = fmt.Sprintf("%s sees %d other members: %d alive, %d unreachable, %d left.", st.Name, len(st.Members),
+	m.Summary = fmt.Sprintf("%s sees %s: %d alive, %d unreachable, %d left.", st.Name,
+		telemetry.Plural(len(st.Members), "other member"),
 		counts[cluster.MemberAlive], counts[cluster.MemberUnreachable], counts[cluster.MemberLeft])
 	return m
 }

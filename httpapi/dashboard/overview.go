@@ -70,6 +70,7 @@ type state struct {
 	Members    []memberRow
 	Matrix     matrix
 	Scopes     []scopeRow
+	Suspended  int // the number of suspended users; -1 if the node cannot count them
 	Transports []transport.Status
 	Events     []event
 
@@ -131,6 +132,10 @@ func (d *Dashboard) look(now time.Time) state {
 	s.Map.Self.Class = s.Health.Class
 	for _, scope := range rescind.Scopes() {
 		s.Scopes = append(s.Scopes, scopeRow{scope.String(), classOf(scope), st.Revocations[scope], lastMinute(rates, scope)})
+	}
+	s.Suspended = -1
+	if counter, ok := d.cfg.Node.(interface{ Suspensions() int }); ok {
+		s.Suspended = counter.Suspensions()
 	}
 	s.Tiles, s.Internals = tiles(st)
 	return s

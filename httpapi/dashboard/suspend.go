@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/duration"
 )
 
 // Action is what a Form does with a subject instead of logging it out. The zero value revokes.
@@ -30,7 +31,7 @@ func actionChoices(chosen Action) []revokeChoice {
 	}
 }
 
-// choose sets what f does from the form's choice and its field until, which a browser sends without a time zone.
+// choose sets what f does from the form's choice and its field until.
 func (f *Form) choose(choice, until string) (err error) {
 	if action := Action(choice); actionEffects[action] != "" {
 		f.Scope, f.Action = rescind.ScopeSub, action
@@ -43,9 +44,26 @@ func (f *Form) choose(choice, until string) (err error) {
 	if f.Action != Suspend {
 		return errors.New("only a suspension can have an end; clear that field")
 	}
-	f.Until, err = time.Parse("2006-01-02T15:04", until)
-	if err != nil || !f.Until.After(time.Now()) || time.Until(f.Until) > rescind.MaxSuspension {
-		return errors.New("give the end of the suspension as a date and time in UTC, within the next five years")
+	now := time.Now()
+	if f.Until = parseUntil(until, now); !f.Until.After(now) || f.Until.Sub(now) > rescind.MaxSuspension {
+		return errors.New("give the end of the suspension as a duration such as 3d, or as a date and time in UTC " +
+			"such as " + now.UTC().AddDate(0, 0, 3).Format(untilLayout) + ", within the next five years")
 	}
 	return nil
+}
+
+const untilLayout = "2006-01-02 15:04"
+
+// parseUntil reads a duration from now, or a time that is in UTC unless it has an offset. It returns the zero time for
+// anything else.
+func parseUntil(text string, now time.Time) time.Time {
+	if d, err := duration.Parse(text); err == nil {
+		return now.Add(d).UTC()
+	}
+	for _, layout := range []string{untilLayout, "2006-01-02T15:04", time.DateTime, time.RFC3339} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return t.UTC()
+		}
+	}
+	return time.Time{}
 }

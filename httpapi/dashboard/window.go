@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind/cluster"
+	"rescind/internal/telemetry"
 )
 
 // percentiles are those of the window that are drawn.
@@ -116,7 +117,7 @@ func distributionChart(h cluster.Histogram, lately []uint64) chart {
 			xs, ys = append(xs, x.at(bound.Seconds())), append(ys, y.at(100*float64(sum)/float64(total)))
 		}
 		c.line(set.class, xs, ys)
-		c.Legend = append(c.Legend, legend{set.class, set.name, fmt.Sprintf("%d acknowledgements", total)})
+		c.Legend = append(c.Legend, legend{set.class, set.name, telemetry.Plural(total, "acknowledgement")})
 	}
 	slices.Reverse(c.Legend)
 	if len(c.Legend) == 0 {

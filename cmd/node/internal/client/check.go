@@ -17,30 +17,45 @@ import (
 // read.
 func CheckCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "check [FILE]",
-		Short: "Ask a node whether a token is accepted",
+		Use:   "check [FILE | --subject SUB]",
+		Short: "Ask a node whether a token is accepted, or a user suspended",
 		Args:  cobra.MaximumNArgs(1),
 		Long: `Reads a token from FILE or standard input and asks a node whether it accepts the token.
 With --explain, the command also prints each verification step and each revocation scope that was looked up.
+
+With --subject, it prints whether that user is suspended or was logged out everywhere, and when. The exit code is then
+1 only if the user is suspended.
 
 Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not ready.`}
 	fs := Flags(cmd)
 	explain := fs.Bool("explain", false,
 		"print the reason for the result; requires admin credentials, and uses RESCIND_ADMIN_ADDR if that is set")
 	kind := fs.String("require-type", "access", "access, or refresh to check the token as a refresh route does")
+	subject := fs.String("subject", "", "user to look up instead of a token; requires admin credentials, as --explain does")
+	issuer := fs.String("iss", "", "issuer of that user's tokens; optional if the node trusts only one issuer")
 	flags := addClientFlags(fs)
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
+		byUser := fs.Changed("subject")
+		switch {
+		case byUser && (*subject == "" || len(e.Args) > 0 || fs.Changed("require-type")):
+			return Usage("check: --subject needs a user, and cannot be combined with a file or --require-type")
+		case !byUser && fs.Changed("iss"):
+			return Usage("check: --iss needs --subject")
+		}
 		if *kind != "access" && *kind != "refresh" {
 			return Usage("check: --require-type is %q; use access or refresh", *kind)
 		}
-		raw, err := readToken(e, operand(e))
-		if err != nil {
-			return err
-		}
-		if *explain && !fs.Changed("addr") {
+		if (*explain || byUser) && !fs.Changed("addr") {
 			*flags.addr = localAddr(adminAddr)
 		}
 		c, err := flags.newClient()
+		if err != nil {
+			return err
+		}
+		if byUser {
+			return c.checkSubject(ctx, e, *subject, *issuer)
+		}
+		raw, err := readToken(e, operand(e))
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,47 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"rescind/httpapi/admin"
+)
+
+// checkSubject prints whether a user is suspended or was logged out everywhere. Only a suspension gives ExitRefused,
+// because a user who was logged out can log in again.
+func (c *apiClient) checkSubject(ctx context.Context, e Env, subject, issuer string) error {
+	body := map[string]string{"sub": subject}
+	if issuer != "" {
+		body["iss"] = issuer
+	}
+	status, answer, err := c.do(ctx, http.MethodPost, "/v1/explain", c.admin, body)
+	switch {
+	case errors.As(err, new(*ExitError)):
+		return err
+	case err != nil: // ExitRefused would read as a suspension.
+		return &ExitError{ExitUsage, err}
+	case status == http.StatusServiceUnavailable:
+		return &ExitError{ExitStale, problemOf(status, answer)}
+	case status != http.StatusOK:
+		return &ExitError{ExitUsage, problemOf(status, answer)}
+	}
+	var v admin.SubjectExplanation
+	if err := decodeResponse(answer, &v); err != nil || v.Reason == "" {
+		return &ExitError{ExitUnreachable, errors.New("the answer is not that of a Rescind node; check --addr")}
+	}
+	if c.json {
+		fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer)))
+	} else {
+		fmt.Fprintf(e.Stdout, "user %s of %s\n%s\n", v.Subject, v.Issuer, v.Reason)
+	}
+	for _, warning := range v.Warnings {
+		fmt.Fprintf(e.Stderr, "warning: %s\n", warning)
+	}
+	if v.Suspended {
+		return &ExitError{Code: ExitRefused}
+	}
+	return nil
+}
