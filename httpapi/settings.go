@@ -116,7 +116,7 @@ func (a *API) newRouter(s *settings, l listener) *router {
 	}
 	f.sessions = &sessions.Endpoints{
 		Revoker: by, OAuth: f.oauth, Checks: s.forward,
-		Node: a.cfg.Node, Issuer: a.cfg.Sessions, Only: a.cfg.OnlySession,
+		Node: a.cfg.Node, Issuer: a.cfg.Sessions, DefaultIssuer: s.issuer, Only: a.cfg.OnlySession,
 		MaxClaims: a.cfg.MaxClaims, Drained: a.drained, Log: a.log,
 	}
 	f.providers = &provider.Endpoints{

@@ -34,6 +34,9 @@ type Endpoints struct {
 	Only      issuer.Only    // which other sessions a login ends
 	MaxClaims int            // the limit on the claims that a caller adds, in bytes
 
+	// DefaultIssuer is the issuer whose sessions a backend ends if it names none and Issuer is nil. "" means none.
+	DefaultIssuer string
+
 	Drained context.Context // ends when the node starts to shut down
 	Log     *slog.Logger
 }

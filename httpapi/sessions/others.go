@@ -41,12 +41,23 @@ func (e *Endpoints) EndNamedSession(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	session := rescind.Key{
-		Scope: rescind.ScopeSID, Issuer: e.Issuer.Name(), ID: strings.TrimPrefix(r.URL.Path, SessionPrefix),
+	iss := e.defaultIssuer()
+	if iss == "" {
+		return &rescind.InvalidError{Field: "iss", Problem: "is unknown, because this node does not have exactly one " +
+			"issuer configured; send scope sid, id and iss to POST /v1/revocations"}
 	}
+	session := rescind.Key{Scope: rescind.ScopeSID, Issuer: iss, ID: strings.TrimPrefix(r.URL.Path, SessionPrefix)}
 	return e.Serve(w, r, logout.Request{
 		Revocation: rescind.Revocation{Key: session}, Protocol: logout.Session, Ack: ack, Timeout: timeout,
 	})
+}
+
+// defaultIssuer returns the node's own issuer, or else the only one that it trusts, or else "".
+func (e *Endpoints) defaultIssuer() string {
+	if e.Issuer != nil {
+		return e.Issuer.Name()
+	}
+	return e.DefaultIssuer
 }
 
 // EndOtherSessions logs out all other devices of the refresh token's subject, and responds with new tokens for this
@@ -76,6 +87,7 @@ func (e *Endpoints) EndOtherSessions(w http.ResponseWriter, r *http.Request) err
 
 // passwordRequest is the body of POST /v1/subjects/{sub}/password-changed.
 type passwordRequest struct {
+	Iss    wire.Text    `json:"iss"`    // left out: see defaultIssuer
 	At     wire.Instant `json:"at"`     // when it was changed; left out: now
 	Except wire.Text    `json:"except"` // the session that stays: its session_id, or a refresh token
 	Reason wire.Text    `json:"reason"` // for the audit log
@@ -94,6 +106,8 @@ func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) 
 	byToken := strings.Contains(req.Except.Value, ".")
 	switch {
 	case err != nil:
+	case e.Issuer == nil || req.Iss.Set && req.Iss.Value != e.Issuer.Name():
+		err = e.foreignPasswordChanged(w, r, subject, req)
 	case byToken && req.At.Set:
 		err = &rescind.InvalidError{
 			Field: "at", Problem: "cannot be combined with a refresh token in except, which ends the other " +
@@ -134,6 +148,34 @@ func (e *Endpoints) passwordChanged(w http.ResponseWriter, r *http.Request, subj
 		return err
 	}
 	return e.Serve(w, r, old)
+}
+
+// foreignPasswordChanged logs subject out everywhere at an issuer that is not this node's own, and answers.
+func (e *Endpoints) foreignPasswordChanged(
+	w http.ResponseWriter, r *http.Request, subject string, req passwordRequest,
+) error {
+	ack, timeout, err := revoke.Confirmation(r)
+	if err != nil {
+		return err
+	}
+	user := rescind.Key{Scope: rescind.ScopeSub, Issuer: req.Iss.Value, ID: subject}
+	if !req.Iss.Set {
+		user.Issuer = e.defaultIssuer()
+	}
+	switch {
+	case user.Issuer == "":
+		return &rescind.InvalidError{Field: "iss", Problem: "is missing or empty; name the issuer of the user's tokens"}
+	case req.Except.Set:
+		return &rescind.InvalidError{Field: "except", Problem: "works only for sessions that Rescind has issued, so " +
+			"no session was ended; omit it, and then give that device new tokens"}
+	}
+	if err := user.Validate(); err != nil {
+		return err
+	}
+	return e.Serve(w, r, logout.Request{
+		Revocation: rescind.Revocation{Key: user, IssuedBefore: req.At.Value}, Reason: req.Reason.Value,
+		Protocol: logout.Session, Ack: ack, Timeout: timeout, Origin: newPassword,
+	})
 }
 
 // keepOne ends all sessions of subject but that of the refresh token, and answers with the

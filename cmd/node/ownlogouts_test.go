@@ -1,0 +1,30 @@
+package main
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+func TestBackendEndsTheApplicationsOwnTokens(t *testing.T) {
+	t.Parallel()
+	s := startAppSite(t, "")
+	s.call("POST", "/v1/subjects/7/password-changed", `{"except":"session"}`, 400, "except")
+	s.expect(0, s.token("access", 7), "check")
+	s.call("POST", "/v1/subjects/7/password-changed", `{}`, 200, `"scope":"sub"`)
+	s.expect(1, s.token("access", 7), "check", "revoked")
+	s.expect(1, s.token("refresh", 7), "check --require-type refresh", "revoked")
+	s.expect(0, s.token("access", 7, jwt.MapClaims{"iat": time.Now().Unix() + 2}), "check")
+
+	s.call("POST", "/v1/subjects/8/password-changed", `{"iss":"ap"}`, 200, "does not trust the issuer")
+	s.expect(0, s.token("access", 8), "check")
+	s.call("POST", "/v1/subjects/8/password-changed", fmt.Sprintf(`{"iss":"app","at":%d}`, time.Now().Unix()-30), 200, "")
+	s.expect(1, s.token("access", 8), "check", "revoked")
+	s.expect(0, s.token("access", 8, jwt.MapClaims{"iat": time.Now().Unix() - 10}), "check")
+
+	s.call("DELETE", "/v1/sessions/phone", "", 200, `"scope":"sid"`)
+	s.expect(1, s.token("access", 9, jwt.MapClaims{"sid": "phone"}), "check", "revoked")
+	s.expect(0, s.token("access", 9, jwt.MapClaims{"sid": "laptop"}), "check")
+}
