@@ -11,6 +11,9 @@ import (
 // After an access token has named its user, other access tokens may lack one, as those of machines do.
 func (s *seen) noteUser(a *signedToken, log *slog.Logger) {
 	t, isAccess := a.issuer, a.isAccessToken()
+	if isAccess || a.Type == TypeRefresh {
+		t.noteUserForms(a)
+	}
 	if t.EventsOnly || !isAccess && a.Type != TypeRefresh || isAccess && s.namedUser.Load() {
 		return
 	}

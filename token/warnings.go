@@ -58,15 +58,19 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 	return nil
 }
 
-// SubjectWarnings returns the reasons to suspect that a revocation or suspension of this subject affects other users
-// too. It is safe for concurrent use.
+// SubjectWarnings returns the reasons to suspect that a revocation or suspension of this subject affects no user, or
+// other users too. It is safe for concurrent use.
 func (v *Verifier) SubjectWarnings(issuer, subject string) []string {
 	t := v.trust.Load().names.find(issuer)
-	if t == nil || !t.seen.prefixed.Load() || strings.Contains(subject, ":") {
+	if t == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("The subject has no prefix, so this applies to the users with that ID under every value "+
-		"of %s (subject-prefix-claim). To name one user, write prefix:sub.", t.SubjectPrefixClaim)}
+	warnings := t.userFormWarnings(subject)
+	if !t.seen.prefixed.Load() || strings.Contains(subject, ":") {
+		return warnings
+	}
+	return append(warnings, fmt.Sprintf("The subject has no prefix, so this applies to the users with that ID under "+
+		"every value of %s (subject-prefix-claim). To name one user, write prefix:sub.", t.SubjectPrefixClaim))
 }
 
 // noticeablyAhead is how far a revocation may reach into the future without a warning. Beyond that, a user has time
