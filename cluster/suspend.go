@@ -47,6 +47,9 @@ func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack resci
 	return receipt, err
 }
 
+// Suspensions counts the subjects that are suspended now. It visits each of them, so use it for diagnosis only.
+func (n *Node) Suspensions() int { return n.set.Suspensions(rescind.MillisOf(n.cfg.Now())) }
+
 // SuspendedUntil returns when the suspension of a subject ends. ok is false if this node knows of no suspension that
 // is in effect. It does no I/O, takes no lock and does not allocate.
 func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool) {

@@ -41,6 +41,21 @@ func (s *Set) InEffect(d rescind.Digest) (rescind.Record, bool) {
 	return held, found
 }
 
+// Suspensions counts the subjects that are suspended at now. It visits each of them, and delays writers meanwhile.
+func (s *Set) Suspensions(now rescind.Millis) (n int) {
+	for shard := range s.writers {
+		w := &s.writers[shard]
+		w.mu.Lock()
+		for subject := range w.decisions.suspended {
+			if s.Decision(subject).SuspendsAt(now) {
+				n++
+			}
+		}
+		w.mu.Unlock()
+	}
+	return n
+}
+
 // AnySuspended reports whether some subject is suspended at now.
 func (s *Set) AnySuspended(now rescind.Millis) bool {
 	for shard := range s.writers {

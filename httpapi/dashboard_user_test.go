@@ -47,6 +47,7 @@ func TestTheDashboardAnswersInWords(t *testing.T) {
 		t.Errorf("suspended until %v, want %v", until, earliest)
 	}
 	wantOnPage(t, lookUp(), ">Suspended<")
+	wantOnPage(t, r.Page("GET", "/", cookie, nil).Body.String(), "Suspended users: 1.")
 	wantOnPage(t, submit("sid", ""), `The session "7"`)
 	wantOnPage(t, r.Page("POST", "/dashboard/user", cookie, url.Values{"sub": {""}}).Body.String(), "not looked up")
 	wantOnPage(t, r.Page("POST", "/dashboard/check", cookie,
