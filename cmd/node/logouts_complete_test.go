@@ -26,7 +26,7 @@ import (
 var notEntrances = map[string][]string{
 	"It only reads.": {
 		"POST /v1/check", "PUT /v1/check", "PATCH /v1/check", "DELETE /v1/check", "POST /v1/explain",
-		"POST /oauth2/introspect", "POST /dashboard/check", "POST /dashboard/revoke",
+		"POST /oauth2/introspect", "POST /dashboard/check", "POST /dashboard/user", "POST /dashboard/revoke",
 		"rescind backup", "rescind check", "rescind healthcheck", "rescind members", "rescind status", "rescind watch",
 		"Node.Backup", "Node.WaitFor", "Node.Watch", "Verifier.Observe", "Verifier.VerifyFresh",
 		"API.Judge", "API.RefusalOf", "Guard.Check", "Guard.CheckRefresh",
