@@ -145,6 +145,10 @@ type Origin struct {
 // Revoke carries out a logout. It continues after ctx ends: a browser that logs out and closes the page must be
 // logged out. An error is the answer for the caller, whatever its protocol.
 func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
+	req, err := s.allowForPause(ctx, req)
+	if err != nil {
+		return Outcome{}, err
+	}
 	out, err := s.revoke(ctx, req)
 	for _, rev := range req.Also {
 		next := req
