@@ -112,7 +112,9 @@ func (v *Verifier) VerifyOthers(ctx context.Context, others []string, f Freshnes
 }
 
 // anyUse reaches the revocation check with every token that some route could accept.
-var anyUse = verifyOptions{types: []string{TypeRefresh, TypeOneTime}, inWindow: true, anyAudience: true, anyHolder: true}
+var anyUse = verifyOptions{
+	types: []string{TypeRefresh, TypeOneTime}, inWindow: true, anyAudience: true, anyHolder: true,
+}
 
 // neverLive are the errors of tokens that grant nothing here, whether or not they are revoked.
 var neverLive = []error{

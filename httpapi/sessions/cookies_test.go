@@ -45,7 +45,9 @@ func TestLogoutByCookies(t *testing.T) {
 		"too large": {
 			"", http.Header{"X-Token": {a}, "Cookie": {"jwt=" + strings.Repeat("x", 33<<10)}}, 401, []string{a}, "",
 		},
-		"cross-site": {"", http.Header{"Cookie": {"jwt=" + a}, "X-Token": {b}, "Sec-Fetch-Site": {"cross-site"}}, 401, nil, ""},
+		"cross-site": {
+			"", http.Header{"Cookie": {"jwt=" + a}, "X-Token": {b}, "Sec-Fetch-Site": {"cross-site"}}, 401, nil, "",
+		},
 		"other host": {"", http.Header{"Cookie": {"jwt=" + a}, "Origin": {"http://other.example"}}, 401, nil, ""},
 		"known page": {"", http.Header{"Cookie": {"jwt=" + a}, "Origin": {"https://app.example"}}, 200, []string{a}, "jwt"},
 	} {
