@@ -7,8 +7,8 @@ import "strings"
 // takes no further capacity in the list.
 //
 // A counter is named by a [Key] with ScopeSID and an ID that starts with [DerivedIDPrefix], so no token has that name.
-// [Revocation.Counter] advances it. To test whether it has reached c, check a [Token] whose Session is that ID and whose
-// IssuedAt is c.IssuedBefore(): the verdict is then Revoked.
+// [Revocation.Counter] advances the counter. To test whether the counter has reached c, check a [Token] whose Session
+// is that ID and whose IssuedAt is c.IssuedBefore(): the verdict is then Revoked.
 //
 // Consuming that same Token in the mode [Strict] claims the value c. The claim succeeds at most once in the cluster,
 // and only if c exceeds all values that were claimed before. A claim does not advance the counter.

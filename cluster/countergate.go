@@ -16,9 +16,9 @@ func (f *followerFeed) keepsCounters(set *filter.Set) bool {
 // hasOldFollowers reports whether a follower below this node may be too old to read counters.
 func (f *followerFeed) hasOldFollowers() bool { return f.enabled() && f.feed.HasOldFollowers() }
 
-// awaitFollowers gives the followers of a restarted node the time to connect again and to show their release. That is
-// needless if the list holds a counter, which proves that all nodes have been upgraded. Only the loop calls it, before
-// the node becomes ready.
+// awaitFollowers gives the followers of a restarted node time to reconnect and to state their protocol version. The
+// wait is unnecessary if the list holds a counter, which proves that all nodes have been upgraded. Only the loop calls
+// awaitFollowers, before the node becomes ready.
 func (f *followerFeed) awaitFollowers() {
 	if f.awaited {
 		return

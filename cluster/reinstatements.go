@@ -40,8 +40,8 @@ type liftKeeper struct {
 
 	turn uint64 // selects the next shard
 
-	// The node holds every record that any member had accepted by this time, given on the steady and on the wall clock.
-	// Both are 0 until the node has heard from all members.
+	// caughtUp and caughtUpWall are one instant, on the steady clock and on the wall clock. This node holds every
+	// record that any member had accepted by then. Both are 0 until the node has reached all members.
 	caughtUp     time.Duration
 	caughtUpWall rescind.Millis
 }

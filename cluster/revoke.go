@@ -324,9 +324,9 @@ func (c *dedupCache) findLocked(record rescind.Record) (dedupEntry, bool) {
 	return entry, ok && entry.record == record
 }
 
-// maxWrites is how often one record is written because it lacks acknowledgements. A new write reaches the peers sooner
-// than a repair does. But anyone with a token can ask for more acknowledgements than there are nodes, and each write
-// lengthens a shared log.
+// maxWrites is how often one record is written because it lacks acknowledgements. Writing it again helps, because a new
+// write reaches the peers sooner than a repair does. The limit is needed because anyone with a token can ask for more
+// acknowledgements than there are nodes, and each write lengthens a shared log.
 const maxWrites = 3
 
 // writtenEnough reports whether the record has been written maxWrites times, and returns its sequence number.

@@ -19,8 +19,8 @@ const (
 
 // holdings tracks under which issuer names the set holds records.
 type holdings struct {
-	// ever has a flag for each group of issuers. A writer sets the flag before an issuer's first record becomes
-	// visible, and nothing clears it.
+	// ever reports whether the set has ever held a record of an issuer. Several issuers can share a flag. A writer sets
+	// the flag before an issuer's first record becomes visible, and nothing clears it.
 	ever [1024]atomic.Bool
 
 	mu      sync.Mutex // guards the fields below

@@ -11,15 +11,15 @@ import (
 // counterVersion is the first version whose followers read counters.
 const counterVersion = 6
 
-// oldChildren remembers until when a feed counts as having a direct or indirect follower that reads no counters.
+// oldChildren holds a deadline. Until then, the feed assumes that a direct or indirect follower cannot read counters.
 type oldChildren struct {
 	mu    sync.Mutex
 	until time.Time
 }
 
-// ExpectOldFollowers makes HasOldFollowers true for as long as a follower may take to connect again. The feed calls it
-// for each frame of a follower that reads no counters. A restarted node calls it because it has not met its followers
-// yet.
+// ExpectOldFollowers makes HasOldFollowers true for as long as a follower may take to connect again. The feed calls
+// this method when a follower that cannot read counters connects or probes. A restarted node also calls the method,
+// because the node does not know its followers' versions yet.
 func (f *Feed) ExpectOldFollowers() {
 	f.old.mu.Lock()
 	defer f.old.mu.Unlock()

@@ -24,9 +24,9 @@ type MemberConfigState struct {
 	Before []string `json:"before,omitempty"`
 	Caught bool     `json:"caught,omitempty"`
 
-	// Skipped and Unaccepted describe a change that is not complete. Skipped is how many of the numbers just below List
-	// went to proposals that this one supersedes. Unaccepted is true if this node saw Before in effect, and has not
-	// caught up with any proposal since. Earlier releases store neither field.
+	// Skipped and Unaccepted describe a change that is not complete. Skipped counts the list numbers directly below
+	// List that were used by proposals which this proposal supersedes. Unaccepted is true if this node saw Before in
+	// effect, and has not caught up with any proposal since. Earlier releases store neither field.
 	Skipped    uint64 `json:"skipped,omitempty"`
 	Unaccepted bool   `json:"unaccepted,omitempty"`
 

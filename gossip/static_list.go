@@ -33,7 +33,7 @@ func announcedList(r *MemberConfig) memberList {
 	return memberList{number: r.List, names: names, before: before, basis: basisOf(r.List, r.Skipped), caught: r.Caught}
 }
 
-// basisOf returns the basis of the proposal with this number that has skipped so many numbers.
+// basisOf returns the basis of a proposal, given its number and the count of numbers that it has skipped.
 func basisOf(number, skipped uint64) uint64 { return number - min(number, skipped+1) }
 
 func (l memberList) isProposal() bool { return l.before != nil }
@@ -91,7 +91,8 @@ func (l memberList) approaches(goal []string) bool {
 }
 
 // isOnWayTo reports whether names lies between one of l's lists and the list goal. Such a list adds only names that
-// goal has, and removes only names that goal lacks. No way leads back to a list of one name.
+// goal has, and removes only names that goal lacks. A list of one name qualifies only if l already has that list,
+// because no list may shrink to one name.
 func (l memberList) isOnWayTo(goal, names []string) bool {
 	if len(names) == 1 {
 		return slices.Equal(names, l.names)
@@ -117,7 +118,7 @@ func (l memberList) isRivalOf(own memberList) bool {
 	return l.caught && l.isProposal() && own.has(l.names) && own.has(l.before) // own withdraws l
 }
 
-// renumbered returns a proposal with the given number, which continues where l stands.
+// renumbered returns a proposal with the given number and the same lists as l. Its basis is the rank of l.
 func (l memberList) renumbered(number uint64) memberList {
 	next := memberList{number: number, names: l.names, before: l.before, basis: l.rank()}
 	if !l.isProposal() {

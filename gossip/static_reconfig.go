@@ -112,7 +112,8 @@ func (re *reconfiguration) learnList(now time.Duration, r *MemberConfig, lossAcc
 	}
 }
 
-// follow takes over a peer's version of the member list. This node has to catch up by itself.
+// follow adopts a peer's version of the member list. The peer's acceptance is not copied, because this node must catch
+// up itself.
 func (re *reconfiguration) follow(now time.Duration, l memberList) {
 	own := re.state.list()
 	l.caught = own.caught && l.supports(own)
@@ -121,10 +122,11 @@ func (re *reconfiguration) follow(now time.Duration, l memberList) {
 
 // believes reports whether this node has reason to adopt the version l, which a peer announces.
 //
-// Any single peer may be compromised, so its word is enough only if l lies on the way to this node's own setting, or if
-// lossAccepted is true: an administrator has then declared the majority lost (Core.AcceptLoss). Otherwise half of the
-// members must have l, so that the others are too few to choose another list, or two members if this node has been left
-// behind in a change. In the meantime, a member whose list is one step ahead still counts towards majorities.
+// Any single peer may be compromised, so one announcement is enough only if l lies on the way to this node's own
+// setting, or if lossAccepted is true: an administrator has then declared the majority lost (Core.AcceptLoss).
+// Otherwise half of the members must have l, so that the others are too few to choose another list. If a change has
+// left this node behind, two members that have l are enough. In the meantime, a member whose list is one step ahead
+// still counts towards majorities.
 func (re *reconfiguration) believes(l memberList, lossAccepted bool) bool {
 	own, goal := re.state.list(), re.state.pending.Configured
 	if CheckMembers(l.names) != nil || len(l.before) > MaxMembers || !isPlausible(own.number, l.number) {
@@ -143,8 +145,9 @@ func (re *reconfiguration) believes(l memberList, lossAccepted bool) bool {
 			members = members.Only(l.names)
 		}
 	case holders.Size() > 1 && (own.isProposal() || !slices.Equal(own.names, goal)):
-		// This node is in the middle of a change, and the members may have taken another way, on which they now need
-		// it. They can also be on a second list, which an earlier release has brought into effect beside this node's.
+		// This node is in the middle of a change. The other members may have chosen different steps, and may need this
+		// node for a majority. They may also have a second list, which an earlier release has brought into effect under
+		// the same number as this node's.
 		if l.rank() > own.rank() || !l.sharesList(own) {
 			return true
 		}

@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// rivalTurn is the unit of the time for which a member keeps its version of the list; see patience.
+	// rivalTurn is the unit of the delay before a member may supersede its version of the list; see patience.
 	rivalTurn = 2 * HeartbeatEvery
 
-	// maxBackoff limits how many turns earlier, failed proposals add to that time.
+	// maxBackoff is the most turns that failed proposals can add to that delay.
 	maxBackoff = 16
 )
 
@@ -72,7 +72,8 @@ func (re *reconfiguration) isReachableMajority(now time.Duration, names []string
 	return members.IsMajority(set)
 }
 
-// acceptableRival returns the rival of the highest rank that this node may join, and has reason to join.
+// acceptableRival returns the highest-ranking version of the list that competes with own, that this node may safely
+// adopt, and that believes accepts.
 func (re *reconfiguration) acceptableRival(now time.Duration, own memberList) (best memberList, found bool) {
 	for _, p := range re.peers.all() {
 		if !isResponsive(now, p) || !re.isCredible(p) || !re.state.isListed(p.name) {
@@ -89,9 +90,9 @@ func (re *reconfiguration) acceptableRival(now time.Duration, own memberList) (b
 	return best, found
 }
 
-// isStillInEffect reports whether a majority of the list l has confirmed, since this node took the proposal own, that l
-// is in effect. No later list can then have been accepted, whatever rank own claims. The claim can be too high if an
-// earlier release made the proposal, because those releases do not record the numbers that they skip.
+// isStillInEffect reports whether a majority of the list l has confirmed that l is in effect, after this node adopted
+// the proposal own. No later list can then have been accepted, whatever rank own claims. The claim can be too high if
+// an earlier release made the proposal, because those releases do not record the numbers that they skip.
 func (re *reconfiguration) isStillInEffect(l, own memberList) bool {
 	if l.isProposal() || !own.isProposal() || own.caught {
 		return false

@@ -99,9 +99,10 @@ func (m *memberState) canVote(p *peer, r *MemberConfig) bool {
 // list returns this node's version of the member list.
 func (m *memberState) list() memberList { return m.pending.list() }
 
-// hasCompatibleList reports whether p's member list, which r describes, allows this node to count p's vote. It does
-// not if p may know of a list in effect that differs from this node's lists by several names. The majorities of such a
-// list need not overlap this node's majorities. A mere proposal of p does not matter, even if it is a rival.
+// hasCompatibleList reports whether p's member list, which r describes, allows this node to count p's vote. The vote
+// does not count if p may know of a list in effect that differs from this node's lists by several names, because the
+// majorities of such a list need not overlap this node's majorities. A list that p has only proposed does not matter,
+// even if it competes with this node's proposal.
 func (m *memberState) hasCompatibleList(p *peer, r *MemberConfig) bool {
 	own, its := m.list(), announcedList(r)
 	number, rank := p.current.static.highestList()

@@ -135,7 +135,8 @@ func (g *Guard) errNoUser(which string) error {
 		"is unknown: %s no claim %s; set guard.Config.UserClaim to the claim that names the user", which, claim)}
 }
 
-// errUnconfirmed has the status 503. A method returns no receipt, and a client would take a bare 202 for a success.
+// errUnconfirmed is the error of a logout method whose record is not confirmed. Its status is 503 and not 202, because
+// these methods return no receipt, and a client would mistake a 202 without a receipt for a success.
 var errUnconfirmed = fmt.Errorf("%w: %w", problem.ErrNotConfirmed, rescind.ErrUnconfirmed)
 
 // result returns the error of a logout that the program has asked for, and logs its warnings.

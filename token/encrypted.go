@@ -137,9 +137,10 @@ const notSigned = "the token is encrypted but not signed"
 var errUnsignedJWE = refuseClaim(ErrMalformed, "encryption", "", notSigned,
 	"set allow-unsigned-jwe if only the issuer and its verifiers hold the key")
 
-// unsignedClaims reads unsigned claims and returns their issuer, which has the key and accepts such claims. Without
-// iss, the key decides. If several such issuers have it, AllowNoIss decides: their order must not, because a change of
-// that order would revive tokens.
+// unsignedClaims reads unsigned claims and returns their issuer, which has the key and accepts such claims. A token
+// without iss belongs to the issuer that has the key. If several such issuers have the key, the token belongs to the
+// one with AllowNoIss. The order of the issuers must not matter, because reordering them would make revoked tokens
+// valid again.
 func (d *decrypted) unsignedClaims(trust *trust, payload []byte, maxDepth int) (claims, *trusted, error) {
 	var accepting []*trusted
 	for _, key := range d.keys {

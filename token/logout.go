@@ -1,7 +1,8 @@
 package token
 
-// This file decides what the holder of a token may end. A refusal can be temporary, and the record behind it may be on
-// only one disk. A logout therefore never relies on such a record: it stores its own, which is safe to repeat.
+// This file decides what the holder of a token may end. An existing revocation of the token can be temporary, and its
+// record may be on only one disk. A logout therefore never relies on that record. The logout stores its own, which is
+// safe to repeat.
 
 import (
 	"errors"
@@ -129,8 +130,8 @@ func (f Finding) endsForGood(t *Verified) bool {
 	return f.Covers && (outlasts || f.Scope == rescind.ScopeIss && f.Record.IssuedBefore == rescind.Ever)
 }
 
-// cutoffFor returns the latest time of issue that "log out everywhere" may end if it is asked for with t. The cutoff is
-// 0 if there is no limit. repeated reports that the subject has been logged out up to that cutoff before.
+// cutoffFor returns the latest time of issue up to which the holder of t may end the subject's tokens. The cutoff is 0
+// if there is no limit. repeated reports that the subject has been logged out up to that cutoff before.
 func (v *Verifier) cutoffFor(raw string, t *Verified) (cutoff rescind.Millis, repeated bool, err error) {
 	checker := v.config.Checker
 	if checker != nil && checker.Check(rescind.Token{IssuedAt: t.Token.IssuedAt}) == rescind.Predated {
@@ -169,8 +170,8 @@ type ending struct {
 	unknown   bool           // the token is revoked, and the Checker does not explain why
 }
 
-// endingOf looks up what has ended t. It ignores a record that expires before t, because t could wait for that. It also
-// ignores a block of the whole client, which says nothing against this token's holder.
+// endingOf looks up what has ended t. endingOf ignores a record that expires before t does, because t becomes valid
+// again afterwards. It also ignores a block of the whole client, which says nothing against this token's holder.
 func (v *Verifier) endingOf(raw string, t *Verified) (e ending) {
 	findings := v.lookUps(t)
 	e.unknown = findings == nil && v.config.Checker != nil && check(v.config.Checker, t) == rescind.Revoked
@@ -270,8 +271,8 @@ func (v *Verified) lastExpiry() time.Time {
 // the records by which [Verifier.NamingProblems] notices a later change of the issuer's settings.
 //
 // Revoke each entry of before with rescind.AckLocal, and then whole. The logout has succeeded only if all of these
-// calls have. If a token has asked for the logout, stop when the node refuses an entry: after whole, the token could
-// not ask for that entry again.
+// calls have. If only a token authorises the logout, stop when the node refuses an entry. whole ends that token, so a
+// retry with it could not store the missing entry.
 func (v *Verifier) Complete(r rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation) {
 	r, t := v.resolveAlias(r)
 	if t == nil || r.Withdraw {

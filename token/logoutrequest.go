@@ -28,7 +28,8 @@ type LogoutRequest struct {
 // w is the response, of which only the CORS headers are read.
 //
 // Another site must not be able to log a user out, so the cookies of a cross-site request are ignored. A proxy may
-// derive other headers from cookies, so of those only Authorization counts, unless w allows the request's origin.
+// derive other headers from cookies, so ReadLogout then reads only the Authorization header, unless the CORS headers of
+// w allow the request's origin.
 func (p Places) ReadLogout(w http.ResponseWriter, r *http.Request) (LogoutRequest, error) {
 	l := LogoutRequest{request: r}
 	r = r.WithContext(context.WithValue(r.Context(), cookiesKey{}, &l.cookies))

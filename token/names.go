@@ -13,17 +13,20 @@ import (
 	"rescind/token/internal/names"
 )
 
-// nameSet holds every name under which today's settings file a token, or would file it without one of the issuer's
-// aliases, its prefix claim or a renamed claim. A revocation under any of them refuses the token, so adding a setting
-// revives no token. naming.go reports the changes that can.
+// nameSet holds every name under which a token may have been revoked: its names under the current settings, and the
+// names that it would have without one of the issuer's aliases, its prefix claim or a renamed claim. A revocation under
+// any of these names refuses the token, so adding a setting makes no revoked token valid again. naming.go reports the
+// changes of settings that can do so.
 //
 // Each identifier counts under each issuer name. The set does not change once it is built.
 type nameSet struct {
 	issuers []issuerName // the first is the name of the issuer's entry
 	ids     []name       // the first is Verified.Token
 
-	// standIns are the identifiers that the token has in place of a configured claim that it lacks. They are looked up
-	// under issuerName.standIn. replaced are the identifiers that it would have in that role if it lacked the claims.
+	// If the token lacks a configured claim, such as SubjectClaim, the standard claim stands in for it. standIns holds
+	// those identifiers, which are looked up under issuerName.standIn. replaced holds the standard identifiers that the
+	// token's configured claims override. A logout revokes those as stand-ins, to end the same user's tokens that lack
+	// the configured claims.
 	standIns []name
 	replaced rescind.Token
 
@@ -98,8 +101,9 @@ func (t *trusted) configuredClaims(payload jsontext.Value) (ids rescind.Token, p
 	return ids, prefix, cmp.Or(errs[:]...)
 }
 
-// subject joins prefix and bare. A subject that only looks prefixed gets the empty prefix, or its logouts would end
-// the tokens of the user whom it resembles. An issuer's message without a prefix means its subject under every prefix.
+// subject joins prefix and bare. A subject that has no prefix but contains a colon gets the empty prefix. Otherwise a
+// logout of the subject "acme:1" would end the tokens of user 1 of acme. In an issuer's message, such as a logout
+// token, a subject without a prefix stays as it is, and means that subject under every prefix.
 func (t *trusted) subject(prefix, bare, typ string) string {
 	looksPrefixed := t.SubjectPrefixClaim != "" && strings.Contains(bare, ":") && !isMessage(typ)
 	if bare == "" || prefix == "" && !looksPrefixed {
@@ -213,7 +217,8 @@ func (v *Verified) otherNames(all bool, yield func(name) bool) {
 	}
 }
 
-// under yields ids under one issuer name. A label that is not empty replaces that of a claim.
+// under yields ids under one issuer name. If label is not empty, it replaces the label of each name that is not
+// derived.
 func under(issuer, label string, ids []name, yield func(name) bool) bool {
 	for _, n := range ids {
 		if n.Issuer = issuer; label != "" && !n.derived {

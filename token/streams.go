@@ -37,7 +37,8 @@ type streamSet struct {
 }
 
 // premises holds what a passed check relied on, apart from the token's own revocations and expiry. The zero value
-// stands for a new stream, whose token may have been verified long ago. It never holds.
+// stands for a new stream, whose token may have been verified long ago. Zero premises always count as failed, so the
+// next tick checks that token.
 type premises struct {
 	issuer   *trusted
 	keys     *jwks.Set

@@ -93,8 +93,9 @@ func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
 	return c, nil
 }
 
-// beside returns c as one of these entries. An Amazon Cognito pool has two issuer URLs, and the preset makes each an
-// alias of the other. If the other URL has an entry of its own, its tokens and revocations stay with that entry.
+// beside returns c, adjusted for the other entries with which it is configured. An Amazon Cognito pool has two issuer
+// URLs, and the preset makes each an alias of the other. If the other URL has an entry of its own, its tokens and
+// revocations stay with that entry.
 func (c TrustedIssuer) beside(entries []TrustedIssuer) TrustedIssuer {
 	other := preset.OtherCognitoURL(c.Issuer)
 	if other != "" && slices.ContainsFunc(entries, func(entry TrustedIssuer) bool { return entry.Issuer == other }) {

@@ -115,8 +115,8 @@ func (s *stream) stopWatches() {
 	}
 }
 
-// checkAgain ends the stream if its token is refused now. Otherwise the stream takes over the names and the expiry
-// that today's settings give the token.
+// checkAgain repeats the check of the stream's token, and ends the stream if the check fails. Otherwise the stream
+// adopts the names and the expiry that the current settings give the token.
 func (s *stream) checkAgain(clockStepped bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

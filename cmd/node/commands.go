@@ -77,8 +77,8 @@ func refuseOthers(c *cobra.Command) {
 	}
 }
 
-// synonyms lists the words that people try in place of a command. They go before similar spellings, which would offer
-// suspend for unsuspend.
+// synonyms lists the words that people try in place of a command. A synonym takes precedence over a similar spelling,
+// because the spelling alone would suggest suspend for unsuspend.
 var synonyms = map[string][]string{
 	"reinstate": {"unsuspend", "unban", "unblock", "unlock", "resume", "enable", "reactivate"},
 	"suspend":   {"ban", "block", "lock", "disable", "deactivate"},

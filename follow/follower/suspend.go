@@ -55,8 +55,8 @@ const (
 	// the decision that has superseded the request may have been made in the meantime.
 	promptAnswer = time.Second
 
-	// stampError is how far two stamps can be in the wrong order although the clocks agree. Stamps and the estimate of
-	// the parent's clock are both rounded to a millisecond.
+	// stampError is the most by which an earlier decision's stamp can exceed a later one's although the clocks agree.
+	// Stamps and the estimate of the parent's clock are both rounded to a millisecond.
 	stampError = 2 * time.Millisecond
 )
 
@@ -80,7 +80,8 @@ func (n *Node) decide(
 	}
 	receipt, sentOnce, err := n.sendDecision(ctx, d, ack)
 	// The member may hold an earlier decision that had not reached this node, and whose stamp is nevertheless greater.
-	// The caller is still waiting and the request has had no effect, so the request can safely follow that decision.
+	// The caller is still waiting and the request has had no effect, so this node can safely stamp the request again,
+	// just after that decision.
 	if sentOnce && slices.Contains(receipt.Warnings, logout.Superseded) && replica.SteadyClock()-entered < promptAnswer {
 		held := n.set.Decision(d.Subject)
 		if madeMeanwhile := d.Stamp.Add(stampError) < held.Stamp && held.Stamp <= n.parentClock(); !madeMeanwhile {

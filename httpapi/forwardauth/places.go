@@ -9,7 +9,7 @@ import (
 	"rescind/token"
 )
 
-// places are the places that [Settings] name, as one kind of request has them.
+// places holds the token extractors that [Settings] configure, for either forwarded or direct requests.
 type places struct {
 	all           token.Places
 	withoutCookie token.Places // nil unless a cookie is named
@@ -60,8 +60,9 @@ var errCrossSiteCookie = &token.Error{
 	Check: "request", Err: token.ErrNoToken, Reason: "the token's cookie is ignored on a cross-site request",
 }
 
-// read returns the tokens of r, whose original method is method. The cookie of a cross-site request identifies nobody.
-// It still reaches the backend, so it is among the Others, even if the error is token.ErrNoToken.
+// read returns the tokens of r, whose original method is method. The cookie of a cross-site request does not
+// authenticate the caller. The cookie still reaches the backend, so its token is among the Others, even if the error is
+// token.ErrNoToken.
 func (p places) read(r *http.Request, method string) (token.Presented, error) {
 	found, err := p.all.Read(r)
 	if err != nil || p.withoutCookie == nil || ownSite(r.Header, method) {
@@ -75,8 +76,9 @@ func (p places) read(r *http.Request, method string) (token.Presented, error) {
 	return usable, err
 }
 
-// ownSite reports whether a cookie may identify the sender of a request. On a cross-site request it may only if the
-// user followed a link, as with SameSite=Lax. That needs the method, so it never holds if the proxy omits the method.
+// ownSite reports whether a cookie may identify the sender of a request. On a cross-site request, the cookie counts
+// only if the user followed a link, as with SameSite=Lax. Recognising a link needs the original method, so a cross-site
+// cookie never counts if the proxy omits the method.
 func ownSite(h http.Header, method string) bool {
 	if h.Get(fetchSite) != "cross-site" {
 		return true

@@ -72,8 +72,9 @@ func (p *Endpoints) decide(ctx context.Context, e accountEvent, from logout.Requ
 
 // markLatest marks the account events before e as outdated, and reports whether e is still the latest one.
 //
-// The decision is stamped only afterwards, so markLatest looks for a newer event after everything that can wait: for a
-// process that was frozen with the event in its socket, and for a follower whose parent is frozen.
+// The decision is stamped only after markLatest returns, so a delayed event could undo a newer one. markLatest
+// therefore looks for a newer event again after the two possible delays: this process may have been frozen with the
+// event in its socket, and a follower may have waited for a frozen parent.
 func (p *Endpoints) markLatest(ctx context.Context, e accountEvent) (bool, error) {
 	order := e.outdates()
 	latest := func() bool {

@@ -79,8 +79,9 @@ var endedNames = map[rescind.Scope]string{
 	rescind.ScopeJTI: "token", rescind.ScopeSID: "session", rescind.ScopeSub: "user",
 }
 
-// CarryOut stores the steps of plan, each as a copy of req. It returns plan.Err only once all steps are confirmed.
-// Until then the error is a 503, so that no refusal suggests that the logout is over.
+// CarryOut stores the steps of plan, each as a copy of req. CarryOut returns plan.Err only if all steps are confirmed.
+// If plan.Err is set and a step is unconfirmed, the error is a 503, because a client would conclude from a 401 that the
+// logout is complete.
 func (v *Revoker) CarryOut(ctx context.Context, plan token.LogoutPlan, req logout.Request) (logout.Outcome, error) {
 	steps := slices.DeleteFunc(slices.Clone(plan.Steps), func(s token.LogoutStep) bool {
 		return s.Scope == rescind.ScopeSub && s.ID == ""

@@ -24,8 +24,8 @@ type Receipt struct {
 	Ended             string `json:"ended,omitempty"`
 	RefreshTokenEnded bool   `json:"refresh_token_ended,omitzero"`
 
-	// NextLoginAt is from when the subject's new tokens pass even if their iat has whole seconds. Receipts of other
-	// scopes leave it out.
+	// NextLoginAt is the earliest time at which a new token of the subject passes, even if its iat is rounded down to a
+	// second. Receipts of other scopes leave it out.
 	NextLoginAt *time.Time `json:"next_login_at,omitempty"`
 
 	// Confirmed is false if fewer nodes than requested acknowledged in time. The revocation is still in effect, and

@@ -105,7 +105,8 @@ func headerScore(fields []string, opts *Options) (score int) {
 	return score
 }
 
-// isData reports whether the line has a value, or has its known names in columns that are full of such names.
+// isData reports whether the line is a row of data. It is if a field looks like a value, or if its known column names
+// stand in columns whose other rows mostly hold such names too.
 func (c *candidate) isData(opts *Options) bool {
 	if slices.ContainsFunc(c.fields, func(field string) bool { return isNamed(field, opts.IDColumn) }) {
 		return false

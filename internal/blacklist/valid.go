@@ -25,7 +25,7 @@ const outstandingAdvice = "it has the columns of simplejwt's token_blacklist_out
 	"with: select o.jti, o.expires_at from token_blacklist_outstandingtoken o join token_blacklist_blacklistedtoken b " +
 	"on b.token_id = o.id"
 
-// stateColumns tell valid tokens from others, in words that the import does not know.
+// stateColumns are the names of columns that say whether a token is valid. The import cannot interpret their values.
 var stateColumns = strings.Fields("active isactive valid isvalid enabled isenabled status state")
 
 // refuseValidTokens returns an error if the header is that of a table with valid tokens, and no column says which

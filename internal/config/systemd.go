@@ -31,8 +31,9 @@ func (r *reading) defaultToStateDirectory(state string) {
 	}
 }
 
-// checkStateDirectory refuses a data.dir from the settings file that holds no data while state does. A unit that sets
-// RESCIND_DATA_DIR hides such a setting, and without that variable the node would start without its revocations.
+// checkStateDirectory refuses a data.dir from the settings file if that directory holds no data while the directory
+// state does. A unit that sets RESCIND_DATA_DIR overrides the file's data.dir. Once that variable is removed, the node
+// would start in the configured directory, without its revocations.
 func (r *reading) checkStateDirectory(c *Config, state string) {
 	holdsData := func(dir string) bool { return userfile.Exists(filepath.Join(dir, "LOCK")) } // Pebble's lock file
 	if state != "" && r.values[dataDirKey].file != "" && c.StoresOnDisk() && holdsData(state) && !holdsData(c.Data.Dir) {

@@ -14,7 +14,8 @@ func unitEnvironment(t *testing.T, root string) (environ []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range regexp.MustCompile(`(?m)^(Environment|StateDirectory)=(.*)$`).FindAllStringSubmatch(string(unit), -1) {
+	setting := regexp.MustCompile(`(?m)^(Environment|StateDirectory)=(.*)$`)
+	for _, m := range setting.FindAllStringSubmatch(string(unit), -1) {
 		if m[1] == "StateDirectory" {
 			m[2] = "STATE_DIRECTORY=/var/lib/" + m[2]
 		}

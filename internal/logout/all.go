@@ -10,9 +10,10 @@ import (
 // maxVersions is how many versions a check accepts in one header.
 const maxVersions = 8
 
-// RevokeAll carries out several logouts at the same time, and returns one answer for them. That is the receipt of the
-// first logout that is unconfirmed, or else of the first, with the warnings and versions of all. Of several errors it
-// returns a fault of the node, because the caller then retries.
+// RevokeAll carries out several logouts at the same time, and returns one answer for them. The answer has the receipt
+// of the first unconfirmed logout, or of the first logout if all are confirmed, with the warnings and versions of all
+// of them. If several logouts fail, RevokeAll prefers a fault of the node to an invalid request, so that the caller
+// retries.
 func (s *Service) RevokeAll(ctx context.Context, all []Request) (Outcome, error) {
 	if len(all) == 0 {
 		return Outcome{}, nil

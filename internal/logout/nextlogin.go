@@ -13,7 +13,8 @@ import (
 // decision, such as a newer suspension, and waiting would not let the user log in.
 const maxLoginWait = rescind.MaxClockSkew + 2*time.Second
 
-// NextLogin returns from when a token whose iat is rounded down to a second is dated after cutoff.
+// NextLogin returns the earliest time at which a new token is dated after cutoff, even if its iat is rounded down to a
+// second.
 func NextLogin(cutoff time.Time) time.Time { return cutoff.Truncate(time.Second).Add(time.Second) }
 
 // loginWait returns how long the answer to req may be delayed for the subject's next login.

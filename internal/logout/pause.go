@@ -68,8 +68,9 @@ func (s *Service) AwaitCatchUp(ctx context.Context) error {
 	}
 }
 
-// allowForPause changes a request that was abandoned at a frozen node. A logout then ends only the tokens from before
-// the pause, and fails. A decision has no effect, and allowForPause returns an error for it.
+// allowForPause adjusts a request whose caller hung up while this process was frozen. A logout then ends only the
+// tokens from before the pause, and is reported as failed. A suspension or reinstatement has no effect, and
+// allowForPause returns an error for it.
 func (s *Service) allowForPause(ctx context.Context, req Request) (Request, error) {
 	node, ok := s.Node.(pausable)
 	datedBySender := req.Origin.Issuer != "" && req.Action == Revoke && req.Protocol != GlobalRevocation

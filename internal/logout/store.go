@@ -63,8 +63,8 @@ type explainer interface {
 	Explain(rescind.Token) []rescind.Finding
 }
 
-// inEffect reports whether the node holds all the revocations in memory. A node that does so after a failed call will
-// still deliver them.
+// inEffect reports whether the node holds all the revocations in memory. If the node holds them although the call to
+// store them has failed, it will still deliver them to the members.
 func (s *Service) inEffect(revs []rescind.Revocation) bool {
 	node, ok := s.Node.(explainer)
 	return ok && !slices.ContainsFunc(revs, func(r rescind.Revocation) bool {

@@ -75,8 +75,8 @@ func (s *Service) announcingWinners() *Service {
 	return &service
 }
 
-// otherSuspensions returns the subject's keys under which it is suspended, other than the key that new decisions get.
-// Such a suspension still refuses tokens, so a decision must replace it too.
+// otherSuspensions returns the keys under which the subject is suspended by an alias of its issuer. New decisions are
+// stored under the issuer's own name. Such a suspension still refuses tokens, so a decision must replace it too.
 func (s *Service) otherSuspensions(subject rescind.Key) []rescind.Key {
 	node, ok := s.Node.(interface {
 		SuspendedUntil(issuer, subject string) (time.Time, bool)

@@ -87,8 +87,8 @@ const (
 	// wait of an HTTP request and for the clock skew of two hops.
 	MaxDecisionDelay = time.Minute + 2*rescind.MaxClockSkew
 
-	// LiftUnknownRetention is how long a LiftUnknown is kept after its stamp at first. Members extend that time while
-	// one of them is unreachable, up to MaxLiftUnknownRetention.
+	// LiftUnknownRetention is the initial retention of a LiftUnknown, counted from its stamp. Members extend that time
+	// while any member is unreachable, up to MaxLiftUnknownRetention.
 	LiftUnknownRetention    = 15 * time.Minute
 	MaxLiftUnknownRetention = 7 * 24 * time.Hour
 )

@@ -61,8 +61,9 @@ func (r *Replica) afterHeld(request recordfmt.Decision) recordfmt.Decision {
 	return request.After(r.set.Decision(request.Subject).Stamp)
 }
 
-// Decide passes the records of a request to store, which applies a record and makes it as durable as the given ack
-// requires. The receipt is that of the decision in effect afterwards, with the subject's digest and the decision's end.
+// Decide derives the records of a request, and calls store for each. store must apply the record and make it as durable
+// as the given ack requires. The receipt is that of the decision in effect afterwards, with the subject's digest and
+// the decision's end.
 //
 // The request may have waited, and other members may get copies of it. Its records are therefore dated by its stamp.
 // If a later decision is in effect, the receipt has the warning logout.Superseded, and ack applies to that decision.
@@ -89,7 +90,8 @@ func (r *Replica) Decide(
 	case next.Kind == recordfmt.Lift:
 		first = logoutUpTo(next.End)
 	case next.Kind == recordfmt.LiftUnknown:
-		// Otherwise next would take over the lifting of a suspension, and end the logins since the first reinstatement.
+		// If an earlier LiftUnknown has lifted a suspension, store it as a Lift first. Otherwise next would replace it,
+		// move the suspension's end forward, and so end the logins since the earlier reinstatement.
 		if lift, ok := r.set.LastingLift(next.Subject); ok {
 			first = lift.Record()
 		}

@@ -25,8 +25,8 @@ type Stamps struct {
 	latest map[rescind.Digest]rescind.Millis // by subject
 }
 
-// Stamp returns request with the stamp now, or with a stamp just after the subject's latest decision in set and its
-// previous request if that is later.
+// Stamp returns request with the greatest of three stamps: now, one just after the subject's latest decision in set,
+// and one just after the subject's previous request.
 func (s *Stamps) Stamp(request recordfmt.Decision, set *filter.Set, now rescind.Millis) (recordfmt.Decision, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +55,8 @@ func (s *Stamps) Restamp(request, held recordfmt.Decision) (_ recordfmt.Decision
 	return request, true
 }
 
-// Done forgets a request whose call has ended, if held, the decision in effect, shows that it is no longer needed.
+// Done is called when the call for request has ended. held is the decision in effect. Done forgets the request if held
+// has at least the same stamp, because the set then orders the next request.
 func (s *Stamps) Done(request, held recordfmt.Decision) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

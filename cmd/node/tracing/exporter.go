@@ -11,8 +11,8 @@ import (
 )
 
 // exporterOptions returns the options for the collector at endpoint, and whether to trace at all. The exporter reads
-// the OTEL_EXPORTER_OTLP_* variables itself, and endpoint overrides only the URL. A sidecar may inherit the variables of
-// its application, so they never keep the node from starting.
+// the OTEL_EXPORTER_OTLP_* variables itself, and endpoint overrides only the URL. A sidecar may inherit these variables
+// from its application, so an invalid value never keeps the node from starting.
 func exporterOptions(endpoint string, log *slog.Logger) (options []otlptracehttp.Option, wanted bool) {
 	if sdkDisabled(log) {
 		if endpoint != "" {

@@ -63,8 +63,8 @@ func (s *Store) Claim(ctx context.Context, d rescind.Digest, use rescind.Use, ex
 	return Outcome{Won: true, Use: use}, nil
 }
 
-// settle repeats try, which has the results of attempt, until the claim mine has won or lost. It returns the claim that
-// has won instead, or nil if mine has.
+// settle calls try until this node's claim, mine, has won or lost. try returns the same results as attempt. settle
+// returns nil if mine has won, and otherwise the winning claim.
 func (s *Store) settle(
 	ctx context.Context, mine []byte, expires rescind.Millis, try func(context.Context) ([]byte, bool, error),
 ) (winner []byte, err error) {

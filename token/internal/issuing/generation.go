@@ -11,8 +11,9 @@ import (
 // use. A token of a later generation is unused, a token of that generation is a retry, and an earlier one is reused.
 //
 // Earlier releases read no counters. They store one record for each used token, and their tokens have no generation.
-// Those releases would take every token of a session with a counter for unused, so such a token has a form that they
-// refuse to refresh; see names.Generation. A session therefore gets generations only once all nodes read counters.
+// If a session has a counter, those releases would treat all of its tokens as unused, so its tokens have a form that
+// those releases refuse to refresh; see names.Generation. A session therefore gets generations only once all nodes read
+// counters.
 type generation int64
 
 const (

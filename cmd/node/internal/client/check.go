@@ -31,7 +31,8 @@ Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not
 	explain := fs.Bool("explain", false,
 		"print the reason for the result; requires admin credentials, and uses RESCIND_ADMIN_ADDR if that is set")
 	kind := fs.String("require-type", "access", "access, or refresh to check the token as a refresh route does")
-	subject := fs.String("subject", "", "user to look up instead of a token; requires admin credentials, as --explain does")
+	subject := fs.String("subject", "",
+		"user to look up instead of a token; requires admin credentials, as --explain does")
 	issuer := fs.String("iss", "", "issuer of that user's tokens; optional if the node trusts only one issuer")
 	flags := addClientFlags(fs)
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
