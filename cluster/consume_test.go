@@ -266,6 +266,37 @@ func strictRig(t *testing.T, nodes int) *rig {
 	})
 }
 
+// All requests arrive at once, so most of them pass the limit while the others still wait for JetStream.
+func TestStrictUsesLeaveCapacityForLogouts(t *testing.T) {
+	t.Parallel()
+	n := strictRig(t, 2).nodes[0]
+	n.set.SetLimits(20, 0)
+	mustConsume(t, n, oneTimeToken("first"), rescind.Strict)
+	var wg sync.WaitGroup
+	errs := make([]error, 40)
+	for i := range errs {
+		wg.Go(func() { errs[i] = n.Consume(t.Context(), oneTimeToken(fmt.Sprint(i)), rescind.Strict) })
+	}
+	wg.Wait()
+	if _, err := n.Revoke(t.Context(), logoutOf("t"), rescind.AckLocal); err != nil {
+		t.Fatalf("a logout with %d records in the list: %v", n.set.Len(), err)
+	}
+	refuses(t, n, oneTimeToken("first"), rescind.Strict, rescind.ErrConsumed)
+	n.set.SetLimits(100, 0)
+	for i, err := range errs {
+		if errors.Is(err, rescind.ErrFull) { // The refusal has not consumed the token.
+			mustConsume(t, n, oneTimeToken(fmt.Sprint(i)), rescind.Strict)
+		} else if err != nil {
+			t.Error(err)
+		}
+	}
+	if sweepIn(n, 2*time.Hour); n.set.Len() != 1 {
+		t.Fatalf("%d records remain, want the logout", n.set.Len())
+	}
+	n.set.SetLimits(3, 0) // Expired uses give their share back.
+	mustConsume(t, n, oneTimeToken("last"), rescind.Available)
+}
+
 func TestStrictHasOneWinner(t *testing.T) {
 	t.Parallel()
 	r := strictRig(t, 3)

@@ -3,7 +3,9 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"rescind"
@@ -51,6 +53,8 @@ type oneTimeTokens struct {
 
 	strict   *strictClaims // This is nil if strict mode is off.
 	reporter *doubleUseReporter
+
+	pending atomic.Int64 // The number of uses that have asked for capacity and are not in the set yet.
 }
 
 // pendingUse is a validated request to consume a token.
@@ -134,10 +138,27 @@ func (s *strictClaims) claimCounter(ctx context.Context, counter rescind.Record)
 	return err
 }
 
-// commit records p as the token's first use, or fails if the token is already used. In strict mode, it begins by
-// claiming the token in JetStream, where only one claim in the cluster can succeed. In both modes, it then adds the use
-// to the set and writes it to the storage.
+// commit records p as the token's first use in the set and in the storage, or fails if the token is already used.
 func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
+	if err := o.accept(ctx, p); err != nil {
+		return err
+	}
+	return o.writer.persist(ctx, p.start, p.record)
+}
+
+var errTooManyUses = fmt.Errorf("%w for one-time tokens, DPoP proofs and client assertions, because any remaining "+
+	"capacity is kept for logouts; the token has not been consumed", rescind.ErrFull)
+
+// accept adds the use to the set. In strict mode, it first claims the token in JetStream, where only one claim in the
+// cluster can succeed. A claim cannot be undone, so accept checks the set's capacity before it.
+func (o *oneTimeTokens) accept(ctx context.Context, p pendingUse) error {
+	others := int(o.pending.Add(1)) - 1
+	defer o.pending.Add(-1)
+	if !o.set.TakesAuxiliary(others) {
+		if _, held := o.set.Lookup(p.record.Digest); !held {
+			return errTooManyUses
+		}
+	}
 	if p.mode == rescind.Strict {
 		if err := o.strict.claim(ctx, p); err != nil {
 			return err
@@ -147,10 +168,7 @@ func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 	if o.revokeDoubleUsed {
 		own.session = p.session
 	}
-	if err := o.records.addUse(p.record, own, p.mode); err != nil {
-		return err
-	}
-	return o.writer.persist(ctx, p.start, p.record)
+	return o.records.addUse(p.record, own, p.mode)
 }
 
 // countResult updates the counters for the result of a use, and returns err unchanged.

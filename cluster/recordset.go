@@ -97,7 +97,7 @@ func (s *recordSet) exceedsWithdrawals(r rescind.Record) bool {
 
 // addUse adds the record of a one-time token that this node has just accepted. In the mode rescind.Available, it fails
 // if the token is already used or revoked. In the mode rescind.Strict, JetStream has already confirmed that this use is
-// the first, so the record is added even if the set is full.
+// the first, so the record is added even if the set has filled up since the caller checked its capacity.
 func (s *recordSet) addUse(record rescind.Record, own *ownUse, mode rescind.Mode) error {
 	return s.uses.accept(record.Digest, own, func(held rescind.Record, found bool) error {
 		if mode == rescind.Strict {

@@ -191,14 +191,14 @@ func TestReinstatementsLeaveCapacityForLogouts(t *testing.T) {
 		for i := 0; err == nil; i++ {
 			_, err = n.Reinstate(ctx, rescind.Reinstatement{Issuer: iss, Subject: fmt.Sprint(i)}, rescind.AckLocal)
 		}
-		if !errors.Is(err, rescind.ErrFull) || n.set.Len() != 91 {
+		if !errors.Is(err, rescind.ErrFull) || n.set.Len() != 90 {
 			t.Errorf("%s: %v after %d reinstatements", name, err, n.set.Len())
 		}
 		reinstate(t, n, "0") // It needs no new record.
 		if _, err := n.Revoke(t.Context(), logoutOf("t"), rescind.AckLocal); err != nil {
 			t.Errorf("%s: a logout: %v", name, err)
 		}
-		if sweepIn(n, 20*time.Minute); !n.set.TakesProvisional() {
+		if sweepIn(n, 20*time.Minute); !n.set.TakesAuxiliary(0) {
 			t.Errorf("%s: the expired records still count", name)
 		}
 	}

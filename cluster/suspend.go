@@ -118,7 +118,7 @@ func (s *suspender) decide(
 	}
 	submit := func(r rescind.Record, ack rescind.Ack) (rescind.Receipt, error) {
 		if recordfmt.IsProvisional(r) && !repeat {
-			if _, held := s.set.Lookup(r.Digest); !held && !s.set.TakesProvisional() {
+			if _, held := s.set.Lookup(r.Digest); !held && !s.set.TakesAuxiliary(0) {
 				return rescind.Receipt{}, errTooManyProvisional
 			}
 		}

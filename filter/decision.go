@@ -117,22 +117,6 @@ func (s *Set) Provisional(turn uint64) (records []rescind.Record) {
 	return records
 }
 
-// TakesProvisional reports whether provisional records occupy at most nine tenths of the capacity that the other
-// records leave. A caller that adds them only then can never fill the set with them.
-func (s *Set) TakesProvisional() bool {
-	allowed := 9 * min(s.counts.free(), s.Len())
-	if s.Len() <= allowed {
-		return true
-	}
-	for shard := range s.writers {
-		w := &s.writers[shard]
-		w.mu.Lock()
-		allowed -= w.decisions.provisional
-		w.mu.Unlock()
-	}
-	return allowed >= 0
-}
-
 // decisionIndex keeps track of the decisions in one shard.
 type decisionIndex struct {
 	suspended   map[rescind.Digest]struct{} // the subjects that have the record of a suspension, which may have ended

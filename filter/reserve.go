@@ -47,3 +47,35 @@ func (c *recordCounts) takes(scope rescind.Scope, by claim) bool {
 	}
 	return by == administrator && total < from+reserve(c.max)
 }
+
+// auxiliaryPerFree is how many auxiliary records a set may hold for each record that it still has capacity for.
+const auxiliaryPerFree = 9
+
+// TakesAuxiliary reports whether the set has capacity for another auxiliary record, after the pending ones that the
+// caller is about to add. Auxiliary records log nobody out, and a client can cause any number of them: they are the
+// uses of one-time tokens, proofs and assertions, and provisional reinstatements. Together they may occupy nine tenths
+// of the capacity that the other records leave, so that they do not fill the set.
+func (s *Set) TakesAuxiliary(pending int) bool {
+	held := s.Len() + pending
+	allowed := auxiliaryPerFree * min(s.counts.free()-pending, held+1) // min prevents an overflow
+	if held < allowed {
+		return true
+	}
+	auxiliary := pending
+	for shard := range s.writers {
+		w := &s.writers[shard]
+		w.mu.Lock()
+		auxiliary += w.decisions.provisional + int(w.uses)
+		w.mu.Unlock()
+	}
+	return auxiliary < allowed
+}
+
+// uses is the number of records of one shard that hold a rescind.Use.
+type uses int
+
+func (u *uses) add(r rescind.Record, delta uses) {
+	if _, ok := r.Use(); ok {
+		*u += delta
+	}
+}

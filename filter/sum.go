@@ -42,6 +42,7 @@ type tally struct {
 
 	decisions decisionIndex
 	counters  counters
+	uses      uses
 }
 
 func newTally() tally { return tally{sums: sums{}, soonest: rescind.Ever} }
@@ -51,6 +52,7 @@ func (t *tally) add(p *prf, r rescind.Record) {
 	t.soonest = min(t.soonest, r.ExpiresAt)
 	t.decisions.add(r)
 	t.counters.add(r, 1)
+	t.uses.add(r, 1)
 }
 
 // addAll is add for the chosen ones among many records. It hashes several at a time, which the
@@ -74,6 +76,7 @@ func (t *tally) addAll(p *prf, records []rescind.Record, chosen []bool) {
 			}
 			t.decisions.add(r)
 			t.counters.add(r, 1)
+			t.uses.add(r, 1)
 			b := recordfmt.BucketOf(r.ExpiresAt)
 			g := &gathered[uint8(b)]
 			if g.bucket != b {
@@ -105,6 +108,7 @@ func (t *tally) remove(p *prf, r rescind.Record) {
 	t.total = t.total.Minus(sum)
 	t.decisions.remove(r)
 	t.counters.add(r, -1)
+	t.uses.add(r, -1)
 	if left := t.sums[b].Minus(sum); left.Count > 0 {
 		t.sums[b] = left
 	} else {

@@ -338,6 +338,7 @@ func newLogout(cfg Config) *logout.Service {
 	s := &logout.Service{
 		Node: cfg.Node, Log: cfg.Logger, AckTimeout: cfg.AckTimeout, Complete: cfg.Verifier.Complete,
 		Names:    cfg.Verifier.Names,
+		Singles:  new(logout.Singles),
 		Warnings: &logout.Warnings{OfIssuer: cfg.Verifier.Warnings, OfSubject: cfg.Verifier.SubjectWarnings},
 	}
 	if cfg.Transmitter != nil {

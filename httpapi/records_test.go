@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,10 +29,14 @@ type recordsRig struct {
 	session    issuer.Pair     // the latest tokens of one session of Rescind's own issuer
 }
 
-func newRecordsRig(t *testing.T, only issuer.Only) *recordsRig {
+// smallList is the capacity of a recordsRig's node.
+const smallList = 100
+
+func newRecordsRig(t *testing.T, only issuer.Only, clientRate float64) *recordsRig {
 	t.Helper()
 	quiet := slog.New(slog.DiscardHandler)
-	node := must(cluster.Open(t.Context(), cluster.Config{DataDir: t.TempDir(), Logger: quiet}))
+	node := must(cluster.Open(t.Context(),
+		cluster.Config{DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList}))
 	t.Cleanup(func() { node.Close() })
 	fixtures.Eventually(t, "the node keeps counters", node.KeepsCounters)
 	keys := must(signing.Generate())
@@ -49,6 +54,7 @@ func newRecordsRig(t *testing.T, only issuer.Only) *recordsRig {
 	r.session = must(own.Login(t.Context(), "bob", issuer.LoginOptions{}))
 	r.Rig = apitest.New(t, func(c *httpapi.Config) {
 		c.Node, c.Verifier, c.Sessions, c.OnlySession, c.Name = node, verifier, own, only, apitest.BaseURL
+		c.ClientRate = clientRate
 		c.Clients = []httpapi.Client{
 			{ID: "backend", SecretHash: apitest.SecretHash(t, apitest.AppSecret), Issue: true},
 			{ID: "signs", PublicKeys: string(must(r.clientKeys.JWKS())), Introspect: true},
@@ -84,6 +90,38 @@ func (r *recordsRig) refresh() *httptest.ResponseRecorder {
 	return rec
 }
 
+// checkWithProof checks a bound token with a new DPoP proof.
+func (r *recordsRig) checkWithProof(_ string) *httptest.ResponseRecorder {
+	holder := fixtures.NewProofClient()
+	raw := apitest.AccessToken(r.T, "cnf", holder.Confirmation())
+	req := requestOf("GET", "/v1/check", "DPoP "+raw)
+	req.Header.Set("DPoP", holder.Proof(fixtures.ProofClaims("GET", "https://api.example/", raw, time.Now())))
+	req.Header.Set("X-Forwarded-Method", "GET")
+	req.Header.Set("X-Forwarded-Uri", "/")
+	req.Header.Set("X-Forwarded-Host", "api.example")
+	return r.Send(req)
+}
+
+// refreshAndRevoke refreshes the session, and revokes the new access token.
+func (r *recordsRig) refreshAndRevoke(_ string) *httptest.ResponseRecorder {
+	r.refresh()
+	return r.FormAs("/oauth2/revoke", "", "token", r.session.AccessToken)
+}
+
+// consume consumes a new token.
+func (r *recordsRig) consume(id string) *httptest.ResponseRecorder {
+	raw := apitest.AccessToken(r.T, "jti", id)
+	return r.Do("POST", apitest.ConsumePath, raw, "application/json", `{"mode":"available"}`)
+}
+
+// introspectWithAssertion authenticates with a new client assertion.
+func (r *recordsRig) introspectWithAssertion(id string) *httptest.ResponseRecorder {
+	claims := apitest.Claims("iss", "signs", "sub", "signs", "aud", apitest.BaseURL, "jti", id)
+	return r.FormAs("/oauth2/introspect", "", "token", r.session.AccessToken,
+		"client_assertion", must(r.clientKeys.Signer(rescind.Ever).Sign("JWT", claims)),
+		"client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer")
+}
+
 // TestRecordsThatAClientCanAdd checks the table of that name in docs/limits.md. It repeats each request with new
 // tokens or messages of one user, and counts the records.
 func TestRecordsThatAClientCanAdd(t *testing.T) {
@@ -98,16 +136,7 @@ func TestRecordsThatAClientCanAdd(t *testing.T) {
 		"check": {send: func(r *recordsRig, id string) answer {
 			return r.Ask("/v1/check", apitest.AccessToken(r.T, "jti", id))
 		}},
-		"check with DPoP": {each: 1, send: func(r *recordsRig, _ string) answer {
-			holder := fixtures.NewProofClient()
-			raw := apitest.AccessToken(r.T, "cnf", holder.Confirmation())
-			req := requestOf("GET", "/v1/check", "DPoP "+raw)
-			req.Header.Set("DPoP", holder.Proof(fixtures.ProofClaims("GET", "https://api.example/", raw, time.Now())))
-			req.Header.Set("X-Forwarded-Method", "GET")
-			req.Header.Set("X-Forwarded-Uri", "/")
-			req.Header.Set("X-Forwarded-Host", "api.example")
-			return r.Send(req)
-		}},
+		"check with DPoP": {each: 1, send: (*recordsRig).checkWithProof},
 		"logout of one session": {once: 1, send: func(r *recordsRig, id string) answer {
 			return r.Do("DELETE", "/v1/session", apitest.AccessToken(r.T, "jti", id), "", "")
 		}},
@@ -125,11 +154,10 @@ func TestRecordsThatAClientCanAdd(t *testing.T) {
 			return r.Do("DELETE", "/v1/session", apitest.AccessToken(r.T, "jti", id, "sid", nil), "application/json",
 				`{"refresh_token":"`+refresh+`"}`)
 		}},
-		"refresh": {once: 1, send: func(r *recordsRig, _ string) answer { return r.refresh() }},
-		"refresh, and revoke the access token": {once: 1, each: 1, send: func(r *recordsRig, _ string) answer {
-			r.refresh()
-			return r.FormAs("/oauth2/revoke", "", "token", r.session.AccessToken)
+		"refresh": {once: 1, send: func(r *recordsRig, _ string) answer {
+			return r.refresh()
 		}},
+		"refresh, and revoke the access token": {once: 1, each: 1, send: (*recordsRig).refreshAndRevoke},
 		"end other sessions": {once: 2, send: func(r *recordsRig, _ string) answer {
 			rec := r.FormAs("/v1/session/end-others", "", "refresh_token", r.session.RefreshToken)
 			r.session = apitest.Decode[struct {
@@ -137,16 +165,8 @@ func TestRecordsThatAClientCanAdd(t *testing.T) {
 			}](r.T, rec.Body).Tokens
 			return rec
 		}},
-		"one-time token": {each: 1, send: func(r *recordsRig, id string) answer {
-			raw := apitest.AccessToken(r.T, "jti", id)
-			return r.Do("POST", apitest.ConsumePath, raw, "application/json", `{"mode":"available"}`)
-		}},
-		"client assertion": {each: 1, send: func(r *recordsRig, id string) answer {
-			claims := apitest.Claims("iss", "signs", "sub", "signs", "aud", apitest.BaseURL, "jti", id)
-			return r.FormAs("/oauth2/introspect", "", "token", r.session.AccessToken,
-				"client_assertion", must(r.clientKeys.Signer(rescind.Ever).Sign("JWT", claims)),
-				"client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer")
-		}},
+		"one-time token":   {each: 1, send: (*recordsRig).consume},
+		"client assertion": {each: 1, send: (*recordsRig).introspectWithAssertion},
 		"login": {send: func(r *recordsRig, _ string) answer {
 			return r.asBackend("POST", "/v1/sessions", `{"sub":"alice"}`)
 		}},
@@ -188,7 +208,7 @@ func TestRecordsThatAClientCanAdd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := newRecordsRig(t, c.only)
+			r := newRecordsRig(t, c.only, 0)
 			for i := range rounds {
 				// The holder of a token that is refused already may get 401.
 				rec := c.send(r, fmt.Sprint("id-", i))
@@ -198,6 +218,70 @@ func TestRecordsThatAClientCanAdd(t *testing.T) {
 			}
 			if got, want := r.node.Status().Total, c.once+rounds*c.each; got != want {
 				t.Errorf("%d rounds have added %d records, want %d", rounds, got, want)
+			}
+		})
+	}
+}
+
+// TestOneClientCannotFillTheList repeats a request that adds a record each time, until the node refuses it.
+func TestOneClientCannotFillTheList(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		send             func(r *recordsRig, id string) *httptest.ResponseRecorder
+		accepted, status int
+	}{
+		"DPoP proofs":        {(*recordsRig).checkWithProof, 90, http.StatusServiceUnavailable},
+		"client assertions":  {(*recordsRig).introspectWithAssertion, 90, http.StatusServiceUnavailable},
+		"one-time tokens":    {(*recordsRig).consume, 90, http.StatusServiceUnavailable},
+		"refresh and revoke": {(*recordsRig).refreshAndRevoke, 64, http.StatusTooManyRequests},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRecordsRig(t, 0, 0)
+			accepted, rec := 0, c.send(r, "first")
+			for ; rec.Code == http.StatusOK && accepted <= smallList; accepted++ {
+				rec = c.send(r, fmt.Sprint("id-", accepted))
+			}
+			if accepted != c.accepted || rec.Code != c.status {
+				t.Errorf("%d after %d requests, want %d after %d: %s",
+					rec.Code, accepted, c.status, c.accepted, rec.Body)
+			}
+			eve := apitest.AccessToken(t, "sub", "eve", "sid", "eve")
+			for user, rec := range map[string]*httptest.ResponseRecorder{
+				"another user":  r.Do("DELETE", "/v1/session", eve, "", ""),
+				"another token": r.FormAs("/oauth2/revoke", "", "token", apitest.AccessToken(t, "jti", "other")),
+				"the session":   r.FormAs("/oauth2/revoke", "", "token", r.session.RefreshToken),
+			} {
+				if rec.Code != http.StatusOK {
+					t.Errorf("the logout of %s: %d %s", user, rec.Code, rec.Body)
+				}
+			}
+		})
+	}
+}
+
+func TestClientRateLimitsABackendThatAddsRecords(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		only               issuer.Only
+		method, path, body string
+		limited            bool
+	}{
+		"login":                    {0, "POST", "/v1/sessions", `{"sub":"ID"}`, false},
+		"login that ends sessions": {issuer.OnePerSubject, "POST", "/v1/sessions", `{"sub":"ID"}`, true},
+		"password change":          {0, "POST", "/v1/subjects/ID/password-changed", "{}", true},
+		"end of a session":         {0, "DELETE", "/v1/sessions/ID", "", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRecordsRig(t, c.only, 0.001) // one request, and the next after 1,000 s
+			for i := range 3 {
+				named := strings.NewReplacer("ID", fmt.Sprint("id-", i))
+				rec := r.asBackend(c.method, named.Replace(c.path), named.Replace(c.body))
+				if refused := c.limited && i > 0; refused && rec.Code != http.StatusTooManyRequests ||
+					!refused && rec.Code >= 300 {
+					t.Fatalf("request %d: %d %s", i, rec.Code, rec.Body)
+				}
 			}
 		})
 	}

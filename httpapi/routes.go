@@ -45,7 +45,7 @@ func (f *router) table() []route {
 		{http.MethodDelete, "/v1/session", byBearer, "log out this device", f.limited(f.sessions.EndSession)},
 		{http.MethodDelete, "/v1/sessions", byBearer, "log out everywhere", f.limited(f.sessions.EndSessions)},
 		{http.MethodPost, "/v1/sessions", byClient | byAdmin,
-			"start a session for a user", f.issuing(f.sessions.PostSession)},
+			"start a session for a user", f.loggingIn(f.sessions.PostSession)},
 		{http.MethodDelete, sessions.SessionPath, byClient | byAdmin,
 			"log out one session by its ID", f.managingUsers(f.sessions.EndNamedSession)},
 		{http.MethodPost, "/v1/session/end-others", byClient | byToken,
@@ -157,6 +157,14 @@ func (f *router) receiverOnly(next handler) http.HandlerFunc {
 // issuing admits whoever logs users in.
 func (f *router) issuing(next handler) http.HandlerFunc {
 	return f.api.answered(f.sessions.Issuing(next))
+}
+
+// loggingIn is like issuing. If a login ends the user's other sessions, it stores records and is limited like a logout.
+func (f *router) loggingIn(next handler) http.HandlerFunc {
+	if f.sessions.Only == 0 {
+		return f.issuing(next)
+	}
+	return f.access.Limited(f.issuing(next))
 }
 
 // managingUsers admits administrators and the clients that may issue tokens, also on a node without an issuer. It is

@@ -81,9 +81,10 @@ func table() []setting {
 			"origins of the web pages that may call the non-admin endpoints and read the responses, including rejections "+
 				"by /v1/check, as a list, comma-separated or in repeated flags; if unset, none may").live(),
 		row("http.client-rate", "0", number(func(c *Config) *int { return &c.HTTP.ClientRate }, 0),
-			"maximum logouts, OAuth revocations, suspensions, reinstatements, refreshes, one-time uses and events per "+
-				"second from one client address; 0 means no limit, except that a public address may make only 50 logouts, "+
-				"revocations and refreshes per second that are authorized by a token alone").live(),
+			"maximum logouts, OAuth revocations, suspensions, reinstatements, refreshes, one-time uses, events, "+
+				"password changes and logins that end other sessions per second from one client address; 0 means no "+
+				"limit, except that a public address may make only 50 logouts, revocations and refreshes per second "+
+				"that are authorized by a token alone").live(),
 		row("http.tls-cert-file", "", text(func(c *Config) *string { return &c.HTTP.CertFile }, anyText),
 			"file with the TLS certificate chain, in PEM; reloaded when it changes; if unset, TLS is off").live().own(),
 		row("http.tls-key-file", "", text(func(c *Config) *string { return &c.HTTP.KeyFile }, anyText),

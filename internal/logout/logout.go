@@ -67,6 +67,9 @@ type Service struct {
 
 	// Repeats keeps a token's repeated logouts from being announced. nil means that each is announced.
 	Repeats *Repeats
+
+	// Singles limits how many tokens of a session their holder revokes one by one. nil means no limit.
+	Singles *Singles
 }
 
 // Request is one logout and who asks for it.
