@@ -96,6 +96,33 @@ func TestASharedPrefixStopsTheImport(t *testing.T) {
 	})
 }
 
+func TestOtherSharedTextStopsTheImport(t *testing.T) {
+	random := []string{"Hn42kQx9BvTe71Lm", "c0RfW8yJ3pZa6DsU", "7TqLw0xVe5NbK2sA"}
+	list := func(ids []string, prefix, suffix string) string {
+		return prefix + strings.Join(ids, suffix+"\n"+prefix) + suffix
+	}
+	for _, ids := range [][]string{random, {uuid1, uuid2}} {
+		for _, prefix := range []string{"MyShop", "jwt", "t_", "bad-"} {
+			check(t, map[string]file{
+				prefix: {text: list(ids, prefix, ""), want: fmt.Sprintf("0 !--strip-prefix %q", prefix)},
+			})
+		}
+		for _, around := range [][2]string{{"", "_revoked"}, {"", ":1"}, {"", "=true"}, {"{", "}"}, {"b'", "'"}} {
+			text := list(ids[:2], around[0], around[1])
+			x, y, _ := strings.Cut(text, "\n")
+			check(t, map[string]file{
+				around[1]:  {text: text, want: fmt.Sprintf("0 !end in %q", around[1])},
+				"insisted": {text: text, want: "1 jti " + x + " / 2 jti " + y, opts: Options{Insist: true}},
+			})
+		}
+	}
+	check(t, map[string]file{
+		"a part": {text: list(random, "shop_prod_", ""), want: `0 !"shop_prod_"`, opts: Options{StripPrefix: new("shop_")}},
+		"base64": {text: "Hn42kQ==\nc0RfWQ==", want: "1 jti Hn42kQ== / 2 jti c0RfWQ=="},
+		"users":  {text: "a@x.example\nb@x.example", want: "1 sub a@x.example / 2 sub b@x.example", opts: subs},
+	})
+}
+
 func TestAColumnOfTypesStopsTheImport(t *testing.T) {
 	const stops, rows = "0 !words that repeat", "refresh," + uuid1 + "\naccess,a1b2\nrefresh," + uuid2 + "\n"
 	check(t, map[string]file{

@@ -75,13 +75,19 @@ const keySeparators = ":_-/.|#="
 
 var (
 	// randomStart matches what sorted or time-ordered identifiers share: the start of a UUID, or very few letters.
-	randomStart = regexp.MustCompile(`^([\dA-Fa-f-]*|[^\pL]*\pL?[^\pL]*)$`)
+	randomStart = regexp.MustCompile(`^([\dA-Fa-f]{8}-[\dA-Fa-f-]*|[^\pL]*\pL?[^\pL]*)$`)
+
+	// oneLetter matches a prefix that two random identifiers may share, but hardly three. Sorted ones start with "-".
+	oneLetter = regexp.MustCompile(`^\pL[_.-]$`)
 
 	// keyWord matches a word that a key of a cache has, and a user's identifier does not.
 	keyWord = regexp.MustCompile(`(?i)cache|revo[kc]|black|block|deny|banned|ban[_-]|log(ged)?[_-]?out|suspend|invalid`)
 
 	// gluedWord matches a word that ends a prefix without a separator.
-	gluedWord = regexp.MustCompile(`^[a-z]{5,}`)
+	gluedWord = regexp.MustCompile(`^([a-z]{5,}|([A-Z][a-z]+){2,}|(?i:jwt|jti))`)
+
+	// keySuffix matches the end of a key, or of an identifier in brackets or quotes. Base64 may end in "=".
+	keySuffix = regexp.MustCompile(`([:=|][\w.-]+|[_./-]\pL{5,}|[\]})'])$`)
 )
 
 // findSharedPrefix returns an error if the identifiers in sample, which have this scope, seem to be keys with a prefix
@@ -91,6 +97,10 @@ func findSharedPrefix(sample []string, scope string, opts *Options) error {
 		return nil
 	}
 	ids := slices.Compact(slices.Sorted(slices.Values(sample)))
+	if suffix := sharedSuffix(ids); suffix != "" && namesTokens(scope) {
+		return fmt.Errorf("the identifiers all end in %.40q; remove the text around them with an editor, or pass "+
+			"--insist if tokens have it too", suffix)
+	}
 	shared, example := commonStart(ids)
 	prefix := shared[:strings.LastIndexAny(shared, keySeparators)+1]
 	prefix += gluedWord.FindString(shared[len(prefix):])
@@ -100,14 +110,16 @@ func findSharedPrefix(sample []string, scope string, opts *Options) error {
 		isKey = true
 	case namesTokens(scope) && 2*countWithColon(ids) > len(ids): // one key, or keys of several kinds
 		prefix, isKey = example[:strings.LastIndexByte(example, ':')+1], true
-	case opts.stripped != "":
-		// The user knows the keys, so only the rest of a prefix that was given in part counts.
-		isKey = prefix != "" && strings.ContainsAny(prefix[:1], keySeparators) || keyWord.MatchString(prefix)
+	case opts.stripped != "" && prefix != "" && strings.ContainsAny(prefix[:1], keySeparators):
+		isKey = true // the rest of a prefix that was given in part
 	case !namesTokens(scope):
 		isKey = keyWord.MatchString(prefix) // Issuers write subjects such as auth0|7 and user_2Nq.
+	case shared != "" && startsWithUUID(example[len(shared):]):
+		prefix, isKey = shared, true
 	default:
 		counter := example[len(prefix):] // "token-7" is a whole identifier, because no issuer's jti is "7".
-		isKey = !randomStart.MatchString(prefix) && (!isDigits(counter) || len(counter) > 6)
+		isLetter := len(ids) > 2 && oneLetter.MatchString(prefix)
+		isKey = (isLetter || !randomStart.MatchString(prefix)) && (!isDigits(counter) || len(counter) > 6)
 	}
 	if !isKey {
 		return nil
@@ -141,6 +153,20 @@ func commonStart(ids []string) (shared, example string) {
 		shared = shared[:at[0]]
 	}
 	return shared, example
+}
+
+// sharedSuffix returns the end of a key that two or more ids all have, or "".
+func sharedSuffix(ids []string) string {
+	suffix := keySuffix.FindString(ids[0])
+	if len(ids) < 2 || slices.ContainsFunc(ids, func(id string) bool { return !strings.HasSuffix(id, suffix) }) {
+		return ""
+	}
+	return suffix
+}
+
+func startsWithUUID(text string) bool {
+	at := containsUUID.FindStringIndex(text)
+	return at != nil && at[0] == 0
 }
 
 func countWithColon(ids []string) (n int) {
