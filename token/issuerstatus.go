@@ -121,6 +121,11 @@ type seen struct {
 	// refreshLacksSubject and refreshLacksPrefix are set once a refresh token had no SubjectClaim or no
 	// SubjectPrefixClaim, although the issuer has that setting.
 	refreshLacksSubject, refreshLacksPrefix atomic.Bool
+
+	// anonymousRefresh and sessionlessRefresh are set once a refresh token had no subject or no session in any claim.
+	anonymousRefresh, sessionlessRefresh atomic.Bool
+
+	datedByExpiry atomic.Bool // a token had no time of issue, and got one from AccessLifetime or RefreshLifetime
 }
 
 // noteRefusal remembers a refusal that indicates a wrong setting.
@@ -147,7 +152,16 @@ func (s *seen) note(a *signedToken) {
 	if a.Type == TypeRefresh && a.claims.issued == 0 && !s.undatedRefresh.Load() {
 		s.undatedRefresh.Store(true)
 	}
+	if a.claims.iat == 0 && a.claims.issued != 0 && !s.datedByExpiry.Load() {
+		s.datedByExpiry.Store(true)
+	}
 	if t := a.issuer; a.Type == TypeRefresh {
+		if a.Token.Subject == "" && !s.anonymousRefresh.Load() {
+			s.anonymousRefresh.Store(true)
+		}
+		if a.Token.Session == "" && !s.sessionlessRefresh.Load() {
+			s.sessionlessRefresh.Store(true)
+		}
 		if t.SubjectClaim != "" && !s.refreshLacksSubject.Load() && findNamed(a.Claims(), t.SubjectClaim) == nil {
 			s.refreshLacksSubject.Store(true)
 		}

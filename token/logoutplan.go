@@ -57,6 +57,8 @@ type LogoutStep struct {
 const (
 	warnRefreshTokenLives = "Only this token has ended, because it has no session (sid). Its refresh token stays " +
 		"valid. Send that token as refresh_token in the body of the logout, or have the issuer add sid to both."
+	warnRefreshLacksSession = "Refresh tokens of this issuer have no session (sid), so they do not end with it. Send " +
+		"the refresh token as refresh_token in the body of the logout, or have the issuer add sid to it."
 	warnAccessTokensLive = "Only this refresh token has ended, because it has no session (sid). Its access tokens " +
 		"stay valid until they expire. Send the access token too, or have the issuer add sid to both."
 	warnLaterLoginsLive = "This token had already ended, so logins after issued_before stay valid. To end those " +
@@ -285,17 +287,25 @@ func (p *logoutPlanner) addWarnings() {
 	if slices.ContainsFunc(p.Steps, func(s LogoutStep) bool { return s.limited }) {
 		p.Warnings = append(p.Warnings, warnLaterLoginsLive)
 	}
-	var access, refresh bool // whether such a token without a session ends
+	if p.Ends == rescind.ScopeSub {
+		return
+	}
+	var access, refresh string // the warning for a logout that has only tokens of this kind
 	for _, t := range p.holders {
-		if p.Ends != rescind.ScopeSub && t.Token.Session == "" && t.issuer.hasRefreshTokens() {
-			access, refresh = access || t.Type != TypeRefresh, refresh || t.Type == TypeRefresh
+		switch {
+		case t.Token.Session == "" && t.Type == TypeRefresh:
+			refresh = warnAccessTokensLive
+		case t.Token.Session == "" && t.issuer.hasRefreshTokens():
+			access = warnRefreshTokenLives
+		case t.Type != TypeRefresh && t.issuer.seen.sessionlessRefresh.Load():
+			access = cmp.Or(access, warnRefreshLacksSession)
 		}
 	}
 	switch {
-	case access && !refresh && !p.EndsRefreshToken:
-		p.Warnings = append(p.Warnings, warnRefreshTokenLives)
-	case refresh && !access:
-		p.Warnings = append(p.Warnings, warnAccessTokensLive)
+	case access != "" && refresh == "" && !p.EndsRefreshToken:
+		p.Warnings = append(p.Warnings, access)
+	case refresh != "" && access == "":
+		p.Warnings = append(p.Warnings, refresh)
 	}
 }
 

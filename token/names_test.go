@@ -377,6 +377,88 @@ func TestRefreshTokensWithoutAClaimCauseAWarning(t *testing.T) {
 	}
 }
 
+func TestLogoutWarnsOfRefreshTokensThatItCannotReach(t *testing.T) {
+	access := signClaims(jwt.MapClaims{"sub": "ada", "sid": "s", "uid": "7", "tenant": "acme"})
+	for _, c := range []struct {
+		entry   token.TrustedIssuer
+		refresh jwt.MapClaims
+		want    string
+	}{
+		{refresh: jwt.MapClaims{"sid": "s"}, want: "name no user"},
+		{refresh: jwt.MapClaims{"sub": "ada"}, want: "have no session"},
+		{
+			token.TrustedIssuer{SubjectClaim: "uid", SubjectPrefixClaim: "tenant"},
+			jwt.MapClaims{"sub": "ada", "sid": "s"}, "does not end them",
+		},
+	} {
+		c.entry.Issuer, c.entry.AllowNoIss, c.refresh["token_type"] = "a", true, "refresh"
+		s, refresh := startService(t, rescindtest.NewNode(time.Now), c.entry), signClaims(c.refresh)
+		warnings := func() []string {
+			return append(s.PlanLogout(token.OwnLogout{Tokens: []string{access}}).Warnings, s.Warnings("a", rescind.ScopeSub)...)
+		}
+		before := warnings()
+		_, err := s.ForRefresh().Verify(refresh)
+		if after := warnings(); err != nil || before != nil || len(after) != 1 || !strings.Contains(after[0], c.want) {
+			t.Errorf("%s: %v, %q before the refresh token and %q after it", c.want, err, before, after)
+		}
+		if plan := s.PlanLogout(token.OwnLogout{Tokens: []string{access, refresh}}); plan.Warnings != nil {
+			t.Errorf("%s: a logout with both tokens warns: %q", c.want, plan.Warnings)
+		}
+	}
+}
+
+func TestNoChangeOfDatesRevivesATokenInSilence(t *testing.T) {
+	hour, minutes := token.TrustedIssuer{AccessLifetime: time.Hour}, token.TrustedIssuer{AccessLifetime: 20 * time.Minute}
+	for _, c := range []struct {
+		from, to token.TrustedIssuer
+		times    map[string]int64 // in seconds from the logout
+		setting  string           // "" if the token stays refused
+	}{
+		{hour, minutes, map[string]int64{"exp": 3000}, "access-lifetime"},
+		{hour, minutes, map[string]int64{"exp": 3000, "iat": -600}, ""},
+		{
+			token.TrustedIssuer{AuthTime: true}, token.TrustedIssuer{},
+			map[string]int64{"exp": 3000, "iat": 2, "auth_time": -600}, "auth-time",
+		},
+	} {
+		for _, restart := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				claims := jwt.MapClaims{"iss": "a", "sub": "ada"}
+				for name, seconds := range c.times {
+					claims[name] = time.Now().Unix() + seconds
+				}
+				raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(namesSecret)
+				if err != nil {
+					t.Fatal(err)
+				}
+				c.from.Issuer, c.to.Issuer = "a", "a"
+				node := rescindtest.NewNode(time.Now)
+				s := startService(t, node, c.from)
+				if c.setting != "auth-time" { // That token is minted after the logout.
+					_ = s.refusal(raw)
+				}
+				s.do(t, logout.Request{Revocation: subjectOf("a", "ada")})
+				<-time.After(40 * time.Minute)
+				if err := s.refusal(raw); !errors.Is(err, token.ErrRevoked) || s.NamingProblems() != nil {
+					t.Fatalf("before the change: %v, %v", err, s.NamingProblems())
+				}
+				if restart {
+					s = startService(t, node, c.to)
+				} else if err := s.SetIssuers(withSecret(c.to)); err != nil {
+					t.Fatal(err)
+				}
+				reported := ""
+				for _, p := range s.NamingProblems() {
+					reported += p.Setting
+				}
+				if err := s.refusal(raw); reported != c.setting || (err == nil) != (c.setting != "") {
+					t.Errorf("%v, restart %v: got %v, and a problem with %q", c.times, restart, err, reported)
+				}
+			})
+		}
+	}
+}
+
 func TestNamingProblemsOverTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := rescindtest.NewNode(time.Now)

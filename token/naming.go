@@ -52,7 +52,11 @@ type namingSetting struct {
 // anyScope marks the settings that assign tokens to an entry. They matter only if another entry can take the tokens.
 const anyScope rescind.Scope = 0
 
-const allowNoIss = "allow-no-iss"
+const (
+	allowNoIss     = "allow-no-iss"
+	accessLifetime = "access-lifetime"
+	authTime       = "auth-time"
+)
 
 var namingSettings = []namingSetting{
 	{"session-claim", rescind.ScopeSID, func(t *trusted) []string { return claimOtherThan("sid", t.SessionClaim) }},
@@ -63,12 +67,17 @@ var namingSettings = []namingSetting{
 	{"client-claim", rescind.ScopeClientID,
 		func(t *trusted) []string { return claimOtherThan("client_id", t.ClientClaim) }},
 	{"issuer-aliases", anyScope, func(t *trusted) []string { return t.IssuerAliases }},
-	{allowNoIss, anyScope, func(t *trusted) []string {
-		if !t.AllowNoIss {
-			return nil
-		}
-		return []string{"true"}
-	}},
+	{allowNoIss, anyScope, func(t *trusted) []string { return valueIfSet(t.AllowNoIss) }},
+	{accessLifetime, rescind.ScopeSub, func(t *trusted) []string { return valueIfSet(t.AccessLifetime) }},
+	{authTime, rescind.ScopeSub, func(t *trusted) []string { return valueIfSet(t.AuthTime) }},
+}
+
+func valueIfSet[T comparable](value T) []string {
+	var unset T
+	if value == unset {
+		return nil
+	}
+	return []string{fmt.Sprint(value)}
 }
 
 func claimOtherThan(standard, claim string) []string {
@@ -78,8 +87,14 @@ func claimOtherThan(standard, claim string) []string {
 	return []string{claim}
 }
 
-// affects reports whether a revocation of one of these scopes depends on s.
-func (s namingSetting) affects(scopes uint8) bool {
+// affects reports whether a revocation of t with one of these scopes depends on s.
+func (s namingSetting) affects(t *trusted, scopes uint8) bool {
+	switch {
+	case s.name == accessLifetime && !t.seen.datedByExpiry.Load(): // A guard sets it even if all tokens have iat.
+		return false
+	case s.name == authTime && t.Keys != nil: // The issuer is in this process, and always sets it.
+		return false
+	}
 	return s.scope == anyScope && scopes != 0 || scopes&(1<<s.scope) != 0
 }
 
@@ -115,7 +130,7 @@ func (v *Verifier) markersFor(t *trusted, r rescind.Revocation) (due []rescind.R
 		// Most applications have one entry with allow-no-iss. Its tokens have no other entry to go to yet, so its
 		// logouts leave that marker to WatchNames.
 		canWait := m.setting.name == allowNoIss && len(v.trust.Load().issuers) == 1
-		if !canWait && m.setting.affects(1<<r.Scope) && v.isDue(t, m) {
+		if !canWait && m.setting.affects(t, 1<<r.Scope) && v.isDue(t, m) {
 			due = append(due, rescind.Revocation{Key: m.Key})
 		}
 	}
@@ -149,7 +164,7 @@ func (v *Verifier) retire(old, next *trust) pastNames {
 		}
 		for _, m := range t.ownMarkers {
 			isKept := slices.ContainsFunc(kept, func(k marker) bool { return k.Key == m.Key })
-			if !isKept && m.setting.affects(t.heldScopes()) && !isReported(problems, t, m.setting) {
+			if !isKept && m.setting.affects(t, t.heldScopes()) && !isReported(problems, t, m.setting) {
 				past.markers[m.Key] = now.Add(v.clusterLifetime())
 			}
 		}
@@ -265,8 +280,12 @@ func (v *Verifier) hadOtherValue(
 
 func changedSetting(issuer string, s namingSetting) NamingProblem {
 	do := "Restore the earlier value, and give all nodes the same one. "
-	if s.scope == anyScope {
+	switch {
+	case s.scope == anyScope:
 		do = "If another entry now takes those tokens, give them back to this one. "
+	case s.name == accessLifetime:
+		do = "If you have lowered it (guard.Config.Lifetime in Go), restore it until the longer tokens have expired. " +
+			"A higher value or none needs no action. "
 	}
 	return NamingProblem{
 		Issuer: issuer, Setting: s.name,
@@ -330,7 +349,7 @@ func (v *Verifier) renewMarkers(ctx context.Context, problems []NamingProblem) {
 	defer cancel()
 	for _, t := range v.trust.Load().issuers {
 		for _, m := range t.ownMarkers {
-			if isReported(problems, t, m.setting) || !m.setting.affects(t.heldScopes()) || !v.isDue(t, m) {
+			if isReported(problems, t, m.setting) || !m.setting.affects(t, t.heldScopes()) || !v.isDue(t, m) {
 				continue
 			}
 			if _, err := node.Revoke(ctx, rescind.Revocation{Key: m.Key}, rescind.AckLocal); err != nil {

@@ -1,6 +1,7 @@
 package token
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,12 +35,15 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 			"match none. %s", issuer, scope, missingClaimAdvice[scope])}
 	case scope != rescind.ScopeSub && scope != rescind.ScopeIss:
 		return nil
-	case scope == rescind.ScopeSub && t.seen.namedUser.Load() && t.seen.refreshLacksSubject.Load():
-		return []string{fmt.Sprintf("Refresh tokens of %q lack %s (subject-claim). The revocation ends them only if it "+
-			"was made with a token that has the same sub. Add the claim to refresh tokens.", issuer, t.SubjectClaim)}
+	case scope == rescind.ScopeSub && t.seen.anonymousRefresh.Load():
+		return []string{fmt.Sprintf("Refresh tokens of %q name no user, so the revocation of a subject does not end "+
+			"them. Add %s to refresh tokens.", issuer, cmp.Or(t.SubjectClaim, "sub"))}
 	case scope == rescind.ScopeSub && t.seen.prefixed.Load() && t.seen.refreshLacksPrefix.Load():
 		return []string{fmt.Sprintf("Refresh tokens of %q lack %s (subject-prefix-claim), so the revocation of a "+
 			"subject with a prefix does not end them. Add the claim to refresh tokens.", issuer, t.SubjectPrefixClaim)}
+	case scope == rescind.ScopeSub && t.seen.namedUser.Load() && t.seen.refreshLacksSubject.Load():
+		return []string{fmt.Sprintf("Refresh tokens of %q lack %s (subject-claim). The revocation ends them only if it "+
+			"was made with a token that has the same sub. Add the claim to refresh tokens.", issuer, t.SubjectClaim)}
 	case !t.seen.issuedAt.Load():
 		return []string{fmt.Sprintf("No access token of %q that this node has seen has iat, so new logins are "+
 			"refused too until the revocation expires. Have the issuer add iat, or set issued-at-claim or "+
