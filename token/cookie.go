@@ -15,6 +15,7 @@ var (
 	errTooManyChunks = refuse(ErrRequest, "request",
 		fmt.Sprintf("the token's cookie has more than %d chunks and repetitions", maxChunks))
 	errMissingChunk = refuse(ErrRequest, "request", "a chunk of the token's cookie is missing")
+	errNestedCookie = refuse(ErrRequest, "request", "the token's cookie does not follow a semicolon")
 )
 
 // FromCookie takes the token from a cookie. It joins a token that is split into the cookies name.0, name.1 and so on.
@@ -48,28 +49,59 @@ func (e *ambiguousCookie) Unwrap() error { return e.error }
 type tokenCookie struct {
 	whole  []string
 	chunks [][]string // by the chunk's number
+	count  int        // of all values, also the empty ones
+
+	// nested is set if a value came from within another cookie. Some backends read it, so it must be checked. Whoever
+	// can set that other cookie has chosen it, so it must identify nobody.
+	nested bool
 }
 
 // read collects the values of the cookie name. It does not use net/http's parser, which silently drops a value with a
 // quote or a backslash that other frameworks decode.
 func (c *tokenCookie) read(r *http.Request, name string) error {
-	count := 0
 	for _, line := range r.Header["Cookie"] {
 		for pair := range strings.SplitSeq(line, ";") {
+			pair = strings.TrimSpace(pair)
 			key, value, _ := strings.Cut(pair, "=")
 			key = strings.TrimSpace(key)
-			number, belongs := chunkNumber(key, name)
-			if !belongs {
-				continue
+			if number, belongs := chunkNumber(key, name); belongs {
+				if err := c.add(number, value); err != nil {
+					return err
+				}
+				noteCookie(r, key)
 			}
-			if count++; count > maxChunks || number >= maxChunks {
-				return errTooManyChunks
+			if err := c.readNested(pair, name); err != nil {
+				return err
 			}
-			noteCookie(r, key)
-			c.add(number, unquote(strings.TrimSpace(value)))
 		}
 	}
 	return nil
+}
+
+// readNested collects the values of the cookie name that follow a comma or a space within pair. Python's http.cookies
+// starts a new cookie there, and some proxies join Cookie headers with commas.
+func (c *tokenCookie) readNested(pair, name string) error {
+	const separators = ", \t"
+	for {
+		before, after, found := strings.Cut(pair, "=")
+		if !found {
+			return nil
+		}
+		before, pair = strings.TrimRight(before, " \t"), after
+		last := strings.LastIndexAny(before, separators)
+		number, belongs := chunkNumber(before[last+1:], name)
+		if last < 0 || !belongs {
+			continue
+		}
+		value := strings.TrimSpace(after)
+		if end := strings.IndexAny(value, separators); end >= 0 {
+			value = value[:end]
+		}
+		c.nested = c.nested || unquote(value) != ""
+		if err := c.add(number, value); err != nil {
+			return err
+		}
+	}
 }
 
 // notSplit is the chunk number of a cookie that holds a whole token.
@@ -96,8 +128,11 @@ func unquote(value string) string {
 	return value
 }
 
-func (c *tokenCookie) add(number int, value string) {
-	switch {
+func (c *tokenCookie) add(number int, value string) error {
+	if c.count++; c.count > maxChunks || number >= maxChunks {
+		return errTooManyChunks
+	}
+	switch value = unquote(strings.TrimSpace(value)); {
 	case value == "": // Some servers delete a cookie by emptying it.
 	case number == notSplit:
 		c.whole = append(c.whole, value)
@@ -107,6 +142,7 @@ func (c *tokenCookie) add(number int, value string) {
 		}
 		c.chunks[number] = append(c.chunks[number], value)
 	}
+	return nil
 }
 
 // token returns the one token that c holds. Repetitions of that token count once.
@@ -115,6 +151,8 @@ func (c *tokenCookie) token() (string, error) {
 	found.add(c.whole...)
 	found.add(c.joined()...)
 	switch {
+	case c.nested:
+		return "", &ambiguousCookie{errNestedCookie, found.All()}
 	case slices.ContainsFunc(c.chunks, func(copies []string) bool { return len(copies) == 0 }):
 		return "", &ambiguousCookie{errMissingChunk, found.All()}
 	case len(found.Others) > 0:

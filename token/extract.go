@@ -2,6 +2,7 @@ package token
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 )
@@ -14,6 +15,8 @@ var (
 		"token, or add Authorization to checks.token-headers, or in Go to TokenFrom with FromHeader")
 	errOtherScheme = refuse(ErrRequest, "request", "the header with the token has a scheme that is not accepted; "+
 		"add it to checks.token-schemes, or in Go to Schemes")
+	errUnparsedQuery = refuse(ErrRequest, "request", "the query parameter with the token cannot be parsed; "+
+		"separate the parameters with &, and percent-encode their values")
 )
 
 // Extractor finds the token in a request. It returns ErrNoToken if there is none, and any other error if the
@@ -107,7 +110,25 @@ func FromHeader(name string) Extractor {
 // send headers. URLs end up in logs, so use short-lived tokens.
 func FromQuery(name string) Extractor {
 	name = strings.Clone(name)
-	return func(r *http.Request) (string, error) { return only(r.URL.Query()[name]) }
+	return func(r *http.Request) (string, error) {
+		values := r.URL.Query()[name]
+		if countParameter(r.URL.RawQuery, name) > len(values) {
+			return "", errUnparsedQuery
+		}
+		return only(values)
+	}
+}
+
+// countParameter counts the parameter name in query as a lenient backend would. Unlike net/url, it drops no pair for a
+// semicolon, a bad escape or the length of the query.
+func countParameter(query, name string) (count int) {
+	for pair := range strings.FieldsFuncSeq(query, func(c rune) bool { return c == '&' || c == ';' }) {
+		key, _, _ := strings.Cut(pair, "=")
+		if key, err := url.QueryUnescape(key); err == nil && key == name {
+			count++
+		}
+	}
+	return count
 }
 
 // only returns the single value in values. It rejects several values, because a backend might use a different one.

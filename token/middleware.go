@@ -179,7 +179,7 @@ func (m *middleware) admit(r *http.Request) (*Verified, error) {
 	if err != nil {
 		return nil, err
 	}
-	return verified, m.require.Check(verified)
+	return verified.WithOthers(found.Others), m.require.Check(verified)
 }
 
 // Bearer returns the token in the Authorization header, whose scheme must be Bearer (RFC 6750 section 2.1) or DPoP

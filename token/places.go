@@ -97,23 +97,39 @@ func (p *Presented) add(tokens ...string) {
 // not a trusted issuer's, because browsers keep sending old cookies.
 func (v *Verifier) VerifyOthers(ctx context.Context, others []string, f Freshness) error {
 	for _, raw := range others {
-		_, err := v.verifyFresh(ctx, raw, f, anyUse)
-		isHarmless := func(harmless error) bool { return errors.Is(err, harmless) }
-		switch {
-		case err == nil:
-		case errors.Is(err, ErrNotReady): // Pending keys also match ErrUnknownKey.
-			return err
-		case errors.Is(err, ErrMalformed) && !mayBeRespelled(raw), slices.ContainsFunc(neverLive, isHarmless):
-		default:
+		if _, err := v.verifyFresh(ctx, raw, f, anyUse); !isHarmless(raw, err) {
 			return err
 		}
 	}
 	return nil
 }
 
+// WithOthers returns v together with the further tokens of its request, which come from [Presented]. [UntilRevoked]
+// then also ends when [Verifier.VerifyOthers] would refuse one of them. [Middleware] does this for its handlers.
+func (v *Verified) WithOthers(others []string) *Verified {
+	if len(others) == 0 {
+		return v
+	}
+	with := *v
+	with.others = new(owned(others))
+	return &with
+}
+
+// isHarmless reports whether a request may carry raw as a further token, given the result of checking it for anyUse.
+func isHarmless(raw string, err error) bool {
+	switch {
+	case err == nil:
+		return true
+	case errors.Is(err, ErrNotReady): // Pending keys also match ErrUnknownKey.
+		return false
+	}
+	return errors.Is(err, ErrMalformed) && !mayBeRespelled(raw) ||
+		slices.ContainsFunc(neverLive, func(harmless error) bool { return errors.Is(err, harmless) })
+}
+
 // anyUse reaches the revocation check with every token that some route could accept.
 var anyUse = verifyOptions{
-	types: []string{TypeRefresh, TypeOneTime}, inWindow: true, anyAudience: true, anyHolder: true,
+	types: []string{TypeRefresh, TypeOneTime}, inWindow: true, anyAudience: true, anyHolder: true, asOther: true,
 }
 
 // neverLive are the errors of tokens that grant nothing here, whether or not they are revoked.

@@ -182,15 +182,20 @@ func (set *streamSet) removeLocked(s *stream) {
 // checkTerms holds the verifyOptions that a check which grants access can have. Every Verified carries them, so they
 // are kept small.
 type checkTerms struct {
-	maxStaleness                                    time.Duration
-	acceptStale, refresh, inWindow, held, anyHolder bool
+	maxStaleness                                             time.Duration
+	acceptStale, refresh, inWindow, held, anyHolder, asOther bool
 }
 
 func (r *verifyOptions) terms() checkTerms {
-	return checkTerms{r.maxStaleness, r.acceptStale, r.refresh, r.inWindow, r.held, r.anyHolder}
+	return checkTerms{r.maxStaleness, r.acceptStale, r.refresh, r.inWindow, r.held, r.anyHolder, r.asOther}
 }
 
 func (t checkTerms) options() verifyOptions {
+	if t.asOther {
+		r := anyUse
+		r.maxStaleness, r.acceptStale = t.maxStaleness, t.acceptStale
+		return r
+	}
 	return verifyOptions{
 		maxStaleness: t.maxStaleness, acceptStale: t.acceptStale, refresh: t.refresh, inWindow: t.inWindow,
 		held: t.held, anyHolder: t.anyHolder,

@@ -42,6 +42,8 @@ type Verified struct {
 	signed *signedToken
 	terms  checkTerms
 
+	others *[]string // others holds the tokens from WithOthers. It is a pointer for the same reason as signed.
+
 	hasIat bool // the token states its time of issue, in iat or in the issuer's IssuedAtClaim
 
 	// lifetimeFrom is iat if the token has no exp and expires by the maximum lifetime, else 0.

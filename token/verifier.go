@@ -297,6 +297,7 @@ type verifyOptions struct {
 	anyAudience      bool
 	held             bool // the caller runs checkHolder afterwards
 	anyHolder        bool // skip the check of the token's binding
+	asOther          bool // these options are anyUse, apart from the staleness
 }
 
 func (v *Verifier) verify(raw string, r verifyOptions) (*Verified, error) {

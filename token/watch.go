@@ -50,6 +50,7 @@ func EndWithToken(w Watcher) Option {
 // about a second after any other change that refuses the token: its key, secret or issuer is removed, its status list
 // marks it, or the node becomes unready or too stale for the check's [Freshness]. A change that leaves the token valid
 // does not end the context. If no check returned v, as with a converted [Inspected], only w and the expiry count.
+// The tokens from [Verified.WithOthers] are watched too, but their expiry does not end the context.
 //
 // Unless ctx ended first, [context.Cause] returns an [*Error], such as one that matches ErrRevoked or ErrExpired. If
 // the node cannot decide, the error matches ErrStale or ErrNotReady, and the token may still be valid. That includes a
@@ -58,15 +59,46 @@ func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Contex
 	ctx, cancel := context.WithCancelCause(ctx)
 	s := &stream{end: cancel, watcher: w}
 	s.open(v)
-	stopRelease := context.AfterFunc(ctx, s.release)
+	others := v.watchOthers(w, cancel)
+	release := func() {
+		s.release()
+		for _, other := range others {
+			other.release()
+		}
+	}
+	stopRelease := context.AfterFunc(ctx, release)
 	return ctx, func() {
 		stopRelease()
-		s.release()
+		release()
 		cancel(nil)
 	}
 }
 
-// stream is one call of UntilRevoked.
+// watchOthers opens a stream for each live token from WithOthers. It calls end when VerifyOthers would refuse one.
+func (v *Verified) watchOthers(w Watcher, end context.CancelCauseFunc) (streams []*stream) {
+	if v.others == nil || v.verifier == nil {
+		return nil
+	}
+	terms := v.terms
+	terms.asOther = true
+	for _, raw := range *v.others {
+		s := &stream{watcher: w, end: func(cause error) {
+			if !isHarmless(raw, cause) {
+				end(cause)
+			}
+		}}
+		other, err := v.verifier.verify(raw, terms.options())
+		if err != nil {
+			s.end(err)
+			continue
+		}
+		s.open(other)
+		streams = append(streams, s)
+	}
+	return streams
+}
+
+// stream watches one token for a call of UntilRevoked.
 type stream struct {
 	end     context.CancelCauseFunc // end takes none of the locks below, so a Watcher may call it under its own.
 	watcher Watcher

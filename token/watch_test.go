@@ -116,3 +116,23 @@ func TestUntilRevokedWatchesEveryName(t *testing.T) {
 		t.Errorf("%d watches are left", w.len())
 	}
 }
+
+func TestMiddlewareEndsWithAFurtherToken(t *testing.T) {
+	w, v := new(watcher), newVerifier(t, nil, nil, hsIssuer())
+	protect := Middleware(v, EndWithToken(w), TokenFrom(Bearer, FromCookie("jwt")))
+	r := httptest.NewRequest("GET", "/", nil)
+	r.Header.Set("Authorization", "Bearer "+signHS(hsHeader, payload("")))
+	r.Header.Set("Cookie", "jwt="+signHS(hsHeader, payload(`"client_id":"further"`)))
+	var cause error
+	protect(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		for id, watched := range w.tokens {
+			if watched.ClientID == "further" {
+				w.watches[id]()
+			}
+		}
+		cause = context.Cause(r.Context())
+	})).ServeHTTP(httptest.NewRecorder(), r)
+	if !errors.Is(cause, ErrRevoked) {
+		t.Errorf("the cause is %v", cause)
+	}
+}

@@ -80,6 +80,8 @@ func TestUnclearPlacesAreRefusedOnOptionalRoutesToo(t *testing.T) {
 		"more than 32 chunks":  {"Cookie", splitCookie(raw, 4)},
 		"than 32 chunks":       {"Cookie", "jwt.99999999999999999999=" + raw},
 		"more than 8 tokens":   {header, raw, "Cookie", "jwt=1; jwt=2; jwt=3; jwt=4; jwt=5; jwt=6; jwt=7; jwt=8"},
+		"semicolon":            {"Cookie", "a=b, jwt=" + raw},
+		"query":                {"X-Forwarded-Uri", "/?a=b;jwt=" + raw},
 		"base64url":            {"Cookie", `jwt="\145` + raw[1:] + `"`},
 	} {
 		got := askWith(r, "/v1/check?optional=true", headers...)
@@ -103,6 +105,8 @@ func TestRevokedTokenNeverHidesBehindAnother(t *testing.T) {
 		"in a repeated cookie": {[]string{"Cookie", "jwt=" + good, "Cookie", "jwt=" + gone}, false},
 		"in a split cookie":    {[]string{"Cookie", "jwt=" + good + "; " + splitCookie(gone, 100)}, false},
 		"from another site":    {[]string{"Cookie", "jwt=" + gone, "Sec-Fetch-Site", "cross-site"}, false},
+		"after a comma":        {[]string{"Cookie", "a=b,jwt=" + gone + ",c=d"}, false},
+		"after a space":        {[]string{"Cookie", "a= b jwt = " + gone + " c=d"}, false},
 		"padded":               {[]string{"Cookie", "jwt=" + gone + "="}, false},
 		"percent-encoded":      {[]string{"Cookie", "jwt=" + strings.ReplaceAll(gone, ".", "%2E")}, false},
 		"a refresh token":      {[]string{"Cookie", "jwt=" + apitest.RefreshToken(t, "jti", "gone")}, false},
@@ -112,6 +116,7 @@ func TestRevokedTokenNeverHidesBehindAnother(t *testing.T) {
 		"a valid token":     {[]string{"Cookie", "jwt=" + apitest.AccessToken(t, "sub", "bob")}, true},
 		"an expired token":  {[]string{"Cookie", "jwt=" + expired}, true},
 		"a foreign token":   {[]string{"Cookie", "jwt=" + apitest.AccessToken(t, "iss", "https://other.example")}, true},
+		"a longer name":     {[]string{"Cookie", "a=b, myjwt=" + gone}, true},
 		"something else":    {[]string{"Cookie", "jwt=deleted"}, true},
 		"valid, cross-site": {[]string{"Cookie", "jwt=" + good, "Sec-Fetch-Site", "cross-site"}, true},
 	} {
@@ -123,7 +128,15 @@ func TestRevokedTokenNeverHidesBehindAnother(t *testing.T) {
 			}
 		}
 	}
-	apitest.WantStatus(t, askWith(r, "/v1/check", "Authorization", good, "X-Forwarded-Uri", "/?jwt="+gone), 401)
+	for uri, want := range map[string]int{
+		"/?jwt=TOKEN": 401, "/100%?jwt=TOKEN": 401, "/?a=b;jwt=TOKEN": 401, "/?jwt=TOKEN;": 401, "/?j%77t=TOKEN%": 401,
+		"/?" + strings.Repeat("a&", 10000) + "jwt=TOKEN": 401, "/100%?a=b;c=%&myjwt=TOKEN": 200,
+	} {
+		got := askWith(r, "/v1/check", "Authorization", good, "X-Forwarded-Uri", strings.Replace(uri, "TOKEN", gone, 1))
+		if got.Code != want {
+			t.Errorf("%.30s: %d, want %d", uri, got.Code, want)
+		}
+	}
 
 	crossSite := func(raw string) *httptest.ResponseRecorder {
 		return askWith(r, "/v1/check?optional=true", "Cookie", "jwt="+raw, "Sec-Fetch-Site", "cross-site")
@@ -132,6 +145,11 @@ func TestRevokedTokenNeverHidesBehindAnother(t *testing.T) {
 	if got := crossSite(good); got.Code != http.StatusOK || got.Header().Get("X-Auth-Subject") != "" {
 		t.Errorf("a cross-site cookie is not anonymous: %d %v", got.Code, got.Header())
 	}
+}
+
+func TestClientCannotMakeARouteOptionalWithAMalformedPath(t *testing.T) {
+	got := askWith(apitest.New(t), "/v1/check?optional=true", "X-Forwarded-Uri", "/100%?optional=true")
+	apitest.WantStatus(t, got, 401)
 }
 
 // AWS's load balancer pads the segments of x-amzn-oidc-data, which docs/proxies.md calls unsupported.

@@ -71,12 +71,15 @@ func derOf(text string) []byte {
 	return der
 }
 
-// originalURL is that of the request which the proxy asks about, or an empty one.
+// originalURL is that of the request which the proxy asks about, or an empty one. If the path is malformed, the URL has
+// only the query, which a backend may still read.
 func originalURL(h http.Header) *url.URL {
 	if values := h[forwardedURI]; len(values) == 1 {
 		if u, err := url.ParseRequestURI(values[0]); err == nil {
 			return u
 		}
+		_, query, _ := strings.Cut(values[0], "?")
+		return &url.URL{RawQuery: query}
 	}
 	return new(url.URL)
 }

@@ -70,7 +70,7 @@ func (e *Endpoints) verifyBearer(r *http.Request) (*token.Verified, error) {
 	if err != nil {
 		return nil, err
 	}
-	return verified, e.Verifier.VerifyOthers(r.Context(), found.Others, fresh)
+	return verified.WithOthers(found.Others), e.Verifier.VerifyOthers(r.Context(), found.Others, fresh)
 }
 
 // pollTime reads ?timeout=; 0 where there is none.

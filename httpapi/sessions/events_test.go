@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -143,6 +144,38 @@ func TestSessionPoll(t *testing.T) {
 			t.Errorf("a token that is over already: status %d after %v", got, time.Since(begin))
 		}
 	})
+}
+
+func TestStreamWatchesFurtherTokens(t *testing.T) {
+	for name, c := range map[string]struct {
+		mint   func(testing.TB, ...any) string
+		claims []any
+		life   time.Duration
+		want   int
+	}{
+		"revoked":             {apitest.AccessToken, []any{"sub", "bob"}, time.Hour, 401},
+		"a refresh token":     {apitest.RefreshToken, []any{"sub", "bob"}, time.Hour, 401},
+		"another audience":    {apitest.AccessToken, []any{"sub", "bob", "aud", "other"}, time.Hour, 401},
+		"expires":             {apitest.AccessToken, []any{"sub", "carol"}, -rescind.MaxLeeway/2 + 5*time.Second, 204},
+		"of a foreign issuer": {apitest.AccessToken, []any{"sub", "bob", "iss", "other"}, time.Hour, 204},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r, begin := apitest.New(t, withPlaces), time.Now()
+			times := []any{"iat", begin.Add(-time.Hour).Unix(), "exp", begin.Add(c.life).Unix()}
+			req := httptest.NewRequest("GET", "/v1/session/events?timeout=30", nil)
+			req.Header.Set("Authorization", "Bearer "+apitest.AccessToken(t))
+			req.Header.Set("Cookie", "jwt="+c.mint(t, append(times, c.claims...)...))
+			time.AfterFunc(10*time.Second, func() {
+				r.Node.RevokeForEver(rescind.Key{Scope: rescind.ScopeSub, Issuer: apitest.Issuer, ID: "bob"})
+			})
+			if got, took := r.Send(req), time.Since(begin); got.Code != c.want || took < 10*time.Second {
+				t.Errorf("%s: status %d after %v: %s", name, got.Code, took, got.Body)
+			}
+			if len(r.Node.Watches) != 0 {
+				t.Errorf("%s: a token is still watched", name)
+			}
+		})
+	}
 }
 
 func TestSessionEventsRefuse(t *testing.T) {

@@ -117,10 +117,11 @@ var (
 	stalenessKey = strings.ToLower(token.MaxStalenessHeader)
 )
 
-// bearer is a caller's token, and how fresh its checks must be.
+// bearer is a caller's token, its further tokens, and how fresh their checks must be.
 type bearer struct {
-	raw   string
-	fresh token.Freshness
+	raw    string
+	others []string
+	fresh  token.Freshness
 }
 
 // admit verifies the caller's token. It returns that token, and a context that carries its claims.
@@ -134,7 +135,7 @@ func (g *guard) admit(ctx context.Context) (context.Context, bearer, error) {
 			}
 			return nil, err
 		}
-		b.raw = found.Token
+		b.raw, b.others = found.Token, found.Others
 		b.fresh = g.fresh.Tighten(
 			metadata.ValueFromIncomingContext(ctx, versionKey), metadata.ValueFromIncomingContext(ctx, stalenessKey))
 		if verified, err = g.verify(ctx, b.raw, b.fresh); err != nil {
@@ -143,7 +144,7 @@ func (g *guard) admit(ctx context.Context) (context.Context, bearer, error) {
 		if err := g.verifier.VerifyOthers(ctx, found.Others, b.fresh); err != nil {
 			return nil, err
 		}
-		return verified, g.require.Check(verified)
+		return verified.WithOthers(found.Others), g.require.Check(verified)
 	})
 	switch {
 	case err != nil:
@@ -217,6 +218,9 @@ func (s *stream) judge() error {
 		return statusError(why) // The stream stays ended, even if the node has recovered since.
 	}
 	_, err := s.guard.verify(s.ctx, s.bearer.raw, s.bearer.fresh)
+	if err == nil {
+		err = s.guard.verifier.VerifyOthers(s.ctx, s.bearer.others, s.bearer.fresh)
+	}
 	return statusError(err)
 }
 

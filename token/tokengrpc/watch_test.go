@@ -16,6 +16,8 @@ import (
 
 	"rescind"
 	"rescind/token"
+	"rescind/token/issuer"
+	"rescind/token/signing"
 )
 
 // watcher hands out what ends the one watch.
@@ -138,3 +140,50 @@ type idleStream struct {
 
 func (s idleStream) Context() context.Context { return s.ctx }
 func (idleStream) SendMsg(any) error          { return nil }
+
+// endedSession is a Checker that has revoked one session.
+type endedSession struct{ id string }
+
+func (e *endedSession) Check(t rescind.Token) rescind.Verdict {
+	if e.id != "" && t.Session == e.id {
+		return rescind.Revoked
+	}
+	return rescind.Valid
+}
+
+func TestStreamEndsWithAFurtherToken(t *testing.T) {
+	keys, err := signing.Generate()
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := new(endedSession)
+	i, err := issuer.New(issuer.Config{Issuer: "https://issuer.example", Keys: keys, Checker: ended, Revoker: new(node)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, err1 := i.Login(t.Context(), "alice", issuer.LoginOptions{})
+	further, err2 := i.Login(t.Context(), "bob", issuer.LoginOptions{})
+	v, err3 := token.NewVerifier(t.Context(),
+		token.VerifierConfig{Issuers: []token.TrustedIssuer{i.Trust()}, Checker: ended})
+	if err := errors.Join(err1, err2, err3); err != nil {
+		t.Fatal(err)
+	}
+	defer v.Close()
+	stream := idleStream{ctx: metadata.NewIncomingContext(t.Context(),
+		metadata.Pairs("authorization", "Bearer "+first.AccessToken, "x-key", further.AccessToken))}
+	from, w := TokenFrom(token.Bearer, token.FromHeader("X-Key")), make(watcher, 2)
+
+	err = StreamServerInterceptor(v, from, EndWithToken(w))(nil, stream, new(grpc.StreamServerInfo),
+		func(any, grpc.ServerStream) error { return nil })
+	if err != nil || len(w) != 2 {
+		t.Errorf("%d tokens are watched: %v", len(w), err)
+	}
+	err = StreamServerInterceptor(v, from)(nil, stream, new(grpc.StreamServerInfo),
+		func(_ any, s grpc.ServerStream) error {
+			ended.id = further.SessionID
+			return s.SendMsg(nil)
+		})
+	if !errors.Is(err, token.ErrRevoked) {
+		t.Errorf("a message after the logout: %v", err)
+	}
+}
