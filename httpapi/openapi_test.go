@@ -87,3 +87,31 @@ func TestProblemTypesAreDocumented(t *testing.T) {
 		t.Errorf("the document has\n%v\nthere are\n%v", enum, known)
 	}
 }
+
+func TestProblemHeaderIsDocumented(t *testing.T) {
+	type operation struct {
+		Responses map[string]struct {
+			Headers map[string]any `json:"headers"`
+		} `json:"responses"`
+	}
+	var document struct {
+		Paths struct {
+			Check map[string]operation `json:"/v1/check"`
+		} `json:"paths"`
+	}
+	r := apitest.New(t)
+	if err := json.Unmarshal(r.Do("GET", "/openapi.json", "", "", "").Body.Bytes(), &document); err != nil {
+		t.Fatal(err)
+	}
+	const header = "Rescind-Problem"
+	if r.Do("GET", "/v1/check", "", "", "").Header().Get(header) == "" || len(document.Paths.Check) == 0 {
+		t.Fatalf("a denial lacks %s, or the document lacks /v1/check", header)
+	}
+	for method, op := range document.Paths.Check {
+		for status, response := range op.Responses {
+			if documented := response.Headers[header] != nil; documented != (status != "200") {
+				t.Errorf("%s %s: %s is documented: %v", method, status, header, documented)
+			}
+		}
+	}
+}
