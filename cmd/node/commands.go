@@ -115,6 +115,17 @@ func help(c *cobra.Command, args []string) error {
 	return about.Help()
 }
 
+// flagSynonyms lists the names that people try in place of a flag, each with what they may have meant. The first of
+// those whose flag the command has is offered.
+var flagSynonyms = map[string][]string{
+	"issuer":  {"iss"},
+	"sub":     {"subject", "scope sub --id"},
+	"subject": {"scope sub --id"},
+	"user":    {"subject", "scope sub --id"},
+	"for":     {"until", "expires-in"},
+	"ttl":     {"until", "expires-in"},
+}
+
 // flagError adds to err which flag the user probably meant.
 func flagError(c *cobra.Command, err error) error {
 	if c.Annotations["group"] != "" && c.Flags().NArg() > 0 { // The flag belongs to a command that does not exist.
@@ -122,6 +133,11 @@ func flagError(c *cobra.Command, err error) error {
 	}
 	var unknown *pflag.NotExistError
 	if errors.As(err, &unknown) {
+		for _, meant := range flagSynonyms[unknown.GetSpecifiedName()] {
+			if name, _, _ := strings.Cut(meant, " "); c.Flags().Lookup(name) != nil {
+				return client.Usage("%s: %w; did you mean --%s?", c.Name(), err, meant)
+			}
+		}
 		var names []string
 		c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 		if near := config.Nearest(unknown.GetSpecifiedName(), names); near != "" {

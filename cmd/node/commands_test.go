@@ -233,6 +233,8 @@ func TestHelp(t *testing.T) {
 	for line, want := range map[string]string{
 		"sttus": "did you mean 'status'?", "keys rotat": "did you mean 'rotate'?", "help chekc": "did you mean 'check'?",
 		"status --adr x": "did you mean --addr?", "serve --http.adr x": "did you mean --http.addr?",
+		"check --sub 7": "did you mean --subject?", "suspend 7 --issuer app": "did you mean --iss?",
+		"suspend 7 --for 3d": "did you mean --until?", "revoke --sub 7": "did you mean --scope sub --id?",
 		"revoke -expire-at x": "did you mean --expires-at?", "members gone": "gone", "version --jsn": "version --help",
 	} {
 		var out, errs bytes.Buffer

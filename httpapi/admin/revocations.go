@@ -208,6 +208,7 @@ func issuerOf(only string, scope rescind.Scope, req *revocationRequest) (string,
 		return only, nil
 	}
 	return "", &rescind.InvalidError{
-		Field: "iss", Problem: "is missing, and this node does not have exactly one issuer configured",
+		Field: "iss", Problem: "is missing, and this node does not have exactly one issuer configured; " +
+			"name the issuer, which a command takes as --iss",
 	}
 }
