@@ -77,8 +77,8 @@ type suspender struct {
 	feed    *followerFeed
 }
 
-// checkStamp refuses a request that is dated in the future, because it would win over later decisions. It also refuses
-// an old request, because a reinstatement that followed it may have expired.
+// checkStamp refuses a request that is dated in the future, because it would win over later decisions. checkStamp also
+// refuses an old request, because the record of a later reinstatement, which should win, may have expired.
 func (s *suspender) checkStamp(request recordfmt.Decision) error {
 	now := s.state.nowMillis()
 	latest := max(now, s.set.Decision(request.Subject).Stamp).Add(2 * rescind.MaxClockSkew)

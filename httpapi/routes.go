@@ -167,8 +167,8 @@ func (f *router) loggingIn(next handler) http.HandlerFunc {
 	return f.access.Limited(f.issuing(next))
 }
 
-// managingUsers admits administrators and the clients that may issue tokens, also on a node without an issuer. It is
-// limited like a logout, because each request stores a record.
+// managingUsers admits administrators and the clients that may issue tokens, also on a node without an issuer. These
+// requests have the rate limit of logouts, because each stores a record.
 func (f *router) managingUsers(next handler) http.HandlerFunc {
 	return f.limited(f.sessions.ManagingUsers(next))
 }

@@ -92,13 +92,13 @@ func (v *Revoker) CarryOut(ctx context.Context, plan token.LogoutPlan, req logou
 	if plan.Err != nil {
 		req.Protocol = logout.Protocol{}
 	}
-	req.ByToken, req.Warnings = true, plan.Warnings
+	req.ByToken, req.ExtraWarnings = true, plan.Warnings
 	var all []logout.Request
 	for _, step := range steps {
 		req.Revocation, req.Before = step.Revocation, step.Before
 		req.AwaitNextLogin = plan.Err == nil
 		all = append(all, req)
-		req.Warnings = nil
+		req.ExtraWarnings = nil
 	}
 	out, err := v.Logout.RevokeAll(ctx, all)
 	return out, cmp.Or(err, plan.Err)

@@ -54,8 +54,14 @@ type Service struct {
 	// revoked before it for that. nil means that revocations are taken as they are.
 	Complete func(rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation)
 
-	// Names returns a key under each name of its issuer, as token.Verifier.Names does. nil means that issuers have one.
+	// Names returns a key under each name of its issuer, as token.Verifier.Names does. nil means that each issuer has
+	// only one name.
 	Names func(rescind.Key) []rescind.Key
+
+	// Aliases returns the other names of an issuer. Programs can reach this field through revoke.Revoker.
+	//
+	// Deprecated: The service does not call it. Set Names.
+	Aliases func(issuer string) []string
 
 	// Warnings finds and counts the reasons why a revocation may end nothing. nil means that
 	// receipts have only the node's warnings.
@@ -100,17 +106,17 @@ type Request struct {
 	// value means Revocation.
 	Announced rescind.Key
 
-	// ByToken reports that the logout rests on nothing but a token, which may be stolen. A repeat is not announced.
-	// Revocation is stored only if the records before it are in effect: afterwards the token has ended, and may not
-	// be allowed to ask for them again.
+	// ByToken reports that only a token authorises the logout, and that token may be stolen. A repeated logout then
+	// sends no security event. Revocation is stored only if the records in Before are in effect, because Revocation
+	// ends the token, and a retry with an ended token might not be allowed to store those records.
 	ByToken bool
 
-	// AwaitNextLogin is like Service.AwaitNextLogin, but waits only for the current second to end. The receipt tells
-	// the caller of a later cutoff.
+	// AwaitNextLogin is like Service.AwaitNextLogin, but waits only for the current second to end. If the cutoff is
+	// further ahead, the receipt tells the caller how long to wait.
 	AwaitNextLogin bool
 
-	// Warnings are added to the receipt.
-	Warnings []string
+	// ExtraWarnings are added to the receipt.
+	ExtraWarnings []string
 
 	// Protocol says how the caller is answered.
 	Protocol Protocol
@@ -216,7 +222,7 @@ func (s *Service) Run(
 	req.Key = cmp.Or(req.Announced, req.Key)
 	if s.Warnings != nil && Stored(err) {
 		noted := s.Warnings.note(req.Key, req.Protocol.HasReceipt, time.Now())
-		receipt.Warnings = s.Warnings.add(noted, slices.Concat(receipt.Warnings, req.Warnings))
+		receipt.Warnings = s.Warnings.add(noted, slices.Concat(receipt.Warnings, req.ExtraWarnings))
 	}
 	s.audit(ctx, req, receipt, err)
 	out, err := req.Protocol.answer(receipt, err)

@@ -30,7 +30,7 @@ func addFileFlags(fs *pflag.FlagSet) {
 	fs.String("strip-prefix", "", "with --file: a key prefix to remove from each identifier, such as blacklist:")
 	fs.String("timezone", "", "with --file: the time zone of dates that have none, such as UTC or Europe/Berlin")
 	fs.Bool("insist", false, "with --file: accept a table that seems to list valid tokens, identifiers that seem to "+
-		"have a key prefix, and rows that match no token at this node")
+		"have a key prefix or are words that repeat, and rows that match no token at this node")
 	fs.Bool("dry-run", false, "with --file: print how the first rows are understood and check the others, without "+
 		"asking a node")
 }
