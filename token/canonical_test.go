@@ -334,7 +334,7 @@ func TestSubjectPrefix(t *testing.T) {
 	a.want(t, user, ErrRevoked)
 	a.want(t, admin, nil)
 	if bare, whole := a.SubjectWarnings(testIssuer, "7"), a.SubjectWarnings(testIssuer, "user:7"); len(bare) != 1 ||
-		len(whole) != 0 {
+		len(whole) != 0 || !strings.Contains(bare[0], "lookup") {
 		t.Errorf("warnings without the prefix: %q; with it: %q", bare, whole)
 	}
 	for claims, want := range map[string]string{

@@ -73,8 +73,9 @@ func (v *Verifier) SubjectWarnings(issuer, subject string) []string {
 	if !t.seen.prefixed.Load() || strings.Contains(subject, ":") {
 		return warnings
 	}
-	return append(warnings, fmt.Sprintf("The subject has no prefix, so this applies to the users with that ID under "+
-		"every value of %s (subject-prefix-claim). To name one user, write prefix:sub.", t.SubjectPrefixClaim))
+	return append(warnings, fmt.Sprintf("The subject has no prefix. A revocation or suspension applies to the users "+
+		"with that ID under every value of %s (subject-prefix-claim), and a lookup misses what applies to only one of "+
+		"them, such as their own logout. To name one user, write prefix:sub.", t.SubjectPrefixClaim))
 }
 
 // noticeablyAhead is how far a revocation may reach into the future without a warning. Beyond that, a user has time
