@@ -3,7 +3,11 @@
 package main
 
 import (
+	"bufio"
+	"encoding/json"
+	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"syscall"
 	"testing"
@@ -80,5 +84,84 @@ func TestAbandonedRequestsAtAFrozenNode(t *testing.T) {
 				t.Errorf("the suspended user gets %v", got)
 			}
 		})
+	}
+}
+
+// A client gives up on a frozen node, repeats its request at another node and goes on. The first copy is no reuse.
+func TestAbandonedUsesAtAFrozenNode(t *testing.T) {
+	t.Parallel()
+	c := startLoneMember(t, "{}")
+	frozen := c.newNode("frozen", false)
+	p := start(t, c.dir, binary(t, "rescind"), append([]string{"serve", "--data.dir", c.file("frozen")}, frozen.flags...)...)
+	fixtures.Eventually(t, "the node is ready", func() bool {
+		return frozen.send(http.MethodGet, "/readyz", nil, nil).status == http.StatusOK
+	})
+	decode := func(got httpAnswer, into any) {
+		t.Helper()
+		if err := json.Unmarshal([]byte(got.body), into); err != nil || got.status >= 300 {
+			t.Fatal(got, err)
+		}
+	}
+	// The node knows of the later refreshes already, as it does if its peers' messages are read first when it wakes.
+	first, _ := c.backend.logInAt(frozen, "alice")
+	latest := first
+	for range 2 {
+		decode(frozen.refresh(latest.Refresh, latest.client), &latest)
+	}
+	var link struct{ Token string }
+	decode(frozen.send(http.MethodPost, "/v1/one-time-tokens", asBackend, jsonObject{"sub": "bob", "purpose": "p"}), &link)
+	use := jsonObject{"mode": "available", "purpose": "p"}
+
+	p.cmd.Process.Signal(syscall.SIGSTOP)
+	impatient := &http.Client{Transport: &http.Transport{}, Timeout: time.Second}
+	if got := frozen.sendBy(impatient, http.MethodGet, "/healthz", nil, nil); got.status != 0 {
+		t.Fatalf("the frozen node answers %v", got)
+	}
+	form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {first.Refresh}, "client_id": {first.client}}
+	answers := []func() int{
+		frozen.postAndHangUp(t, "/oauth2/token", nil, typedBody{"application/x-www-form-urlencoded", form.Encode()}),
+		frozen.postAndHangUp(t, "/v1/tokens/consume", asBearer(link.Token), typedBody{"application/json", use.String()}),
+	}
+	p.cmd.Process.Signal(syscall.SIGCONT)
+	for k, answer := range answers {
+		if status := answer(); status != http.StatusServiceUnavailable {
+			t.Errorf("the abandoned request %d gets %d", k, status)
+		}
+	}
+	if got := frozen.refresh(latest.Refresh, latest.client); got.status != http.StatusOK {
+		t.Errorf("the session's next refresh gets %v", got)
+	}
+	if got := frozen.send(http.MethodPost, "/v1/tokens/consume", asBearer(link.Token), use); got.status != http.StatusOK {
+		t.Errorf("the repeated use gets %v", got)
+	}
+}
+
+// postAndHangUp sends a request and closes the sending half of its connection. To the node, the caller has given up.
+// The returned function waits for the status of the answer.
+func (n *logoutNode) postAndHangUp(t *testing.T, path string, as credential, body typedBody) func() int {
+	t.Helper()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	r, err := http.NewRequest(http.MethodPost, n.url()+path, strings.NewReader(body.content))
+	check(err)
+	r.Header.Set("Content-Type", body.mediaType)
+	if as != nil {
+		as(r)
+	}
+	conn, err := net.Dial("tcp", n.httpAddr)
+	check(err)
+	t.Cleanup(func() { conn.Close() })
+	check(r.Write(conn))
+	check(conn.(*net.TCPConn).CloseWrite())
+	return func() int {
+		check(conn.SetReadDeadline(time.Now().Add(time.Minute)))
+		answer, err := http.ReadResponse(bufio.NewReader(conn), r)
+		check(err)
+		defer answer.Body.Close()
+		return answer.StatusCode
 	}
 }

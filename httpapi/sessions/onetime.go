@@ -117,6 +117,10 @@ func (e *Endpoints) consume(
 	if err := e.meantFor(raw, purpose); err != nil {
 		return err
 	}
+	// The caller may have repeated this use at another node. A late copy would then count as a double use.
+	if err := e.Logout.Abandoned(r.Context()); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), consumeTimeout)
 	defer cancel()
 	v, err := e.Verifier.Consume(ctx, consumer, raw, mode)

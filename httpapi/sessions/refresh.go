@@ -31,6 +31,10 @@ func (e *Endpoints) PostToken(w http.ResponseWriter, r *http.Request) error {
 	if err := e.newClaims(&options, client, form); err != nil {
 		return err
 	}
+	// The client may have repeated this refresh at another node and gone on. A late copy would then count as theft.
+	if err := e.Logout.Abandoned(r.Context()); err != nil {
+		return err
+	}
 	pair, err := Grant(r.Context(), e.Issuer, form, options)
 	if err != nil {
 		return err
