@@ -125,8 +125,8 @@ func (re *reconfiguration) follow(now time.Duration, l memberList) {
 // Any single peer may be compromised, so one announcement is enough only if l lies on the way to this node's own
 // setting, or if lossAccepted is true: an administrator has then declared the majority lost (Core.AcceptLoss).
 // Otherwise half of the members must have l, so that the others are too few to choose another list. If a change has
-// left this node behind, two members that have l are enough. In the meantime, a member whose list is one step ahead
-// still counts towards majorities.
+// left this node behind, or if it joins during a change, two members that have l are enough. In the meantime, a member
+// whose list is one step ahead still counts towards majorities.
 func (re *reconfiguration) believes(l memberList, lossAccepted bool) bool {
 	own, goal := re.state.list(), re.state.pending.Configured
 	if CheckMembers(l.names) != nil || len(l.before) > MaxMembers || !isPlausible(own.number, l.number) {
@@ -141,9 +141,14 @@ func (re *reconfiguration) believes(l memberList, lossAccepted bool) bool {
 		return holders != 0
 	case re.state.hasNoCluster():
 		// A node with a new data directory knows only its setting, which may have more names than the cluster's list.
-		if slices.Contains(l.names, re.state.self) && len(quorum.Without(l.names, goal)) == 0 {
-			members = members.Only(l.names)
+		if !slices.Contains(l.names, re.state.self) {
+			break
 		}
+		// Names are removed last, so l may have members that the setting lacks. This node cannot count those.
+		if len(quorum.Without(l.names, goal)) > 0 {
+			return holders.Size() > 1
+		}
+		members = members.Only(l.names)
 	case holders.Size() > 1 && (own.isProposal() || !slices.Equal(own.names, goal)):
 		// This node is in the middle of a change. The other members may have chosen different steps, and may need this
 		// node for a majority. They may also have a second list, which an earlier release has brought into effect under

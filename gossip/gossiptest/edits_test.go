@@ -99,6 +99,19 @@ func TestOverlappingEditsConverge(t *testing.T) {
 	}
 }
 
+// The members that stay are too few to grow the list further, or to be half of the setting. So the new members must
+// join a list that still has the name which the setting removes.
+func TestNewMembersJoinBeforeANameIsRemoved(t *testing.T) {
+	t.Parallel()
+	for _, list := range []string{"01345", "023456"} {
+		t.Run(list, func(t *testing.T) {
+			s := newEditing(t, 3)
+			s.edit(list, list)
+			s.awaitEdit()
+		})
+	}
+}
+
 // Earlier releases matched reports by the number of their list, and could store the following states for good.
 func TestStuckMembersOfEarlierReleasesConverge(t *testing.T) {
 	t.Parallel()
