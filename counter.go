@@ -4,7 +4,7 @@ import "strings"
 
 // Counter is the value of a record that revokes no token and only moves forward. An issuer keeps one counter for each
 // session, to remember the latest refresh. Counters merge by maximum and replicate like every record, so advancing one
-// takes no further capacity in the list.
+// takes no further capacity in the list. A node's Watch does not report them.
 //
 // A counter is named by a [Key] with ScopeSID and an ID that starts with [DerivedIDPrefix], so no token has that name.
 // [Revocation.Counter] advances the counter. To test whether the counter has reached c, check a [Token] whose Session

@@ -86,6 +86,9 @@ func (h *hub) recordChanged(r rescind.Record, here bool) {
 		h.publish(Event{Kind: EventDecided, Record: r, Here: here, Decision: recordfmt.DecisionOf(r).Public()})
 		return
 	}
+	if _, ok := r.Counter(); ok { // It revokes no token.
+		return
+	}
 	if scope := r.Digest.Scope(); scope.Valid() {
 		h.inForce[scope].Add(1)
 	}

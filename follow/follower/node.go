@@ -269,9 +269,9 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 	}, func() Event { return Event{At: n.wallClock(), Ended: context.Cause(n.alive)} })
 }
 
-// publishEvent reports a record that has changed the set to the readers of Watch.
+// publishEvent reports a record that has changed the set to the readers of Watch. A counter revokes no token.
 func (n *Node) publishEvent(r rescind.Record, here bool) {
-	if n.events.Watched() {
+	if _, counts := r.Counter(); !counts && n.events.Watched() {
 		n.events.Publish(Event{At: n.wallClock(), Record: r, Here: here, Decision: recordfmt.DecisionOf(r).Public()})
 	}
 }

@@ -152,6 +152,57 @@ func TestSessionIsRefreshedWhileTheListIsFull(t *testing.T) {
 	}
 }
 
+// A full list has no room for the session's end. Whoever holds the newest token must nevertheless lose the session.
+func TestReuseStopsRefreshesWhileTheListIsFull(t *testing.T) {
+	t.Parallel()
+	for _, atFollower := range []bool{false, true} {
+		member := loneMember(t, func(c *cluster.Config) { c.MaxRevocations = 1 })
+		i := issuerAt(t, member, false)
+		chain, asked := refreshed(t, i, "alice", 2), i
+		if atFollower {
+			asked = issuerAt(t, open(t, nil, member.FollowAddr()), false)
+		}
+		_, err := asked.Refresh(t.Context(), chain[0].RefreshToken)
+		if !errors.Is(err, token.ErrReused) || !errors.Is(err, rescind.ErrFull) {
+			t.Fatalf("an older token: %v", err)
+		}
+		if _, err := i.Refresh(t.Context(), chain[2].RefreshToken); !errors.Is(err, token.ErrReused) {
+			t.Errorf("the newest token, after a reuse (at a follower: %v): %v", atFollower, err)
+		}
+		must(0, member.SetPolicy(cluster.Policy{MaxRevocations: 10}))
+		_, err = asked.Refresh(t.Context(), chain[0].RefreshToken)
+		if n := member.Status().Revocations[rescind.ScopeSID]; n != 2 || errors.Is(err, rescind.ErrFull) {
+			t.Errorf("an older token, once there is room: %v; the session has %d records", err, n)
+		}
+	}
+}
+
+// A watcher would take a counter for the logout of a session.
+func TestRefreshesAreNoEvents(t *testing.T) {
+	t.Parallel()
+	member := loneMember(t, nil)
+	child := open(t, nil, member.FollowAddr())
+	i := issuerAt(t, child, false)
+	atMember, atChild := member.Watch(t.Context()), child.Watch(t.Context())
+	refreshed(t, i, "alice", 2)
+	must(i.LogoutAll(t.Context(), "alice", rescind.AckDefault))
+	for e := range atMember {
+		if _, ok := e.Record.Counter(); ok {
+			t.Error("the member reports a refresh as a revocation")
+		}
+		break
+	}
+	for e := range atChild {
+		if _, ok := e.Record.Counter(); ok {
+			t.Error("the follower reports a refresh as a revocation")
+		}
+		break
+	}
+	if n := member.Status().InForce[rescind.ScopeSID]; n != 0 {
+		t.Errorf("the member counts %d logouts of sessions", n)
+	}
+}
+
 // Two followers are asked at once. If both answer, the slower one has seen the refresh and repeats it.
 func TestStrictRefreshHappensOnce(t *testing.T) {
 	t.Parallel()

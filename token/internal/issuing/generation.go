@@ -1,6 +1,8 @@
 package issuing
 
 import (
+	"context"
+
 	"rescind"
 	"rescind/internal/problem"
 )
@@ -112,8 +114,23 @@ func (i *Issuer) useRecord(v *Verified, s *session) rescind.Revocation {
 		key := i.derivedKey(derivedID("refresh use", v.Token.ID))
 		return rescind.Revocation{Key: key, IssuedBefore: s.issued.Time(), ExpiresAt: expires}
 	}
-	key := rescind.Key{Scope: rescind.ScopeSID, Issuer: i.Config.Issuer, ID: i.counterLookup(s, s.presented).Session}
-	return rescind.Revocation{Key: key, Counter: s.presented.counter(s.issued - s.began), ExpiresAt: expires}
+	return rescind.Revocation{Key: i.counterKey(s), Counter: s.presented.counter(s.issued - s.began), ExpiresAt: expires}
+}
+
+func (i *Issuer) counterKey(s *session) rescind.Key {
+	return rescind.Key{Scope: rescind.ScopeSID, Issuer: i.Config.Issuer, ID: i.counterLookup(s, firstCounted).Session}
+}
+
+// exhaustCounter makes every refresh token of s count as reused, which takes no room in the list. Otherwise a thief
+// could go on refreshing a session that a full list cannot end. A session without a counter needs room to refresh.
+func (i *Issuer) exhaustCounter(ctx context.Context, v *Verified, s *session) {
+	if i.Config.Checker.Check(i.counterLookup(s, firstCounted)) != rescind.Revoked {
+		return
+	}
+	// The caller answers 503 whatever happens here, so the client presents the token again.
+	_ = i.revoke(ctx, rescind.Revocation{
+		Key: i.counterKey(s), Counter: rescind.MaxCounter, ExpiresAt: i.rememberUntil(v, s).Time(),
+	})
 }
 
 // rememberUntil returns how long the use of v must be known. A copy of v may live longer than v.

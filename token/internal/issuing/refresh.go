@@ -170,7 +170,7 @@ func (i *Issuer) checkUse(ctx context.Context, v *Verified, s *session) (used re
 		return 0, cmp.Or(i.checkSuspended(s.subject), err)
 	}
 	if used = i.useTime(v, s); i.isReused(v, s, used) {
-		return 0, i.endReused(ctx, v)
+		return 0, i.endReused(ctx, v, s)
 	}
 	if err := i.checkSuspended(s.subject); err != nil { // v may be dated after the suspension's end
 		return 0, err
@@ -234,10 +234,13 @@ func derivedID(purpose, id string) string {
 }
 
 // endReused ends the session of a refresh token that was used again.
-func (i *Issuer) endReused(ctx context.Context, v *Verified) error {
+func (i *Issuer) endReused(ctx context.Context, v *Verified, s *session) error {
 	i.reused.Add(1)
 	i.Config.Logger.Warn("a refresh token was used again; its session is being revoked", "iss", v.Token.Issuer)
 	_, err := i.Logout(ctx, v, rescind.AckDefault)
+	if errors.Is(err, rescind.ErrFull) {
+		i.exhaustCounter(ctx, v, s)
+	}
 	if i.Config.OnReuse != nil {
 		i.Config.OnReuse(v.Token)
 	}
