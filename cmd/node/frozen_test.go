@@ -92,7 +92,8 @@ func TestAbandonedUsesAtAFrozenNode(t *testing.T) {
 	t.Parallel()
 	c := startLoneMember(t, "{}")
 	frozen := c.newNode("frozen", false)
-	p := start(t, c.dir, binary(t, "rescind"), append([]string{"serve", "--data.dir", c.file("frozen")}, frozen.flags...)...)
+	args := append([]string{"serve", "--data.dir", c.file("frozen")}, frozen.flags...)
+	p := start(t, c.dir, binary(t, "rescind"), args...)
 	fixtures.Eventually(t, "the node is ready", func() bool {
 		return frozen.send(http.MethodGet, "/readyz", nil, nil).status == http.StatusOK
 	})
@@ -109,7 +110,8 @@ func TestAbandonedUsesAtAFrozenNode(t *testing.T) {
 		decode(frozen.refresh(latest.Refresh, latest.client), &latest)
 	}
 	var link struct{ Token string }
-	decode(frozen.send(http.MethodPost, "/v1/one-time-tokens", asBackend, jsonObject{"sub": "bob", "purpose": "p"}), &link)
+	wanted := jsonObject{"sub": "bob", "purpose": "p"}
+	decode(frozen.send(http.MethodPost, "/v1/one-time-tokens", asBackend, wanted), &link)
 	use := jsonObject{"mode": "available", "purpose": "p"}
 
 	p.cmd.Process.Signal(syscall.SIGSTOP)
@@ -131,7 +133,8 @@ func TestAbandonedUsesAtAFrozenNode(t *testing.T) {
 	if got := frozen.refresh(latest.Refresh, latest.client); got.status != http.StatusOK {
 		t.Errorf("the session's next refresh gets %v", got)
 	}
-	if got := frozen.send(http.MethodPost, "/v1/tokens/consume", asBearer(link.Token), use); got.status != http.StatusOK {
+	got := frozen.send(http.MethodPost, "/v1/tokens/consume", asBearer(link.Token), use)
+	if got.status != http.StatusOK {
 		t.Errorf("the repeated use gets %v", got)
 	}
 }
