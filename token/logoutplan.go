@@ -19,9 +19,10 @@ type OwnLogout struct {
 	// another is valid.
 	Tokens []string
 
-	// RefreshToken returns a refresh token that ends too, or "". That token must not name another user than Tokens do.
-	// The function may be nil. It is called only if one of Tokens is genuine, so it may read the request's body. After
-	// an error Tokens still end, because a client that ignores the error must not stay logged in.
+	// RefreshToken returns a refresh token that ends too, or "". That token must belong to the same user as Tokens. The
+	// function may be nil. It is called only if one of Tokens is genuine, so it may read the request's body. If the
+	// function returns an error, the logout still ends Tokens, because a client that ignores the error must not stay
+	// logged in.
 	RefreshToken func() (string, error)
 
 	// Everywhere asks to end all tokens of the user, and not only the session.
@@ -36,13 +37,14 @@ type LogoutPlan struct {
 	// Err, if not nil, is the answer once all steps are confirmed.
 	Err error
 
-	// Ends is rescind.ScopeJTI, ScopeSID or ScopeSub: the most that any of the request's Tokens ends.
+	// Ends is the widest scope that the logout ends for any of the request's Tokens: rescind.ScopeJTI, ScopeSID or
+	// ScopeSub.
 	Ends rescind.Scope
 
 	// EndsRefreshToken reports that the request's RefreshToken is refused once the steps are carried out.
 	EndsRefreshToken bool
 
-	// Warnings say which tokens stay valid although the caller may mean them.
+	// Warnings name the tokens that stay valid although the caller probably wants to end them.
 	Warnings []string
 }
 

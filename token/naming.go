@@ -1,10 +1,11 @@
 package token
 
-// This file finds stored revocations that today's settings do not look up.
+// This file finds stored revocations that the current settings do not look up.
 //
 // A record holds only a digest, so a node cannot tell which claim a subject came from. It therefore stores a marker
 // beside its revocations: a record that refuses no token, and whose ID is the value of a setting. Markers reach every
-// node and survive a restart as revocations do. A marker for any other value than today's shows a change.
+// node and survive a restart as revocations do. A marker whose value differs from the current setting shows that the
+// setting has changed.
 
 import (
 	"cmp"
@@ -104,7 +105,7 @@ type marker struct {
 	setting namingSetting
 }
 
-// markers returns the markers of today's settings of t, for revocations under one of its names.
+// markers returns the markers of the current settings of t, for revocations under one of its names.
 func (t *trusted) markers(issuer string) (all []marker) {
 	for _, s := range namingSettings {
 		for _, value := range s.values(t) {
@@ -127,8 +128,8 @@ func (v *Verifier) markersFor(t *trusted, r rescind.Revocation) (due []rescind.R
 		return nil
 	}
 	for _, m := range t.ownMarkers {
-		// Most applications have one entry with allow-no-iss. Its tokens have no other entry to go to yet, so its
-		// logouts leave that marker to WatchNames.
+		// Most applications have only one entry, with allow-no-iss. No other entry can take its tokens, so that marker
+		// is not urgent. WatchNames stores it, and logouts do not.
 		canWait := m.setting.name == allowNoIss && len(v.trust.Load().issuers) == 1
 		if !canWait && m.setting.affects(t, 1<<r.Scope) && v.isDue(t, m) {
 			due = append(due, rescind.Revocation{Key: m.Key})
@@ -174,7 +175,7 @@ func (v *Verifier) retire(old, next *trust) pastNames {
 }
 
 // isReported reports whether problems has a change of s for t. The held revocations then depend on the earlier value.
-// A marker for today's value would keep the problem after that value is restored.
+// A marker for the current value would keep the problem reported after the earlier value is restored.
 func isReported(problems []NamingProblem, t *trusted, s namingSetting) bool {
 	return slices.ContainsFunc(problems, func(p NamingProblem) bool { return p.Issuer == t.Issuer && p.Setting == s.name })
 }
@@ -316,8 +317,8 @@ func lostIssuer(issuer string) NamingProblem {
 const watchNamesEvery = time.Minute
 
 // WatchNames logs each of the NamingProblems when it appears, until ctx ends. At a member, it also stores the records
-// by which a later process notices a change of the settings. Logouts that pass through Complete store them too, but a
-// suspension outlasts those. Packages httpapi and guard call WatchNames.
+// by which a later process notices a change of the settings. Logouts that pass through Complete store such records too,
+// but those records can expire before a suspension does. Packages httpapi and guard call WatchNames.
 func (v *Verifier) WatchNames(ctx context.Context) {
 	var logged []NamingProblem
 	// The node may not be ready at first, so the first looks come sooner.

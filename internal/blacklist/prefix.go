@@ -42,7 +42,8 @@ var (
 
 	// tokenPrefix matches a key prefix of a token or a session. A colon in one identifier is no evidence, since some
 	// issuers put one into the jti.
-	tokenPrefix = regexp.MustCompile(`(?i)^(([\w{}.:-]*(jwt|jti|token|logout|sess|auth|invalid|cache)[\w{}.:-]*|bl|sid):|` +
+	tokenPrefix = regexp.MustCompile(`(?i)^(([\w{}.:-]*(jwt|jti|token|logout|sess|auth|invalid|cache)[\w{}.:-]*|` +
+		`bl|sid):|` +
 		`(?-i:([\w{}.:-]*[_.:-])?cache[_-]|[\w-]*[_-]cache))`)
 
 	containsUUID = regexp.MustCompile(`(?i)` + uuidPattern)

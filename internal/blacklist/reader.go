@@ -36,7 +36,8 @@ type Options struct {
 	// Zone is the time zone of dates that have none. If it is nil, such dates fail.
 	Zone *time.Location
 
-	// Insist accepts a table that seems to list valid tokens, and identifiers that seem to have a key prefix.
+	// Insist accepts a table that seems to list valid tokens, and identifiers that seem to have a key prefix or are
+	// words that repeat.
 	Insist bool
 
 	stripped string // StripPrefix, once a row has had it
