@@ -142,7 +142,7 @@ func (s *site) backUpAndRestore(says func(int, string, string, ...string) string
 	s.ready()
 	s.expect(200, revoked) // it is forgotten
 	put(t, filepath.Join(s.dir, "cut.rescind"), file[:len(file)-9])
-	put(t, filepath.Join(s.dir, "forged.rescind"), file[:100]+"x"+file[101:])
+	put(t, filepath.Join(s.dir, "forged.rescind"), file[:100]+string([]byte{^file[100]})+file[101:])
 	says(1, "cut off", "", "restore", "cut.rescind")
 	says(1, "damaged or forged", "", "restore", "forged.rescind")
 	says(1, "not a backup", "hello", "restore", "-")

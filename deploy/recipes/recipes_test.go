@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 func TestProxies(t *testing.T) {
@@ -28,9 +29,10 @@ func TestProxies(t *testing.T) {
 				if got := ask(t, "DELETE", url+"/v1/session", raw, "").StatusCode; got != 200 {
 					t.Errorf("logout is answered by %d", got)
 				}
-				if got := ask(t, "GET", url, raw, "").StatusCode; got != 401 {
-					t.Errorf("after the logout: %d", got)
-				}
+				// The proxy may ask another node than the one that took the logout.
+				fixtures.Eventually(t, "the token is refused", func() bool {
+					return ask(t, "GET", url, raw, "").StatusCode == 401
+				})
 			})
 			t.Run("browsers", func(t *testing.T) { browsers(t, url) })
 			t.Run("revocations arrive", func(t *testing.T) { revocationsArrive(t, s, url) })

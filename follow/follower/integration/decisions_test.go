@@ -225,7 +225,9 @@ func TestDelayedDecisionLosesToALaterOne(t *testing.T) {
 func TestDecisionFollowsAnUnseenOne(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ follower, otherMember time.Duration }{
-		"slow follower": {follower: -20 * time.Second}, "fast member": {otherMember: 20 * time.Second},
+		// A follower knows its parent's clock only to within a round trip, so the earlier decision is clearly earlier.
+		"slow follower": {follower: -20 * time.Second, otherMember: -5 * time.Second},
+		"fast member":   {otherMember: 20 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
