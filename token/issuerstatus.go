@@ -118,6 +118,8 @@ type seen struct {
 
 	namedUser, missedUser atomic.Bool // see noteUser
 
+	userForms atomic.Uint32 // the set of userForm that tokens have had
+
 	// refreshLacksSubject and refreshLacksPrefix are set once a refresh token had no SubjectClaim or no
 	// SubjectPrefixClaim, although the issuer has that setting.
 	refreshLacksSubject, refreshLacksPrefix atomic.Bool

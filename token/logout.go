@@ -96,9 +96,7 @@ func (v *Verifier) verifyToLogOut(raw string, i Inspection) (*Verified, error) {
 	case err != nil:
 		return nil, err
 	}
-	if err = v.checkSigner(t); err == errSignerRevoked {
-		err = v.signerError(t)
-	} else if err == nil && len(v.signerRecords(t)) > 0 {
+	if err = v.checkSigner(t); err == nil && len(v.signerRecords(t)) > 0 {
 		err = errSignerRevoked // The issuer is revoked up to a cutoff.
 	}
 	if err != nil && err != errSignerRevoked {

@@ -38,8 +38,6 @@ type trusted struct {
 	salts atomic.Pointer[keySalts] // kept for signatureCache
 
 	replaced atomic.Bool // set by SetIssuers; it invalidates the issuer's entries in the token cache
-
-	userForms atomic.Uint32 // the set of userForm that tokens have had
 }
 
 // newTrusted validates c and loads its keys. old is the previous issuer with the same name, or nil.

@@ -55,14 +55,14 @@ func (t *trusted) noteUserForms(a *signedToken) {
 			add(a.names.ids[i].Subject)
 		}
 	}
-	if forms&^userForm(t.userForms.Load()) != 0 {
-		t.userForms.Or(uint32(forms))
+	if forms&^userForm(t.seen.userForms.Load()) != 0 {
+		t.seen.userForms.Or(uint32(forms))
 	}
 }
 
 // userFormWarnings returns a warning if no token of t has named its user in the way that subject does.
 func (t *trusted) userFormWarnings(subject string) []string {
-	known, given := userForm(t.userForms.Load()), formOf(t.withoutPrefix(subject))
+	known, given := userForm(t.seen.userForms.Load()), formOf(t.withoutPrefix(subject))
 	if known == 0 || known&given != 0 {
 		return nil
 	}
