@@ -54,7 +54,8 @@ var proxies = []proxy{
 		},
 		wrap: func(dir string) (string, string) {
 			// One process among others on this machine: no admin port.
-			return "main", "{\n\tadmin off\n\tstorage file_system " + dir + "\n}\nimport Caddyfile\n"
+			recipe, _ := os.ReadFile(filepath.Join(dir, "Caddyfile")) // Without it, Caddy does not start.
+			return "main", strings.Replace(string(recipe), "\n{\n", "\n{\n\tadmin off\n\tstorage file_system "+dir+"\n", 1)
 		},
 	},
 	{
