@@ -115,8 +115,7 @@ func (r *Replica) Explain(t rescind.Token) []rescind.Finding {
 	findings := r.set.Explain(t)
 	for i, f := range findings {
 		suspended := f.Scope == rescind.ScopeSub && r.set.Decision(f.Digest).Covers(t.IssuedAt)
-		//lint:ignore SA1019 Released programs read the field.
-		findings[i].Unconfirmed = f.Covers && !suspended
+		findings[i].Unconfirmed = f.Covers && !suspended // Released programs read this deprecated field.
 	}
 	return findings
 }
