@@ -1,4 +1,4 @@
-package token_test
+package integration_test
 
 import (
 	"fmt"
