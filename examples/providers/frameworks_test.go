@@ -173,8 +173,8 @@ func (a *application) logOutOneToken(user int) {
 // logOutDevice logs out with the default token, and then with a token to which the application has added sid.
 func (a *application) logOutDevice(user int) {
 	plain, phone, laptop := a.login(user, ""), a.login(user, "phone"), a.login(user, "laptop")
-	a.send("DELETE", "/v1/session", "Bearer "+plain.Access, "")
-	a.want(http.StatusUnauthorized, "a token without sid that logged out", pair{Access: plain.Access})
+	a.send("DELETE", "/v1/session", "Bearer "+plain.Access, url.Values{"refresh_token": {plain.Refresh}}.Encode())
+	a.want(http.StatusUnauthorized, "tokens without sid that logged out", plain)
 
 	a.want(http.StatusOK, "before the logout", phone)
 	a.send("DELETE", "/v1/session", "Bearer "+phone.Access, "")
