@@ -125,7 +125,8 @@ type seen struct {
 	refreshLacksSubject, refreshLacksPrefix atomic.Bool
 
 	// anonymousRefresh and sessionlessRefresh are set once a refresh token had no subject or no session in any claim.
-	anonymousRefresh, sessionlessRefresh atomic.Bool
+	// refreshWithSession is set once one had a session.
+	anonymousRefresh, sessionlessRefresh, refreshWithSession atomic.Bool
 
 	datedByExpiry atomic.Bool // a token had no time of issue, and got one from AccessLifetime or RefreshLifetime
 }
@@ -163,6 +164,9 @@ func (s *seen) note(a *signedToken) {
 		}
 		if a.Token.Session == "" && !s.sessionlessRefresh.Load() {
 			s.sessionlessRefresh.Store(true)
+		}
+		if a.Token.Session != "" && !s.refreshWithSession.Load() {
+			s.refreshWithSession.Store(true)
 		}
 		if t.SubjectClaim != "" && !s.refreshLacksSubject.Load() && findNamed(a.Claims(), t.SubjectClaim) == nil {
 			s.refreshLacksSubject.Store(true)

@@ -299,7 +299,7 @@ func (p *logoutPlanner) addWarnings() {
 			refresh = warnAccessTokensLive
 		case t.Token.Session == "" && t.issuer.hasRefreshTokens():
 			access = warnRefreshTokenLives
-		case t.Type != TypeRefresh && t.issuer.seen.sessionlessRefresh.Load():
+		case t.Type != TypeRefresh && t.issuer.seen.sessionlessRefresh.Load() && !t.issuer.seen.refreshWithSession.Load():
 			access = cmp.Or(access, warnRefreshLacksSession)
 		}
 	}
