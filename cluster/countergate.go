@@ -1,6 +1,10 @@
 package cluster
 
-import "rescind/filter"
+import (
+	"time"
+
+	"rescind/filter"
+)
 
 // KeepsCounters reports whether every member and follower is known to read a [rescind.Counter]. Only then does an
 // issuer start to record the refreshes of a session in one counter, because earlier releases refuse the refresh tokens
@@ -14,7 +18,7 @@ func (f *followerFeed) keepsCounters(set *filter.Set) bool {
 }
 
 // hasOldFollowers reports whether a follower below this node may be too old to read counters.
-func (f *followerFeed) hasOldFollowers() bool { return f.enabled() && f.feed.HasOldFollowers() }
+func (f *followerFeed) hasOldFollowers() bool { return f.enabled() && f.feed.HasOldFollowers(time.Now()) }
 
 // awaitFollowers gives the followers of a restarted node time to reconnect and to state their protocol version. The
 // wait is unnecessary if the list holds a counter, which proves that all nodes have been upgraded. Only the loop calls
@@ -25,7 +29,7 @@ func (f *followerFeed) awaitFollowers() {
 	}
 	f.awaited = true
 	if (f.restarted || f.set.Len() > 0) && !f.set.HoldsCounters() {
-		f.feed.ExpectOldFollowers()
+		f.feed.ExpectOldFollowers(time.Now())
 	}
 }
 

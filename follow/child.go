@@ -54,7 +54,7 @@ type ChildConfig struct {
 	// means never.
 	FeedsOutdated func() bool
 
-	// HasOldFollowers is Feed.HasOldFollowers of this node's feed. nil means that the node has no feed.
+	// HasOldFollowers asks Feed.HasOldFollowers of this node's feed. nil means that the node has no feed.
 	HasOldFollowers func() bool
 
 	compareEvery time.Duration // for tests

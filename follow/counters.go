@@ -17,21 +17,25 @@ type oldChildren struct {
 	until time.Time
 }
 
-// ExpectOldFollowers makes HasOldFollowers true for as long as a follower may take to connect again. The feed calls
-// this method when a follower that cannot read counters connects or probes. A restarted node also calls the method,
-// because the node does not know its followers' versions yet.
-func (f *Feed) ExpectOldFollowers() {
+// ExpectOldFollowers makes HasOldFollowers true from now on, for as long as a follower may take to connect again. Call
+// it after each frame for which [Parent.ServesOldFollower] is true. A restarted node calls it too, because the node
+// does not know its followers' versions yet.
+func (f *Feed) ExpectOldFollowers(now time.Time) {
 	f.old.mu.Lock()
 	defer f.old.mu.Unlock()
-	f.old.until = time.Now().Add(mostPause)
+	f.old.until = now.Add(mostPause)
 }
 
 // HasOldFollowers reports whether a direct or indirect follower may be too old to read counters.
-func (f *Feed) HasOldFollowers() bool {
+func (f *Feed) HasOldFollowers(now time.Time) bool {
 	f.old.mu.Lock()
 	defer f.old.mu.Unlock()
-	return time.Now().Before(f.old.until)
+	return now.Before(f.old.until)
 }
+
+// ServesOldFollower reports whether the child, or a follower below it, may be too old to read counters. The result is
+// meaningful once Step has processed the child's Hello.
+func (p *Parent) ServesOldFollower() bool { return p.child.Newest < counterVersion || p.oldBelow }
 
 // lastFlag codes a flag at the end of a frame. It omits false, which keeps the frame readable for earlier versions.
 func (c *coder) lastFlag(v *bool) {

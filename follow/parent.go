@@ -52,6 +52,7 @@ type Parent struct {
 
 	probe     *Probe // the latest unanswered probe, or nil
 	followers uint64
+	oldBelow  bool  // from the latest Probe
 	echo      *Echo // the pending echo, which is sent once at has reached echoAt
 	echoAt    uint64
 
@@ -95,18 +96,13 @@ func (p *Parent) Step(f Frame) error {
 		}
 		p.child = *f
 		p.greeting = p.greet()
-		if f.Newest < counterVersion {
-			p.feed.ExpectOldFollowers()
-		}
 		return nil
 	case *Probe:
-		if f.OldBelow || p.child.Newest < counterVersion {
-			p.feed.ExpectOldFollowers()
-		}
 		if !p.greeted {
 			return fmt.Errorf("%w: a probe before the welcome", ErrUnexpected)
 		}
 		p.probe, p.probed, p.followers = f, true, min(f.Followers, 1<<32)
+		p.oldBelow = f.OldBelow
 		return nil
 	case *Compare:
 		if !p.greeted || p.compare != nil {
@@ -200,7 +196,7 @@ func (p *Parent) afterGreeting(now time.Duration) (f Frame, again time.Duration,
 	}
 	if p.probe != nil && p.echo == nil {
 		p.echo, p.probe = &Echo{N: p.probe.N, Told: p.feed.tell()}, nil
-		p.echo.Counters = p.echo.Counters && p.child.Newest >= counterVersion && !p.feed.HasOldFollowers()
+		p.echo.Counters = p.echo.Counters && !p.ServesOldFollower()
 		p.feed.mu.Lock()
 		// Read the position after the bound, so that all records covered by the bound precede it.
 		p.echoAt = p.feed.ring.end

@@ -111,7 +111,7 @@ func Start(cfg Config) (*Node, error) {
 	if n.followers != nil {
 		child.Below = n.followers.Below
 		child.FeedsOutdated = func() bool { return len(n.outdated()) > 0 }
-		child.HasOldFollowers = n.feed.HasOldFollowers
+		child.HasOldFollowers = func() bool { return n.feed.HasOldFollowers(time.Now()) }
 	}
 	l := newLink(n, dialer, child)
 	n.running.Go(func() { l.run(n.alive) })
@@ -160,6 +160,7 @@ func (n *Node) tell() follow.Told {
 	told := s.told
 	told.Bound, told.Known = s.proof.Staleness(n.now())
 	told.Known = told.Known && s.ready && s.clockOff == 0
+	told.Counters = told.Counters && !n.feed.HasOldFollowers(time.Now())
 	return told
 }
 

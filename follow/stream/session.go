@@ -140,6 +140,9 @@ func (s *session) step(f follow.Frame) error {
 	if hello, _ := s.parent.Child(); hello.Newest < follow.SuspensionVersion {
 		s.server.cfg.Feed.NoteOutdated("the follower "+s.name, time.Now().Add(outdatedFor))
 	}
+	if s.parent.ServesOldFollower() {
+		s.server.cfg.Feed.ExpectOldFollowers(time.Now())
+	}
 	return nil
 }
 

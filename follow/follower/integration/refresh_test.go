@@ -269,12 +269,13 @@ func TestOldFollowerHoldsCountersBack(t *testing.T) {
 	for _, n := range all {
 		fixtures.Eventually(t, "counters start", n.KeepsCounters)
 	}
-	feed, _ := relay.Feed()
+	dialer := must(stream.NewDialer([]string{relay.FollowAddr()}, stream.DeriveKeys(secret, "rescind")))
 	for _, n := range all {
 		fixtures.Eventually(t, "counters stop", func() bool {
-			connection := follow.NewParent(feed)
-			defer connection.Close()
-			must(0, connection.Step(&follow.Hello{Newest: 5, Oldest: 1, Instance: 1, Name: "old"}))
+			old := must(dialer.Dial(t.Context()))
+			defer old.Close()
+			must(0, old.Send(&follow.Hello{Newest: 5, Oldest: 1, Instance: 1, Name: "old"}))
+			must(old.Receive()) // The relay has read the Hello.
 			return !n.KeepsCounters()
 		})
 	}
