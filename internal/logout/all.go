@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// maxVersions is how many versions a check accepts in one header.
-const maxVersions = 8
+// MaxVersions is how many versions a check accepts in one header.
+const MaxVersions = 8
 
 // RevokeAll carries out several logouts at the same time, and returns one answer for them. The answer has the receipt
 // of the first unconfirmed logout, or of the first logout if all are confirmed, with the warnings and versions of all
@@ -39,7 +39,7 @@ func (s *Service) RevokeAll(ctx context.Context, all []Request) (Outcome, error)
 				warnings = append(warnings, warning)
 			}
 		}
-		if out.Version != "" && len(versions) < maxVersions {
+		if out.Version != "" && len(versions) < MaxVersions {
 			versions = append(versions, out.Version)
 		}
 	}

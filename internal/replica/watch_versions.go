@@ -16,11 +16,12 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/logout"
 )
 
 const (
 	// maxVersions bounds the versions in one call of WaitFor.
-	maxVersions = 8
+	maxVersions = logout.MaxVersions
 
 	// MaxWaiting bounds the callers that wait at the same time. Versions that
 	// are held already do not count: whoever fills it with invented ones keeps
