@@ -102,9 +102,9 @@ func (l memberList) isOnWayTo(goal, names []string) bool {
 	})
 }
 
-// isRivalOf reports whether l competes with the version own, although l's number is not higher. It is false if the
+// competesWith reports whether l competes with the version own, although l's number is not higher. It is false if the
 // holder of l merely lags behind own.
-func (l memberList) isRivalOf(own memberList) bool {
+func (l memberList) competesWith(own memberList) bool {
 	switch {
 	case l.number > own.number || l.isSameChange(own):
 		return false

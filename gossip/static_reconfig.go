@@ -13,7 +13,7 @@ import (
 // The list changes in steps of one name, and each step takes effect before the next begins (see changeList). All
 // members derive the same steps from the same setting. The progress of a step must survive a restart, so it is kept in
 // the memberState. While their settings differ, members can begin different steps. At most one of those takes effect
-// (see memberList), and static_rivals.go moves the members on from the others.
+// (see memberList), and static_competing.go moves the members on from the others.
 type reconfiguration struct {
 	peers    *peerTable
 	state    *memberState
@@ -21,7 +21,7 @@ type reconfiguration struct {
 	rollback *rollbackCheck
 	tally    *tally
 
-	checkAt time.Duration // when settleRivalry next looks at the peers' lists
+	checkAt time.Duration // when settleCompetition next looks at the peers' lists
 }
 
 // advance completes the current step if possible, and begins the next one.
@@ -30,7 +30,7 @@ func (re *reconfiguration) advance(now time.Duration) {
 		re.changeList(now)
 	}
 	re.proposeList(now)
-	re.settleRivalry(now)
+	re.settleCompetition(now)
 }
 
 // nextList returns the member list after one step from currentList towards goalList. It returns nil if there is no such

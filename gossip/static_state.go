@@ -170,7 +170,7 @@ func (m *memberState) configure(names []string) {
 }
 
 // updateRequest ends the request for the cluster.members setting once that list is in effect. While the list is only
-// proposed, the request stands, because a rival proposal may still win.
+// proposed, the request stands, because a competing proposal may still win.
 func (m *memberState) updateRequest() {
 	if slices.Equal(m.pending.Names, m.pending.Configured) {
 		m.pending.Requested = m.pending.Before != nil

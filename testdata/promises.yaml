@@ -8,7 +8,7 @@ promises:
     tests: [TestNamedListGrowsAndShrinks, TestTwoChanges, TestRemovedMemberIsStoppedEarly]
   - promise: Members with the same setting reach that list, whatever changes overlapped before
     tests: [TestOverlappingListChanges, TestOverlappingEditsConverge, TestStuckMembersOfEarlierReleasesConverge,
-      TestSimEdits, TestRivalsHold]
+      TestSimEdits, TestOverlapsHold]
   - promise: A client without the admin token adds no more records than docs/limits.md states
     tests: [TestRecordsThatAClientCanAdd, TestRepeatedLogoutsShareTheirRecords, TestRefreshLoopLeavesRoomForLogouts,
       TestReinstatementsLeaveCapacityForLogouts, TestReinstatementLastsOnlyIfItLiftsASuspension, TestStreamManagement,

@@ -16,7 +16,7 @@
 // crashes, state transfers, version vectors that arrive in parts, and members that lack the origin's earlier epoch (the
 // base).
 //
-// [Rivals] models overlapping changes of the member list. Members propose, withdraw and supersede lists in any order,
+// [Overlaps] models overlapping changes of the member list. Members propose, withdraw and supersede lists in any order,
 // and act on anything that a peer has ever announced. It checks that one list takes effect under each number, that
 // successive lists differ by at most one name, and that every majority holds an acknowledged record. It loses no disk,
 // and writes and reads the record in one step each. Quorum covers those for a fixed sequence of lists.
@@ -50,7 +50,7 @@
 // "go test ./gossip/model" explores the small configurations, and ".ci/step model" explores all of them, up to 40
 // million states each. Two searches reach that limit without a violation and are incomplete: Streams with one crash
 // (complete to 19 steps), and three members with three replacements, two of the same name (complete to 24 steps). The
-// searches of Rivals with four or five members and two numbers, or with three numbers, may stop at that limit too.
+// searches of Overlaps with four or five members and two numbers, or with three numbers, may stop at that limit too.
 //
 // # Why each rule exists
 //
@@ -80,8 +80,8 @@
 //	the new majority catching up          the new majority holds nothing
 //	a full majority of the old list       two lists with the same number take effect
 //	discarding echoes at a new list       an echo counts from before its sender had caught up
-//	matching reports by their lists       two rival lists take effect under one number
-//	yielding only to a rank as high       a rival takes effect after the list that it competed with
+//	matching reports by their lists       two competing lists take effect under one number
+//	yielding only to a rank as high       a list takes effect after the one that it competed with
 //	both majorities for a withdrawal      the old list returns, although the cluster has moved two steps on
 //	not counting a peer of a higher rank  a member that lags reads from a majority of a list that is long gone
 //

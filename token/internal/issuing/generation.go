@@ -121,8 +121,8 @@ func (i *Issuer) counterKey(s *session) rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeSID, Issuer: i.Config.Issuer, ID: i.counterLookup(s, firstCounted).Session}
 }
 
-// exhaustCounter makes every refresh token of s count as reused, which takes no room in the list. Otherwise a thief
-// could go on refreshing a session that a full list cannot end. A session without a counter needs room to refresh.
+// exhaustCounter makes every refresh token of s count as reused, without adding a record. Otherwise a thief
+// could go on refreshing a session that a full list cannot end. A session without a counter cannot refresh then.
 func (i *Issuer) exhaustCounter(ctx context.Context, v *Verified, s *session) {
 	if i.Config.Checker.Check(i.counterLookup(s, firstCounted)) != rescind.Revoked {
 		return

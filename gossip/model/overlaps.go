@@ -6,27 +6,27 @@ import (
 	"slices"
 )
 
-// A RivalRule is a protocol rule that [Rivals] can omit, to show that the rule is necessary.
-type RivalRule uint8
+// An OverlapRule is a protocol rule that [Overlaps] can omit, to show that the rule is necessary.
+type OverlapRule uint8
 
 // These are the rules for overlapping changes. A version's rank is its number if it is in effect or accepted, and
 // otherwise the rank of the version from which it was derived.
 const (
-	RivalNames    RivalRule = 1 << iota // A report counts for its sender's proposal, not for its number.
-	RivalYield                          // A member gives up its version only for one of at least the same rank.
-	RivalWithdraw                       // Withdrawing an accepted proposal needs a majority of the withdrawn list too.
-	RivalCount                          // A member does not count a peer of a higher rank, unless it is one step ahead.
+	OverlapNames    OverlapRule = 1 << iota // A report counts for its sender's proposal, not for its number.
+	OverlapYield                            // A member gives up its version only for one of at least the same rank.
+	OverlapWithdraw                         // Withdrawing an accepted proposal needs a majority of the withdrawn list too.
+	OverlapCount                            // A member counts no peer of a higher rank, unless it is one step ahead.
 )
 
-// Rivals is the [System] that models overlapping changes of the member list. Any member may propose any neighbouring
+// Overlaps is the [System] that models overlapping changes of the member list. Any member may propose any neighbouring
 // list, withdraw its proposal, or supersede it by another member's, so every sequence of settings is covered. Members
 // act on anything that a peer has ever announced. There is one record. It is written, and later read, in one step each.
-type Rivals struct {
+type Overlaps struct {
 	Names    int     // the number of members, at most five
 	Lists    []names // the lists that a setting can call for; the first is in effect at the start, with the number 0
 	Numbers  int     // the highest number of a proposal, at most four
 	NoRecord bool    // Explore only which lists take effect, which takes far fewer states.
-	Without  RivalRule
+	Without  OverlapRule
 }
 
 // A version is one numbered version of the member list. Before equals List if the version is in effect.
@@ -37,8 +37,8 @@ type version struct {
 	Lacked       bool // The member lacked the record when it took this proposal, and so may have reported that.
 }
 
-// A rival is one member. It has announced every proposal in Held, which is indexed by number.
-type rival struct {
+// A proposer is one member. It has announced every proposal in Held, which is indexed by number.
+type proposer struct {
 	Held       [5]version
 	Number     uint8
 	InEffect   bool // The member knows which list has taken effect under Number.
@@ -46,33 +46,33 @@ type rival struct {
 	Holds      bool // The member has stored the record.
 }
 
-// A RivalState is one global state of [Rivals].
-type RivalState struct {
-	M        [5]rival
+// An OverlapState is one global state of [Overlaps].
+type OverlapState struct {
+	M        [5]proposer
 	InEffect [5]names // the list that has taken effect under each number
 	Split    bool     // Two lists have taken effect under one number.
 	Acked    bool
 }
 
-// These are the kinds of steps of Rivals. Step.A is the acting member, and Step.B is a set of members.
+// These are the kinds of steps of Overlaps. Step.A is the acting member, and Step.B is a set of members.
 const (
-	rivalWrites uint8 = iota
-	rivalProposes
-	rivalWithdraws
-	rivalSupersedes
-	rivalFollows
-	rivalAccepts
-	rivalCompletes
-	rivalLearns
+	overlapWrites uint8 = iota
+	overlapProposes
+	overlapWithdraws
+	overlapSupersedes
+	overlapFollows
+	overlapAccepts
+	overlapCompletes
+	overlapLearns
 )
 
-var rivalKinds = [...]string{
+var overlapKinds = [...]string{
 	"has the record acknowledged by", "proposes", "withdraws its proposal for", "supersedes its version by",
 	"follows the proposal of", "catches up with", "sees a majority catch up with", "learns that in effect is",
 }
 
 // Start returns the state in which every member has the first list.
-func (r *Rivals) Start() (s RivalState) {
+func (r *Overlaps) Start() (s OverlapState) {
 	s.InEffect[0], s.Acked = r.Lists[0], r.NoRecord
 	for i := range r.Names {
 		s.M[i].InEffect, s.M[i].Holds = true, r.NoRecord
@@ -80,10 +80,10 @@ func (r *Rivals) Start() (s RivalState) {
 	return s
 }
 
-func (r *Rivals) on(rule RivalRule) bool { return r.Without&rule == 0 }
+func (r *Overlaps) on(rule OverlapRule) bool { return r.Without&rule == 0 }
 
 // current returns the version that member i holds, and its rank.
-func (s *RivalState) current(i int) (v version, rank uint8) {
+func (s *OverlapState) current(i int) (v version, rank uint8) {
 	m := &s.M[i]
 	if m.InEffect {
 		return version{List: s.InEffect[m.Number], Before: s.InEffect[m.Number]}, m.Number
@@ -103,7 +103,7 @@ func (v version) has(list names) bool { return v.List == list || v.Before == lis
 func (s names) isMajorityOf(list names) bool { return (s & list).size() > list.size()/2 }
 
 // hold returns s after member i has taken the proposal v under the given number.
-func (s RivalState) hold(i int, number uint8, v version) RivalState {
+func (s OverlapState) hold(i int, number uint8, v version) OverlapState {
 	m := &s.M[i]
 	own, rank := s.current(i)
 	m.Unaccepted = (m.InEffect || m.Unaccepted) && own.Before == v.Before && v.Basis == rank
@@ -113,26 +113,26 @@ func (s RivalState) hold(i int, number uint8, v version) RivalState {
 }
 
 // Next emits every step that is possible in s, with the resulting state.
-func (r *Rivals) Next(s RivalState, emit func(Step, RivalState)) {
+func (r *Overlaps) Next(s OverlapState, emit func(Step, OverlapState)) {
 	for i := range r.Names {
-		step := func(kind uint8, set names, t RivalState) { emit(Step{kind, uint8(i), uint8(set)}, t) }
+		step := func(kind uint8, set names, t OverlapState) { emit(Step{kind, uint8(i), uint8(set)}, t) }
 		r.writes(s, i, step)
 		r.proposes(s, i, step)
-		r.hears(s, i, step)
+		r.receives(s, i, step)
 		r.completes(s, i, step)
 	}
 }
 
-type rivalStep func(kind uint8, set names, next RivalState)
+type overlapStep func(kind uint8, set names, next OverlapState)
 
 // counted returns the members that member i counts towards its majorities.
-func (r *Rivals) counted(s *RivalState, i int) (set names) {
+func (r *Overlaps) counted(s *OverlapState, i int) (set names) {
 	own, rank := s.current(i)
 	for j := range r.Names {
 		its, itsRank := s.current(j)
 		number := s.M[j].Number
 		isSame := number == s.M[i].Number && its.List == own.List && (s.M[j].InEffect || its.Before == own.Before)
-		if isSame || itsRank <= rank || number <= rank+1 || !r.on(RivalCount) {
+		if isSame || itsRank <= rank || number <= rank+1 || !r.on(OverlapCount) {
 			set |= 1 << j
 		}
 	}
@@ -140,7 +140,7 @@ func (r *Rivals) counted(s *RivalState, i int) (set names) {
 }
 
 // writes emits one step for each smallest majority that can acknowledge the record to member i.
-func (r *Rivals) writes(s RivalState, i int, step rivalStep) {
+func (r *Overlaps) writes(s OverlapState, i int, step overlapStep) {
 	if s.Acked {
 		return
 	}
@@ -154,13 +154,13 @@ func (r *Rivals) writes(s RivalState, i int, step rivalStep) {
 			isSmallest = isSmallest && !(set.has(j) && suffices(set&^(1<<j)))
 		}
 		if t.Acked = true; isSmallest {
-			step(rivalWrites, set, t)
+			step(overlapWrites, set, t)
 		}
 	}
 }
 
 // proposes emits the steps that a change of member i's setting can cause.
-func (r *Rivals) proposes(s RivalState, i int, step rivalStep) {
+func (r *Overlaps) proposes(s OverlapState, i int, step overlapStep) {
 	m := s.M[i]
 	own, rank := s.current(i)
 	switch {
@@ -168,26 +168,26 @@ func (r *Rivals) proposes(s RivalState, i int, step rivalStep) {
 	case m.InEffect:
 		for _, list := range r.Lists {
 			if (list^own.List).size() == 1 && own.List.has(i) {
-				step(rivalProposes, list, s.hold(i, m.Number+1, version{List: list, Before: own.List, Basis: rank}))
+				step(overlapProposes, list, s.hold(i, m.Number+1, version{List: list, Before: own.List, Basis: rank}))
 			}
 		}
 	case own.List != own.Before:
 		back := version{List: own.Before, Before: own.List, Basis: rank}
-		if m.Unaccepted || !r.on(RivalWithdraw) {
+		if m.Unaccepted || !r.on(OverlapWithdraw) {
 			back.Before = own.Before
 		}
-		step(rivalWithdraws, back.List, s.hold(i, m.Number+1, back))
+		step(overlapWithdraws, back.List, s.hold(i, m.Number+1, back))
 	}
 }
 
-// hears emits the steps in which member i acts on a version that any member has announced.
-func (r *Rivals) hears(s RivalState, i int, step rivalStep) {
+// receives emits the steps in which member i acts on a version that any member has announced.
+func (r *Overlaps) receives(s OverlapState, i int, step overlapStep) {
 	m := s.M[i]
 	own, rank := s.current(i)
 	supersede := func(v version, itsRank uint8) {
 		if int(m.Number) < r.Numbers && itsRank >= rank && (v.List != own.List || v.Before != own.Before) {
 			v.Basis = itsRank
-			step(rivalSupersedes, v.List, s.hold(i, m.Number+1, v))
+			step(overlapSupersedes, v.List, s.hold(i, m.Number+1, v))
 		}
 	}
 	for number := range uint8(r.Numbers + 1) {
@@ -196,7 +196,7 @@ func (r *Rivals) hears(s RivalState, i int, step rivalStep) {
 		case number > m.Number || number == m.Number && !m.InEffect:
 			t := s
 			t.M[i].Number, t.M[i].InEffect, t.M[i].Unaccepted = number, true, false
-			step(rivalLearns, list, t)
+			step(overlapLearns, list, t)
 		case number > rank || !own.has(list):
 			supersede(version{List: list, Before: list}, number)
 		}
@@ -205,13 +205,13 @@ func (r *Rivals) hears(s RivalState, i int, step rivalStep) {
 			switch {
 			case v.List == 0 || i == j:
 			case number > m.Number:
-				if v.rank(number) >= rank || v.has(own.List) && v.has(own.Before) || !r.on(RivalYield) {
+				if v.rank(number) >= rank || v.has(own.List) && v.has(own.Before) || !r.on(OverlapYield) {
 					v.Basis = max(v.Basis, rank)
-					step(rivalFollows, v.List, s.hold(i, number, v))
+					step(overlapFollows, v.List, s.hold(i, number, v))
 				}
 			case number == m.Number && !m.InEffect && v.List == own.List && v.Before == own.Before:
 				if v.Basis > own.Basis {
-					step(rivalFollows, v.List, s.hold(i, number, v))
+					step(overlapFollows, v.List, s.hold(i, number, v))
 				}
 			case number >= rank:
 				supersede(v, v.rank(number))
@@ -221,7 +221,7 @@ func (r *Rivals) hears(s RivalState, i int, step rivalStep) {
 }
 
 // completes emits the steps in which member i accepts its proposal, or sees that a majority has accepted it.
-func (r *Rivals) completes(s RivalState, i int, step rivalStep) {
+func (r *Overlaps) completes(s OverlapState, i int, step overlapStep) {
 	number := s.M[i].Number
 	own, _ := s.current(i)
 	if s.M[i].InEffect {
@@ -231,7 +231,7 @@ func (r *Rivals) completes(s RivalState, i int, step rivalStep) {
 	for j := range r.Names {
 		v := s.M[j].Held[number]
 		isSame := v.List == own.List && v.Before == own.Before && v.Basis >= own.Basis
-		if v.List == 0 || !isSame && r.on(RivalNames) {
+		if v.List == 0 || !isSame && r.on(OverlapNames) {
 			continue
 		}
 		reported |= 1 << j
@@ -246,18 +246,18 @@ func (r *Rivals) completes(s RivalState, i int, step rivalStep) {
 		m := &t.M[i]
 		m.Held[number].Accepted, m.Unaccepted = true, false
 		m.Holds = m.Holds || !lacked.isMajorityOf(own.Before)
-		step(rivalAccepts, own.List, t)
+		step(overlapAccepts, own.List, t)
 	}
 	if t := s; accepted.isMajorityOf(own.List) {
 		t.Split = s.InEffect[number] != 0 && s.InEffect[number] != own.List
 		t.InEffect[number], t.M[i].InEffect, t.M[i].Unaccepted = own.List, true, false
-		step(rivalCompletes, own.List, t)
+		step(overlapCompletes, own.List, t)
 	}
 }
 
 // Violated reports whether two lists have taken effect under one number, whether two successive lists differ by more
 // than one name, or whether a member can find a majority that lacks the acknowledged record.
-func (r *Rivals) Violated(s *RivalState) bool {
+func (r *Overlaps) Violated(s *OverlapState) bool {
 	previous := s.InEffect[0]
 	for _, list := range s.InEffect {
 		if list != 0 && (list^previous).size() > 1 {
@@ -282,7 +282,7 @@ func (r *Rivals) Violated(s *RivalState) bool {
 }
 
 // Canon sorts the members that are in exactly the same lists. No member's state refers to another member.
-func (r *Rivals) Canon(s RivalState, each func(RivalState) bool) {
+func (r *Overlaps) Canon(s OverlapState, each func(OverlapState) bool) {
 	for i := range r.Names {
 		for j := i + 1; j < r.Names; j++ {
 			differs := slices.ContainsFunc(r.Lists, func(list names) bool { return list.has(i) != list.has(j) })
@@ -295,7 +295,7 @@ func (r *Rivals) Canon(s RivalState, each func(RivalState) bool) {
 }
 
 // sign hashes the state of a member.
-func (m *rival) sign() uint64 {
+func (m *proposer) sign() uint64 {
 	bits := func(flags ...bool) (n uint64) {
 		for _, flag := range flags {
 			if n <<= 1; flag {
@@ -312,8 +312,8 @@ func (m *rival) sign() uint64 {
 }
 
 // Tell describes a step.
-func (r *Rivals) Tell(_ *RivalState, step Step) string {
-	text := fmt.Sprintf("%c %s ", 'A'+step.A, rivalKinds[step.Kind])
+func (r *Overlaps) Tell(_ *OverlapState, step Step) string {
+	text := fmt.Sprintf("%c %s ", 'A'+step.A, overlapKinds[step.Kind])
 	for i := range r.Names {
 		if names(step.B).has(i) {
 			text += string(rune('A' + i))

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// rivalTurn is the unit of the delay before a member may supersede its version of the list; see patience.
-	rivalTurn = 2 * HeartbeatEvery
+	// supersedeTurn is the unit of the delay before a member may supersede its version of the list; see patience.
+	supersedeTurn = 2 * HeartbeatEvery
 
 	// maxBackoff is the most turns that failed proposals can add to that delay.
 	maxBackoff = 16
@@ -20,15 +20,15 @@ const (
 // with each failed proposal, so that two members cannot outbid each other forever, even if their disks are slow.
 func (re *reconfiguration) patience() time.Duration {
 	place := slices.Index(re.state.majorities.Names(), re.state.self)
-	return time.Duration(2+place+int(min(re.state.pending.Skipped, maxBackoff))) * rivalTurn
+	return time.Duration(2+place+int(min(re.state.pending.Skipped, maxBackoff))) * supersedeTurn
 }
 
-// settleRivalry gets this node out of a version of the member list that cannot take effect, or that its setting no
+// settleCompetition gets this node out of a version of the member list that cannot take effect, or that its setting no
 // longer calls for. That happens if cluster.members changes again before every member has loaded the previous value.
 //
 // A node never takes back a number, because peers may have counted its support. It proposes the next number instead,
-// either with a rival's list or with the list that its own proposal was to replace. The other members then follow.
-func (re *reconfiguration) settleRivalry(now time.Duration) {
+// either with a competing list or with the list that its own proposal was to replace. The other members then follow.
+func (re *reconfiguration) settleCompetition(now time.Duration) {
 	if now < re.checkAt {
 		return
 	}
@@ -40,14 +40,14 @@ func (re *reconfiguration) settleRivalry(now time.Duration) {
 	if own.isProposal() && re.hasSupport(now, own) {
 		return
 	}
-	rival, found := re.acceptableRival(now, own)
+	other, found := re.acceptableCompetitor(now, own)
 	switch {
 	case !re.state.pending.Whole:
 		if found { // A directory that is not intact has supported nothing, so it may take a lower number.
-			re.follow(now, rival)
+			re.follow(now, other)
 		}
 	case found:
-		re.supersede(now, rival.renumbered(own.number+1))
+		re.supersede(now, other.renumbered(own.number+1))
 	case !own.approaches(re.state.pending.Configured) && len(own.before) > 1:
 		re.supersede(now, re.withdrawal(own))
 	}
@@ -72,19 +72,19 @@ func (re *reconfiguration) isReachableMajority(now time.Duration, names []string
 	return members.IsMajority(set)
 }
 
-// acceptableRival returns the highest-ranking version of the list that competes with own, that this node may safely
-// adopt, and that believes accepts.
-func (re *reconfiguration) acceptableRival(now time.Duration, own memberList) (best memberList, found bool) {
+// acceptableCompetitor returns the highest-ranking version of the list that competes with own, that this node may
+// safely adopt, and that believes accepts.
+func (re *reconfiguration) acceptableCompetitor(now time.Duration, own memberList) (best memberList, found bool) {
 	for _, p := range re.peers.all() {
 		if !isResponsive(now, p) || !re.isCredible(p) || !re.state.isListed(p.name) {
 			continue
 		}
-		rival := announcedList(p.config())
-		if !rival.isRivalOf(own) || found && rival.rank() <= best.rank() {
+		other := announcedList(p.config())
+		if !other.competesWith(own) || found && other.rank() <= best.rank() {
 			continue
 		}
-		if (rival.rank() >= own.rank() || re.isStillInEffect(rival, own)) && re.believes(rival, false) {
-			best, found = rival, true
+		if (other.rank() >= own.rank() || re.isStillInEffect(other, own)) && re.believes(other, false) {
+			best, found = other, true
 		}
 	}
 	return best, found
