@@ -1,5 +1,5 @@
 // Package helm_test renders the chart and looks at what comes out. Without helm
-// on the PATH it is skipped; `.ci/step tools` installs it.
+// on the PATH it is skipped; `.ci/step chart` installs it.
 package helm_test
 
 import (
