@@ -92,7 +92,8 @@ func TestImportsPointOneWay(t *testing.T) {
 			if isForbidden || !mayReach(path, dep) {
 				t.Errorf("%s reaches %s", path, dep)
 			}
-			if within(dep, "rescind/internal/testing") && !isTestSupport(path) {
+			isFixture := within(dep, "rescind/internal/testing") || dep == "rescind/httpapi/internal/apitest"
+			if isFixture && !isTestSupport(path) {
 				t.Errorf("%s links the test fixture %s", path, dep)
 			}
 			host, _, _ := strings.Cut(dep, "/")

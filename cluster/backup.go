@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster/internal/sharedlog"
 	"rescind/follow/stream"
 	"rescind/internal/storage/backup"
-	"rescind/internal/storage/sharedlog"
 )
 
 // Restored summarises the result of restoring a backup.

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"slices"
 
+	"rescind/cluster/internal/sharedlog"
 	"rescind/gossip/transport"
 	"rescind/internal/keys"
-	"rescind/internal/storage/sharedlog"
 	"rescind/internal/userfile"
 )
 

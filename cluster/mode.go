@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster/internal/sharedlog"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/storage/sharedlog"
 )
 
 // mode is the behaviour that depends on how the cluster is organised. Start chooses one of five implementations, and

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster/internal/sharedlog"
 	"rescind/filter"
 	"rescind/internal/natsconn"
 	"rescind/internal/replica"
 	"rescind/internal/storage/diskstore"
-	"rescind/internal/storage/sharedlog"
 )
 
 // SharedLog configures a node without a disk. The revocations are stored in one JetStream stream on the servers of

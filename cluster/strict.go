@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster/internal/onetime"
 	"rescind/filter"
 	"rescind/internal/natsconn"
 	"rescind/internal/recordfmt"
 	"rescind/internal/retry"
-	"rescind/internal/storage/onetime"
 )
 
 // strictClaims enforces one-time tokens in strict mode. Before a node accepts such a token, it claims the token (marks

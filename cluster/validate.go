@@ -15,11 +15,11 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind"
+	"rescind/cluster/internal/onetime"
 	"rescind/gossip"
 	"rescind/internal/keys"
 	"rescind/internal/netpolicy"
 	"rescind/internal/replica"
-	"rescind/internal/storage/onetime"
 )
 
 // Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/wire"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 func TestCharsets(t *testing.T) {

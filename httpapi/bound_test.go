@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/testing/fixtures"
 )
 

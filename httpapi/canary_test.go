@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 // TestCanary sends a recognisable token, identifiers and admin secret to every

@@ -10,8 +10,8 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/provider"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

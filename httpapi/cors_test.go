@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/statuslist"
-	"rescind/internal/testing/apitest"
 )
 
 const page = "https://app.example"

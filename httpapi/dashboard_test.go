@@ -12,8 +12,8 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 func TestDashboardWarnsBeforeItAsksForConfirmation(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 func wantOnPage(t *testing.T, page string, parts ...string) {

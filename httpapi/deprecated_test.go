@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/provider"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 func TestRenamedFindingsKeepTheirOldNames(t *testing.T) {

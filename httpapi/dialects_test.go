@@ -7,7 +7,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 	"rescind/token"
 )
 

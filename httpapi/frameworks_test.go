@@ -12,8 +12,8 @@ import (
 
 	"rescind/httpapi/admin"
 	"rescind/httpapi/forwardauth"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

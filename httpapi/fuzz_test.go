@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 // FuzzRequest sends whatever net/http takes for a request, without any credentials

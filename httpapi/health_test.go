@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 var updateMetrics = flag.Bool("update-metrics", false, "write the table of docs/reference/metrics.md anew")

@@ -8,8 +8,8 @@ import (
 
 	"rescind/cluster"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
-	"rescind/internal/testing/apitest"
 )
 
 var _ httpapi.Node = (*cluster.Node)(nil)

@@ -9,8 +9,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 // TestOpenAPI holds the document against the routes, in both directions.

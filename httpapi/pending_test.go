@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

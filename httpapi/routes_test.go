@@ -11,8 +11,8 @@ import (
 
 	"rescind/cluster"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 func TestUnknownPaths(t *testing.T) {

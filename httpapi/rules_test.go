@@ -12,8 +12,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 // Each of what Reconfigure names changes what the next request meets.

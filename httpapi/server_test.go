@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
-	"rescind/internal/testing/apitest"
 )
 
 // serve runs a hardened server on a loopback port until the test ends.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 func TestSettingsStatus(t *testing.T) {

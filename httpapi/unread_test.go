@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 // TestAttackBodiesNobodyMaySend asks every endpoint without the right to, and never

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
-	"rescind/internal/testing/apitest"
 )
 
 var adminEndpoints = [][2]string{{"POST", "/v1/revocations"}, {"GET", "/v1/cluster"}, {"POST", "/oauth2/introspect"}}

@@ -20,7 +20,7 @@ import (
 
 	"rescind/httpapi"
 	"rescind/httpapi/access"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 // authority certifies clients.

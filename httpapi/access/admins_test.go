@@ -7,8 +7,8 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 func TestNamedAdmins(t *testing.T) {

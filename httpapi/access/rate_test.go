@@ -10,7 +10,7 @@ import (
 	"rescind/cluster"
 	"rescind/filter"
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 // The share of a limit that is used up is of number or bytes, whichever is more.

@@ -15,9 +15,9 @@ import (
 
 	"rescind"
 	"rescind/httpapi/admin"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/wire"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 // bulkLines sends lines and returns the answers.

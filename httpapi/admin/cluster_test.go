@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"rescind/cluster"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 func TestClusterView(t *testing.T) {

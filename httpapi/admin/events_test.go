@@ -11,8 +11,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/recordfmt"
-	"rescind/internal/testing/apitest"
 )
 
 func TestEvents(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/httpapi/admin"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

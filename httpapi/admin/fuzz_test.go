@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind/httpapi/admin"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 // FuzzRevocationBody asserts that every body is either refused with a problem,

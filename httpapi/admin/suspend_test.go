@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"rescind"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 // A higher revocations.max does not allow more withdrawn issuers, so a withdrawal must not get that advice.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 func TestCheckAcceptsAnyMethodAndPath(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 func TestCheckAskedToBeFresh(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"rescind"
 	"rescind/httpapi"
 	"rescind/httpapi/forwardauth"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 	"rescind/token"
 )
 

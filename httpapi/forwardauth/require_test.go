@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 func TestCheckRequires(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 // TestDeprecatedMetrics checks that each deprecated series repeats a current one, and that the setting removes

@@ -3,7 +3,7 @@ package metrics_test
 import (
 	"testing"
 
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 func TestMain(m *testing.M) { apitest.Main(m) }

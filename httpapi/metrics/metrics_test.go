@@ -9,8 +9,8 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi/forwardauth"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/metrics"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

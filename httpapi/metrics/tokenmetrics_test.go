@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"

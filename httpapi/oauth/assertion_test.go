@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 	"rescind/token/signing"
 )
 

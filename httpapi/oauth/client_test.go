@@ -10,9 +10,9 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/oauth"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/token/signing"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/oauth"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/oauth"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )

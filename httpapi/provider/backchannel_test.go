@@ -13,8 +13,8 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/provider"
-	"rescind/internal/testing/apitest"
 )
 
 func TestBackchannelLogoutOfASession(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/oauth"
 	"rescind/httpapi/provider"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/provider"
-	"rescind/internal/testing/apitest"
 )
 
 // FuzzEventClaims signs any claims as an event and as a logout token: whatever a

@@ -9,9 +9,9 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/oauth"
 	"rescind/httpapi/provider"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/provider"
 	"rescind/httpapi/ssf"
-	"rescind/internal/testing/apitest"
 	"rescind/internal/testing/fixtures"
 )
 

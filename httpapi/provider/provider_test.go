@@ -12,8 +12,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/provider"
-	"rescind/internal/testing/apitest"
 )
 
 // TestLogoutsOfRealProviders: each logs out a user in the way in which a provider does, and

@@ -10,9 +10,9 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/ssf"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 func eventRig(t testing.TB) *apitest.Rig {

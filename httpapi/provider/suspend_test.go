@@ -9,8 +9,8 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/provider"
-	"rescind/internal/testing/apitest"
 )
 
 func TestAccountEventsSuspendBySetting(t *testing.T) {

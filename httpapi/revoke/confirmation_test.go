@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 // TestMutationsSendTheVersion: as a header, so that nobody has to parse.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 	"rescind/token"
 )
 

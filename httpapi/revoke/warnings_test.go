@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
-	"rescind/internal/testing/apitest"
 )
 
 func TestRevocationsThatMayEndNothingGetWarnings(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"

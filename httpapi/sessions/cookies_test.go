@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"rescind/httpapi"
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 func withPlaces(c *httpapi.Config) {

@@ -9,9 +9,9 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 func TestLogoutOfOneDevice(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 // pipes is a listener without a network, so that a server runs in virtual time.

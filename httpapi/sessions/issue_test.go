@@ -10,9 +10,9 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/sessions"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/token/issuer"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/sessions"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 )
 
 func TestConsume(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/sessions"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/token"
 	"rescind/token/issuer"
 )

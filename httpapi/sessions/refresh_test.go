@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 func TestLogoutAfterOAuthRevocationEndsTheSession(t *testing.T) {

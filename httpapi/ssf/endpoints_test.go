@@ -11,11 +11,11 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/provider"
 	"rescind/httpapi/ssf"
 	"rescind/httpapi/wire"
 	"rescind/internal/problem"
-	"rescind/internal/testing/apitest"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )

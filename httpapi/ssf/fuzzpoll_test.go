@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/testing/apitest"
+	"rescind/httpapi/internal/apitest"
 )
 
 // FuzzPollRequest sends what a receiver may: its polls are answered, or refused.

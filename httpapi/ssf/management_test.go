@@ -14,8 +14,8 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/ssf"
-	"rescind/internal/testing/apitest"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/httpapi"
+	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/ssf"
-	"rescind/internal/testing/apitest"
 	"rescind/token/signing"
 )
 

@@ -15,7 +15,6 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/follower"
-	"rescind/internal/testing/apitest"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
@@ -52,12 +51,27 @@ func keyOf(kid string) ed25519.PrivateKey {
 }
 
 func signedWithKey(kid string) string {
-	t := jwt.NewWithClaims(jwt.SigningMethodEdDSA, apitest.Claims("iss", "keys"))
+	t := jwt.NewWithClaims(jwt.SigningMethodEdDSA, streamClaims("keys"))
 	t.Header["kid"] = kid
 	return must(t.SignedString(keyOf(kid)))
 }
 
-var usualIssuer = secretIssuer(apitest.Issuer, apitest.Secret)
+var usualIssuer = secretIssuer("https://issuer.example", []byte("jX2v9Q!r7Tz#Lm4Kp8Wd$Yc6Bn1Gs5Hf"))
+
+// streamClaims returns the claims of an access token that is valid for an hour.
+func streamClaims(issuer string) jwt.MapClaims {
+	return jwt.MapClaims{
+		"iss": issuer, "sub": "alice", "uid": "7", "sid": "session-1", "jti": "token-1", "aud": "api",
+		"client_id": "app", "iat": time.Now().Add(-time.Minute).Unix(), "exp": time.Now().Add(time.Hour).Unix(),
+	}
+}
+
+// signedWithSecret returns a token of usualIssuer that has this type.
+func signedWithSecret(typ string) string {
+	t := jwt.NewWithClaims(jwt.SigningMethodHS256, streamClaims(usualIssuer.Issuer))
+	t.Header["typ"] = typ
+	return must(t.SignedString(usualIssuer.HS256Secret))
+}
 
 // streamHosts returns a host at the member and one at the follower. Both trust usualIssuer and the keys "a" and "b".
 func streamHosts(t *testing.T, member *cluster.Node, pod *follower.Node) []*streamHost {
@@ -94,13 +108,13 @@ func TestStreamsEndWithTheirTrust(t *testing.T) {
 	t.Parallel()
 	member := single(t, t.TempDir(), 30*day)
 	pod := open(t, nil, member.FollowAddr())
-	replaced := secretIssuer(apitest.Issuer, []byte("Zq8#mV2xL5$wR9tB4nK7!cY1pD6hF3gJ"))
+	replaced := secretIssuer(usualIssuer.Issuer, []byte("Zq8#mV2xL5$wR9tB4nK7!cY1pD6hF3gJ"))
 	for name, c := range map[string]struct {
 		raw   string
 		after []token.TrustedIssuer
 		want  error
 	}{
-		"secret replaced": {apitest.AccessToken(t), []token.TrustedIssuer{replaced}, token.ErrSignature},
+		"secret replaced": {signedWithSecret(token.TypeAccess), []token.TrustedIssuer{replaced}, token.ErrSignature},
 		"key removed":     {signedWithKey("a"), []token.TrustedIssuer{keyIssuer("b")}, token.ErrUnknownKey},
 		"issuer removed":  {signedWithKey("a"), []token.TrustedIssuer{usualIssuer}, token.ErrUnknownIssuer},
 	} {
@@ -115,7 +129,7 @@ func TestStreamsEndWithTheirTrust(t *testing.T) {
 	t.Run("expired while the machine slept", func(t *testing.T) {
 		t.Parallel()
 		hosts := streamHosts(t, member, pod)
-		wantEnd := openStreams(t, hosts, apitest.AccessToken(t))
+		wantEnd := openStreams(t, hosts, signedWithSecret(token.TypeAccess))
 		for _, h := range hosts {
 			h.ahead.Store(int64(2 * time.Hour))
 		}
@@ -129,7 +143,7 @@ func TestStreamsOutliveReloadsUntilRevoked(t *testing.T) {
 	t.Parallel()
 	member := single(t, t.TempDir(), 30*day)
 	hosts := streamHosts(t, member, open(t, nil, member.FollowAddr()))
-	wantEnd := openStreams(t, hosts, apitest.Sign(t, "JWT", apitest.Claims("uid", "7")))
+	wantEnd := openStreams(t, hosts, signedWithSecret("JWT"))
 	wantEndOfA, wantEndOfB := openStreams(t, hosts, signedWithKey("a")), openStreams(t, hosts, signedWithKey("b"))
 
 	reload(t, hosts, usualIssuer, keyIssuer("b"))
@@ -139,7 +153,7 @@ func TestStreamsOutliveReloadsUntilRevoked(t *testing.T) {
 	reload(t, hosts, byUID)
 	wantEndOfB(endsInvalid(token.ErrUnknownIssuer))
 
-	user := rescind.Key{Scope: rescind.ScopeSub, Issuer: apitest.Issuer, ID: "7"}
+	user := rescind.Key{Scope: rescind.ScopeSub, Issuer: usualIssuer.Issuer, ID: "7"}
 	must(member.Revoke(t.Context(), rescind.Revocation{Key: user}, rescind.AckLocal))
 	wantEnd(endsRevoked)
 }
@@ -169,7 +183,7 @@ func TestStreamsEndWhereTheNodeCannotKnow(t *testing.T) {
 	}
 	member := nodes[0]
 	pod := open(t, func(c *follower.Config) { c.Now = skewed(&podSkew) }, member.FollowAddr())
-	hosts, raw := streamHosts(t, member, pod), apitest.AccessToken(t)
+	hosts, raw := streamHosts(t, member, pod), signedWithSecret(token.TypeAccess)
 	awaitReady := func() {
 		for _, n := range []anyNode{nodes[0], nodes[1], nodes[2], pod} {
 			fixtures.Eventually(t, "the node is ready", n.KnowsTime)
@@ -200,7 +214,7 @@ func TestStreamsOfAnOrphanedFollower(t *testing.T) {
 	t.Parallel()
 	parent := single(t, t.TempDir(), 30*day)
 	rejecting, serving := open(t, nil, parent.FollowAddr()), open(t, nil, parent.FollowAddr())
-	raw, host := apitest.AccessToken(t), newStreamHost(t, "serving follower", serving, usualIssuer)
+	raw, host := signedWithSecret(token.TypeAccess), newStreamHost(t, "serving follower", serving, usualIssuer)
 	wantRejected := newStreamHost(t, "rejecting follower", rejecting, usualIssuer).openStreams(t, raw)
 	wantServed := host.openStreams(t, raw)
 

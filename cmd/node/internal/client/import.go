@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"rescind"
+	"rescind/cmd/node/internal/blacklist"
 	"rescind/httpapi/admin"
-	"rescind/internal/blacklist"
 	"rescind/internal/telemetry"
 	"rescind/token"
 )
