@@ -82,8 +82,8 @@ func BucketOf(t Millis) Bucket { return Bucket(t) / Bucket(BucketWidth.Milliseco
 //
 // Deprecated: Only nodes need it.
 func FirstUnswept(now Millis, within time.Duration) Bucket {
-	lapsing := now.Add(MaxClockSkew + within - RetentionMargin) // records that expire earlier may have been deleted
-	return BucketOf(lapsing) + 1
+	expiredBy := now.Add(MaxClockSkew + within - RetentionMargin) // records that expire earlier may have been deleted
+	return BucketOf(expiredBy) + 1
 }
 
 // Bound is a position in the order of records, which sorts by expiry bucket and then by digest. It lies immediately

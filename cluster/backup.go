@@ -81,14 +81,14 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 			return Restored{}, err
 		}
 	}
-	lapsed, last := 0, rescind.Record{}
+	expired, last := 0, rescind.Record{}
 	checks := backup.KeyChecks{Current: check, Legacy: n.cfg.legacyKeyCheck()}
 	at, count, err := backup.Read(in, sealer, checks, func(records []rescind.Record) error {
 		now := rescind.MillisOf(n.cfg.Now())
 		live := records[:0]
 		for _, rec := range records {
 			if rec.Lapsed(now) {
-				lapsed++
+				expired++
 				continue
 			}
 			live, last = append(live, rec), rec
@@ -101,7 +101,7 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 	if err == nil && last != (rescind.Record{}) {
 		err = n.writer.confirmStream(ctx, last)
 	}
-	return Restored{Taken: at.Time(), Records: int(count), Lapsed: lapsed, FromFollower: fromFollower}, err
+	return Restored{Taken: at.Time(), Records: int(count), Lapsed: expired, FromFollower: fromFollower}, err
 }
 
 // confirmStream waits until every record that this node has accepted is stored on as many nodes as the default ack

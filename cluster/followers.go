@@ -170,15 +170,15 @@ func hashOf(s string) uint64 {
 }
 
 // heartbeat returns this node's staleness bound, expiry time and member list for the next heartbeat to its followers.
-func (f *followerFeed) heartbeat() (told follow.Told) {
+func (f *followerFeed) heartbeat() (report follow.Told) {
 	bound, known := f.state.staleness()
-	told.Known, told.Bound = known && f.state.answersChecks(), bound
+	report.Known, report.Bound = known && f.state.answersChecks(), bound
 	if at, trusted := f.state.expiryTime(); trusted {
-		told.Lapsing = at
+		report.Lapsing = at
 	}
-	told.Members, told.Kind = f.mode.memberList()
-	told.Counters = f.keepsCounters(f.set)
-	return told
+	report.Members, report.Kind = f.mode.memberList()
+	report.Counters = f.keepsCounters(f.set)
+	return report
 }
 
 // followerRequests handles the revocations and the uses of one-time tokens that followers forward to this node.

@@ -265,7 +265,7 @@ func (m *sharedLogMode) decideReady(core *gossip.Core, v *view) ([]Reason, bool)
 	case m.readyFromLog:
 		v.synced = true
 		return nil, true
-	case !v.synced && !m.stream.Whole():
+	case !v.synced && !m.stream.Intact():
 		return []Reason{{ReasonStoreLost, "the stream of revocations has lost records that running nodes wrote; " +
 			"one of those nodes is writing them back"}}, false
 	}
@@ -282,5 +282,5 @@ func (m *sharedLogMode) logSuffices(v *view) bool {
 		wait = max(wait, m.cfg.JoinTimeout)
 	}
 	reachesPeer := slices.ContainsFunc(v.members, func(p gossip.Member) bool { return p.Alive && p.Echoes })
-	return m.readAsOf >= m.loadedAt+wait && !reachesPeer && m.stream.Whole()
+	return m.readAsOf >= m.loadedAt+wait && !reachesPeer && m.stream.Intact()
 }

@@ -59,7 +59,7 @@ func (p *publisher) publish(core *gossip.Core) *view {
 	reasons, ready := p.decideReady(core, v)
 	asOf, known := p.mode.completeAsOf(core, now)
 	v.asOf, v.asOfKnown = asOf, known && v.synced
-	expiryTime, trusted := core.Lapsing(now)
+	expiryTime, trusted := core.ExpiryTime(now)
 	v.expiryTime, v.expiryTrusted = expiryTime, trusted || standalone
 	v.clockTrials = core.ClockTrials(now)
 	skew, clockOff := core.ClockOff(now)

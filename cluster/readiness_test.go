@@ -13,8 +13,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// usedFolder returns a folder with which a node was ready once.
-func usedFolder(t *testing.T) string {
+// usedDataDir returns a folder with which a node was ready once.
+func usedDataDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	n, err := Open(t.Context(), Config{Name: "before", DataDir: dir, Logger: quiet})
@@ -68,7 +68,7 @@ func TestNobodyReached(t *testing.T) {
 			t.Parallel()
 			cfg := Config{Name: "lonely", DataDir: t.TempDir(), Logger: quiet, JoinTimeout: 300 * time.Millisecond}
 			if c.used {
-				cfg.DataDir = usedFolder(t)
+				cfg.DataDir = usedDataDir(t)
 			}
 			c.change(&cfg)
 			n, err := Start(cfg)

@@ -92,7 +92,7 @@ func TestCheckWithin(t *testing.T) {
 func TestUnknownStalenessMeetsNoBound(t *testing.T) {
 	t.Parallel()
 	n, err := Start(Config{
-		Name: "lonely", DataDir: usedFolder(t), Logger: quiet, JoinTimeout: 50 * time.Millisecond,
+		Name: "lonely", DataDir: usedDataDir(t), Logger: quiet, JoinTimeout: 50 * time.Millisecond,
 		Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{"127.0.0.1:1"}},
 	})
 	if err != nil {

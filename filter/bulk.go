@@ -51,7 +51,7 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 	if v == emptyView && shard > 0 && s.loading.Load() {
 		more = more.atLeast(s.sizeOf(shard - 1)) // a transfer sends shards in order, each in several batches
 	}
-	v = v.withRoom(shard, more)
+	v = v.withCapacity(shard, more)
 	s.publish(shard, v)
 	for i, r := range records {
 		if inserted[i] && (v.holds(r.Digest) || !v.insert(r)) { // a duplicate, or no free slot

@@ -163,9 +163,9 @@ func (s *Set) sumShard(shard uint64, g recordfmt.Range, yield func(recordfmt.Buc
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for b, sum := range w.sums.within(g) {
-		whole, some := covers(g, shard, b)
+		all, some := covers(g, shard, b)
 		switch {
-		case whole:
+		case all:
 			yield(b, sum)
 		case some:
 			var part recordfmt.Sum
@@ -216,12 +216,12 @@ func (s sums) within(g recordfmt.Range) iter.Seq2[recordfmt.Bucket, recordfmt.Su
 
 // covers reports whether g holds all that a shard may hold of bucket b, and
 // whether it may hold some.
-func covers(g recordfmt.Range, shard uint64, b recordfmt.Bucket) (whole, some bool) {
+func covers(g recordfmt.Range, shard uint64, b recordfmt.Bucket) (all, some bool) {
 	first := rescind.Digest{Hi: shard << shardShift}
 	last := rescind.Digest{Hi: shard<<shardShift | (1<<shardShift - 1), Lo: math.MaxUint64}
 	from, to := recordfmt.Bound{Bucket: b, Digest: first}, recordfmt.Bound{Bucket: b, Digest: last}
-	whole = !from.Less(g.From) && to.Less(g.To)
-	return whole, !to.Less(g.From) && from.Less(g.To)
+	all = !from.Less(g.From) && to.Less(g.To)
+	return all, !to.Less(g.From) && from.Less(g.To)
 }
 
 // only returns what of g lies in bucket b.

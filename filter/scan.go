@@ -23,13 +23,14 @@ func (s *Set) Scan(from rescind.Digest, limit int) (records []rescind.Record, ne
 	records, limit = withdrawals, max(limit-len(withdrawals), (limit+1)/2)
 	lo := from.Lo
 	for shard := from.Hi >> shardShift; shard < numShards; shard, lo = shard+1, 0 {
-		part, upTo, whole := s.scanShard(shard, lo, limit-(len(records)-len(withdrawals)), len(records) == len(withdrawals))
+		part, upTo, complete := s.scanShard(shard, lo, limit-(len(records)-len(withdrawals)),
+			len(records) == len(withdrawals))
 		if len(records) == 0 {
 			records = part
 		} else {
 			records = append(records, part...)
 		}
-		if !whole {
+		if !complete {
 			return records, rescind.Digest{Hi: shard << shardShift, Lo: upTo}, false
 		}
 	}
@@ -40,7 +41,7 @@ func (s *Set) Scan(from rescind.Digest, limit int) (records []rescind.Record, ne
 // whole rest, if that is at most limit, else, if a part will do, those before
 // upTo.
 func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
-	records []rescind.Record, upTo uint64, whole bool,
+	records []rescind.Record, upTo uint64, complete bool,
 ) {
 	w := &s.writers[shard]
 	w.mu.Lock()

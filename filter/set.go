@@ -253,7 +253,7 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 		return rescind.Record{}, false, rescind.ErrFull
 	}
 	for !v.insert(r) {
-		v = v.withRoom(shard, need{}.and(r))
+		v = v.withCapacity(shard, need{}.and(r))
 		s.publish(shard, v)
 	}
 	s.addToFilter(r.Digest)

@@ -173,7 +173,7 @@ func (t *table) takes(n int) bool {
 // Only the writer may call it.
 func (t *table) grown(shard uint64, more int, empty func(n, spill int) table) table {
 	for spill := minSpill; ; spill *= 2 {
-		if next := empty(room(shard, t.used+more), spill); t.copyTo(&next) {
+		if next := empty(capacityFor(shard, t.used+more), spill); t.copyTo(&next) {
 			return next
 		}
 		// The last slots are crowded, by chance or by an attacker who knows the key.

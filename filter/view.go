@@ -16,17 +16,17 @@ const (
 	// of those of shard 0, so shards grow at different times and memory follows the number of records smoothly.
 	growth = 1.25
 
-	minRoom = 8
+	minCapacity = 8
 )
 
-// room returns the capacity for a table of the given shard that must hold n records.
-func room(shard uint64, n int) int {
+// capacityFor returns the capacity for a table of the given shard that must hold n records.
+func capacityFor(shard uint64, n int) int {
 	if n == 0 {
 		return 0
 	}
 	phase := float64(shard) / numShards
-	step := math.Ceil(math.Log(float64(n)/minRoom)/math.Log(growth) - phase)
-	return max(n, int(minRoom*math.Pow(growth, max(step, 0)+phase)))
+	step := math.Ceil(math.Log(float64(n)/minCapacity)/math.Log(growth) - phase)
+	return max(n, int(minCapacity*math.Pow(growth, max(step, 0)+phase)))
 }
 
 // emptyView is the view of every shard that holds nothing.
@@ -41,7 +41,7 @@ func newView(shard uint64, records iter.Seq[rescind.Record]) *view {
 	if n == (need{}) {
 		return emptyView
 	}
-	narrow, wide := room(shard, n.narrow), room(shard, n.wide)
+	narrow, wide := capacityFor(shard, n.narrow), capacityFor(shard, n.wide)
 	for spill := minSpill; ; spill *= 2 {
 		v := &view{narrow: newNarrow(narrow, spill), wide: newWide(wide, spill)}
 		if v.insertAll(records) {
@@ -121,9 +121,9 @@ func (n need) and(r rescind.Record) need {
 
 func (n need) atLeast(m need) need { return need{max(n.narrow, m.narrow), max(n.wide, m.wide)} }
 
-// withRoom returns a view of the same records with room for further ones. It returns v if v already has that room.
+// withCapacity returns a view of the same records with room for further ones. It returns v if v already has that room.
 // Otherwise the new view may share a table with v, so the caller must not insert into v again.
-func (v *view) withRoom(shard uint64, more need) *view {
+func (v *view) withCapacity(shard uint64, more need) *view {
 	if v.narrow.takes(more.narrow) && v.wide.takes(more.wide) {
 		return v
 	}

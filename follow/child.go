@@ -79,9 +79,9 @@ type Child struct {
 	cfg   ChildConfig
 	state State
 
-	vector Vector // the child's position in each member's stream, kept across parents
-	whole  bool   // the latest Mark.Whole; false once further records have arrived
-	loaded bool   // this process has received a complete snapshot at least once
+	vector  Vector // the child's position in each member's stream, kept across parents
+	gapless bool   // the latest Mark.Whole; false once further records have arrived
+	loaded  bool   // this process has received a complete snapshot at least once
 
 	parents  int           // the number of parents that can be dialled, at least 1
 	failures int           // connections lost or failed since the last echo
@@ -105,7 +105,7 @@ type Child struct {
 	reachable  uint64   // the Cluster.Reachable of this connection; 0: not stated
 
 	proof  Proof
-	told   Told
+	report Told
 	skew   [2]time.Duration // the lower and upper bound on how far the parent's wall clock is ahead
 	offset time.Duration    // see ClockOffset
 	parent string
@@ -323,7 +323,7 @@ func (c *Child) step(now Now, f Frame) error {
 		if slices.ContainsFunc(f.Records, rescind.Record.Withdraws) {
 			c.sweptAt = now.Steady + sweptWithin
 		}
-		c.ready.Loading, c.whole = c.state == Loading, false
+		c.ready.Loading, c.gapless = c.state == Loading, false
 		c.until = now.Steady + c.patience() // records prove that the parent is alive, even if its echoes are delayed
 		if c.state == Loading {
 			c.until = now.Steady + greetWait
@@ -375,7 +375,7 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 		}
 		c.describe(c.announced)
 	}
-	c.parent, c.told.Path, c.version = w.Name, w.Path, w.Version
+	c.parent, c.report.Path, c.version = w.Name, w.Path, w.Version
 	if w.Resumed {
 		c.follow(now)
 		return nil
@@ -399,7 +399,7 @@ func (c *Child) mark(now Now, m *Mark) error {
 			return err
 		}
 	}
-	c.vector, c.whole, c.ready.Moved = c.vector.join(m.Held), m.Whole, true
+	c.vector, c.gapless, c.ready.Moved = c.vector.join(m.Held), m.Whole, true
 	if m.Loaded {
 		c.loaded = true
 		c.follow(now)
@@ -417,16 +417,16 @@ func (c *Child) echo(now Now, e *Echo) error {
 	if slices.Contains(e.Path, c.cfg.Instance) || len(e.Path) >= maxPath {
 		return fmt.Errorf("%s has started to follow this node", c.parent)
 	}
-	sent, kind := c.sent[e.N%maxProbes], c.told.Kind
+	sent, kind := c.sent[e.N%maxProbes], c.report.Kind
 	if heard := c.until - c.patience(); now.Steady-min(heard, sent.Steady) >= silentFor {
 		c.lateAt = now.Steady
 	} else if now.Steady-c.lateAt >= calmAfter {
 		c.silences = 0
 	}
-	c.told, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
+	c.report, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
 	c.noteBound(now, e)
 	if !e.Known { // a parent without a bound may also have a wrong clock
-		c.told.Kind = kind // the existing proof stays in effect, so keep its kind
+		c.report.Kind = kind // the existing proof stays in effect, so keep its kind
 		return nil
 	}
 	if e.Kind != kind {
@@ -490,10 +490,10 @@ func (c *Child) ClockOffset() time.Duration { return c.offset }
 
 // Held returns the arguments for Feed.Publish: the child's position in each member's stream, and whether the child
 // has no records beyond those positions. The caller must not modify held.
-func (c *Child) Held() (held []gossip.StreamProgress, whole bool) { return c.vector, c.whole }
+func (c *Child) Held() (held []gossip.StreamProgress, gapless bool) { return c.vector, c.gapless }
 
 // State returns the child's current state.
 func (c *Child) State() State { return c.state }
 
 // Parent returns the name of the current or most recent parent, and the state that it last reported.
-func (c *Child) Parent() (name string, told Told) { return c.parent, c.told }
+func (c *Child) Parent() (name string, report Told) { return c.parent, c.report }

@@ -49,12 +49,12 @@ func TestProofStaysUntilThereIsAnotherKind(t *testing.T) {
 	}
 	echo(false)
 	bound, known := c.Staleness(at(time.Second))
-	if _, told := c.Parent(); !c.Loaded() || !known || bound < time.Second || told.Kind != 0 {
-		t.Errorf("ready %v, %v behind (%v), kind %d", c.Loaded(), bound, known, told.Kind)
+	if _, report := c.Parent(); !c.Loaded() || !known || bound < time.Second || report.Kind != 0 {
+		t.Errorf("ready %v, %v behind (%v), kind %d", c.Loaded(), bound, known, report.Kind)
 	}
 	echo(true)
-	if _, told := c.Parent(); !c.Loaded() || told.Kind != 7 {
-		t.Errorf("with a proof of another kind: ready %v, kind %d", c.Loaded(), told.Kind)
+	if _, report := c.Parent(); !c.Loaded() || report.Kind != 7 {
+		t.Errorf("with a proof of another kind: ready %v, kind %d", c.Loaded(), report.Kind)
 	}
 }
 

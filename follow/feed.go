@@ -45,19 +45,19 @@ type Feed struct {
 	cfg FeedConfig
 	id  uint64 // a random number that identifies this feed in cursors
 
-	mu      sync.Mutex
-	open    bool // the node's set is complete, so the feed accepts children
-	life    uint64
-	ring    ring
-	held    Vector // the vector from the latest Publish; replaced, never modified in place
-	whole   bool
-	heldAt  uint64 // ring.end at the latest Publish
-	points  []point
-	tickets []ticket      // the most recently finished snapshots of polling readers
-	loading int           // the number of snapshot transfers in progress
-	taken   int           // the number of accepted children
-	news    chan struct{} // closed when there is something to send
-	awaited bool          // News has handed out the current channel
+	mu         sync.Mutex
+	open       bool // the node's set is complete, so the feed accepts children
+	generation uint64
+	ring       ring
+	held       Vector // the vector from the latest Publish; replaced, never modified in place
+	gapless    bool
+	heldAt     uint64 // ring.end at the latest Publish
+	points     []point
+	tickets    []ticket      // the most recently finished snapshots of polling readers
+	loading    int           // the number of snapshot transfers in progress
+	taken      int           // the number of accepted children
+	news       chan struct{} // closed when there is something to send
+	awaited    bool          // News has handed out the current channel
 
 	cluster   Cluster // see Describe
 	described uint64  // counts the changes of cluster
@@ -86,13 +86,13 @@ func NewFeed(cfg FeedConfig) *Feed {
 	return &Feed{cfg: cfg, id: rand.Uint64(), ring: ring{most: cfg.ring}, news: make(chan struct{})}
 }
 
-// tell returns the state that the node reports to its children, with a relay's own instance in the path.
-func (f *Feed) tell() Told {
-	told := f.cfg.Tell()
+// currentReport returns the state that the node reports to its children, with a relay's own instance in the path.
+func (f *Feed) currentReport() Told {
+	report := f.cfg.Tell()
 	if own := f.cfg.Instance; own != 0 {
-		told.Path = slices.Concat([]uint64{own}, told.Path)
+		report.Path = slices.Concat([]uint64{own}, report.Path)
 	}
-	return told
+	return report
 }
 
 // Append adds records that are already in the node's set to the feed. Include records that did not change the set,
@@ -113,10 +113,10 @@ func (f *Feed) Append(records ...rescind.Record) {
 //
 // whole asserts that the feed has no record beyond held that a later position could cover without the record being
 // appended again. Children can resume only at positions where whole was true.
-func (f *Feed) Publish(held []gossip.StreamProgress, whole bool) {
+func (f *Feed) Publish(held []gossip.StreamProgress, gapless bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.open || whole != f.whole || !sameHeld(f.held, held) {
+	if !f.open || gapless != f.gapless || !sameHeld(f.held, held) {
 		f.held = make(Vector, len(held))
 		for i, h := range held {
 			h.Entry = gossip.Position{}
@@ -124,8 +124,8 @@ func (f *Feed) Publish(held []gossip.StreamProgress, whole bool) {
 		}
 		f.wakeLocked()
 	}
-	f.open, f.whole, f.heldAt = true, whole, f.ring.end
-	if whole {
+	f.open, f.gapless, f.heldAt = true, gapless, f.ring.end
+	if gapless {
 		f.noteLocked()
 	}
 }
@@ -178,7 +178,7 @@ func (f *Feed) Interrupt() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.open, f.points = false, nil
-	f.life++
+	f.generation++
 	f.wakeLocked()
 }
 

@@ -27,9 +27,9 @@ var (
 // that Next returns, and calls Close at the end. A Parent is not safe for concurrent use, but several Parents may
 // share a Feed.
 type Parent struct {
-	feed  *Feed
-	child Hello
-	life  uint64 // Feed.life when the child was accepted
+	feed       *Feed
+	child      Hello
+	generation uint64 // Feed.life when the child was accepted
 
 	greeting []Frame // the unsent frames of the answer to the Hello
 	over     bool    // the connection ends once the greeting is sent
@@ -45,10 +45,10 @@ type Parent struct {
 	loaded   bool      // the snapshot is complete, and the Mark that reports this is still unsent
 	base     Vector    // the node's vector when the snapshot began
 
-	at     uint64        // the number of the next feed record to send
-	sent   Vector        // the positions that Marks have reported to the child
-	whole  bool          // the latest Mark had Whole set, and no record has followed it
-	sentAt time.Duration // when records were last sent
+	at      uint64        // the number of the next feed record to send
+	sent    Vector        // the positions that Marks have reported to the child
+	gapless bool          // the latest Mark had Whole set, and no record has followed it
+	sentAt  time.Duration // when records were last sent
 
 	probe     *Probe // the latest unanswered probe, or nil
 	followers uint64
@@ -119,7 +119,7 @@ func (p *Parent) Step(f Frame) error {
 // greet accepts or rejects the child, and returns the frames that answer its Hello.
 func (p *Parent) greet() []Frame {
 	f, h := p.feed, p.child
-	path := f.tell().Path
+	path := f.currentReport().Path
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	w := &Welcome{Version: min(Version, h.Newest), Name: f.cfg.Name, Path: path}
@@ -132,7 +132,7 @@ func (p *Parent) greet() []Frame {
 		p.over = true
 		return []Frame{busy}
 	}
-	p.life, p.taken = f.life, true
+	p.generation, p.taken = f.generation, true
 	f.taken++
 	if !w.Resumed {
 		p.snapshot, p.base = f.snapshotLocked(), f.held
@@ -195,7 +195,7 @@ func (p *Parent) afterGreeting(now time.Duration) (f Frame, again time.Duration,
 		return p.scan(), 0, nil
 	}
 	if p.probe != nil && p.echo == nil {
-		p.echo, p.probe = &Echo{N: p.probe.N, Told: p.feed.tell()}, nil
+		p.echo, p.probe = &Echo{N: p.probe.N, Told: p.feed.currentReport()}, nil
 		p.echo.Counters = p.echo.Counters && !p.ServesOldFollower()
 		p.feed.mu.Lock()
 		// Read the position after the bound, so that all records covered by the bound precede it.
@@ -225,7 +225,7 @@ func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case f.life != p.life:
+	case f.generation != p.generation:
 		return nil, 0, fmt.Errorf("%w: the node is reloading its revocations", ErrOver)
 	case p.at < f.ring.start():
 		return nil, 0, ErrSlow
@@ -234,15 +234,15 @@ func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 		p.described = f.described
 		return &described, 0, nil
 	case p.loaded:
-		p.loaded, p.sent, p.whole = false, p.base, false
+		p.loaded, p.sent, p.gapless = false, p.base, false
 		return &Mark{Loaded: true, Held: p.base}, 0, nil
 	case p.echo != nil && p.at >= p.echoAt:
 		echo := p.echo
 		p.echo = nil
 		return echo, 0, nil
-	case p.at >= f.heldAt && (f.whole && p.at == f.heldAt && !p.whole || !sameHeld(p.sent, f.held)):
-		m := &Mark{Whole: f.whole && p.at == f.heldAt, Held: f.held.without(p.sent)}
-		p.sent, p.whole = f.held, m.Whole
+	case p.at >= f.heldAt && (f.gapless && p.at == f.heldAt && !p.gapless || !sameHeld(p.sent, f.held)):
+		m := &Mark{Whole: f.gapless && p.at == f.heldAt, Held: f.held.without(p.sent)}
+		p.sent, p.gapless = f.held, m.Whole
 		return m, 0, nil
 	case p.at == f.ring.end:
 		return nil, 0, nil
@@ -251,6 +251,6 @@ func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 	}
 	records := f.ring.from(p.at, maxSent)
 	p.at += uint64(len(records))
-	p.sentAt, p.whole = now, false
+	p.sentAt, p.gapless = now, false
 	return &Records{records}, 0, nil
 }

@@ -41,18 +41,18 @@ type Reading struct {
 	// LegacyKey is the digest key of the first release, or nil if no record needs it. See ReadLegacy.
 	LegacyKey *LegacyKey
 
-	feed     *Feed  // nil: the end has been read
-	at, end  uint64 // the range of feed records left to return; unused if All is set
-	life     uint64 // Feed.life when the snapshot began; this and the next fields need All
-	snapshot *snapshot
-	ticket   uint64
+	feed       *Feed  // nil: the end has been read
+	at, end    uint64 // the range of feed records left to return; unused if All is set
+	generation uint64 // Feed.life when the snapshot began; this and the next fields need All
+	snapshot   *snapshot
+	ticket     uint64
 }
 
 // cursor says how far a reader has read: its place in one node's feed, and, for all other
 // nodes, its position in the members' streams.
 type cursor struct {
-	feed, life, at uint64
-	held           Vector
+	feed, generation, at uint64
+	held                 Vector
 
 	// traits are the Cluster.Traits of the node. The cursor encodes each trait as an empty stream, so that a node
 	// of version 2 can read the cursor. After parsing they are therefore part of held.
@@ -68,7 +68,7 @@ const maxTickets = 256
 
 func (p *cursor) code(c *coder) {
 	c.number(&p.feed)
-	c.number(&p.life)
+	c.number(&p.generation)
 	c.number(&p.at)
 	c.held((*[]gossip.StreamProgress)(&p.held))
 }
@@ -155,7 +155,7 @@ func (f *Feed) await(ctx context.Context, after string) (*Reading, error) {
 
 // read returns the records beyond the cursor, without waiting. The caller obtains told first, so the result includes
 // every record that told.Bound covers.
-func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
+func (f *Feed) read(report Told, resumes bool, from cursor) (*Reading, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.open {
@@ -164,12 +164,13 @@ func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
 	if from.feed != f.id && f.cluster.foreign(f.held, &Cluster{Origins: from.held.origins()}) {
 		return nil, ErrOtherCluster
 	}
-	next := cursor{feed: f.id, life: f.life, at: f.ring.end, held: f.held, traits: f.cluster.Traits}
-	r := &Reading{Told: told, MaxLifetime: f.cluster.MaxLifetime, feed: f}
+	next := cursor{feed: f.id, generation: f.generation, at: f.ring.end, held: f.held, traits: f.cluster.Traits}
+	r := &Reading{Told: report, MaxLifetime: f.cluster.MaxLifetime, feed: f}
 	if i := slices.IndexFunc(f.tickets, func(t ticket) bool { return t.id == from.feed }); i >= 0 {
 		from.feed, from.at = f.id, f.tickets[i].at
 	}
-	at, known := from.at, from.feed == f.id && from.life == f.life && from.at >= f.ring.start() && from.at <= f.ring.end
+	at, known := from.at, from.feed == f.id && from.generation == f.generation &&
+		from.at >= f.ring.start() && from.at <= f.ring.end
 	if !known {
 		at, known = f.placeLocked(from.held)
 	}
@@ -179,7 +180,7 @@ func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
 	case f.loading >= f.cfg.Snapshots:
 		return nil, fmt.Errorf("%w: others are sent the whole set", ErrBusy)
 	default:
-		r.All, r.life, r.snapshot, r.ticket = true, f.life, f.snapshotLocked(), rand.Uint64()
+		r.All, r.generation, r.snapshot, r.ticket = true, f.generation, f.snapshotLocked(), rand.Uint64()
 		next.feed = r.ticket
 	}
 	r.After = next.String()
@@ -231,7 +232,7 @@ func (r *Reading) scan() ([]rescind.Record, error) {
 	r.Close()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.life != r.life {
+	if f.generation != r.generation {
 		return nil, fmt.Errorf("%w: the node is reloading its list", ErrBusy)
 	}
 	return records, nil

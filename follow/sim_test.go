@@ -48,7 +48,7 @@ const (
 	noMistake     mistake = ""
 	onlyNews      mistake = "the feed gets only what the set did not know"
 	statedEarly   mistake = "what is held is stated before its records are in the feed"
-	alwaysWhole   mistake = "any place of the feed is taken for one without gaps"
+	alwaysGapless mistake = "any place of the feed is taken for one without gaps"
 	noBound       mistake = "the parent's own staleness is not added"
 	echoOvertakes mistake = "echoes overtake records"
 	markOvertakes mistake = "marks overtake records"
@@ -292,7 +292,7 @@ func (w *world) rollBack(m *simMember) {
 func (w *world) publishMember(m *simMember) {
 	if m.core.Synced() {
 		m.feed.Describe(Cluster{Traits: []uint64{uint64(m.origin)}, MaxLifetime: simLifetime})
-		m.feed.Publish(m.core.Held(), m.core.Gapless() || w.plant == alwaysWhole)
+		m.feed.Publish(m.core.Held(), m.core.Gapless() || w.plant == alwaysGapless)
 	}
 }
 
@@ -469,7 +469,7 @@ func (w *world) converged() error {
 	for _, n := range w.all[len(w.members):] {
 		if bound, known := n.of.child.Staleness(n.of.clock()); !known || bound > most {
 			return fmt.Errorf("%s is %v behind (%v) after the calm; it is %v, path %x",
-				n.name, bound, known, n.of.child.State(), n.of.child.told.Path)
+				n.name, bound, known, n.of.child.State(), n.of.child.report.Path)
 		}
 		for _, a := range w.acked {
 			if !n.set.Refuses(a.Record) {
@@ -518,7 +518,7 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 // TestSimulationFindsMistakes keeps the simulation able to fail.
 func TestSimulationFindsMistakes(t *testing.T) {
 	for _, plant := range []mistake{
-		onlyNews, statedEarly, alwaysWhole, noBound, echoOvertakes,
+		onlyNews, statedEarly, alwaysGapless, noBound, echoOvertakes,
 		markOvertakes, lateEcho, loadedEarly, skipsAhead, steadyOnly, noComparison, noIdentity, muteRelay,
 		stampedOnArrival,
 	} {

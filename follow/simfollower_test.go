@@ -81,12 +81,12 @@ func (f *simFollower) restart() {
 	child := f.child
 	f.feed = NewFeed(FeedConfig{Name: f.name, Instance: instance, Set: f, Snapshots: 4, ring: 16 << f.w.rng.IntN(6),
 		Tell: func() Told {
-			_, told := child.Parent()
-			told.Bound, told.Known = child.Staleness(f.clock())
+			_, report := child.Parent()
+			report.Bound, report.Known = child.Staleness(f.clock())
 			if f.w.plant == noBound {
-				told.Bound = 0
+				report.Bound = 0
 			}
-			return told
+			return report
 		}})
 }
 
@@ -214,8 +214,8 @@ func (f *simFollower) work() {
 	}
 	f.w.merge(&f.simNode, r.Apply, !r.Loading)
 	f.set.MergeAll(r.Heal, func(r rescind.Record) { f.feed.Append(r) })
-	if held, whole := f.child.Held(); r.Moved {
-		f.feed.Publish(held, whole || f.w.plant == alwaysWhole)
+	if held, gapless := f.child.Held(); r.Moved {
+		f.feed.Publish(held, gapless || f.w.plant == alwaysGapless)
 	}
 	if r.HangUp != "" {
 		f.disconnect()

@@ -59,12 +59,12 @@ type Survey struct {
 
 // Offer answers an Inquiry. It reserves nothing for the child.
 func (f *Feed) Offer(q *Inquiry) *Offer {
-	told := f.tell()
+	report := f.currentReport()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	_, resumed := f.placeLocked(q.Vector)
 	return &Offer{
-		Name: f.cfg.Name, Known: told.Known && f.refusalLocked(q.Hello, told.Path) == nil, Bound: told.Bound,
+		Name: f.cfg.Name, Known: report.Known && f.refusalLocked(q.Hello, report.Path) == nil, Bound: report.Bound,
 		Busy: !resumed && f.loading >= f.cfg.Snapshots, Cluster: *f.clusterLocked(),
 	}
 }

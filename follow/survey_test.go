@@ -26,11 +26,11 @@ func forPartitions(t *testing.T, test func(p *partition)) {
 		for i := range 3 {
 			var n *simNode
 			n = w.newStub(fmt.Sprint("m", i), 1, func() Told {
-				told := Told{Known: true, Bound: time.Duration(w.rng.IntN(500)) * time.Millisecond}
+				report := Told{Known: true, Bound: time.Duration(w.rng.IntN(500)) * time.Millisecond}
 				if at, cut := p.cutAt[n]; cut {
-					told.Bound += w.now - at
+					report.Bound += w.now - at
 				}
-				return told
+				return report
 			})
 			n.feed.points = nil
 			w.all = append(w.all, n)

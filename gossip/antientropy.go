@@ -293,7 +293,7 @@ func (a *antiEntropy) startRound(now time.Duration, p *peer) {
 		began:            now,
 		deadline:         now + compareWithin,
 	}
-	a.out.requestComparison(Comparison{
+	a.out.requestRound(Comparison{
 		with: p.origin, round: a.round.number, most: p.batchSize.forReply(wire.MaxRecords),
 		includesExpiring: a.round.includesExpiring, resume: a.round.resume,
 	})
@@ -359,7 +359,7 @@ func (a *antiEntropy) step(now time.Duration, p *peer, b *Compare) (identical bo
 		return ours && a.endRound(now, b.Hop > 1 || b.Cut, b.Cut) && a.round.includesExpiring
 	}
 	if b.Hop < maxHops && a.out.canCompare() {
-		a.out.requestComparison(Comparison{
+		a.out.requestRound(Comparison{
 			with: p.origin, round: b.Round, hop: b.Hop, cut: b.Cut, parts: b.Parts,
 			most: p.batchSize.forReply(wire.MaxRecords), fetches: ours && a.isCatchingUp(),
 		})
@@ -445,7 +445,7 @@ func (a *antiEntropy) takeDifferences(now time.Duration, s Comparison, o Outcome
 	all = true
 	for _, r := range o.lacking {
 		if a.isCatchingUp() && !a.commits.isFull() {
-			a.heal(r)
+			a.addMissing(r)
 		} else if s.fetches || !a.suspects.add(now, difference{record: r}) {
 			all = false
 		}
@@ -511,12 +511,12 @@ func (a *antiEntropy) jitter(limit time.Duration) time.Duration {
 // stepSupply takes records that a peer has found to be missing on this node.
 func (a *antiEntropy) stepSupply(b *Supply) {
 	if !a.commits.isFull() {
-		a.heal(b.Records...)
+		a.addMissing(b.Records...)
 	}
 }
 
-// heal applies and commits records that this node was missing.
-func (a *antiEntropy) heal(records ...rescind.Record) {
+// addMissing applies and commits records that this node was missing.
+func (a *antiEntropy) addMissing(records ...rescind.Record) {
 	if !a.caughtUp() {
 		wall := a.wall.at(a.tickedAt)
 		firstStable := recordfmt.FirstUnswept(wall, CompareSpan)
@@ -526,7 +526,7 @@ func (a *antiEntropy) heal(records ...rescind.Record) {
 			}
 		}
 	}
-	a.out.heal(records)
+	a.out.addMissing(records)
 	a.commits.add(records)
 }
 
@@ -537,7 +537,7 @@ func (a *antiEntropy) settleSuspects(now time.Duration) {
 	supplies := map[Origin]*Supply{}
 	for _, s := range a.suspects.takeDue(now) {
 		if s.lackedBy == 0 {
-			a.heal(s.record)
+			a.addMissing(s.record)
 			continue
 		}
 		m := supplies[s.lackedBy]

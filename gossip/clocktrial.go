@@ -13,7 +13,7 @@ import (
 // expire records only after the wall clock has stayed that far ahead for Config.BelieveAfter. Time during which the
 // node is not running does not count.
 type ClockTrial struct {
-	// Time is the time by which the node would expire records (see Core.Lapsing) if it already trusted the jump.
+	// Time is the time by which the node would expire records (see Core.ExpiryTime) if it already trusted the jump.
 	Time rescind.Millis
 
 	// Ran is how long the wall clock has stayed ahead by at least the size of this trial's jump. Only the time during

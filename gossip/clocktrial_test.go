@@ -33,7 +33,7 @@ func (r *restarter) run(t *testing.T, d time.Duration, during func(*Core, time.D
 			during(core, now)
 		}
 		core.Tick(now, r.wall)
-		r.confirmed, _ = core.Lapsing(now)
+		r.confirmed, _ = core.ExpiryTime(now)
 		r.trials = core.ClockTrials(now).Encode()
 	}
 }
@@ -121,7 +121,7 @@ func FuzzDecodeClockTrials(f *testing.F) {
 			t.Error("the trials are encoded differently")
 		}
 		core := New(Config{Origin: 1, Epoch: 1, ClockTrials: trials}, time.Second, trialStart)
-		if at, _ := core.Lapsing(time.Second); at > trialStart {
+		if at, _ := core.ExpiryTime(time.Second); at > trialStart {
 			t.Errorf("records expire at %v, ahead of the wall clock", at.Time())
 		}
 	})

@@ -84,7 +84,7 @@ type Config struct {
 	// that member's records it holds (the watermark), in case a node returns after a long absence.
 	ForgetAfter time.Duration
 
-	// Confirmed is the last trusted time that an earlier process run stored, as Core.Lapsing returned it. The clock
+	// Confirmed is the last trusted time that an earlier process run stored, as Core.ExpiryTime returned it. The clock
 	// that expires records starts from this time. If Confirmed is 0, no record expires until BelieveAfter has passed.
 	Confirmed rescind.Millis
 

@@ -1,6 +1,11 @@
 package gossip
 
-import "cmp"
+import (
+	"cmp"
+	"time"
+
+	"rescind"
+)
 
 // Beat reports that the sender is alive.
 //
@@ -56,6 +61,11 @@ func DecodeRollState(b []byte) (RollState, error) { return DecodeMemberConfigSta
 //
 // Deprecated: Use [Core.MarkFirstNode].
 func (c *Core) Found() { c.MarkFirstNode() }
+
+// Lapsing returns the current reading of the expiry clock.
+//
+// Deprecated: Use [Core.ExpiryTime].
+func (c *Core) Lapsing(now time.Duration) (at rescind.Millis, trusted bool) { return c.ExpiryTime(now) }
 
 // withDeprecated fills each unset field of c from the deprecated field that it replaces.
 func (c Config) withDeprecated() Config {

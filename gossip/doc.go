@@ -48,8 +48,8 @@
 //  4. For each of Ready.Scans, read the set and pass the result to Scanned. For each of Ready.Compares, call Against
 //     and pass the result to Compared. The reads may run on other goroutines.
 //
-// To decide which records have expired, the caller uses the clock reading from [Core.Lapsing]. It deletes records only
-// while Lapsing reports that reading as trusted.
+// To decide which records have expired, the caller uses the clock reading from [Core.ExpiryTime]. It deletes records
+// only while ExpiryTime reports that reading as trusted.
 // If the nodes share one durable log, the caller also reports what it has read there to [Core.Vouch]. If the nodes
 // have no storage ([Memory]), the caller takes the censuses that [Core.WantsCensus] asks for.
 //

@@ -132,19 +132,19 @@ func (e *expiryClock) trials(now time.Duration) ClockTrials {
 	return trials
 }
 
-// Lapsing returns the current reading of the expiry clock. Records expire according to this clock. It follows the wall
-// clock, but accepts a jump ahead only after Config.BelieveAfter. A wall clock that jumps ahead briefly thus deletes
-// nothing early, even if all nodes jump together, and one that jumps back only keeps records longer.
+// ExpiryTime returns the current reading of the expiry clock. Records expire according to this clock. It follows the
+// wall clock, but accepts a jump ahead only after Config.BelieveAfter. A wall clock that jumps ahead briefly thus
+// deletes nothing early, even if all nodes jump together, and one that jumps back only keeps records longer.
 //
 // trusted is false until this node has caught up with a member or bootstrapped the cluster. It is also false while the
 // clocks of most members contradict this node's wall clock. While trusted is false, the caller must not delete records.
 // While it is true, the caller stores the time at intervals, and passes it to the next process run as Config.Confirmed.
-func (c *Core) Lapsing(now time.Duration) (at rescind.Millis, trusted bool) {
+func (c *Core) ExpiryTime(now time.Duration) (at rescind.Millis, trusted bool) {
 	return c.expiry.at(now, c.wall.offset), c.readiness.isInformed() && !c.wall.isOff(now)
 }
 
 // ClockTrials returns the forward jumps of the wall clock that this node does not trust yet. The caller stores the
 // result at intervals, and passes it to the next process run as Config.ClockTrials. The caller must do so even while
-// Lapsing reports an untrusted time. Otherwise the next run could go on to trust a jump that this run has already
+// ExpiryTime reports an untrusted time. Otherwise the next run could go on to trust a jump that this run has already
 // rejected.
 func (c *Core) ClockTrials(now time.Duration) ClockTrials { return c.expiry.trials(now) }

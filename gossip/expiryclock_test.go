@@ -51,7 +51,7 @@ func TestLapse(t *testing.T) {
 			core.Tick(r.at, wall(r.at+r.ahead))
 		}
 		last := c.readings[len(c.readings)-1].at
-		if at, _ := core.Lapsing(last); at != wall(last+c.want) {
+		if at, _ := core.ExpiryTime(last); at != wall(last+c.want) {
 			t.Errorf("%s: lapsing is %v ahead, want %v", name, time.Duration(at-wall(last))*time.Millisecond, c.want)
 		}
 	}
@@ -66,17 +66,17 @@ func TestLapseAfterAStart(t *testing.T) {
 	} {
 		core := New(Config{Origin: 1, Epoch: 1, Confirmed: confirmed}, 0, now)
 		core.Tick(59*time.Minute, now.Add(59*time.Minute))
-		if at, _ := core.Lapsing(59 * time.Minute); at != confirmed.Add(59*time.Minute) {
+		if at, _ := core.ExpiryTime(59 * time.Minute); at != confirmed.Add(59*time.Minute) {
 			t.Errorf("%s: within the hour records lapse at %v", name, at.Time())
 		}
 		core.Tick(time.Hour, now.Add(time.Hour))
-		if at, _ := core.Lapsing(time.Hour); at != now.Add(time.Hour) {
+		if at, _ := core.ExpiryTime(time.Hour); at != now.Add(time.Hour) {
 			t.Errorf("%s: after the hour records lapse at %v", name, at.Time())
 		}
 	}
 	// A wrong clock was trusted, and was corrected while the node was off.
 	core := New(Config{Origin: 1, Epoch: 1, Confirmed: now.Add(72 * time.Hour)}, 0, now)
-	if at, _ := core.Lapsing(0); at != now {
+	if at, _ := core.ExpiryTime(0); at != now {
 		t.Errorf("a folder whose clock was ahead: records lapse at %v", at.Time())
 	}
 }

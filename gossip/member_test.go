@@ -54,8 +54,8 @@ func TestRemovedMember(t *testing.T) {
 	}
 	cfg.Notes = c.Ready(now).Commit.Notes
 	for _, life := range []string{"the same life", "the next life"} {
-		hearsay := VectorEntry{Origin: 2, At: pos(5, 3), Based: true, Counts: true, Age: 2 * time.Second}
-		c.Step(now, Message{From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []VectorEntry{hearsay}}})
+		indirect := VectorEntry{Origin: 2, At: pos(5, 3), Based: true, Counts: true, Age: 2 * time.Second}
+		c.Step(now, Message{From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []VectorEntry{indirect}}})
 		if c.Step(now, beat(2, time.Second)); listed() {
 			t.Errorf("in %s, hearsay or a replay lists it again", life)
 		}

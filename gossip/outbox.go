@@ -88,8 +88,8 @@ func (o *outbox) applyShared(records []rescind.Record) {
 	o.apply(records)
 }
 
-// heal queues records that anti-entropy found to be missing on this node.
-func (o *outbox) heal(records []rescind.Record) {
+// addMissing queues records that anti-entropy found to be missing on this node.
+func (o *outbox) addMissing(records []rescind.Record) {
 	o.pending.Heal = append(o.pending.Heal, records...)
 }
 
@@ -111,8 +111,8 @@ func (o *outbox) requestScan(s Scan) { o.pending.Scans = append(o.pending.Scans,
 // canCompare reports whether the queue has capacity for another anti-entropy step that a peer has sent.
 func (o *outbox) canCompare() bool { return len(o.pending.Compares) < maxCompares }
 
-// requestComparison asks the caller to run one anti-entropy step.
-func (o *outbox) requestComparison(c Comparison) {
+// requestRound asks the caller to run one anti-entropy step.
+func (o *outbox) requestRound(c Comparison) {
 	o.pending.Compares = append(o.pending.Compares, c)
 }
 

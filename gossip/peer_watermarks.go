@@ -334,7 +334,7 @@ func (w *watermarks) wouldAdvance(v VectorEntry) bool {
 // is how far this node has stored the origin's current epoch, and past is how far it holds the earlier epochs. based is
 // true if this node has stored all of the earlier epochs too. The origin treats at as an acknowledgement only if based
 // is true.
-func (w *watermarks) durableView() (at, past Position, based bool) {
+func (w *watermarks) durableView() (at, past Position, hasBase bool) {
 	s := w.current
 	durable := Position{Epoch: s.epoch, Seq: s.durable}
 	switch {

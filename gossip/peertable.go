@@ -17,9 +17,9 @@ const (
 	maxTombstones = 1 << 16         // how many tombstones are kept in memory; each takes about 300 bytes
 	tidyEvery     = 10 * time.Second
 
-	// sayFullEvery is the minimum interval between Full messages, which notify a node that the peer table has no
+	// sendFullEvery is the minimum interval between Full messages, which notify a node that the peer table has no
 	// capacity for it. Without the limit, every heartbeat of a rejected node would trigger one.
-	sayFullEvery = 50 * time.Millisecond
+	sendFullEvery = 50 * time.Millisecond
 )
 
 // peerTable holds every other origin that this node knows, either as a peer with full state or as a tombstone.
@@ -52,7 +52,7 @@ type peerTable struct {
 
 	crowded    Crowded
 	turnedAway uint64        // messages from nodes for which there was no capacity
-	saidFullAt time.Duration // when this node last sent Full; 0 means never
+	sentFullAt time.Duration // when this node last sent Full; 0 means never
 }
 
 // tombstone is what remains of a peer that has left or has been unreachable for a long time.
@@ -197,10 +197,10 @@ func (t *peerTable) hasCapacity(left bool) bool {
 func (t *peerTable) turnAway(now time.Duration, m Message) bool {
 	t.turnedAway++
 	_, isFull := m.Body.(*Full)
-	if isFull || t.saidFullAt != 0 && now-t.saidFullAt < sayFullEvery {
+	if isFull || t.sentFullAt != 0 && now-t.sentFullAt < sendFullEvery {
 		return false
 	}
-	t.saidFullAt = now
+	t.sentFullAt = now
 	return true
 }
 

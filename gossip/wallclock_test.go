@@ -53,12 +53,12 @@ func TestClocksThatJumpAlike(t *testing.T) {
 	if _, off := c.ClockOff(now + time.Millisecond); off {
 		t.Fatal("clocks that agree count as off")
 	}
-	before, _ := c.Lapsing(now + time.Millisecond)
+	before, _ := c.ExpiryTime(now + time.Millisecond)
 
 	now += HeartbeatEvery
 	tick(now, day)
 	hear(now+time.Millisecond, 1, day)
-	at, trusted := c.Lapsing(now + time.Millisecond)
+	at, trusted := c.ExpiryTime(now + time.Millisecond)
 	if trusted && at > before.Add(time.Second) {
 		t.Errorf("records lapse by %v later: the member that jumped as well has confirmed the clock",
 			time.Duration(at-before)*time.Millisecond)

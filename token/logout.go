@@ -271,7 +271,7 @@ func (v *Verified) lastExpiry() time.Time {
 // Revoke each entry of before with rescind.AckLocal, and then whole. The logout has succeeded only if all of these
 // calls have. If only a token authorises the logout, stop when the node refuses an entry. whole ends that token, so a
 // retry with it could not store the missing entry.
-func (v *Verifier) Complete(r rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation) {
+func (v *Verifier) Complete(r rescind.Revocation) (completed rescind.Revocation, before []rescind.Revocation) {
 	r, t := v.resolveAlias(r)
 	if t == nil || r.Withdraw {
 		return r, nil

@@ -52,8 +52,8 @@ func carryOut(t *testing.T, k *rescindtest.Kit, req token.OwnLogout) token.Logou
 	t.Helper()
 	plan := k.Verifier.PlanLogout(req)
 	for _, step := range plan.Steps {
-		whole, before := k.Verifier.Complete(step.Revocation)
-		for _, r := range slices.Concat(step.Before, before, []rescind.Revocation{whole}) {
+		completed, before := k.Verifier.Complete(step.Revocation)
+		for _, r := range slices.Concat(step.Before, before, []rescind.Revocation{completed}) {
 			revokeAt(t, k, r, nil)
 		}
 	}

@@ -57,7 +57,7 @@ type LogoutStep struct {
 }
 
 const (
-	warnRefreshTokenLives = "Only this token has ended, because it has no session (sid). Its refresh token stays " +
+	warnRefreshTokenLifetime = "Only this token has ended, because it has no session (sid). Its refresh token stays " +
 		"valid. Send that token as refresh_token in the body of the logout, or have the issuer add sid to both."
 	warnRefreshLacksSession = "Refresh tokens of this issuer have no session (sid), so they do not end with it. Send " +
 		"the refresh token as refresh_token in the body of the logout, or have the issuer add sid to it."
@@ -298,7 +298,7 @@ func (p *logoutPlanner) addWarnings() {
 		case t.Token.Session == "" && t.Type == TypeRefresh:
 			refresh = warnAccessTokensLive
 		case t.Token.Session == "" && t.issuer.hasRefreshTokens():
-			access = warnRefreshTokenLives
+			access = warnRefreshTokenLifetime
 		case t.Type != TypeRefresh && t.issuer.seen.sessionlessRefresh.Load() && !t.issuer.seen.refreshWithSession.Load():
 			access = cmp.Or(access, warnRefreshLacksSession)
 		}

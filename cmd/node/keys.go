@@ -183,25 +183,26 @@ func keysTokenCommand() *cobra.Command {
 	flags := client.Flags(cmd)
 	user := flags.String("user", "", "subject of the token")
 	device := flags.String("device", "", "device name to put in the token")
-	life := client.Duration(flags, "lifetime", time.Hour, "how long the token is valid")
+	lifetime := client.Duration(flags, "lifetime", time.Hour, "how long the token is valid")
 	dir := keysDir(cmd)
 	cmd.RunE = client.Action(func(ctx context.Context, e client.Env) error {
 		if *user == "" {
 			return client.Usage("keys token: name a subject with --user")
 		}
-		return printToken(ctx, e, *dir, *user, *device, *life)
+		return printToken(ctx, e, *dir, *user, *device, *lifetime)
 	})
 	return cmd
 }
 
 // printToken prints an access token of the demo issuer.
-func printToken(ctx context.Context, e client.Env, dir, user, device string, life time.Duration) error {
+func printToken(ctx context.Context, e client.Env, dir, user, device string, lifetime time.Duration) error {
 	keys, err := signing.Load(filepath.Join(dir, issuerFile))
 	if err != nil {
 		return err
 	}
 	sessions, err := issuer.New(issuer.Config{
-		Issuer: demoIssuer, Audience: []string{demoAudience}, Keys: keys, AccessLifetime: life, Checker: unconnected{},
+		Issuer: demoIssuer, Audience: []string{demoAudience}, Keys: keys, AccessLifetime: lifetime,
+		Checker: unconnected{},
 		Revoker: unconnected{},
 	})
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 
 var updateReference = flag.Bool("update-reference", false, "write the pages of commands and exit codes anew")
 
-const referenceFolder = "../../docs/reference/"
+const referenceDataDir = "../../docs/reference/"
 
 const commandsIntroduction = `
 Data goes to standard output, and messages go to standard error. Secrets are read from files or standard input, never
@@ -105,7 +105,7 @@ func TestReferenceOfExitCodes(t *testing.T) {
 
 // TestReferenceExampleIsValid has "config check" read the example node.yaml, with the files of "keys generate".
 func TestReferenceExampleIsValid(t *testing.T) {
-	example, err := os.ReadFile(referenceFolder + "node.yaml")
+	example, err := os.ReadFile(referenceDataDir + "node.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,11 +131,11 @@ func checkReference(t *testing.T, name, title, body string) {
 	const command = "go test ./cmd/node -run TestReference -update-reference"
 	want := fmt.Sprintf("# %s\n\n<!-- made by: %s -->\n%s", title, command, body)
 	if *updateReference {
-		if err := os.WriteFile(referenceFolder+name, []byte(want), 0o644); err != nil {
+		if err := os.WriteFile(referenceDataDir+name, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, err := os.ReadFile(referenceFolder + name); err != nil || string(got) != want {
+	if got, err := os.ReadFile(referenceDataDir + name); err != nil || string(got) != want {
 		t.Errorf("docs/reference/%s is out of date (%v); run: %s", name, err, command)
 	}
 }

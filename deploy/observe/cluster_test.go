@@ -49,7 +49,7 @@ func majorityLost(f *fixture) (fault, fix func()) {
 	}, func() { b.start(); c.start() }
 }
 
-func clonedFolder(f *fixture) (fault, fix func()) {
+func clonedDataDir(f *fixture) (fault, fix func()) {
 	_, _, c := f.trio(nil)
 	f.awaitReady()
 	c.stop()

@@ -48,7 +48,7 @@ var matrix = []drill{
 	}, majorityLost},
 	{"isolated", advice{"RescindRefuses": "restore its peers or the network"}, isolated},
 	{"parent lost", advice{"RescindStale": "restore its connection to a parent"}, parentLost},
-	{"cloned folder", advice{"RescindIdentityConflict": "Rebuild the stopped node"}, clonedFolder},
+	{"cloned folder", advice{"RescindIdentityConflict": "Rebuild the stopped node"}, clonedDataDir},
 	{"wrong key", advice{
 		"RescindMembersInconsistent": "Rebuild a node that ran with the wrong",
 		"RescindForeignMessages":     "Rebuild a node that ran with the wrong",

@@ -237,10 +237,10 @@ func (l *link) work(ctx context.Context, now follow.Now) {
 	if l.feed != nil && !r.Loading {
 		l.feed.Append(r.Apply...)
 	}
-	if held, whole := l.child.Held(); r.Moved {
+	if held, gapless := l.child.Held(); r.Moved {
 		l.replica.Versions.Publish(held)
 		if l.feed != nil {
-			l.feed.Publish(held, whole)
+			l.feed.Publish(held, gapless)
 		}
 	}
 	if r.HangUp != "" {
@@ -282,7 +282,7 @@ func (l *link) onRepaired(r rescind.Record) {
 func (l *link) publish() {
 	before := l.linkState.Load()
 	s := &linkState{state: l.child.State(), proof: l.child.Proof(), ready: l.child.Loaded(), ahead: l.child.ClockAhead()}
-	s.parent, s.told = l.child.Parent()
+	s.parent, s.report = l.child.Parent()
 	s.offset = l.child.ClockOffset()
 	if behind, off := l.child.ClockOff(); off {
 		s.clockOff = behind

@@ -54,7 +54,7 @@ type linkState struct {
 	ahead    time.Duration // by how much the parent's clock is proven to be ahead
 	offset   time.Duration // the best estimate of the parent's clock minus the local clock
 	parent   string
-	told     follow.Told
+	report   follow.Told
 	trouble  string // why no parent is followed, or ""
 
 	cluster   follow.Cluster
@@ -134,7 +134,7 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 		follow.FeedConfig{
 			Name:      n.cfg.Name,
 			Instance:  instance,
-			Tell:      n.tell,
+			Tell:      n.currentReport,
 			Set:       n.set,
 			LegacyKey: n.set.LegacyKey,
 			Snapshots: n.cfg.Limits.Snapshots,
@@ -152,20 +152,20 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 	return nil
 }
 
-// tell returns the state that a relay reports to its followers. The relay states no bound before it is ready,
+// currentReport returns the state that a relay reports to its followers. The relay states no bound before it is ready,
 // because it may still find a fresher parent. It also states none while its clock is off, because its followers
 // would trust that clock.
-func (n *Node) tell() follow.Told {
+func (n *Node) currentReport() follow.Told {
 	s := n.linkState.Load()
-	told := s.told
-	told.Bound, told.Known = s.proof.Staleness(n.now())
-	told.Known = told.Known && s.ready && s.clockOff == 0
-	told.Counters = told.Counters && !n.feed.HasOldFollowers(time.Now())
-	return told
+	report := s.report
+	report.Bound, report.Known = s.proof.Staleness(n.now())
+	report.Known = report.Known && s.ready && s.clockOff == 0
+	report.Counters = report.Counters && !n.feed.HasOldFollowers(time.Now())
+	return report
 }
 
 // KeepsCounters is cluster.Node.KeepsCounters, as the parent has last stated it. It does no I/O.
-func (n *Node) KeepsCounters() bool { return n.linkState.Load().told.Counters }
+func (n *Node) KeepsCounters() bool { return n.linkState.Load().report.Counters }
 
 func (n *Node) wallClock() time.Time {
 	if n.cfg.Now != nil {
@@ -328,8 +328,8 @@ func (n *Node) sweep(ctx context.Context) {
 		case <-tick.C:
 		}
 		n.stamps.Prune(n.parentClock())
-		lapsing := n.linkState.Load().told.Lapsing
-		_, corrupted := n.replica.Sweep(lapsing, auditShards)
+		expiryTime := n.linkState.Load().report.Lapsing
+		_, corrupted := n.replica.Sweep(expiryTime, auditShards)
 		if corrupted > 0 && telemetry.ShouldLog(n.unsound.Add(uint64(corrupted))) {
 			n.cfg.Logger.Error("a part of the set in memory is corrupted; it will be repaired from the parent",
 				"node", n.cfg.Name)

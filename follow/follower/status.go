@@ -63,8 +63,8 @@ type Status struct {
 func (n *Node) Status() Status {
 	s := n.linkState.Load()
 	status := Status{
-		Name: n.cfg.Name, Ready: n.KnowsTime(), State: s.state.String(), Parent: s.parent, Relays: len(s.told.Path),
-		Members: s.told.Members,
+		Name: n.cfg.Name, Ready: n.KnowsTime(), State: s.state.String(), Parent: s.parent, Relays: len(s.report.Path),
+		Members: s.report.Members,
 		Trouble: s.trouble, ClockOff: s.clockOff, Revocations: make(map[rescind.Scope]int), Filter: n.set.Stats(),
 	}
 	status.Identity = s.cluster.ID

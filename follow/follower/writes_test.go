@@ -160,8 +160,8 @@ func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 	}
 	for off, want := range map[time.Duration]bool{0: true, time.Hour: false} {
 		n.linkState.Store(&linkState{proof: child.Proof(), ready: true, clockOff: off})
-		if told := n.tell(); told.Known != want {
-			t.Errorf("with a clock that is %v off it says that it knows: %v", off, told.Known)
+		if report := n.tell(); report.Known != want {
+			t.Errorf("with a clock that is %v off it says that it knows: %v", off, report.Known)
 		}
 	}
 }
@@ -190,7 +190,7 @@ func TestForgetsByTheParentsClock(t *testing.T) {
 		if <-time.After(10 * time.Minute); n.set.Len() != 1 {
 			t.Error("it has forgotten by its own clock")
 		}
-		n.linkState.Store(&linkState{told: follow.Told{Lapsing: now().Wall}})
+		n.linkState.Store(&linkState{report: follow.Told{Lapsing: now().Wall}})
 		if <-time.After(time.Minute); n.set.Len() != 0 {
 			t.Error("it does not forget")
 		}

@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	greetWait  = 5 * time.Second // the time from accepting a connection to receiving its Hello
-	closeWait  = time.Second     // the time that Close allows for finishing and answering requests
-	sayingWait = 10 * time.Second
+	greetWait   = 5 * time.Second // the time from accepting a connection to receiving its Hello
+	closeWait   = time.Second     // the time that Close allows for finishing and answering requests
+	refusalWait = 10 * time.Second
 )
 
 // Members carries out followers' writes and uses of one-time tokens. Its methods must be safe for concurrent use,
@@ -85,7 +85,7 @@ type Server struct {
 	lobby    *lobby
 	writes   *rate.Limiter
 	log      *slog.Logger
-	said     telemetry.LogLimiter
+	logLimit telemetry.LogLimiter
 
 	ctx     context.Context // ends when Close tells the followers to leave
 	stop    context.CancelFunc
@@ -115,9 +115,9 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, listener: l, settings: settings, log: cfg.Logger, entered: make(chan struct{}, 1),
-		said:   telemetry.LogLimiter{Period: sayingWait},
-		lobby:  newLobby(cfg.Logger),
-		writes: limiter(cfg.WritesPerSecond),
+		logLimit: telemetry.LogLimiter{Period: refusalWait},
+		lobby:    newLobby(cfg.Logger),
+		writes:   limiter(cfg.WritesPerSecond),
 	}
 	s.over, s.end = context.WithCancel(context.Background())
 	s.ctx, s.stop = context.WithCancel(s.over)
@@ -159,8 +159,8 @@ func (s *Server) accept() {
 			continue
 		}
 		from := admission.AddrOf(conn.RemoteAddr())
-		room := s.lobby.enter(from)
-		if room == nil {
+		place := s.lobby.enter(from)
+		if place == nil {
 			s.crowdedOut.Add(1)
 			conn.Close()
 			continue
@@ -168,7 +168,7 @@ func (s *Server) accept() {
 		s.running.Go(func() {
 			defer conn.Close()
 			child, hello := s.greet(conn)
-			room.Release(from, 1) // the handshake has succeeded or failed
+			place.Release(from, 1) // the handshake has succeeded or failed
 			if child == nil {
 				return
 			}
@@ -186,8 +186,8 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 	defer cancel()
 	end := context.AfterFunc(ctx, func() { tcp.Close() })
 	socket := &backlogConn{Conn: tcp}
-	stranger := &strangerConn{Conn: socket}
-	conn := tls.Server(stranger, s.settings)
+	unauthenticated := &unauthenticatedConn{Conn: socket}
+	conn := tls.Server(unauthenticated, s.settings)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		if err = foreign(err); errors.Is(err, ErrForeign) {
 			s.foreign.Add(1)
@@ -195,7 +195,7 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 		}
 		return nil, nil
 	}
-	stranger.admitted = true
+	unauthenticated.admitted = true
 	s.lobby.known.add(admission.AddrOf(tcp.RemoteAddr()))
 	c := newConn(conn, maxQuestion)
 	first, err := c.Receive()
@@ -255,7 +255,7 @@ func limiter(n int) *rate.Limiter {
 }
 
 func (s *Server) say(what string, err error) {
-	s.said.Do(time.Now(), "", func(muted int) { s.log.Warn(what, "error", err, "muted", muted) })
+	s.logLimit.Do(time.Now(), "", func(muted int) { s.log.Warn(what, "error", err, "muted", muted) })
 }
 
 // Follower describes a connected follower.

@@ -21,9 +21,9 @@ const (
 
 var errHandshake = errors.New("the handshake is too long")
 
-// strangerConn is a connection from which at most maxHandshake bytes can be read until admitted is set. Only one
+// unauthenticatedConn is a connection from which at most maxHandshake bytes can be read until admitted is set. Only one
 // goroutine may read at a time.
-type strangerConn struct {
+type unauthenticatedConn struct {
 	net.Conn
 	read     int
 	admitted bool
@@ -31,7 +31,7 @@ type strangerConn struct {
 
 // Read shortens a read that would cross the limit instead of failing it. Frames that a follower sends right after its
 // handshake then stay in the socket until the connection is admitted.
-func (c *strangerConn) Read(p []byte) (int, error) {
+func (c *unauthenticatedConn) Read(p []byte) (int, error) {
 	if c.admitted {
 		return c.Conn.Read(p)
 	}

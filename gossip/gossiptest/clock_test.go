@@ -105,7 +105,7 @@ func TestClocksThatStayAheadAreBelieved(t *testing.T) {
 	}
 	s.run(4 * time.Second)
 	ahead := func(i int) time.Duration {
-		at, trusted := s.nodes[i].core.Lapsing(s.now)
+		at, trusted := s.nodes[i].core.ExpiryTime(s.now)
 		if !trusted {
 			t.Errorf("n%d does not trust its clock", i)
 		}

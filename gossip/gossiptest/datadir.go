@@ -16,39 +16,39 @@ import (
 	"rescind/internal/storage/diskstore"
 )
 
-// folder is a node's data directory when Options.Store is set. It runs the real store on an in-memory file system that
+// dataDir is a node's data directory when Options.Store is set. It runs the real store on an in-memory file system that
 // can simulate a power failure. The simulator still maintains node.disk, and checks the store's content against it.
-type folder struct {
+type dataDir struct {
 	fs    *vfs.MemFS
 	old   *vfs.MemFS // an earlier copy of fs, for rollbacks
 	store *diskstore.Store
 }
 
-func newFolder() *folder {
-	return &folder{fs: vfs.NewCrashableMem(), old: vfs.NewCrashableMem()}
+func newDataDir() *dataDir {
+	return &dataDir{fs: vfs.NewCrashableMem(), old: vfs.NewCrashableMem()}
 }
 
-// openFolder opens the data directory of n and returns its content. It fails if the content differs from the simulated
+// openDataDir opens the data directory of n and returns its content. It fails if the content differs from the simulated
 // disk, n.disk. The caller must already have advanced n.disk to the new epoch.
-func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
+func (s *Sim) openDataDir(n *node, previous gossip.Position) (disk, error) {
 	var err error
-	n.folder.store, err = diskstore.Open("data", diskstore.Options{
-		FS: n.folder.fs, Logger: slog.New(slog.DiscardHandler), MemTable: 256 << 10,
+	n.dataDir.store, err = diskstore.Open("data", diskstore.Options{
+		FS: n.dataDir.fs, Logger: slog.New(slog.DiscardHandler), MemTable: 256 << 10,
 		Now: func() time.Time { return time.UnixMilli(s.now.Milliseconds()) },
 	})
 	if err != nil {
 		return disk{}, err
 	}
 	found := emptyDisk()
-	id := n.folder.store.Identity()
+	id := n.dataDir.store.Identity()
 	found.epoch = id.Epoch
-	watermarks, err := n.folder.store.Load(0, func(r rescind.Record) {
+	watermarks, err := n.dataDir.store.Load(0, func(r rescind.Record) {
 		found.records[r.Digest] = r.Join(found.records[r.Digest])
 	})
 	if err != nil {
 		return disk{}, err
 	}
-	clock, err := n.folder.store.Clock()
+	clock, err := n.dataDir.store.Clock()
 	if err != nil {
 		return disk{}, err
 	}
@@ -56,7 +56,7 @@ func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 	for _, f := range watermarks {
 		found.watermarks[gossip.Origin(f.Origin)] = gossip.Position(f.Position)
 	}
-	notes, err := n.folder.store.Notes()
+	notes, err := n.dataDir.store.Notes()
 	if err != nil {
 		return disk{}, err
 	}
@@ -79,12 +79,12 @@ func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 		return disk{}, fmt.Errorf("the folder of n%d has the watermarks %v, want %v",
 			n.index, found.watermarks, n.disk.watermarks)
 	}
-	return found, s.checkFolder(n, found)
+	return found, s.checkDataDir(n, found)
 }
 
-// checkFolder returns an error if the data directory lacks a committed record that is still needed, or holds a
+// checkDataDir returns an error if the data directory lacks a committed record that is still needed, or holds a
 // record that was never written.
-func (s *Sim) checkFolder(n *node, found disk) error {
+func (s *Sim) checkDataDir(n *node, found disk) error {
 	for d, r := range n.disk.records {
 		if onDisk := found.records[d]; r.Join(onDisk) != onDisk && r.ExpiresAt.Add(required) > s.trueTime() {
 			return fmt.Errorf("at %v: the folder of n%d has %v for %v, committed were %v", s.now, n.index, onDisk, d, r)
@@ -98,9 +98,9 @@ func (s *Sim) checkFolder(n *node, found disk) error {
 	return nil
 }
 
-// commitToFolder writes c durably to the data directory. Like a real node, it first merges each record with the
+// commitToDataDir writes c durably to the data directory. Like a real node, it first merges each record with the
 // in-memory record that has the same digest.
-func (n *node) commitToFolder(c *gossip.Commit) error {
+func (n *node) commitToDataDir(c *gossip.Commit) error {
 	b := diskstore.Batch{Own: c.Own, Records: slices.Clone(c.Records)}
 	n.set.JoinAll(b.Records)
 	for o, at := range c.Watermarks {
@@ -115,19 +115,19 @@ func (n *node) commitToFolder(c *gossip.Commit) error {
 	for _, o := range c.Forget {
 		b.Forget = append(b.Forget, uint64(o))
 	}
-	return n.folder.store.Commit(b)
+	return n.dataDir.store.Commit(b)
 }
 
-// copyFolder saves a copy of the data directory for a later rollback.
-func (n *node) copyFolder() {
-	n.folder.old = n.folder.fs.CrashClone(vfs.CrashCloneCfg{})
+// copyDataDir saves a copy of the data directory for a later rollback.
+func (n *node) copyDataDir() {
+	n.dataDir.old = n.dataDir.fs.CrashClone(vfs.CrashCloneCfg{})
 }
 
 // losePower simulates a power failure. A random part of the unsynced writes survives.
 func (s *Sim) losePower(n *node) error {
-	kept := n.folder.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: s.rng.IntN(101), RNG: s.rng})
-	err := n.folder.store.Close()
-	n.folder.fs, n.folder.store = kept, nil
+	kept := n.dataDir.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: s.rng.IntN(101), RNG: s.rng})
+	err := n.dataDir.store.Close()
+	n.dataDir.fs, n.dataDir.store = kept, nil
 	return err
 }
 
@@ -135,8 +135,8 @@ func (s *Sim) losePower(n *node) error {
 func (s *Sim) close() error {
 	var errs []error
 	for _, n := range s.nodes {
-		if n.folder != nil && n.folder.store != nil {
-			errs = append(errs, n.folder.store.Close())
+		if n.dataDir != nil && n.dataDir.store != nil {
+			errs = append(errs, n.dataDir.store.Close())
 		}
 	}
 	return errors.Join(errs...)

@@ -118,7 +118,7 @@ func (s *Sim) remaining() []*node {
 // storedLists describes the member list that each node has stored.
 func (s *Sim) storedLists() (text string) {
 	for _, n := range s.nodes {
-		r := n.disk.roll
+		r := n.disk.memberConfig
 		text += fmt.Sprintf("\n\t%s: list %d %v from %v, skipped %d, caught up %v, intact %v, running %v, setting %v",
 			n.name, r.List, r.Names, r.Before, r.Skipped, r.Caught, r.Whole, n.core != nil, n.setting)
 	}
@@ -127,7 +127,7 @@ func (s *Sim) storedLists() (text string) {
 
 // checkOneList verifies that no other list has taken effect under the number of the list that n has just stored.
 func (s *Sim) checkOneList(n *node) error {
-	r := n.disk.roll
+	r := n.disk.memberConfig
 	if r.List == 0 || r.Before != nil || s.inEffect == nil {
 		return nil
 	}

@@ -139,7 +139,7 @@ func TestStuckMembersOfEarlierReleasesConverge(t *testing.T) {
 			}
 			for _, state := range c.states {
 				for _, d := range state.hosts {
-					r := &s.nodes[d-'0'].disk.roll
+					r := &s.nodes[d-'0'].disk.memberConfig
 					r.List, r.Names, r.Before = state.number, listOf(state.names), listOf(state.before)
 					r.Configured, r.Requested = listOf(c.setting), state.names != c.setting
 				}

@@ -63,7 +63,7 @@ func TestNameOfALiveMember(t *testing.T) {
 			for range 100 {
 				s.run(tick)
 				for i := 1; i < 5; i++ {
-					if s.nodes[i].disk.roll.Known["n0"].Origin == s.nodes[5].origin {
+					if s.nodes[i].disk.memberConfig.Known["n0"].Origin == s.nodes[5].origin {
 						t.Fatalf("n%d has given the name away", i)
 					}
 					if q := s.quorum(i); !strings.Contains(strings.Join(q.Notes, "\n"), "stop one of them") {
@@ -170,7 +170,7 @@ func TestNamesakeThatWasNoted(t *testing.T) {
 		s.run(time.Second)
 		s.empty(s.nodes[1])
 		s.run(10 * time.Second)
-		if s.nodes[1].disk.roll.Whole {
+		if s.nodes[1].disk.memberConfig.Whole {
 			t.Error("a new folder counts on the word of two that are not a majority")
 		}
 		if err := s.nodes[1].core.AcceptLoss(); err != nil {

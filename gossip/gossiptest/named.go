@@ -19,7 +19,7 @@ func (s *Sim) membership(n *node) *gossip.Membership {
 	}
 	return &gossip.Membership{
 		Names: n.setting,
-		State: n.disk.roll,
+		State: n.disk.memberConfig,
 		Fresh: gossip.ClusterID{byte(n.index + 1), byte(n.disk.epoch)},
 	}
 }
@@ -72,15 +72,15 @@ func (s *Sim) settleSetting() {
 	if s.opt.Change == 0 {
 		return
 	}
-	latest := s.nodes[0].disk.roll
+	latest := s.nodes[0].disk.memberConfig
 	for _, n := range s.nodes {
-		if n.disk.roll.List > latest.List {
-			latest = n.disk.roll
+		if n.disk.memberConfig.List > latest.List {
+			latest = n.disk.memberConfig
 		}
 	}
 	size := len(latest.Names)
 	for _, n := range s.nodes {
-		if other := n.disk.roll; other.List == latest.List && len(other.Names) != len(latest.Names) {
+		if other := n.disk.memberConfig; other.List == latest.List && len(other.Names) != len(latest.Names) {
 			size = (len(other.Names) + len(latest.Names)) / 2 // A concurrent addition and removal cancel out.
 		}
 	}
@@ -137,13 +137,13 @@ func (s *Sim) confirm(n *node) {
 		return
 	}
 	majority, _ := n.core.Majority()
-	for ; n.told < majority; n.told++ {
-		a := acked{n.index, gossip.Position{Epoch: n.disk.epoch, Seq: n.told + 1}, n.own[n.told], s.now}
+	for ; n.acknowledged < majority; n.acknowledged++ {
+		a := acked{n.index, gossip.Position{Epoch: n.disk.epoch, Seq: n.acknowledged + 1}, n.own[n.acknowledged], s.now}
 		s.acked = append(s.acked, a)
 		for _, other := range s.nodes {
 			other.lacks = append(other.lacks, a)
 		}
-		s.note("a majority has number %d of %s (%v)", n.told+1, n.name, a.record.Digest)
+		s.note("a majority has number %d of %s (%v)", n.acknowledged+1, n.name, a.record.Digest)
 	}
 }
 
@@ -159,9 +159,9 @@ func (s *Sim) checkBound(n *node, asOf time.Duration) error {
 	return nil
 }
 
-// replaceFolder wipes the data directory of a named member, unless too few other voters remain to recover it. With
+// replaceDataDir wipes the data directory of a named member, unless too few other voters remain to recover it. With
 // probability Options.Ghost, a process with the old directory keeps running, and some of its links are cut for a while.
-func (s *Sim) replaceFolder(n *node) {
+func (s *Sim) replaceDataDir(n *node) {
 	if n.ghost || n.commit != nil || !s.remembered(n) || len(s.nodes) > 3*s.opt.Nodes {
 		return
 	}
@@ -189,8 +189,8 @@ func (s *Sim) empty(n *node) {
 	n.core, n.commit = nil, nil
 	n.disk = emptyDisk()
 	n.old, n.void = n.disk.clone(), 0
-	s.folders++
-	n.key = keyOf(n.index, s.folders)
+	s.dataDirs++
+	n.key = keyOf(n.index, s.dataDirs)
 	n.origin = gossip.Origin(n.key.Origin())
 	n.upAt = s.now + s.upTo(2*time.Second)
 	s.note("the folder of %s is replaced by an empty one, %v", n.name, n.origin)
@@ -209,7 +209,7 @@ func (s *Sim) remembered(n *node) bool {
 // others counts the members, other than n, that have an intact data directory and satisfy the given predicate.
 func (s *Sim) others(n *node, is func(*node) bool) (count int) {
 	for _, q := range s.nodes[:s.opt.Nodes] {
-		if q != n && q.disk.roll.Whole && q.disk.roll.Number > q.void && is(q) {
+		if q != n && q.disk.memberConfig.Whole && q.disk.memberConfig.Number > q.void && is(q) {
 			count++
 		}
 	}
@@ -221,12 +221,12 @@ func (s *Sim) others(n *node, is func(*node) bool) (count int) {
 // copy. Otherwise no protocol could detect the rollback.
 func (s *Sim) goesBack(n *node) bool {
 	knows := func(q *node) bool {
-		for o, at := range q.disk.roll.Stated[n.name] {
+		for o, at := range q.disk.memberConfig.Stated[n.name] {
 			old := n.old.watermarks[o]
 			if o == n.origin {
 				old = gossip.Position{Epoch: n.old.epoch, Seq: n.old.own}
 			}
-			if old.Before(at) && q.disk.roll.Known[n.name].Origin == n.origin {
+			if old.Before(at) && q.disk.memberConfig.Known[n.name].Origin == n.origin {
 				return true
 			}
 		}
@@ -235,7 +235,7 @@ func (s *Sim) goesBack(n *node) bool {
 	if n.ghost || n.old.epoch == 0 || s.others(n, knows) <= s.opt.Nodes/2 {
 		return false
 	}
-	n.void = max(n.void, n.disk.roll.Number, n.old.roll.Number)
+	n.void = max(n.void, n.disk.memberConfig.Number, n.old.memberConfig.Number)
 	return true
 }
 

@@ -100,7 +100,7 @@ func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 			s.run(3 * time.Second)
 			s.writes(0, 3)
 			s.run(time.Second)
-			s.replaceFolder(s.nodes[2])
+			s.replaceDataDir(s.nodes[2])
 			s.apart = 1
 			for i := range s.nodes {
 				s.down(i)
@@ -159,7 +159,7 @@ func TestTwoChanges(t *testing.T) {
 func TestCopyFromTheFounding(t *testing.T) {
 	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
-	for !s.nodes[1].disk.roll.Whole {
+	for !s.nodes[1].disk.memberConfig.Whole {
 		s.run(tick)
 	}
 	old := s.nodes[1].disk.clone()

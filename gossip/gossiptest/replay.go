@@ -53,8 +53,8 @@ func (s *Sim) sleep() error {
 		}
 	}
 	gone := s.nodes[len(s.nodes)-1]
-	if gone.folder != nil && gone.folder.store != nil {
-		s.broken = errors.Join(s.broken, gone.folder.store.Close())
+	if gone.dataDir != nil && gone.dataDir.store != nil {
+		s.broken = errors.Join(s.broken, gone.dataDir.store.Close())
 	}
 	s.note("n%d is gone for good, and it is %v later", gone.index, s.opt.Night)
 	s.nodes = s.nodes[:len(s.nodes)-1]

@@ -46,8 +46,9 @@ func (s *Sim) reload(n *node) {
 func (s *Sim) resized() bool {
 	names := s.setting()
 	return !slices.ContainsFunc(s.nodes[:s.opt.Nodes], func(n *node) bool {
-		roll := n.disk.roll
-		return slices.Contains(names, n.name) && (!roll.Whole || roll.Before != nil || !slices.Equal(roll.Names, names))
+		config := n.disk.memberConfig
+		return slices.Contains(names, n.name) &&
+			(!config.Whole || config.Before != nil || !slices.Equal(config.Names, names))
 	})
 }
 

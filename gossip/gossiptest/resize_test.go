@@ -105,7 +105,7 @@ func TestFirstMemberRestartsWhileItsListGrows(t *testing.T) {
 	t.Parallel()
 	s := newResizing(t, 1, 3)
 	s.setSize(3, 0)
-	for s.nodes[0].disk.roll.Before == nil {
+	for s.nodes[0].disk.memberConfig.Before == nil {
 		s.run(tick)
 	}
 	s.down(0)
@@ -121,13 +121,13 @@ func TestFirstMemberAloneWitnessesNoReplacedDisk(t *testing.T) {
 	t.Parallel()
 	s := newResizing(t, 1, 3)
 	s.setSize(3, 0)
-	for roll := &s.nodes[0].disk.roll; len(roll.Known) < 3; {
+	for memberConfig := &s.nodes[0].disk.memberConfig; len(memberConfig.Known) < 3; {
 		s.run(tick)
 	}
 	s.empty(s.nodes[1])
 	s.empty(s.nodes[2])
 	s.run(6 * time.Second)
-	if q := s.quorum(0); q.Before == nil || s.nodes[1].disk.roll.Whole || s.nodes[2].disk.roll.Whole {
+	if q := s.quorum(0); q.Before == nil || s.nodes[1].disk.memberConfig.Whole || s.nodes[2].disk.memberConfig.Whole {
 		t.Errorf("a replaced disk counts with one witness: %+v", q)
 	}
 }
@@ -147,7 +147,7 @@ func TestOldCopyOfTheFirstMemberRejoins(t *testing.T) {
 		_ = s.step() // n0 states a wrong bound until it hears a peer, which is a known limit
 	}
 	s.run(5 * time.Second)
-	if q := s.quorum(0); q.Size != 3 || !q.Whole || s.nodes[0].disk.roll.Number < 2 {
+	if q := s.quorum(0); q.Size != 3 || !q.Whole || s.nodes[0].disk.memberConfig.Number < 2 {
 		t.Fatalf("n0 has not rejoined as a new incarnation: %+v", q)
 	}
 	s.holdsAll(0)

@@ -24,7 +24,7 @@ func TestClockIsConfirmedAcrossRestarts(t *testing.T) {
 			}
 			s.run(3 * time.Second)
 			for i, n := range s.nodes {
-				at, trusted := n.core.Lapsing(s.now)
+				at, trusted := n.core.ExpiryTime(s.now)
 				confirmed := trusted && at > s.trueTime().Add(23*time.Hour)
 				if run <= 3 && confirmed || run == 6 && !confirmed {
 					t.Errorf("named %v, n%d after %d runs of 3 s: confirmed is %v", named, i, run, confirmed)

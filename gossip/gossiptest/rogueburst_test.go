@@ -18,7 +18,7 @@ func (s scenario) tell(said ...gossip.Message) {
 	}
 }
 
-func rollOf(list uint64, known gossip.Incarnation, names ...string) *gossip.MemberConfig {
+func configOf(list uint64, known gossip.Incarnation, names ...string) *gossip.MemberConfig {
 	r := &gossip.MemberConfig{List: list, Whole: true, Sure: true, Number: 1}
 	for _, name := range names {
 		r.Entries = append(r.Entries, gossip.Entry{Name: name, InList: true, Known: known})
@@ -36,7 +36,7 @@ func TestRogueNamesMembers(t *testing.T) {
 	s.run(time.Second)
 	s.up(2)
 	s.run(2 * tick)
-	s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "rogue", Roll: rollOf(1, gossip.Incarnation{}, "x")}))
+	s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "rogue", Roll: configOf(1, gossip.Incarnation{}, "x")}))
 	s.run(10 * time.Second)
 	if !s.nodes[2].core.Synced() {
 		t.Error("a node that was told of other members once is not ready")
@@ -123,9 +123,9 @@ func TestRogueSaysGone(t *testing.T) {
 func TestRogueAmongNamed(t *testing.T) {
 	t.Parallel()
 	for name, say := range map[string]func(s scenario) *gossip.MemberConfig{
-		"a later list": func(s scenario) *gossip.MemberConfig { return rollOf(huge, gossip.Incarnation{}, "rogue") },
+		"a later list": func(s scenario) *gossip.MemberConfig { return configOf(huge, gossip.Incarnation{}, "rogue") },
 		"a later self": func(s scenario) *gossip.MemberConfig {
-			return rollOf(1, gossip.Incarnation{Number: 1 << 40}, "n0", "n1", "n2")
+			return configOf(1, gossip.Incarnation{Number: 1 << 40}, "n0", "n1", "n2")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -154,7 +154,7 @@ func TestRogueReplacesNobody(t *testing.T) {
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)
 	for i, name := range []string{"n1", "n2"} {
-		r := rollOf(1, gossip.Incarnation{Number: 9, Origin: 9}, "n0", "n1", "n2")
+		r := configOf(1, gossip.Incarnation{Number: 9, Origin: 9}, "n0", "n1", "n2")
 		s.tell(s.signed(keyOf(i, 1<<13), &gossip.Heartbeat{N: 1, Name: name, Roll: r}))
 	}
 	for range 100 {
@@ -174,7 +174,7 @@ func TestRogueUnderANameThatIsDown(t *testing.T) {
 	s.run(3 * time.Second)
 	s.down(1)
 	s.run(2 * time.Second)
-	r := rollOf(1, gossip.Incarnation{}, "n0", "n1", "n2")
+	r := configOf(1, gossip.Incarnation{}, "n0", "n1", "n2")
 	r.Number = 5
 	s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "n1", Roll: r}))
 	s.run(3 * time.Second)
@@ -196,7 +196,7 @@ func TestInventedFoldersOfNamed(t *testing.T) {
 	}
 	s.run(3 * time.Second)
 	for i := range 20 {
-		r := rollOf(1, gossip.Incarnation{}, "n0", "n1", "n2")
+		r := configOf(1, gossip.Incarnation{}, "n0", "n1", "n2")
 		m := s.signed(keyOf(i, 1<<13), &gossip.Heartbeat{N: 1, Name: "n1", Roll: r})
 		// Deliver to one node after another, so that a node that forgets an origin hears of it again from the
 		// others.
@@ -221,12 +221,12 @@ func TestInventedFoldersOfNamed(t *testing.T) {
 func TestCompromisedMemberOnce(t *testing.T) {
 	t.Parallel()
 	names := []string{"n0", "n1", "n2"}
-	for name, roll := range map[string]*gossip.MemberConfig{
-		"a later list":              rollOf(huge, gossip.Incarnation{}, "n1"),
-		"the next list":             rollOf(2, gossip.Incarnation{}, "n1"),
-		"all went back":             rollOf(1, gossip.Incarnation{Number: 2}, names...),
-		"all went back to the last": rollOf(1, gossip.Incarnation{Number: math.MaxUint64}, names...),
-		"all were replaced":         rollOf(1, gossip.Incarnation{Number: 2, Origin: 9}, names...),
+	for name, memberConfig := range map[string]*gossip.MemberConfig{
+		"a later list":              configOf(huge, gossip.Incarnation{}, "n1"),
+		"the next list":             configOf(2, gossip.Incarnation{}, "n1"),
+		"all went back":             configOf(1, gossip.Incarnation{Number: 2}, names...),
+		"all went back to the last": configOf(1, gossip.Incarnation{Number: math.MaxUint64}, names...),
+		"all were replaced":         configOf(1, gossip.Incarnation{Number: 2, Origin: 9}, names...),
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
@@ -238,7 +238,7 @@ func TestCompromisedMemberOnce(t *testing.T) {
 				views = append(views, gossip.VectorEntry{Origin: of.origin, At: at, Based: true, Echo: 11})
 			}
 			m := gossip.Message{From: n.origin, Epoch: n.disk.epoch, Clock: s.trueTime(),
-				Body: &gossip.Heartbeat{N: 1 << 20, Name: "n1", Clock: s.trueTime(), Roll: roll, Views: views}}
+				Body: &gossip.Heartbeat{N: 1 << 20, Name: "n1", Clock: s.trueTime(), Roll: memberConfig, Views: views}}
 			m.Sign(n.key)
 			s.down(1)
 			for _, to := range []int{0, 2} {

@@ -30,7 +30,7 @@ func TestRuleOfWitnesses(t *testing.T) {
 		s.sever(1, 0, 2)
 		s.writes(2, 500)
 		s.run(time.Second)
-		s.replaceFolder(s.nodes[0])
+		s.replaceDataDir(s.nodes[0])
 		s.down(0)
 		s.run(2 * time.Second)
 		clear(s.cut)
@@ -50,14 +50,14 @@ func TestRuleOfTheReplaced(t *testing.T) {
 	for _, alsoNew := range [][]int{nil, {1, 2}} {
 		s := founded(t, 5)
 		s.opt.Ghost = 1
-		s.replaceFolder(s.nodes[0])
+		s.replaceDataDir(s.nodes[0])
 		s.opt.Ghost = 0
 		s.sever(old, 0, 1, 2, 3, 4)
 		s.run(6 * time.Second)
 		for _, i := range alsoNew {
 			s.down(0) // Otherwise its heartbeats would be relayed.
 			s.run(2 * time.Second)
-			s.replaceFolder(s.nodes[i])
+			s.replaceDataDir(s.nodes[i])
 			s.run(6 * time.Second)
 		}
 		clear(s.cut)

@@ -95,7 +95,7 @@ type Sim struct {
 	hidden   rescind.Digest                  // an injected fault: snapshots omit this record
 	history  []string                        // the log of events; nil disables logging
 	verified map[[identity.SigSize]byte]bool // caches the result of verifying each signature
-	folders  int                             // the number of data directories that were replaced
+	dataDirs int                             // the number of data directories that were replaced
 	apart    int                             // how many of the last entries of Sim.nodes are not in the member list
 	edited   [][]string                      // the values that the setting has had, if Options.Edit is set
 	inEffect map[uint64][]string             // the member lists that have taken effect, by number; nil skips the check
@@ -131,8 +131,8 @@ type disk struct {
 	complete   bool
 	founder    gossip.Origin // the cluster's identity, if it has no fixed member list
 	// promised holds, for each origin, the highest position that the node has acknowledged while it used this disk.
-	promised map[gossip.Origin]gossip.Position
-	roll     gossip.MemberConfigState // the member configuration of a named member
+	promised     map[gossip.Origin]gossip.Position
+	memberConfig gossip.MemberConfigState // the member configuration of a named member
 }
 
 func emptyDisk() disk {
@@ -164,8 +164,8 @@ type node struct {
 	core       *gossip.Core  // nil while the node is down
 	set        *filter.Set
 	disk       disk
-	old        disk    // an earlier copy of disk, for rollbacks
-	folder     *folder // nil unless Options.Store is set
+	old        disk     // an earlier copy of disk, for rollbacks
+	dataDir    *dataDir // nil unless Options.Store is set
 	commit     *gossip.Commit
 	commitAt   time.Duration
 	upAt       time.Duration
@@ -177,10 +177,10 @@ type node struct {
 	startedAt  time.Duration
 	heard      []hearing // the heartbeats received from each node, by index
 
-	rolledBack map[gossip.Origin]gossip.Position // the highest watermarks that the disk had before a rollback
-	own        []rescind.Record                  // the node's own records of this epoch, in order
-	told       uint64                            // how many of its own records the node has acknowledged
-	lacks      []acked                           // acknowledged records that the node has not received yet
+	rolledBack   map[gossip.Origin]gossip.Position // the highest watermarks that the disk had before a rollback
+	own          []rescind.Record                  // the node's own records of this epoch, in order
+	acknowledged uint64                            // how many of its own records the node has acknowledged
+	lacks        []acked                           // acknowledged records that the node has not received yet
 	// others holds, for each other node, the records that its disk covered when this node started. It is nil once
 	// this node has caught up.
 	others  [][]acked
@@ -200,8 +200,8 @@ func (s *Sim) wall(n *node) rescind.Millis { return s.trueTime().Add(n.skew) }
 const dawn = rescind.Millis(1_790_000_000_000)
 
 // keyOf returns the key for one of node i's data directories, which are numbered from 0.
-func keyOf(i, folder int) identity.Key {
-	return identity.Of([identity.SeedSize]byte{byte(i), byte(folder), byte(folder >> 8)})
+func keyOf(i, dataDir int) identity.Key {
+	return identity.Of([identity.SeedSize]byte{byte(i), byte(dataDir), byte(dataDir >> 8)})
 }
 
 // firstOrigins holds the origin of each node's first data directory.
@@ -237,7 +237,7 @@ func New(seed uint64, opt Options) *Sim {
 		n.disk.clock = s.trueTime() // Start with a confirmed clock, as in a long-running cluster.
 		n.old = n.disk.clone()
 		if opt.Store {
-			n.folder = newFolder()
+			n.dataDir = newDataDir()
 		}
 		n.skew = time.Duration(s.rng.Int64N(2*int64(opt.Skew)+1)) - opt.Skew
 		s.nodes = append(s.nodes, n)
@@ -291,20 +291,20 @@ func (s *Sim) open(n *node) {
 	}
 	n.disk.epoch, n.disk.own = max(n.disk.epoch+1, uint64(s.now/time.Millisecond)), 0
 	loaded := n.disk
-	if n.folder != nil {
+	if n.dataDir != nil {
 		var err error
-		if loaded, err = s.openFolder(n, previous); err != nil {
+		if loaded, err = s.openDataDir(n, previous); err != nil {
 			s.broken = errors.Join(s.broken, err)
 		}
 	}
 	n.set = filter.New(filter.Options{Key: [32]byte{1}})
-	lapsed := min(loaded.clock, s.wall(n))
+	expiredBy := min(loaded.clock, s.wall(n))
 	// Load the records in a fixed order. The load order determines the order in which the set is later scanned, and a
 	// seed must replay identically.
 	for _, r := range slices.SortedFunc(maps.Values(loaded.records), func(a, b rescind.Record) int {
 		return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b))
 	}) {
-		if !r.Lapsed(lapsed) {
+		if !r.Lapsed(expiredBy) {
 			n.set.Merge(r)
 		}
 	}
@@ -333,7 +333,7 @@ func (s *Sim) open(n *node) {
 		ClockTrials:    n.disk.trials,
 		BelieveAfter:   s.opt.Believe,
 	}, s.now, s.wall(n))
-	n.own, n.told, n.commit, n.tickAt, n.changed = nil, 0, nil, s.now, true
+	n.own, n.acknowledged, n.commit, n.tickAt, n.changed = nil, 0, nil, s.now, true
 	s.note("n%d starts in epoch %d with %d records", n.index, n.disk.epoch, len(n.disk.records))
 }
 
@@ -385,7 +385,7 @@ func (s *Sim) trouble() {
 		s.lie(s.rng.IntN(len(lies)), s.nodes[s.rng.IntN(len(s.nodes))])
 	}
 	if s.rng.Float64() < s.opt.Wipe {
-		s.replaceFolder(s.nodes[s.rng.IntN(s.opt.Nodes)])
+		s.replaceDataDir(s.nodes[s.rng.IntN(s.opt.Nodes)])
 	}
 	if s.opt.Change > 0 && s.rng.Float64() < s.opt.Change {
 		s.changeList()

@@ -79,17 +79,17 @@ func (s *Sim) turn() error {
 				return err
 			}
 		}
-		lapsing, trusted := n.core.Lapsing(s.now)
+		expiryTime, trusted := n.core.ExpiryTime(s.now)
 		if !trusted {
-			lapsing = 0
+			expiryTime = 0
 		}
-		n.set.Sweep(n.sweeps, lapsing)
+		n.set.Sweep(n.sweeps, expiryTime)
 		n.sweeps++
 		if n.sweeps%dropEvery == 0 {
 			n.disk.trials = n.core.ClockTrials(s.now)
 		}
 		if trusted {
-			s.keepClock(n, lapsing)
+			s.keepClock(n, expiryTime)
 		}
 	}
 	return s.broken
@@ -114,14 +114,14 @@ func (s *Sim) verify(public [identity.PublicSize]byte, msg []byte, sig [identity
 
 // keepClock periodically stores the node's trusted time, and drops expired records from a real store. It drops them
 // sooner than a real node would.
-func (s *Sim) keepClock(n *node, lapsing rescind.Millis) {
+func (s *Sim) keepClock(n *node, expiryTime rescind.Millis) {
 	if n.sweeps%dropEvery != 0 {
 		return
 	}
-	n.disk.clock = lapsing
-	if n.folder != nil {
-		s.broken = errors.Join(s.broken, n.folder.store.Drop(lapsing),
-			n.folder.store.KeepClock(diskstore.Clock{Confirmed: lapsing}))
+	n.disk.clock = expiryTime
+	if n.dataDir != nil {
+		s.broken = errors.Join(s.broken, n.dataDir.store.Drop(expiryTime),
+			n.dataDir.store.KeepClock(diskstore.Clock{Confirmed: expiryTime}))
 	}
 }
 
@@ -148,9 +148,9 @@ func (s *Sim) ready(n *node) error {
 			}
 			n.set.Merge(rec)
 		}
-		lapsing, trusted := n.core.Lapsing(s.now)
+		expiryTime, trusted := n.core.ExpiryTime(s.now)
 		for _, rec := range r.Heal {
-			if !trusted || !rec.Lapsed(lapsing) {
+			if !trusted || !rec.Lapsed(expiryTime) {
 				n.set.Merge(rec)
 			}
 		}
@@ -242,12 +242,12 @@ func (s *Sim) upTo(most time.Duration) time.Duration {
 func (s *Sim) persist(n *node) {
 	if s.rng.IntN(50) == 0 && s.opt.Rollback > 0 { // Only a rollback reads the copy, which is costly to make.
 		n.old = n.disk.clone()
-		if n.folder != nil {
-			n.copyFolder()
+		if n.dataDir != nil {
+			n.copyDataDir()
 		}
 	}
-	if n.folder != nil {
-		s.broken = errors.Join(s.broken, n.commitToFolder(n.commit))
+	if n.dataDir != nil {
+		s.broken = errors.Join(s.broken, n.commitToDataDir(n.commit))
 	}
 	for _, r := range n.commit.Records {
 		n.disk.records[r.Digest] = r.Join(n.disk.records[r.Digest])
@@ -256,7 +256,7 @@ func (s *Sim) persist(n *node) {
 	maps.Copy(n.disk.watermarks, n.commit.Watermarks)
 	maps.Copy(n.disk.notes, n.commit.Notes)
 	if n.commit.Roll != nil {
-		n.disk.roll = *n.commit.Roll
+		n.disk.memberConfig = *n.commit.Roll
 		s.broken = errors.Join(s.broken, s.checkOneList(n))
 	}
 	for _, o := range n.commit.Forget {
@@ -276,17 +276,17 @@ func (s *Sim) acknowledge(n *node) {
 	if !n.core.Counted() {
 		return // A real node would not report the revocation as complete.
 	}
-	for i, r := range n.own[n.told:n.core.Durable()] {
-		a := acked{n.index, gossip.Position{Epoch: n.disk.epoch, Seq: n.told + uint64(i) + 1}, r, s.now}
+	for i, r := range n.own[n.acknowledged:n.core.Durable()] {
+		a := acked{n.index, gossip.Position{Epoch: n.disk.epoch, Seq: n.acknowledged + uint64(i) + 1}, r, s.now}
 		s.acked = append(s.acked, a)
 		for _, other := range s.nodes {
 			other.lacks = append(other.lacks, a)
 		}
 	}
-	if n.told < n.core.Durable() {
+	if n.acknowledged < n.core.Durable() {
 		s.note("n%d acknowledges its numbers up to %d", n.index, n.core.Durable())
 	}
-	n.told = n.core.Durable()
+	n.acknowledged = n.core.Durable()
 }
 
 // crash kills a node's process. A commit in progress may or may not reach the disk.
@@ -296,7 +296,7 @@ func (s *Sim) crash(n *node) {
 	}
 	s.note("n%d crashes", n.index)
 	n.core, n.commit = nil, nil
-	if n.folder != nil {
+	if n.dataDir != nil {
 		s.broken = errors.Join(s.broken, s.losePower(n))
 	}
 	n.upAt = s.now + s.upTo(2*time.Second)
@@ -312,8 +312,8 @@ func (s *Sim) crash(n *node) {
 			}
 		}
 		n.disk = n.old.clone()
-		if n.folder != nil {
-			n.folder.fs = n.folder.old.CrashClone(vfs.CrashCloneCfg{})
+		if n.dataDir != nil {
+			n.dataDir.fs = n.dataDir.old.CrashClone(vfs.CrashCloneCfg{})
 		}
 		s.note("the disk of n%d is replaced by an old copy", n.index)
 	}
@@ -326,9 +326,9 @@ func (s *Sim) leave(n *node) {
 	if n.commit != nil {
 		s.persist(n)
 	}
-	if n.folder != nil {
-		err = errors.Join(err, n.folder.store.Close())
-		n.folder.store = nil
+	if n.dataDir != nil {
+		err = errors.Join(err, n.dataDir.store.Close())
+		n.dataDir.store = nil
 	}
 	s.broken = errors.Join(s.broken, err)
 	s.note("n%d leaves", n.index)

@@ -1,12 +1,12 @@
 package model
 
-// founding emits the steps by which processes with empty data directories bootstrap the cluster. A process that has
+// bootstrap emits the steps by which processes with empty data directories bootstrap the cluster. A process that has
 // heard from enough other empty members proposes itself and them as the cluster.
 //
 // Under the rule FoundBind, a process votes permanently for one proposal that includes it. It becomes a full (intact)
 // member once enough members have voted for the same proposal. Without the rule, it becomes intact as soon as any
 // proposal includes it.
-func (t *turn) founding(i int) {
+func (t *turn) bootstrap(i int) {
 	for j := range t.count() {
 		if t.name(i) != t.name(j) && t.s.P[j].is(exists) {
 			t.hears(i, j)
@@ -24,8 +24,8 @@ func (t *turn) founding(i int) {
 	s := t.s
 	p := &s.P[i]
 	if p.Bound != 0 && t.suffice(t.namesOf(p.Caughts.with(i))) {
-		t.whole(&s, i, int(p.Bound-1))
-		t.done(founded, i, i, s)
+		t.intact(&s, i, int(p.Bound-1))
+		t.done(bootstrapped, i, i, s)
 	}
 }
 
@@ -36,10 +36,10 @@ func (t *turn) hears(i, j int) {
 		return
 	}
 	switch {
-	case o.is(whole) && !p.is(sawOld):
+	case o.is(intact) && !p.is(sawOld):
 		p.Flags |= sawOld
 		t.done(hearNew, i, j, s)
-	case !o.is(whole) && o.Num == 0 && !p.Told.has(j):
+	case !o.is(intact) && o.Num == 0 && !p.Told.has(j):
 		for k := t.name(j) * t.Gens; k < (t.name(j)+1)*t.Gens; k++ {
 			p.Told &^= 1 << k
 		}
@@ -62,7 +62,7 @@ func (t *turn) states(i int) {
 	if t.on(FoundBind) {
 		p.Bound = uint8(i + 1)
 	} else {
-		t.whole(&s, i, i)
+		t.intact(&s, i, i)
 	}
 	t.done(found, i, i, s)
 }
@@ -79,18 +79,18 @@ func (t *turn) finds(i, j int) {
 		t.done(bind, i, j, s)
 		return
 	}
-	t.whole(&s, i, j)
+	t.intact(&s, i, j)
 	t.done(bind, i, j, s)
 }
 
-func (t *turn) whole(s *State, i, founder int) {
+func (t *turn) intact(s *State, i, founder int) {
 	p := &s.P[i]
 	for j := range t.count() {
 		if s.P[founder].Olds.has(j) {
 			p.Knows = p.Knows.with(t.name(j), t.incarnation(j, 1))
 		}
 	}
-	p.Flags |= whole
+	p.Flags |= intact
 	p.Num, p.Told = 1, 0
 }
 

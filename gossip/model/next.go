@@ -14,14 +14,14 @@ const (
 	refuse
 	confirm
 	takeState
-	becomeWhole
+	becomeIntact
 	sigma
 	echo
 	hearNew
 	found
 	bind
 	hearBound
-	founded
+	bootstrapped
 	propose
 	learn
 	catchUp
@@ -31,37 +31,37 @@ const (
 	save
 	restore
 	hearLater
-	tellBack
+	reportRollback
 	check
 )
 
 var kinds = [...]string{
 	accept: "%[1]s accepts the record", deliver: "%[1]s gets the record", commit: "%[1]s commits",
-	crash:       "%[1]s crashes, and starts again from its disk",
-	replace:     "%[1]s is a new process on an empty folder",
-	meet:        "%[2]s notes %[1]s and tells it what it has",
-	refuse:      "%[2]s tells %[1]s that its number is not higher than what it knows",
-	confirm:     "%[2]s confirms to %[1]s",
-	takeState:   "%[1]s takes the whole state of %[2]s",
-	becomeWhole: "%[1]s is whole",
-	sigma:       "σ: %[1]s sends a heartbeat",
-	echo:        "%[2]s echoes it without the record",
-	hearNew:     "%[1]s hears that %[2]s is new",
-	found:       "%[1]s states a founding",
-	bind:        "%[1]s accepts the founding of %[2]s",
-	hearBound:   "%[1]s hears that %[2]s has accepted the same founding",
-	founded:     "%[1]s is whole: founded",
-	propose:     "%[1]s is given list %[2]d",
-	learn:       "%[1]s learns the list of %[2]s",
-	catchUp:     "%[1]s holds what a majority of the list before told",
-	force:       "%[1]s sees the list in force",
-	hearHolds:   "%[1]s hears that %[2]s holds the record",
-	drop:        "%[1]s drops the entry from its vector, as all hold it",
-	save:        "the folder of %[1]s is copied",
-	restore:     "%[1]s is started from the copy",
-	hearLater:   "%[1]s hears a later version of the folder of %[2]s",
-	check:       "%[2]s hears the version of %[1]s and does not contradict",
-	tellBack:    "%[2]s tells %[1]s that its folder went back",
+	crash:          "%[1]s crashes, and starts again from its disk",
+	replace:        "%[1]s is a new process on an empty folder",
+	meet:           "%[2]s notes %[1]s and tells it what it has",
+	refuse:         "%[2]s tells %[1]s that its number is not higher than what it knows",
+	confirm:        "%[2]s confirms to %[1]s",
+	takeState:      "%[1]s takes the whole state of %[2]s",
+	becomeIntact:   "%[1]s is whole",
+	sigma:          "σ: %[1]s sends a heartbeat",
+	echo:           "%[2]s echoes it without the record",
+	hearNew:        "%[1]s hears that %[2]s is new",
+	found:          "%[1]s states a founding",
+	bind:           "%[1]s accepts the founding of %[2]s",
+	hearBound:      "%[1]s hears that %[2]s has accepted the same founding",
+	bootstrapped:   "%[1]s is whole: founded",
+	propose:        "%[1]s is given list %[2]d",
+	learn:          "%[1]s learns the list of %[2]s",
+	catchUp:        "%[1]s holds what a majority of the list before told",
+	force:          "%[1]s sees the list in force",
+	hearHolds:      "%[1]s hears that %[2]s holds the record",
+	drop:           "%[1]s drops the entry from its vector, as all hold it",
+	save:           "the folder of %[1]s is copied",
+	restore:        "%[1]s is started from the copy",
+	hearLater:      "%[1]s hears a later version of the folder of %[2]s",
+	check:          "%[2]s hears the version of %[1]s and does not contradict",
+	reportRollback: "%[2]s tells %[1]s that its folder went back",
 }
 
 // A turn enumerates the successors of one state.
@@ -87,9 +87,9 @@ func (q *Quorum) Next(s State, emit func(Step, State)) {
 		t.record(i)
 		t.faults(i)
 		t.reading(i)
-		if !s.P[i].is(whole) {
+		if !s.P[i].is(intact) {
 			if q.Founding && s.P[i].Num == 0 {
-				t.founding(i)
+				t.bootstrap(i)
 			}
 			t.joiningMember(i)
 		}
@@ -210,12 +210,12 @@ func (t *turn) joiningMember(i int) {
 			p.Flags ^= holds | received
 		}
 	}
-	p.Flags |= whole
+	p.Flags |= intact
 	t.forget(p)
 	if !t.on(I2Adopt) {
 		p.Knows = known(0).with(t.name(i), p.Knows.of(t.name(i)))
 	}
-	t.done(becomeWhole, i, i, s)
+	t.done(becomeIntact, i, i, s)
 }
 
 // witnessed reports whether the processes in from include enough witnesses (voters that process i catches up from) for

@@ -115,7 +115,7 @@ func (q *Quorum) Start() State {
 		switch {
 		case q.Founding:
 		case q.list(0).has(name) || q.Ready:
-			p.Flags, p.Num, p.Knows = exists|whole, 1, all
+			p.Flags, p.Num, p.Knows = exists|intact, 1, all
 		default: // This member is not in the first list, so it must join before it votes.
 			p.Num, p.Knows = 1, known(0).with(name, q.incarnation(name*q.Gens, 1))
 		}
@@ -145,7 +145,7 @@ func (q *Quorum) Start() State {
 
 // counts reports whether p counts towards majorities (is a voter).
 func (q *Quorum) counts(p *process) bool {
-	return p.is(whole) && !p.is(unchecked) || !q.on(I3)
+	return p.is(intact) && !p.is(unchecked) || !q.on(I3)
 }
 
 // speech returns the incarnations and the list that process i would report in a message now.

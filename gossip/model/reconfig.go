@@ -21,7 +21,7 @@ func (t *turn) pending(p *process) bool {
 func (t *turn) proposes(i int, l uint8) {
 	s := t.s
 	p := &s.P[i]
-	if !p.is(whole) || t.Quorum.number(l) != t.Quorum.number(p.List)+1 || t.Lists[l].Before != p.List {
+	if !p.is(intact) || t.Quorum.number(l) != t.Quorum.number(p.List)+1 || t.Lists[l].Before != p.List {
 		return
 	}
 	if back := t.Lists[l].Members == t.list(t.Lists[p.List].Before); t.on(ListOne) && t.pending(p) && !back {

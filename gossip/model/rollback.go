@@ -23,7 +23,7 @@ func (t *turn) drops(i int) {
 			from &^= 1 << j
 		}
 	}
-	if t.namesOf(from.with(i)).size() == t.Names && p.is(whole) {
+	if t.namesOf(from.with(i)).size() == t.Names && p.is(intact) {
 		p.Flags |= dropped
 		p.Heard = 0
 		t.done(drop, i, i, s)
@@ -36,7 +36,7 @@ func (t *turn) takesState(i int) {
 	for j := range t.count() {
 		s := t.s
 		p, o := &s.P[i], &s.P[j]
-		if p.Told.has(j) && !p.is(state) && o.is(exists|whole) {
+		if p.Told.has(j) && !p.is(state) && o.is(exists|intact) {
 			p.Flags |= state
 			if o.is(holds) {
 				p.Flags |= got
@@ -58,7 +58,7 @@ func (t *turn) backOnly() slots {
 func (t *turn) back() {
 	for i := range t.count() {
 		s := t.s
-		if s.Saved == 0 && s.P[i].is(exists|whole) {
+		if s.Saved == 0 && s.P[i].is(exists|intact) {
 			s.Saved, s.Copy = uint8(i+1), s.P[i]
 			s.Copy.Said = 0
 			t.done(save, i, i, s)
@@ -76,10 +76,10 @@ func (t *turn) back() {
 	for j := range t.count() {
 		s := t.s
 		p, o := &s.P[b], &s.P[j]
-		if t.on(BackTell) && p.is(exists|whole) && o.is(exists) && o.Heard.has(b) && p.Num == s.Copy.Num {
+		if t.on(BackTell) && p.is(exists|intact) && o.is(exists) && o.Heard.has(b) && p.Num == s.Copy.Num {
 			t.undo(&s, b)
-			t.done(tellBack, b, j, s)
-		} else if p.is(exists|whole|unchecked) && o.is(exists|whole) &&
+			t.done(reportRollback, b, j, s)
+		} else if p.is(exists|intact|unchecked) && o.is(exists|intact) &&
 			!o.Heard.has(b) && !p.Told.has(j) && t.name(j) != t.name(b) {
 			if p.Told = p.Told.with(j); t.namesOf(p.Told).size() >= t.majority(0)-1 {
 				p.Told, p.Flags = 0, p.Flags&^unchecked
@@ -129,7 +129,7 @@ func (t *turn) restores(b int) {
 // joining processes discard the answers that they had from b.
 func (t *turn) undo(s *State, b int) {
 	p := &s.P[b]
-	p.Flags &^= whole | unchecked
+	p.Flags &^= intact | unchecked
 	t.forget(p)
 	t.take(p, b, p.Num+1)
 	for j := range t.count() {

@@ -43,8 +43,8 @@ func (m machine[S]) Tell(s *S, step Step) (told string) {
 	return told
 }
 
-// holdsUnlessPlanted checks that a rule holds in all states, and that each injected bug violates it.
-func holdsUnlessPlanted[S comparable](t *testing.T, with func(plant string) machine[S], plants ...string) {
+// holdsWithoutBug checks that a rule holds in all states, and that each injected bug violates it.
+func holdsWithoutBug[S comparable](t *testing.T, with func(plant string) machine[S], plants ...string) {
 	for _, plant := range append([]string{""}, plants...) {
 		r := Explore(with(plant), 1<<22)
 		if t.Logf("%q: %v", plant, r); plant == "" && !r.Whole || plant != "" && !r.Violated {
@@ -64,7 +64,7 @@ func TestStaleness(t *testing.T) {
 		held                    [records]bool
 		said                    [beats + 1][records + 1]bool // the peer's heartbeats, by echo and head
 	}
-	holdsUnlessPlanted(t, func(plant string) machine[state] {
+	holdsWithoutBug(t, func(plant string) machine[state] {
 		return machine[state]{events: func(s state, may events[state]) {
 			may("the reader sends heartbeat", s.sent+1, s.sent < beats, func(s *state) { s.sent++ })
 			may("the peer acknowledges record", s.head, s.head < records, func(s *state) {
@@ -114,7 +114,7 @@ func TestStalenessOfFollowers(t *testing.T) {
 		now, ackedAt int8
 		chain        [3]node
 	}
-	holdsUnlessPlanted(t, func(plant string) machine[state] {
+	holdsWithoutBug(t, func(plant string) machine[state] {
 		return machine[state]{state{ackedAt: never}, func(s state, may events[state]) {
 			may("the clock goes to", int(s.now)+1, s.now < end, func(s *state) { s.now++ })
 			may("a record is acknowledged at", int(s.now), s.ackedAt == never, func(s *state) { s.ackedAt = s.now })
@@ -155,7 +155,7 @@ func TestReady(t *testing.T) {
 		is   [3]uint8
 		said [3][8]bool // the states reported with an echo from this process run
 	}
-	holdsUnlessPlanted(t, func(plant string) machine[state] {
+	holdsWithoutBug(t, func(plant string) machine[state] {
 		start := state{is: [3]uint8{0b01, 0b10, 0}}
 		start.said[0][ready] = plant == unechoed // a heartbeat from before the node had its record
 		return machine[state]{start, func(s state, may events[state]) {
@@ -193,7 +193,7 @@ func TestReplay(t *testing.T) {
 		in    [messages]bool
 		wrong bool
 	}
-	holdsUnlessPlanted(t, func(plant string) machine[state] {
+	holdsWithoutBug(t, func(plant string) machine[state] {
 		return machine[state]{events: func(s state, may events[state]) {
 			for counter := range messages {
 				for path, name := range []string{"gossip brings", "NATS brings"} {

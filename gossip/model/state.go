@@ -24,7 +24,7 @@ const (
 	exists    mark = 1 << iota // The process runs. If unset, it has not started yet or has lost its disk.
 	holds                      // It has stored the model's only record on disk.
 	received                   // It holds the record in memory only.
-	whole                      // Its directory is intact, and has lost nothing that it acknowledged.
+	intact                     // Its directory is intact, and has lost nothing that it acknowledged.
 	got                        // It is joining, and a voter that it asked (a witness) holds the record.
 	state                      // It is joining, and has fetched the full state of a witness.
 	sawOld                     // It has heard from an intact member, so it must not propose a bootstrap.

@@ -178,7 +178,7 @@ func (f *flow) receives(i int) {
 		known := places[r].Epoch == 1 || h.Mem[0].Epoch == 2 || h.Next.Epoch == 2
 		if i != origin(r) && f.sent(r) && h.Records>>r&1 == 0 && known {
 			f.take(h, r)
-			f.based(&s, h)
+			f.adoptBase(&s, h)
 			f.done(batch, i, r, s)
 		}
 	}
@@ -186,7 +186,7 @@ func (f *flow) receives(i int) {
 	h := &s.M[i]
 	if i != 0 && s.Epoch == 2 && h.Mem[0].Epoch == 1 && h.Next.Epoch == 0 {
 		h.Next = place{2, 0}
-		if f.based(&s, h); h.Next.Epoch != 0 && !f.on(W2) {
+		if f.adoptBase(&s, h); h.Next.Epoch != 0 && !f.on(W2) {
 			h.Mem[0] = place{}
 		}
 		f.done(epoch, i, i, s)
@@ -209,9 +209,9 @@ func (f *flow) sent(r int) bool {
 	return int(f.s.End) > r // The model does not deliver records that the origin lost in its crash.
 }
 
-// based moves h's vector entry for member 0 to the second epoch, once h holds all records of the first epoch (the
+// adoptBase moves h's vector entry for member 0 to the second epoch, once h holds all records of the first epoch (the
 // base).
-func (f *flow) based(s *StreamState, h *holder) {
+func (f *flow) adoptBase(s *StreamState, h *holder) {
 	if h.Next.Epoch == 0 {
 		return
 	}

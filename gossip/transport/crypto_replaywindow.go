@@ -40,7 +40,7 @@ var (
 // The zero value is ready for use. A Guard is safe for concurrent use.
 type Guard struct {
 	mu       sync.RWMutex // mu guards the maps.
-	sure     map[[saltSize]byte]*process
+	trusted  map[[saltSize]byte]*process
 	doubtful map[[saltSize]byte]*process
 	uses     atomic.Uint64
 }
@@ -96,7 +96,7 @@ func (g *Guard) Admit(path int, sealed []byte, fresh bool) error {
 func (g *Guard) find(salt [saltSize]byte) *process {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	if p := g.sure[salt]; p != nil {
+	if p := g.trusted[salt]; p != nil {
 		return p
 	}
 	return g.doubtful[salt]
@@ -105,17 +105,17 @@ func (g *Guard) find(salt [saltSize]byte) *process {
 // remember returns the window of a process. It creates the window if necessary, which may evict another.
 func (g *Guard) remember(salt [saltSize]byte, counter uint64, fresh bool) *process {
 	g.mu.RLock()
-	p := g.sure[salt]
+	p := g.trusted[salt]
 	g.mu.RUnlock()
 	if p != nil {
 		return p
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.sure == nil {
-		g.sure, g.doubtful = map[[saltSize]byte]*process{}, map[[saltSize]byte]*process{}
+	if g.trusted == nil {
+		g.trusted, g.doubtful = map[[saltSize]byte]*process{}, map[[saltSize]byte]*process{}
 	}
-	if p = g.sure[salt]; p != nil {
+	if p = g.trusted[salt]; p != nil {
 		return p
 	}
 	if p = g.doubtful[salt]; p == nil {
@@ -126,7 +126,7 @@ func (g *Guard) remember(salt [saltSize]byte, counter uint64, fresh bool) *proce
 		return p
 	}
 	delete(g.doubtful, salt)
-	put(g.sure, maxGuarded, salt, p)
+	put(g.trusted, maxGuarded, salt, p)
 	return p
 }
 

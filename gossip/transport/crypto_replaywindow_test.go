@@ -94,7 +94,7 @@ func TestGuardIsBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if n := len(g.sure); n != maxGuarded {
+	if n := len(g.trusted); n != maxGuarded {
 		t.Errorf("%d processes are remembered, want %d", n, maxGuarded)
 	}
 }

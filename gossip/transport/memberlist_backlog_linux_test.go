@@ -24,7 +24,7 @@ func TestBacklogIsNotABlockedPath(t *testing.T) {
 	var checks sync.WaitGroup
 	for _, ends := range [][2]peerNode{{a, b}, {b, a}} {
 		checks.Go(func() {
-			if path, err := ends[0].checkPath(t.Context(), ends[1].Addr()); err != nil || !path.Whole() {
+			if path, err := ends[0].checkPath(t.Context(), ends[1].Addr()); err != nil || !path.Works() {
 				t.Errorf("%s misses %v: %v", ends[0].cfg.Name, path.Missing(), err)
 			}
 		})

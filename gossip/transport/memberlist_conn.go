@@ -35,8 +35,8 @@ var errMemoryLimit = errors.New("the connection exceeds the memory limit for gos
 // until it is closed.
 type countedConn struct {
 	*boundConn
-	room *admission.Limiter
-	from netip.Addr
+	limiter *admission.Limiter
+	from    netip.Addr
 
 	mu     sync.Mutex // guards the fields below
 	read   int64
@@ -45,8 +45,8 @@ type countedConn struct {
 }
 
 // counted gives conn a deadline, and charges the bytes read from it to a memory budget.
-func (t *transport) counted(conn net.Conn, room *admission.Limiter) *countedConn {
-	return &countedConn{boundConn: t.bind(conn), room: room, from: admission.AddrOf(conn.RemoteAddr())}
+func (t *transport) counted(conn net.Conn, limiter *admission.Limiter) *countedConn {
+	return &countedConn{boundConn: t.bind(conn), limiter: limiter, from: admission.AddrOf(conn.RemoteAddr())}
 }
 
 // Read fails with errMemoryLimit if the memory budget is exhausted.
@@ -62,7 +62,7 @@ func (c *countedConn) take(n int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.read += n
-	if c.closed || c.read > maxInboundBytes || !c.room.TryAcquire(c.from, n*inboundCost) {
+	if c.closed || c.read > maxInboundBytes || !c.limiter.TryAcquire(c.from, n*inboundCost) {
 		return false
 	}
 	c.taken += n * inboundCost
@@ -76,7 +76,7 @@ func (c *countedConn) Close() error {
 	c.taken, c.closed = 0, true
 	c.mu.Unlock()
 	if taken > 0 {
-		c.room.Release(c.from, taken)
+		c.limiter.Release(c.from, taken)
 	}
 	return c.boundConn.Close()
 }

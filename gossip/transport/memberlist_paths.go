@@ -57,8 +57,8 @@ type Path struct {
 	closed bool // The address refused the TCP connection.
 }
 
-// Whole reports whether UDP and TCP both work in both directions.
-func (p Path) Whole() bool { return p.TCPOut && p.TCPIn && p.UDPOut && p.UDPIn }
+// Works reports whether UDP and TCP both work in both directions.
+func (p Path) Works() bool { return p.TCPOut && p.TCPIn && p.UDPOut && p.UDPIn }
 
 // Missing describes each blocked path, for display.
 func (p Path) Missing() []string {

@@ -16,7 +16,7 @@ func TestPathsAreChecked(t *testing.T) {
 	for _, m := range []peerNode{a, b} {
 		fixtures.Eventually(t, "the path is whole", func() bool {
 			paths := m.Paths()
-			return len(paths) == 1 && paths[0].Known && paths[0].Whole() && len(paths[0].Missing()) == 0
+			return len(paths) == 1 && paths[0].Known && paths[0].Works() && len(paths[0].Missing()) == 0
 		})
 	}
 	if s := a.Status(); s.Advertised != a.Addr() || s.Unreached != "" {

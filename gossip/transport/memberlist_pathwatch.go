@@ -102,14 +102,14 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	path.Node, path.Name = to.peer.Node, to.peer.Name
 	before := to.path.Swap(&path)
 	every := pathEvery
-	if !path.Whole() {
+	if !path.Works() {
 		every = pathBadEvery
 	}
 	to.checkAt.Store(time.Now().Add(retry.Jitter(every)).UnixNano())
 	switch {
-	case path.Whole() && before != nil && !before.Whole():
+	case path.Works() && before != nil && !before.Works():
 		m.log.Info("gossip: all paths to the member work again", "member", path.Name, "address", path.Address)
-	case !path.Whole() && (before == nil || before.Whole()):
+	case !path.Works() && (before == nil || before.Works()):
 		m.log.Warn("gossip: a path to or from the member is blocked",
 			"member", path.Name, "address", path.Address, "missing", path.Missing(), "why", natsconn.Redact(path.Why))
 	}

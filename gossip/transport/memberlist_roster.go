@@ -150,11 +150,11 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	// The exception is a live entry that has both the same node ID and the same address, and is alive only because a
 	// connectivity test revived it. That entry may belong to an earlier, dead process of the same node, and the
 	// returning process may have answered the test in its place.
-	rival := func(o *member) bool {
+	competes := func(o *member) bool {
 		mayBePredecessor := o.revived && o.peer.Node == id && o.addr == m.addr
 		return o.overlaps(m) && !mayBePredecessor
 	}
-	if old != nil && old.peer.State != PeerAlive && slices.ContainsFunc(r.reachable(), rival) {
+	if old != nil && old.peer.State != PeerAlive && slices.ContainsFunc(r.reachable(), competes) {
 		m.seq = -m.seq
 	}
 	r.all[node.Name] = m

@@ -135,33 +135,34 @@ func (e *events) compare(now time.Time, st cluster.Status, problems []diagnosis.
 	if last == nil {
 		return
 	}
-	tell := func(kind, what string) { e.add(event{At: now, Kind: kind, What: what}) }
+	add := func(kind, what string) { e.add(event{At: now, Kind: kind, What: what}) }
 	if next.ready != last.ready {
-		tell("ready", map[bool]string{true: "this node is ready", false: "this node is no longer ready"}[next.ready])
+		add("ready", map[bool]string{true: "this node is ready", false: "this node is no longer ready"}[next.ready])
 	}
 	for _, origin := range slices.Sorted(maps.Keys(next.members)) {
 		if m := next.members[origin]; m.State != last.members[origin].State {
-			tell("member", m.Name+" is "+string(m.State))
+			add("member", m.Name+" is "+string(m.State))
 		}
 	}
 	for _, origin := range slices.Sorted(maps.Keys(last.members)) {
 		if _, listed := next.members[origin]; !listed {
-			tell("member", last.members[origin].Name+" has been removed")
+			add("member", last.members[origin].Name+" has been removed")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(next.transports)) {
 		if before, known := last.transports[name]; known && before != next.transports[name] {
-			tell("transport", name+map[bool]string{true: " is connected", false: " is disconnected"}[next.transports[name]])
+			add("transport",
+				name+map[bool]string{true: " is connected", false: " is disconnected"}[next.transports[name]])
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(next.problems)) {
 		if _, known := last.problems[name]; !known {
-			tell("problem", next.problems[name])
+			add("problem", next.problems[name])
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(last.problems)) {
 		if _, there := next.problems[name]; !there {
-			tell("solved", "resolved: "+last.problems[name])
+			add("solved", "resolved: "+last.problems[name])
 		}
 	}
 }

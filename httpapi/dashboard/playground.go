@@ -247,8 +247,8 @@ func (p *Playground) revoke(
 	if err != nil {
 		return err
 	}
-	whole, before := n.Verifier.Complete(what(verified))
-	_, err = logout.Store(ctx, n.Node, rescind.AckAll, whole, before...)
+	completed, before := n.Verifier.Complete(what(verified))
+	_, err = logout.Store(ctx, n.Node, rescind.AckAll, completed, before...)
 	return err
 }
 

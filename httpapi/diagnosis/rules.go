@@ -281,7 +281,7 @@ func transports(v View) (found []Problem) {
 // halfPaths is about members to or from which a protocol does not get through.
 func halfPaths(paths []transport.Path) (found []Problem) {
 	for _, p := range paths {
-		if !p.Known || p.Whole() || len(found) == maxMembers {
+		if !p.Known || p.Works() || len(found) == maxMembers {
 			continue
 		}
 		severity := Warning

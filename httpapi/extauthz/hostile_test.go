@@ -60,7 +60,7 @@ func listen(t *testing.T, serve func(net.Listener) error, stop func()) string {
 	return l.Addr().String()
 }
 
-func dialStranger(t *testing.T, addr string) *stranger {
+func dialUnauthenticated(t *testing.T, addr string) *stranger {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -136,7 +136,7 @@ func TestAttackRepeatedHeaders(t *testing.T) {
 	server := NewGRPCServer(readyAPI{}, nil)
 	addr := listen(t, server.Serve, server.Stop)
 	before := heap()
-	s := dialStranger(t, addr)
+	s := dialUnauthenticated(t, addr)
 	s.readAll()
 	big := hpack.HeaderField{Name: "x-bin", Value: strings.Repeat("A", 3800)}
 	var sent int
@@ -170,7 +170,7 @@ func TestAttackCallsWithoutMessage(t *testing.T) {
 		checkMethod, "/grpc.health.v1.Health/Watch", "/grpc.health.v1.Health/Check",
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
 	} {
-		s := dialStranger(t, addr)
+		s := dialUnauthenticated(t, addr)
 		stream, _, err := s.begin(method)
 		if err != nil {
 			t.Fatal(err)
@@ -183,7 +183,7 @@ func TestAttackCallsWithoutMessage(t *testing.T) {
 func TestAttackCallsOfOneConnection(t *testing.T) {
 	limiter := NewCallLimiter(1000, slog.New(slog.DiscardHandler))
 	server := newGRPCServer(readyAPI{}, limiter, time.Hour, nil)
-	s := dialStranger(t, listen(t, server.Serve, server.Stop))
+	s := dialUnauthenticated(t, listen(t, server.Serve, server.Stop))
 	var last uint32
 	for range maxStreams + 1 {
 		last, _, _ = s.begin(checkMethod)
@@ -215,7 +215,7 @@ func TestAttackRefusedCallsWithADeadline(t *testing.T) {
 	limiter := NewCallLimiter(1, slog.New(slog.DiscardHandler))
 	limiter.TryAcquire(netip.Addr{}, 1)
 	server := newGRPCServer(readyAPI{}, limiter, time.Hour, nil)
-	s := dialStranger(t, listen(t, server.Serve, server.Stop))
+	s := dialUnauthenticated(t, listen(t, server.Serve, server.Stop))
 	for why, method := range map[string]string{"no room": checkMethod, "headers": strings.Repeat("/m", maxHeaderText)} {
 		before := heap()
 		for range refused {
@@ -259,7 +259,7 @@ func TestAttackAbsurdCalls(t *testing.T) {
 		"too large": {checkMethod, slices.Repeat([]hpack.HeaderField{large}, 9)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := dialStranger(t, addr)
+			s := dialUnauthenticated(t, addr)
 			stream, _, err := s.begin(call.method, call.more...)
 			if err != nil {
 				t.Fatal(err)

@@ -70,8 +70,8 @@ const MaxWait = 30 * time.Second
 // These timeouts limit how long a reader may take for one part of the response, and for all of it. A reader of the
 // whole set occupies one of the follow.snapshots slots, for which others may be waiting.
 const (
-	partTime  = 30 * time.Second
-	wholeTime = 15 * time.Minute
+	partTime     = 30 * time.Second
+	fullLoadTime = 15 * time.Minute
 )
 
 // Node is a node that can be followed. *cluster.Node and *follower.Node implement it.
@@ -178,7 +178,7 @@ func answer(w http.ResponseWriter, r *http.Request, reading *follow.Reading) {
 	if r.Method == http.MethodHead {
 		return
 	}
-	control, latest := http.NewResponseController(w), time.Now().Add(wholeTime)
+	control, latest := http.NewResponseController(w), time.Now().Add(fullLoadTime)
 	sent, part := uint64(0), []byte(nil)
 	for {
 		records, err := reading.Next()

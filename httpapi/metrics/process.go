@@ -87,22 +87,22 @@ func limitsOf(s *access.Stats) map[string]*access.LimitStats {
 var ofRooms = []metric[[]admission.Stats]{
 	{"admission_used", "Connections, HTTP/2 requests or gRPC calls that clients currently hold.", "of",
 		func(s []admission.Stats, put put) {
-			for _, room := range s {
-				put(room.Used, room.Name)
+			for _, limit := range s {
+				put(limit.Used, limit.Name)
 			}
 		}},
 	{"admission_limit",
 		"Limit on connections, HTTP/2 requests or gRPC calls, derived from RLIMIT_NOFILE and memory.limit.", "of",
 		func(s []admission.Stats, put put) {
-			for _, room := range s {
-				put(room.Most, room.Name)
+			for _, limit := range s {
+				put(limit.Most, limit.Name)
 			}
 		}},
 	{"admission_refused_total",
 		"Clients rejected because the overall limit, or the limit for their address, was reached.", "of",
 		func(s []admission.Stats, put put) {
-			for _, room := range s {
-				put(room.Refused, room.Name)
+			for _, limit := range s {
+				put(limit.Refused, limit.Name)
 			}
 		}},
 }

@@ -169,9 +169,9 @@ type extraClaims struct {
 	Others map[string]jsontext.Value `json:",embed"`
 }
 
-// told are the claims that the answer tells in its own words, or that would be taken for
+// standard are the claims that the answer tells in its own words, or that would be taken for
 // words of its own.
-var told = []string{"active", "token_type", "scope", "client_id", "sub", "iss", "jti", "sid"}
+var standard = []string{"active", "token_type", "scope", "client_id", "sub", "iss", "jti", "sid"}
 
 func introspectionOf(v *token.Verified) Introspection {
 	t := &v.Token
@@ -193,7 +193,7 @@ func introspectionOf(v *token.Verified) Introspection {
 		out.Exp, out.Iat, out.Nbf = seconds(extra.Exp), seconds(extra.Iat), seconds(extra.Nbf)
 		out.Aud = extra.Aud
 		out.Others = extra.Others
-		maps.DeleteFunc(out.Others, func(name string, _ jsontext.Value) bool { return slices.Contains(told, name) })
+		maps.DeleteFunc(out.Others, func(name string, _ jsontext.Value) bool { return slices.Contains(standard, name) })
 	}
 	if v.NeedsProof() {
 		out.TokenType = "DPoP" // RFC 9449 section 6.2

@@ -39,13 +39,13 @@ type Endpoints struct {
 // handler is a handler that leaves the answer to an error to its caller.
 type handler = func(http.ResponseWriter, *http.Request) error
 
-var errNobodyTold = &problem.Error{Kind: problem.NotFound, Detail: "this node does not transmit security events"}
+var errNoTransmitter = &problem.Error{Kind: problem.NotFound, Detail: "this node does not transmit security events"}
 
 // ReceiverOnly admits only the transmitter's receivers.
 func (e *Endpoints) ReceiverOnly(next handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if e.Transmitter == nil {
-			return errNobodyTold
+			return errNoTransmitter
 		}
 		raw, err := token.Bearer(r)
 		name, known := "", false
@@ -183,7 +183,7 @@ type urnScheme struct {
 // GetConfiguration serves the transmitter's metadata, from which receivers configure themselves.
 func (e *Endpoints) GetConfiguration(w http.ResponseWriter, r *http.Request) error {
 	if e.Transmitter == nil {
-		return errNobodyTold
+		return errNoTransmitter
 	}
 	issuer := e.Transmitter.Issuer()
 	wire.WriteWellKnown(w, r, ConfigurationPath, issuer, ssfMetadata{

@@ -157,7 +157,7 @@ func (p *Poller) exchange(ctx context.Context, request pollRequest) (*pollRespon
 	if *request.MaxEvents == 0 {
 		return &pollResponse{}, nil // whatever it says, the acknowledgement has arrived
 	}
-	raw, err := readAnswer(resp, answerRoom+*request.MaxEvents*maxSET)
+	raw, err := readAnswer(resp, answerOverhead+*request.MaxEvents*maxSET)
 	if err != nil {
 		return nil, err
 	}

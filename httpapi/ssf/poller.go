@@ -21,8 +21,8 @@ const (
 	// maxSET is the space for one event in an answer, in bytes: the largest token, and its identifier.
 	maxSET = 34 << 10
 
-	// answerRoom is for what surrounds the events of an answer.
-	answerRoom = 64 << 10
+	// answerOverhead is for what surrounds the events of an answer.
+	answerOverhead = 64 << 10
 
 	// pollGap is the least time from one poll to the next after one that brought
 	// nothing new: some transmitters answer at once although they are asked to

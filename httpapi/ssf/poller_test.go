@@ -115,7 +115,7 @@ func TestAcknowledgementsSurviveAFailedPoll(t *testing.T) {
 		"no JSON":            reply(200, `{"sets":{"x":`),
 		"sets is a list":     reply(200, `{"sets":["x"]}`),
 		"the same jti twice": reply(200, `{"sets":{"x":"raw x","x":"raw x"}}`),
-		"too long":           reply(200, `{"sets":{"x":"raw x"}}`+strings.Repeat(" ", answerRoom+100*maxSET)),
+		"too long":           reply(200, `{"sets":{"x":"raw x"}}`+strings.Repeat(" ", answerOverhead+100*maxSET)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			polling(t, func(n int, r *http.Request, poll pollRequest) *http.Response {

@@ -290,7 +290,7 @@ func (t *Transmitter) store(all []announcement) error {
 		seq := o.queue.seq()
 		s, _ := t.stream(o)
 		for _, a := range all {
-			if !s.takes(a.Event, o.fixedEvents()) || !o.isTold(a) {
+			if !s.takes(a.Event, o.fixedEvents()) || !o.shouldNotify(a) {
 				continue
 			}
 			e, err := a.entry(o.Name, seq)
@@ -321,9 +321,9 @@ func (t *Transmitter) store(all []announcement) error {
 	return failure
 }
 
-// isTold reports whether the receiver gets an announcement: not back what it told
+// shouldNotify reports whether the receiver gets an announcement: not back what it told
 // itself, and nothing that has come round to it in a ring of transmitters.
-func (o *outlet) isTold(a announcement) bool {
+func (o *outlet) shouldNotify(a announcement) bool {
 	if a.to != nil {
 		return a.to == o
 	}

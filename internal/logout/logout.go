@@ -52,7 +52,7 @@ type Service struct {
 
 	// Complete returns a revocation so that it ends all that it names, and what is to be
 	// revoked before it for that. nil means that revocations are taken as they are.
-	Complete func(rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation)
+	Complete func(rescind.Revocation) (completed rescind.Revocation, before []rescind.Revocation)
 
 	// Names returns a key under each name of its issuer, as token.Verifier.Names does. nil means that each issuer has
 	// only one name.
@@ -195,8 +195,8 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		return s.decide(ctx, req)
 	}
 	if s.Complete != nil && !req.AsItIs {
-		whole, before := s.Complete(req.Revocation)
-		req.Revocation, req.Before = whole, append(slices.Clip(req.Before), before...)
+		completed, before := s.Complete(req.Revocation)
+		req.Revocation, req.Before = completed, append(slices.Clip(req.Before), before...)
 	}
 	return s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		node := s.Node

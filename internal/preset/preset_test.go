@@ -115,8 +115,8 @@ func (s *site) revoke(r rescind.Revocation) {
 func (s *site) logOutEverywhere(raw string) {
 	s.Helper()
 	verified := s.verified(raw)
-	whole, before := s.verifier.Complete(verified.Subject())
-	for _, r := range slices.Concat(before, verified.Companions(whole), []rescind.Revocation{whole}) {
+	completed, before := s.verifier.Complete(verified.Subject())
+	for _, r := range slices.Concat(before, verified.Companions(completed), []rescind.Revocation{completed}) {
 		s.revoke(r)
 	}
 }

@@ -47,7 +47,7 @@ func (h *Hub[E]) Publish(e E) {
 // Watch returns the events from the moment of the call, until ctx ends or the loop over
 // them is left, or until alive ends, of which last then tells. Each event passes through
 // told, with how many before it were lost. ctx must end.
-func (h *Hub[E]) Watch(ctx, alive context.Context, told func(e E, lost int) E, last func() E) iter.Seq[E] {
+func (h *Hub[E]) Watch(ctx, alive context.Context, withLost func(e E, lost int) E, last func() E) iter.Seq[E] {
 	r := &hubReader[E]{events: make(chan E, hubBuffer)}
 	h.enter(r)
 	release := context.AfterFunc(ctx, func() { h.leave(r) })
@@ -57,14 +57,14 @@ func (h *Hub[E]) Watch(ctx, alive context.Context, told func(e E, lost int) E, l
 		for {
 			select {
 			case e := <-r.events:
-				if !yield(told(e, r.missed())) {
+				if !yield(withLost(e, r.missed())) {
 					return
 				}
 			case <-ctx.Done():
 				return
 			case <-alive.Done():
-				if r.drain(func(e E) bool { return yield(told(e, r.missed())) }) {
-					yield(told(last(), r.missed()))
+				if r.drain(func(e E) bool { return yield(withLost(e, r.missed())) }) {
+					yield(withLost(last(), r.missed()))
 				}
 				return
 			}

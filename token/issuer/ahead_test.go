@@ -23,8 +23,8 @@ func TestLogoutByASlowClock(t *testing.T) {
 			return errorOf(w.issuer.PasswordChanged(ctx, "alice", w.now, 0))
 		},
 		"by HTTP": func(w *world, ctx context.Context) error {
-			whole, before := w.issuer.Complete(rescind.Revocation{Key: subjectKey(testIssuer, "alice")})
-			for _, r := range append(before, whole) {
+			completed, before := w.issuer.Complete(rescind.Revocation{Key: subjectKey(testIssuer, "alice")})
+			for _, r := range append(before, completed) {
 				if _, err := w.node.Revoke(ctx, r, rescind.AckDefault); err != nil {
 					return err
 				}

@@ -110,13 +110,13 @@ func (s served) RoundTrip(*http.Request) (*http.Response, error) {
 // new key every three hours and the old ones dropped.
 func TestRotationUnderLoadLogsNobodyOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const sessionLife = 5 * time.Hour
-		rotation := signing.Rotation{Every: 3 * time.Hour, Ahead: 15 * time.Minute, Keep: sessionLife}
+		const sessionLifetime = 5 * time.Hour
+		rotation := signing.Rotation{Every: 3 * time.Hour, Ahead: 15 * time.Minute, Keep: sessionLifetime}
 		keys := must(signing.Generate())
 		n := newNode(time.Now)
 		issuer := must(New(Config{
 			Issuer: testIssuer, Audience: []string{testAudience}, Keys: keys, Checker: n, Revoker: n,
-			SessionLifetime: sessionLife,
+			SessionLifetime: sessionLifetime,
 		}))
 		local := must(
 			token.NewVerifier(t.Context(), token.VerifierConfig{Issuers: []token.TrustedIssuer{issuer.Trust()}, Checker: n}),

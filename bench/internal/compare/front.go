@@ -42,7 +42,7 @@ func Front(ctx context.Context, args []string, r *report.Result) error {
 		return errors.New("use at least 1 connection, 1 round and a duration")
 	}
 	r.Title = "Forward-auth over HTTP"
-	return b.run(ctx, "", b.startNode, b.startNginx, b.startRival, b.measureFronts)
+	return b.run(ctx, "", b.startNode, b.startNginx, b.startAlternative, b.measureFronts)
 }
 
 type frontBench struct {
@@ -96,7 +96,7 @@ func (b *frontBench) startNginx(ctx context.Context) error {
 	return b.add(ctx, "nginx", fixture.Service{Name: "nginx, always 200", Command: command, Signal: syscall.SIGTERM})
 }
 
-func (b *frontBench) startRival(ctx context.Context) error {
+func (b *frontBench) startAlternative(ctx context.Context) error {
 	store, err := newRedis(ctx, b.f)
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func ServeFront(ctx context.Context, args []string, _ *report.Result) error {
 		if len(args) == 3 {
 			h, err = frontOurs(ctx, f, []byte(args[1]))
 		} else {
-			h, err = frontRival(ctx, redisKeys{newRedisClient(f, args[3])}, keys.Keys[0].Key)
+			h, err = frontAlternative(ctx, redisKeys{newRedisClient(f, args[3])}, keys.Keys[0].Key)
 		}
 		if err != nil {
 			return err
@@ -171,8 +171,8 @@ func frontOurs(ctx context.Context, f *fixture.Fixture, jwks []byte) (http.Handl
 	return api.Handler(), fixture.RevokeMany(ctx, node, frontRevoked)
 }
 
-// frontRival verifies with golang-jwt, and then asks Redis whether the jti is on the denylist.
-func frontRival(ctx context.Context, list redisKeys, key any) (http.Handler, error) {
+// frontAlternative verifies with golang-jwt, and then asks Redis whether the jti is on the denylist.
+func frontAlternative(ctx context.Context, list redisKeys, key any) (http.Handler, error) {
 	_, err := list.fill(ctx, frontRevoked)
 	alternative := withGolangJWT(&fixture.Signer{Alg: "ES256", Public: key}, list)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -207,7 +207,7 @@ func (b *sessionBench) startSessionKeys(ctx context.Context) error {
 	return nil
 }
 
-const redisSessionLife = 30 * 24 * time.Hour
+const redisSessionLifetime = 30 * 24 * time.Hour
 
 // rotateScript marks a refresh token as used and puts the next one beside it, while its session
 // is there.
@@ -221,8 +221,8 @@ func (r sessionKeys) login(ctx context.Context, user string) (*userSession, erro
 	refresh, hash := newOpaque()
 	s := &userSession{id: rand.Text(), refresh: refresh}
 	pipe := r.client.TxPipeline()
-	pipe.Set(ctx, "session:"+s.id, user, redisSessionLife)
-	pipe.Set(ctx, "refresh:"+string(hash), s.id, redisSessionLife)
+	pipe.Set(ctx, "session:"+s.id, user, redisSessionLifetime)
+	pipe.Set(ctx, "refresh:"+string(hash), s.id, redisSessionLifetime)
 	if _, err := pipe.Exec(ctx); err != nil {
 		return s, err
 	}
@@ -233,7 +233,7 @@ func (r sessionKeys) login(ctx context.Context, user string) (*userSession, erro
 func (r sessionKeys) refresh(ctx context.Context, s *userSession) error {
 	refresh, hash := newOpaque()
 	keys := []string{"refresh:" + string(hashOf(s.refresh)), "refresh:" + string(hash)}
-	done, err := rotateScript.Run(ctx, r.client, keys, int(redisSessionLife/time.Second)).Int()
+	done, err := rotateScript.Run(ctx, r.client, keys, int(redisSessionLifetime/time.Second)).Int()
 	if err != nil {
 		return err
 	}

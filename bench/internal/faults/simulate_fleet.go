@@ -205,11 +205,11 @@ func (f *fleet) publish(m *station) {
 		[]gossip.StreamProgress{{Origin: fleetOrigin, At: gossip.Position{Epoch: 1, Seq: m.received}, Based: true}},
 		true,
 	)
-	f.tellAll(m)
+	f.notifyAll(m)
 }
 
-// tellAll looks what there is for each child, once the processor has time.
-func (f *fleet) tellAll(s *station) {
+// notifyAll looks what there is for each child, once the processor has time.
+func (f *fleet) notifyAll(s *station) {
 	if s.pumping {
 		return
 	}
@@ -307,7 +307,7 @@ func (f *fleet) work(n *follower) {
 		if r.Moved {
 			s.feed.Publish(n.child.Held())
 		}
-		f.tellAll(s)
+		f.notifyAll(s)
 	}
 	if f.watched && !r.Loading {
 		for _, record := range r.Apply {

@@ -83,7 +83,7 @@ func setPhases(n int) []checkPhase {
 			return nil
 		}
 	}
-	live, lapsed := adder(now.Add(fixture.TokenLifetime)), adder(now.Add(-fixture.TokenLifetime))
+	live, expired := adder(now.Add(fixture.TokenLifetime)), adder(now.Add(-fixture.TokenLifetime))
 	for id := range uint64(n) {
 		_ = live(id) // never fails
 	}
@@ -104,7 +104,7 @@ func setPhases(n int) []checkPhase {
 		}
 	}
 	return []checkPhase{
-		{report.Label{"a set that is swept", "sweep"}, check, lapsed, sweep},
+		{report.Label{"a set that is swept", "sweep"}, check, expired, sweep},
 		{report.Label{"a set that is compared", "comparison"}, check, live, compare},
 	}
 }

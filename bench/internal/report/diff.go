@@ -95,7 +95,7 @@ func compare(old, new *Result, figure string) Change {
 		c.Verdict = Added
 	case !after:
 		c.Verdict = Gone
-	case len(a) > 0 && len(b) > 0 && !canTell(len(a), len(b)) && !sameValues(a, b):
+	case len(a) > 0 && len(b) > 0 && !canDistinguish(len(a), len(b)) && !sameValues(a, b):
 		c.Verdict = FewRound
 	case len(a) > 0 && len(b) > 0:
 		t := benchmath.DefaultThresholds
@@ -116,9 +116,9 @@ func compare(old, new *Result, figure string) Change {
 	return c
 }
 
-// canTell reports whether samples of n and m rounds are large enough for the test to find any difference. The most
-// extreme outcome is that one sample lies entirely above the other, which happens in 2 of all possible orders.
-func canTell(n, m int) bool {
+// canDistinguish reports whether samples of n and m rounds are large enough for the test to find any difference. The
+// most extreme outcome is that one sample lies entirely above the other, which happens in 2 of all possible orders.
+func canDistinguish(n, m int) bool {
 	orders := 1.0
 	for i := range m {
 		orders *= float64(n+i+1) / float64(i+1)

@@ -81,7 +81,7 @@ func (s *Store) settle(
 		}
 		switch {
 		case err == nil && bytes.Equal(held, mine):
-			if s.lapsed(expires) {
+			if s.isExpired(expires) {
 				return nil, fmt.Errorf("%w: the token expired during the request", rescind.ErrUndecided)
 			}
 			if after, err := s.Identity(ctx); err != nil || after != before {
@@ -174,9 +174,9 @@ func (s *Store) keyTTL(expires rescind.Millis) time.Duration {
 	return max(left, 0).Truncate(time.Second) + 2*time.Second
 }
 
-// lapsed reports whether the token can no longer be accepted anywhere, and its
+// isExpired reports whether the token can no longer be accepted anywhere, and its
 // key may be gone: whoever won then has won against nobody.
-func (s *Store) lapsed(expires rescind.Millis) bool {
+func (s *Store) isExpired(expires rescind.Millis) bool {
 	return s.cfg.Now().After(expires.Time().Add(rescind.MaxLeeway))
 }
 

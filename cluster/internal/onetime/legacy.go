@@ -140,7 +140,7 @@ func (s *Store) expiryOf(ctx context.Context, c storedClaim) (rescind.Millis, er
 	}
 	// The TTL began at most claimTimeout after the use, and ends rescind.RetentionMargin after the token's expiry.
 	expires := useOf(msg.Data).At.Add(ttl + claimTimeout - rescind.RetentionMargin)
-	if s.lapsed(expires) {
+	if s.isExpired(expires) {
 		return 0, nil
 	}
 	return expires, nil

@@ -174,7 +174,7 @@ func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() err
 		if now := l.sealingKey(); now != key {
 			key, id, m.Data = now, newID(), l.cfg.Keys[now].Seal(e.append(nil))
 		}
-		if err := l.room(ctx, s, len(m.Data)); err != nil {
+		if err := l.checkCapacity(ctx, s, len(m.Data)); err != nil {
 			return err
 		}
 		age, _ := l.history.state()
@@ -222,7 +222,7 @@ func (l *Log) persuade(ctx context.Context, allowed func() error, try func(conte
 		if err == nil {
 			return nil
 		}
-		l.trouble.tell(&l.trouble.commit, err, l.cfg.Steady()-start)
+		l.trouble.report(&l.trouble.commit, err, l.cfg.Steady()-start)
 		if !retry.Pause(ctx, pauses.NextBackOff()) {
 			return fmt.Errorf("write revocations to the stream %s: %w: %w", l.cfg.Stream, context.Cause(ctx), err)
 		}

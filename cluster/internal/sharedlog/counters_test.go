@@ -60,7 +60,7 @@ func TestCountersAreCompacted(t *testing.T) {
 		s.members[session].count(t, counter(session, value))
 	}
 	s.revoke(3)
-	s.whole()
+	s.awaitIntact()
 	if noticed, _ := s.losses(); noticed != 0 {
 		t.Errorf("compactions were taken for %d losses", noticed)
 	}
@@ -119,5 +119,5 @@ func TestPurgedCountersAreWrittenBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	fixtures.Eventually(t, "the counter is written back", func() bool { return m.Stats().Rewritten > 0 })
-	s.whole()
+	s.awaitIntact()
 }

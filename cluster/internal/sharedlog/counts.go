@@ -23,8 +23,8 @@ func (c counts) add(bucket, number uint64) {
 }
 
 // forget removes the counts of expired buckets.
-func (c counts) forget(lapsed func(bucket uint64) bool) {
-	maps.DeleteFunc(c, func(bucket uint64, _ count) bool { return lapsed(bucket) })
+func (c counts) forget(isExpired func(bucket uint64) bool) {
+	maps.DeleteFunc(c, func(bucket uint64, _ count) bool { return isExpired(bucket) })
 }
 
 // tallies converts c to the list that a mark carries, sorted by bucket. Buckets beyond maxTallies are added to the last
@@ -42,9 +42,9 @@ func (c counts) tallies() (written []tally) {
 }
 
 // cover reports whether c includes at least as many messages as a mark's tallies in written, ignoring expired buckets.
-func (c counts) cover(written []tally, lapsed func(bucket uint64) bool) bool {
+func (c counts) cover(written []tally, isExpired func(bucket uint64) bool) bool {
 	for i, t := range written {
-		if lapsed(t.bucket) {
+		if isExpired(t.bucket) {
 			continue
 		}
 		have := c[t.bucket].messages

@@ -41,7 +41,7 @@ func (l *Log) Drop(ctx context.Context, now rescind.Millis) error {
 	}
 	for subject := range info.State.Subjects {
 		bucket, err := strconv.ParseUint(strings.TrimPrefix(subject, s.prefix+"r."), 10, 63)
-		if err != nil || !lapsed(bucket, now) {
+		if err != nil || !isExpired(bucket, now) {
 			continue // not expired, or not a bucket; messages that other clients put in such subjects are never purged
 		}
 		if err := s.Purge(ctx, jetstream.WithPurgeSubject(subject)); err != nil {
@@ -71,13 +71,13 @@ func (r *reader) dropped(bucket uint64) {
 	delete(r.seen, bucket)
 }
 
-// gone returns the mark subjects of other nodes that have written no mark for markLives. It returns each subject only
-// once, for the caller to purge.
+// gone returns the mark subjects of other nodes that have written no mark for markLifetime. It returns each subject
+// only once, for the caller to purge.
 func (r *reader) gone(s *stream, self uint64) (subjects []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, o := range r.origins {
-		if id != self && o.markedAt > 0 && !o.cleared && r.clock > o.markedAt.Add(markLives) {
+		if id != self && o.markedAt > 0 && !o.cleared && r.clock > o.markedAt.Add(markLifetime) {
 			o.cleared = true
 			subjects = append(subjects, s.markSubject(id))
 		}
@@ -85,8 +85,8 @@ func (r *reader) gone(s *stream, self uint64) (subjects []string) {
 	return subjects
 }
 
-// lapsed reports whether all records of bucket have expired at now, including the retention margin.
-func lapsed(bucket uint64, now rescind.Millis) bool {
+// isExpired reports whether all records of bucket have expired at now, including the retention margin.
+func isExpired(bucket uint64, now rescind.Millis) bool {
 	width := uint64(BucketWidth.Milliseconds())
 	margin := rescind.Millis(rescind.RetentionMargin.Milliseconds())
 	return now > margin && bucket < uint64(now-margin)/width

@@ -225,15 +225,15 @@ func TestDropByAClockThatIsAhead(t *testing.T) {
 	cfg.anyClock = false
 	l, _ := loaded(t, cfg)
 	now := rescind.MillisOf(time.Now())
-	live, lapsed := batch(1), batch(2)
+	live, isExpired := batch(1), batch(2)
 	for i := range live.Records {
 		live.Records[i].ExpiresAt = now.Add(time.Hour)
 	}
-	for i := range lapsed.Records {
-		lapsed.Records[i].ExpiresAt = now.Add(-rescind.RetentionMargin - 3*BucketWidth)
+	for i := range isExpired.Records {
+		isExpired.Records[i].ExpiresAt = now.Add(-rescind.RetentionMargin - 3*BucketWidth)
 	}
 	storetest.Commit(t, l, live)
-	storetest.Commit(t, l, lapsed)
+	storetest.Commit(t, l, isExpired)
 	if err := l.Drop(t.Context(), now.Add(10*365*24*time.Hour)); err != nil {
 		t.Fatal(err)
 	}
@@ -243,7 +243,7 @@ func TestDropByAClockThatIsAhead(t *testing.T) {
 			t.Errorf("a record that lives for an hour is gone")
 		}
 	}
-	for _, r := range lapsed.Records {
+	for _, r := range isExpired.Records {
 		if _, ok := got[r.Digest]; ok {
 			t.Error("a record that has lapsed is still there")
 		}

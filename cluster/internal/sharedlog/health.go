@@ -34,8 +34,8 @@ func (t *trouble) set(field *error, err error) {
 	t.changed = make(chan struct{})
 }
 
-// tell stores err in field if err needs an operator, or if since, the duration of the failure, has reached patience.
-func (t *trouble) tell(field *error, err error, since time.Duration) {
+// report stores err in field if err needs an operator, or if since, the duration of the failure, has reached patience.
+func (t *trouble) report(field *error, err error, since time.Duration) {
 	if needsOperator(err) || since >= patience {
 		t.set(field, err)
 	}

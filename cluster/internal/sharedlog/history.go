@@ -98,9 +98,9 @@ func (h *history) lose(age uint64, err error) (news bool) {
 	return true
 }
 
-// mend records that the loss is repaired. It returns false and does nothing if another loss was detected since the
-// caller read age.
-func (h *history) mend(age uint64) bool {
+// markRepaired records that the loss is repaired. It returns false and does nothing if another loss was detected since
+// the caller read age.
+func (h *history) markRepaired(age uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if age != h.age {

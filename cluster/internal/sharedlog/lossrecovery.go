@@ -72,7 +72,7 @@ func (l *Log) compareOnce(ctx context.Context, s *stream) error {
 		}
 		l.reader.stamped(rescind.MillisOf(info.TimeStamp))
 		var loss error
-		if bucket, missing := lacking(expected, info, s, l.reader.lapsing()); missing > 0 {
+		if bucket, missing := lacking(expected, info, s, l.reader.expiredBuckets()); missing > 0 {
 			loss = fmt.Errorf("%w (%d messages of the bucket that expires about %s)", ErrLost, missing, endOf(bucket))
 		} else {
 			loss = l.checkCounters(ctx, s)
@@ -96,12 +96,12 @@ func endOf(bucket uint64) string {
 // expected returns the minimum number of messages that the stream must hold in each unexpired bucket. It also discards
 // the state of expired buckets and of long-inactive origins.
 func (r *reader) expected() map[uint64]uint64 {
-	lapsed := r.lapsing()
+	isExpired := r.expiredBuckets()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.seen, func(bucket, _ uint64) bool { return lapsed(bucket) })
+	maps.DeleteFunc(r.seen, func(bucket, _ uint64) bool { return isExpired(bucket) })
 	for id, o := range r.origins {
-		if o.counts.forget(lapsed); len(o.counts) == 0 && r.clock > o.markedAt.Add(markLives) {
+		if o.counts.forget(isExpired); len(o.counts) == 0 && r.clock > o.markedAt.Add(markLifetime) {
 			delete(r.origins, id)
 			delete(r.positions, id)
 		}
@@ -111,10 +111,10 @@ func (r *reader) expected() map[uint64]uint64 {
 
 // lacking returns the unexpired bucket that is missing the most messages, and how many it is missing.
 func lacking(
-	expected map[uint64]uint64, info *jetstream.StreamInfo, s *stream, lapsed func(uint64) bool,
+	expected map[uint64]uint64, info *jetstream.StreamInfo, s *stream, isExpired func(uint64) bool,
 ) (bucket, missing uint64) {
 	for b, n := range expected {
-		if have := info.State.Subjects[s.bucketSubject(b)]; have < n && !lapsed(b) && n-have > missing {
+		if have := info.State.Subjects[s.bucketSubject(b)]; have < n && !isExpired(b) && n-have > missing {
 			bucket, missing = b, n-have
 		}
 	}
@@ -250,7 +250,7 @@ func (l *Log) endRecovery(age uint64) {
 	l.writing.Lock()
 	l.written = l.reader.judge(l.identity.Origin)
 	l.writing.Unlock()
-	if !l.history.mend(age) {
+	if !l.history.markRepaired(age) {
 		return
 	}
 	l.trouble.set(&l.trouble.lost, nil)

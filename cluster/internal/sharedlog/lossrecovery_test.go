@@ -109,13 +109,13 @@ func (s *site) revoke(n int) {
 	}
 }
 
-// whole waits until no member misses anything, and then looks whether a newcomer
+// awaitIntact waits until no member misses anything, and then looks whether a newcomer
 // finds all that was ever acknowledged to anybody.
-func (s *site) whole() {
+func (s *site) awaitIntact() {
 	s.t.Helper()
 	fixtures.Eventually(s.t, "a whole stream", func() bool {
 		for _, m := range s.members {
-			if !m.Whole() || troubled(m.Log) != nil {
+			if !m.Intact() || troubled(m.Log) != nil {
 				return false
 			}
 		}
@@ -134,7 +134,7 @@ func (s *site) whole() {
 	}
 	fixtures.Eventually(s.t, "marks that agree with the stream", func() bool {
 		storetest.Load(s.t, newcomer)
-		return newcomer.Whole()
+		return newcomer.Intact()
 	})
 }
 
@@ -166,7 +166,7 @@ func TestServerComesBackOlder(t *testing.T) {
 	s.process.dir = older
 	s.process.start(t)
 	s.revoke(60)
-	s.whole()
+	s.awaitIntact()
 	if noticed, rewritten := s.losses(); noticed < 3 || rewritten < 250 || rewritten > 420 {
 		t.Errorf("noticed %d times, %d records written back; 300 were missing", noticed, rewritten)
 	}
@@ -215,12 +215,12 @@ func TestPurge(t *testing.T) {
 			}
 			purge(t, found, known)
 			fixtures.Eventually(t, "noticed by both", func() bool { n, _ := s.losses(); return n >= 2 })
-			s.whole()
+			s.awaitIntact()
 			if _, rewritten := s.losses(); rewritten == 0 || rewritten > 30 {
 				t.Errorf("%d records were written back; 30 were there", rewritten)
 			}
 			s.revoke(10)
-			s.whole()
+			s.awaitIntact()
 		})
 	}
 }
@@ -256,8 +256,8 @@ func TestNewcomerAfterAPurge(t *testing.T) {
 	}
 	mark()
 	newcomer, got := loaded(t, cfg)
-	if positions, _ := newcomer.Held(); len(got) != 0 || newcomer.Whole() || len(positions) != 0 {
-		t.Errorf("%d records, whole: %v, positions %v", len(got), newcomer.Whole(), positions)
+	if positions, _ := newcomer.Held(); len(got) != 0 || newcomer.Intact() || len(positions) != 0 {
+		t.Errorf("%d records, whole: %v, positions %v", len(got), newcomer.Intact(), positions)
 	}
 	storetest.Commit(t, newcomer, batch(9)) // what it accepts is durable all the same
 }
@@ -419,7 +419,7 @@ func TestTenant(t *testing.T) {
 	})
 	end()
 	s.revoke(20)
-	s.whole()
+	s.awaitIntact()
 	if noticed, rewritten := s.losses(); noticed != 0 || rewritten != 0 {
 		t.Errorf("taken for a loss %d times, %d records written back", noticed, rewritten)
 	}
@@ -436,8 +436,8 @@ func TestReplayedMarks(t *testing.T) {
 	r.reset(false)
 	at := func(seq uint64) diskstore.Position { return diskstore.Position{Epoch: 1, Seq: seq} }
 	r.takeMark(mark{origin: 5, at: at(9), number: 3, written: []tally{{1 << 40, 9}}}, 1000, 1)
-	if len(r.positions) != 0 || r.wholeLocked(1) {
-		t.Errorf("positions %v, whole: %v", r.positions, r.wholeLocked(1))
+	if len(r.positions) != 0 || r.isIntactLocked(1) {
+		t.Errorf("positions %v, whole: %v", r.positions, r.isIntactLocked(1))
 	}
 	for n := range uint64(9) {
 		e := entry{origin: 5, at: at(n + 1), number: n + 1}
@@ -449,8 +449,8 @@ func TestReplayedMarks(t *testing.T) {
 		t.Errorf("positions %v: one message is missing", r.positions)
 	}
 	r.takeMark(mark{origin: 5, at: at(9), number: 3, written: []tally{{1 << 40, 9}}}, 1002, 1)
-	if r.positions[5] != at(9) || !r.wholeLocked(1) {
-		t.Errorf("positions %v, whole: %v", r.positions, r.wholeLocked(1))
+	if r.positions[5] != at(9) || !r.isIntactLocked(1) {
+		t.Errorf("positions %v, whole: %v", r.positions, r.isIntactLocked(1))
 	}
 	r.takeMark(mark{origin: 5, at: at(2), number: 1, written: []tally{{1 << 40, 2}}}, 1003, 1)
 	if r.positions[5] != at(9) {
@@ -481,7 +481,7 @@ func TestForgedAnswers(t *testing.T) {
 	s.revoke(60)
 	fixtures.Eventually(t, "the end of the attack", func() bool { return answered.Load() > 60 })
 	s.revoke(20)
-	s.whole()
+	s.awaitIntact()
 	if noticed, _ := s.losses(); noticed == 0 {
 		t.Error("no forged answer was the first")
 	}
@@ -526,5 +526,5 @@ func TestRecoveryOfBusyMembers(t *testing.T) {
 	}
 	stop()
 	writers.Wait()
-	s.whole()
+	s.awaitIntact()
 }

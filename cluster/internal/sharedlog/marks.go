@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// markLives is how long the marks of a stopped node stay in the stream. Until they are deleted, joining nodes learn
-	// the stopped node's position from them.
-	markLives = time.Hour
+	// markLifetime is how long the marks of a stopped node stay in the stream. Until they are deleted, joining nodes
+	// learn the stopped node's position from them.
+	markLifetime = time.Hour
 
 	// marksKept is roughly how many marks each node keeps in the stream. A node purges its older marks itself, because the
 	// stream does not allow roll-up headers.
@@ -66,7 +66,7 @@ func (l *Log) sealMark(s *stream, n uint64) []byte {
 		stream: s.id, origin: l.identity.Origin, at: diskstore.Position{Epoch: l.identity.Epoch, Seq: l.own.Load()},
 		number: n,
 	}
-	l.written.forget(l.reader.lapsing())
+	l.written.forget(l.reader.expiredBuckets())
 	m.written = l.written.tallies()
 	l.writing.Unlock()
 	return l.cfg.Keys[l.sealingKey()].Seal(m.append(nil))
@@ -108,7 +108,7 @@ func (l *Log) writeMarks(ctx context.Context) {
 			err = ErrReplaced
 		}
 		if ctx.Err() == nil {
-			l.trouble.tell(&l.trouble.rest, err, l.cfg.Steady()-well)
+			l.trouble.report(&l.trouble.rest, err, l.cfg.Steady()-well)
 		}
 	}
 }

@@ -82,17 +82,17 @@ func (r *reader) ofLocked(id uint64) *origin {
 	return o
 }
 
-// lapsing returns a function that reports whether a bucket may have been deleted because its records expired. It uses
-// the NATS servers' clock, because Drop never deletes ahead of that clock.
-func (r *reader) lapsing() func(bucket uint64) bool {
+// expiredBuckets returns a function that reports whether a bucket may have been deleted because its records expired. It
+// uses the NATS servers' clock, because Drop never deletes ahead of that clock.
+func (r *reader) expiredBuckets() func(bucket uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.lapsingLocked()
+	return r.expiredBucketsLocked()
 }
 
-func (r *reader) lapsingLocked() func(bucket uint64) bool {
+func (r *reader) expiredBucketsLocked() func(bucket uint64) bool {
 	at := r.clock.Add(serverSkew)
-	return func(bucket uint64) bool { return lapsed(bucket, at) }
+	return func(bucket uint64) bool { return isExpired(bucket, at) }
 }
 
 // serverSkew is by how much one server's clock may be ahead of another's.
@@ -147,7 +147,7 @@ func (r *reader) takeMark(m mark, at rescind.Millis, self uint64) (news, lost bo
 		return false, false
 	}
 	o.markedAt = at
-	o.missing = !o.counts.cover(m.written, r.lapsingLocked())
+	o.missing = !o.counts.cover(m.written, r.expiredBucketsLocked())
 	if m.origin == self {
 		switch {
 		case r.recovering:
@@ -156,7 +156,7 @@ func (r *reader) takeMark(m mark, at rescind.Millis, self uint64) (news, lost bo
 			return false, true
 		}
 		n := uint64(len(r.sentAt))
-		if m.number > r.marks || m.number+n <= r.marks || r.isLate(r.sentAt[m.number%n]) || !r.wholeLocked(self) {
+		if m.number > r.marks || m.number+n <= r.marks || r.isLate(r.sentAt[m.number%n]) || !r.isIntactLocked(self) {
 			return false, false
 		}
 		r.asOf = max(r.asOf, r.sentAt[m.number%n])
@@ -193,9 +193,9 @@ func (r *reader) limitLocked() {
 	delete(r.positions, eldest)
 }
 
-// wholeLocked reports whether the reader has found every message that the marks of other live nodes count. If so, no
+// isIntactLocked reports whether the reader has found every message that the marks of other live nodes count. If so, no
 // acknowledged message is known to be missing.
-func (r *reader) wholeLocked(self uint64) bool {
+func (r *reader) isIntactLocked(self uint64) bool {
 	for id, o := range r.origins {
 		if id != self && o.missing && r.clock < o.markedAt.Add(alive) {
 			return false
@@ -216,15 +216,15 @@ func (l *Log) Held() (positions map[uint64]diskstore.Position, asOf time.Duratio
 	return maps.Clone(l.reader.positions), l.reader.asOf
 }
 
-// Whole reports whether the stream has every message that this node and the other live nodes report having written.
+// Intact reports whether the stream has every message that this node and the other live nodes report having written.
 // While it is false, acknowledged revocations may be missing.
-func (l *Log) Whole() bool {
+func (l *Log) Intact() bool {
 	if _, lost := l.history.state(); lost != nil {
 		return false
 	}
 	l.reader.mu.Lock()
 	defer l.reader.mu.Unlock()
-	return l.reader.wholeLocked(l.identity.Origin)
+	return l.reader.isIntactLocked(l.identity.Origin)
 }
 
 // Blank reports whether the reader has found no records in the stream and no marks from other nodes.

@@ -103,7 +103,7 @@ func TestPurgedNotice(t *testing.T) {
 	purge()
 	age, _ := m.history.state()
 	m.lose(age, ErrLost)
-	fixtures.Eventually(t, "the stream is read again", func() bool { return m.Whole() && m.hasNotice(t) })
+	fixtures.Eventually(t, "the stream is read again", func() bool { return m.Intact() && m.hasNotice(t) })
 	if held := slices.Collect(m.holding); len(held) != 1 || m.Stats().Rewritten > 0 {
 		t.Errorf("%d records are held and %d written back, want 1 and 0", len(held), m.Stats().Rewritten)
 	}

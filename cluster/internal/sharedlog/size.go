@@ -52,9 +52,9 @@ const (
 	lookAgain       = time.Second
 )
 
-// room returns ErrFull if a record message of the given size would use the space reserved for marks. Before it fails,
-// it refreshes the stream's size if the last report is at least lookAgain old.
-func (l *Log) room(ctx context.Context, s *stream, bytes int) error {
+// checkCapacity returns ErrFull if a record message of the given size would use the space reserved for marks. Before it
+// fails, it refreshes the stream's size if the last report is at least lookAgain old.
+func (l *Log) checkCapacity(ctx context.Context, s *stream, bytes int) error {
 	ok, known := l.size.fits(bytes)
 	if ok {
 		return nil

@@ -56,7 +56,7 @@ func Open(endpoint, node, version string, log *slog.Logger) (*Tracer, error) {
 	if err != nil && !errors.Is(err, resource.ErrPartialResource) {
 		return nil, fmt.Errorf("tracing: describe this service: %w", err)
 	}
-	tellFailures(log)
+	logFailures(log)
 	return newTracer(sdk.WithBatcher(exporter), sdk.WithResource(who)), nil
 }
 
@@ -65,9 +65,9 @@ func newTracer(options ...sdk.TracerProviderOption) *Tracer {
 	return &Tracer{p, p.Tracer("rescind")}
 }
 
-// tellFailures sends what OpenTelemetry has to say to log: its 1st, 2nd, 4th, 8th
+// logFailures sends what OpenTelemetry has to say to log: its 1st, 2nd, 4th, 8th
 // failure and so on, so that a collector that is away for days can't fill it.
-func tellFailures(log *slog.Logger) {
+func logFailures(log *slog.Logger) {
 	var so atomic.Uint64
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		if n := so.Add(1); telemetry.ShouldLog(n) {

@@ -110,7 +110,7 @@ func (n *FakeNode) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 	defer n.Mu.Unlock()
 	w := &watch{t, revoked}
 	n.Watches[w] = true
-	n.tellLocked()
+	n.notifyLocked()
 	return func() {
 		n.Mu.Lock()
 		defer n.Mu.Unlock()
@@ -118,7 +118,7 @@ func (n *FakeNode) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 	}
 }
 
-func (n *FakeNode) tellLocked() {
+func (n *FakeNode) notifyLocked() {
 	for w := range n.Watches {
 		if n.checkLocked(w.t) == rescind.Revoked {
 			delete(n.Watches, w)
@@ -143,7 +143,7 @@ func (n *FakeNode) RevokeForEver(key rescind.Key) {
 	n.Mu.Lock()
 	defer n.Mu.Unlock()
 	n.Records[key] = rescind.Record{IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour))}
-	n.tellLocked()
+	n.notifyLocked()
 }
 
 func (n *FakeNode) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
@@ -182,7 +182,7 @@ func (n *FakeNode) keep(ctx context.Context, rev rescind.Revocation, ack rescind
 	deadline, _ := ctx.Deadline()
 	n.calls = append(n.calls, Call{rev, ack, time.Until(deadline)})
 	n.Records[rev.Key] = n.Records[rev.Key].Join(rec)
-	n.tellLocked()
+	n.notifyLocked()
 }
 
 func (n *FakeNode) Status() cluster.Status { return n.State }

@@ -71,7 +71,7 @@ func (b Batch) fill(to *pebble.Batch) error {
 		errs = append(errs, to.Set(keyFounder, binary.BigEndian.AppendUint64(nil, b.Founder), nil))
 	}
 	if b.Roll != nil {
-		errs = append(errs, to.Set(keyRoll, b.Roll, nil))
+		errs = append(errs, to.Set(keyMemberConfig, b.Roll, nil))
 	}
 	for _, f := range b.Watermarks {
 		errs = append(errs, to.Merge(watermarkKey(f.Origin), watermarkValue(f), nil))

@@ -18,7 +18,7 @@ import (
 // folder is the files of a data folder.
 type folder map[string][]byte
 
-func folderOf(t testing.TB, fs vfs.FS) folder {
+func dataDirOf(t testing.TB, fs vfs.FS) folder {
 	t.Helper()
 	names, err := fs.List("data")
 	if err != nil {
@@ -93,9 +93,9 @@ func used(t testing.TB) (want set, crashed, closed folder) {
 	s.Close()
 	s = open(t, fs)
 	write(20, 40)
-	crashed = folderOf(t, fs.CrashClone(vfs.CrashCloneCfg{}))
+	crashed = dataDirOf(t, fs.CrashClone(vfs.CrashCloneCfg{}))
 	s.Close()
-	return want, crashed, folderOf(t, fs)
+	return want, crashed, dataDirOf(t, fs)
 }
 
 // matters tells the files whose damage could cost a record. The others hold
@@ -171,7 +171,7 @@ func TestTornLog(t *testing.T) {
 	for i := range uint64(n) {
 		commit(t, s, Batch{Records: []rescind.Record{record(i, far)}, Own: i + 1})
 	}
-	files := folderOf(t, fs.CrashClone(vfs.CrashCloneCfg{}))
+	files := dataDirOf(t, fs.CrashClone(vfs.CrashCloneCfg{}))
 	name, good := "", []byte(nil)
 	for f, b := range files {
 		if isLog(f) && f > name {
@@ -221,7 +221,7 @@ func TestLongLog(t *testing.T) {
 		commit(t, s, b)
 		want.join(b.Records[0])
 	}
-	files, long := folderOf(t, fs.CrashClone(vfs.CrashCloneCfg{})), 0
+	files, long := dataDirOf(t, fs.CrashClone(vfs.CrashCloneCfg{})), 0
 	for name, good := range files {
 		if !isLog(name) || len(good) < 2*blockLen {
 			continue

@@ -29,9 +29,9 @@ func canonical(dir string) (string, error) {
 	return dir, nil
 }
 
-// lockFolder creates the data directory if necessary and locks it for this process.
-func lockFolder(fs vfs.FS, dir string) (*pebble.Lock, error) {
-	if err := makeFolder(fs, dir); err != nil {
+// lockDir creates the data directory if necessary and locks it for this process.
+func lockDir(fs vfs.FS, dir string) (*pebble.Lock, error) {
+	if err := makeDir(fs, dir); err != nil {
 		return nil, err
 	}
 	lock, err := pebble.LockDirectory(dir, fs)
@@ -46,9 +46,9 @@ func lockFolder(fs vfs.FS, dir string) (*pebble.Lock, error) {
 	}
 }
 
-// makeFolder creates dir and its missing parents with access for the current user only, and syncs their directory
+// makeDir creates dir and its missing parents with access for the current user only, and syncs their directory
 // entries. Otherwise a power failure could lose dir with all the synced files in it.
-func makeFolder(fs vfs.FS, dir string) error {
+func makeDir(fs vfs.FS, dir string) error {
 	parents := []string{fs.PathDir(dir)}
 	for p := parents[0]; ; p = fs.PathDir(p) {
 		if _, err := fs.Stat(p); err == nil || fs.PathDir(p) == p {
@@ -60,14 +60,14 @@ func makeFolder(fs vfs.FS, dir string) error {
 		return fmt.Errorf("create the data directory: %w", err)
 	}
 	for _, p := range parents {
-		if err := syncFolder(fs, p); err != nil {
+		if err := syncDir(fs, p); err != nil {
 			return fmt.Errorf("sync the parent of the data directory: %w", err)
 		}
 	}
 	return nil
 }
 
-func syncFolder(fs vfs.FS, dir string) error {
+func syncDir(fs vfs.FS, dir string) error {
 	d, err := fs.OpenDir(dir)
 	if err != nil {
 		return err

@@ -93,7 +93,7 @@ func TestLogIsFilledAhead(t *testing.T) {
 
 // newestLog reads a copy of the folder, from which Pebble deletes nothing meanwhile.
 func newestLog(t *testing.T, fs *vfs.MemFS) (name string, data []byte) {
-	for f, b := range folderOf(t, fs.CrashClone(vfs.CrashCloneCfg{})) {
+	for f, b := range dataDirOf(t, fs.CrashClone(vfs.CrashCloneCfg{})) {
 		if isLog(f) && f > name {
 			name, data = f, b
 		}

@@ -167,7 +167,7 @@ func refersToFiles(name string) bool {
 // marker without its manifest, or no marker.
 func (f *failStopFS) syncDirAfter(name string) {
 	if refersToFiles(name) {
-		f.do(func() error { return f.opening(func() error { return syncFolder(f.FS, f.FS.PathDir(name)) }) })
+		f.do(func() error { return f.opening(func() error { return syncDir(f.FS, f.FS.PathDir(name)) }) })
 	}
 }
 

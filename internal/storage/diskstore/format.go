@@ -39,29 +39,29 @@ const format = 1
 const legacyFormat = 2
 
 const (
-	prefixComplete   = 'c'
-	prefixWatermark  = 'f'
-	prefixNote       = 'g'
-	prefixFounder    = 'i'
-	prefixSeed       = 'k'
-	prefixRoll       = 'n'
-	prefixOwn        = 'o'
-	prefixQueue      = 'q'
-	prefixRecord     = 'r'
-	prefixWithdrawal = 'w'
+	prefixComplete     = 'c'
+	prefixWatermark    = 'f'
+	prefixNote         = 'g'
+	prefixFounder      = 'i'
+	prefixSeed         = 'k'
+	prefixMemberConfig = 'n'
+	prefixOwn          = 'o'
+	prefixQueue        = 'q'
+	prefixRecord       = 'r'
+	prefixWithdrawal   = 'w'
 )
 
 var (
-	keyMeta     = []byte{'m'}
-	keySeed     = []byte{prefixSeed}
-	keyOwn      = []byte{prefixOwn}
-	keyRoll     = []byte{prefixRoll}
-	keyClock    = []byte{'t'}
-	keyTrials   = []byte{'u'}
-	keyFormer   = []byte{'p'}
-	keyReached  = []byte{'e'}
-	keyComplete = []byte{prefixComplete}
-	keyFounder  = []byte{prefixFounder}
+	keyMeta         = []byte{'m'}
+	keySeed         = []byte{prefixSeed}
+	keyOwn          = []byte{prefixOwn}
+	keyMemberConfig = []byte{prefixMemberConfig}
+	keyClock        = []byte{'t'}
+	keyTrials       = []byte{'u'}
+	keyFormer       = []byte{'p'}
+	keyReached      = []byte{'e'}
+	keyComplete     = []byte{prefixComplete}
+	keyFounder      = []byte{prefixFounder}
 )
 
 // BucketWidth is the time span of an expiry bucket, the unit in which records are deleted. A record may stay on disk

@@ -201,18 +201,18 @@ func (s *Store) Notes() (notes []Note, err error) {
 }
 
 // Roll returns the member configuration that was last committed as Batch.Roll, or nil if there is none.
-func (s *Store) Roll() (roll []byte, err error) {
+func (s *Store) Roll() (memberConfig []byte, err error) {
 	err = s.shared(func() error {
-		roll, err = s.get(keyRoll)
+		memberConfig, err = s.get(keyMemberConfig)
 		if errors.Is(err, pebble.ErrNotFound) {
-			roll, err = nil, nil
+			memberConfig, err = nil, nil
 		}
 		return corrupt(err)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read what is known of the named members: %w", err)
 	}
-	return roll, nil
+	return memberConfig, nil
 }
 
 // scan calls f for every key in the range [start, end).

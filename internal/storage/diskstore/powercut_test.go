@@ -167,8 +167,8 @@ func TestSectorsLandInAnyOrder(t *testing.T) {
 
 // tornBySectors returns the files as they were synced, with some of the sectors of logs that were written since.
 func tornBySectors(t *testing.T, mem *vfs.MemFS, rng *rand.Rand) folder {
-	files := folderOf(t, mem.CrashClone(vfs.CrashCloneCfg{}))
-	for name, all := range folderOf(t, mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rng})) {
+	files := dataDirOf(t, mem.CrashClone(vfs.CrashCloneCfg{}))
+	for name, all := range dataDirOf(t, mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rng})) {
 		synced, there := files[name]
 		if !there || !isLog(name) || len(all) < len(synced) {
 			continue

@@ -133,7 +133,7 @@ func Open(dir string, opt Options) (_ *Store, err error) {
 }
 
 func (s *Store) open(fs vfs.FS, opt Options) (err error) {
-	if s.lock, err = lockFolder(fs, s.dir); err != nil {
+	if s.lock, err = lockDir(fs, s.dir); err != nil {
 		return err
 	}
 	if err := refuseSuperseded(fs, s.dir); err != nil {

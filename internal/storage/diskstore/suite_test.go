@@ -53,7 +53,7 @@ func TestSuite(t *testing.T) {
 			return &folder{vfs.NewCrashableMem(), rand.New(rand.NewPCG(seed, 3))}
 		},
 		BucketWidth: diskstore.BucketWidth,
-		Whole:       true,
+		Atomic:      true,
 		Crashes:     10,
 	})
 }

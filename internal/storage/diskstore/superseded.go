@@ -31,7 +31,7 @@ func (s *Store) Supersede() error {
 		return fmt.Errorf("mark the data directory as superseded: %w", err)
 	}
 	_, err = f.Write([]byte(supersededText))
-	if err = errors.Join(err, f.Sync(), f.Close(), syncFolder(s.fs, s.dir)); err != nil {
+	if err = errors.Join(err, f.Sync(), f.Close(), syncDir(s.fs, s.dir)); err != nil {
 		return fmt.Errorf("mark the data directory as superseded: %w", err)
 	}
 	return nil

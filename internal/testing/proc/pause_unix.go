@@ -9,12 +9,12 @@ import (
 
 // Pause stops it and its children from running, as a machine does that is
 // suspended.
-func (p *Process) Pause() error { return p.tell(syscall.SIGSTOP) }
+func (p *Process) Pause() error { return p.sendSignal(syscall.SIGSTOP) }
 
 // Continue ends a pause.
-func (p *Process) Continue() error { return p.tell(syscall.SIGCONT) }
+func (p *Process) Continue() error { return p.sendSignal(syscall.SIGCONT) }
 
-func (p *Process) tell(sig syscall.Signal) error {
+func (p *Process) sendSignal(sig syscall.Signal) error {
 	err := p.Signal(sig) // first, so that it starts no more children
 	ids, _ := children(p.ID())
 	for _, id := range ids {

@@ -52,9 +52,9 @@ type Backend struct {
 	New         func(t T) Place // an empty one
 	BucketWidth time.Duration
 
-	// Whole says that a batch is there as a whole or not at all. If not, one for
+	// Atomic says that a batch is there as a whole or not at all. If not, one for
 	// which Commit has not returned may be there in part.
-	Whole bool
+	Atomic bool
 
 	// Crashes is how often a test crashes a place, over and over.
 	Crashes int
@@ -193,7 +193,7 @@ func crashAmidCommits(t *testing.T, b Backend) {
 			}
 		}
 		for n, k := range found {
-			if b.Whole && k != perBatch {
+			if b.Atomic && k != perBatch {
 				t.Errorf("seed %d: batch %d is there in part: %d of %d", seed, n, k, perBatch)
 			}
 		}

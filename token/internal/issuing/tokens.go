@@ -39,7 +39,7 @@ type Tokens interface {
 	KnowsTime(Checker) bool
 	Remembers(Checker) time.Duration
 	VerifyProof(ctx context.Context, key string, r TokenRequest) (string, error)
-	Complete(rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation)
+	Complete(rescind.Revocation) (completed rescind.Revocation, before []rescind.Revocation)
 }
 
 // Verified is a token.Verified.
