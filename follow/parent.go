@@ -29,7 +29,7 @@ var (
 type Parent struct {
 	feed       *Feed
 	child      Hello
-	generation uint64 // Feed.life when the child was accepted
+	generation uint64 // Feed.generation when the child was accepted
 
 	greeting []Frame // the unsent frames of the answer to the Hello
 	over     bool    // the connection ends once the greeting is sent

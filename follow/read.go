@@ -43,7 +43,7 @@ type Reading struct {
 
 	feed       *Feed  // nil: the end has been read
 	at, end    uint64 // the range of feed records left to return; unused if All is set
-	generation uint64 // Feed.life when the snapshot began; this and the next fields need All
+	generation uint64 // Feed.generation when the snapshot began; this and the next fields need All
 	snapshot   *snapshot
 	ticket     uint64
 }

@@ -160,7 +160,7 @@ func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 	}
 	for off, want := range map[time.Duration]bool{0: true, time.Hour: false} {
 		n.linkState.Store(&linkState{proof: child.Proof(), ready: true, clockOff: off})
-		if report := n.tell(); report.Known != want {
+		if report := n.currentReport(); report.Known != want {
 			t.Errorf("with a clock that is %v off it says that it knows: %v", off, report.Known)
 		}
 	}

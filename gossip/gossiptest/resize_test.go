@@ -55,8 +55,8 @@ func (s scenario) confirms(i int) {
 	s.t.Helper()
 	s.writes(i, 2)
 	s.run(500 * time.Millisecond)
-	if n := s.nodes[i]; n.told == 0 || n.told != uint64(len(n.own)) {
-		s.t.Errorf("a majority has %d of the %d records of n%d", n.told, len(n.own), i)
+	if n := s.nodes[i]; n.acknowledged == 0 || n.acknowledged != uint64(len(n.own)) {
+		s.t.Errorf("a majority has %d of the %d records of n%d", n.acknowledged, len(n.own), i)
 	}
 }
 
