@@ -49,21 +49,21 @@ func directoryOf(file string) string {
 }
 
 // storeTolerantly stores v as given if that is valid, and otherwise without outer blanks and quotes.
-func storeTolerantly(c *Config, s setting, v value) error {
-	err := s.store(c, v)
+func storeTolerantly(s setting, v value) error {
+	err := s.store(v)
 	clean := v
 	clean.text = userfile.Value(v.text)
 	if err == nil || clean.text == v.text || clean.text == "" {
 		return err
 	}
-	return s.store(c, clean)
+	return s.store(clean)
 }
 
 // checkDataDir refuses to create a data directory whose name looks like an accident. The node would start without
 // its revocations, and accept revoked tokens.
 func (r *reading) checkDataDir(c *Config) {
 	if accident := dataDirAccident(c.Data.Dir); accident != "" && c.StoresOnDisk() && !userfile.Exists(c.Data.Dir) {
-		r.bad(dataDirKey, r.values[dataDirKey], "the value has "+accident+", so the node would start on a new, "+
+		r.refuse(dataDirKey, "the value has "+accident+", so the node would start on a new, "+
 			"empty data directory; correct the value")
 	}
 }
@@ -139,9 +139,9 @@ func (c *Config) warnings() []string {
 }
 
 func (c *Config) settingWarnings() (warnings []string) {
-	for _, s := range table() {
-		text, _ := s.show(c).(string)
-		if list, ok := s.show(c).([]string); ok {
+	for _, s := range c.settings() {
+		text, _ := s.show().(string)
+		if list, ok := s.show().([]string); ok {
 			text = strings.Join(list, ",")
 		}
 		accident, advice := userfile.Accident(text), "correct it"

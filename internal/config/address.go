@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"net/netip"
@@ -83,94 +84,43 @@ func withDefaultPort(s, port string) string {
 	return s
 }
 
-// lists are the settings that may be a list in the file, repeated as a flag, and
-// are parted by commas otherwise; and what they are lists of.
-var lists = map[string]string{
-	"cluster.members":      "names",
-	"cluster.follow":       "host:port and dns+name:port",
-	"gossip.join":          "host:port, dns+name:port and dnssrv+name",
-	"http.trusted-proxies": "addresses and networks",
-	"http.cors-origins":    "origins",
-	"admin.client-names":   "names",
-	"issuer.audience":      "names",
-	"checks.token-schemes": "schemes",
-	"checks.token-headers": "names",
+// network is an element of http.trusted-proxies.
+func network(s string) (netip.Prefix, error) {
+	if p, err := netip.ParsePrefix(s); err == nil {
+		return p.Masked(), nil
+	}
+	a, err := netip.ParseAddr(s)
+	if err != nil {
+		return netip.Prefix{}, errors.New("addresses and networks, such as 10.0.0.0/8, as a list or comma-separated")
+	}
+	return netip.PrefixFrom(a, a.BitLen()).Masked(), nil
 }
 
-// proxies is http.trusted-proxies.
-func proxies() codec {
-	return codec{
-		store: func(c *Config, v value) error {
-			var all []netip.Prefix
-			for _, s := range listOf(v) {
-				p, err := netip.ParsePrefix(s)
-				if err != nil {
-					a, err := netip.ParseAddr(s)
-					if err != nil {
-						return errors.New("addresses and networks, such as 10.0.0.0/8, as a list or comma-separated")
-					}
-					p = netip.PrefixFrom(a, a.BitLen())
-				}
-				all = append(all, p.Masked())
-			}
-			c.HTTP.TrustedProxies = all
-			return nil
-		},
-		show: func(c *Config) any {
-			var all []string
-			for _, p := range c.HTTP.TrustedProxies {
-				all = append(all, p.String())
-			}
-			return all
-		},
+// origin is an element of http.cors-origins.
+func origin(s string) (string, error) {
+	u, err := url.Parse(s)
+	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" ||
+		s != strings.ToLower(u.Scheme+"://"+u.Host) {
+		return "", errors.New("origins as browsers send them, such as https://app.example: lower case, with no path " +
+			"or trailing slash")
 	}
+	return s, nil
 }
 
-// origins is http.cors-origins.
-func origins() codec {
-	return codec{
-		store: func(c *Config, v value) error {
-			all := listOf(v)
-			for _, s := range all {
-				u, err := url.Parse(s)
-				if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" ||
-					s != strings.ToLower(u.Scheme+"://"+u.Host) {
-					return errors.New("origins as browsers send them, such as https://app.example: lower case, with no path " +
-						"or trailing slash")
-				}
-			}
-			c.HTTP.Origins = all
-			return nil
-		},
-		show: func(c *Config) any { return c.HTTP.Origins },
+// seed is an element of gossip.join.
+func seed(s string) (string, error) {
+	if srv, ok := strings.CutPrefix(s, "dnssrv+"); ok && validHost(srv) {
+		return s, nil
 	}
-}
-
-// join is gossip.join.
-func join() codec {
-	return codec{
-		store: func(c *Config, v value) error {
-			var seeds []string
-			for _, s := range listOf(v) {
-				if srv, ok := strings.CutPrefix(s, "dnssrv+"); ok && validHost(srv) {
-					seeds = append(seeds, s)
-					continue
-				}
-				name, dns := strings.CutPrefix(s, "dns+")
-				full, err := gossipPeer(name)
-				if err != nil {
-					return errors.New("host:port, dns+name:port or dnssrv+name, as a list or comma-separated")
-				}
-				if dns {
-					full = "dns+" + full
-				}
-				seeds = append(seeds, full)
-			}
-			c.Gossip.Join = seeds
-			return nil
-		},
-		show: func(c *Config) any { return c.Gossip.Join },
+	name, dns := strings.CutPrefix(s, "dns+")
+	full, err := gossipPeer(name)
+	if err != nil {
+		return "", errors.New("host:port, dns+name:port or dnssrv+name, as a list or comma-separated")
 	}
+	if dns {
+		full = "dns+" + full
+	}
+	return full, nil
 }
 
 // issuerURL is as RFC 8414 section 2 wants it, save that loopback may do without
@@ -220,24 +170,14 @@ func withPort(u *url.URL) string {
 
 // embedded is nats.embedded. It stores "true" as such: derive resolves it when
 // nats.url is known.
-func embedded() codec {
-	return codec{
-		store: func(c *Config, v value) error {
-			switch {
-			case v.text == "" || v.text == "false":
-				c.NATS.Embedded = ""
-			case v.text == "true" || address(v.text, true):
-				c.NATS.Embedded = v.text
-			default:
-				return errors.New("true, false or host:port")
-			}
-			return nil
-		},
-		show: func(c *Config) any {
-			if c.NATS.Embedded == "" {
-				return "false"
-			}
-			return c.NATS.Embedded
-		},
-	}
+func embedded(field *string) codec {
+	return single(field, func(s string) string { return cmp.Or(s, "false") }, func(s string) (string, error) {
+		switch {
+		case s == "" || s == "false":
+			return "", nil
+		case s == "true" || address(s, true):
+			return s, nil
+		}
+		return "", errors.New("true, false or host:port")
+	})
 }

@@ -9,22 +9,10 @@ import (
 	"time"
 )
 
-// autoHonours reports whether package guard/auto honours the setting key. A new setting outside the sections that
-// describe the node is refused until it is listed here.
-func autoHonours(key string) bool {
-	switch section, _, _ := strings.Cut(key, "."); section {
-	case "node", "cluster", "gossip", "nats", "data", "store", "follow":
-		return key != "nats.embedded"
-	}
-	return slices.Contains(ofAdminListener, key) || slices.Contains([]string{
-		"revocations.max", "revocations.ack", "revocations.isolated", "checks.on-stale", "checks.max-staleness",
-		"tokens.max-lifetime", "admin.addr",
-	}, key)
-}
-
-// ofAdminListener are the settings that package guard/auto applies to the listener of admin.addr.
-var ofAdminListener = []string{
-	"admin.token-file", "admin.tokens-file", "admin.rate", "admin.scope", "http.trusted-proxies", "metrics.deprecated",
+// describesNode reports whether key is in a section that package launch applies.
+func describesNode(key string) bool {
+	section, _, _ := strings.Cut(key, ".")
+	return slices.Contains([]string{"node", "cluster", "gossip", "nats", "data", "store", "follow"}, section)
 }
 
 // insteadInAuto says what to do instead of a setting that package guard/auto does not honour.
@@ -63,32 +51,32 @@ func (r *reading) checkAuto(c *Config) {
 		if !r.given(s.Key) || !r.parsed(s.Key) {
 			continue
 		}
-		if want := c.autoProblem(s.Key); want != "" {
+		if want := c.autoProblem(s); want != "" {
 			r.refuse(s.Key, want)
 		}
 	}
 }
 
-// autoProblem returns what to do about the given setting key, or "" if package guard/auto can apply it.
-func (c *Config) autoProblem(key string) string {
-	follows := len(c.Follow.Parents) > 0
+// autoProblem returns what to do about the given setting s, or "" if package guard/auto can apply it.
+func (c *Config) autoProblem(s setting) string {
+	key, follows := s.Key, len(c.Follow.Parents) > 0
 	isTransport := key == "gossip.join" && len(c.Gossip.Join) > 0 || key == "nats.url" && c.NATS.URL != ""
 	switch {
-	case !autoHonours(key):
+	case !s.Auto:
 		return "remove it, because auto.Open cannot honour it: " + insteadInAuto(key)
-	case slices.Contains(ofAdminListener, key) && c.Admin.Addr == "":
+	case s.is(autoAdmin) && c.Admin.Addr == "":
 		return "set " + envName("admin.addr") + " too, or remove it: it applies to the admin API"
 	case follows && key == dataDirKey:
 		return "remove it, or remove " + envName("cluster.follow") + ": a follower keeps revocations in memory only"
-	case follows && c.whyInapplicable(key) != "":
-		return "remove it when " + envName("cluster.follow") + " is set: " + c.whyInapplicable(key)
+	case follows && c.whyInapplicable(s) != "":
+		return "remove it when " + envName("cluster.follow") + " is set: " + c.whyInapplicable(s)
 	case isTransport && !c.HasClusterKey():
 		return "replicas that talk to each other need " + needsKey
 	case key == dataDirKey && c.Store.Kind == "jetstream":
 		return "remove it, or remove " + envName("store.kind") + ": a replica has one store, and jetstream needs no disk"
 	case key == "store.kind" && c.Store.Kind == "disk" && !c.Given(dataDirKey):
 		return "set " + envName(dataDirKey) + " to a directory that outlives the program"
-	case slices.Contains(streamKeys, key) && c.Store.Kind != "jetstream":
+	case s.is(ofStream) && c.Store.Kind != "jetstream":
 		return "remove it, or set " + envName("store.kind") + " to jetstream: no other store has a stream"
 	}
 	return ""
@@ -104,9 +92,9 @@ var word = regexp.MustCompile(`[\w./-]*\w`)
 
 // InVariables returns text with the key of each setting replaced by its environment variable.
 func InVariables(text string) string {
-	known := newReading(Loader{}).known
+	r := newReading(Loader{})
 	return word.ReplaceAllStringFunc(text, func(w string) string {
-		if known[w] {
+		if r.knows(w) {
 			return envName(w)
 		}
 		return w

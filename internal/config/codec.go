@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -12,7 +13,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"rescind"
 	userduration "rescind/internal/duration"
 )
 
@@ -26,30 +26,42 @@ type value struct {
 	file string     // the path of the settings file, if the value comes from there
 }
 
-// codec stores a value in a Config and shows it again.
+// codec stores a value in one field of a Config, and shows it again.
 type codec struct {
 	// store parses and stores. Its error says what would be right, or is an
-	// *Error where several things are wrong. It leaves c as it was on error.
-	store func(c *Config, v value) error
+	// *Error where several things are wrong. It leaves the field as it was on error.
+	store func(v value) error
 
 	// show returns what store reads back as the same: a string, a []string or
 	// a *yaml.Node.
-	show func(c *Config) any
+	show func() any
+
+	// elements says what a list is a list of, and is empty for a single value. A list may be a list in the settings file
+	// or a repeated flag. Otherwise commas separate its elements.
+	elements string
 }
 
-// text is a string that check accepts, perhaps completed.
-func text(field func(*Config) *string, check func(string) (string, error)) codec {
+// single is one value of any type. The error of parse completes the sentence "use ...".
+func single[T any](field *T, show func(T) string, parse func(string) (T, error)) codec {
 	return codec{
-		store: func(c *Config, v value) error {
-			s, err := check(v.text)
+		store: func(v value) error {
+			x, err := parse(v.text)
 			if err == nil {
-				*field(c) = s
+				*field = x
 			}
 			return err
 		},
-		show: func(c *Config) any { return *field(c) },
+		show: func() any { return show(*field) },
 	}
 }
+
+// text is a string that check accepts, perhaps completed.
+func text(field *string, check func(string) (string, error)) codec {
+	return single(field, func(s string) string { return s }, check)
+}
+
+// choice is one of the given words.
+func choice(field *string, words ...string) codec { return text(field, oneOf(words...)) }
 
 func anyText(s string) (string, error) { return s, nil }
 
@@ -90,30 +102,47 @@ func tokenName(s string) (string, error) {
 	return s, nil
 }
 
-// duration is a time from least to most, both allowed; a most of 0 means that
-// there is none, and a least of 1 reads as "more than 0".
-func duration(field func(*Config) *time.Duration, least, most time.Duration) codec {
+// onOff is true or false.
+func onOff(field *bool) codec {
+	return single(field, strconv.FormatBool, func(s string) (bool, error) {
+		on, ok := parseBool(s)
+		if !ok {
+			return false, errors.New("true or false")
+		}
+		return on, nil
+	})
+}
+
+// parseBool reads true or false in any letter case.
+func parseBool(text string) (on, ok bool) {
+	on = strings.EqualFold(text, "true")
+	return on, on || strings.EqualFold(text, "false")
+}
+
+const (
+	positive  = 1 // the least duration of a setting that takes anything above 0
+	unbounded = 0 // the most of a duration or a number that has no maximum
+)
+
+// duration is a time from least to most, both allowed.
+func duration(field *time.Duration, least, most time.Duration) codec {
 	want := "a duration of at least " + short(least)
 	switch {
-	case most != 0:
+	case most != unbounded:
 		want = fmt.Sprintf("a duration from %s to %s", short(least), inDays(most))
-	case least == 1:
+	case least == positive:
 		want = "a duration of more than 0s"
 	}
-	return codec{
-		store: func(c *Config, v value) error {
-			d, err := userduration.Parse(v.text)
-			if err != nil {
-				return errors.New(userduration.Form)
-			}
-			if d < least || most != 0 && d > most {
-				return errors.New(want)
-			}
-			*field(c) = d
-			return nil
-		},
-		show: func(c *Config) any { return short(*field(c)) },
-	}
+	return single(field, short, func(s string) (time.Duration, error) {
+		d, err := userduration.Parse(s)
+		if err != nil {
+			return 0, errors.New(userduration.Form)
+		}
+		if d < least || most != unbounded && d > most {
+			return 0, errors.New(want)
+		}
+		return d, nil
+	})
 }
 
 // short writes d as people do: 1h and not 1h0m0s.
@@ -136,78 +165,61 @@ func inDays(d time.Duration) string {
 	return short(d)
 }
 
-// count is a positive number.
-func count(field func(*Config) *int) codec { return number(field, 1) }
-
-// number is count from least.
-func number(field func(*Config) *int, least int) codec { return between(field, least, math.MaxInt32) }
-
-// amongCounts is a small number that ok accepts. Underscores may part its digits.
-func amongCounts(field func(*Config) *int, want string, ok func(int) bool) codec {
-	return codec{
-		store: func(c *Config, v value) error {
-			n, err := strconv.Atoi(strings.ReplaceAll(v.text, "_", ""))
-			if err != nil || !ok(n) {
-				return errors.New(want)
-			}
-			*field(c) = n
-			return nil
-		},
-		show: func(c *Config) any { return strconv.Itoa(*field(c)) },
-	}
-}
-
-// between is a number from least to most.
-func between(field func(*Config) *int, least, most int) codec {
-	return amongCounts(field, fmt.Sprintf("a number from %d to %d", least, most), func(n int) bool {
+// number is a whole number from least to most, both allowed.
+func number(field *int, least, most int) codec {
+	most = cmp.Or(most, math.MaxInt32)
+	return numberWhere(field, fmt.Sprintf("a number from %d to %d", least, most), func(n int) bool {
 		return n >= least && n <= most
 	})
 }
 
-// maxStatusListSize is that of package httpapi.
-const maxStatusListSize = 1 << 24
-
-func statusListSize() codec {
-	return amongCounts(func(c *Config) *int { return &c.OAuth.StatusListSize },
-		fmt.Sprintf("a multiple of 8 from 8 to %d", maxStatusListSize),
-		func(n int) bool { return n >= 8 && n%8 == 0 && n <= maxStatusListSize })
+// numberWhere is a whole number that ok accepts. Underscores may separate its digits.
+func numberWhere(field *int, want string, ok func(int) bool) codec {
+	return single(field, strconv.Itoa, func(s string) (int, error) {
+		n, err := strconv.Atoi(strings.ReplaceAll(s, "_", ""))
+		if err != nil || !ok(n) {
+			return 0, errors.New(want)
+		}
+		return n, nil
+	})
 }
 
-var ackValues = fmt.Sprintf("local, majority, all, or a number of other nodes up to %d", rescind.MaxAckNodes)
+// replicas is a number of servers on which JetStream can store something.
+func replicas(field *int) codec {
+	return numberWhere(field, "1, 3 or 5", func(n int) bool { return n == 1 || n == 3 || n == 5 })
+}
 
-// ack reads revocations.ack. An empty value is for followers only; see followerAck.
-func ack() codec {
-	return codec{
-		store: func(c *Config, v value) error {
-			a, err := rescind.ParseAck(v.text)
+// listOf is a list that parse accepts. One comma may stand at its end.
+func listOf[T any](field *[]T, elements string, parse func([]string) ([]T, error)) codec {
+	c := single(field, nil, func(list string) ([]T, error) { return parse(split(list)) })
+	c.elements = elements
+	c.show = func() any {
+		var all []string
+		for _, element := range *field {
+			all = append(all, fmt.Sprint(element))
+		}
+		return all
+	}
+	return c
+}
+
+// each applies check to every element of a list.
+func each[T any](check func(string) (T, error)) func([]string) ([]T, error) {
+	return func(elements []string) (all []T, _ error) {
+		for _, s := range elements {
+			x, err := check(s)
 			if err != nil {
-				return errors.New(ackValues)
+				return nil, err
 			}
-			c.Revocations.Ack = a
-			return nil
-		},
-		show: func(c *Config) any { return c.Revocations.Ack.String() },
+			all = append(all, x)
+		}
+		return all, nil
 	}
 }
 
-func logLevel() codec {
-	return codec{
-		store: func(c *Config, v value) error {
-			// Only these four: slog would also read "INFO+2", which no
-			// document of ours promises.
-			if !slices.Contains([]string{"debug", "info", "warn", "error"}, v.text) {
-				return errors.New("debug, info, warn or error")
-			}
-			return c.Log.Level.UnmarshalText([]byte(v.text))
-		},
-		show: func(c *Config) any { return strings.ToLower(c.Log.Level.String()) },
-	}
-}
-
-// listOf returns the elements of a list that is written with commas. One may stand at
-// the end.
-func listOf(v value) (all []string) {
-	for s := range strings.SplitSeq(v.text, ",") {
+// split returns the elements of a list that is written with commas.
+func split(list string) (all []string) {
+	for s := range strings.SplitSeq(list, ",") {
 		if s = strings.TrimSpace(s); s != "" {
 			all = append(all, s)
 		}

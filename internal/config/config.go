@@ -3,8 +3,10 @@
 // Every setting is a key in the YAML file (nested: section, then key), an
 // environment variable RESCIND_SECTION_KEY and a flag --section.key. A flag
 // beats the environment, which beats the file, which beats the default, for each key
-// by itself. One table, which [Settings] shows, is the source of all
-// of them, of the help text and of [Config.Print].
+// by itself.
+//
+// A setting is declared in its section's file, section_NAME.go, as a field and a row. The row is the source of the key,
+// the variable, the flag, the help text, [Config.Print] and the reference page. CONTRIBUTING.md shows how to add one.
 //
 // What is misspelt or wrong is refused, all of it at once, each with where it
 // stands and what would be right: a setting that is silently ignored is a hole
@@ -24,109 +26,33 @@
 // is unknown.
 package config
 
-import (
-	"log/slog"
-	"net/netip"
-	"time"
-
-	"rescind"
-)
-
 // Config holds the settings that are in effect on one node. [Loader.Load] makes it; all
 // of its values are checked and nothing is left to be derived.
 type Config struct {
-	Node struct {
-		Name string // empty: the host's name
-	}
-	Cluster struct {
-		Name                     string
-		JoinTimeout, ForgetAfter time.Duration // positive
-		Bootstrap                bool          // the first node of a new cluster
-		Alone                    bool          // the node is meant to have no peers
-		MaxMembers               int           // of an open cluster; from 2 to 1000
-		KeyFile                  string        // empty: KeyVariable, or loopback addresses only
-		TransportKeysFile        string        // empty: messages are encrypted with KeyFile's key
-		Members                  []string      // names; empty: an open cluster
-	}
-	HTTP struct {
-		Addr           string         // host:port
-		TrustedProxies []netip.Prefix // whose X-Forwarded-For counts
-		Origins        []string       // of web pages that may call this node
-		ClientRate     int            // logouts a second from one address; 0: no limit
-		CertFile       string         // empty: no TLS
-		KeyFile        string         // empty: no TLS
-	}
-	Admin struct {
-		TokenFile  string // empty: no admin token
-		TokensFile string // empty: no named ones
-		Rate       int    // requests a second of one operator; 0: no limit
-		Addr       string // host:port; empty: that of HTTP
-		Scope      string // empty: access tokens make no operator
+	Node        Node
+	Cluster     Cluster
+	HTTP        HTTP
+	Admin       Admin
+	Events      Events
+	GRPC        GRPC
+	OAuth       OAuth
+	Gossip      Gossip
+	NATS        NATS
+	Follow      Follow
+	Data        Data
+	Tokens      Tokens
+	Revocations Revocations
+	Memory      Memory
+	Checks      Checks
+	Issuer      Issuing
+	OneTime     OneTime
+	Store       Store
+	Shutdown    Shutdown
+	Metrics     Metrics
+	Tracing     Tracing
+	Log         Log
 
-		ClientCAFile  string   // empty: client certificates make no operator
-		ClientCRLFile string   // empty: none of them is revoked
-		ClientNames   []string // "uri:...", "dns:..." or "cn:..."
-	}
-	Events Events
-	GRPC   struct{ Addr string } // host:port; empty: none
-	OAuth  struct {
-		ClientsFile string // empty: none
-		Issuer      string // a URL
-		Resource    string // a URL; empty: challenges name no metadata
-		KeyFile     string // empty: answers to introspection are not signed
-
-		StatusListSize int           // entries: a multiple of 8
-		StatusListTTL  time.Duration // 1s to 1h
-	}
-	Gossip struct {
-		Bind      string   // host:port; empty: memberlist is off
-		Advertise string   // host:port; empty: derived from Bind
-		Join      []string // host:port, dns+name:port or dnssrv+name
-		Regional  bool     // members beyond it are expected
-	}
-	NATS   NATS
-	Follow Follow
-	Data   struct{ Dir string } // empty only with the memory store
-	Tokens struct {
-		Leeway      time.Duration // 0 to rescind.MaxLeeway
-		MaxLifetime time.Duration // 1m to rescind.MaxLifetimeLimit
-		Issuers     []Issuer      // each Issuer.Issuer once
-
-		SignatureCache int // the number of signatures to remember; 0 means none
-	}
-	Revocations struct {
-		Max      int         // positive
-		Ack      rescind.Ack // rescind.AckDefault only on a follower: the members choose
-		Isolated string      // "accept" or "refuse"
-
-		IssuerShare int // percent of Max; 0: no bound
-	}
-	Memory struct {
-		Limit      int64 // bytes; 0: GOMEMLIMIT, or none
-		FromCgroup bool  // Limit was not set, but follows from the control group's
-	}
-	Checks struct {
-		OnStale      string        // "serve" or "reject"
-		MaxStaleness time.Duration // positive
-		VersionWait  time.Duration // positive, at most 1m
-
-		TokenSchemes            []string // of the Authorization header; not empty
-		TokenHeaders            []string // besides Authorization with a scheme
-		TokenCookie, TokenQuery string   // empty: no token is looked for there
-		CertificateHeader       string   // empty: no certificate of a client is known
-	}
-	Issuer   Issuing
-	OneTime  OneTime
-	Store    Store
-	Shutdown struct{ Delay time.Duration } // 0 or more
-	Metrics  struct{ Deprecated bool }     // also export the names of earlier releases
-	Tracing  struct{ OTLPEndpoint string } // an http or https URL; empty: no spans
-	Log      struct {
-		Level  slog.Level
-		Format string // "text" or "json"
-	}
-
-	key     *[]byte                      // from KeyVariable, or nil; behind a pointer, so that printing a Config does not show it
+	key     *[]byte                      // from KeyVariable, or nil; a pointer, so that printing a Config hides it
 	sources map[string]string            // of each key, for Print
 	files   []string                     // that were read for this
 	empty   []string                     // the files that held only white space

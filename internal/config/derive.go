@@ -98,7 +98,7 @@ func portOf(bind string) string {
 func (r *reading) deriveEmbedded(c *Config) {
 	hosts := natsHosts(c.NATS.URL)
 	if len(hosts) > 1 {
-		r.bad("nats.embedded", r.values["nats.embedded"], "use host:port, because nats.url names several servers")
+		r.refuse("nats.embedded", "use host:port, because nats.url names several servers")
 		c.NATS.Embedded = ""
 		return
 	}

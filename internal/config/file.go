@@ -58,7 +58,7 @@ func (r *reading) section(path, section string, n *yaml.Node) {
 	r.mapping(path, section+".", n, func(name, content *yaml.Node) {
 		key := section + "." + name.Value
 		switch {
-		case !r.known[key]:
+		case !r.knows(key):
 			r.unknown(key, at(path, name.Line), key, func(k string) string { return k })
 		case !isNull(content):
 			r.setting(key, path, content)
@@ -72,10 +72,10 @@ func (r *reading) setting(key, path string, n *yaml.Node) {
 	case n.Kind == yaml.ScalarNode:
 	case key == "tokens.issuers" && n.Kind == yaml.SequenceNode:
 		v.list = n
-	case lists[key] != "" && n.Kind == yaml.SequenceNode:
+	case r.known[key].elements != "" && n.Kind == yaml.SequenceNode:
 		all, plain := strs(n)
 		if !plain {
-			r.bad(key, v, "use a list of "+lists[key])
+			r.bad(key, v, "use a list of "+r.known[key].elements)
 			return
 		}
 		v.text = strings.Join(all, ",")
@@ -100,7 +100,7 @@ func (r *reading) isSection(name string) bool {
 // word is the likeliest mistake.
 func (r *reading) notASection(path string, name *yaml.Node) {
 	source := at(path, name.Line)
-	if r.known[name.Value] {
+	if r.knows(name.Value) {
 		section, key, _ := strings.Cut(name.Value, ".")
 		r.bad(name.Value, value{source: source}, fmt.Sprintf("nest it: %q below %q", key+":", section+":"))
 		return

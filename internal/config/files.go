@@ -87,11 +87,7 @@ func readFileOf[T any](c *Config, key, path string, fields []field[T]) ([]T, err
 	if path == "" {
 		return nil, nil
 	}
-	read := c.read
-	if read == nil {
-		read = readFile
-	}
-	root, p := document(path, key, read)
+	root, p := document(path, key, c.readFile)
 	if p != nil {
 		if strings.HasPrefix(p.Want, "use valid YAML") {
 			p.Want = "use valid YAML" // and not what the parser found in its place

@@ -34,7 +34,7 @@ func (r *reading) flags(args []string) (values map[string]value, help bool) {
 			v.text, args = args[0], args[1:]
 		}
 		switch {
-		case !r.known[key] && key != configKey:
+		case !r.knows(key) && key != configKey:
 			r.unknown(v.source, "flag", key, func(k string) string { return "--" + k })
 			continue
 		case !joined && !following && key == "nats.embedded":
@@ -43,7 +43,7 @@ func (r *reading) flags(args []string) (values map[string]value, help bool) {
 			r.bad(key, v, "use a value after the flag")
 			continue
 		}
-		if before, again := values[key]; again && lists[key] != "" {
+		if before, again := values[key]; again && r.known[key].elements != "" {
 			v.text = before.text + "," + v.text
 		}
 		values[key] = v

@@ -21,12 +21,12 @@ func TestEverySettingIsDecidedForFollowers(t *testing.T) {
 	}
 	refused := []string{"cluster.members", "cluster.bootstrap", "cluster.alone"}
 	c := mustLoad(t, asFollower, nil, "")
-	for _, s := range table() {
+	for _, s := range c.settings() {
 		section, _, _ := strings.Cut(s.Key, ".")
 		decided := slices.Contains(honouredSections, section) || slices.Contains(honoured, s.Key) ||
 			slices.Contains(refused, s.Key)
-		if reported := c.whyInapplicable(s.Key) != ""; reported == decided {
-			t.Errorf("%s: a follower must honour it, refuse it, or report it in whyInapplicable", s.Key)
+		if reported := c.whyInapplicable(s) != ""; reported == decided {
+			t.Errorf("%s: add membersOnly to its row if a follower ignores it, or else list it in this test", s.Key)
 		}
 	}
 }

@@ -162,9 +162,9 @@ const maxIssuers = 5000
 
 // issuerList is tokens.issuers: the list in the settings file, or the path of a
 // file with the list.
-func issuerList() codec {
+func issuerList(c *Config) codec {
 	return codec{
-		store: func(c *Config, v value) error {
+		store: func(v value) error {
 			root, file := v.list, v.file
 			if root == nil && v.text != "" {
 				var p *Problem
@@ -194,7 +194,7 @@ func issuerList() codec {
 			c.Tokens.Issuers = issuers
 			return nil
 		},
-		show: func(c *Config) any {
+		show: func() any {
 			all := &yaml.Node{Kind: yaml.SequenceNode}
 			for _, i := range c.Tokens.Issuers {
 				all.Content = append(all.Content, shown(i, issuerFields))

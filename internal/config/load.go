@@ -75,10 +75,11 @@ const configKey = "config"
 
 // reading collects values and problems.
 type reading struct {
-	auto     bool // see Loader.Auto
-	settings []setting
-	known    map[string]bool  // keys of settings
-	values   map[string]value // of every key, the one that wins so far
+	auto     bool               // see Loader.Auto
+	config   *Config            // what store fills
+	settings []setting          // bound to config
+	known    map[string]setting // by key
+	values   map[string]value   // of every key, the one that wins so far
 	problems []Problem
 	read     func(string) ([]byte, error)
 	used     []string // the files that hold settings
@@ -86,22 +87,27 @@ type reading struct {
 }
 
 func newReading(l Loader) *reading {
-	r := &reading{settings: table(), known: map[string]bool{}, values: map[string]value{}, read: l.ReadFile}
-	r.auto = l.Auto
+	r := &reading{config: new(Config), known: map[string]setting{}, values: map[string]value{}, read: l.ReadFile}
+	r.auto, r.settings = l.Auto, r.config.settings()
 	if r.read == nil {
 		r.read = readFile
 	}
 	for _, s := range r.settings {
-		r.known[s.Key] = true
+		r.known[s.Key] = s
 		r.values[s.Key] = value{text: s.Default, source: "default"}
 	}
 	return r
 }
 
+// defaults returns a Config that holds the default of every setting, with nothing derived.
+func defaults() *Config { return newReading(Loader{}).store() }
+
+func (r *reading) knows(key string) bool { return r.known[key].Key != "" }
+
 // merge lets the values of a layer win over what was read before.
 func (r *reading) merge(layer map[string]value) {
 	for key, v := range layer {
-		if r.known[key] {
+		if r.knows(key) {
 			r.values[key] = v
 		}
 	}
@@ -112,14 +118,15 @@ var errNotUTF8 = errors.New("valid UTF-8")
 
 // store parses every value.
 func (r *reading) store() *Config {
-	c := &Config{sources: map[string]string{}, read: r.read, files: r.used}
+	c := r.config
+	c.sources, c.read, c.files = map[string]string{}, r.read, r.used
 	for _, s := range r.settings {
 		v := located(s.Key, r.values[s.Key])
 		v.read = r.readSettings
 		c.sources[s.Key] = v.source
 		err := errNotUTF8
 		if utf8.ValidString(v.text) {
-			err = storeTolerantly(c, s, v)
+			err = storeTolerantly(s, v)
 		}
 		var several *Error
 		switch {

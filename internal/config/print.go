@@ -16,7 +16,7 @@ import (
 func (c *Config) Print(w io.Writer, changed bool) error {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	sections := map[string]*yaml.Node{}
-	for _, s := range table() {
+	for _, s := range c.settings() {
 		if changed && !c.Given(s.Key) {
 			continue
 		}
@@ -27,7 +27,7 @@ func (c *Config) Print(w io.Writer, changed bool) error {
 			sections[name] = section
 			root.Content = append(root.Content, scalar(name), section)
 		}
-		k, v := scalar(key), node(s.show(c))
+		k, v := scalar(key), node(s.show())
 		if v.Kind == yaml.SequenceNode && len(v.Content) > 0 && v.Style != yaml.FlowStyle {
 			k.HeadComment = c.sources[s.Key] // a block has no line of its own
 		} else {
@@ -51,9 +51,9 @@ func (c *Config) PrintJSON(w io.Writer, changed bool) error {
 		Source string `json:"source"`
 	}
 	all := map[string]entry{}
-	for _, s := range table() {
+	for _, s := range c.settings() {
 		if !changed || c.Given(s.Key) {
-			all[s.Key] = entry{plainValue(node(s.show(c))), c.sources[s.Key]}
+			all[s.Key] = entry{plainValue(node(s.show())), c.sources[s.Key]}
 		}
 	}
 	enc := json.NewEncoder(w)
@@ -86,8 +86,8 @@ func plainValue(n *yaml.Node) any {
 // SecretFiles returns the path of each file with a secret by the setting that names it.
 func (c *Config) SecretFiles() map[string]string {
 	files := map[string]string{}
-	for _, s := range table() {
-		addSecretFiles(files, s.Key, node(s.show(c)))
+	for _, s := range c.settings() {
+		addSecretFiles(files, s.Key, node(s.show()))
 	}
 	return files
 }

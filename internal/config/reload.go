@@ -23,20 +23,29 @@ func (c *Config) CheckNotEmptied(next *Config) error {
 	return nil
 }
 
+// differences returns the settings of c whose values differ from those in other.
+func (c *Config) differences(other *Config) (differing []setting) {
+	theirs := other.settings()
+	for i, s := range c.settings() {
+		if written(s.show()) != written(theirs[i].show()) {
+			differing = append(differing, s)
+		}
+	}
+	return differing
+}
+
 // Changed returns the keys of the settings in which next differs from c.
 func (c *Config) Changed(next *Config) (keys []string) {
-	for _, s := range table() {
-		if written(s.show(c)) != written(s.show(next)) {
-			keys = append(keys, s.Key)
-		}
+	for _, s := range c.differences(next) {
+		keys = append(keys, s.Key)
 	}
 	return keys
 }
 
 // NeedRestart returns those of Changed that a running node does not take over.
 func (c *Config) NeedRestart(next *Config) (keys []string) {
-	for _, s := range table() {
-		if !s.Live && written(s.show(c)) != written(s.show(next)) {
+	for _, s := range c.differences(next) {
+		if !s.Live {
 			keys = append(keys, s.Key)
 		}
 	}
@@ -62,9 +71,9 @@ func (c *Config) Given(key string) bool { return c.sources[key] != "default" }
 // nodes differ by nature, such as addresses and paths. It is made of no secret.
 func (c *Config) Digest() [sha256.Size]byte {
 	h := sha256.New()
-	for _, s := range table() {
-		if !s.nodes {
-			fmt.Fprintf(h, "%q=%q\n", s.Key, written(s.show(c)))
+	for _, s := range c.settings() {
+		if !s.is(perNode) {
+			fmt.Fprintf(h, "%q=%q\n", s.Key, written(s.show()))
 		}
 	}
 	return [sha256.Size]byte(h.Sum(nil))

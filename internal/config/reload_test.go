@@ -13,7 +13,7 @@ func TestNeedRestart(t *testing.T) {
 		t.Errorf("the same settings differ in %v", got)
 	}
 	for _, s := range Settings() {
-		changed := mustLoad(t, []string{"--" + s.Key, good[s.Key][0]}, needs[s.Key], "")
+		changed := mustLoad(t, []string{"--" + s.Key, samples(t, s.Key)[0]}, needs[s.Key], "")
 		keys := standard.Changed(changed)
 		if !slices.Contains(keys, s.Key) {
 			t.Errorf("a change of %s is not seen: %v", s.Key, keys)
@@ -39,10 +39,10 @@ func TestNeedRestart(t *testing.T) {
 // The digest tells what should be the same on all nodes, and nothing else.
 func TestDigest(t *testing.T) {
 	standard := mustLoad(t, nil, nil, "")
-	for _, s := range table() {
-		changed := mustLoad(t, []string{"--" + s.Key, good[s.Key][0]}, needs[s.Key], "")
+	for _, s := range standard.settings() {
+		changed := mustLoad(t, []string{"--" + s.Key, samples(t, s.Key)[0]}, needs[s.Key], "")
 		differs := changed.Digest() != standard.Digest()
-		if differs == s.nodes && needs[s.Key] == nil {
+		if differs == s.is(perNode) && needs[s.Key] == nil {
 			t.Errorf("%s changes the digest: %v", s.Key, differs)
 		}
 	}

@@ -15,6 +15,13 @@ const maxFile = userfile.MaxBytes
 
 func readFile(path string) ([]byte, error) { return userfile.Read(path, maxFile) }
 
+func (c *Config) readFile(path string) ([]byte, error) {
+	if c.read == nil {
+		return readFile(path)
+	}
+	return c.read(path)
+}
+
 // KeyVariable holds the cluster key itself, for platforms without secret files. It is not a [Setting], so it is never
 // a flag or a key of the settings file, and is never printed.
 const KeyVariable = "RESCIND_CLUSTER_KEY"
@@ -149,11 +156,7 @@ func (c *Config) secret(key, path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
-	read := c.read
-	if read == nil {
-		read = readFile
-	}
-	b, err := read(path)
+	b, err := c.readFile(path)
 	if err == nil {
 		b, err = userfile.Text(b)
 	}

@@ -13,80 +13,121 @@ import (
 	"pgregory.net/rapid"
 )
 
-// good holds, for each key, three values that are accepted; neighbours differ
-// once read. They need no other setting.
+// good holds three values for each setting whose forms or bounds deserve a test. All are accepted, the first is not the
+// default, and neighbours differ once read. Any other setting gets its values from samples.
 var good = map[string][3]string{
-	"node.name": {"a", "b", "c"}, "cluster.name": {"x", "y-1", "z_2"}, "cluster.key-file": {"k1", "k2", "k3"},
-	"cluster.transport-keys-file": {"t1", "t2", "t3"},
-	"cluster.members":             {"a", "b,a, c", "e,f,g,h,i"},
-	"cluster.follow":              {"127.0.0.1:1", "dns+localhost:2, 127.0.0.1:3", "localhost:4"},
-	"follow.listen":               {"127.0.0.1:1", "127.0.0.1:2", "[::1]:0"}, "follow.key-file": {"k1", "k2", "k3"},
-	"follow.max": {"1", "2", "3_000"}, "follow.snapshots": {"1", "2", "3"},
-	"follow.max-age": {"1s", "5m", "1h"}, "follow.writes": {"refuse", "allow", "refuse"},
-	"follow.writes-per-second": {"1", "2", "3_000"},
-	"cluster.join-timeout":     {"1s", "2s", "3m"}, "cluster.forget-after": {"11s", "2h", "3h"},
-	"cluster.bootstrap": {"true", "false", "true"}, "cluster.max-members": {"3", "10", "1000"},
-	"http.addr":            {"127.0.0.1:1", "0.0.0.0:2", ":3"},
-	"http.cors-origins":    {"https://a.example", "http://localhost:3000, https://b.example", "https://c.example:8443"},
-	"http.trusted-proxies": {"10.0.0.0/8", "127.0.0.1, ::1", "fd00::/8"}, "admin.token-file": {"t1", "t2", "t3"},
-	"http.client-rate": {"1", "2", "3_0"}, "http.tls-cert-file": {"f1", "f2", "f3"},
-	"http.tls-key-file":     {"f1", "f2", "f3"},
-	"events.receivers-file": {"r1", "r2", "r3"}, "events.queue-bytes": {"1", "2", "3_000"},
-	"admin.tokens-file": {"t1", "t2", "t3"}, "admin.client-ca-file": {"f1", "f2", "f3"},
-	"admin.client-crl-file": {"f1", "f2", "f3"},
-	"admin.client-names":    {"cn:a", "dns:b.example, uri:spiffe://c/d", "cn:e f"}, "admin.rate": {"1", "2", "30"},
-	"admin.scope": {"a", "b", "c"}, "admin.addr": {"127.0.0.1:1", ":2", "0.0.0.0:3"},
-	"events.email": {"subject", "refuse", "subject"}, "events.poll-wait": {"1s", "90s", "5m"},
-	"events.poll-max":     {"1", "2", "500"},
-	"issuer.rotate-every": {"24h", "48h", "72h"},
-	"issuer.dpop-nonce":   {"true", "false", "true"},
-	"oauth.resource":      {"https://a", "https://b/c", "https://d"},
-	"grpc.addr":           {"127.0.0.1:1", ":2", "0.0.0.0:3"}, "oauth.clients-file": {"c1", "c2", "c3"},
-	"oauth.issuer": {"https://a", "https://b/c", "http://127.0.0.1:8080"}, "oauth.key-file": {"k1", "k2", "k3"},
-	"oauth.status-list-size": {"8", "1_048_576", "16777216"}, "oauth.status-list-ttl": {"1s", "90s", "1h"},
-	"gossip.bind": {"127.0.0.1:1", "127.0.0.2", "[::1]:0"}, "gossip.advertise": {"localhost", "::1", "127.0.0.1:6"},
-	"gossip.regional": {"true", "false", "true"},
-	"gossip.join":     {"127.0.0.1:1", "dns+localhost:2, 127.0.0.1:3", "localhost"},
-	"nats.url":        {"nats://127.0.0.1:1", "tls://localhost", "ws://127.0.0.1:3,wss://[::1]:4"},
-	"nats.embedded":   {"true", "127.0.0.1:7", "false"}, "nats.creds-file": {"c1", "c2", "c3"},
-	"nats.nkey-file": {"n1", "n2", "n3"}, "nats.token-file": {"t1", "t2", "t3"}, "nats.user": {"a", "b", "c"},
-	"nats.password-file": {"p1", "p2", "p3"},
-	"nats.tls-ca-file":   {"f1", "f2", "f3"}, "nats.tls-cert-file": {"f1", "f2", "f3"},
-	"nats.tls-key-file": {"f1", "f2", "f3"},
-	"data.dir":          {"d1", "/d 2", "null"}, "tokens.issuers": {"i1.yaml", "i2.yaml", "i3.yaml"},
-	"tokens.leeway": {"0s", "1s", "60s"}, "tokens.max-lifetime": {"1m", "90m", "43920h"},
-	"tokens.signature-cache": {"0", "1", "3_000"},
-	"memory.limit":           {"1MiB", "3GiB", "1537KiB"}, "revocations.max": {"1", "2", "3_000"},
-	"revocations.issuer-share": {"1", "100", "3_0"}, "revocations.ack": {"majority", "all", "3"},
-	"revocations.isolated": {"refuse", "accept", "refuse"},
-	"checks.on-stale":      {"reject", "serve", "reject"}, "checks.max-staleness": {"1ns", "2s", "3s"},
-	"checks.version-wait": {"1ms", "2s", "1m"}, "checks.token-schemes": {"JWT", "Bearer, JWT", "Token"},
-	"checks.token-headers": {"X-Token", "Authorization, X-Token", "Cf-Access-Jwt-Assertion"},
-	"checks.token-cookie":  {"a", "__Host-token", "b.c"}, "checks.token-query": {"access_token", "t", "x-y"},
+	"admin.addr":                {"127.0.0.1:1", ":2", "0.0.0.0:3"},
+	"admin.client-names":        {"cn:a", "dns:b.example, uri:spiffe://c/d", "cn:e f"},
+	"admin.rate":                {"1", "2", "30"},
 	"checks.certificate-header": {"Client-Cert", "X-Cert", "c"},
-	"one-time.strict":           {"true", "false", "true"}, "one-time.buckets": {"1", "16", "64"},
-	"one-time.replicas": {"3", "5", "1"},
-	"issuer.url":        {"https://a.example", "https://b.example/x", "https://c.example"},
-	"issuer.keys-file":  {"k1", "k2", "k3"}, "issuer.audience": {"a", "b, c", "d,e"},
-	"issuer.encryption-key-file": {"e1", "e2", "e3"},
-	"issuer.access-lifetime":     {"1m", "5m", "10m"}, "issuer.idle-timeout": {"1h", "2h", "3h"},
-	"issuer.session-lifetime": {"24h", "48h", "72h"}, "issuer.refresh-grace": {"1s", "5s", "1m"},
-	"issuer.retry-until-used": {"false", "true", "false"}, "issuer.refresh-mode": {"strict", "available", "strict"},
-	"issuer.single-session": {"subject", "client", "off"},
-	"issuer.algorithm":      {"RS256", "EdDSA", "ES256"}, "issuer.single-session-mode": {"strict", "available", "strict"},
-	"issuer.claims-max-bytes":          {"1KiB", "6KiB", "1B"},
-	"one-time.dangerously-assume-sync": {"true", "false", "true"},
-	"one-time.on-double-use":           {"end-session", "report", "end-session"},
-	"store.kind":                       {"jetstream", "disk", "jetstream"}, "store.stream": {"a", "b", "c"},
-	"store.empty-until": {"2020-01-01T00:00:00Z", "2021-02-03T04:05:06+02:00", "2022-01-01T00:00:00.5Z"},
-	"cluster.alone":     {"true", "false", "true"},
-	"store.domain":      {"a", "b", "c"},
-	"store.replicas":    {"3", "5", "1"},
-	"store.max-bytes":   {"1MiB", "512MiB", "30GiB"}, "store.dangerously-assume-sync": {"true", "false", "true"},
-	"shutdown.delay":        {"0s", "1s", "100h"},
-	"metrics.deprecated":    {"false", "true", "false"},
-	"tracing.otlp-endpoint": {"http://c:4318", "https://c/v1/traces", "http://127.0.0.1:1"},
-	"log.level":             {"debug", "warn", "error"}, "log.format": {"json", "text", "json"},
+	"checks.max-staleness":      {"1ns", "2s", "3s"},
+	"checks.on-stale":           {"reject", "serve", "reject"},
+	"checks.token-cookie":       {"a", "__Host-token", "b.c"},
+	"checks.token-headers":      {"X-Token", "Authorization, X-Token", "Cf-Access-Jwt-Assertion"},
+	"checks.token-query":        {"access_token", "t", "x-y"},
+	"checks.token-schemes":      {"JWT", "Bearer, JWT", "Token"},
+	"checks.version-wait":       {"1ms", "2s", "1m"},
+	"cluster.follow":            {"127.0.0.1:1", "dns+localhost:2, 127.0.0.1:3", "localhost:4"},
+	"cluster.forget-after":      {"11s", "2h", "3h"},
+	"cluster.join-timeout":      {"1s", "2s", "3m"},
+	"cluster.max-members":       {"3", "10", "1000"},
+	"cluster.members":           {"a", "b,a, c", "e,f,g,h,i"},
+	"cluster.name":              {"x", "y-1", "z_2"},
+	"data.dir":                  {"d1", "/d 2", "null"},
+	"events.email":              {"subject", "refuse", "subject"},
+	"events.poll-max":           {"1", "2", "500"},
+	"events.poll-wait":          {"1s", "90s", "5m"},
+	"events.queue-bytes":        {"1", "2", "3_000"},
+	"follow.listen":             {"127.0.0.1:1", "127.0.0.1:2", "[::1]:0"},
+	"follow.max":                {"1", "2", "3_000"},
+	"follow.max-age":            {"1s", "5m", "1h"},
+	"follow.snapshots":          {"1", "2", "3"},
+	"follow.writes":             {"refuse", "allow", "refuse"},
+	"follow.writes-per-second":  {"1", "2", "3_000"},
+	"gossip.advertise":          {"localhost", "::1", "127.0.0.1:6"},
+	"gossip.bind":               {"127.0.0.1:1", "127.0.0.2", "[::1]:0"},
+	"gossip.join":               {"127.0.0.1:1", "dns+localhost:2, 127.0.0.1:3", "localhost"},
+	"grpc.addr":                 {"127.0.0.1:1", ":2", "0.0.0.0:3"},
+	"http.addr":                 {"127.0.0.1:1", "0.0.0.0:2", ":3"},
+	"http.client-rate":          {"1", "2", "3_0"},
+	"http.cors-origins": {
+		"https://a.example", "http://localhost:3000, https://b.example", "https://c.example:8443",
+	},
+	"http.trusted-proxies":       {"10.0.0.0/8", "127.0.0.1, ::1", "fd00::/8"},
+	"issuer.access-lifetime":     {"1m", "5m", "10m"},
+	"issuer.algorithm":           {"RS256", "EdDSA", "ES256"},
+	"issuer.audience":            {"a", "b, c", "d,e"},
+	"issuer.claims-max-bytes":    {"1KiB", "6KiB", "1B"},
+	"issuer.idle-timeout":        {"1h", "2h", "3h"},
+	"issuer.refresh-grace":       {"1s", "5s", "1m"},
+	"issuer.refresh-mode":        {"strict", "available", "strict"},
+	"issuer.rotate-every":        {"24h", "48h", "72h"},
+	"issuer.session-lifetime":    {"24h", "48h", "72h"},
+	"issuer.single-session":      {"subject", "client", "off"},
+	"issuer.single-session-mode": {"strict", "available", "strict"},
+	"issuer.url":                 {"https://a.example", "https://b.example/x", "https://c.example"},
+	"log.format":                 {"json", "text", "json"},
+	"log.level":                  {"debug", "warn", "error"},
+	"memory.limit":               {"1MiB", "3GiB", "1537KiB"},
+	"nats.embedded":              {"true", "127.0.0.1:7", "false"},
+	"nats.url":                   {"nats://127.0.0.1:1", "tls://localhost", "ws://127.0.0.1:3,wss://[::1]:4"},
+	"oauth.issuer":               {"https://a", "https://b/c", "http://127.0.0.1:8080"},
+	"oauth.resource":             {"https://a", "https://b/c", "https://d"},
+	"oauth.status-list-size":     {"8", "1_048_576", "16777216"},
+	"oauth.status-list-ttl":      {"1s", "90s", "1h"},
+	"one-time.buckets":           {"1", "16", "64"},
+	"one-time.on-double-use":     {"end-session", "report", "end-session"},
+	"one-time.replicas":          {"3", "5", "1"},
+	"revocations.ack":            {"majority", "all", "3"},
+	"revocations.isolated":       {"refuse", "accept", "refuse"},
+	"revocations.issuer-share":   {"1", "100", "3_0"},
+	"revocations.max":            {"1", "2", "3_000"},
+	"shutdown.delay":             {"0s", "1s", "100h"},
+	"store.domain":               {"a", "b", "c"},
+	"store.empty-until":          {"2020-01-01T00:00:00Z", "2021-02-03T04:05:06+02:00", "2022-01-01T00:00:00.5Z"},
+	"store.kind":                 {"jetstream", "disk", "jetstream"},
+	"store.max-bytes":            {"1MiB", "512MiB", "30GiB"},
+	"store.replicas":             {"3", "5", "1"},
+	"store.stream":               {"a", "b", "c"},
+	"tokens.issuers":             {"i1.yaml", "i2.yaml", "i3.yaml"},
+	"tokens.leeway":              {"0s", "1s", "60s"},
+	"tokens.max-lifetime":        {"1m", "90m", "43920h"},
+	"tokens.signature-cache":     {"0", "1", "3_000"},
+	"tracing.otlp-endpoint":      {"http://c:4318", "https://c/v1/traces", "http://127.0.0.1:1"},
+}
+
+// samples returns three values of a setting, as described at good. For a setting that is not listed there, it tries
+// the words with which the setting refuses a wrong value, which name its bounds or choices, and then common values.
+func samples(t *testing.T, key string) [3]string {
+	t.Helper()
+	if values, listed := good[key]; listed {
+		return values
+	}
+	var candidates, found []string
+	var refusal *Error
+	if _, err := load([]string{"--" + key + "=?"}, needs[key], ""); errors.As(err, &refusal) {
+		candidates = strings.Fields(strings.ReplaceAll(refusal.Problems[0].Want, ",", ""))
+	}
+	standard := mustLoad(t, nil, needs[key], "")
+	seen := []*Config{standard}
+	for _, v := range append(candidates, "1", "2", "3", "1s", "1m", "1h") {
+		c, err := load([]string{"--" + key + "=" + v}, needs[key], "")
+		if err == nil && !slices.ContainsFunc(seen, func(other *Config) bool { return c.Changed(other) == nil }) {
+			seen, found = append(seen, c), append(found, v)
+		}
+		if len(found) == 3 {
+			return [3]string(found)
+		}
+	}
+	if len(found) == 0 {
+		t.Fatalf("no value of %s was found; list three in good, in settings_test.go", key)
+	}
+	all := Settings()
+	byDefault := all[slices.IndexFunc(all, func(s Setting) bool { return s.Key == key })].Default
+	if len(found) == 1 {
+		found = append(found, byDefault)
+	}
+	return [3]string{found[0], found[1], found[0]}
 }
 
 // needs are variables without which a setting is refused.
@@ -132,7 +173,7 @@ func settled(c *Config) Config {
 func TestPrecedence(t *testing.T) {
 	for _, s := range Settings() {
 		t.Run(s.Key, func(t *testing.T) {
-			values := good[s.Key]
+			values := samples(t, s.Key)
 			for _, file := range []bool{false, true} {
 				for _, environment := range []string{"unset", "empty", "set"} {
 					for _, form := range []string{"", "--key value", "--key=value", "-key value"} {
@@ -189,10 +230,7 @@ func checkPrecedence(t *testing.T, s Setting, values [3]string, hasFile bool, en
 func TestRoundTrip(t *testing.T) {
 	standard := mustLoad(t, nil, nil, "")
 	for _, s := range Settings() {
-		for k, v := range good[s.Key] {
-			if v == "" {
-				t.Fatalf("the test has no values for %s", s.Key)
-			}
+		for k, v := range samples(t, s.Key) {
 			byFlag := settled(mustLoad(t, []string{"--" + s.Key, v}, needs[s.Key], ""))
 			byEnviron := settled(mustLoad(t, nil, append([]string{s.Env + "=" + v}, needs[s.Key]...), ""))
 			byFile := mustLoad(t, nil, needs[s.Key], inFile(s.Key, v))
@@ -208,8 +246,10 @@ func TestRoundTrip(t *testing.T) {
 			}
 		}
 	}
-	if len(good) != len(Settings()) {
-		t.Errorf("the test has values for %d settings of %d", len(good), len(Settings()))
+	for key := range good {
+		if standard.sources[key] == "" {
+			t.Errorf("the test has values for %s, which is not a setting", key)
+		}
 	}
 }
 

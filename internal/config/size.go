@@ -14,22 +14,14 @@ var sizes = []struct {
 }{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}}
 
 // size is a number of bytes from least; 0 is written as nothing.
-func size(field func(*Config) *int64, least int64) codec {
-	return codec{
-		store: func(c *Config, v value) error {
-			if v.text == "" {
-				*field(c) = 0
-				return nil
-			}
-			n, ok := parseSize(v.text)
-			if !ok || n < least {
-				return errors.New("a number of bytes with a unit, such as 512MiB or 2GiB, of at least " + showSize(least))
-			}
-			*field(c) = n
-			return nil
-		},
-		show: func(c *Config) any { return showSize(*field(c)) },
-	}
+func size(field *int64, least int64) codec {
+	return single(field, showSize, func(s string) (int64, error) {
+		n, ok := parseSize(s)
+		if s != "" && (!ok || n < least) {
+			return 0, errors.New("a number of bytes with a unit, such as 512MiB or 2GiB, of at least " + showSize(least))
+		}
+		return n, nil
+	})
 }
 
 func parseSize(s string) (n int64, ok bool) {

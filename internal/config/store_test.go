@@ -118,7 +118,7 @@ func TestAutoRefusesWhatItCannotHonour(t *testing.T) {
 		if s.Auto {
 			continue
 		}
-		_, err := Loader{Environ: []string{s.Env + "=" + good[s.Key][0]}, Auto: true}.Load()
+		_, err := Loader{Environ: []string{s.Env + "=" + samples(t, s.Key)[0]}, Auto: true}.Load()
 		if err == nil || !strings.Contains(InVariables(err.Error()), s.Env) {
 			t.Errorf("%s: %v", s.Env, err)
 		}

@@ -2,7 +2,8 @@
 //
 // One table has a row for each of them. Package token fills in a TrustedIssuer from a row, the command
 // "rescind issuers suggest" recognizes a row's tokens, and docs/frameworks.md is generated from the table. A new row
-// also needs samples of its tokens in package fixtures, with which the tests check what the row promises.
+// also needs samples of its tokens in internal/testing/fixtures, with which the tests check what the row promises.
+// CONTRIBUTING.md shows how to add one.
 package preset
 
 import (

@@ -13,7 +13,7 @@ var updateReference = flag.Bool("update-reference", false, "write docs/reference
 
 // TestReferencePage: the page of settings is made from their tables.
 func TestReferencePage(t *testing.T) {
-	const path = "../../../docs/reference/configuration.md"
+	const path = "../../docs/reference/configuration.md"
 	want := referencePage()
 	if *updateReference {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
@@ -22,7 +22,7 @@ func TestReferencePage(t *testing.T) {
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != want {
 		t.Errorf("%s is not what the settings are (%v); run: "+
-			"go test ./cmd/node/config -run TestReferencePage -update-reference", path, err)
+			"go test ./internal/config -run TestReferencePage -update-reference", path, err)
 	}
 }
 
@@ -30,7 +30,7 @@ func referencePage() string {
 	var b strings.Builder
 	b.WriteString(`# Settings of ` + "`rescind serve`" + `
 
-<!-- made by: go test ./cmd/node/config -run TestReferencePage -update-reference -->
+<!-- made by: go test ./internal/config -run TestReferencePage -update-reference -->
 
 Each setting is a key in the YAML file, nested below its section, an environment variable and a flag: ` +
 		"`http.addr`" + ` is

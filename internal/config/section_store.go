@@ -8,42 +8,52 @@ import (
 	"rescind"
 )
 
-// Store says where revocations are kept.
+// Data holds the settings of the section data.
+type Data struct {
+	Dir string // empty only with the memory store
+}
+
+func dataRows(c *Config) []setting {
+	return []setting{
+		row("data.dir", "./rescind-data", text(&c.Data.Dir, anyText),
+			"data directory in which this node stores revocations; each node needs its own; must be unset with store.kind "+
+				"memory", perNode),
+	}
+}
+
+// Store holds the settings of the section store.
 type Store struct {
-	Kind                  string    // "disk", "jetstream" or "memory"
+	Kind                  string
 	EmptyUntil            time.Time // zero: every new list in memory has a start time
 	Stream                string    // empty: rescind-log- and the cluster's name
 	Domain                string    // JetStream domain; empty: the servers' own
-	Replicas              int       // 1, 3 or 5
-	MaxBytes              int64     // 0: 1 GiB
+	Replicas              int
+	MaxBytes              int64 // 0: 1 GiB
 	DangerouslyAssumeSync bool
 }
 
-// storeRows are the settings of section store.
-func storeRows() []setting {
+func storeRows(c *Config) []setting {
 	return []setting{
-		row("store.kind", "disk",
-			text(func(c *Config) *string { return &c.Store.Kind }, oneOf("disk", "jetstream", "memory")),
-			"where revocations are stored: disk (in data.dir), jetstream (in one shared stream on the servers in "+
-				"nats.url, so that nodes need no disk) or memory (only in the running nodes; if all of them stop, users "+
-				"must log in again); for auto.Open the default is memory, unless data.dir is set"),
-		row("store.empty-until", "", emptyUntil(),
-			"for the first deployment with store.kind memory: a time in RFC 3339 form, at most seven days ahead; until "+
-				"then a new list accepts the tokens that already exist, so a restart of all nodes undoes logouts"),
-		row("store.stream", "", text(func(c *Config) *string { return &c.Store.Stream }, optional(clusterName)),
-			"name of the JetStream stream; the default is rescind-log- followed by cluster.name"),
-		row("store.domain", "", text(func(c *Config) *string { return &c.Store.Domain }, optional(clusterName)),
-			"JetStream domain of the stream and of the buckets of strict one-time tokens, needed if nats.url points to "+
-				"leaf nodes; if unset, the servers' own domain is used"),
-		row("store.replicas", "1", replicas(func(c *Config) *int { return &c.Store.Replicas }),
-			"number of JetStream replicas of the stream: 1, 3 or 5; applies only when the stream is created"),
-		row("store.max-bytes", "1GiB", size(func(c *Config) *int64 { return &c.Store.MaxBytes }, 1<<20),
+		row("store.kind", "disk", choice(&c.Store.Kind, "disk", "jetstream", "memory"),
+			"where revocations are stored: disk (in data.dir), jetstream (in one shared stream on the servers in nats.url, "+
+				"so that nodes need no disk) or memory (only in the running nodes; if all of them stop, users must log in "+
+				"again); for auto.Open the default is memory, unless data.dir is set"),
+		row("store.empty-until", "", emptyUntil(&c.Store.EmptyUntil),
+			"for the first deployment with store.kind memory: a time in RFC 3339 form, at most seven days ahead; until then "+
+				"a new list accepts the tokens that already exist, so a restart of all nodes undoes logouts"),
+		row("store.stream", "", text(&c.Store.Stream, optional(clusterName)),
+			"name of the JetStream stream; the default is rescind-log- followed by cluster.name", ofStream),
+		row("store.domain", "", text(&c.Store.Domain, optional(clusterName)),
+			"JetStream domain of the stream and of the buckets of strict one-time tokens, needed if nats.url points to leaf "+
+				"nodes; if unset, the servers' own domain is used"),
+		row("store.replicas", 1, replicas(&c.Store.Replicas),
+			"number of JetStream replicas of the stream: 1, 3 or 5; applies only when the stream is created", ofStream),
+		row("store.max-bytes", "1GiB", size(&c.Store.MaxBytes, 1<<20),
 			"maximum size of the stream, such as 512MiB; a full stream refuses new revocations; applies only when the "+
-				"stream is created"),
-		row("store.dangerously-assume-sync", "false",
-			onOff(func(c *Config) *bool { return &c.Store.DangerouslyAssumeSync }),
+				"stream is created", ofStream),
+		row("store.dangerously-assume-sync", false, onOff(&c.Store.DangerouslyAssumeSync),
 			"set to true to confirm that every server in nats.url sets sync_interval: always; Rescind cannot check this, "+
-				"and if it is false, a power failure can lose acknowledged revocations"),
+				"and if it is false, a power failure can lose acknowledged revocations", ofStream),
 	}
 }
 
@@ -51,7 +61,7 @@ func storeRows() []setting {
 func (r *reading) sharedStore(c *Config) {
 	shared := c.NATS.URL != "" || c.NATS.Embedded != "" && c.Gossip.Bind == ""
 	if c.Store.Kind == "jetstream" && !shared {
-		r.bad("store.kind", r.values["store.kind"],
+		r.refuse("store.kind",
 			"set nats.url to the NATS servers that all nodes share, also on a node that embeds one")
 	}
 }
@@ -59,30 +69,26 @@ func (r *reading) sharedStore(c *Config) {
 // maxEmptyFor is how far ahead store.empty-until may be. Package cluster enforces the same limit.
 const maxEmptyFor = 7 * 24 * time.Hour
 
-func emptyUntil() codec {
-	return codec{
-		store: func(c *Config, v value) error {
-			if v.text == "" {
-				return nil
-			}
-			example := time.Now().UTC().Truncate(time.Hour).Add(2 * time.Hour).Format(time.RFC3339)
-			until, err := time.Parse(time.RFC3339, v.text)
-			if err != nil {
-				return errors.New("a date with a time of day and a time zone (RFC 3339), such as " + example)
-			}
-			if time.Until(until) > maxEmptyFor {
-				return errors.New("a time at most seven days ahead, such as " + example)
-			}
-			c.Store.EmptyUntil = until.UTC()
-			return nil
-		},
-		show: func(c *Config) any {
-			if c.Store.EmptyUntil.IsZero() {
-				return ""
-			}
-			return c.Store.EmptyUntil.Format(time.RFC3339Nano)
-		},
+func emptyUntil(field *time.Time) codec {
+	show := func(until time.Time) string {
+		if until.IsZero() {
+			return ""
+		}
+		return until.Format(time.RFC3339Nano)
 	}
+	return single(field, show, func(s string) (time.Time, error) {
+		until, err := time.Parse(time.RFC3339, s)
+		example := time.Now().UTC().Truncate(time.Hour).Add(2 * time.Hour).Format(time.RFC3339)
+		switch {
+		case s == "":
+			return time.Time{}, nil
+		case err != nil:
+			return until, errors.New("a date with a time of day and a time zone (RFC 3339), such as " + example)
+		case time.Until(until) > maxEmptyFor:
+			return until, errors.New("a time at most seven days ahead, such as " + example)
+		}
+		return until.UTC(), nil
+	})
 }
 
 // InMemory reports whether the node is a member with the memory store.
@@ -136,13 +142,9 @@ func (r *reading) refuseWithMemory(c *Config) {
 			r.refuse(s.key, "remove "+s.remove+", or use a store.kind other than memory: "+s.why)
 		}
 	}
-	defaults := newReading(Loader{}).store()
-	for _, s := range r.settings {
-		if slices.Contains(streamKeys, s.Key) && s.show(c) != s.show(defaults) && r.parsed(s.Key) {
+	for _, s := range c.differences(defaults()) {
+		if s.is(ofStream) && r.parsed(s.Key) {
 			r.refuse(s.Key, "remove it, or set store.kind to jetstream: the memory store has no stream")
 		}
 	}
 }
-
-// streamKeys are the settings that only the store jetstream uses.
-var streamKeys = []string{"store.stream", "store.replicas", "store.max-bytes", "store.dangerously-assume-sync"}

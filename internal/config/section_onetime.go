@@ -1,0 +1,39 @@
+package config
+
+// OneTime holds the settings of the section one-time.
+type OneTime struct {
+	Strict                bool
+	Buckets               int
+	Replicas              int
+	DangerouslyAssumeSync bool
+	OnDoubleUse           string
+}
+
+func oneTimeRows(c *Config) []setting {
+	return []setting{
+		row("one-time.strict", false, onOff(&c.OneTime.Strict),
+			"set to true to enable strict one-time tokens, for which JetStream on the servers in nats.url decides which use "+
+				"is the first"),
+		row("one-time.buckets", 4, number(&c.OneTime.Buckets, 1, 64),
+			"number of JetStream buckets for strict one-time tokens, 1 to 64; must be the same on all nodes, and cannot "+
+				"change after the first use"),
+		row("one-time.replicas", 1, replicas(&c.OneTime.Replicas),
+			"number of JetStream replicas of each bucket: 1, 3 or 5"),
+		row("one-time.dangerously-assume-sync", false, onOff(&c.OneTime.DangerouslyAssumeSync),
+			"set to true to confirm that every server in nats.url sets sync_interval: always; Rescind cannot check this, "+
+				"and if it is false, a power failure can let a token be used twice"),
+		row("one-time.on-double-use", "report", choice(&c.OneTime.OnDoubleUse, "report", "end-session"),
+			"what to do when two nodes accepted the same one-time token in mode available: report, or end-session (also "+
+				"revoke the token's session)"),
+	}
+}
+
+// oneStore refuses strict one-time tokens without a server that all nodes share:
+// two nodes that each ask their own would accept one token twice. A follower asks its members.
+func (r *reading) oneStore(c *Config) {
+	shared := c.NATS.URL != "" || c.NATS.Embedded != "" && c.Gossip.Bind == ""
+	if c.OneTime.Strict && !shared && len(c.Follow.Parents) == 0 {
+		r.refuse("one-time.strict",
+			"set nats.url to the NATS server that all nodes share, also on the node that embeds it")
+	}
+}

@@ -1,0 +1,53 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+
+	"rescind"
+)
+
+// Revocations holds the settings of the section revocations.
+type Revocations struct {
+	Max      int
+	Ack      rescind.Ack // rescind.AckDefault only on a follower: the members choose
+	Isolated string
+
+	IssuerShare int // percent of Max; 0: no bound
+}
+
+func revocationRows(c *Config) []setting {
+	return []setting{
+		row("revocations.max", 10_000_000, number(&c.Revocations.Max, 1, unbounded),
+			"maximum number of unexpired revocations; at this limit new ones are refused; with a memory limit (see "+
+				"memory.limit), the default is the number that fits", live, auto).membersOnly(followerHoldsAll),
+		row("revocations.issuer-share", 50, number(&c.Revocations.IssuerShare, 0, 100),
+			"percentage of revocations.max that a node accepts for one issuer if several are trusted, counting issuer.url; "+
+				"administrators' revocations are exempt; 0 means no limit", live).membersOnly(followerHoldsAll),
+		row("revocations.ack", "local", ack(&c.Revocations.Ack),
+			"which nodes must have stored a revocation before it is acknowledged: local, majority, all, or a number of "+
+				"other nodes; with cluster.members the default is majority, with store.kind memory it is 1, and with "+
+				"cluster.follow it is the member's setting", live, auto),
+		row("revocations.isolated", "accept", choice(&c.Revocations.Isolated, "accept", "refuse"),
+			"whether to accept or refuse revocations when no peer has been reachable for cluster.forget-after",
+			live, auto).membersOnly(followerWaits),
+	}
+}
+
+const (
+	followerHoldsAll = "a follower holds every revocation that the members accept; set it on the members"
+	followerWaits    = "a follower never reports success before a member has stored the revocation; set it on the members"
+)
+
+var ackValues = fmt.Sprintf("local, majority, all, or a number of other nodes up to %d", rescind.MaxAckNodes)
+
+// ack reads revocations.ack. An empty value is for followers only; see followerAck.
+func ack(field *rescind.Ack) codec {
+	return single(field, rescind.Ack.String, func(s string) (rescind.Ack, error) {
+		a, err := rescind.ParseAck(s)
+		if err != nil {
+			return 0, errors.New(ackValues)
+		}
+		return a, nil
+	})
+}
