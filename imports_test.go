@@ -16,12 +16,12 @@ var layers = map[string][]string{
 	"gossip":           {},
 	"token":            {},
 	"internal":         {},
-	"internal/replica": {"filter", "gossip"},
+	"internal/replica": {"filter"},
 	"internal/config":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"internal/launch":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
-	"follow":           {"filter", "gossip"},
+	"follow":           {"filter"},
 	"cluster":          {"filter", "gossip", "follow"},
-	"rescindtest":      {"filter", "gossip", "token"},
+	"rescindtest":      {"filter", "token"},
 	"httpapi":          {"filter", "gossip", "follow", "cluster", "token"},
 	"guard":            {"token", "httpapi"},
 	"guard/auto":       {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
@@ -104,15 +104,22 @@ func TestImportsPointOneWay(t *testing.T) {
 	}
 }
 
-// TestFollowersAreLight checks that a program with a follower links no storage engine or member transport, and
-// only a few modules.
+// TestFollowersAreLight checks that a program with a follower links no package of the members' protocol, no storage
+// engine or member transport, and only a few modules.
 func TestFollowersAreLight(t *testing.T) {
-	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}",
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}",
 		"./follow/follower", "./token", "./guard").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	modules := strings.Fields(string(out))
+	var modules []string
+	for line := range strings.Lines(string(out)) {
+		module, path, _ := strings.Cut(strings.TrimSpace(line), " ")
+		modules = append(modules, module)
+		if within(path, "rescind/gossip") {
+			t.Errorf("an API that follows needs %s", path)
+		}
+	}
 	slices.Sort(modules)
 	modules = slices.Compact(modules)
 	if i := slices.Index(modules, "rescind"); i < 0 || len(modules)-1 > 12 {

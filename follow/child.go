@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 )
 
 // These constants set a child's timeouts and retry delays.
@@ -490,7 +490,7 @@ func (c *Child) ClockOffset() time.Duration { return c.offset }
 
 // Held returns the arguments for Feed.Publish: the child's position in each member's stream, and whether the child
 // has no records beyond those positions. The caller must not modify held.
-func (c *Child) Held() (held []gossip.StreamProgress, gapless bool) { return c.vector, c.gapless }
+func (c *Child) Held() (held []progress.Stream, gapless bool) { return c.vector, c.gapless }
 
 // State returns the child's current state.
 func (c *Child) State() State { return c.state }

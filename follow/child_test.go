@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 )
 
 // at is a moment at which both clocks agree.
@@ -19,7 +19,7 @@ func at(d time.Duration) Now {
 func followed(t *testing.T) *Child {
 	t.Helper()
 	c := NewChild(ChildConfig{Name: "c", Instance: 1})
-	held := []gossip.StreamProgress{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}
+	held := []progress.Stream{{Origin: 1, At: progress.Position{Epoch: 1}, Based: true}}
 	c.Connected(at(0))
 	for _, f := range []Frame{
 		&Welcome{Version: Version, Name: "p"}, &Mark{Loaded: true, Held: held},
@@ -100,8 +100,8 @@ func TestNewsAreSignsOfLife(t *testing.T) {
 func TestVectorDoesNotGrowForEver(t *testing.T) {
 	c := followed(t)
 	mark := &Mark{}
-	for o := range gossip.Origin(maxHeld + 1) {
-		mark.Held = append(mark.Held, gossip.StreamProgress{Origin: o + 1, At: gossip.Position{Epoch: 1}, Based: true})
+	for o := range progress.Origin(maxHeld + 1) {
+		mark.Held = append(mark.Held, progress.Stream{Origin: o + 1, At: progress.Position{Epoch: 1}, Based: true})
 	}
 	if err := c.Step(at(0), mark); err != nil {
 		t.Fatal(err)
@@ -135,8 +135,8 @@ func TestProofsOfAnotherKindStartAnew(t *testing.T) {
 
 // In whichever order parents speak of a member's epochs, the vector holds what each has said.
 func TestVectorHoldsWhatItIsTold(t *testing.T) {
-	ended := Vector{{Origin: 1, At: gossip.Position{Epoch: 2, Seq: 10}, Based: true}}
-	begun := Vector{{Origin: 1, At: gossip.Position{Epoch: 3}, Past: gossip.Position{Epoch: 2, Seq: 8}}}
+	ended := Vector{{Origin: 1, At: progress.Position{Epoch: 2, Seq: 10}, Based: true}}
+	begun := Vector{{Origin: 1, At: progress.Position{Epoch: 3}, Past: progress.Position{Epoch: 2, Seq: 8}}}
 	for _, v := range []Vector{ended.join(begun), begun.join(ended)} {
 		if !v.Holds(ended) || !v.Holds(begun) {
 			t.Errorf("%v", v)

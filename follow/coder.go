@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 )
 
@@ -91,7 +91,7 @@ func (f *Hello) code(c *coder) {
 	c.number(&f.Oldest)
 	c.number(&f.Instance)
 	c.text(&f.Name)
-	c.held((*[]gossip.StreamProgress)(&f.Vector))
+	c.held((*[]progress.Stream)(&f.Vector))
 }
 
 func (f *Welcome) code(c *coder) {
@@ -310,15 +310,15 @@ func (c *coder) record(v *rescind.Record) {
 	}
 }
 
-func (c *coder) position(v *gossip.Position) {
+func (c *coder) position(v *progress.Position) {
 	c.number(&v.Epoch)
 	c.number(&v.Seq)
 }
 
 // held codes a version vector. Its origins must be in strictly ascending order.
-func (c *coder) held(all *[]gossip.StreamProgress) {
-	last := gossip.Origin(0)
-	each(c, all, maxHeld, 6, func(h *gossip.StreamProgress) {
+func (c *coder) held(all *[]progress.Stream) {
+	last := progress.Origin(0)
+	each(c, all, maxHeld, 6, func(h *progress.Stream) {
 		c.number((*uint64)(&h.Origin))
 		c.position(&h.At)
 		c.flag(&h.Based)

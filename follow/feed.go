@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 )
 
@@ -113,13 +113,13 @@ func (f *Feed) Append(records ...rescind.Record) {
 //
 // whole asserts that the feed has no record beyond held that a later position could cover without the record being
 // appended again. Children can resume only at positions where whole was true.
-func (f *Feed) Publish(held []gossip.StreamProgress, gapless bool) {
+func (f *Feed) Publish(held []progress.Stream, gapless bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.open || gapless != f.gapless || !sameHeld(f.held, held) {
 		f.held = make(Vector, len(held))
 		for i, h := range held {
-			h.Entry = gossip.Position{}
+			h.Entry = progress.Position{}
 			f.held[i] = h
 		}
 		f.wakeLocked()
@@ -137,8 +137,8 @@ const sendCost = 40 * time.Microsecond
 // flushLocked returns how long records are batched before they are sent. The delay grows with the number of children.
 func (f *Feed) flushLocked() time.Duration { return min(time.Duration(f.taken)*sendCost, f.cfg.Flush) }
 
-func sameHeld(v Vector, held []gossip.StreamProgress) bool {
-	return slices.EqualFunc(v, held, func(a, b gossip.StreamProgress) bool { b.Entry = gossip.Position{}; return a == b })
+func sameHeld(v Vector, held []progress.Stream) bool {
+	return slices.EqualFunc(v, held, func(a, b progress.Stream) bool { b.Entry = progress.Position{}; return a == b })
 }
 
 // noteLocked adds a checkpoint at the end of the feed.

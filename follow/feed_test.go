@@ -4,13 +4,13 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 )
 
 func TestChildResumesNearItsPositionHoweverOftenTheFeedPublishes(t *testing.T) {
 	const records = 3 * maxRing / 2
 	vectorAt := func(seq uint64) Vector {
-		return Vector{{Origin: 1, At: gossip.Position{Epoch: 1, Seq: seq}, Based: true}}
+		return Vector{{Origin: 1, At: progress.Position{Epoch: 1, Seq: seq}, Based: true}}
 	}
 	f := NewFeed(FeedConfig{})
 	for seq := uint64(1); seq <= records; seq++ {

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 )
 
@@ -54,7 +54,7 @@ type Records struct{ Records []rescind.Record }
 type Mark struct {
 	Loaded bool // the snapshot is complete
 	Whole  bool // no record beyond the marked positions was sent; see gossip.Core.Gapless
-	Held   []gossip.StreamProgress
+	Held   []progress.Stream
 }
 
 // Probe asks for an Echo with its number.

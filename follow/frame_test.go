@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 )
 
@@ -17,15 +17,15 @@ var (
 	someRecord = rescind.Record{
 		Digest: recordfmt.MakeDigest(rescind.ScopeSID, 7, 1<<60), IssuedBefore: rescind.Ever, ExpiresAt: 99,
 	}
-	someHeld = gossip.StreamProgress{
-		Origin: 5, At: gossip.Position{Epoch: 3, Seq: 4}, Based: true, Past: gossip.Position{Epoch: 2, Seq: 9},
+	someHeld = progress.Stream{
+		Origin: 5, At: progress.Position{Epoch: 3, Seq: 4}, Based: true, Past: progress.Position{Epoch: 2, Seq: 9},
 	}
 	someFrames = []Frame{
 		&Hello{Newest: 1, Oldest: 1, Instance: 1 << 63, Name: "pod", Vector: Vector{someHeld, {Origin: 6}}},
 		&Welcome{Version: 1, Name: "a", Resumed: true, Path: []uint64{1, 2}},
 		&Busy{After: time.Second, Reason: "full"},
 		&Records{[]rescind.Record{someRecord}},
-		&Mark{Loaded: true, Whole: true, Held: []gossip.StreamProgress{someHeld}},
+		&Mark{Loaded: true, Whole: true, Held: []progress.Stream{someHeld}},
 		&Probe{N: 7, Followers: 3},
 		&Echo{
 			N: 7, Clock: 88, Told: Told{

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/gossip"
+	"rescind/internal/progress"
 )
 
 // No single number identifies a cluster for its whole life. An open cluster has no ID in its first seconds, and
@@ -72,7 +72,7 @@ func (c *Cluster) foreign(held Vector, other *Cluster) bool {
 		return false
 	}
 	return !slices.ContainsFunc(theirs, func(id uint64) bool {
-		_, known := held.find(gossip.Origin(id))
+		_, known := held.find(progress.Origin(id))
 		return known || slices.Contains(c.Traits, id)
 	})
 }

@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"rescind/gossip"
+	"rescind/internal/progress"
 )
 
 // feedOf returns an open feed of a cluster that knows the streams of origins.
-func feedOf(c Cluster, origins ...gossip.Origin) *Feed {
+func feedOf(c Cluster, origins ...progress.Origin) *Feed {
 	f := NewFeed(FeedConfig{Name: "p", Set: newSet(), Snapshots: 9, Tell: func() Told { return Told{Known: true} }})
-	var held []gossip.StreamProgress
+	var held []progress.Stream
 	for _, o := range origins {
-		held = append(held, gossip.StreamProgress{Origin: o, At: gossip.Position{Epoch: 1}, Based: true})
+		held = append(held, progress.Stream{Origin: o, At: progress.Position{Epoch: 1}, Based: true})
 	}
 	f.Describe(c)
 	f.Publish(held, true)
@@ -136,9 +136,9 @@ func TestChangesOfTheClusterReachTheChild(t *testing.T) {
 
 func TestReaderStaysWithItsCluster(t *testing.T) {
 	blue := Cluster{Traits: []uint64{90}, MaxLifetime: time.Hour}
-	many := make([]gossip.Origin, 1000) // too many for a cursor
+	many := make([]progress.Origin, 1000) // too many for a cursor
 	for i := range many {
-		many[i] = gossip.Origin(1000 + i)
+		many[i] = progress.Origin(1000 + i)
 	}
 	for _, first := range []*Feed{feedOf(blue, 1), feedOf(blue, many...)} {
 		r, err := first.Read(over, "")

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 )
 
@@ -70,15 +70,15 @@ func (p *cursor) code(c *coder) {
 	c.number(&p.feed)
 	c.number(&p.generation)
 	c.number(&p.at)
-	c.held((*[]gossip.StreamProgress)(&p.held))
+	c.held((*[]progress.Stream)(&p.held))
 }
 
 func (p cursor) String() string {
 	text := func(held Vector) string {
 		p.held = held
 		for _, trait := range p.traits {
-			if _, known := p.held.find(gossip.Origin(trait)); !known && trait != 0 {
-				p.held = p.held.join([]gossip.StreamProgress{{Origin: gossip.Origin(trait)}})
+			if _, known := p.held.find(progress.Origin(trait)); !known && trait != 0 {
+				p.held = p.held.join([]progress.Stream{{Origin: progress.Origin(trait)}})
 			}
 		}
 		c := &coder{writes: true}

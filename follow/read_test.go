@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 )
 
 // TestReadInParts: many readers that are far behind at once, as after an outage, take no
@@ -20,7 +20,7 @@ func TestReadInParts(t *testing.T) {
 		Tell: func() Told { return Told{} },
 		Set:  newSet(),
 	})
-	f.Publish([]gossip.StreamProgress{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}, true)
+	f.Publish([]progress.Stream{{Origin: 1, At: progress.Position{Epoch: 1}, Based: true}}, true)
 	read := func(after string) *Reading {
 		t.Helper()
 		r, err := f.Read(context.Background(), after)

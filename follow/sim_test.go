@@ -16,6 +16,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 )
 
@@ -90,8 +91,8 @@ type world struct {
 type ackedRecord struct {
 	rescind.Record
 	at     time.Duration
-	origin gossip.Origin
-	place  gossip.Position
+	origin progress.Origin
+	place  progress.Position
 
 	unlisted bool // see excuse
 }
@@ -129,7 +130,7 @@ func (w *world) aWhile() time.Duration {
 type simMember struct {
 	simNode
 	core     *gossip.Core
-	origin   gossip.Origin
+	origin   progress.Origin
 	epoch    uint64
 	inbox    []arriving
 	commit   *gossip.Commit
@@ -144,9 +145,9 @@ type simMember struct {
 
 type simDisk struct {
 	records    map[rescind.Digest]rescind.Record
-	watermarks map[gossip.Origin]gossip.Position
-	notes      map[gossip.Origin]gossip.StoredPeer
-	own        gossip.Position
+	watermarks map[progress.Origin]progress.Position
+	notes      map[progress.Origin]gossip.StoredPeer
+	own        progress.Position
 	complete   bool
 }
 
@@ -164,7 +165,7 @@ func newWorld(seed uint64, plant mistake) *world {
 		n.old = seed%2 == 0 && w.rng.IntN(3) == 0
 	}
 	for i := range 2 {
-		other := w.newStub(fmt.Sprint("green", i), gossip.Origin(100+i), func() Told { return Told{Known: true} })
+		other := w.newStub(fmt.Sprint("green", i), progress.Origin(100+i), func() Told { return Told{Known: true} })
 		other.old = i == 0
 		other.set.Merge(someRecord)
 		w.foreign = append(w.foreign, other)
@@ -173,10 +174,10 @@ func newWorld(seed uint64, plant mistake) *world {
 }
 
 // newStub returns a parent that holds one empty stream and states what tell returns.
-func (w *world) newStub(name string, origin gossip.Origin, tell func() Told) *simNode {
+func (w *world) newStub(name string, origin progress.Origin, tell func() Told) *simNode {
 	n := &simNode{name: name, set: newSet()}
 	n.feed = NewFeed(FeedConfig{Name: name, Set: n, Snapshots: 100, Tell: tell})
-	n.feed.Publish([]gossip.StreamProgress{{Origin: origin, At: gossip.Position{Epoch: 1}, Based: true}}, true)
+	n.feed.Publish([]progress.Stream{{Origin: origin, At: progress.Position{Epoch: 1}, Based: true}}, true)
 	return n
 }
 
@@ -187,10 +188,10 @@ func newVersion2World(seed uint64, plant mistake) *world {
 		w.day, w.storm = simLongDay, 1
 	}
 	for i := range 3 {
-		m := &simMember{origin: gossip.Origin(i + 1)}
+		m := &simMember{origin: progress.Origin(i + 1)}
 		m.name = fmt.Sprint("m", i+1)
-		m.disk.records, m.disk.watermarks = map[rescind.Digest]rescind.Record{}, map[gossip.Origin]gossip.Position{}
-		m.disk.notes = map[gossip.Origin]gossip.StoredPeer{}
+		m.disk.records, m.disk.watermarks = map[rescind.Digest]rescind.Record{}, map[progress.Origin]progress.Position{}
+		m.disk.notes = map[progress.Origin]gossip.StoredPeer{}
 		w.members, w.all = append(w.members, m), append(w.all, &m.simNode)
 		w.start(m)
 	}
@@ -304,7 +305,7 @@ func (w *world) revoke(m *simMember) {
 	seq := m.core.Propose([]rescind.Record{r})
 	m.feed.Append(r)
 	m.pending = append(m.pending, ackedRecord{
-		Record: r, origin: m.origin, place: gossip.Position{Epoch: m.epoch, Seq: seq},
+		Record: r, origin: m.origin, place: progress.Position{Epoch: m.epoch, Seq: seq},
 	})
 }
 
@@ -359,7 +360,7 @@ func (w *world) committed(m *simMember) {
 		delete(m.disk.watermarks, o)
 	}
 	m.disk.complete = m.disk.complete || m.commit.Complete
-	m.disk.own = gossip.Position{Epoch: m.epoch, Seq: m.commit.Own}
+	m.disk.own = progress.Position{Epoch: m.epoch, Seq: m.commit.Own}
 	m.commit = nil
 	m.core.Advance()
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 )
@@ -134,7 +134,7 @@ func (w *world) receive(n *simNode, l *simLink, write *Write) {
 	w.decisions.stored[stampOf{request.Subject, request.Stamp}] = call
 	store := func(r rescind.Record, ack rescind.Ack) (rescind.Receipt, error) {
 		r, _ = m.set.Merge(r)
-		place := gossip.Position{Epoch: m.epoch, Seq: m.core.Propose([]rescind.Record{r})}
+		place := progress.Position{Epoch: m.epoch, Seq: m.core.Propose([]rescind.Record{r})}
 		m.feed.Append(r)
 		m.pending = append(m.pending, ackedRecord{Record: r, origin: m.origin, place: place})
 		if ack == rescind.AckAll {

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/gossip"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 )
 
@@ -35,8 +35,8 @@ func (n busyNode) revoke(count int) {
 		n.set.Merge(r)
 		n.feed.Append(r)
 	}
-	at := gossip.Position{Epoch: 1, Seq: uint64(n.set.Len())}
-	n.feed.Publish([]gossip.StreamProgress{{Origin: 1, At: at, Based: true}}, true)
+	at := progress.Position{Epoch: 1, Seq: uint64(n.set.Len())}
+	n.feed.Publish([]progress.Stream{{Origin: 1, At: at, Based: true}}, true)
 }
 
 // sent copies records. While a snapshot is under way, that takes as long as 20 revocations.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/gossip"
+	"rescind/internal/progress"
 )
 
 // partition is one follower of three parents, each of which a test can cut off from the members.
@@ -182,7 +182,7 @@ func TestFollowerPrefersTheLargerSide(t *testing.T) {
 
 func TestFollowerDoesNotLeaveForAnotherCluster(t *testing.T) {
 	forPartitions(t, func(p *partition) {
-		p.foreign = []*simNode{p.newStub("green", gossip.Origin(2), func() Told { return Told{Known: true} })}
+		p.foreign = []*simNode{p.newStub("green", progress.Origin(2), func() Told { return Told{Known: true} })}
 		p.cut(time.Minute, p.all...)
 		if p.pass(10 * time.Second); p.follower.moves != 1 || p.fresh() {
 			t.Errorf("the follower has had %d parents, the last one %s", p.follower.moves, p.follower.parent.name)

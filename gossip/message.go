@@ -1,16 +1,19 @@
 package gossip
 
-import "rescind/gossip/internal/wire"
+import (
+	"rescind/gossip/internal/wire"
+	"rescind/internal/progress"
+)
 
 // Package wire defines the messages and their encoding. This file exports them. For the fields of a type, run
 // go doc rescind/gossip/internal/wire.TYPE.
 
 // Origin identifies a data directory, and therefore a node. It is a hash of the node's public key, and never 0.
-type Origin = wire.Origin
+type Origin = progress.Origin
 
 // Position marks a point in the sequence of records that one origin has written. It covers all of the origin's epochs
 // (process runs) before Epoch, and the first Seq records of Epoch.
-type Position = wire.Position
+type Position = progress.Position
 
 // Message is the unit that a transport carries: a sender, its epoch and clock, and a [Body].
 // Its Append method encodes it, and [Decode] decodes it.

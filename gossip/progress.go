@@ -3,43 +3,13 @@ package gossip
 import (
 	"cmp"
 	"slices"
+
+	"rescind/internal/progress"
 )
 
-// StreamProgress states how much of one origin's streams this node holds in memory. Revocation checks already use these
-// records, even if they are not durable yet.
-type StreamProgress struct {
-	Origin Origin
-
-	// At is the origin's latest known epoch, and this node's watermark in that epoch.
-	At Position
-
-	// Based is true if this node also holds all of the origin's earlier epochs.
-	Based bool
-
-	// Past is the position up to which this node holds the origin's earlier epochs. If Based is true and Past is zero,
-	// this node holds all of those epochs but does not know where they end.
-	Past Position
-
-	// Entry is the origin's entry in this node's version vector, including progress that is not durable yet.
-	Entry Position
-}
-
-// Covers reports whether this node holds all of the origin's records up to p.
-func (h StreamProgress) Covers(p Position) bool {
-	switch {
-	case p.Epoch > h.At.Epoch:
-		return false
-	case p.Epoch == h.At.Epoch:
-		return h.Based && p.Seq <= h.At.Seq
-	default:
-		return h.Based && h.Past == Position{} || !h.Past.Before(p)
-	}
-}
-
-// Says reports whether the origin's entry in this node's version vector has reached p. Once true, the result stays true
-// for later values of StreamProgress. Covers, in contrast, can become false again if the origin reveals older records
-// that this node lacks.
-func (h StreamProgress) Says(p Position) bool { return !h.Entry.Before(p) }
+// StreamProgress states how much of one origin's streams this node holds in memory. For its fields and methods, run
+// go doc rescind/internal/progress.Stream.
+type StreamProgress = progress.Stream
 
 // Held returns how many records this node holds from each origin, including itself, sorted by origin. The result counts
 // every record that Step has accepted, even one that the caller has not fetched from Ready yet. So the caller must

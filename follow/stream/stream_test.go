@@ -17,8 +17,8 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/follow"
-	"rescind/gossip"
 	"rescind/internal/keys"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 )
 
@@ -58,7 +58,7 @@ func newSite(t *testing.T, change func(*ServerConfig)) *site {
 	s.feed = follow.NewFeed(
 		follow.FeedConfig{Name: "m", Set: s.set, Tell: func() follow.Told { return follow.Told{Known: true} }},
 	)
-	s.feed.Publish([]gossip.StreamProgress{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}, true)
+	s.feed.Publish([]progress.Stream{{Origin: 1, At: progress.Position{Epoch: 1}, Based: true}}, true)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
 	"rescind/internal/logout"
+	"rescind/internal/progress"
 )
 
 const (
@@ -76,8 +76,8 @@ func (w *waiters) leave(caller string) {
 
 // Version is a revocation's place in its origin's stream.
 type Version struct {
-	Origin gossip.Origin
-	At     gossip.Position
+	Origin progress.Origin
+	At     progress.Position
 }
 
 func (v Version) String() string {
@@ -93,7 +93,7 @@ func parseVersion(s string) (v Version, ok bool) {
 	o, err1 := strconv.ParseUint(origin, 16, 64)
 	e, err2 := strconv.ParseUint(epoch, 10, 64)
 	q, err3 := strconv.ParseUint(seq, 10, 64)
-	v = Version{gossip.Origin(o), gossip.Position{Epoch: e, Seq: q}}
+	v = Version{progress.Origin(o), progress.Position{Epoch: e, Seq: q}}
 	return v, errors.Join(err1, err2, err3) == nil && v.String() == s
 }
 
@@ -115,8 +115,8 @@ func parseVersions(list string) ([]Version, error) {
 
 // reach is how far each origin's stream is held here.
 type reach struct {
-	held   []gossip.StreamProgress // by origin
-	passed chan struct{}           // closed by a later reach if a caller waits; otherwise that reach reuses it
+	held   []progress.Stream // by origin
+	passed chan struct{}     // closed by a later reach if a caller waits; otherwise that reach reuses it
 }
 
 // Versions lets callers wait for versions. Its zero value holds nothing, not even the
@@ -130,7 +130,7 @@ type Versions struct {
 
 // Publish says how far each origin's stream is held, by origin. It wakes who waits, if
 // anything has moved. It is for one goroutine.
-func (v *Versions) Publish(held []gossip.StreamProgress) {
+func (v *Versions) Publish(held []progress.Stream) {
 	last := v.reach.Load()
 	if last == nil {
 		v.reach.Store(&reach{held: held, passed: make(chan struct{})})
@@ -156,7 +156,7 @@ func (r *reach) covers(versions []Version) bool {
 		i, known := slices.BinarySearchFunc(
 			r.held,
 			v.Origin,
-			func(h gossip.StreamProgress, o gossip.Origin) int { return cmp.Compare(h.Origin, o) },
+			func(h progress.Stream, o progress.Origin) int { return cmp.Compare(h.Origin, o) },
 		)
 		if !known || !r.held[i].Covers(v.At) {
 			return false

@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/internal/progress"
 )
 
 func TestVersionsHaveOneForm(t *testing.T) {
 	t.Parallel()
-	v := Version{0xab, gossip.Position{Epoch: 12, Seq: 1<<64 - 1}}
+	v := Version{0xab, progress.Position{Epoch: 12, Seq: 1<<64 - 1}}
 	if got, ok := parseVersion(v.String()); !ok || got != v {
 		t.Errorf("%s is read as %v, %v", v, got, ok)
 	}
@@ -52,7 +52,7 @@ type waitingNode struct{ Versions }
 
 func newWaitingNode() *waitingNode {
 	n := new(waitingNode)
-	n.Publish([]gossip.StreamProgress{heldTo(1, 5, 10)})
+	n.Publish([]progress.Stream{heldTo(1, 5, 10)})
 	return n
 }
 
@@ -60,12 +60,12 @@ func (n *waitingNode) WaitFor(ctx context.Context, version string) error {
 	return n.Versions.WaitFor(ctx, version, time.Second, context.Background())
 }
 
-func heldTo(o gossip.Origin, epoch, seq uint64) gossip.StreamProgress {
-	return gossip.StreamProgress{Origin: o, At: gossip.Position{Epoch: epoch, Seq: seq}, Based: true}
+func heldTo(o progress.Origin, epoch, seq uint64) progress.Stream {
+	return progress.Stream{Origin: o, At: progress.Position{Epoch: epoch, Seq: seq}, Based: true}
 }
 
-func versionOf(o gossip.Origin, epoch, seq uint64) string {
-	return Version{o, gossip.Position{Epoch: epoch, Seq: seq}}.String()
+func versionOf(o progress.Origin, epoch, seq uint64) string {
+	return Version{o, progress.Position{Epoch: epoch, Seq: seq}}.String()
 }
 
 // TestInventedVersionsCostTheBoundedWait: on a fake clock, to the nanosecond.
@@ -105,9 +105,9 @@ func TestWaitEndsWhenTheVersionIsHeld(t *testing.T) {
 		}
 		done := make(chan error, 1)
 		go func() { done <- n.WaitFor(t.Context(), versionOf(1, 5, 12)+","+versionOf(2, 1, 1)) }()
-		for _, held := range [][]gossip.StreamProgress{
+		for _, held := range [][]progress.Stream{
 			{heldTo(1, 5, 10)}, {heldTo(1, 5, 12)}, {heldTo(1, 5, 11), heldTo(2, 1, 1)},
-			{heldTo(1, 5, 12), {Origin: 2, At: gossip.Position{Epoch: 1, Seq: 1}}},
+			{heldTo(1, 5, 12), {Origin: 2, At: progress.Position{Epoch: 1, Seq: 1}}},
 		} {
 			n.Publish(held)
 			synctest.Wait()
@@ -117,7 +117,7 @@ func TestWaitEndsWhenTheVersionIsHeld(t *testing.T) {
 			default:
 			}
 		}
-		n.Publish([]gossip.StreamProgress{heldTo(1, 6, 0), heldTo(2, 1, 3)})
+		n.Publish([]progress.Stream{heldTo(1, 6, 0), heldTo(2, 1, 3)})
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
@@ -140,7 +140,7 @@ func (c hookedContext) Value(key any) any {
 func TestWaitSeesAVersionThatArrivesBeforeItRegisters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newWaitingNode()
-		ctx := hookedContext{t.Context(), sync.OnceFunc(func() { n.Publish([]gossip.StreamProgress{heldTo(1, 5, 11)}) })}
+		ctx := hookedContext{t.Context(), sync.OnceFunc(func() { n.Publish([]progress.Stream{heldTo(1, 5, 11)}) })}
 		if err := n.WaitFor(ctx, versionOf(1, 5, 11)); err != nil || n.Waits.Load() != 1 {
 			t.Errorf("WaitFor returned %v after %d waits, want nil after 1", err, n.Waits.Load())
 		}
@@ -202,7 +202,7 @@ func TestOneCallerWaitsWithinItsPart(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		n.Publish([]gossip.StreamProgress{heldTo(1, 5, 11)})
+		n.Publish([]progress.Stream{heldTo(1, 5, 11)})
 		wg.Wait()
 		if n.waiting.len() != 0 || len(n.waiting.by) != 0 {
 			t.Errorf("%d wait, of %d callers", n.waiting.len(), len(n.waiting.by))

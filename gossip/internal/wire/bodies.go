@@ -46,7 +46,7 @@ func (m *Heartbeat) append(b []byte) []byte {
 	b = appendVector(appendBool(b, m.Living), m.Views)
 	b = binary.AppendUvarint(b, uint64(len(m.Answers)))
 	for _, a := range m.Answers {
-		b = appendPosition(binary.BigEndian.AppendUint64(b, uint64(a.Origin)), Position{a.Epoch, a.N})
+		b = appendPosition(binary.BigEndian.AppendUint64(b, uint64(a.Origin)), Position{Epoch: a.Epoch, Seq: a.N})
 	}
 	return binary.BigEndian.AppendUint64(appendMemberConfig(b, m.Roll), uint64(m.Founder))
 }

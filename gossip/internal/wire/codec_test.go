@@ -18,7 +18,10 @@ func examples() []Message {
 		{Digest: recordfmt.MakeDigest(rescind.ScopeSub, 4, 5<<8), IssuedBefore: 6, ExpiresAt: 7},
 	}
 	views := []VectorEntry{
-		{Origin: 1, At: Position{2, 3}, Past: Position{1, 9}, Based: true, Echo: 4, Age: 5 * time.Millisecond},
+		{
+			Origin: 1, At: Position{Epoch: 2, Seq: 3}, Past: Position{Epoch: 1, Seq: 9}, Based: true, Echo: 4,
+			Age: 5 * time.Millisecond,
+		},
 		{Origin: 6, Left: true},
 	}
 	d := records[0].Digest
@@ -30,10 +33,10 @@ func examples() []Message {
 	return signedBy(identity.Of([32]byte{1}),
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Batch{First: 3, Head: 4, Records: records}},
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Heartbeat{
-			N: 1, Name: "node1", Head: 300, Synced: true, Previous: Position{1, 2}, Clock: 1_790_000_000_000,
+			N: 1, Name: "node1", Head: 300, Synced: true, Previous: Position{Epoch: 1, Seq: 2}, Clock: 1_790_000_000_000,
 			Views: views, Founder: 9,
 		}},
-		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Ack{At: Position{3, 4}}},
+		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Ack{At: Position{Epoch: 3, Seq: 4}}},
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &RangeRequest{Origin: 3, Epoch: 4, From: 5, To: 6}},
 		Message{
 			From:  1,

@@ -25,7 +25,7 @@ func TestMACBindsKeySenderEpochAndBody(t *testing.T) {
 		for what, hash := range map[string]Hash{
 			"sender": hasher.Sum(9, 2, body),
 			"epoch":  hasher.Sum(1, 9, body),
-			"body":   hasher.Sum(1, 2, &Ack{At: Position{9, 9}}),
+			"body":   hasher.Sum(1, 2, &Ack{At: Position{Epoch: 9, Seq: 9}}),
 		} {
 			if receiver.Verify(hash, body) {
 				t.Errorf("%T: the MAC is valid for another %s", body, what)

@@ -13,7 +13,8 @@ func TestSkippedTravelsAsVote(t *testing.T) {
 		{MemberConfig{List: 4, Vote: vote}, MemberConfig{List: 4, Vote: vote}},
 		{MemberConfig{List: 4, Vote: vote, Skipped: 2}, MemberConfig{List: 4, Skipped: 2}},
 	} {
-		m, err := Decode(Message{From: 1, Epoch: 1, Body: &Ack{At: Position{1, 1}, Roll: &c.sent}}.Append(nil))
+		ack := &Ack{At: Position{Epoch: 1, Seq: 1}, Roll: &c.sent}
+		m, err := Decode(Message{From: 1, Epoch: 1, Body: ack}.Append(nil))
 		if err != nil {
 			t.Fatal(err)
 		}

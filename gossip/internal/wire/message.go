@@ -1,33 +1,19 @@
 package wire
 
 import (
-	"fmt"
-	"log/slog"
 	"time"
 
 	"rescind"
 	"rescind/internal/identity"
+	"rescind/internal/progress"
 	"rescind/internal/recordfmt"
 )
 
-// Origin identifies a data directory, and therefore a node. It is the first 64 bits of the hash of the public key
-// that was created with the directory, and is never 0.
-type Origin uint64
+// Origin identifies a data directory, and therefore a node.
+type Origin = progress.Origin
 
-// String formats the origin as 16 hexadecimal digits.
-func (o Origin) String() string { return fmt.Sprintf("%016x", uint64(o)) }
-
-// LogValue makes structured logs show the origin as String does.
-func (o Origin) LogValue() slog.Value { return slog.StringValue(o.String()) }
-
-// Position is a point in the sequence of records that one node has written. Each process run of the node is an epoch,
-// and numbers its records from 1. A Position covers all epochs before Epoch, and the first Seq records of Epoch.
-type Position struct{ Epoch, Seq uint64 }
-
-// Before reports whether p is earlier than q.
-func (p Position) Before(q Position) bool {
-	return p.Epoch < q.Epoch || p.Epoch == q.Epoch && p.Seq < q.Seq
-}
+// Position is a point in the sequence of records that one node has written.
+type Position = progress.Position
 
 // Message is the unit that a transport carries. From is the sender, and Epoch is the sender's current epoch.
 type Message struct {

@@ -20,7 +20,7 @@ func everyMessage(older bool) []Message {
 		},
 	}
 	own, other := identity.Of([32]byte{1}), identity.Of([32]byte{2})
-	ack := &Ack{At: Position{3, 4}, Roll: roll}
+	ack := &Ack{At: Position{Epoch: 3, Seq: 4}, Roll: roll}
 	NewMACKey(own, other.Public()).Add(new(Hasher).Sum(1, 2, ack), ack)
 	all := append(examples(),
 		Message{From: 1, Epoch: 2, Body: ack},
