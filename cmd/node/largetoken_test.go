@@ -19,33 +19,48 @@ type sizedEntrance struct {
 	typ    string     // of the token; empty means an access token
 	claims jsonObject // beyond those of an access token
 	ends   bool       // the session's access token must be refused afterwards
-	send   func(raw string) (succeeded bool, seen string)
+	send   func(raw string) answer
 
 	onlyRefuses bool // The entrance takes only the node's own tokens, which are never this large.
 }
 
+// sendUntilAnswered repeats a request that has run out of time, as a client must. On a busy machine, a logout can take
+// longer than the two seconds for which a node waits.
+func (e sizedEntrance) sendUntilAnswered(raw string) (got answer) {
+	fixtures.Poll(func() bool {
+		got = e.send(raw)
+		return !got.is(replyUnconfirmed | replyUnavailable)
+	})
+	return got
+}
+
 func sizedEntrances(tr *trial) map[string]sizedEntrance {
-	type sender = func(raw string) (bool, string)
+	type sender = func(raw string) answer
 	n := tr.entry
-	judge := func(got httpAnswer) (bool, string) {
-		if got.status/100 != 2 && got.status/100 != 4 {
+	judge := func(got httpAnswer) answer {
+		a := answer{seen: got.String()}
+		switch {
+		case got.status == http.StatusServiceUnavailable:
+			a.reply = replyUnavailable
+		case strings.Contains(got.body, `"confirmed":false`):
+			a.reply = replyUnconfirmed
+		case got.status/100 == 2:
+			a.reply = replyDone
+		case got.status/100 != 4:
 			tr.t.Errorf("neither a success nor a 4xx: %v", got)
 		}
-		return got.status/100 == 2, got.String()
+		return a
 	}
 	bearer := func(method, path string) sender {
-		return func(raw string) (bool, string) { return judge(n.send(method, path, asBearer(raw), nil)) }
+		return func(raw string) answer { return judge(n.send(method, path, asBearer(raw), nil)) }
 	}
 	form := func(path, field string, as credential) sender {
-		return func(raw string) (bool, string) {
+		return func(raw string) answer {
 			return judge(n.send(http.MethodPost, path, as, url.Values{field: {raw}, "grant_type": {"refresh_token"}}))
 		}
 	}
 	command := func(args ...string) sender {
-		return func(raw string) (bool, string) {
-			got := tr.command(raw+"\n", args...)
-			return strings.HasPrefix(got.seen, "exit code 0"), got.seen
-		}
+		return func(raw string) answer { return tr.command(raw+"\n", args...) }
 	}
 	return map[string]sizedEntrance{
 		"check":             {send: bearer(http.MethodGet, "/v1/check")},
@@ -60,10 +75,10 @@ func sizedEntrances(tr *trial) map[string]sizedEntrance {
 		"rescind explain":   {send: command("check", "--explain")},
 		"rescind revoke":    {ends: true, send: command("revoke", "--token=-")},
 		"import":            {ends: true, send: command("revoke", "--file=-")},
-		"dashboard": {ends: true, send: func(raw string) (bool, string) {
+		"dashboard": {ends: true, send: func(raw string) answer {
 			form := url.Values{"scope": {"sid"}, "token": {raw}}
-			if got := n.revokeInDashboard(form); got.reply == replyDone {
-				return true, got.seen
+			if got := n.revokeInDashboard(form); got.is(replyDone | replyUnconfirmed | replyUnavailable) {
+				return got
 			}
 			browser := *n.client
 			browser.Jar, _ = cookiejar.New(nil)
@@ -75,7 +90,7 @@ func sizedEntrances(tr *trial) map[string]sizedEntrance {
 			claims: jsonObject{"events": jsonObject{"http://schemas.openid.net/event/backchannel-logout": jsonObject{}}},
 		},
 		"pushed event": {
-			typ: "secevent+jwt", send: func(raw string) (bool, string) {
+			typ: "secevent+jwt", send: func(raw string) answer {
 				return judge(n.send(http.MethodPost, "/v1/security-events", nil, typedBody{"application/secevent+jwt", raw}))
 			},
 			claims: jsonObject{
@@ -102,14 +117,15 @@ func TestLargestTokenAtEveryEntrance(t *testing.T) {
 			maps.DeleteFunc(claims, func(_ string, value any) bool { return value == nil })
 			return c.provider.message(cmp.Or(e.typ, "at+jwt"), claims)
 		})
-		if succeeded, seen := e.send(tooLarge); succeeded || !strings.Contains(seen, "too large") {
-			t.Errorf("%s of a token that is too large: %.300s", name, seen)
+		if got := e.send(tooLarge); got.is(replyDone|replyUnconfirmed|replyUnavailable) ||
+			!strings.Contains(got.seen, "too large") {
+			t.Errorf("%s of a token that is too large: %.300s", name, got.seen)
 		}
 		if e.onlyRefuses {
 			continue
 		}
-		if succeeded, seen := e.send(largest); !succeeded || strings.Contains(seen, `"active":false`) {
-			t.Errorf("%s of the largest token: %.300s", name, seen)
+		if got := e.sendUntilAnswered(largest); !got.is(replyDone) || strings.Contains(got.seen, `"active":false`) {
+			t.Errorf("%s of the largest token: %.300s", name, got.seen)
 		}
 		if e.typ != "" {
 			largest = c.provider.message("at+jwt", session)

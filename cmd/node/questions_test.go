@@ -72,6 +72,10 @@ func (s *appSite) token(kind string, user any, more ...jwt.MapClaims) string {
 // expect runs a command as an administrator. Its output must contain each of want, or lack those that start with "!".
 func (s *appSite) expect(code int, stdin, line string, want ...string) {
 	s.t.Helper()
+	switch command, rest, _ := strings.Cut(line, " "); command {
+	case "revoke", "suspend", "reinstate": // A busy machine can take longer to write than the default of two seconds.
+		line = command + " --timeout 1m " + rest
+	}
 	expectCommand(s.t, code, stdin,
 		line+" --addr "+s.addr+" --admin-token-file "+filepath.Join(s.dir, "admin.token"), want...)
 }

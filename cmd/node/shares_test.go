@@ -60,7 +60,7 @@ func TestDecisionsAreRateLimited(t *testing.T) {
 		for _, action := range []string{"reinstate", "suspend"} {
 			status := http.StatusCreated
 			for i := 0; i < 100 && status == http.StatusCreated; i++ {
-				path := fmt.Sprintf("/v1/subjects/user%d/%s", i, action)
+				path := fmt.Sprintf("/v1/subjects/user%d/%s?timeout=1m", i, action)
 				status = c.entry.send(http.MethodPost, path, as, jsonObject{"iss": backendIssuer}).status
 			}
 			if status != http.StatusTooManyRequests {
