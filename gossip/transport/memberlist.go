@@ -93,7 +93,6 @@ type Memberlist struct {
 	roster    *roster
 	streams   streams
 	datagrams chan datagram
-	marked    []byte // the buffer for an outgoing datagram; only sendDatagrams uses it
 	gate      gate
 	counters  counters
 	changed   chan struct{} // wakes the goroutine that calls OnChange; has capacity 1

@@ -3,8 +3,10 @@ package transport
 import (
 	"context"
 	"fmt"
+	"net/netip"
 
 	"rescind/internal/telemetry"
+	"rescind/internal/udp"
 )
 
 // Broadcast sends msg to all other members that are known to be alive. It never blocks. If a queue is full, the
@@ -59,51 +61,54 @@ func (m *Memberlist) enqueue(d datagram, destinations int) bool {
 	}
 }
 
+// datagramSender holds the buffers of the goroutine that sends datagrams.
+type datagramSender struct {
+	*Memberlist
+	writer *udp.Writer
+	marked []byte // the marker byte and the message
+	addrs  []netip.AddrPort
+}
+
 // sendDatagrams sends queued datagrams until ctx ends. It blocks only if this host's network buffer is full.
 func (m *Memberlist) sendDatagrams(ctx context.Context) {
+	s := datagramSender{Memberlist: m, writer: udp.NewWriter(m.transport.udp)}
 	for {
 		select {
 		case d := <-m.datagrams:
-			m.sendDatagram(d)
+			switch {
+			case d.flushed != nil:
+				close(d.flushed)
+			case d.to != nil:
+				s.send(d.msg, d.to)
+			default:
+				s.send(d.msg, m.roster.reachable()...)
+			}
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func (m *Memberlist) sendDatagram(d datagram) {
-	if d.flushed != nil {
-		close(d.flushed)
-		return
+// send sends one small message as a datagram. If UDP to a member is known to be blocked, send uses TCP instead.
+func (s *datagramSender) send(msg []byte, members ...*member) {
+	telemetry.MarkStage(s.cfg.Name, telemetry.Sending)
+	s.marked, s.addrs = append(append(s.marked[:0], dataMark), msg...), s.addrs[:0]
+	for _, to := range members {
+		if to.streamsOnly() {
+			s.streams.push(to, msg)
+		} else {
+			s.addrs = append(s.addrs, to.addr)
+		}
 	}
-	telemetry.MarkStage(m.cfg.Name, telemetry.Sending)
-	m.marked = append(append(m.marked[:0], dataMark), d.msg...)
-	if d.to != nil {
-		m.sendSmall(d.to, d.msg)
-		return
+	sent := len(s.addrs)
+	s.writer.WriteAll(s.marked, s.addrs, func(to netip.AddrPort, err error) {
+		sent--
+		s.counters.drop(1)
+		s.counters.fail(fmt.Errorf("send to %s: %w", to, err))
+	})
+	for range sent {
+		s.counters.sent(len(msg))
 	}
-	for _, to := range m.roster.reachable() {
-		m.sendSmall(to, d.msg)
-	}
-}
-
-// sendSmall sends one small message as a datagram. The caller has already put the marker byte and msg into the buffer
-// m.marked. If UDP to the member is known to be blocked, sendSmall sends msg over TCP instead.
-func (m *Memberlist) sendSmall(to *member, msg []byte) {
-	if to.streamsOnly() {
-		m.streams.push(to, msg)
-		return
-	}
-	m.sendMarked(to)
-}
-
-func (m *Memberlist) sendMarked(to *member) {
-	if err := m.transport.send(to.addr, m.marked); err != nil {
-		m.counters.drop(1)
-		m.counters.fail(fmt.Errorf("send to %s: %w", to.addr, err))
-		return
-	}
-	m.counters.sent(len(m.marked) - 1)
 }
 
 // receive passes a message to the handler. The message came straight from a socket, bypassing memberlist, so it is not

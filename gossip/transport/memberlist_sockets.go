@@ -16,6 +16,7 @@ import (
 
 	"rescind/internal/admission"
 	"rescind/internal/netpolicy"
+	"rescind/internal/udp"
 )
 
 const (
@@ -142,9 +143,9 @@ func (t *transport) port() uint16 { return t.tcp.Addr().(*net.TCPAddr).AddrPort(
 
 // readPackets reads and dispatches datagrams until the socket is closed.
 func (t *transport) readPackets() {
-	buf := make([]byte, maxPacket)
+	buf, reader := make([]byte, maxPacket), udp.NewReader(t.udp)
 	for {
-		n, from, err := t.udp.ReadFromUDPAddrPort(buf)
+		n, from, err := reader.Read(buf)
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return

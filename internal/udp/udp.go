@@ -1,0 +1,11 @@
+// Package udp reads and writes datagrams with less overhead than package net, where the system allows it.
+//
+// A replica mostly sleeps, and wakes for one datagram at a time. Two costs then dominate on Linux:
+//
+//   - Every ordinary system call wakes the Go runtime's monitor thread, which then polls for a while. A read from a
+//     non-blocking socket needs no monitor, so [Reader] makes a raw system call.
+//   - Between two writes, the kernel may run the receiver that the first write woke. [Writer] sends a broadcast in one
+//     system call.
+//
+// Elsewhere, both types call package net.
+package udp

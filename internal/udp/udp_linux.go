@@ -1,0 +1,94 @@
+//go:build amd64 || arm64
+
+package udp
+
+import (
+	"encoding/binary"
+	"net"
+	"net/netip"
+	"os"
+	"strconv"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/net/ipv4"
+)
+
+// Reader reads from a socket. It is not safe for concurrent use.
+type Reader struct {
+	conn    syscall.RawConn
+	tryRead func(fd uintptr) bool // It is r.receive. A method value would be allocated for each call.
+
+	// These are the argument and the results of receive.
+	buf   []byte
+	size  uintptr
+	from  syscall.RawSockaddrInet6 // It is large enough for an IPv4 address too.
+	errno syscall.Errno
+}
+
+// NewReader returns a Reader for conn.
+func NewReader(conn *net.UDPConn) *Reader {
+	r := new(Reader)
+	r.conn, _ = conn.SyscallConn() // It fails only if conn is nil.
+	r.tryRead = r.receive
+	return r
+}
+
+// Read is like net.UDPConn.ReadFromUDPAddrPort. An IPv6 zone is given as its number.
+func (r *Reader) Read(buf []byte) (int, netip.AddrPort, error) {
+	r.buf = buf
+	if err := r.conn.Read(r.tryRead); err != nil {
+		return 0, netip.AddrPort{}, err
+	}
+	if r.errno != 0 {
+		return 0, netip.AddrPort{}, os.NewSyscallError("recvfrom", r.errno)
+	}
+	return int(r.size), r.sender(), nil
+}
+
+// receive reads one datagram. It returns false if none is waiting.
+func (r *Reader) receive(fd uintptr) bool {
+	fromSize := uint32(syscall.SizeofSockaddrInet6)
+	r.size, _, r.errno = syscall.RawSyscall6(syscall.SYS_RECVFROM, fd,
+		uintptr(unsafe.Pointer(unsafe.SliceData(r.buf))), uintptr(len(r.buf)), syscall.MSG_DONTWAIT,
+		uintptr(unsafe.Pointer(&r.from)), uintptr(unsafe.Pointer(&fromSize)))
+	return r.errno != syscall.EAGAIN
+}
+
+func (r *Reader) sender() netip.AddrPort {
+	port := binary.BigEndian.Uint16(binary.NativeEndian.AppendUint16(nil, r.from.Port))
+	if r.from.Family == syscall.AF_INET {
+		return netip.AddrPortFrom(netip.AddrFrom4((*syscall.RawSockaddrInet4)(unsafe.Pointer(&r.from)).Addr), port)
+	}
+	addr := netip.AddrFrom16(r.from.Addr)
+	if r.from.Scope_id != 0 {
+		addr = addr.WithZone(strconv.Itoa(int(r.from.Scope_id)))
+	}
+	return netip.AddrPortFrom(addr, port)
+}
+
+// Writer writes to a socket. It is not safe for concurrent use.
+type Writer struct {
+	conn  *ipv4.PacketConn // Its WriteBatch works for both address families.
+	batch []ipv4.Message
+}
+
+// NewWriter returns a Writer for conn.
+func NewWriter(conn *net.UDPConn) *Writer { return &Writer{conn: ipv4.NewPacketConn(conn)} }
+
+// WriteAll sends msg to each address, and calls failed for each write that fails.
+func (w *Writer) WriteAll(msg []byte, to []netip.AddrPort, failed func(netip.AddrPort, error)) {
+	buffers := [][]byte{msg}
+	w.batch = w.batch[:0]
+	for _, addr := range to {
+		w.batch = append(w.batch, ipv4.Message{Buffers: buffers, Addr: net.UDPAddrFromAddrPort(addr)})
+	}
+	for next := 0; next < len(to); {
+		// A batch ends before the first write that fails, and reports an error only if that is its first write.
+		sent, err := w.conn.WriteBatch(w.batch[next:], 0)
+		if err != nil {
+			failed(to[next], err)
+		}
+		next += max(sent, 1)
+	}
+}
