@@ -16,6 +16,8 @@ type ackWaiter struct {
 	start time.Time
 	need  func(*ackWaiter) bool // need reports whether enough peers have acknowledged. Call it with mu held.
 
+	needsSeveral bool // The call may need the acknowledgements of more than one peer.
+
 	stored chan struct{} // This channel is closed when this node has stored the record.
 	// This channel is closed when enough peers have the record. ackTracker.Durable assigns the field, so do not read it
 	// until ackWaiter.stored has been closed.
@@ -36,6 +38,7 @@ type ackWaiter struct {
 // which acknowledgements the call requires. The parameter listed maps the other current members to their names.
 func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]string) *ackWaiter {
 	w := &ackWaiter{start: start, stored: make(chan struct{}), missing: listed}
+	w.needsSeveral = dependsOnMembers(ack) || ack > ackOnePeer
 	others := len(listed)
 	switch ack {
 	case rescind.AckAll:
@@ -238,7 +241,7 @@ func (t *ackTracker) measure(a gossip.PeerAck, now time.Time, window *telemetry.
 	if oldest := t.last - min(t.last, uint64(len(t.started))); from < oldest {
 		from = oldest
 	}
-	if from >= a.Seq {
+	if from >= a.Seq || a.Unasked {
 		return
 	}
 	own := t.windowOf(a.Origin)

@@ -18,7 +18,9 @@ func (f *followerFeed) keepsCounters(set *filter.Set) bool {
 }
 
 // hasOldFollowers reports whether a follower below this node may be too old to read counters.
-func (f *followerFeed) hasOldFollowers() bool { return f.enabled() && f.feed.HasOldFollowers(time.Now()) }
+func (f *followerFeed) hasOldFollowers() bool {
+	return f.enabled() && f.feed.HasOldFollowers(time.Now())
+}
 
 // awaitFollowers gives the followers of a restarted node time to reconnect and to state their protocol version. The
 // wait is unnecessary if the list holds a counter, which proves that all nodes have been upgraded. Only the loop calls

@@ -171,6 +171,7 @@ func (l *loop) handleEvents(ctx context.Context) error {
 			l.takeProposals()
 			l.proposeBatch()
 		case m := <-l.network.inbox.messages:
+			l.stepDeferred() // They arrived earlier.
 			l.step(m)
 		case r := <-l.readers.done:
 			r.deliver()
@@ -185,6 +186,8 @@ func (l *loop) handleEvents(ctx context.Context) error {
 			l.core.Connected()
 		case <-logProgress:
 			shared.reportProgress(l.core)
+		case <-l.network.inbox.wake:
+			l.stepDeferred()
 		case <-l.commitTimer.C:
 		case <-l.tickTimer.C:
 		}
@@ -207,8 +210,15 @@ func (l *loop) tick() error {
 		l.tickTimer.Reset(next - now)
 		return nil
 	}
+	if l.stepDeferred() {
+		l.processReady() // The view must not promise records that are not merged yet.
+		now = steady()
+	}
 	l.lastTick = now
 	l.core.SetForgetAfter(l.state.currentPolicy().ForgetAfter)
+	if l.state.needsTightBound() {
+		l.core.Hurry()
+	}
 	l.core.Tick(now, l.state.nowMillis())
 	l.publish()
 	switch {
@@ -274,12 +284,16 @@ func (l *loop) recordSuperseded(copied bool) error {
 // advance handles a finished write to the storage, and wakes the callers of Revoke whose records are now durable.
 func (l *loop) advance() {
 	before := l.core.Durable()
-	l.counters.Commits.Add(1)
-	l.core.Advance()
-	l.writer.acks.Durable(l.core.Durable())
+	l.finishCommit()
 	if released := int(l.core.Durable() - before); released > 1 && !l.core.Full() {
 		l.gatherProposals(released)
 	}
+}
+
+func (l *loop) finishCommit() {
+	l.counters.Commits.Add(1)
+	l.core.Advance()
+	l.writer.acks.Durable(l.core.Durable())
 }
 
 // gatherProposals waits briefly, so that the callers of Revoke whose records were just stored can submit their next
@@ -325,7 +339,12 @@ func (l *loop) proposeBatch() {
 		l.counters.accepted[p.record.Digest.Scope()].Add(1)
 	}
 	l.proposed = append(l.proposed, records...)
-	last := l.core.Propose(records)
+	var last uint64
+	if slices.ContainsFunc(l.batch, func(p proposal) bool { return p.waiter.needsSeveral }) {
+		last = l.core.Propose(records)
+	} else {
+		last = l.core.ProposeSampled(steady(), records)
+	}
 	for i, p := range l.batch {
 		l.writer.acks.Enter(p.waiter, last-uint64(len(records)-1-i))
 	}
@@ -335,7 +354,7 @@ func (l *loop) proposeBatch() {
 
 // step passes the message m to the core, followed by up to maxPerTurn more messages that are waiting in the inbox.
 func (l *loop) step(m arrival) {
-	now, inbox := steady(), &l.network.inbox
+	now, inbox := steady(), l.network.inbox
 	for i := 0; ; i++ {
 		inbox.release(m)
 		l.core.Step(now, m.Message)
@@ -348,6 +367,20 @@ func (l *loop) step(m arrival) {
 			return
 		}
 	}
+}
+
+// stepDeferred passes the deferred messages to the core, and reports whether there were any. Each counts from its
+// arrival. With a later time, a stopped member would look more recently alive after every heartbeat that reports on it,
+// and might never be found gone.
+func (l *loop) stepDeferred() (some bool) {
+	inbox := l.network.inbox
+	waiting := len(inbox.deferred)
+	for range waiting {
+		m := <-inbox.deferred
+		inbox.release(m)
+		l.core.Step(max(m.at, l.lastTick), m.Message)
+	}
+	return waiting > 0
 }
 
 // processReady carries out the core's pending work, in the order that gossip.Ready requires.
@@ -367,9 +400,12 @@ func (l *loop) processReady() {
 	// record before the followers do.
 	l.announce(r.Apply)
 	for _, out := range r.Send {
-		l.network.send(out)
+		l.network.send(out, l.state.latest().live)
 	}
-	if r.Commit != nil {
+	if l.state.traits.inMemory && len(r.Send) > 0 {
+		runtime.Gosched() // Let the transports send before the loop does its bookkeeping.
+	}
+	if r.Commit != nil && !l.state.traits.inMemory {
 		// If only one caller of Revoke is waiting, yield so that the transports send before the disk write starts. Sending
 		// takes microseconds, while the write occupies this processor for longer. If several callers are waiting, the write
 		// is more urgent.
@@ -382,6 +418,10 @@ func (l *loop) processReady() {
 		l.commitTimer.Reset(r.Due - now)
 	}
 	l.readers.submit(l.core, r)
+	if r.Commit != nil && l.state.traits.inMemory { // There is nothing to write, so the commit has finished.
+		l.finishCommit()
+		l.processReady()
+	}
 }
 
 // announce appends this node's new records, and those from peers, to the followers' feed. It publishes the new stream
@@ -401,7 +441,7 @@ func (l *loop) announce(received []rescind.Record) {
 func (l *loop) sendIfSnapshotRequest(out gossip.Outgoing) bool {
 	_, isRequest := out.Message.Body.(*gossip.StateRequest)
 	if isRequest {
-		l.network.send(out)
+		l.network.send(out, l.state.latest().live)
 		runtime.Gosched() // Let the transport's goroutine run.
 	}
 	return isRequest

@@ -50,6 +50,8 @@ type network struct {
 	counters *counters
 	log      *slog.Logger
 
+	self gossip.Origin
+
 	keysMu sync.Mutex // This mutex serialises changes of the transport keys.
 	sealer *transport.Ring
 	guard  transport.Guard // The guard rejects duplicates and replays.
@@ -60,7 +62,7 @@ type network struct {
 	nats       *transport.NATS
 	rotation   atomic.Uint64 // A round-robin counter that picks the transport for large messages.
 
-	inbox   inbox
+	inbox   *inbox
 	changed chan struct{} // This channel tells the event loop that a transport has gained or lost a connection.
 
 	lastOtherVersion atomic.Int64 // Monotonic time of the last message in an unknown protocol version, or 0.
@@ -71,12 +73,13 @@ type network struct {
 func newNetwork(cfg Config, apply func([]rescind.Record) int, c *counters, log *slog.Logger) *network {
 	return &network{
 		cfg: cfg, apply: apply, counters: c, log: log,
-		inbox: inbox{messages: make(chan arrival, maxArrivals)}, changed: make(chan struct{}, 1),
+		inbox: newInbox(), changed: make(chan struct{}, 1),
 	}
 }
 
 // open starts the configured transports. After an error, the caller must call close.
 func (n *network) open(self transport.Node, natsURL string) (err error) {
+	n.self = gossip.Origin(self)
 	if n.sealer, err = transport.NewRing(n.cfg.Cluster, sealKeys(n.cfg.transportKeys())); err != nil {
 		return fmt.Errorf("prepare the encryption of cluster messages: %w", err)
 	}
@@ -146,7 +149,10 @@ const smallMessage = 1200
 // send encrypts a message and gives it to the transports. Broadcasts and small messages go over all transports, and the
 // receiver uses the first copy that arrives. A large message, which is always the answer to a request, goes over only
 // one transport. The transports take turns with large messages, so that a retry uses another route.
-func (n *network) send(out gossip.Outgoing) {
+//
+// A slow heartbeat uses gossip alone if gossip reaches all of the given number of live members. If such heartbeats go
+// missing, the receivers ask for fast ones, which use all transports again.
+func (n *network) send(out gossip.Outgoing, live int) {
 	buffer := plaintexts.Get().(*[]byte)
 	defer plaintexts.Put(buffer)
 	plain := out.Message.Append(*buffer)
@@ -160,6 +166,8 @@ func (n *network) send(out gossip.Outgoing) {
 		telemetry.MarkStage(n.cfg.Name, telemetry.Encrypted)
 	}
 	switch to := transport.Node(out.To); {
+	case to == 0 && isSlowHeartbeat(out.Message) && n.memberlist != nil && n.memberlist.Status().Members >= live:
+		n.memberlist.Broadcast(sealed)
 	case to == 0:
 		for _, t := range n.transports {
 			t.Broadcast(sealed)
@@ -176,6 +184,11 @@ func (n *network) send(out gossip.Outgoing) {
 			}
 		}
 	}
+}
+
+func isSlowHeartbeat(m gossip.Message) bool {
+	b, ok := m.Body.(*gossip.Heartbeat)
+	return ok && b.Slowdown > 0
 }
 
 // receive handles an encrypted message. The parameter via is the name of the transport that delivered the message.
@@ -215,7 +228,7 @@ func (n *network) receive(via string, sealed []byte) {
 		n.counters.countFirstDelivery(via, n.apply(b.Records))
 		telemetry.MarkStage(n.cfg.Name, telemetry.Applied)
 	}
-	if !n.inbox.put(arrival{m, int64(len(plain))}) {
+	if !n.inbox.put(arrival{Message: m, bytes: int64(len(plain))}, gossip.CanWait(m, n.self)) {
 		n.counters.Dropped.Add(1)
 	}
 }
@@ -357,40 +370,6 @@ func (n *network) statuses() (all []TransportStatus) {
 	}
 	return all
 }
-
-// The inbox holds at most this many messages and this many bytes.
-const (
-	maxArrivals     = 4096
-	maxArrivedBytes = 64 << 20
-)
-
-// arrival is a received message together with its encoded size.
-type arrival struct {
-	gossip.Message
-	bytes int64
-}
-
-// inbox queues received messages for the loop.
-type inbox struct {
-	messages chan arrival
-	bytes    atomic.Int64 // The total size of the queued messages. It may briefly be too high, but is never too low.
-}
-
-// put queues a message, and reports false if the inbox is full.
-func (b *inbox) put(a arrival) bool {
-	if b.bytes.Add(a.bytes) <= maxArrivedBytes {
-		select {
-		case b.messages <- a:
-			return true
-		default:
-		}
-	}
-	b.bytes.Add(-a.bytes)
-	return false
-}
-
-// release subtracts the size of a message from the inbox's byte count, after the loop has dequeued the message.
-func (b *inbox) release(a arrival) { b.bytes.Add(-a.bytes) }
 
 // embeddedNATS is the NATS server that runs inside the node's process. The zero value means that there is none.
 type embeddedNATS struct {

@@ -241,8 +241,9 @@ func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&
 
 // CheckWithin is like [Node.Check], but also applies the caller's own staleness limit, the parameter max. If this
 // node's staleness may exceed that limit, CheckWithin returns Stale instead of Valid. A node's staleness is usually
-// below 500 ms.
+// below 500 ms; but see [Node.ExpectMaxStaleness].
 func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
+	n.ExpectMaxStaleness(max)
 	v, fresh := n.replica.CheckWithin(&t, max)
 	if !fresh {
 		n.counters.TooStale.Add(1)
@@ -254,11 +255,25 @@ func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
 // FreshWithin before Check. In the other order, the node could catch up between the two calls, and an outdated verdict
 // would appear fresh. FreshWithin does no I/O and never waits.
 func (n *Node) FreshWithin(max time.Duration) bool {
+	n.ExpectMaxStaleness(max)
 	if n.replica.FreshWithin(max) {
 		return true
 	}
 	n.counters.TooStale.Add(1)
 	return false
+}
+
+// ExpectMaxStaleness announces that checks will use the staleness limit max. It matters only with Config.Memory.
+//
+// More than five such replicas send fewer heartbeats while nobody needs a tight bound, and their staleness then reaches
+// up to 10 s. A lower limit makes all replicas send frequent heartbeats for as long as this node runs. CheckWithin and
+// FreshWithin announce their limit themselves, but may fail for half a second after the first call. Call
+// ExpectMaxStaleness at the start to avoid that, as the option token.MaxStaleness does.
+func (n *Node) ExpectMaxStaleness(max time.Duration) {
+	if max < gossip.RelaxedStaleness && !n.state.askedTight.Load() {
+		n.state.askedTight.Store(true)
+		signal(n.network.inbox.wake)
+	}
 }
 
 // Staleness returns an upper bound on how far this node is behind the members in its member list.
@@ -340,8 +355,8 @@ func (n *Node) awaitHandOver(ctx context.Context) {
 	poll := time.NewTicker(5 * time.Millisecond)
 	defer poll.Stop()
 	began := steady()
-	// Send a no-op command to wake the loop, which then publishes an up-to-date view of the cluster.
-	if n.loop.do(ctx, func(*gossip.Core) error { return nil }) != nil {
+	// The command also makes the loop publish an up-to-date view of the cluster.
+	if n.loop.do(ctx, func(core *gossip.Core) error { core.RequestAcks(); return nil }) != nil {
 		return
 	}
 	for !n.state.handedOver(began) {

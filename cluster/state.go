@@ -179,6 +179,8 @@ type nodeState struct {
 	view   atomic.Pointer[view]   // The pointer is nil until the storage is loaded.
 	// A copy of view.clockOff, so that Check need not load the view and test it for nil.
 	clockOff atomic.Bool
+	// A caller has asked for a staleness bound below gossip.RelaxedStaleness. The field is never reset.
+	askedTight atomic.Bool
 }
 
 func newNodeState(cfg Config, life *lifecycle) *nodeState {
@@ -224,6 +226,14 @@ func (s *nodeState) staleness() (bound time.Duration, known bool) {
 		return 0, true
 	}
 	return steady() - v.asOf, true
+}
+
+// needsTightBound reports whether the policy or a caller depends on frequent heartbeats: for a staleness bound, or
+// because the default ack level waits for each replica that counts as alive.
+func (s *nodeState) needsTightBound() bool {
+	p := s.currentPolicy()
+	return s.askedTight.Load() || p.RejectStale || p.MaxStaleness < gossip.RelaxedStaleness ||
+		dependsOnMembers(p.Ack)
 }
 
 // checkAccepting returns nil if the node may accept a new record now, and otherwise the error for the caller.

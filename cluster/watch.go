@@ -149,5 +149,7 @@ func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 //   - rescind.ErrBusy if 1,000 calls are already waiting, or 32 from the same caller (see rescind.ForCaller);
 //   - rescind.ErrNotReady while the node is loading its stored revocations.
 func (n *Node) WaitFor(ctx context.Context, version string) error {
+	n.network.inbox.beginWait()
+	defer n.network.inbox.endWait()
 	return n.replica.WaitFor(ctx, version)
 }

@@ -82,7 +82,7 @@ func (c *census) covers(since, length time.Duration) bool {
 // peer has them, because the staleness bound must not advance until those records arrive.
 func (c *census) removeGone(now time.Duration) {
 	for _, p := range c.peers.all() {
-		isGone := c.last != 0 && p.liveness.silence(c.last) >= aliveWithin
+		isGone := c.last != 0 && !p.liveness.isAlive(c.last)
 		if isGone && !p.hasLeft() && !p.liveness.isRemoved() && !c.lacksRecordsOf(now, p) {
 			c.peers.remove(now, p)
 		}

@@ -58,6 +58,9 @@ type commitQueue struct {
 	// the records from peers, so an idle node commits at once.
 	peersWait bool
 
+	// noDisk is true if commits cost nothing, so that none is ever delayed.
+	noDisk bool
+
 	// gatherUntil is the time until which the next commit is delayed to collect more records. It is 0 if no commit is
 	// being delayed.
 	gatherUntil time.Duration
@@ -77,6 +80,9 @@ func newCommitQueue(complete bool) *commitQueue {
 
 // expectWaitingPeers tells the queue that revocations at other members usually wait for this node's commits.
 func (q *commitQueue) expectWaitingPeers() { q.peersWait = true }
+
+// expectNoDisk tells the queue that the caller discards commits.
+func (q *commitQueue) expectNoDisk() { q.noDisk = true }
 
 // add queues records for the next commit.
 func (q *commitQueue) add(records []rescind.Record) { q.records = append(q.records, records...) }
@@ -130,7 +136,7 @@ func (q *commitQueue) hasWork(now time.Duration, hasMetadata, isAwaited bool) bo
 // delay reports whether the next commit should wait for more records, and starts or ends that wait. ownSeq is the last
 // sequence number of this node's stream. isJoining is true if the node is downloading a snapshot to catch up.
 func (q *commitQueue) delay(now time.Duration, ownSeq uint64, isJoining bool) bool {
-	if len(q.records) == 0 || ownSeq > q.ownStarted || q.hasBulkCommit() {
+	if q.noDisk || len(q.records) == 0 || ownSeq > q.ownStarted || q.hasBulkCommit() {
 		q.gatherUntil = 0
 		return false
 	}

@@ -12,6 +12,9 @@ import (
 const (
 	maxPeers       = 1000
 	heartbeatViews = 24
+
+	// memoryHeartbeatViews is larger, because the entries of nodes in memory have no earlier epochs to describe.
+	memoryHeartbeatViews = 40
 )
 
 // Config is what a Core starts from. Every field is required unless its comment gives the zero value a meaning.
@@ -70,7 +73,7 @@ type Config struct {
 	MaxMembers int
 
 	// HeartbeatViews is how many version vector entries one heartbeat carries. A longer vector is spread over several
-	// heartbeats. 0 means 24, which fit in a datagram.
+	// heartbeats. 0 means 24, or 40 with Memory, which fit in a datagram.
 	HeartbeatViews int
 
 	// Complete is true if this data directory has caught up with its cluster at least once. A directory that never has
@@ -114,6 +117,9 @@ type Config struct {
 func (cfg Config) withDefaults() Config {
 	cfg.CompareEvery = cmp.Or(cfg.CompareEvery, compareEvery)
 	cfg.MaxPeers = cmp.Or(cfg.MaxPeers, maxPeers)
+	if cfg.Memory != nil {
+		cfg.HeartbeatViews = cmp.Or(cfg.HeartbeatViews, memoryHeartbeatViews)
+	}
 	cfg.HeartbeatViews = cmp.Or(cfg.HeartbeatViews, heartbeatViews)
 	cfg.BelieveAfter = cmp.Or(cfg.BelieveAfter, believeAfter)
 	return cfg

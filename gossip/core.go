@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// HeartbeatEvery is the interval between a node's heartbeats.
+	// HeartbeatEvery is the interval between a node's heartbeats. Nodes with Config.Memory may use a longer one; see
+	// [Core.Hurry].
 	HeartbeatEvery = 250 * time.Millisecond
 
 	// TickWithin is the interval between ticks while a Core is waiting for something; see [Core.Next]. The caller
 	// should also call Tick about this soon after any other input. A later Tick is safe, and only delays progress.
 	TickWithin = 5 * time.Millisecond
 
-	// aliveWithin is how long a peer counts as reachable after its last heartbeat.
+	// aliveWithin is how long a peer counts as reachable after its last heartbeat, unless it has slowed down.
 	aliveWithin = 5 * HeartbeatEvery
 
 	// coldStart is how long a starting node waits to find a peer that has already caught up. If all nodes start
@@ -76,6 +77,7 @@ type Core struct {
 	heartbeats *heartbeater
 	readiness  *readiness
 	ackGate    *ackGate
+	confirmer  *confirmer
 }
 
 // New returns a Core, given the current readings of the monotonic clock and the wall clock.
@@ -83,9 +85,13 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	cfg = cfg.withDeprecated().withDefaults()
 	c := &Core{cfg: cfg, own: stream{epoch: cfg.Epoch}, previous: cfg.Previous, started: now}
 	c.commits = newCommitQueue(cfg.Complete)
+	if cfg.Memory != nil {
+		c.commits.expectNoDisk()
+	}
 	c.peers = newPeerTable(&c.cfg, c.commits)
 	c.readiness = &readiness{commits: c.commits}
 	c.ackGate = &ackGate{peers: c.peers}
+	c.confirmer = &confirmer{core: c}
 	c.buildReplication(now)
 	c.heartbeats = newHeartbeater(c, now)
 	c.membership = newMembership(c)
@@ -121,11 +127,15 @@ func (c *Core) buildReplication(now time.Duration) {
 
 // Propose appends new records to this node's stream and returns the sequence number of the last one. The caller must
 // already have merged the records into its set.
-func (c *Core) Propose(records []rescind.Record) (last uint64) {
+func (c *Core) Propose(records []rescind.Record) (last uint64) { return c.propose(records, nil) }
+
+func (c *Core) propose(records []rescind.Record, confirmers []Origin) (last uint64) {
 	for part := range slices.Chunk(records, c.out.batchCapacity(len(c.peers.all()))) {
 		first := c.own.received + 1
 		c.own.extend(part)
-		c.out.broadcastBatch(&Batch{First: first, Head: c.own.head, Records: part})
+		b := &Batch{First: first, Head: c.own.head, Records: part, Confirmers: confirmers}
+		c.confirmer.noteAsked(b)
+		c.out.broadcastBatch(b)
 	}
 	c.commits.add(records)
 	return c.own.received
@@ -182,7 +192,11 @@ func (c *Core) stepUnsigned(now time.Duration, m Message, fresh bool) {
 	}
 	switch b := m.Body.(type) {
 	case *Batch:
-		c.stepRecords(p, m.Epoch, b.First, b.Head, b.Records, c.auth.verifyBatchMAC(p, m, b))
+		isTrusted := c.auth.verifyBatchMAC(p, m, b)
+		if isTrusted && m.Epoch == p.epoch() {
+			c.confirmer.stepBatch(p, b)
+		}
+		c.stepRecords(p, m.Epoch, b.First, b.Head, b.Records, isTrusted)
 	case *Ack:
 		if m.Epoch == p.epoch() {
 			c.stepAck(p, b.At, b.Roll)
@@ -263,8 +277,9 @@ func (c *Core) stepAck(p *peer, ackedTo Position, r *MemberConfig) {
 	if ackedTo.Epoch != c.cfg.Epoch || ackedTo.Seq > c.own.received {
 		return
 	}
+	before := p.current.vector.ackedUpTo()
 	if c.membership.observeAck(p, ackedTo.Seq, r) && p.current.vector.recordAck(ackedTo.Seq) {
-		c.out.reportAck(PeerAck{Origin: p.origin, Name: p.shown(), Seq: ackedTo.Seq})
+		c.confirmer.report(p, before, ackedTo.Seq)
 	}
 }
 
@@ -323,6 +338,7 @@ func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.tickedAt = now
 	c.observeWall(now, wall)
 	c.heartbeats.tick(now)
+	c.confirmer.tick(now)
 	c.repair.tick(now)
 	// Do not request snapshots from a cluster whose fixed member list omits this node: the members would ignore the
 	// requests.
@@ -342,14 +358,18 @@ func (c *Core) observeWall(now time.Duration, wall rescind.Millis) {
 }
 
 // Next returns the time at which Tick is due if no other input arrives. While the Core is waiting for something, such
-// as a reply, the result is at most [TickWithin] after the last Tick. Otherwise the result is the time of the next
-// heartbeat, so an idle cluster uses almost no processor time.
+// as a reply, the result is at most [TickWithin] after the last Tick. Otherwise it is at most [HeartbeatEvery] after
+// the last Tick, so an idle cluster uses almost no processor time.
 func (c *Core) Next() time.Duration {
 	busy := c.snapshot.isActive() || c.antiEntropy.isBusy() || c.repair.hasGaps()
+	next := min(c.heartbeats.due(), c.tickedAt+HeartbeatEvery)
 	if busy || !c.Synced() {
-		return min(c.tickedAt+TickWithin, c.heartbeats.due())
+		next = min(next, c.tickedAt+TickWithin)
 	}
-	return c.heartbeats.due()
+	if at := c.confirmer.askAllAt; at != 0 {
+		next = min(next, at)
+	}
+	return next
 }
 
 // Connected tells the Core that a transport may have gained a route to another node. If this node has not met a peer

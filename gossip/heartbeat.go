@@ -17,6 +17,7 @@ type heartbeater struct {
 	core  *Core
 	peers *peerTable
 	relay heartbeatRelay
+	pace  pace
 
 	// count is the number of heartbeats sent in this process run, and so the number of the latest one. sentAt is a ring
 	// buffer with the send times of the latest heartbeats, indexed by heartbeat number. If a peer confirms a heartbeat
@@ -53,7 +54,9 @@ type receivedHeartbeat struct {
 func (b receivedHeartbeat) isRecent() bool { return b.echoed || b.fresh }
 
 func newHeartbeater(c *Core, now time.Duration) *heartbeater {
-	return &heartbeater{core: c, peers: c.peers, relay: heartbeatRelay{c.cfg.Origin, c.peers, c.out}, nextAt: now}
+	return &heartbeater{
+		core: c, peers: c.peers, relay: heartbeatRelay{c.cfg.Origin, c.peers, c.out}, pace: pace{core: c}, nextAt: now,
+	}
 }
 
 // due returns when the next periodic heartbeat is due.
@@ -70,8 +73,8 @@ func (h *heartbeater) peerRestarted(p *peer) { p.current.heartbeats.greet = true
 
 // tick sends the periodic heartbeat if it is due.
 func (h *heartbeater) tick(now time.Duration) {
-	if now >= h.nextAt {
-		h.nextAt = now + HeartbeatEvery
+	if mustSpeedUp := h.pace.update(now); mustSpeedUp || now >= h.nextAt {
+		h.nextAt = h.pace.next(now)
 		h.send(now, 0)
 		h.core.membership.afterBroadcast(now)
 	}
@@ -98,6 +101,8 @@ func (h *heartbeater) next(now time.Duration) *Heartbeat {
 		Previous: c.previous,
 		Clock:    c.wall.at(now),
 		Newest:   wire.Version,
+		Slowdown: h.pace.slowdown,
+		Patient:  h.pace.patient,
 
 		ReadsLegacy:         true,
 		EnforcesSuspensions: true,
@@ -210,11 +215,12 @@ func (h *heartbeater) stepHeartbeat(now, sentAt time.Duration, p *peer, m *Messa
 	}
 	if b.fresh = sentAt == now; b.fresh {
 		c.readiness.observeMember(now)
-		if p.liveness.silence(now) >= aliveWithin && p.current.claims.hasHeartbeat() {
+		if !p.liveness.isAlive(now) && p.current.claims.hasHeartbeat() {
 			c.membership.peerResumed(p)
 		}
 	}
 	p.liveness.heardDirectly(now, sentAt, b.echoed)
+	p.liveness.setSlowdown(b.Slowdown)
 	p.current.echo.observeHead(b.Head)
 	if b.Synced && !p.isSynced() {
 		c.antiEntropy.peerCaughtUp(now, p)

@@ -71,6 +71,7 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 		}
 	}
 	p.liveness.heardIndirectly(now, v.Age)
+	p.liveness.assumeSlowdownOf(&reporter.liveness)
 	if !p.isDirectlyReachable(now) {
 		h.core.enter(now, p, v.At.Epoch)
 	}
@@ -171,8 +172,8 @@ func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 func (h *heartbeater) answers() []Answer {
 	answers := formerOrigin(&h.core.cfg)
 	for _, p := range h.peers.all() {
-		// Leave room for two more Answers, which the encoder may add for the protocol version and the list's start time.
-		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxAnswers-2 {
+		// The encoder may add three more Answers: the protocol version, the list's start time and the pace.
+		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxAnswers-3 {
 			answers = append(answers, Answer{Origin: p.origin, Epoch: disputed.Epoch, N: disputed.Seq})
 			p.current.heartbeats.disputed = Position{}
 		}

@@ -45,7 +45,7 @@ func (c *Core) Lags(members []Member) map[Origin][]Lag {
 // vector. v is zero if the vector has no entry for p.
 func (p *peer) lagIn(v VectorEntry) Lag {
 	head, number := p.current.stream.end().Seq, p.current.claims.heartbeatNumber()
-	lag := Lag{Of: p.origin, Earlier: !v.Based, Unheard: v.Age == wire.AgeUnknown || v.Age >= aliveWithin}
+	lag := Lag{Of: p.origin, Earlier: !v.Based, Unheard: v.Age == wire.AgeUnknown || v.Age >= p.liveness.aliveFor()}
 	switch {
 	case v.At.Epoch < p.epoch():
 		return Lag{Of: p.origin, Records: head, Earlier: true, Unheard: true}

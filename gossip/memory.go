@@ -94,7 +94,8 @@ func (m *memoryMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 		return
 	}
 	last := &p.current.dynamic.echoedAt
-	if b.ListStart != 0 && m.start != 0 && (*last == 0 || now-*last >= aliveWithin) {
+	usualGap := p.liveness.aliveFor() * time.Duration(m.core.heartbeats.pace.rotation())
+	if b.ListStart != 0 && m.start != 0 && (*last == 0 || now-*last >= usualGap) {
 		m.core.antiEntropy.compareSoon(p)
 	}
 	*last = now
@@ -131,7 +132,10 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 			continue
 		}
 		hasHolder = true
-		if mayFinish && m.holdsVectorOf(p) {
+		// A stopped holder can count as alive for seconds, through slow or relayed heartbeats. Its version vector is old
+		// by then, so only a recent echo shows that the copy is current.
+		isRecent := now-p.bound.asOf < aliveWithin+HeartbeatEvery*time.Duration(c.heartbeats.pace.rotation())
+		if mayFinish && isRecent && m.holdsVectorOf(p) {
 			m.start, m.copied = m.copied, 0
 			c.heartbeats.sendBy(now)
 			return

@@ -55,6 +55,8 @@ type peerEpoch struct {
 	dynamic    dynamicPeer           // owned by dynamicMembership
 	static     staticPeer            // owned by staticMembership
 	repair     peerRepair            // owned by repairer
+
+	confirmations peerConfirmations // owned by confirmer
 }
 
 // newPeer returns a peer in epoch 0, which means that its epoch is not known yet. The time of the peer's last heartbeat
@@ -116,7 +118,7 @@ func (p *peer) usesSharedLog() bool { return p.current.stream.usesSharedLog() }
 
 // alive reports whether p has not left, and this node or another one has recently received a heartbeat from p.
 func (p *peer) alive(now time.Duration) bool {
-	return !p.hasLeft() && p.liveness.silence(now) < aliveWithin
+	return !p.hasLeft() && p.liveness.isAlive(now)
 }
 
 // isDirectlyReachable reports whether p is alive, and this node has received a message that p itself signed in its

@@ -19,6 +19,9 @@ type liveness struct {
 	// learned of the peer, and this node does not report it to other nodes.
 	guessed bool
 
+	// slowdown is how much longer than HeartbeatEvery the peer may wait between heartbeats; see pace.
+	slowdown time.Duration
+
 	met     bool // a recently sent heartbeat of the peer has arrived since this node started; never reset
 	removed bool // an administrator has removed the peer, and no recent heartbeat has arrived since; see Core.Remove
 }
@@ -48,6 +51,25 @@ func (l *liveness) heardIndirectly(now, age time.Duration) {
 	default:
 		l.heardAt = max(l.heardAt, now-age)
 	}
+}
+
+// setSlowdown records the slowdown that the peer announced in its latest heartbeat.
+func (l *liveness) setSlowdown(d time.Duration) { l.slowdown = d }
+
+// assumeSlowdownOf is called when another node reports on the peer. Nodes slow down together, so the peer may have
+// announced the reporter's slowdown in a heartbeat that this node has missed.
+func (l *liveness) assumeSlowdownOf(reporter *liveness) {
+	l.slowdown = max(l.slowdown, reporter.slowdown)
+}
+
+// aliveFor returns how long the peer counts as alive after a heartbeat. That is always more than two intervals.
+func (l *liveness) aliveFor() time.Duration { return aliveWithin + 2*l.slowdown }
+
+func (l *liveness) isAlive(now time.Duration) bool { return l.silence(now) < l.aliveFor() }
+
+// isOnTime reports whether the peer's next heartbeat is not overdue yet.
+func (l *liveness) isOnTime(now time.Duration) bool {
+	return l.silence(now) < HeartbeatEvery+l.slowdown+overdueAfter
 }
 
 // remove records that an administrator has removed the peer. A later heartbeat of the peer clears the mark, unless that

@@ -63,6 +63,10 @@ type PeerAck struct {
 	Origin Origin
 	Name   string
 	Seq    uint64
+
+	// Unasked is true if the member was not asked to acknowledge these records at once; see [Core.ProposeSampled]. The
+	// time of the acknowledgement is then no measure of their propagation.
+	Unasked bool
 }
 
 // Ready returns the pending work, and returns each item only once. After it has returned a Commit, it returns no

@@ -29,7 +29,7 @@ func (c *Core) advancedWatermarks() (entries map[Origin]Position, awaited bool) 
 func (c *Core) watermarksStored(entries map[Origin]Position) {
 	for _, p := range c.peers.all() {
 		if at, mustAck := p.watermarks.finishCommit(entries[p.origin]); mustAck {
-			c.acknowledge(p, at)
+			c.confirmer.committed(p, at)
 		}
 	}
 }

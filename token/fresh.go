@@ -163,6 +163,15 @@ func (v *Verifier) waitFor(ctx context.Context, version string) error {
 	}
 }
 
+// ExpectMaxStaleness tells the Checker that checks will set Freshness.MaxStaleness to max, so that it can keep itself
+// that fresh from the start; see cluster.Node.ExpectMaxStaleness. The middleware and the gRPC interceptors call it. A
+// max of 0 has no effect.
+func (v *Verifier) ExpectMaxStaleness(max time.Duration) {
+	if c, ok := v.config.Checker.(interface{ ExpectMaxStaleness(time.Duration) }); ok && max != 0 {
+		c.ExpectMaxStaleness(max)
+	}
+}
+
 // freshWithin reports whether the Checker lags by at most max. Call it before the lookup, so that the lookup sees a
 // set that is at least as fresh.
 func (v *Verifier) freshWithin(max time.Duration) bool {

@@ -28,7 +28,7 @@ func AcceptStale() Option {
 
 // MaxStaleness rejects tokens with ErrStale (503) if the node may lag by more than max or its lag is unknown,
 // regardless of the node's policy. Use it on routes where a missed logout is most costly. A revoked token still
-// fails with ErrRevoked. A healthy node's staleness is usually below 500 ms, so a lower limit rejects many
+// fails with ErrRevoked. A healthy node then keeps its staleness below about 500 ms, so a lower limit rejects many
 // requests. 0 means no limit.
 func MaxStaleness(max time.Duration) Option {
 	return func(m *middleware) { m.fresh.MaxStaleness = max }
@@ -132,6 +132,7 @@ func Middleware(v *Verifier, opts ...Option) func(http.Handler) http.Handler {
 	for _, o := range opts {
 		o(m)
 	}
+	v.ExpectMaxStaleness(m.fresh.MaxStaleness)
 	if m.onError == nil {
 		m.onError = func(w http.ResponseWriter, _ *http.Request, err error) { WriteError(w, err, m.realm) }
 	}

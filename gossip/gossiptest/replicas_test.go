@@ -120,6 +120,9 @@ func newFleet(seed uint64) *fleet {
 		gossip: seed%3 != 1, nats: seed%3 != 0, listsUnready: seed%2 == 0,
 		oracle: oracle{starts: map[*replica]rescind.Millis{}, since: map[condition]period{}},
 	}
+	if f.largest = 8; seed%12 == 11 {
+		f.largest = 24 // Such a fleet sends heartbeats much more slowly.
+	}
 	f.loss = []float64{0, 0.01, 0.05}[f.rng.IntN(3)]
 	return f
 }
@@ -199,9 +202,9 @@ func (f *fleet) injectFault() {
 	until := f.now + f.upTo([]time.Duration{10 * time.Second, time.Minute}[f.rng.IntN(2)])
 	switch f.rng.IntN(13) {
 	case 0, 1:
-		f.scaleTo(1+f.rng.IntN(8), f.kill)
+		f.scaleTo(1+f.rng.IntN(f.largest), f.kill)
 	case 2, 3:
-		f.scaleTo(1+f.rng.IntN(8), f.stopGracefully)
+		f.scaleTo(1+f.rng.IntN(f.largest), f.stopGracefully)
 	case 4, 5: // The old replica may be gone before the new one has copied the list.
 		f.kill(f.anyReplica())
 		f.start()

@@ -22,6 +22,7 @@ type fleet struct {
 	gossip, nats bool // the transports in use
 	listsUnready bool // DNS also lists replicas that are not ready.
 	loss         float64
+	largest      int // the most replicas that a fault scales to
 
 	replicas []*replica // the running replicas
 	started  int
@@ -36,6 +37,8 @@ type fleet struct {
 	// have lost NATS, and their addresses time out. If it is true, each side has a DNS name and a NATS server of its own.
 	healsAt  time.Duration
 	isHidden bool
+
+	heartbeats, acks int // how many have been delivered
 
 	oracle oracle
 }
@@ -65,8 +68,18 @@ type replica struct {
 	census   *pendingCensus
 	censusAt time.Duration // the earliest time for the next census
 
+	deferred []deferredMessage // the messages that wait for the next tick; see gossip.CanWait
+
 	acked   uint64    // A peer has acknowledged the replica's records up to this number.
 	waiting []*logout // the logouts that are not confirmed yet
+
+	// For each peer, ackedBy is its latest acknowledgement, and timed counts the records whose delay was measured.
+	ackedBy, timed map[gossip.Origin]uint64
+}
+
+type deferredMessage struct {
+	gossip.Message
+	at time.Duration
 }
 
 type pendingCensus struct {
@@ -89,6 +102,7 @@ func (f *fleet) start() *replica {
 		name: fmt.Sprint("r", f.started), origin: gossip.Origin(key.Origin()), mesh: f.started,
 		set: filter.New(filter.Options{Key: [32]byte{1}}), skew: f.upTo(time.Second) - time.Second/2,
 		apart: f.now < f.healsAt && f.rng.IntN(2) == 0, natsAt: f.now,
+		ackedBy: map[gossip.Origin]uint64{}, timed: map[gossip.Origin]uint64{},
 	}
 	r.core = gossip.New(gossip.Config{
 		Origin: r.origin, Key: key, Epoch: 1, Name: r.name, Memory: &gossip.Memory{},
@@ -182,15 +196,38 @@ func (f *fleet) step() error {
 		if err != nil {
 			return err
 		}
-		l.to.core.Step(f.now, m)
-		l.to.tickAt = f.now
-		f.work(l.to)
+		f.deliver(l.to, m)
 	}
 	delete(f.queue, f.now)
 	for _, r := range f.replicas {
 		f.run(r)
 	}
 	return f.oracle.check(f)
+}
+
+// deliver does what a node's network and loop do with a message.
+func (f *fleet) deliver(r *replica, m gossip.Message) {
+	switch b := m.Body.(type) {
+	case *gossip.Heartbeat:
+		f.heartbeats++
+	case *gossip.Ack:
+		f.acks++
+	case *gossip.Batch:
+		r.set.MergeAll(b.Records, func(rescind.Record) {})
+	}
+	r.deferred = append(r.deferred, deferredMessage{m, f.now})
+	if !gossip.CanWait(m, r.origin) {
+		r.stepDeferred()
+		r.tickAt = f.now
+		f.work(r)
+	}
+}
+
+func (r *replica) stepDeferred() {
+	for _, m := range r.deferred {
+		r.core.Step(m.at, m.Message)
+	}
+	r.deferred = nil
 }
 
 func (f *fleet) run(r *replica) {
@@ -204,6 +241,8 @@ func (f *fleet) run(r *replica) {
 	if f.now < r.tickAt && (r.dueAt == 0 || f.now < r.dueAt) && r.census == nil {
 		return
 	}
+	r.stepDeferred()
+	f.work(r)
 	r.core.Tick(f.now, f.wall(r))
 	r.tickAt = r.core.Next()
 	f.takeCensus(r)
@@ -229,7 +268,10 @@ func (f *fleet) work(r *replica) {
 			r.set.Merge(record)
 		}
 		for _, a := range w.Acks {
-			r.acked = max(r.acked, a.Seq)
+			if !a.Unasked {
+				r.timed[a.Origin] += a.Seq - r.ackedBy[a.Origin]
+			}
+			r.acked, r.ackedBy[a.Origin] = max(r.acked, a.Seq), a.Seq
 		}
 		for _, out := range w.Send {
 			f.send(r, out)
@@ -276,7 +318,7 @@ func (f *fleet) logOut(r *replica, issuedAt rescind.Millis) *logout {
 		IssuedBefore: rescind.Ever, ExpiresAt: dawn.Add(24 * time.Hour),
 	}}
 	r.set.Merge(l.record)
-	l.seq = r.core.Propose([]rescind.Record{l.record})
+	l.seq = r.core.ProposeSampled(f.now, []rescind.Record{l.record})
 	r.waiting, r.tickAt = append(r.waiting, l), f.now
 	f.work(r)
 	return l

@@ -31,16 +31,16 @@ func matrixOf(st cluster.Status) matrix {
 		return matrix{}
 	}
 	if len(members) > maxMatrix {
-		members = mostTroubled(members)
+		members = mostTroubled(st, members)
 	}
 	own := matrixRow{Name: st.Name, Cells: []cell{{}}}
 	for _, m := range members {
-		own.Cells = append(own.Cells, cellOf(cluster.Lag{Records: m.Behind, Unheard: !inTouch(m)}))
+		own.Cells = append(own.Cells, cellOf(cluster.Lag{Records: m.Behind, Unheard: !inTouch(st, m)}))
 	}
 	rows := []matrixRow{own}
 	for i, m := range members {
 		row := matrixRow{Name: m.Name}
-		if inTouch(m) {
+		if inTouch(st, m) {
 			row.Cells = []cell{cellOf(cluster.Lag{Records: m.Unacked})}
 			for _, of := range members {
 				c := cellOf(m.Lags[of.Origin])
@@ -57,13 +57,13 @@ func matrixOf(st cluster.Status) matrix {
 }
 
 // inTouch reports whether m and this node hear each other, so that what it has said is recent.
-func inTouch(m cluster.Member) bool { return rowOf(m).Class == "alive" }
+func inTouch(st cluster.Status, m cluster.Member) bool { return rowOf(st, m).Class == "alive" }
 
 // mostTroubled returns the maxMatrix members with the most broken links. It reorders members.
-func mostTroubled(members []cluster.Member) []cluster.Member {
+func mostTroubled(st cluster.Status, members []cluster.Member) []cluster.Member {
 	broken := map[string]int{}
 	for _, m := range members {
-		if !inTouch(m) {
+		if !inTouch(st, m) {
 			broken[m.Origin] += len(members)
 			continue
 		}

@@ -123,7 +123,7 @@ func (d *Dashboard) look(now time.Time) state {
 	s.Staleness = stalenessChart(now, rates, st)
 	bad := map[string]bool{}
 	for _, m := range st.Members[:min(len(st.Members), maxRows)] {
-		row := rowOf(m)
+		row := rowOf(st, m)
 		bad[m.Origin] = row.Class == "one-way"
 		s.Members = append(s.Members, row)
 	}
@@ -151,10 +151,9 @@ func lastMinute(rates []bin, scope rescind.Scope) string {
 	return showNumber(float64(n) / 60)
 }
 
-func rowOf(m cluster.Member) memberRow {
+func rowOf(st cluster.Status, m cluster.Member) memberRow {
 	row := memberRow{Member: m, Class: string(m.State)}
-	switch {
-	case m.State == cluster.MemberAlive && (!m.Known || m.Staleness > diagnosis.StaleAfter):
+	if m.State == cluster.MemberAlive && (!m.Known || m.Staleness > diagnosis.StaleLimit(st)) {
 		row.Class = "one-way"
 	}
 	if m.Known {

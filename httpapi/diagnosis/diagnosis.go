@@ -12,6 +12,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/gossip"
 )
 
 // Problem describes one problem of a node.
@@ -73,6 +74,15 @@ type View struct {
 
 	// DroppedBefore holds, for each transport, how many messages it had dropped when the counters in Before were read.
 	DroppedBefore map[string]uint64
+}
+
+// StaleLimit returns the staleness above which the node with the status st, or one of its members, is reported as a
+// problem. It is [StaleAfter], or longer for replicas in memory, which may send heartbeats slowly.
+func StaleLimit(st cluster.Status) time.Duration {
+	if st.InMemory {
+		return gossip.RelaxedStaleness
+	}
+	return StaleAfter
 }
 
 const (

@@ -43,7 +43,7 @@ func reach(v View) []Problem {
 			"This node may be missing logouts that other nodes accepted.",
 			"Start the other nodes, or let this node reach them: check gossip.join, nats.url, the cluster key and " +
 				"the firewall. To run a single node, configure neither gossip nor NATS."}}
-	case v.Staleness.Bound > StaleAfter:
+	case v.Staleness.Bound > StaleLimit(v.Status):
 		where := "The table below shows which members are unreachable."
 		if v.Follows != nil {
 			where = "Its parents are unreachable or stale themselves: run 'rescind status' against them."
@@ -142,7 +142,8 @@ func memberProblem(v View, m cluster.Member) (Problem, bool) {
 			"Check that its process is running and that the two nodes can reach each other (gossip over TCP and UDP, " +
 				"or NATS). Both sides catch up when it returns. If it is permanently lost, run 'rescind members " +
 				"forget NAME' against each member."}, true
-	case m.State == cluster.MemberAlive && v.Ready && (!m.Known || m.Staleness > StaleAfter) && v.Uptime > StaleAfter:
+	case m.State == cluster.MemberAlive && v.Ready && v.Uptime > StaleAfter &&
+		(!m.Known || m.Staleness > StaleLimit(v.Status)):
 		bound := "but it has not acknowledged this node yet"
 		if m.Known {
 			bound = "but it has not acknowledged this node for " + telemetry.FormatDuration(m.Staleness)

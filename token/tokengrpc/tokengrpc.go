@@ -108,6 +108,7 @@ func newGuard(v *token.Verifier, opts []Option) *guard {
 	for _, o := range opts {
 		o(g)
 	}
+	v.ExpectMaxStaleness(g.fresh.MaxStaleness)
 	return g
 }
 

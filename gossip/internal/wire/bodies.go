@@ -7,10 +7,15 @@ import (
 	"rescind"
 )
 
-func (*Batch) kind() byte { return kindBatch }
+func (m *Batch) kind() byte {
+	if len(m.Confirmers) > 0 {
+		return kindSampledBatch
+	}
+	return kindBatch
+}
 
 func (m *Batch) appendMACInput(b []byte) []byte {
-	b = binary.AppendUvarint(binary.AppendUvarint(b, m.First), m.Head)
+	b = binary.AppendUvarint(binary.AppendUvarint(m.appendConfirmers(b), m.First), m.Head)
 	return appendRecords(b, m.Records)
 }
 

@@ -36,12 +36,15 @@ const (
 	kindCompare
 	kindSupply
 	kindFull
+	kindSampledBatch
 )
 
 func newBody(kind byte) Body {
 	switch kind {
 	case kindBatch:
 		return new(Batch)
+	case kindSampledBatch:
+		return sampledBatch{new(Batch)}
 	case kindHeartbeat:
 		return new(Heartbeat)
 	case kindAck:
@@ -153,6 +156,9 @@ func DecodeBy(b []byte, verify Verifier) (Message, error) {
 	m := Message{From: r.origin(), Epoch: r.Uvarint(), Clock: rescind.Millis(r.Uvarint()), Body: body}
 	m.Older = number < Version
 	m.readBody(r)
+	if sampled, ok := body.(sampledBatch); ok {
+		body, m.Body = sampled.Batch, sampled.Batch
+	}
 	unpackFeatures(body)
 	if IsSigned(body) && !r.Failed() {
 		m.Proof = r.proof(b, m.From, verify)

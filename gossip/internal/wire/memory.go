@@ -1,30 +1,96 @@
 package wire
 
 import (
+	"encoding/binary"
 	"slices"
+	"time"
 
 	"rescind"
 )
 
-// The encoding of a heartbeat has no fields for Heartbeat.InMemory and Heartbeat.ListStart. They travel as the last
-// entry of Heartbeat.Answers, with origin 0 and epoch 0. The entry's number is ListStart plus 1. Releases that lack
-// the two fields ignore the entry.
+// The encoding of a heartbeat has no fields for what only nodes in memory send. Those values travel as the last two
+// entries of Heartbeat.Answers, both with origin 0 and epoch 0, which releases that lack the fields ignore:
+//
+//   - The number of the last entry is ListStart plus 1.
+//   - The entry before it is present only if Patient is set or Slowdown is not 0. Its number is twice Slowdown in
+//     milliseconds, plus 1 if Patient is set.
 
-// packMemory adds the entry for InMemory and ListStart to b.Answers, if InMemory is set.
+const (
+	// MaxSlowdown limits Heartbeat.Slowdown, and so how long a stopped sender can count as alive.
+	MaxSlowdown = 5 * time.Second
+
+	// MaxConfirmers limits Batch.Confirmers.
+	MaxConfirmers = 8
+)
+
+// packMemory adds the entries to b.Answers, if InMemory is set.
 func (b *Heartbeat) packMemory() {
-	if b.InMemory {
-		b.Answers = append(slices.Clip(b.Answers), Answer{N: uint64(b.ListStart) + 1})
+	if !b.InMemory {
+		return
 	}
+	b.Answers = slices.Clip(b.Answers)
+	pace := 2 * uint64(b.Slowdown.Milliseconds())
+	if b.Patient {
+		pace++
+	}
+	if pace != 0 {
+		b.Answers = append(b.Answers, Answer{N: pace})
+	}
+	b.Answers = append(b.Answers, Answer{N: uint64(b.ListStart) + 1})
 }
 
 // unpackMemory undoes packMemory.
 func (b *Heartbeat) unpackMemory() {
-	if len(b.Answers) == 0 {
+	start, ok := b.takeLastNumber(uint64(MaxClock))
+	if !ok {
 		return
 	}
-	last := len(b.Answers) - 1
-	if a := b.Answers[last]; a.Origin == 0 && a.Epoch == 0 && 0 < a.N && a.N <= uint64(MaxClock) {
-		b.InMemory, b.ListStart = true, rescind.Millis(a.N-1)
-		b.Answers = append([]Answer(nil), b.Answers[:last]...)
+	b.InMemory, b.ListStart = true, rescind.Millis(start-1)
+	if pace, ok := b.takeLastNumber(2*uint64(MaxSlowdown.Milliseconds()) + 1); ok {
+		b.Slowdown, b.Patient = time.Duration(pace/2)*time.Millisecond, pace%2 == 1
 	}
 }
+
+// takeLastNumber removes the last entry of b.Answers, if it holds only a number from 1 to most, and returns the number.
+func (b *Heartbeat) takeLastNumber(most uint64) (n uint64, ok bool) {
+	last := len(b.Answers) - 1
+	if last < 0 {
+		return 0, false
+	}
+	a := b.Answers[last]
+	if a.Origin != 0 || a.Epoch != 0 || a.N == 0 || a.N > most {
+		return 0, false
+	}
+	b.Answers = append([]Answer(nil), b.Answers[:last]...)
+	return a.N, true
+}
+
+// sampledBatch is the decoder of a Batch with confirmers. Such a batch has a kind of its own, and starts with them.
+type sampledBatch struct{ *Batch }
+
+func (m sampledBatch) read(r *reader) {
+	for range r.Count(MaxConfirmers, 8) {
+		m.Confirmers = append(m.Confirmers, r.origin())
+	}
+	r.FailIf(len(m.Confirmers) == 0)
+	m.Batch.read(r)
+}
+
+func (m *Batch) appendConfirmers(b []byte) []byte {
+	if len(m.Confirmers) == 0 {
+		return b
+	}
+	b = binary.AppendUvarint(b, uint64(len(m.Confirmers)))
+	for _, o := range m.Confirmers {
+		b = binary.BigEndian.AppendUint64(b, uint64(o))
+	}
+	return b
+}
+
+// Asks reports whether the sender wants the node o to acknowledge the batch at once.
+func (m *Batch) Asks(o Origin) bool {
+	return len(m.Confirmers) == 0 || slices.Contains(m.Confirmers, o)
+}
+
+// Last returns the sequence number of the batch's last record.
+func (m *Batch) Last() uint64 { return m.First + uint64(len(m.Records)) - 1 }

@@ -2,8 +2,10 @@ package wire
 
 import (
 	"bytes"
+	"encoding/hex"
 	"slices"
 	"testing"
+	"time"
 
 	"rescind"
 	"rescind/internal/identity"
@@ -15,6 +17,7 @@ func TestListStartSurvivesRelaying(t *testing.T) {
 	for _, older := range []bool{false, true} {
 		for _, start := range []rescind.Millis{0, 1, 1_790_000_000_000} {
 			sent := &Heartbeat{N: 1, Newest: Version, InMemory: true, ListStart: start, Answers: []Answer{{7, 1, 2}}}
+			sent.Slowdown, sent.Patient = time.Duration(start%2)*MaxSlowdown, older
 			m := Message{From: Origin(key.Origin()), Epoch: 1, Older: older, Body: sent}
 			m.Sign(key)
 			decoded, err := Decode(m.Append(nil))
@@ -22,12 +25,38 @@ func TestListStartSurvivesRelaying(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := decoded.Body.(*Heartbeat)
-			if !got.InMemory || got.ListStart != start || !slices.Equal(got.Answers, sent.Answers) {
+			samePace := got.Slowdown == sent.Slowdown && got.Patient == sent.Patient
+			if !got.InMemory || got.ListStart != start || !samePace || !slices.Equal(got.Answers, sent.Answers) {
 				t.Errorf("sent %+v, got %+v", sent, got)
 			}
 			if !bytes.Equal(decoded.Append(nil), m.Append(nil)) {
 				t.Errorf("the heartbeat %+v changes when it is relayed", sent)
 			}
 		}
+	}
+}
+
+func TestConfirmersAreEncodedAndAuthenticated(t *testing.T) {
+	sent := &Batch{First: 3, Head: 3, Confirmers: []Origin{7, 9}}
+	encoded := Message{From: 1, Epoch: 1, Body: sent}.Append(nil)
+	if got := hex.EncodeToString(encoded[1:]); got != "0c"+"00000000000000010100"+"02"+"0000000000000007"+
+		"0000000000000009"+"03030000" {
+		t.Errorf("the encoding has changed to %s", got)
+	}
+	decoded, err := Decode(encoded)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := decoded.Body.(*Batch); !got.Asks(7) || got.Asks(8) || !bytes.Equal(decoded.Append(nil), encoded) {
+		t.Errorf("sent %+v, got %+v", sent, got)
+	}
+	var h Hasher
+	if h.Sum(1, 1, sent) == h.Sum(1, 1, &Batch{First: 3, Head: 3, Confirmers: []Origin{7, 8}}) {
+		t.Error("the MAC does not cover the confirmers")
+	}
+	plain := Message{From: 1, Epoch: 1, Body: &Batch{}}.Append(nil)
+	plain[1] = kindSampledBatch
+	if _, err := Decode(append(plain, 0)); err == nil {
+		t.Error("a sampled batch without confirmers was decoded")
 	}
 }

@@ -49,6 +49,10 @@ type Batch struct {
 	First, Head uint64
 	Records     []rescind.Record
 	Codes       []uint64
+
+	// Confirmers lists the receivers that should acknowledge the batch at once. If it is empty, all should. Only nodes
+	// in memory send it.
+	Confirmers []Origin
 }
 
 // Heartbeat reports that the sender is alive, how many records it has written, and how many of the other nodes' records
@@ -73,6 +77,11 @@ type Heartbeat struct {
 	// the sender holds no list.
 	InMemory  bool
 	ListStart rescind.Millis
+
+	// Only nodes in memory send these two fields. Slowdown is how much longer than usual the sender may take to send its
+	// next heartbeat, in whole milliseconds. Patient is true if the sender lets its peers slow down.
+	Slowdown time.Duration
+	Patient  bool
 
 	// Views is a part of the sender's version vector, and After and UpTo say which part. Views has the sender's own
 	// entry, and the entries for all known origins in the interval (After, UpTo]. The interval wraps around after the

@@ -38,7 +38,7 @@ func everyMessage(older bool) []Message {
 func TestGoldenMessages(t *testing.T) {
 	for _, older := range []bool{false, true} {
 		var wire [][]byte
-		kinds := map[byte]bool{}
+		kinds := map[byte]bool{kindSampledBatch: true} // memory_test.go has its encoding.
 		for _, m := range everyMessage(older) {
 			b := m.Append(nil)
 			if got, err := Decode(b); err != nil || !reflect.DeepEqual(got, m) {

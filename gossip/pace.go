@@ -1,0 +1,122 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// RelaxedStaleness is the staleness that a healthy node with Config.Memory stays below while its cluster sends
+	// heartbeats slowly. A caller that needs a lower bound must call [Core.Hurry].
+	RelaxedStaleness = 10 * time.Second
+
+	// intervalPerMember makes the slow heartbeat interval grow with the cluster, so that each node receives about 20
+	// heartbeats a second, whatever the cluster's size.
+	intervalPerMember = 50 * time.Millisecond
+
+	// slowProofWithin limits the slow interval: an exchange of heartbeats must prove a staleness bound within this
+	// time. A node whose bound exceeds it by overdueAfter asks for fast heartbeats, before it reaches RelaxedStaleness.
+	slowProofWithin = 7500 * time.Millisecond
+
+	// overdueAfter is how late a slow heartbeat or its echo may be before this node asks for fast heartbeats.
+	overdueAfter = 4 * HeartbeatEvery
+
+	// minRelaxedForgetAfter is the shortest Config.ForgetAfter that cannot expire between slow heartbeats.
+	minRelaxedForgetAfter = 2 * RelaxedStaleness
+)
+
+// pace chooses the interval between the periodic heartbeats of a node with Config.Memory. Other nodes always use
+// HeartbeatEvery.
+//
+// Every member receives and verifies every heartbeat, so a fixed interval makes each member's work grow with the
+// cluster. A member therefore slows down while it and all of its peers are patient. A member is patient if it holds a
+// list, nobody has asked it for a tight staleness bound, and all of its peers' heartbeats arrive on time. One impatient
+// member returns the whole cluster to HeartbeatEvery.
+//
+// The pace never affects the truth of a staleness bound, which only echoes prove. It affects the size of the bound, and
+// how long a stopped member counts as alive.
+type pace struct {
+	core *Core
+
+	hurried  bool          // Core.Hurry has been called. The field is never reset.
+	patient  bool          // This node is patient, as of the last tick.
+	slowdown time.Duration // The next periodic heartbeat follows the last one within HeartbeatEvery plus slowdown.
+}
+
+// Hurry makes the whole cluster send heartbeats every [HeartbeatEvery] for as long as this node runs. Call it when a
+// staleness bound below [RelaxedStaleness] is needed. It has no effect without Config.Memory.
+func (c *Core) Hurry() { c.heartbeats.pace.hurried = true }
+
+// update reconsiders whether this node is patient. It reports whether slow heartbeats must end now.
+func (p *pace) update(now time.Duration) (mustSpeedUp bool) {
+	p.patient = p.isPatient(now)
+	return p.slowdown > 0 && !p.mayBeSlow()
+}
+
+func (p *pace) isPatient(now time.Duration) bool {
+	c := p.core
+	if c.cfg.Memory == nil || p.hurried || !c.Synced() || c.cfg.ForgetAfter < minRelaxedForgetAfter {
+		return false
+	}
+	return !slices.ContainsFunc(c.peers.all(), func(q *peer) bool {
+		isOnTime := q.liveness.isOnTime(now) && q.bound.proven && now-q.bound.asOf < slowProofWithin+overdueAfter
+		return p.matters(q) && !isOnTime
+	})
+}
+
+// mayBeSlow reports whether this node and all of its peers are patient.
+func (p *pace) mayBeSlow() bool {
+	return p.patient && !slices.ContainsFunc(p.core.peers.all(), func(q *peer) bool {
+		return p.matters(q) && !q.current.claims.latestHeartbeat().Patient
+	})
+}
+
+// matters reports whether q is on the member list and has not left.
+func (p *pace) matters(q *peer) bool {
+	return !q.hasLeft() && p.core.peers.isListed(p.core.tickedAt, q)
+}
+
+// next sets the pace for the periodic heartbeat that is about to be sent, and returns when the following one is due.
+func (p *pace) next(now time.Duration) time.Duration {
+	if p.slowdown = 0; p.mayBeSlow() {
+		p.slowdown = max(0, p.slowInterval()-HeartbeatEvery).Truncate(time.Millisecond)
+	}
+	if p.slowdown == 0 {
+		return now + HeartbeatEvery
+	}
+	// The members slow down at about the same moment. A phase from the origin spreads their heartbeats over the
+	// interval, so that a lost record shows in some peer's version vector soon.
+	interval := HeartbeatEvery + p.slowdown
+	phase := time.Duration(uint64(p.core.cfg.Origin) % uint64(interval))
+	return now + interval - (now+phase)%interval
+}
+
+func (p *pace) slowInterval() time.Duration {
+	members := 1
+	for _, q := range p.core.peers.all() {
+		if p.matters(q) {
+			members++
+		}
+	}
+	// A proof takes one interval for this node's heartbeat, and then a full rotation of the peer's version vector.
+	return min(time.Duration(members)*intervalPerMember, slowProofWithin/time.Duration(1+p.rotation()))
+}
+
+// rotation returns how many periodic heartbeats it takes to carry the whole version vector.
+func (p *pace) rotation() int {
+	perHeartbeat := p.core.cfg.HeartbeatViews
+	return max(1, (len(p.core.peers.all())+perHeartbeat-1)/perHeartbeat)
+}
+
+// CanWait reports whether the caller may hold m back until the next Tick, which saves waking a goroutine for it. That is
+// so for a slow heartbeat, and for a batch that does not ask the node self for an acknowledgement. The caller must merge
+// the batch's records at once, and must later pass m to Step with the time of its arrival.
+func CanWait(m Message, self Origin) bool {
+	switch b := m.Body.(type) {
+	case *Heartbeat:
+		return b.Patient && b.Slowdown > 0
+	case *Batch:
+		return !b.Asks(self)
+	}
+	return false
+}
