@@ -23,6 +23,8 @@ const (
 	joinedReplicas = 5
 )
 
+const allReplicaSystems = "gossip,nats,both,floor,redis,redis_replicated"
+
 // replicasBench is one run of bench replicas.
 type replicasBench struct {
 	r        *report.Result
@@ -50,7 +52,7 @@ func Replicas(ctx context.Context, args []string, r *report.Result) error {
 	add := func(s replicaSystem, n int, what string, trial func(context.Context, replicaSystem, *deployment) error) {
 		steps.Add(fmt.Sprintf("%s, %d replicas: %s", s.name, n, what), func() error {
 			return fixture.With("", func(f *fixture.Fixture) error {
-				d, err := s.start(ctx, f)
+				d, err := s.start(ctx, f, n)
 				if err != nil {
 					return err
 				}
@@ -70,10 +72,10 @@ func Replicas(ctx context.Context, args []string, r *report.Result) error {
 		}
 	}
 	for _, s := range b.systems {
-		if b.kill {
+		if b.kill && !s.isFloor {
 			add(s, b.sizes[0], "a process is killed", b.measureKill)
 		}
-		if b.records > 0 && !s.isRedis {
+		if b.records > 0 && s.isRescind() {
 			add(s, min(joinedReplicas, b.sizes[0]), "others join", b.measureJoins)
 		}
 	}
@@ -90,12 +92,12 @@ func Replicas(ctx context.Context, args []string, r *report.Result) error {
 func (b *replicasBench) parse(ctx context.Context, args []string) error {
 	fs := flag.NewFlagSet("replicas", flag.ContinueOnError)
 	b.sizes = report.Numbers{5, 20, 50}
-	systems := fs.String("systems", "gossip,nats,both,redis,redis_replicated", "what to measure, separated by commas")
+	systems := fs.String("systems", allReplicaSystems, "what to measure, separated by commas")
 	fs.Var(&b.sizes, "replicas", "`numbers` of replicas, separated by commas")
 	fs.IntVar(&b.rate, "rate", 200, "logouts a second, over all replicas")
 	fs.IntVar(&b.rounds, "rounds", 3, "rounds; the tables show the median of each figure")
 	fs.DurationVar(&b.duration, "duration", 3*time.Second, "how long logouts are measured in a round, after a warm-up")
-	fs.DurationVar(&b.idle, "idle", 2*time.Second, "how long idle replicas are measured in a round")
+	fs.DurationVar(&b.idle, "idle", 5*time.Second, "how long idle replicas are measured in a round")
 	fs.BoolVar(&b.kill, "kill", true, "also kill one process during logouts, at the first value of --replicas")
 	fs.IntVar(&b.records, "records", 100_000, "revocations in the list that new replicas join; 0 leaves that out")
 	fs.IntVar(&b.joining, "joining", 20, "how many replicas join at once")
@@ -124,7 +126,7 @@ func (b *replicasBench) selectSystems(ctx context.Context, keys []string) error 
 	known := replicaSystems(b.r)
 	for _, key := range keys {
 		if !slices.ContainsFunc(known, func(s replicaSystem) bool { return s.key == key }) {
-			return fmt.Errorf("there is no system %q; use --systems with gossip, nats, both, redis or redis_replicated", key)
+			return fmt.Errorf("there is no system %q; use --systems with some of %s", key, allReplicaSystems)
 		}
 	}
 	b.systems = slices.DeleteFunc(known, func(s replicaSystem) bool { return !slices.Contains(keys, s.key) })

@@ -25,6 +25,7 @@ import (
 const (
 	noList         = "none"
 	rescindList    = "rescind"          // Its arguments are the variables of auto.Open.
+	floorList      = "floor"            // Its arguments are its own address and those of its peers.
 	redisList      = "redis"            // Its argument is the server's address.
 	replicatedList = "redis-replicated" // Its argument is the primary's address.
 )
@@ -61,6 +62,8 @@ func openList(ctx context.Context, f *fixture.Fixture, kind string, args []strin
 	switch kind {
 	case rescindList:
 		return openMemoryNode(ctx, f, args)
+	case floorList:
+		return openFloorNode(f, args)
 	case redisList, replicatedList:
 		subscriber, err := subscribeToRedis(ctx, f, args[0])
 		if err != nil {

@@ -74,7 +74,7 @@ func (b *replicasBench) showRounds() {
 			name, prefix := fmt.Sprintf("%d replicas: %s", n, s.name), roundPrefix(n, s.key)
 			delays.Row(name, prefix)
 			idle.Row(name, prefix)
-			plot.Add(s.name, float64(n), b.r.Figures[prefix+"p50_ms"]).Dashed = s.isRedis
+			plot.Add(s.name, float64(n), b.r.Figures[prefix+"p50_ms"]).Dashed = !s.isRescind()
 		}
 	}
 	b.r.Grid(delays)
@@ -92,8 +92,8 @@ func (b *replicasBench) showRatios() {
 		{"CPU, to Redis", "ratio_cpu", "cpu_ms", "redis"},
 	}
 	grid := report.Grid{
-		Title: "Rescind divided by Redis", Prefix: "*",
-		Caption: "Each ratio is taken within a round. Below 1, Rescind is faster or uses less CPU time.",
+		Title: "Divided by Redis", Prefix: "*",
+		Caption: "Each ratio is taken within a round. Below 1, the system is faster than Redis or uses less CPU time.",
 	}
 	for _, ratio := range ratios {
 		grid.Columns = append(grid.Columns, report.Label{ratio.label, ratio.name + "." + ratio.other})

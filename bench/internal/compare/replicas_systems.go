@@ -19,10 +19,15 @@ type replicaSystem struct {
 	key, name string // in figures and flags; in tables
 	setup     string // how the system is configured
 	isRedis   bool
+	isFloor   bool // A system that is neither Redis nor the floor is Rescind.
 
-	// start starts the system's servers, if it has any. They stop with f.
-	start func(ctx context.Context, f *fixture.Fixture) (*deployment, error)
+	start startSystem
 }
+
+// startSystem starts the servers for the given number of replicas, if the system has any. They stop with f.
+type startSystem func(ctx context.Context, f *fixture.Fixture, replicas int) (*deployment, error)
+
+func (s replicaSystem) isRescind() bool { return !s.isRedis && !s.isFloor }
 
 // deployment is a running system.
 type deployment struct {
@@ -58,6 +63,11 @@ func replicaSystems(r *report.Result) []replicaSystem {
 		{key: "nats", name: "Rescind, NATS", setup: memory + "one NATS server relays", start: inMemory(false, true)},
 		{key: "both", name: "Rescind, both", setup: memory + "gossip and NATS both run", start: inMemory(true, true)},
 		{
+			key: "floor", name: "bare UDP", isFloor: true, start: startFloor,
+			setup: "the least that a Go program without a server can do; a logout is one plain datagram to each " +
+				"peer, and two peers acknowledge it; there is no encryption, heartbeat or repair",
+		},
+		{
 			key: "redis", name: "Redis", isRedis: true, start: onRedis(r, redisList),
 			setup: "one redis-server without persistence or TLS; a logout is SET and PUBLISH in one round trip; each " +
 				"replica has a go-redis client with default settings, and a subscriber that fills a map",
@@ -73,8 +83,8 @@ func replicaSystems(r *report.Result) []replicaSystem {
 // gossipSeeds is how many of the first replicas every replica joins.
 const gossipSeeds = 3
 
-func inMemory(gossip, nats bool) func(context.Context, *fixture.Fixture) (*deployment, error) {
-	return func(ctx context.Context, f *fixture.Fixture) (*deployment, error) {
+func inMemory(gossip, nats bool) startSystem {
+	return func(ctx context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
 		d, key := &deployment{f: f}, make([]byte, 32)
 		rand.Read(key)
 		shared := []string{rescindList, "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key)}
@@ -109,8 +119,8 @@ func inMemory(gossip, nats bool) func(context.Context, *fixture.Fixture) (*deplo
 // volatileRedisConfig keeps Redis from writing to disk, and lets a replica of it start to copy at once.
 var volatileRedisConfig = []string{"--appendonly", "no", "--save", "", "--repl-diskless-sync-delay", "0"}
 
-func onRedis(r *report.Result, list string) func(context.Context, *fixture.Fixture) (*deployment, error) {
-	return func(ctx context.Context, f *fixture.Fixture) (*deployment, error) {
+func onRedis(r *report.Result, list string) startSystem {
+	return func(ctx context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
 		primary, err := newRedisWith(ctx, f, volatileRedisConfig)
 		if err != nil {
 			return nil, err

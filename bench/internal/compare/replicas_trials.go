@@ -156,7 +156,7 @@ func (b *replicasBench) countLosses(s replicaSystem, prefix string, calls []logo
 	b.r.Figures[prefix+"calls"] += float64(len(calls))
 	b.r.Figures[prefix+"failed"] += failed
 	b.r.Figures[prefix+"lost"] += lost
-	if !s.isRedis {
+	if s.isRescind() {
 		b.r.Figures[lostFigure] += lost
 	}
 }
