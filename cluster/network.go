@@ -88,7 +88,7 @@ func (n *network) open(self transport.Node, natsURL string) (err error) {
 		cfg := transport.MemberlistConfig{
 			Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
 			Bind: g.Bind, Advertise: g.Advertise, Join: g.Join, Regional: g.Regional, MaxStreamBytes: g.MaxStreamBytes,
-			Handler: n.receive, OnChange: onChange, Logger: n.log,
+			SparseChecks: n.cfg.Memory != nil, Handler: n.receive, OnChange: onChange, Logger: n.log,
 		}
 		if len(n.cfg.Key) > 0 {
 			cfg.Keys = memberlistKeys(n.cfg.transportKeys())

@@ -44,6 +44,10 @@ type MemberlistConfig struct {
 	// Status and has no other effect.
 	Regional bool
 
+	// SparseChecks makes the interval between the checks of a working path grow with the number of members, so that an
+	// idle member's work stays constant. A firewall rule that blocks a path later is then noticed later.
+	SparseChecks bool
+
 	// Keys encrypt and authenticate memberlist's own traffic. Each has 32 bytes. The first key encrypts, and all
 	// keys decrypt. Without keys, the traffic is not encrypted and only loopback addresses are allowed.
 	Keys [][]byte

@@ -35,6 +35,8 @@ const (
 	pathBadEvery    = 5 * time.Second        // interval while a path to the member is blocked
 	firstCheckDelay = time.Second            // delay before checking a member that reportedly left or died
 	maxChecks       = 4                      // maximum number of concurrent checks
+	// pathEveryPerMember lengthens pathEvery for MemberlistConfig.SparseChecks.
+	pathEveryPerMember = 6 * time.Second
 	// maxInconclusive applies to a member that memberlist reported gone, but that answered a later check (see
 	// roster.revive). After this many inconclusive checks in a row, the member counts as dead again.
 	maxInconclusive = 3

@@ -102,6 +102,9 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	path.Node, path.Name = to.peer.Node, to.peer.Name
 	before := to.path.Swap(&path)
 	every := pathEvery
+	if m.cfg.SparseChecks {
+		every = max(every, pathEveryPerMember*time.Duration(len(m.roster.reachable())))
+	}
 	if !path.Works() {
 		every = pathBadEvery
 	}

@@ -116,7 +116,8 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	n := &NATS{
 		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), all: subjectAll(cfg.Cluster),
-		queue: make(chan publication, maxPublications), stop: stop,
+		probes: probes{wake: make(chan struct{}, 1)},
+		queue:  make(chan publication, maxPublications), stop: stop,
 		logLimiter: telemetry.LogLimiter{Period: 5 * time.Second},
 	}
 	n.gate = gate{handler: cfg.Handler, counters: &n.counters}

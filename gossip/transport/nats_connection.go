@@ -179,6 +179,10 @@ func (n *NATS) linkChanged(conn *nats.Conn, err error) {
 	if n.closing.Load() {
 		return
 	}
+	select {
+	case n.probes.wake <- struct{}{}:
+	default:
+	}
 	if !n.link.up.Load() {
 		n.link.refused.Store(false) // The next server may allow the subject.
 	}

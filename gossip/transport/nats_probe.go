@@ -44,6 +44,7 @@ type probes struct {
 	last   atomic.Uint64            // the number of the latest probe sent
 	heard  [numProbes]atomic.Uint64 // the number of the latest probe received on each subject
 	broken atomic.Pointer[string]   // why the latest probe failed, or nil
+	wake   chan struct{}            // signals a change of the connection; has capacity 1
 }
 
 // Grants returns the permissions that a node needs for the NATS transport, in the syntax of a NATS server's
@@ -67,7 +68,7 @@ func (n *NATS) receiveProbe(msg []byte) bool {
 
 // runProbes probes the subjects periodically and after each reconnection, until ctx ends.
 func (n *NATS) runProbes(ctx context.Context) {
-	tick := time.NewTicker(250 * time.Millisecond)
+	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	var next time.Time
 	var connected int64 // the start time of the connection that was last probed
@@ -75,6 +76,7 @@ func (n *NATS) runProbes(ctx context.Context) {
 		select {
 		case now := <-tick.C:
 			n.logLimiter.Flush(now)
+		case <-n.probes.wake:
 		case <-ctx.Done():
 			return
 		}
