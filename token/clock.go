@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/token/internal/checkers"
 )
 
 // ClockChecker is a Checker that knows whether this machine's wall clock can be trusted. *cluster.Node implements
@@ -35,16 +36,7 @@ func dependsOnTime(err error) bool {
 }
 
 // KnowsTime reports whether c trusts this machine's clock; see [ClockChecker]. It returns true if c is nil.
-func KnowsTime(c Checker) bool {
-	switch c := c.(type) {
-	case nil:
-		return true
-	case ClockChecker:
-		return c.KnowsTime()
-	default:
-		return c.Check(rescind.Token{}) != rescind.Unknown // an empty token reveals only whether c is ready
-	}
-}
+func KnowsTime(c Checker) bool { return checkers.KnowsTime(c) }
 
 // PeersChecker is a Checker that measures the clocks of the other nodes that issue tokens for the same issuer.
 // *cluster.Node implements it.
@@ -57,12 +49,7 @@ type PeersChecker interface {
 }
 
 // ClocksAhead returns c.ClocksAhead() if c is a [PeersChecker], and 0 otherwise.
-func ClocksAhead(c Checker) time.Duration {
-	if p, ok := c.(PeersChecker); ok {
-		return p.ClocksAhead()
-	}
-	return 0
-}
+func ClocksAhead(c Checker) time.Duration { return checkers.ClocksAhead(c) }
 
 // refuseByTime checks again a token that failed a time check, because the clock may have jumped. The rejection
 // holds only if the clock is trusted both before and after it is read again. A revoked token is rejected in any

@@ -14,9 +14,9 @@ import (
 // These are the defaults for the fields of [VerifierConfig].
 const (
 	DefaultLeeway        = 5 * time.Second
-	DefaultMaxLifetime   = 30 * 24 * time.Hour // the same as the default of cluster.Config.MaxLifetime
+	DefaultMaxLifetime   = names.DefaultMaxLifetime // 30 days, like the default of cluster.Config.MaxLifetime
 	DefaultMaxTokenBytes = 32 << 10
-	DefaultMaxDepth      = 16
+	DefaultMaxDepth      = names.DefaultMaxDepth // 16
 	DefaultCacheTokens   = 10_000
 	DefaultCacheBytes    = 32 << 20
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"rescind"
+	"rescind/internal/problem"
 )
 
 // Consumer records the use of one-time tokens. *cluster.Node implements it. Consume returns nil only for the first
@@ -34,7 +35,7 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 		}
 		for name := range verified.heldNames { // the Consumer does not know these names
 			if v.config.Checker.Check(name.Token) == rescind.Revoked {
-				return nil, verdictError(rescind.Revoked, false)
+				return nil, VerdictError(rescind.Revoked)
 			}
 		}
 	}
@@ -64,28 +65,4 @@ var (
 
 // ConsumeError converts an error from a [Consumer] into an [*Error] that can be shown to the token's holder. It
 // returns an error that it does not recognise unchanged.
-func ConsumeError(err error) error {
-	switch {
-	case errors.Is(err, rescind.ErrConsumed):
-		return refuse(ErrConsumed, "use", "the token has been used before")
-	case errors.Is(err, rescind.ErrNotConsumed):
-		return refuse(rescind.ErrNotConsumed,
-			"use", "the store of one-time tokens is unavailable; this request did not consume the token")
-	case errors.Is(err, rescind.ErrUndecided):
-		return refuse(ErrUndecided,
-			"use", "whether this is the first use could not be decided in time; the token may have been consumed")
-	case errors.Is(err, rescind.ErrStrictOff):
-		return refuse(ErrStrictOff, "use",
-			"strict one-time tokens are not configured; use mode available, or set one-time.strict on the members")
-	case errors.Is(err, rescind.ErrRevoked):
-		return verdictError(rescind.Revoked, false)
-	case errors.Is(err, rescind.ErrPredated):
-		return errPredated
-	case errors.Is(err, rescind.ErrStale):
-		return errStale
-	case errors.Is(err, rescind.ErrNotReady):
-		return verdictError(rescind.Unknown, false)
-	default:
-		return err
-	}
-}
+func ConsumeError(err error) error { return problem.RefuseUse(err) }

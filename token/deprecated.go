@@ -249,9 +249,8 @@ func asPair(p issuing.Pair, err error) (Pair, error) {
 //
 // Deprecated: Use [rescind/token/issuer.Issuer].
 type Issuer struct {
-	core     *issuing.Issuer
-	verifier *Verifier
-	clock    IssuerClock
+	core  *issuing.Issuer
+	clock IssuerClock
 }
 
 // NewIssuer returns an Issuer, or says what is wrong with c.
@@ -265,17 +264,18 @@ func NewIssuer(c SignerConfig) (*Issuer, error) {
 		AccessLifetime: c.AccessLifetime, RefreshLifetime: c.RefreshLifetime, SessionLifetime: c.SessionLifetime,
 		Checker: c.Checker, Revoker: c.Revoker, StrictRefresh: c.StrictRefresh, RetryGrace: c.RetryGrace,
 		RetryInGraceOnly: true, OnReuse: c.OnReuse, Ack: c.Ack, Now: c.Now, Logger: c.Logger,
-	}, issuerTokens{i})
+	})
 	if err != nil {
 		return nil, err
 	}
-	i.verifier, err = NewVerifier(context.Background(), VerifierConfig{
+	verifier, err := NewVerifier(context.Background(), VerifierConfig{
 		Issuers: []TrustedIssuer{i.Trust()}, Checker: c.Checker, MaxLifetime: i.core.Config.SessionLifetime,
 		CacheTokens: -1, Now: c.Now,
 	})
 	if err != nil {
 		return nil, err
 	}
+	i.core.Verifier = ownVerifier{verifier, &i.clock}
 	return i, nil
 }
 
@@ -344,36 +344,22 @@ func unlessStored(_ rescind.Receipt, err error) error {
 	return err
 }
 
-// issuerTokens implements issuing.Tokens for an Issuer.
-type issuerTokens struct{ *Issuer }
-
-func (issuerTokens) VerdictError(v rescind.Verdict) error      { return VerdictError(v) }
-func (issuerTokens) ConsumeError(err error) error              { return ConsumeError(err) }
-func (issuerTokens) Readable(raw string) error                 { return Readable(raw) }
-func (issuerTokens) Reason(err error) string                   { return Reason(err) }
-func (issuerTokens) KnowsTime(c issuing.Checker) bool          { return KnowsTime(c) }
-func (issuerTokens) Remembers(c issuing.Checker) time.Duration { return Remembers(c) }
-
-func (issuerTokens) Refuse(err error, check, reason string) error {
-	return &Error{Check: check, Reason: reason, Err: err}
+// ownVerifier implements issuing.Verifier.
+type ownVerifier struct {
+	*Verifier
+	*IssuerClock
 }
 
-func (t issuerTokens) Ahead(c issuing.Checker, now time.Time) time.Duration {
-	return max(ClocksAhead(c), t.clock.Ahead(now))
-}
+func (ownVerifier) Readable(raw string) error { return Readable(raw) }
 
-func (t issuerTokens) Inspect(raw, typ string) (*issuing.Verified, error) {
-	v, err := t.verifier.verify(raw, Inspection{Types: []string{typ}}.options())
+func (v ownVerifier) Inspect(raw, typ string) (*issuing.Verified, error) {
+	t, err := v.VerifyIgnoringRevocation(raw, Inspection{Types: []string{typ}})
 	if err != nil {
 		return nil, err
 	}
-	return &issuing.Verified{Token: v.Token, Type: v.Type, Details: v}, nil
+	return &issuing.Verified{Token: t.Token, Type: t.Type, Details: (*Verified)(t)}, nil
 }
 
-func (t issuerTokens) VerifyProof(ctx context.Context, key string, r issuing.TokenRequest) (string, error) {
-	return t.verifier.VerifyProof(ctx, t.core.Config.Issuer, key, TokenRequest(r))
-}
-
-func (t issuerTokens) Complete(r rescind.Revocation) (rescind.Revocation, []rescind.Revocation) {
-	return t.verifier.Complete(r)
+func (v ownVerifier) VerifyProof(ctx context.Context, issuer, key string, r issuing.TokenRequest) (string, error) {
+	return v.Verifier.VerifyProof(ctx, issuer, key, TokenRequest(r))
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/token/internal/issuing"
 	"rescind/token/internal/tokentest"
 )
 
@@ -96,11 +95,5 @@ func TestDeprecatedKeySetAndInspection(t *testing.T) {
 		if _, err := v.VerifyIgnoringRevocation(withoutExp, Inspection{AllowNoExp: allow}); (err == nil) != allow {
 			t.Errorf("AllowNoExp is %v: %v", allow, err)
 		}
-	}
-}
-
-func TestIssuersKeepToTheDefaultsOfAVerifier(t *testing.T) {
-	if issuing.DefaultMaxLifetime != DefaultMaxLifetime || issuing.DefaultMaxDepth != DefaultMaxDepth {
-		t.Error("the defaults of package issuing differ from those of this package")
 	}
 }

@@ -79,6 +79,13 @@ var (
 // send that nonce in the DPoP-Nonce header.
 type NonceError = problem.NonceError
 
+// These are the refusals for a Checker's verdicts.
+var (
+	errRevoked  = problem.RefusedRevoked
+	errPredated = problem.RefusedPredated
+	errStale    = problem.RefusedStale
+)
+
 // errKeysPending is the error for an unknown key while the issuer's keys are being fetched. The token may be valid.
 var errKeysPending = fmt.Errorf("%w: %w", ErrNotReady, ErrUnknownKey)
 
@@ -86,38 +93,16 @@ var errKeysPending = fmt.Errorf("%w: %w", ErrNotReady, ErrUnknownKey)
 var errStatusPending = fmt.Errorf("%w: %w", ErrNotReady, ErrStatus)
 
 // Error reports which check rejected a token. It never contains the token or the value of a claim, so it is safe to
-// log and to show to the client.
-type Error struct {
-	Check  string // the failed check: "size", "form", "header", "key", "signature", "claims", "time", "revocation" ...
-	Reason string // printable ASCII without quotes, as RFC 6750 section 3 requires
-	Err    error  // one of this package's sentinel errors
-	Scope  string // for ErrScope, the required scopes, separated by spaces
+// log and to show to the client. Its fields are:
+//   - Check, the failed check: "size", "form", "header", "key", "signature", "claims", "time", "revocation" ...;
+//   - Reason, in printable ASCII without quotes, as RFC 6750 section 3 requires;
+//   - Err, one of this package's sentinel errors, which Unwrap returns;
+//   - Scope, which for ErrScope holds the required scopes, separated by spaces;
+//   - Claim, the claim or header parameter at fault, and Advice, which says what would be right. Both may be empty.
+//     They are for logs; clients get only Reason.
+type Error = problem.Refusal
 
-	// Claim names the claim or header parameter at fault, unless Check implies it. Advice says what would be right,
-	// or which setting accepts such tokens. Both may be empty. They are for logs; clients get only Reason.
-	Claim, Advice string
-}
-
-func (e *Error) Error() string {
-	text := "token refused: " + e.Check + ": " + e.Reason
-	switch {
-	case e.Advice == "":
-		return text
-	case e.Claim == "":
-		return text + " (" + e.Advice + ")"
-	}
-	return text + " (" + e.Claim + ": " + e.Advice + ")"
-}
-
-// ProblemDetail returns the fields that may be shown to the token's holder: Reason and Scope.
-func (e *Error) ProblemDetail() (reason, scope string) { return e.Reason, e.Scope }
-
-// Unwrap returns the sentinel.
-func (e *Error) Unwrap() error { return e.Err }
-
-func refuse(err error, check, reason string) error {
-	return &Error{Check: check, Reason: reason, Err: err}
-}
+func refuse(err error, check, reason string) error { return problem.Refuse(err, check, reason) }
 
 func refuseClaim(err error, check, claim, reason, advice string) error {
 	return &Error{Check: check, Reason: reason, Err: err, Claim: claim, Advice: advice}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"rescind"
+	"rescind/token/internal/checkers"
 	"rescind/token/internal/names"
 )
 
@@ -40,7 +41,7 @@ func (v *Verified) surviveLogins(c Checker, loginAt rescind.Millis) {
 		return c.Check(rescind.Token{Issuer: t.Issuer, ID: id, IssuedAt: at}) == rescind.Revoked
 	}
 	// A login stores names.LinksID first, so it must be read last.
-	displaced := names.Cutoff(c, rescind.Token{Issuer: t.Issuer, ID: names.DisplacedID(t.Subject)}, v.at)
+	displaced := checkers.Cutoff(c, rescind.Token{Issuer: t.Issuer, ID: names.DisplacedID(t.Subject)}, v.at)
 	if displaced < t.IssuedAt {
 		return
 	}

@@ -4,17 +4,12 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
 )
 
-var (
-	errPredated = refuse(ErrPredated, "revocation", problem.Predated.Detail)
-
-	// errPredatedNoIat may refuse a token from a new login, because the token's time of issue is only an estimate.
-	errPredatedNoIat = refuseClaim(ErrPredated, "revocation", "iat",
-		"the token has no iat, so it counts as issued before the revocation list was started; log in again",
-		"add iat to the tokens; without it, a token from a new login can be refused too")
-)
+// errPredatedNoIat may refuse a token from a new login, because the token's time of issue is only an estimate.
+var errPredatedNoIat = refuseClaim(ErrPredated, "revocation", "iat",
+	"the token has no iat, so it counts as issued before the revocation list was started; log in again",
+	"add iat to the tokens; without it, a token from a new login can be refused too")
 
 // logNoIatEvery limits a warning whose cause clients can repeat at will.
 const logNoIatEvery = time.Minute

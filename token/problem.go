@@ -1,7 +1,6 @@
 package token
 
 import (
-	"errors"
 	"net/http"
 
 	"rescind/internal/problem"
@@ -29,9 +28,4 @@ func Challenge(err error, realm string) string { return problem.Challenge(err, r
 func WriteError(w http.ResponseWriter, err error, realm string) { problem.Write(w, err, realm) }
 
 // Reason returns a short explanation of why a token was rejected. The text contains no part of the token.
-func Reason(err error) string {
-	if e, ok := errors.AsType[*Error](err); ok {
-		return e.Reason
-	}
-	return "the token is not acceptable"
-}
+func Reason(err error) string { return problem.Explanation(err) }

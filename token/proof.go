@@ -137,7 +137,7 @@ func (v *Verifier) readProof(proofs []string, want expectedProof) (p proof, err 
 	age := v.config.Now().Sub(p.issued.Time())
 	if err != nil || age > proofWindow || age < -rescind.MaxClockSkew {
 		if err == nil && !KnowsTime(v.config.Checker) {
-			return p, verdictError(rescind.Unknown, false)
+			return p, VerdictError(rescind.Unknown)
 		}
 		return p, refuseProof("the iat of the DPoP proof is too far from the current time")
 	}

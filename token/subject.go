@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/token/internal/names"
+	"rescind/token/internal/checkers"
 )
 
 // SubjectStatus describes what a node holds against one user. It omits the revocations of single tokens and sessions,
@@ -44,11 +44,11 @@ func (v *Verifier) ExplainSubject(issuer, subject string) (SubjectStatus, error)
 	now := rescind.MillisOf(v.config.Now())
 	verdict := v.config.Checker.Check(rescind.Token{IssuedAt: now, ExpiresAt: now})
 	if verdict == rescind.Unknown || verdict == rescind.Stale {
-		return SubjectStatus{}, verdictError(verdict, false)
+		return SubjectStatus{}, VerdictError(verdict)
 	}
 	s := SubjectStatus{Issuer: keys[0].Issuer, Subject: subject}
 	for _, key := range keys {
-		until, suspended := names.SuspendedUntil(v.config.Checker, key.Issuer, key.ID)
+		until, suspended := checkers.SuspendedUntil(v.config.Checker, key.Issuer, key.ID)
 		if until.After(s.SuspendedUntil) {
 			s.SuspendedUntil = until
 		}

@@ -5,7 +5,7 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
-	"rescind/token/internal/names"
+	"rescind/token/internal/checkers"
 )
 
 // SuspensionChecker is a Checker that can distinguish a suspension from a revocation. *cluster.Node and
@@ -20,11 +20,11 @@ var errSuspended = refuse(problem.ErrSubjectSuspended, "revocation", "the token'
 
 // suspended reports whether checker knows the token's subject to be suspended, under any of its names.
 func (v *Verified) suspended(checker any) bool {
-	if _, ok := names.SuspendedUntil(checker, v.Token.Issuer, v.Token.Subject); ok {
+	if _, ok := checkers.SuspendedUntil(checker, v.Token.Issuer, v.Token.Subject); ok {
 		return true
 	}
 	for name := range v.heldNames {
-		if _, ok := names.SuspendedUntil(checker, name.Issuer, name.Subject); ok {
+		if _, ok := checkers.SuspendedUntil(checker, name.Issuer, name.Subject); ok {
 			return true
 		}
 	}
@@ -44,6 +44,6 @@ func (f Finding) suspendedUntil(checker Checker) time.Time {
 	if f.Scope != rescind.ScopeSub {
 		return time.Time{}
 	}
-	until, _ := names.SuspendedUntil(checker, f.key.Issuer, f.key.ID)
+	until, _ := checkers.SuspendedUntil(checker, f.key.Issuer, f.key.ID)
 	return until
 }

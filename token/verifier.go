@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/problem"
 	"rescind/internal/telemetry"
-	"rescind/token/internal/names"
+	"rescind/token/internal/checkers"
 	"rescind/token/jwe"
 )
 
@@ -261,7 +262,7 @@ func (v *Verifier) checkSigner(verified *Verified) error {
 	for name := range verified.heldNames {
 		if name.label == aliasLabel && name.ID != "" {
 			signer.Issuer = name.Issuer
-			verdict = names.Combine(verdict, v.config.Checker.Check(signer))
+			verdict = checkers.Combine(verdict, v.config.Checker.Check(signer))
 		}
 	}
 	switch verdict {
@@ -273,7 +274,7 @@ func (v *Verifier) checkSigner(verified *Verified) error {
 	case rescind.Revoked:
 		return v.signerError(verified)
 	default:
-		return verdictError(rescind.Unknown, false)
+		return VerdictError(rescind.Unknown)
 	}
 }
 
@@ -381,7 +382,11 @@ func (v *Verifier) checkRevocation(t *Verified, r verifyOptions, now rescind.Mil
 		return nil
 	}
 	fresh := v.freshWithin(r.maxStaleness)
-	err := verdictError(check(v.config.Checker, t), r.acceptStale)
+	verdict := check(v.config.Checker, t)
+	if verdict == rescind.Stale && r.acceptStale {
+		verdict = rescind.Valid
+	}
+	err := VerdictError(verdict)
 	// Check refuses the tokens that are dated up to the end of a suspension. A token that is dated in the future may lie
 	// beyond the end of a suspension that is still in effect.
 	if (err == errRevoked || t.Token.IssuedAt > now) && t.suspended(v.config.Checker) {
@@ -399,8 +404,6 @@ func (v *Verifier) checkRevocation(t *Verified, r verifyOptions, now rescind.Mil
 	return err
 }
 
-var errStale = refuse(ErrStale, "revocation", "this node may be too far behind to tell whether the token is revoked")
-
 // check asks c about every name under which the token can be revoked.
 func check(c Checker, v *Verified) rescind.Verdict {
 	verdict := c.Check(v.Token)
@@ -413,7 +416,7 @@ func check(c Checker, v *Verified) rescind.Verdict {
 		}
 	}
 	for name := range v.heldNames {
-		if verdict = names.Combine(verdict, c.Check(name.Token)); verdict == rescind.Revoked {
+		if verdict = checkers.Combine(verdict, c.Check(name.Token)); verdict == rescind.Revoked {
 			break
 		}
 	}
@@ -422,19 +425,4 @@ func check(c Checker, v *Verified) rescind.Verdict {
 
 // VerdictError converts a Checker's verdict into an error that can be shown to the token's holder. It returns nil
 // only for rescind.Valid.
-func VerdictError(verdict rescind.Verdict) error { return verdictError(verdict, false) }
-
-func verdictError(verdict rescind.Verdict, acceptStale bool) error {
-	switch {
-	case verdict == rescind.Valid, verdict == rescind.Stale && acceptStale:
-		return nil
-	case verdict == rescind.Revoked:
-		return errRevoked
-	case verdict == rescind.Predated:
-		return errPredated
-	case verdict == rescind.Stale:
-		return errStale
-	default:
-		return refuse(ErrNotReady, "revocation", "this node has not loaded its revocations yet")
-	}
-}
+func VerdictError(verdict rescind.Verdict) error { return problem.RefuseVerdict(verdict) }

@@ -208,7 +208,6 @@ func expiredBy(w Watcher) error {
 }
 
 var (
-	errRevoked        = refuse(ErrRevoked, "revocation", "the token has been revoked")
 	errWatcherStopped = refuse(ErrNotReady, "revocation", "this node has stopped receiving revocations")
 	errExpired        = refuseClaim(ErrExpired, "time", "exp", "the token has expired", "")
 )

@@ -100,5 +100,5 @@ func held(i *Issuer) (n struct{ rotating, claimed, contested int }) {
 
 // refreshToken returns the refresh token of p, whether it is revoked or not.
 func (w *world) refreshToken(p Pair) *token.Verified {
-	return must(tokens{w.issuer}.Inspect(p.RefreshToken, token.TypeRefresh)).Details.(*token.Verified)
+	return must(w.issuer.core.Verifier.Inspect(p.RefreshToken, token.TypeRefresh)).Details.(*token.Verified)
 }

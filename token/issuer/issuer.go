@@ -152,7 +152,7 @@ func New(c Config) (*Issuer, error) {
 		Checker: c.Checker, Revoker: c.Revoker, StrictRefresh: c.StrictRefresh, StrictOnly: c.StrictOnly,
 		RetryGrace: c.RetryGrace, RetryInGraceOnly: c.RetryInGraceOnly, DPoPNonce: c.DPoPNonce, OnReuse: c.OnReuse,
 		Ack: c.Ack, Now: c.Now, Logger: c.Logger, Encrypt: i.encrypt,
-	}, tokens{i})
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -166,6 +166,7 @@ func New(c Config) (*Issuer, error) {
 	if err != nil {
 		return nil, err
 	}
+	i.core.Verifier = ownVerifier{i.verifier, i.clock}
 	return i, nil
 }
 

@@ -101,7 +101,7 @@ func newModel(inGraceOnly bool) *model {
 		Issuers: []token.TrustedIssuer{m.issuers[0].Trust()}, Checker: n, Now: clock, Logger: quiet,
 	}))
 	for _, i := range m.issuers {
-		i.clock = new(token.IssuerClock) // the model has no clock that is ahead
+		i.core.Verifier = ownVerifier{i.verifier, new(token.IssuerClock)} // the model has no clock that is ahead
 	}
 	return m
 }

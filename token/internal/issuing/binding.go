@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
+	"rescind/internal/problem"
 )
 
 // confirmationClaim names the key to which a token is bound (RFC 7800).
@@ -36,7 +37,7 @@ func (s *session) tokenType() string {
 // the caller has proven to hold, or "". It runs before the token's use is looked at, so that the attempt of a thief
 // without the key is not taken for reuse.
 func (i *Issuer) checkHolder(ctx context.Context, v *Verified, o *RefreshOptions) (key string, err error) {
-	if err := i.mayUse(o, v.Token.ClientID); err != nil {
+	if err := o.mayUse(v.Token.ClientID); err != nil {
 		return "", err
 	}
 	if key = v.BoundKey(); o.DangerouslyWithoutProof || key == "" && len(o.Request.Proofs) == 0 {
@@ -46,11 +47,11 @@ func (i *Issuer) checkHolder(ctx context.Context, v *Verified, o *RefreshOptions
 	// goes on to checkUse, which may find that it was stolen.
 	session := v.Token
 	session.ID = ""
-	if err := i.tokens.VerdictError(i.Config.Checker.Check(session)); err != nil {
+	if err := problem.RefuseVerdict(i.Config.Checker.Check(session)); err != nil {
 		return "", err
 	}
 	if o.Confidential && v.Token.ClientID != "" {
 		key = "" // the token is bound to the client's credentials
 	}
-	return i.tokens.VerifyProof(ctx, key, o.Request)
+	return i.Verifier.VerifyProof(ctx, i.Config.Issuer, key, o.Request)
 }

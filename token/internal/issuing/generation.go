@@ -69,9 +69,9 @@ func (i *Issuer) advance(s *session, step generation) {
 }
 
 // checkGeneration refuses to mint a token whose use the counter could not record.
-func (i *Issuer) checkGeneration(s *session) error {
+func (s *session) checkGeneration() error {
 	if s.generation > lastGeneration {
-		return i.tokens.Refuse(problem.ErrExpired, "time", "the session has been refreshed too often; sign in again")
+		return problem.Refuse(problem.ErrExpired, "time", "the session has been refreshed too often; sign in again")
 	}
 	return nil
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/token/internal/checkers"
+	"rescind/token/internal/names"
 	"rescind/token/signing"
 )
 
@@ -32,7 +34,7 @@ type Config struct {
 	AccessLifetime   time.Duration
 	RefreshLifetime  time.Duration
 	SessionLifetime  time.Duration
-	Checker          Checker
+	Checker          checkers.Checker
 	Revoker          Revoker
 	StrictRefresh    Consumer
 	StrictOnly       Consumer
@@ -56,7 +58,8 @@ type Issuer struct {
 	// Spread returns a random number below SpreadOver.
 	Spread func() rescind.Millis
 
-	tokens Tokens
+	// Verifier depends on the defaults in Config, so the caller of New sets it before the Issuer's first use.
+	Verifier Verifier
 
 	// mu guards rotating, which has an entry for the jti of each refresh token that is being consumed, and for each
 	// subject whose other sessions are being ended. The entry's channel is closed when that work is done, so this node
@@ -87,21 +90,21 @@ func (i *Issuer) Stats() Stats {
 }
 
 // New returns an Issuer, or says what is wrong with c.
-func New(c Config, tokens Tokens) (*Issuer, error) {
+func New(c Config) (*Issuer, error) {
 	c = c.owned()
 	c.AccessLifetime = cmp.Or(c.AccessLifetime, DefaultAccessLifetime)
-	c.SessionLifetime = cmp.Or(c.SessionLifetime, min(DefaultMaxLifetime, c.fixedLifetime(tokens)))
+	c.SessionLifetime = cmp.Or(c.SessionLifetime, min(names.DefaultMaxLifetime, c.fixedLifetime()))
 	c.RefreshLifetime = cmp.Or(c.RefreshLifetime, c.SessionLifetime)
 	c.RetryGrace = cmp.Or(c.RetryGrace, DefaultRetryGrace)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
 	c.Logger = cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
-	if err := c.validate(tokens); err != nil {
+	if err := c.validate(); err != nil {
 		return nil, fmt.Errorf("issuer: Config: %w", err)
 	}
 	return &Issuer{
-		Config: c, Spread: spread, tokens: tokens, rotating: make(map[string]chan struct{}),
+		Config: c, Spread: spread, rotating: make(map[string]chan struct{}),
 		claimed: make(map[string]claim), contested: make(map[string]claim),
 	}, nil
 }
@@ -120,7 +123,7 @@ func owned(list []string) []string {
 	return list
 }
 
-func (c Config) validate(tokens Tokens) error {
+func (c Config) validate() error {
 	switch {
 	case c.Keys.Public() == nil:
 		return errors.New("no Keys; use signing.Generate or signing.Load")
@@ -129,9 +132,9 @@ func (c Config) validate(tokens Tokens) error {
 	case c.AccessLifetime < time.Second || c.AccessLifetime > c.RefreshLifetime ||
 		c.RefreshLifetime > c.SessionLifetime:
 		return errors.New("lifetimes must satisfy 1 s <= AccessLifetime <= RefreshLifetime <= SessionLifetime")
-	case c.SessionLifetime > c.fixedLifetime(tokens):
+	case c.SessionLifetime > c.fixedLifetime():
 		return fmt.Errorf("a SessionLifetime of %v; the Checker keeps revocations for only %v: "+
-			"raise its MaxLifetime on every node first", c.SessionLifetime, tokens.Remembers(c.Checker))
+			"raise its MaxLifetime on every node first", c.SessionLifetime, checkers.Remembers(c.Checker))
 	case c.RetryGrace > MaxRetryGrace:
 		return fmt.Errorf("a RetryGrace of %v; at most %v is allowed", c.RetryGrace, MaxRetryGrace)
 	}
@@ -139,16 +142,16 @@ func (c Config) validate(tokens Tokens) error {
 }
 
 // fixedLifetime returns the Checker's maximum lifetime, or rescind.MaxLifetimeLimit if that lifetime can change.
-func (c Config) fixedLifetime(tokens Tokens) time.Duration {
+func (c Config) fixedLifetime() time.Duration {
 	if _, following := c.Checker.(followingChecker); following {
 		return rescind.MaxLifetimeLimit
 	}
-	return tokens.Remembers(c.Checker)
+	return checkers.Remembers(c.Checker)
 }
 
 // sessionLifetime returns how long a session may live now.
 func (i *Issuer) sessionLifetime() time.Duration {
-	return min(i.Config.SessionLifetime, i.tokens.Remembers(i.Config.Checker))
+	return min(i.Config.SessionLifetime, checkers.Remembers(i.Config.Checker))
 }
 
 // RevokeKey implements issuer.Issuer.RevokeKey.

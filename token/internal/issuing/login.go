@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/token/internal/checkers"
 	"rescind/token/internal/names"
 	"rescind/token/signing"
 )
@@ -131,7 +132,7 @@ func (i *Issuer) endOthersOfLogin(ctx context.Context, s session, key *signing.K
 func (i *Issuer) keepLinksEnded(ctx context.Context, subject string) error {
 	cutoff := func(t rescind.Token) rescind.Millis {
 		t.Issuer = i.Config.Issuer
-		return names.Cutoff(i.Config.Checker, t, i.Config.Now())
+		return checkers.Cutoff(i.Config.Checker, t, i.Config.Now())
 	}
 	ended := cutoff(rescind.Token{Subject: subject}) // read first: a login stores it last
 	for _, id := range []string{names.DisplacedID(subject), names.LoginsID(subject), names.LinksID(subject)} {
@@ -195,7 +196,7 @@ func (i *Issuer) displace(
 ) (rescind.Receipt, error) {
 	receipt, err := i.end(ctx, ack, rescind.Revocation{Key: others, IssuedBefore: (s.valid() - 1).Time()}, first...)
 	if logout.Stored(err) && i.coveredAt(i.covering(&s, key.ID()), s.valid()) {
-		err = i.tokens.Refuse(problem.ErrSuperseded, "revocation",
+		err = problem.Refuse(problem.ErrSuperseded, "revocation",
 			"a later login or logout has ended this session already")
 	}
 	return receipt, err
@@ -227,9 +228,9 @@ func (i *Issuer) claimDate(ctx context.Context, s *session) error {
 	}, rescind.Strict)
 	switch {
 	case errors.Is(err, rescind.ErrConsumed):
-		return i.tokens.Refuse(problem.ErrSuperseded, "revocation", "another login at the same moment has won")
+		return problem.Refuse(problem.ErrSuperseded, "revocation", "another login at the same moment has won")
 	case err != nil:
-		return fmt.Errorf("issuer: ending sessions: %w", i.tokens.ConsumeError(err))
+		return fmt.Errorf("issuer: ending sessions: %w", problem.RefuseUse(err))
 	}
 	return nil
 }
@@ -250,13 +251,13 @@ func (i *Issuer) authenticated(s *session, kid string, o LoginOptions) (rescind.
 	case at <= now.Add(-i.sessionLifetime()):
 		return 0, &rescind.InvalidError{Field: "auth_time", Problem: "is older than the maximum session lifetime"}
 	case !current:
-		return 0, i.tokens.Refuse(
+		return 0, problem.Refuse(
 			problem.ErrSuperseded,
 			"revocation",
 			"the subject was logged out after it had authenticated; authenticate again",
 		)
 	case i.predates(first): // The tokens would be refused at once.
-		return 0, i.tokens.Refuse(problem.ErrSuperseded, "revocation",
+		return 0, problem.Refuse(problem.ErrSuperseded, "revocation",
 			"the subject authenticated before the revocation list was started; authenticate again")
 	}
 	return first, nil
@@ -286,7 +287,7 @@ func (i *Issuer) covering(s *session, kid string) []rescind.Token {
 func (i *Issuer) check(all []rescind.Token) rescind.Verdict {
 	verdict := rescind.Valid
 	for _, t := range all {
-		if verdict = names.Combine(verdict, i.Config.Checker.Check(t)); verdict == rescind.Revoked {
+		if verdict = checkers.Combine(verdict, i.Config.Checker.Check(t)); verdict == rescind.Revoked {
 			break
 		}
 	}
@@ -304,9 +305,9 @@ func (i *Issuer) issueTime(t []rescind.Token) (rescind.Millis, error) {
 	case ok:
 		return at, nil
 	case i.coveredAt(t, rescind.Ever):
-		return 0, i.tokens.Refuse(rescind.ErrRevoked, "revocation", "the client is revoked for good")
+		return 0, problem.Refuse(rescind.ErrRevoked, "revocation", "the client is revoked for good")
 	default:
-		return 0, i.tokens.Refuse(problem.ErrTooSoon, "revocation",
+		return 0, problem.Refuse(problem.ErrTooSoon, "revocation",
 			"the subject's revocation reaches too far into the future; check the clocks")
 	}
 }
@@ -354,7 +355,7 @@ func (i *Issuer) LogoutAll(ctx context.Context, subject string, ack rescind.Ack)
 func (i *Issuer) endLogins(
 	ctx context.Context, subject string, at time.Time, ack rescind.Ack,
 ) (rescind.Receipt, error) {
-	all, logins := i.tokens.Complete(rescind.Revocation{Key: subjectKey(i.Config.Issuer, subject), IssuedBefore: at})
+	all, logins := i.Verifier.Complete(rescind.Revocation{Key: subjectKey(i.Config.Issuer, subject), IssuedBefore: at})
 	return i.end(ctx, ack, all, logins...)
 }
 
@@ -365,7 +366,7 @@ func (i *Issuer) latest() time.Time { return i.Config.Now().Add(i.ahead()) }
 // ahead returns the largest lead of any node's clock over this node's, as the Checker has measured it and as
 // accepted tokens have shown it. A follower that issues tokens is not among the clocks that the Checker knows.
 func (i *Issuer) ahead() time.Duration {
-	return min(i.tokens.Ahead(i.Config.Checker, i.Config.Now()), rescind.MaxClockSkew)
+	return min(max(checkers.ClocksAhead(i.Config.Checker), i.Verifier.Ahead(i.Config.Now())), rescind.MaxClockSkew)
 }
 
 func latest(a, b time.Time) time.Time {

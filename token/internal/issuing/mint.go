@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
+	"rescind/token/internal/checkers"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/signing"
@@ -79,13 +80,13 @@ func (i *Issuer) mint(s session, key *signing.Key) (Pair, error) {
 	now := i.now()
 	accessEnd, refreshEnd := i.expiry(s, i.Config.AccessLifetime), i.expiry(s, i.Config.RefreshLifetime)
 	if end := i.expiry(s, i.sessionLifetime()); end <= now || end <= s.issued {
-		if !i.tokens.KnowsTime(i.Config.Checker) {
-			return Pair{}, i.tokens.Refuse(problem.ErrNotReady, "time",
+		if !checkers.KnowsTime(i.Config.Checker) {
+			return Pair{}, problem.Refuse(problem.ErrNotReady, "time",
 				"this node cannot confirm right now that its clock is correct")
 		}
-		return Pair{}, i.tokens.Refuse(problem.ErrExpired, "time", "the session has reached its hard time-out")
+		return Pair{}, problem.Refuse(problem.ErrExpired, "time", "the session has reached its hard time-out")
 	}
-	if err := i.checkGeneration(&s); err != nil {
+	if err := s.checkGeneration(); err != nil {
 		return Pair{}, err
 	}
 	access, err := i.sign(key, names.Access, s, s.accessID, accessEnd, i.audienceOf(&s))
@@ -171,9 +172,9 @@ func (i *Issuer) sign(
 	if err != nil {
 		return "", err
 	}
-	if err := i.tokens.Readable(raw); err != nil { // the caller's claims may be too many, too deep or misnamed
+	if err := i.Verifier.Readable(raw); err != nil { // the caller's claims may be too many, too deep or misnamed
 		return "", &rescind.InvalidError{Field: "claims",
-			Problem: "would produce a token that is rejected: " + i.tokens.Reason(err)}
+			Problem: "would produce a token that is rejected: " + problem.Explanation(err)}
 	}
 	if i.Config.Encrypt == nil {
 		return raw, nil
@@ -189,7 +190,7 @@ func (i *Issuer) sign(
 // dated valid; this node has then not read the next key yet. Call it before consuming a token or ending a session.
 func (i *Issuer) signer(issued, valid rescind.Millis) (*signing.Key, error) {
 	if i.isRetired(i.Config.Keys.Signer(i.now()).ID()) {
-		return nil, i.retiredError()
+		return nil, retiredError()
 	}
 	for _, at := range []rescind.Millis{issued, i.now()} {
 		key := i.Config.Keys.Signer(at)
@@ -198,7 +199,7 @@ func (i *Issuer) signer(issued, valid rescind.Millis) (*signing.Key, error) {
 			return key, nil
 		}
 	}
-	return nil, i.tokens.Refuse(
+	return nil, problem.Refuse(
 		problem.ErrNotReady,
 		"key",
 		"the signing key is revoked, and this node does not have the next one yet",

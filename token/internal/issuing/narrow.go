@@ -31,9 +31,9 @@ type RefreshOptions struct {
 }
 
 // mayUse returns nil if o allows the use of a token that was issued to the client owner.
-func (i *Issuer) mayUse(o *RefreshOptions, owner string) error {
+func (o *RefreshOptions) mayUse(owner string) error {
 	if o.ClientID != "" && owner != "" && o.ClientID != owner {
-		return i.tokens.Refuse(problem.ErrOtherClient, "client", "the refresh token was issued to another client")
+		return problem.Refuse(problem.ErrOtherClient, "client", "the refresh token was issued to another client")
 	}
 	if o.MayUse == nil {
 		return nil
@@ -59,7 +59,7 @@ func (i *Issuer) change(ctx context.Context, o *RefreshOptions, v *Verified, s *
 			return err
 		}
 	}
-	if err := i.narrowScope(s, o.Scope); err != nil {
+	if err := s.narrowScope(o.Scope); err != nil {
 		return err
 	}
 	if len(o.Audience) > 0 {
@@ -70,7 +70,7 @@ func (i *Issuer) change(ctx context.Context, o *RefreshOptions, v *Verified, s *
 		s.accessAudience = distinct(o.Audience)
 		for _, aud := range s.accessAudience {
 			if !slices.Contains(all, aud) {
-				return i.tokens.Refuse(problem.ErrTarget, "audience", "the session is not for that audience")
+				return problem.Refuse(problem.ErrTarget, "audience", "the session is not for that audience")
 			}
 		}
 	}
@@ -117,11 +117,11 @@ func (s *session) scope() string {
 // distinct returns list sorted and without duplicates.
 func distinct(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
-func (i *Issuer) narrowScope(s *session, asked string) error {
+func (s *session) narrowScope(asked string) error {
 	all, some := strings.Fields(s.scope()), distinct(strings.Fields(asked))
 	for _, scope := range some {
 		if !slices.Contains(all, scope) {
-			return i.tokens.Refuse(problem.ErrScope, "scope", "the session does not have that scope")
+			return problem.Refuse(problem.ErrScope, "scope", "the session does not have that scope")
 		}
 	}
 	if len(some) > 0 && len(some) < len(all) {

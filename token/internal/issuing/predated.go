@@ -29,5 +29,5 @@ func (i *Issuer) endIfPredated(ctx context.Context, v *Verified, ack rescind.Ack
 	case err != nil:
 		return err
 	}
-	return i.tokens.VerdictError(rescind.Predated)
+	return problem.RefuseVerdict(rescind.Predated)
 }

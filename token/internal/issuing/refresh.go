@@ -41,12 +41,12 @@ func (i *Issuer) RefreshWith(ctx context.Context, refreshToken string, o Refresh
 
 // verifyRefresh runs all checks of a refresh token except the revocation check.
 func (i *Issuer) verifyRefresh(raw string) (*Verified, error) {
-	v, err := i.tokens.Inspect(raw, names.Refresh)
+	v, err := i.Verifier.Inspect(raw, names.Refresh)
 	if err != nil {
 		return nil, err
 	}
 	if v.Type != names.Refresh {
-		return nil, i.tokens.Refuse(problem.ErrType, "type", "the token is not a refresh token")
+		return nil, problem.Refuse(problem.ErrType, "type", "the token is not a refresh token")
 	}
 	return v, nil // a use is recorded as a revocation, which checkUse looks up
 }
@@ -161,10 +161,10 @@ func (i *Issuer) release(id string, done chan struct{}) {
 // checkUse refuses a refresh token that is being reused or whose session has ended. For a retry, it sets s.issued to
 // the time of the first use and returns that time.
 func (i *Issuer) checkUse(ctx context.Context, v *Verified, s *session) (used rescind.Millis, err error) {
-	if err := i.tokens.VerdictError(i.check(i.family(v, s))); err != nil {
+	if err := problem.RefuseVerdict(i.check(i.family(v, s))); err != nil {
 		if i.sessionEnded(v) && i.isReused(v, s, i.useTime(v, s)) {
 			if _, ending := i.Logout(ctx, v, rescind.AckDefault); ending != nil {
-				return 0, i.reuseError(ending)
+				return 0, reuseError(ending)
 			}
 		}
 		return 0, cmp.Or(i.checkSuspended(s.subject), err)
@@ -188,7 +188,7 @@ func (i *Issuer) checkByID(v *Verified, ids ...string) error {
 	for _, id := range ids {
 		all = append(all, rescind.Token{Issuer: i.Config.Issuer, ID: id, IssuedAt: v.Token.IssuedAt})
 	}
-	return i.tokens.VerdictError(i.check(all))
+	return problem.RefuseVerdict(i.check(all))
 }
 
 // mayRetry reports whether a refresh token that was first used at used may be presented again, provided that its
@@ -244,20 +244,20 @@ func (i *Issuer) endReused(ctx context.Context, v *Verified, s *session) error {
 	if i.Config.OnReuse != nil {
 		i.Config.OnReuse(v.Token)
 	}
-	return i.reuseError(err)
+	return reuseError(err)
 }
 
 // reuseError returns the answer to a reused refresh token, given the result of ending its session.
 // Until that is confirmed the answer is a 503, so that the client presents the token again.
-func (i *Issuer) reuseError(ending error) error {
+func reuseError(ending error) error {
 	if ending == nil {
-		return i.tokens.Refuse(problem.ErrReused, "revocation",
+		return problem.Refuse(problem.ErrReused, "revocation",
 			"the refresh token has been used before; its session has ended")
 	}
 	if errors.Is(ending, rescind.ErrUnconfirmed) {
 		ending = fmt.Errorf("%w: %w", problem.ErrNotConfirmed, ending)
 	}
-	reused := i.tokens.Refuse(problem.ErrReused, "revocation", "the refresh token has been used before; "+
+	reused := problem.Refuse(problem.ErrReused, "revocation", "the refresh token has been used before; "+
 		"ending its session has not succeeded yet, so send the request again")
 	return fmt.Errorf("%w: %w", reused, ending)
 }
@@ -297,8 +297,8 @@ func (i *Issuer) revoke(ctx context.Context, r rescind.Revocation) error {
 // the identifiers of the token's successors.
 func (i *Issuer) resume(v *Verified) (session, error) {
 	var c sessionClaims
-	if err := strict.ReadObject(v.Claims(), DefaultMaxDepth, names.Claims, c.read); err != nil {
-		return session{}, i.tokens.Refuse(problem.ErrClaims, "claims", "the claims of the session can't be read")
+	if err := strict.ReadObject(v.Claims(), names.DefaultMaxDepth, names.Claims, c.read); err != nil {
+		return session{}, problem.Refuse(problem.ErrClaims, "claims", "the claims of the session can't be read")
 	}
 	s := session{
 		id:            v.Token.Session,

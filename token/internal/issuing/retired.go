@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
+	"rescind/token/internal/checkers"
 )
 
 // RetireAfter is how long after a key is replaced its retirement is recorded in the cluster. By then the key file has
@@ -27,7 +28,7 @@ func (i *Issuer) isRetired(kid string) bool {
 
 // RetireKeys implements issuer.Issuer.RetireKeys.
 func (i *Issuer) RetireKeys(ctx context.Context) error {
-	if !i.tokens.KnowsTime(i.Config.Checker) {
+	if !checkers.KnowsTime(i.Config.Checker) {
 		return nil
 	}
 	now := i.now()
@@ -41,12 +42,12 @@ func (i *Issuer) RetireKeys(ctx context.Context) error {
 	}
 	if own := i.Config.Keys.Signer(now).ID(); i.isRetired(own) {
 		// The other nodes eventually drop the key and stop renewing the record, so this node renews it.
-		return errors.Join(i.retiredError(), i.revoke(ctx, rescind.Revocation{Key: i.retirement(own)}))
+		return errors.Join(retiredError(), i.revoke(ctx, rescind.Revocation{Key: i.retirement(own)}))
 	}
 	return nil
 }
 
-func (i *Issuer) retiredError() error {
-	return i.tokens.Refuse(problem.ErrNotReady, "key",
+func retiredError() error {
+	return problem.Refuse(problem.ErrNotReady, "key",
 		"other nodes have replaced the signing key, and this node needs their key file")
 }

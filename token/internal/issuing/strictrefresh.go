@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/problem"
 )
 
 // claim records when StrictRefresh first answered for the refresh token with the jti id, and when that token expires.
@@ -40,12 +41,12 @@ func (i *Issuer) claim(ctx context.Context, v *Verified, s *session) error {
 		i.remember(i.claimed, v)
 		return nil
 	case !taken:
-		return fmt.Errorf("issuer: consuming the refresh token: %w", i.tokens.ConsumeError(err))
+		return fmt.Errorf("issuer: consuming the refresh token: %w", problem.RefuseUse(err))
 	case i.Config.Now().Sub(i.remember(i.contested, v)) > i.Config.RetryGrace+rescind.MaxClockSkew:
-		return i.tokens.Refuse(rescind.ErrRevoked, "use",
+		return problem.Refuse(rescind.ErrRevoked, "use",
 			"the refresh token was consumed by a node that did not finish; sign in again")
 	default:
-		return i.tokens.Refuse(rescind.ErrUndecided, "use",
+		return problem.Refuse(rescind.ErrUndecided, "use",
 			"the refresh token is being used on another node; try again")
 	}
 }

@@ -1,12 +1,5 @@
 package names
 
-import (
-	"sort"
-	"time"
-
-	"rescind"
-)
-
 // OneTimeAudience is the aud of one-time tokens. No API has it, so a JWT library that checks the
 // audience does not take them for access tokens. SessionAudience says who may consume one.
 const OneTimeAudience = "urn:rescind:one-time"
@@ -18,22 +11,3 @@ func DisplacedID(subject string) string { return derived("displaced\x00" + subje
 // LinksID names the one-time tokens of subject, by their time of issue. Its record preserves the cutoff of a logout
 // after a login has moved the subject's record to a later cutoff.
 func LinksID(subject string) string { return derived("links\x00" + subject) }
-
-// Checker is token.Checker.
-type Checker interface {
-	Check(rescind.Token) rescind.Verdict
-}
-
-// Cutoff returns the latest time of issue at which c refuses t, or 0 if c refuses t at no time of issue. It
-// searches up to the latest cutoff that any node may have chosen by now.
-func Cutoff(c Checker, t rescind.Token, now time.Time) rescind.Millis {
-	refused := func(at rescind.Millis) bool {
-		t.IssuedAt = at
-		return c.Check(t) == rescind.Revoked
-	}
-	if !refused(1) {
-		return 0
-	}
-	limit := rescind.MillisOf(now.Add(2 * rescind.MaxClockSkew))
-	return rescind.Millis(sort.Search(int(limit), func(at int) bool { return !refused(rescind.Millis(at + 1)) }))
-}
