@@ -8,8 +8,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Two nodes were told different things of one subject. In whatever order the
-// records meet, what is left refuses what either of them refused.
+// Two nodes got different revocations of one subject. In whatever order the records merge, the result refuses every
+// token that either of them refused.
 func ExampleRecord_Join() {
 	noon := rescind.MillisOf(time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC))
 	d := recordfmt.MakeDigest(rescind.ScopeSub, 1, 2) // nodes make it from the key

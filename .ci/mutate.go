@@ -1,8 +1,7 @@
-// Mutate shows that the tests of testdata/attacks.yaml would notice: it takes one defence after
-// the other out of the code, as .ci/mutations says, and runs the tests that are to fail
-// then. The working tree is left alone: the compiler sees changed files in place of it. All
-// mutations for the tests of one package are in one program, which is told by a variable
-// which of them counts; without any, the same tests must pass.
+// Mutate checks that the tests of testdata/attacks.yaml fail when a defence is missing. It removes one defence at a
+// time, as .ci/mutations describes, and runs the tests that must then fail. The working tree stays unchanged, because
+// the compiler reads the changed files from an overlay. All mutations for one package's tests are compiled into one
+// program, and a variable selects the active one. With no mutation active, the same tests must pass.
 //
 //	go run .ci/mutate.go [WORD]    all mutations, or those whose first two lines contain WORD
 //	go run .ci/mutate.go -fit      none: only looks whether all of them still fit the code
@@ -30,8 +29,7 @@ type mutation struct {
 	edits               []edit
 }
 
-// edit replaces what stands once in a file. In changed, MUTATED is true if the mutation
-// counts.
+// edit replaces text that occurs once in a file. In changed, MUTATED is true while the mutation is active.
 type edit struct{ file, old, changed string }
 
 func main() {
@@ -126,7 +124,7 @@ func parse(paragraph string) (m mutation, err error) {
 	return m, nil
 }
 
-// errTwice says that a place is not there as it was: another mutation may have changed it.
+// errTwice means that the text to replace is missing, perhaps because another mutation has changed it.
 var errTwice = errors.New("not once in the file")
 
 // apply puts m into the texts of files, or leaves them all as they were.
@@ -164,8 +162,8 @@ var mutation = os.Getenv("MUTATION")
 func mutated(number string) bool { return mutation == number }
 `
 
-// runTogether runs the mutations of one folder that don't change the same places. It
-// returns the others, and how many were not noticed.
+// runTogether runs the mutations of one directory that don't change the same places. It returns the others, and how
+// many were not noticed.
 func runTogether(all []mutation) (left []mutation, missed int, err error) {
 	temp, err := os.MkdirTemp("", "mutate")
 	if err != nil {
@@ -219,7 +217,7 @@ func runTogether(all []mutation) (left []mutation, missed int, err error) {
 	return left, missed, nil
 }
 
-// write puts the changed files into a folder and returns the compiler's overlay of them.
+// write puts the changed files into a directory and returns the compiler's overlay of them.
 func write(folder string, texts map[string]string) (overlay string, err error) {
 	replace := make(map[string]string)
 	put := func(original, text string) error {

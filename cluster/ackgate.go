@@ -9,8 +9,8 @@ import (
 // ackGate delays the confirmation of a revocation in two cases: this node may not know all members yet, or the members
 // may not know this node yet.
 //
-// In an open cluster (one without Config.Members), a node knows only the members that it has heard from. The gate
-// therefore guarantees two things:
+// In an open cluster (one without Config.Members), a node knows only the members whose messages have reached it. The
+// gate therefore guarantees two things:
 //
 //   - After a restart, a node that knows other members confirms no revocation until a peer has answered one of the
 //     node's heartbeats. Before that, the peers may not know that the node is running, so they could consider

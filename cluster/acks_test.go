@@ -30,7 +30,7 @@ func TestWindowsAreForgottenAndBounded(t *testing.T) {
 	}
 }
 
-// TestMeasuredIsPruned: members come and go, and what is kept of them does.
+// The measurements of a member are dropped after the member has gone.
 func TestMeasuredIsPruned(t *testing.T) {
 	t.Parallel()
 	var acks ackTracker

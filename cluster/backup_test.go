@@ -24,8 +24,7 @@ func backedUp(t *testing.T, n *Node) ([]byte, int) {
 	return file.Bytes(), records
 }
 
-// TestRestoreIntoAnEmptyFolder: a new node has all of a backup, durably, and is
-// not the node that it was taken of.
+// A new node stores all of a backup durably, and does not take the identity of the node that made it.
 func TestRestoreIntoAnEmptyFolder(t *testing.T) {
 	t.Parallel()
 	old := newRig(t, 1, false, false)
@@ -65,8 +64,7 @@ func TestRestoreIntoAnEmptyFolder(t *testing.T) {
 	check(again)
 }
 
-// TestRestoreSpreads: a backup that goes into one node of a running cluster is in
-// force on all, and undoes nothing.
+// A backup that is restored at one node of a running cluster takes effect on all nodes, and undoes nothing.
 func TestRestoreSpreads(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2, true, false)
@@ -128,8 +126,7 @@ func TestRestoreRefuses(t *testing.T) {
 	}
 }
 
-// TestBackupWhileRevoking: what was acknowledged before a backup begins is in it,
-// whatever comes meanwhile.
+// A backup holds everything that was acknowledged before it began, whatever is written meanwhile.
 func TestBackupWhileRevoking(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1, false, false)

@@ -106,7 +106,7 @@ func (t *censusTaker) logFailure(c *census) {
 	}
 }
 
-// takeCensus returns nil if every transport works, and shows no node other than the heard ones.
+// takeCensus returns nil if every transport works, and shows no node other than those whose heartbeats arrive.
 func (n *network) takeCensus(ctx context.Context, heard []transport.Node) error {
 	errs := make([]error, len(n.transports))
 	var running sync.WaitGroup

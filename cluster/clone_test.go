@@ -12,9 +12,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestClonedFolderDoesNotFlap: of two processes that run from copies of one folder, the one
-// that was superseded does not open it again, however often it is started, and the other
-// goes on.
+// Two processes run from copies of one data directory. The superseded one never opens its copy again, however often it
+// starts, and the other keeps running.
 func TestClonedFolderDoesNotFlap(t *testing.T) {
 	t.Parallel()
 	dir, copied := t.TempDir(), filepath.Join(t.TempDir(), "copy")
@@ -74,8 +73,8 @@ func TestClonedFolderDoesNotFlap(t *testing.T) {
 	}
 }
 
-// TestRestoredWhileTheClockWasBehind: a folder that is an older copy, and whose next epoch is below one in which the
-// cluster has heard it, learns that, and begins above it when it is started again.
+// A node starts from an old copy of its data directory, and its next epoch is below one that the cluster has seen. The
+// node learns that, and takes a higher epoch at its next start.
 func TestRestoredWhileTheClockWasBehind(t *testing.T) {
 	t.Parallel()
 	other, err := Start(Config{

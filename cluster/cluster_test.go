@@ -79,7 +79,7 @@ func newRigWith(t testing.TB, n int, gossip, nats bool, change func(*Config)) *r
 		fixtures.Eventually(t, "ready", n.life.isReady)
 	}
 	for _, n := range r.nodes {
-		// Each must count: one that was only heard of is not among "all" yet.
+		// Each must count as a member: a node that is known only from reports is not yet part of "all".
 		fixtures.Eventually(t, "everybody known", func() bool {
 			return n.Staleness().Known && len(n.state.ackMembers()) == len(r.nodes)-1
 		})
@@ -120,8 +120,8 @@ func (r *rig) stop(i int) {
 	}
 }
 
-// throughout calls check again and again for as long as d. It is for what must not
-// happen: no event tells that something did not.
+// throughout calls check repeatedly for the duration d. It is for things that must not happen, since no event signals
+// their absence.
 func throughout(t testing.TB, d time.Duration, check func()) {
 	t.Helper()
 	end := time.After(d)
@@ -221,8 +221,7 @@ func TestKillAllAndRestart(t *testing.T) {
 	})
 }
 
-// TestAbsentNodeCatchesUp: a node that was away for more than what others
-// remember one by one gets the whole state, and says "unknown" until then.
+// A node that has missed more records than the repair logs hold downloads a snapshot, and answers "unknown" until then.
 func TestAbsentNodeCatchesUp(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, true, true)
@@ -259,8 +258,7 @@ func TestAbsentNodeCatchesUp(t *testing.T) {
 	}
 }
 
-// TestComparisonHealsWhatNumbersMiss: a record that one node holds and of which
-// no stream tells reaches the other, counted as healed.
+// A record that one node holds outside every stream reaches the other node by anti-entropy, and is counted as Healed.
 func TestComparisonHealsWhatNumbersMiss(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2, true, false)
@@ -278,8 +276,7 @@ func TestComparisonHealsWhatNumbersMiss(t *testing.T) {
 	}
 }
 
-// TestNATSDiesInTheMiddle: with memberlist beside it nothing is lost, and its
-// return is noticed.
+// When NATS fails beside memberlist, nothing is lost, and the node notices when NATS returns.
 func TestNATSDiesInTheMiddle(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, true, true)
@@ -306,8 +303,7 @@ func TestNATSDiesInTheMiddle(t *testing.T) {
 	}
 }
 
-// TestNATSAloneRepairs: what is revoked while NATS is away arrives when it is
-// back.
+// With NATS as the only transport, revocations from during an outage arrive when NATS returns.
 func TestNATSAloneRepairs(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, false, true)
@@ -452,7 +448,8 @@ func TestCheckDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// freeAddr returns an address that can be listened at again after a stop: the kernel gives its port to nobody else.
+// freeAddr returns an address on which a node can listen again after a stop, because the kernel gives its port to no
+// other process.
 func freeAddr(t testing.TB) string {
 	t.Helper()
 	addr, err := proc.FreeAddr()

@@ -139,8 +139,8 @@ func (d *doubles) all() []DoubleUse {
 	return append([]DoubleUse(nil), d.events...)
 }
 
-// Two uses that could not know of each other are found out when they meet, by
-// both nodes, once, however often the records come again; and the session ends.
+// Two concurrent uses are detected when their records meet. Both nodes report that once, however often the records
+// arrive again, and the session ends.
 func TestDoubleUseIsDetected(t *testing.T) {
 	t.Parallel()
 	var reported doubles
@@ -170,7 +170,7 @@ func TestDoubleUseIsDetected(t *testing.T) {
 			t.Errorf("reported %+v", e)
 		}
 	}
-	// The same uses once more, as a repair or a transfer of the state brings them.
+	// Deliver the same uses again, as a repair or a snapshot would.
 	for _, n := range r.nodes {
 		for _, m := range r.nodes[:2] {
 			record, use, err := useOf(m, &token, reported.all()[0].First.At)
@@ -225,7 +225,7 @@ func restartNATS(t *testing.T, r *rig, address string) {
 	})
 }
 
-// Two nodes that never met before one of them was restarted find out, too.
+// Two nodes that first meet after one of them has restarted detect it too.
 func TestDoubleUseFromBeforeARestart(t *testing.T) {
 	t.Parallel()
 	var reported doubles
@@ -335,8 +335,7 @@ func TestStrictHasOneWinner(t *testing.T) {
 	}
 }
 
-// TestTwoServersThatAreNoCluster: nodes that ask two stores let no token be used
-// twice, and say why.
+// Nodes that use two separate stores let no token be used twice, and report why.
 func TestTwoServersThatAreNoCluster(t *testing.T) {
 	t.Parallel()
 	var urls []string
@@ -358,7 +357,7 @@ func TestTwoServersThatAreNoCluster(t *testing.T) {
 	told := false
 	for i := range 40 {
 		token, won := oneTimeToken(fmt.Sprint("token", i)), 0
-		for k := range r.nodes { // each is the first to be asked, in turn: the other may have heard of the use
+		for k := range r.nodes { // ask each node first in turn, because the other may already know of the use
 			err := r.nodes[(i+k)%2].Consume(t.Context(), token, rescind.Strict)
 			switch {
 			case err == nil:
@@ -419,7 +418,7 @@ func TestOneTimeNeedsOneStore(t *testing.T) {
 	}
 }
 
-// A node that embeds the server keeps the claims in its own folder.
+// A node that embeds the server keeps the claims in its own data directory.
 func TestStrictEmbedded(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -466,7 +465,7 @@ func siblingOf(token rescind.Token) rescind.Token {
 	return sibling
 }
 
-// A partition that heals brings many double uses at once: each session ends.
+// The end of a partition reveals many double uses at once, and each of their sessions ends.
 func TestDoubleUsesInABurst(t *testing.T) {
 	t.Parallel()
 	const many = 3000
@@ -493,8 +492,7 @@ func TestDoubleUsesInABurst(t *testing.T) {
 	}
 }
 
-// A session that can't be ended because the node is full ends when it no longer
-// is.
+// A session that cannot be ended because the node is full ends once the node has capacity.
 func TestDoubleUseOnAFullNode(t *testing.T) {
 	t.Parallel()
 	var reported doubles

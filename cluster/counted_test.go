@@ -10,9 +10,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestBackOutOfReach: a node that left gracefully and is started again where nobody
-// hears it acknowledges nothing that nobody counts, and says why; with
-// RefuseIsolated it refuses. Once a member has echoed it, all is as ever.
+// A node leaves gracefully, and restarts where no member can reach it. It confirms no revocation and reports why, or
+// refuses with RefuseIsolated. Once a member has echoed it, it works normally.
 func TestBackOutOfReach(t *testing.T) {
 	t.Parallel()
 	for _, refuse := range []bool{false, true} {
@@ -51,7 +50,7 @@ func TestBackOutOfReach(t *testing.T) {
 	}
 }
 
-// TestMajorityOfSeeds: what the seeds name is the least that a majority is of.
+// A majority is counted among at least as many members as there are seeds.
 func TestMajorityOfSeeds(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -11,8 +11,7 @@ import (
 	"rescind"
 )
 
-// TestDiskTellsNoIdentifier: whoever steals the disk finds digests and no names,
-// neither of issuers nor of what was revoked.
+// A stolen disk holds only digests, and no names of issuers or of what was revoked.
 func TestDiskTellsNoIdentifier(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

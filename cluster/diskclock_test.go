@@ -8,8 +8,8 @@ import (
 	"rescind/internal/storage/diskstore"
 )
 
-// TestDiskDropsLater: the disk drops hours of running after memory, and what memory
-// forgot by a clock that has been set right meanwhile it does not drop at all.
+// The disk drops a record some hours of running time after memory does. It keeps a record that memory dropped by a
+// wrong clock, if the clock has been corrected meanwhile.
 func TestDiskDropsLater(t *testing.T) {
 	t.Parallel()
 	start := rescind.Millis(1_790_000_000_000)
@@ -28,7 +28,7 @@ func TestDiskDropsLater(t *testing.T) {
 	if lag := time.Duration(at-dropped) * time.Millisecond; dropped == 0 || lag < diskLag || lag > 2*diskLag {
 		t.Errorf("the disk is %v behind memory", lag)
 	}
-	for range 5 { // a start goes on where the last life ended
+	for range 5 { // each start continues where the last process run ended
 		c = diskClock{diskstore.Clock{Confirmed: c.Confirmed, Waiting: c.Waiting, Waited: c.Waited}}
 		at, _ = run(&c, at, time.Hour)
 	}

@@ -54,7 +54,7 @@ func TestOpenSaysWhatItWaitedFor(t *testing.T) {
 	}
 }
 
-// TestNATSOfTheProgram: a node gets in with the program's connection, and another with its TLS settings.
+// One node logs in with the program's connection, and another with the program's TLS settings.
 func TestNATSOfTheProgram(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewTLSServer(nil) // for its certificate

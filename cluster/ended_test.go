@@ -10,8 +10,8 @@ import (
 	"rescind/token"
 )
 
-// TestOneTerminalState: a node that was closed, or has failed, no longer learns what
-// is revoked. It never says "valid", says why, and everybody who watches is told.
+// A node that was closed or has failed learns of no more revocations. It never answers "valid", reports why, and
+// notifies every watcher.
 func TestOneTerminalState(t *testing.T) {
 	t.Parallel()
 	broken := errors.New("the disk is gone")
@@ -106,8 +106,7 @@ func TestOneTerminalState(t *testing.T) {
 	}
 }
 
-// TestWatchEndsWhereNothingWasLoaded: closing a node whose store never answered ends
-// whoever watches.
+// Closing a node whose store never answered ends its watches.
 func TestWatchEndsWhereNothingWasLoaded(t *testing.T) {
 	t.Parallel()
 	n, err := Start(Config{

@@ -7,8 +7,7 @@ import (
 	"rescind"
 )
 
-// TestFirstTransportIsCounted: each revocation that came in a batch counts for
-// one transport, which is one of those that there are.
+// Each revocation that arrived in a batch counts for exactly one of the configured transports.
 func TestFirstTransportIsCounted(t *testing.T) {
 	t.Parallel()
 	const revocations = 20

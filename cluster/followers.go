@@ -34,9 +34,9 @@ func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed.feed,
 
 // followerFeed streams this node's records to its followers.
 //
-// The feed never tells followers that they are more up to date than they are: the loop appends records first, and only
-// then publishes the stream positions and the staleness bound that include them. Until listen is called, the feed is
-// off and its methods do nothing. After listen has returned, all methods are safe for concurrent use.
+// The feed never reports to followers that they are more up to date than they are: the loop appends records first, and
+// only then publishes the stream positions and the staleness bound that include them. Until listen is called, the feed
+// is off and its methods do nothing. After listen has returned, all methods are safe for concurrent use.
 type followerFeed struct {
 	cfg    Config
 	origin uint64
@@ -124,7 +124,7 @@ func (f *followerFeed) append(records ...rescind.Record) {
 	}
 }
 
-// describe tells the followers the cluster's identity and limits. Only the loop calls it.
+// describe reports the cluster's identity and limits to the followers. Only the loop calls it.
 func (f *followerFeed) describe(v *view) {
 	if f.enabled() && v.synced {
 		f.awaitFollowers()
@@ -132,7 +132,7 @@ func (f *followerFeed) describe(v *view) {
 	}
 }
 
-// publish tells the followers the feed's position in each member's stream. The parameters held and gapless are the
+// publish reports the feed's position in each member's stream to the followers. The parameters held and gapless are the
 // results of the core's methods Held and Gapless. Only the loop calls it.
 func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *view) {
 	if f.enabled() && v.synced {

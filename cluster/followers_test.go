@@ -10,8 +10,8 @@ import (
 	"rescind/follow"
 )
 
-// What a follower may write is what Revoke allows, whoever made the record: nothing that
-// outlives every token, and nothing that keeps later logins out.
+// A follower may write only what Revoke allows, regardless of who made the record: nothing that outlives every token,
+// and nothing that blocks later logins.
 func TestFollowersWriteWithinBounds(t *testing.T) {
 	n, err := Open(t.Context(), Config{Name: "n", DataDir: t.TempDir(), Logger: quiet, MaxLifetime: time.Hour})
 	if err != nil {

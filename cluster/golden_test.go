@@ -47,8 +47,8 @@ func goldenRig(t *testing.T, dir string, n int, at time.Time) *rig {
 	return r
 }
 
-// TestGoldenFolderAndBackup: the data folders and the backup of each release are read. Two of
-// three members become ready only if they also understand what their folders say of the members.
+// The data directories and the backup of each release are readable. Two of three members become ready only if they also
+// understand the stored member configuration.
 func TestGoldenFolderAndBackup(t *testing.T) {
 	t.Parallel()
 	fixtures.GoldenStored(t, func(t *testing.T, dir string) {

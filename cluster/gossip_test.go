@@ -13,9 +13,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestGossipFlood: whoever can reach the gossip port throws packets of one size,
-// packets that are too large and connections that say nothing at it. Members
-// stay alive, and of a burst of records that are all of one size nothing is lost.
+// A client floods the gossip port with packets of one size, oversized packets and idle connections. Members stay alive,
+// and no record is lost from a burst of records that all have the same size.
 func TestGossipFlood(t *testing.T) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
@@ -63,8 +62,7 @@ func TestGossipFlood(t *testing.T) {
 	}
 }
 
-// TestTwoNodesOfOneName: a name is for people. Two nodes that were given the same
-// are two members, and both count.
+// A name is only a label. Two nodes with the same name are two members, and both count.
 func TestTwoNodesOfOneName(t *testing.T) {
 	t.Parallel()
 	eachMode(t, func(t *testing.T, gossip, nats bool) {
@@ -93,9 +91,8 @@ func TestTwoNodesOfOneName(t *testing.T) {
 	})
 }
 
-// TestLoneNode: the first of a cluster, which names nobody to join, has nobody to
-// send to. It confirms what it is asked to confirm, nothing piles up, and whoever
-// joins later gets it all.
+// The first node of a cluster has no seeds and no peer to send to. It confirms revocations, no queue grows, and a node
+// that joins later gets every record.
 func TestLoneNode(t *testing.T) {
 	t.Parallel()
 	r := &rig{t: t, dir: t.TempDir(), nodes: make([]*Node, 2)}

@@ -23,9 +23,8 @@ func transportKeys(ks ...byte) (keys [][]byte) {
 	return keys
 }
 
-// TestRotateKeysUnderTraffic: the transport keys are replaced on one node after
-// the other while all of them revoke. No message is refused, every revocation
-// arrives everywhere, and who has only the removed key is not heard any more.
+// The transport keys are replaced on one node after another while all nodes revoke. No message is refused, every
+// revocation arrives everywhere, and a node that has only the removed key is ignored.
 func TestRotateKeysUnderTraffic(t *testing.T) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{9}, 32)
@@ -129,8 +128,8 @@ func TestKeyStatus(t *testing.T) {
 	}
 }
 
-// TestChangedKeyShutsOutTheOldOne: revocations and consumed tokens stay, and the old key is not
-// heard, and neither reads a backup nor makes one that is restored unasked.
+// After a change of key, revocations and consumed tokens stay. A node with the old key is ignored. It cannot read a
+// backup, and its own backups are restored only on request.
 func TestChangedKeyShutsOutTheOldOne(t *testing.T) {
 	t.Parallel()
 	leaked := transportKeys(1)[0]

@@ -13,9 +13,8 @@ import (
 	"rescind/token/signing"
 )
 
-// TestClockInDoubt: a node whose clock jumps by a day knows within moments that it does
-// not know the time, and says valid to nothing; what it knows to be revoked stays
-// revoked. Once the clock is right it goes on. The others never doubt theirs.
+// A node whose clock jumps by a day soon distrusts its clock. It finds no token valid, and still refuses those that it
+// knows to be revoked. It recovers once the clock is right. The other nodes never distrust their clocks.
 func TestClockInDoubt(t *testing.T) {
 	t.Parallel()
 	var ahead atomic.Int64
@@ -64,8 +63,8 @@ func TestClockInDoubt(t *testing.T) {
 	}
 }
 
-// TestLogoutAtASlowNode: somebody who knows the password has logged in at a node whose clock is
-// eight seconds ahead. It is changed at another one, and the session ends.
+// An attacker who knows the password logs in at a node whose clock is eight seconds ahead. The password is changed at
+// another node, and the session ends.
 func TestLogoutAtASlowNode(t *testing.T) {
 	t.Parallel()
 	ahead := func() time.Time { return time.Now().Add(8 * time.Second) }

@@ -236,7 +236,7 @@ func (m *sharedLogMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Cor
 	return core, err
 }
 
-// reportProgress tells the protocol core how far this node has read each member's records from the shared log.
+// reportProgress reports to the protocol core how far this node has read each member's records from the shared log.
 func (m *sharedLogMode) reportProgress(core *gossip.Core) {
 	positions, asOf := m.stream.Held()
 	m.readAsOf = max(m.readAsOf, asOf)

@@ -25,7 +25,7 @@ func named(t *testing.T, gossip, nats bool) *rig {
 	})
 }
 
-// always reports the first look at which a check is not answered as wanted, within d.
+// always reports the first check within d that does not get the wanted answer.
 func always(t *testing.T, d time.Duration, want rescind.Verdict, nodes ...*Node) {
 	t.Helper()
 	poll := time.NewTicker(2 * time.Millisecond)
@@ -39,9 +39,8 @@ func always(t *testing.T, d time.Duration, want rescind.Verdict, nodes ...*Node)
 	}
 }
 
-// TestNamedMajority: of three, one may be gone and nobody notices; with two gone the
-// last refuses checks, confirms nothing and goes on refusing what it knows; when one
-// is back, all is well.
+// Three members work normally with one down. With two down, the last refuses checks, confirms nothing, and still
+// rejects the tokens that it knows to be revoked. It recovers when one member returns.
 func TestNamedMajority(t *testing.T) {
 	t.Parallel()
 	eachMode(t, func(t *testing.T, gossip, nats bool) {
@@ -108,8 +107,8 @@ func TestNamedRestartOfAll(t *testing.T) {
 	r.refused("a")
 }
 
-// TestNamedFolderLost: a member with an empty folder counts for nothing until both
-// others have told it what they hold, and no time-out makes it ready.
+// A member with an empty data directory counts towards no majority until both others have reported what they hold, and
+// no timeout makes it ready.
 func TestNamedFolderLost(t *testing.T) {
 	t.Parallel()
 	r := named(t, false, true)
@@ -142,8 +141,8 @@ func TestNamedFolderLost(t *testing.T) {
 	}
 }
 
-// TestNamedAcceptLoss: with two of three folders lost nothing moves until an
-// administrator says so on one of them, and then what the third holds is there.
+// With two of three data directories lost, the cluster waits until an administrator accepts the loss at one of those
+// members. The cluster then holds the third member's records.
 func TestNamedAcceptLoss(t *testing.T) {
 	t.Parallel()
 	r := named(t, true, false)
@@ -173,8 +172,7 @@ func TestNamedAcceptLoss(t *testing.T) {
 	r.refused("a")
 }
 
-// TestNotNamed: a node without the list is told who the members are, and that it
-// should follow them; its own time-outs make it no more ready.
+// A node without the member list learns who the members are, and that it should follow them. No timeout makes it ready.
 func TestNotNamed(t *testing.T) {
 	t.Parallel()
 	r := named(t, true, false)
@@ -200,8 +198,7 @@ func TestNotNamed(t *testing.T) {
 	}
 }
 
-// TestOpenClusterGetsNames: a cluster whose members were whoever was heard is
-// restarted with a list, one node after the other, and loses nothing.
+// An open cluster is restarted with a member list, one node after another, and loses nothing.
 func TestOpenClusterGetsNames(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, true, true)

@@ -131,9 +131,8 @@ func TestNATSWriteDeadline(t *testing.T) {
 	}
 }
 
-// TestNATSBlackHole: a link that swallows everything and resets nothing is
-// noticed by pings within seconds; what the node says of its staleness was true
-// all along; and it catches up when it is led elsewhere.
+// Pings detect within seconds a link that drops everything without a reset. The node's staleness is correct throughout,
+// and the node catches up once it is routed elsewhere.
 func TestNATSBlackHole(t *testing.T) {
 	t.Parallel()
 	embedded, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet})
@@ -178,9 +177,9 @@ func realServer(t *testing.T, o *server.Options) *server.Server {
 	return s
 }
 
-// TestLeafNodeFlaps: two nodes are connected to two NATS servers, of which one is a leaf node of
-// the other, and the link between these comes and goes. Both nodes stay connected all the while, so
-// only what they say of their staleness tells; that is true, and afterwards nothing is missing.
+// Two nodes are connected to two NATS servers, one a leaf node of the other, and the link between the servers flaps.
+// Both nodes stay connected throughout, so only their staleness shows the fault. The staleness is correct, and
+// afterwards no record is missing.
 func TestLeafNodeFlaps(t *testing.T) {
 	t.Parallel()
 	o := &server.Options{LeafNode: server.LeafNodeOpts{
@@ -221,8 +220,8 @@ func TestLeafNodeFlaps(t *testing.T) {
 	}
 }
 
-// TestSmallMaxPayload: a server takes messages of 64 KB at most. A newcomer gets 20,000 revocations
-// all the same, and is ready with nothing less.
+// The server accepts messages of at most 64 KB. A joining node still gets 20,000 revocations, and is not ready before
+// it has them all.
 func TestSmallMaxPayload(t *testing.T) {
 	t.Parallel()
 	const live = 20_000

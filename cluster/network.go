@@ -31,7 +31,7 @@ type messageTransport interface {
 	// the maximum size of a broadcast. The result is 0 if the transport currently has no route.
 	Limit(to transport.Node) int
 
-	// Census returns nil if the transport works, and shows no node other than the heard ones. It may take seconds.
+	// Census returns nil if the transport works, and shows no node other than those in heard. It may take seconds.
 	Census(ctx context.Context, heard []transport.Node) error
 
 	Status() transport.Status

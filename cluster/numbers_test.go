@@ -12,8 +12,7 @@ import (
 	"rescind/token/signing"
 )
 
-// TestNoNumberIsNegative: no number of a Config means "never" or "no limit" by being
-// negative, and none is taken to be fine.
+// Every negative number in a Config is refused. None means "never" or "no limit".
 func TestNoNumberIsNegative(t *testing.T) {
 	t.Parallel()
 	good := func() Config {
@@ -64,8 +63,7 @@ func TestNoNumberIsNegative(t *testing.T) {
 	}
 }
 
-// TestTokensMustNotOutliveTheirRevocation: an Issuer or a Verifier whose tokens live
-// longer than this node remembers is refused where it is made.
+// The constructor of an Issuer or a Verifier fails if its tokens could outlive this node's records.
 func TestTokensMustNotOutliveTheirRevocation(t *testing.T) {
 	t.Parallel()
 	n, err := Open(t.Context(), Config{Name: "a", DataDir: t.TempDir(), MaxLifetime: 24 * time.Hour, Logger: quiet})

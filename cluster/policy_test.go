@@ -11,9 +11,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestStaleNodeRejects: cut off from its peers, a node that is configured to
-// reject says "stale" for what it can't know, and "revoked" for what it knows;
-// when the peers are back it answers again.
+// A node that is cut off and configured to reject answers "revoked" for the tokens that it knows to be revoked, and
+// "stale" for all others. It answers normally once its peers return.
 func TestStaleNodeRejects(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.RejectStale, c.MaxStaleness = true, time.Second })
@@ -38,8 +37,7 @@ func TestStaleNodeRejects(t *testing.T) {
 	}
 }
 
-// TestIsolatedNodeRefuses: with that policy, a node that hears no peer for
-// ForgetAfter acknowledges nothing more.
+// With RefuseIsolated, a node that reaches no peer for ForgetAfter stops acknowledging.
 func TestIsolatedNodeRefuses(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.ForgetAfter = time.Second })
@@ -59,8 +57,8 @@ func TestIsolatedNodeRefuses(t *testing.T) {
 	})
 }
 
-// TestClonedFolderIsNoticed: when a node runs from a copy of another's data
-// folder, the older of the two stops instead of mixing up the stream.
+// When a node runs from a copy of another's data directory, the older of the two stops, so that the stream stays
+// consistent.
 func TestClonedFolderIsNoticed(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2, false, true)

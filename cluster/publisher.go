@@ -87,7 +87,7 @@ func (p *publisher) publish(core *gossip.Core) *view {
 	return v
 }
 
-// publishPositions tells the callers of WaitFor and the followers up to which sequence number this node holds each
+// publishPositions reports to the callers of WaitFor and the followers up to which sequence number this node holds each
 // member's records. Those records must already be in the set and in the followers' feed.
 func (p *publisher) publishPositions(core *gossip.Core, v *view) {
 	held := core.Held()

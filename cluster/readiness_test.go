@@ -13,7 +13,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// usedDataDir returns a folder with which a node was ready once.
+// usedDataDir returns a data directory with which a node has been ready.
 func usedDataDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -33,9 +33,8 @@ func usedDataDir(t *testing.T) string {
 	return dir
 }
 
-// TestNobodyReached: what a node that reaches no peer does depends on its folder,
-// on what its seeds say, on the operator's word and on checks.on-stale; never on
-// how long it has waited alone.
+// What a node does when it reaches no peer depends on its data directory, its seeds, cluster.bootstrap and
+// checks.on-stale. It never depends only on how long the node has waited.
 func TestNobodyReached(t *testing.T) {
 	t.Parallel()
 	silent := silentSeed(t)
@@ -107,7 +106,7 @@ func bootstrap(c *Config) { c.Bootstrap = true }
 
 func both(a, b func(*Config)) func(*Config) { return func(c *Config) { a(c); b(c) } }
 
-// silentSeed returns an address that takes connections and says nothing.
+// silentSeed returns an address that accepts connections and never answers.
 func silentSeed(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -118,7 +117,7 @@ func silentSeed(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// TestSeedThatIsOneself: where every seed is this node, nobody else is there.
+// If every seed is this node, the node is alone.
 func TestSeedThatIsOneself(t *testing.T) {
 	t.Parallel()
 	addr := freeAddr(t)
@@ -136,8 +135,7 @@ func TestSeedThatIsOneself(t *testing.T) {
 	}
 }
 
-// TestFirstByNATS: a server that is connected, and by which nobody is heard, says
-// that nobody is there.
+// A working connection to a NATS server, over which no heartbeat arrives, proves that the node is alone.
 func TestFirstByNATS(t *testing.T) {
 	t.Parallel()
 	server, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet})
@@ -156,9 +154,8 @@ func TestFirstByNATS(t *testing.T) {
 	fixtures.Eventually(t, "ready", n.life.isReady)
 }
 
-// TestKeyThatDoesNotFit: a node with an empty folder and another key is never ready
-// by time-out, not even by the operator's word; it says why, and both sides count
-// it, whatever the transport.
+// A node with an empty data directory and another key never becomes ready by a timeout, even with cluster.bootstrap. It
+// reports why, and both sides count the mismatch, on any transport.
 func TestKeyThatDoesNotFit(t *testing.T) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{1}, 32)
@@ -167,7 +164,7 @@ func TestKeyThatDoesNotFit(t *testing.T) {
 		r.revoke(0, "x", rescind.AckAll)
 		cfg := r.cfgs[0]
 		cfg.Name, cfg.DataDir, cfg.Key = "stranger", t.TempDir(), bytes.Repeat([]byte{2}, 32)
-		// The node rightly bootstraps if it hears nobody within the timeout, so a busy machine needs a long one.
+		// The node rightly bootstraps if it reaches no peer within the timeout, so a busy machine needs a long one.
 		cfg.JoinTimeout, cfg.Bootstrap = 5*time.Second, true
 		if gossip {
 			cfg.Gossip = &Gossip{Bind: "127.0.0.1:0", Join: []string{r.nodes[0].GossipAddr()}}
@@ -194,9 +191,8 @@ func TestKeyThatDoesNotFit(t *testing.T) {
 	})
 }
 
-// TestPeerMetIsNotAlone: a node that has met a peer stays not ready when that peer
-// is gone before it has told all, however long that lasts, and becomes ready when
-// it is back.
+// A node meets a peer, which stops before it has sent everything. The node stays unready however long that lasts, and
+// becomes ready when the peer returns.
 func TestPeerMetIsNotAlone(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 1, true, false, func(c *Config) { c.JoinTimeout = 100 * time.Millisecond })

@@ -42,8 +42,8 @@ func (s *recordSet) add(r rescind.Record) (joined rescind.Record, err error) {
 }
 
 // addForIssuer is like add, but also applies the issuer's quota. An administrator is exempt from the quota, and may
-// exceed the set's size limit by a small reserve. Provisional reinstatements have a limit of their own, and do not use
-// up the quota that the issuer's logouts need.
+// exceed the set's size limit by a small reserve. Provisional reinstatements have a limit of their own, and do not
+// consume the quota that the issuer's logouts need.
 func (s *recordSet) addForIssuer(issuer string, r rescind.Record, administrator bool) (
 	joined rescind.Record, changed bool, err error,
 ) {

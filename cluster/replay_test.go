@@ -23,11 +23,9 @@ func recorded(n *Node, from gossip.Origin, ago time.Duration, b gossip.Body) []b
 	return n.network.sealer.Seal(m.Append(nil))
 }
 
-// TestReplayedMessages: a recorded heartbeat of a member that is gone changes nothing on a node
-// that has been started since, by either transport; one that is sent once more is not
-// taken at all; and that a second transport brings each message as well is counted
-// apart. One that is dated as of now is taken for what it is, so that the test
-// would fail if nothing came through.
+// A recorded heartbeat of a former member changes nothing at a node that has started since, over either transport. A
+// repeated message is dropped, and the copy that a second transport delivers is counted separately. A heartbeat with a
+// current timestamp is accepted, so the test would fail if no message got through.
 func TestReplayedMessages(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 2, true, false, func(c *Config) { c.RejectStale, c.MaxStaleness = true, 2*time.Second })

@@ -15,9 +15,8 @@ func revocationOf(scope rescind.Scope, issuer, id string) rescind.Revocation {
 	return rescind.Revocation{Key: rescind.Key{Scope: scope, Issuer: issuer, ID: id}}
 }
 
-// TestAFullNodeTakesTheBrake: whoever fills a node keeps no operator from revoking
-// the key that it is done with, its issuer, or anybody's session; and a node that
-// is full takes what others accepted.
+// A full node still lets an operator revoke the key that was used to fill it, that key's issuer, or any session. It
+// also takes the records that other nodes have accepted.
 func TestAFullNodeTakesTheBrake(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.MaxRevocations = 3 })
@@ -57,8 +56,7 @@ func TestAFullNodeTakesTheBrake(t *testing.T) {
 	}
 }
 
-// TestOneIssuerTakesItsShareOnly: what one issuer's tokens make a node accept leaves
-// room for the others.
+// One issuer's tokens cannot fill the capacity that the other issuers need.
 func TestOneIssuerTakesItsShareOnly(t *testing.T) {
 	t.Parallel()
 	n := alone(t, func(c *Config) { c.MaxRevocations, c.IssuerShare = 10, 30 })
@@ -86,7 +84,7 @@ func TestOneIssuerTakesItsShareOnly(t *testing.T) {
 	}
 }
 
-// A share counts what still lives.
+// A share counts only unexpired records.
 func TestAShareIsGivenBack(t *testing.T) {
 	t.Parallel()
 	var s issuerQuota
@@ -106,9 +104,8 @@ func TestAShareIsGivenBack(t *testing.T) {
 	}
 }
 
-// TestTheSameAgainIsNoNewRecord: whoever revokes one token or session over and over
-// costs no write, and gets the receipt of the first time, as long as that says
-// enough.
+// Revoking the same token or session again costs no write, and returns the first receipt if that has enough
+// acknowledgements.
 func TestTheSameAgainIsNoNewRecord(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, false, true)
@@ -169,7 +166,7 @@ func TestRepeatsAreBounded(t *testing.T) {
 	}
 }
 
-// Whoever holds a token can repeat its logout with an ack that no cluster meets.
+// A token's holder can repeat its logout with an ack that no cluster meets.
 func TestUnconfirmedRepeatsAreNotWrittenForEver(t *testing.T) {
 	t.Parallel()
 	n := newRig(t, 2, false, true).nodes[0]

@@ -12,9 +12,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestRogueMessageStopsNobody: one message of somebody who has the cluster's key, to
-// every node, in a member's name or about it, ends no node, and nobody stops counting
-// that member.
+// A holder of the cluster key sends every node one message in a member's name, or about that member. No node stops, and
+// every node still counts that member.
 func TestRogueMessageStopsNobody(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, true, false)
@@ -63,8 +62,8 @@ func TestRogueMessageStopsNobody(t *testing.T) {
 	}
 }
 
-// TestRogueNamesAStore: a record by which somebody who has the cluster's key says, for ever, that another store decides
-// about one-time tokens, keeps no token from being used, once.
+// A holder of the cluster key sends a permanent record that names another store for one-time tokens. Each token can
+// still be used, and only once.
 func TestRogueNamesAStore(t *testing.T) {
 	t.Parallel()
 	r := strictRig(t, 2)

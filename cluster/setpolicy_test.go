@@ -72,8 +72,7 @@ func TestSetPolicy(t *testing.T) {
 	}
 }
 
-// TestAMemberIsRemoved: a lower ForgetAfter removes who is gone for good, without a
-// restart, and nobody else.
+// A lower ForgetAfter removes a dead member without a restart, and no other member.
 func TestAMemberIsRemoved(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 3, false, true, func(c *Config) { c.RejectStale, c.MaxStaleness = true, 3*time.Second })

@@ -45,7 +45,7 @@ type logStorage struct {
 	now func() time.Time
 	log *slog.Logger
 
-	progress chan struct{} // This channel tells the event loop that more of the log has been read.
+	progress chan struct{} // This channel signals to the event loop that more of the log has been read.
 }
 
 var _ remoteStorage = (*logStorage)(nil)

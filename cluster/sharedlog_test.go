@@ -20,8 +20,7 @@ import (
 	"rescind/internal/testing/natstest"
 )
 
-// logRig is a NATS server at one address for all its lives, and nodes without
-// disks.
+// logRig is a NATS server that keeps its address across restarts, and nodes without disks.
 type logRig struct {
 	*rig
 	dir, listen string
@@ -66,7 +65,7 @@ func (r *logRig) startAll() {
 	}
 }
 
-// kill ends a node without a word: what it still says nobody understands.
+// kill stops a node abruptly: no peer can decrypt its last messages.
 func (r *logRig) kill(i int) {
 	r.t.Helper()
 	var nobodys [32]byte
@@ -81,9 +80,8 @@ func (r *logRig) kill(i int) {
 	n.Close()
 }
 
-// TestAllNodesGone: what was acknowledged by nodes without disks is known to new
-// ones after all of them are gone at once, and those answer nothing before they
-// have read it.
+// After all nodes without disks have stopped at once, new nodes know everything that was acknowledged, and answer no
+// check before they have read it.
 func TestAllNodesGone(t *testing.T) {
 	t.Parallel()
 	r := newLogRig(t, 3, func(*Config) {})
@@ -168,7 +166,7 @@ func TestOneCopyInTheLog(t *testing.T) {
 	}
 }
 
-// ghost is a node that writes into the log and tells nobody.
+// ghost is a node that writes into the log and sends no message to its peers.
 func (r *logRig) ghost() *Node {
 	r.t.Helper()
 	cfg, err := r.cfgs[0].withDefaults()
@@ -186,8 +184,8 @@ func (r *logRig) ghost() *Node {
 // logOf returns the shared log of n.
 func logOf(n *Node) *logStorage { return n.store.(*logStorage) }
 
-// TestLogReachesWhomGossipDoesNot: what a node has written before it died without
-// a word is in force on those that run, and it does not count among them.
+// The records that a node wrote to the log before it died silently take effect on the running nodes, which do not count
+// it as a member.
 func TestLogReachesWhomGossipDoesNot(t *testing.T) {
 	t.Parallel()
 	r := newLogRig(t, 2, func(*Config) {})
@@ -295,8 +293,8 @@ func TestSharedLogSettings(t *testing.T) {
 	}
 }
 
-// TestAloneWithTheLog: a node that hears nobody is ready, also under reject, once
-// it has read the stream, and states a bound that the stream alone proves.
+// A node that reaches no peer becomes ready once it has read the stream, even under reject. It states a bound that the
+// stream alone proves.
 func TestAloneWithTheLog(t *testing.T) {
 	t.Parallel()
 	r := newLogRig(t, 2, func(c *Config) { c.RejectStale = true })

@@ -15,7 +15,7 @@ import (
 	"rescind/internal/testing/netfault"
 )
 
-// split is two nodes that are parted, revoke, and are brought together again.
+// split is two nodes that are partitioned, revoke, and are reconnected.
 type split struct {
 	*rig
 	wire *netfault.Link
@@ -64,9 +64,9 @@ func (s split) whole(records int) bool {
 	return true
 }
 
-// checks asks node 0 about tokens until ctx ends, a few thousand a second, and
-// returns how long the slowest of a hundred took and how many answers were wrong:
-// what the node revoked itself it refuses, and what nobody revoked it accepts.
+// checks asks node 0 about tokens until ctx ends, a few thousand a second, and returns the 99th percentile of their
+// duration and the number of wrong answers. The node must refuse the tokens that it revoked itself, and accept those
+// that no node revoked.
 func (s split) checks(ctx context.Context, records int) (p50, p99 time.Duration, wrong int) {
 	n, pause := s.nodes[0], time.NewTicker(200*time.Microsecond)
 	defer pause.Stop()
@@ -98,8 +98,8 @@ func (s split) during(records int, f func()) (p50, p99 time.Duration, wrong int)
 	return p50, p99, wrong
 }
 
-// TestHealedSplit: two halves that both went on revoking hold the same soon after
-// they meet again, and answer checks rightly meanwhile.
+// Two halves that both kept revoking hold the same records soon after they reconnect, and answer checks correctly
+// meanwhile.
 func TestHealedSplit(t *testing.T) {
 	t.Parallel()
 	records := 30_000

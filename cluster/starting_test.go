@@ -16,8 +16,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestNoValidWhileLoading: whoever asks while a node loads, and is held up between
-// its steps, is never told that a token is valid which is revoked on the disk.
+// A check during loading never finds a token valid that is revoked on the disk, even if the check is delayed between
+// its steps.
 func TestNoValidWhileLoading(t *testing.T) {
 	dir := t.TempDir()
 	n, err := Open(t.Context(), Config{Name: "a", DataDir: dir, Logger: quiet})
@@ -64,8 +64,8 @@ func TestNoValidWhileLoading(t *testing.T) {
 	}
 }
 
-// TestNobodyIsNotAll: a node that has been told of peers and has met none knows
-// nobody who could acknowledge. That confirms nothing.
+// A node that has seeds but has met no peer knows no member that could acknowledge. An empty member list confirms
+// nothing.
 func TestNobodyIsNotAll(t *testing.T) {
 	t.Parallel()
 	n, err := Start(Config{
@@ -91,8 +91,7 @@ func TestNobodyIsNotAll(t *testing.T) {
 	}
 }
 
-// TestAllOfAJoiningNode: a node that is asked for all while it joins four others is
-// confirmed by all four, or by nobody.
+// A revocation with ack all, at a node that is joining four others, is confirmed only if all four have acknowledged it.
 func TestAllOfAJoiningNode(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -140,7 +140,7 @@ type view struct {
 	asOf      time.Duration // The set holds every record that the members had acknowledged by this time.
 	asOfKnown bool          // If false, asOf is meaningless and the node has no staleness bound.
 	lastEcho  time.Duration // The last time at which a peer is known to have received this node's heartbeat.
-	metPeer   bool          // The node has heard from another member since it started.
+	metPeer   bool          // A message from another member has arrived since the node started.
 	counted   bool          // The peers know that this node is running, so they will notice if they lack its records.
 
 	// These fields are set only with Config.Memory.

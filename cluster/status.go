@@ -245,7 +245,7 @@ type Counts[T any] struct {
 	Replayed T `json:"replayed"`
 	// Undated counts the requests that this node did not answer because they may be replays of old messages.
 	Undated T `json:"undated"`
-	// Deferred counts the requests that this node did not answer because the requesting member had used up its reply
+	// Deferred counts the requests that this node did not answer because the requesting member had exhausted its reply
 	// budget. That budget limits how much this node sends in reply to one member.
 	Deferred T `json:"deferred"`
 

@@ -38,7 +38,7 @@ type strictClaims struct {
 	log          *slog.Logger
 	hasFollowers bool
 
-	announcedAt atomic.Int64 // Monotonic time at which this node last told its peers which buckets it uses, or 0.
+	announcedAt atomic.Int64 // Monotonic time at which this node last announced its buckets to its peers, or 0.
 	// keyIndex selects the record key under which this node announces which JetStream buckets it uses. The index grows
 	// when a key becomes unusable; see announcementDigest.
 	keyIndex atomic.Uint64

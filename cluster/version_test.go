@@ -10,8 +10,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestReadYourRevocation: whoever presents the version of a revocation is never
-// told "valid" by another node, however close behind the revocation it asks.
+// A client that presents a revocation's version never gets "valid" from another node, however soon after the revocation
+// it asks.
 func TestReadYourRevocation(t *testing.T) {
 	t.Parallel()
 	eachMode(t, func(t *testing.T, gossip, nats bool) {
@@ -31,8 +31,8 @@ func TestReadYourRevocation(t *testing.T) {
 	})
 }
 
-// TestVersionsOutliveRestarts: a receipt of before is held after its origin and
-// its reader were started again, also by one that has lost its disk.
+// An earlier receipt's version is still held after its origin and its reader have restarted, even by a node that has
+// lost its disk.
 func TestVersionsOutliveRestarts(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 2, true, false, func(c *Config) { c.VersionWait = deadline })

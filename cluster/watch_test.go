@@ -19,8 +19,8 @@ func watched(id string) rescind.Token {
 	}
 }
 
-// TestWatchTokenByEveryScope: a watch on one node is told of a revocation that
-// another accepts, whatever its scope, and only of one that covers its token.
+// A watch on one node is notified of a revocation of any scope that another node accepts, but only if the revocation
+// covers its token.
 func TestWatchTokenByEveryScope(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2, true, false)
@@ -81,7 +81,7 @@ func TestWatchTokenStop(t *testing.T) {
 	}
 }
 
-// TestWatchTokenWhileItIsRevoked: whichever comes first, the watch is told.
+// The watch is notified whether it begins before or after the revocation.
 func TestWatchTokenWhileItIsRevoked(t *testing.T) {
 	t.Parallel()
 	n := newRig(t, 1, false, false).nodes[0]
@@ -157,7 +157,7 @@ func TestWatch(t *testing.T) {
 	if r.nodes[0].events.Watched() {
 		t.Error("a reader is left")
 	}
-	// The end of the node ends whoever watches it.
+	// Closing the node ends its watches.
 	all = r.nodes[1].Watch(t.Context())
 	go r.nodes[1].Close()
 	for range all {

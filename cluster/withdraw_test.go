@@ -12,9 +12,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestAWithdrawnIssuerMakesRoom: an issuer has filled the nodes and is withdrawn. All
-// that it issued is refused, and what it filled is free on every node, also on one
-// that is started again and has it all on its disk, and on one that comes later.
+// An issuer has filled the nodes and is withdrawn. All its tokens are refused, and its capacity is free on every node,
+// including one that restarts with the records on its disk and one that joins later.
 func TestAWithdrawnIssuerMakesRoom(t *testing.T) {
 	t.Parallel()
 	const most, rogue = 40, "https://rogue.example"

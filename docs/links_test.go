@@ -142,7 +142,7 @@ func slug(title string) string {
 	return strings.ReplaceAll(notInSlug.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
 }
 
-// files returns the files below a folder that have one of the extensions. It skips hidden folders and test data.
+// files returns the files below a directory that have one of the extensions. It skips hidden directories and test data.
 func files(t *testing.T, folder string, extensions ...string) (found []string) {
 	t.Helper()
 	err := fs.WalkDir(repository, folder, func(name string, entry fs.DirEntry, err error) error {

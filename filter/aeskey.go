@@ -2,8 +2,7 @@ package filter
 
 import "math/bits"
 
-// expandKey returns the key schedule of AES-128 (FIPS 197, section 5.2), which
-// the standard library keeps to itself.
+// expandKey returns the key schedule of AES-128 (FIPS 197, section 5.2), which the standard library does not export.
 func expandKey(key [16]byte) (rounds [11]uint128) {
 	k, constant := blockOf(key), byte(1)
 	w := [4]uint32{uint32(k.hi), uint32(k.hi >> 32), uint32(k.lo), uint32(k.lo >> 32)}

@@ -75,8 +75,8 @@ func TestBorrowedStrings(t *testing.T) {
 	}
 }
 
-// TestVerifiersIssuerIsFoundByItsAddress: the value of a unique.Handle, which is
-// what package token hands out, costs no comparison of texts, whoever came first.
+// An issuer that is the value of a unique.Handle, as package token provides it, is found without comparing strings, in
+// any order of first use.
 func TestVerifiersIssuerIsFoundByItsAddress(t *testing.T) {
 	s := newSet(0)
 	s.Merge(record("x", 1<<50))

@@ -144,7 +144,7 @@ func (l *Loader) Add(r rescind.Record) {
 		return
 	}
 	shard := r.Digest.Hi >> shardShift
-	// Sorted records of one shard stay together: a part of them would crowd one end of its table.
+	// Keep the sorted records of one shard together, because a part of them would crowd one end of the shard's table.
 	if l.count >= maxSorted && shard != l.last {
 		l.Flush()
 	}

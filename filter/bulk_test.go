@@ -99,7 +99,7 @@ func TestChecksAreExactWhileLoading(t *testing.T) {
 	}
 }
 
-// What MergeAll has told of is found at once, beside another writer and the end of the loading.
+// A record that MergeAll has reported is found immediately, even during another write and the end of loading.
 func TestMergeAllBesideOthers(t *testing.T) {
 	s, ids := New(Options{Key: testKey, Loading: true}), map[rescind.Digest]string{}
 	var records []rescind.Record

@@ -8,7 +8,7 @@ import (
 )
 
 // legacyHeld is the bit of counts.scopes that is set while the set may hold a live legacy record
-// (see package legacy). A check loads that word anyway, so the bit costs nothing while it is clear.
+// (see package recordfmt). A check loads that word anyway, so the bit costs nothing while it is clear.
 const legacyHeld = 1 << 7
 
 // legacyState is what a set needs to look tokens up under their legacy digests.

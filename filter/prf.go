@@ -22,19 +22,15 @@ import (
 // encrypted once more. However long the string, only two encryptions wait for
 // each other.
 //
-// It departs from PMAC in that sums begin with a start; that the last block of
-// a string of more than 16 bytes is its last 16, overlapping the one before,
-// and that a shorter string is spread over a block without padding ([lastBlock]);
-// and that each length has a secret tail of its own, where PMAC has two that
-// derive from the offset. The proof is PMAC's and needs three things, which
-// stay. Two inputs of the cipher are equal only by chance, of 2^-128 a pair:
-// they differ by a secret, uniform offset, tail, start or output, or are
-// different blocks at the same place. No string looks like another: given the
-// length of the last block, which its tail tells, and the number of blocks,
-// the blocks say what the string was. And starts are secret, either a key or an
-// output of the function for another string. So with s blocks hashed in all,
-// nobody tells it from a random function with more than some s^2 / 2^127, and
-// the advantage against AES-128 as a pseudo-random permutation.
+// It departs from PMAC in that sums begin with a start; that the last block of a string of more than 16 bytes is its
+// last 16, overlapping the one before, and that a shorter string is spread over a block without padding ([lastBlock]);
+// and that each length has a secret tail of its own, where PMAC has two that derive from the offset. The proof is
+// PMAC's and needs three things, which stay. Two inputs of the cipher are equal only by chance, of 2^-128 a pair: they
+// differ by a secret, uniform offset, tail, start or output, or are different blocks at the same place. The encoding is
+// injective: the tail determines the length of the last block, and with that length and the number of blocks, the
+// blocks determine the string. And starts are secret, either a key or an output of the function for another string. So
+// with s blocks hashed in all, an attacker's advantage in distinguishing it from a random function is at most about s^2
+// / 2^127, plus the advantage against AES-128 as a pseudo-random permutation.
 //
 // This variant has not been reviewed by a cryptographer outside the project, and wants such a
 // review. An established keyed hash would be preferred if it cost at most a quarter more. But hashing and looking up
@@ -48,7 +44,7 @@ type prf struct {
 	start   uint128     // where an issuer's hash starts
 
 	aes     cipher.Block // for processors without instructions for it, or without assembly here
-	scratch sync.Pool    // of *[16]byte, since what is given to aes would escape to the heap
+	scratch sync.Pool    // holds *[16]byte, because an argument of aes would escape to the heap
 }
 
 // uint128 is a block, in the byte order of the string.

@@ -4,15 +4,15 @@ package filter
 
 import "golang.org/x/sys/cpu"
 
-// hasAES says whether hash goes to AES instructions or to hashPortable.
+// hasAES reports whether hash uses AES instructions instead of hashPortable.
 var hasAES = cpu.X86.HasAES || cpu.ARM64.HasAES
 
-// hasVAES says whether an instruction takes two blocks. Package cpu tells that only of processors
-// with AVX-512, of which hash uses nothing.
+// hasVAES reports whether one AES instruction can process two blocks. Package cpu reports that only for processors with
+// AVX-512, which hash does not need.
 var hasVAES = cpu.X86.HasAVX512VAES && cpu.X86.HasAVX2
 
-// hash sets n hashes from out on to the function p of start and each of n
-// strings. n is at least 1. It reads nothing of the strings but their bytes.
+// hash computes the function p of start and each of n strings, and stores the n results from out on. n is at least 1.
+// It reads no memory beyond the strings' bytes.
 //
 // It takes pointers because a 16-byte load of two words that Go has just written stalls store forwarding.
 //

@@ -2,8 +2,7 @@
 
 package filter
 
-// hash sets n hashes from out on to the function p of start and each of n
-// strings. n is at least 1.
+// hash computes the function p of start and each of n strings, and stores the n results from out on. n is at least 1.
 func hash(p *prf, start *uint128, strings *string, n int, out *uint128) {
 	hashPortable(p, start, strings, n, out)
 }

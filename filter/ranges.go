@@ -46,7 +46,7 @@ func (s *Set) Split(g recordfmt.Range, n int) []recordfmt.Part {
 	return nil // not reached
 }
 
-// splitBucket is Split where one bucket alone holds records.
+// splitBucket is Split for a range in which only one bucket holds records.
 func (s *Set) splitBucket(g recordfmt.Range, b recordfmt.Bucket, n int) []recordfmt.Part {
 	var cells []cell
 	for shard := range uint64(numShards) {
@@ -68,15 +68,14 @@ func (s *Set) splitBucket(g recordfmt.Range, b recordfmt.Bucket, n int) []record
 	return s.chunk(g, records, n)
 }
 
-// cell is a stretch that group does not divide. It reaches to the next cell.
+// cell is a range that group does not divide. It ends where the next cell begins.
 type cell struct {
 	from recordfmt.Bound
 	sum  recordfmt.Sum
 }
 
-// group joins neighbouring cells, none of which is empty, into at most n parts.
-// A part ends before the cell that would make it larger than what is its due of
-// the rest.
+// group joins neighbouring cells, none of which is empty, into at most n parts. A part ends before the cell that would
+// make it larger than its share of the remaining records.
 func group(g recordfmt.Range, cells []cell, n int) []recordfmt.Part {
 	var rest uint64
 	for _, c := range cells {
@@ -117,8 +116,8 @@ func (s *Set) chunk(g recordfmt.Range, records []rescind.Record, n int) []record
 	return parts
 }
 
-// between returns a bound behind low and not behind high, which is greater, with
-// as many zero bytes at the end as possible: such bounds are short on the wire.
+// between returns a bound b with low < b <= high that ends in as many zero bytes as possible, because such bounds are
+// short on the wire. high must be greater than low.
 func between(low, high recordfmt.Bound) recordfmt.Bound {
 	if low.Bucket != high.Bucket {
 		return recordfmt.Bound{Bucket: high.Bucket}
@@ -155,9 +154,8 @@ func (s *Set) RecordsIn(g recordfmt.Range, limit int) (records []rescind.Record,
 
 func byPlace(a, b rescind.Record) int { return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b)) }
 
-// sumShard calls yield with the sums of what one shard holds of g, by bucket, in
-// any order and perhaps in more than one piece for a bucket. It holds the lock
-// of the shard meanwhile.
+// sumShard calls yield with the sums of one shard's records in g, by bucket and in any order. A bucket may come in
+// several pieces. sumShard holds the shard's lock meanwhile.
 func (s *Set) sumShard(shard uint64, g recordfmt.Range, yield func(recordfmt.Bucket, recordfmt.Sum)) {
 	w := &s.writers[shard]
 	w.mu.Lock()
@@ -214,8 +212,7 @@ func (s sums) within(g recordfmt.Range) iter.Seq2[recordfmt.Bucket, recordfmt.Su
 	}
 }
 
-// covers reports whether g holds all that a shard may hold of bucket b, and
-// whether it may hold some.
+// covers reports whether g includes all of the shard's part of bucket b, and whether it includes some of that part.
 func covers(g recordfmt.Range, shard uint64, b recordfmt.Bucket) (all, some bool) {
 	first := rescind.Digest{Hi: shard << shardShift}
 	last := rescind.Digest{Hi: shard<<shardShift | (1<<shardShift - 1), Lo: math.MaxUint64}
@@ -224,7 +221,7 @@ func covers(g recordfmt.Range, shard uint64, b recordfmt.Bucket) (all, some bool
 	return all, !to.Less(g.From) && from.Less(g.To)
 }
 
-// only returns what of g lies in bucket b.
+// only returns the part of g that lies in bucket b.
 func only(g recordfmt.Range, b recordfmt.Bucket) recordfmt.Range {
 	if g.From.Bucket < b {
 		g.From = recordfmt.Bound{Bucket: b}
@@ -248,8 +245,8 @@ func (v *view) within(shard uint64, g recordfmt.Range) iter.Seq[rescind.Record] 
 	}
 }
 
-// within yields the records of t that lie in g. If g lies in one bucket, it
-// reads no further than the digests of g can be.
+// within yields the records of t that lie in g. If g lies in one bucket, it reads only the slots in which g's digests
+// can be.
 func (t *table) within(shard uint64, g recordfmt.Range) iter.Seq[rescind.Record] {
 	return func(yield func(rescind.Record) bool) {
 		if len(t.keys) == 0 {
@@ -264,7 +261,7 @@ func (t *table) within(shard uint64, g recordfmt.Range) iter.Seq[rescind.Record]
 			last = t.home(g.To.Digest.Hi)
 		}
 		for i := first; i < len(t.keys) && (i <= last || t.keys[i].low != 0); i++ {
-			// what has been pushed behind last follows without a gap
+			// records that were displaced beyond last follow without a gap
 			if t.keys[i].low == 0 {
 				continue
 			}

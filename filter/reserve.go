@@ -36,8 +36,8 @@ func (c *recordCounts) takes(scope rescind.Scope, by claim) bool {
 		c.held[rescind.ScopeKID]+c.held[rescind.ScopeIss]+c.held[rescind.ScopeClientID] < reserve(c.max) {
 		return true
 	}
-	// Where memory is the limit, the reserve begins at what the set held when it
-	// was reached: tables and filters grow in steps.
+	// If memory is the limit, the reserve counts from the number of records at which the limit was reached, because
+	// tables and filters grow in steps.
 	if c.fullAt == 0 || total < c.fullAt {
 		c.fullAt = total
 	}

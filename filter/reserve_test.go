@@ -16,10 +16,8 @@ func scoped(s *Set, scope rescind.Scope, id string) rescind.Record {
 	}
 }
 
-// TestAFullSetKeepsTheBrake: whoever fills the set, by number or by memory, keeps
-// nobody from revoking a key, an issuer or a client, and administrators have a
-// reserve of their own; both are bounded, and records of other nodes are never
-// refused.
+// A set that is full, by count or by memory, still accepts the revocation of a key, an issuer or a client, and
+// administrators have their own reserve. Both are bounded, and records of other nodes are never refused.
 func TestAFullSetKeepsTheBrake(t *testing.T) {
 	for name, limit := range map[string]func(*Set){
 		"number": func(s *Set) { s.SetLimits(5000, 0) },

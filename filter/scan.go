@@ -37,9 +37,8 @@ func (s *Set) Scan(from rescind.Digest, limit int) (records []rescind.Record, ne
 	return records, rescind.Digest{}, true
 }
 
-// scanShard returns the records of one shard with second halves from one on: the
-// whole rest, if that is at most limit, else, if a part will do, those before
-// upTo.
+// scanShard returns the records of one shard whose digests have a second half of at least from. It returns all of them
+// if there are at most limit. Otherwise, if a part is allowed, it returns those before upTo.
 func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
 	records []rescind.Record, upTo uint64, complete bool,
 ) {
@@ -50,7 +49,7 @@ func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
 	rest, last := 0, uint64(0)
 	for _, keys := range [][]slot{v.narrow.keys, v.wide.keys} {
 		for _, k := range keys {
-			_, before := bits.Sub64(k.low, max(from, 1), 0) // a branch would be guessed wrong every other time
+			_, before := bits.Sub64(k.low, max(from, 1), 0) // a branch would be mispredicted half of the time
 			rest, last = rest+1-int(before), max(last, k.low)
 		}
 	}
@@ -60,9 +59,8 @@ func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
 	if !partly {
 		return nil, from, false
 	}
-	// Second halves are random, so the first guess is nearly always right. If
-	// they are not, this looks for a bound: none is before empty, too many are
-	// up to full.
+	// Second halves are random, so the first guess is nearly always right. Otherwise this searches for a bound: no
+	// record lies before empty, and too many lie before full.
 	empty, full := from, last
 	to := from + share(last-from, limit, rest)
 	for {
@@ -81,8 +79,7 @@ func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
 	}
 }
 
-// before appends the records with second halves from one to another, at most
-// limit of them.
+// before appends the records whose second halves lie between the two bounds, at most limit of them.
 func (v *view) before(shard, from, to uint64, limit int, records []rescind.Record) []rescind.Record {
 	records, from = slices.Grow(records, limit), max(from, 1) // 0 is an empty slot
 	for _, t := range []*table{&v.narrow, &v.wide} {

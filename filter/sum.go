@@ -9,8 +9,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// sumOf returns the sum of one record. A set keeps its sums incrementally: they
-// follow each record that comes or goes.
+// sumOf returns the sum of one record. A set updates its sums whenever a record is added or removed.
 func (p *prf) sumOf(r rescind.Record) recordfmt.Sum {
 	var b summand
 	return p.one(&p.start, b.set(r)).sum()
@@ -34,7 +33,7 @@ func (b uint128) sum() recordfmt.Sum { return recordfmt.Sum{Hi: b.hi, Lo: b.lo, 
 // sums holds the sum of each bucket of one shard that is not empty.
 type sums map[recordfmt.Bucket]recordfmt.Sum
 
-// tally is what is counted of the records of one shard.
+// tally holds the counts of one shard's records.
 type tally struct {
 	sums    sums
 	total   recordfmt.Sum  // of sums

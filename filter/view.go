@@ -121,7 +121,7 @@ func (n need) and(r rescind.Record) need {
 
 func (n need) atLeast(m need) need { return need{max(n.narrow, m.narrow), max(n.wide, m.wide)} }
 
-// withCapacity returns a view of the same records with room for further ones. It returns v if v already has that room.
+// withCapacity returns a view of the same records with capacity for more. It returns v if v already has that capacity.
 // Otherwise the new view may share a table with v, so the caller must not insert into v again.
 func (v *view) withCapacity(shard uint64, more need) *view {
 	if v.narrow.takes(more.narrow) && v.wide.takes(more.wide) {

@@ -10,11 +10,10 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// withdrawn are the records of a set that withdraw an issuer. A set need not hold what
-// they replace (see rescind.Record.Replaces): it refuses the same without. So sets
-// that hold the same withdrawals agree on what else they need, in whatever order
-// things came, and one that drops a record early and another one late differ only
-// meanwhile. Its zero value is ready for use.
+// withdrawn holds the records of a set that withdraw an issuer. A set need not hold the records that they replace (see
+// rescind.Record.Replaces), because it refuses the same tokens without them. Sets with the same withdrawals therefore
+// agree on which other records they need, in whatever order the records arrived. If one set drops a replaced record
+// earlier than another, they differ only temporarily. The zero value is ready for use.
 type withdrawn struct {
 	mu       sync.Mutex // held to change byIssuer
 	byIssuer atomic.Pointer[map[uint32]rescind.Record]
@@ -26,8 +25,7 @@ func (w *withdrawn) replace(r rescind.Record) bool {
 	return all != nil && !recordfmt.IsLegacy(r) && (*all)[r.Digest.Issuer()].Replaces(r)
 }
 
-// add takes a record that withdraws. Of two issuers that share their bits by chance,
-// the one that lasts longer counts.
+// add adds a withdrawal. If two issuers have the same bits by chance, the withdrawal that lasts longer applies.
 func (w *withdrawn) add(r rescind.Record) {
 	w.change(func(all map[uint32]rescind.Record) {
 		if issuer := r.Digest.Issuer(); all[issuer].ExpiresAt < r.ExpiresAt {
@@ -36,7 +34,7 @@ func (w *withdrawn) add(r rescind.Record) {
 	})
 }
 
-// remove takes one out that has lapsed.
+// remove deletes a withdrawal that has expired.
 func (w *withdrawn) remove(r rescind.Record) {
 	w.change(func(all map[uint32]rescind.Record) {
 		if issuer := r.Digest.Issuer(); all[issuer].Digest == r.Digest {

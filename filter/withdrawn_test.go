@@ -26,8 +26,8 @@ func sweepAll(s *Set, now rescind.Millis) (gone int) {
 	return gone
 }
 
-// TestWithdrawnIssuer: what an issuer's tokens caused leaves when it is withdrawn, and
-// makes room; everything of it is refused all the same, and nothing of another.
+// Withdrawing an issuer removes its tokens' records and frees their capacity. All of its tokens are still refused, and
+// no token of another issuer is.
 func TestWithdrawnIssuer(t *testing.T) {
 	const now, expires = rescind.Millis(1_800_000_000_000), rescind.Millis(1_800_000_600_000)
 	s := New(Options{Key: testKey, Max: 1000})
@@ -86,10 +86,9 @@ func TestWithdrawnIssuer(t *testing.T) {
 	}
 }
 
-// TestWithdrawnConverges: sets that have heard the same, in whatever order and with
-// sweeps in between, hold the same once all are swept, and refuse what any of it covers;
-// so does one that was brought what the first had, part by part, while that changed. That
-// alone makes it refuse what the first one refused when it began.
+// Sets that have merged the same records, in any order and with sweeps in between, are equal once all are swept, and
+// refuse every token that those records cover. So does a set that received the first set's records page by page while
+// the first set changed. That transfer alone makes it refuse what the first set refused when the transfer began.
 func TestWithdrawnConverges(t *testing.T) {
 	const now = rescind.Millis(1_800_000_000_000)
 	rapid.Check(t, func(t *rapid.T) {
@@ -132,7 +131,7 @@ func TestWithdrawnConverges(t *testing.T) {
 		for !done {
 			part()
 		}
-		// A backup is such a transfer, and hears nothing of what came since.
+		// A backup is such a transfer, and gets no later records.
 		for _, r := range records[:begin] {
 			if !sets[2].Refuses(r) {
 				t.Fatalf("what was held when the transfer began is not refused by who got it: %+v", r)
@@ -152,7 +151,7 @@ func TestWithdrawnConverges(t *testing.T) {
 			}
 		}
 		refuseAll()
-		for range 2 { // they tell each other
+		for range 2 { // they exchange their records
 			for i, s := range sets {
 				found, _, _ := sets[(i+1)%3].Scan(rescind.Digest{}, 1000)
 				for _, r := range found {

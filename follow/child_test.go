@@ -14,8 +14,8 @@ func at(d time.Duration) Now {
 	return Now{Steady: d, Wall: rescind.Millis(time.Hour.Milliseconds() + d.Milliseconds())}
 }
 
-// followed returns a child that has all of a parent's set, a proof of it at the
-// beginning, and a parent that it goes on at.
+// followed returns a child that holds all of a parent's set and has an initial staleness proof, and a parent at which
+// the child resumes.
 func followed(t *testing.T) *Child {
 	t.Helper()
 	c := NewChild(ChildConfig{Name: "c", Instance: 1})
@@ -35,9 +35,8 @@ func followed(t *testing.T) *Child {
 	return c
 }
 
-// A parent that has just started with another list of members does not know yet how far
-// it is behind. Until it does, what was proven before still is, and whoever follows this
-// child is told what it is about.
+// A parent that has just started with another member list does not know its staleness yet. Until it does, the child's
+// earlier proof still holds, and the child's own followers learn which revocations that proof covers.
 func TestProofStaysUntilThereIsAnotherKind(t *testing.T) {
 	c := followed(t)
 	echo := func(known bool) {
@@ -74,8 +73,8 @@ func TestClockIsComparedWithWhoKnows(t *testing.T) {
 	}
 }
 
-// A parent that is still sending what the child lacks is not silent, however slow the
-// network is: else a child that is far behind would begin again for ever.
+// A parent that is still sending missing records does not count as unresponsive, however slow the network is. Otherwise
+// a child that is far behind would start over for ever.
 func TestNewsAreSignsOfLife(t *testing.T) {
 	c := followed(t)
 	now := time.Duration(0)
@@ -95,8 +94,7 @@ func TestNewsAreSignsOfLife(t *testing.T) {
 	}
 }
 
-// A follower outlives any number of members: what it says of their streams still fits a
-// frame.
+// A follower outlives any number of members: its version vector must still fit in a frame.
 func TestVectorDoesNotGrowForEver(t *testing.T) {
 	c := followed(t)
 	mark := &Mark{}
@@ -124,7 +122,7 @@ func TestNothingIsDueWhileDialing(t *testing.T) {
 	}
 }
 
-// A bound of another kind speaks of other revocations, so a better proof of the old kind is void.
+// A bound of another kind covers other revocations, so a better proof of the old kind is void.
 func TestProofsOfAnotherKindStartAnew(t *testing.T) {
 	c := followed(t)
 	err := c.Step(at(0), &Echo{N: 1, Clock: at(0).Wall, Told: Told{Known: true, Bound: time.Minute, Kind: 7}})
@@ -133,7 +131,7 @@ func TestProofsOfAnotherKindStartAnew(t *testing.T) {
 	}
 }
 
-// In whichever order parents speak of a member's epochs, the vector holds what each has said.
+// The vector holds what each parent has reported, in whatever order the parents report a member's epochs.
 func TestVectorHoldsWhatItIsTold(t *testing.T) {
 	ended := Vector{{Origin: 1, At: progress.Position{Epoch: 2, Seq: 10}, Based: true}}
 	begun := Vector{{Origin: 1, At: progress.Position{Epoch: 3}, Past: progress.Position{Epoch: 2, Seq: 8}}}

@@ -73,7 +73,7 @@ func TestComparisonBringsWhatIsMissing(t *testing.T) {
 	}
 }
 
-// A child may hold more than its parent for good: what it has revoked and no member would take.
+// A child may hold more than its parent permanently, namely its own revocations that no member has accepted.
 func TestASurplusIsAskedAboutOnce(t *testing.T) {
 	_, frames := talk(t, Version, func(_, own *filter.Set) { fill(own, 7, 1) })
 	if frames["Shard"] != 1 || frames["Compare"] > 13 {
@@ -88,7 +88,7 @@ func TestVersion1HearsNoNewFrames(t *testing.T) {
 	}
 }
 
-// Each side drops what a withdrawal replaces in its own time, which is not a difference to mend.
+// Each side drops the records that a withdrawal replaces at its own pace. That is not a difference to repair.
 func TestNoComparisonRightAfterAWithdrawal(t *testing.T) {
 	c := followed(t)
 	c.cfg.Set, c.comparison.due = newSet(), 0

@@ -49,8 +49,8 @@ type Busy struct {
 // Records carries revocations from a snapshot or from the feed.
 type Records struct{ Records []rescind.Record }
 
-// Mark tells the child which positions in the members' streams it has reached with the preceding frames. Held lists
-// only the positions that have changed since the last Mark.
+// Mark reports to the child which positions in the members' streams it has reached with the preceding frames. Held
+// lists only the positions that have changed since the last Mark.
 type Mark struct {
 	Loaded bool // the snapshot is complete
 	Whole  bool // no record beyond the marked positions was sent; see gossip.Core.Gapless
@@ -64,7 +64,7 @@ type Probe struct {
 	OldBelow  bool   // one of those followers may be too old to read counters
 }
 
-// Report accompanies each Probe, and tells the parent how far followers lag. It is used only for monitoring.
+// Report accompanies each Probe, and reports to the parent how far followers lag. It is used only for monitoring.
 type Report struct {
 	Behind time.Duration // the child's own staleness
 	Oldest Oldest        // the most stale among the child and its followers

@@ -9,10 +9,10 @@ import (
 	"rescind/internal/progress"
 )
 
-// No single number identifies a cluster for its whole life. An open cluster has no ID in its first seconds, and
+// No single number identifies a cluster for as long as it exists. An open cluster has no ID in its first seconds, and
 // takes another ID when it merges or gets a member list. A cluster on a shared log gets a new ID whenever all its
-// members restart. So a parent states several random identifiers, and two nodes belong to the same cluster if they
-// have one in common. No legitimate change replaces all identifiers at once.
+// members restart. So a parent states several random identifiers, and two nodes belong to the same cluster if they have
+// one in common. No legitimate change replaces all identifiers at once.
 
 // maxTraits bounds Cluster.Traits. A child remembers that many traits, the latest first.
 const maxTraits = 32

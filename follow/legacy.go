@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// While a node holds legacy records (see package legacy), a copy of its set is useless without
+// While a node holds legacy records (see package recordfmt), a copy of its set is useless without
 // their digest key. So a parent sends that key before any such record, and refuses a child or a
 // reader that cannot use it. A record is in the set before it is in the feed, so it is enough to
 // ask the set after the records have been taken and before they are sent.

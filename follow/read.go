@@ -153,8 +153,8 @@ func (f *Feed) await(ctx context.Context, after string) (*Reading, error) {
 	}
 }
 
-// read returns the records beyond the cursor, without waiting. The caller obtains told first, so the result includes
-// every record that told.Bound covers.
+// read returns the records beyond the cursor, without waiting. The caller obtains the report first, so the result
+// includes every record that report.Bound covers.
 func (f *Feed) read(report Told, resumes bool, from cursor) (*Reading, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

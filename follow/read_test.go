@@ -53,8 +53,7 @@ func TestReadInParts(t *testing.T) {
 	}
 }
 
-// TestReadHoldsWhatItsBoundSpeaksOf: what comes while the node says how far it is behind is
-// in the answer.
+// A record that arrives while the node computes its staleness bound is in the response.
 func TestReadHoldsWhatItsBoundSpeaksOf(t *testing.T) {
 	var f *Feed
 	f = NewFeed(FeedConfig{
@@ -77,8 +76,8 @@ func TestReadHoldsWhatItsBoundSpeaksOf(t *testing.T) {
 	}
 }
 
-// TestReadersAskSeldomUnderLoad: a reader that asks again at once gets what is new at once where that is one
-// record, and not a thousand answers a second where there are as many.
+// A reader that asks again immediately gets a single new record at once, but not a thousand responses a second when a
+// thousand records arrive.
 func TestReadersAskSeldomUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := NewFeed(FeedConfig{

@@ -20,8 +20,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// The simulation drives real cores of members, feeds, parents and children through a
-// bad time in virtual time, and holds every claim of a follower against what is true.
+// The simulation runs real cores, feeds, parents and children through faults in virtual time, and checks every claim of
+// a follower against the truth.
 
 var (
 	simSeeds = flag.Uint64("sim.seeds", 60, "how many seeds TestSimulation runs")
@@ -42,7 +42,7 @@ const (
 	simLifetime = time.Hour
 )
 
-// mistake is one that the code does not make, and that the simulation must find.
+// mistake is an injected bug that the simulation must find.
 type mistake string
 
 const (
@@ -117,7 +117,7 @@ func (n *simNode) Scan(from rescind.Digest, limit int) ([]rescind.Record, rescin
 
 func (n *simNode) ShardSums(from recordfmt.Bucket) [numShards]uint64 { return n.set.ShardSums(from) }
 
-// happens reports whether a trouble begins now that comes once in so long.
+// happens reports whether a fault with the given mean interval begins now.
 func (w *world) happens(every time.Duration) bool {
 	return !w.calm && w.rng.IntN(int(every/simTick)) < w.storm
 }
@@ -207,7 +207,7 @@ func newVersion2World(seed uint64, plant mistake) *world {
 
 func (w *world) wall() rescind.Millis { return simWall + rescind.Millis(w.now.Milliseconds()) }
 
-// start begins a member's life with what is on its disk.
+// start begins a process run of a member with the contents of its disk.
 func (w *world) start(m *simMember) {
 	m.epoch++
 	m.down, m.set, m.commit, m.inbox, m.pending, m.held = false, newSet(), nil, nil, nil, 0
@@ -267,8 +267,8 @@ func (w *world) stepMember(m *simMember) {
 	w.workMember(m)
 	w.acknowledge(m)
 	w.publishMember(m)
-	// A member whose folder has gone back, and that crashes again before it has stored its past, does
-	// not know what it lacks. That is a known limit of open clusters (docs/protocol.md), not of followers.
+	// A member whose data directory was rolled back, and that crashes again before it has stored its past, does not
+	// know what it lacks. That is a known limit of open clusters (docs/protocol.md), not of followers.
 	m.wentBack = m.wentBack && !(m.core.Synced() && len(m.disk.records) == m.set.Len())
 	if w.happens(10*time.Second) && !m.wentBack {
 		m.down, m.upAt = true, w.aWhile()
@@ -281,8 +281,8 @@ func (w *world) stepMember(m *simMember) {
 	}
 }
 
-// rollBack replaces a member's folder by its older copy, provided that the others have stored all
-// of its stream: what only the lost folder held, nobody can promise.
+// rollBack replaces a member's data directory by its older copy, provided that the others have stored all of its
+// stream. The protocol promises nothing about records that only the lost directory held.
 func (w *world) rollBack(m *simMember) {
 	lacks := func(o *simMember) bool { return o != m && o.disk.watermarks[m.origin].Before(m.disk.own) }
 	if m.copied != nil && !slices.ContainsFunc(w.members, lacks) {
@@ -309,7 +309,7 @@ func (w *world) revoke(m *simMember) {
 	})
 }
 
-// merge puts records into a node's set, and tells its feed where asked.
+// merge puts records into a node's set, and appends them to its feed if asked to.
 func (w *world) merge(n *simNode, records []rescind.Record, feed bool) {
 	for _, r := range records {
 		_, changed := n.set.Merge(r)
@@ -365,7 +365,7 @@ func (w *world) committed(m *simMember) {
 	m.core.Advance()
 }
 
-// acknowledge tells callers of what is on the disk, once the others' bounds speak of it.
+// acknowledge confirms the stored records to their callers, once the other members' bounds cover them.
 func (w *world) acknowledge(m *simMember) {
 	if !m.core.Counted() {
 		return
@@ -405,8 +405,8 @@ func (w *world) claim(n *simNode, bound time.Duration) error {
 	return nil
 }
 
-// excuse notes what a bound that m states now does not speak of: in an open cluster, what a member
-// has acknowledged that m does not list. A follower's bound speaks of no more than m's.
+// excuse notes the records that m's current bound does not cover: in an open cluster, those acknowledged by a member
+// that m does not list. A follower's bound covers no more than m's.
 func (w *world) excuse(m *simMember, asOf time.Duration) {
 	for ; m.held < len(w.acked) && w.acked[m.held].at <= asOf; m.held++ {
 		a := &w.acked[m.held]
@@ -419,7 +419,7 @@ func (w *world) excuse(m *simMember, asOf time.Duration) {
 	}
 }
 
-// checkVector holds a follower's vector against what it holds: read-your-write rests on it.
+// checkVector checks that a follower holds everything that its vector covers. Read-your-write depends on that.
 func (w *world) checkVector(f *simFollower) error {
 	held, _ := f.child.Held()
 	for ; f.covered < len(w.acked); f.covered++ {
@@ -459,7 +459,7 @@ func (w *world) run() error {
 	return w.converged()
 }
 
-// converged says why not everybody holds all, and has proved since the trouble that it does.
+// converged returns why some node lacks a record, or has not proved since the faults that it holds all.
 func (w *world) converged() error {
 	most := min(3*time.Second, w.now-w.day)
 	for _, r := range w.readers {
@@ -505,9 +505,9 @@ func TestSimulation(t *testing.T) {
 	t.Logf("%d revocations were spoken of by claims", claims.Load())
 }
 
-// TestSeedsThatOnceFailed: a member was ready without what its folder had lost, because the one that
-// vouched for it had been restarted; a relay's vector said less than it held (33163); and the checker held a
-// follower to what an unlisted member had acknowledged (851750). The seeds replay only with version 2.
+// These seeds found bugs: a member was ready without what its data directory had lost, because the one that vouched for
+// it had been restarted; a relay's vector stated less than it held (33163); and the checker held a follower to what an
+// unlisted member had acknowledged (851750). The seeds replay only with version 2.
 func TestSeedsThatOnceFailed(t *testing.T) {
 	for _, seed := range []uint64{29499, 33163, 36606, 39359, 55989, 851750} {
 		if err := newVersion2World(seed, noMistake).run(); err != nil {

@@ -66,7 +66,7 @@ func (f *simFollower) clock() Now {
 	return Now{Steady: steady, Wall: simWall + rescind.Millis(own.Milliseconds())}
 }
 
-// restart begins a life: a follower keeps nothing.
+// restart begins a new process run, in which the follower holds nothing.
 func (f *simFollower) restart() {
 	instance := f.w.rng.Uint64() | 1
 	f.disconnect()

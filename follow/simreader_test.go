@@ -56,7 +56,7 @@ func (w *world) stepReader(r *simReader) error {
 	return w.claim(&r.simNode, w.now-r.asOf)
 }
 
-// read does one part of a request, and what the answer says when that is whole.
+// read performs one part of a request, and applies the response once it is complete.
 func (r *simReader) read() (done bool, err error) {
 	w := r.w
 	frozen := r.from.of != nil && w.now < r.from.of.frozen

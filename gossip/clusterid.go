@@ -29,7 +29,7 @@ type Meeting struct {
 //
 // Nodes that share a cluster name and key form one cluster as soon as they reach each other, so a test cluster could
 // merge with a production cluster unnoticed. Each cluster therefore has an identity: the origin of the node that
-// bootstrapped it. Members store the identity and announce it in heartbeats. A member that hears another identity
+// bootstrapped it. Members store the identity and announce it in heartbeats. A member that receives another identity
 // reports a Meeting, and both sides converge on the lower identity.
 //
 // The merge is reported but not refused, because the two sides may be halves of one cluster that was partitioned at its

@@ -64,12 +64,12 @@ type Config struct {
 	CompareEvery time.Duration
 
 	// MaxPeers limits the number of other members, including unreachable ones. Once the limit is reached, a joining
-	// node is told that the cluster is full. 0 means 1,000.
+	// node gets a Full message. 0 means 1,000.
 	MaxPeers int
 
 	// MaxMembers limits the number of reachable members, including this node. Once the limit is reached, an unknown
-	// node is told that the cluster is full. The limit is not exact: if two members each admit a node at the same
-	// moment, both nodes stay. 0 means that only MaxPeers applies.
+	// node gets a Full message. The limit is not exact: if two members each admit a node at the same moment, both nodes
+	// stay. 0 means that only MaxPeers applies.
 	MaxMembers int
 
 	// HeartbeatViews is how many version vector entries one heartbeat carries. A longer vector is spread over several

@@ -26,7 +26,7 @@ const (
 	// records of the other starting nodes that it can reach.
 	coldStart = time.Second
 
-	// knownByOthers is how long a starting node waits to hear from a member itself, when it knows of that member only
+	// knownByOthers is how long a starting node waits for a member's own heartbeat, when it knows of that member only
 	// from other members' reports. It also limits the wait for a peer's records; see Core.awaitsPeer.
 	knownByOthers = 10 * time.Second
 

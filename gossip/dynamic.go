@@ -250,9 +250,9 @@ func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b recei
 // the data directory was converted from Rescind's first release.
 //
 // An origin is derived from a key, and the first release had no such keys, so a converted data directory gets a new
-// origin. The peers still list the former origin as a member. They would wait Config.ForgetAfter to hear from it, and
-// their staleness would grow all that time. So each heartbeat tells them to remove the former origin, by naming it in
-// an Answer with epoch 0. This is safe with earlier releases, which ignore an Answer that is not about their own
+// origin. The peers still list the former origin as a member. They would wait Config.ForgetAfter for its heartbeats,
+// and their staleness would grow all that time. So each heartbeat asks them to remove the former origin, by naming it
+// in an Answer with epoch 0. This is safe with earlier releases, which ignore an Answer that is not about their own
 // origin.
 func formerOrigin(cfg *Config) []Answer {
 	if cfg.Former == 0 {

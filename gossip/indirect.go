@@ -181,10 +181,10 @@ func (h *heartbeater) answers() []Answer {
 	return answers
 }
 
-// remind tells the sender of heartbeat m that its epoch is outdated, because the sender has used a higher epoch before.
-// This happens if the sender was restored from an old copy and its clock is behind. As proof, remind sends back a
-// message that the sender itself signed in the higher epoch. The sender then restarts with a still higher epoch. Until
-// that restart, the nodes that know the higher epoch ignore the sender.
+// remind notifies the sender of heartbeat m that its epoch is outdated, because the sender has used a higher epoch
+// before. This happens if the sender was restored from an old copy and its clock is behind. As proof, remind sends back
+// a message that the sender itself signed in the higher epoch. The sender then restarts with a still higher epoch.
+// Until that restart, the nodes that know the higher epoch ignore the sender.
 func (h *heartbeater) remind(now time.Duration, m Message) {
 	kept, _ := h.peers.tombstoneOf(m.From)
 	signed := kept.leave

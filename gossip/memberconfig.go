@@ -43,7 +43,7 @@ type MemberConfigState struct {
 	Opened bool `json:"opened,omitempty"`
 
 	// Each data directory that is used under a member's name is an incarnation of that name. Incarnations are numbered,
-	// so that a replacement directory can be told from its predecessor.
+	// so that a replacement directory can be distinguished from its predecessor.
 	Number uint64                 `json:"number"`         // this directory's incarnation number; 0 if it has none yet
 	Vote   Origin                 `json:"vote,omitempty"` // the node that this node voted for to bootstrap the cluster
 	Known  map[string]Incarnation `json:"known"`          // the latest known incarnation of each name

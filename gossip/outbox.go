@@ -93,7 +93,7 @@ func (o *outbox) addMissing(records []rescind.Record) {
 	o.pending.Heal = append(o.pending.Heal, records...)
 }
 
-// reportAck tells the caller that a peer has committed records of this node.
+// reportAck reports to the caller that a peer has committed records of this node.
 func (o *outbox) reportAck(a PeerAck) { o.pending.Acks = append(o.pending.Acks, a) }
 
 // maxScans and maxCompares limit how many snapshot scans and anti-entropy steps may be queued for the caller.

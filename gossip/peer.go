@@ -45,7 +45,7 @@ type peerEpoch struct {
 	enteredAt time.Duration // when this node first learned of the epoch
 
 	stream    peerStream // which of the peer's records have arrived here
-	claims    ownClaims  // what the peer has said about itself
+	claims    ownClaims  // what the peer has stated about itself
 	departure departure  // whether the peer has left the cluster
 	echo      echoState  // which of this node's heartbeats the peer has received
 	vector    peerVector // which records the peer says that it holds

@@ -10,8 +10,8 @@ import (
 // and does not undo an administrator's call of Core.Remove.
 type liveness struct {
 	// heardAt is the latest time at which any node is known to have received a heartbeat from the peer. This node
-	// either received the heartbeat itself, or was told by another node. The time never decreases, except when the
-	// first such report replaces a guessed value (see guessed).
+	// either received the heartbeat itself, or has a report from another node. The time never decreases, except when
+	// the first such report replaces a guessed value (see guessed).
 	heardAt time.Duration
 
 	// guessed is true while the time of the peer's last heartbeat is unknown. That happens if the peer was loaded from

@@ -145,7 +145,7 @@ func (w *watermarks) closeEpoch() {
 func (w *watermarks) buildOn(previous Position) {
 	s := w.current
 	if s.previousKnown && w.previous.Before(previous) && w.past.Before(previous) {
-		// The previous epoch ended later than the origin first said, and this node lacks the extra records.
+		// The previous epoch ended later than the origin first stated, and this node lacks the extra records.
 		s.hasPriorEpochs, w.needsSnapshotEpoch = false, s.epoch
 	}
 	w.previous, s.previousKnown = previous, true

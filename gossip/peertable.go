@@ -124,7 +124,7 @@ func (t *peerTable) findDeparted(o Origin) (int, bool) {
 	return slices.BinarySearchFunc(t.departed, o, func(d departed, o Origin) int { return cmp.Compare(d.origin, o) })
 }
 
-// isListed reports whether p belongs on the member list: p was last heard within Config.ForgetAfter, and no
+// isListed reports whether p belongs on the member list: p was last reachable within Config.ForgetAfter, and no
 // administrator has removed it.
 func (t *peerTable) isListed(now time.Duration, p *peer) bool {
 	return !p.liveness.isRemoved() && p.liveness.silence(now) <= t.cfg.ForgetAfter
@@ -142,7 +142,7 @@ func (t *peerTable) isUnlistedFull(now time.Duration) bool {
 	return unlisted >= maxForgotten
 }
 
-// isObsolete reports whether an origin that was last heard at heardAt is too old to remember.
+// isObsolete reports whether an origin that was last reachable at heardAt is too old to remember.
 func (t *peerTable) isObsolete(now, heardAt time.Duration) bool {
 	return now-heardAt > max(rememberFor, t.cfg.ForgetAfter)
 }

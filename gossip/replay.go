@@ -34,7 +34,7 @@ type Replayed struct {
 	// sender may merely have a wrong clock.
 	Undated uint64
 
-	// Deferred counts requests from peers that had used up their budget for replies.
+	// Deferred counts requests from peers that had exhausted their budget for replies.
 	Deferred uint64
 }
 

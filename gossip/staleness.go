@@ -75,7 +75,7 @@ func (s *echoState) hasEchoed() bool { return s.echoes }
 // hasEchoedAfter reports whether the peer's latest echo is of a heartbeat that this node sent after the time t.
 func (s *echoState) hasEchoedAfter(t time.Duration) bool { return s.echoedAt > t }
 
-// coversUs reports whether the peer has said that it counts this node as a member when it computes its staleness.
+// coversUs reports whether the peer has reported that it counts this node as a member when it computes its staleness.
 func (s *echoState) coversUs() bool { return s.countsUs }
 
 // initialHead returns the stream length that the peer had announced by the time of its first echo.

@@ -25,8 +25,8 @@ const (
 type StoredPeer struct {
 	Name  string
 	Fate  PeerStatus
-	Epoch uint64         // the epoch in which the member was last heard
-	Heard rescind.Millis // when the member was last heard, by this node's wall clock
+	Epoch uint64         // the epoch of the member's last message
+	Heard rescind.Millis // when the member was last reachable, by this node's wall clock
 	Leave string         // the member's signed Leave message, encoded; peers require it as proof of the departure
 }
 

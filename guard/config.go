@@ -30,8 +30,8 @@ type Config struct {
 	// DefaultIssuer, list the old name in Issuer.IssuerAliases. Otherwise logged-out tokens are accepted again.
 	Issuer token.TrustedIssuer
 
-	// Lifetime is the longest life of any token, refresh tokens included. It is required, and tokens that live longer
-	// are refused. A token without iat is dated as its exp minus its assumed lifetime. That lifetime is
+	// Lifetime is the longest lifetime of any token, refresh tokens included. It is required, and tokens that live
+	// longer are refused. A token without iat is dated as its exp minus its assumed lifetime. That lifetime is
 	// Issuer.AccessLifetime or Issuer.RefreshLifetime if set, and otherwise Lifetime minus Issuer.RefreshWindow.
 	Lifetime time.Duration
 

@@ -59,7 +59,7 @@ func TestCertificateAtAProxy(t *testing.T) {
 	}
 }
 
-// TestProofAtAProxy: a proxy tells which request a proof is for, and the proof counts once.
+// A proxy states which request a proof is for, and the proof works once.
 func TestProofAtAProxy(t *testing.T) {
 	r := apitest.NewCheckingRig(t, "")
 	holder := fixtures.NewProofClient()

@@ -9,7 +9,7 @@ const (
 	byBearer   callers = 1 << iota // a user, with an access token
 	byProvider                     // an identity provider
 	byClient                       // an OAuth client
-	byToken                        // whoever has the token in the request's body
+	byToken                        // the holder of the token in the request's body
 	byReceiver                     // a receiver of security events
 	byFollower                     // a reader of the feed
 	byAdmin                        // an operator

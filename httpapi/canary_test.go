@@ -31,7 +31,7 @@ func TestCanary(t *testing.T) {
 	var out strings.Builder
 	collect := func(rec *httptest.ResponseRecorder) {
 		for name, values := range rec.Header() {
-			if !strings.HasPrefix(name, "X-Auth-") { // these are meant to tell
+			if !strings.HasPrefix(name, "X-Auth-") { // these headers are meant to show claims
 				out.WriteString(strings.Join(values, "\n") + "\n")
 			}
 		}
@@ -45,7 +45,7 @@ func TestCanary(t *testing.T) {
 			}
 			for _, bearer := range []string{"", raw, odd, admin, admin + "x"} {
 				if (rt.Path() == "/oauth2/introspect" || rt.Path() == "/v1/explain") && bearer == admin {
-					continue // their very purpose is to tell the claims; TestIntrospect and TestExplain look at them
+					continue // their purpose is to show the claims, and their own tests cover them
 				}
 				for _, query := range []string{"?ack=" + admin, "?" + url.QueryEscape(raw) + "=1", "?timeout=" + raw} {
 					collect(r.Do(methodOf(rt), rt.Path()+query, bearer, "CANARY/"+admin, raw))
@@ -64,7 +64,7 @@ func TestCanary(t *testing.T) {
 	young := apitest.AccessToken(t, "sub", "CANARY-sub", "sid", "CANARY-sid", "jti", "CANARY-jti")
 	use := `{"mode":"strict","token":"` + young + `"}`
 	apitest.WantStatus(t, r.Do("POST", apitest.ConsumePath, admin, "application/json", use),
-		200) // its answer is meant to tell
+		200) // its answer is meant to show it
 	collect(r.Do("POST", apitest.ConsumePath, admin, "application/json", use))
 	signatures := []string{signature, young[strings.LastIndexByte(young, '.')+1:][:20]}
 	collect(r.Do("GET", "/metrics", "", "", ""))

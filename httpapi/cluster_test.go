@@ -66,8 +66,8 @@ func newCluster(t *testing.T) ([]*apitest.Rig, *netfault.Link) {
 	return rigs, wire
 }
 
-// TestReadYourLogout: through the HTTP interface, from one node to another that is
-// cut off and comes back. With the version nobody is told 200.
+// A logout through the HTTP API reaches another node that is cut off and then returns. No request with the logout's
+// version gets 200.
 func TestReadYourLogout(t *testing.T) {
 	t.Parallel()
 	rigs, wire := newCluster(t)

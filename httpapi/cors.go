@@ -8,9 +8,8 @@ import (
 
 const requestedMethod = "Access-Control-Request-Method"
 
-// shareWith lets the page from which r comes read the answer, if it is of one of
-// Config.Origins (CORS), and reports whether r only asks for that. Errors are readable,
-// too: without that a page can't tell that its user has been logged out.
+// shareWith sets the CORS headers if r comes from one of Config.Origins, and reports whether r is only a preflight
+// request. The page may read errors too, because otherwise it could not notice that its user has been logged out.
 //
 // Every page may read public documents, and no page of another origin reads what
 // endpoints for administrators answer.
@@ -24,7 +23,7 @@ func (f *router) shareWith(w http.ResponseWriter, r *http.Request, here []route)
 	case len(origins) == 0:
 		return false
 	default:
-		h.Set("Vary", "Origin") // also without one: a cache would give that answer to pages
+		h.Set("Vary", "Origin") // also without an Origin, or a cache would serve that answer to pages
 		origin := r.Header["Origin"]
 		if len(origin) != 1 || !slices.Contains(origins, origin[0]) {
 			return false

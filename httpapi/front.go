@@ -10,8 +10,8 @@ import (
 	"rescind/token"
 )
 
-// front serves / where the admin endpoints are: the dashboard to browsers, and
-// the index to programs and where nobody could sign in.
+// front serves / on the listener with the admin endpoints. Browsers get the dashboard. Programs get the index, as do
+// browsers if nobody could sign in.
 func (f *router) front(w http.ResponseWriter, r *http.Request) {
 	w.Header().Add("Vary", "Accept")
 	_, here := f.routes[dashboardPath]
@@ -47,8 +47,8 @@ func (a *API) newDashboard() *dashboard.Dashboard {
 	})
 }
 
-// admit tells the dashboard whose admin token secret is, and goes on telling:
-// when the token is taken away, the session ends.
+// admit authenticates the admin token secret for the dashboard. The dashboard repeats the check, so a session ends when
+// its token is removed.
 func (a *API) admit(r *http.Request, secret string) (dashboard.Operator, error) {
 	admin, err := a.settings.Load().access.SignIn(r, secret)
 	switch {

@@ -13,9 +13,8 @@ import (
 	"rescind/httpapi/internal/apitest"
 )
 
-// FuzzRequest sends whatever net/http takes for a request, without any credentials
-// that are right: the strangers' headers, queries, cookies and bodies. Nothing is
-// revoked, nothing an operator may see is told, and no answer is an unexpected one.
+// FuzzRequest sends any request that net/http accepts, with arbitrary headers, queries, cookies and bodies but no valid
+// credentials. Nothing is revoked, nothing meant for operators is revealed, and no answer is unexpected.
 func FuzzRequest(f *testing.F) {
 	r := apitest.NewTransmittingRig(f, func(c *httpapi.Config) {
 		c.Clients = []httpapi.Client{{ID: "app"},
@@ -85,8 +84,7 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
-// FuzzForms asserts that a form of a stranger revokes only what its token may: to log
-// out is all that a token can do.
+// FuzzForms asserts that an unauthenticated client's form revokes only what its token allows, which is a logout.
 func FuzzForms(f *testing.F) {
 	good := apitest.AccessToken(f)
 	for _, seed := range []string{

@@ -20,8 +20,8 @@ func (a *API) Drain() {
 	a.drain()
 }
 
-// healthz says that the process answers. It does not ask the node: an
-// orchestrator must not restart a node because its peers are away.
+// healthz reports that the process is running. It does not ask the node: an orchestrator must not restart a node
+// because its peers are down.
 func (a *API) healthz(w http.ResponseWriter, _ *http.Request) {
 	wire.Write(w, http.StatusOK, struct {
 		Status string `json:"status"`

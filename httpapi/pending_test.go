@@ -15,8 +15,7 @@ import (
 	"rescind/token"
 )
 
-// TestKeysThatHaveNotArrived: while the issuer's keys can't be had, nobody
-// knows whether a token is good, and no endpoint may guess.
+// While the issuer's keys are unavailable, the node cannot know whether a token is valid, and no endpoint may guess.
 func TestKeysThatHaveNotArrived(t *testing.T) {
 	r := apitest.New(t, func(c *httpapi.Config) { c.Verifier = newKeylessVerifier(t, c.Node) })
 	raw := apitest.AccessToken(t)

@@ -8,10 +8,10 @@ import (
 	"rescind/internal/promtable"
 )
 
-// inVainFor is how long a message that came to nothing is held against its provider.
+// inVainFor is how long a message without effect counts against its provider.
 const inVainFor = 24 * time.Hour
 
-// issuers returns what is known of the identity providers whose tokens count here.
+// issuers returns the status of the identity providers whose tokens this node accepts.
 func (a *API) issuers() (all []diagnosis.Issuer) {
 	entries := a.ledger.Entries()
 	for _, s := range a.cfg.Verifier.Issuers() {

@@ -17,8 +17,8 @@ import (
 	"rescind/internal/problem"
 )
 
-// route is one line of the table from which both the dispatch and the index
-// page are made, so that neither can promise what the other does not do.
+// route is one row of the route table. The dispatch and the index page are both built from that table, so they cannot
+// disagree.
 type route struct {
 	method string // anyMethod, or one; GET serves HEAD, too
 	path   string
@@ -32,7 +32,7 @@ const (
 	checkPath   = forwardauth.Path
 	metricsPath = "/metrics"
 
-	// dashboardPath and what is below it are pages for people.
+	// The pages for people are at dashboardPath and below it.
 	dashboardPath = "/dashboard/"
 )
 
@@ -154,7 +154,7 @@ func (f *router) receiverOnly(next handler) http.HandlerFunc {
 	return f.limited(f.api.receivers.ReceiverOnly(next))
 }
 
-// issuing admits whoever logs users in.
+// issuing admits the callers that may start sessions.
 func (f *router) issuing(next handler) http.HandlerFunc {
 	return f.api.answered(f.sessions.Issuing(next))
 }
@@ -178,7 +178,7 @@ func (f *router) limited(next handler) http.HandlerFunc {
 	return f.access.Limited(f.api.answered(next))
 }
 
-// oauthLimited is limited for what OAuth clients ask, who read errors of their own.
+// oauthLimited is like limited, but answers in the error format of OAuth.
 func (f *router) oauthLimited(next handler) http.HandlerFunc {
 	return f.access.Limited(f.oauth.Answered(next))
 }
@@ -225,15 +225,14 @@ func (a *API) PublicHandler() http.Handler { return a.handler(public) }
 // those that need no credentials, such as health and metrics.
 func (a *API) AdminHandler() http.Handler { return a.handler(admins) }
 
-// handler answers each request by the settings in force when it begins.
+// handler answers each request with the settings in effect when it begins.
 func (a *API) handler(l listener) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.settings.Load().routers[l].ServeHTTP(w, r) })
 }
 
-// router is what one listener serves by the settings of one moment. It is not a
-// [http.ServeMux], because that answers a path with // or .. in it by a redirect: an
-// Envoy that appends the original path to /v1/check would take the redirect for
-// the verdict.
+// router serves one listener with one version of the settings. It is not a [http.ServeMux], which redirects a path that
+// contains // or "..". An Envoy that appends the original path to /v1/check would mistake that redirect for the
+// verdict.
 type router struct {
 	api      *API
 	settings *settings
@@ -248,7 +247,7 @@ type router struct {
 	listed []route            // in the order of the table
 }
 
-// routePath returns the path in the table for that of a request.
+// routePath returns the table's path that matches a request's path.
 func routePath(path string) string {
 	for _, p := range []struct{ prefix, suffix, path string }{
 		{checkPath + "/", "", checkPath},
@@ -314,8 +313,8 @@ var (
 	nosniff = []string{"nosniff"}
 	noStore = []string{"no-store"}
 
-	// lastAnswer has a client that keeps its connection make a new one, which a load balancer
-	// leads to another node. The old one would stay with this node until its end.
+	// lastAnswer closes a keep-alive connection, so that a load balancer sends the client to another node. The old
+	// connection would otherwise stay with this node until the node stops.
 	lastAnswer = []string{"close"}
 )
 

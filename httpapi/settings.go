@@ -17,9 +17,8 @@ import (
 	"rescind/httpapi/statuslist"
 )
 
-// settings are what of Config can change while the API serves. They are never
-// changed but replaced as a whole, and a request keeps those with which it began:
-// so none sees half of a change.
+// settings holds the parts of Config that can change while the API serves. A value is immutable and is replaced as a
+// whole. A request keeps the value with which it began, so it never sees half of a change.
 type settings struct {
 	issuer   string
 	messages *provider.Reader // of identity providers
@@ -37,8 +36,8 @@ type settings struct {
 	routers [numListeners]*router
 }
 
-// newSettings reads cfg. What old remembers of callers is kept where they stay: their
-// use of a limit, and the secrets that were right.
+// newSettings reads cfg. Callers that remain keep their state from old: their use of a rate limit, and their cached
+// secrets.
 func (a *API) newSettings(cfg Config, old *settings) (*settings, error) {
 	if cfg.Signer != nil && cfg.Name == "" {
 		return nil, errors.New(

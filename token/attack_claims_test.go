@@ -112,8 +112,7 @@ func TestAttackFuture(t *testing.T) {
 	}
 }
 
-// TestAttackTokensOfATransmitter: whoever is trusted for security events only opens
-// no door.
+// An issuer that is trusted only for security events cannot issue a token that passes a check.
 func TestAttackTokensOfATransmitter(t *testing.T) {
 	issuer := hsIssuer()
 	issuer.EventsOnly = true

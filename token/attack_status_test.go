@@ -38,7 +38,7 @@ func refusedList(t *testing.T, serve func(s *listSite), change func(*TrustedIssu
 	})
 }
 
-// body serves a list that says that the token at index 0 is revoked.
+// lie serves a list that says that the token at index 0 is revoked.
 func lie(change func(claims map[string]string)) func(*listSite) {
 	return func(s *listSite) {
 		s.serve(listAt, func() string { return listToken(map[int]statuslist.Status{0: statuslist.Invalid}, change) })

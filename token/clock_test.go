@@ -13,10 +13,9 @@ import (
 	"rescind"
 )
 
-// TestNeverRefusedByAClockInDoubt: whatever a token's times are, and whatever the clock
-// shows, nobody is told 401 for a reason of time by a node that is not ready, or whose
-// clock is contradicted; one that is known to be revoked is refused all the same. Where
-// the clock is relied upon, the same tokens are refused for their times.
+// A node that is not ready, or whose clock is contradicted, never answers 401 because of a token's times, whatever its
+// clock shows. It still refuses a token that it knows to be revoked. A node that trusts its clock refuses the same
+// tokens for their times.
 func TestNeverRefusedByAClockInDoubt(t *testing.T) {
 	byTime := 0
 	rapid.Check(t, func(rt *rapid.T) {

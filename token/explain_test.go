@@ -24,7 +24,7 @@ func TestExplainNamesTheStep(t *testing.T) {
 	for _, c := range []struct {
 		step, raw string
 		verdict   rescind.Verdict
-		describes bool // the signature is good, so that its claims may be told
+		describes bool // the signature is valid, so the claims may be shown
 	}{
 		{"", good, rescind.Valid, true},
 		{"size", strings.Repeat("a", DefaultMaxTokenBytes+1), rescind.Valid, false},
@@ -118,8 +118,8 @@ func TestExplainFindsEachScope(t *testing.T) {
 	}
 }
 
-// A name of ours is looked up, but told to nobody; and the second name of a
-// session that is the only one at its client is looked up, too.
+// An internal name is looked up but never shown. The second name of a session that is the only one at its client is
+// looked up too.
 func TestExplainKeepsOurOwnNames(t *testing.T) {
 	v := newVerifier(t, nil, nil, hsIssuer())
 	e := v.Explain(signHS(hsHeader, payload(`"client_id":"app","`+names.ClientSession+`":true`)))

@@ -11,7 +11,7 @@ import (
 	"rescind"
 )
 
-// tracker is a FreshChecker: a second behind, and told what a wait brings.
+// tracker is a FreshChecker that is a second behind. The test sets the result of a wait.
 type tracker struct {
 	verdict, after rescind.Verdict // before and after a wait
 	err            error
@@ -99,8 +99,7 @@ func TestMiddlewareWaitsForVersions(t *testing.T) {
 	}
 }
 
-// TestPlainCheckerCannotBeFresh: a Checker that can't tell refuses, and does so
-// with 503.
+// A Checker that knows no staleness refuses the request with 503.
 func TestPlainCheckerCannotBeFresh(t *testing.T) {
 	v := newVerifier(t, newNode(atEpoch), nil, hsIssuer())
 	for name, want := range map[string]error{VersionHeader: rescind.ErrBehind, MaxStalenessHeader: ErrStale} {

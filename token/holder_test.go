@@ -48,8 +48,7 @@ func (r heldRig) get(scheme, raw string, certificate []byte, proofs ...string) *
 	return w
 }
 
-// TestAttackStolenBoundToken: a token that is bound to a key opens nothing for whoever has the
-// token alone, or a proof that was made for something else.
+// A token that is bound to a key is useless without a proof, or with a proof that was made for another request.
 func TestAttackStolenBoundToken(t *testing.T) {
 	r := newHeldRig(t, BoundCheck)
 	bound := func(cnf any) string { return signHS(hsHeader, payload(`"cnf":`+string(must(json.Marshal(cnf))))) }

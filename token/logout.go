@@ -105,7 +105,8 @@ func (v *Verifier) verifyToLogOut(raw string, i Inspection) (*Verified, error) {
 	return t, err
 }
 
-// signerRecords returns the revocations of the signing key and of the issuer that refuse t for the rest of its life.
+// signerRecords returns the revocations of the signing key and of the issuer that refuse t for the rest of its
+// lifetime.
 func (v *Verifier) signerRecords(t *Verified) []Finding {
 	return slices.DeleteFunc(v.lookUps(t), func(f Finding) bool {
 		return f.Scope != rescind.ScopeKID && f.Scope != rescind.ScopeIss || !f.endsForGood(t)

@@ -36,7 +36,7 @@ type nameSet struct {
 // name is one lookup.
 type name struct {
 	rescind.Token
-	label   string // how an explanation tells it from the token's current name
+	label   string // how an explanation distinguishes it from the token's current name
 	derived bool   // ID is Rescind's own, and label is the Finding.Name
 }
 

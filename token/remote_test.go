@@ -71,7 +71,6 @@ func remoteVerifier(t *testing.T, o *origin, log io.Writer) *Verifier {
 	return v
 }
 
-// advance moves the bubble's clock.
 // freshToken is issued now, on the bubble's clock.
 func freshToken(t *testing.T, key *ecdsa.PrivateKey, kid string) string {
 	t.Helper()

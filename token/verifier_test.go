@@ -181,8 +181,8 @@ func TestAuthTimeDatesATokenIfTold(t *testing.T) {
 	}
 }
 
-// TestVerifyToRevoke: a token that has been revoked may still be revoked by, one of
-// whose key or issuer that has been said may not; a node that can't know says so.
+// A revoked token can still authorise a revocation, unless its key or issuer is revoked. A node that cannot know
+// reports that.
 func TestVerifyToRevoke(t *testing.T) {
 	key := func(scope rescind.Scope, id string) rescind.Revocation {
 		return rescind.Revocation{Key: rescind.Key{Scope: scope, Issuer: testIssuer, ID: id}}

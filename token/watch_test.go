@@ -51,8 +51,7 @@ func (w *watcher) len() int {
 	return len(w.watches)
 }
 
-// TestMiddlewareEndsWithToken: a handler that waits for its context is told why it
-// ended, and nothing is left behind.
+// A handler that waits for its context learns why the context ended, and nothing leaks.
 func TestMiddlewareEndsWithToken(t *testing.T) {
 	for name, c := range map[string]struct {
 		end  func(*watcher, context.CancelFunc)

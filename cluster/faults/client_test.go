@@ -67,7 +67,7 @@ type client struct {
 
 	logins atomic.Int64
 
-	revoking sync.RWMutex // each revocation shares it; whoever locks it has none in flight
+	revoking sync.RWMutex // each revocation holds it shared, so the exclusive holder has none in flight
 
 	mu      sync.Mutex // guards the fields below
 	history history
@@ -216,7 +216,7 @@ func (c *client) revoke() {
 	c.note(r)
 }
 
-// fillLog revokes through node i until it fails to: a disk that is full may still have room in the log that is open.
+// fillLog revokes through node i until that fails, because the open log file may still have space on a full disk.
 func (c *client) fillLog(i int) error {
 	const lines, parts = 20, 500
 	for range parts {
@@ -260,8 +260,8 @@ func (c *client) note(r revocation) {
 	c.history.revocations = append(c.history.revocations, r)
 }
 
-// pick returns a token to check: mostly one revoked lately, for that is where
-// the mistakes are, at times an old one or a live one.
+// pick returns a token to check. It is usually a recently revoked one, because bugs show there, and sometimes an old or
+// a valid one.
 func (c *client) pick() token {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -313,7 +313,7 @@ func (c *client) remaining() []token {
 	return slices.Concat(c.revoked, c.lasting, c.live)
 }
 
-// audit asks every node of a healed site about the tokens, at most eight at a time.
+// audit asks every node about the tokens after the faults have ended, at most eight at a time.
 func (c *client) audit(tokens []token) {
 	var asking sync.WaitGroup
 	slots := make(chan struct{}, 8)

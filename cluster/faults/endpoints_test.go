@@ -18,14 +18,14 @@ import (
 	"rescind/internal/testing/netfault"
 )
 
-// The service in front of the nodes: an address that belongs to nobody, from which the kernel leads each new
-// connection to one of the endpoints, as kube-proxy has it do. A connection that is there stays with its node.
+// The service in front of the nodes is a virtual address. The kernel routes each new connection from it to one of the
+// endpoints, as with kube-proxy. An open connection stays with its node.
 const (
 	serviceAddr = "10.77.0.200:8080"
 	served      = 3
 	clientHost  = served
 
-	// lag is how long it takes until the rules follow from what a node says.
+	// lag is how long the service's rules take to reflect a node's readiness.
 	lag = 2 * time.Second
 )
 

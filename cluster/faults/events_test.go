@@ -21,7 +21,7 @@ type eventCase struct {
 	name  string
 	hosts int
 	nodes int    // how many there are at the end, in the first hosts
-	told  string // part of what a node says; empty: nothing needs to be said
+	told  string // text that a node must report; empty if none
 	run   func(s *scene)
 }
 
@@ -29,7 +29,7 @@ type eventCase struct {
 type scene struct {
 	*network
 	told string
-	said string // what was said of it
+	said string // what the nodes reported about it
 }
 
 var eventCases = []eventCase{
@@ -174,7 +174,7 @@ func (s *scene) trio() (ends []func()) {
 	return ends
 }
 
-// states returns what the first nodes say, and notes what the case waits for.
+// states returns the status of the first nodes, and notes what the case waits for.
 func (s *scene) states(hosts int) []state {
 	all := make([]state, hosts)
 	for host := range all {
@@ -219,8 +219,8 @@ func (s *scene) converge(hosts int) {
 	}
 }
 
-// watch revokes at the first node, one token after the other, while during runs, and holds
-// what the given hosts answer against how far behind they say they are.
+// watch revokes tokens at the first node while during runs, and compares the given hosts' answers with the staleness
+// that they report.
 func (s *scene) watch(hosts []int, during func()) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -242,8 +242,8 @@ func (s *scene) watch(hosts []int, during func()) {
 	during()
 }
 
-// truthful asks a node about a token that was revoked at a time, and reports whether the node knows
-// that. If not, it must not claim to be less behind.
+// truthful asks a node about a token that was revoked at a given time, and reports whether the node refuses it. If it
+// does not, its staleness must reach back to that time.
 func (p pathNode) truthful(t *testing.T, id string, revoked time.Time) (known bool) {
 	asked := time.Now()
 	s := p.state()
@@ -254,9 +254,8 @@ func (p pathNode) truthful(t *testing.T, id string, revoked time.Time) (known bo
 	return verdict == rescind.Revoked.String()
 }
 
-// behindFirewall starts two nodes with NATS alone, whose server is in the third host behind a
-// firewall that passes only what belongs to a connection that it knows, and forgets one that is
-// idle for so long.
+// behindFirewall starts two nodes with NATS alone, whose server is in the third host behind a stateful firewall. The
+// firewall forgets a connection that is idle for the given time.
 func (s *scene) behindFirewall(idle time.Duration) {
 	s.forgetIdle(2, idle)
 	at := net.JoinHostPort(s.Address(2), "4222")

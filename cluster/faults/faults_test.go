@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// fault is one thing that goes wrong for a while. It returns when it has been
-// put right, but for what heals the network.
+// fault is one temporary failure. It returns after it has undone the failure, except that it does not restore the
+// network.
 type fault struct {
 	name string
 	do   func(*run)

@@ -27,7 +27,7 @@ type check struct {
 	answered   time.Duration
 	status     int           // 0: no answer
 	atMost     time.Duration // the staleness asked for: with 200 the node vouches for it
-	afterwards bool          // asked when everything was healed
+	afterwards bool          // asked after all faults had ended
 	expired    bool          // the token had expired by the time of the answer
 }
 
@@ -39,7 +39,7 @@ type history struct {
 
 // verdict is what breaks a promise.
 type verdict struct {
-	lost        []string // acknowledged, and accepted after healing
+	lost        []string // acknowledged, yet accepted after the faults had ended
 	understated []string // accepted by a node that vouched for less staleness than it had
 	wrong       []string // any other answer that must not be given
 }
@@ -101,7 +101,8 @@ func (h *history) relapses() (wrong []string) {
 	return wrong
 }
 
-// gaps returns why a history proves little. A node that never vouches, for one, never understates.
+// gaps returns the reasons why a history proves little. For example, a node that never states a bound never understates
+// one.
 func (h *history) gaps() (gaps []string) {
 	if _, acked := h.times(); len(acked) < len(h.revocations)/2 {
 		gaps = append(gaps, fmt.Sprintf("of %d revocations only %d were acknowledged", len(h.revocations), len(acked)))

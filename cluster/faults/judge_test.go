@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The checker finds what it is there for, and nothing in a good history.
+// The checker finds each kind of violation, and none in a correct history.
 func TestJudge(t *testing.T) {
 	const s = time.Second
 	revoked := []revocation{{id: "a", called: 1 * s, acked: 2 * s}, {id: "unknown", called: 1 * s}}
@@ -40,12 +40,12 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// Within one life a node never accepts again what it has refused.
+// Within one process run, a node never accepts a token that it has refused.
 func TestJudgeMonotone(t *testing.T) {
 	h := history{revocations: []revocation{{id: "a", called: 1}}, checks: []check{
 		{id: "a", life: 1, asked: 5, answered: 6, status: 401},
 		{id: "a", life: 1, asked: 5, answered: 7, status: 200}, // began before
-		{id: "a", life: 2, asked: 8, answered: 9, status: 200}, // another life: it was never acknowledged
+		{id: "a", life: 2, asked: 8, answered: 9, status: 200}, // another process run: it was never acknowledged
 		{id: "a", node: 1, life: 1, asked: 8, answered: 9, status: 200},
 	}}
 	if got := h.judge().all(); len(got) != 0 {

@@ -51,8 +51,8 @@ func (n *network) in(host int, args ...string) {
 	}
 }
 
-// forgetIdle puts a firewall before a host that passes only what belongs to a connection that it
-// knows, and forgets one on which nothing has come for so long.
+// forgetIdle puts a stateful firewall in front of a host. The firewall forgets a connection that is idle for the given
+// time.
 func (n *network) forgetIdle(host int, idle time.Duration) {
 	n.t.Helper()
 	const settings = "/proc/sys/net/netfilter/nf_conntrack_tcp_"

@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// nodeConfig is what a node of a path test is told.
+// nodeConfig configures a node of a path test.
 type nodeConfig struct {
 	Name, Dir       string
 	Bind, Advertise string   // of gossip; no Bind: without it
@@ -126,10 +126,10 @@ type pathCase struct {
 	name      string
 	fault     [][]string // commands, in both hosts
 	only      int        // in which host alone; -1: in both
-	bind      string     // of the newcomer; empty: its address of IPv4
-	advertise string     // of the newcomer
+	bind      string     // of the joining node; empty means its IPv4 address
+	advertise string     // of the joining node
 	converges bool
-	told      string // part of what one of the two says; empty: nothing needs to be said
+	told      string // text that one of the two nodes must report; empty if none
 }
 
 const gossipTestPort = "7946"
@@ -168,9 +168,8 @@ var pathCases = []pathCase{
 // pathRecords are more than fit one message of 64 KiB.
 const pathRecords = 3000
 
-// TestPaths: faults of the network between two nodes. A newcomer that becomes ready
-// holds everything; it states no staleness that is smaller than the truth; and what
-// does not get through is named. docs/troubleshooting.md summarises the cases.
+// TestPaths injects network faults between two nodes. A joining node that becomes ready holds everything, never
+// understates its staleness, and reports which traffic is blocked. docs/troubleshooting.md summarises the cases.
 func TestPaths(t *testing.T) {
 	if why := netfault.Missing(); why != "" {
 		t.Skip(why)
@@ -233,8 +232,8 @@ func (c pathCase) run(t *testing.T) {
 // gossipAt is where a node listens by default.
 func (n *network) gossipAt(host int) string { return n.Address(host) + ":" + gossipTestPort }
 
-// startNode starts a node in a host, with a new folder and under a name of the host's
-// unless c has them. end kills it.
+// startNode starts a node in a host. Unless c sets them, the node gets a new data directory and the host's name. end
+// kills the node.
 func (n *network) startNode(host int, c nodeConfig) (end func()) {
 	n.t.Helper()
 	c.Name, c.Dir = cmp.Or(c.Name, fmt.Sprint("n", host)), cmp.Or(c.Dir, filepath.Join(n.t.TempDir(), "data"))
@@ -259,8 +258,7 @@ func (n *network) startSelf(host int, env string) (end func()) {
 	return end
 }
 
-// truthful revokes and looks, for a while, whether the newcomer ever claims to be
-// less behind than it is.
+// truthful revokes for a while, and checks that the joining node never understates its staleness.
 func (c pathCase) truthful(t *testing.T, holder, newcomer pathNode) {
 	for i := range 5 {
 		id := fmt.Sprint("new-", i)

@@ -23,7 +23,7 @@ const (
 // resource is something of which a process must not need ever more.
 type resource struct {
 	name     string
-	metric   string // empty: the size of the folder
+	metric   string // empty means the size of the data directory
 	unit     float64
 	judged   bool // growth fails the test
 	optional bool // only a node with a disk has the metric

@@ -67,7 +67,7 @@ type run struct {
 	samples map[int]series // of the spared nodes
 }
 
-// TestFaults makes one fault after the other on each kind of site, and judges what a client saw.
+// TestFaults injects one fault after another into each kind of site, and checks the history that a client saw.
 func TestFaults(t *testing.T) {
 	if *runFor == 0 {
 		t.Skip("takes minutes: say how many, -faults.for 3m")
@@ -110,7 +110,7 @@ func runSite(t *testing.T, name, bin string) {
 	r.client.audit(r.client.remaining())
 }
 
-// makeFaults makes, under load, each fault once and then random ones until the time is up.
+// makeFaults injects each fault once under load, and then random ones until the time is up.
 func (r *run) makeFaults() {
 	ctx, stop := context.WithCancel(r.t.Context())
 	var loading sync.WaitGroup
@@ -131,7 +131,7 @@ func (r *run) makeFaults() {
 	r.inflict(blackout)
 }
 
-// inflict makes a fault, lets the site recover, and audits the tokens that are due.
+// inflict injects a fault, lets the site recover, and audits the tokens that are due.
 func (r *run) inflict(f fault) {
 	began := r.client.now()
 	r.how = ""
@@ -147,7 +147,7 @@ func (r *run) inflict(f fault) {
 	r.client.audit(r.client.due())
 }
 
-// judge fails the test for what breaks a promise, and returns the row of the run without its last cell.
+// judge fails the test for each violation, and returns the row of the run without its last cell.
 func (r *run) judge(name string) string {
 	h := &r.client.history
 	r.t.Log(h)
@@ -207,7 +207,7 @@ func (r *run) report(row string) {
 		100*float64(r.site.cpu.Load())/float64(r.client.now()), rowHead, row, result)
 }
 
-// build makes the commands under test and returns their folder.
+// build builds the commands under test and returns their directory.
 func build(t *testing.T) string {
 	dir := t.TempDir()
 	for out, pkg := range map[string]string{

@@ -27,7 +27,7 @@ import (
 // The hosts of the network: the members, then three followers, then NATS.
 const (
 	members      = 5
-	sparedMember = 0           // is killed only when all are, so that it lives long enough to show a leak
+	sparedMember = 0           // is killed only when all are, so that it runs long enough to show a leak
 	small        = 2           // the member whose disk is small
 	sparedRelay  = members     // follows the spared member, and is spared likewise
 	relay        = members + 1 // follows the members
@@ -45,7 +45,7 @@ const (
 	ownIssuer   = "https://sessions.rescind.invalid"
 )
 
-// site is the cluster: processes, their folders and their network.
+// site is the cluster: processes, their data directories and their network.
 type site struct {
 	t    *testing.T
 	net  *network
@@ -106,8 +106,8 @@ func (s *site) write(name, content string) {
 
 func (s *site) data(i int) string { return filepath.Join(s.dir, fmt.Sprint("data", i)) }
 
-// confirmClocks makes folders as of members that have run for long. A new member expires nothing until its clock
-// has gone evenly for an hour, and most members here never live so long.
+// confirmClocks prepares the data directories as if their members had run for a long time. A new member expires nothing
+// until its clock has run evenly for an hour, and most members here never run that long.
 func (s *site) confirmClocks() {
 	s.t.Helper()
 	digestKey := keys.OfDigests([]byte(clusterKey), clusterName)
@@ -123,8 +123,8 @@ func (s *site) confirmClocks() {
 	}
 }
 
-// mountSmall gives one host a disk of 96 MiB: room for a few tables, and no more
-// than the client can fill. It is in memory, where a sync is nothing, but full is full.
+// mountSmall gives one host a disk of 96 MiB, which holds a few tables and which the client can fill. The disk is in
+// memory, so a sync does nothing, but it fills up like a real one.
 func (s *site) mountSmall() {
 	s.t.Helper()
 	dir := s.data(s.kind.diskOf(small))
@@ -183,7 +183,7 @@ func (s *site) role(i int) []string {
 	switch i {
 	case leaf:
 		return []string{"--cluster.follow", s.addrs(feed, relay, sparedRelay)}
-	case sparedRelay: // it forgets records only when its parent does, which takes a parent that lives long
+	case sparedRelay: // it drops records only when its parent does, which needs a long-running parent
 		return []string{"--cluster.follow", s.addrs(feed, sparedMember), "--follow.listen", s.addrs(feed, i)}
 	case relay:
 		return []string{"--cluster.follow", s.addrs(feed, upTo(members)...), "--follow.listen", s.addrs(feed, i)}
@@ -284,7 +284,7 @@ func (s *site) stop() {
 
 func tail(b []byte) []byte { return b[max(0, len(b)-4000):] }
 
-// healed waits until every node is ready and hardly behind, and every member knows all others.
+// healed waits until every node is ready and almost up to date, and every member knows all others.
 func (s *site) healed(c *client) {
 	s.t.Helper()
 	poll := time.NewTicker(200 * time.Millisecond)

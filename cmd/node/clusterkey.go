@@ -61,7 +61,7 @@ func changeClusterKey(e client.Env, dir, clusterName, step string) error {
 		return err
 	}
 	feed := stream.DeriveKeys(ring.Text(), clusterName)
-	renewed := map[string]string{} // by path; nothing is written unless all files fit
+	renewed := map[string]string{} // by path; nothing is written unless all files are valid
 	for _, name := range []string{"follower.key", "relay.key"} {
 		file := filepath.Join(dir, name)
 		if text, err := renewFeedKey(file, feed); err == nil {

@@ -101,7 +101,7 @@ func (s *site) watch() {
 	t.Helper()
 	p := start(t, s.dir, binary(t, "rescind"), "watch", "--addr", s.http[1], "--admin-token-file", "keys/admin.token")
 	n := 0
-	fixtures.Eventually(t, "an event", func() bool { // it begins with its connection, which nobody tells
+	fixtures.Eventually(t, "an event", func() bool { // it begins when it has connected, which nothing signals
 		n++
 		s.rescind(0, "", "revoke", "--scope", "jti", "--id", fmt.Sprint("watched", n))
 		return strings.Contains(p.out.String(), "revoked jti ")
@@ -111,8 +111,8 @@ func (s *site) watch() {
 	}
 }
 
-// backUpAndRestore takes a backup, loses every folder, and restores it into
-// one of the new nodes, from where it reaches all.
+// backUpAndRestore takes a backup, deletes every data directory, and restores the backup at one new node, from which it
+// reaches all.
 func (s *site) backUpAndRestore(says func(int, string, string, ...string) string, revoked string) {
 	t := s.t
 	t.Helper()
@@ -202,8 +202,8 @@ func TestCompletion(t *testing.T) {
 	says(2, "completion", "tcsh")
 }
 
-// TestHelp: help that was asked for is data, at every level, and tells the command's
-// own flags; a mistake is told with what was probably meant.
+// Requested help is ordinary output at every level, and lists the command's own flags. An error for a mistake suggests
+// what was probably meant.
 func TestHelp(t *testing.T) {
 	var all func(c *cobra.Command, path ...string)
 	all = func(c *cobra.Command, path ...string) {

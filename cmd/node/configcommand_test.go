@@ -12,8 +12,7 @@ import (
 	"rescind/internal/config"
 )
 
-// TestConfigCheckFindsWhatStopsServe: systemd asks it before each start, and people before they
-// roll out.
+// systemd runs the check before each start, and operators run it before a deployment.
 func TestConfigCheckFindsWhatStopsServe(t *testing.T) {
 	dir := t.TempDir()
 	put(t, filepath.Join(dir, "short"), "abc")

@@ -188,7 +188,7 @@ func TestDashboardInABrowser(t *testing.T) {
 		t.Error("the page repeats the token")
 	}
 
-	// What goes wrong is said in words, and listed.
+	// Failures are described in words, and listed.
 	s.nats.Shutdown()
 	b.open("/")
 	b.reads("#live-problems", "NATS is unreachable")

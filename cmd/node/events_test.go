@@ -12,9 +12,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// eventSite is three clusters of one process each, which share nothing but an
-// issuer: the first tells the second by push and the third by poll what it
-// revokes.
+// eventSite is three clusters of one process each, which share nothing but an issuer: the first sends its revocations
+// to the second by push, and to the third by poll.
 type eventSite struct {
 	t     *testing.T
 	dir   string
@@ -102,9 +101,8 @@ func (s *eventSite) metric(i int, line string) {
 	})
 }
 
-// TestEventsBetweenClusters: a logout on one cluster ends the session on two others,
-// by push and by poll, though they are down when it happens and the one that tells
-// is killed before it could.
+// A logout on one cluster ends the session on two others, by push and by poll, although they are down at the time and
+// the transmitter is killed before it can deliver.
 func TestEventsBetweenClusters(t *testing.T) {
 	t.Parallel()
 	s := newEventSite(t)

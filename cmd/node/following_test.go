@@ -12,8 +12,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestServeFollows: beside an API a node without a folder and without the cluster's key
-// follows a member, through a relay. What is revoked at any of the three is refused by all.
+// A node without a data directory or the cluster key follows a member through a relay. All three nodes refuse a token
+// that is revoked at any of them.
 func TestServeFollows(t *testing.T) {
 	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 5)

@@ -100,7 +100,7 @@ func memoryOfProcess(t *testing.T, p *process) int64 {
 	return kb << 10
 }
 
-// openNode is a node that strangers reach, with operators at their own listener.
+// openNode is a node that unauthenticated clients can reach, with a separate listener for operators.
 type openNode struct {
 	*process
 	http, admin, grpc, gossip, token string
@@ -139,7 +139,7 @@ func (n *openNode) scheme(args []string) string {
 	return "http://"
 }
 
-// stands fails the test unless operators get in, revoke, and the process lives.
+// stands fails the test unless the process is running and operators can connect and revoke.
 func (n *openNode) stands(t *testing.T, scheme, id string) {
 	t.Helper()
 	body := `{"scope":"jti","iss":"https://issuer.example","id":"` + id + `","expires_at":"` +
@@ -222,9 +222,9 @@ func memoryGroup(t *testing.T, limit int) string {
 	return ""
 }
 
-// TestAttackMemory: a node in a container of 200 MiB whose memory nobody set, and
-// thousands of requests as large as may be whose bodies never end, TLS or not, streams
-// of gossip by strangers besides. 6,282 small ones were enough to have it killed.
+// A node runs in a container of 200 MiB without a memory setting. It gets thousands of requests of the maximum size
+// whose bodies never end, with and without TLS, and gossip streams from unauthenticated clients. Without limits, 6,282
+// small requests get it killed.
 func TestAttackMemory(t *testing.T) {
 	t.Parallel()
 	const limit = 200 << 20

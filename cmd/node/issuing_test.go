@@ -141,8 +141,7 @@ func TestServeIssues(t *testing.T) {
 	})
 }
 
-// TestAnotherAlgorithm: nodes can be told of it as soon as there is a key for it, which signs a
-// quarter of an hour later.
+// Nodes accept another algorithm as soon as it has a key, and that key starts signing a quarter of an hour later.
 func TestAnotherAlgorithm(t *testing.T) {
 	dir := t.TempDir()
 	var out bytes.Buffer

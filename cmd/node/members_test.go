@@ -17,7 +17,7 @@ func (s *site) administer(i int, args ...string) (string, error) {
 	return string(out), err
 }
 
-// TestForgetADeadMember: the node that is told answers checks again, and the other one does not.
+// The node that removes the member answers checks again, and the other node does not.
 func TestForgetADeadMember(t *testing.T) {
 	t.Parallel()
 	s := newSiteWith(t, "gossip", "--checks.on-stale", "reject", "--checks.max-staleness", "1s")

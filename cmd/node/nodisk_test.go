@@ -13,9 +13,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestNodesWithoutDisks runs three processes that keep their revocations in one
-// JetStream stream: all are killed at once amid logouts, with the server, and
-// new ones in other folders under other names know all that was answered.
+// TestNodesWithoutDisks runs three processes that keep their revocations in one JetStream stream: all are killed at
+// once amid logouts, with the server, and new ones in other directories under other names know all that was answered.
 func TestNodesWithoutDisks(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "shared log")
@@ -80,7 +79,7 @@ func TestNodesWithoutDisks(t *testing.T) {
 	// The server dies under them: logouts fail, checks go on.
 	s.natsServer.kill()
 	attempt, token := 0, ""
-	logout := func() (int, string) { // each with its own token: a logout that is not acknowledged is in force all the same
+	logout := func() (int, string) { // each with its own token, because an unacknowledged logout is in effect too
 		attempt++
 		token = s.mint("ada", fmt.Sprint("attempt ", attempt))
 		return request(t, "DELETE", "http://"+s.http[0]+"/v1/session", token)

@@ -15,7 +15,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestRevokeMistakes: what is wrong with a command is said before a node is asked.
+// A mistake in a command is reported before any request is sent.
 func TestRevokeMistakes(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a node was asked") }))
 	t.Cleanup(node.Close)
@@ -107,7 +107,7 @@ func TestRevokeUnconfirmed(t *testing.T) {
 	}
 }
 
-// TestWrongProtocol: HTTP to a port for TLS, and the other way round, is told as such.
+// The error names the mistake when HTTP goes to a TLS port, or the reverse.
 func TestWrongProtocol(t *testing.T) {
 	plain, secure := httptest.NewServer(http.NotFoundHandler()), httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(plain.Close)

@@ -228,7 +228,7 @@ func TestServeTakesOverSettings(t *testing.T) {
 	}
 }
 
-// Settings that can't be used change nothing, and are told.
+// Invalid settings change nothing, and are reported.
 func TestServeKeepsWhatWasGood(t *testing.T) {
 	const good = "admin: {token-file: DIR/admin}\n"
 	s := serveIn(t, good)

@@ -231,8 +231,8 @@ func (m *sessionModel) nameOf(raw string) string {
 	return claims.ID
 }
 
-// theft: a copy is presented after the user has refreshed twice. A node that has not heard of
-// that yet takes it for a retry.
+// theft: a copy is presented after the user has refreshed twice. A node that has not learned of that yet takes it for a
+// retry.
 func (m *sessionModel) theft() {
 	s := m.any()
 	stolen := s.latest.Refresh

@@ -25,7 +25,7 @@ secret: {name: keys}
 issuers: [{issuer: "https://login.example.com", algorithms: [HS256], hs256-secret-file: /etc/rescind/secrets/hs256.secret}]
 `
 
-// helm runs helm with values, and returns what it said.
+// helm runs helm with values, and returns its output.
 func helm(t *testing.T, values string, args ...string) (string, error) {
 	t.Helper()
 	if _, err := exec.LookPath("helm"); err != nil {
@@ -217,7 +217,7 @@ func TestStatelessPodsHaveNoVolume(t *testing.T) {
 	}
 }
 
-// TestMemoryLimit: the garbage collector is told of the container's limit.
+// The garbage collector gets the container's memory limit.
 func TestMemoryLimit(t *testing.T) {
 	t.Parallel()
 	for limit, want := range map[string]string{"1Gi": "858993459", "512Mi": "429496729", "2G": "1600000000"} {

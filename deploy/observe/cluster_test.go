@@ -174,7 +174,7 @@ func flood(f *fixture) (fault, fix func()) {
 	})
 }
 
-// broker is a NATS server with JetStream that keeps its address and its folder.
+// broker is a NATS server with JetStream that keeps its address and its directory.
 type broker struct {
 	*server.Server
 	f    *fixture

@@ -31,7 +31,7 @@ const demoIssuer = "https://demo.rescind.invalid" // of rescind keys generate
 // object is JSON, or settings by their dotted keys.
 type object = map[string]any
 
-// fixture is the nodes and the Prometheus of one drill. They run in one folder, which has the keys.
+// fixture is the nodes and the Prometheus of one drill. They run in one directory, which has the keys.
 type fixture struct {
 	*testing.T
 	dir, program string
@@ -194,7 +194,7 @@ func (n *node) stop() *node {
 
 func (n *node) restart() { n.stop().start() }
 
-// wipe empties the data folder.
+// wipe empties the data directory.
 func (n *node) wipe() *node {
 	n.f.must(os.RemoveAll(n.f.path(n.name)))
 	return n

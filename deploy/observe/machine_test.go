@@ -121,7 +121,7 @@ func crashLoop(f *fixture) (fault, fix func()) {
 			f.awaitTrue("timestamp(rescind_ready) > %d", time.Now().Unix()+1)
 			return f.firing("RescindRestarts") != nil
 		})
-	}, a.keepRevoking // the last process has a disk with room
+	}, a.keepRevoking // the last process has a disk with free space
 }
 
 func fullList(f *fixture) (fault, fix func()) {

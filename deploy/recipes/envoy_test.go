@@ -17,9 +17,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// envoys stand for Envoy, which can't be had here: they ask nodes as its ext_authz filters do
-// by envoy-grpc.yaml and envoy-http.yaml, and do with the answers what its documentation
-// says. They know nothing of its health checks and timeouts.
+// envoys imitate Envoy, which is unavailable in these tests. They send the requests that its ext_authz filters send
+// with envoy-grpc.yaml and envoy-http.yaml, and treat the answers as its documentation describes. They model neither
+// its health checks nor its timeouts.
 var envoys = []proxy{
 	{name: "Envoy, gRPC", standIn: func(t testing.TB, nodes [2]string) asks { return askGRPC(t, nodes) }},
 	{name: "Envoy, HTTP", standIn: func(_ testing.TB, nodes [2]string) asks { return askHTTP(nodes) }},

@@ -37,7 +37,7 @@ func (s *site) addrs() [2]string {
 	return [2]string{s.asked[0].Listener.Addr().String(), s.asked[1].Listener.Addr().String()}
 }
 
-// seen is what the backend tells of a request that reached it.
+// seen is what the backend reports about a request that reached it.
 type seen struct {
 	Method string
 	Header http.Header

@@ -88,7 +88,7 @@ func TestGoOIDCTakesOurEvents(t *testing.T) {
 
 const adminToken = "an-admin-token-for-this-test"
 
-// newTransmitter serves a node that tells receivers, and returns its URL.
+// newTransmitter serves a node that notifies receivers, and returns its URL.
 func newTransmitter(t *testing.T, receivers []ssf.Receiver) string {
 	t.Helper()
 	node, err := cluster.Open(t.Context(), cluster.Config{DataDir: t.TempDir()})

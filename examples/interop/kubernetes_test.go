@@ -99,7 +99,7 @@ func texts(value any) (all []string) {
 	return all
 }
 
-// module returns the folder of a Go module.
+// module returns the directory of a Go module.
 func module(t *testing.T, version string) string {
 	t.Helper()
 	var got struct{ Dir string }

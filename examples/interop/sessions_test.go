@@ -11,8 +11,8 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// TestOAuth2Refreshes: golang.org/x/oauth2 gets its next tokens from a node, again where an
-// answer was lost, and is told where its session has ended.
+// golang.org/x/oauth2 refreshes its tokens at a node, retries if a response was lost, and gets an error once its
+// session has ended.
 func TestOAuth2Refreshes(t *testing.T) {
 	s := newSite(t)
 	shop := oauth2.Config{

@@ -144,8 +144,8 @@ func TestRelayKeepsNoWritesOfOthers(t *testing.T) {
 	}
 }
 
-// Who follows a relay compares clocks with it. One that knows that its own is off must not
-// be taken for right: on the same machine both would agree.
+// A follower compares its clock with its relay's. A relay that knows that its own clock is wrong must not serve as a
+// reference, because on the same machine both clocks would agree.
 func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 	n := &Node{}
 	child := follow.NewChild(follow.ChildConfig{Name: "relay", Instance: 1})
@@ -166,7 +166,7 @@ func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 	}
 }
 
-// Nobody could tell a use that is sent again from a theft.
+// A member could not distinguish a resent use from a theft.
 func TestAUseIsAskedOnce(t *testing.T) {
 	w := testQueue(t)
 	q := &request{use: new(follow.Use)}

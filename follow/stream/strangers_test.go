@@ -29,7 +29,7 @@ func (l *farListener) Accept() (net.Conn, error) {
 
 func (c farConn) RemoteAddr() net.Addr { return c.from }
 
-// Strangers take all the room that they may. A follower that was here before still comes in.
+// Unauthenticated clients take all the capacity that they can. A follower that has connected before still gets in.
 func TestAttackStrangersCrowdTheFeed(t *testing.T) {
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

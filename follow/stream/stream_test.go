@@ -198,8 +198,7 @@ func TestFollowersWhileTheKeyChanges(t *testing.T) {
 	}
 }
 
-// TestFollowerCannotPoseAsParent: its key does not listen, and what it would derive in
-// place of a parent's is not believed.
+// A follower's key cannot listen, and other followers reject a parent's key that it derives.
 func TestFollowerCannotPoseAsParent(t *testing.T) {
 	all := DeriveKeys(secret, "c")
 	k, err := ParseKeys(all.FollowerText())
@@ -238,8 +237,7 @@ func TestFullParentSaysSo(t *testing.T) {
 	}
 }
 
-// TestStrangersAreBounded: what somebody promises without a key takes no memory, and a
-// connection that says nothing ends.
+// A length that an unauthenticated client announces takes no memory, and an idle connection is closed.
 func TestStrangersAreBounded(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, nil)

@@ -212,7 +212,7 @@ func TestReadyBehindCutLinks(t *testing.T) {
 			for _, i := range c.unreachable {
 				s.cut[[2]int{i, late}], s.cut[[2]int{late, i}] = never, never
 			}
-			// Slow the transfer down, so that all members are heard before it ends.
+			// Slow the transfer down, so that the heartbeats of all members arrive before it ends.
 			s.scanPart, s.latency = 20, 40*time.Millisecond
 			s.alter = func(from int, b gossip.Body) {
 				if step, is := b.(*gossip.Compare); is && from == c.cutter {

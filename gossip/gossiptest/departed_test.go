@@ -40,7 +40,7 @@ func (p *passers) pass(except func(i int) bool) {
 	}
 }
 
-// proposed returns the batch that the owner of key sends for a revocation, after it has heard the nodes.
+// proposed returns the batch that the owner of key sends for a revocation, after it has received the nodes' heartbeats.
 func (p *passers) proposed(key identity.Key, r rescind.Record) (batch gossip.Body) {
 	heard := map[gossip.Origin]gossip.Position{}
 	for _, n := range p.nodes {

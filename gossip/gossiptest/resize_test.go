@@ -144,7 +144,7 @@ func TestOldCopyOfTheFirstMemberRejoins(t *testing.T) {
 	s.nodes[0].disk = old
 	s.up(0)
 	for end := s.now + time.Second; s.now < end; {
-		_ = s.step() // n0 states a wrong bound until it hears a peer, which is a known limit
+		_ = s.step() // n0 states a wrong bound until it reaches a peer, which is a known limit
 	}
 	s.run(5 * time.Second)
 	if q := s.quorum(0); q.Size != 3 || !q.Whole || s.nodes[0].disk.memberConfig.Number < 2 {

@@ -198,8 +198,7 @@ func TestInventedFoldersOfNamed(t *testing.T) {
 	for i := range 20 {
 		r := configOf(1, gossip.Incarnation{}, "n0", "n1", "n2")
 		m := s.signed(keyOf(i, 1<<13), &gossip.Heartbeat{N: 1, Name: "n1", Roll: r})
-		// Deliver to one node after another, so that a node that forgets an origin hears of it again from the
-		// others.
+		// Deliver to one node after another, so that a node that forgets an origin learns of it again from the others.
 		for to := range 3 {
 			at := s.now + time.Duration(1+100*to)*tick
 			s.queue[at] = append(s.queue[at], delivery{to, to, m.Append(nil)})

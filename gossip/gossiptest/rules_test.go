@@ -42,8 +42,8 @@ func TestRuleOfWitnesses(t *testing.T) {
 	}
 }
 
-// Rules W3, R2 and I2: a replaced process returns and reaches two of five members. The three must not form a
-// majority, even if the two have new data directories and have never heard its successor.
+// Rules W3, R2 and I2: a replaced process returns and reaches two of five members. The three must not form a majority,
+// even if the two have new data directories and have never reached its successor.
 func TestRuleOfTheReplaced(t *testing.T) {
 	t.Parallel()
 	const old = 5

@@ -1,7 +1,7 @@
 package model
 
 // bootstrap emits the steps by which processes with empty data directories bootstrap the cluster. A process that has
-// heard from enough other empty members proposes itself and them as the cluster.
+// reached enough other empty members proposes itself and them as the cluster.
 //
 // Under the rule FoundBind, a process votes permanently for one proposal that includes it. It becomes a full (intact)
 // member once enough members have voted for the same proposal. Without the rule, it becomes intact as soon as any
@@ -49,7 +49,7 @@ func (t *turn) hears(i, j int) {
 }
 
 // states emits the step in which process i proposes a bootstrap. Process i may propose only if its member index is
-// lower than that of every member that it has heard from.
+// lower than that of every member that it has reached.
 func (t *turn) states(i int) {
 	s := t.s
 	p := &s.P[i]

@@ -132,7 +132,7 @@ func (q *Quorum) Start() State {
 				s.P[i].Flags = 0
 			}
 		}
-		for i := range q.count() { // Unless q.Ready is set, no peer has heard of a member outside the first list.
+		for i := range q.count() { // Unless q.Ready is set, no peer knows a member outside the first list.
 			for name := range q.Names {
 				if !q.list(0).has(name) && q.name(i) != name && !q.Ready {
 					s.P[i].Knows = s.P[i].Knows.with(name, 0)

@@ -89,7 +89,7 @@ func (t *turn) back() {
 	}
 }
 
-// later emits the steps in which peers hear from process b after its directory was copied.
+// later emits the steps in which peers receive a message from process b after its directory was copied.
 func (t *turn) later(b int) {
 	for j := range t.count() {
 		s := t.s

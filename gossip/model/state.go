@@ -27,7 +27,7 @@ const (
 	intact                     // Its directory is intact, and has lost nothing that it acknowledged.
 	got                        // It is joining, and a voter that it asked (a witness) holds the record.
 	state                      // It is joining, and has fetched the full state of a witness.
-	sawOld                     // It has heard from an intact member, so it must not propose a bootstrap.
+	sawOld                     // It has reached an intact member, so it must not propose a bootstrap.
 	inForce                    // The latest member list that it knows is in effect.
 	caught                     // It holds everything that a majority of the previous member list reported.
 	lacked                     // It lacked the record when it learned of its latest member list.

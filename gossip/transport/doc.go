@@ -22,9 +22,8 @@
 // # Encryption guarantees
 //
 // A NATS server is shared with other clients, and anyone who can reach the gossip port can forge datagrams. Every
-// message is therefore sealed, that is, encrypted and authenticated with AES-256-GCM. The key is derived from the
-// cluster's secret, the cluster's name and a random salt of the sending process. If a message decrypts
-// successfully, then:
+// message is therefore encrypted and authenticated with AES-256-GCM. The key is derived from the cluster's secret, the
+// cluster's name and a random salt of the sending process. If a message decrypts successfully, then:
 //
 //   - A holder of the secret encrypted it for this cluster.
 //   - It has not been modified, truncated or extended.

@@ -169,7 +169,7 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	return old, ended, err
 }
 
-// gone marks a member as dead, unless it has said goodbye.
+// gone marks a member as dead, unless it has announced that it leaves.
 func (r *roster) gone(name string, now time.Time) *member { return r.mark(name, PeerDead, now) }
 
 // goodbye marks a member as having left. The goodbye frame may arrive before or after memberlist reports the member
@@ -261,8 +261,8 @@ func (r *roster) peers(now time.Time) []Peer {
 	return peers
 }
 
-// leave empties the roster. It returns the members that were alive or reported dead, but not those that had said
-// goodbye.
+// leave empties the roster. It returns the members that were alive or reported dead, but not those that had announced
+// that they leave.
 func (r *roster) leave() (known []*member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

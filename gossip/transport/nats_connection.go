@@ -55,8 +55,8 @@ func (l *link) refresh(conn *nats.Conn) {
 // several heartbeats.
 const quietPeriod = 2 * time.Second
 
-// quiet reports whether this node would have heard from any other member by now. That is so if the connection has been
-// up for quietPeriod and the server has not denied access to any subject.
+// quiet reports whether this node would have received a message from any other member by now. That is so if the
+// connection has been up for quietPeriod and the server has not denied access to any subject.
 func (l *link) quiet() bool {
 	return l.up.Load() && !l.refused.Load() && time.Since(time.Unix(0, l.upSince.Load())) > quietPeriod
 }

@@ -164,8 +164,8 @@ func TestNATSWantsTLS(t *testing.T) {
 	}
 }
 
-// TestAttackServersNamedBeforeTLS: a server greets before TLS begins, so whoever is on the path can write the greeting.
-// nats.go before 1.56.0 dialled the servers named in it, and logged in at any that had a certificate for its own name.
+// A server sends its greeting before TLS begins, so an attacker on the path can write the greeting. nats.go before
+// 1.56.0 dialled the servers named in it, and logged in at any that had a certificate for its own name.
 func TestAttackServersNamedBeforeTLS(t *testing.T) {
 	t.Parallel()
 	var dialled, robbed atomic.Int64

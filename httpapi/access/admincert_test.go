@@ -74,7 +74,7 @@ func (a *authority) sign(c *x509.Certificate, public crypto.PublicKey) *x509.Cer
 	return signed
 }
 
-// client returns a certificate for alice, changed as told.
+// client returns a certificate for alice, with the given changes.
 func (a *authority) client(change ...func(*x509.Certificate)) tls.Certificate {
 	key := newKey(a.t)
 	c := &x509.Certificate{
@@ -249,7 +249,7 @@ func TestAdminsByCertificate(t *testing.T) {
 		t.Errorf("with a token that is none beside a good certificate: %d", got)
 	}
 
-	// A connection that lives outlives no revocation.
+	// An open connection does not outlive a revocation.
 	keep := showing(admin, true, gone)
 	set := func(f func(*httpapi.AdminCertificates)) {
 		t.Helper()

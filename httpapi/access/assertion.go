@@ -23,13 +23,12 @@ import (
 const (
 	assertionType = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 
-	// assertionIssuer keeps the uses of assertions apart from the tokens of every issuer.
+	// assertionIssuer separates the records of consumed assertions from those of every issuer's tokens.
 	assertionIssuer = "urn:rescind:client-assertion"
 
 	maxAssertionBytes = 8 << 10
 
-	// maxAssertionLifetime bounds for how long a use is remembered. Authlib and zitadel/oidc
-	// sign for an hour.
+	// maxAssertionLifetime limits how long a use is remembered. Authlib and zitadel/oidc sign for an hour.
 	maxAssertionLifetime = time.Hour + rescind.MaxClockSkew
 )
 
@@ -48,8 +47,8 @@ func parseKeys(text string) (*jwks.Set, error) {
 	return jwks.ParsePEM([]byte(text))
 }
 
-// asserted returns the client that has signed the assertion in form (RFC 7523 sections 2.2
-// and 3). Only whoever has a good signature is told what else is wrong.
+// asserted returns the client that has signed the assertion in form (RFC 7523 sections 2.2 and 3). The error gives
+// details only if the signature is valid.
 func (ru *Rules) asserted(r *http.Request, form url.Values) (*Client, error) {
 	if _, _, basic := r.BasicAuth(); basic || form.Has("client_secret") {
 		return nil, errTwoWays
@@ -62,7 +61,7 @@ func (ru *Rules) asserted(r *http.Request, form url.Values) (*Client, error) {
 	if _, err := assertionParser.ParseWithClaims(raw, &claims, ru.clients.keysOf); err != nil {
 		return nil, problem.ErrInvalidClient
 	}
-	// With a second audience, the server of that name could come here as the client.
+	// With a second audience, the server of that name could replay the assertion here as the client.
 	base := strings.TrimSuffix(ru.URL(), "/")
 	ours := []string{ru.URL(), base + "/oauth2/token", base + r.URL.Path}
 	foreign := func(aud string) bool { return !slices.Contains(ours, aud) }
@@ -100,8 +99,8 @@ func (c *clients) keysOf(t *jwt.Token) (any, error) {
 	return set, err
 }
 
-// consume lets an assertion count once in the cluster. RFC 7523 leaves jti to the client:
-// without one, two honest assertions of one second may be the same, so it counts until it expires.
+// consume makes an assertion work only once in the cluster. RFC 7523 makes jti optional. Without a jti, two honest
+// assertions from the same second may be identical, so such an assertion works until it expires.
 func (ru *Rules) consume(ctx context.Context, claims *jwt.RegisteredClaims) error {
 	if claims.ID == "" {
 		return nil

@@ -12,18 +12,18 @@ import (
 	"rescind/internal/problem"
 )
 
-// maxCallers bounds the memory of a limit. Beyond it an arbitrary caller is
-// forgotten, who may then go on a little earlier.
+// maxCallers bounds the memory of a limit. Beyond it, an arbitrary caller is forgotten, and may then continue slightly
+// earlier.
 const maxCallers = 10_000
 
 const (
-	// nearWindow is over what time a caller's requests are held against its rate,
-	// and nearShare of what it may is near: a warning before anybody is refused.
+	// nearWindow is the period over which a caller's requests are compared with its rate. A caller that uses nearShare
+	// of its allowance is near the limit, which gives a warning before any request is refused.
 	nearWindow = 10 * time.Second
 	nearShare  = 0.8
 )
 
-// limit bounds how often each caller may do something. A nil one bounds nobody.
+// limit bounds how often each caller may do something. A nil limit allows everything.
 type limit struct {
 	perSecond rate.Limit
 	burst     int
@@ -33,7 +33,7 @@ type limit struct {
 	callers map[string]*caller
 }
 
-// caller is one, and how many requests it made since.
+// caller is the state of one caller, including its number of recent requests.
 type caller struct {
 	bucket *rate.Limiter
 	since  time.Time
@@ -46,8 +46,7 @@ type LimitStats struct {
 	Near    atomic.Uint64 // requests that were allowed while their caller was close to the limit
 }
 
-// newLimit returns a limit that lets a caller save up as much as two seconds'
-// worth. perSecond of 0 means none.
+// newLimit returns a limit that lets a caller burst two seconds' worth of requests. A perSecond of 0 means no limit.
 func newLimit(perSecond float64, stats *LimitStats) *limit {
 	if perSecond <= 0 {
 		return nil
@@ -57,8 +56,7 @@ func newLimit(perSecond float64, stats *LimitStats) *limit {
 	}
 }
 
-// changedTo returns a limit of another rate: l itself, with what it remembers,
-// where that is its own.
+// changedTo returns a limit with the given rate. If l already has that rate, the result is l, with its state.
 func (l *limit) changedTo(perSecond float64, stats *LimitStats) *limit {
 	if l != nil && l.perSecond == rate.Limit(perSecond) {
 		return l
@@ -66,7 +64,7 @@ func (l *limit) changedTo(perSecond float64, stats *LimitStats) *limit {
 	return newLimit(perSecond, stats)
 }
 
-// allow reports whether caller may do one more.
+// allow reports whether caller may make one more request.
 func (l *limit) allow(name string) bool {
 	if l == nil {
 		return true

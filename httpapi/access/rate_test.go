@@ -13,7 +13,7 @@ import (
 	"rescind/httpapi/internal/apitest"
 )
 
-// The share of a limit that is used up is of number or bytes, whichever is more.
+// The used share of a limit is measured by count or by bytes, whichever is greater.
 func TestUsedRatio(t *testing.T) {
 	r := apitest.New(t, func(c *httpapi.Config) { c.AdminRate = 1 })
 	for _, c := range []struct {
@@ -57,9 +57,8 @@ func TestUsedRatio(t *testing.T) {
 	}
 }
 
-// TestAnonymousRate: whoever has nothing but tokens is bounded by default, and
-// nobody else: no check, no administrator, no client that authenticates, and none
-// of those whom an address may hide.
+// By default, only callers that present nothing but tokens are rate-limited. Checks, administrators and authenticated
+// clients are not, nor are callers that may share an address.
 func TestAnonymousRate(t *testing.T) {
 	r := apitest.New(t, func(c *httpapi.Config) {
 		c.AnonymousRate = 1

@@ -30,8 +30,8 @@ func (ru *Rules) Remote(r *http.Request) string {
 	return client.String()
 }
 
-// hopAddr reads what a proxy has written of its client: an address, in brackets or
-// not, and with a port behind it as some gateways do.
+// hopAddr parses the client address that a proxy has written. The address may be in brackets, and some gateways append
+// a port.
 func hopAddr(hop string) (netip.Addr, error) {
 	if withPort, err := netip.ParseAddrPort(hop); err == nil {
 		return withPort.Addr(), nil

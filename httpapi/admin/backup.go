@@ -107,7 +107,7 @@ type RestoreResult struct {
 	FromFollower bool `json:"from_follower,omitempty"`
 }
 
-// refusedBackup tells a file that is wrong from a node that can't take it.
+// refusedBackup distinguishes an invalid file from a node that cannot accept the file.
 func refusedBackup(err error) error {
 	if errors.Is(err, rescind.ErrUnconfirmed) {
 		return problem.ErrNotConfirmed

@@ -54,7 +54,7 @@ type followersJSON struct {
 	Stalest   *stalestJSON   `json:"stalest"` // at any depth
 }
 
-// stalestJSON is the follower that says it is furthest behind. It is null where none has said.
+// stalestJSON is the follower that reports the greatest staleness. It is null if no follower has reported.
 type stalestJSON struct {
 	Name        string  `json:"name"`
 	StalenessMS float64 `json:"staleness_ms"`

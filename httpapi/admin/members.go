@@ -74,7 +74,7 @@ func (e *Endpoints) PostForget(w http.ResponseWriter, r *http.Request) error {
 	return e.audit(w, r, err, "member removed", "member not removed", "member", fmt.Sprintf("%.255s", name))
 }
 
-// audit logs who has asked for a change of the members and whether it was done, and answers if it was.
+// audit logs who has requested a change of the members and its result, and answers the request if the change succeeded.
 func (e *Endpoints) audit(w http.ResponseWriter, r *http.Request, err error, done, refused string, attrs ...any) error {
 	log := e.Log.With("endpoint", r.Pattern, "caller", access.CallerOf(r), "remote", e.Access.Remote(r)).With(attrs...)
 	if err != nil {

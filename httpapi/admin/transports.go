@@ -4,12 +4,12 @@ import (
 	"rescind/cluster"
 )
 
-// transportJSON is a way in which messages travel, as operators read it.
+// transportJSON describes a transport for operators.
 type transportJSON struct {
 	Name          string `json:"name"`
 	Connected     bool   `json:"connected"`
 	Address       string `json:"address"`              // where it listens, or the server it is connected to
-	Advertised    string `json:"advertised,omitempty"` // the address that others are told; not for NATS
+	Advertised    string `json:"advertised,omitempty"` // the address that peers use; not for NATS
 	Members       int    `json:"members"`              // 0 where the transport has no membership
 	Sent          uint64 `json:"sent"`
 	SentBytes     uint64 `json:"sent_bytes"`
@@ -18,11 +18,11 @@ type transportJSON struct {
 	Dropped       uint64 `json:"dropped"`
 	Overrun       uint64 `json:"overrun"`
 	Refused       uint64 `json:"refused"`
-	First         uint64 `json:"first"` // revocations that it brought before the other transport did
+	First         uint64 `json:"first"` // revocations that it delivered first
 	Errors        uint64 `json:"errors"`
 	Reconnects    uint64 `json:"reconnects"`
 	LoginsRefused uint64 `json:"logins_refused"`
-	Refusal       string `json:"refusal,omitempty"` // why the server and this node do not accept each other
+	Refusal       string `json:"refusal,omitempty"` // why the login at the server fails
 	LastError     string `json:"last_error"`        // holds no credentials
 }
 

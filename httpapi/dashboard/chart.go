@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// chart is a drawing in SVG: shapes in a box of chartW by chartH, whose colours
-// are classes of the style sheet, and the same in words.
+// chart is an SVG drawing with a text alternative. Its shapes lie in a box of chartW by chartH, and their colours are
+// classes of the style sheet.
 type chart struct {
 	ID      string // unique in the page
 	Title   string
 	Summary string // for who does not see it
-	Empty   string // stands in the middle where there is nothing to draw
+	Empty   string // shown in the middle if there is nothing to draw
 
 	Grid   []gridLine
 	Lines  []polyline
@@ -64,8 +64,8 @@ func (a axis) at(v float64) float64 {
 	return math.Round(10*(a.from+share*(a.to-a.from))) / 10
 }
 
-// durations is the axis on which windows and staleness are shown: a tenth of a
-// millisecond to beyond where something is broken.
+// durations is the axis for propagation delays and staleness. It runs from a tenth of a millisecond to values that
+// indicate a fault.
 func durations(from, to float64) axis {
 	return axis{min: 0.0001, max: 60, from: from, to: to, log: true}
 }
@@ -107,8 +107,7 @@ func (c *chart) besideDurations(a axis) {
 	}
 }
 
-// line adds a line through points. NaN parts it; a point between two gaps
-// becomes a dot.
+// line adds a line through points. NaN makes a gap, and a point between two gaps becomes a dot.
 func (c *chart) line(class string, xs, ys []float64) {
 	var run []string
 	flush := func(i int) {

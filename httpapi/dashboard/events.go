@@ -14,13 +14,12 @@ import (
 const (
 	keptEvents = 100
 
-	// burst is how many revocations a second are listed. What is beyond is
-	// counted in the charts, and watched by nobody, so that a bulk of millions
-	// costs the node nothing here.
+	// burst is the maximum number of revocations listed per second. Further ones appear only in the charts and are not
+	// watched, so a bulk import of millions costs the node nothing here.
 	burst = 32
 )
 
-// event is a line of the list of what happened.
+// event is one line of the event list.
 type event struct {
 	At     time.Time
 	Kind   string // revoked, suspended, reinstated, member, transport, ready, problem, solved, more
@@ -28,7 +27,7 @@ type event struct {
 	Digest string // of the first three kinds
 }
 
-// events are the latest. The zero value holds none.
+// events holds the latest events. The zero value is empty.
 type events struct {
 	mu   sync.Mutex // guards list
 	list []event    // the latest last
@@ -62,7 +61,7 @@ func (e *events) follow(ctx context.Context, n Node) {
 		listed, second := 0, time.Now().Truncate(time.Second)
 		for ev := range n.Watch(ctx) {
 			if ev.Kind != cluster.EventRevoked && ev.Kind != cluster.EventDecided {
-				continue // compare tells those, also after a burst
+				continue // compare reports those, even after a burst
 			}
 			if s := ev.At.Truncate(time.Second); s != second {
 				listed, second = 0, s
@@ -77,7 +76,7 @@ func (e *events) follow(ctx context.Context, n Node) {
 			listed++
 			e.add(revoked(ev))
 		}
-		// Either of a burst there is more, or the node has closed.
+		// The watch has ended, either because of a burst or because the node has closed.
 		select {
 		case <-ctx.Done():
 			return
@@ -101,7 +100,7 @@ func revoked(ev cluster.Event) event {
 	return event{At: ev.At, Kind: kind, What: digest.Scope().String() + ", " + from, Digest: digest.String()}
 }
 
-// seen is what is compared from sample to sample.
+// seen is the state that compare checks from one sample to the next.
 type seen struct {
 	ready      bool
 	members    map[string]cluster.Member // by origin
@@ -127,8 +126,7 @@ func newSeen(st cluster.Status, problems []diagnosis.Problem) *seen {
 	return s
 }
 
-// compare lists what differs from the last time: members, transports, readiness,
-// problems.
+// compare lists the changes since the last sample: members, transports, readiness and problems.
 func (e *events) compare(now time.Time, st cluster.Status, problems []diagnosis.Problem) {
 	last, next := e.seen, newSeen(st, problems)
 	e.seen = next

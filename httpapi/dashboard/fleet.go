@@ -9,23 +9,23 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// fleet is what a node knows of the tree below it: its own followers, and of each relay among
-// them how many follow that, and which is furthest behind.
+// fleet is what a node knows of the followers below it. It lists the direct followers and, for each relay, the number
+// of its followers and the stalest one.
 type fleet struct {
 	Root                string
 	Direct, Below, Most int
-	Stalest             *behind  // at any depth; nil: none has said
+	Stalest             *behind  // at any depth; nil if no follower has reported
 	Branches            []branch // stale ones first, then relays, then by name
 }
 
-// behind is a follower and how far it says that it may be behind.
+// behind is a follower and the staleness that it reports.
 type behind struct{ Name, By, Class string }
 
 type branch struct {
 	behind
 	Address, Since string
 	Below          int
-	Stalest        *behind // of those below, if that is further behind than their relay
+	Stalest        *behind // the stalest follower below, if it is staler than its relay
 
 	rank int // 0 if it or one below it is stale, else 1
 }
@@ -62,7 +62,7 @@ func fleetOf(st cluster.Status) *fleet {
 		}
 		tree.Branches = append(tree.Branches, b)
 	}
-	// Not by the staleness itself, or the lines would change places each second.
+	// Do not sort by the staleness itself, or the rows would change places every second.
 	slices.SortStableFunc(tree.Branches, func(a, b branch) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.Below, a.Below))
 	})

@@ -18,7 +18,7 @@ type revokeChoice struct {
 	Checked           bool
 }
 
-// effects say what a revocation does to people.
+// effects describes what each kind of revocation does to users.
 var effects = map[rescind.Scope]string{
 	rescind.ScopeJTI:      "This one token will be rejected.",
 	rescind.ScopeSID:      "One session will end, with all its tokens.",
@@ -105,7 +105,7 @@ func (d *Dashboard) review(w http.ResponseWriter, r *http.Request, o Operator) {
 
 var errNoPlan = errors.New("that summary was already confirmed, has expired, or was replaced by a later one")
 
-// revoke does what a summary has shown, and shows the receipt above a new form.
+// revoke carries out the plan of a confirmed summary, and shows the receipt above a new form.
 func (d *Dashboard) revoke(w http.ResponseWriter, r *http.Request, o Operator) {
 	p, ok := d.sessions.confirm(sessionOf(r), r.PostFormValue("plan"), time.Now())
 	if !ok {
@@ -129,7 +129,7 @@ func (d *Dashboard) revoke(w http.ResponseWriter, r *http.Request, o Operator) {
 	write(w, http.StatusOK, "revoke.html", view)
 }
 
-// refuse says what went wrong, above a form that keeps all but the token.
+// refuse shows the error above the form, which keeps every field except the token.
 func (d *Dashboard) refuse(w http.ResponseWriter, o Operator, f Form, err error) {
 	view := d.revokeView(o, f)
 	view.Failure = err.Error()

@@ -11,8 +11,8 @@ import (
 	"rescind"
 )
 
-// TestFailedRevocationMayBeInForce: only a request that has not reached the node, such as the
-// second with one ticket, is said to have revoked nothing.
+// The dashboard states that nothing was revoked only if the request never reached the node, such as a second request
+// with the same ticket.
 func TestFailedRevocationMayBeInForce(t *testing.T) {
 	d := newDashboard(t, newFakeNode(), t.Context())
 	d.cfg.Revoke = func(*http.Request, string, Plan) (Revoked, error) { return Revoked{}, rescind.ErrPending }

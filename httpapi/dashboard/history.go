@@ -13,7 +13,7 @@ import (
 const (
 	sampleEvery = time.Second
 
-	// span is what charts show, and keeps is how many samples that takes.
+	// span is the period that the charts show, and keeps is the number of samples in it.
 	span  = 10 * time.Minute
 	keeps = int(span/sampleEvery) + 1
 
@@ -36,7 +36,7 @@ type sample struct {
 	peers     []peer
 }
 
-// peer is how far a node may have been behind one member.
+// peer is a node's staleness with respect to one member.
 type peer struct {
 	origin    string
 	staleness time.Duration
@@ -61,7 +61,7 @@ func lostBy(st cluster.Status) map[string]uint64 {
 	return lost
 }
 
-// history is the last samples. The zero value holds none.
+// history holds the latest samples. The zero value is empty.
 type history struct {
 	mu      sync.Mutex // guards samples
 	samples []sample   // by time; the oldest is dropped
@@ -75,7 +75,7 @@ func (h *history) take(at time.Time, st cluster.Status) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if n := len(h.samples); n > 0 && !at.After(h.samples[n-1].at) {
-		h.samples = nil // the clock was set back: what was before can't be placed
+		h.samples = nil // the clock was set back, so the earlier samples do not fit
 	}
 	if len(h.samples) == keeps {
 		h.samples = append(h.samples[:0], h.samples[1:]...)
@@ -95,7 +95,7 @@ func (h *history) atLocked(t time.Time) (sample, bool) {
 	return h.samples[i-1], true
 }
 
-// before fills in what had been counted some minutes ago, or when this began.
+// before fills in the counts of some minutes ago, or those of the first sample.
 func (h *history) before(v *diagnosis.View) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -104,7 +104,7 @@ func (h *history) before(v *diagnosis.View) {
 	}
 	s, ok := h.atLocked(h.samples[len(h.samples)-1].at.Add(-recent))
 	if !ok {
-		return // younger than that: all that it has counted is recent
+		return // the node is younger than that, so all its counts are recent
 	}
 	v.Before, v.DroppedBefore = s.counters, s.lost
 }
@@ -119,8 +119,8 @@ type bin struct {
 	peers     map[string]time.Duration // the largest, by origin
 }
 
-// bins returns n bins of the given width, aligned to it so that they stand
-// still while time goes on; the last one is under way.
+// bins returns n bins of the given width, aligned to that width so that they do not shift over time. The last bin is
+// incomplete.
 func (h *history) bins(now time.Time, width time.Duration, n int) []bin {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -34,7 +34,7 @@ func signedIn(d *Dashboard, server *httptest.Server) (cookie string, id string) 
 	return "rescind-" + server.URL[strings.LastIndexByte(server.URL, ':')+1:] + "=" + id, id
 }
 
-// fragmentsOf reads the fragments of a stream until one called name holds want,
+// readUntil reads the fragments of a stream until one called name holds want,
 // and returns the names before it.
 func readUntil(t *testing.T, lines *bufio.Scanner, name, want string) (before []string) {
 	t.Helper()

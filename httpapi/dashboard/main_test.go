@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fakeNode shows a status, and events as they are told.
+// fakeNode shows a status, and the events that the test gives it.
 type fakeNode struct {
 	mu     sync.Mutex // guards status
 	status cluster.Status

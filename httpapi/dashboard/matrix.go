@@ -10,7 +10,8 @@ import (
 // maxMatrix bounds the other members in the matrix. Those with a problem are shown first.
 const maxMatrix = 11
 
-// matrix is who is how far behind whom. Its columns are the nodes of its rows, this node first.
+// matrix shows how far each node is behind each other node. Its columns are the same nodes as its rows, with this node
+// first.
 type matrix struct {
 	Rows []matrixRow
 	More int // members that found no place
@@ -18,7 +19,7 @@ type matrix struct {
 
 type matrixRow struct {
 	Name  string
-	Cells []cell // nil: the member has said nothing lately
+	Cells []cell // nil if the member has sent no recent report
 }
 
 type cell struct{ Text, Class string } // zero where a node meets itself

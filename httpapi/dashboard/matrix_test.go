@@ -12,7 +12,7 @@ func heard(name string) cluster.Member {
 	return cluster.Member{Name: name, Origin: name, Epoch: 1, State: cluster.MemberAlive, Known: true}
 }
 
-// TestMatrix: each row is one node's word, and what nobody has said lately is not "up to date".
+// Each row is one node's report, and a cell without a recent report is not shown as "up to date".
 func TestMatrix(t *testing.T) {
 	b, c := heard("b"), heard("c")
 	b.Unacked, b.Lags = 2, map[string]cluster.Lag{"c": {Records: 7, Unheard: true}}

@@ -10,18 +10,18 @@ import (
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
 	"frame-ancestors 'none'; form-action 'self'; base-uri 'none'"
 
-// pages are handlers by method and path. They are no [http.ServeMux], which
-// answers a path with // in it by a redirect that repeats the path.
+// pages maps a method and path to a handler. It is not a [http.ServeMux], which answers a path that contains // with a
+// redirect that repeats the path.
 type pages map[string]http.HandlerFunc
 
-// guarded serves the pages behind the bounds that all of them share: the strict
-// policy, no requests from foreign pages, small bodies.
+// guarded serves the pages with the protections that they share: the strict policy, no cross-origin requests, and small
+// bodies.
 func (p pages) guarded() http.Handler {
 	next := http.NewCrossOriginProtection().Handler(p)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)
-		h.Set("Referrer-Policy", "same-origin") // no-referrer would take the Origin from our own forms, too
+		h.Set("Referrer-Policy", "same-origin") // no-referrer would also remove Origin from our own forms
 		h.Set("X-Frame-Options", "DENY")
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")

@@ -45,7 +45,7 @@ func (p *Playground) show(w http.ResponseWriter, status int, failure error) {
 	}
 	if failure != nil {
 		view.Failure = failure.Error()
-		view.Live = "" // what was said stays
+		view.Live = "" // the message stays on the page
 	}
 	write(w, status, "playground.html", view)
 }

@@ -16,7 +16,7 @@ const rateWidth = 5 * time.Second
 // classOf is the colour of a scope.
 func classOf(s rescind.Scope) string { return fmt.Sprintf("c%d", s) }
 
-// rateChart draws the revocations that came into force each second, by scope.
+// rateChart draws the revocations that took effect each second, by scope.
 func rateChart(now time.Time, bins []bin) chart {
 	c := chart{ID: "rates", Title: "Revocations per second, by scope"}
 	peak := 0.0

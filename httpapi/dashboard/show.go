@@ -54,7 +54,7 @@ func showTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 U
 
 func showClock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
-// short cuts a name that came from elsewhere, for where there is little room.
+// short truncates a name from another node, for places with little space.
 func short(s string, runes int) string {
 	r := []rune(s)
 	if len(r) <= runes {

@@ -14,12 +14,11 @@ import (
 
 const maxName = 24 // of a member in a legend
 
-// peerClasses are the colours of members in the plot of the staleness, which has
-// as many lines beside that of the node itself.
+// peerClasses are the members' colours in the staleness plot. The plot has one line for each colour, and one for the
+// node itself.
 var peerClasses = []string{"c1", "c3", "c4", "c5", "c6"}
 
-// stalenessChart draws how far this node may have been behind: all in all, and
-// with respect to the members that hold it back most.
+// stalenessChart draws this node's staleness: in total, and with respect to the members that contribute most.
 func stalenessChart(now time.Time, bins []bin, st cluster.Status) chart {
 	c := chart{ID: "staleness", Title: "Staleness: how far this node may be behind"}
 	x, y := timeAxis(now), durations(floor, top)
@@ -60,8 +59,7 @@ func showStaleness(bound time.Duration, known bool) string {
 	return telemetry.FormatDuration(bound)
 }
 
-// stalest returns at most n of the members that count, by name: those that this
-// node knows least of.
+// stalest returns the n counted members, at most, for which this node is stalest, sorted by name.
 func stalest(members []cluster.Member, n int) []cluster.Member {
 	counting := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
 		return m.State == cluster.MemberLeft

@@ -14,8 +14,8 @@ type Certificate struct {
 	Issued, Expires time.Time
 }
 
-// warnBefore is how long before its end a certificate is a problem; of one that lives
-// shorter than six weeks a third of its life, since it is made anew all the time.
+// warnBefore is how long before its expiry a certificate becomes a finding. A certificate with a lifetime below six
+// weeks is renewed often, so it gets a third of its lifetime instead.
 const warnBefore = 14 * 24 * time.Hour
 
 // Expired reports whether the file has expired at now.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestCertificatesAreSaidBeforeTheyExpire: 14 days before, or a third of a short life;
-// it used to be said nowhere, not even afterwards.
+// A certificate is reported 14 days before it expires, or at a third of a short lifetime, and also after it has
+// expired.
 func TestCertificatesAreSaidBeforeTheyExpire(t *testing.T) {
 	const day = 24 * time.Hour
 	now := time.Date(2026, 11, 29, 0, 0, 0, 0, time.UTC)

@@ -2,7 +2,7 @@ package diagnosis
 
 import "fmt"
 
-// counted is about what has been counted in the last minutes.
+// counted reports problems that the counters have shown in the last minutes.
 func counted(v View) (found []Problem) {
 	now, before := v.Counters, v.Before
 	for _, c := range []struct {
@@ -93,7 +93,7 @@ func uses(v View) (found []Problem) {
 
 // seen returns p with how often it was seen in the last minutes, or nothing.
 func (p Problem) seen(n uint64) []Problem {
-	if n == 0 || n >= 1<<63 { // counted backwards: Before is of an earlier life
+	if n == 0 || n >= 1<<63 { // the counter went back: Before is from an earlier process run
 		return nil
 	}
 	p.What += fmt.Sprintf(": %d in the last few minutes.", n)

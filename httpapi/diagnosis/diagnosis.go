@@ -93,11 +93,10 @@ const (
 	// nearLimit is the share of the limit at which an operator should act.
 	nearLimit = 0.8
 
-	// skewAfter is the skew of a clock that deserves a look. At MaxClockSkew
-	// the software stops to trust one.
+	// skewAfter is the clock skew at which an operator should look. At MaxClockSkew, nodes stop trusting a clock.
 	skewAfter = rescind.MaxClockSkew / 10
 
-	// settled is when a node that was started should know its members.
+	// settled is the time after its start by which a node should know its members.
 	settled = 30 * time.Second
 
 	// maxMembers bounds how many members get a problem of their own.

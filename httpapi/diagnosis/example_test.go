@@ -10,7 +10,7 @@ import (
 	"rescind/httpapi/diagnosis"
 )
 
-// A node that was told to stop, as its dashboard judges it.
+// This is the dashboard's verdict on a node that is shutting down.
 func ExampleProblems() {
 	dir, err := os.MkdirTemp("", "rescind-example-")
 	if err != nil {

@@ -44,7 +44,7 @@ const (
 	keysOld = time.Hour
 )
 
-// issuers is about identity providers: their keys, and what is accepted of them.
+// issuers checks the identity providers: their keys, and which of their tokens are accepted.
 func issuers(v View) (found []Problem) {
 	for _, i := range v.Issuers {
 		found = append(found, i.keys(v.Uptime)...)
@@ -92,7 +92,7 @@ func (i Issuer) dates(listHasStart bool) (found []Problem) {
 	return found
 }
 
-// messages is about those that end sessions. Providers seldom look at the answers.
+// messages checks the providers' logout messages. Providers seldom look at the answers.
 func (i Issuer) messages(kind string, m Messages) (found []Problem) {
 	switch {
 	case m.InVain > 0 && m.Empty:

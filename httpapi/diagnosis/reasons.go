@@ -2,7 +2,7 @@ package diagnosis
 
 import "rescind/cluster"
 
-// advice is what is known of a kind of reason, beside the node's own words.
+// advice holds the explanation for a kind of reason, in addition to the node's own message.
 type advice struct {
 	severity Severity
 	meaning  string
@@ -10,7 +10,7 @@ type advice struct {
 	said     bool // another rule says more of it
 }
 
-// notAcknowledged is what each trouble with the store means.
+// notAcknowledged is the consequence of every fault of the store.
 const notAcknowledged = "New logouts get 503 and take effect only on the nodes that they reach. Checks continue. "
 
 // known has a row for each kind of reason; a test compares it with cluster's list.
@@ -142,10 +142,10 @@ var known = map[cluster.ReasonKind]advice{
 		do: "Set the same store.kind on all nodes, or give the two groups their own cluster.name and addresses."},
 }
 
-// reasons passes on what the node itself says and no other rule has said.
+// reasons reports the node's own reasons that no other rule covers.
 func reasons(v View) (found []Problem) {
 	if !v.Ready {
-		return nil // said by readiness
+		return nil // the readiness rule reports it
 	}
 	for _, r := range v.Reasons {
 		a, ok := known[r.Kind]
@@ -163,7 +163,7 @@ func reasons(v View) (found []Problem) {
 	return found
 }
 
-// firstAdvice is what to do about the first reason of which something is known.
+// firstAdvice returns what to do about the first reason that has advice.
 func firstAdvice(reasons []cluster.Reason) string {
 	for _, r := range reasons {
 		if a := known[r.Kind]; a.do != "" {

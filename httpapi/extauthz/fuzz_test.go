@@ -28,8 +28,8 @@ func genuine(authorization string) bool {
 	return err == nil
 }
 
-// FuzzCheck asserts that every message that a stranger can send gets an answer that
-// Envoy takes, and that none passes without the token.
+// FuzzCheck asserts that every message that an unauthenticated client can send gets an answer that Envoy takes, and
+// that none passes without the token.
 func FuzzCheck(f *testing.F) {
 	r := newRig(f)
 	good := mint(f)

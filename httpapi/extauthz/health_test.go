@@ -36,7 +36,7 @@ func (w *watcher) Send(r *grpc_health_v1.HealthCheckResponse) error {
 }
 func (w *watcher) SetHeader(metadata.MD) error { return nil }
 
-// A thousand watchers cost the node no more than one, and all are told of a change.
+// A thousand watchers cost the node no more than one, and all are notified of a change.
 func TestHealthAsksTheNodeForAllWatchersAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := &countedAPI{}

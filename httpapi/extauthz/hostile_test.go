@@ -38,7 +38,7 @@ type readyAPI struct{ API }
 
 func (readyAPI) Ready() bool { return true }
 
-// stranger is a client of the gRPC port that speaks HTTP/2 as it likes.
+// stranger is an unauthenticated client of the gRPC port that sends arbitrary HTTP/2 frames.
 type stranger struct {
 	conn   net.Conn
 	framer *http2.Framer
@@ -179,7 +179,7 @@ func TestAttackCallsWithoutMessage(t *testing.T) {
 	}
 }
 
-// TestAttackCallsOfOneConnection: no more than maxStreams wait, and they give their room back when it ends.
+// At most maxStreams calls of one connection wait, and they release their capacity when the connection ends.
 func TestAttackCallsOfOneConnection(t *testing.T) {
 	limiter := NewCallLimiter(1000, slog.New(slog.DiscardHandler))
 	server := newGRPCServer(readyAPI{}, limiter, time.Hour, nil)
@@ -194,8 +194,7 @@ func TestAttackCallsOfOneConnection(t *testing.T) {
 	fixtures.Eventually(t, "the calls end", func() bool { return limiter.Stats().Used == 0 })
 }
 
-// TestAttackCallsFromOneAddress: where the room for calls is used up by one address,
-// others still find some.
+// When one address has exhausted its capacity for calls, other addresses still get some.
 func TestAttackCallsFromOneAddress(t *testing.T) {
 	limiter := NewCallLimiter(40, slog.New(slog.DiscardHandler))
 	one, other := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
@@ -207,9 +206,9 @@ func TestAttackCallsFromOneAddress(t *testing.T) {
 	}
 }
 
-// TestAttackRefusedCallsWithADeadline: grpc-go before 1.85.1 left the timer of a call that was refused for its headers
-// running until the deadline that the client had chosen, even after the connection had ended. A call that finds no room
-// is refused at another place, and must leave nothing either.
+// grpc-go before 1.85.1 left the timer of a call that was refused for its headers running until the deadline that the
+// client had chosen, even after the connection had ended. A call that exceeds the capacity is refused at another place,
+// and must leave nothing either.
 func TestAttackRefusedCallsWithADeadline(t *testing.T) {
 	const refused = 10_000
 	limiter := NewCallLimiter(1, slog.New(slog.DiscardHandler))

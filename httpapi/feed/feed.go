@@ -157,8 +157,8 @@ func parse(query string) (after string, wait time.Duration, err error) {
 	return after, wait, nil
 }
 
-// answer writes the records, and behind them their number, without which an answer is not
-// whole: proxies may cut it off and say nothing.
+// answer writes the records, followed by their count. A response without the count is incomplete, because a proxy may
+// truncate a response without an error.
 func answer(w http.ResponseWriter, r *http.Request, reading *follow.Reading) {
 	h := w.Header()
 	h.Set("Content-Type", "application/octet-stream")

@@ -44,7 +44,7 @@ func ValidHeader(name string) bool {
 	return len(name) <= 64 && !slices.Contains(taken, name)
 }
 
-// taken are headers that a claim can't be passed on in.
+// taken lists the headers that cannot carry a claim.
 var taken = []string{
 	headerIssuer, headerSubject, headerSession, headerTokenID, headerScope,
 	"Authorization", "Cache-Control", "Connection", "Content-Encoding", "Content-Length", "Content-Type", "Cookie",
@@ -86,7 +86,7 @@ func (a *Authorizer) Identify(h http.Header, v *token.Verified) {
 		t := &v.Token
 		id := t.ID
 		if strings.HasPrefix(id, rescind.DerivedIDPrefix) {
-			id = "" // ours, not the issuer's; nobody outside can use it
+			id = "" // Rescind derived this ID, so no other system can use it
 		}
 		values = [...]string{encode(t.Issuer), encode(t.Subject), encode(t.Session), encode(id), joined(v.Scopes(), " ")}
 	}

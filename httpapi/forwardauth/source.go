@@ -29,8 +29,8 @@ func SetOriginal(h http.Header, method, host, uri string) {
 	delete(h, forwardedProto) // whatever the client has sent
 }
 
-// holderOf returns what the original request shows of who sent it. A proof is for the URL that
-// the client knows: the proxy must say which host that has, and may say the scheme.
+// holderOf returns the original request's evidence of its sender. A proof names the URL that the client used, so the
+// proxy must state that URL's host, and may state its scheme.
 func holderOf(h http.Header, certificate string) token.Holder {
 	scheme, _, _ := strings.Cut(h.Get("Authorization"), " ")
 	holder := token.Holder{Scheme: scheme, Proofs: h[dpop], Method: h.Get(forwardedMethod)}
@@ -44,8 +44,8 @@ func holderOf(h http.Header, certificate string) token.Holder {
 	return holder
 }
 
-// certificateIn returns what the proxy tells of the client's certificate. Of two headers one is
-// the client's own.
+// certificateIn returns the client certificate that the proxy has forwarded. If there are two headers, the client has
+// sent one of them.
 func (a *Authorizer) certificateIn(h http.Header) string {
 	if values := h.Values(a.CertificateHeader); a.CertificateHeader != "" && len(values) == 1 {
 		return values[0]
@@ -63,7 +63,7 @@ func derOf(text string) []byte {
 	if block, _ := pem.Decode([]byte(text)); block != nil {
 		return block.Bytes
 	}
-	first, _, _ := strings.Cut(text, ",") // Traefik tells the whole chain, the client's own first
+	first, _, _ := strings.Cut(text, ",") // Traefik sends the whole chain, the client's certificate first
 	der, err := base64.StdEncoding.DecodeString(strings.Trim(first, ":"))
 	if err != nil || len(der) == 0 {
 		return nil

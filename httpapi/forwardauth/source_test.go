@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestCertificatesOfProxies: RFC 9440, $ssl_client_escaped_cert of nginx, and the chain that
-// passTLSClientCert of Traefik tells.
+// The test covers RFC 9440, nginx's $ssl_client_escaped_cert, and the chain that Traefik's passTLSClientCert sends.
 func TestCertificatesOfProxies(t *testing.T) {
 	der := []byte("the certificate, which nobody parses, has + and / in base64: \xfb\xff")
 	encoded := base64.StdEncoding.EncodeToString(der)

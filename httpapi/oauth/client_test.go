@@ -135,8 +135,7 @@ func TestIntrospectByClients(t *testing.T) {
 	}
 }
 
-// A resource server that has said who it is learns nothing of tokens for others
-// (RFC 9701, section 5).
+// A resource server that has authenticated learns nothing of tokens for others (RFC 9701, section 5).
 func TestIntrospectionIsForTheAudience(t *testing.T) {
 	for name, c := range map[string]struct {
 		audience []string

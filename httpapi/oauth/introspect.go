@@ -36,7 +36,7 @@ type Introspection struct {
 	Others map[string]jsontext.Value `json:",embed"`
 }
 
-// inactive has no other member: section 2.2 lets nobody learn why.
+// inactive has no other member, because section 2.2 says not to reveal the reason.
 type inactive struct {
 	Active bool `json:"active"`
 }
@@ -95,14 +95,14 @@ type introspecting struct {
 	claims   []string // see Client.Claims; likewise
 }
 
-// forIt reports whether a token is meant for who asks, as far as that is known.
+// forIt reports whether a token is meant for the caller, as far as that is known.
 func (c introspecting) forIt(verified *token.Verified) bool {
 	return len(c.audience) == 0 ||
 		slices.ContainsFunc(verified.Audience, func(aud string) bool { return slices.Contains(c.audience, aud) })
 }
 
-// introspector returns the form and who asks. Without a form it has answered. An operator is known
-// by a header, and of any other the body is not read.
+// introspector returns the form and the caller. If it returns no form, it has answered the request. It recognises an
+// operator by a header, and does not read the body of a caller that it refuses.
 func (e *Endpoints) introspector(w http.ResponseWriter, r *http.Request) (
 	form url.Values, caller introspecting, err error,
 ) {
@@ -169,8 +169,8 @@ type extraClaims struct {
 	Others map[string]jsontext.Value `json:",embed"`
 }
 
-// standard are the claims that the answer tells in its own words, or that would be taken for
-// words of its own.
+// standard lists the claims that the response fills in itself, or that a client would mistake for the response's own
+// members.
 var standard = []string{"active", "token_type", "scope", "client_id", "sub", "iss", "jti", "sid"}
 
 func introspectionOf(v *token.Verified) Introspection {

@@ -13,8 +13,8 @@ import (
 // "application/", and of its JWT (RFC 9701 section 5).
 const typeSigned = "token-introspection+jwt"
 
-// signedAnswer are the claims of one. Nothing of the token stands at the top,
-// so that nobody takes the answer for the token.
+// signedAnswer holds the claims of a signed answer. No claim of the token appears at the top level, so that the answer
+// cannot be mistaken for the token.
 type signedAnswer struct {
 	Iss    string `json:"iss"`
 	Aud    string `json:"aud"`

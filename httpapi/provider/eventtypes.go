@@ -13,7 +13,7 @@ const (
 	endsStream       // or begins: the transmitter says whether it goes on sending events
 )
 
-// eventType says what is done about events of one type, or why nothing is.
+// eventType says what the node does about events of one type, or why it ignores them.
 type eventType struct {
 	ends what
 	why  string

@@ -70,7 +70,7 @@ func (p *Endpoints) actOnEvent(ctx context.Context, e ssf.Event, from logout.Req
 	return out, err
 }
 
-// noteEvents counts what became of e, for which err was the answer.
+// noteEvents counts the outcome of e, which was answered with err.
 func (p *Endpoints) noteEvents(e ssf.Event, asked Events, err error) {
 	o := p.Messages.Outcome(SecurityEvent, e.Raw, asked.Message, err)
 	if o.Result == Ignored && len(asked.Ignored) > 0 {
@@ -82,7 +82,7 @@ func (p *Endpoints) noteEvents(e ssf.Event, asked Events, err error) {
 	p.Ledger.Note(p.Log, o)
 }
 
-// eventFault makes a Refusal of an error that is the event's fault.
+// eventFault converts an error that is the event's fault to a Refusal.
 func eventFault(err error) error {
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok {
 		return &ssf.Refusal{
@@ -93,8 +93,8 @@ func eventFault(err error) error {
 	return err
 }
 
-// refuseEvent answers 400 for what is the event's fault, and 503 for what is the
-// node's: a transmitter sends that again.
+// refuseEvent answers 400 if the event is at fault. If the node is at fault it answers 503, so that the transmitter
+// sends the event again.
 func refuseEvent(w http.ResponseWriter, err error) error {
 	w.Header().Set("Content-Language", "en") // RFC 8935, section 2.3
 	err = eventFault(err)

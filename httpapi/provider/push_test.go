@@ -192,8 +192,8 @@ func TestSecurityEventsAreValidated(t *testing.T) {
 	}
 }
 
-// TestSecurityEventsOfAFastClock: a transmitter whose clock is ahead, as far as
-// clocks may be, is heard at once, and ends what it had issued by then.
+// An event from a transmitter whose clock is ahead by the allowed skew applies immediately, and ends the tokens that
+// the transmitter had issued by then.
 func TestSecurityEventsOfAFastClock(t *testing.T) {
 	for _, ahead := range []time.Duration{2 * time.Second, 15 * time.Second, 30 * time.Second} {
 		r := eventRig(t)

@@ -31,14 +31,14 @@ func (s *subject) format() string {
 	return strings.ReplaceAll(s.Draft, "-", "_")
 }
 
-// names are what a subject identifier names here. A Key without an ID is not named.
+// names holds the keys that a subject identifier refers to. A Key without an ID is absent.
 type names struct{ session, subject, token rescind.Key }
 
 // maxAliases bounds how many names of one subject count.
 const maxAliases = 16
 
-// named returns what s, of an event by teller, names: several, where it has several names or
-// may be that of several issuers.
+// named returns the keys that s refers to in an event from teller. There are several if s has several names, or may
+// belong to several issuers.
 func (r *Reader) named(teller string, s *subject) ([]names, error) {
 	switch {
 	case s.format() == "aliases":
@@ -76,7 +76,7 @@ func (r *Reader) named(teller string, s *subject) ([]names, error) {
 	return all, nil
 }
 
-// aliases returns what those of the identifiers name that can be read. It errs where none can.
+// aliases returns the keys of the identifiers that can be parsed. It fails if none can.
 func (r *Reader) aliases(teller string, s *subject) (all []names, err error) {
 	err = refusal("invalid_request", "aliases has no identifiers")
 	for _, alias := range s.Identifiers[:min(len(s.Identifiers), maxAliases)] {
@@ -94,9 +94,9 @@ func (r *Reader) aliases(teller string, s *subject) (all []names, err error) {
 	return nil, err
 }
 
-// session returns the session and the user that the complex subject s names. A session is of
-// its user's issuer, or of the tenant that is named by its issuer's URI as ours are, or else of
-// the teller.
+// session returns the session and the user that the complex subject s names. A session belongs to its user's issuer.
+// Otherwise it belongs to the tenant, if that is an issuer's URI as in Rescind's own events, or else to the event's
+// sender.
 func (r *Reader) session(teller string, s *subject) ([]names, error) {
 	owner := teller
 	switch {
@@ -110,7 +110,7 @@ func (r *Reader) session(teller string, s *subject) ([]names, error) {
 	}
 	owner, err := r.owner(teller, owner)
 	n := names{session: rescind.Key{Scope: rescind.ScopeSID, Issuer: owner, ID: s.Session.ID}}
-	if s.User != nil { // who has a name that can't be read has a session all the same
+	if s.User != nil { // the session applies even if the user cannot be parsed
 		if users, err := r.named(teller, s.User); err == nil && len(users) == 1 {
 			n.subject = users[0].subject
 		}
@@ -135,8 +135,8 @@ func one(n names, err error) ([]names, error) {
 	return []names{n}, nil
 }
 
-// owners are those whose subjects teller means where it names no issuer: its own, or if it
-// issues no tokens those of all for whom it speaks.
+// owners returns the issuers that teller means if it names none. That is teller itself or, if it issues no tokens,
+// every issuer for which it may speak.
 func (r *Reader) owners(teller string) []string {
 	others := r.settings[teller].EventSubjects
 	if status, _ := r.verifier.Issuer(teller); status.EventsOnly && len(others) > 0 {

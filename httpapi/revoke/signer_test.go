@@ -11,9 +11,8 @@ import (
 	"rescind/token"
 )
 
-// TestARevokedSignerRevokesNothing: whoever stole a key that has been revoked, or a
-// key of an issuer that has been revoked for ever, logs out nobody with what it
-// signed, at no interface that takes a token in order to revoke.
+// A token that is signed by a revoked key, or by a key of a permanently revoked issuer, logs nobody out at any
+// interface that accepts a token for a logout.
 func TestARevokedSignerRevokesNothing(t *testing.T) {
 	accessToken := func(t *testing.T) string { return apitest.AccessToken(t) }
 	refreshToken := func(t *testing.T) string { return apitest.RefreshToken(t) }

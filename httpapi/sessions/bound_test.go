@@ -16,8 +16,7 @@ import (
 	"rescind/token/signing"
 )
 
-// TestBoundSession: once a session is bound, whoever lacks the key can't refresh, and his tries
-// do not end it.
+// Once a session is bound to a key, a client without that key cannot refresh it, and such attempts do not end it.
 func TestBoundSession(t *testing.T) {
 	const endpoint = "https://own.example/oauth2/token"
 	r := apitest.NewIssuingRig(t, issuer.AnyNumber)

@@ -44,7 +44,7 @@ type Endpoints struct {
 // handler is a handler that leaves the answer to an error to its caller.
 type handler = func(http.ResponseWriter, *http.Request) error
 
-// asAdmin calls next if an administrator asks; otherwise it has answered.
+// asAdmin calls next if the caller is an administrator. Otherwise it answers the request itself.
 func (e *Endpoints) asAdmin(w http.ResponseWriter, r *http.Request, next handler) (err error) {
 	e.Access.AdminOnly(func(w http.ResponseWriter, r *http.Request) { err = next(w, r) })(w, r)
 	return err

@@ -92,8 +92,8 @@ func (e *Endpoints) pollTime(r *http.Request) (time.Duration, error) {
 	return 0, nil
 }
 
-// pollSession answers as a check does once the token is over, and 204 if it is not
-// within wait, or if this node is about to close: another one then goes on waiting.
+// pollSession answers like a check once the token has ended. It answers 204 if the token outlasts wait, or if this node
+// is about to close, so that the client can keep waiting at another node.
 func (e *Endpoints) pollSession(ctx context.Context, w http.ResponseWriter, wait time.Duration) error {
 	timer := time.NewTimer(wait)
 	defer timer.Stop()

@@ -13,11 +13,10 @@ import (
 )
 
 const (
-	// idempotencyHeader names a request, so that it is known when it comes again
-	// (draft-ietf-httpapi-idempotency-key-header).
+	// idempotencyHeader names a request, so that a retry is recognised (draft-ietf-httpapi-idempotency-key-header).
 	idempotencyHeader = "Idempotency-Key"
 
-	// minIdempotencyKey keeps out counters: whoever guesses the key can use the token again.
+	// minIdempotencyKey rules out simple counters as keys, because anyone who guesses the key can use the token again.
 	minIdempotencyKey = 16
 )
 
@@ -33,9 +32,8 @@ func (e *Endpoints) consumer(r *http.Request) (token.Consumer, error) {
 	}
 }
 
-// idempotent consumes tokens for one request, and succeeds again if that is repeated at any
-// node. A second record says which request has won. It is written after the use, so that no
-// loser has one.
+// idempotent consumes tokens for one request, and succeeds again if that is repeated at any node. A second record
+// identifies the request that won. It is written after the use, so a request that lost never has one.
 type idempotent struct {
 	node Node
 	key  string

@@ -32,8 +32,7 @@ type begun struct {
 	Session string `json:"session_id"`
 }
 
-// TestSessionInAnyLanguage: a backend logs a user in, the token is accepted with what the
-// backend said of the user, it refreshes, and logging out ends it.
+// A backend logs a user in. The token is accepted with the backend's claims, it can be refreshed, and a logout ends it.
 func TestSessionInAnyLanguage(t *testing.T) {
 	r := apitest.NewIssuingRig(t, issuer.AnyNumber)
 	rec := json(r, "/v1/sessions", apitest.BasicAuth("backend", apitest.AppSecret),
@@ -57,8 +56,8 @@ func TestSessionInAnyLanguage(t *testing.T) {
 	apitest.WantStatus(t, r.Do("GET", "/v1/check", fresh.Access, "", ""), http.StatusUnauthorized)
 }
 
-// TestLogoutsOfWhoLogsInOften: sessions that end others are dated a little ahead, each later than
-// the one before. Whoever revokes the subject ends the last one all the same.
+// Sessions that end others are dated slightly ahead, each later than the one before. Revoking the subject still ends
+// the last one.
 func TestLogoutsOfWhoLogsInOften(t *testing.T) {
 	r := apitest.NewIssuingRig(t, issuer.OnePerSubject)
 	for range 2 {
@@ -134,8 +133,7 @@ func passwordChanged(t *testing.T, r *apitest.Rig) {
 	apitest.WantStatus(t, json(r, "/v1/sessions", "Bearer "+apitest.AdminToken, `{"sub":"alice"}`), http.StatusOK)
 }
 
-// TestOneTimeTokenHasAPurpose: a link for one thing does no other, and is not used up by
-// the attempt.
+// A link for one purpose serves no other, and the attempt does not consume it.
 func TestOneTimeTokenHasAPurpose(t *testing.T) {
 	r := apitest.NewIssuingRig(t, issuer.AnyNumber)
 	rec := json(r,

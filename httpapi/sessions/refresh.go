@@ -43,7 +43,7 @@ func (e *Endpoints) PostToken(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// holder returns what a request shows of who holds its refresh token.
+// holder returns a request's evidence of who holds its refresh token.
 func (e *Endpoints) holder(r *http.Request, form url.Values, client *access.Client) issuer.RefreshOptions {
 	o := issuer.RefreshOptions{
 		MayUse:       func(owner string) error { return e.Access.MayRevoke(client, form.Get("client_id"), owner) },
@@ -55,8 +55,8 @@ func (e *Endpoints) holder(r *http.Request, form url.Values, client *access.Clie
 	return o
 }
 
-// newClaims lets a client that may log users in say what has changed about one, such as
-// roles, by the parameter claims: a JSON object, as at POST /v1/sessions.
+// newClaims reads the parameter claims, with which a client that may start sessions updates a user's claims, such as
+// roles. The value is a JSON object, as at POST /v1/sessions.
 func (e *Endpoints) newClaims(o *issuer.RefreshOptions, client *access.Client, form url.Values) error {
 	if !form.Has("claims") {
 		return nil

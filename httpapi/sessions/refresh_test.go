@@ -12,7 +12,7 @@ import (
 	"rescind/token/signing"
 )
 
-// newTokenRig returns an API that refreshes, with the clients of withClients.
+// newTokenRig returns an API that refreshes, and has clients.
 func newTokenRig(t *testing.T) (*apitest.Rig, *issuer.Issuer) {
 	t.Helper()
 	keys, err := signing.Generate()

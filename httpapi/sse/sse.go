@@ -18,7 +18,7 @@ const (
 	// closing the stream, and detects a client that has disconnected.
 	PingEvery = 15 * time.Second
 
-	// writeTime is how long a reader may take for what is sent at once.
+	// writeTime is how long a reader may take to receive one write.
 	writeTime = 10 * time.Second
 )
 
@@ -59,10 +59,10 @@ func (s Stream) JSON(kind string, v any) error {
 // Comment sends a line that clients ignore. The text must not contain a line break.
 func (s Stream) Comment(text string) error { return s.write(": " + text + "\n\n") }
 
-// dataLines begins a line at whatever ends one in an event stream.
+// dataLines starts a new data line at every line break that an event stream recognises.
 var dataLines = strings.NewReplacer("\r\n", "\ndata: ", "\r", "\ndata: ", "\n", "\ndata: ")
 
-// write moves the deadlines of the server, which are meant for answers that end.
+// write extends the server's deadlines, which are meant for finite responses.
 func (s Stream) write(text string) error {
 	deadline := s.control.SetWriteDeadline(time.Now().Add(writeTime))
 	if deadline != nil && !errors.Is(deadline, http.ErrNotSupported) {

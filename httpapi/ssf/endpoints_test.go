@@ -48,7 +48,7 @@ func TestWhatIsRevokedIsTold(t *testing.T) {
 		http.StatusOK)
 	apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"sub","id":"carol"}`), http.StatusCreated)
 	apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"kid","id":"k"}`),
-		http.StatusCreated) // no session: not told
+		http.StatusCreated) // no session, so no event
 	apitest.WantStatus(t, r.Do("POST", "/v1/revocations/bulk", apitest.AdminToken,
 		"application/x-ndjson", `{"scope":"sid","id":"s-3"}`+"\n"), http.StatusOK)
 	apitest.WantStatus(t, r.Pushed(apitest.Event(apitest.AccountDisabled,

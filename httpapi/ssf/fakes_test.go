@@ -130,7 +130,7 @@ func (p *pusher) all() ([]setClaims, []time.Duration) {
 	return slices.Clone(p.got), slices.Clone(p.at)
 }
 
-// start runs a transmitter to receivers until it is closed.
+// startTransmitter runs a transmitter to receivers until it is closed.
 func startTransmitter(
 	t testing.TB, log Log, rt http.RoundTripper, change func(*TransmitterConfig), receivers ...Receiver,
 ) *Transmitter {

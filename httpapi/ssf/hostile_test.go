@@ -14,8 +14,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestHostileReceivers over real HTTP: whatever they do to a push, others are told
-// meanwhile, and no more is read than is allowed.
+// Whatever hostile receivers do to a push over real HTTP, the other receivers are notified meanwhile, and the
+// transmitter reads no more than its limit.
 func TestHostileReceivers(t *testing.T) {
 	var elsewhere atomic.Int64
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) }))

@@ -50,7 +50,7 @@ type streamStatus struct {
 	Status string `json:"status"`
 }
 
-// streamRequest is what a receiver may say of its stream. Other members are ignored, since
+// streamRequest holds the settings that a receiver may choose for its stream. Other members are ignored, since
 // receivers send back the whole configuration that they have read.
 type streamRequest struct {
 	ID        string    `json:"stream_id"`
@@ -67,7 +67,7 @@ func readStreamRequest(w http.ResponseWriter, r *http.Request) (q streamRequest,
 	return q, err
 }
 
-// apply changes s as far as q says anything.
+// apply sets the fields of s that q specifies.
 func (q *streamRequest) apply(o *outlet, s *stream) error {
 	if q.Requested != nil {
 		s.events = eventBits(q.Requested...)
@@ -79,8 +79,8 @@ func (q *streamRequest) apply(o *outlet, s *stream) error {
 	return o.allows(q.Delivery)
 }
 
-// allows returns nil if o may be delivered to in this way. Only an administrator says to which
-// URL a node sends requests.
+// allows returns nil if this delivery method is allowed for o. Only an administrator can choose the URL to which a node
+// sends requests.
 func (o *outlet) allows(d *delivery) error {
 	bad := func(why string) error { return &rescind.InvalidError{Field: "delivery", Problem: why} }
 	switch {
@@ -103,7 +103,7 @@ func (o *outlet) allows(d *delivery) error {
 	return nil
 }
 
-// owns returns nil if s exists and is what the receiver calls id.
+// owns returns nil if s exists and has the ID id.
 func (o *outlet) owns(s stream, id string) error {
 	switch {
 	case id == "":

@@ -72,7 +72,7 @@ func (t *Transmitter) notServed(o *outlet, err error) error {
 	return ErrNotServed
 }
 
-// settle drops what the receiver has taken or refused.
+// settle drops the events that the receiver has acknowledged or refused.
 func (t *Transmitter) settle(o *outlet, poll *pollRequest) error {
 	for _, id := range poll.Ack {
 		removed, err := o.removeNamed(id)
@@ -93,7 +93,7 @@ func (t *Transmitter) settle(o *outlet, poll *pollRequest) error {
 	return nil
 }
 
-// removeNamed drops the event with this jti, if it is of this receiver.
+// removeNamed drops the event with this jti, if it belongs to this receiver.
 func (o *outlet) removeNamed(id string) (removed int, err error) {
 	seq, ok := seqOf(id)
 	if !ok {
@@ -109,7 +109,7 @@ func (o *outlet) removeNamed(id string) (removed int, err error) {
 	return o.queue.remove(seq)
 }
 
-// awaitSome returns when something waits for the receiver, or the time is over.
+// awaitSome returns when an event is waiting for the receiver, or at the timeout.
 func (t *Transmitter) awaitSome(ctx context.Context, o *outlet) error {
 	count, _, changed := o.queue.size()
 	wait := longPoll

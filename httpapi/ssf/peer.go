@@ -19,8 +19,7 @@ const (
 	retryMax = 5 * time.Minute
 )
 
-// checkURL accepts https, and http to this host: events name people, and the
-// secret that opens them goes along.
+// checkURL accepts https, and http only to this host, because events name people and the request carries a secret.
 func checkURL(rawURL string) error {
 	u, err := url.Parse(rawURL)
 	if err != nil || u.Host == "" || u.User != nil {
@@ -43,7 +42,7 @@ func peerClient(c *http.Client) *http.Client {
 	return &own
 }
 
-// statusError is an answer of another status than was hoped for.
+// statusError is a response with an unexpected status.
 type statusError struct {
 	status int
 	after  time.Duration // Retry-After, at most retryMax; 0: none
@@ -102,7 +101,7 @@ func withoutURL(err error) error {
 	return err
 }
 
-// retryAfter returns how long the answer that caused err asks to be left alone, or 0.
+// retryAfter returns the delay that the response behind err has asked for, or 0.
 func retryAfter(err error) time.Duration {
 	if s, ok := errors.AsType[*statusError](err); ok {
 		return s.after

@@ -16,20 +16,19 @@ import (
 )
 
 const (
-	// takenAtOnce is how many events are taken side by side, so that their
-	// revocations share a write to disk.
+	// takenAtOnce is how many events are applied concurrently, so that their revocations share a write to disk.
 	takenAtOnce = 16
 
 	// maxName bounds the jti of an event, in bytes.
 	maxName = 256
 )
 
-// errSlow: the transmitter has not answered for as long as a poll may take.
+// errSlow means that the transmitter has not answered within a poll's timeout.
 var errSlow = errors.New("the poll timed out")
 
-// poll asks once, acknowledging what the poll before has brought, and takes what
-// comes. It reports whether that was anything new. The error is one of the
-// exchange, or says that events were left with the transmitter.
+// poll sends one request, which acknowledges the events of the previous poll, and applies the events that it receives.
+// It reports whether any were new. An error means that the exchange failed, or that some events were left with the
+// transmitter.
 func (p *Poller) poll(ctx context.Context) (fresh bool, err error) {
 	waiting, cancel := context.WithTimeout(ctx, p.stream.Wait)
 	defer cancel()
@@ -40,7 +39,7 @@ func (p *Poller) poll(ctx context.Context) (fresh bool, err error) {
 	case err != nil:
 		return false, err
 	}
-	told := make(map[string]bool, len(p.acks)) // to be told again, and not taken
+	told := make(map[string]bool, len(p.acks)) // these are acknowledged again, and not applied again
 	for _, id := range p.acks {
 		told[id] = true
 	}
@@ -53,14 +52,14 @@ func (p *Poller) poll(ctx context.Context) (fresh bool, err error) {
 			p.acks = append(p.acks, id)
 		case refused:
 			p.refuse(id, refusal)
-		case len(ids) < p.stream.MaxEvents: // who sends more than was asked for can send the rest again
+		case len(ids) < p.stream.MaxEvents: // the transmitter can send any surplus events again
 			ids = append(ids, id)
 		}
 	}
 	return p.takeAll(ctx, ids, answer)
 }
 
-// takeAll takes the events named and notes what the transmitter is to be told.
+// takeAll applies the named events, and notes the results that the next poll reports to the transmitter.
 func (p *Poller) takeAll(ctx context.Context, ids []string, answer *pollResponse) (fresh bool, err error) {
 	outcome := make([]error, len(ids))
 	slots := make(chan struct{}, takenAtOnce)
@@ -104,9 +103,9 @@ func (p *Poller) takeAll(ctx context.Context, ids []string, answer *pollResponse
 // errPanic stands for what the log says.
 var errPanic = errors.New("an internal error occurred while processing a security event; see the node's log")
 
-// take takes one event. The answer's map is only read. A panic is this node's fault,
-// not the event's: the event is left with the transmitter. It would end the process,
-// since no handler recovers what happens on this goroutine.
+// take applies one event, and only reads the response's map. It recovers from a panic, which would otherwise end the
+// process, because no handler protects this goroutine. A panic is this node's fault, so the event stays with the
+// transmitter.
 func (p *Poller) take(ctx context.Context, id string, answer *pollResponse) (err error) {
 	defer func() {
 		if recover() != nil { // its value may quote the event
@@ -155,7 +154,7 @@ func (p *Poller) exchange(ctx context.Context, request pollRequest) (*pollRespon
 		return nil, statusOf(resp)
 	}
 	if *request.MaxEvents == 0 {
-		return &pollResponse{}, nil // whatever it says, the acknowledgement has arrived
+		return &pollResponse{}, nil // whatever the body says, the acknowledgement has arrived
 	}
 	raw, err := readAnswer(resp, answerOverhead+*request.MaxEvents*maxSET)
 	if err != nil {

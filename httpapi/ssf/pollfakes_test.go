@@ -78,7 +78,7 @@ func sets(ids ...string) *http.Response {
 	return reply(200, string(body))
 }
 
-// taker counts what it is given and fails as it is told.
+// taker counts what it is given and fails as the test has arranged.
 type taker struct {
 	mu    sync.Mutex
 	taken []string

@@ -20,19 +20,18 @@ import (
 )
 
 const (
-	// pushedAtOnce is how many events are on their way to one receiver at once.
+	// pushedAtOnce is how many events are in flight to one receiver at once.
 	pushedAtOnce = 16
 
 	// pushTimeout bounds one attempt.
 	pushTimeout = 15 * time.Second
 
-	maxRefusal = 16 << 10 // of the body of an error that is read, in bytes
+	maxRefusal = 16 << 10 // how many bytes of an error's body are read
 )
 
-// push delivers what waits for one receiver (RFC 8935) until ctx ends. Events go
-// side by side, oldest first; one that the receiver can't take waits for the next
-// turn, so that it does not hold up the others. While all fail only one is tried,
-// ever less often.
+// push delivers the waiting events of one receiver (RFC 8935) until ctx ends. It sends events concurrently, oldest
+// first. An event that fails waits for the next turn, so that it does not hold up the others. While all events fail,
+// push tries only one, with backoff.
 func (t *Transmitter) push(ctx context.Context, o *outlet) {
 	var after uint64 // the next turn begins here
 	failures, atOnce, pauses := 0, pushedAtOnce, retry.Backoff(retryMin, retryMax)
@@ -76,8 +75,8 @@ func (t *Transmitter) push(ctx context.Context, o *outlet) {
 	}
 }
 
-// pushAll pushes the events of a window. It reports whether one of them needs
-// nothing more, and an error if one was not taken.
+// pushAll pushes the events of a window. It reports whether any of them is finished, and returns an error if any
+// failed.
 func (t *Transmitter) pushAll(ctx context.Context, o *outlet, window []entry) (progress bool, failure error) {
 	results := make([]error, len(window))
 	var running sync.WaitGroup
@@ -98,8 +97,7 @@ func (t *Transmitter) pushAll(ctx context.Context, o *outlet, window []entry) (p
 	return len(done) > 0 && err == nil, errors.Join(failure, err)
 }
 
-// pushOne returns nil if the event needs nothing more: it was taken, or refused,
-// or has expired.
+// pushOne returns nil if the event is finished: it was accepted or refused, or has expired.
 func (t *Transmitter) pushOne(ctx context.Context, o *outlet, e entry) error {
 	n, ok := t.readNotice(o, e)
 	if !ok {
@@ -139,7 +137,7 @@ func (t *Transmitter) pushOne(ctx context.Context, o *outlet, e entry) error {
 	return statusOf(resp)
 }
 
-// readRefusal reads the body of a 400, which without a code is not one of RFC 8935.
+// readRefusal reads the body of a 400 response. A body without an error code is not a refusal under RFC 8935.
 func readRefusal(body io.Reader) (refusal Refusal, ok bool) {
 	raw, err := io.ReadAll(io.LimitReader(body, maxRefusal+1))
 	if err != nil || len(raw) > maxRefusal || !bytes.HasPrefix(bytes.TrimSpace(raw), []byte("{")) {
@@ -148,8 +146,7 @@ func readRefusal(body io.Reader) (refusal Refusal, ok bool) {
 	return refusal, json.Unmarshal(raw, &refusal) == nil && refusal.Code != ""
 }
 
-// refused counts an event that its receiver does not want. What it says beside a
-// known code is not repeated.
+// refused counts an event that its receiver has refused. Of the receiver's response, only a known code is repeated.
 func (t *Transmitter) refused(o *outlet, code string) {
 	if !slices.Contains(Codes, code) {
 		code = "other"
@@ -158,8 +155,8 @@ func (t *Transmitter) refused(o *outlet, code string) {
 	t.log.Warn("a receiver rejected a security event; it will not be sent again", "receiver", o.Name, "code", code)
 }
 
-// readNotice returns the event of an entry, unless it has expired or can't be read:
-// then nothing more is to be done for it.
+// readNotice returns the event of an entry. An entry that has expired or cannot be parsed yields no event, and is
+// finished.
 func (t *Transmitter) readNotice(o *outlet, e entry) (*notice, bool) {
 	n, err := parseNotice(e.value)
 	switch {

@@ -37,7 +37,7 @@ type entry struct {
 	value []byte
 }
 
-// queue is what waits for one receiver: in the log, and counted here.
+// queue holds the waiting events of one receiver. The log stores them, and the queue counts them.
 type queue struct {
 	log  Log
 	name string
@@ -76,8 +76,8 @@ func (q *queue) seq() uint64 {
 	return q.next
 }
 
-// added counts entries that the log has taken, and drops the oldest if the queue
-// is too long now; it returns how many.
+// added counts the entries that the log has stored. If the queue is then too long, it drops the oldest entries, and
+// returns how many it dropped.
 func (q *queue) added(entries []LogEntry) (dropped int, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -119,8 +119,8 @@ func (q *queue) dropLocked(seqs []uint64, freed int64) error {
 	return nil
 }
 
-// from returns up to n entries of up to limit bytes together, but at least one if
-// there is any, whose numbers are seq or more.
+// from returns the entries whose numbers are seq or more: at most n, of at most limit bytes together, but at least one
+// if there is any.
 func (q *queue) from(seq uint64, n, limit int) (all []entry, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -164,8 +164,7 @@ func (q *queue) getLocked(seq uint64) (value []byte, err error) {
 	return value, err
 }
 
-// remove drops those of the entries that are still there, and reports how many
-// that were.
+// remove drops those of the entries that are still queued, and returns their number.
 func (q *queue) remove(seqs ...uint64) (removed int, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -187,7 +186,7 @@ func (q *queue) remove(seqs ...uint64) (removed int, err error) {
 	return len(there), q.dropLocked(there, freed)
 }
 
-// size returns how much waits, and a channel that is closed when more comes.
+// size returns how many events are waiting, and a channel that is closed when more arrive.
 func (q *queue) size() (count int, bytes int64, changed <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

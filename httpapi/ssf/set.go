@@ -40,9 +40,9 @@ type subject struct {
 	Tenant  *subject `json:"tenant,omitempty"`
 }
 
-// subjectOf names what a revocation ends. A session is opaque; whose it is says
-// tenant. It returns nil for what a session-revoked event can't name truly: one
-// token is not a session, and an application, a key or an issuer is not a subject.
+// subjectOf returns the subject identifier for a revocation. A session is an opaque identifier, and the member tenant
+// names its issuer. The result is nil if a session-revoked event cannot describe the revocation: one token is not a
+// session, and an application, a key or an issuer is not a subject.
 func subjectOf(k rescind.Key) *subject {
 	switch k.Scope {
 	case rescind.ScopeSub:
@@ -55,8 +55,8 @@ func subjectOf(k rescind.Key) *subject {
 	return nil
 }
 
-// notice is an event as it waits, for one receiver. It is signed when it is
-// handed out, by the key that is in force then.
+// notice is an event that waits for delivery to one receiver. It is signed on delivery, with the key that is in effect
+// then.
 type notice struct {
 	ID      string         `json:"jti"`
 	At      int64          `json:"iat"`
@@ -65,14 +65,13 @@ type notice struct {
 	Event   string         `json:"event"`
 	Payload map[string]any `json:"payload"`
 
-	// Until is when nothing is left that the event could end, in milliseconds.
+	// Until is when the last token that the event could end expires, in milliseconds.
 	Until rescind.Millis `json:"until"`
 }
 
 func (n *notice) expired(now time.Time) bool { return n.Until <= rescind.MillisOf(now) }
 
-// setClaims are those of an event token. There is no exp and no sub (Shared
-// Signals Framework, section 4.1).
+// setClaims are the claims of an event token. There is no exp and no sub (Shared Signals Framework, section 4.1).
 type setClaims struct {
 	Iss    string                    `json:"iss"`
 	Jti    string                    `json:"jti"`
@@ -83,10 +82,10 @@ type setClaims struct {
 	Events map[string]map[string]any `json:"events"`
 }
 
-// newID returns a jti that leads back to the entry.
+// newID returns a jti from which the entry can be found.
 func newID(seq uint64) string { return strconv.FormatUint(seq, 16) + "-" + rand.Text() }
 
-// seqOf is the number of the entry that a jti of ours may belong to.
+// seqOf returns the number of the entry to which a jti from newID may belong.
 func seqOf(id string) (seq uint64, ok bool) {
 	number, _, ok := strings.Cut(id, "-")
 	seq, err := strconv.ParseUint(number, 16, 64)

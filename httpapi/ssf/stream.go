@@ -40,10 +40,10 @@ var statusNames = []string{enabled: "enabled", paused: "paused", disabled: "disa
 // supported are the events that a receiver can ask for. Their positions are stored.
 var supported = []string{sessionRevoked, credentialChange}
 
-// stream is all that a receiver can choose. Every node must know it, since each delivers the
-// events of the revocations that it accepts. So it is kept as a record of the revocation set,
-// in the low bits of the time of the change: records merge by the later time, which makes the
-// record a last-writer-wins register that is as durable and as widely known as any logout.
+// stream holds the settings that a receiver can choose. Every node must know it, since each delivers the events of the
+// revocations that it accepts. So it is kept as a record of the revocation set, in the low bits of the time of the
+// change: records merge by the later time, which makes the record a last-writer-wins register that is as durable and as
+// widely known as any logout.
 type stream struct {
 	status status
 	push   bool
@@ -65,7 +65,7 @@ func streamAt(m rescind.Millis) stream {
 	return stream{status: status(m & 3), push: m&4 != 0, events: uint8(m >> 3 & 3)}
 }
 
-// eventBits returns those of the event types that are supported, as stream.events has them.
+// eventBits returns the supported ones among the event types, in the form of stream.events.
 func eventBits(types ...string) (bits uint8) {
 	for i, event := range supported {
 		if slices.Contains(types, event) {
@@ -90,9 +90,9 @@ func (r Receiver) fixedEvents() []string {
 	return []string{accountDisabled, accountEnabled}
 }
 
-// key names the record of o's stream. It depends on what the administrator has said of the
-// receiver, so that an old choice does not outlast that, least of all where the receiver can no
-// longer change it.
+// key names the record of o's stream. The name depends on the administrator's settings for the receiver, so the
+// receiver's earlier choice ends when those settings change. That matters most if the receiver may no longer change its
+// choice.
 func (o *outlet) key() rescind.Key {
 	entry := sha256.Sum256(fmt.Appendf(nil, "%q%q%q%q%t", o.Name, o.Audience, o.Push, o.Client, o.SHA256 == ""))
 	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: "urn:rescind:ssf-stream", ID: hex.EncodeToString(entry[:])}
@@ -137,7 +137,7 @@ func (t *Transmitter) stream(o *outlet) (s stream, known bool) {
 // receiver's next request.
 const changeWait = 2 * time.Second
 
-// change replaces the stream of o by what edit makes of it, on every node.
+// change replaces the stream of o with the result of edit, on every node.
 func (t *Transmitter) change(ctx context.Context, o *outlet, edit func(*stream) error) (stream, error) {
 	if t.cfg.Node == nil {
 		return stream{}, errFixed
@@ -165,7 +165,7 @@ func (t *Transmitter) change(ctx context.Context, o *outlet, edit func(*stream) 
 	return s, t.dropUnwanted(o)
 }
 
-// keep writes the record of o's stream, for as long as a record can live.
+// keep writes the record of o's stream, with the longest possible retention.
 func (t *Transmitter) keep(ctx context.Context, o *outlet, at rescind.Millis, ack rescind.Ack) error {
 	ctx, cancel := context.WithTimeout(ctx, changeWait)
 	defer cancel()
@@ -202,7 +202,7 @@ func (t *Transmitter) follow() {
 // dropUnwanted drops the events that wait for a stream which is disabled or deleted.
 func (t *Transmitter) dropUnwanted(o *outlet) error {
 	for {
-		// They are read first, or they might be those of a stream that has just been created.
+		// Read the entries first. Otherwise they might belong to a stream that has just been created.
 		waiting, err := o.queue.from(0, offered, offered*maxSET)
 		if s, _ := t.stream(o); err != nil || len(waiting) == 0 || s.status == enabled || s.status == paused {
 			return err

@@ -44,7 +44,7 @@ func (n *register) Revoke(_ context.Context, r rescind.Revocation, _ rescind.Ack
 	return rescind.Receipt{}, err
 }
 
-// TestStatusHoldsOnEveryNode: one node is told, and another one has the events.
+// The status is set at one node, and applies at another node that has the events.
 func TestStatusHoldsOnEveryNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := new(register)

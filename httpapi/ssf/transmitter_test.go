@@ -74,7 +74,7 @@ func TestWhatWaitsSurvivesARestart(t *testing.T) {
 	}
 }
 
-// TestNothingGoesRound: not back to who told it, nor in a ring of transmitters.
+// An event goes neither back to its sender nor around a ring of transmitters.
 func TestNothingGoesRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		back, other, picky := pollBy("back"), pollBy("other"), pollBy("picky")
@@ -158,8 +158,7 @@ func TestALogThatFails(t *testing.T) {
 	})
 }
 
-// TestAnnouncingNeverWaits, not even for a disk that hangs; what finds no room in
-// memory is dropped and counted.
+// Announcing never waits, even for a disk that hangs. An event that does not fit in memory is dropped and counted.
 func TestAnnouncingNeverWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := stuck{newMemLog(), make(chan struct{})}

@@ -25,8 +25,8 @@ type pollRequest struct {
 	SetErrs           map[string]Refusal `json:"setErrs,omitempty"`
 }
 
-// pollResponse is the answer (section 2.3). A value of Sets should be a string;
-// one that is none must not hide the others.
+// pollResponse is the answer (section 2.3). Each value of Sets should be a string, but a value of another type must not
+// hide the others.
 type pollResponse struct {
 	Sets          map[string]jsontext.Value `json:"sets"`
 	MoreAvailable bool                      `json:"moreAvailable,omitzero"`

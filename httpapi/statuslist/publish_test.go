@@ -113,7 +113,7 @@ func TestStatusListTellsOfRevocations(t *testing.T) {
 		}
 		apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"jti","iss":"`+apitest.StatusListURI+`","id":"63"}`),
 			http.StatusCreated)
-		// Of these the list can't tell: another list, and names that no reference belongs to.
+		// The list says nothing about these: another list, and names that belong to no reference.
 		apitest.WantStatus(t, r.Post("/v1/revocations", `{"token":"`+referring(t, apitest.BaseURL+"/statuslists/other", 7,
 			"jti", "t7", "sid", "s7", "sub", "carol")+`"}`), http.StatusCreated)
 		apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"sub","id":"dave"}`), http.StatusCreated)
@@ -138,7 +138,7 @@ func TestStatusListTellsOfRevocations(t *testing.T) {
 	})
 }
 
-// TestStatusListExpiryOfEntries: an entry lives as long as what it came with.
+// An entry expires with the revocation that created it.
 func TestStatusListExpiryOfEntries(t *testing.T) {
 	r, _ := apitest.NewStatusListRig(t, apitest.NewFakeNode(), apitest.BaseURL)
 	exp := time.Now().Add(time.Hour).Truncate(time.Second)

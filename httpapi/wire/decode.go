@@ -38,7 +38,7 @@ func Decode(body []byte, dst any) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return &problem.Error{Kind: problem.Malformed, Detail: "the JSON is truncated"}
 	}
-	// The decoder's own words may quote the body, where a token may be.
+	// The decoder's error may quote the body, which may contain a token.
 	return &problem.Error{
 		Kind: problem.Malformed, Field: pointerField(err),
 		Detail: "the body is not valid UTF-8 JSON, or has data after the object",

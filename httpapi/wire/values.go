@@ -100,9 +100,8 @@ const maxUnix = 253402300799
 
 var errUnix = errors.New("not a plain number of seconds, or out of range")
 
-// parseUnix reads decimal digits and at most nine more after a point. It does
-// not pass through a float, which would move the instant, and takes no
-// exponent, with which a few bytes name a number that has gigabytes.
+// parseUnix reads decimal digits and at most nine more after a point. It does not pass through a float, which would
+// move the instant, and takes no exponent, with which a few bytes could describe a number that takes gigabytes.
 func parseUnix(s string) (time.Time, error) {
 	whole, frac, _ := strings.Cut(s, ".")
 	sec, err := strconv.ParseUint(whole, 10, 63)

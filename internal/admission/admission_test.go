@@ -78,8 +78,8 @@ func TestLimiterNeverGivesMoreThanItHas(t *testing.T) {
 	})
 }
 
-// TestLimiterKeepsSomeForTheKnown: with strangers at every address there is, loopback and
-// who is named still find room, and hosts of one network count as one.
+// With unauthenticated clients at every address, loopback and named clients still get capacity, and the hosts of one
+// network count as one.
 func TestLimiterKeepsSomeForTheKnown(t *testing.T) {
 	r := NewLimiter("x", 80, slog.New(slog.DiscardHandler))
 	proxy := address(200)
@@ -124,7 +124,7 @@ func TestRefusalsAreCountedAndSaidSeldom(t *testing.T) {
 	})
 }
 
-// TestListenerRefusesAtOnce holds more connections than there is room for.
+// TestListenerRefusesAtOnce holds more connections than the limit allows.
 func TestListenerRefusesAtOnce(t *testing.T) {
 	r := NewLimiter("connections", 4, slog.New(slog.DiscardHandler))
 	inner, err := net.Listen("tcp", "127.0.0.1:0")

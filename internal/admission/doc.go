@@ -10,6 +10,6 @@
 // is used at its worst, the total stays within those resources, so clients cannot cause EMFILE or exhaust the
 // memory.
 //
-// An attacker with more than a few addresses can still use up the unreserved capacity. That keeps other unknown
+// An attacker with more than a few addresses can still exhaust the unreserved capacity. That keeps other unknown
 // clients out, but it neither crashes the process nor locks out its operators.
 package admission

@@ -17,7 +17,7 @@ func (l *Limiter) Handler(next http.Handler) http.Handler {
 		}
 		from := ParseAddr(req.RemoteAddr)
 		if !l.TryAcquire(from, 1) {
-			// Headers alone end the stream, also for a client that lets nothing be sent.
+			// A response with only headers ends the stream, even if the client's flow control allows no data.
 			w.Header().Set("Retry-After", "1")
 			w.Header().Set("Content-Length", "0")
 			w.WriteHeader(http.StatusServiceUnavailable)

@@ -50,7 +50,7 @@ func (l *Limiter) Admit(conn net.Conn) net.Conn {
 	tcp, isTCP := conn.(*net.TCPConn)
 	if !l.TryAcquire(from, 1) {
 		if isTCP {
-			_ = tcp.SetLinger(0) // reset: what it has sent is not read, and nothing of it stays in the kernel
+			_ = tcp.SetLinger(0) // reset, so that the kernel discards the unread data
 		}
 		conn.Close()
 		return nil
@@ -100,7 +100,7 @@ func (c *admittedConn) CloseWrite() error {
 
 // Close closes the connection and releases its unit. It is safe to call more than once.
 func (c *admittedConn) Close() error {
-	err := c.Conn.Close() // before its place is given away, so that there are never more
+	err := c.Conn.Close() // close before releasing the slot, so the limit always holds
 	c.once.Do(func() { c.limiter.Release(c.from, 1) })
 	return err
 }

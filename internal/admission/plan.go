@@ -19,8 +19,7 @@ type Plan struct {
 	GossipBytes       int64 // bytes of gossip streams whose sender has not proved the cluster key
 }
 
-// What each takes at its worst, in bytes. TestAttackMemory in cmd/node holds the sum
-// against what a process takes.
+// These are the worst-case sizes in bytes. TestAttackMemory in cmd/node compares their sum with a process's memory.
 //
 // An idle connection takes far less, but the client decides what its connection becomes. Idle connections are not
 // evicted, because that would also cost honest clients theirs.

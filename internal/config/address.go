@@ -17,8 +17,8 @@ const (
 	natsPort   = "4222"
 )
 
-// hostNames is deliberately wide: what resolves is for the resolver to say. It
-// only keeps out what can't be a name, and numbers, which are forgotten hosts.
+// hostNames is deliberately permissive, because the resolver decides what resolves. It refuses only impossible names,
+// and numbers, which are ports without a host.
 var hostNames = regexp.MustCompile(`^[A-Za-z0-9_.-]*[A-Za-z_.-][A-Za-z0-9_.-]*$`)
 
 func validHost(host string) bool {
@@ -123,8 +123,7 @@ func seed(s string) (string, error) {
 	return full, nil
 }
 
-// issuerURL is as RFC 8414 section 2 wants it, save that loopback may do without
-// TLS.
+// issuerURL accepts the URLs that RFC 8414 section 2 allows, except that loopback needs no TLS.
 func issuerURL(s string) (string, error) {
 	if !goodJWKSURL(s) || strings.ContainsAny(s, "?#") {
 		return "", errors.New("an https URL without query and fragment, or http on loopback")

@@ -8,10 +8,9 @@
 // A setting is declared in its section's file, section_NAME.go, as a field and a row. The row is the source of the key,
 // the variable, the flag, the help text, [Config.Print] and the reference page. CONTRIBUTING.md shows how to add one.
 //
-// What is misspelt or wrong is refused, all of it at once, each with where it
-// stands and what would be right: a setting that is silently ignored is a hole
-// in a security product. Only the value that wins is checked, so that a flag
-// can repair a bad file.
+// Every misspelt or invalid setting is refused, because a setting that is silently ignored is a hole in a security
+// product. All errors are reported at once, each with its location and the expected form. Only the value that wins is
+// checked, so that a flag can override a bad file.
 //
 // An empty environment variable counts as not set, because compose files and
 // charts can't leave a variable out conditionally; its name is checked all the

@@ -63,12 +63,12 @@ func (r *reading) alone(c *Config) {
 	}
 }
 
-// cgroupShare is the part of a control group's limit, in tenths, that the process
-// plans with: the kernel counts buffers of sockets and its own tables there, too.
+// cgroupShare is the part of a control group's limit, in tenths, that the process plans with: the kernel also counts
+// socket buffers and its own tables against the limit.
 const cgroupShare = 9
 
-// deriveMemory takes the limit of the process's control group where no other is set:
-// a node that does not know of it is killed as soon as its garbage reaches it.
+// deriveMemory uses the limit of the process's control group if no other limit is set. A node that ignored that limit
+// would be killed as soon as its garbage reached it.
 func (r *reading) deriveMemory(c *Config, l Loader) {
 	goLimit := slices.ContainsFunc(l.Environ, func(pair string) bool {
 		text, ok := strings.CutPrefix(pair, "GOMEMLIMIT=")

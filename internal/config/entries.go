@@ -23,8 +23,8 @@ type Field struct {
 type field[T any] struct {
 	Field
 
-	// at returns where the value is kept: a *string, *bool, *[]string,
-	// *time.Duration, *map[string]string or an encoding.TextUnmarshaler.
+	// at returns a pointer to the value: a *string, *bool, *[]string, *time.Duration, *map[string]string or an
+	// encoding.TextUnmarshaler.
 	at func(*T) any
 
 	words []string // that a string may be; none: any
@@ -144,7 +144,7 @@ func readEntry[T any](r *entryReader, key string, n *yaml.Node, fields []field[T
 	return len(r.problems) == before
 }
 
-// read stores v in entry. It returns what would be right where v is not.
+// read stores v in entry. If v is invalid, the result describes the expected form.
 func (f field[T]) read(entry *T, v *yaml.Node) (want string) {
 	plain := v.Kind == yaml.ScalarNode
 	switch to := f.at(entry).(type) {

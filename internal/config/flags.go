@@ -51,7 +51,7 @@ func (r *reading) flags(args []string) (values map[string]value, help bool) {
 	return values, false
 }
 
-// isFlag tells --log.level from a value such as -1 or "-".
+// isFlag distinguishes --log.level from a value such as -1 or "-".
 func isFlag(arg string) bool {
 	return len(arg) > 1 && arg[0] == '-' && (arg[1] < '0' || arg[1] > '9')
 }

@@ -31,8 +31,8 @@ type Issuer struct {
 	EventsSubjects []string // other issuers whose subjects and sessions its events may name
 	EventsSuspend  bool     // account-disabled suspends, and account-enabled reinstates
 
-	// Where its security events are polled, and the file with the bearer token
-	// for that. Empty: they are not; no token.
+	// These fields name the URL at which the issuer's security events are polled, and the file with the bearer token.
+	// An empty URL means no polling, and an empty file name means no token.
 	EventsPollURL, EventsPollTokenFile string
 }
 

@@ -69,8 +69,8 @@ func (l Loader) Load() (*Config, error) {
 	return c, nil
 }
 
-// configKey names the settings file, as --config and RESCIND_CONFIG. It is no
-// setting: a file can't name another.
+// configKey names the settings file, as --config and RESCIND_CONFIG. It is not a setting, because one file cannot name
+// another.
 const configKey = "config"
 
 // reading collects values and problems.

@@ -10,9 +10,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Print writes every setting in force as a settings file that loads to the
-// same Config, with a comment on where each comes from. It shows the paths of
-// secrets and never their content. With changed, it leaves out what is at its default.
+// Print writes every setting in effect as a settings file that loads to the same Config, with a comment on where each
+// comes from. It shows the paths of secrets and never their content. With changed, it leaves out what is at its
+// default.
 func (c *Config) Print(w io.Writer, changed bool) error {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	sections := map[string]*yaml.Node{}
@@ -62,8 +62,7 @@ func (c *Config) PrintJSON(w io.Writer, changed bool) error {
 	return enc.Encode(all)
 }
 
-// plainValue returns n with every scalar as text: a name such as 12 must not become a
-// number where another stays a name.
+// plainValue returns n with every scalar as text: a name such as 12 must not turn into a number.
 func plainValue(n *yaml.Node) any {
 	switch n.Kind {
 	case yaml.SequenceNode:
@@ -92,8 +91,7 @@ func (c *Config) SecretFiles() map[string]string {
 	return files
 }
 
-// secretFile matches the names of settings, and of fields of issuers, whose files are
-// for this node's eyes alone.
+// secretFile matches the names of settings, and of fields of issuers, whose files hold secrets.
 var secretFile = regexp.MustCompile(`(key|keys|token|secret|creds|password)-file$`)
 
 func addSecretFiles(files map[string]string, key string, n *yaml.Node) {
@@ -144,8 +142,7 @@ func list(all []string) *yaml.Node {
 	return n
 }
 
-// scalar quotes only what a YAML reader would take for nothing: a file keeps
-// numbers and words as they are written.
+// scalar quotes only text that a YAML reader would take for null, so numbers and words appear as they were written.
 func scalar(s string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode, Value: s}
 	if s == "" || s == "~" || strings.EqualFold(s, "null") {

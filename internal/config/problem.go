@@ -47,9 +47,9 @@ func (e *Error) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// credentials are what comes before an @, up to the last: a password may hold
-// anything, and where a URL is malformed nobody knows where it ends. Without an
-// @ they may stand where host and port should: a port is a number.
+// credentials matches everything up to the last @, because a password may contain any character and a malformed URL
+// does not show where it ends. Without an @, credentials may stand in place of the host and port, which shows if the
+// port is not a number.
 var credentials = regexp.MustCompile(`(?s)^.*@|//[^/@,\[]*:[^/@,]*[^0-9/@,][^/@,]*`)
 
 // withoutPassword hides user and password of the URLs in s.

@@ -42,7 +42,7 @@ func (c *Config) Changed(next *Config) (keys []string) {
 	return keys
 }
 
-// NeedRestart returns those of Changed that a running node does not take over.
+// NeedRestart returns the keys among Changed that a running node does not apply.
 func (c *Config) NeedRestart(next *Config) (keys []string) {
 	for _, s := range c.differences(next) {
 		if !s.Live {
@@ -67,8 +67,8 @@ func (c *Config) NeedRestart(next *Config) (keys []string) {
 // Given reports whether the setting key was set anywhere, if only to its default.
 func (c *Config) Given(key string) bool { return c.sources[key] != "default" }
 
-// Digest is the same on nodes with the same settings, apart from those in which
-// nodes differ by nature, such as addresses and paths. It is made of no secret.
+// Digest is the same on nodes with the same settings, apart from those in which nodes differ by nature, such as
+// addresses and paths. It depends on no secret.
 func (c *Config) Digest() [sha256.Size]byte {
 	h := sha256.New()
 	for _, s := range c.settings() {

@@ -36,7 +36,7 @@ func TestNeedRestart(t *testing.T) {
 	}
 }
 
-// The digest tells what should be the same on all nodes, and nothing else.
+// The digest covers the settings that should be equal on all nodes, and no others.
 func TestDigest(t *testing.T) {
 	standard := mustLoad(t, nil, nil, "")
 	for _, s := range standard.settings() {

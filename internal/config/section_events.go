@@ -8,7 +8,7 @@ type Events struct {
 	PollWait time.Duration
 	PollMax  int
 
-	ReceiversFile string // empty: nobody is told of revocations
+	ReceiversFile string // empty: no receiver is notified of revocations
 	QueueBytes    int
 }
 

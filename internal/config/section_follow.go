@@ -62,8 +62,8 @@ func parent(address string) (string, error) {
 	return address, nil
 }
 
-// following refuses settings that have no effect on a follower, such as those of gossip:
-// whoever wrote them expects a member.
+// following refuses settings that have no effect on a follower, such as those of gossip, because their author expects
+// the node to be a member.
 func (r *reading) following(c *Config) {
 	if len(c.Follow.Parents) == 0 {
 		if c.Follow.KeyFile != "" {

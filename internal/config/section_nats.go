@@ -47,7 +47,7 @@ func natsRows(c *Config) []setting {
 	}
 }
 
-// oneLogin refuses two ways to log in at NATS. Halves of one are found with the files.
+// oneLogin refuses two login methods for NATS. An incomplete method is detected when the files are checked.
 func (r *reading) oneLogin(c *Config) {
 	n := c.NATS
 	var given []string

@@ -160,7 +160,7 @@ func inFile(key, value string) string {
 	return fmt.Sprintf("%s:\n  %s: %q\n", section, name, value)
 }
 
-// settled returns c without what tells where it came from.
+// settled returns c without the fields that record where its values came from.
 func settled(c *Config) Config {
 	bare := *c
 	bare.sources, bare.read, bare.files = nil, nil, nil

@@ -19,7 +19,7 @@ const (
 	SigSize    = ed25519.SignatureSize
 )
 
-// Key is a folder's key. The zero value is none.
+// Key is a data directory's signing key. The zero value means no key.
 type Key struct {
 	private ed25519.PrivateKey
 	public  [PublicSize]byte

@@ -31,8 +31,8 @@ func (k Key) Shared(public [PublicSize]byte) ([]byte, error) {
 // prime is 2^255 - 19.
 var prime = new(big.Int).Sub(new(big.Int).Lsh(big.NewInt(1), 255), big.NewInt(19))
 
-// montgomery returns u = (1 + y) / (1 - y) of a point on the Edwards curve, which is
-// public, so it need not take the same time for all.
+// montgomery returns u = (1 + y) / (1 - y) of a point on the Edwards curve. The point is public, so the function need
+// not run in constant time.
 func montgomery(public [PublicSize]byte) []byte {
 	var reversed [PublicSize]byte
 	for i, b := range public {

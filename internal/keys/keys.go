@@ -25,7 +25,7 @@ func OfDigests(key []byte, cluster string) [32]byte {
 	return Derive(RingOf(key).Secrets[0], "digest 4 of "+cluster)
 }
 
-// OfLegacyDigests is OfDigests as the first release derived it: see package legacy.
+// OfLegacyDigests is OfDigests as the first release derived it: see package recordfmt.
 func OfLegacyDigests(key []byte, cluster string) [32]byte {
 	return Derive(RingOf(key).Secrets[0], "digest 3 of "+cluster)
 }
@@ -37,8 +37,7 @@ func Check(digestKey [32]byte) [16]byte {
 	return [16]byte(sum[:16])
 }
 
-// Secret returns key, or where there is none one that everybody knows, with which
-// nothing may leave loopback.
+// Secret returns key or, if there is none, a publicly known secret. Traffic under that secret must not leave loopback.
 func Secret(key []byte) []byte {
 	if len(key) > 0 {
 		return key

@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// maxSecrets bounds a Ring. What none of them opens costs an attempt with each.
+// maxSecrets limits the secrets of a Ring, because undecryptable data costs one attempt with each.
 const maxSecrets = 64
 
-// Ring is all the secrets that a cluster has had. The first keys the digests for the life of the
-// data, because nobody has the identifiers to make them again. All that authenticates or
-// encrypts is derived from the current one.
+// Ring holds all the secrets that a cluster has had. The first secret keys the digests for as long as the data exists,
+// because no node has the identifiers to compute them again. All keys that authenticate or encrypt are derived from the
+// current secret.
 //
 // A change takes three steps: add a secret, use it, retire the one before. Nodes that are one
 // step apart work together.
@@ -25,8 +25,8 @@ type Ring struct {
 	Current int      // the index of the one that encrypts; at least Retired
 }
 
-// RingOf returns the ring that key is the Text of. Any other key is the only secret of its ring,
-// and an empty one stands for what Secret makes of it.
+// RingOf returns the ring whose Text is key. Any other key is the only secret of its ring. An empty key stands for the
+// result of Secret.
 func RingOf(key []byte) Ring {
 	if r, err := ParseRing(key); err == nil {
 		return r
@@ -123,7 +123,7 @@ func (r Ring) Taken() string {
 	return map[string]string{"use": "add", "retire": "use", "add": "retire"}[r.Due()]
 }
 
-// Step returns the ring after the step that is due. It fails only if there is no room for a new secret.
+// Step returns the ring after the step that is due. It fails only if the ring cannot hold another secret.
 func (r Ring) Step() (Ring, error) {
 	switch due := r.Due(); {
 	case due == "use":

@@ -23,7 +23,7 @@ import (
 	"rescind"
 )
 
-// LocalWait bounds a revocation that waits for no other node: a disk may hang.
+// LocalWait limits a revocation that waits for no other node, because a disk may hang.
 const LocalWait = 10 * time.Second
 
 // DefaultAckTimeout is the usual value of Service.AckTimeout.
@@ -43,15 +43,15 @@ type Service struct {
 	Node Node
 	Log  *slog.Logger
 
-	// AckTimeout is how long other nodes may take where a Request does not say.
+	// AckTimeout is how long to wait for other nodes if a Request sets no timeout.
 	AckTimeout time.Duration
 
 	// AwaitNextLogin delays the answer to the logout or reinstatement of a subject until the subject's next token
 	// would pass. That takes up to a second, because most issuers round iat down to a second.
 	AwaitNextLogin bool
 
-	// Complete returns a revocation so that it ends all that it names, and what is to be
-	// revoked before it for that. nil means that revocations are taken as they are.
+	// Complete extends a revocation so that it ends everything that it names, and returns the revocations that must be
+	// stored before it. nil means that revocations are stored as given.
 	Complete func(rescind.Revocation) (completed rescind.Revocation, before []rescind.Revocation)
 
 	// Names returns a key under each name of its issuer, as token.Verifier.Names does. nil means that each issuer has
@@ -126,8 +126,8 @@ type Request struct {
 	Ack     rescind.Ack
 	Timeout time.Duration
 
-	// For the audit log: why, the name of who asks ("" where a token is all that is
-	// known), from what address, and by what endpoint.
+	// These fields are for the audit log: the reason, the caller's name ("" if only a token is known), the caller's
+	// address, and the endpoint.
 	Reason, Caller, Remote, Endpoint string
 
 	Origin Origin
@@ -139,13 +139,13 @@ type Request struct {
 	AsItIs bool
 }
 
-// Origin says by what security event a revocation came about, so that it is not told
-// to whoever sent that. The zero value means by none.
+// Origin identifies the security event that caused a revocation, so that the revocation is not sent back to the event's
+// sender. The zero value means that no event caused it.
 type Origin struct {
 	Issuer string
-	Txn    string // names the transaction across all that tell of it
+	Txn    string // identifies the transaction in all events about it
 
-	NewPassword bool // the subject has changed its password, which receivers are told as well
+	NewPassword bool // The subject has changed its password, and receivers are notified of that too.
 
 	// Suspended is set for a suspension without an end, and Reinstated for a reinstatement.
 	Suspended, Reinstated bool

@@ -14,7 +14,7 @@ import (
 	"rescind/internal/problem"
 )
 
-// node answers as told, and notes what it was asked.
+// node gives the answers that the test has set, and records the requests.
 type node struct {
 	fails map[string]error // by identifier
 	asked []string
@@ -34,8 +34,8 @@ func session(id string) rescind.Revocation {
 	return rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: "i", ID: id}}
 }
 
-// What becomes of a revocation, by what the node says: whether it is told to others
-// and logged, and that what must come before it does.
+// The node's answer decides whether a revocation is announced and logged. The records that must precede it are stored
+// first.
 func TestRevoke(t *testing.T) {
 	for name, c := range map[string]struct {
 		fails              map[string]error

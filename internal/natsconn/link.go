@@ -18,14 +18,14 @@ import (
 // Config says whom to connect to.
 type Config struct {
 	URL   string // the servers, separated by commas
-	Login Login  // who this node is there, and which servers it believes
-	Name  string // what for, shown in the servers' monitoring
+	Login Login  // this node's credentials, and the authorities that it trusts
+	Name  string // the purpose, shown in the servers' monitoring
 
-	// Logger receives what goes wrong, at debug level, and that the login is refused.
+	// Logger receives refused logins, and other errors at debug level.
 	Logger *slog.Logger
 }
 
-// Link is a connection that may not be there at the moment.
+// Link is a connection that may be down at the moment.
 type Link struct {
 	*nats.Conn
 	cfg      Config
@@ -42,8 +42,7 @@ type Link struct {
 	running sync.WaitGroup // who follows the files
 }
 
-// Dial returns before there is a connection, and fails only for settings that
-// can't work. The caller must Close it.
+// Dial returns without waiting for a connection, and fails only for invalid settings. The caller must Close the Link.
 func Dial(cfg Config) (*Link, error) {
 	if err := cfg.Login.Check(cfg.URL); err != nil {
 		return nil, fmt.Errorf("connect to NATS: %w", err)
@@ -83,8 +82,8 @@ func Dial(cfg Config) (*Link, error) {
 	return l, nil
 }
 
-// Refused says why the server and this node do not accept each other's
-// credentials, or nil if that is not known to be so.
+// Refused returns why the server and this node do not accept each other's credentials, or nil if no such failure is
+// known.
 func (l *Link) Refused() error {
 	if r := l.refused.Load(); r != nil {
 		return r
@@ -113,8 +112,8 @@ func (l *Link) accepted() {
 	}
 }
 
-// problem notes what goes wrong with the connection. That the login is refused is
-// told once, until it is accepted or the reason is another one.
+// problem notes a connection error. It logs a refused login once, and again only after a successful login or if the
+// reason changes.
 func (l *Link) problem(err error) {
 	if err == nil {
 		return
@@ -132,7 +131,7 @@ func (l *Link) problem(err error) {
 	}
 }
 
-// renewed makes the connection anew with what the files of the login hold now.
+// renewed reconnects with the current content of the login's files.
 func (l *Link) renewed() {
 	if err := l.Conn.ForceReconnect(); err != nil {
 		l.cfg.Logger.Debug("NATS connection for "+l.cfg.Name, "error", err)

@@ -13,8 +13,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// DeniedError says that the server does not let this client use a subject.
-// Servers tell that beside the request, which then waits in vain.
+// DeniedError reports that the server does not let this client use a subject. The server reports that outside the
+// request, which then gets no reply.
 type DeniedError struct {
 	Verb    string // "publish" or "subscribe"
 	Subject string
@@ -27,7 +27,7 @@ func (e *DeniedError) Error() string {
 
 var deniedRe = regexp.MustCompile(`(?i)permissions violation for (publish|subscription) to "([^"]+)"`)
 
-// deniedIn returns what err says was denied, or nil.
+// deniedIn returns the denial that err describes, or nil.
 func deniedIn(err error) *DeniedError {
 	m := deniedRe.FindStringSubmatch(fmt.Sprint(err))
 	if m == nil {
@@ -52,9 +52,9 @@ type attempt struct {
 	cancel context.CancelCauseFunc
 }
 
-// Attempt returns a context for one request, which ends after timeout, or with a
-// *DeniedError as its cause when the server denies a subject that contains one
-// of about, or a subscription: answers come by one. cancel must be called.
+// Attempt returns a context for one request. The context ends after timeout. It also ends, with a *DeniedError as its
+// cause, when the server denies a subject that contains one of about, or denies any subscription, because replies
+// arrive by a subscription. The caller must call cancel.
 func (l *Link) Attempt(ctx context.Context, timeout time.Duration, about ...string) (
 	inner context.Context, cancel context.CancelFunc,
 ) {
@@ -83,8 +83,7 @@ func (l *Link) Watch(ctx context.Context, about ...string) (inner context.Contex
 	}
 }
 
-// Cause returns why an attempt failed: what the server denied, if it did, and else
-// err.
+// Cause returns why an attempt failed: the server's denial if there was one, and otherwise err.
 func Cause(ctx context.Context, err error) error {
 	if d, ok := errors.AsType[*DeniedError](context.Cause(ctx)); ok {
 		return d

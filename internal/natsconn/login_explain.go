@@ -18,8 +18,8 @@ type RefusedError struct{ Why string }
 
 func (e *RefusedError) Error() string { return e.Why }
 
-// Explain returns a *RefusedError for an error that comes of the login, words for
-// one of a server without room, and else err.
+// Explain returns a *RefusedError if the login caused err, and a descriptive error if the server is at its capacity.
+// Otherwise it returns err.
 func (l Login) Explain(err error) error {
 	if err == nil {
 		return nil
@@ -33,7 +33,8 @@ func (l Login) Explain(err error) error {
 			"account: %w", err)
 	case l.CAFile != "" && l.CertFile == "" &&
 		(errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF)):
-		// A server that misses a client certificate says so and closes; its words may be lost.
+		// A server that requires a client certificate sends an error and closes the connection, so the error may be
+		// lost.
 		return fmt.Errorf("the NATS server closed the connection before answering; either it requires a client "+
 			"certificate (set nats.tls-cert-file and nats.tls-key-file), or max_connections of the server or the account "+
 			"is reached: %w", err)

@@ -18,8 +18,8 @@ type Identity struct {
 // New returns the Identity of a connection that is about to be made.
 func (l Login) New() *Identity { return &Identity{login: l} }
 
-// Options are those of nats.Connect, for connections that dialer makes. Where
-// nothing is dialled, inProcess, there is no TLS either.
+// Options returns the options of nats.Connect for connections that dialer makes. An inProcess connection dials nothing
+// and uses no TLS.
 func (i *Identity) Options(dialer *net.Dialer, inProcess bool) []nats.Option {
 	l := i.login
 	options := []nats.Option{nats.SetCustomDialer(identityDialer{i, dialer})}
@@ -41,7 +41,7 @@ func (i *Identity) Options(dialer *net.Dialer, inProcess bool) []nats.Option {
 	return append(options, l.tlsOption)
 }
 
-// like copies how a connection gets to its servers and who it is there.
+// like copies a connection's dialling options and credentials.
 func like(c *nats.Options) nats.Option {
 	return func(o *nats.Options) error {
 		o.User, o.Password, o.UserInfo, o.Token, o.TokenHandler = c.User, c.Password, c.UserInfo, c.Token, c.TokenHandler
@@ -62,7 +62,7 @@ func lastSecret(path string) string {
 	return text
 }
 
-// tlsOption has the files read at each handshake.
+// tlsOption makes each handshake read the files again.
 func (l Login) tlsOption(o *nats.Options) error {
 	if l.TLS != nil {
 		o.Secure, o.TLSConfig = true, l.TLS.Clone()
@@ -90,13 +90,12 @@ func (i *Identity) nkeyOption() nats.Option {
 	}
 }
 
-// Bind says which connection came of the options.
+// Bind records the connection that was made with the options.
 func (i *Identity) Bind(conn *nats.Conn) { i.conn.Store(conn) }
 
-// renew has the connection use the public key of the seed that is in the file now.
-// nats.go reads the seed at each connection, and the key that names it once. It
-// calls the dialer with the lock of its options held, before it reads that key;
-// TestNATSLogin fails where it no longer does.
+// renew makes the connection use the public key of the seed that is in the file now. nats.go reads the seed at each
+// connection, but the public key only once. It calls the dialer with the lock of its options held, before it reads that
+// key; TestNATSLogin fails if that changes.
 func (i *Identity) renew() {
 	conn := i.conn.Load()
 	if conn == nil || i.login.NKeyFile == "" {

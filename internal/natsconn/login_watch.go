@@ -9,8 +9,8 @@ import (
 // followEvery is how soon a changed file is noticed.
 const followEvery = 2 * time.Second
 
-// Follow calls changed after the files have changed and can be used, and failed
-// once for each change that can't, until ctx ends.
+// Follow watches the files until ctx ends. After each change it calls changed if the files are usable, and otherwise
+// calls failed once.
 func (l Login) Follow(ctx context.Context, changed func(), failed func(error)) {
 	if len(l.files()) == 0 {
 		return
@@ -42,8 +42,8 @@ func (l Login) Follow(ctx context.Context, changed func(), failed func(error)) {
 	}
 }
 
-// digest tells one state of the files from another. They are small, and their times
-// say little where a folder of links is swapped.
+// digest identifies the content of the files. They are small, and their modification times are unreliable where a
+// directory of links is swapped.
 func (l Login) digest() [sha256.Size]byte {
 	h := sha256.New()
 	for _, f := range l.files() {

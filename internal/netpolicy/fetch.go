@@ -15,8 +15,8 @@ const (
 	fetchTimeout = 10 * time.Second
 )
 
-// CheckURL accepts https, and http to this host: keys that came over a plain
-// network are anybody's keys.
+// CheckURL accepts https, and http only to this host, because anyone on the path could replace keys that travel
+// unencrypted.
 func CheckURL(rawURL string) error {
 	u, err := url.Parse(rawURL)
 	switch {
@@ -44,8 +44,8 @@ func RedactURL(rawURL string) string {
 	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }
 
-// Client returns a copy of c, or a new client, that has a time-out and
-// follows no redirect to where CheckURL would not have gone.
+// Client returns a copy of c, or a new client, that has a time-out and follows no redirect to a URL that CheckURL
+// refuses.
 func Client(c *http.Client) *http.Client {
 	if c == nil {
 		c = &http.Client{Transport: http.DefaultTransport.(*http.Transport).Clone()}

@@ -4,6 +4,5 @@ package netpolicy
 
 import "syscall"
 
-// NarrowSegments does nothing on this system: what its path does not carry is
-// asked for in smaller parts.
+// NarrowSegments does nothing on this system. If a path drops large messages, the protocol requests smaller ones.
 func NarrowSegments(_, _ string, _ syscall.RawConn) error { return nil }

@@ -7,11 +7,11 @@ import (
 	"runtime/debug"
 )
 
-// OfNode reports whether err says nothing about a token, only about the node: a 401 or
-// an "inactive" would be a guess.
+// OfNode reports whether err is a fault of the node and says nothing about the token. A 401 or an "inactive" would then
+// be a guess.
 func OfNode(err error) bool { return Of(err).Status == http.StatusServiceUnavailable }
 
-// Log logs an error by which r failed, if clients get no words about it.
+// Log logs the error with which r failed, if clients get no description of it.
 func Log(log *slog.Logger, r *http.Request, err error) {
 	if Of(err) == Unexpected {
 		log.LogAttrs(r.Context(), slog.LevelError, "request failed",
@@ -30,9 +30,8 @@ func LogPanic(log *slog.Logger, r *http.Request, value any) {
 		slog.String("endpoint", r.Pattern), slog.String("value", words), slog.String("stack", string(debug.Stack())))
 }
 
-// Survive is deferred by each goroutine that a handler starts: a server answers for a panic
-// of the handler's own, and any other would end the process. failed, which may be nil, is
-// called after one.
+// Survive must be deferred by each goroutine that a handler starts. The server recovers only a panic of the handler's
+// own goroutine, and any other would end the process. failed, which may be nil, is called after a panic.
 func Survive(log *slog.Logger, r *http.Request, failed func()) {
 	value := recover()
 	if value == nil {

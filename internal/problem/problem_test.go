@@ -86,8 +86,7 @@ func declared(t *testing.T, file string) map[string]ast.Expr {
 	return found
 }
 
-// TestEverySentinelHasARow: whoever adds an error must say what clients are told
-// of it, on every interface.
+// Every sentinel error needs a row that gives its answer on every interface.
 func TestEverySentinelHasARow(t *testing.T) {
 	for pkg, file := range map[string]string{"rescind.": "../../errors.go", "problem.": "sentinels.go"} {
 		for name := range declared(t, file) {
@@ -112,7 +111,7 @@ func TestEverySentinelHasARow(t *testing.T) {
 	}
 }
 
-// checkAnswers asserts that err is told as one thing by HTTP, OAuth and gRPC.
+// checkAnswers asserts that err is reported consistently by HTTP, OAuth and gRPC.
 func checkAnswers(t *testing.T, name string, err error) {
 	t.Helper()
 	k := Of(err)

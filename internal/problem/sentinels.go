@@ -46,7 +46,7 @@ var (
 // ErrSignedInElsewhere is rescind.ErrRevoked for a session that a later login has ended.
 var ErrSignedInElsewhere = fmt.Errorf("%w by a later login", rescind.ErrRevoked)
 
-// The errors of the OAuth endpoints alone.
+// These errors occur only at the OAuth endpoints.
 var (
 	ErrInvalidClient = errors.New("the client did not authenticate")
 	ErrTooManyTries  = errors.New("too many failed authentication attempts from this network")
@@ -69,7 +69,7 @@ func NoCopyOfMemory(what string) string {
 		"time, and would accept tokens whose logouts are forgotten; use a data directory or JetStream as the store"
 }
 
-// Error is a failure of a request that is described where it is found.
+// Error is a failure of a request that carries its own description.
 type Error struct {
 	Kind   Kind
 	Field  string // the field or parameter at fault, if it is one

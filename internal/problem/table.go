@@ -1,11 +1,9 @@
-// Package problem says what clients are told of each error: the type, title and
-// status of an RFC 9457 problem, after how long to try again, the codes of RFC 6750
-// and RFC 6749, and the code of gRPC.
+// Package problem maps each error to the answer that clients get: the type, title and status of an RFC 9457 problem,
+// the delay before a retry, the codes of RFC 6750 and RFC 6749, and the gRPC code.
 //
-// It guarantees that all interfaces tell the same of the same error, because they
-// share one table, and that each sentinel of the module that a client can meet has
-// a row: a test reads the sources for them. What has no row is an internal error,
-// whose words stay in the log. Answers hold no secret, token or identifier.
+// It guarantees that all interfaces report an error in the same way, because they share one table. Each of the module's
+// sentinel errors that can reach a client has a row, which a test checks against the source. An error without a row is
+// internal, and its message appears only in the log. Answers hold no secret, token or identifier.
 package problem
 
 import (
@@ -86,7 +84,7 @@ var table = []row{
 	{rescind.ErrUnconfirmed, Unconfirmed},
 }
 
-// Of returns what clients are told of err: Success for nil.
+// Of returns the answer that clients get for err. For nil it returns Success.
 func Of(err error) Kind {
 	if err == nil {
 		return Success
@@ -108,8 +106,8 @@ func Of(err error) Kind {
 	return Unexpected
 }
 
-// denial is an error about a token that has words for its holder, which hold
-// nothing of the token: *token.Error.
+// denial is an error about a token with a message for the token's holder. The message quotes no part of the token.
+// *token.Error implements it.
 type denial interface {
 	error
 	// ProblemDetail returns why, in printable ASCII without quotes, and which scopes
@@ -117,8 +115,8 @@ type denial interface {
 	ProblemDetail() (reason, scope string)
 }
 
-// Describe returns the words for a client about err, and the field that is at
-// fault, if it is one. They never come from an error that may quote the request.
+// Describe returns the message for a client about err, and the field that is at fault, if any. The message never comes
+// from an error that may quote the request.
 func Describe(err error) (field, detail string) {
 	if described, ok := errors.AsType[*Error](err); ok {
 		return described.Field, described.Detail

@@ -27,7 +27,7 @@ type Body struct {
 	Reason string `json:"reason,omitempty"` // see ReasonOf
 }
 
-// BodyOf returns the body that tells of err.
+// BodyOf returns the response body for err.
 func BodyOf(err error) Body {
 	return Of(err).bodyOf(err)
 }
@@ -79,15 +79,14 @@ func (k Kind) WriteField(w http.ResponseWriter, field, detail string) {
 	writeBody(w, k.Status, "application/problem+json", k.body(field, detail))
 }
 
-// SetRetry says after how long to try again, where that helps.
+// SetRetry sets the Retry-After header if a retry can help.
 func (k Kind) SetRetry(h http.Header) {
 	if k.Retry > 0 {
 		h.Set("Retry-After", strconv.Itoa(int(k.Retry/time.Second)))
 	}
 }
 
-// Write answers with the problem that err is, and with its challenge for realm
-// where there is one. err must not be nil.
+// Write answers with the problem for err, and with its challenge for realm if it has one. err must not be nil.
 func Write(w http.ResponseWriter, err error, realm string) {
 	h := w.Header()
 	SetChallenge(h, err, realm, "")
@@ -173,9 +172,8 @@ type OAuthBody struct {
 	Description string `json:"error_description,omitempty"`
 }
 
-// WriteOAuth answers a request to an OAuth endpoint that failed with err. Whatever
-// keeps the node from accepting it is a 503: RFC 7009 makes the client then assume
-// that the token still exists, and try again.
+// WriteOAuth answers a request to an OAuth endpoint that failed with err. Any fault of the node is a 503, after which
+// RFC 7009 makes the client assume that the token still exists, and try again.
 func WriteOAuth(w http.ResponseWriter, err error) {
 	kind := Of(err)
 	status := kind.OAuthStatus
@@ -208,7 +206,7 @@ func WriteOAuthError(w http.ResponseWriter, status int, code, description string
 func writeBody(w http.ResponseWriter, status int, mediaType string, v any) {
 	body, err := json.Marshal(v, jsontext.AllowInvalidUTF8(true))
 	if err != nil {
-		panic(err) // both types can be written, whatever they hold
+		panic(err) // both types can always be encoded
 	}
 	body = append(body, '\n') // for terminals
 	h := w.Header()

@@ -46,8 +46,8 @@ const (
 )
 
 // tiers divides the codes of an end into consecutive ranges. The nth code of a tier stands for n units after the
-// stamp, with the stamp rounded down to the unit. The codes after the last tier stand for MaxSpan after the stamp.
-// This table is part of the stored format.
+// stamp, with the stamp rounded down to the unit. The codes after the last tier stand for MaxDecisionSpan after the
+// stamp. This table is part of the stored format.
 var tiers = [...]struct {
 	kind        DecisionKind
 	unit, codes rescind.Millis

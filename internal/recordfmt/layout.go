@@ -29,9 +29,8 @@ func Decode(b []byte) (rescind.Record, error) { return rescind.RecordOf(b) }
 // NodeOf returns the part of a node's origin that a Use keeps.
 func NodeOf(origin uint64) uint32 { return rescind.NodeOf(origin) }
 
-// RoundExpiry rounds an expiry that nobody has stated up to a 720th of the longest
-// lifetime: an hour of 30 days. What is revoked again within that time is then the same
-// record, and costs no other one.
+// RoundExpiry rounds a default expiry up to a multiple of a 720th of the longest lifetime, which is an hour for 30
+// days. A revocation that is repeated within that time then yields the same record, and costs no new one.
 func RoundExpiry(expires rescind.Millis, maxLifetime time.Duration) rescind.Millis {
 	step := max(1, rescind.Millis(maxLifetime.Milliseconds()/720))
 	return (expires + step - 1) / step * step

@@ -14,7 +14,7 @@ func system(now time.Time) time.Duration {
 	return machine.at(now.Sub(processStart), time.Duration(now.UnixNano()))
 }
 
-// bootTime returns by how much CLOCK_BOOTTIME is ahead of the time since processStart, at least.
+// bootTime returns a lower bound on how far CLOCK_BOOTTIME is ahead of the time since processStart.
 func bootTime() time.Duration {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {
@@ -23,15 +23,16 @@ func bootTime() time.Duration {
 	return time.Duration(t.Nano()) - time.Since(processStart)
 }
 
-// bootClock spares the system call that reading CLOCK_BOOTTIME takes. That clock parts from the
-// monotonic one only while the machine is suspended, and then so does the wall clock. So it asks
-// the kernel when the wall clock has parted from the monotonic one, and once a second in case a
-// step has hidden that.
+// bootClock avoids the system call that reading CLOCK_BOOTTIME takes. That clock diverges from the monotonic clock only
+// while the machine is suspended, and the wall clock then diverges too. So bootClock asks the kernel when the wall
+// clock has diverged from the monotonic clock, and also once a second, in case a step of the wall clock has hidden
+// that.
 type bootClock struct {
 	read func() (lead time.Duration)
 
-	// How far the two other clocks were ahead of the monotonic one, and when on that. boot never
-	// falls, and is stored first: whoever finds wall up to date finds boot so, too.
+	// These values hold how far the boot clock and the wall clock were ahead of the monotonic clock, and the monotonic
+	// time of that reading. boot never decreases and is stored first, so a reader that finds wall up to date also finds
+	// boot up to date.
 	boot, wall, asOf atomic.Int64
 }
 

@@ -10,11 +10,10 @@ import (
 // hubBuffer is how many events wait for a slow reader before some are lost.
 const hubBuffer = 1024
 
-// Hub gives events to whoever watches. Nobody waits for a reader that is slow: it loses
-// events, and is told how many. Its zero value is ready for use, and it is safe for
-// concurrent use.
+// Hub delivers events to watchers. It never waits for a slow watcher, which loses events and learns how many it lost.
+// The zero value is ready for use, and it is safe for concurrent use.
 type Hub[E any] struct {
-	watched atomic.Int64 // len(readers), so that nobody pays while nobody watches
+	watched atomic.Int64 // len(readers); makes events free while nobody watches
 
 	mu      sync.Mutex // guards readers
 	readers map[*hubReader[E]]bool
@@ -25,7 +24,7 @@ type hubReader[E any] struct {
 	lost   atomic.Int64
 }
 
-// Watched reports whether anybody would be told of an event.
+// Watched reports whether any watcher would receive an event.
 func (h *Hub[E]) Watched() bool { return h.watched.Load() > 0 }
 
 // Publish gives e to all who watch.
@@ -44,9 +43,9 @@ func (h *Hub[E]) Publish(e E) {
 	}
 }
 
-// Watch returns the events from the moment of the call, until ctx ends or the loop over
-// them is left, or until alive ends, of which last then tells. Each event passes through
-// told, with how many before it were lost. ctx must end.
+// Watch returns the events from the moment of the call, until ctx ends or the caller leaves the loop. If alive ends
+// first, the final event is the result of last. Each event passes through withLost, together with the number of events
+// that were lost before it. ctx must end eventually.
 func (h *Hub[E]) Watch(ctx, alive context.Context, withLost func(e E, lost int) E, last func() E) iter.Seq[E] {
 	r := &hubReader[E]{events: make(chan E, hubBuffer)}
 	h.enter(r)
@@ -75,7 +74,7 @@ func (h *Hub[E]) Watch(ctx, alive context.Context, withLost func(e E, lost int) 
 // missed returns how many events were lost since it was last asked.
 func (r *hubReader[E]) missed() int { return int(r.lost.Swap(0)) }
 
-// drain yields what waits already, and reports false if the reader wants no more.
+// drain yields the events that are already waiting, and reports false if the reader has stopped.
 func (r *hubReader[E]) drain(yield func(E) bool) bool {
 	for {
 		select {

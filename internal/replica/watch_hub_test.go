@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// A reader that is slow loses events and is told how many; the end comes after what
-// waited.
+// A slow reader loses events and learns how many. The final event comes after those that were waiting.
 func TestHub(t *testing.T) {
 	alive, end := context.WithCancelCause(t.Context())
 	var h Hub[int]

@@ -7,7 +7,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// A legacy record (see package legacy) can arrive while a token is watched, by a restore or while
+// A legacy record (see package recordfmt) can arrive while a token is watched, by a restore or while
 // the node loads. A follower cannot compute legacy digests before then. So a watch keeps its
 // token's identifiers, and is linked under their legacy digests when such a record arrives.
 

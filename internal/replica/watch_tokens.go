@@ -16,7 +16,7 @@ type Tokens struct {
 
 	mu       sync.Mutex // guards what follows, and the links of all watches
 	byDigest map[rescind.Digest]*watchLink
-	due      []*tokenWatch // revoked, and not told yet
+	due      []*tokenWatch // revoked, and not yet notified
 }
 
 // tokenWatch is one watched token. It is a member of one list for each of its
@@ -41,9 +41,8 @@ func NewTokens() *Tokens {
 	return &Tokens{woken: make(chan struct{}, 1), byDigest: map[rescind.Digest]*watchLink{}}
 }
 
-// Watch calls revoked, once, as soon as a record is given to Fire that covers tk, and at
-// once if set has one. revoked is called by Run, must be quick, and may be running when stop
-// returns.
+// Watch calls revoked once, as soon as Fire gets a record that covers tk, or immediately if set already has one. Run
+// makes the call, so revoked must be quick. It may still be running when stop returns.
 func (t *Tokens) Watch(set WatchedSet, tk rescind.Token, revoked func()) (stop func()) {
 	w := &tokenWatch{issuedAt: tk.IssuedAt, revoked: revoked}
 	w.legacy = newLegacyWatch(set, &tk)
@@ -56,8 +55,8 @@ func (t *Tokens) Watch(set WatchedSet, tk rescind.Token, revoked func()) (stop f
 		}
 	}
 	t.add(w)
-	// After it is there: what arrives from now on finds it, and what was there
-	// before is found here.
+	// Check the set only after registering. Fire finds the watch for later records, and this check finds the earlier
+	// ones.
 	if set.Revoked(&tk) {
 		t.take(w)
 	}
@@ -67,7 +66,7 @@ func (t *Tokens) Watch(set WatchedSet, tk rescind.Token, revoked func()) (stop f
 // Len returns how many tokens are watched.
 func (t *Tokens) Len() int { return int(t.count.Load()) }
 
-// WatchedSet is where records are put before Fire is told of them.
+// WatchedSet is the set to which records are added before they are passed to Fire.
 type WatchedSet interface {
 	Digest(rescind.Key) rescind.Digest
 	LegacyDigest(rescind.Key) (d rescind.Digest, ok bool)
@@ -127,7 +126,7 @@ func (t *Tokens) unlinkLocked(w *tokenWatch) {
 	}
 }
 
-// take ends w and has it told.
+// take ends w and queues its notification.
 func (t *Tokens) take(w *tokenWatch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -137,7 +136,7 @@ func (t *Tokens) take(w *tokenWatch) {
 	t.wakeLocked()
 }
 
-// Fire ends every watch that r covers and has it told.
+// Fire ends every watch that r covers, and queues its notification.
 func (t *Tokens) Fire(r rescind.Record) {
 	if t.count.Load() == 0 {
 		return
@@ -167,7 +166,7 @@ func (t *Tokens) wakeLocked() {
 	}
 }
 
-// Run tells those that are due until ctx ends.
+// Run delivers the queued notifications until ctx ends.
 func (t *Tokens) Run(ctx context.Context) {
 	for {
 		select {

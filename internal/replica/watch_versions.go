@@ -23,12 +23,12 @@ const (
 	// maxVersions bounds the versions in one call of WaitFor.
 	maxVersions = logout.MaxVersions
 
-	// MaxWaiting bounds the callers that wait at the same time. Versions that
-	// are held already do not count: whoever fills it with invented ones keeps
-	// nobody from a check, and a node that is not behind answers all others.
+	// MaxWaiting limits the callers that wait at the same time. A caller whose version the node already holds does not
+	// count. A client that fills the limit with invented versions therefore blocks no ordinary check, and a node that
+	// is not behind answers all other callers.
 	MaxWaiting = 1000
 
-	// maxWaitingEach bounds those of one caller, see rescind.ForCaller.
+	// maxWaitingEach limits the waiting calls of one caller; see rescind.ForCaller.
 	maxWaitingEach = 32
 )
 
@@ -39,7 +39,7 @@ type waiters struct {
 	by  map[string]int // those that are known by name
 }
 
-// enter reports whether one more may wait; leave then tells of its end.
+// enter reports whether one more caller may wait. That caller must call leave when it stops waiting.
 func (w *waiters) enter(caller string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -119,17 +119,16 @@ type reach struct {
 	passed chan struct{}     // closed by a later reach if a caller waits; otherwise that reach reuses it
 }
 
-// Versions lets callers wait for versions. Its zero value holds nothing, not even the
-// answer that it does.
+// Versions lets callers wait for versions. The zero value is not ready until the first Publish.
 type Versions struct {
 	reach   atomic.Pointer[reach]
 	waiting waiters
 
-	Waits, Timeouts, Refused atomic.Uint64 // calls that had to wait, of them those in vain, and those that found no room
+	Waits, Timeouts, Refused atomic.Uint64 // calls that waited, that timed out, and that exceeded MaxWaiting
 }
 
-// Publish says how far each origin's stream is held, by origin. It wakes who waits, if
-// anything has moved. It is for one goroutine.
+// Publish reports how far the node holds each origin's stream, and wakes the waiting callers if a position has changed.
+// Only one goroutine may call it.
 func (v *Versions) Publish(held []progress.Stream) {
 	last := v.reach.Load()
 	if last == nil {
@@ -165,10 +164,10 @@ func (r *reach) covers(versions []Version) bool {
 	return true
 }
 
-// WaitFor returns nil once all up to version is held, which may be several, separated by
-// commas. It waits until ctx ends, at most for most, or until alive ends. Errors:
-// *rescind.InvalidError, rescind.ErrBehind, ErrBusy beyond MaxWaiting calls or 32 of one
-// caller, ErrNotReady before the first Publish, and why alive has ended.
+// WaitFor returns nil once the node holds everything up to version, which may list several versions separated by
+// commas. It waits for at most the duration most, and until ctx or alive ends. It can return *rescind.InvalidError,
+// rescind.ErrBehind, ErrBusy beyond MaxWaiting calls or 32 of one caller, ErrNotReady before the first Publish, or the
+// cause with which alive has ended.
 func (v *Versions) WaitFor(ctx context.Context, version string, most time.Duration, alive context.Context) error {
 	versions, err := parseVersions(version)
 	if err != nil {

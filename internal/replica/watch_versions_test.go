@@ -172,8 +172,8 @@ func TestWaitingCallersAreBounded(t *testing.T) {
 	})
 }
 
-// TestOneCallerWaitsWithinItsPart: whoever holds a thousand calls with versions that
-// it made up keeps nobody else from reading what they wrote.
+// A caller that holds a thousand calls with invented versions does not keep other callers from reading their own
+// writes.
 func TestOneCallerWaitsWithinItsPart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newWaitingNode()

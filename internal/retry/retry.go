@@ -12,8 +12,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 )
 
-// spread is the share by which a pause varies, so that those who failed together don't come
-// back together.
+// spread is the share by which a pause varies, so that clients that failed together do not retry together.
 const spread = 0.1
 
 // Backoff returns pauses that double from first up to most, each shortened by up to a fifth. It is

@@ -7,5 +7,5 @@ import (
 	"os"
 )
 
-// chownLike does nothing: here, a new file inherits its access rights from the folder.
+// chownLike does nothing: here, a new file inherits its access rights from the directory.
 func chownLike(*os.File, fs.FileInfo) error { return nil }

@@ -10,8 +10,8 @@ import (
 	"runtime"
 )
 
-// WriteAtomic writes content to path and returns its size. Until it is complete, only its owner
-// can read it, and it has another name in the same folder.
+// WriteAtomic writes content to path and returns its size. Until it is complete, only its owner can read it, and it has
+// another name in the same directory.
 func WriteAtomic(path string, mode fs.FileMode, content io.Reader) (size int64, err error) {
 	return writeAtomic(path, content, func(f *os.File) error { return f.Chmod(mode) })
 }
@@ -59,7 +59,7 @@ func writeAtomic(path string, content io.Reader, setAccess func(*os.File) error)
 // syncDir makes a rename in dir survive a loss of power.
 func syncDir(dir string) error {
 	if runtime.GOOS == "windows" {
-		return nil // it refuses to sync a folder, so a loss of power may bring the old file back
+		return nil // it cannot sync a directory, so a power failure may bring the old file back
 	}
 	d, err := os.Open(dir)
 	if err != nil {

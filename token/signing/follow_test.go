@@ -16,7 +16,7 @@ import (
 	"rescind"
 )
 
-// A set follows its file, whoever changes it, and rotates it on schedule.
+// A set follows its file, whichever process changes it, and rotates it on schedule.
 func TestFollowAKeyFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	if err := must(Generate()).Save(path); err != nil {

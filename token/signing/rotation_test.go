@@ -22,7 +22,7 @@ func states(keys *KeySet, now time.Time) string {
 	return strings.Join(all, " ")
 }
 
-// The life of a key: published, signing, verifying, gone.
+// A key passes through four stages: published, signing, verifying and removed.
 func TestRotationFollowsTheSchedule(t *testing.T) {
 	keys := must(Generate())
 	r := Rotation{Every: 24 * time.Hour, Ahead: time.Hour, Keep: 3 * 24 * time.Hour}

@@ -180,7 +180,7 @@ type stream struct {
 
 func (s *stream) Context() context.Context { return s.ctx }
 
-// RecvMsg judges after receiving: the wait for a message may be long.
+// RecvMsg checks the token after receiving, because the wait for a message may be long.
 func (s *stream) RecvMsg(m any) error {
 	if err := s.receive(m); err != nil {
 		return err

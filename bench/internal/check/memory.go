@@ -91,8 +91,8 @@ func fitsInMemory(r *report.Result, n int) bool {
 	return false
 }
 
-// memoryCurve shows the heap for each entry against the size of the set. Rivals go up to bigSize: beyond it a map
-// of strings takes more than most machines have.
+// memoryCurve shows the heap for each entry against the size of the set. The alternatives stop at bigSize, because a
+// larger map of strings needs more memory than most machines have.
 func memoryCurve(ctx context.Context, most int, r *report.Result) error {
 	g := report.Grid{
 		Title:  "Heap for each entry by the size of the set, in bytes",

@@ -50,8 +50,7 @@ func withGolangJWT(p *fixture.Signer, list denylist) api {
 	}
 }
 
-// noDenylist is golang-jwt alone: a logout deletes the token in the browser,
-// and whoever has a copy goes on.
+// noDenylist is golang-jwt alone: a logout deletes the token in the browser, and any copy of the token stays valid.
 type noDenylist struct{}
 
 func (noDenylist) revoked(context.Context, string) (bool, error) { return false, nil }

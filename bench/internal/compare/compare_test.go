@@ -49,8 +49,8 @@ func (f forgetful) revoked(ctx context.Context, id string) (bool, error) {
 	return f.localDenylist.revoked(ctx, id)
 }
 
-// What gets through is counted: nothing with one set for both APIs, what the other
-// API was told with a set for each, everything without any.
+// The revoked tokens that get through are counted: none with one set for both APIs, those revoked at the other API with
+// a set for each, and all without a set.
 func TestLeaks(t *testing.T) {
 	p := poolOf(t)
 	shared := withGolangJWT(p, newSyncMapDenylist(0))
@@ -90,7 +90,7 @@ func TestLeaks(t *testing.T) {
 	}
 }
 
-// An error is told from a refusal, and both from an answer that never comes.
+// An error, a refusal and a missing answer are distinguished.
 func TestOutageAnswers(t *testing.T) {
 	p := poolOf(t)
 	c := &comparison{pool: p}

@@ -68,8 +68,8 @@ func newPostgres(ctx context.Context, f *fixture.Fixture) (*fixture.Service, err
 	})
 }
 
-// postgresOwner returns whom the server runs as, -1 for whoever this is. It refuses to run as root, and then runs
-// as the user of Debian's package.
+// postgresOwner returns the user that runs the server, or -1 for the current user. PostgreSQL refuses to run as root,
+// so for root the result is the user of Debian's package.
 func postgresOwner() (uid, gid int, err error) {
 	if os.Geteuid() != 0 {
 		return -1, -1, nil

@@ -106,7 +106,7 @@ func (b *sessionBench) round(ctx context.Context, r *sessionContender) error {
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
 	}
-	// Later rounds fill the room that earlier ones have left.
+	// Later rounds fill the capacity that earlier ones have left.
 	r.perSession = max(r.perSession, (after-before)/float64(len(slices.Concat(open...))))
 	refresh := func(caller, _ int) error { return r.store.refresh(ctx, open[caller][0]) }
 	if err := loop.Sample(ctx, b.r, prefix+".refresh.", refresh); err != nil {

@@ -13,7 +13,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// fakeNode is a node that knows what it was told and claims what it likes.
+// fakeNode is a node that holds the revocations that it was given, and makes any claim that the test sets.
 type fakeNode struct {
 	mu     sync.Mutex
 	known  map[string]bool

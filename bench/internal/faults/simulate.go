@@ -14,8 +14,8 @@ import (
 	"rescind/gossip/gossiptest"
 )
 
-// RunSimulate holds the replication core against its guarantees on many bad days,
-// then shows how the window grows with the cluster.
+// RunSimulate checks the replication core's guarantees in many fault simulations, and then shows how the propagation
+// delay grows with the cluster.
 func RunSimulate(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("simulate", flag.ContinueOnError)
 	seeds := fs.Uint64("seeds", 2000, "bad days; each has a seed of its own and replays with -first SEED -seeds 1")

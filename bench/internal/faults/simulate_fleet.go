@@ -164,7 +164,7 @@ func (f *fleet) Scan(from rescind.Digest, limit int) (records []rescind.Record, 
 	return f.live[at:end], rescind.Digest{Lo: uint64(end)}, end == len(f.live)
 }
 
-// record makes a revocation that tells when it was made.
+// record makes a revocation that carries its creation time.
 func (f *fleet) record() rescind.Record {
 	f.made++
 	return rescind.Record{

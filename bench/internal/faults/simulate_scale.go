@@ -83,9 +83,8 @@ const (
 	retryFirst     = 100 * time.Millisecond
 )
 
-// modelSpread is the core in one formula: the batch goes straight to all. Who has
-// not got it hears of it by the next heartbeat that comes and speaks of the origin,
-// waits a little, and asks until the answer comes.
+// modelSpread models the core with one formula. The batch goes directly to all nodes. A node that misses it notices the
+// gap at the next heartbeat that covers the origin, waits briefly, and repeats its request until the answer arrives.
 func modelSpread(s gossiptest.Spread) (out gossiptest.Spreading) {
 	rng := rand.New(rand.NewPCG(uint64(s.Nodes), 1))
 	for range s.Revocations {

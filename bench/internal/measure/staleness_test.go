@@ -111,7 +111,7 @@ func (w *world) at(i int) time.Duration {
 	return p.Acked
 }
 
-// Without an answer nothing is said.
+// Without an answer, nothing is reported.
 func TestCompareWithoutAnAnswer(t *testing.T) {
 	w := &world{}
 	w.revoke("a", 0)

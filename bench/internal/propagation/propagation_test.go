@@ -21,7 +21,7 @@ func TestABenchThatIsLateSaysSo(t *testing.T) {
 	}
 }
 
-// TestRivalsDeliver: each message of the floors reaches every other node, and the warm-up does not count.
+// Each message of the floors reaches every other node, and the warm-up does not count.
 func TestAlternativesDeliver(t *testing.T) {
 	l := Workload{Rate: 1000, WarmUp: 2 * time.Millisecond, Duration: 5 * time.Millisecond, Timeout: 30 * time.Second}
 	for _, key := range []string{"raw_nats", "bare_udp"} {

@@ -18,8 +18,8 @@ func roundOf(n int, worst time.Duration) *Round {
 	return c
 }
 
-// TestPercentilesNeedSamples: what would be the maximum by another name is no
-// figure, and what only all rounds together can tell is not a figure of rounds.
+// A percentile that would equal the maximum is not reported. A figure that needs the samples of all rounds is not
+// reported for each round.
 func TestPercentilesNeedSamples(t *testing.T) {
 	r := report.New("propagation")
 	Series{Rounds: []*Round{roundOf(600, 20*time.Millisecond), roundOf(600, 30*time.Millisecond)}}.Record(r)

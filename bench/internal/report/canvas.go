@@ -20,7 +20,7 @@ import (
 // the plot can't be read on a telephone; the style sheet shows one.
 type size struct {
 	width, height, letters vg.Length
-	labels                 int // how many numbers an axis across has room for
+	labels                 int // how many numbers fit on a horizontal axis
 }
 
 var (
@@ -173,7 +173,7 @@ func (b *bounds) see(values ...float64) {
 
 func (b *bounds) empty() bool { return b.low > b.high }
 
-// limit sets the axis to the bounds, with some room.
+// limit sets the axis to the bounds, with a margin.
 func (b *bounds) limit(a *plot.Axis) {
 	if _, log := a.Scale.(plot.LogScale); log {
 		a.Min, a.Max = b.low/1.15, b.high*1.15

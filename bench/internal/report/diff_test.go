@@ -51,8 +51,7 @@ func TestDiffReportsAShift(t *testing.T) {
 	}
 }
 
-// TestDiffTakesNoiseForNoise: of runs of the same thing, about one in twenty
-// figures may look changed, by what the level of the test means.
+// Between runs of the same code, about one figure in twenty may look changed, as the test's significance level implies.
 func TestDiffTakesNoiseForNoise(t *testing.T) {
 	tests, found := 0, 0
 	for seed := range uint64(200) {

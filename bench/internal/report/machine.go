@@ -32,8 +32,8 @@ func thisMachine() Machine {
 	return m
 }
 
-// ProcBytes returns a size that a file below /proc states, such as VmHWM of self/status. It is 0 where the system
-// does not tell.
+// ProcBytes returns a size that a file below /proc states, such as VmHWM of self/status. It is 0 where the system does
+// not report it.
 func ProcBytes(file, name string) float64 {
 	kib, _ := strconv.ParseFloat(strings.TrimSuffix(field("/proc/"+file, name), " kB"), 64)
 	return kib * 1024

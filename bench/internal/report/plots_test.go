@@ -8,8 +8,8 @@ import (
 	"gonum.org/v1/plot/plotter"
 )
 
-// TestPlotsOfLittle: nothing, one sample and samples of which none arrived are
-// drawn, or said to be nothing; none makes a number that no browser takes.
+// Plots of no samples, one sample, and samples that never arrived are drawn or labelled as empty. None contains a
+// number that a browser rejects.
 func TestPlotsOfLittle(t *testing.T) {
 	none := Distribution{Name: "none"}
 	one := FromValues("one", []float64{1.5}, 0, 0)

@@ -26,7 +26,7 @@ func TestProgressLines(t *testing.T) {
 	}
 }
 
-// TestBar: a step that takes longer than thought does not fill the bar.
+// A step that takes longer than expected does not fill the bar.
 func TestProgressBar(t *testing.T) {
 	var out bytes.Buffer
 	c := &fakeClock{time.Unix(0, 0)}

@@ -12,19 +12,18 @@ import (
 	"rescind/internal/natsconn"
 )
 
-// spreadOver is where a bucket's metadata says how many there are. Two nodes
-// that disagree would look for one token in two places.
+// spreadOver is the key in a bucket's metadata that holds the number of buckets. Two nodes that disagreed on that
+// number would look for one token in two places.
 const spreadOver = "rescind-buckets"
 
 const bucketPrefix = "rescind-onetime-"
 
-// markerTTL lets expired keys leave a short trace, without which NATS allows no
-// key an expiry of its own.
+// markerTTL makes expired keys leave a marker for a short time. NATS allows a TTL for each key only with such markers.
 const markerTTL = time.Second
 
 func (s *Store) bucketName(i int) string { return fmt.Sprint(bucketPrefix, s.cfg.Cluster, "-", i) }
 
-// open returns bucket number i, and makes it if need be.
+// open returns bucket number i, and creates it if necessary.
 func (s *Store) open(ctx context.Context, i int) (jetstream.KeyValue, error) {
 	s.mu.Lock()
 	known := s.buckets[i]
@@ -94,10 +93,10 @@ func (s *Store) bucketSize(quota natsconn.Quota) int64 {
 	return size
 }
 
-// ErrWrongBucket: a bucket is not what this node is configured for.
+// ErrWrongBucket means that a bucket does not match this node's configuration.
 var ErrWrongBucket = errors.New("the bucket does not match the settings")
 
-// check refuses a bucket that can't keep the promise. Replicas may differ: an
+// check refuses a bucket whose settings could allow a second use. The number of replicas may differ, because an
 // operator may have added some.
 func (s *Store) check(ctx context.Context, kv jetstream.KeyValue) error {
 	status, err := kv.Status(ctx)

@@ -24,8 +24,8 @@ const (
 	nonceSize = 16
 	claimSize = 8 + nonceSize
 
-	// attemptTimeout is how long one request may take before it is asked what
-	// became of it; retryPause is the pause before the next.
+	// attemptTimeout limits one request, after which the claim asks again to learn the outcome. retryPause is the pause
+	// between two requests.
 	attemptTimeout = time.Second
 	retryPause     = 20 * time.Millisecond
 
@@ -34,21 +34,19 @@ const (
 	claimTimeout = 10 * time.Second
 )
 
-// Outcome is what became of a claim. Use is the one that counts: the caller's
-// own if it won.
+// Outcome is the result of a claim. Use is the use that won, which is the caller's own if the caller won.
 type Outcome struct {
 	Won bool
 	Use rescind.Use
 }
 
-// Claim claims the token called d, which expires at expires, for use. Without
-// an error it has either won or lost, for good. Any error means that it has not
-// won, or that nobody knows: it matches rescind.ErrUndecided and says why. The
-// token may be consumed then, unless the error also matches rescind.ErrNotConsumed.
-// ctx bounds it, and 10 s do.
+// Claim claims the token with the digest d, which expires at expires, for use. Without an error, the claim has won or
+// lost for good. An error means that the claim has not won or that its outcome is unknown. The error matches
+// rescind.ErrUndecided and gives the reason. The token may then be consumed, unless the error also matches
+// rescind.ErrNotConsumed. Claim returns when ctx ends, and after 10 s at the latest.
 //
-// A lost answer is settled by asking again: the value holds a nonce of this
-// claim, so a key that is there already may be found to be our own.
+// If an answer is lost, Claim asks again. The stored value holds a nonce of this claim, so Claim recognises an existing
+// key as its own.
 func (s *Store) Claim(ctx context.Context, d rescind.Digest, use rescind.Use, expires rescind.Millis) (Outcome, error) {
 	mine := newClaim(use)
 	winner, err := s.settle(ctx, mine, expires, func(ctx context.Context) ([]byte, bool, error) {
@@ -167,15 +165,15 @@ func (s *Store) attempt(
 	return entry.Value(), true, nil
 }
 
-// keyTTL is until no verifier accepts the token any more: Create succeeds again
-// afterwards. NATS counts in whole seconds.
+// keyTTL returns the time until no verifier accepts the token, because Create succeeds again after the key has expired.
+// NATS counts in whole seconds.
 func (s *Store) keyTTL(expires rescind.Millis) time.Duration {
 	left := expires.Time().Add(rescind.RetentionMargin).Sub(s.cfg.Now())
 	return max(left, 0).Truncate(time.Second) + 2*time.Second
 }
 
-// isExpired reports whether the token can no longer be accepted anywhere, and its
-// key may be gone: whoever won then has won against nobody.
+// isExpired reports whether the token can no longer be accepted anywhere. Its key may then be gone, so winning the
+// claim proves nothing.
 func (s *Store) isExpired(expires rescind.Millis) bool {
 	return s.cfg.Now().After(expires.Time().Add(rescind.MaxLeeway))
 }

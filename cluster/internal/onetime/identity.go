@@ -10,10 +10,9 @@ import (
 	"rescind/internal/retry"
 )
 
-// Identity tells the first bucket from any other that has its name: two servers
-// that are not a cluster have made one each. It is when that was made, in microseconds,
-// in the form of a time of issue. It is asked for again with each new connection,
-// which may lead to another server, and waits for one.
+// Identity distinguishes the first bucket from other buckets with the same name, which exist if two servers are not in
+// one cluster. The identity is the bucket's creation time in microseconds, in the form of a time of issue. Identity
+// waits for a connection. It asks again after each reconnection, because the new connection may lead to another server.
 func (s *Store) Identity(ctx context.Context) (rescind.Millis, error) {
 	d, err := s.describe(ctx)
 	return d.identity, err

@@ -16,8 +16,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Unversioned buckets may hold claims under legacy digests (see package legacy), under current digests, or both. Only
-// the digests show which: the current digests of one issuer share 32 bits, and legacy digests are random there.
+// Unversioned buckets may hold claims under legacy digests (see package recordfmt), under current digests, or both.
+// Only the digests show which: the current digests of one issuer share 32 bits, and legacy digests are random there.
 
 const (
 	listTimeout   = time.Minute // for listing the keys of one bucket

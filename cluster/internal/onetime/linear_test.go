@@ -28,9 +28,8 @@ const (
 	unknown
 )
 
-// firstUse is what a strict one-time token may do: of all claims one wins, and
-// those after it lose. A claim of which nothing was heard may have used the token
-// up, at any time since it began, or not.
+// firstUse is the model of a strict one-time token: one claim wins, and all later claims lose. A claim without an
+// answer may or may not have consumed the token, at any time since it began.
 var firstUse = porcupine.NondeterministicModel{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		byToken := make(map[int][]porcupine.Operation)
@@ -145,8 +144,7 @@ func TestNeverTwoWinners(t *testing.T) {
 	}
 }
 
-// torment kills or cuts off one server after the other until ctx ends, and then
-// makes all well again.
+// torment kills or cuts off one server after the other until ctx ends, and then restores them all.
 func torment(ctx context.Context, c *natstest.Trio, r *rand.Rand) (faults int) {
 	for retry.Pause(ctx, time.Duration(r.IntN(1500))*time.Millisecond) {
 		i := r.IntN(3)
@@ -164,8 +162,7 @@ func torment(ctx context.Context, c *natstest.Trio, r *rand.Rand) (faults int) {
 	return faults
 }
 
-// The checker itself: it finds two winners, and lets pass what a lost answer
-// explains.
+// The checker finds two winners, and accepts a history that a lost answer explains.
 func TestTheCheckerFindsTwoWinners(t *testing.T) {
 	op := func(client int, out outcome, call, back int64) porcupine.Operation {
 		return porcupine.Operation{ClientId: client, Input: 1, Output: out, Call: call, Return: back}

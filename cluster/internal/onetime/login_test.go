@@ -25,8 +25,8 @@ func claimed(t *testing.T, s *Store, n int) error {
 	return err
 }
 
-// TestLogin: in each way to log in, a login that is refused is why nothing can be
-// decided, and claims are decided again once the file is right.
+// With each login method, a refused login is reported as the reason why claims are undecided. Claims are decided again
+// once the file is correct.
 func TestLogin(t *testing.T) {
 	t.Parallel()
 	for _, d := range natstest.Doors(t, func(o *server.Options) {
@@ -74,8 +74,8 @@ func nodeRights() *server.Permissions {
 	}
 }
 
-// TestRights: a user with the rights that the documentation lists can do all that
-// strict one-time tokens need; with one less, the claim says which is missing.
+// A user with the documented permissions can do everything that strict one-time tokens need. If one is missing, the
+// claim's error names it.
 func TestRights(t *testing.T) {
 	t.Parallel()
 	try := func(rights *server.Permissions) error {

@@ -9,7 +9,7 @@ import (
 	"rescind/internal/storage/diskstore"
 )
 
-// entry is the content of a message of records. Before it is sealed it is
+// entry is the content of a message of records. Before it is encrypted, it is
 //
 //	version 1 | origin 8 | epoch 8 | own 8 | number 8 | records 32 each
 //

@@ -69,8 +69,7 @@ func troubled(l *Log) error {
 	return err
 }
 
-// TestServerDownAndBack: without a server a load waits and says why, a commit
-// likewise, and both are done when it is there.
+// Without a server, a load and a commit wait and report why. Both complete when the server returns.
 func TestServerDownAndBack(t *testing.T) {
 	t.Parallel()
 	p := newProcess(t, storeDir(t))
@@ -100,7 +99,7 @@ func TestServerDownAndBack(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 
-	p.kill() // whoever waits can end it
+	p.kill() // kill it, so that the waiting caller returns
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { done <- l.Commit(ctx, batch(2)) }()
 	cancel()
@@ -115,8 +114,7 @@ func TestServerDownAndBack(t *testing.T) {
 	}
 }
 
-// TestLostAnswers: what the stream has taken and could not say is sent again,
-// and kept once.
+// A message whose acknowledgement was lost is sent again, and stored once.
 func TestLostAnswers(t *testing.T) {
 	t.Parallel()
 	p := newProcess(t, storeDir(t))
@@ -139,8 +137,8 @@ func TestLostAnswers(t *testing.T) {
 	}
 }
 
-// TestFullStream: a full stream refuses what is new, drops nothing, lets nodes
-// start, and takes what waits as soon as there is room.
+// A full stream refuses new records, drops nothing, lets nodes start, and accepts the waiting records as soon as it has
+// capacity.
 func TestFullStream(t *testing.T) {
 	t.Parallel()
 	p := newProcess(t, storeDir(t))
@@ -187,7 +185,7 @@ func TestFullStream(t *testing.T) {
 	<-done
 }
 
-// TestStrangers: what does not open or is not an entry is skipped and counted.
+// A message that cannot be decrypted or is not an entry is skipped and counted.
 func TestStrangers(t *testing.T) {
 	p := newProcess(t, storeDir(t))
 	cfg := config(p.url())
@@ -218,8 +216,7 @@ func TestStrangers(t *testing.T) {
 	}
 }
 
-// TestDropByAClockThatIsAhead: a node whose clock is years ahead takes nothing that
-// lives from the others.
+// A node whose clock is years ahead deletes no unexpired record of the other nodes.
 func TestDropByAClockThatIsAhead(t *testing.T) {
 	cfg := config(newProcess(t, storeDir(t)).url())
 	cfg.anyClock = false
@@ -250,8 +247,7 @@ func TestDropByAClockThatIsAhead(t *testing.T) {
 	}
 }
 
-// TestWrongStreams: a stream that can't keep the promise is refused for good, and
-// so are servers that may not sync.
+// A stream with unsafe settings is refused for good, and so are servers that may not sync.
 func TestWrongStreams(t *testing.T) {
 	p := newProcess(t, storeDir(t))
 	js := admin(t, p.url())
@@ -297,8 +293,7 @@ func TestWrongStreams(t *testing.T) {
 	}
 }
 
-// TestStreamMadeAnew: a node that runs while its stream is deleted, and made anew
-// by another, says so and acknowledges nothing.
+// A running node whose stream is deleted and recreated by another node reports that, and acknowledges nothing.
 func TestStreamMadeAnew(t *testing.T) {
 	t.Parallel()
 	p := newProcess(t, storeDir(t))
@@ -335,9 +330,8 @@ func follow(t testing.TB, l *Log, merge func(rescind.Record), held func()) {
 	t.Cleanup(func() { stop(); running.Wait() })
 }
 
-// TestFollow: what others commit arrives, also after the server was killed; their
-// positions are what they have committed, never more; and what was committed
-// before Held's moment is here.
+// The commits of other nodes arrive, even after the server was killed. Their positions never exceed what they have
+// committed, and everything that was committed before the time that Held returns has arrived.
 func TestFollow(t *testing.T) {
 	t.Parallel()
 	p := newProcess(t, storeDir(t))
@@ -489,7 +483,7 @@ func TestSettingsThatCantWork(t *testing.T) {
 	}
 }
 
-// FuzzEntry: what is read is what was written, and nothing else is read.
+// FuzzEntry checks that an entry decodes to what was encoded, and that nothing else decodes.
 func FuzzEntry(f *testing.F) {
 	f.Add(mark{
 		stream: 9, origin: 1, at: diskstore.Position{Epoch: 2, Seq: 3}, number: 4, written: []tally{{5, 6}},

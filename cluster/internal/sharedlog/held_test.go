@@ -9,8 +9,7 @@ import (
 	"rescind/internal/testing/storetest"
 )
 
-// TestHeldIsNotAhead: whoever is told of a position may acknowledge it, so the
-// records that it stands for are in force by then.
+// A node may acknowledge any position that Held reports, so the records up to that position must already be in effect.
 func TestHeldIsNotAhead(t *testing.T) {
 	p := newProcess(t, storeDir(t))
 	writer, _ := loaded(t, config(p.url()))

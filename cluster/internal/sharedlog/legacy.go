@@ -14,7 +14,7 @@ import (
 	"rescind/internal/storage/diskstore"
 )
 
-// A stream that holds legacy records (see package legacy) has format 2, and any other has format 1.
+// A stream that holds legacy records (see package recordfmt) has format 2, and any other has format 1.
 // The first release's messages stay as they are: takeLegacy converts their records.
 //
 // Earlier releases read no format number. The first release refuses format 2 because of the key

@@ -13,8 +13,8 @@ import (
 	"rescind/internal/testing/storetest"
 )
 
-// TestLogin: in each way to log in, a login that is refused is the reason why nothing
-// is durable, at the start and later; and the log goes on once the file is right.
+// With each login method, a refused login is reported as the reason why nothing is durable, at the start and later. The
+// log continues once the file is correct.
 func TestLogin(t *testing.T) {
 	t.Parallel()
 	for _, d := range natstest.Doors(t, func(o *server.Options) {

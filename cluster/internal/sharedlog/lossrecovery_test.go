@@ -109,8 +109,8 @@ func (s *site) revoke(n int) {
 	}
 }
 
-// awaitIntact waits until no member misses anything, and then looks whether a newcomer
-// finds all that was ever acknowledged to anybody.
+// awaitIntact waits until no member lacks anything, and then checks that a joining node finds every record that was
+// ever acknowledged.
 func (s *site) awaitIntact() {
 	s.t.Helper()
 	fixtures.Eventually(s.t, "a whole stream", func() bool {
@@ -148,9 +148,8 @@ func (s *site) losses() (noticed, rewritten uint64) {
 	return noticed, rewritten
 }
 
-// TestServerComesBackOlder: 40 revocations are acknowledged, the server's folder is
-// copied, 300 more are acknowledged, and the server starts on the copy. Nothing
-// is acknowledged until what is missing is there again, and it is written once.
+// 40 revocations are acknowledged, the server's directory is copied, 300 more are acknowledged, and the server starts
+// on the copy. Nothing is acknowledged until the missing records are back, and they are written once.
 func TestServerComesBackOlder(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 3)
@@ -172,9 +171,8 @@ func TestServerComesBackOlder(t *testing.T) {
 	}
 }
 
-// TestPurge: an operator purges the stream, all of it, one bucket, or one message.
-// It is noticed without any revocation, written back once, and a node that starts
-// in between knows that it does not know.
+// An operator purges the whole stream, one bucket or one message. The nodes notice that without any new revocation, and
+// write the records back once. A node that starts in between knows that records are missing.
 func TestPurge(t *testing.T) {
 	t.Parallel()
 	for name, purge := range map[string]func(*testing.T, jetstream.Stream, *stream){
@@ -233,8 +231,8 @@ func (c Config) withDefaults(t testing.TB) Config {
 	return c
 }
 
-// TestNewcomerAfterAPurge: marks of nodes that live claim what the stream does not
-// hold. Whoever starts then takes none of their positions, and says so.
+// The marks of running nodes count messages that the stream has lost. A node that starts then accepts none of their
+// positions, and reports the loss.
 func TestNewcomerAfterAPurge(t *testing.T) {
 	p := newProcess(t, storeDir(t))
 	cfg := config(p.url())
@@ -262,9 +260,8 @@ func TestNewcomerAfterAPurge(t *testing.T) {
 	storetest.Commit(t, newcomer, batch(9)) // what it accepts is durable all the same
 }
 
-// TestIDsOfOthers: junk that lies there already under the ID of a message is not an
-// acknowledgement of it: not under those that earlier versions used, and not under
-// one that somebody has seen.
+// Junk that already has a message's ID does not count as that message's acknowledgement, whether the ID is one that
+// earlier releases used or one that an attacker has seen.
 func TestIDsOfOthers(t *testing.T) {
 	t.Parallel()
 	p := newProcess(t, storeDir(t))
@@ -343,9 +340,8 @@ func TestRollup(t *testing.T) {
 	}
 }
 
-// TestTenant: whoever may publish into the stream repeats, moves and reorders what
-// nodes have written, writes where they do and lets junk expire. Nobody takes
-// it for a loss, and nobody believes anything that is not so.
+// A client that may publish to the stream repeats, moves and reorders the nodes' messages, writes to their subjects,
+// and lets junk expire. No node takes that for a loss, or believes anything false.
 func TestTenant(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 2)
@@ -429,8 +425,8 @@ func TestTenant(t *testing.T) {
 	}
 }
 
-// TestReplayedMarks: after the stream was wiped for good, old marks prove nothing
-// to a newcomer, in whatever order they come, and nothing in another stream.
+// After the stream was wiped, replayed marks prove nothing to a joining node, in any order, and nothing in another
+// stream.
 func TestReplayedMarks(t *testing.T) {
 	r := &reader{}
 	r.reset(false)
@@ -458,8 +454,8 @@ func TestReplayedMarks(t *testing.T) {
 	}
 }
 
-// TestForgedAnswers: a tenant that may publish into nodes' inboxes answers in the server's place, and first. That
-// holds up commits, and makes none of them durable that is not there.
+// A tenant that may publish to the nodes' inboxes answers before the server does. That delays commits, but no commit
+// counts as durable unless the stream has it.
 func TestForgedAnswers(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 2)

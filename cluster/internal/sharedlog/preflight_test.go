@@ -72,8 +72,7 @@ func nodeRights() *server.Permissions {
 	}
 }
 
-// TestRights: a user with the rights that the documentation lists does all that a
-// node does; with one less, the node says which is missing.
+// A user with the documented permissions can do everything that a node does. If one is missing, the node names it.
 func TestRights(t *testing.T) {
 	user := func(rights *server.Permissions) Config {
 		s := inProcess(t, func(o *server.Options) {
@@ -125,8 +124,7 @@ func TestRights(t *testing.T) {
 	}
 }
 
-// TestServersThatDoNotFit: what is in the way is told before anything is made, and
-// once it has passed the node goes on.
+// An unsuitable server is reported before anything is created, and the node continues once the server is suitable.
 func TestServersThatDoNotFit(t *testing.T) {
 	off := inProcess(t, func(o *server.Options) { o.JetStream = false })
 	if why := waitsFor(t, config(off.ClientURL())); !errors.Is(why, ErrOff) ||
@@ -157,8 +155,7 @@ func TestServersThatDoNotFit(t *testing.T) {
 	}
 }
 
-// TestServerTooOld: a real server that says it is 2.10 gets no order to make a
-// stream, and the node goes on once it has been upgraded.
+// A node creates no stream on a real server that reports version 2.10, and continues once the server is upgraded.
 func TestServerTooOld(t *testing.T) {
 	s := inProcess(t, func(*server.Options) {})
 	u, err := url.Parse(s.ClientURL())
@@ -178,7 +175,7 @@ func TestServerTooOld(t *testing.T) {
 
 var versionRe = regexp.MustCompile(`"version":"[^"]*"`)
 
-// sayingVersion leads to a server and changes the version that it tells clients.
+// sayingVersion is a proxy for a server that changes the version which clients see.
 func sayingVersion(t testing.TB, to, version string) (addr string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

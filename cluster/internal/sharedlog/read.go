@@ -283,7 +283,7 @@ func (l *Log) load(ctx context.Context, handle func(entry)) error {
 	}
 }
 
-// readToEnd opens the stream if need be and reads on up to its present end.
+// readToEnd opens the stream if necessary, and reads up to its current end.
 func (l *Log) readToEnd(ctx context.Context, handle func(entry)) error {
 	s := l.stream.Load()
 	if s == nil {

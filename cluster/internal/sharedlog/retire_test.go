@@ -13,7 +13,7 @@ import (
 	"rescind/internal/testing/storetest"
 )
 
-// namedKey is a Sealer that opens only what a key of its name has sealed.
+// namedKey is a Sealer that decrypts only what a key of the same name has encrypted.
 type namedKey string
 
 func (k namedKey) Seal(b []byte) []byte { return append([]byte(k), b...) }
@@ -52,8 +52,8 @@ func (m *member) hasNotice(t *testing.T) bool {
 	return err == nil
 }
 
-// TestNodeThatMissedAStepLosesNothing: all that it acknowledges is read by the others, also
-// what it writes behind a notice that it has not read yet.
+// The other nodes read everything that a node acknowledges after it has missed a step of a key change, even what it
+// writes after a notice that it has not read yet.
 func TestNodeThatMissedAStepLosesNothing(t *testing.T) {
 	t.Parallel()
 	_, added, retired := keySteps(newSite(t, 0).cfg)

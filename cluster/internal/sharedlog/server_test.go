@@ -70,7 +70,7 @@ func portOf(listen string) int {
 	return port
 }
 
-// process is a server in a process of its own, at one address for all its lives.
+// process is a server in its own process, which keeps its address across restarts.
 type process struct {
 	dir, listen string
 	cmd         *exec.Cmd
@@ -115,7 +115,7 @@ func (p *process) kill() {
 
 func (p *process) url() string { return "nats://" + p.listen }
 
-// plain is a Sealer that marks what it has sealed and does not hide it.
+// plain is a Sealer that marks its input and does not encrypt it.
 type plain struct{}
 
 func (plain) Seal(b []byte) []byte { return append([]byte("sealed"), b...) }

@@ -36,7 +36,7 @@ func (p *place) Crash(t storetest.T) {
 	p.process.start(t)
 }
 
-// Calls that begin while Close waits for the others used to make it panic.
+// Calls that begin while Close waits for the others must not make it panic.
 func TestCloseAmidCalls(t *testing.T) {
 	for range 200 {
 		l, err := Open(config("nats://127.0.0.1:1"))

@@ -1,12 +1,11 @@
 // Package tracing makes OpenTelemetry spans of the requests that a node serves.
 //
-// A span says which endpoint it was, how it was answered and how long that took,
-// and belongs to the trace that the caller names (W3C Trace Context). It holds no
-// token, identifier, address, path or query: the path of a forward-auth request is
-// the path that the user asked for, and may be anything. So the instrumentation
-// that comes with OpenTelemetry, which notes all of these, is not used.
+// A span records the endpoint, the answer and the duration, and belongs to the trace that the caller names (W3C Trace
+// Context). It holds no token, identifier, address, path or query. The path of a forward-auth request is the path that
+// the user asked for, and may contain anything. OpenTelemetry's own instrumentation records all of these, so this
+// package does not use it.
 //
-// A nil *Tracer traces nothing, and puts nothing into the way of a request.
+// A nil *Tracer traces nothing, and adds no work to a request.
 package tracing
 
 import (
@@ -65,8 +64,8 @@ func newTracer(options ...sdk.TracerProviderOption) *Tracer {
 	return &Tracer{p, p.Tracer("rescind")}
 }
 
-// logFailures sends what OpenTelemetry has to say to log: its 1st, 2nd, 4th, 8th
-// failure and so on, so that a collector that is away for days can't fill it.
+// logFailures logs OpenTelemetry's 1st, 2nd, 4th, 8th failure and so on, so that a collector that is down for days
+// cannot fill the log.
 func logFailures(log *slog.Logger) {
 	var so atomic.Uint64
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
@@ -87,9 +86,8 @@ func (t *Tracer) Close(ctx context.Context) error {
 	return nil
 }
 
-// start begins the span of a request whose headers are in from. Of the caller's
-// context only the two identifiers and the flag are taken over: tracestate is text
-// of the caller's choice.
+// start begins the span of a request whose headers are in from. It copies only the two identifiers and the flag from
+// the caller's context, because tracestate is arbitrary text.
 func (t *Tracer) start(
 	ctx context.Context, from propagation.TextMapCarrier, name string, attributes ...attribute.KeyValue,
 ) (context.Context, trace.Span) {
@@ -100,7 +98,7 @@ func (t *Tracer) start(
 	return t.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(attributes...))
 }
 
-// methods are those of which a span tells; any other is the client's own text.
+// methods lists the HTTP methods that a span may name. Any other method is arbitrary text from the client.
 var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"}
 
 // Handler returns next with a span around it. What next stores in the request's

@@ -102,7 +102,7 @@ func TestBalancerResets(t *testing.T) {
 	}
 }
 
-// However many start at once, none is ready before it holds all, and no member counts them.
+// However many followers start at once, none is ready before it holds every record, and no member counts them.
 func TestHerd(t *testing.T) {
 	nodes, parents := members(t, 1)
 	must(nodes[0].Revoke(t.Context(), revocation("before"), rescind.AckLocal))

@@ -117,8 +117,8 @@ func refuses(t *testing.T, n checker, id string) {
 	fixtures.Eventually(t, id+" is refused", func() bool { return n.Check(tokenOf(id)) == rescind.Revoked })
 }
 
-// A follower knows what was revoked before and after it came, says how far it is behind,
-// and what is revoked at it is made durable by a member.
+// A follower holds the revocations from before and after its start, and reports its staleness. A member stores the
+// revocations that the follower accepts.
 func TestFollower(t *testing.T) {
 	t.Parallel()
 	nodes, parents := members(t, 2)
@@ -156,7 +156,7 @@ func TestFollower(t *testing.T) {
 	}
 }
 
-// A one-time token is used up by a member, whoever is asked.
+// A member consumes a one-time token, whichever node gets the request.
 func TestFollowerConsumes(t *testing.T) {
 	t.Parallel()
 	nodes, parents := members(t, 1)
@@ -179,8 +179,8 @@ func TestFollowerConsumes(t *testing.T) {
 	}
 }
 
-// A follower outlives its parents: it goes on at another one, and where there is none it
-// still answers, says that it falls behind, and keeps what is revoked until one is back.
+// A follower outlives its parents by resuming at another one. Without any parent it still answers, reports growing
+// staleness, and keeps its revocations until a parent returns.
 func TestFollowerChangesParent(t *testing.T) {
 	t.Parallel()
 	nodes, parents := members(t, 2)
@@ -263,7 +263,7 @@ func TestRelay(t *testing.T) {
 	}
 }
 
-// What can't work is refused at the start, or said while one waits.
+// A configuration that cannot work is refused at the start, or reported during the wait.
 func TestFollowerSaysWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	for name, cfg := range map[string]follower.Config{
@@ -289,7 +289,7 @@ func TestFollowerSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// What is revoked here is not used up, even if no member knows of it yet.
+// A token that is revoked here is not consumed, even if no member knows of the revocation yet.
 func TestFollowerUsesNothingRevoked(t *testing.T) {
 	t.Parallel()
 	n, err := follower.Start(follower.Config{Parents: []string{"127.0.0.1:1"}, Logger: quiet})

@@ -152,7 +152,7 @@ func TestSessionIsRefreshedWhileTheListIsFull(t *testing.T) {
 	}
 }
 
-// A full list cannot store the end of the session. Whoever holds the newest token must nevertheless lose the session.
+// A full list cannot store the end of the session. The holder of the newest token must nevertheless lose the session.
 func TestReuseStopsRefreshesWhileTheListIsFull(t *testing.T) {
 	t.Parallel()
 	for _, atFollower := range []bool{false, true} {

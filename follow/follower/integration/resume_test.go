@@ -10,8 +10,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// Who has followed one member goes on at another one where it was, and is not sent the
-// whole set again.
+// A follower resumes at another member where it stopped, and gets no second snapshot.
 func TestFollowerGoesOnAtAnotherMember(t *testing.T) {
 	t.Parallel()
 	nodes, parents := members(t, 3)

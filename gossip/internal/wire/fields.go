@@ -86,7 +86,7 @@ func appendVector(b []byte, entries []VectorEntry) []byte {
 			}
 		}
 		b = binary.AppendUvarint(append(b, flags), v.Echo)
-		// Round up, so that a peer never appears to have been heard more recently than it was.
+		// Round up, so that a peer never appears to have been reachable more recently than it was.
 		b = binary.AppendUvarint(b, uint64((v.Age+time.Millisecond-1)/time.Millisecond))
 	}
 	return b

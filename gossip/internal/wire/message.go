@@ -116,8 +116,8 @@ type VectorEntry struct {
 	Left   bool     // The origin left gracefully in At.Epoch.
 	Counts bool     // The sender includes the origin in its staleness bound.
 	Echo   uint64   // the number of the last heartbeat received from the origin in At.Epoch
-	// Age is the time since the origin was last heard, either by the sender or by a peer that told the sender. It is
-	// AgeUnknown if the sender has had no such news since it started.
+	// Age is the time since a heartbeat of the origin last arrived, either at the sender or at a peer that reported it
+	// to the sender. It is AgeUnknown if the sender has had no such news since it started.
 	Age time.Duration
 }
 
@@ -187,7 +187,7 @@ type Part struct {
 // Supply carries records that an anti-entropy round found missing at the receiver.
 type Supply struct{ Records []rescind.Record }
 
-// Full tells the receiver that the sender has reached its member limit, and so cannot admit the receiver. The sender
+// Full notifies the receiver that the sender has reached its member limit, and so cannot admit the receiver. The sender
 // ignores the receiver, and the sender's staleness bound does not cover the receiver's records. Limit is the sender's
 // maximum number of members.
 type Full struct{ Limit uint64 }

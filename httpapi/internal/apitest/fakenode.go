@@ -12,7 +12,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Consume remembers uses as revocations, as a node does, and fails as told.
+// Consume remembers uses as revocations, as a node does, and fails as the test has arranged.
 func (n *FakeNode) Consume(_ context.Context, t rescind.Token, _ rescind.Mode) error {
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}
 	n.Mu.Lock()
@@ -236,8 +236,7 @@ func (n *FakeNode) Calls() []Call {
 	return append([]Call(nil), n.calls...)
 }
 
-// FullStatus has a value in every part, and names as odd as a network can
-// bring them.
+// FullStatus has a value in every part, and the oddest names that the network can deliver.
 func FullStatus() cluster.Status {
 	st := cluster.Status{
 		Cluster:   "prod",
@@ -285,7 +284,7 @@ func FullStatus() cluster.Status {
 	st.Store.SlowOperations = 45
 	st.Store.BackgroundErrors = 46
 	st.Comparisons.Equal, st.Comparisons.Different, st.Comparisons.Unanswered = 22, 23, 24
-	// Package transport is not one of this package's imports, also not here.
+	// This package must not import package transport, even here.
 	st.Transports = slices.Grow(st.Transports, 2)[:2]
 	gossip, nats := &st.Transports[0], &st.Transports[1]
 	gossip.Name, gossip.Connected, gossip.Members = "gossip", true, 2

@@ -1,11 +1,9 @@
-// Package backup is the form of a file with all revocations of a cluster.
+// Package backup defines the format of a file that holds all revocations of a cluster.
 //
-// A file holds what a node keeps of each revocation, a keyed digest and two
-// times, and neither an identifier nor the cluster's secret. It is sealed: whoever
-// has no key of the cluster can neither read nor make one, and what was cut,
-// reordered, mixed with another file or changed does not open. It holds no
-// identity: to restore it is to merge its records, into any node of the cluster,
-// any number of times.
+// A file holds what a node keeps of each revocation, a keyed digest and two times, and neither an identifier nor the
+// cluster's secret. It is encrypted and authenticated, so reading or creating one needs a key of the cluster. A file
+// that was truncated, reordered, mixed with another file or changed does not open. A file holds no node identity. A
+// restore merges its records, so it works at any node of the cluster, any number of times.
 //
 // Its form is
 //
@@ -40,21 +38,21 @@ import (
 
 // Errors that callers can tell apart with errors.Is.
 var (
-	// ErrFormat: this is not a backup, or one of another version.
+	// ErrFormat means that the file is not a backup, or has an unknown version.
 	ErrFormat = errors.New("this is not a backup that this version can read")
 
 	// ErrVersion is the ErrFormat of a backup whose version this release does not know.
 	ErrVersion = fmt.Errorf("%w: a later release wrote it, so restore it with that release", ErrFormat)
 
-	// ErrOtherCluster: made under another cluster name or key, whose digests mean
-	// nothing here.
+	// ErrOtherCluster means that the file was made under another cluster name or key, so its digests match nothing
+	// here.
 	ErrOtherCluster = errors.New("the backup belongs to another cluster name or cluster key")
 
-	// ErrRetired is for a Sealer to return: the file opens with a key that others may have.
+	// A Sealer returns ErrRetired if the file opens with a retired key, which others may have.
 	ErrRetired = errors.New("the backup was made with a retired cluster key; if you trust its source, restore it with " +
 		"--allow-retired-key")
 
-	// ErrTruncated: the file ends before its end.
+	// ErrTruncated means that the file lacks its last frame.
 	ErrTruncated = errors.New("the backup is cut off")
 
 	// ErrForged: it is not what was written.
@@ -151,7 +149,7 @@ func (b *Writer) Add(records []rescind.Record) error {
 	return b.frame(kindRecords, content)
 }
 
-// End writes the end, without which a file is not a backup.
+// End writes the last frame, without which a file is not a valid backup.
 func (b *Writer) End(at rescind.Millis) (records uint64, err error) {
 	content := binary.BigEndian.AppendUint64(nil, b.count)
 	return b.count, b.frame(kindEnd, binary.BigEndian.AppendUint64(content, uint64(at)))
@@ -172,9 +170,9 @@ func (b *Writer) frame(kind byte, content []byte) error {
 // KeyChecks identify a cluster's digest key, and the one that the first release derived.
 type KeyChecks struct{ Current, Legacy [16]byte }
 
-// Read hands the records of a backup to take, a frame at a time and each only
-// after it has proved authentic. It returns when the backup was made and how many
-// records it holds. After an error what was taken is authentic, and not all.
+// Read hands the records of a backup to take, a frame at a time and each only after it has proved authentic. It returns
+// when the backup was made and how many records it holds. After an error, the records passed to take are authentic but
+// incomplete.
 func Read(r io.Reader, sealer Sealer, checks KeyChecks, take func([]rescind.Record) error) (
 	at rescind.Millis, records uint64, err error,
 ) {
@@ -268,7 +266,7 @@ func recordsOf(content []byte) ([]rescind.Record, error) {
 	return records, nil
 }
 
-// cut tells an end from a reader that fails.
+// cut distinguishes a truncated file from a reader that fails.
 func cut(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return ErrTruncated

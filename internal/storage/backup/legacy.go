@@ -7,7 +7,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// legacyStep is added to the version of a file that may hold legacy records (see package legacy),
+// legacyStep is added to the version of a file that may hold legacy records (see package recordfmt),
 // so that a release which would restore them without effect refuses the file.
 const legacyStep = 2
 

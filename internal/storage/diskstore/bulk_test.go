@@ -21,7 +21,7 @@ func part() Batch {
 	return Batch{Records: scattered(minTable, 3), Filling: true, Watermarks: []Watermark{{7, Position{1, 1}}}}
 }
 
-// mustKeep checks that the folder opens, and holds b and the one record before it if b was acknowledged or its
+// mustKeep checks that the data directory opens, and holds b and the one record before it if b was acknowledged or its
 // watermark is there.
 func mustKeep(t *testing.T, fs vfs.FS, b Batch, acknowledged bool) {
 	t.Helper()
@@ -106,8 +106,8 @@ func TestKeyOrder(t *testing.T) {
 	}
 }
 
-// TestCompactionsArePostponed: none runs while a new folder is filled, and they begin when it is
-// complete, when records are dropped, or when too many tables wait.
+// No compaction runs while a new data directory is filled. Compactions begin when it is complete, when records are
+// dropped, or when too many tables wait.
 func TestCompactionsArePostponed(t *testing.T) {
 	t.Parallel()
 	for _, how := range []string{"complete", "drop", "too many"} {

@@ -15,7 +15,7 @@ import (
 	"rescind"
 )
 
-// folder is the files of a data folder.
+// folder is the files of a data directory.
 type folder map[string][]byte
 
 func dataDirOf(t testing.TB, fs vfs.FS) folder {
@@ -64,7 +64,7 @@ func (f folder) disk(t testing.TB, name string, contents []byte) vfs.FS {
 	return fs
 }
 
-// fate is what Open and Load make of a damaged folder.
+// fate is what Open and Load make of a damaged data directory.
 func fate(t testing.TB, fs vfs.FS) (set, error) {
 	t.Helper()
 	s, err := Open("data", Options{Logger: quiet, FS: fs})
@@ -76,8 +76,8 @@ func fate(t testing.TB, fs vfs.FS) (set, error) {
 	return got, err
 }
 
-// used returns folders that hold want: after a crash, with much in the log; and
-// after Close, with all in tables.
+// used returns data directories that hold want: after a crash, with much in the log; and after Close, with all in
+// tables.
 func used(t testing.TB) (want set, crashed, closed folder) {
 	t.Helper()
 	fs, want := vfs.NewCrashableMem(), set{}
@@ -98,8 +98,8 @@ func used(t testing.TB) (want set, crashed, closed folder) {
 	return want, crashed, dataDirOf(t, fs)
 }
 
-// matters tells the files whose damage could cost a record. The others hold
-// nothing: names are the message, or Pebble writes them anew.
+// matters reports whether damage to a file could cost a record. The other files hold nothing: only their names count,
+// or Pebble rewrites them.
 func matters(name string) bool {
 	return isTable(name) || isLog(name) || strings.HasPrefix(name, "MANIFEST")
 }
@@ -112,10 +112,10 @@ func written(name string, data []byte) int {
 	return len(data)
 }
 
-// TestFlippedBitIsFoundOrHarmless flips one bit of each byte, in tables of each
-// fifth, by itself. Either the folder is refused as damaged, or not a record is
-// missing; but for the last commit, in the few bytes of it that share no sector
-// with the rest. Without -damage.all, which .ci/nightly passes, it takes every third of those bytes.
+// TestFlippedBitIsFoundOrHarmless flips one bit of each byte, in tables of each fifth, by itself. Either the data
+// directory is refused as damaged, or no record is missing. The exception is the last commit, in the few bytes of it
+// that share no sector with the rest. Without -damage.all, which .ci/nightly passes, it takes every third of those
+// bytes.
 func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
 	t.Parallel()
 	want, crashed, closed := used(t)
@@ -263,8 +263,7 @@ func TestMissingFiles(t *testing.T) {
 	}
 }
 
-// TestTornFirstOpen: a crash at any point of the very first Open leaves a folder
-// that opens.
+// A crash at any point of the first Open leaves a data directory that opens.
 func TestTornFirstOpen(t *testing.T) {
 	t.Parallel()
 	for after := range 200 {

@@ -17,8 +17,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// spent returns what the files of a folder take of the volume, and how long they
-// are.
+// spent returns what the files of a data directory take of the volume, and how long they are.
 func spent(t testing.TB, dir string) (blocks, bytes uint64) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -36,8 +35,8 @@ func spent(t testing.TB, dir string) (blocks, bytes uint64) {
 	return blocks, bytes
 }
 
-// TestDiskIsSpentOnRecords: an operator sizes a volume by its records. Of an empty
-// store nearly nothing is taken, and what Stats tells is what is taken.
+// An operator sizes a volume by its records. An empty store takes almost no space, and Stats reports the space that is
+// really taken.
 func TestDiskIsSpentOnRecords(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
@@ -91,7 +90,7 @@ func TestLogIsFilledAhead(t *testing.T) {
 	}
 }
 
-// newestLog reads a copy of the folder, from which Pebble deletes nothing meanwhile.
+// newestLog reads a copy of the data directory, from which Pebble deletes nothing meanwhile.
 func newestLog(t *testing.T, fs *vfs.MemFS) (name string, data []byte) {
 	for f, b := range dataDirOf(t, fs.CrashClone(vfs.CrashCloneCfg{})) {
 		if isLog(f) && f > name {
@@ -195,8 +194,8 @@ func TestNoFailingOperationEndsTheProcess(t *testing.T) {
 	}
 }
 
-// TestLogThatCannotBeLookedAt: Pebble ends the process where it can't tell how long a
-// log is that it writes over. It is told, and the store has failed.
+// Pebble ends the process if it cannot get the length of a log that it overwrites. So Pebble gets a length, and the
+// store fails instead.
 func TestLogThatCannotBeLookedAt(t *testing.T) {
 	t.Parallel()
 	disk := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -233,7 +232,7 @@ func TestDamageIsCalledDamage(t *testing.T) {
 		}
 		for _, length := range []int{-1, 0, 1, 50, len(good) / 2, len(good) - 1} {
 			if !isTable(name) && length == len(good)-1 {
-				continue // not told from a torn end, see the package comment
+				continue // indistinguishable from a torn end; see the package comment
 			}
 			t.Run(fmt.Sprintf("%s, %d of %d bytes", name, length, len(good)), func(t *testing.T) {
 				dir := filepath.Join(t.TempDir(), "data")

@@ -29,11 +29,9 @@
 //	the folder is an older copy          a new epoch, provided that the clock has moved past the newest epoch ever used
 //	Pebble finds its own state broken    the process panics: there is no safe way on
 //
-// A failed sync is never repeated, because the kernel may have dropped the dirty
-// pages and report success the second time (Rebello et al., "Can Applications
-// Recover from fsync Failures?", USENIX ATC 2020). After the first failure no
-// further write is begun: the folder stays as a crash at that moment would have
-// left it.
+// A failed sync is never repeated, because the kernel may have dropped the dirty pages and report success the second
+// time (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020). After the first failure no
+// further write is begun: the data directory stays as a crash at that moment would have left it.
 //
 // # Cost
 //

@@ -195,8 +195,7 @@ func TestNoCommitIsAcknowledgedOnceASyncFailed(t *testing.T) {
 	}
 }
 
-// TestFullDiskAtOpen: Open says so instead of trying for ever, and the folder
-// opens once there is room.
+// On a full disk, Open returns an error instead of retrying for ever. The data directory opens once there is space.
 func TestFullDiskAtOpen(t *testing.T) {
 	t.Parallel()
 	for name, fail := range map[string]func(errorfs.Op) bool{

@@ -33,7 +33,7 @@ import (
 // copy stays until its bucket is deleted, which is harmless because records merge.
 const format = 1
 
-// legacyFormat replaces format while a directory may hold legacy records (see package legacy). Earlier
+// legacyFormat replaces format while a directory may hold legacy records (see package recordfmt). Earlier
 // releases refuse this number; they would load those records but never match a token against them.
 // In this format, the value of m ends with the latest expiry of the legacy records.
 const legacyFormat = 2

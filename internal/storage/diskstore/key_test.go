@@ -10,8 +10,8 @@ import (
 	"rescind"
 )
 
-// TestFolderGetsAKey: a folder of a version that made no key gets one when it is
-// opened, keeps it, and goes on building on what the folder held.
+// A data directory from a release without keys gets a key when it is opened, keeps that key, and builds on the records
+// that it held.
 func TestFolderGetsAKey(t *testing.T) {
 	t.Parallel()
 	fs := vfs.NewCrashableMem()
@@ -50,8 +50,7 @@ func TestFolderGetsAKey(t *testing.T) {
 	}
 }
 
-// TestForeignKeyIsFound: a key that does not belong to the folder's identity is
-// damage.
+// A key that does not belong to the data directory's identity counts as damage.
 func TestForeignKeyIsFound(t *testing.T) {
 	t.Parallel()
 	for name, seed := range map[string][]byte{"another": make([]byte, 32), "cut": make([]byte, 31)} {

@@ -14,7 +14,7 @@ import (
 )
 
 // This file converts a data directory of the first release, and keeps a directory in
-// legacyFormat for as long as it holds legacy records (see package legacy).
+// legacyFormat for as long as it holds legacy records (see package recordfmt).
 
 // convertAtOnce is how many records one batch of a conversion rewrites.
 const convertAtOnce = 1 << 10

@@ -38,7 +38,7 @@ func scattered(n, buckets int) []rescind.Record {
 
 func byPlace(a, b rescind.Record) int { return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b)) }
 
-// TestLoadShards: however a folder is divided among the readers, every record comes once.
+// However a data directory is divided among the readers, every record is loaded once.
 func TestLoadShards(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ records, buckets int }{

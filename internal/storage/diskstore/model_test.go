@@ -8,8 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestDropFreesTheDisk: what was dropped is not there after a crash and a
-// reopen, and takes no room for long.
+// Dropped records stay gone after a crash and a reopen, and soon free their space.
 func TestDropFreesTheDisk(t *testing.T) {
 	t.Parallel()
 	s := open(t, vfs.NewMem())

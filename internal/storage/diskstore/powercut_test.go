@@ -14,11 +14,10 @@ import (
 	"rescind"
 )
 
-// TestPowerCutAtEveryStep cuts the power before each operation on the disk, while a
-// folder is made, opened again with a new manifest each time, written, and its
-// tables are merged. The file system keeps no order: of what was not synced, each
-// name and each block is there or not by chance. Every folder opens, and holds what
-// was acknowledged before the cut. .ci/nightly passes -damage.all, which tries more outcomes of each cut.
+// TestPowerCutAtEveryStep cuts the power before each operation on the disk, while a data directory is made, opened
+// again with a new manifest each time, written, and its tables are merged. The file system keeps no order: of what was
+// not synced, each name and each block is there or not by chance. Every data directory opens, and holds what was
+// acknowledged before the cut. .ci/nightly passes -damage.all, which tries more outcomes of each cut.
 func TestPowerCutAtEveryStep(t *testing.T) {
 	t.Parallel()
 	var (
@@ -38,7 +37,7 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		// Where names change, all of them: what is lost there is the folder.
+		// Try every outcome where names change, because a loss there costs the whole data directory.
 		names := refersToFiles(op.Path) || filepath.Base(op.Path) == "data"
 		if steps++; steps%every != 0 && !names {
 			return nil
@@ -120,7 +119,7 @@ func TestSectorsLandInAnyOrder(t *testing.T) {
 	var (
 		mu    sync.Mutex // guards cuts, acked and rng
 		cuts  []cut
-		acked set // nil while the folder is made
+		acked set // nil while the data directory is created
 		rng   = rand.New(rand.NewPCG(1, 2))
 		mem   = vfs.NewCrashableMem()
 	)

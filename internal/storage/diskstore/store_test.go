@@ -221,8 +221,7 @@ func TestEpochsRise(t *testing.T) {
 	}
 }
 
-// TestRolledBackFolderStartsAnUnusedEpoch restores an old copy of the folder
-// while the clock goes on.
+// TestRolledBackFolderStartsAnUnusedEpoch restores an old copy of the data directory while the clock goes on.
 func TestRolledBackFolderStartsAnUnusedEpoch(t *testing.T) {
 	t.Parallel()
 	now := time.UnixMilli(1e12)

@@ -22,7 +22,7 @@ func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Rec
 func (d disk) Commit(_ context.Context, b diskstore.Batch) error { return d.Store.Commit(b) }
 func (d disk) Drop(_ context.Context, now rescind.Millis) error  { return d.Store.Drop(now) }
 
-// folder is a folder on a disk whose power can be taken.
+// folder is a data directory on a disk whose power can be cut.
 type folder struct {
 	fs  *vfs.MemFS
 	rng *rand.Rand

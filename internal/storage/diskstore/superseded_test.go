@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestSupersededStaysClosed: a folder that was superseded is not opened again, also after a
-// loss of power, until the file that says so is removed; then nothing is missing.
+// A superseded data directory does not open again, even after a power failure, until its marker file is removed. It
+// then opens with nothing missing.
 func TestSupersededStaysClosed(t *testing.T) {
 	t.Parallel()
 	fs := vfs.NewCrashableMem()

@@ -27,8 +27,7 @@ import (
 // Wrong is a generation that no Door accepts.
 const Wrong = 99
 
-// Door is a NATS server that lets one user in, in one way, and the files by which a
-// client shows that it is that user.
+// Door is a NATS server that admits one user by one login method, together with that user's credential files.
 type Door struct {
 	Name   string
 	Server *server.Server

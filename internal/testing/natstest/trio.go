@@ -47,8 +47,8 @@ func NewTrio(t testing.TB) *Trio {
 		}
 		c.options[i] = &server.Options{
 			ServerName: fmt.Sprint("s", i), Host: "127.0.0.1", Port: server.RANDOM_PORT,
-			// What the servers tell each other of their addresses leads nowhere:
-			// every way leads through a wire.
+			// The addresses that the servers advertise to each other are unreachable, so all traffic passes through a
+			// wire.
 			Cluster: server.ClusterOpts{
 				Name: "trio", Host: "127.0.0.1", Port: server.RANDOM_PORT, Advertise: "127.0.0.1:1",
 				NoAdvertise: true, PoolSize: -1,

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// What is under way in one direction of a connection is bounded to maxParts
-	// reads of partSize bytes, 16 MiB. Beyond, the sender waits.
+	// One direction of a connection holds at most maxParts reads of partSize bytes in flight, which is 16 MiB. Beyond
+	// that, the sender waits.
 	partSize = 4 << 10
 	maxParts = 4096
 
@@ -25,7 +25,7 @@ const (
 // Mode is what one direction of a link does with what it is given.
 type Mode int
 
-// The modes. Neither end is told of a change.
+// These are the modes of a link. Neither end is notified of a change.
 const (
 	Pass Mode = iota
 	Hold      // nothing is read and nothing comes out, as with a cable that is cut or a reader that does not read
@@ -219,7 +219,7 @@ func (l *Link) carry(ctx context.Context, dst io.Writer, src io.ReadCloser, d *D
 		if !sleep(ctx, time.Until(p.due)) || d.wait(ctx) == Hold {
 			break
 		}
-		d.bytes.Add(int64(len(p.data))) // before, so that whoever has read it finds it counted
+		d.bytes.Add(int64(len(p.data))) // count first, so that a reader of the data finds it counted
 		if _, err := dst.Write(p.data); err != nil {
 			break
 		}

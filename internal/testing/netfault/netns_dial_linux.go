@@ -44,8 +44,7 @@ func (n *Network) inside(host int, f func()) error {
 	return nil
 }
 
-// Forget has the firewall of a host forget every connection, as one does that was
-// replaced, or whose table is full.
+// Forget makes a host's firewall forget every connection, as happens when it is replaced or its table is full.
 func (n *Network) Forget(host int) (err error) {
 	inside := n.inside(host, func() { err = flushConnections() })
 	return errors.Join(inside, err)

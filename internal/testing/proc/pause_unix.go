@@ -7,8 +7,7 @@ import (
 	"syscall"
 )
 
-// Pause stops it and its children from running, as a machine does that is
-// suspended.
+// Pause stops the process and its children, like a suspended machine.
 func (p *Process) Pause() error { return p.sendSignal(syscall.SIGSTOP) }
 
 // Continue ends a pause.

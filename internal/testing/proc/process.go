@@ -96,10 +96,8 @@ type Missing struct{ What string }
 
 func (m *Missing) Error() string { return m.What }
 
-// Find returns the path of a program, from PATH or a folder that matches one of
-// the patterns. Where it
-// is missing, and this process is root on a machine with apt-get, it installs
-// the Debian package. The error is *Missing.
+// Find returns the path of a program, from PATH or a directory that matches one of the patterns. Where it is missing,
+// and this process is root on a machine with apt-get, it installs the Debian package. The error is *Missing.
 func Find(ctx context.Context, program, pkg string, patterns ...string) (string, error) {
 	if path := look(program, patterns); path != "" {
 		return path, nil

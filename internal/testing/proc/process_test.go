@@ -20,7 +20,7 @@ func start(t *testing.T, script string) *Process {
 	return p
 }
 
-// One that ends early is an error that shows what it said.
+// A process that exits early causes an error that shows its output.
 func TestAwaitTellsWhyItEnded(t *testing.T) {
 	p := start(t, "echo no such setting >&2; exit 3")
 	err := p.Await(t.Context(), time.Minute, func(context.Context) bool { return false })

@@ -11,9 +11,9 @@ import (
 	"rescind/internal/storage/diskstore"
 )
 
-// dropAgainstAMap compares with a plain map of everything ever committed, while
-// the clock goes forth and back and the store is reopened: what has not lapsed is
-// never gone, and what has for longer than a bucket is not there.
+// dropAgainstAMap compares the store with a plain map of everything ever committed, while the clock moves forwards and
+// backwards and the store is reopened. No unexpired record may be missing, and no record may remain that expired more
+// than a bucket ago.
 func dropAgainstAMap(t *testing.T, b Backend) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := b.New(t)
@@ -46,8 +46,7 @@ func dropAgainstAMap(t *testing.T, b Backend) {
 	})
 }
 
-// checkAgainst holds s against the join of all that was ever committed, at now,
-// when the latest Drop was at latest.
+// checkAgainst compares s with the merge of all records ever committed, at the time now. The latest Drop was at latest.
 func checkAgainst(t *rapid.T, b Backend, s Store, model Set, now, latest rescind.Millis) {
 	var all []rescind.Record
 	if _, err := s.Load(context.Background(), 0, func(r rescind.Record) { all = append(all, r) }); err != nil {
@@ -74,8 +73,8 @@ func checkAgainst(t *rapid.T, b Backend, s Store, model Set, now, latest rescind
 	}
 }
 
-// dropAtTheBorder: a record stays until its bucket's last possible one has
-// lapsed, and goes with the next millisecond.
+// dropAtTheBorder checks that a record stays until the last possible record of its bucket has expired, and is dropped a
+// millisecond later.
 func dropAtTheBorder(t *testing.T, b Backend) {
 	width, margin := rescind.Millis(b.BucketWidth.Milliseconds()), rescind.Millis(rescind.RetentionMargin.Milliseconds())
 	last := width*1000 - 1 // of its bucket

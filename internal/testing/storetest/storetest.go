@@ -36,7 +36,7 @@ type T interface {
 	Cleanup(f func())
 }
 
-// Place is where records are kept: a folder or a stream.
+// Place is where records are kept: a data directory or a stream.
 type Place interface {
 	// Open opens a store, which the place closes when the test ends. It opens the
 	// one place again after Close or Crash.
@@ -52,15 +52,15 @@ type Backend struct {
 	New         func(t T) Place // an empty one
 	BucketWidth time.Duration
 
-	// Atomic says that a batch is there as a whole or not at all. If not, one for
-	// which Commit has not returned may be there in part.
+	// Atomic means that a batch is stored completely or not at all. Otherwise a batch whose Commit has not returned may
+	// be stored in part.
 	Atomic bool
 
 	// Crashes is how often a test crashes a place, over and over.
 	Crashes int
 }
 
-// Far is when records of tests lapse.
+// Far is when the tests' records expire.
 const Far = rescind.Millis(4e12)
 
 // Record returns record number n.
@@ -122,8 +122,7 @@ func Run(t *testing.T, b Backend) {
 	}
 }
 
-// committedSurvivesCrashes crashes again and again: what Commit had returned nil
-// for is there.
+// committedSurvivesCrashes crashes the store repeatedly, and checks that every successful commit survives.
 func committedSurvivesCrashes(t *testing.T, b Backend) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	p, want := b.New(t), Set{}
@@ -227,8 +226,8 @@ func commitsOfOneDigestJoin(t *testing.T, b Backend) {
 	}
 }
 
-// badBatchesAreRefused: what Load would take for damage must not get in, and
-// refusing it must not stop the store.
+// badBatchesAreRefused checks that the store refuses a batch that Load would take for damage, and keeps working
+// afterwards.
 func badBatchesAreRefused(t *testing.T, b Backend) {
 	p := b.New(t)
 	s, _ := Open(t, p)
@@ -255,7 +254,7 @@ func badBatchesAreRefused(t *testing.T, b Backend) {
 	}
 }
 
-// epochsAreUnused: no two lives are the same to others.
+// epochsAreUnused checks that no two process runs have the same origin and epoch.
 func epochsAreUnused(t *testing.T, b Backend) {
 	p := b.New(t)
 	type life struct{ origin, epoch uint64 }

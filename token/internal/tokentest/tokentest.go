@@ -173,7 +173,7 @@ func (c *Consumer) Consume(_ context.Context, t rescind.Token, _ rescind.Mode) e
 	return nil
 }
 
-// Doubter is a node that knows whether its clock is right, and consumes anything.
+// Doubter is a node that knows whether its clock is right, and consumes any token.
 type Doubter struct {
 	*Node
 	Knows bool
@@ -203,8 +203,8 @@ func JWK(key any, kid string, change func(*jwks.JWK)) jwks.JWK {
 // JWKS returns a JWK Set.
 func JWKS(keys ...jwks.JWK) []byte { return must(json.Marshal(map[string]any{"keys": keys})) }
 
-// Lend returns a string in a buffer, as web frameworks hand them out that use their
-// buffers again, and what writes the next request's text into that buffer.
+// Lend returns a string that lies in a reusable buffer, as some web frameworks do, and a function that writes the next
+// request's text into that buffer.
 func Lend(s string) (string, func(next string)) {
 	buffer := []byte(s)
 	return unsafe.String(&buffer[0], len(buffer)), func(next string) {

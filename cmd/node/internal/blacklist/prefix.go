@@ -22,7 +22,7 @@ func (o *Options) strip(key string) (string, error) {
 	return id, nil
 }
 
-// keepsPrefixes reports whether the user has said that the tokens' claims have what looks like a key prefix.
+// keepsPrefixes reports whether the user has stated that the tokens' claims have what looks like a key prefix.
 func (o *Options) keepsPrefixes() bool {
 	return o.Insist || o.StripPrefix != nil && *o.StripPrefix == ""
 }

@@ -74,8 +74,7 @@ func TestStatusShowsTheStartOfAListInMemory(t *testing.T) {
 	}
 }
 
-// TestStatusForScripts: the exit code says the worst, and never a warning where the node
-// said nothing.
+// The exit code reflects the worst finding, and is never a warning if the node has reported none.
 func TestStatusForScripts(t *testing.T) {
 	for answer, want := range map[string]int{
 		`{"ready": true}`: 0,
