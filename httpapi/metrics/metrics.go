@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime"
-	"slices"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -80,8 +79,6 @@ func OfNode(n Node) prometheus.Collector {
 	return nodeCollector(n, func() bool { return false }, ofStatus)
 }
 
-var ofStatus = slices.Concat(ofNode, ofPeers, ofReplication, unlessInMemory(ofStore), ofTransports)
-
 func nodeCollector(n Node, draining func() bool, rows []metric[status]) prometheus.Collector {
 	look := func() status {
 		s := status{Status: n.Status(), draining: draining()}
@@ -94,7 +91,7 @@ func nodeCollector(n Node, draining func() bool, rows []metric[status]) promethe
 // New returns the metrics of the sources in cfg, in a new registry.
 func New(cfg Config) *Metrics {
 	m := &Metrics{Registry: prometheus.NewRegistry()}
-	receivers := func() []ssf.ReceiverStats { return nil }
+	var receivers func() []ssf.ReceiverStats
 	if cfg.Transmitter != nil {
 		receivers = cfg.Transmitter.Stats
 	}
@@ -109,15 +106,15 @@ func New(cfg Config) *Metrics {
 		promtable.Of(func() string { return cfg.Version }, ofBuild),
 		promtable.Of(func() *Metrics { return m }, ofServers),
 		promtable.Of(func() *access.Stats { return cfg.Callers }, ofCallers),
-		promtable.Of(cfg.Providers.Entries, ofProviders),
-		promtable.Of(optional(cfg.Warnings), ofWarnings),
+		promtable.OfEach(cfg.Providers.Entries, ofProviders),
+		promtable.OfOptional(cfg.Warnings, ofWarnings),
 		tokenmetrics.OfVerifier(cfg.Verifier),
 		tokenmetrics.OfIssuer(cfg.Issued),
-		promtable.Of(orNothing(cfg.EventPolls), ofPolls),
-		promtable.Of(receivers, receiverRows),
-		promtable.Of(optional(cfg.Settings), ofSettings),
-		promtable.Of(orNothing(cfg.Certificates), ofCertificates),
-		promtable.Of(orNothing(cfg.Rooms), ofRooms),
+		promtable.OfEach(cfg.EventPolls, ofPolls),
+		promtable.OfEach(receivers, receiverRows),
+		promtable.OfOptional(cfg.Settings, ofSettings),
+		promtable.OfEach(cfg.Certificates, ofCertificates),
+		promtable.OfEach(cfg.Rooms, ofRooms),
 	)
 	m.Handler = promhttp.HandlerFor(m.Registry, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelError),
@@ -132,24 +129,6 @@ func New(cfg Config) *Metrics {
 var ofBuild = []metric[string]{
 	{"build_info", "Always 1; the labels give the Rescind and Go versions.", "version goversion",
 		func(version string, put put) { put(1, promtable.Label(version), runtime.Version()) }},
-}
-
-// optional returns a source of nil where there is nothing to ask.
-func optional[S any](ask func() S) func() *S {
-	return func() *S {
-		if ask == nil {
-			return nil
-		}
-		s := ask()
-		return &s
-	}
-}
-
-func orNothing[S any](ask func() []S) func() []S {
-	if ask == nil {
-		return func() []S { return nil }
-	}
-	return ask
 }
 
 // putAll makes one series of each count; the names are the node's own.

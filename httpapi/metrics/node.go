@@ -1,6 +1,9 @@
 package metrics
 
 import (
+	"maps"
+	"slices"
+
 	"rescind"
 	"rescind/cluster"
 	"rescind/internal/promtable"
@@ -126,18 +129,6 @@ var ofNode = []metric[status]{
 		func(s status, put put) { put(s.Window) }},
 	{"staleness_bound_observed_seconds", "The staleness bound, sampled every 100 ms while it is known.", "",
 		func(s status, put put) { put(s.StalenessSeen) }},
-	{"queue_length", "Items waiting in an internal queue.", "queue",
-		func(s status, put put) {
-			for _, q := range s.Queues {
-				put(q.Length, q.Name)
-			}
-		}},
-	{"queue_limit", "Capacity of an internal queue.", "queue",
-		func(s status, put put) {
-			for _, q := range s.Queues {
-				put(q.Limit, q.Name)
-			}
-		}},
 	{"inbox_bytes", "Size of the messages from other nodes that are waiting in the inbox queue.", "",
 		func(s status, put put) { put(s.InboxBytes) }},
 	{"revocations_pending", "Revocations that are in effect only at this follower; absent on a member.", "",
@@ -168,7 +159,20 @@ var ofNode = []metric[status]{
 		}},
 }
 
+var ofQueue = []metric[cluster.Queue]{
+	{"queue_length", "Items waiting in an internal queue.", "queue",
+		func(q cluster.Queue, put put) { put(q.Length, q.Name) }},
+	{"queue_limit", "Capacity of an internal queue.", "queue",
+		func(q cluster.Queue, put put) { put(q.Limit, q.Name) }},
+}
+
 var ofReplication = []metric[status]{
+	{"transport_first_total", "Revocations that arrived over this transport first.", "transport",
+		func(s status, put put) {
+			for _, t := range s.Transports {
+				put(s.Counters.FirstBy(t.Name), promtable.Label(t.Name))
+			}
+		}},
 	{"records_applied_total", "Records from other nodes that changed this node's revocation list.", "",
 		func(s status, put put) { put(s.Counters.Applied) }},
 	{"repairs_total", "Ranges of records requested to fill a gap in replication.", "",
@@ -242,18 +246,21 @@ var ofReplication = []metric[status]{
 		func(s status, put put) { put(s.Counters.CompareBytes) }},
 }
 
-// unlessInMemory returns rows that have no series on a node which keeps its list in memory.
-func unlessInMemory(rows []metric[status]) (limited []metric[status]) {
-	for _, row := range rows {
-		values := row.Values
-		row.Values = func(s status, put put) {
-			if !s.InMemory {
-				values(s, put)
-			}
-		}
-		limited = append(limited, row)
+// ofStatus has all rows that read a node's status.
+var ofStatus = slices.Concat(
+	ofNode, ofPeerWindows, ofReplication,
+	promtable.Each[metric[status]](func(s status) []peer { return slices.Collect(maps.Values(s.peers)) }, ofPeer),
+	promtable.Each[metric[status]](func(s status) []cluster.Queue { return s.Queues }, ofQueue),
+	promtable.Each[metric[status]](func(s status) []cluster.TransportStatus { return s.Transports }, ofTransport),
+	promtable.Each[metric[status]](unlessInMemory, ofStore),
+)
+
+// unlessInMemory selects no status on a node that keeps its list in memory, because that node has no store.
+func unlessInMemory(s status) []status {
+	if s.InMemory {
+		return nil
 	}
-	return limited
+	return []status{s}
 }
 
 var ofStore = []metric[status]{
@@ -309,91 +316,41 @@ var ofStore = []metric[status]{
 		func(s status, put put) { put(s.Store.Strangers) }},
 }
 
-var ofTransports = []metric[status]{
+var ofTransport = []metric[cluster.TransportStatus]{
 	{"transport_connected", "1 if the transport is connected to another member or to a server.", "transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.Connected, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.Connected, promtable.Label(t.Name)) }},
 	{"transport_sent_messages_total", "Messages sent.", "transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.Sent, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.Sent, promtable.Label(t.Name)) }},
 	{"transport_sent_bytes_total", "Bytes sent.", "transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.SentBytes, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.SentBytes, promtable.Label(t.Name)) }},
 	{"transport_received_messages_total", "Messages received.", "transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.Received, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.Received, promtable.Label(t.Name)) }},
 	{"transport_received_bytes_total", "Bytes received.", "transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.ReceivedBytes, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.ReceivedBytes, promtable.Label(t.Name)) }},
 	{
 		"transport_dropped_messages_total",
 		"Messages not sent because the queue was full, they were too large, or the transport was disconnected.",
 		"transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.Dropped, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.Dropped, promtable.Label(t.Name)) }},
 	{
 		"transport_overrun_messages_total",
 		"Messages lost because they arrived faster than the transport could process them.",
 		"transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.Overrun, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.Overrun, promtable.Label(t.Name)) }},
 	{
 		"transport_refused_connections_total",
 		"Inbound connections rejected because of the connection or memory limit.",
 		"transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.Refused, promtable.Label(t.Name))
-			}
-		}},
-	{"transport_first_total", "Revocations that arrived over this transport first.", "transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(s.Counters.FirstBy(t.Name), promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.Refused, promtable.Label(t.Name)) }},
 	{"transport_reconnects_total", "Times that the transport reconnected.", "transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.Reconnects, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.Reconnects, promtable.Label(t.Name)) }},
 	{
 		"transport_logins_refused_total",
 		"Connections to NATS that failed because either side rejected the other's credentials or certificate.",
 		"transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.LoginsRefused, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.LoginsRefused, promtable.Label(t.Name)) }},
 	{"transport_errors_total", "Send and connection errors.", "transport",
-		func(s status, put put) {
-			for _, t := range s.Transports {
-				put(t.Errors, promtable.Label(t.Name))
-			}
-		}},
+		func(t cluster.TransportStatus, put put) { put(t.Errors, promtable.Label(t.Name)) }},
 }
 
 // used returns how much of its limits the live revocations take.

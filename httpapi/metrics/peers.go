@@ -18,40 +18,7 @@ const (
 // otherPeers names the shared series; no host can be called so.
 const otherPeers = "(other)"
 
-var ofPeers = []metric[status]{
-	{
-		"staleness_seconds",
-		"Upper bound on this node's staleness relative to one peer; +Inf until it is measured.",
-		"peer",
-		func(s status, put put) {
-			for name, p := range s.peers {
-				put(p.staleness, name)
-			}
-		}},
-	{
-		"clock_skew_seconds",
-		"How far a peer's wall clock is ahead of this node's; 0 until it is measured.",
-		"peer",
-		func(s status, put put) {
-			for name, p := range s.peers {
-				put(p.skew, name)
-			}
-		}},
-	{
-		"peer_behind_records",
-		"Revocations that a peer has announced and this node has not received yet.",
-		"peer",
-		func(s status, put put) {
-			for name, p := range s.peers {
-				put(p.behind, name)
-			}
-		}},
-	{"peer_unacknowledged_records", "Revocations from this node that a peer has not acknowledged yet.", "peer",
-		func(s status, put put) {
-			for name, p := range s.peers {
-				put(p.unacked, name)
-			}
-		}},
+var ofPeerWindows = []metric[status]{
 	{"peer_propagation_seconds", "The same as rescind_propagation_seconds, for one peer.", "peer",
 		func(s status, put put) {
 			for name, w := range s.windows {
@@ -60,9 +27,30 @@ var ofPeers = []metric[status]{
 		}},
 }
 
+var ofPeer = []metric[peer]{
+	{
+		"staleness_seconds",
+		"Upper bound on this node's staleness relative to one peer; +Inf until it is measured.",
+		"peer",
+		func(p peer, put put) { put(p.staleness, p.name) }},
+	{
+		"clock_skew_seconds",
+		"How far a peer's wall clock is ahead of this node's; 0 until it is measured.",
+		"peer",
+		func(p peer, put put) { put(p.skew, p.name) }},
+	{
+		"peer_behind_records",
+		"Revocations that a peer has announced and this node has not received yet.",
+		"peer",
+		func(p peer, put put) { put(p.behind, p.name) }},
+	{"peer_unacknowledged_records", "Revocations from this node that a peer has not acknowledged yet.", "peer",
+		func(p peer, put put) { put(p.unacked, p.name) }},
+}
+
 // peer is what the members of one name share: two may go by one, e.g. after a
 // folder was lost, and a second series of that name would spoil the whole scrape.
 type peer struct {
+	name            string
 	staleness, skew float64 // the worst of them
 	behind, unacked uint64
 }
@@ -84,6 +72,7 @@ func (s *status) count() {
 		}
 		name := peerLabel(s.peers, m.Name, MaxPeers)
 		p := s.peers[name]
+		p.name = name
 		p.staleness = max(p.staleness, promtable.Age(m.Staleness, m.Known))
 		if skew := m.ClockSkew.Seconds(); math.Abs(skew) >= math.Abs(p.skew) {
 			p.skew = skew

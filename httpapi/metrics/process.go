@@ -9,52 +9,27 @@ import (
 	"rescind/internal/admission"
 )
 
-var ofCertificates = []metric[[]diagnosis.Certificate]{
+var ofCertificates = []metric[diagnosis.Certificate]{
 	{"certificate_expiry_timestamp_seconds",
 		"Unix time at which the earliest certificate or CRL in the setting's file expires.", "file",
-		func(s []diagnosis.Certificate, put put) {
-			for _, c := range s {
-				put(c.Expires.Unix(), c.Setting)
-			}
-		}},
+		func(c diagnosis.Certificate, put put) { put(c.Expires.Unix(), c.Setting) }},
 }
 
-// ofSettings is made of nil where the settings are fixed.
-var ofSettings = []metric[*diagnosis.Settings]{
+var ofSettings = []metric[diagnosis.Settings]{
 	{"config_hash",
 		"Hash of the settings that should be the same on all nodes; differing values mean inconsistent settings.", "",
-		func(s *diagnosis.Settings, put put) {
-			if s != nil {
-				put(firstBits(s.Digest))
-			}
-		}},
+		func(s diagnosis.Settings, put put) { put(firstBits(s.Digest)) }},
 	{"config_last_reload_successful",
 		"1 if the last reload of the settings and their files succeeded; at 0 the previous values stay in effect.", "",
-		func(s *diagnosis.Settings, put put) {
-			if s != nil {
-				put(len(s.Failing) == 0)
-			}
-		}},
+		func(s diagnosis.Settings, put put) { put(len(s.Failing) == 0) }},
 	{"config_last_reload_success_timestamp_seconds",
 		"Unix time of the last successful reload of the settings.", "",
-		func(s *diagnosis.Settings, put put) {
-			if s != nil {
-				put(float64(s.ReadAt.UnixMilli()) / 1000)
-			}
-		}},
+		func(s diagnosis.Settings, put put) { put(float64(s.ReadAt.UnixMilli()) / 1000) }},
 	{"config_reload_failures_total", "Reloads that failed because a changed setting or file was unusable.", "",
-		func(s *diagnosis.Settings, put put) {
-			if s != nil {
-				put(s.Failures)
-			}
-		}},
+		func(s diagnosis.Settings, put put) { put(s.Failures) }},
 	{"config_restart_required",
 		"Changed settings that need a restart to take effect.", "",
-		func(s *diagnosis.Settings, put put) {
-			if s != nil {
-				put(len(s.NeedRestart))
-			}
-		}},
+		func(s diagnosis.Settings, put put) { put(len(s.NeedRestart)) }},
 }
 
 // firstBits are 48: a float64 holds them exactly.
@@ -84,27 +59,15 @@ func limitsOf(s *access.Stats) map[string]*access.LimitStats {
 	return map[string]*access.LimitStats{"admin": &s.Admin, "client": &s.Client, "secret": &s.Secret}
 }
 
-var ofRooms = []metric[[]admission.Stats]{
+var ofRooms = []metric[admission.Stats]{
 	{"admission_used", "Connections, HTTP/2 requests or gRPC calls that clients currently hold.", "of",
-		func(s []admission.Stats, put put) {
-			for _, limit := range s {
-				put(limit.Used, limit.Name)
-			}
-		}},
+		func(limit admission.Stats, put put) { put(limit.Used, limit.Name) }},
 	{"admission_limit",
 		"Limit on connections, HTTP/2 requests or gRPC calls, derived from RLIMIT_NOFILE and memory.limit.", "of",
-		func(s []admission.Stats, put put) {
-			for _, limit := range s {
-				put(limit.Most, limit.Name)
-			}
-		}},
+		func(limit admission.Stats, put put) { put(limit.Most, limit.Name) }},
 	{"admission_refused_total",
 		"Clients rejected because the overall limit, or the limit for their address, was reached.", "of",
-		func(s []admission.Stats, put put) {
-			for _, limit := range s {
-				put(limit.Refused, limit.Name)
-			}
-		}},
+		func(limit admission.Stats, put put) { put(limit.Refused, limit.Name) }},
 }
 
 var ofServers = []metric[*Metrics]{

@@ -30,12 +30,25 @@ type Row[S any] = struct {
 type table[S any] struct {
 	rows  []Row[S]
 	descs []*prometheus.Desc
-	look  func() S
+	look  func() []S
 }
 
 // Of returns the metrics that rows make of what look returns once a scrape. A package declares
 // its own type of Row, so that its tables need no field names.
 func Of[S any, R ~Row[S]](look func() S, rows []R) prometheus.Collector {
+	return OfEach(func() []S { return []S{look()} }, rows)
+}
+
+// OfOptional is like Of, but look may be nil. The metrics then have no values.
+func OfOptional[S any, R ~Row[S]](look func() S, rows []R) prometheus.Collector {
+	if look == nil {
+		return OfEach(nil, rows)
+	}
+	return Of(look, rows)
+}
+
+// OfEach is like Of, but applies the rows to each source that look returns. A nil look means that there are none.
+func OfEach[S any, R ~Row[S]](look func() []S, rows []R) prometheus.Collector {
 	t := &table[S]{look: look}
 	for _, r := range rows {
 		m := Row[S](r)
@@ -43,6 +56,21 @@ func Of[S any, R ~Row[S]](look func() S, rows []R) prometheus.Collector {
 		t.descs = append(t.descs, prometheus.NewDesc("rescind_"+m.Name, m.Help, strings.Fields(m.Labels), nil))
 	}
 	return t
+}
+
+// Each turns rows that read an element into rows that read a source. They apply to every element that list finds in
+// the source.
+func Each[Out ~Row[S], S, E any, In ~Row[E]](list func(S) []E, rows []In) []Out {
+	var all []Out
+	for _, r := range rows {
+		row := Row[E](r)
+		all = append(all, Out{row.Name, row.Help, row.Labels, func(source S, put Put) {
+			for _, element := range list(source) {
+				row.Values(element, put)
+			}
+		}})
+	}
+	return all
 }
 
 // Describe implements prometheus.Collector.
@@ -54,7 +82,15 @@ func (t *table[S]) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (t *table[S]) Collect(ch chan<- prometheus.Metric) {
-	source := t.look()
+	if t.look == nil {
+		return
+	}
+	for _, source := range t.look() {
+		t.collect(source, ch)
+	}
+}
+
+func (t *table[S]) collect(source S, ch chan<- prometheus.Metric) {
 	for i, m := range t.rows {
 		kind := prometheus.GaugeValue
 		if strings.HasSuffix(m.Name, "_total") {

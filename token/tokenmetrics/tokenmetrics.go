@@ -4,6 +4,8 @@
 package tokenmetrics
 
 import (
+	"slices"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"rescind/internal/promtable"
@@ -13,18 +15,17 @@ import (
 
 // OfVerifier returns the metrics of v: its checks by result, its keys, status lists and cache.
 func OfVerifier(v *token.Verifier) prometheus.Collector {
-	return promtable.Of(func() *token.Verifier { return v }, ofVerifier)
+	return promtable.Of(func() *token.Verifier { return v }, slices.Concat(
+		ofVerifier,
+		promtable.Each[metric[*token.Verifier]]((*token.Verifier).KeySources, ofKeySource),
+		promtable.Each[metric[*token.Verifier]]((*token.Verifier).StatusSources, ofStatusSource),
+	))
 }
 
 // OfIssuer returns a collector for an issuer's metrics. Pass the issuer's Stats method as stats. If stats is nil,
 // the metrics have no values.
 func OfIssuer(stats func() issuer.Stats) prometheus.Collector {
-	return promtable.Of(func() *issuer.Stats {
-		if stats == nil {
-			return nil
-		}
-		return new(stats())
-	}, ofIssuer)
+	return promtable.OfOptional(stats, ofIssuer)
 }
 
 type (
@@ -41,58 +42,6 @@ var ofVerifier = []metric[*token.Verifier]{
 		}},
 	{"check_seconds", "Time to check a token, sampled for one check in 1,024.", "",
 		func(s *token.Verifier, put put) { put(s.CheckStats().Times) }},
-	{"jwks_age_seconds", "Age of the issuer's last successfully fetched key set; +Inf until there is one.", "issuer",
-		func(s *token.Verifier, put put) {
-			for _, k := range s.KeySources() {
-				put(promtable.Age(k.Age, k.Keys > 0), promtable.Label(k.Issuer))
-			}
-		}},
-	{"jwks_keys", "Usable keys of the issuer.", "issuer",
-		func(s *token.Verifier, put put) {
-			for _, k := range s.KeySources() {
-				put(k.Keys, promtable.Label(k.Issuer))
-			}
-		}},
-	{
-		"jwks_keys_skipped",
-		"Unusable keys that the issuer publishes; tokens signed with them are rejected.",
-		"issuer",
-		func(s *token.Verifier, put put) {
-			for _, k := range s.KeySources() {
-				put(k.Skipped, promtable.Label(k.Issuer))
-			}
-		}},
-	{"jwks_failures_total", "Failed fetches of the issuer's key set.", "issuer",
-		func(s *token.Verifier, put put) {
-			for _, k := range s.KeySources() {
-				put(k.Failures, promtable.Label(k.Issuer))
-			}
-		}},
-	{"status_list_age_seconds", "Age of the issuer's oldest cached status list.", "issuer",
-		func(s *token.Verifier, put put) {
-			for _, l := range s.StatusSources() {
-				put(l.Age, promtable.Label(l.Issuer))
-			}
-		}},
-	{"status_lists", "Status lists of the issuer that tokens refer to.", "issuer",
-		func(s *token.Verifier, put put) {
-			for _, l := range s.StatusSources() {
-				put(l.Lists, promtable.Label(l.Issuer))
-			}
-		}},
-	{"status_lists_missing",
-		"Status lists of the issuer that tokens refer to but that have not been fetched.", "issuer",
-		func(s *token.Verifier, put put) {
-			for _, l := range s.StatusSources() {
-				put(l.Missing, promtable.Label(l.Issuer))
-			}
-		}},
-	{"status_list_failures_total", "Failed fetches of the issuer's status lists.", "issuer",
-		func(s *token.Verifier, put put) {
-			for _, l := range s.StatusSources() {
-				put(l.Failures, promtable.Label(l.Issuer))
-			}
-		}},
 	{"token_cache_hits_total", "Tokens found in the cache of verified tokens, which skips the signature check.", "",
 		func(s *token.Verifier, put put) { put(s.CacheStats().Hits) }},
 	{"token_cache_misses_total", "Tokens not found in the cache of verified tokens, including malformed ones.", "",
@@ -107,27 +56,40 @@ var ofVerifier = []metric[*token.Verifier]{
 		func(s *token.Verifier, put put) { put(s.CacheStats().Signatures) }},
 }
 
-// ofIssuer lists the issuer's metrics. Their argument is nil if the node has no issuer.
-var ofIssuer = []metric[*issuer.Stats]{
+var ofKeySource = []metric[token.KeySource]{
+	{"jwks_age_seconds", "Age of the issuer's last successfully fetched key set; +Inf until there is one.", "issuer",
+		func(k token.KeySource, put put) { put(promtable.Age(k.Age, k.Keys > 0), promtable.Label(k.Issuer)) }},
+	{"jwks_keys", "Usable keys of the issuer.", "issuer",
+		func(k token.KeySource, put put) { put(k.Keys, promtable.Label(k.Issuer)) }},
+	{
+		"jwks_keys_skipped",
+		"Unusable keys that the issuer publishes; tokens signed with them are rejected.",
+		"issuer",
+		func(k token.KeySource, put put) { put(k.Skipped, promtable.Label(k.Issuer)) }},
+	{"jwks_failures_total", "Failed fetches of the issuer's key set.", "issuer",
+		func(k token.KeySource, put put) { put(k.Failures, promtable.Label(k.Issuer)) }},
+}
+
+var ofStatusSource = []metric[token.StatusSource]{
+	{"status_list_age_seconds", "Age of the issuer's oldest cached status list.", "issuer",
+		func(l token.StatusSource, put put) { put(l.Age, promtable.Label(l.Issuer)) }},
+	{"status_lists", "Status lists of the issuer that tokens refer to.", "issuer",
+		func(l token.StatusSource, put put) { put(l.Lists, promtable.Label(l.Issuer)) }},
+	{"status_lists_missing",
+		"Status lists of the issuer that tokens refer to but that have not been fetched.", "issuer",
+		func(l token.StatusSource, put put) { put(l.Missing, promtable.Label(l.Issuer)) }},
+	{"status_list_failures_total", "Failed fetches of the issuer's status lists.", "issuer",
+		func(l token.StatusSource, put put) { put(l.Failures, promtable.Label(l.Issuer)) }},
+}
+
+var ofIssuer = []metric[issuer.Stats]{
 	{"refreshes_total", "Refresh tokens exchanged on this node.", "",
-		func(s *issuer.Stats, put put) {
-			if s != nil {
-				put(s.Refreshed)
-			}
-		}},
+		func(s issuer.Stats, put put) { put(s.Refreshed) }},
 	{
 		"refresh_retries_total",
 		"Retried refreshes: the token was presented again while its successor was unused, and got that successor.",
 		"",
-		func(s *issuer.Stats, put put) {
-			if s != nil {
-				put(s.Retried)
-			}
-		}},
+		func(s issuer.Stats, put put) { put(s.Retried) }},
 	{"refresh_reuses_total", "Reused refresh tokens, which suggest theft; each ended its session.", "",
-		func(s *issuer.Stats, put put) {
-			if s != nil {
-				put(s.Reused)
-			}
-		}},
+		func(s issuer.Stats, put put) { put(s.Reused) }},
 }
