@@ -2,6 +2,8 @@ package tracing
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
@@ -64,10 +66,4 @@ func (c transport) Get(key string) string {
 // Set does nothing: only what comes in is read.
 func (c transport) Set(string, string) {}
 
-func (c transport) Keys() []string {
-	keys := make([]string, 0, len(c))
-	for key := range c {
-		keys = append(keys, key)
-	}
-	return keys
-}
+func (c transport) Keys() []string { return slices.Collect(maps.Keys(c)) }

@@ -22,18 +22,13 @@ func BackupCommand() *cobra.Command {
 The file holds no identifiers and is encrypted with the cluster's key. A follower's
 file is encrypted with the follower key; the follower needs no parent to write it.`}
 	flags := addClientFlags(Flags(cmd), adminAddr)
-	cmd.RunE = Action(func(ctx context.Context, e Env) error {
-		c, err := flags.newClient()
-		if err != nil {
-			return err
-		}
-		return c.backup(ctx, e, e.Args[0])
-	})
+	cmd.RunE = flags.action((*apiClient).backup)
 	return cmd
 }
 
-// backup writes a backup to path. The file appears under that name only when it is complete.
-func (c *apiClient) backup(ctx context.Context, e Env, path string) error {
+// backup writes a backup to the file that the operand names. The file appears under that name only when it is complete.
+func (c *apiClient) backup(ctx context.Context, e Env) error {
+	path := e.Args[0]
 	file, err := c.stream(ctx, http.MethodGet, "/v1/backup", nil, "")
 	if err != nil {
 		return err

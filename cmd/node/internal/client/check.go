@@ -3,7 +3,9 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"unicode"
@@ -78,13 +80,14 @@ func (c *apiClient) check(ctx context.Context, e Env, raw string, refresh bool) 
 	if refresh {
 		path += "?require_type=refresh"
 	}
-	status, header, answer, err := c.exchange(ctx, http.MethodGet, path, raw, nil)
+	answer, err := c.do(ctx, http.MethodGet, path, raw, nil)
+	status := answer.status
 	switch {
 	case err != nil:
 		return err
 	case status == http.StatusUnauthorized && damage != nil: // The whole token may well be valid.
 		return Usage("the token was not checked: %v", damage)
-	case status == http.StatusOK && len(header["X-Auth-Subject"]) == 0:
+	case status == http.StatusOK && len(answer.header["X-Auth-Subject"]) == 0:
 		return &ExitError{
 			ExitUnreachable, errors.New("the server is not a Rescind node: it answered 200 without an X-Auth-Subject " +
 				"header; check --addr"),
@@ -97,13 +100,17 @@ func (c *apiClient) check(ctx context.Context, e Env, raw string, refresh bool) 
 	case status == http.StatusServiceUnavailable:
 		code, word = ExitStale, "unknown"
 	case status != http.StatusUnauthorized:
-		return problemOf(status, answer)
+		return answer.problem()
 	}
-	c.print(e.Stdout, map[string]any{"verdict": word, "status": status}, word)
+	if c.json {
+		_ = json.NewEncoder(e.Stdout).Encode(map[string]any{"verdict": word, "status": status})
+	} else {
+		fmt.Fprintln(e.Stdout, word)
+	}
 	if code == ExitOK {
 		return nil
 	}
-	refusal := problemOf(status, answer)
+	refusal := answer.problem()
 	return &ExitError{code, errors.Join(refusal, typeHint(refusal.Error()))}
 }
 

@@ -18,6 +18,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"rescind/internal/problem"
@@ -84,6 +85,17 @@ func localAddr(first ...string) string {
 		return "https://" + net.JoinHostPort(host, port)
 	}
 	return net.JoinHostPort(host, port)
+}
+
+// action is like [Action] for a command that has nothing to check before it creates its client.
+func (f clientFlags) action(run func(*apiClient, context.Context, Env) error) func(*cobra.Command, []string) error {
+	return Action(func(ctx context.Context, e Env) error {
+		c, err := f.newClient()
+		if err != nil {
+			return err
+		}
+		return run(c, ctx, e)
+	})
 }
 
 func (f clientFlags) newClient() (*apiClient, error) {
@@ -154,42 +166,67 @@ func loadRoots(caFile string) (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// do sends a request with a bearer token and returns the status and the body.
-func (c *apiClient) do(ctx context.Context, method, path, bearer string, body any) (int, []byte, error) {
-	status, _, answer, err := c.exchange(ctx, method, path, bearer, body)
-	return status, answer, err
+// response is a node's answer with its whole body.
+type response struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
+// decode decodes the body into view, as decodeResponse does.
+func (r response) decode(view any) error {
+	if err := decodeResponse(r.body, view); err != nil {
+		return fmt.Errorf("read the node's answer: %w", err)
+	}
+	return nil
+}
+
+// printJSON prints the body on one line.
+func (r response) printJSON(w io.Writer) error {
+	_, err := fmt.Fprintf(w, "%s\n", sanitizeJSON(bytes.TrimSpace(r.body)))
+	return err
+}
+
+// ask sends a request with the admin token, and decodes the answer into view. Any status but 200 is an error.
+func (c *apiClient) ask(ctx context.Context, method, path string, body, view any) (response, error) {
+	answer, err := c.do(ctx, method, path, c.admin, body)
+	if err != nil {
+		return answer, err
+	}
+	if answer.status != http.StatusOK {
+		return answer, answer.problem()
+	}
+	return answer, answer.decode(view)
 }
 
 // noRedirect keeps the client from following redirects. A node never redirects, and a proxy's login page must not pass
 // for its response.
 func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// exchange is like do, but also returns the headers.
-func (c *apiClient) exchange(ctx context.Context, method, path, bearer string, body any) (
-	int, http.Header, []byte, error,
-) {
+// do sends a request with a bearer token, and with body as JSON unless it is nil.
+func (c *apiClient) do(ctx context.Context, method, path, bearer string, body any) (response, error) {
 	var content io.Reader
 	mediaType := ""
 	if body != nil {
 		b, err := json.Marshal(body)
 		if err != nil {
-			return 0, nil, nil, fmt.Errorf("encode the request: %w", err)
+			return response{}, fmt.Errorf("encode the request: %w", err)
 		}
 		content, mediaType = bytes.NewReader(b), "application/json"
 	}
 	resp, err := c.send(ctx, method, path, bearer, content, mediaType)
 	if err != nil {
-		return 0, nil, nil, err
+		return response{}, err
 	}
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, 16<<20))
 	if err != nil {
-		return 0, nil, nil, &ExitError{ExitUnreachable, fmt.Errorf("read the node's answer: %w", err)}
+		return response{}, &ExitError{ExitUnreachable, fmt.Errorf("read the node's answer: %w", err)}
 	}
 	if c.wantsTLS(resp, answer) {
-		return 0, nil, nil, errWantsTLS
+		return response{}, errWantsTLS
 	}
-	return resp.StatusCode, resp.Header, answer, nil
+	return response{resp.StatusCode, resp.Header, answer}, nil
 }
 
 // stream sends a request with the admin token and no timeout, and returns the body of a 200 response. The caller closes
@@ -208,7 +245,7 @@ func (c *apiClient) stream(
 		if c.wantsTLS(resp, answer) {
 			return nil, errWantsTLS
 		}
-		return nil, problemOf(resp.StatusCode, answer)
+		return nil, response{resp.StatusCode, resp.Header, answer}.problem()
 	}
 	return resp.Body, nil
 }
@@ -270,22 +307,13 @@ func (c *apiClient) wantsTLS(resp *http.Response, answer []byte) bool {
 		!strings.Contains(resp.Header.Get("Content-Type"), "json") && bytes.Contains(answer, []byte("HTTPS"))
 }
 
-// problemOf converts an error response to an error.
-func problemOf(status int, answer []byte) error {
+// problem converts an error response to an error.
+func (r response) problem() error {
 	var p struct{ Type, Title, Detail string }
-	_ = decodeResponse(answer, &p) // A body that is not problem+json leaves the fields empty.
-	err := fmt.Errorf("the node answers %d: %s", status, cmp.Or(p.Detail, p.Title, http.StatusText(status)))
+	_ = decodeResponse(r.body, &p) // A body that is not problem+json leaves the fields empty.
+	err := fmt.Errorf("the node answers %d: %s", r.status, cmp.Or(p.Detail, p.Title, http.StatusText(r.status)))
 	if p.Type == problem.Pending.Type() || p.Type == problem.NotConfirmed.Type() {
 		return &ExitError{ExitUnconfirmed, err}
 	}
 	return err
-}
-
-// print writes v as JSON with --json, and words otherwise.
-func (c *apiClient) print(w io.Writer, v any, words string) {
-	if c.json {
-		_ = json.NewEncoder(w).Encode(v)
-		return
-	}
-	fmt.Fprintln(w, words)
 }

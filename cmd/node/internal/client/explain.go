@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -20,22 +19,17 @@ func (c *apiClient) explain(ctx context.Context, e Env, raw string, refresh bool
 	if refresh {
 		body["require_type"] = "refresh"
 	}
-	status, answer, err := c.do(ctx, http.MethodPost, "/v1/explain", c.admin, body)
+	var v admin.Explanation
+	answer, err := c.ask(ctx, http.MethodPost, "/v1/explain", body, &v)
 	if err != nil {
 		return err
 	}
-	if status != http.StatusOK {
-		return problemOf(status, answer)
-	}
-	var v admin.Explanation
-	if err := decodeResponse(answer, &v); err != nil {
-		return fmt.Errorf("read the node's answer: %w", err)
-	}
 	if c.json {
-		if _, err := fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer))); err != nil {
-			return err
-		}
-	} else if err := printExplanation(e.Stdout, v); err != nil {
+		err = answer.printJSON(e.Stdout)
+	} else {
+		err = printExplanation(e.Stdout, v)
+	}
+	if err != nil {
 		return err
 	}
 	switch v.Status {

@@ -15,11 +15,7 @@ func HealthcheckCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "healthcheck", Short: "Exit with 0 if the node is ready", Args: onlyAddr}
 	fresh := Flags(cmd).Bool("fresh", false, "also fail while the node's staleness exceeds checks.max-staleness")
 	flags := addClientFlags(Flags(cmd))
-	cmd.RunE = Action(func(ctx context.Context, _ Env) error {
-		c, err := flags.newClient()
-		if err != nil {
-			return err
-		}
+	cmd.RunE = flags.action(func(c *apiClient, ctx context.Context, _ Env) error {
 		if *fresh {
 			return c.healthcheck(ctx, "/readyz/fresh")
 		}
@@ -36,9 +32,9 @@ func (c *apiClient) healthcheck(ctx context.Context, path string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	status, answer, err := c.do(ctx, http.MethodGet, path, "", nil)
-	if err == nil && status != http.StatusOK {
-		err = &ExitError{ExitRefused, fmt.Errorf("not ready: %s", Sanitize(string(bytes.TrimSpace(answer))))}
+	answer, err := c.do(ctx, http.MethodGet, path, "", nil)
+	if err == nil && answer.status != http.StatusOK {
+		err = &ExitError{ExitRefused, fmt.Errorf("not ready: %s", Sanitize(string(bytes.TrimSpace(answer.body))))}
 	}
 	return err
 }

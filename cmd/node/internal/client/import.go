@@ -37,16 +37,16 @@ func addFileFlags(fs *pflag.FlagSet) {
 
 // fileOptions returns how to read --file.
 func (f revokeFlags) fileOptions() (opts blacklist.Options, err error) {
-	value := func(name string) string { return f.Lookup(name).Value.String() }
 	opts = blacklist.Options{
-		Scope: value("scope"), Issuer: value("iss"), IDColumn: value("id-column"), ExpiresColumn: value("expires-column"),
+		Scope: f.value("scope"), Issuer: f.value("iss"),
+		IDColumn: f.value("id-column"), ExpiresColumn: f.value("expires-column"),
 	}
 	opts.Insist, _ = f.GetBool("insist")
 	if f.Changed("strip-prefix") {
-		opts.StripPrefix = new(value("strip-prefix"))
+		opts.StripPrefix = new(f.value("strip-prefix"))
 	}
 	if f.Changed("timezone") {
-		if opts.Zone, err = blacklist.ParseZone(value("timezone")); err != nil {
+		if opts.Zone, err = blacklist.ParseZone(f.value("timezone")); err != nil {
 			return opts, Usage("revoke: --timezone %w", err)
 		}
 	}
@@ -54,7 +54,7 @@ func (f revokeFlags) fileOptions() (opts blacklist.Options, err error) {
 }
 
 // revokeFile sends the rows of --file, and prints the results: as JSON all of them, else the failures and the counts.
-func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags, query url.Values) error {
+func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags) error {
 	opts, err := flags.fileOptions()
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags, qu
 	}
 	rows.NarrowTokens(func(raw string) (blacklist.Claims, error) { return c.inspect(ctx, raw) })
 	upload := blacklist.NewUpload(rows, report.Unsent)
-	done, err := c.sendRows(ctx, query, upload, report)
+	done, err := c.sendRows(ctx, flags.query(), upload, report)
 	readErr := upload.Finish()
 	bar.End()
 	if err != nil {
@@ -121,17 +121,10 @@ const inspectTimeout = 20 * time.Second
 func (c *apiClient) inspect(ctx context.Context, raw string) (blacklist.Claims, error) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
-	status, header, answer, err := c.exchange(ctx, http.MethodPost, "/v1/explain", c.admin,
-		map[string]string{"token": raw})
+	var v admin.Explanation
+	answer, err := c.ask(ctx, http.MethodPost, "/v1/explain", map[string]string{"token": raw}, &v)
 	if err != nil {
 		return blacklist.Claims{}, err
-	}
-	if status != http.StatusOK {
-		return blacklist.Claims{}, problemOf(status, answer)
-	}
-	var v admin.Explanation
-	if err := decodeResponse(answer, &v); err != nil {
-		return blacklist.Claims{}, fmt.Errorf("read the node's answer: %w", err)
 	}
 	if v.Token == nil {
 		return blacklist.Claims{Rejection: cmp.Or(v.Reason, "the node gives no reason")}, nil
@@ -141,7 +134,7 @@ func (c *apiClient) inspect(ctx context.Context, raw string) (blacklist.Claims, 
 			return blacklist.Claims{Rejection: "its signing key is revoked"}, nil
 		}
 	}
-	now, err := http.ParseTime(header.Get("Date"))
+	now, err := http.ParseTime(answer.header.Get("Date"))
 	if err != nil {
 		now = time.Now()
 	}

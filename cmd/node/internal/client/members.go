@@ -79,12 +79,12 @@ func changeMembers(ctx context.Context, e Env, flags clientFlags, path, done str
 	if err != nil {
 		return err
 	}
-	status, answer, err := c.do(ctx, http.MethodPost, "/v1/members/"+path, c.admin, nil)
+	answer, err := c.do(ctx, http.MethodPost, "/v1/members/"+path, c.admin, nil)
 	if err != nil {
 		return err
 	}
-	if status != http.StatusNoContent {
-		return problemOf(status, answer)
+	if answer.status != http.StatusNoContent {
+		return answer.problem()
 	}
 	fmt.Fprintln(e.Stderr, done)
 	return nil

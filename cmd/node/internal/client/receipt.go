@@ -1,16 +1,18 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"rescind"
 	"rescind/httpapi/revoke"
@@ -54,23 +56,23 @@ func noteEnforcement(to io.Writer, r revoke.Receipt) {
 
 // postForReceipt sends body to path, and prints the receipt under the heading done.
 func (c *apiClient) postForReceipt(ctx context.Context, e Env, path string, body map[string]any, done string) error {
-	status, answer, err := c.do(ctx, http.MethodPost, path, c.admin, body)
+	answer, err := c.do(ctx, http.MethodPost, path, c.admin, body)
 	if err != nil {
 		return err
 	}
-	if status != http.StatusCreated && status != http.StatusAccepted {
+	if answer.status != http.StatusCreated && answer.status != http.StatusAccepted {
 		var p struct{ Type string }
-		if decodeResponse(answer, &p) == nil && p.Type == problem.Pending.Type() && c.json {
-			fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer)))
+		if answer.decode(&p) == nil && p.Type == problem.Pending.Type() && c.json {
+			_ = answer.printJSON(e.Stdout) // The refusal below is the more important error.
 		}
-		return problemOf(status, answer)
+		return answer.problem()
 	}
 	var receipt revoke.Receipt
-	if err := decodeResponse(answer, &receipt); err != nil {
-		return fmt.Errorf("read the node's answer: %w", err)
+	if err := answer.decode(&receipt); err != nil {
+		return err
 	}
 	if c.json {
-		_, err = fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer)))
+		err = answer.printJSON(e.Stdout)
 	} else {
 		err = printReceipt(e.Stdout, receipt, done)
 		if body["expires_at"] != nil {
@@ -80,7 +82,7 @@ func (c *apiClient) postForReceipt(ctx context.Context, e Env, path string, body
 	for _, warning := range receipt.Warnings {
 		fmt.Fprintf(e.Stderr, "warning: %s\n", warning)
 	}
-	if err == nil && status == http.StatusAccepted {
+	if err == nil && answer.status == http.StatusAccepted {
 		err = &ExitError{
 			ExitUnconfirmed,
 			errors.New(cmp.Or(receipt.Note, "too few nodes confirmed the revocation in time; it is in effect and "+
@@ -88,4 +90,39 @@ func (c *apiClient) postForReceipt(ctx context.Context, e Env, path string, body
 		}
 	}
 	return err
+}
+
+// ackFlags select how many nodes must confirm a write, and how long the command waits for them.
+type ackFlags struct {
+	ack     *string
+	timeout *time.Duration
+}
+
+// addAckFlags adds those flags to fs. what is the kind of write.
+func addAckFlags(fs *pflag.FlagSet, what string) ackFlags {
+	return ackFlags{
+		ack: fs.String("ack", "", "which nodes must confirm the "+what+": local, majority, all or a number of "+
+			"other nodes; the default is the node's revocations.ack"),
+		timeout: Duration(fs, "timeout", 2*time.Second, "how long to wait for other nodes, at most 1m"),
+	}
+}
+
+// check returns a usage error of the named command if a flag is invalid.
+func (f ackFlags) check(command string) error {
+	if _, err := rescind.ParseAck(*f.ack); err != nil {
+		return Usage("%s: --%w", command, err)
+	}
+	if *f.timeout <= 0 || *f.timeout > time.Minute {
+		return Usage("%s: --timeout is %v; use more than 0s and at most 1m", command, *f.timeout)
+	}
+	return nil
+}
+
+// query returns the flags as the parameters of a request.
+func (f ackFlags) query() url.Values {
+	query := url.Values{"timeout": {f.timeout.String()}}
+	if *f.ack != "" {
+		query.Set("ack", *f.ack)
+	}
+	return query
 }

@@ -29,11 +29,7 @@ requires. Run the command again.`}
 	retired := Flags(cmd).Bool("allow-retired-key", false,
 		"also accept a backup made before cluster.key was rotated; anyone who has the old key can forge such a backup")
 	flags := addClientFlags(Flags(cmd), adminAddr)
-	cmd.RunE = Action(func(ctx context.Context, e Env) error {
-		c, err := flags.newClient()
-		if err != nil {
-			return err
-		}
+	cmd.RunE = flags.action(func(c *apiClient, ctx context.Context, e Env) error {
 		return c.restore(ctx, e, e.Args[0], *retired)
 	})
 	return cmd
@@ -73,8 +69,8 @@ func (c *apiClient) restore(ctx context.Context, e Env, path string, retired boo
 		return err
 	}
 	var done admin.RestoreResult
-	if err := decodeResponse(b, &done); err != nil {
-		return fmt.Errorf("read the node's answer: %w", err)
+	if err := (response{body: b}).decode(&done); err != nil {
+		return err
 	}
 	source := ""
 	if done.FromFollower {

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"net/url"
 	"strings"
 	"time"
 
@@ -31,8 +30,7 @@ type revokeFlags struct {
 	withdraw    *bool
 	token, file *string
 	expiresIn   *time.Duration
-	ack         *string
-	timeout     *time.Duration
+	ackFlags
 }
 
 // RevokeCommand returns 'rescind revoke'.
@@ -74,9 +72,7 @@ prints a warning on standard error.`}
 		token: fs.String("token", "", "file with the token to revoke, or - for standard input"),
 		file: fs.String("file", "",
 			"file with a list to revoke, such as an exported blacklist, or - for standard input"),
-		ack: fs.String("ack", "", "which nodes must confirm the revocation: local, majority, all or a number of "+
-			"other nodes; the default is the node's revocations.ack"),
-		timeout: Duration(fs, "timeout", 2*time.Second, "how long to wait for other nodes, at most 1m"),
+		ackFlags: addAckFlags(fs, "revocation"),
 	}
 	addFileFlags(fs)
 	flags := addClientFlags(fs, adminAddr)
@@ -88,27 +84,26 @@ prints a warning on standard error.`}
 		if err != nil {
 			return err
 		}
-		query := url.Values{"timeout": {what.timeout.String()}}
-		if *what.ack != "" {
-			query.Set("ack", *what.ack)
-		}
 		if *what.file != "" {
-			return c.revokeFile(ctx, e, what, query)
+			return c.revokeFile(ctx, e, what)
 		}
 		body, err := what.body(e)
 		if err != nil {
 			return err
 		}
-		return c.revoke(ctx, e, body, query)
+		return c.postForReceipt(ctx, e, "/v1/revocations?"+what.query().Encode(), body, "revoked")
 	})
 	return cmd
 }
+
+// value returns the text of the named flag.
+func (f revokeFlags) value(name string) string { return f.Lookup(name).Value.String() }
 
 // validate checks the flags without asking a node.
 func (f revokeFlags) validate() error {
 	var sources []string
 	for _, name := range []string{"scope", "token", "file"} {
-		if f.Lookup(name).Value.String() != "" && (name != "scope" || *f.file == "") {
+		if f.value(name) != "" && (name != "scope" || *f.file == "") {
 			sources = append(sources, name)
 		}
 	}
@@ -118,14 +113,11 @@ func (f revokeFlags) validate() error {
 	if err := f.validateBeside(sources[0]); err != nil {
 		return err
 	}
-	if _, err := rescind.ParseAck(*f.ack); err != nil {
-		return Usage("revoke: --%w", err)
-	}
-	if *f.timeout <= 0 || *f.timeout > time.Minute {
-		return Usage("revoke: --timeout is %v; use more than 0s and at most 1m", *f.timeout)
+	if err := f.check("revoke"); err != nil {
+		return err
 	}
 	for _, name := range []string{"issued-before", "expires-at"} {
-		given := f.Lookup(name).Value.String()
+		given := f.value(name)
 		if _, err := duration.Parse(given); err == nil && name == "expires-at" {
 			return Usage("revoke: --expires-at takes a time; for a duration, use --expires-in %s", given)
 		}
@@ -146,14 +138,14 @@ func (f revokeFlags) validateBeside(source string) error {
 			return Usage("revoke: --%s needs --file", name)
 		}
 	}
-	if given := f.Lookup("scope").Value.String(); given != "" {
+	if given := f.value("scope"); given != "" {
 		if _, err := rescind.ParseScope(given); err != nil {
 			return Usage("revoke: --%w", err)
 		}
 	}
 	if source == "scope" {
-		switch scope, _ := rescind.ParseScope(f.Lookup("scope").Value.String()); {
-		case scope != rescind.ScopeIss && f.Lookup("id").Value.String() == "":
+		switch scope, _ := rescind.ParseScope(f.value("scope")); {
+		case scope != rescind.ScopeIss && f.value("id") == "":
 			return Usage("revoke: --scope %v needs --id", scope)
 		case scope != rescind.ScopeIss && *f.withdraw:
 			return Usage("revoke: --withdraw needs --scope iss")
@@ -174,7 +166,7 @@ func (f revokeFlags) body(e Env) (map[string]any, error) {
 	body := map[string]any{}
 	for _, flag := range revocationFlags {
 		if f.Changed(flag[0]) {
-			body[strings.ReplaceAll(flag[0], "-", "_")] = f.Lookup(flag[0]).Value.String()
+			body[strings.ReplaceAll(flag[0], "-", "_")] = f.value(flag[0])
 		}
 	}
 	if *f.expiresIn > 0 {
@@ -191,9 +183,4 @@ func (f revokeFlags) body(e Env) (map[string]any, error) {
 		body["token"] = raw
 	}
 	return body, nil
-}
-
-// revoke sends one revocation and prints the receipt.
-func (c *apiClient) revoke(ctx context.Context, e Env, body map[string]any, query url.Values) error {
-	return c.postForReceipt(ctx, e, "/v1/revocations?"+query.Encode(), body, "revoked")
 }

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -211,19 +210,12 @@ func showCluster(
 	if err != nil {
 		return v, err
 	}
-	status, answer, err := c.do(ctx, http.MethodGet, "/v1/cluster", c.admin, nil)
+	answer, err := c.ask(ctx, http.MethodGet, "/v1/cluster", nil, &v)
 	if err != nil {
 		return v, err
 	}
-	if status != http.StatusOK {
-		return v, problemOf(status, answer)
-	}
-	if err := decodeResponse(answer, &v); err != nil {
-		return v, fmt.Errorf("read the node's answer: %w", err)
-	}
 	if c.json {
-		_, err := fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer)))
-		return v, err
+		return v, answer.printJSON(e.Stdout)
 	}
 	w := tabwriter.NewWriter(e.Stdout, 0, 8, 2, ' ', 0)
 	table(w, v)

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,23 +16,23 @@ func (c *apiClient) checkSubject(ctx context.Context, e Env, subject, issuer str
 	if issuer != "" {
 		body["iss"] = issuer
 	}
-	status, answer, err := c.do(ctx, http.MethodPost, "/v1/explain", c.admin, body)
+	answer, err := c.do(ctx, http.MethodPost, "/v1/explain", c.admin, body)
 	switch {
 	case errors.As(err, new(*ExitError)):
 		return err
 	case err != nil: // ExitRefused would read as a suspension.
 		return &ExitError{ExitUsage, err}
-	case status == http.StatusServiceUnavailable:
-		return &ExitError{ExitStale, problemOf(status, answer)}
-	case status != http.StatusOK:
-		return &ExitError{ExitUsage, problemOf(status, answer)}
+	case answer.status == http.StatusServiceUnavailable:
+		return &ExitError{ExitStale, answer.problem()}
+	case answer.status != http.StatusOK:
+		return &ExitError{ExitUsage, answer.problem()}
 	}
 	var v admin.SubjectExplanation
-	if err := decodeResponse(answer, &v); err != nil || v.Reason == "" {
+	if err := answer.decode(&v); err != nil || v.Reason == "" {
 		return &ExitError{ExitUnreachable, errors.New("the answer is not that of a Rescind node; check --addr")}
 	}
 	if c.json {
-		fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer)))
+		_ = answer.printJSON(e.Stdout) // The exit code still reports a suspension.
 	} else {
 		fmt.Fprintf(e.Stdout, "user %s of %s\n%s\n", v.Subject, v.Issuer, v.Reason)
 	}

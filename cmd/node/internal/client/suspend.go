@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rescind"
 	"rescind/internal/duration"
 )
 
@@ -65,20 +64,15 @@ func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]
 	fs := Flags(cmd)
 	fs.String("iss", "", "issuer of the subject's tokens; optional if the node trusts only one issuer")
 	fs.String("reason", "", "reason to record in the audit log")
-	ack := fs.String("ack", "", "which nodes must confirm the decision: local, majority, all or a number of "+
-		"other nodes; the default is the node's revocations.ack")
-	timeout := Duration(fs, "timeout", 2*time.Second, "how long to wait for other nodes, at most 1m")
+	ack := addAckFlags(fs, "decision")
 	flags := addClientFlags(fs, adminAddr)
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		if len(e.Args) != 1 || e.Args[0] == "" {
 			return Usage("%[1]s: name one subject, as in 'rescind %[1]s alice'", cmd.Name())
 		}
-		if _, err := rescind.ParseAck(*ack); err != nil {
-			return Usage("%s: --%w", cmd.Name(), err)
-		}
-		if *timeout <= 0 || *timeout > time.Minute {
-			return Usage("%s: --timeout is %v; use more than 0s and at most 1m", cmd.Name(), *timeout)
+		if err := ack.check(cmd.Name()); err != nil {
+			return err
 		}
 		body := map[string]any{}
 		for _, name := range []string{"iss", "reason"} {
@@ -93,11 +87,7 @@ func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]
 		if err != nil {
 			return err
 		}
-		query := url.Values{"timeout": {timeout.String()}}
-		if *ack != "" {
-			query.Set("ack", *ack)
-		}
-		path := "/v1/subjects/" + url.PathEscape(e.Args[0]) + "/" + cmd.Name() + "?" + query.Encode()
+		path := "/v1/subjects/" + url.PathEscape(e.Args[0]) + "/" + cmd.Name() + "?" + ack.query().Encode()
 		return c.postForReceipt(ctx, e, path, body, done)
 	})
 	return cmd

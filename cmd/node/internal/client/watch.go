@@ -21,13 +21,7 @@ func WatchCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "watch", Short: "Print revocations and membership changes as they " +
 		"happen", Args: onlyAddr}
 	flags := addClientFlags(Flags(cmd), adminAddr)
-	cmd.RunE = Action(func(ctx context.Context, e Env) error {
-		c, err := flags.newClient()
-		if err != nil {
-			return err
-		}
-		return c.watch(ctx, e)
-	})
+	cmd.RunE = flags.action((*apiClient).watch)
 	return cmd
 }
 
