@@ -99,14 +99,8 @@ var (
 
 // Faults of the token, or of its lack.
 var (
-	Token = Kind{
-		Name: "invalid-token", Title: "Unauthorized", Status: http.StatusUnauthorized, Bearer: "invalid_token",
-		OAuth: invalidGrant, OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated,
-	}
-	NoToken = Kind{
-		Name: Token.Name, Title: Token.Title, Status: Token.Status, OAuth: invalidRequest,
-		OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated,
-	}
+	Token   = badToken("invalid_token", invalidGrant)
+	NoToken = badToken("", invalidRequest)
 
 	// Predated is a genuine token that is older than the revocation list. A refresh fails in the same way.
 	Predated = Kind{
@@ -116,22 +110,11 @@ var (
 	}
 
 	// OtherType is a token that is genuine, and of a type that is not taken here.
-	OtherType = Kind{
-		Name: Token.Name, Title: Token.Title, Status: Token.Status, Bearer: Token.Bearer,
-		OAuth: "unsupported_token_type", OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated,
-	}
+	OtherType = badToken(Token.Bearer, "unsupported_token_type")
 
 	// Proof is a token that is bound to a key, and not shown with a good proof of having it
 	// (RFC 9449 section 7.1).
-	Proof = Kind{ // #nosec G101 -- the name of an error
-		Name:        Token.Name,
-		Title:       Token.Title,
-		Status:      Token.Status,
-		Bearer:      "invalid_dpop_proof",
-		OAuth:       "invalid_dpop_proof",
-		OAuthStatus: http.StatusBadRequest,
-		GRPC:        CodeUnauthenticated,
-	}
+	Proof = badToken("invalid_dpop_proof", "invalid_dpop_proof")
 
 	Header = Kind{
 		Name: "invalid-request", Title: "Invalid request", Status: http.StatusBadRequest, Bearer: invalidRequest,
@@ -139,20 +122,10 @@ var (
 	}
 	// OtherIssuer is a token that is good, of an issuer whose tokens the route does
 	// not take. RFC 6750 has one code for tokens that are not enough.
-	OtherIssuer = Kind{
-		Name: "other-issuer", Title: "Forbidden", Status: http.StatusForbidden, Bearer: "insufficient_scope",
-		OAuth: accessDenied, GRPC: CodePermissionDenied,
-	}
+	OtherIssuer = insufficient("other-issuer")
 
 	// OtherClaim is a token that is good, without a claim that the route requires.
-	OtherClaim = Kind{
-		Name:   "insufficient-claims",
-		Title:  "Forbidden",
-		Status: http.StatusForbidden,
-		Bearer: "insufficient_scope",
-		OAuth:  accessDenied,
-		GRPC:   CodePermissionDenied,
-	}
+	OtherClaim = insufficient("insufficient-claims")
 
 	Scope = Kind{
 		Name: "insufficient-scope", Title: "Forbidden", Status: http.StatusForbidden, Bearer: "insufficient_scope",
@@ -200,31 +173,18 @@ var (
 
 // Who asks is not known here, or may not.
 var (
-	Admin = Kind{
-		Name: "admin-token-needed", Title: "Unauthorized", Status: http.StatusUnauthorized, OAuth: "invalid_client",
-		GRPC: CodeUnauthenticated,
-	}
-	Receiver = Kind{
-		Name: "receiver-token-needed", Title: "Unauthorized", Status: http.StatusUnauthorized, OAuth: "invalid_client",
-		GRPC: CodeUnauthenticated,
-	}
-	Feed = Kind{
-		Name:   "feed-token-needed",
-		Title:  "Unauthorized",
-		Status: http.StatusUnauthorized,
-		OAuth:  "invalid_client",
-		GRPC:   CodeUnauthenticated,
-		Detail: "the feed requires a bearer token derived from a follower key; see docs/feed.md",
-	}
+	Admin    = unauthenticated("admin-token-needed", "")
+	Receiver = unauthenticated("receiver-token-needed", "")
+	Feed     = unauthenticated("feed-token-needed",
+		"the feed requires a bearer token derived from a follower key; see docs/feed.md")
 	AdminOff = Kind{
 		Name: "admin-disabled", Title: "Admin endpoints are disabled",
 		Status: http.StatusForbidden, OAuth: accessDenied,
 		GRPC: CodePermissionDenied,
 	}
 
-	InvalidClient = Kind{Name: "client-needed", Title: "Unauthorized", Status: http.StatusUnauthorized,
-		OAuth: "invalid_client", GRPC: CodeUnauthenticated,
-		Detail: "the client must authenticate, with HTTP Basic or with form parameters"}
+	InvalidClient = unauthenticated("client-needed",
+		"the client must authenticate, with HTTP Basic or with form parameters")
 	OtherClient = Kind{Title: "Issued to another client", Status: http.StatusBadRequest, OAuth: invalidGrant,
 		GRPC:   CodePermissionDenied,
 		Detail: "the token was issued to another client"}
@@ -299,6 +259,30 @@ var Success = Kind{Status: http.StatusOK, GRPC: CodeOK}
 
 func badRequest(name, title string, status int) Kind {
 	return Kind{Name: name, Title: title, Status: status, OAuth: invalidRequest, GRPC: CodeInvalidArgument}
+}
+
+// badToken returns the kind invalid-token with the given error codes for a challenge and for an OAuth endpoint.
+func badToken(bearer, oauth string) Kind {
+	return Kind{
+		Name: "invalid-token", Title: "Unauthorized", Status: http.StatusUnauthorized, Bearer: bearer,
+		OAuth: oauth, OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated,
+	}
+}
+
+// insufficient returns the kind for a valid token that a route does not accept.
+func insufficient(name string) Kind {
+	return Kind{
+		Name: name, Title: "Forbidden", Status: http.StatusForbidden, Bearer: "insufficient_scope",
+		OAuth: accessDenied, GRPC: CodePermissionDenied,
+	}
+}
+
+// unauthenticated returns the kind for a caller that lacks credentials of its own.
+func unauthenticated(name, detail string) Kind {
+	return Kind{
+		Name: name, Title: "Unauthorized", Status: http.StatusUnauthorized, OAuth: "invalid_client",
+		GRPC: CodeUnauthenticated, Detail: detail,
+	}
 }
 
 func passing(name, title string, retry time.Duration, detail string) Kind {
