@@ -6,11 +6,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
 )
 
@@ -20,10 +20,6 @@ func runAll(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("all", flag.ContinueOnError)
 	quick := fs.Bool("quick", false, "all in short, in less than five minutes")
 	if err := r.Parse(fs, args); err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
 		return err
 	}
 	dir, err := os.MkdirTemp("", "rescind-bench-")
@@ -44,7 +40,7 @@ func runAll(ctx context.Context, args []string, r *report.Result) error {
 		if name == "verify" {
 			flags = append(flags, "--active=0") // compare has measured the same curve
 		}
-		part, err := runPart(ctx, self, dir, name, flags)
+		part, err := runPart(ctx, dir, name, flags)
 		if err != nil {
 			failures = errors.Join(failures, fmt.Errorf("bench %s: %w", name, err))
 			r.Doubt(fmt.Sprintf("bench %s failed: %v", name, err))
@@ -72,9 +68,9 @@ func parts(quick bool) (names []string) {
 }
 
 // runPart runs one command. One that broke a promise has a result, too.
-func runPart(ctx context.Context, self, dir, name string, flags []string) (*report.Result, error) {
+func runPart(ctx context.Context, dir, name string, flags []string) (*report.Result, error) {
 	file := filepath.Join(dir, name+".json")
-	cmd := exec.CommandContext(ctx, self, append([]string{name, "--json", file}, flags...)...)
+	cmd := fixture.SelfContext(ctx, append([]string{name, "--json", file}, flags...)...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 20 * time.Second

@@ -130,16 +130,7 @@ func (s verifyBench) round(
 		return err
 	}
 	defer v.Close()
-	key := p.Key
-	baseline := &cost{verify: func(raw string) error {
-		_, err := jwt.ParseWithClaims(raw, &jwt.RegisteredClaims{}, key)
-		return err
-	}}
-	first := &cost{verify: func(raw string) error {
-		_, err := v.Verify(raw)
-		return err
-	}}
-	cached := &cost{verify: first.verify}
+	baseline, first, cached := costOfGolangJWT(p), costOf(v), costOf(v)
 	if err := cmp.Or(alternate(tokens, baseline, first), cached.add(tokens, s.repeats)); err != nil {
 		return err
 	}
@@ -173,6 +164,23 @@ type cost struct {
 	verify    func(raw string) error
 	n, allocs uint64
 	took      time.Duration
+}
+
+// costOf returns an empty account of v's verifications.
+func costOf(v *token.Verifier) *cost {
+	return &cost{verify: func(raw string) error {
+		_, err := v.Verify(raw)
+		return err
+	}}
+}
+
+// costOfGolangJWT is like costOf for golang-jwt alone, with the key of signer.
+func costOfGolangJWT(signer *fixture.Signer) *cost {
+	key := signer.Key
+	return &cost{verify: func(raw string) error {
+		_, err := jwt.ParseWithClaims(raw, &jwt.RegisteredClaims{}, key)
+		return err
+	}}
 }
 
 // add verifies tokens, repeats times over.

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
@@ -92,10 +90,7 @@ func (c ActiveCurve) point(
 		return err
 	}
 	defer v.Close()
-	verify := func(raw string) error {
-		_, err := v.Verify(raw)
-		return err
-	}
+	verify := costOf(v).verify
 	err = measure.Parallel(ctx, runtime.GOMAXPROCS(0), len(tokens), func(i int) error { return verify(tokens[i]) })
 	if err != nil {
 		return err
@@ -104,11 +99,7 @@ func (c ActiveCurve) point(
 	r.Sample(name+".mb", float64(measure.LiveHeap()-before)/1e6)
 	r.Better[name+".ratio.golang_jwt"] = report.Higher
 	for range c.Rounds {
-		ours := &cost{verify: verify}
-		theirs := &cost{verify: func(raw string) error {
-			_, err := jwt.ParseWithClaims(raw, &jwt.RegisteredClaims{}, signer.Key)
-			return err
-		}}
+		ours, theirs := costOf(v), costOfGolangJWT(signer)
 		if err := theirs.add(draw(tokens, alternativeDraws), 1); err != nil {
 			return err
 		}

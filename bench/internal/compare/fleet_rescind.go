@@ -2,7 +2,6 @@ package compare
 
 import (
 	"context"
-	"net/http"
 	"strings"
 	"time"
 
@@ -61,9 +60,7 @@ func startMembers(ctx context.Context, f *fixture.Fixture, program string) (*fle
 		return openFleetFollower(ctx, f, follower.Config{Parents: parents, Key: key, Logger: fixture.Quiet})
 	}
 	for _, p := range members.Processes {
-		p.Service.Ready = func(ctx context.Context, addr string) bool {
-			return proc.ReadyAt(http.DefaultClient, addr)(ctx)
-		}
+		p.Service.Ready = fixture.NodeIsReady
 		s.services = append(s.services, p.Service)
 	}
 	return s, nil

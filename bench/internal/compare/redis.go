@@ -54,7 +54,7 @@ func (c *comparison) startRedis(ctx context.Context) error {
 		return err
 	}
 	a, b := newRedisClient(c.f, server.Addr), newRedisClient(c.f, server.Addr)
-	c.r.Uses("redis-server", a.InfoMap(ctx, "server").Item("Server", "redis_version"))
+	noteRedisVersion(ctx, c.r, a)
 	err = c.addStore(ctx, server, redisKeys{a}, redisKeys{b}, &contender{
 		key: "redis", name: "golang-jwt + Redis EXISTS", inBytes: "used_memory",
 		setup: "a key for each token with its lifetime; append-only file, everysec, and snapshots; go-redis with " +

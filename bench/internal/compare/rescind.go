@@ -11,7 +11,6 @@ import (
 	"rescind"
 	"rescind/bench/internal/fixture"
 	"rescind/cluster"
-	"rescind/internal/testing/proc"
 	"rescind/token"
 )
 
@@ -71,7 +70,7 @@ func (c *comparison) startRescind(ctx context.Context) error {
 	remotes := [2]*fixture.RemoteNode{members.Processes[0].RemoteNode, members.Processes[1].RemoteNode}
 	sidecars := []*fixture.Service{members.Processes[0].Service, members.Processes[1].Service}
 	for _, s := range sidecars { // after an outage, a restart must wait for readiness and not only for the listener
-		s.Ready = func(ctx context.Context, addr string) bool { return proc.ReadyAt(http.DefaultClient, addr)(ctx) }
+		s.Ready = fixture.NodeIsReady
 	}
 	var cached, first [2]api
 	for i, node := range members.Nodes {
@@ -84,7 +83,8 @@ func (c *comparison) startRescind(ctx context.Context) error {
 		first[i].revoked = nil
 	}
 	nodeBytes := float64(members.Nodes[1].Status().Filter.Bytes)
-	sidecarBytes, err := remotes[1].Metric(ctx, "rescind_revocations_bytes")
+	metrics, err := remotes[1].Metrics(ctx)
+	sidecarBytes := metrics["rescind_revocations_bytes"]
 	c.subjects = append(c.subjects, &contender{
 		key: "inprocess", name: "Rescind in process", apis: cached, peer: sidecars[1],
 		bytes: nodeBytes, inBytes: "Bloom filter and exact set",

@@ -2,16 +2,13 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -80,8 +77,7 @@ func RunRefresh(ctx context.Context, args []string, r *report.Result) error {
 // issuingProcess is one member with a disk that issues tokens, and the latest refresh token of each of its sessions.
 type issuingProcess struct {
 	name, program string
-	url, admin    string
-	client        *http.Client
+	remote        *fixture.RemoteNode
 	tokens        []string
 }
 
@@ -95,8 +91,6 @@ func (n *issuingProcess) start(ctx context.Context, f *fixture.Fixture, sessions
 	if err != nil {
 		return err
 	}
-	n.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: refreshCallers}, Timeout: time.Minute}
-	f.Defer(n.client.CloseIdleConnections)
 	service, err := f.Service(ctx, fixture.Service{
 		Name: n.name,
 		Command: func(addr string) *exec.Cmd {
@@ -105,14 +99,16 @@ func (n *issuingProcess) start(ctx context.Context, f *fixture.Fixture, sessions
 				"--issuer.url", "https://auth.example", "--issuer.keys-file", filepath.Join(dir, "issuer.jwks"),
 				"--issuer.audience", fixture.Audience, "--shutdown.delay", "0s", "--log.level", "warn")
 		},
-		Ready: func(ctx context.Context, addr string) bool { return proc.ReadyAt(n.client, addr)(ctx) },
+		Ready: fixture.NodeIsReady,
 	})
 	if err != nil {
 		return err
 	}
-	n.url, n.admin, n.tokens = "http://"+service.Addr, strings.TrimSpace(string(admin)), make([]string, sessions)
+	n.remote, n.tokens = fixture.NewRemoteNode(service.Addr, strings.TrimSpace(string(admin))), make([]string, sessions)
+	n.remote.Client.Timeout = time.Minute
+	f.Defer(n.remote.Client.CloseIdleConnections)
 	return measure.Parallel(ctx, refreshCallers, sessions, func(i int) error {
-		return n.obtain(ctx, i, "/v1/sessions", "application/json", fmt.Sprintf(`{"sub":"user%d"}`, i))
+		return n.obtain(ctx, i, "/v1/sessions", n.remote.Admin, fmt.Sprintf(`{"sub":"user%d"}`, i))
 	})
 }
 
@@ -120,61 +116,30 @@ func (n *issuingProcess) start(ctx context.Context, f *fixture.Fixture, sessions
 func (n *issuingProcess) refreshAll(ctx context.Context, r *report.Result) error {
 	began := time.Now()
 	err := measure.Parallel(ctx, refreshCallers, len(n.tokens), func(i int) error {
-		form := "grant_type=refresh_token&refresh_token=" + n.tokens[i]
-		return n.obtain(ctx, i, "/oauth2/token", "application/x-www-form-urlencoded", form)
+		return n.obtain(ctx, i, "/oauth2/token", "", "grant_type=refresh_token&refresh_token="+n.tokens[i])
 	})
 	r.Sample("refresh."+n.name+".per_second", float64(len(n.tokens))/time.Since(began).Seconds())
 	return err
 }
 
 // obtain makes a request that issues tokens, and keeps the refresh token as that of session i.
-func (n *issuingProcess) obtain(ctx context.Context, i int, path, contentType, body string) error {
-	answer, err := n.request(ctx, http.MethodPost, path, contentType, body)
-	if err != nil {
-		return err
-	}
+func (n *issuingProcess) obtain(ctx context.Context, i int, path, bearer, body string) error {
 	var pair struct {
 		RefreshToken string `json:"refresh_token"`
 	}
-	err = json.Unmarshal(answer, &pair)
+	status, err := n.remote.Do(ctx, http.MethodPost, path, bearer, body, &pair)
+	if status >= http.StatusMultipleChoices {
+		return fmt.Errorf("%s answers POST %s with %d", n.remote.URL, path, status)
+	}
 	n.tokens[i] = pair.RefreshToken
 	return err
 }
 
 // noteSizes records what the node's metrics say about its list and its disk.
 func (n *issuingProcess) noteSizes(ctx context.Context, r *report.Result) error {
-	text, err := n.request(ctx, http.MethodGet, "/metrics", "", "")
-	sums := map[string]float64{}
-	for line := range strings.Lines(string(text)) {
-		if series, number, ok := strings.Cut(strings.TrimSpace(line), " "); ok {
-			name, _, _ := strings.Cut(series, "{")
-			value, _ := strconv.ParseFloat(number, 64) // A comment counts as 0.
-			sums[name] += value
-		}
-	}
+	sums, err := n.remote.Metrics(ctx)
 	r.Set("refresh."+n.name+".records", sums["rescind_revocations"])
 	r.Set("refresh."+n.name+".disk_mb", sums["rescind_store_bytes"]/1e6)
 	r.Set("refresh."+n.name+".log_mb", sums["rescind_store_log_bytes"]/1e6)
 	return err
-}
-
-func (n *issuingProcess) request(ctx context.Context, method, path, contentType, body string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, method, n.url+path, strings.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("Content-Type", contentType)
-	if path != "/oauth2/token" {
-		req.Header.Set("Authorization", "Bearer "+n.admin)
-	}
-	resp, err := n.client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode >= http.StatusMultipleChoices {
-		err = fmt.Errorf("%s: %s: %s", path, resp.Status, answer)
-	}
-	return answer, err
 }

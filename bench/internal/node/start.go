@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -162,18 +161,14 @@ func (r *startBench) sample(ctx context.Context, name string, o startSpec) error
 	if err != nil {
 		return err
 	}
-	var out bytes.Buffer
-	cmd := fixture.Self("start-node", string(text))
-	cmd.Stdout, cmd.Stderr = &out, os.Stderr
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })() // it may have ended
-	if err := cmd.Wait(); err != nil {
+	cmd := fixture.SelfContext(ctx, "start-node", string(text))
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
 		return err
 	}
 	var figures map[string]float64
-	err = json.Unmarshal(out.Bytes(), &figures)
+	err = json.Unmarshal(out, &figures)
 	for figure, value := range figures {
 		r.Sample(name+"."+figure, value)
 	}

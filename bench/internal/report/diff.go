@@ -108,7 +108,7 @@ func compare(old, new *Result, figure string) Change {
 		}
 	case was == is:
 		c.Verdict = Alike
-	case isCount(figure):
+	case endsWith(figure, mustBeZero):
 		c.Verdict = judge(new.Direction(figure), was, is)
 	default:
 		c.Verdict = Once
@@ -140,20 +140,6 @@ func judge(good Better, was, is float64) Verdict {
 	default:
 		return Worse
 	}
-}
-
-// isCount reports whether a figure counts events that must never happen. Such a figure is compared exactly.
-func isCount(figure string) bool {
-	last := figure[strings.LastIndexByte(figure, '.')+1:]
-	for _, what := range []string{
-		"lost", "leaked", "violations", "understated", "false_negatives", "allocs", "failed", "wrong", "refused_live",
-		"skipped",
-	} {
-		if last == what || strings.HasSuffix(last, "_"+what) {
-			return true
-		}
-	}
-	return false
 }
 
 // String says what the machine is.

@@ -1,6 +1,9 @@
 package report
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Better says which way a figure should go.
 type Better string
@@ -18,25 +21,29 @@ func (r *Result) Direction(figure string) Better {
 	if b, ok := r.Better[figure]; ok {
 		return b
 	}
-	last := figure[strings.LastIndexByte(figure, '.')+1:]
 	for _, rule := range directions {
-		for part := range strings.SplitSeq(rule.parts, " ") {
-			if last == part || strings.HasSuffix(last, "_"+part) {
-				return rule.better
-			}
+		if endsWith(figure, rule.parts) {
+			return rule.better
 		}
 	}
 	return Unknown
 }
+
+// endsWith reports whether the name of a figure ends with one of the words in list, after a dot or an underscore.
+func endsWith(figure, list string) bool {
+	last := figure[strings.LastIndexByte(figure, '.')+1:]
+	return slices.ContainsFunc(strings.Fields(list), func(word string) bool {
+		return last == word || strings.HasSuffix(last, "_"+word)
+	})
+}
+
+// mustBeZero lists the figures that count events which must never happen. They are compared exactly.
+const mustBeZero = "lost leaked violations understated false_negatives allocs failed wrong refused_live skipped"
 
 var directions = []struct {
 	parts  string
 	better Better
 }{
 	{"rps per_second per_core rate adds_per_second scaling2", Higher},
-	{
-		"cpu wakeups ns us ms s seconds bytes mb allocs lost leaked violations understated negatives failed wrong " +
-			"refused_live " +
-			"skipped bytes_per_entry per_million", Lower,
-	},
+	{"cpu wakeups ns us ms s seconds bytes mb negatives bytes_per_entry per_million " + mustBeZero, Lower},
 }
