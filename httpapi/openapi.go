@@ -3,7 +3,8 @@ package httpapi
 import (
 	_ "embed"
 	"net/http"
-	"strconv"
+
+	"rescind/httpapi/wire"
 )
 
 // openAPI describes every route; the tests hold it against the routes, and every
@@ -13,8 +14,5 @@ import (
 var openAPI []byte
 
 func (a *API) openapi(w http.ResponseWriter, _ *http.Request) {
-	h := w.Header()
-	h.Set("Content-Type", "application/json")
-	h.Set("Content-Length", strconv.Itoa(len(openAPI)))
-	w.Write(openAPI)
+	wire.WriteEncoded(w, http.StatusOK, "application/json", openAPI)
 }

@@ -112,14 +112,8 @@ func knownAdmins(list []Admin) ([]knownAdmin, error) {
 	return known, nil
 }
 
-// who returns the name of the operator whose token raw is. It is hashed first,
-// and all are compared, so that neither its length nor the place of the first
-// difference shows in the time.
-func (ad *admins) who(raw string) (name string, ok bool) {
-	admin, ok := ad.find(raw)
-	return admin.name, ok
-}
-
+// find returns the administrator whose token raw is. It hashes the token and compares it with all digests, so that
+// the time reveals neither its length nor the place of the first difference.
 func (ad *admins) find(raw string) (found knownAdmin, ok bool) {
 	digest := sha256.Sum256([]byte(raw))
 	for _, known := range ad.all() {
@@ -129,9 +123,6 @@ func (ad *admins) find(raw string) (found knownAdmin, ok bool) {
 	}
 	return found, ok
 }
-
-// still reports whether admin may still use the admin endpoints.
-func (ad *admins) still(admin knownAdmin) bool { return slices.Contains(ad.all(), admin) }
 
 func (ad *admins) all() []knownAdmin {
 	return slices.Concat(ad.fixed, ad.named)
@@ -254,8 +245,8 @@ func (ru *Rules) MayBeAdmin(r *http.Request) bool {
 func (ru *Rules) Admin(r *http.Request) (name, challenge string, ok bool) {
 	raw, err := token.Bearer(r)
 	if err == nil && ru.Administrators {
-		if name, ok = ru.admins.who(raw); ok {
-			return name, "", true
+		if admin, ok := ru.admins.find(raw); ok {
+			return admin.name, "", true
 		}
 	}
 	if name, bad := ru.Certified(r); bad == nil {

@@ -208,7 +208,7 @@ func (c *clients) authenticate(r *http.Request, from string, form url.Values) (*
 	case known != nil && known.Public() && (!given.proof || given.secret == ""):
 		return &known.Client, nil
 	case known == nil && !given.proof:
-		return nil, nil // one that is not listed is public; see owns
+		return nil, nil // one that is not listed is public; see Rules.MayRevoke
 	case !given.proof || known != nil && known.Public():
 		return nil, problem.ErrInvalidClient
 	}
@@ -224,16 +224,6 @@ func (c *clients) authenticate(r *http.Request, from string, form url.Values) (*
 		return nil, err
 	}
 	return &known.Client, nil
-}
-
-// early is authenticate for what a header says, before the body is read: whoever gives
-// the wrong secret there is refused whatever the body says.
-func (c *clients) early(r *http.Request, from string) error {
-	if _, _, basic := r.BasicAuth(); !basic {
-		return nil
-	}
-	_, err := c.authenticate(r, from, nil)
-	return err
 }
 
 // prove reports whether secret is that of known, in the same time for a client
@@ -287,21 +277,6 @@ func (c *clients) mustProve(id string) bool {
 	return c != nil && c.byID[id] != nil && !c.byID[id].Public()
 }
 
-// owns returns nil if client, or whoever calls itself claimed, may revoke a token
-// that was issued to owner, which is "" where the token does not say.
-func (c *clients) owns(client *Client, claimed, owner string) error {
-	switch {
-	case client != nil:
-		claimed = client.ID
-	case c.mustProve(owner):
-		return problem.ErrInvalidClient
-	}
-	if claimed != "" && owner != "" && claimed != owner {
-		return problem.ErrOtherClient
-	}
-	return nil
-}
-
 // Clients reports whether any OAuth clients are configured.
 func (ru *Rules) Clients() bool { return ru.clients != nil }
 
@@ -318,12 +293,25 @@ func (ru *Rules) Client(r *http.Request, form url.Values) (*Client, error) {
 // EarlyClient is like [Rules.Client], but checks only the Authorization header, so it can run before the body is
 // read. A wrong secret in the header is refused whatever the body holds.
 func (ru *Rules) EarlyClient(r *http.Request) error {
-	return ru.clients.early(r, Network(ru.Remote(r)))
+	if _, _, basic := r.BasicAuth(); !basic {
+		return nil
+	}
+	_, err := ru.Client(r, nil)
+	return err
 }
 
 // MayRevoke returns nil if the caller may revoke a token. The parameter owner is the client that the token was issued
 // to, or "" if the token names none. The parameter client is the authenticated client or nil, and claimed is the
 // client_id that the request states.
 func (ru *Rules) MayRevoke(client *Client, claimed, owner string) error {
-	return ru.clients.owns(client, claimed, owner)
+	switch {
+	case client != nil:
+		claimed = client.ID
+	case ru.clients.mustProve(owner):
+		return problem.ErrInvalidClient
+	}
+	if claimed != "" && owner != "" && claimed != owner {
+		return problem.ErrOtherClient
+	}
+	return nil
 }

@@ -126,7 +126,7 @@ type bulkJob struct {
 
 // read starts a revocation for each line that is not empty.
 func (b *bulk) read(ctx context.Context) error {
-	lines := bufio.NewReaderSize(userfile.NewReader(idleLimited{b.r.Body, b.control}), wire.MaxBody+len("\r\n"))
+	lines := bufio.NewReaderSize(userfile.NewReader(slowReader{b.r.Body, b.control}), wire.MaxBody+len("\r\n"))
 	for {
 		line, err := lines.ReadSlice('\n')
 		tooLong := errors.Is(err, bufio.ErrBufferFull)
@@ -146,17 +146,6 @@ func (b *bulk) read(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-}
-
-// idleLimited is a body that fails if the client sends nothing for bulkIdle.
-type idleLimited struct {
-	body    io.Reader
-	control *http.ResponseController
-}
-
-func (l idleLimited) Read(p []byte) (int, error) {
-	l.control.SetReadDeadline(time.Now().Add(bulkIdle)) // This fails only for a writer without a connection.
-	return l.body.Read(p)
 }
 
 // start hands the current line to a worker. It waits while bulkAhead lines are unanswered, which also bounds the

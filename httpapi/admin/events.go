@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi/sse"
 	"rescind/internal/problem"
@@ -31,14 +32,10 @@ func newEvent(e cluster.Event) Event {
 		out.Cause = e.Cause.Error()
 	}
 	if e.Kind == cluster.EventRevoked {
-		expires := e.Record.ExpiresAt.Time()
 		out.Scope = e.Record.Digest.Scope().String()
 		out.Digest = e.Record.Digest.String()
-		out.ExpiresAt = &expires
+		out.IssuedBefore, out.ExpiresAt = timesOf(e.Record)
 		out.Here = e.Here
-		if before := e.Record.IssuedBefore.Time(); !before.IsZero() {
-			out.IssuedBefore = &before
-		}
 	}
 	if e.Kind == cluster.EventDecided {
 		out.Scope, out.Digest, out.Here = e.Decision.Subject.Scope().String(), e.Decision.Subject.String(), e.Here
@@ -48,6 +45,15 @@ func newEvent(e cluster.Event) Event {
 		}
 	}
 	return out
+}
+
+// timesOf returns the cutoff and the expiry of a record for a response. The cutoff is nil if the record covers every
+// time of issue.
+func timesOf(r rescind.Record) (issuedBefore, expiresAt *time.Time) {
+	if cutoff := r.IssuedBefore.Time(); !cutoff.IsZero() {
+		issuedBefore = &cutoff
+	}
+	return issuedBefore, new(r.ExpiresAt.Time())
 }
 
 // GetEvents streams the node's events as server-sent events, until the client disconnects, the node closes or the

@@ -70,10 +70,7 @@ type findingJSON struct {
 // user. It logs nothing about either, and metrics do not count it as a check.
 func (e *Endpoints) PostExplain(w http.ResponseWriter, r *http.Request) error {
 	var req explainRequest
-	body, err := wire.Read(w, r, "application/json")
-	if err == nil {
-		err = wire.Decode(body, &req)
-	}
+	err := wire.ReadJSON(w, r, &req)
 	switch {
 	case err != nil:
 		return err
@@ -144,11 +141,7 @@ func newFinding(f token.Finding) findingJSON {
 		out.Digest = f.Digest.String()
 	}
 	if f.Held {
-		expires := f.Record.ExpiresAt.Time()
-		out.ExpiresAt = &expires
-		if before := f.Record.IssuedBefore.Time(); !before.IsZero() {
-			out.IssuedBefore = &before
-		}
+		out.IssuedBefore, out.ExpiresAt = timesOf(f.Record)
 	}
 	return out
 }

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"errors"
 	"net/http"
 	"time"
 
@@ -58,11 +57,8 @@ func (e *Endpoints) lookUp(iss wire.Text, subject string) (s token.SubjectStatus
 	if err == nil {
 		s, err = e.Verifier.ExplainSubject(issuer, subject)
 	}
-	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok && invalid.Field == "id" {
-		err = &rescind.InvalidError{Field: "sub", Problem: invalid.Problem}
-	}
 	if err != nil {
-		return s, nil, err
+		return s, nil, aboutSubject(err)
 	}
 	warnings = rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}.Warnings()
 	if _, trusted := e.Verifier.Issuer(s.Issuer); !trusted {

@@ -18,7 +18,7 @@ import (
 // PlanForm resolves the dashboard's revocation form by the rules of POST /v1/revocations. It revokes nothing.
 func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 	if len(f.Reason) > maxReason {
-		return dashboard.Plan{}, &rescind.InvalidError{Field: "reason", Problem: "is too long; at most 512 bytes are allowed"}
+		return dashboard.Plan{}, errLongReason
 	}
 	rev, before, err := e.namedBy(e.Issuer, f)
 	if err != nil {

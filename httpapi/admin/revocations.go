@@ -17,6 +17,8 @@ import (
 // maxReason bounds the reason in bytes, which goes to the audit log only.
 const maxReason = 512
 
+var errLongReason = &rescind.InvalidError{Field: "reason", Problem: "is too long; at most 512 bytes are allowed"}
+
 // revocationRequest is the body of POST /v1/revocations: a scope and an id, or
 // a token.
 type revocationRequest struct {
@@ -66,7 +68,7 @@ func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Request, e
 		return logout.Request{}, err
 	}
 	if len(req.Reason.Value) > maxReason {
-		return logout.Request{}, &rescind.InvalidError{Field: "reason", Problem: "is too long; at most 512 bytes are allowed"}
+		return logout.Request{}, errLongReason
 	}
 	want := logout.Request{Protocol: logout.Administrator, Reason: req.Reason.Value}
 	if req.Token.Set {

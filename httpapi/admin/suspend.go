@@ -64,7 +64,7 @@ func (e *Endpoints) serveDecision(
 		return err
 	}
 	if len(body.Reason.Value) > maxReason {
-		return &rescind.InvalidError{Field: "reason", Problem: "is too long; at most 512 bytes are allowed"}
+		return errLongReason
 	}
 	subject := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, SubjectPrefix), suffix)
 	req.Revocation, err = byName(e.Issuer, &revocationRequest{
@@ -72,14 +72,19 @@ func (e *Endpoints) serveDecision(
 		Iss:   body.Iss,
 		ID:    wire.Text{Value: subject, Set: true},
 	})
-	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok && invalid.Field == "id" {
-		return &rescind.InvalidError{Field: "sub", Problem: invalid.Problem}
-	}
 	if err != nil {
-		return err
+		return aboutSubject(err)
 	}
 	req.Protocol, req.Reason = logout.Administrator, body.Reason.Value
 	return e.Serve(w, r, req)
+}
+
+// aboutSubject renames the field id in err to sub, which is its name in a request about a user.
+func aboutSubject(err error) error {
+	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok && invalid.Field == "id" {
+		return &rescind.InvalidError{Field: "sub", Problem: invalid.Problem}
+	}
+	return err
 }
 
 // readOptionalBody decodes a JSON body into dst. A request without a body leaves dst unchanged.

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"bytes"
 	"context"
 	"net/http"
 	"time"
@@ -42,11 +41,7 @@ func (d *Dashboard) render(now time.Time) []string {
 	s := d.look(now)
 	parts := make([]string, len(fragments))
 	for i, name := range fragments {
-		var out bytes.Buffer
-		if err := templates.ExecuteTemplate(&out, name, s); err != nil {
-			panic(err) // every state that can be made can be shown
-		}
-		parts[i] = out.String()
+		parts[i] = execute(name, s)
 	}
 	d.rendered = rendered{now, parts}
 	return parts

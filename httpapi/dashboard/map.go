@@ -51,14 +51,19 @@ func newMap(st cluster.Status, bad map[string]bool) clusterMap {
 		}
 		m.Transports = append(m.Transports, n)
 	}
-	counts := map[cluster.MemberState]int{}
-	for _, peer := range st.Members {
-		counts[peer.State]++
-	}
+	counts := countByState(st.Members)
 	m.Summary = fmt.Sprintf("%s sees %s: %d alive, %d unreachable, %d left.", st.Name,
 		telemetry.Plural(len(st.Members), "other member"),
 		counts[cluster.MemberAlive], counts[cluster.MemberUnreachable], counts[cluster.MemberLeft])
 	return m
+}
+
+func countByState(members []cluster.Member) map[cluster.MemberState]int {
+	counts := map[cluster.MemberState]int{}
+	for _, m := range members {
+		counts[m.State]++
+	}
+	return counts
 }
 
 // drawn returns the members that have a place: those with a problem first.

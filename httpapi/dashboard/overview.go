@@ -226,10 +226,7 @@ func reachTile(st cluster.Status) tile {
 	case st.Follows != nil:
 		return tile{"Follows", cmp.Or(short(st.Follows.Parent, 18), "nobody"), st.Follows.State}
 	case q == nil:
-		n := map[cluster.MemberState]int{}
-		for _, m := range st.Members {
-			n[m.State]++
-		}
+		n := countByState(st.Members)
 		return tile{
 			"Other members reached",
 			showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberUnreachable]) + " unreachable",

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -319,10 +318,6 @@ func (p *Playground) page(w http.ResponseWriter, _ *http.Request) { p.show(w, ht
 func (p *Playground) live(w http.ResponseWriter, r *http.Request) {
 	s := stream{w: w, every: playgroundEvery, names: []string{"live-browsers"}, drained: p.drained}
 	s.run(r, func(time.Time) ([]string, bool) {
-		var out bytes.Buffer
-		if err := templates.ExecuteTemplate(&out, "live-browsers", p.look()); err != nil {
-			panic(err) // every state that can be made can be shown
-		}
-		return []string{out.String()}, true
+		return []string{execute("live-browsers", p.look())}, true
 	})
 }

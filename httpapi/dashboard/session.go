@@ -93,10 +93,7 @@ func (s *sessions) find(id string, now time.Time, active bool) (Operator, bool) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	found := s.byID[key]
-	if found == nil {
-		return Operator{}, false
-	}
-	if found.ended(now) {
+	if found == nil || found.ended(now) {
 		return Operator{}, false
 	}
 	if active {

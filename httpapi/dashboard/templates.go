@@ -1,11 +1,11 @@
 package dashboard
 
 import (
-	"bytes"
 	"embed"
 	"html/template"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"rescind"
@@ -40,16 +40,22 @@ func share(d time.Duration, slowest float64) float64 {
 	return tenth(100 * d.Seconds() / slowest)
 }
 
-// write answers with a page, which is complete before its first byte leaves.
-func write(w http.ResponseWriter, status int, name string, data any) {
-	var out bytes.Buffer
+// execute returns the named page or fragment.
+func execute(name string, data any) string {
+	var out strings.Builder
 	if err := templates.ExecuteTemplate(&out, name, data); err != nil {
 		panic(err) // every view that can be made can be shown
 	}
+	return out.String()
+}
+
+// write answers with a page, which is complete before its first byte leaves.
+func write(w http.ResponseWriter, status int, name string, data any) {
+	page := execute(name, data)
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Length", strconv.Itoa(out.Len()))
+	w.Header().Set("Content-Length", strconv.Itoa(len(page)))
 	w.WriteHeader(status)
-	w.Write(out.Bytes()) // a browser that has gone needs no answer
+	w.Write([]byte(page)) // a browser that has gone needs no answer
 }
 
 // serveFile serves an embedded file.

@@ -56,14 +56,7 @@ func windowChart(now time.Time, bounds []time.Duration, bins []bin) chart {
 	x, y := timeAxis(now), durations(floor, top)
 	c.belowTimes(x)
 	c.besideDurations(y)
-	all := make([]uint64, len(bounds)+1)
-	for _, b := range bins {
-		for i := range b.window {
-			if i < len(all) {
-				all[i] += b.window[i]
-			}
-		}
-	}
+	all := sumWindows(bins, len(bounds)+1)
 	for _, p := range percentiles {
 		xs, ys := make([]float64, len(bins)), make([]float64, len(bins))
 		for i, b := range bins {

@@ -3,6 +3,7 @@ package extauthz
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -85,9 +86,7 @@ func trim(info *tap.Info) error {
 		}
 	}
 	clear(info.Header)
-	for name, values := range kept {
-		info.Header[name] = values
-	}
+	maps.Copy(info.Header, kept)
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/httpapi/wire"
 	"rescind/token"
 )
 
@@ -64,7 +65,7 @@ func TermsOf(r *http.Request) (Terms, error) {
 	if exact {
 		for name := range query {
 			if !slices.Contains(termNames, name) {
-				return Terms{}, invalid(plainName(name), "is not a known parameter; "+known)
+				return Terms{}, invalid(wire.PlainName(name), "is not a known parameter; "+known)
 			}
 		}
 	}
@@ -131,13 +132,3 @@ func newTerms(query url.Values) (t Terms, err error) {
 }
 
 func invalid(field, words string) error { return &rescind.InvalidError{Field: field, Problem: words} }
-
-// plainName returns name if it can be that of a parameter: a token pasted in the wrong
-// place must not be echoed.
-func plainName(name string) string {
-	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
-	if name == "" || len(name) > 24 || strings.Trim(name, letters) != "" {
-		return "(unnamed)"
-	}
-	return name
-}

@@ -105,7 +105,7 @@ func (r *Reader) openEvents(m *Events, e ssf.Event) (verified *token.Verified, c
 		if m.Signed = signed(err); cannotKnow(err) {
 			return nil, c, err
 		}
-		return nil, c, refusal(eventCode(err), "the event token was rejected: "+reasonOf(err))
+		return nil, c, refusal(eventCode(err), "the event token was rejected: "+token.Reason(err))
 	}
 	m.Signed, m.Origin = true, logout.Origin{Issuer: verified.Token.Issuer, Txn: verified.Token.ID}
 	switch {

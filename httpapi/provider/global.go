@@ -123,7 +123,7 @@ func (r *Reader) globalRevocation(raw string, urls []string) (*token.Verified, e
 	case err != nil && cannotKnow(err):
 		return nil, err
 	case err != nil:
-		return bad("the token was rejected: " + reasonOf(err))
+		return bad("the token was rejected: " + token.Reason(err))
 	case verified.Type != token.TypeGlobalRevocation:
 		return bad("the token is not of type " + token.TypeGlobalRevocation)
 	case !slices.ContainsFunc(verified.Audience, func(aud string) bool { return isEndpoint(aud, urls) }):
@@ -156,12 +156,8 @@ type requester struct {
 
 // revokeSubject revokes all tokens of the subject that the body of r names.
 func (e *Endpoints) revokeSubject(w http.ResponseWriter, r *http.Request, by requester) error {
-	body, err := wire.Read(w, r, "application/json")
-	if err != nil {
-		return err
-	}
 	var asked globalRevocation
-	if err := wire.Decode(body, &asked); err != nil {
+	if err := wire.ReadJSON(w, r, &asked); err != nil {
 		return err
 	}
 	if (asked.SubjectID == nil) == (asked.Subject == nil) {

@@ -241,11 +241,3 @@ var ErrRepeated = &problem.Error{Kind: problem.Malformed, Detail: "the logout to
 func cannotKnow(err error) bool {
 	return errors.Is(err, token.ErrNotReady) || errors.Is(err, token.ErrStale)
 }
-
-// reasonOf says why a token was refused, without any part of it.
-func reasonOf(err error) string {
-	if e, ok := errors.AsType[*token.Error](err); ok {
-		return e.Reason
-	}
-	return "the token is not acceptable"
-}

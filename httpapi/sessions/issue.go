@@ -130,10 +130,7 @@ const minLoginTimeout = 2 * time.Second
 // sessions and too few nodes have acknowledged that.
 func (e *Endpoints) PostSession(w http.ResponseWriter, r *http.Request) error {
 	var req sessionRequest
-	body, err := wire.Read(w, r, "application/json")
-	if err == nil {
-		err = wire.Decode(body, &req)
-	}
+	err := wire.ReadJSON(w, r, &req)
 	var claims map[string]any
 	if err == nil {
 		claims, err = e.claimsOfSession(&req)
@@ -175,10 +172,7 @@ type OneTimeToken struct {
 // PostOneTimeToken issues a token that POST /v1/tokens/consume accepts once.
 func (e *Endpoints) PostOneTimeToken(w http.ResponseWriter, r *http.Request) error {
 	req := oneTimeRequest{Lifetime: wire.Lifetime(issuer.DefaultOneTimeLifetime)}
-	body, err := wire.Read(w, r, "application/json")
-	if err == nil {
-		err = wire.Decode(body, &req)
-	}
+	err := wire.ReadJSON(w, r, &req)
 	var claims map[string]any
 	if err == nil {
 		claims, err = e.claimsOf(req.Claims)

@@ -50,10 +50,7 @@ func (e *Endpoints) PostConsume(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	var req consumeRequest
-	body, err := wire.Read(w, r, "application/json")
-	if err == nil {
-		err = wire.Decode(body, &req)
-	}
+	err := wire.ReadJSON(w, r, &req)
 	var mode rescind.Mode
 	if err == nil {
 		mode, err = rescind.ParseMode(req.Mode.Value)

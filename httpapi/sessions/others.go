@@ -99,10 +99,7 @@ var newPassword = logout.Origin{NewPassword: true}
 func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) error {
 	subject := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, SubjectPrefix), PasswordSuffix)
 	var req passwordRequest
-	body, err := wire.Read(w, r, "application/json")
-	if err == nil {
-		err = wire.Decode(body, &req)
-	}
+	err := wire.ReadJSON(w, r, &req)
 	byToken := strings.Contains(req.Except.Value, ".")
 	switch {
 	case err != nil:

@@ -114,7 +114,7 @@ func (e *Endpoints) PostPoll(w http.ResponseWriter, r *http.Request) error {
 	answer, err := e.Transmitter.Poll(ctx, access.CallerOf(r), body)
 	switch {
 	case err == nil:
-		writeRaw(w, answer)
+		wire.WriteEncoded(w, http.StatusOK, "application/json", answer)
 	case problem.OfNode(err):
 		return err
 	case errors.Is(err, ErrPollForm):
@@ -129,11 +129,6 @@ func (e *Endpoints) PostPoll(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// writeRaw answers with JSON.
-func writeRaw(w http.ResponseWriter, body []byte) {
-	wire.WriteEncoded(w, http.StatusOK, "application/json", body)
-}
-
 // verificationRequest is the body of a request for a verification event (Shared
 // Signals Framework 1.0, section 8.1.4.2).
 type verificationRequest struct {
@@ -144,10 +139,7 @@ type verificationRequest struct {
 // PostVerify sends the receiver a verification event, which shows whether events reach it.
 func (e *Endpoints) PostVerify(w http.ResponseWriter, r *http.Request) error {
 	var req verificationRequest
-	body, err := wire.Read(w, r, "application/json")
-	if err == nil {
-		err = wire.Decode(body, &req)
-	}
+	err := wire.ReadJSON(w, r, &req)
 	if o := e.receiver(r); err == nil {
 		_, err = e.find(o, cmp.Or(req.Stream.Value, o.Name))
 	}

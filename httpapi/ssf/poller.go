@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -235,9 +236,6 @@ func (p *Poller) Stats() PollStats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	out := p.stats
-	out.Refused = make(map[string]uint64, len(p.stats.Refused))
-	for code, n := range p.stats.Refused {
-		out.Refused[code] = n
-	}
+	out.Refused = maps.Clone(out.Refused)
 	return out
 }

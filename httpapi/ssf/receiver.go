@@ -5,6 +5,7 @@ import (
 	"crypto/subtle"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"sync"
@@ -139,10 +140,7 @@ func (t *Transmitter) Stats() []ReceiverStats {
 	for i, o := range t.outlets {
 		o.mu.Lock()
 		all[i] = o.stats
-		all[i].Refused = make(map[string]uint64, len(o.stats.Refused))
-		for code, n := range o.stats.Refused {
-			all[i].Refused[code] = n
-		}
+		all[i].Refused = maps.Clone(o.stats.Refused)
 		o.mu.Unlock()
 		all[i].Queued, all[i].Bytes, _ = o.queue.size()
 	}

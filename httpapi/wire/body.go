@@ -24,6 +24,15 @@ func Read(w http.ResponseWriter, r *http.Request, mediaType string) ([]byte, err
 	return body, err
 }
 
+// ReadJSON is [Read] for a body of type application/json, followed by [Decode].
+func ReadJSON(w http.ResponseWriter, r *http.Request, dst any) error {
+	body, err := Read(w, r, "application/json")
+	if err != nil {
+		return err
+	}
+	return Decode(body, dst)
+}
+
 // readLabelled returns the body as it was sent, and the charset that Content-Type names.
 func readLabelled(w http.ResponseWriter, r *http.Request, mediaType string) ([]byte, charset, error) {
 	label, err := checkType(r.Header, mediaType)

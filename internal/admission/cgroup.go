@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -62,14 +63,7 @@ func parseMount(line string) (mount, bool) {
 	return mount{root: f[3], point: f[4], kind: g[0], options: g[2]}, true
 }
 
-func has(list, one string) bool {
-	for s := range strings.SplitSeq(list, ",") {
-		if s == one {
-			return true
-		}
-	}
-	return false
-}
+func has(list, one string) bool { return slices.Contains(strings.Split(list, ","), one) }
 
 // upTheTree returns the smallest limit of a group and its ancestors. It skips directories that do not exist,
 // because a container often sees its own group as the root of the mount while the group's path is the host's.

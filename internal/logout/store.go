@@ -9,11 +9,6 @@ import (
 	"rescind"
 )
 
-// Revoker stores revocations.
-type Revoker interface {
-	Revoke(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error)
-}
-
 // Store stores the revocations of one logout: first those in before, then main with ack. It returns the receipt of
 // main, and an error unless all records are stored.
 //
@@ -21,13 +16,13 @@ type Revoker interface {
 // gap, so a node that acknowledges main has them too. Store attempts main even if a record of before fails, unless that
 // record is invalid. Many providers never retry, and a follower keeps a failed record and delivers it later.
 func Store(
-	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
+	ctx context.Context, n Node, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
 	return storeMain(ctx, n, ack, main, storeBefore(ctx, n, before))
 }
 
 // storeBefore stores the records that precede the main record of a logout, and returns the first failure.
-func storeBefore(ctx context.Context, n Revoker, before []rescind.Revocation) error {
+func storeBefore(ctx context.Context, n Node, before []rescind.Revocation) error {
 	var (
 		first   sync.WaitGroup // at once, so that they share a commit
 		failed  sync.Once
@@ -46,7 +41,7 @@ func storeBefore(ctx context.Context, n Revoker, before []rescind.Revocation) er
 
 // storeMain stores the main record of a logout. failure is the result of storeBefore.
 func storeMain(
-	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, failure error,
+	ctx context.Context, n Node, ack rescind.Ack, main rescind.Revocation, failure error,
 ) (rescind.Receipt, error) {
 	if isInvalid(failure) {
 		return rescind.Receipt{}, failure
