@@ -25,8 +25,8 @@ import (
 
 // mutation is one paragraph of .ci/mutations.
 type mutation struct {
-	what, folder, tests string
-	edits               []edit
+	what, dir, tests string
+	edits            []edit
 }
 
 // edit replaces text that occurs once in a file. In changed, MUTATED is true while the mutation is active.
@@ -44,8 +44,8 @@ func main() {
 		return
 	}
 	missed := 0
-	for _, folder := range folders(chosen) {
-		left := slices.DeleteFunc(slices.Clone(chosen), func(m mutation) bool { return m.folder != folder })
+	for _, dir := range dirs(chosen) {
+		left := slices.DeleteFunc(slices.Clone(chosen), func(m mutation) bool { return m.dir != dir })
 		for len(left) > 0 {
 			var n int
 			if left, n, err = runTogether(left); err != nil {
@@ -61,10 +61,10 @@ func main() {
 	}
 }
 
-func folders(all []mutation) []string {
+func dirs(all []mutation) []string {
 	seen := make(map[string]bool)
 	for _, m := range all {
-		seen[m.folder] = true
+		seen[m.dir] = true
 	}
 	return slices.Sorted(maps.Keys(seen))
 }
@@ -88,7 +88,7 @@ func read(file, word string) (chosen []mutation, err error) {
 		if err != nil {
 			unfit = errors.Join(unfit, fmt.Errorf("%s: %w", m.what, err))
 		}
-		if strings.Contains(m.what+" "+m.folder+" "+m.tests, word) {
+		if strings.Contains(m.what+" "+m.dir+" "+m.tests, word) {
 			chosen = append(chosen, m)
 		}
 	}
@@ -101,7 +101,7 @@ func parse(paragraph string) (m mutation, err error) {
 		return m, fmt.Errorf("too few lines: %q", paragraph)
 	}
 	m.what = lines[0]
-	m.folder, m.tests, _ = strings.Cut(lines[1], " ")
+	m.dir, m.tests, _ = strings.Cut(lines[1], " ")
 	file, last := "", ""
 	for _, line := range lines[2:] {
 		sign, text, _ := strings.Cut(line, " ")
@@ -184,10 +184,10 @@ func runTogether(all []mutation) (left []mutation, missed int, err error) {
 	if err != nil {
 		return left, 0, err
 	}
-	folder, program := chosen[0].folder, filepath.Join(temp, "test")
-	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, folder)
+	dir, program := chosen[0].dir, filepath.Join(temp, "test")
+	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, dir)
 	if out, err := build.CombinedOutput(); err != nil {
-		return left, 0, fmt.Errorf("%s with mutations: %w\n%s", folder, err, out)
+		return left, 0, fmt.Errorf("%s with mutations: %w\n%s", dir, err, out)
 	}
 	flags := []string{"-test.short", "-test.timeout=5m"}
 	usage, _ := exec.Command(program, "-help").CombinedOutput()
@@ -196,13 +196,13 @@ func runTogether(all []mutation) (left []mutation, missed int, err error) {
 	}
 	run := func(number, tests string) (string, error) {
 		test := exec.Command(program, append(flags, "-test.run=^("+tests+")$")...)
-		test.Dir, test.Env = folder, append(os.Environ(), "MUTATION="+number)
+		test.Dir, test.Env = dir, append(os.Environ(), "MUTATION="+number)
 		out, err := test.CombinedOutput()
 		return string(out), err
 	}
 	out, err := run("", strings.Join(slices.Sorted(maps.Keys(tests)), "|"))
 	if err != nil || strings.Contains(out, "no tests to run") {
-		return left, 0, fmt.Errorf("%s fails without a mutation: %w\n%s", folder, err, out)
+		return left, 0, fmt.Errorf("%s fails without a mutation: %w\n%s", dir, err, out)
 	}
 	for i, m := range chosen {
 		began := time.Now()
@@ -218,7 +218,7 @@ func runTogether(all []mutation) (left []mutation, missed int, err error) {
 }
 
 // write puts the changed files into a directory and returns the compiler's overlay of them.
-func write(folder string, texts map[string]string) (overlay string, err error) {
+func write(dir string, texts map[string]string) (overlay string, err error) {
 	replace := make(map[string]string)
 	put := func(original, text string) error {
 		path, err := filepath.Abs(original)
@@ -228,7 +228,7 @@ func write(folder string, texts map[string]string) (overlay string, err error) {
 		if replace[path] != "" {
 			return nil // the helper of a package with another changed file
 		}
-		replace[path] = filepath.Join(folder, fmt.Sprint(len(replace), ".go"))
+		replace[path] = filepath.Join(dir, fmt.Sprint(len(replace), ".go"))
 		return os.WriteFile(replace[path], []byte(text), 0o600)
 	}
 	for file, text := range texts {
@@ -245,6 +245,6 @@ func write(folder string, texts map[string]string) (overlay string, err error) {
 	if err != nil {
 		return "", err
 	}
-	overlay = filepath.Join(folder, "overlay.json")
+	overlay = filepath.Join(dir, "overlay.json")
 	return overlay, os.WriteFile(overlay, raw, 0o600)
 }

@@ -25,7 +25,7 @@ func backedUp(t *testing.T, n *Node) ([]byte, int) {
 }
 
 // A new node stores all of a backup durably, and does not take the identity of the node that made it.
-func TestRestoreIntoAnEmptyFolder(t *testing.T) {
+func TestRestoreIntoAnEmptyDataDir(t *testing.T) {
 	t.Parallel()
 	old := newRig(t, 1, false, false)
 	for i := range 500 {

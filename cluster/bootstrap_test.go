@@ -39,11 +39,11 @@ func BenchmarkBootstrap(b *testing.B) {
 	young := config("young")
 	young.Gossip.Join, young.JoinTimeout = []string{donor.GossipAddr()}, time.Hour
 	b.ResetTimer()
-	newcomer := start(young)
+	joiner := start(young)
 	b.StopTimer()
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "records/s")
-	if newcomer.set.Len() != b.N {
-		b.Errorf("ready with %d of %d records", newcomer.set.Len(), b.N)
+	if joiner.set.Len() != b.N {
+		b.Errorf("ready with %d of %d records", joiner.set.Len(), b.N)
 	}
 }
 

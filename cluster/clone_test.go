@@ -14,7 +14,7 @@ import (
 
 // Two processes run from copies of one data directory. The superseded one never opens its copy again, however often it
 // starts, and the other keeps running.
-func TestClonedFolderDoesNotFlap(t *testing.T) {
+func TestClonedDataDirDoesNotFlap(t *testing.T) {
 	t.Parallel()
 	dir, copied := t.TempDir(), filepath.Join(t.TempDir(), "copy")
 	named := func(name, dir, join string) (*Node, error) {

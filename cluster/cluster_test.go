@@ -259,7 +259,7 @@ func TestAbsentNodeCatchesUp(t *testing.T) {
 }
 
 // A record that one node holds outside every stream reaches the other node by anti-entropy, and is counted as Healed.
-func TestComparisonHealsWhatNumbersMiss(t *testing.T) {
+func TestAntiEntropyRepairsWhatNumbersMiss(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2, true, false)
 	holder := r.nodes[0]

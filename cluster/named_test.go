@@ -109,7 +109,7 @@ func TestNamedRestartOfAll(t *testing.T) {
 
 // A member with an empty data directory counts towards no majority until both others have reported what they hold, and
 // no timeout makes it ready.
-func TestNamedFolderLost(t *testing.T) {
+func TestNamedDataDirLost(t *testing.T) {
 	t.Parallel()
 	r := named(t, false, true)
 	r.revoke(0, "a", rescind.AckAll)

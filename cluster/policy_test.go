@@ -59,7 +59,7 @@ func TestIsolatedNodeRefuses(t *testing.T) {
 
 // When a node runs from a copy of another's data directory, the older of the two stops, so that the stream stays
 // consistent.
-func TestClonedFolderIsNoticed(t *testing.T) {
+func TestClonedDataDirIsNoticed(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2, false, true)
 	r.revoke(0, "before", rescind.AckAll)

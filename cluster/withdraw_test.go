@@ -14,7 +14,7 @@ import (
 
 // An issuer has filled the nodes and is withdrawn. All its tokens are refused, and its capacity is free on every node,
 // including one that restarts with the records on its disk and one that joins later.
-func TestAWithdrawnIssuerMakesRoom(t *testing.T) {
+func TestAWithdrawnIssuerFreesCapacity(t *testing.T) {
 	t.Parallel()
 	const most, rogue = 40, "https://rogue.example"
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.MaxRevocations = most })

@@ -33,7 +33,7 @@ func TestCloneDetectorDistinguishesCloneFromOldCopy(t *testing.T) {
 
 // Only a signed message that this process cannot have sent reveals a clone, even in the same epoch. Late or duplicated
 // messages, unsigned messages and the claims of peers do not.
-func TestCopyOfAFolderIsNoticed(t *testing.T) {
+func TestCopyOfADataDirIsNoticed(t *testing.T) {
 	for name, c := range map[string]struct {
 		m    Message
 		want bool
@@ -69,7 +69,7 @@ func TestCopyOfAFolderIsNoticed(t *testing.T) {
 // A data directory is restored from an old copy on a machine whose clock is behind, so its epoch is lower than one
 // that the cluster has seen. A peer returns the node's own signed message from that epoch, whether the node had left
 // or become unreachable. The node does not mistake this for a running clone.
-func TestFolderBehindItsOwnEpoch(t *testing.T) {
+func TestDataDirBehindItsOwnEpoch(t *testing.T) {
 	for name, leaves := range map[string]bool{"fell silent": false, "left": true} {
 		t.Run(name, func(t *testing.T) {
 			a, b := twoWithKeys(t)

@@ -140,7 +140,7 @@ func (d *dynamicMembership) prune(now time.Duration) {
 // dropped. Peers that have been unreachable for Config.ForgetAfter are deleted or replaced with a tombstone, except for
 // up to maxForgotten of the most recently seen.
 func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
-	var silent []*peer
+	var unreachable []*peer
 	for _, p := range slices.Clone(d.peers.all()) {
 		switch {
 		case p.isUnconfirmed(now):
@@ -148,14 +148,14 @@ func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
 		case p.liveness.silence(now) > d.core.cfg.ForgetAfter:
 			// A peer that an administrator has removed also stays in the peer table until it has been unreachable this
 			// long. Otherwise other members, which still report the peer, would make this node add it again.
-			silent = append(silent, p)
+			unreachable = append(unreachable, p)
 		}
 	}
-	slices.SortStableFunc(silent, func(p, q *peer) int {
-		return cmp.Compare(q.liveness.lastHeard(), p.liveness.lastHeard())
+	slices.SortStableFunc(unreachable, func(p, q *peer) int {
+		return cmp.Compare(q.liveness.lastSeen(), p.liveness.lastSeen())
 	})
-	for i, p := range silent {
-		isDue := i >= maxForgotten || d.peers.isObsolete(now, p.liveness.lastHeard())
+	for i, p := range unreachable {
+		isDue := i >= maxForgotten || d.peers.isObsolete(now, p.liveness.lastSeen())
 		awaitsCommit := p.stored.Fate < Forgotten && p.watermarks.isStored() && !p.usesSharedLog()
 		if isDue && !awaitsCommit {
 			d.peers.retire(now, p)
@@ -389,8 +389,8 @@ func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, kn
 
 func (d *dynamicMembership) restore(now time.Duration, o Origin, at Position, s StoredPeer) {
 	if s.Fate == Left {
-		heardAt := now - s.silence(d.core.cfg.Confirmed)
-		d.peers.bury(o, tombstone{at: at, heardAt: heardAt, name: s.Name, left: true, leave: s.leave()})
+		seenAt := now - s.silence(d.core.cfg.Confirmed)
+		d.peers.bury(o, tombstone{at: at, seenAt: seenAt, name: s.Name, left: true, leave: s.leave()})
 	} else if p := d.peers.restore(now, o, at, s); p != nil && s.Fate == Removed {
 		p.liveness.remove()
 	}
@@ -423,9 +423,9 @@ func (d *dynamicMembership) members(now time.Duration) []Member {
 		}
 	}
 	for _, gone := range d.peers.allDeparted() {
-		if gone.shown && now-gone.heardAt <= d.core.cfg.ForgetAfter {
+		if gone.shown && now-gone.seenAt <= d.core.cfg.ForgetAfter {
 			members = append(members, Member{
-				Origin: gone.origin, Name: gone.name, Epoch: gone.at.Epoch, Left: true, Heard: max(0, now-gone.heardAt),
+				Origin: gone.origin, Name: gone.name, Epoch: gone.at.Epoch, Left: true, Heard: max(0, now-gone.seenAt),
 			})
 		}
 	}

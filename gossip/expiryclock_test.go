@@ -9,7 +9,7 @@ import (
 
 // A lead of the wall clock is confirmed after one steady hour, whatever came before. A clock that goes back is
 // accepted at once.
-func TestLapse(t *testing.T) {
+func TestExpiryClock(t *testing.T) {
 	const day = 24 * time.Hour
 	wall := func(ahead time.Duration) rescind.Millis { return rescind.Millis(1_790_000_000_000).Add(ahead) }
 	type reading struct {
@@ -59,7 +59,7 @@ func TestLapse(t *testing.T) {
 
 // After a restart, the stored time applies until the clock has run for an hour, however long the node was off. A new
 // data directory expires nothing during that hour.
-func TestLapseAfterAStart(t *testing.T) {
+func TestExpiryClockAfterAStart(t *testing.T) {
 	now := rescind.Millis(1_790_000_000_000)
 	for name, confirmed := range map[string]rescind.Millis{
 		"off for three days": now.Add(-72 * time.Hour), "a new folder": 0,

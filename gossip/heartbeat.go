@@ -198,7 +198,7 @@ func (h *heartbeater) sender(now, sentAt time.Duration, o Origin) *peer {
 		p = h.core.membership.admit(now, o)
 	}
 	if p != nil {
-		p.liveness = lastHeardAt(sentAt)
+		p.liveness = lastSeenAt(sentAt)
 	}
 	return p
 }
@@ -219,7 +219,7 @@ func (h *heartbeater) stepHeartbeat(now, sentAt time.Duration, p *peer, m *Messa
 			c.membership.peerResumed(p)
 		}
 	}
-	p.liveness.heardDirectly(now, sentAt, b.echoed)
+	p.liveness.seenDirectly(now, sentAt, b.echoed)
 	p.liveness.setSlowdown(b.Slowdown)
 	p.current.echo.observeHead(b.Head)
 	if b.Synced && !p.isSynced() {

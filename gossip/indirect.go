@@ -23,8 +23,8 @@ import (
 const (
 	maxLead = 1 << 20 // how far a claimed sequence number may exceed the stream's known length
 
-	// forgetUnheard is how long this node remembers a reported peer if nothing confirms that the peer exists.
-	forgetUnheard = 10 * time.Second
+	// dropUnconfirmedAfter is how long this node remembers a reported peer if nothing confirms that the peer exists.
+	dropUnconfirmedAfter = 10 * time.Second
 
 	// maxEpochLead is how far an epoch number may exceed the wall clock's Unix time in milliseconds. The value equals
 	// 139 years. Messages with higher epochs are refused.
@@ -70,7 +70,7 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 			return
 		}
 	}
-	p.liveness.heardIndirectly(now, v.Age)
+	p.liveness.seenIndirectly(now, v.Age)
 	p.liveness.assumeSlowdownOf(&reporter.liveness)
 	if !p.isDirectlyReachable(now) {
 		h.core.enter(now, p, v.At.Epoch)

@@ -91,9 +91,9 @@ func TestForgedAcknowledgements(t *testing.T) {
 	}
 }
 
-// TestEpochByHearsay checks that a reported epoch is retracted, on disk too, once its origin echoes a later heartbeat
-// from a lower epoch. A message that may be older than the report retracts nothing.
-func TestEpochByHearsay(t *testing.T) {
+// TestEpochByIndirectReport checks that a reported epoch is retracted, on disk too, once its origin echoes a later
+// heartbeat from a lower epoch. A message that may be older than the report retracts nothing.
+func TestEpochByIndirectReport(t *testing.T) {
 	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{3: pos(1<<62, 7)}}, 1, 0)
 	says := func(now time.Duration, echo uint64) {
 		c.Step(

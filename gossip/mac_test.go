@@ -153,7 +153,7 @@ func TestToldByAThirdMember(t *testing.T) {
 			p.admission.admit()
 		}
 		p := core.peers.get(3)
-		p.liveness, p.current.repair.gap.asked = lastHeardAt(now-c.silence), map[Origin]int{4: 2}
+		p.liveness, p.current.repair.gap.asked = lastSeenAt(now-c.silence), map[Origin]int{4: 2}
 		p.current.stream.stateHead(2)
 		reply := &RangeReply{Origin: 3, Epoch: 5, From: 1, Records: freshRecords(1, 2)}
 		core.Step(now, Message{From: 4, Epoch: 5, Body: reply})

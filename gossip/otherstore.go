@@ -8,8 +8,8 @@ const otherStoreFor = 5 * time.Second
 // otherStore keeps nodes with and without Config.Memory apart. A node with storage has no start time. If it copied a
 // list from memory, it would accept the tokens whose logouts that list has forgotten.
 type otherStore struct {
-	name    string        // the name of the last node that was refused
-	heardAt time.Duration // when its last heartbeat arrived; 0 means never
+	name   string        // the name of the last node that was refused
+	seenAt time.Duration // when its last heartbeat arrived; 0 means never
 }
 
 // refuses reports whether m is a heartbeat of a node with the other kind of store. inMemory is this node's kind. A node
@@ -20,13 +20,13 @@ func (o *otherStore) refuses(now time.Duration, m Message, fresh, inMemory bool)
 		return false
 	}
 	if fresh {
-		o.name, o.heardAt = b.Name, now
+		o.name, o.seenAt = b.Name, now
 	}
 	return true
 }
 
 func (o *otherStore) isRecent(now time.Duration) bool {
-	return o.heardAt != 0 && now-o.heardAt < otherStoreFor
+	return o.seenAt != 0 && now-o.seenAt < otherStoreFor
 }
 
 // OtherStore returns the name of a running node that this node ignores, because only one of the two has Config.Memory.

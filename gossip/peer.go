@@ -62,7 +62,7 @@ type peerEpoch struct {
 // newPeer returns a peer in epoch 0, which means that its epoch is not known yet. The time of the peer's last heartbeat
 // is initialized to now.
 func newPeer(now time.Duration, o Origin) *peer {
-	p := &peer{origin: o, current: peerEpoch{enteredAt: now}, liveness: lastHeardAt(now)}
+	p := &peer{origin: o, current: peerEpoch{enteredAt: now}, liveness: lastSeenAt(now)}
 	p.watermarks = newWatermarks(&p.current.stream)
 	return p
 }
@@ -139,10 +139,10 @@ func (p *peer) isMember(now time.Duration) bool {
 func (p *peer) isEstablished() bool { return p.admission.isAdmitted() || p.usesSharedLog() }
 
 // isUnconfirmed reports whether p may exist only in another node's false report. That is so if this node learned of p's
-// epoch more than forgetUnheard ago, yet p is not a member, is not directly reachable, and has no records here.
+// epoch more than dropUnconfirmedAfter ago, yet p is not a member, is not directly reachable, and has no records here.
 func (p *peer) isUnconfirmed(now time.Duration) bool {
 	isPresent := p.isEstablished() || p.isDirectlyReachable(now)
-	return !isPresent && !p.watermarks.holdsAny() && p.learnedEpochBefore(now-forgetUnheard)
+	return !isPresent && !p.watermarks.holdsAny() && p.learnedEpochBefore(now-dropUnconfirmedAfter)
 }
 
 // hasEnded reports whether p has left the cluster and this node has stored all of p's records. p then writes no more

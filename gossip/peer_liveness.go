@@ -9,13 +9,13 @@ import (
 // liveness records when a peer was last known to be running. A replayed heartbeat does not make the peer look alive,
 // and does not undo an administrator's call of Core.Remove.
 type liveness struct {
-	// heardAt is the latest time at which any node is known to have received a heartbeat from the peer. This node
+	// seenAt is the latest time at which any node is known to have received a heartbeat from the peer. This node
 	// either received the heartbeat itself, or has a report from another node. The time never decreases, except when
 	// the first such report replaces a guessed value (see guessed).
-	heardAt time.Duration
+	seenAt time.Duration
 
 	// guessed is true while the time of the peer's last heartbeat is unknown. That happens if the peer was loaded from
-	// storage, or if another node reported the peer without that time. heardAt is then only the time at which this node
+	// storage, or if another node reported the peer without that time. seenAt is then only the time at which this node
 	// learned of the peer, and this node does not report it to other nodes.
 	guessed bool
 
@@ -26,30 +26,30 @@ type liveness struct {
 	removed bool // an administrator has removed the peer, and no recent heartbeat has arrived since; see Core.Remove
 }
 
-// lastHeardAt returns the liveness of a new peer whose last heartbeat was received at the given time.
-func lastHeardAt(at time.Duration) liveness { return liveness{heardAt: at} }
+// lastSeenAt returns the liveness of a new peer whose last heartbeat was received at the given time.
+func lastSeenAt(at time.Duration) liveness { return liveness{seenAt: at} }
 
 // presumedAlive returns the liveness of a new peer for which the time of the last heartbeat is unknown.
-func presumedAlive(now time.Duration) liveness { return liveness{heardAt: now, guessed: true} }
+func presumedAlive(now time.Duration) liveness { return liveness{seenAt: now, guessed: true} }
 
-// heardDirectly records a heartbeat from the peer. sentAt estimates when the heartbeat was sent, and equals now unless
+// seenDirectly records a heartbeat from the peer. sentAt estimates when the heartbeat was sent, and equals now unless
 // the heartbeat may be late or replayed. isEcho is true if the heartbeat echoes one of this node's heartbeats.
-func (l *liveness) heardDirectly(now, sentAt time.Duration, isEcho bool) {
+func (l *liveness) seenDirectly(now, sentAt time.Duration, isEcho bool) {
 	fresh := sentAt == now
 	l.met = l.met || fresh
 	l.removed = l.removed && !isEcho && !fresh
-	l.guessed = l.guessed && sentAt < l.heardAt
-	l.heardAt = max(l.heardAt, sentAt)
+	l.guessed = l.guessed && sentAt < l.seenAt
+	l.seenAt = max(l.seenAt, sentAt)
 }
 
-// heardIndirectly records a third node's report of how long ago it last received a heartbeat from the peer.
-func (l *liveness) heardIndirectly(now, age time.Duration) {
+// seenIndirectly records a third node's report of how long ago it last received a heartbeat from the peer.
+func (l *liveness) seenIndirectly(now, age time.Duration) {
 	switch {
 	case age == wire.AgeUnknown:
 	case l.guessed:
-		l.heardAt, l.guessed = now-age, false
+		l.seenAt, l.guessed = now-age, false
 	default:
-		l.heardAt = max(l.heardAt, now-age)
+		l.seenAt = max(l.seenAt, now-age)
 	}
 }
 
@@ -84,10 +84,10 @@ func (l *liveness) isGuessed() bool { return l.guessed }
 // wasMet reports whether a recently sent heartbeat of the peer has arrived at any time since this node started.
 func (l *liveness) wasMet() bool { return l.met }
 
-func (l *liveness) lastHeard() time.Duration { return l.heardAt }
+func (l *liveness) lastSeen() time.Duration { return l.seenAt }
 
 // silence returns the time since the peer's last heartbeat.
-func (l *liveness) silence(now time.Duration) time.Duration { return now - l.heardAt }
+func (l *liveness) silence(now time.Duration) time.Duration { return now - l.seenAt }
 
 // age returns the value of VectorEntry.Age that this node reports for the peer.
 func (l *liveness) age(now time.Duration) time.Duration {

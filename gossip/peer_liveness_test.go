@@ -8,12 +8,12 @@ import (
 )
 
 func TestReplayedHeartbeatRevivesNoPeer(t *testing.T) {
-	l := lastHeardAt(time.Minute)
+	l := lastSeenAt(time.Minute)
 	l.remove()
-	if l.heardDirectly(time.Hour, time.Second, false); !l.isRemoved() || l.wasMet() || l.lastHeard() != time.Minute {
+	if l.seenDirectly(time.Hour, time.Second, false); !l.isRemoved() || l.wasMet() || l.lastSeen() != time.Minute {
 		t.Errorf("after an old heartbeat: %+v", l)
 	}
-	if l.heardDirectly(time.Hour, time.Hour, false); l.isRemoved() || !l.wasMet() || l.silence(time.Hour) != 0 {
+	if l.seenDirectly(time.Hour, time.Hour, false); l.isRemoved() || !l.wasMet() || l.silence(time.Hour) != 0 {
 		t.Errorf("after a fresh heartbeat: %+v", l)
 	}
 }
@@ -27,7 +27,7 @@ func TestOnlyAGuessIsReplacedByAnOlderReport(t *testing.T) {
 		{2 * time.Minute, time.Minute},
 		{time.Second, time.Second},
 	} {
-		if l.heardIndirectly(now, step.reported); l.age(now) != step.want {
+		if l.seenIndirectly(now, step.reported); l.age(now) != step.want {
 			t.Errorf("after a report of %v, the age is %v, want %v", step.reported, l.age(now), step.want)
 		}
 	}

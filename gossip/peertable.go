@@ -57,9 +57,9 @@ type peerTable struct {
 
 // tombstone is what remains of a peer that has left or has been unreachable for a long time.
 type tombstone struct {
-	at      Position // the stored watermark
-	heardAt time.Duration
-	name    string
+	at     Position // the stored watermark
+	seenAt time.Duration
+	name   string
 	// left is true if the peer has left the cluster. The position in the field at is then the end of its stream.
 	left     bool
 	admitted bool     // if true, the peer is a member again as soon as it returns, without first echoing this node
@@ -74,7 +74,7 @@ type departed struct {
 }
 
 func (d departed) vectorEntry(now time.Duration) VectorEntry {
-	age := min(max(0, now-d.heardAt), wire.AgeUnknown-1)
+	age := min(max(0, now-d.seenAt), wire.AgeUnknown-1)
 	return VectorEntry{Origin: d.origin, At: d.at, Based: true, Left: true, Age: age}
 }
 
@@ -142,9 +142,9 @@ func (t *peerTable) isUnlistedFull(now time.Duration) bool {
 	return unlisted >= maxForgotten
 }
 
-// isObsolete reports whether an origin that was last reachable at heardAt is too old to remember.
-func (t *peerTable) isObsolete(now, heardAt time.Duration) bool {
-	return now-heardAt > max(rememberFor, t.cfg.ForgetAfter)
+// isObsolete reports whether an origin that was last reachable at seenAt is too old to remember.
+func (t *peerTable) isObsolete(now, seenAt time.Duration) bool {
+	return now-seenAt > max(rememberFor, t.cfg.ForgetAfter)
 }
 
 // isOver reports whether origin o has left the cluster and the given position is at or before the end of o's stream. A
@@ -175,7 +175,7 @@ func (t *peerTable) addUnlisted(now time.Duration, o Origin) *peer {
 	}
 	p := t.add(now, o, false)
 	if p != nil {
-		p.liveness = lastHeardAt(now - t.cfg.ForgetAfter - 1)
+		p.liveness = lastSeenAt(now - t.cfg.ForgetAfter - 1)
 	}
 	return p
 }
@@ -248,14 +248,14 @@ func (t *peerTable) retire(now time.Duration, p *peer) {
 	ended := p.hasEnded()
 	worthKeeping := ended || p.watermarks.hasHistory() || p.stored.loaded
 	switch {
-	case p.usesSharedLog() || !worthKeeping || t.isObsolete(now, p.liveness.lastHeard()):
+	case p.usesSharedLog() || !worthKeeping || t.isObsolete(now, p.liveness.lastSeen()):
 		t.commits.forget(p.origin)
 	case len(t.tombstones) >= maxTombstones:
 		t.crowded.Aside++
 		t.commits.forget(p.origin)
 	default:
 		t.bury(p.origin, tombstone{
-			at: p.watermarks.stored(), heardAt: p.liveness.lastHeard(), name: p.name,
+			at: p.watermarks.stored(), seenAt: p.liveness.lastSeen(), name: p.name,
 			left: ended, admitted: p.admission.isAdmitted(), leave: p.current.departure.signedLeave(),
 		})
 	}
@@ -284,16 +284,16 @@ func (t *peerTable) tidy(now time.Duration) {
 	t.departed = t.departed[:0]
 	for _, o := range slices.Sorted(maps.Keys(t.tombstones)) {
 		kept := t.tombstones[o]
-		if t.isObsolete(now, kept.heardAt) {
+		if t.isObsolete(now, kept.seenAt) {
 			delete(t.tombstones, o)
 			t.commits.forget(o)
 		} else if kept.left {
 			t.departed = append(t.departed, departed{origin: o, tombstone: kept})
 		}
 	}
-	slices.SortStableFunc(t.departed, func(d, e departed) int { return cmp.Compare(e.heardAt, d.heardAt) })
+	slices.SortStableFunc(t.departed, func(d, e departed) int { return cmp.Compare(e.seenAt, d.seenAt) })
 	listed := 0
-	for listed < len(t.departed) && now-t.departed[listed].heardAt <= t.cfg.ForgetAfter {
+	for listed < len(t.departed) && now-t.departed[listed].seenAt <= t.cfg.ForgetAfter {
 		t.departed[listed].shown = listed < maxShown
 		listed++
 	}

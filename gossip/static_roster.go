@@ -23,9 +23,9 @@ type roster struct {
 	peers *peerTable
 	state *memberState
 
-	// firstHeard is when this process first received a heartbeat from any peer. Only the time since then counts as
+	// firstSeen is when this process first received a heartbeat from any peer. Only the time since then counts as
 	// evidence that a member is unreachable.
-	firstHeard time.Duration
+	firstSeen time.Duration
 
 	// candidates holds the nodes that wait to join: they are in the cluster.members setting, but not yet in the active
 	// member list. It maps each name to the time of that node's last heartbeat.
@@ -115,7 +115,7 @@ func (ro *roster) isWaitingToJoin(now time.Duration, name string) bool {
 func (ro *roster) settingChanged() { clear(ro.candidates) }
 
 // observeHeartbeat notes that a heartbeat from some peer has arrived.
-func (ro *roster) observeHeartbeat(now time.Duration) { ro.firstHeard = cmp.Or(ro.firstHeard, now) }
+func (ro *roster) observeHeartbeat(now time.Duration) { ro.firstSeen = cmp.Or(ro.firstSeen, now) }
 
 // recordIncarnation makes p's data directory the holder of p's member name, if p claims a later incarnation than the
 // current holder. It does nothing if this node's own directory is not intact (it may lack acknowledged records), or if
@@ -127,7 +127,7 @@ func (ro *roster) recordIncarnation(now time.Duration, p *peer) {
 	if !isLater || !isMember || !ro.state.isIntact() {
 		return
 	}
-	tooSoon := known.Number > 0 && now-ro.firstHeard < aliveWithin // the name's old holder may still be running
+	tooSoon := known.Number > 0 && now-ro.firstSeen < aliveWithin // the name's old holder may still be running
 	if !ro.state.isRecorded(p) && (tooSoon || ro.competitor(now, p) != nil) {
 		return
 	}

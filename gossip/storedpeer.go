@@ -36,9 +36,9 @@ type storedState struct {
 	loaded bool // the peer's watermark was restored from storage, or from the tombstone of a former peer
 }
 
-// silentAfter is how long a member must be unreachable before its status is stored as Silent. The delay keeps a single
-// lost heartbeat from causing a disk write.
-const silentAfter = 10 * time.Second
+// unreachableAfter is how long a member must be unreachable before its status is stored as Silent. The delay keeps a
+// single lost heartbeat from causing a disk write.
+const unreachableAfter = 10 * time.Second
 
 // differsFrom reports whether s differs from the value onDisk, and so needs to be written. It ignores the field Heard.
 func (s StoredPeer) differsFrom(onDisk StoredPeer) bool {
@@ -105,7 +105,7 @@ func (t *peerTable) restore(now time.Duration, o Origin, at Position, s StoredPe
 	}
 	p := t.add(now, o, false)
 	if p == nil {
-		t.bury(o, tombstone{at: at, heardAt: now - silence, name: s.Name, admitted: true})
+		t.bury(o, tombstone{at: at, seenAt: now - silence, name: s.Name, admitted: true})
 		return nil
 	}
 	p.watermarks.resumeAt(at, true)
@@ -115,7 +115,7 @@ func (t *peerTable) restore(now time.Duration, o Origin, at Position, s StoredPe
 	if s.Fate == Present {
 		p.liveness = presumedAlive(now)
 	} else {
-		p.liveness = lastHeardAt(now - silence)
+		p.liveness = lastSeenAt(now - silence)
 	}
 	if s.Epoch > p.epoch() {
 		p.beginEpoch(now, s.Epoch) // this node holds no records of that epoch
@@ -139,7 +139,7 @@ func (t *peerTable) statusOf(now time.Duration, p *peer) PeerStatus {
 		return Forgotten
 	case p.hasLeft(): // p is not stored as Left while some of its records are missing
 		return Silent
-	case p.liveness.silence(now) > min(silentAfter, t.cfg.ForgetAfter/2):
+	case p.liveness.silence(now) > min(unreachableAfter, t.cfg.ForgetAfter/2):
 		return Silent
 	}
 	return Present
@@ -157,7 +157,7 @@ func (t *peerTable) changedPeers(now time.Duration, m membership, wall *wallCloc
 		if p.usesSharedLog() || !p.watermarks.isStored() {
 			continue
 		}
-		s := StoredPeer{Name: p.name, Fate: t.statusOf(now, p), Epoch: p.epoch(), Heard: wall.at(p.liveness.lastHeard())}
+		s := StoredPeer{Name: p.name, Fate: t.statusOf(now, p), Epoch: p.epoch(), Heard: wall.at(p.liveness.lastSeen())}
 		if m.hasDeparted(p) {
 			s.Fate, s.Leave = Left, encodeLeave(p.current.departure.signedLeave())
 		}

@@ -7,8 +7,7 @@ import (
 	"rescind/httpapi/wire"
 )
 
-// openAPI describes every route; the tests hold it against the routes, and every
-// answer that a test gets against it.
+// openAPI describes every route. The tests compare it with the routes, and with every response that they get.
 //
 //go:embed openapi.json
 var openAPI []byte

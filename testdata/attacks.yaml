@@ -23,20 +23,21 @@ attackers:
       TestServeTakesOverSettings, TestOperatorsAtTheirOwnListenerOnly, TestCanary]
   - attacker: Stolen cluster key
     tests: [TestChangedKeyShutsOutTheOldOne, TestChangedKeyAndTheSharedLog, TestFollowersWhileTheKeyChanges,
-      TestJoinIsASemilattice, TestDamagedMessagesAreRefused, TestSealRefusesLargeContent, TestClonedFolderIsNoticed,
+      TestJoinIsASemilattice, TestDamagedMessagesAreRefused, TestSealRefusesLargeContent, TestClonedDataDirIsNoticed,
       TestRotateKeysUnderTraffic, TestManyForgottenMembers, TestEveryMessageIsDoneWith, TestCompareOfTheLastBuckets,
       TestHeartbeatThatContradictsItself, TestOnlyItsOriginSpeaks, TestOneRogueMessage, TestFalseEpochsOfTwo,
       TestRogueNamesMembers, TestRogueMeetsALoneNode, TestRogueRecordsFarAhead, TestRogueSaysGone, TestRogueAmongNamed,
       TestRogueReplacesNobody, TestRogueUnderANameThatIsDown, TestForgedAcknowledgements, TestForgedNumbers,
-      TestForgedBatch, TestForgedTransfer, TestAnswersOfThirdMembers, TestInventedFoldersOfNamed, TestEpochByHearsay,
+      TestForgedBatch, TestForgedTransfer, TestAnswersOfThirdMembers, TestInventedDataDirsOfNamed,
+      TestEpochByIndirectReport,
       TestRogueMessageStopsNobody, TestCompromisedMemberOnce, TestSaidToBeGone, TestInventedMembers,
       TestRogueNamesAStore, TestToldByAThirdMember]
   - attacker: Stolen follower key
     tests: [TestOnlyTheKeysOfTheClusterCount, TestFollowerCannotPoseAsParent, TestStrangersAreBounded,
       TestFollowersWriteWithinBounds, TestReadersAreRefused]
   - attacker: Stolen disk or backup
-    tests: [TestDiskTellsNoIdentifier, TestFolderIsPrivateAndItsParentsAreDurable, TestOpenRefusals,
-      TestFlippedBitIsFoundOrHarmless, TestRolledBackFolderStartsAnUnusedEpoch, TestWipedNodeFillsItself]
+    tests: [TestDiskTellsNoIdentifier, TestDataDirIsPrivateAndItsParentsAreDurable, TestOpenRefusals,
+      TestFlippedBitIsFoundOrHarmless, TestRolledBackDataDirStartsAnUnusedEpoch, TestWipedNodeFillsItself]
 
 # Bare section numbers, such as 3.10, refer to RFC 8725.
 attacks:
@@ -242,7 +243,8 @@ attacks:
     outcome: >-
       an operator withdraws it: one record refuses all of it, and takes the place of all others that it caused, on every
       node
-    tests: [TestAWithdrawnIssuerMakesRoom, TestWithdrawnIssuer, TestWithdrawnConverges, TestWithdrawnDuringATransfer]
+    tests: [TestAWithdrawnIssuerFreesCapacity, TestWithdrawnIssuer, TestWithdrawnConverges,
+      TestWithdrawnDuringATransfer]
   - attack: the same token revoked over and over
     outcome: answered without a record
     tests: [TestTheSameAgainIsNoNewRecord]
@@ -485,7 +487,7 @@ attacks:
   - attack: a heartbeat that claims that another member has left, or is in an unreachable epoch
     outcome: >-
       ignored while that member's heartbeats arrive; otherwise its next heartbeat that echoes this node corrects it
-    tests: [TestOneRogueMessage, TestEpochByHearsay]
+    tests: [TestOneRogueMessage, TestEpochByIndirectReport]
   - attack: a heartbeat that reports a thousand invented members
     outcome: 256 are remembered for ten seconds, and none counts
     tests: [TestOneRogueMessage, TestTheInventedTakeNoPlace]
@@ -493,7 +495,7 @@ attacks:
     outcome: >-
       they are shown while they send, and removed ten seconds later; among named members, at most 1,000 that also answer
       are remembered
-    tests: [TestOneRogueMessage, TestInventedMembers, TestInventedFoldersOfNamed]
+    tests: [TestOneRogueMessage, TestInventedMembers, TestInventedDataDirsOfNamed]
   - attack: records under the numbers of another member's stream, or far ahead of it
     outcome: the records are merged, and the numbers are not accepted
     tests: [TestForgedNumbers, TestForgedBatch, TestRogueRecordsFarAhead]
@@ -542,7 +544,7 @@ attacks:
     outcome: >-
       running nodes notice within seconds, stop acknowledging and write the records back; the records are lost if all
       nodes stop first
-    tests: [TestServerComesBackOlder, TestPurge, TestNewcomerAfterAPurge, TestRestartBesideAPeerAfterAPurge]
+    tests: [TestServerComesBackOlder, TestPurge, TestJoinerAfterAPurge, TestRestartBesideAPeerAfterAPurge]
   - attack: STREAM.UPDATE that allows roll-up or sets a maximum age
     outcome: removed messages are noticed like a purge; a starting node turns roll-up off or refuses the stream
     tests: [TestWrongStreams, TestRollup]

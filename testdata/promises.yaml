@@ -3,23 +3,23 @@ promises:
   - promise: Three named members survive the loss of one; the last one refuses checks until another returns
     tests: [TestNamedMajority, TestNamedRestartOfAll]
   - promise: A new data directory does not count until it has fetched what the others hold
-    tests: [TestNamedFolderLost, TestFolderThatWentBack, TestNamedAcceptLoss]
+    tests: [TestNamedDataDirLost, TestDataDirThatWentBack, TestNamedAcceptLoss]
   - promise: The member list changes by one name at a time, and no record is missed meanwhile
     tests: [TestNamedListGrowsAndShrinks, TestTwoChanges, TestRemovedMemberIsStoppedEarly]
   - promise: Members with the same setting reach that list, whatever changes overlapped before
     tests: [TestOverlappingListChanges, TestOverlappingEditsConverge, TestStuckMembersOfEarlierReleasesConverge,
       TestSimEdits, TestOverlapsHold]
   - promise: A client without the admin token adds no more records than docs/limits.md states
-    tests: [TestRecordsThatAClientCanAdd, TestRepeatedLogoutsShareTheirRecords, TestRefreshLoopLeavesRoomForLogouts,
+    tests: [TestRecordsThatAClientCanAdd, TestRepeatedLogoutsShareTheirRecords, TestRefreshLoopLeavesCapacityForLogouts,
       TestReinstatementsLeaveCapacityForLogouts, TestReinstatementLastsOnlyIfItLiftsASuspension, TestStreamManagement,
       TestFollowersGetOneIssuersShare, TestFollowersWriteWithinBounds, TestOneIssuerTakesItsShareOnly, TestRateLimits,
       TestAnonymousRate, TestDecisionsAreRateLimited]
   - promise: A node that is not named is directed to follow
     tests: [TestNotNamed]
   - promise: No timeout makes a node ready once it has met a member or begun a transfer
-    tests: [TestPeerMetIsNotAlone, TestReadyHoldsAll, TestNamedFolderLost]
+    tests: [TestPeerMetIsNotAlone, TestReadyHoldsAll, TestNamedDataDirLost]
   - promise: Members that left occupy no slot, and a full cluster notifies joining nodes
-    tests: [TestLeaversTakeNoPlace, TestFullClusterTellsNewcomers]
+    tests: [TestLeaversTakeNoPlace, TestFullClusterTellsJoiners]
   - promise: A mismatched key or an unreachable seed is no proof that a node is alone
     tests: [TestKeyThatDoesNotFit, TestNobodyReached]
   - promise: The staleness bound does not depend on how many members have left
@@ -27,7 +27,7 @@ promises:
   - promise: A member that left or was removed stays unlisted after all nodes restart
     tests: [TestWhoLeftStaysGone, TestRestartRevivesNobody]
   - promise: Two processes with copies of one data directory do not stop each other for ever
-    tests: [TestClonedFolderDoesNotFlap]
+    tests: [TestClonedDataDirDoesNotFlap]
   - promise: A replayed message revives no member and causes little traffic
     tests: [TestReplayOfTheDead, TestReplayedMessages, TestAnsweredOnce, TestOneMemberMakesANodeSendSoMuch]
   - promise: A closed or failed node never accepts a token, and its watches end
@@ -47,7 +47,7 @@ promises:
   - promise: Two members that reach each other only through a third keep their staleness bound
     tests: [TestThroughAThird]
   - promise: Two joining nodes do not vouch for each other beside a third that has data
-    tests: [TestNewcomersThatAreNotHeard, TestNewcomersDoNotVouchForEachOther]
+    tests: [TestJoinersThatAreNotHeard, TestJoinersDoNotVouchForEachOther]
   - promise: Every member is shown with a name
     tests: [TestNoMemberIsNameless]
   - promise: Forwarding keeps a detour open, and overload does not amplify it

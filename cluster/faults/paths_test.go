@@ -197,7 +197,7 @@ func (c pathCase) run(t *testing.T) {
 		}
 	}
 	n.startNode(0, nodeConfig{Bind: n.gossipAt(0)})
-	holder, newcomer := pathClient(n, 0), pathClient(n, 1)
+	holder, joiner := pathClient(n, 0), pathClient(n, 1)
 	patient(t, "the first node is ready", func() bool { return holder.state().Ready })
 	for i := range pathRecords {
 		holder.get(fmt.Sprintf("/revoke?id=old-%d", i))
@@ -207,7 +207,7 @@ func (c pathCase) run(t *testing.T) {
 	})
 	converged, said := false, ""
 	within(25*time.Second, func() (done bool) {
-		s := newcomer.state()
+		s := joiner.state()
 		if s.Ready && s.Total < pathRecords {
 			t.Errorf("ready with %d of %d", s.Total, pathRecords)
 			return true
@@ -221,12 +221,12 @@ func (c pathCase) run(t *testing.T) {
 		return converged == c.converges && (c.told == "" || said != "")
 	})
 	if converged != c.converges {
-		t.Errorf("converges: %v; %+v", converged, newcomer.state())
+		t.Errorf("converges: %v; %+v", converged, joiner.state())
 	}
 	if c.told != "" && said == "" {
-		t.Errorf("nobody says %q; %+v, %+v", c.told, newcomer.state(), holder.state())
+		t.Errorf("nobody says %q; %+v, %+v", c.told, joiner.state(), holder.state())
 	}
-	c.truthful(t, holder, newcomer)
+	c.truthful(t, holder, joiner)
 }
 
 // gossipAt is where a node listens by default.
@@ -259,14 +259,14 @@ func (n *network) startSelf(host int, env string) (end func()) {
 }
 
 // truthful revokes for a while, and checks that the joining node never understates its staleness.
-func (c pathCase) truthful(t *testing.T, holder, newcomer pathNode) {
+func (c pathCase) truthful(t *testing.T, holder, joiner pathNode) {
 	for i := range 5 {
 		id := fmt.Sprint("new-", i)
 		holder.get("/revoke?id=" + id)
 		revoked := time.Now()
 		within(5*time.Second, func() bool {
-			stated := newcomer.state().Known
-			return newcomer.truthful(t, id, revoked) || !stated && !c.converges
+			stated := joiner.state().Known
+			return joiner.truthful(t, id, revoked) || !stated && !c.converges
 		})
 	}
 }

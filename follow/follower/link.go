@@ -272,7 +272,7 @@ func (l *link) onRepaired(r rescind.Record) {
 	if l.feed != nil {
 		l.feed.Append(r)
 	}
-	if n := l.healed.Add(1); telemetry.ShouldLog(n) {
+	if n := l.reconciled.Add(1); telemetry.ShouldLog(n) {
 		l.cfg.Logger.Warn("anti-entropy with the parent found a revocation that was missing here",
 			"node", l.cfg.Name, "so_far", n)
 	}

@@ -32,7 +32,7 @@ type Node struct {
 	stamps    replica.Stamps
 	pauses    replica.Pauses
 
-	healed, unsound atomic.Uint64 // see Status
+	reconciled, unsound atomic.Uint64 // see Status
 
 	feed         *follow.Feed // nil if this node is not a relay
 	readerTokens []string

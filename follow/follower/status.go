@@ -72,7 +72,7 @@ func (n *Node) Status() Status {
 	status.OtherCluster = s.conflicts.refused.recent()
 	status.Orphaned = s.conflicts.orphaned && status.OtherCluster != ""
 	status.LifetimeConflict = cmp.Or(s.conflicts.changed.recent(), n.excessLifetime())
-	status.Healed, status.Unsound = n.healed.Load(), n.unsound.Load()
+	status.Healed, status.Unsound = n.reconciled.Load(), n.unsound.Load()
 	_, status.Pending, status.Refusal = n.writes.backlog()
 	status.Staleness, status.Known = n.Staleness()
 	for _, scope := range rescind.Scopes() {

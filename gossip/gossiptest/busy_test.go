@@ -83,7 +83,7 @@ func TestReadyWhileOthersWrite(t *testing.T) {
 	}
 }
 
-func TestHealedWhileOthersWrite(t *testing.T) {
+func TestRepairedWhileOthersWrite(t *testing.T) {
 	t.Parallel()
 	for _, l := range loads {
 		t.Run(l.String(), func(t *testing.T) {

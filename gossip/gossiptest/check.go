@@ -197,7 +197,7 @@ func (s *Sim) checkKept(n *node) error {
 func (s *Sim) checkTrue(n *node) error {
 	records, _, done := n.set.Scan(rescind.Digest{}, len(s.written)+1+len(n.set.Withdrawals()))
 	for _, r := range records {
-		if said, ok := s.written[r.Digest]; !ok || said.Join(r) != said {
+		if written, ok := s.written[r.Digest]; !ok || written.Join(r) != written {
 			return fmt.Errorf("at %v: n%d holds %v, which nobody revoked", s.now, n.index, r)
 		}
 	}

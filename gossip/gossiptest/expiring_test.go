@@ -52,7 +52,7 @@ func TestReadyWhileRecordsExpire(t *testing.T) {
 
 // A ready node excludes records that expire soon from anti-entropy, so it must find them all before it becomes
 // ready.
-func TestExpiringRecordsAreHealedFirst(t *testing.T) {
+func TestExpiringRecordsAreRepairedFirst(t *testing.T) {
 	t.Parallel()
 	s := behindAfterRestart(t)
 	var missed []rescind.Record
@@ -83,7 +83,7 @@ func TestExpiringRecordsAreHealedFirst(t *testing.T) {
 
 // The requester decides the size of a snapshot page. Earlier timeouts of the source's own requests must not turn a
 // transfer into thousands of round trips.
-func TestDonorSendsWhatIsAskedFor(t *testing.T) {
+func TestSourceSendsWhatIsAskedFor(t *testing.T) {
 	t.Parallel()
 	s := newScenario(t, 2)
 	s.scanPart, s.lasting = 16384, true

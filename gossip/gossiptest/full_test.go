@@ -7,7 +7,7 @@ import (
 
 // A node that joins a full cluster is notified and does not become ready. An unreachable member frees its place,
 // but is admitted again when it returns, because others depend on its revocations.
-func TestFullClusterTellsNewcomers(t *testing.T) {
+func TestFullClusterTellsJoiners(t *testing.T) {
 	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 4, MaxMembers: 3, Commit: 4 * time.Millisecond}), t}
 	s.down(3)

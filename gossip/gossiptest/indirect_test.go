@@ -33,7 +33,7 @@ func TestThroughAThird(t *testing.T) {
 
 // Two empty nodes do not make each other ready while either of them receives heartbeats from a third node that has
 // data, even if theirs do not reach that node.
-func TestNewcomersThatAreNotHeard(t *testing.T) {
+func TestJoinersThatAreNotHeard(t *testing.T) {
 	t.Parallel()
 	for _, both := range []bool{true, false} {
 		s := newScenario(t, 3)

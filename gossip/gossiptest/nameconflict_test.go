@@ -114,7 +114,7 @@ func TestNamesakeAcceptsNoLoss(t *testing.T) {
 	}
 }
 
-func TestFolderReplacedBeforeTheFounding(t *testing.T) {
+func TestDataDirReplacedBeforeTheBootstrap(t *testing.T) {
 	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.down(2)

@@ -53,7 +53,7 @@ func TestSimNamed(t *testing.T) {
 
 // A rolled-back member reaches only one peer, which knows of the rollback. The member must not vote before that
 // peer has checked it.
-func TestFolderThatWentBack(t *testing.T) {
+func TestDataDirThatWentBack(t *testing.T) {
 	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)

@@ -89,7 +89,7 @@ var bugs = []bug{
 	{"staleness concluded from what was not received", "gossip/staleness.go", "if stream.holdsUpTo(e.head) {",
 		"if stream.holdsUpTo(max(e.head, 1) - 1) {"},
 	{"staleness concluded from the receipt of a heartbeat", "gossip/staleness.go", "p.bound.advance(asOf)",
-		"p.bound.advance(max(asOf, p.liveness.lastHeard()))"},
+		"p.bound.advance(max(asOf, p.liveness.lastSeen()))"},
 	{"comparisons are ignored", "gossip/antientropy.go", "if b.Hop < maxHops &&", "if b.Hop > maxHops &&"},
 	{"ready before a peer has told of all streams", "gossip/peer_vector.go", "v.width+width < v.width", "true"},
 	{"ready without what another member that is heard had",
@@ -147,7 +147,7 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 			test := func(args ...string) ([]byte, error) {
 				return exec.Command("go", append([]string{"test", "-overlay", wrong, "."}, args...)...).CombinedOutput()
 			}
-			out, err := test("..", "-run", "^Test(Rule.*|TwoChanges|Lapse|ReplayOfTheDead)$")
+			out, err := test("..", "-run", "^Test(Rule.*|TwoChanges|ExpiryClock|ReplayOfTheDead)$")
 			if err == nil {
 				out, err = test(days...)
 			}

@@ -112,15 +112,15 @@ func TestLossIsNotAmplified(t *testing.T) {
 }
 
 // A busy relay forwards a joining node's first heartbeat before other heartbeats.
-func TestNewcomerBehindABusyThird(t *testing.T) {
+func TestJoinerBehindABusyThird(t *testing.T) {
 	t.Parallel()
-	const newcomer = 20
-	s := scenario{New(1, Options{Nodes: newcomer + 1}), t}
-	s.down(newcomer)
+	const joiner = 20
+	s := scenario{New(1, Options{Nodes: joiner + 1}), t}
+	s.down(joiner)
 	s.run(2 * time.Second)
 	s.bridge(never)
 	s.run(3 * time.Second)
-	s.up(newcomer)
+	s.up(joiner)
 	s.run(gossip.HeartbeatEvery + 10*tick)
 	if !slices.ContainsFunc(s.nodes[1].core.Members(s.now), func(m gossip.Member) bool { return m.Name == "n20" }) {
 		t.Error("the far side has not heard it after one heartbeat")
@@ -128,12 +128,12 @@ func TestNewcomerBehindABusyThird(t *testing.T) {
 }
 
 // Every reply arrives after its timeout, when the node has already asked another source.
-func TestTransferFromSlowDonors(t *testing.T) {
+func TestTransferFromSlowSources(t *testing.T) {
 	t.Parallel()
-	const newcomer = 5
-	s := scenario{New(1, Options{Nodes: newcomer + 1}), t}
-	s.down(newcomer)
-	s.wipe(newcomer)
+	const joiner = 5
+	s := scenario{New(1, Options{Nodes: joiner + 1}), t}
+	s.down(joiner)
+	s.wipe(joiner)
 	s.run(2 * time.Second)
 	s.writes(0, 40)
 	s.run(time.Second)
@@ -141,10 +141,10 @@ func TestTransferFromSlowDonors(t *testing.T) {
 	s.up(0) // Start a second epoch, so that the joining node needs a snapshot.
 	s.run(2 * time.Second)
 	s.latency = 600 * time.Millisecond
-	s.up(newcomer)
+	s.up(joiner)
 	s.run(12 * time.Second)
-	if transfer, under := s.nodes[newcomer].core.Transfer(); under {
+	if transfer, under := s.nodes[joiner].core.Transfer(); under {
 		t.Errorf("it has not ended: %+v", transfer)
 	}
-	s.holdsAll(newcomer)
+	s.holdsAll(joiner)
 }

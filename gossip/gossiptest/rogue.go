@@ -52,14 +52,14 @@ var lies = []lie{
 		}
 		return s.rogue(views...)
 	}},
-	{"invented members that speak for themselves", func(s *Sim, n *node) (said []gossip.Message) {
+	{"invented members that speak for themselves", func(s *Sim, n *node) (messages []gossip.Message) {
 		for i := range 20 {
-			said = append(
-				said,
+			messages = append(
+				messages,
 				s.signed(keyOf(i, 1<<15), &gossip.Heartbeat{N: 1, Head: 1 << 50, Previous: gossip.Position{Epoch: 3, Seq: 3}}),
 			)
 		}
-		return said
+		return messages
 	}},
 	{"records in another's name, beyond what it can have reached", func(s *Sim, n *node) []gossip.Message {
 		return []gossip.Message{
@@ -68,40 +68,40 @@ var lies = []lie{
 			s.forged(n, n.disk.epoch, &gossip.RangeReply{Origin: n.origin, Epoch: n.disk.epoch, From: huge}),
 		}
 	}},
-	{"records under the next numbers of another's stream", func(s *Sim, n *node) (said []gossip.Message) {
+	{"records under the next numbers of another's stream", func(s *Sim, n *node) (messages []gossip.Message) {
 		first := uint64(len(n.own)) + 1
 		return []gossip.Message{
 			s.forged(n, n.disk.epoch, &gossip.Batch{First: first, Head: first + 2, Records: s.surplus(3)}),
 		}
 	}},
-	{"answers to requests for another's records", func(s *Sim, n *node) (said []gossip.Message) {
+	{"answers to requests for another's records", func(s *Sim, n *node) (messages []gossip.Message) {
 		for _, by := range s.nodes {
 			reply := &gossip.RangeReply{
 				Origin: n.origin, Epoch: n.disk.epoch, From: uint64(len(n.own)) + 1, Records: s.surplus(3),
 			}
-			said = append(said, s.forged(by, by.disk.epoch, reply))
+			messages = append(messages, s.forged(by, by.disk.epoch, reply))
 		}
-		return said
+		return messages
 	}},
-	{"the end of a transfer of the state", func(s *Sim, n *node) (said []gossip.Message) {
+	{"the end of a transfer of the state", func(s *Sim, n *node) (messages []gossip.Message) {
 		var views []gossip.VectorEntry
 		for _, of := range s.nodes {
 			at := gossip.Position{Epoch: of.disk.epoch, Seq: uint64(len(of.own)) + 3}
 			views = append(views, gossip.VectorEntry{Origin: of.origin, At: at, Based: true})
 		}
 		for _, by := range s.nodes {
-			said = append(said, s.forged(by, by.disk.epoch, &gossip.StateReply{Done: true, Views: views}))
+			messages = append(messages, s.forged(by, by.disk.epoch, &gossip.StateReply{Done: true, Views: views}))
 		}
-		return said
+		return messages
 	}},
-	{"acknowledgements in another's name", func(s *Sim, n *node) (said []gossip.Message) {
+	{"acknowledgements in another's name", func(s *Sim, n *node) (messages []gossip.Message) {
 		for _, of := range s.nodes {
-			said = append(
-				said,
+			messages = append(
+				messages,
 				s.forged(n, n.disk.epoch, &gossip.Ack{At: gossip.Position{Epoch: of.disk.epoch, Seq: uint64(len(of.own))}}),
 			)
 		}
-		return said
+		return messages
 	}},
 	{"no room", func(s *Sim, n *node) []gossip.Message {
 		return []gossip.Message{s.forged(n, n.disk.epoch, &gossip.Full{Limit: 1})}

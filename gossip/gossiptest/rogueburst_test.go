@@ -186,7 +186,7 @@ func TestRogueUnderANameThatIsDown(t *testing.T) {
 }
 
 // Origins that a rogue invents under a member's name are forgotten as quickly as in an open cluster.
-func TestInventedFoldersOfNamed(t *testing.T) {
+func TestInventedDataDirsOfNamed(t *testing.T) {
 	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	for i := range 3 { // Stagger their heartbeats.

@@ -80,7 +80,7 @@ func (s scenario) known(i int) bool {
 }
 
 // Two empty nodes that start together are not ready until they hold the records of an existing member.
-func TestNewcomersDoNotVouchForEachOther(t *testing.T) {
+func TestJoinersDoNotVouchForEachOther(t *testing.T) {
 	t.Parallel()
 	s := newScenario(t, 3)
 	s.down(1)
@@ -169,7 +169,7 @@ func TestRestartRevivesNobody(t *testing.T) {
 
 // A node that restarts from an old copy of its disk is not ready until it holds everything that it had
 // acknowledged.
-func TestRolledBackFolder(t *testing.T) {
+func TestRolledBackDataDir(t *testing.T) {
 	t.Parallel()
 	for _, away := range []time.Duration{
 		0, 50 * time.Millisecond, 100 * time.Millisecond, 150 * time.Millisecond, 200 * time.Millisecond,
@@ -218,7 +218,7 @@ func TestLeaverWithAGap(t *testing.T) {
 }
 
 // A snapshot transfer completes after every source has timed out once and the current source has died.
-func TestTransferLeavesADeadDonor(t *testing.T) {
+func TestTransferLeavesADeadSource(t *testing.T) {
 	t.Parallel()
 	s := newScenario(t, 3)
 	s.down(2)
@@ -377,7 +377,7 @@ func TestPausedNode(t *testing.T) {
 
 // A node that learns indirectly of a departure counts the departed member until it holds all of that member's
 // records, even if the reporting peer lacks some.
-func TestLeaverWithAGapByHearsay(t *testing.T) {
+func TestLeaverWithAGapByIndirectReport(t *testing.T) {
 	t.Parallel()
 	s := newScenario(t, 3)
 	s.run(time.Second)

@@ -28,11 +28,10 @@ type Admin struct {
 	SHA256 string `yaml:"sha256"`
 }
 
-// minAdminToken is the shortest admin token in bytes: 16 random ones in
-// base64 have 22, and in hex 32.
+// minAdminToken is the minimum length of an admin token. 16 random bytes take 22 characters in base64, and 32 in hex.
 const minAdminToken = 16
 
-// admins tell operators from anybody else. The zero value admits nobody.
+// admins authenticates administrators. The zero value admits nobody.
 type admins struct {
 	fixed []knownAdmin // from Config.AdminToken
 	named []knownAdmin // from Config.Admins
@@ -40,8 +39,8 @@ type admins struct {
 
 	certificates *certificates // nil: none counts
 
-	// on says that the admin endpoints are open to somebody, or were once: then
-	// they answer 401 and no longer 403, also when the last has been removed.
+	// on is true if the admin endpoints have, or once had, an administrator. They then answer 401 instead of 403, even
+	// after the last administrator was removed.
 	on bool
 }
 
@@ -50,7 +49,7 @@ type knownAdmin struct {
 	digest [sha256.Size]byte
 }
 
-// operator is the name of whoever has Config.AdminToken.
+// operator is the name given to a caller that presents Config.AdminToken.
 const operator = "admin"
 
 func newAdmins(cfg Config, old *admins) (admins, error) {
@@ -75,7 +74,7 @@ func newAdmins(cfg Config, old *admins) (admins, error) {
 	return next.with(named), nil
 }
 
-// with returns the admins with others for those who are named.
+// with returns a copy of the admins in which the named administrators are replaced.
 func (ad admins) with(named []knownAdmin) admins {
 	ad.named = named
 	ad.on = ad.on || len(named) > 0

@@ -52,21 +52,19 @@ type Client struct {
 // Public reports whether the client has no way to authenticate.
 func (c Client) Public() bool { return c.SecretHash == "" && c.PublicKeys == "" }
 
-// clients knows who is who. A nil one knows nobody, and asks nobody to
-// authenticate.
+// clients authenticates OAuth clients. A nil value knows no client, and requires no authentication.
 type clients struct {
 	*guessing
 	byID  map[string]*knownClient
-	decoy []byte // a hash that no secret has, for names that nobody has
+	decoy []byte // a hash that matches no secret, for unknown clients
 	cost  int    // of the decoy, the highest of all
 }
 
-// guessing is what is remembered and spent while secrets are tried. It outlives
-// the list of clients.
+// guessing holds the state that limits attempts to guess secrets. It outlives the list of clients.
 type guessing struct {
 	memory [32]byte      // keys what is remembered of good secrets
 	slots  chan struct{} // bounds how many bcrypt hashes are computed at once
-	tries  *limit        // by network: of secrets that are not remembered
+	tries  *limit        // by network; counts only secrets that are not cached
 }
 
 func newGuessing(stats *LimitStats) *guessing {
@@ -79,8 +77,8 @@ type knownClient struct {
 	Client
 	keys *jwks.Set // nil without PublicKeys
 
-	// good is the keyed hash of the secret that was right last. bcrypt takes 50
-	// ms by design, and a resource server asks with each request.
+	// good is the keyed hash of the last correct secret. bcrypt takes 50 ms by design, and a resource server
+	// authenticates with each request.
 	good atomic.Pointer[[sha256.Size]byte]
 }
 
@@ -100,8 +98,8 @@ func newTries(stats *LimitStats) *limit {
 	return l
 }
 
-// newClients returns the clients of list. Secrets that were right for a client of
-// old stay remembered if it has the same one.
+// newClients returns the clients of list. A client of old keeps its cached secret if its configured secret is
+// unchanged.
 func newClients(list []Client, old *clients, stats *Stats) (*clients, error) {
 	if len(list) == 0 {
 		return nil, nil
@@ -151,13 +149,13 @@ func newClients(list []Client, old *clients, stats *Stats) (*clients, error) {
 	return c, err
 }
 
-// credentials are what a request says of its client.
+// credentials are the client credentials of a request.
 type credentials struct {
 	id, secret string
 	proof      bool // there is a secret, if only an empty one
 
-	// By HTTP Basic both are form-encoded first, which Authlib, curl and others leave out.
-	// These are both as they would be then; else they are the same as above.
+	// HTTP Basic requires the ID and the secret to be form-encoded, which Authlib, curl and others omit. These fields
+	// hold the values for such a client. For other methods, they equal the fields above.
 	plainID, plainSecret string
 }
 
@@ -183,7 +181,7 @@ func credentialsOf(r *http.Request, form url.Values) (credentials, error) {
 	return credentials{id, decoded(password), true, user, password}, nil
 }
 
-// decoded returns what s is the form encoding of, or s, if it is of nothing.
+// decoded returns s with its form encoding removed, or s itself if it is not a valid encoding.
 func decoded(s string) string {
 	if plain, err := url.QueryUnescape(s); err == nil {
 		return plain
@@ -191,10 +189,9 @@ func decoded(s string) string {
 	return s
 }
 
-// authenticate returns the client of a request: nil where it presents no
-// credentials, and a public one on its word. from is the network that it comes
-// from. Errors are problem.ErrInvalidClient, problem.ErrTooManyTries, rescind.ErrBusy,
-// and of type *problem.Error.
+// authenticate returns the client of a request, or nil if the request has no credentials. A public client needs no
+// proof. from is the request's network. Errors are problem.ErrInvalidClient, problem.ErrTooManyTries, rescind.ErrBusy,
+// or of type *problem.Error.
 func (c *clients) authenticate(r *http.Request, from string, form url.Values) (*Client, error) {
 	given, err := credentialsOf(r, form)
 	if c == nil || err != nil || given == (credentials{}) {
@@ -212,7 +209,7 @@ func (c *clients) authenticate(r *http.Request, from string, form url.Values) (*
 	case !given.proof || known != nil && known.Public():
 		return nil, problem.ErrInvalidClient
 	}
-	// Which of the two it is shows a secret that is remembered, before any is tried.
+	// A cached secret shows which of the two forms applies, before bcrypt tries either.
 	if known.remembers(c.digest(given.plainSecret)) {
 		return &known.Client, nil
 	}
@@ -226,8 +223,7 @@ func (c *clients) authenticate(r *http.Request, from string, form url.Values) (*
 	return &known.Client, nil
 }
 
-// prove reports whether secret is that of known, in the same time for a client
-// that is not known.
+// prove reports whether secret is the secret of known. It takes the same time for an unknown client.
 func (c *clients) prove(ctx context.Context, from string, known *knownClient, secret string) error {
 	digest := c.digest(secret)
 	if known.remembers(digest) {
@@ -241,7 +237,7 @@ func (c *clients) prove(ctx context.Context, from string, known *knownClient, se
 	case <-ctx.Done():
 		return rescind.ErrBusy
 	}
-	if known.remembers(digest) { // since another request, for whose answer this one waited
+	if known.remembers(digest) { // another request has cached it while this one waited
 		return nil
 	}
 	if !c.tries.allow(from) {

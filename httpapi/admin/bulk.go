@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// bulkAhead is how many revocations of one request are under way at once:
-	// enough that many share a commit to disk.
+	// bulkAhead is how many revocations of one request are in progress at once. It is large enough that many share a
+	// commit to disk.
 	bulkAhead = 256
 
 	// bulkIdle is how long the client may take for the next line, or to read an

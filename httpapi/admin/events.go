@@ -63,7 +63,7 @@ func (e *Endpoints) GetEvents(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	defer context.AfterFunc(e.Drained, cancel)()
 	events := make(chan cluster.Event)
-	all := e.Node.Watch(ctx) // from before the client knows that it is subscribed
+	all := e.Node.Watch(ctx) // subscribe before the client sees the response begin
 	done := make(chan struct{})
 	defer func() { cancel(); <-done }()
 	go func() {

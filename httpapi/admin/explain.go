@@ -49,11 +49,11 @@ type explainedJSON struct {
 	Type      string     `json:"typ,omitempty"`
 	Algorithm string     `json:"alg"`
 	Audience  []string   `json:"aud,omitempty"`
-	IssuedAt  *time.Time `json:"issued_at"` // null: it does not say; what revocations are compared with
+	IssuedAt  *time.Time `json:"issued_at"` // compared with cutoffs; null if the token states none
 	ExpiresAt time.Time  `json:"expires_at"`
 }
 
-// findingJSON says what is held against one claim.
+// findingJSON describes the revocation that is held for one claim.
 type findingJSON struct {
 	Scope        string     `json:"scope"`
 	Value        string     `json:"value,omitempty"`

@@ -54,7 +54,7 @@ func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Pla
 	}
 	issuer, _ := e.Verifier.Issuer(p.Revocation.Issuer)
 	if p.Revocation.Scope == rescind.ScopeSub && p.Revocation.IssuedBefore.Before(time.Now().Add(issuer.Ahead)) {
-		p.Revocation.IssuedBefore = time.Time{} // cover what was issued while the summary was read, too
+		p.Revocation.IssuedBefore = time.Time{} // also cover tokens that were issued while the summary was read
 	}
 	r = access.AsAdmin(r, operator)
 	request := logout.Request{
@@ -74,9 +74,8 @@ func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Pla
 	return dashboard.Revoked{Receipt: out.Receipt, Confirmed: out.Confirmed}, nil
 }
 
-// namedBy resolves a form: by name as in the API, where only is the issuer that
-// may be left out, or by that claim of a token that the scope matches. before is as
-// in revoke.
+// namedBy resolves a form to a revocation. The form gives either a name, as in the API, or a token, whose claim for the
+// scope is then used. only is the issuer that a form may omit. before is as in revoke.
 func (e *Endpoints) namedBy(only string, f dashboard.Form) (
 	rev rescind.Revocation, before []rescind.Revocation, err error,
 ) {

@@ -59,8 +59,8 @@ func describeWithdrawal(req logout.Request, err error) error {
 	return err
 }
 
-// parseRevocation reads and checks the whole request, so that a mistake is
-// answered before anything is written. only is the one issuer that there is, or "".
+// parseRevocation reads and checks the whole request, so that a mistake is answered before anything is written. only is
+// the sole configured issuer, or "".
 func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Request, error) {
 	var req revocationRequest
 	err := wire.Decode(body, &req)

@@ -13,7 +13,7 @@ import (
 
 // The dashboard states that nothing was revoked only if the request never reached the node, such as a second request
 // with the same ticket.
-func TestFailedRevocationMayBeInForce(t *testing.T) {
+func TestFailedRevocationMayBeInEffect(t *testing.T) {
 	d := newDashboard(t, newFakeNode(), t.Context())
 	d.cfg.Revoke = func(*http.Request, string, Plan) (Revoked, error) { return Revoked{}, rescind.ErrPending }
 	session := d.sessions.open(operator("o"), time.Now())

@@ -17,15 +17,14 @@ const (
 	liveEvery = time.Second
 )
 
-// fragments are the parts of the overview that change, by the template and the
-// element that they fill.
+// fragments lists the parts of the overview that change, by the name of their template and element.
 var fragments = []string{
 	"live-state", "live-problems", "live-tiles", "live-map", "live-members", "live-staleness", "live-window",
 	"live-distribution", "live-rates", "live-scopes", "live-transports", "live-fleet", "live-internals", "live-matrix",
 	"live-events",
 }
 
-// rendered is what all streams are sent within one turn.
+// rendered caches the fragments that all streams get within one turn.
 type rendered struct {
 	at    time.Time
 	parts []string // as in fragments
@@ -74,8 +73,8 @@ type stream struct {
 	drained context.Context // ends it
 }
 
-// run sends what has changed, until the browser goes, the node drains, or render
-// says that this browser may see no more.
+// run sends changes until the browser disconnects, the node drains, or render reports that this browser has lost
+// access.
 func (s stream) run(r *http.Request, render func(now time.Time) (parts []string, may bool)) {
 	out := sse.New(s.w)
 	tick := time.NewTicker(s.every)

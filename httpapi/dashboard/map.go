@@ -66,7 +66,7 @@ func countByState(members []cluster.Member) map[cluster.MemberState]int {
 	return counts
 }
 
-// drawn returns the members that have a place: those with a problem first.
+// drawn returns the members that fit on the map, those with a problem first.
 func drawn(members []cluster.Member) []cluster.Member {
 	var out []cluster.Member
 	for _, state := range []cluster.MemberState{cluster.MemberUnreachable, cluster.MemberAlive, cluster.MemberLeft} {
@@ -79,7 +79,7 @@ func drawn(members []cluster.Member) []cluster.Member {
 	return out
 }
 
-// placed puts member i of n on the arc; with many, every second is farther out.
+// placed puts member i of n on the arc. If there are many, every second one is farther out.
 func placed(m cluster.Member, i, n int, bad bool) mapNode {
 	angle := math.Pi * (float64(i) + 0.5) / float64(n)
 	rx, ry := 170.0, 140.0

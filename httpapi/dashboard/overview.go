@@ -33,7 +33,7 @@ func (d *Dashboard) head(title, operator string) head {
 	}
 }
 
-// overview is the first page, and the way in.
+// overview serves the first page, or the sign-in form.
 func (d *Dashboard) overview(w http.ResponseWriter, r *http.Request) {
 	o, ok := d.sessions.find(sessionOf(r), time.Now(), true)
 	if !ok {
@@ -77,7 +77,7 @@ type state struct {
 	Window, Distribution, Rates, Staleness chart
 }
 
-// health is the one word for the state of a node, and the class that paints it.
+// health returns one word for the state of a node, and the CSS class for that word.
 type health struct{ Word, Class string }
 
 func healthOf(ready bool, problems []diagnosis.Problem) health {
@@ -219,7 +219,8 @@ func listTile(st cluster.Status) tile {
 	return tile{name, "unknown", "this node is not ready"}
 }
 
-// reachTile says whom the node reaches: its parent, or how many members, and of named ones how many are needed.
+// reachTile shows which nodes this node reaches: its parent, or the number of members. For named members it also shows
+// how many are needed.
 func reachTile(st cluster.Status) tile {
 	q := st.Quorum
 	switch {

@@ -66,18 +66,17 @@ type visit struct {
 	stops        []func()
 }
 
-// refusal is when a node came to refuse a token.
+// refusal records when a node began to refuse a token.
 type refusal struct {
 	done  bool
-	after time.Duration // since somebody asked; negative if nobody did here
+	after time.Duration // since the logout; negative if none was requested here
 	why   string
 }
 
 const (
 	maxVisits = 6 // of one browser
 
-	// causedWithin is how long after a logout here a refusal is taken for its
-	// consequence.
+	// causedWithin is how long after a logout here a refusal is attributed to that logout.
 	causedWithin = 10 * time.Second
 
 	playgroundEvery = 250 * time.Millisecond
@@ -126,7 +125,7 @@ func (v *visit) stop() {
 	v.stops = nil
 }
 
-// keepLocked takes a new pair of tokens and watches for the end of it on every node.
+// keepLocked stores a new pair of tokens, and watches for its revocation on every node.
 func (p *Playground) keepLocked(v *visit, pair issuer.Pair) error {
 	verified, err := p.nodes[0].Verifier.VerifyToRevoke(pair.AccessToken, token.Inspection{})
 	if err != nil {
@@ -251,7 +250,7 @@ func (p *Playground) revoke(
 	return err
 }
 
-// asking notes the cause of the refusals that follow.
+// asking records the cause of the refusals that follow.
 func (p *Playground) asking(why string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -304,7 +303,7 @@ func (p *Playground) nodeOf(b *browser) int {
 	return b.node
 }
 
-// after goes back to the page, or says what went wrong.
+// after redirects to the page, or shows the error.
 func (p *Playground) after(w http.ResponseWriter, r *http.Request, err error) {
 	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
 		p.show(w, http.StatusUnprocessableEntity, err)

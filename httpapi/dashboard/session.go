@@ -15,33 +15,32 @@ import (
 )
 
 const (
-	// maxSessions bounds how many are signed in; beyond it the one that has been
-	// idle for longest is signed out.
+	// maxSessions limits the sessions. Beyond it, the session that has been idle longest is signed out.
 	maxSessions = 64
 
-	idleTimeout = time.Hour // without a request; a stream counts as none
+	idleTimeout = time.Hour // without a request; an open stream does not count
 	hardTimeout = 12 * time.Hour
 	planTimeout = 10 * time.Minute // from a summary to its confirmation
 )
 
-// sessions are who has signed in. The zero value holds none.
+// sessions holds the operators' sessions. The zero value is empty.
 type sessions struct {
 	mu   sync.Mutex // guards byID and what it leads to
 	byID map[sessionKey]*session
 }
 
-// sessionKey is a digest of the cookie's value, so that the memory of this
-// process holds nothing that opens a session, and a look-up tells no prefix.
+// sessionKey is a digest of the cookie's value. The process's memory thus holds nothing that opens a session, and the
+// timing of a look-up reveals no prefix.
 type sessionKey [sha256.Size]byte
 
 type session struct {
 	operator    Operator
 	begun, seen time.Time
 	proposed    *proposal // nil: nothing waits for a confirmation
-	why         string    // it has ended, for good; "" while it lasts
+	why         string    // why the session has ended; "" while it lasts
 }
 
-// proposal is a plan whose summary was shown. The ticket tells it from that in another tab.
+// proposal is a plan whose summary was shown. The ticket distinguishes it from a plan in another tab.
 type proposal struct {
 	plan   Plan
 	ticket string
@@ -87,7 +86,7 @@ func (s *sessions) open(o Operator, now time.Time) string {
 	return id
 }
 
-// find returns whose session id is. It counts as a request of theirs if active.
+// find returns the operator who owns the session id. If active is set, the call counts as a request of that session.
 func (s *sessions) find(id string, now time.Time, active bool) (Operator, bool) {
 	key := sessionKey(sha256.Sum256([]byte(id)))
 	s.mu.Lock()
@@ -127,8 +126,8 @@ func (s *sessions) propose(id string, p Plan, now time.Time) string {
 	return ticket
 }
 
-// confirm returns the plan of a ticket, once: loading a receipt again must not log out a user who
-// has logged in since.
+// confirm returns the plan of a ticket only once, because reloading a receipt must not log out a user who has logged in
+// since.
 func (s *sessions) confirm(id, ticket string, now time.Time) (Plan, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,10 +146,9 @@ func (s *sessions) close(id string) {
 	delete(s.byID, sha256.Sum256([]byte(id)))
 }
 
-// cookie returns the cookie for a request, without a value. A browser takes one
-// that begins with __Host- only over TLS and for this very host, so that no
-// neighbour can plant one. It tells hosts apart, but not their ports, so the
-// name holds that: several nodes may share this machine.
+// cookie returns the session cookie for a request, without a value. A browser accepts a name that begins with __Host-
+// only over TLS and for exactly this host, so a neighbouring host cannot set it. Browsers do not separate cookies by
+// port, so the name includes the port, because several nodes may share this machine.
 func cookie(r *http.Request) *http.Cookie {
 	c := &http.Cookie{Name: "rescind", Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode}
 	if _, port, err := net.SplitHostPort(r.Host); err == nil && strings.Trim(port, "0123456789") == "" {
@@ -171,8 +169,8 @@ func sessionOf(r *http.Request) string {
 	return c.Value
 }
 
-// exposed reports whether the form of r crossed a network in the clear: not to
-// this machine, not by TLS, and not to a proxy by TLS, which Origin tells.
+// exposed reports whether the form of r crossed a network unencrypted. That is not so if the client is on this machine,
+// uses TLS, or reached a proxy by TLS, which the Origin header shows.
 func exposed(r *http.Request) bool {
 	return r.TLS == nil && !netpolicy.IsLoopback(r.Host) && !strings.HasPrefix(r.Header.Get("Origin"), "https://")
 }
@@ -219,7 +217,7 @@ func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request) {
 // page is a handler that knows who asks.
 type page func(w http.ResponseWriter, r *http.Request, o Operator)
 
-// signedIn lets only operators to next; others are shown the way.
+// signedIn passes only operators to next, and directs others to sign in.
 func (d *Dashboard) signedIn(next page) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		o, ok := d.sessions.find(sessionOf(r), time.Now(), r.URL.Path != livePath)

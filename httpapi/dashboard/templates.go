@@ -31,8 +31,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"share":    share,
 }).ParseFS(files, "pages/*.html"))
 
-// share is how long a bar of at most 100 is for d, where the longest is slowest
-// seconds.
+// share returns the length of the bar for d, from 0 to 100. The longest bar stands for slowest seconds.
 func share(d time.Duration, slowest float64) float64 {
 	if slowest <= 0 {
 		return 0
@@ -44,12 +43,12 @@ func share(d time.Duration, slowest float64) float64 {
 func execute(name string, data any) string {
 	var out strings.Builder
 	if err := templates.ExecuteTemplate(&out, name, data); err != nil {
-		panic(err) // every view that can be made can be shown
+		panic(err) // the templates can render every possible view
 	}
 	return out.String()
 }
 
-// write answers with a page, which is complete before its first byte leaves.
+// write renders a page completely, and then sends it.
 func write(w http.ResponseWriter, status int, name string, data any) {
 	page := execute(name, data)
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")

@@ -10,16 +10,15 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// percentiles are those of the window that are drawn.
+// percentiles lists the percentiles of the propagation delay that are drawn.
 var percentiles = []struct {
 	q     float64
 	class string
 	name  string
 }{{0.5, "c1", "median"}, {0.95, "c2", "95 %"}, {0.99, "c3", "99 %"}}
 
-// quantile estimates the q-quantile of a histogram: exact to the bucket, and
-// even on a logarithmic scale within it. What lies above all bounds counts as the
-// last one. It is NaN, and total 0, where there are no samples.
+// quantile estimates the q-quantile of a histogram, interpolating logarithmically within a bucket. A value above all
+// bounds counts as the last bound. Without samples, the result is NaN and total is 0.
 func quantile(bounds []time.Duration, counts []uint64, q float64) (seconds float64, total uint64) {
 	for _, n := range counts {
 		total += n

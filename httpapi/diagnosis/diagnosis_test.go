@@ -199,12 +199,12 @@ func says(kind cluster.ReasonKind, text string) []cluster.Reason {
 func TestEachReasonHasAdvice(t *testing.T) {
 	for _, kind := range cluster.ReasonKinds() {
 		a, ok := known[kind]
-		if !ok || !a.said && (a.severity == 0 || a.meaning == "" || a.do == "") {
+		if !ok || !a.covered && (a.severity == 0 || a.meaning == "" || a.do == "") {
 			t.Errorf("%s: %+v", kind, a)
 		}
 		v := healthy()
 		v.Reasons = says(kind, "words")
-		if found := Problems(v); !a.said &&
+		if found := Problems(v); !a.covered &&
 			(len(found) != 1 || found[0].Name != string(kind) || found[0].Severity != a.severity) {
 			t.Errorf("%s: %+v", kind, found)
 		}

@@ -11,8 +11,8 @@ func TestNoIssuerHidesBehindOthers(t *testing.T) {
 	v := healthy()
 	v.Issuers = append(slices.Repeat([]Issuer{{AnyAudience: true}}, 50),
 		Issuer{Logouts: Messages{InVain: 1, Proven: true}})
-	if said := fmt.Sprint(Problems(v)); !strings.Contains(said, "issuer-messages-refused") ||
-		!strings.Contains(said, "19 more") {
-		t.Error(said)
+	if covered := fmt.Sprint(Problems(v)); !strings.Contains(covered, "issuer-messages-refused") ||
+		!strings.Contains(covered, "19 more") {
+		t.Error(covered)
 	}
 }

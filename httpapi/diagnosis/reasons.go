@@ -7,7 +7,7 @@ type advice struct {
 	severity Severity
 	meaning  string
 	do       string
-	said     bool // another rule says more of it
+	covered  bool // another rule says more of it
 }
 
 // notAcknowledged is the consequence of every fault of the store.
@@ -26,7 +26,7 @@ var known = map[cluster.ReasonKind]advice{
 	cluster.ReasonSynchronising: {severity: Warning,
 		meaning: "The node is serving the revocations that it has while it catches up.",
 		do:      "Wait. If this persists, check TCP between the nodes, which large messages need."},
-	cluster.ReasonNoPeer: {said: true},
+	cluster.ReasonNoPeer: {covered: true},
 	cluster.ReasonEmpty: {severity: Critical,
 		meaning: "An unreachable node may hold revocations that this node lacks, so this node accepts no token.",
 		do: "Start a node that holds the revocations, or let this node reach one: check gossip.join, nats.url and " +
@@ -98,7 +98,7 @@ var known = map[cluster.ReasonKind]advice{
 		do: "No action is needed if both sides are one cluster that was partitioned at its first start. Otherwise " +
 			"separate them by giving one side its own cluster.transport-keys-file. Setting cluster.members keeps " +
 			"unlisted nodes out."},
-	cluster.ReasonNoTransport: {said: true},
+	cluster.ReasonNoTransport: {covered: true},
 	cluster.ReasonNoParent: {severity: Critical,
 		meaning: "This follower keeps serving the revocations that it has, but receives no new ones. It forwards its " +
 			"own revocations to the members later.",
@@ -150,7 +150,7 @@ func reasons(v View) (found []Problem) {
 	for _, r := range v.Reasons {
 		a, ok := known[r.Kind]
 		switch {
-		case a.said:
+		case a.covered:
 		case ok:
 			found = append(found, Problem{string(r.Kind), a.severity,
 				"This node reports: " + r.Text + ".", a.meaning, a.do})

@@ -27,13 +27,13 @@ func readiness(v View) []Problem {
 	return nil
 }
 
-// reach is about how far this node may be behind.
+// reach checks this node's staleness.
 func reach(v View) []Problem {
 	switch {
 	case !v.Ready:
-		return nil // said by readiness
+		return nil // the readiness rule reports it
 	case cluster.Has(v.Reasons, cluster.ReasonNoMajority):
-		return nil // said by that reason
+		return nil // that reason reports it
 	case !v.Staleness.Known:
 		why := "it has not synchronised with any peer."
 		if len(v.Members) > 0 {
@@ -57,7 +57,7 @@ func reach(v View) []Problem {
 	return nil
 }
 
-// crowd is about how many members there may be.
+// crowd checks the number of members against its limit.
 func crowd(v View) []Problem {
 	there := 0
 	for _, m := range v.Members {
@@ -157,7 +157,7 @@ func memberProblem(v View, m cluster.Member) (Problem, bool) {
 	return Problem{}, false
 }
 
-// clocks is about members whose clock differs from this node's.
+// clocks reports members whose clock differs from this node's.
 func clocks(v View) (found []Problem) {
 	for _, m := range v.Members {
 		off := m.ClockSkew.Abs() - m.ClockSkewError
@@ -185,7 +185,7 @@ func aheadOrBehind(skew time.Duration) string {
 	return "ahead of"
 }
 
-// limits is about room for revocations, in records and in bytes.
+// limits checks the remaining capacity for revocations, in records and in bytes.
 func limits(v View) (found []Problem) {
 	for _, l := range []struct {
 		name, what, setting string
@@ -216,7 +216,7 @@ func limits(v View) (found []Problem) {
 	return found
 }
 
-// transports is about the ways between nodes.
+// transports checks the transports.
 func transports(v View) (found []Problem) {
 	up := 0
 	for _, c := range v.Transports {
@@ -279,7 +279,7 @@ func transports(v View) (found []Problem) {
 	return found
 }
 
-// halfPaths is about members to or from which a protocol does not get through.
+// halfPaths reports members for which UDP or TCP is blocked in some direction.
 func halfPaths(paths []transport.Path) (found []Problem) {
 	for _, p := range paths {
 		if !p.Known || p.Works() || len(found) == maxMembers {
@@ -327,7 +327,7 @@ func down(name string, up int, what, why, do string) Problem {
 	return p
 }
 
-// lastError puts what a transport says on one line, and cuts it.
+// lastError returns a transport's error on one line, truncated.
 func lastError(text string) string {
 	const most = 160
 	text = strings.Join(strings.Fields(text), " ")

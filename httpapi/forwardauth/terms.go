@@ -41,8 +41,8 @@ const (
 
 var termNames = []string{requireIssuer, requireAudience, requireScope, requireClaim, requireType, optional}
 
-// originalURI ends what the proxy says: what follows is the client's, as an
-// Envoy appends it to its path prefix.
+// originalURI is the last parameter that the proxy controls. What follows comes from the client, because Envoy appends
+// the original URI to its path prefix.
 const originalURI = "uri="
 
 // TermsOf parses the requirements in the URL of r. At [Path] itself it refuses unknown parameters, because a

@@ -119,7 +119,7 @@ func New(cfg Config) *Metrics {
 	m.Handler = promhttp.HandlerFor(m.Registry, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelError),
 
-		// One series that can't be made must not hide the others.
+		// One invalid series must not hide the others.
 		ErrorHandling:       promhttp.ContinueOnError,
 		MaxRequestsInFlight: 8,
 	})

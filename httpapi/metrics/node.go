@@ -9,7 +9,7 @@ import (
 	"rescind/internal/promtable"
 )
 
-// status is what a node says of itself at the moment of a scrape.
+// status is a node's status at the moment of a scrape.
 type status struct {
 	cluster.Status
 	draining bool

@@ -15,7 +15,7 @@ const (
 	MaxPeerWindows = 32
 )
 
-// otherPeers names the shared series; no host can be called so.
+// otherPeers is the label of the shared series. It is not a valid host name.
 const otherPeers = "(other)"
 
 var ofPeerWindows = []metric[status]{
@@ -47,18 +47,18 @@ var ofPeer = []metric[peer]{
 		func(p peer, put put) { put(p.unacked, p.name) }},
 }
 
-// peer is what the members of one name share: two may go by one, e.g. after a
-// folder was lost, and a second series of that name would spoil the whole scrape.
+// peer combines the members that have one name. Two members can share a name, for example after a data directory was
+// lost, and a second series with that name would make the whole scrape fail.
 type peer struct {
 	name            string
 	staleness, skew float64 // the worst of them
 	behind, unacked uint64
 }
 
-// count counts the members by state and says of each that has not left how far it is.
+// count counts the members by state and reports the progress of each member that has not left.
 func (s *status) count() {
 	if s.Follows != nil {
-		return // it sees no members, which must not look as if there were none
+		return // it sees no members, which must not look like an empty cluster
 	}
 	s.states = map[cluster.MemberState]int{cluster.MemberAlive: 0, cluster.MemberUnreachable: 0, cluster.MemberLeft: 0}
 	s.peers, s.windows = make(map[string]peer), make(map[string]cluster.Histogram)

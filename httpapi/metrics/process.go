@@ -32,7 +32,7 @@ var ofSettings = []metric[diagnosis.Settings]{
 		func(s diagnosis.Settings, put put) { put(len(s.NeedRestart)) }},
 }
 
-// firstBits are 48: a float64 holds them exactly.
+// firstBits returns the first 48 bits, which a float64 holds exactly.
 func firstBits(d [sha256.Size]byte) float64 {
 	return float64(binary.BigEndian.Uint64(d[:8]) >> 16)
 }

@@ -33,7 +33,7 @@ type IgnoredEvent struct{ Type, Why string }
 // StreamEnabled is the status of a stream on which the provider sends events.
 const StreamEnabled = "enabled"
 
-// eventClaims are those of a security event token (RFC 8417).
+// eventClaims are the claims of a security event token (RFC 8417).
 type eventClaims struct {
 	Iat       jsontext.Value            `json:"iat"`
 	Jti       jsontext.Value            `json:"jti"`
@@ -43,7 +43,7 @@ type eventClaims struct {
 	Events    map[string]jsontext.Value `json:"events"`
 }
 
-// securityEvent is one of them. Drafts put the subject here.
+// securityEvent is one event of such a token. Drafts put the subject here.
 type securityEvent struct {
 	Subject *subject `json:"subject"`
 	At      float64  `json:"event_timestamp"` // seconds; 0: when the token was issued
@@ -95,7 +95,7 @@ func (r *Reader) Events(e ssf.Event) (m Events, err error) {
 	return m, err
 }
 
-// openEvents validates the token of e, by all but what its events say.
+// openEvents validates the token of e, except for the content of its events.
 func (r *Reader) openEvents(m *Events, e ssf.Event) (verified *token.Verified, c eventClaims, err error) {
 	verified, err = r.verifier.VerifyToRevoke(e.Raw, token.Inspection{
 		WithoutExp: rescind.MaxLifetimeLimit, Early: rescind.MaxClockSkew, Types: []string{token.TypeEvent},
@@ -125,7 +125,7 @@ func (r *Reader) openEvents(m *Events, e ssf.Event) (verified *token.Verified, c
 	return verified, c, nil
 }
 
-// eventCode finds the word of RFC 8935 for a token that was refused.
+// eventCode returns the RFC 8935 error code for a token that was refused.
 func eventCode(err error) string {
 	for code, sentinels := range map[string][]error{
 		"invalid_issuer":   {token.ErrUnknownIssuer},
@@ -144,7 +144,7 @@ func eventCode(err error) string {
 
 // act adds to m what one event asks for, up to the moment at which it happened.
 func (r *Reader) act(m *Events, verified *token.Verified, kind eventType, event securityEvent) error {
-	teller := verified.Token.Issuer
+	sender := verified.Token.Issuer
 	if kind.ends == endsStream {
 		m.Stream = event.Status
 		return nil
@@ -159,7 +159,7 @@ func (r *Reader) act(m *Events, verified *token.Verified, kind eventType, event 
 	if kind.ends != endsSession && event.Subject.User != nil {
 		event.Subject = event.Subject.User
 	}
-	names, err := r.named(teller, event.Subject)
+	names, err := r.named(sender, event.Subject)
 	for _, n := range names {
 		if kind.decides != logout.Revoke && n.subject.ID != "" {
 			m.accounts = append(m.accounts, newAccountEvent(kind.decides, n.subject, at, verified))
@@ -171,7 +171,7 @@ func (r *Reader) act(m *Events, verified *token.Verified, kind eventType, event 
 			m.Revocations = append(m.Revocations, rescind.Revocation{Key: n.token})
 			continue
 		}
-		r.end(&m.Message, ending{session: n.session, subject: n.subject, teller: teller, at: at})
+		r.end(&m.Message, ending{session: n.session, subject: n.subject, sender: sender, at: at})
 	}
 	return err
 }

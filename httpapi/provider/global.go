@@ -25,7 +25,7 @@ type globalRevocation struct {
 	Subject   *subject `json:"subject"`
 }
 
-// denied is an answer of the endpoint for global revocation, whose callers read its status.
+// denied is a refusal by the endpoint for global revocation, whose callers read only its status.
 type denied struct {
 	status       int
 	code, detail string
@@ -66,8 +66,8 @@ func (e *Endpoints) PostGlobalRevocation(w http.ResponseWriter, r *http.Request)
 	return e.revokeForProvider(w, r)
 }
 
-// revokeForProvider takes the request of a provider that has signed a token for it. The token
-// counts once: whoever gets hold of it could log out others with it.
+// revokeForProvider handles a request that a provider has authorised with a signed token. The token works only once,
+// because anyone who obtains it could use it to log out other users.
 func (e *Endpoints) revokeForProvider(w http.ResponseWriter, r *http.Request) error {
 	raw, err := token.Bearer(r)
 	if err != nil {
@@ -101,7 +101,7 @@ func (e *Endpoints) revokeOnce(
 
 var errUsedBefore = &denied{http.StatusUnauthorized, "invalid_client", "the token has already been used"}
 
-// asRefusal has the log say why a provider was denied something.
+// asRefusal converts an error so that the log shows why a provider's request was denied.
 func asRefusal(err error) error {
 	if d, ok := errors.AsType[*denied](err); ok {
 		return refusal(d.code, "global revocation: "+d.detail)
@@ -109,9 +109,9 @@ func asRefusal(err error) error {
 	return err
 }
 
-// globalRevocation verifies the token by which a provider asks for one at one of urls. Its sub
-// is the client as which this service is registered there: without that the owner of another
-// application could pass on the token that was meant for it.
+// globalRevocation verifies the token with which a provider requests a global revocation at one of urls. The token's
+// sub must be this service's client ID at the provider. Otherwise the owner of another application could forward a
+// token that was meant for that application.
 func (r *Reader) globalRevocation(raw string, urls []string) (*token.Verified, error) {
 	verified, err := r.verifier.VerifyToRevoke(raw, token.Inspection{
 		Early: rescind.MaxClockSkew, Types: []string{token.TypeGlobalRevocation}, AnyAudience: true,
@@ -134,8 +134,8 @@ func (r *Reader) globalRevocation(raw string, urls []string) (*token.Verified, e
 	return verified, nil
 }
 
-// isEndpoint reports whether aud is the endpoint below one of urls, or where none is known the
-// endpoint of any host.
+// isEndpoint reports whether aud is the endpoint below one of urls. If no URL is known, the endpoint at any host
+// matches.
 func isEndpoint(aud string, urls []string) bool {
 	if len(urls) == 0 {
 		u, err := url.Parse(aud)
@@ -176,10 +176,10 @@ func (e *Endpoints) revokeSubject(w http.ResponseWriter, r *http.Request, by req
 	}))
 }
 
-// everythingOf returns what revokes all tokens that the user s has now. Where nobody in
-// particular asks, only is the issuer of a subject that names none.
+// everythingOf returns the revocations that end all current tokens of the user s. If no particular provider is asking,
+// only is the issuer of a subject that names none.
 func (r *Reader) everythingOf(s *subject, by requester, only string) (m Message, err error) {
-	teller := by.issuer
+	sender := by.issuer
 	switch s.format() {
 	case "iss_sub", "opaque":
 	case "email":
@@ -191,36 +191,36 @@ func (r *Reader) everythingOf(s *subject, by requester, only string) (m Message,
 		return m, &denied{http.StatusBadRequest, "invalid_request",
 			"the format of sub_id must be iss_sub, opaque or email"}
 	}
-	if teller == "" {
-		if teller = only; s.format() == "iss_sub" {
+	if sender == "" {
+		if sender = only; s.format() == "iss_sub" {
 			// An administrator may name any alias, as at /v1/revocations.
 			s.Iss = r.verifier.Resolve(rescind.Revocation{Key: rescind.Key{Issuer: s.Iss}}).Issuer
-			teller = s.Iss
+			sender = s.Iss
 		}
-		if teller == "" {
+		if sender == "" {
 			return m, &denied{http.StatusBadRequest, "invalid_request",
 				"this node accepts tokens from several issuers; use the format iss_sub"}
 		}
-		if _, known := r.verifier.Issuer(teller); !known {
+		if _, known := r.verifier.Issuer(sender); !known {
 			return m, &denied{http.StatusNotFound, "invalid_request",
 				"this node does not accept tokens from that issuer"}
 		}
 	}
 	if s.format() == "iss_sub" {
-		if _, err := r.owner(teller, s.Iss); err != nil {
+		if _, err := r.owner(sender, s.Iss); err != nil {
 			return m, &denied{http.StatusForbidden, "access_denied",
 				"the provider may not log out users of that issuer; list the issuer in the provider's " +
 					"events-subjects to allow it"}
 		}
 	}
-	users, err := r.named(teller, s)
+	users, err := r.named(sender, s)
 	if refused, ok := errors.AsType[*ssf.Refusal](err); ok {
 		return m, &denied{http.StatusBadRequest, refused.Code, refused.Description}
 	}
 	for _, user := range users {
 		e := ending{subject: user.subject, at: rescind.MillisOf(time.Now())}
 		if status, _ := r.verifier.Issuer(by.issuer); by.at > e.at.Add(status.Ahead) {
-			e.teller, e.at = by.issuer, by.at // its clock is further ahead than its tokens have shown
+			e.sender, e.at = by.issuer, by.at // its clock is further ahead than its tokens have shown
 		}
 		r.end(&m, e)
 	}

@@ -16,9 +16,8 @@ import (
 // LogoutEvent is the event type that identifies a logout token.
 const LogoutEvent = "http://schemas.openid.net/event/backchannel-logout"
 
-// logoutLifetime is for how long a logout token without exp counts: what the
-// specification recommends at most (section 2.4). It requires exp; Ory Hydra,
-// LemonLDAP::NG and older authentik leave it out.
+// logoutLifetime is how long a logout token without exp is valid: the maximum that the specification recommends
+// (section 2.4). The specification requires exp, but Ory Hydra, LemonLDAP::NG and older authentik leave it out.
 const logoutLifetime = 2 * time.Minute
 
 // Logout is the result of reading a logout token.
@@ -30,8 +29,7 @@ type Logout struct {
 	Used rescind.Revocation
 }
 
-// logoutClaims are those that only a logout token's validation needs. A member
-// is nil where the claim is missing.
+// logoutClaims holds the claims that only a logout token's validation needs. A field is nil if the claim is missing.
 type logoutClaims struct {
 	Iat    jsontext.Value            `json:"iat"`
 	Jti    jsontext.Value            `json:"jti"`
@@ -84,7 +82,7 @@ func (r *Reader) Logout(raw string) (Logout, error) {
 	r.end(&l.Message, ending{
 		session: rescind.Key{Scope: rescind.ScopeSID, Issuer: iss, ID: verified.Token.Session},
 		subject: rescind.Key{Scope: rescind.ScopeSub, Issuer: iss, ID: verified.Token.Subject},
-		teller:  iss, at: verified.Token.IssuedAt,
+		sender:  iss, at: verified.Token.IssuedAt,
 	})
 	return l, nil
 }

@@ -72,8 +72,8 @@ type Reader struct {
 	verifier *token.Verifier
 	settings map[string]Settings // by issuer
 
-	// emailIsSubject takes the email address by which an event may name a subject for its
-	// sub. False refuses such events.
+	// emailIsSubject treats the email address by which an event names a subject as that subject's sub. If it is false,
+	// such events are refused.
 	emailIsSubject bool
 
 	logoutAudiences, eventAudiences []string // of all issuers
@@ -133,17 +133,17 @@ func (m Message) request(req logout.Request) logout.Request {
 	return req
 }
 
-// ending is what a provider says has ended: the session, the subject's sessions, or both.
-// A Key without an ID is not named.
+// ending is what a provider reports as ended: the session, the subject's sessions, or both. A Key without an ID is
+// absent.
 type ending struct {
 	session, subject rescind.Key
-	teller           string         // who says so
+	sender           string         // who says so
 	at               rescind.Millis // when that was, on the teller's clock
 }
 
-// end adds to m what e ends by the settings of its teller.
+// end adds to m the revocations for e, according to the settings of its sender.
 func (r *Reader) end(m *Message, e ending) {
-	ends := r.settings[e.teller].LogoutEnds
+	ends := r.settings[e.sender].LogoutEnds
 	owner := e.session.Issuer
 	if e.session.ID == "" {
 		owner = e.subject.Issuer
@@ -164,7 +164,7 @@ func (r *Reader) end(m *Message, e ending) {
 	}
 	if ends != EndsSession {
 		m.Revocations = append(m.Revocations, rescind.Revocation{Key: e.subject, IssuedBefore: r.issuedBefore(e)})
-		m.tooEarly = m.tooEarly || e.teller == e.subject.Issuer && time.Until(e.at.Time()) > rescind.MaxClockSkew
+		m.tooEarly = m.tooEarly || e.sender == e.subject.Issuer && time.Until(e.at.Time()) > rescind.MaxClockSkew
 	}
 	switch {
 	case !seen.Seen:
@@ -183,11 +183,11 @@ func (r *Reader) issuedBefore(e ending) time.Time {
 	now := rescind.MillisOf(time.Now())
 	seen, _ := r.verifier.Issuer(e.subject.Issuer)
 	at := e.at
-	if e.teller != e.subject.Issuer {
+	if e.sender != e.subject.Issuer {
 		at = min(e.at, now).Add(seen.Ahead)
 	}
 	at -= at % 1000
-	if seen.IssuedAtPrecision == 0 { // else whoever logs in again in that second stays logged in
+	if seen.IssuedAtPrecision == 0 { // otherwise a login in that second would survive
 		at += 999
 	}
 	return min(at, now.Add(rescind.MaxClockSkew)).Time()
@@ -236,8 +236,8 @@ func (r *Reader) Outcome(kind Kind, raw string, m Message, err error) Outcome {
 // ErrRepeated reports that a logout token was used before.
 var ErrRepeated = &problem.Error{Kind: problem.Malformed, Detail: "the logout token has already been used"}
 
-// cannotKnow reports whether err says nothing about the message, only about this node: the
-// provider should send it again.
+// cannotKnow reports whether err is a fault of this node and not of the message, so that the provider should send the
+// message again.
 func cannotKnow(err error) bool {
 	return errors.Is(err, token.ErrNotReady) || errors.Is(err, token.ErrStale)
 }

@@ -37,21 +37,21 @@ type names struct{ session, subject, token rescind.Key }
 // maxAliases bounds how many names of one subject count.
 const maxAliases = 16
 
-// named returns the keys that s refers to in an event from teller. There are several if s has several names, or may
+// named returns the keys that s refers to in an event from sender. There are several if s has several names, or may
 // belong to several issuers.
-func (r *Reader) named(teller string, s *subject) ([]names, error) {
+func (r *Reader) named(sender string, s *subject) ([]names, error) {
 	switch {
 	case s.format() == "aliases":
-		return r.aliases(teller, s)
+		return r.aliases(sender, s)
 	case s.format() == "jwt_id":
-		owner, err := r.owner(teller, s.Iss)
+		owner, err := r.owner(sender, s.Iss)
 		return one(names{token: rescind.Key{Scope: rescind.ScopeJTI, Issuer: owner, ID: s.Jti}}, err)
 	case s.Session != nil:
-		return r.session(teller, s)
+		return r.session(sender, s)
 	case s.User != nil: // a complex subject
-		return r.named(teller, s.User)
+		return r.named(sender, s.User)
 	case s.format() == "iss_sub":
-		owner, err := r.owner(teller, s.Iss)
+		owner, err := r.owner(sender, s.Iss)
 		return one(names{subject: rescind.Key{Scope: rescind.ScopeSub, Issuer: owner, ID: s.Sub}}, err)
 	}
 	id := s.ID
@@ -66,7 +66,7 @@ func (r *Reader) named(teller string, s *subject) ([]names, error) {
 			"the subject must be iss_sub, opaque, email, jwt_id, aliases, or complex with one of these")
 	}
 	var all []names
-	for _, owner := range r.owners(teller) {
+	for _, owner := range r.owners(sender) {
 		n, err := one(names{subject: rescind.Key{Scope: rescind.ScopeSub, Issuer: owner, ID: id}}, nil)
 		if err != nil {
 			return nil, err
@@ -77,13 +77,13 @@ func (r *Reader) named(teller string, s *subject) ([]names, error) {
 }
 
 // aliases returns the keys of the identifiers that can be parsed. It fails if none can.
-func (r *Reader) aliases(teller string, s *subject) (all []names, err error) {
+func (r *Reader) aliases(sender string, s *subject) (all []names, err error) {
 	err = refusal("invalid_request", "aliases has no identifiers")
 	for _, alias := range s.Identifiers[:min(len(s.Identifiers), maxAliases)] {
 		if alias == nil || alias.format() == "aliases" { // RFC 9493, section 3.2.8
 			return nil, refusal("invalid_request", "aliases contains nested aliases or null")
 		}
-		n, failure := r.named(teller, alias)
+		n, failure := r.named(sender, alias)
 		if all = append(all, n...); failure != nil {
 			err = failure
 		}
@@ -97,8 +97,8 @@ func (r *Reader) aliases(teller string, s *subject) (all []names, err error) {
 // session returns the session and the user that the complex subject s names. A session belongs to its user's issuer.
 // Otherwise it belongs to the tenant, if that is an issuer's URI as in Rescind's own events, or else to the event's
 // sender.
-func (r *Reader) session(teller string, s *subject) ([]names, error) {
-	owner := teller
+func (r *Reader) session(sender string, s *subject) ([]names, error) {
+	owner := sender
 	switch {
 	case s.User != nil && s.User.format() == "iss_sub":
 		owner = s.User.Iss
@@ -108,10 +108,10 @@ func (r *Reader) session(teller string, s *subject) ([]names, error) {
 	if s.Session.format() != "opaque" || s.Session.ID == "" {
 		return nil, refusal("invalid_request", "the session's format must be opaque")
 	}
-	owner, err := r.owner(teller, owner)
+	owner, err := r.owner(sender, owner)
 	n := names{session: rescind.Key{Scope: rescind.ScopeSID, Issuer: owner, ID: s.Session.ID}}
 	if s.User != nil { // the session applies even if the user cannot be parsed
-		if users, err := r.named(teller, s.User); err == nil && len(users) == 1 {
+		if users, err := r.named(sender, s.User); err == nil && len(users) == 1 {
 			n.subject = users[0].subject
 		}
 	}
@@ -135,25 +135,25 @@ func one(n names, err error) ([]names, error) {
 	return []names{n}, nil
 }
 
-// owners returns the issuers that teller means if it names none. That is teller itself or, if it issues no tokens,
+// owners returns the issuers that sender means if it names none. That is sender itself or, if it issues no tokens,
 // every issuer for which it may speak.
-func (r *Reader) owners(teller string) []string {
-	others := r.settings[teller].EventSubjects
-	if status, _ := r.verifier.Issuer(teller); status.EventsOnly && len(others) > 0 {
+func (r *Reader) owners(sender string) []string {
+	others := r.settings[sender].EventSubjects
+	if status, _ := r.verifier.Issuer(sender); status.EventsOnly && len(others) > 0 {
 		return others
 	}
-	return []string{teller}
+	return []string{sender}
 }
 
-// owner returns the issuer that teller calls name, if it may speak for it. Google ends its
+// owner returns the issuer that sender calls name, if it may speak for it. Google ends its
 // name with a slash in events, and without one in tokens.
-func (r *Reader) owner(teller, name string) (string, error) {
-	others := r.settings[teller].EventSubjects
+func (r *Reader) owner(sender, name string) (string, error) {
+	others := r.settings[sender].EventSubjects
 	status, known := r.verifier.Issuer(name)
 	if known {
 		name = status.Issuer // name may be an alias
 	}
-	if (name == teller || slices.Contains(others, name)) && !status.EventsOnly {
+	if (name == sender || slices.Contains(others, name)) && !status.EventsOnly {
 		return name, nil
 	}
 	for _, other := range others {
@@ -161,7 +161,7 @@ func (r *Reader) owner(teller, name string) (string, error) {
 			return other, nil
 		}
 	}
-	if name == teller {
+	if name == sender {
 		return name, nil
 	}
 	return "", refusal("invalid_request", "the subject's issuer is not the event's issuer")

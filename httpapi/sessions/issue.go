@@ -68,7 +68,7 @@ type sessionRequest struct {
 	Key      wire.Text      `json:"dpop_jkt"` // named as in RFC 9449 section 10
 }
 
-// claimsOfSession returns what a token says beside what the issuer sets itself.
+// claimsOfSession returns a token's claims other than those that the issuer sets itself.
 func (e *Endpoints) claimsOfSession(q *sessionRequest) (map[string]any, error) {
 	all, err := e.claimsOf(q.Claims)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	"rescind/token/issuer"
 )
 
-// consumeTimeout bounds a use. A use of which the caller hears nothing may have
-// happened, so it is not cut short because the client has gone.
+// consumeTimeout limits the time for consuming a token. The work continues if the client disconnects, because the token
+// may be consumed even though the client gets no answer.
 const consumeTimeout = 5 * time.Second
 
 // consumeRequest is the body of POST /v1/tokens/consume.
@@ -60,7 +60,7 @@ func (e *Endpoints) PostConsume(w http.ResponseWriter, r *http.Request) error {
 	}
 	bearer, err := e.Checks.TokenSchemes.TokenOf(r.Header["Authorization"])
 	if err == nil && (!req.Token.Set || req.Token.Value == bearer) {
-		// An Idempotency-Key does not count here: the holder could use the token as often as he likes.
+		// An Idempotency-Key is ignored here, because it would let the holder use the token any number of times.
 		return e.consume(w, r, e.Node, bearer, req.Purpose.Value, mode)
 	}
 	return e.asAdmin(w, r, func(w http.ResponseWriter, r *http.Request) error {
@@ -72,8 +72,8 @@ func (e *Endpoints) PostConsume(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// mayConsume reports whether what the headers of r say may be enough; otherwise it has
-// answered, and the body is not read: nothing in it would change that.
+// mayConsume reports whether the credentials in r's headers may suffice. If not, it answers the request without reading
+// the body, which could not change the outcome.
 func (e *Endpoints) mayConsume(w http.ResponseWriter, r *http.Request) (may bool, err error) {
 	bearer, err := e.Checks.TokenSchemes.TokenOf(r.Header["Authorization"])
 	if e.Access.MayBeAdmin(r) {

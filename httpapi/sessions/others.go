@@ -126,8 +126,8 @@ func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) 
 	return err
 }
 
-// passwordChanged ends all sessions of subject that began by then, but for one whose
-// session_id is named, and answers.
+// passwordChanged ends all sessions of subject that began by then, except one whose session_id is given, and answers
+// the request.
 func (e *Endpoints) passwordChanged(w http.ResponseWriter, r *http.Request, subject string, req passwordRequest) error {
 	ack, timeout, err := revoke.Confirmation(r)
 	if err != nil {
@@ -175,8 +175,8 @@ func (e *Endpoints) foreignPasswordChanged(
 	})
 }
 
-// keepOne ends all sessions of subject but that of the refresh token, and answers with the
-// next tokens of that. It returns an error where it has not answered.
+// keepOne ends all sessions of subject except that of the refresh token, and answers with that session's next tokens.
+// If it returns an error, it has written no answer.
 func (e *Endpoints) keepOne(
 	w http.ResponseWriter, r *http.Request, subject, refreshToken string, o issuer.RefreshOptions, req logout.Request,
 ) error {

@@ -39,16 +39,16 @@ func (p *Poller) poll(ctx context.Context) (fresh bool, err error) {
 	case err != nil:
 		return false, err
 	}
-	told := make(map[string]bool, len(p.acks)) // these are acknowledged again, and not applied again
+	acknowledged := make(map[string]bool, len(p.acks)) // these are acknowledged again, and not applied again
 	for _, id := range p.acks {
-		told[id] = true
+		acknowledged[id] = true
 	}
 	again := p.errs
 	p.acks, p.errs = nil, nil
 	var ids []string
 	for _, id := range slices.Sorted(maps.Keys(answer.Sets)) {
 		switch refusal, refused := again[id]; {
-		case told[id]:
+		case acknowledged[id]:
 			p.acks = append(p.acks, id)
 		case refused:
 			p.refuse(id, refusal)

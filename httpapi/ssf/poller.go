@@ -25,12 +25,11 @@ const (
 	// answerOverhead is for what surrounds the events of an answer.
 	answerOverhead = 64 << 10
 
-	// pollGap is the least time from one poll to the next after one that brought
-	// nothing new: some transmitters answer at once although they are asked to
-	// wait.
+	// pollGap is the minimum time between a poll that brought nothing new and the next poll. Some transmitters answer
+	// immediately although they are asked to wait.
 	pollGap = time.Second
 
-	// farewell bounds the last acknowledgement of a poller that is closed.
+	// farewell limits the time for a closing poller's last acknowledgement.
 	farewell = 2 * time.Second
 
 	maxPollWait = 5 * time.Minute
@@ -116,9 +115,8 @@ type Poller struct {
 	stop   context.CancelFunc
 	done   chan struct{}
 
-	// What the next poll tells the transmitter; for the goroutine of run alone.
-	// Both are replaced once a poll has delivered them, so they hold no more than
-	// one answer brought.
+	// The next poll reports these results to the transmitter. Only the goroutine of run uses them. Both are replaced
+	// once a poll has delivered them, so they hold the results of at most one response.
 	acks []string
 	errs map[string]Refusal
 
@@ -182,8 +180,8 @@ func (p *Poller) run(ctx context.Context) {
 	p.sayGoodbye()
 }
 
-// penalty is how long to wait after a failure. A poll that took all the time it
-// had was slow enough: the transmitter may keep polls open for longer than that.
+// penalty is how long to wait after a failure. A poll that timed out needs no further wait, because the transmitter may
+// simply keep polls open for longer.
 func penalty(backoff time.Duration, err error) time.Duration {
 	if errors.Is(err, errSlow) {
 		return pollGap
@@ -200,8 +198,8 @@ func (p *Poller) failed(err error, failures int) {
 	}
 }
 
-// sayGoodbye acknowledges what was taken since the last poll (RFC 8936, section
-// 2.4.2). If it does not get through, the events come again.
+// sayGoodbye acknowledges the events that were applied since the last poll (RFC 8936, section 2.4.2). If that fails,
+// the transmitter sends them again.
 func (p *Poller) sayGoodbye() {
 	if len(p.acks) == 0 && len(p.errs) == 0 {
 		return

@@ -97,13 +97,13 @@ func CheckReceivers(list []Receiver) error {
 	return nil
 }
 
-// outlet is a receiver with what waits for it.
+// outlet is a receiver together with its queue.
 type outlet struct {
 	Receiver
-	digest []byte // of its token; nil: none
-	queue  *queue
-	told   memory        // for the goroutine of intake alone
-	polls  chan struct{} // holds one for each poll that is kept open
+	digest    []byte // of its token; nil: none
+	queue     *queue
+	announced memory        // for the goroutine of intake alone
+	polls     chan struct{} // holds one for each poll that is kept open
 
 	changing sync.Mutex // held while its stream is changed at this node
 
@@ -129,7 +129,7 @@ func (o *outlet) count(change func(*ReceiverStats)) {
 	change(&o.stats)
 }
 
-// wants reports whether the receiver is told of what was revoked in such a way.
+// wants reports whether the receiver subscribes to this kind of revocation.
 func (o *outlet) wants(issuer string, from Origin) bool {
 	return (o.Issuer == "" || o.Issuer != from.Issuer) && (len(o.Issuers) == 0 || slices.Contains(o.Issuers, issuer))
 }

@@ -328,7 +328,7 @@ func (o *outlet) shouldNotify(a announcement) bool {
 		return a.to == o
 	}
 	return o.wants(a.rev.Issuer, a.from) &&
-		o.told.first(fmt.Sprintf("%q%q%v%q%q", a.Event, a.Txn, a.rev.Scope, a.rev.Issuer, a.rev.ID))
+		o.announced.first(fmt.Sprintf("%q%q%v%q%q", a.Event, a.Txn, a.rev.Scope, a.rev.Issuer, a.rev.ID))
 }
 
 // entry is what the log keeps of an announcement to one receiver.

@@ -18,7 +18,7 @@ func (l Login) Follow(ctx context.Context, changed func(), failed func(error)) {
 	poll := time.NewTicker(followEvery)
 	defer poll.Stop()
 	used := l.digest() // what connections are made with
-	told := used
+	reported := used
 	for {
 		select {
 		case <-poll.C:
@@ -27,17 +27,17 @@ func (l Login) Follow(ctx context.Context, changed func(), failed func(error)) {
 		}
 		now := l.digest()
 		if now == used {
-			told = now
+			reported = now
 			continue
 		}
 		if err := l.read(); err != nil {
-			if now != told {
+			if now != reported {
 				failed(err)
 			}
-			told = now
+			reported = now
 			continue
 		}
-		used, told = now, now
+		used, reported = now, now
 		changed()
 	}
 }

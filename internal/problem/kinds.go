@@ -5,11 +5,10 @@ import (
 	"time"
 )
 
-// Kind is a class of failure that a client can tell apart, whatever the words
-// beside it say.
+// Kind is a class of failure that a client can recognise without reading the message.
 type Kind struct {
-	// Name is the last part of the type URI (RFC 9457), which never changes. It is
-	// empty where only OAuth endpoints answer so.
+	// Name is the last part of the type URI (RFC 9457), which never changes. It is empty for a kind that only OAuth
+	// endpoints use.
 	Name   string
 	Title  string
 	Status int
@@ -21,21 +20,20 @@ type Kind struct {
 	// where there is none.
 	Bearer string
 
-	// OAuth is the error code at the OAuth endpoints, and OAuthStatus the status
-	// there; 0 means Status. "Error" of RFC 6749 section 5.2 is meant, or what RFC
-	// 7009 adds to it.
+	// OAuth is the error code at the OAuth endpoints, from RFC 6749 section 5.2 or RFC 7009. OAuthStatus is the status
+	// at those endpoints, and 0 means Status.
 	OAuth       string
 	OAuthStatus int
 
 	GRPC Code
 
-	// Detail says more, where the error itself has no words for clients: printable
-	// ASCII without quotes and backslashes, as RFC 6749 wants it.
+	// Detail is the explanation for an error that has no message for clients. It is printable ASCII without quotes and
+	// backslashes, as RFC 6749 requires.
 	Detail string
 }
 
-// Code is a gRPC status code, as google.golang.org/grpc/codes numbers them. Those
-// who serve HTTP only compile no gRPC.
+// Code is a gRPC status code, as google.golang.org/grpc/codes numbers them. The type exists so that programs that serve
+// only HTTP compile no gRPC.
 type Code uint32
 
 // The codes that are answered.
@@ -91,7 +89,7 @@ var (
 		GRPC:   CodeUnimplemented,
 		Detail: "this endpoint supports only grant_type=refresh_token"}
 
-	// StrictOff: the request asks for what this node is not configured for.
+	// StrictOff is a request for strict mode, which this node is not configured for.
 	StrictOff = Kind{Name: "invalid-request", Title: "Invalid request", Status: http.StatusBadRequest,
 		OAuth: invalidRequest, GRPC: CodeFailedPrecondition,
 		Detail: "strict one-time tokens are not configured; use mode available, or set one-time.strict on the members"}
@@ -109,22 +107,22 @@ var (
 		Detail: "the token was issued before the revocation list was started; log in again",
 	}
 
-	// OtherType is a token that is genuine, and of a type that is not taken here.
+	// OtherType is a genuine token of a type that is not accepted here.
 	OtherType = badToken(Token.Bearer, "unsupported_token_type")
 
-	// Proof is a token that is bound to a key, and not shown with a good proof of having it
-	// (RFC 9449 section 7.1).
+	// Proof is a token that is bound to a key, and was presented without a valid proof of possession (RFC 9449 section
+	// 7.1).
 	Proof = badToken("invalid_dpop_proof", "invalid_dpop_proof")
 
 	Header = Kind{
 		Name: "invalid-request", Title: "Invalid request", Status: http.StatusBadRequest, Bearer: invalidRequest,
 		OAuth: invalidRequest, GRPC: CodeUnauthenticated,
 	}
-	// OtherIssuer is a token that is good, of an issuer whose tokens the route does
-	// not take. RFC 6750 has one code for tokens that are not enough.
+	// OtherIssuer is a valid token from an issuer that the route does not accept. RFC 6750 has only one code for
+	// insufficient tokens.
 	OtherIssuer = insufficient("other-issuer")
 
-	// OtherClaim is a token that is good, without a claim that the route requires.
+	// OtherClaim is a valid token that lacks a claim which the route requires.
 	OtherClaim = insufficient("insufficient-claims")
 
 	Scope = Kind{
@@ -193,9 +191,9 @@ var (
 		Detail: "this client is not allowed to introspect tokens"}
 )
 
-// Of this node: it can't know, or can't promise, right now. A full node answers
-// 503 and not 429, because it is the node that is at its limit and not the client
-// that asks too often; it asks to wait longest, since only expiry makes room.
+// These kinds mean that this node cannot decide or cannot promise at the moment. A full node answers 503 and not 429,
+// because the node is at its limit, however rarely the client asks. It asks for the longest wait, since only expiry
+// frees capacity.
 var (
 	CannotKnow = passing("cannot-know", "Token cannot be checked right now", time.Second,
 		"the node is not ready to check this token, or has not loaded the issuer's keys yet; retry shortly")
@@ -240,16 +238,15 @@ var (
 			"a revocation")
 )
 
-// Unconfirmed is a revocation that stands, and of which fewer nodes than asked for
-// have said so. It is not a failure over HTTP. gRPC has no code for it but this one,
-// which says that it may have been done.
+// Unconfirmed is a revocation that is in effect, but that fewer nodes than requested have acknowledged. It is not a
+// failure over HTTP. In gRPC, the only fitting code is the one that means that the operation may have completed.
 var Unconfirmed = Kind{Name: "unconfirmed", Title: "Fewer nodes acknowledged than requested",
 	Status: http.StatusAccepted, OAuth: unavailable, OAuthStatus: http.StatusServiceUnavailable,
 	GRPC: CodeDeadlineExceeded,
 	Detail: "the revocation is stored on the member that accepted it and is propagating, but fewer nodes than " +
 		"requested acknowledged it in time; nothing is rolled back"}
 
-// Unexpected is what has no row. RFC 7009 has clients try again after a 503.
+// Unexpected is an error without a row. RFC 7009 makes clients retry after a 503.
 var Unexpected = Kind{Name: "internal", Title: "Internal error", Status: http.StatusInternalServerError,
 	OAuth: unavailable, OAuthStatus: http.StatusServiceUnavailable, GRPC: CodeInternal,
 	Detail: "the request could not be handled"}
@@ -292,7 +289,7 @@ func passing(name, title string, retry time.Duration, detail string) Kind {
 	}
 }
 
-// Kinds returns all kinds that a problem can be of.
+// Kinds returns all kinds of problem.
 func Kinds() []Kind {
 	return []Kind{
 		InvalidField, Malformed, TooLarge, MediaType, SlowBody, Accept, NotFound, Method, NotHere, TooMany,

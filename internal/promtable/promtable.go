@@ -17,8 +17,7 @@ import (
 // become seconds, booleans and histograms.
 type Put func(value any, labels ...string)
 
-// Row is one row of a table: all that there is to say about it. Its kind follows from
-// its name and value: a counter ends in _total.
+// Row describes one metric completely. Its kind follows from its name and value: a counter's name ends in _total.
 type Row[S any] = struct {
 	Name, Help string
 	Labels     string // parted by blanks
@@ -33,8 +32,8 @@ type table[S any] struct {
 	look  func() []S
 }
 
-// Of returns the metrics that rows make of what look returns once a scrape. A package declares
-// its own type of Row, so that its tables need no field names.
+// Of returns a collector that calls look once for each scrape, and passes the result to rows. A package declares its
+// own type of Row, so that its tables need no field names.
 func Of[S any, R ~Row[S]](look func() S, rows []R) prometheus.Collector {
 	return OfEach(func() []S { return []S{look()} }, rows)
 }
@@ -142,7 +141,7 @@ func histogram(d *prometheus.Desc, h rescind.Histogram, labels []string) prometh
 // maxLabel bounds a label's value in bytes.
 const maxLabel = 64
 
-// Label makes a name that came from elsewhere fit for a label.
+// Label makes an untrusted name safe to use as a label value.
 func Label(s string) string {
 	if len(s) > maxLabel {
 		s = s[:maxLabel]
@@ -150,7 +149,7 @@ func Label(s string) string {
 	return strings.ToValidUTF8(s, "?")
 }
 
-// Age returns d in seconds, or +Inf where it is not known: 0 would look like good news.
+// Age returns d in seconds, or +Inf if it is unknown, because 0 would look healthy.
 func Age(d time.Duration, known bool) float64 {
 	if !known {
 		return math.Inf(1)

@@ -16,8 +16,9 @@
 //
 // # What it costs
 //
-// A live session takes no memory and no disk, because its state is in its tokens. Each
-// refresh adds one revocation, for the token that was used.
+// A live session has no table, because its state is in its tokens. Its refreshes share one record, which holds the
+// generation of the last refresh token that was used. While the cluster has nodes that read no such counters, each
+// refresh adds one record instead.
 //
 // # Sources
 //

@@ -66,7 +66,7 @@ func TestEveryOlderTokenEndsAnUpgradedSession(t *testing.T) {
 	}
 }
 
-// A retry during the upgrade may get a successor of the other form. Whoever holds it is still noticed.
+// A retry during the upgrade may get a successor of the other form. Its reuse is still noticed.
 func TestSuccessorsOfBothFormsAreOneToken(t *testing.T) {
 	for _, userIsCounted := range []bool{false, true} {
 		w := newWorld(t, nil)
@@ -83,7 +83,7 @@ func TestSuccessorsOfBothFormsAreOneToken(t *testing.T) {
 	}
 }
 
-// A thief has refreshed further at a node that this one has not heard. That must not end the session which is kept.
+// A thief has refreshed further at a node that this one has not reached. That must not end the session which is kept.
 func TestKeptSessionOutrunsUnknownRefreshes(t *testing.T) {
 	w := newWorld(t, nil)
 	p := w.login(t, LoginOptions{})

@@ -51,10 +51,9 @@ func (i *Issuer) LogoutOthers(
 	return Pair(pair), receipt, err
 }
 
-// PasswordChanged ends every session of subject that began at or before at, on every node,
-// also one that LogoutOthers has kept since. A session that began later, with the new
-// password, stays. To keep the session in which the password was changed, use
-// PasswordChangedExcept or LogoutOthers instead.
+// PasswordChanged ends every session of subject that began at or before at, on every node, even one that LogoutOthers
+// has kept since. A session that began later, with the new password, stays. To keep the session in which the password
+// was changed, use PasswordChangedExcept or LogoutOthers instead.
 //
 // at is a time on this machine's clock, and the zero time means now. If another node's clock is ahead, sessions
 // dated up to that offset after at end too, because they may have begun earlier; see token.PeersChecker. If at is

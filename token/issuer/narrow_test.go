@@ -55,8 +55,7 @@ func TestNarrowerAccessToken(t *testing.T) {
 	}
 }
 
-// TestRefusedRefreshCostsNothing: whoever asks for too much, or is somebody else, has not
-// used the token.
+// A refresh that asks for too much, or comes from another client, does not consume the token.
 func TestRefusedRefreshCostsNothing(t *testing.T) {
 	w := newWorld(t, nil)
 	p := w.login(t, LoginOptions{ClientID: "app", Claims: map[string]any{"scope": "read"}})
@@ -126,7 +125,7 @@ func TestStrictSingleSession(t *testing.T) {
 		w := newWorld(t, nil)
 		once := tokentest.NewConsumer(newNode(atEpoch))
 		live := 0
-		for range 2 { // nodes, which have not heard of each other
+		for range 2 { // nodes that have not reached each other
 			c := w.config
 			n := newNode(c.Now)
 			if c.Checker, c.Revoker = n, n; strict {

@@ -110,7 +110,7 @@ func TestRefreshWhenRevokingFails(t *testing.T) {
 		t.Errorf("error is %v", err)
 	}
 	w.node.Fail = nil
-	p = w.refresh(t, p) // not used up
+	p = w.refresh(t, p) // not consumed
 
 	w.node.After = fmt.Errorf("one of two: %w", rescind.ErrUnconfirmed) // durable, but not confirmed
 	next := w.refresh(t, w.refresh(t, p))
@@ -146,9 +146,8 @@ func TestRefreshWhileTheNodeCannotKnow(t *testing.T) {
 	w.refresh(t, p)
 }
 
-// TestRefreshDoesNotOutrunALogout: a node that has not yet heard of "log out
-// everywhere" refreshes; once it has heard, the new tokens are revoked as well,
-// although their iat is later than the logout.
+// A node refreshes before a "log out everywhere" has reached it. Once the logout arrives, the new tokens are revoked
+// too, although their iat is later than the logout.
 func TestRefreshDoesNotOutrunALogout(t *testing.T) {
 	w := newWorld(t, nil)
 	p := w.login(t, LoginOptions{})

@@ -21,8 +21,7 @@ func (w *world) retry(t *testing.T, i *Issuer, used, want Pair) {
 	}
 }
 
-// peer returns an Issuer on another node that is as good as instantly told of
-// everything.
+// peer returns an Issuer on another node that receives every record almost instantly.
 func (w *world) peer(t *testing.T) *Issuer {
 	t.Helper()
 	return must(New(w.config))
@@ -57,8 +56,8 @@ func TestRetryWithinTheGraceGivesTheSameTokens(t *testing.T) {
 	wantError(t, err, token.ErrRevoked)
 }
 
-// TestALostAnswerLogsNobodyOut: however late the client comes back, it gets the successor
-// that it never saw, with an access token that is good, and whoever used it is noticed.
+// However late the client returns, it gets the successor that it never saw, with a valid access token. A use of that
+// successor by someone else is noticed.
 func TestALostAnswerLogsNobodyOut(t *testing.T) {
 	w := newWorld(t, nil)
 	p := w.login(t, LoginOptions{})
@@ -78,8 +77,7 @@ func TestALostAnswerLogsNobodyOut(t *testing.T) {
 	w.wantEnded(t, true, last)
 }
 
-// TestRetryOfAnOlderTokenIsReuse: once the successor has been used, whoever has
-// the older token did not get, or not keep, the answer.
+// Once the successor has been used, a client with the older token has not received the response, or has not kept it.
 func TestRetryOfAnOlderTokenIsReuse(t *testing.T) {
 	w := newWorld(t, nil)
 	p := w.login(t, LoginOptions{})
@@ -234,8 +232,8 @@ func TestARotationLeavesOneLine(t *testing.T) {
 	wantError(t, err, token.ErrReused)
 }
 
-// TestAUseIsKnownToTheEndOfTheSession: two nodes that did not hear each other have answered
-// one token some time apart, and the answer that lives longer is still known as used.
+// Two partitioned nodes have refreshed one token at different times. The token is still known as used for as long as
+// the later successor is valid.
 func TestAUseIsKnownToTheEndOfTheSession(t *testing.T) {
 	w := newWorld(t, func(c *Config) { c.RefreshLifetime, c.SessionLifetime = 20*time.Minute, time.Hour })
 	p := w.login(t, LoginOptions{})

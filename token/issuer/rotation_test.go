@@ -207,9 +207,8 @@ func runClient(
 	}
 }
 
-// TestRevokedKeyIsRefusedEverywhere: tokens of a leaked key are revoked on every
-// node that hears of it, also where the key is still trusted, and those of the
-// next key are not.
+// Every node that has the revocation refuses the tokens of a leaked key, even if it still trusts the key. It accepts
+// the tokens of the next key.
 func TestRevokedKeyIsRefusedEverywhere(t *testing.T) {
 	w := newWorld(t, nil)
 	before := w.login(t, LoginOptions{})
@@ -274,8 +273,7 @@ func TestARetryOutlivesTheKeyOfTheFirstAnswer(t *testing.T) {
 	w.wantEnded(t, false, next, w.refresh(t, next))
 }
 
-// TestARetiredKeyEnds: whoever finds the private half later signs nothing that counts, also
-// where nobody has rotated since and the file is as it was.
+// A retired key signs no valid token, even if no key has been rotated since and the file is unchanged.
 func TestARetiredKeyEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *Config) { c.Now = time.Now })

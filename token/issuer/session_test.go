@@ -168,7 +168,7 @@ func TestPasswordChangedJustAfterALogin(t *testing.T) {
 	}
 }
 
-// Another node, which has not heard of the change, may date a login with the new password in the next millisecond.
+// Another node, which has not learned of the change, may date a login with the new password in the next millisecond.
 func TestPasswordChangedSparesTheNextMillisecond(t *testing.T) {
 	w := newWorld(t, nil)
 	w.now = w.now.Add(300 * time.Microsecond)
@@ -179,8 +179,8 @@ func TestPasswordChangedSparesTheNextMillisecond(t *testing.T) {
 	}
 }
 
-// TestAKeptSessionEndsByItsLogin: the password was changed, a thief then logged out the others
-// on a node that had not heard of it, and the news arrives.
+// The password is changed. A thief then logs out the other sessions at a node that has not learned of the change yet,
+// and the change arrives there.
 func TestAKeptSessionEndsByItsLogin(t *testing.T) {
 	for name, end := range map[string]func(w *world, at time.Time) error{
 		"password": func(w *world, at time.Time) error {
@@ -349,7 +349,7 @@ func TestIssuerRevokesTheEntryOfASession(t *testing.T) {
 	}
 }
 
-// nodesOfOneCluster hear of each other's revocations after 5 ms, while whoever revokes waits.
+// nodesOfOneCluster receive each other's revocations after 5 ms, and the caller of Revoke waits for that.
 type nodesOfOneCluster []*node
 
 type member struct {

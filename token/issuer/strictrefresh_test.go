@@ -14,8 +14,7 @@ import (
 	"rescind/token/internal/issuing"
 )
 
-// strictPair is two issuers whose nodes don't hear each other, with one store
-// for strict uses.
+// strictPair is two issuers whose nodes cannot reach each other, with one store for strict uses.
 func strictPair(t *testing.T) (w *world, there *Issuer, other *node) {
 	t.Helper()
 	shared := tokentest.NewConsumer(newNode(atEpoch))
@@ -26,8 +25,7 @@ func strictPair(t *testing.T) (w *world, there *Issuer, other *node) {
 	return w, must(New(c)), other
 }
 
-// Of two nodes one answers a refresh token; the other does once it has heard,
-// with the same tokens.
+// One of two nodes refreshes a token. The other returns the same tokens once it has learned of that.
 func TestStrictRefreshHasOneAnswer(t *testing.T) {
 	w, there, other := strictPair(t)
 	p := w.login(t, LoginOptions{})
@@ -65,7 +63,7 @@ func TestStrictRefreshRacesOnTwoNodes(t *testing.T) {
 	}
 }
 
-// What was claimed and could not be used up can be tried again here.
+// A token that was claimed but could not be consumed can be retried at this node.
 func TestStrictRefreshAfterAFailedRevocation(t *testing.T) {
 	w, _, _ := strictPair(t)
 	p := w.login(t, LoginOptions{})
@@ -80,7 +78,7 @@ func TestStrictRefreshAfterAFailedRevocation(t *testing.T) {
 	}
 }
 
-// Without a quorum nobody refreshes, and nothing is used up.
+// Without a quorum nobody refreshes, and nothing is consumed.
 func TestStrictRefreshFailsClosed(t *testing.T) {
 	down := tokentest.NewConsumer(newNode(atEpoch))
 	down.Fail = rescind.ErrUndecided
@@ -114,8 +112,7 @@ func (n revokesAlive) Revoke(ctx context.Context, r rescind.Revocation, a rescin
 	return n.node.Revoke(ctx, r, a)
 }
 
-// A client that hangs up in the middle has used its token up, and gets what it
-// was used up for when it comes back.
+// A client that disconnects during a refresh has consumed its token, and gets the successor when it returns.
 func TestStrictRefreshOutlivesItsClient(t *testing.T) {
 	ctx, hangUp := context.WithCancel(t.Context())
 	store := tokentest.NewConsumer(newNode(atEpoch))
@@ -130,8 +127,7 @@ func TestStrictRefreshOutlivesItsClient(t *testing.T) {
 	}
 }
 
-// A token that another node has claimed and never used up is not retried for
-// ever: its user must sign in again.
+// A token that another node has claimed and never consumed is not retried for ever: its user must sign in again.
 func TestStrictRefreshOfANodeThatDied(t *testing.T) {
 	w, there, _ := strictPair(t)
 	p := w.login(t, LoginOptions{})

@@ -139,9 +139,9 @@ func newFleet(followers int) *fleet {
 	for range max(2, (followers+underRelay-1)/underRelay) {
 		r := f.add(f.members, 1)
 		r.station = f.station(uint64(len(f.nodes)), func() follow.Told {
-			_, told := r.child.Parent()
-			told.Bound, told.Known = r.child.Staleness(f.clock())
-			return told
+			_, reported := r.child.Parent()
+			reported.Bound, reported.Known = r.child.Staleness(f.clock())
+			return reported
 		})
 		f.relays = append(f.relays, r.station)
 	}

@@ -13,8 +13,8 @@ import (
 // Verdict says what became of a figure.
 type Verdict string
 
-// The verdicts, in the order in which they are shown. A figure that was
-// measured once cannot be told from noise; a count can.
+// The verdicts, in the order in which they are shown. A figure that was measured once cannot be distinguished from
+// noise, unless it is a count.
 const (
 	Worse    Verdict = "worse"
 	Improved Verdict = "better"

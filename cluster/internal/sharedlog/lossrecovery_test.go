@@ -121,8 +121,8 @@ func (s *site) awaitIntact() {
 		}
 		return true
 	})
-	newcomer, got := loaded(s.t, s.cfg)
-	defer newcomer.Close()
+	joiner, got := loaded(s.t, s.cfg)
+	defer joiner.Close()
 	for i, m := range s.members {
 		m.mu.Lock()
 		for d, r := range m.acked {
@@ -133,8 +133,8 @@ func (s *site) awaitIntact() {
 		m.mu.Unlock()
 	}
 	fixtures.Eventually(s.t, "marks that agree with the stream", func() bool {
-		storetest.Load(s.t, newcomer)
-		return newcomer.Intact()
+		storetest.Load(s.t, joiner)
+		return joiner.Intact()
 	})
 }
 
@@ -233,7 +233,7 @@ func (c Config) withDefaults(t testing.TB) Config {
 
 // The marks of running nodes count messages that the stream has lost. A node that starts then accepts none of their
 // positions, and reports the loss.
-func TestNewcomerAfterAPurge(t *testing.T) {
+func TestJoinerAfterAPurge(t *testing.T) {
 	p := newProcess(t, storeDir(t))
 	cfg := config(p.url())
 	writer, _ := loaded(t, cfg)
@@ -253,11 +253,11 @@ func TestNewcomerAfterAPurge(t *testing.T) {
 		}
 	}
 	mark()
-	newcomer, got := loaded(t, cfg)
-	if positions, _ := newcomer.Held(); len(got) != 0 || newcomer.Intact() || len(positions) != 0 {
-		t.Errorf("%d records, whole: %v, positions %v", len(got), newcomer.Intact(), positions)
+	joiner, got := loaded(t, cfg)
+	if positions, _ := joiner.Held(); len(got) != 0 || joiner.Intact() || len(positions) != 0 {
+		t.Errorf("%d records, whole: %v, positions %v", len(got), joiner.Intact(), positions)
 	}
-	storetest.Commit(t, newcomer, batch(9)) // what it accepts is durable all the same
+	storetest.Commit(t, joiner, batch(9)) // what it accepts is durable all the same
 }
 
 // Junk that already has a message's ID does not count as that message's acknowledgement, whether the ID is one that

@@ -24,8 +24,7 @@ func (t *Tracer) ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{grpc.ChainUnaryInterceptor(t.call)}
 }
 
-// call puts a span around a call. The method is one that the server has, and so no
-// text of the client's.
+// call puts a span around a call. The server implements the method, so its name is not arbitrary text from the client.
 func (t *Tracer) call(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	method := strings.TrimPrefix(info.FullMethod, "/")
@@ -44,8 +43,8 @@ func (t *Tracer) call(ctx context.Context, req any, info *grpc.UnaryServerInfo, 
 	return resp, err
 }
 
-// answerOf is the status that Envoy is told to give the client, or 200 if it lets
-// the request pass: the call succeeds in either case.
+// answerOf returns the status that Envoy must give the client, or 200 if Envoy lets the request pass. The gRPC call
+// succeeds in either case.
 func answerOf(r *auth.CheckResponse) int {
 	if denied := r.GetDeniedResponse(); denied != nil {
 		return int(denied.GetStatus().GetCode())

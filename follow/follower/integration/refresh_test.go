@@ -84,7 +84,7 @@ func jetStream(t *testing.T) *cluster.NATS {
 	return &cluster.NATS{URL: s.ClientURL()}
 }
 
-func TestRefreshLoopLeavesRoomForLogouts(t *testing.T) {
+func TestRefreshLoopLeavesCapacityForLogouts(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		store              string

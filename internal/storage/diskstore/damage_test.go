@@ -15,16 +15,16 @@ import (
 	"rescind"
 )
 
-// folder is the files of a data directory.
-type folder map[string][]byte
+// dataDir is the files of a data directory.
+type dataDir map[string][]byte
 
-func dataDirOf(t testing.TB, fs vfs.FS) folder {
+func dataDirOf(t testing.TB, fs vfs.FS) dataDir {
 	t.Helper()
 	names, err := fs.List("data")
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := folder{}
+	all := dataDir{}
 	for _, name := range names {
 		f, err := fs.Open("data/" + name)
 		if err != nil {
@@ -39,7 +39,7 @@ func dataDirOf(t testing.TB, fs vfs.FS) folder {
 }
 
 // disk writes f, with contents in place of those of name; nil deletes the file.
-func (f folder) disk(t testing.TB, name string, contents []byte) vfs.FS {
+func (f dataDir) disk(t testing.TB, name string, contents []byte) vfs.FS {
 	t.Helper()
 	fs := vfs.NewMem()
 	if err := fs.MkdirAll("data", 0o700); err != nil {
@@ -78,7 +78,7 @@ func fate(t testing.TB, fs vfs.FS) (set, error) {
 
 // used returns data directories that hold want: after a crash, with much in the log; and after Close, with all in
 // tables.
-func used(t testing.TB) (want set, crashed, closed folder) {
+func used(t testing.TB) (want set, crashed, closed dataDir) {
 	t.Helper()
 	fs, want := vfs.NewCrashableMem(), set{}
 	s := open(t, fs)
@@ -119,7 +119,7 @@ func written(name string, data []byte) int {
 func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
 	t.Parallel()
 	want, crashed, closed := used(t)
-	for state, files := range map[string]folder{"crashed": crashed, "closed": closed} {
+	for state, files := range map[string]dataDir{"crashed": crashed, "closed": closed} {
 		for name, good := range files {
 			if !matters(name) {
 				continue
@@ -247,7 +247,7 @@ func TestLongLog(t *testing.T) {
 func TestMissingFiles(t *testing.T) {
 	t.Parallel()
 	_, crashed, closed := used(t)
-	for state, files := range map[string]folder{"crashed": crashed, "closed": closed} {
+	for state, files := range map[string]dataDir{"crashed": crashed, "closed": closed} {
 		for name := range files {
 			if !isTable(name) && !strings.HasPrefix(name, "MANIFEST") && !strings.HasPrefix(name, "marker.manifest") {
 				continue

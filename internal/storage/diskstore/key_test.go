@@ -12,7 +12,7 @@ import (
 
 // A data directory from a release without keys gets a key when it is opened, keeps that key, and builds on the records
 // that it held.
-func TestFolderGetsAKey(t *testing.T) {
+func TestDataDirGetsAKey(t *testing.T) {
 	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)

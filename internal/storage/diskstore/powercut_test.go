@@ -113,7 +113,7 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 func TestSectorsLandInAnyOrder(t *testing.T) {
 	t.Parallel()
 	type cut struct {
-		files folder
+		files dataDir
 		acked set
 	}
 	var (
@@ -165,7 +165,7 @@ func TestSectorsLandInAnyOrder(t *testing.T) {
 }
 
 // tornBySectors returns the files as they were synced, with some of the sectors of logs that were written since.
-func tornBySectors(t *testing.T, mem *vfs.MemFS, rng *rand.Rand) folder {
+func tornBySectors(t *testing.T, mem *vfs.MemFS, rng *rand.Rand) dataDir {
 	files := dataDirOf(t, mem.CrashClone(vfs.CrashCloneCfg{}))
 	for name, all := range dataDirOf(t, mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rng})) {
 		synced, there := files[name]

@@ -78,7 +78,7 @@ func load(t testing.TB, s *Store) set {
 	return got
 }
 
-func TestFolderIsPrivateAndItsParentsAreDurable(t *testing.T) {
+func TestDataDirIsPrivateAndItsParentsAreDurable(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	s, err := Open(dir+"/", Options{Logger: quiet})
@@ -108,7 +108,7 @@ func TestFolderIsPrivateAndItsParentsAreDurable(t *testing.T) {
 	}
 }
 
-func TestOneStorePerFolder(t *testing.T) {
+func TestOneStorePerDataDir(t *testing.T) {
 	parent := t.TempDir()
 	dir := filepath.Join(parent, "data")
 	t.Chdir(parent)
@@ -221,8 +221,8 @@ func TestEpochsRise(t *testing.T) {
 	}
 }
 
-// TestRolledBackFolderStartsAnUnusedEpoch restores an old copy of the data directory while the clock goes on.
-func TestRolledBackFolderStartsAnUnusedEpoch(t *testing.T) {
+// TestRolledBackDataDirStartsAnUnusedEpoch restores an old copy of the data directory while the clock goes on.
+func TestRolledBackDataDirStartsAnUnusedEpoch(t *testing.T) {
 	t.Parallel()
 	now := time.UnixMilli(1e12)
 	openAt := func(fs vfs.FS) *Store {

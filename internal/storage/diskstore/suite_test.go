@@ -22,13 +22,13 @@ func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Rec
 func (d disk) Commit(_ context.Context, b diskstore.Batch) error { return d.Store.Commit(b) }
 func (d disk) Drop(_ context.Context, now rescind.Millis) error  { return d.Store.Drop(now) }
 
-// folder is a data directory on a disk whose power can be cut.
-type folder struct {
+// dataDir is a data directory on a disk whose power can be cut.
+type dataDir struct {
 	fs  *vfs.MemFS
 	rng *rand.Rand
 }
 
-func (f *folder) Open(t storetest.T) storetest.Store {
+func (f *dataDir) Open(t storetest.T) storetest.Store {
 	t.Helper()
 	s, err := diskstore.Open("data", diskstore.Options{Logger: slog.New(slog.DiscardHandler), FS: f.fs})
 	if err != nil {
@@ -40,7 +40,7 @@ func (f *folder) Open(t storetest.T) storetest.Store {
 
 // Crash loses some of what was not synced. The store that was open goes on
 // with a disk that nobody looks at any more.
-func (f *folder) Crash(storetest.T) {
+func (f *dataDir) Crash(storetest.T) {
 	f.fs = f.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: f.rng.IntN(3) * 50, RNG: f.rng})
 }
 
@@ -50,7 +50,7 @@ func TestSuite(t *testing.T) {
 	storetest.Run(t, storetest.Backend{
 		New: func(storetest.T) storetest.Place {
 			seed++
-			return &folder{vfs.NewCrashableMem(), rand.New(rand.NewPCG(seed, 3))}
+			return &dataDir{vfs.NewCrashableMem(), rand.New(rand.NewPCG(seed, 3))}
 		},
 		BucketWidth: diskstore.BucketWidth,
 		Atomic:      true,

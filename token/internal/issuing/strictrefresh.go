@@ -28,7 +28,7 @@ func (i *Issuer) claim(ctx context.Context, v *Verified, s *session) error {
 	}
 	use := rescind.Token{Issuer: v.Token.Issuer, IssuedAt: v.Token.IssuedAt, ExpiresAt: v.Token.ExpiresAt}
 	counted := s.presented >= firstCounted
-	if counted { // A node claims the value of the counter. Any other Consumer goes by the ID.
+	if counted { // A node claims the value of the counter. Any other Consumer uses the ID.
 		use = i.counterLookup(s, s.presented)
 		use.ExpiresAt = i.rememberUntil(v, s)
 	}
