@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"rescind/bench/internal/report"
@@ -15,6 +16,8 @@ import (
 // TestCommandsFillTheirPages runs each command as small as it gets. The names of
 // figures are a contract; what they are is not tested.
 func TestCommandsFillTheirPages(t *testing.T) {
+	var background sync.WaitGroup
+	defer background.Wait()
 	for _, c := range []struct {
 		args    []string
 		figures []string
@@ -83,7 +86,7 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			figures: []string{"growth.check.snapshot.p999_ns", "growth.check.comparison.per_second"},
 		},
 	} {
-		t.Run(c.args[0], func(t *testing.T) {
+		check := func(t *testing.T) {
 			dir := t.TempDir()
 			file, page := filepath.Join(dir, "figures.json"), filepath.Join(dir, "report.html")
 			command, _ := find(c.args)
@@ -123,7 +126,12 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			if wantPlot && !bytes.Contains(html, []byte("<svg")) {
 				t.Error("the page has no plot")
 			}
-		})
+		}
+		if c.args[0] == "replicas" { // It mostly waits for other processes, so the later commands run meanwhile.
+			background.Go(func() { t.Run(c.args[0], check) })
+		} else {
+			t.Run(c.args[0], check)
+		}
 	}
 }
 

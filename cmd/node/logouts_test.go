@@ -35,7 +35,7 @@ func TestLogouts(t *testing.T) {
 	slots := make(chan struct{}, clustersAtOnce())
 	for _, condition := range logoutConditions {
 		for _, role := range logoutRoles {
-			if !*allLogouts && !runsByDefault(role, condition) {
+			if !*allLogouts && role != condition.defaultRole {
 				continue
 			}
 			slots <- struct{}{}
@@ -46,13 +46,6 @@ func TestLogouts(t *testing.T) {
 		}
 	}
 	clusters.Wait()
-}
-
-// runsByDefault selects the clusters that run without -logouts.all, which .ci/nightly passes. Every condition meets a
-// member, and a leaf whose logouts pass through a relay. Every role meets the absence of the members, where the roles
-// differ most.
-func runsByDefault(role logoutRole, condition logoutCondition) bool {
-	return role == atMember || role == behindRelay || condition.name == "members away"
 }
 
 // clustersAtOnce is more than t.Parallel would allow, because a cluster with a fault mostly waits for timeouts. With
@@ -81,6 +74,10 @@ var logoutRoles = []logoutRole{atMember, atFollower, atRelay, behindRelay}
 type logoutCondition struct {
 	name string
 
+	// defaultRole is the only role that meets the condition without -logouts.all, which .ci/nightly passes. Every role
+	// is the default of some condition.
+	defaultRole logoutRole
+
 	// clockAhead is how far the clocks of the issuers are ahead of the clocks of the nodes.
 	clockAhead time.Duration
 
@@ -98,12 +95,12 @@ type logoutCondition struct {
 }
 
 var logoutConditions = []logoutCondition{
-	{name: "no majority", fault: (*logoutCluster).crashMajority, want: wantWithoutMajority},
-	{name: "members away", fault: (*logoutCluster).shutDownMembers, want: wantWithoutMembers},
-	{name: "full", listLimit: smallList, fault: (*logoutCluster).fillList, want: wantWhenFull},
-	{name: "healthy"},
-	{name: "clock ahead", clockAhead: 20 * time.Second},
-	{name: "expired token", expired: true, want: wantWhenExpired},
+	{name: "no majority", defaultRole: atMember, fault: (*logoutCluster).crashMajority, want: wantWithoutMajority},
+	{name: "members away", defaultRole: behindRelay, fault: (*logoutCluster).shutDownMembers, want: wantWithoutMembers},
+	{name: "full", defaultRole: atFollower, listLimit: smallList, fault: (*logoutCluster).fillList, want: wantWhenFull},
+	{name: "healthy", defaultRole: atRelay},
+	{name: "clock ahead", defaultRole: behindRelay, clockAhead: 20 * time.Second},
+	{name: "expired token", defaultRole: atMember, expired: true, want: wantWhenExpired},
 }
 
 // wantWithoutMajority is for a record that only one member has. A follower may also report that the answer of that

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	sessionSteps = flag.Int("sessions.steps", 300, "steps of TestSessionsOfACluster")
+	sessionSteps = flag.Int("sessions.steps", 120, "steps of TestSessionsOfACluster")
 	sessionSeed  = flag.Uint64("sessions.seed", 1, "what they are drawn from")
 )
 

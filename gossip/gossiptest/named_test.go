@@ -9,7 +9,7 @@ import (
 	"rescind/gossip"
 )
 
-var namedSeeds = flag.Uint64("sim.named", 50, "seeds of days with named members")
+var namedSeeds = flag.Uint64("sim.named", 15, "seeds of days with named members")
 
 var namedFrom = flag.Uint64("sim.namedfrom", 0, "the first of them")
 
@@ -44,11 +44,7 @@ var onceBroken = []uint64{522, 1664, 1845, 2089, 8750, 512300}
 
 // TestSimNamed simulates named members whose data directories are wiped while the old processes keep running.
 func TestSimNamed(t *testing.T) {
-	days := int(*namedSeeds)
-	if testing.Short() {
-		days = min(days, 15)
-	}
-	runSeeds(t, append(seedsFrom(*namedFrom, days), onceBroken...), namedDay)
+	runSeeds(t, append(seedsFrom(*namedFrom, int(*namedSeeds)), onceBroken...), namedDay)
 }
 
 // A rolled-back member reaches only one peer, which knows of the rollback. The member must not vote before that

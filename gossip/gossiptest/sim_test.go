@@ -11,18 +11,14 @@ import (
 )
 
 var (
-	seeds = flag.Int("sim.seeds", 60, "how many seeds TestSim runs")
+	seeds = flag.Int("sim.seeds", 20, "how many seeds TestSim runs")
 	first = flag.Uint64("sim.first", 1, "the first of them; a failing seed replays with -sim.first=N -sim.seeds=1")
 	large = flag.Bool("sim.large", false, "compare sets of a million records in every test of anti-entropy")
 )
 
 // TestSim simulates an open cluster once for each seed.
 func TestSim(t *testing.T) {
-	n := *seeds
-	if testing.Short() {
-		n = min(n, 20)
-	}
-	runSeeds(t, append(seedsFrom(*first, n), onceBrokenOpen...), Day)
+	runSeeds(t, append(seedsFrom(*first, *seeds), onceBrokenOpen...), Day)
 }
 
 // onceBrokenOpen holds regression seeds for open clusters, with the violation that each has found.

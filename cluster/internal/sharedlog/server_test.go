@@ -35,6 +35,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	fixtures.RunInParallel(4)
+	fixtures.SetFlagDefault("rapid.checks", "12") // Each check creates a stream. .ci/nightly runs 100.
 	goleak.VerifyTestMain(m, natstest.Leftovers...)
 }
 
