@@ -136,7 +136,7 @@ func notConsumed(err error) error { return fmt.Errorf("%w: %w", rescind.ErrNotCo
 // it holds a legacy record. Followers need the key while the JetStream buckets list one-time tokens that the first
 // release consumed. A follower must then send each token's legacy digest too, because the member cannot derive it from
 // the current digest.
-var legacyClaimsKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "legacy claims"}
+var legacyClaimsKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.OneTimeStoreIssuer, ID: "legacy claims"}
 
 // hasLegacyClaims reports whether the JetStream buckets may list tokens that Rescind's first release consumed. It asks
 // the buckets and not the local set, because the buckets can outlive the data directories. If the result is true and
@@ -162,7 +162,7 @@ const (
 // announcementKey returns one of the record keys under which nodes announce which JetStream buckets they use. The key
 // cannot match a real token, because its issuer is in the reserved domain "invalid".
 func announcementKey(index uint64) rescind.Key {
-	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "store"}
+	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.OneTimeStoreIssuer, ID: "store"}
 	if index > 0 {
 		key.ID += fmt.Sprint(" ", index)
 	}

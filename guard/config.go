@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/recordfmt"
 	"rescind/token"
 )
 
 // DefaultIssuer is the issuer name under which a guard files its revocations if Config.Secret is set and
 // Config.Issuer.Issuer is empty. Commands such as 'rescind suspend' need that name.
-const DefaultIssuer = "app"
+const DefaultIssuer = recordfmt.GuardIssuer // "app"
 
 // Config describes the application's tokens. Set Lifetime, and Secret or Issuer.
 type Config struct {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/recordfmt"
 	"rescind/token/internal/names"
 )
 
@@ -33,15 +34,6 @@ type HoldingsChecker interface {
 	// and must not be modified.
 	Holdings() map[uint32]rescind.Holding
 }
-
-// internalIssuers are the issuer names of the records that Rescind stores for its own purposes.
-var internalIssuers = []string{
-	"urn:rescind:account-events", "urn:rescind:client-assertion", "urn:rescind:idempotency-key",
-	"urn:rescind:retired-key", "urn:rescind:ssf-stream", "rescind.invalid/one-time",
-}
-
-// guardIssuer is guard.DefaultIssuer.
-const guardIssuer = "app"
 
 // namingSetting is a setting whose removal or change can revive tokens.
 type namingSetting struct {
@@ -234,10 +226,10 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 			claim(uri)
 		}
 	}
-	for _, issuer := range internalIssuers {
+	for _, issuer := range recordfmt.InternalIssuers() {
 		claim(issuer)
 	}
-	for _, issuer := range slices.Concat(trust.past.issuers, []string{guardIssuer}) {
+	for _, issuer := range slices.Concat(trust.past.issuers, []string{recordfmt.GuardIssuer}) {
 		if claim(issuer).Records > 0 {
 			found = append(found, lostIssuer(issuer))
 		}
@@ -307,7 +299,7 @@ func lostIssuer(issuer string) NamingProblem {
 	switch issuer {
 	case "":
 		p.What = "This node holds revocations for an issuer name that no entry has."
-	case guardIssuer:
+	case recordfmt.GuardIssuer:
 		p.What += " A guard with only a Secret files its logouts under it."
 	}
 	return p

@@ -16,15 +16,13 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
+	"rescind/internal/recordfmt"
 	"rescind/token"
 	"rescind/token/jwks"
 )
 
 const (
 	assertionType = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
-
-	// assertionIssuer separates the records of consumed assertions from those of every issuer's tokens.
-	assertionIssuer = "urn:rescind:client-assertion"
 
 	maxAssertionBytes = 8 << 10
 
@@ -112,7 +110,7 @@ func (ru *Rules) consume(ctx context.Context, claims *jwt.RegisteredClaims) erro
 	// An assertion without iat counts as new. Otherwise a node in memory would refuse every assertion of its client.
 	issued := cmp.Or(claims.IssuedAt, jwt.NewNumericDate(time.Now()))
 	err := ru.once.Consume(ctx, rescind.Token{
-		Issuer:    assertionIssuer,
+		Issuer:    recordfmt.ClientAssertionIssuer,
 		ID:        fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q%q", claims.Issuer, claims.ID))),
 		IssuedAt:  rescind.MillisOf(issued.Time),
 		ExpiresAt: rescind.MillisOf(expires),

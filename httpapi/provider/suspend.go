@@ -11,6 +11,7 @@ import (
 	"rescind"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/internal/recordfmt"
 	"rescind/token"
 )
 
@@ -38,7 +39,7 @@ func (e accountEvent) outdates() rescind.Revocation {
 
 // eventOrderIssuer is the issuer in the key of accountEvent.outdates. Under the subject's own issuer, a logout of all
 // its users would look like a newer event.
-const eventOrderIssuer = "urn:rescind:account-events"
+const eventOrderIssuer = recordfmt.AccountEventsIssuer
 
 // newAccountEvent returns the event of the verified event token that happened at the given time.
 func newAccountEvent(action logout.Action, subject rescind.Key, at rescind.Millis, set *token.Verified) accountEvent {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"rescind"
+	"rescind/internal/recordfmt"
 	"rescind/token"
 )
 
@@ -42,7 +43,7 @@ type idempotent struct {
 
 func (i idempotent) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
 	won := rescind.Key{
-		Scope: rescind.ScopeJTI, Issuer: "urn:rescind:idempotency-key",
+		Scope: rescind.ScopeJTI, Issuer: recordfmt.IdempotencyKeyIssuer,
 		ID: fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q%q%q", t.Issuer, t.ID, i.key))),
 	}
 	err := i.node.Consume(ctx, t, mode)

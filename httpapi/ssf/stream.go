@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/recordfmt"
 	"rescind/internal/retry"
 	"rescind/internal/telemetry"
 	"rescind/token"
@@ -95,7 +96,7 @@ func (r Receiver) fixedEvents() []string {
 // choice.
 func (o *outlet) key() rescind.Key {
 	entry := sha256.Sum256(fmt.Appendf(nil, "%q%q%q%q%t", o.Name, o.Audience, o.Push, o.Client, o.SHA256 == ""))
-	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: "urn:rescind:ssf-stream", ID: hex.EncodeToString(entry[:])}
+	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.EventStreamIssuer, ID: hex.EncodeToString(entry[:])}
 }
 
 // record returns the record of o's stream, which is zero if the receiver has never changed it.

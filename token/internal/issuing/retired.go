@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
+	"rescind/internal/recordfmt"
 	"rescind/token/internal/checkers"
 )
 
@@ -18,7 +19,7 @@ const RetireAfter = 5 * time.Minute
 // retirement returns the key of the record that marks kid as retired. The record has an issuer of its own, so that a
 // revocation of the real issuer does not look like a retirement.
 func (i *Issuer) retirement(kid string) rescind.Key {
-	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: "urn:rescind:retired-key", ID: derivedID(i.Config.Issuer, kid)}
+	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.RetiredKeyIssuer, ID: derivedID(i.Config.Issuer, kid)}
 }
 
 func (i *Issuer) isRetired(kid string) bool {
