@@ -20,7 +20,6 @@ const (
 	// Each step visits as many of the set's shards as hold about recordsPerStep records, and at least minShardsPerStep.
 	recordsPerStep   = 1 << 16
 	minShardsPerStep = 16
-	shardsPerSet     = 256
 
 	// concurrentRewrites is how many rewritten records may share a commit.
 	concurrentRewrites = 256
@@ -71,7 +70,8 @@ func (k *liftKeeper) step(ctx context.Context) {
 	mayRenew := needed(now.Add(renewWithin - recordfmt.LiftUnknownRetention)) // for the newest record that can be due
 	var writes errgroup.Group
 	writes.SetLimit(concurrentRewrites)
-	for range min(max(shardsPerSet*recordsPerStep/(k.set.Len()+1), minShardsPerStep), shardsPerSet) {
+	shards := recordfmt.NumShards * recordsPerStep / (k.set.Len() + 1)
+	for range min(max(shards, minShardsPerStep), recordfmt.NumShards) {
 		k.turn++
 		records := k.set.LastingLifts(k.turn)
 		if mayRenew {

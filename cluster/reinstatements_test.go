@@ -25,7 +25,7 @@ func reinstate(t *testing.T, n *Node, subject string) rescind.Receipt {
 
 // sweepIn drops from memory what will have expired after d.
 func sweepIn(n *Node, d time.Duration) {
-	for shard := range uint64(shardsPerSet) {
+	for shard := range uint64(recordfmt.NumShards) {
 		n.set.Sweep(shard, n.state.nowMillis().Add(d))
 	}
 }

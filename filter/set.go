@@ -10,13 +10,11 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// The shard of a record is the first byte of its digest, so the order of
-// shards is the order of digests. Their number bounds the pause of one rebuild
-// to 1/256 of the set.
+// A set is divided into the shards that package recordfmt defines.
 const (
-	numShards  = 256
-	shardBits  = 8
-	shardShift = 64 - shardBits
+	numShards  = recordfmt.NumShards
+	shardBits  = recordfmt.ShardBits
+	shardShift = recordfmt.ShardShift
 )
 
 // Set is the set of live revocations. All its methods are safe for concurrent

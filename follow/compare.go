@@ -14,8 +14,8 @@ import (
 // is real, and the child then asks for that shard.
 
 const (
-	numShards  = 256
-	shardShift = 56
+	numShards  = recordfmt.NumShards
+	shardShift = recordfmt.ShardShift
 
 	compareEvery = 30 * time.Second
 	lookAgain    = time.Second // the delay after a comparison found a difference; also a parent's rate limit

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/recordfmt"
 )
 
 const (
@@ -27,7 +28,7 @@ func (r *Replica) Sweep(now rescind.Millis, auditShards int) (dropped, corrupted
 		dropped += r.set.Sweep(s.swept, now)
 		s.swept++
 	}
-	for range min(auditShards, 1+auditRecords*256/(r.set.Len()+1)) {
+	for range min(auditShards, 1+auditRecords*recordfmt.NumShards/(r.set.Len()+1)) {
 		if !r.set.Audit(s.audited) {
 			corrupted++
 		}
