@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/problem"
 	"rescind/token/internal/names"
 	"rescind/token/jwks"
 )
@@ -222,7 +223,7 @@ func (a *signedToken) checkType(r verifyOptions) error {
 	case a.isAccessToken(), slices.Contains(r.types, a.Type), r.foreignRefresh && a.claims.foreignRefresh:
 		return nil
 	case a.Type == TypeRefresh:
-		return refuseClaim(ErrType, "type", claim, "the token is a refresh token, not an access token",
+		return refuseClaim(ErrType, "type", claim, problem.RefreshForAccess,
 			"send the access token; a refresh route asks with require_type=refresh, or in Go with Guard.CheckRefresh or "+
 				"Verifier.ForRefresh")
 	case a.Type == typeIncomplete:

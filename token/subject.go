@@ -24,6 +24,10 @@ type SubjectStatus struct {
 	Logout *Finding
 }
 
+// earliestCutoff is the earliest IssuedBefore that rescind.Revocation.Times accepts: one second after the Unix epoch.
+// A record with an earlier cutoff does not come from a logout.
+const earliestCutoff = rescind.Millis(time.Second / time.Millisecond)
+
 // ExplainSubject looks a user up under each name by which checks would. The error matches ErrNotReady or ErrStale if
 // a check could not decide either. Like Explain, it is meant for diagnosis.
 func (v *Verifier) ExplainSubject(issuer, subject string) (SubjectStatus, error) {
@@ -53,7 +57,7 @@ func (v *Verifier) ExplainSubject(issuer, subject string) (SubjectStatus, error)
 			s.SuspendedUntil = until
 		}
 		for _, f := range explainer.Explain(rescind.Token{Issuer: key.Issuer, Subject: key.ID}) {
-			isLogout := f.Held && f.Record.IssuedBefore >= 1000 && (f.Scope != rescind.ScopeSub || !suspended)
+			isLogout := f.Held && f.Record.IssuedBefore >= earliestCutoff && (f.Scope != rescind.ScopeSub || !suspended)
 			if isLogout && (s.Logout == nil || f.Record.IssuedBefore > s.Logout.Record.IssuedBefore) {
 				s.Logout = &Finding{Finding: f, Name: f.Scope.String()}
 			}

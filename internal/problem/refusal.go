@@ -36,6 +36,11 @@ func (e *Refusal) ProblemDetail() (reason, scope string) { return e.Reason, e.Sc
 // Unwrap returns the sentinel.
 func (e *Refusal) Unwrap() error { return e.Err }
 
+// RefreshForAccess is the Reason for a refresh token that is presented as an access token. The commands recognise it in
+// a node's answer, whose problem type does not distinguish this case. Released nodes send this text, so it must not
+// change.
+const RefreshForAccess = "the token is a refresh token, not an access token"
+
 // Refuse returns a [*Refusal].
 func Refuse(err error, check, reason string) error {
 	return &Refusal{Check: check, Reason: reason, Err: err}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rescind/internal/problem"
 	"rescind/internal/userfile"
 )
 
@@ -117,7 +118,7 @@ func (c *apiClient) check(ctx context.Context, e Env, raw string, refresh bool) 
 // typeHint returns advice if reason says that a refresh token was checked as an access token, and otherwise nil. Such
 // a refusal is easily mistaken for a revocation.
 func typeHint(reason string) error {
-	if !strings.Contains(reason, "is a refresh token") {
+	if !strings.Contains(reason, problem.RefreshForAccess) {
 		return nil
 	}
 	return errors.New("to learn whether a refresh token is revoked, add --require-type refresh")
