@@ -8,7 +8,6 @@ import (
 	"rescind"
 	"rescind/httpapi/access"
 	"rescind/httpapi/dashboard"
-	"rescind/httpapi/revoke"
 	"rescind/httpapi/wire"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
@@ -91,7 +90,7 @@ func (e *Endpoints) namedBy(only string, f dashboard.Form) (
 	if rev, err = revocationBy(verified, f.Scope); err != nil {
 		return rev, nil, err
 	}
-	return rev, revoke.InList(verified, rev), nil
+	return rev, verified.Companions(rev), nil
 }
 
 // revocationBy returns the revocation of one claim of a token.

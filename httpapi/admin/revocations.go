@@ -128,7 +128,7 @@ func (e *Endpoints) byToken(req *revocationRequest) (rev rescind.Revocation, bef
 	if err != nil {
 		return rev, nil, err
 	}
-	return rev, revoke.InList(verified, rev), nil
+	return rev, verified.Companions(rev), nil
 }
 
 // verifyNamed verifies a token that an administrator names. Its signature is checked, because an

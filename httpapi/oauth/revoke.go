@@ -9,7 +9,6 @@ import (
 
 	"rescind"
 	"rescind/httpapi/access"
-	"rescind/httpapi/revoke"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/internal/userfile"
@@ -49,7 +48,7 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	return e.Serve(w, r, logout.Request{
-		Revocation: rev, Before: revoke.InList(verified, rev), Protocol: logout.RFC7009, ByToken: true,
+		Revocation: rev, Before: verified.Companions(rev), Protocol: logout.RFC7009, ByToken: true,
 	})
 }
 

@@ -70,12 +70,6 @@ func (v *Revoker) Verify(raw string) (*token.Verified, error) {
 	})
 }
 
-// InList returns the revocations that the caller makes before rev; see token.Verified.Companions. One of them is v's
-// entry in a status list that this service publishes.
-func InList(v *token.Verified, rev rescind.Revocation) []rescind.Revocation {
-	return v.Companions(rev)
-}
-
 // Expired reports whether t has expired for every verifier, whatever its leeway. Only then may a revocation of t be
 // skipped.
 func Expired(t *rescind.Token, now time.Time) bool {
