@@ -2,12 +2,10 @@ package token
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/base64"
 	"fmt"
 	"strings"
 
-	"rescind"
+	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
@@ -63,8 +61,7 @@ func (c compact) signer(alg *jwks.Algorithm, keys []*jwks.Key) *jwks.Key {
 // derivedID returns the ID of a token that has no jti. The hash leaves out the signature, because anybody can turn an
 // ECDSA signature into a second valid one.
 func (c compact) derivedID() string {
-	sum := sha256.Sum256([]byte(c.signingInput))
-	return rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])
+	return names.Derived(c.signingInput)
 }
 
 // Readable returns an error if a Verifier with the default limits could not parse raw and its claims. It does not

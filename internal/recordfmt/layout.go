@@ -26,6 +26,19 @@ func DigestOf(b []byte) rescind.Digest { return rescind.DigestOf(b) }
 // there. It refuses an empty digest, an invalid scope and negative times.
 func Decode(b []byte) (rescind.Record, error) { return rescind.RecordOf(b) }
 
+// DecodeAll reads the records that fill b, whose length must be a multiple of Size. It refuses what Decode refuses.
+func DecodeAll(b []byte) ([]rescind.Record, error) {
+	records := make([]rescind.Record, 0, len(b)/Size)
+	for ; len(b) > 0; b = b[Size:] {
+		r, err := Decode(b)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, r)
+	}
+	return records, nil
+}
+
 // NodeOf returns the part of a node's origin that a Use keeps.
 func NodeOf(origin uint64) uint32 { return rescind.NodeOf(origin) }
 

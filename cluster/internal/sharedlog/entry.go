@@ -69,15 +69,8 @@ func entryOf(b []byte) (e entry, err error) {
 	if len(rest) == 0 {
 		return e, errEarlier
 	}
-	e.records = make([]rescind.Record, 0, len(rest)/recordfmt.Size)
-	for ; len(rest) > 0; rest = rest[recordfmt.Size:] {
-		r, err := recordfmt.Decode(rest)
-		if err != nil {
-			return e, err
-		}
-		e.records = append(e.records, r)
-	}
-	return e, nil
+	e.records, err = recordfmt.DecodeAll(rest)
+	return e, err
 }
 
 // bucket returns the expiry bucket that all of e's records share. It returns false if e is empty or mixes buckets; a

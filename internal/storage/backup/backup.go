@@ -255,13 +255,9 @@ func recordsOf(content []byte) ([]rescind.Record, error) {
 	if len(content)%recordfmt.Size != 0 {
 		return nil, ErrForged
 	}
-	records := make([]rescind.Record, 0, len(content)/recordfmt.Size)
-	for ; len(content) > 0; content = content[recordfmt.Size:] {
-		r, err := recordfmt.Decode(content)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrForged, err)
-		}
-		records = append(records, r)
+	records, err := recordfmt.DecodeAll(content)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrForged, err)
 	}
 	return records, nil
 }

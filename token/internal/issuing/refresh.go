@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base32"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"time"
@@ -228,10 +227,7 @@ func (i *Issuer) lastUse(id string, s *session) rescind.Millis {
 
 // derivedID returns the ID of a record about id for the given purpose. It differs from id, so that only an
 // administrator's revocation names the token itself. No jti has this form.
-func derivedID(purpose, id string) string {
-	sum := sha256.Sum256([]byte(purpose + "\x00" + id))
-	return rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])
-}
+func derivedID(purpose, id string) string { return names.Derived(purpose + "\x00" + id) }
 
 // endReused ends the session of a refresh token that was used again.
 func (i *Issuer) endReused(ctx context.Context, v *Verified, s *session) error {

@@ -5,8 +5,8 @@ import "rescind"
 // Beside returns the issuer name of the records of one kind that accompany the revocations of issuer. A separate name
 // lets a node count such records, and skip their lookups while there are none.
 func Beside(issuer, kind string) string {
-	return "urn:rescind:" + kind + ":" + derived(issuer)[len(rescind.DerivedIDPrefix):]
+	return "urn:rescind:" + kind + ":" + Derived(issuer)[len(rescind.DerivedIDPrefix):]
 }
 
 // MarkerID returns the ID of the record that shows that a setting had this value.
-func MarkerID(value string) string { return derived("setting\x00" + value) }
+func MarkerID(value string) string { return Derived("setting\x00" + value) }

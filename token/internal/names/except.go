@@ -18,7 +18,7 @@ const halvings = 32
 
 // ExceptID names the record that marks a subject as having revoked halves. It refuses no token by itself, and spares
 // all other subjects the lookups of the halves.
-func ExceptID(subject string) string { return derived("except\x00" + subject) }
+func ExceptID(subject string) string { return Derived("except\x00" + subject) }
 
 // Halves returns the lookups for the halves that contain session or, if others is set, for those that do not. Each is a
 // copy of except, the lookup of ExceptID, with a suffix on its ID.

@@ -6,8 +6,8 @@ const OneTimeAudience = "urn:rescind:one-time"
 
 // DisplacedID names the latest cutoff at which a login has ended the other sessions of subject.
 // Up to that cutoff, the subject's record does not apply to the subject's one-time tokens.
-func DisplacedID(subject string) string { return derived("displaced\x00" + subject) }
+func DisplacedID(subject string) string { return Derived("displaced\x00" + subject) }
 
 // LinksID names the one-time tokens of subject, by their time of issue. Its record preserves the cutoff of a logout
 // after a login has moved the subject's record to a later cutoff.
-func LinksID(subject string) string { return derived("links\x00" + subject) }
+func LinksID(subject string) string { return Derived("links\x00" + subject) }

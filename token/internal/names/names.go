@@ -58,22 +58,23 @@ var Claims = []string{
 // the form of a derived ID, which no jti can have.
 func ClientSessionID(subject, clientID string) string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(len(subject))) // "a"+"bc" is not "ab"+"c"
-	return derived(string(append(append(b, subject...), clientID...)))
+	return Derived(string(append(append(b, subject...), clientID...)))
 }
 
 // LoginsID returns the ID that revokes a subject's sessions by their login time. It reaches sessions that are dated
 // later than their login.
-func LoginsID(subject string) string { return derived("logins\x00" + subject) }
+func LoginsID(subject string) string { return Derived("logins\x00" + subject) }
 
 // ClientDatesID names the latest date of subject's sessions under ClientSessionID, at any client.
 // Its record refuses no token. To end all other sessions, an issuer must choose a cutoff that covers that date.
-func ClientDatesID(subject string) string { return derived("client dates\x00" + subject) }
+func ClientDatesID(subject string) string { return Derived("client dates\x00" + subject) }
 
 // ProofID returns the ID under which a DPoP proof is consumed. It includes the key, because a jti is unique only among
 // the proofs of one key.
-func ProofID(thumbprint, jti string) string { return derived("proof\x00" + thumbprint + "\x00" + jti) }
+func ProofID(thumbprint, jti string) string { return Derived("proof\x00" + thumbprint + "\x00" + jti) }
 
-func derived(name string) string {
+// Derived returns the ID that stands for name. No jti has this form.
+func Derived(name string) string {
 	sum := sha256.Sum256([]byte(name))
 	return rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])
 }
