@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
@@ -38,7 +39,7 @@ type ackWaiter struct {
 // which acknowledgements the call requires. The parameter listed maps the other current members to their names.
 func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]string) *ackWaiter {
 	w := &ackWaiter{start: start, stored: make(chan struct{}), missing: listed}
-	w.needsSeveral = dependsOnMembers(ack) || ack > ackOnePeer
+	w.needsSeveral = dependsOnMembers(ack) || ack > rules.AckInMemory
 	others := len(listed)
 	switch ack {
 	case rescind.AckAll:

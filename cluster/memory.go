@@ -10,6 +10,7 @@ import (
 	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/identity"
+	"rescind/internal/rules"
 	"rescind/internal/storage/diskstore"
 )
 
@@ -37,37 +38,14 @@ type Memory struct {
 	EmptyUntil time.Time
 }
 
-const (
-	// ackOnePeer and forgetReplicaAfter are the defaults of Config.Ack and Config.ForgetAfter with Config.Memory.
-	ackOnePeer         rescind.Ack = 1
-	forgetReplicaAfter             = 30 * time.Second
-
-	// maxEmptyUntil limits how far Memory.EmptyUntil may be ahead, so that the setting cannot stay in effect unnoticed.
-	maxEmptyUntil = 7 * 24 * time.Hour
-)
-
-// checkMemory returns an error if Config.Memory is invalid or conflicts with another setting.
+// checkMemory returns an error if Config.Memory is invalid. Package rules has its conflicts with other features.
 func (c Config) checkMemory() error {
-	const conflict = "cluster: Config.Memory cannot be combined with "
 	switch {
 	case c.Memory == nil:
-		return nil
-	case c.DataDir != "":
-		return errors.New(conflict + "Config.DataDir, because a node has one store; remove one of them")
 	case c.SharedLog != nil:
-		return errors.New(conflict + "Config.SharedLog, because a node has one store; remove one of them")
-	case len(c.Members) > 0:
-		return errors.New(conflict + "Config.Members, which needs disks; remove Members, or use Config.DataDir")
-	case c.Bootstrap:
-		return errors.New(conflict + "Config.Bootstrap, because the first replica starts the list by itself; remove " +
-			"Bootstrap")
-	case c.Followers != nil:
-		return errors.New(conflict + "Config.Followers, because a follower does not know the list's start time; run the " +
-			"followers as replicas, or use Config.DataDir or Config.SharedLog")
-	case c.OneTime != nil && c.NATS != nil && c.NATS.Embed != nil:
-		return errors.New(conflict + "Config.OneTime on an embedded NATS server, which would write to disk; set " +
-			"Config.NATS.URL to separate servers, and remove Config.NATS.Embed")
-	case c.Memory.EmptyUntil.After(c.Now().Add(maxEmptyUntil)):
+		return errors.New("cluster: Config.Memory cannot be combined with Config.SharedLog, because a node has one " +
+			"store; remove one of them")
+	case c.Memory.EmptyUntil.After(c.Now().Add(rules.MaxEmptyFor)):
 		return fmt.Errorf("cluster: Config.Memory.EmptyUntil is %s, more than seven days ahead; set it to a time shortly "+
 			"after the first deployment", c.Memory.EmptyUntil.UTC().Format(time.RFC3339))
 	}

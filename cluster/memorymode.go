@@ -7,6 +7,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
+	"rescind/internal/rules"
 )
 
 // memoryMode is the mode of an open cluster whose nodes have Config.Memory.
@@ -43,7 +44,7 @@ func (m *memoryMode) requireAcks(w *ackWaiter, ack rescind.Ack) {
 		case !v.counted:
 			return false
 		case ack != rescind.AckLocal && len(w.by) == 0:
-			return v.alone && ack <= ackOnePeer
+			return v.alone && ack <= rules.AckInMemory
 		}
 		return enough(w)
 	}

@@ -15,11 +15,11 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind"
-	"rescind/cluster/internal/onetime"
 	"rescind/gossip"
 	"rescind/internal/keys"
 	"rescind/internal/netpolicy"
 	"rescind/internal/replica"
+	"rescind/internal/rules"
 )
 
 // Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.
@@ -47,9 +47,6 @@ func (c Config) withDefaults() (Config, error) {
 		c.Now = time.Now
 	}
 	if err := c.checkMemory(); err != nil {
-		return c, err
-	}
-	if err := c.checkSharedLog(); err != nil {
 		return c, err
 	}
 	if c.DataDir == "" && c.needsDataDir() {
@@ -84,22 +81,19 @@ func (c Config) withDefaults() (Config, error) {
 		setDefault(&c.Ack, rescind.AckMajority)
 	}
 	if c.Memory != nil {
-		setDefault(&c.Ack, ackOnePeer)
-		setDefault(&c.ForgetAfter, forgetReplicaAfter)
+		setDefault(&c.Ack, rules.AckInMemory)
+		setDefault(&c.ForgetAfter, rules.ForgetAfterInMemory)
 	}
-	setDefault(&c.Cluster, "rescind")
-	setDefault(&c.JoinTimeout, 10*time.Second)
-	setDefault(&c.ForgetAfter, time.Hour)
-	setDefault(&c.MaxLifetime, 30*24*time.Hour)
-	setDefault(&c.MaxRevocations, 10_000_000)
-	setDefault(&c.MaxMembers, 64)
+	setDefault(&c.Cluster, rules.DefaultCluster)
+	setDefault(&c.JoinTimeout, rules.DefaultJoinTimeout)
+	setDefault(&c.ForgetAfter, rules.DefaultForgetAfter)
+	setDefault(&c.MaxLifetime, rules.DefaultMaxLifetime)
+	setDefault(&c.MaxRevocations, rules.DefaultMaxRevocations)
+	setDefault(&c.MaxMembers, rules.DefaultMaxMembers)
 	setDefault(&c.Ack, rescind.AckLocal)
 	setDefault(&c.MaxStaleness, replica.DefaultMaxStaleness)
 	setDefault(&c.VersionWait, replica.DefaultVersionWait)
 	if err := c.checkNumbers(); err != nil {
-		return c, err
-	}
-	if err := c.checkOneTime(); err != nil {
 		return c, err
 	}
 	if err := c.checkFollowers(); err != nil {
@@ -132,14 +126,14 @@ func (c Config) checkNumbers() error {
 		length("ForgetAfter", c.ForgetAfter, rescind.MaxLifetimeLimit),
 		length("MaxLifetime", c.MaxLifetime, rescind.MaxLifetimeLimit),
 		length("MaxStaleness", c.MaxStaleness, rescind.MaxLifetimeLimit),
-		length("VersionWait", c.VersionWait, time.Minute),
+		length("VersionWait", c.VersionWait, rules.MaxVersionWait),
 		number("MaxRevocations", int64(c.MaxRevocations), math.MaxInt64),
 		number("MaxBytes", int64(c.MaxBytes), math.MaxInt64),
 		number("IssuerShare", int64(c.IssuerShare), 100),
-		number("MaxMembers", int64(c.MaxMembers), 1000),
+		number("MaxMembers", int64(c.MaxMembers), rules.MaxOpenMembers),
 	}
 	if c.OneTime != nil {
-		bounds = append(bounds, number("OneTime.Buckets", int64(c.OneTime.Buckets), onetime.MaxBuckets),
+		bounds = append(bounds, number("OneTime.Buckets", int64(c.OneTime.Buckets), rules.MaxBuckets),
 			number("OneTime.Replicas", int64(c.OneTime.Replicas), 5))
 	}
 	if c.SharedLog != nil {
@@ -185,11 +179,9 @@ func (c Config) checkLoopback() error {
 			addresses = append(addresses, hostOfURL(strings.TrimSpace(u)))
 		}
 	}
-	for _, a := range addresses {
-		if a != "" && !netpolicy.IsLoopback(strings.TrimPrefix(a, "dns+")) {
-			return fmt.Errorf("cluster: without Config.Key only loopback addresses are allowed, and %s is not one; create "+
-				"a key with 'rescind keys generate'", a)
-		}
+	if a := netpolicy.FirstRemote(addresses...); a != "" {
+		return fmt.Errorf("cluster: without Config.Key only loopback addresses are allowed, and %s is not one; create "+
+			"a key with 'rescind keys generate'", a)
 	}
 	return nil
 }
@@ -201,34 +193,23 @@ func hostOfURL(s string) string {
 	return s
 }
 
-// checkMembers returns an error if Config.Members is invalid or conflicts with another setting. It also rejects the
-// combination of Bootstrap and SharedLog.
+// checkMembers returns an error if Config.Members is invalid, or if the member's features cannot be combined.
 func (c Config) checkMembers() error {
-	if len(c.Members) == 0 {
-		if c.Bootstrap && c.SharedLog != nil {
-			return errors.New(
-				"cluster: Config.Bootstrap cannot be combined with SharedLog, where the stream shows whether the cluster is " +
-					"new; remove Bootstrap",
-			)
-		}
-		return nil
-	}
-	if err := gossip.CheckMembers(sorted(c.Members)); err != nil {
+	if err := gossip.CheckMembers(sorted(c.Members)); len(c.Members) > 0 && err != nil {
 		return fmt.Errorf("cluster: Config.Members: %w", err)
 	}
+	conflicts := rules.Member{
+		Name: c.Name, Members: c.Members, Memory: c.Memory != nil, DataDir: c.DataDir != "", SharedLog: c.SharedLog != nil,
+		Bootstrap: c.Bootstrap, Followers: c.Followers != nil, RefuseIsolated: c.RefuseIsolated,
+		StrictOneTime: c.OneTime != nil, Gossip: c.Gossip != nil, NATS: c.NATS != nil,
+		NATSURL: c.NATS != nil && c.NATS.URL != "", EmbeddedNATS: c.NATS != nil && c.NATS.Embed != nil,
+	}.Conflicts()
 	switch {
-	case !slices.Contains(c.Members, c.Name):
-		return fmt.Errorf("cluster: Config.Members does not name %s, this node: add it, or set cluster.follow to run a "+
-			"follower", c.Name)
-	case c.SharedLog != nil:
-		return errors.New("cluster: Config.Members cannot be combined with SharedLog, where JetStream provides the " +
-			"quorum; remove one of them")
-	case c.RefuseIsolated:
-		return errors.New("cluster: Config.RefuseIsolated cannot be combined with Members, which never forgets an " +
-			"unreachable member; remove RefuseIsolated")
-	case len(c.Members) > 1 && c.isStandalone():
-		return fmt.Errorf("cluster: Config.Members names %d nodes and there is neither Gossip nor NATS to reach them",
-			len(c.Members))
+	case len(conflicts) > 0:
+		return errors.New("cluster: " + conflicts[0].InGo)
+	case c.Bootstrap && c.SharedLog != nil:
+		return errors.New("cluster: Config.Bootstrap cannot be combined with SharedLog, where the stream shows whether " +
+			"the cluster is new; remove Bootstrap")
 	}
 	return nil
 }
@@ -237,36 +218,6 @@ func sorted(names []string) []string {
 	names = slices.Clone(names)
 	slices.Sort(names)
 	return names
-}
-
-// checkSharedLog refuses settings that could make the nodes write to different JetStream streams instead of one shared
-// log.
-func (c Config) checkSharedLog() error {
-	switch {
-	case c.SharedLog == nil:
-		return nil
-	case c.NATS == nil:
-		return errors.New("cluster: Config.SharedLog needs Config.NATS: the stream is on NATS servers that all nodes share")
-	case c.Gossip != nil && c.NATS.URL == "":
-		return errors.New("cluster: with Config.SharedLog, set Config.NATS.URL to the servers that all nodes share, " +
-			"even on a node that embeds one")
-	}
-	return nil
-}
-
-// checkOneTime refuses settings with which two nodes could claim one-time tokens on different NATS servers.
-func (c Config) checkOneTime() error {
-	switch {
-	case c.OneTime == nil:
-		return nil
-	case c.NATS == nil:
-		return errors.New("cluster: Config.OneTime needs Config.NATS: " +
-			"strict one-time tokens are decided by a NATS server that all nodes share")
-	case c.Gossip != nil && c.NATS.URL == "":
-		return errors.New("cluster: with Config.OneTime, set Config.NATS.URL to the server that all nodes share, even " +
-			"on the node that embeds it; with separate servers, a token could be accepted twice")
-	}
-	return nil
 }
 
 func (c Config) checkFollowers() error {

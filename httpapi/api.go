@@ -45,6 +45,7 @@ import (
 	"rescind/httpapi/statuslist"
 	"rescind/internal/admission"
 	"rescind/internal/logout"
+	"rescind/internal/rules"
 	"rescind/token"
 	"rescind/token/issuer"
 )
@@ -256,7 +257,7 @@ func (c Config) withDefaults() (Config, error) {
 		most = n.MaxLifetime()
 		c.MaxLifetime = cmp.Or(c.MaxLifetime, most)
 	}
-	c.MaxLifetime = cmp.Or(c.MaxLifetime, 30*24*time.Hour)
+	c.MaxLifetime = cmp.Or(c.MaxLifetime, rules.DefaultMaxLifetime)
 	if c.MaxLifetime < 0 || c.MaxLifetime > most {
 		return c, fmt.Errorf("httpapi: Config.MaxLifetime is %v; use at most %v", c.MaxLifetime, most)
 	}

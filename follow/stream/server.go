@@ -20,6 +20,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/internal/admission"
+	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
@@ -58,9 +59,9 @@ func (l Limits) Resolved() (Limits, error) {
 	if l.Max < 0 || l.Snapshots < 0 || l.MaxAge < 0 || l.WritesPerSecond < 0 {
 		return l, errors.New("follower limits must not be negative; 0 means the default")
 	}
-	l.Max = cmp.Or(l.Max, 1000)
+	l.Max = cmp.Or(l.Max, rules.DefaultFollowers)
 	l.Snapshots = cmp.Or(l.Snapshots, runtime.GOMAXPROCS(0))
-	l.MaxAge = cmp.Or(l.MaxAge, 15*time.Minute)
+	l.MaxAge = cmp.Or(l.MaxAge, rules.DefaultFollowerAge)
 	return l, nil
 }
 

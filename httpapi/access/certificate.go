@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"rescind/internal/rules"
 )
 
 // Certificates configures which TLS client certificates grant administrator access.
@@ -45,7 +47,7 @@ func newCertificates(c *Certificates) (*certificates, error) {
 		return nil, errors.New("httpapi: Config.AdminCertificates needs Roots, and the Names of the administrators")
 	}
 	for _, name := range c.Names {
-		if kind, rest, _ := strings.Cut(name, ":"); rest == "" || kind != "uri" && kind != "dns" && kind != "cn" {
+		if !rules.ValidCertificateName(name) {
 			return nil, fmt.Errorf(
 				"httpapi: %.80q is not a certificate name; use uri:, dns: or cn: followed by a name", name)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind/internal/retry"
+	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
@@ -31,8 +32,6 @@ const (
 
 	// farewell limits the time for a closing poller's last acknowledgement.
 	farewell = 2 * time.Second
-
-	maxPollWait = 5 * time.Minute
 )
 
 // Event is one security event token from a poll.
@@ -89,13 +88,13 @@ func (s Stream) withDefaults() (Stream, error) {
 		return s, fmt.Errorf("ssf: Stream.URL: %w", err)
 	}
 	if s.Wait == 0 {
-		s.Wait = time.Minute
+		s.Wait = rules.DefaultPollWait
 	}
 	if s.MaxEvents == 0 {
-		s.MaxEvents = 100
+		s.MaxEvents = rules.DefaultPollEvents
 	}
-	if s.Wait < 0 || s.Wait > maxPollWait {
-		return s, fmt.Errorf("ssf: Stream.Wait is %v; use at most %v", s.Wait, maxPollWait)
+	if s.Wait < 0 || s.Wait > rules.MaxPollWait {
+		return s, fmt.Errorf("ssf: Stream.Wait is %v; use at most %v", s.Wait, rules.MaxPollWait)
 	}
 	if s.MaxEvents < 0 || s.MaxEvents > MaxEvents {
 		return s, fmt.Errorf("ssf: Stream.MaxEvents is %d; use at most %d", s.MaxEvents, MaxEvents)

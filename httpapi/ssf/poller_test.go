@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"rescind/internal/rules"
 )
 
 // The events of RFC 8936, figure 6, and what their recipient answers in figure 5.
@@ -268,7 +270,7 @@ func TestStreamsAreValidated(t *testing.T) {
 		"plain http":   func(s *Stream) { s.URL = "http://t.example" },
 		"a password":   func(s *Stream) { s.URL = "https://a:b@t.example" },
 		"no URL":       func(s *Stream) { s.URL = "/x" },
-		"long wait":    func(s *Stream) { s.Wait = maxPollWait + 1 },
+		"long wait":    func(s *Stream) { s.Wait = rules.MaxPollWait + 1 },
 		"many events":  func(s *Stream) { s.MaxEvents = MaxEvents + 1 },
 		"minus events": func(s *Stream) { s.MaxEvents = -1 },
 	} {

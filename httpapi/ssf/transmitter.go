@@ -17,6 +17,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
+	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
@@ -24,8 +25,7 @@ const (
 	// maxPending bounds what waits in memory to be written to the log, in bytes.
 	maxPending = 8 << 20
 
-	defaultQueue = 64 << 20
-	pollsAtOnce  = 2 // of one receiver, kept open
+	pollsAtOnce = 2 // of one receiver, kept open
 )
 
 // Signer signs security event tokens. *signing.KeySet implements it.
@@ -119,7 +119,7 @@ func NewTransmitter(c TransmitterConfig) (*Transmitter, error) {
 		return nil, fmt.Errorf("ssf: TransmitterConfig.MaxBytes is %d; it must not be negative", c.MaxBytes)
 	}
 	if c.MaxBytes == 0 {
-		c.MaxBytes = defaultQueue
+		c.MaxBytes = rules.DefaultQueueBytes
 	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()

@@ -18,7 +18,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -28,6 +27,7 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi/wire"
 	"rescind/internal/problem"
+	"rescind/internal/rules"
 	"rescind/token"
 	packed "rescind/token/statuslist"
 )
@@ -44,7 +44,7 @@ type List struct {
 }
 
 // MaxSize bounds List.Size.
-const MaxSize = 1 << 24
+const MaxSize = rules.MaxListSize // 1 << 24
 
 // DefaultTTL is the default time for which readers and this node cache a list.
 const DefaultTTL = time.Minute
@@ -92,8 +92,6 @@ type publication struct {
 // 0.1 us, so a tenth of one processor.
 const entriesASecond = 1 << 20
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$`)
-
 // Config configures a [Publisher]. The zero value publishes nothing.
 type Config struct {
 	Node   Node
@@ -128,7 +126,7 @@ func New(c Config, old *Publisher) (*Publisher, error) {
 	if c.TTL == 0 {
 		c.TTL = DefaultTTL
 	}
-	if c.TTL < time.Second || c.TTL > time.Hour {
+	if c.TTL < rules.MinListTTL || c.TTL > rules.MaxListTTL {
 		return nil, fmt.Errorf("httpapi: Config.StatusTTL is %v; use 1s to 1h", c.TTL)
 	}
 	p := &Publisher{node: c.Node, signer: c.Signer, lists: make(map[string]*published, len(c.Lists))}
@@ -155,9 +153,9 @@ func (c Config) check(l List) error {
 		return errors.New("httpapi: Config.StatusLists requires Config.Signer")
 	case c.Node.Status().InMemory:
 		return errors.New("httpapi: Config.StatusLists: " + problem.NoCopyOfMemory("status lists"))
-	case !validName.MatchString(l.Name):
+	case !rules.ListName.MatchString(l.Name):
 		return fmt.Errorf("httpapi: %.80q is not a valid status list name", l.Name)
-	case l.Size <= 0 || l.Size%8 != 0 || l.Size > MaxSize:
+	case !rules.ValidListSize(l.Size):
 		return fmt.Errorf("httpapi: a status list has %d entries; use a multiple of 8 up to %d", l.Size, MaxSize)
 	case float64(l.Size) > entriesASecond*c.TTL.Seconds():
 		least := (l.Size + entriesASecond - 1) / entriesASecond

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	userduration "rescind/internal/duration"
+	"rescind/internal/rules"
 )
 
 // value is a setting as given.
@@ -83,10 +84,8 @@ func oneOf(words ...string) func(string) (string, error) {
 	}
 }
 
-var clusterNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
-
 func clusterName(s string) (string, error) {
-	if !clusterNames.MatchString(s) {
+	if !rules.ClusterName.MatchString(s) {
 		return "", errors.New("1 to 64 letters, digits, - and _")
 	}
 	return s, nil
@@ -185,9 +184,7 @@ func numberWhere(field *int, want string, ok func(int) bool) codec {
 }
 
 // replicas is a number of servers on which JetStream can store something.
-func replicas(field *int) codec {
-	return numberWhere(field, "1, 3 or 5", func(n int) bool { return n == 1 || n == 3 || n == 5 })
-}
+func replicas(field *int) codec { return numberWhere(field, "1, 3 or 5", rules.ValidReplicas) }
 
 // listOf is a list that parse accepts. One comma may stand at its end.
 func listOf[T any](field *[]T, elements string, parse func([]string) ([]T, error)) codec {

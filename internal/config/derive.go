@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"rescind"
 	"rescind/internal/netpolicy"
+	"rescind/internal/rules"
 )
 
 // derive resolves what follows from several settings together, and checks it.
@@ -26,17 +28,31 @@ func (r *reading) derive(c *Config) {
 	if c.NATS.Embedded == "true" {
 		r.deriveEmbedded(c)
 	}
+	r.conflicts(c)
 	r.memoryStore(c)
 	r.alone(c)
-	r.namedMembers(c)
+	if len(c.Cluster.Members) > 0 && !c.InMemory() && !c.Given("revocations.ack") {
+		c.Revocations.Ack, c.sources["revocations.ack"] = rescind.AckMajority, "from cluster.members"
+	}
 	r.following(c)
 	r.followerAck(c)
 	r.oneLogin(c)
-	r.oneStore(c)
 	r.issuing(c)
-	r.sharedStore(c)
 	if !c.HasClusterKey() && c.Follow.KeyFile == "" {
 		r.onlyLoopback(c)
+	}
+}
+
+// conflicts refuses the combinations that package cluster refuses too.
+func (r *reading) conflicts(c *Config) {
+	for _, conflict := range (rules.Member{
+		Name: c.Node.Name, Members: c.Cluster.Members, Memory: c.InMemory(), SharedLog: c.Store.Kind == "jetstream",
+		DataDir: c.Given(dataDirKey) && c.Data.Dir != "", Bootstrap: c.Cluster.Bootstrap, Followers: c.Follow.Listen != "",
+		Gossip: c.Gossip.Bind != "", NATS: c.NATS.URL != "" || c.NATS.Embedded != "", NATSURL: c.NATS.URL != "",
+		EmbeddedNATS: c.NATS.Embedded != "", RefuseIsolated: c.Revocations.Isolated == "refuse",
+		StrictOneTime: c.OneTime.Strict && len(c.Follow.Parents) == 0, // A follower asks its members.
+	}).Conflicts() {
+		r.refuse(conflict.Key, conflict.Advice)
 	}
 }
 
@@ -134,11 +150,8 @@ func (r *reading) onlyLoopback(c *Config) {
 		{"nats.embedded", []string{c.NATS.Embedded}},
 		{"follow.listen", []string{c.Follow.Listen}},
 	} {
-		for _, a := range s.addresses {
-			if a != "" && !netpolicy.IsLoopback(strings.TrimPrefix(a, "dns+")) {
-				r.refuse(s.key, "a non-loopback address needs "+needsKey)
-				break
-			}
+		if netpolicy.FirstRemote(s.addresses...) != "" {
+			r.refuse(s.key, "a non-loopback address needs "+needsKey)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,8 @@ import (
 
 	"rescind/httpapi/forwardauth"
 	"rescind/internal/netpolicy"
+	"rescind/internal/preset"
+	"rescind/internal/rules"
 	"rescind/token"
 )
 
@@ -316,7 +317,7 @@ func (r *issuerReader) status(key string, i *Issuer, n *yaml.Node) {
 		r.bad(key, i.Issuer, n, "use status-jwks-url and accept-unknown-status only with status-lists")
 	}
 	for _, name := range i.PublishStatus {
-		if !listNames.MatchString(name) {
+		if !rules.ListName.MatchString(name) {
 			r.badField(key, "publish-status", name, n,
 				"use names of 1 to 64 letters, digits, -, _ and dots that do not start with a dot")
 		}
@@ -328,18 +329,12 @@ func (r *issuerReader) status(key string, i *Issuer, n *yaml.Node) {
 	}
 }
 
-// listNames are as package httpapi takes them.
-var listNames = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$`)
-
 // algorithms refuses HS* with public keys: otherwise whoever knows a public
 // key could sign with it as the secret.
 func (r *issuerReader) algorithms(key string, i *Issuer, n *yaml.Node) {
 	secret := i.HS256SecretFile != ""
 	if len(i.Algorithms) == 0 {
-		i.Algorithms = []string{"RS256", "PS256", "ES256", "ES384", "EdDSA"}
-		if secret {
-			i.Algorithms = []string{"HS256"}
-		}
+		i.Algorithms = preset.Fields{}.Algorithms(secret)
 	}
 	public := []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
 	symmetric := []string{"HS256", "HS384", "HS512"}
@@ -359,8 +354,5 @@ const wantURL = "use an https URL without user and password, or http on loopback
 
 func goodJWKSURL(s string) bool {
 	u, err := url.Parse(s)
-	if err != nil || u.Hostname() == "" || u.User != nil {
-		return false
-	}
-	return u.Scheme == "https" || u.Scheme == "http" && netpolicy.IsLoopback(u.Host)
+	return err == nil && u.Hostname() != "" && u.User == nil && netpolicy.CheckURL(s) == nil
 }

@@ -2,7 +2,8 @@ package config
 
 import (
 	"errors"
-	"strings"
+
+	"rescind/internal/rules"
 )
 
 // Admin holds the settings of the section admin.
@@ -46,7 +47,7 @@ func adminRows(c *Config) []setting {
 }
 
 func clientName(s string) (string, error) {
-	if kind, name, _ := strings.Cut(s, ":"); name == "" || kind != "uri" && kind != "dns" && kind != "cn" {
+	if !rules.ValidCertificateName(s) {
 		return "", errors.New("uri:, dns: or cn: followed by a name without commas, such as uri:spiffe://example/ops " +
 			"or cn:alice, as a list or comma-separated")
 	}

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"rescind/internal/replica"
+	"rescind/internal/rules"
 )
 
 // Checks holds the settings of the section checks.
@@ -24,9 +27,10 @@ func checkRows(c *Config) []setting {
 		row("checks.on-stale", "serve", choice(&c.Checks.OnStale, "serve", "reject"),
 			"what checks do while the node's staleness exceeds checks.max-staleness: serve (answer from local data, which "+
 				"may accept a revoked token) or reject (answer 503)", live, auto),
-		row("checks.max-staleness", "10s", duration(&c.Checks.MaxStaleness, positive, unbounded),
+		row("checks.max-staleness", replica.DefaultMaxStaleness, duration(&c.Checks.MaxStaleness, positive, unbounded),
 			"how far the node may lag behind the cluster before it counts as stale; see checks.on-stale", live, auto),
-		row("checks.version-wait", "1s", duration(&c.Checks.VersionWait, time.Millisecond, time.Minute),
+		row("checks.version-wait", replica.DefaultVersionWait,
+			duration(&c.Checks.VersionWait, time.Millisecond, rules.MaxVersionWait),
 			"how long a check that carries a revocation's version waits for that revocation to arrive", live),
 		row("checks.token-schemes", "Bearer", listOf(&c.Checks.TokenSchemes, "schemes", tokenSchemes),
 			"schemes of the Authorization header that carry a user's token, such as Bearer, JWT; list all that your "+

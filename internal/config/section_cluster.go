@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"rescind"
+	"rescind/gossip"
+	"rescind/internal/rules"
 )
 
 // Node holds the settings of the section node.
@@ -29,7 +30,7 @@ func clusterRows(c *Config) []setting {
 	return []setting{
 		row("node.name", "", text(&c.Node.Name, anyText),
 			"name of this node, unique in the cluster; the default is the host name", perNode),
-		row("cluster.name", "rescind", text(&c.Cluster.Name, clusterName),
+		row("cluster.name", rules.DefaultCluster, text(&c.Cluster.Name, clusterName),
 			"name of the cluster, the same on all nodes: 1 to 64 letters, digits, - and _"),
 		row("cluster.key-file", "", text(&c.Cluster.KeyFile, anyText),
 			"file with the cluster key (32 bytes in base64); rotate it with 'rescind keys cluster'; the variable "+
@@ -42,7 +43,7 @@ func clusterRows(c *Config) []setting {
 			"names of the members that store revocations, including this node: 1, or 3 to 9, as a list, comma-separated or "+
 				"in repeated flags; must be the same on all members; acknowledgements and staleness are based on a majority "+
 				"of them; if unset, every node that joins is a member; setting or unsetting it needs a restart", live),
-		row("cluster.join-timeout", "10s", duration(&c.Cluster.JoinTimeout, positive, unbounded),
+		row("cluster.join-timeout", rules.DefaultJoinTimeout, duration(&c.Cluster.JoinTimeout, positive, unbounded),
 			"how long a starting node looks for a peer").membersOnly(betweenMembers),
 		row("cluster.bootstrap", false, onOff(&c.Cluster.Bootstrap),
 			"set to true on the first node of a new cluster, so that it becomes ready with an empty data directory even if "+
@@ -51,10 +52,10 @@ func clusterRows(c *Config) []setting {
 		row("cluster.alone", false, onOff(&c.Cluster.Alone),
 			"set to true to declare that this node has no peers on purpose; without it, auto.Open refuses to run alone on a "+
 				"platform that runs replicas", perNode),
-		row("cluster.max-members", 64, number(&c.Cluster.MaxMembers, 2, 1000),
+		row("cluster.max-members", rules.DefaultMaxMembers, number(&c.Cluster.MaxMembers, 2, rules.MaxOpenMembers),
 			"maximum number of members if cluster.members is unset; further nodes are refused; run nodes that only check "+
 				"tokens as followers (cluster.follow), which cost far less").membersOnly(betweenMembers),
-		row("cluster.forget-after", "1h", duration(&c.Cluster.ForgetAfter, positive, unbounded),
+		row("cluster.forget-after", rules.DefaultForgetAfter, duration(&c.Cluster.ForgetAfter, positive, unbounded),
 			"how long an unreachable member still counts toward staleness and acknowledgements; with store.kind memory only "+
 				"toward staleness, and the default is 30s", live).membersOnly(betweenMembers),
 	}
@@ -65,34 +66,8 @@ const betweenMembers = "it concerns the traffic between members; set it on the m
 // memberNames checks the names of cluster.members, and sorts them because their order means nothing.
 func memberNames(names []string) ([]string, error) {
 	slices.Sort(names)
-	if n := len(names); n != 0 && n != 1 && (n < 3 || n > 9) || len(slices.Compact(slices.Clone(names))) != n ||
-		slices.ContainsFunc(names, func(s string) bool { return len(s) > 64 }) {
+	if len(names) > 0 && gossip.CheckMembers(names) != nil {
 		return nil, errors.New("1 node name, or 3 to 9 different names, each of at most 64 bytes")
 	}
 	return names, nil
-}
-
-// namedMembers checks what goes with cluster.members.
-func (r *reading) namedMembers(c *Config) {
-	if len(c.Cluster.Members) == 0 || c.InMemory() {
-		return
-	}
-	if c.Node.Name != "" && !slices.Contains(c.Cluster.Members, c.Node.Name) {
-		r.refuse("cluster.members", "add this node ("+c.Node.Name+
-			") to the list; to run it as a follower instead, remove this setting and set cluster.follow")
-	}
-	if c.Store.Kind == "jetstream" {
-		r.refuse("cluster.members", "remove it when store.kind is jetstream: JetStream provides the quorum")
-	}
-	if c.Revocations.Isolated == "refuse" {
-		r.refuse("revocations.isolated",
-			"remove it when cluster.members is set: unreachable members are then never forgotten")
-	}
-	if len(c.Cluster.Members) > 1 && c.Gossip.Bind == "" && c.NATS.URL == "" && c.NATS.Embedded == "" {
-		r.refuse("cluster.members", "set gossip.join or nats.url, so that the members can reach each other")
-	}
-	if c.sources["revocations.ack"] == "default" {
-		c.Revocations.Ack = rescind.AckMajority
-		c.sources["revocations.ack"] = "from cluster.members"
-	}
 }

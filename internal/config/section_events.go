@@ -1,6 +1,11 @@
 package config
 
-import "time"
+import (
+	"time"
+
+	"rescind/httpapi/ssf"
+	"rescind/internal/rules"
+)
 
 // Events holds the settings of the section events.
 type Events struct {
@@ -20,11 +25,11 @@ func eventRows(c *Config) []setting {
 		row("events.receivers-file", "", text(&c.Events.ReceiversFile, anyText),
 			"YAML file with the list of receivers that are notified of revocations by security events; requires "+
 				"oauth.issuer and oauth.key-file", perNode).entries(described(receiverFields)),
-		row("events.queue-bytes", 64<<20, number(&c.Events.QueueBytes, 1, unbounded),
+		row("events.queue-bytes", rules.DefaultQueueBytes, number(&c.Events.QueueBytes, 1, unbounded),
 			"maximum bytes of events queued for one receiver; above this, the oldest events are dropped"),
-		row("events.poll-wait", "1m", duration(&c.Events.PollWait, time.Second, 5*time.Minute),
+		row("events.poll-wait", rules.DefaultPollWait, duration(&c.Events.PollWait, time.Second, rules.MaxPollWait),
 			"timeout of a poll for security events, at most 5m; must exceed the transmitter's long-poll timeout", live),
-		row("events.poll-max", 100, number(&c.Events.PollMax, 1, 500),
+		row("events.poll-max", rules.DefaultPollEvents, number(&c.Events.PollMax, 1, ssf.MaxEvents),
 			"maximum number of security events requested in one poll, 1 to 500", live),
 	}
 }

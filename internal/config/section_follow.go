@@ -2,11 +2,11 @@ package config
 
 import (
 	"errors"
-	"strings"
 	"time"
 
 	"rescind/follow/stream"
 	"rescind/internal/netpolicy"
+	"rescind/internal/rules"
 )
 
 // Follow holds cluster.follow and the settings of the section follow.
@@ -33,11 +33,11 @@ func followRows(c *Config) []setting {
 		row("follow.key-file", "", text(&c.Follow.KeyFile, anyText),
 			"file with a follower's key, from 'rescind keys follower'; this key cannot be used to act as a member; if "+
 				"unset, it is derived from cluster.key-file", perNode),
-		row("follow.max", 1000, number(&c.Follow.Max, 1, unbounded),
+		row("follow.max", rules.DefaultFollowers, number(&c.Follow.Max, 1, unbounded),
 			"maximum number of followers connected to this node; further followers try another parent"),
 		row("follow.snapshots", 0, number(&c.Follow.Snapshots, 0, unbounded),
 			"maximum number of followers that receive a full snapshot at the same time; 0 means one per CPU"),
-		row("follow.max-age", "15m", duration(&c.Follow.MaxAge, time.Second, unbounded),
+		row("follow.max-age", rules.DefaultFollowerAge, duration(&c.Follow.MaxAge, time.Second, unbounded),
 			"approximate time after which a follower chooses its parent again, so that followers spread to new members"),
 		row("follow.writes", "allow", choice(&c.Follow.Writes, "allow", "refuse"),
 			"whether followers may revoke and consume tokens: allow or refuse"),
@@ -86,13 +86,7 @@ func (r *reading) following(c *Config) {
 		r.refuse("follow.key-file", "set either this or cluster.key-file; prefer this, because a follower key cannot be "+
 			"used to act as a member")
 	}
-	if c.Follow.KeyFile == "" && !c.HasClusterKey() {
-		for _, a := range c.Follow.Parents {
-			if !netpolicy.IsLoopback(strings.TrimPrefix(a, "dns+")) {
-				r.refuse("cluster.follow",
-					"a non-loopback address needs follow.key-file; print the key with `rescind keys follower`")
-				break
-			}
-		}
+	if c.Follow.KeyFile == "" && !c.HasClusterKey() && netpolicy.FirstRemote(c.Follow.Parents...) != "" {
+		r.refuse("cluster.follow", "a non-loopback address needs follow.key-file; print the key with `rescind keys follower`")
 	}
 }

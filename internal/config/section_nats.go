@@ -1,6 +1,10 @@
 package config
 
-import "strings"
+import (
+	"strings"
+
+	"rescind/internal/natsconn"
+)
 
 // NATS holds the settings of the section nats. At most one of CredsFile, NKeyFile, TokenFile and User is set.
 type NATS struct {
@@ -50,16 +54,8 @@ func natsRows(c *Config) []setting {
 // oneLogin refuses two login methods for NATS. An incomplete method is detected when the files are checked.
 func (r *reading) oneLogin(c *Config) {
 	n := c.NATS
-	var given []string
-	for _, w := range []struct{ key, value string }{
-		{"nats.creds-file", n.CredsFile}, {"nats.nkey-file", n.NKeyFile}, {"nats.token-file", n.TokenFile},
-		{"nats.user", n.User},
-	} {
-		if w.value != "" {
-			given = append(given, w.key)
-		}
-	}
-	if len(given) > 1 {
+	login := natsconn.Login{CredsFile: n.CredsFile, NKeyFile: n.NKeyFile, TokenFile: n.TokenFile, User: n.User}
+	if given := login.Methods(); len(given) > 1 {
 		r.refuse(given[0],
 			"set only one of "+strings.Join(given, ", ")+"; a node uses one NATS authentication method")
 	}

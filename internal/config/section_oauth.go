@@ -3,6 +3,9 @@ package config
 import (
 	"fmt"
 	"time"
+
+	"rescind/httpapi/statuslist"
+	"rescind/internal/rules"
 )
 
 // OAuth holds the settings of the section oauth.
@@ -30,17 +33,11 @@ func oauthRows(c *Config) []setting {
 		row("oauth.key-file", "", text(&c.OAuth.KeyFile, anyText),
 			"file with the keys that sign introspection responses and status lists; must be the same on all nodes; if "+
 				"unset, responses are not signed", live, perNode),
-		row("oauth.status-list-size", 1<<17, statusListSize(&c.OAuth.StatusListSize),
+		row("oauth.status-list-size", 1<<17, numberWhere(&c.OAuth.StatusListSize,
+			fmt.Sprintf("a multiple of 8 from 8 to %d", rules.MaxListSize), rules.ValidListSize),
 			"number of entries in each published status list (publish-status in tokens.issuers); a multiple of 8", live),
-		row("oauth.status-list-ttl", "1m", duration(&c.OAuth.StatusListTTL, time.Second, time.Hour),
+		row("oauth.status-list-ttl", statuslist.DefaultTTL,
+			duration(&c.OAuth.StatusListTTL, rules.MinListTTL, rules.MaxListTTL),
 			"how long clients may cache a published status list; a node whose staleness exceeds this serves no list", live),
 	}
-}
-
-// maxStatusListSize is that of package httpapi.
-const maxStatusListSize = 1 << 24
-
-func statusListSize(field *int) codec {
-	return numberWhere(field, fmt.Sprintf("a multiple of 8 from 8 to %d", maxStatusListSize),
-		func(n int) bool { return n >= 8 && n%8 == 0 && n <= maxStatusListSize })
 }

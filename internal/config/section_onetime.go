@@ -1,5 +1,7 @@
 package config
 
+import "rescind/internal/rules"
+
 // OneTime holds the settings of the section one-time.
 type OneTime struct {
 	Strict                bool
@@ -14,7 +16,7 @@ func oneTimeRows(c *Config) []setting {
 		row("one-time.strict", false, onOff(&c.OneTime.Strict),
 			"set to true to enable strict one-time tokens, for which JetStream on the servers in nats.url decides which use "+
 				"is the first"),
-		row("one-time.buckets", 4, number(&c.OneTime.Buckets, 1, 64),
+		row("one-time.buckets", rules.DefaultBuckets, number(&c.OneTime.Buckets, 1, rules.MaxBuckets),
 			"number of JetStream buckets for strict one-time tokens, 1 to 64; must be the same on all nodes, and cannot "+
 				"change after the first use"),
 		row("one-time.replicas", 1, replicas(&c.OneTime.Replicas),
@@ -25,15 +27,5 @@ func oneTimeRows(c *Config) []setting {
 		row("one-time.on-double-use", "report", choice(&c.OneTime.OnDoubleUse, "report", "end-session"),
 			"what to do when two nodes accepted the same one-time token in mode available: report, or end-session (also "+
 				"revoke the token's session)"),
-	}
-}
-
-// oneStore refuses strict one-time tokens without a server that all nodes share:
-// two nodes that each ask their own would accept one token twice. A follower asks its members.
-func (r *reading) oneStore(c *Config) {
-	shared := c.NATS.URL != "" || c.NATS.Embedded != "" && c.Gossip.Bind == ""
-	if c.OneTime.Strict && !shared && len(c.Follow.Parents) == 0 {
-		r.refuse("one-time.strict",
-			"set nats.url to the NATS server that all nodes share, also on the node that embeds it")
 	}
 }

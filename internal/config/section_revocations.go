@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"rescind"
+	"rescind/internal/rules"
 )
 
 // Revocations holds the settings of the section revocations.
@@ -18,7 +19,7 @@ type Revocations struct {
 
 func revocationRows(c *Config) []setting {
 	return []setting{
-		row("revocations.max", 10_000_000, number(&c.Revocations.Max, 1, unbounded),
+		row("revocations.max", rules.DefaultMaxRevocations, number(&c.Revocations.Max, 1, unbounded),
 			"maximum number of unexpired revocations; at this limit new ones are refused; with a memory limit (see "+
 				"memory.limit), the default is the number that fits", live, auto).membersOnly(followerHoldsAll),
 		row("revocations.issuer-share", 50, number(&c.Revocations.IssuerShare, 0, 100),

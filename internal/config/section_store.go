@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind"
+	"rescind/internal/rules"
 )
 
 // Data holds the settings of the section data.
@@ -48,7 +48,7 @@ func storeRows(c *Config) []setting {
 				"nodes; if unset, the servers' own domain is used"),
 		row("store.replicas", 1, replicas(&c.Store.Replicas),
 			"number of JetStream replicas of the stream: 1, 3 or 5; applies only when the stream is created", ofStream),
-		row("store.max-bytes", "1GiB", size(&c.Store.MaxBytes, 1<<20),
+		row("store.max-bytes", showSize(rules.DefaultStreamBytes), size(&c.Store.MaxBytes, 1<<20),
 			"maximum size of the stream, such as 512MiB; a full stream refuses new revocations; applies only when the "+
 				"stream is created", ofStream),
 		row("store.dangerously-assume-sync", false, onOff(&c.Store.DangerouslyAssumeSync),
@@ -56,18 +56,6 @@ func storeRows(c *Config) []setting {
 				"and if it is false, a power failure can lose acknowledged revocations", ofStream),
 	}
 }
-
-// sharedStore refuses a stream without servers that all nodes share.
-func (r *reading) sharedStore(c *Config) {
-	shared := c.NATS.URL != "" || c.NATS.Embedded != "" && c.Gossip.Bind == ""
-	if c.Store.Kind == "jetstream" && !shared {
-		r.refuse("store.kind",
-			"set nats.url to the NATS servers that all nodes share, also on a node that embeds one")
-	}
-}
-
-// maxEmptyFor is how far ahead store.empty-until may be. Package cluster enforces the same limit.
-const maxEmptyFor = 7 * 24 * time.Hour
 
 func emptyUntil(field *time.Time) codec {
 	show := func(until time.Time) string {
@@ -84,7 +72,7 @@ func emptyUntil(field *time.Time) codec {
 			return time.Time{}, nil
 		case err != nil:
 			return until, errors.New("a date with a time of day and a time zone (RFC 3339), such as " + example)
-		case time.Until(until) > maxEmptyFor:
+		case time.Until(until) > rules.MaxEmptyFor:
 			return until, errors.New("a time at most seven days ahead, such as " + example)
 		}
 		return until.UTC(), nil
@@ -105,42 +93,28 @@ func (r *reading) memoryStore(c *Config) {
 		}
 		return
 	}
-	if c.Given(dataDirKey) && c.Data.Dir != "" {
-		r.refuse(dataDirKey, "remove it, or set store.kind to disk: the memory store writes nothing to disk; if a "+
-			"container image sets "+envName(dataDirKey)+", set that variable to an empty value")
-	}
 	c.Data.Dir = ""
 	// These two values are for Print. The node gets zero for a setting that was not given, and applies its own default.
 	if !c.Given("revocations.ack") {
-		c.Revocations.Ack = rescind.Ack(1)
+		c.Revocations.Ack = rules.AckInMemory
 	}
 	if !c.Given("cluster.forget-after") {
-		c.Cluster.ForgetAfter = 30 * time.Second
+		c.Cluster.ForgetAfter = rules.ForgetAfterInMemory
 	}
 	r.refuseWithMemory(c)
 }
 
+// refuseWithMemory refuses what the memory store cannot be combined with, beyond the conflicts of package rules.
 func (r *reading) refuseWithMemory(c *Config) {
-	const noStartTime = " cannot know the start time of a list in memory, and would accept logged-out tokens after a " +
-		"restart of all nodes"
-	publishes := slices.ContainsFunc(c.Tokens.Issuers, func(i Issuer) bool { return len(i.PublishStatus) > 0 })
-	for _, s := range []struct {
-		key         string
-		set         bool
-		remove, why string
-	}{
-		{"cluster.members", len(c.Cluster.Members) > 0, "it", "named members need disks"},
-		{"cluster.bootstrap", c.Cluster.Bootstrap, "it", "a node in memory starts a list by itself if it finds no peer"},
-		{"follow.listen", c.Follow.Listen != "", "it", "followers and readers of the feed" + noStartTime},
-		{"tokens.issuers", publishes, "publish-status", "readers of a status list" + noStartTime},
-		{"events.receivers-file", c.Events.ReceiversFile != "", "it", "undelivered events are kept on disk"},
-		{"issuer.rotate-every", c.Issuer.RotateEvery != 0, "it", "rotation writes issuer.keys-file"},
-		{"nats.embedded", c.NATS.Embedded != "" && c.OneTime.Strict, "it",
-			"with one-time.strict, the embedded server stores on disk"},
-	} {
-		if s.set {
-			r.refuse(s.key, "remove "+s.remove+", or use a store.kind other than memory: "+s.why)
-		}
+	if slices.ContainsFunc(c.Tokens.Issuers, func(i Issuer) bool { return len(i.PublishStatus) > 0 }) {
+		r.refuse("tokens.issuers",
+			"remove publish-status, or use a store.kind other than memory: readers of a status list"+rules.NoStartTime)
+	}
+	if c.Events.ReceiversFile != "" {
+		r.refuse("events.receivers-file", rules.NotWithMemory+"undelivered events are kept on disk")
+	}
+	if c.Issuer.RotateEvery != 0 {
+		r.refuse("issuer.rotate-every", rules.NotWithMemory+"rotation writes issuer.keys-file")
 	}
 	for _, s := range c.differences(defaults()) {
 		if s.is(ofStream) && r.parsed(s.Key) {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/rules"
+	"rescind/token"
 )
 
 // Tokens holds the settings of the section tokens. The fields of an entry of tokens.issuers are in issuers.go.
@@ -17,12 +19,13 @@ type Tokens struct {
 
 func tokenRows(c *Config) []setting {
 	return []setting{
-		row("tokens.leeway", "5s", duration(&c.Tokens.Leeway, 0, rescind.MaxLeeway),
+		row("tokens.leeway", token.DefaultLeeway, duration(&c.Tokens.Leeway, 0, rescind.MaxLeeway),
 			"clock skew allowed when checking exp, nbf and iat, at most 60s; iat may always be up to 30s in the future"),
-		row("tokens.max-lifetime", "720h", duration(&c.Tokens.MaxLifetime, time.Minute, rescind.MaxLifetimeLimit),
+		row("tokens.max-lifetime", rules.DefaultMaxLifetime,
+			duration(&c.Tokens.MaxLifetime, time.Minute, rescind.MaxLifetimeLimit),
 			"maximum lifetime of a token, and the lifetime of revocations that have no explicit expiry; a follower uses its "+
 				"parent's value, and a shorter value on a follower limits only the tokens that it accepts", auto),
-		row("tokens.signature-cache", 1_200_000, number(&c.Tokens.SignatureCache, 0, unbounded),
+		row("tokens.signature-cache", token.DefaultCacheSignatures, number(&c.Tokens.SignatureCache, 0, unbounded),
 			"number of good token signatures to remember, so that a repeated token skips the signature check; memory grows "+
 				"with use, by 20 bytes each; with a memory limit, the default shrinks to what fits; 0 means none", perNode),
 		row("tokens.issuers", "", issuerList(c),

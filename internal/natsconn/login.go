@@ -34,12 +34,7 @@ type Login struct {
 // the settings: else a missing file would look like a server that is down. urls are
 // the servers'.
 func (l Login) Check(urls string) error {
-	var ways []string
-	for _, w := range l.ways() {
-		if w.value != "" {
-			ways = append(ways, w.setting)
-		}
-	}
+	ways := l.Methods()
 	switch {
 	case l.Like != nil && l != Login{Like: l.Like}:
 		return errors.New("with Conn, leave out credentials and TLS settings: those of the connection are used")
@@ -55,6 +50,16 @@ func (l Login) Check(urls string) error {
 		return errors.New("set both nats.tls-cert-file and nats.tls-key-file, or neither")
 	}
 	return l.read()
+}
+
+// Methods returns the settings of the authentication methods that l uses. Check allows at most one.
+func (l Login) Methods() (settings []string) {
+	for _, w := range l.ways() {
+		if w.value != "" {
+			settings = append(settings, w.setting)
+		}
+	}
+	return settings
 }
 
 type way struct{ setting, value string }

@@ -19,3 +19,14 @@ func IsLoopback(address string) bool {
 	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
 	return err == nil && ip.Unmap().IsLoopback()
 }
+
+// FirstRemote returns the first address that is neither empty nor loopback, or "" if there is none. An address may
+// start with dns+. A node without a key must refuse such an address.
+func FirstRemote(addresses ...string) string {
+	for _, a := range addresses {
+		if a != "" && !IsLoopback(strings.TrimPrefix(a, "dns+")) {
+			return a
+		}
+	}
+	return ""
+}

@@ -14,6 +14,7 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
+	"rescind/internal/rules"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
@@ -180,7 +181,7 @@ func TestOpenRefuses(t *testing.T) {
 		"no cluster": func(c *Config) { c.Cluster = "" }, "no name of a bucket": func(c *Config) { c.Cluster = "a.b" },
 		"no URL":       func(c *Config) { c.URL = "" },
 		"two replicas": func(c *Config) { c.Replicas = 2 }, "negative buckets": func(c *Config) { c.Buckets = -1 },
-		"too many buckets": func(c *Config) { c.Buckets = MaxBuckets + 1 },
+		"too many buckets": func(c *Config) { c.Buckets = rules.MaxBuckets + 1 },
 		"no URL at all":    func(c *Config) { c.URL = "://" },
 	} {
 		c := good

@@ -40,12 +40,7 @@ import (
 
 	"rescind"
 	"rescind/internal/natsconn"
-)
-
-// Bounds of Config.
-const (
-	DefaultBuckets = 4
-	MaxBuckets     = 64
+	"rescind/internal/rules"
 )
 
 // Config says where claims are kept. All nodes of a cluster must use the same
@@ -66,7 +61,7 @@ type Config struct {
 	Domain string
 
 	// Buckets is over how many buckets the digests are spread. 0 means
-	// DefaultBuckets; at most MaxBuckets. It can be changed only by deleting
+	// rules.DefaultBuckets; at most rules.MaxBuckets. It can be changed only by deleting
 	// the buckets once every token that was used has lapsed.
 	Buckets int
 
@@ -97,13 +92,10 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-var (
-	clusterNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
-	domainNames  = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
-)
+var domainNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
 
 func (c *Config) validate() error {
-	c.Buckets, c.Replicas = cmp.Or(c.Buckets, DefaultBuckets), cmp.Or(c.Replicas, 1)
+	c.Buckets, c.Replicas = cmp.Or(c.Buckets, rules.DefaultBuckets), cmp.Or(c.Replicas, 1)
 	if c.Knows == nil {
 		c.Knows = func(rescind.Digest) bool { return false }
 	}
@@ -111,15 +103,15 @@ func (c *Config) validate() error {
 		c.Now = time.Now
 	}
 	switch {
-	case !clusterNames.MatchString(c.Cluster):
+	case !rules.ClusterName.MatchString(c.Cluster):
 		return fmt.Errorf("the cluster name %.80q is not valid in a bucket name; use letters, digits, - and _", c.Cluster)
 	case c.URL == "":
 		return errors.New("no URL; strict one-time tokens need a NATS server that all nodes share")
 	case c.Domain != "" && !domainNames.MatchString(c.Domain):
 		return fmt.Errorf("the JetStream domain %.80q is not valid; use letters, digits, - and _", c.Domain)
-	case c.Buckets < 1 || c.Buckets > MaxBuckets:
-		return fmt.Errorf("%d buckets; use 1 to %d", c.Buckets, MaxBuckets)
-	case c.Replicas != 1 && c.Replicas != 3 && c.Replicas != 5:
+	case c.Buckets < 1 || c.Buckets > rules.MaxBuckets:
+		return fmt.Errorf("%d buckets; use 1 to %d", c.Buckets, rules.MaxBuckets)
+	case !rules.ValidReplicas(c.Replicas):
 		return fmt.Errorf("%d replicas; use 1, 3 or 5", c.Replicas)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"rescind/internal/identity"
 	"rescind/internal/natsconn"
+	"rescind/internal/rules"
 	"rescind/internal/storage/diskstore"
 	"rescind/internal/telemetry"
 )
@@ -96,14 +97,11 @@ type Config struct {
 // trip to the servers before it is renewed.
 const DefaultMarkEvery = time.Second
 
-// DefaultMaxBytes is the default for Config.MaxBytes.
-const DefaultMaxBytes = 1 << 30
-
 var names = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
 
 func (c *Config) validate() error {
 	c.Stream = cmp.Or(c.Stream, "rescind-log-"+c.Cluster)
-	c.Replicas, c.MaxBytes = cmp.Or(c.Replicas, 1), cmp.Or(c.MaxBytes, DefaultMaxBytes)
+	c.Replicas, c.MaxBytes = cmp.Or(c.Replicas, 1), cmp.Or(c.MaxBytes, rules.DefaultStreamBytes)
 	c.purgeDelay = cmp.Or(c.purgeDelay, defaultPurgeDelay)
 	c.countEvery = cmp.Or(c.countEvery, 15*time.Second)
 	c.MarkEvery, c.Logger = cmp.Or(c.MarkEvery, DefaultMarkEvery), cmp.Or(c.Logger, slog.Default())
@@ -113,7 +111,7 @@ func (c *Config) validate() error {
 			c.Cluster, c.Stream)
 	case c.URL == "":
 		return errors.New("no URL; the log needs NATS servers that all nodes share")
-	case c.Replicas != 1 && c.Replicas != 3 && c.Replicas != 5:
+	case !rules.ValidReplicas(c.Replicas):
 		return fmt.Errorf("%d replicas; use 1, 3 or 5", c.Replicas)
 	case c.Domain != "" && !names.MatchString(c.Domain):
 		return fmt.Errorf("the JetStream domain %.80q; use letters, digits, - and _", c.Domain)

@@ -1,0 +1,61 @@
+// Package rules holds the defaults, bounds and conflicts that apply both to a setting and to the field of a Go Config
+// with the same meaning. Package config and the package that uses the value both refer to them, and so agree.
+//
+// A constant that the using package exports, such as token.DefaultLeeway, stays there.
+package rules
+
+import (
+	"regexp"
+	"strings"
+	"time"
+
+	"rescind"
+)
+
+// These are the defaults and bounds of cluster.Config.
+const (
+	DefaultCluster        = "rescind"
+	DefaultJoinTimeout    = 10 * time.Second
+	DefaultForgetAfter    = time.Hour
+	DefaultMaxLifetime    = 30 * 24 * time.Hour
+	DefaultMaxRevocations = 10_000_000
+	DefaultStreamBytes    = 1 << 30
+	MaxVersionWait        = time.Minute
+
+	DefaultMaxMembers, MaxOpenMembers = 64, 1000
+	DefaultBuckets, MaxBuckets        = 4, 64
+
+	// AckInMemory and ForgetAfterInMemory replace the defaults of Ack and ForgetAfter if the store is memory.
+	AckInMemory         rescind.Ack = 1
+	ForgetAfterInMemory             = 30 * time.Second
+
+	// MaxEmptyFor limits how far Memory.EmptyUntil may be ahead, so that the setting cannot stay in effect unnoticed.
+	MaxEmptyFor = 7 * 24 * time.Hour
+)
+
+// These are the defaults and bounds of followers, security events and status lists.
+const (
+	DefaultFollowers, DefaultFollowerAge = 1000, 15 * time.Minute
+	DefaultPollWait, MaxPollWait         = time.Minute, 5 * time.Minute
+	DefaultPollEvents, DefaultQueueBytes = 100, 64 << 20
+	MinListTTL, MaxListTTL               = time.Second, time.Hour
+	MaxListSize                          = 1 << 24
+)
+
+// ClusterName and ListName match the valid names of a cluster and of a published status list.
+var (
+	ClusterName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
+	ListName    = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$`)
+)
+
+// ValidListSize reports whether a published status list can have n entries.
+func ValidListSize(n int) bool { return n > 0 && n%8 == 0 && n <= MaxListSize }
+
+// ValidReplicas reports whether JetStream can keep a stream or a bucket on n servers.
+func ValidReplicas(n int) bool { return n == 1 || n == 3 || n == 5 }
+
+// ValidCertificateName reports whether s is uri:, dns: or cn: followed by a name.
+func ValidCertificateName(s string) bool {
+	kind, name, _ := strings.Cut(s, ":")
+	return name != "" && (kind == "uri" || kind == "dns" || kind == "cn")
+}
