@@ -14,8 +14,8 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// runAll runs the other commands, each in a process of its own, so that none
-// finds another's garbage, settings of the runtime or open connections.
+// runAll runs the other commands, each in a process of its own, so that none inherits another's garbage, runtime
+// settings or open connections.
 func runAll(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("all", flag.ContinueOnError)
 	quick := fs.Bool("quick", false, "all in short, in less than five minutes")

@@ -58,8 +58,7 @@ var (
 
 const expiry = 2_000_000_000 // of everything added: Unix seconds in 2033
 
-// rescindSet asks about one identifier as a verifier does that has just parsed a
-// token.
+// rescindSet checks one identifier in the way that a verifier does after it has parsed a token.
 type rescindSet struct{ set *filter.Set }
 
 func newRescindSet() rescindSet {

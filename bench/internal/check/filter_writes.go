@@ -14,8 +14,8 @@ const (
 	tick          = time.Millisecond // how often a writer adds, and a sweeper takes a turn
 )
 
-// underWrites measures checks beside a writer, and for ours beside sweeps and
-// the resizes that both bring about.
+// underWrites measures checks during writes. For Rescind's set, it also measures them during sweeps, and during the
+// resizes that writes and sweeps cause.
 func (r *filterBench) underWrites() {
 	sets := fill(mainSize, "rescind", plainMapDesign)
 	prefixes := []string{"check.1M.writes.", "check.1M.writes.bloom_rwmutex_map."}

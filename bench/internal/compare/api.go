@@ -15,8 +15,8 @@ type api struct {
 	// check judges a token as for a request: form, signature, claims and revocation.
 	check question
 
-	// revoked is the question about revocation alone, for a token that has been
-	// verified. It is nil where that is not asked by itself, or is measured with another contender.
+	// revoked checks only the revocation of a verified token. It is nil if a contender has no such separate step, or if
+	// the step is measured with another contender.
 	revoked question
 
 	// revoke logs a token out. It returns when the way of this API promises that it holds.

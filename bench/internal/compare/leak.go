@@ -27,8 +27,8 @@ type leakResult struct {
 	withheld int // answers that were neither
 }
 
-// measureLeaks logs tokens out at both APIs of every subject and checks at both,
-// all subjects at once: that is about answers and not about speed.
+// measureLeaks logs tokens out at both APIs of every subject and checks at both, all subjects at once, because it
+// measures correctness and not speed.
 func (c *comparison) measureLeaks(ctx context.Context) error {
 	return measure.Parallel(ctx, len(c.subjects), len(c.subjects), func(i int) error {
 		s := c.subjects[i]

@@ -42,7 +42,7 @@ func (c *comparison) measure(ctx context.Context) error {
 	return c.r.Interleave(ctx, c.rounds, steps)
 }
 
-// Calls are timed in batches where reading the clock would count: where one takes less than quickCall.
+// Calls that take less than quickCall are timed in batches, because reading the clock would distort the result.
 const (
 	batch     = 16
 	quickCall = 2 * time.Microsecond

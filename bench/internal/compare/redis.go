@@ -73,7 +73,8 @@ func (c *comparison) startRedis(ctx context.Context) error {
 	return c.addStore(ctx, server, newRedisBits(a, c.revoked), newRedisBits(b, c.revoked), s)
 }
 
-// fillRedis revokes the identifiers 0 to n-1, a thousand to a pipeline, by the denylist that on makes of it.
+// fillRedis revokes the identifiers 0 to n-1, a thousand to a pipeline, through the denylist that the function on
+// builds.
 func fillRedis(ctx context.Context, client redis.Cmdable, n int, on func(redis.Cmdable) denylist) (err error) {
 	for first := 0; first < n && err == nil; first += 1000 {
 		pipe := client.Pipeline()

@@ -10,8 +10,8 @@ import (
 	"rescind/internal/testing/netfault"
 )
 
-// The nodes of bench faults. What goes wrong happens to the first two, of which one
-// serves and one rejects while it is stale.
+// These are the nodes of bench faults. Faults hit the first two, of which one serves and one rejects checks while it is
+// stale.
 const (
 	faultNodes = 4
 	faultHosts = faultNodes + 1 // the NATS server has the last host

@@ -61,8 +61,7 @@ func RunSimulate(ctx context.Context, args []string, r *report.Result) error {
 	return nil
 }
 
-// days runs the days on all processors and returns on how many of them a
-// promise was broken.
+// days runs the fault simulations on all processors, and returns how many of them violated a guarantee.
 func days(ctx context.Context, first, seeds uint64) (violations int, err error) {
 	bar, part := report.NewProgress(os.Stderr, float64(seeds)), max(1, int(seeds)/10)
 	defer bar.Close()

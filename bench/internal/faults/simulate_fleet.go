@@ -157,7 +157,7 @@ func (f *fleet) station(instance uint64, tell func() follow.Told) *station {
 // ShardSums is never asked for: these children keep no set.
 func (*fleet) ShardSums(recordfmt.Bucket) (none [256]uint64) { return none }
 
-// Scan returns the whole set, which is the same everywhere: what is new comes by the feed.
+// Scan returns the whole set, which is the same at every node, because new records arrive by the feed.
 func (f *fleet) Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool) {
 	at := int(from.Lo)
 	end := min(at+limit, len(f.live))
@@ -355,7 +355,7 @@ func (f *fleet) wake(n *follower) {
 	})
 }
 
-// dial takes a parent by chance. The handshakes of TCP and TLS take two ways there and back.
+// dial picks a random parent. The handshakes of TCP and TLS take two round trips.
 func (f *fleet) dial(n *follower) {
 	to := n.parents[f.rng.IntN(len(n.parents))]
 	f.at(f.now+4*f.network.OneWay(f.rng), func() {

@@ -12,8 +12,8 @@ import (
 // watched is for how long windows and traffic count.
 const watched = 2 * time.Second
 
-// followers shows what a fleet of so many nodes costs whom, how far each is behind, and
-// what happens when many come at once, or one that is followed dies.
+// followers shows what a fleet of the given size costs each kind of node, how stale each node is, and what happens when
+// many join at once or a parent dies.
 func followers(ctx context.Context, number, perSecond int, r *report.Result) error {
 	f := newFleet(number)
 	relays := slices.Clone(f.nodes)

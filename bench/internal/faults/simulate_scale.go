@@ -11,8 +11,8 @@ import (
 	"rescind/gossip/gossiptest"
 )
 
-// scale shows the window for each size, transport and loss, from real
-// cores where the cluster is small enough, and from the model.
+// scale shows the propagation delay for each size, transport and loss, from real cores where the cluster is small
+// enough, and from the model.
 func scale(sizes []int, limit int, r *report.Result) {
 	if len(sizes) == 0 {
 		return
@@ -73,8 +73,7 @@ func msAt(values []time.Duration, q float64) float64 {
 	return measure.Millis(report.Quantile(values, q).Truncate(time.Microsecond))
 }
 
-// What modelSpread takes from the core: lengths in bytes, and how long a gap
-// waits before it is asked for.
+// modelSpread takes these values from the core: message lengths in bytes, and the delay before a gap is repaired.
 const (
 	viewBytes      = 31
 	heartbeatBytes = 60
@@ -112,8 +111,8 @@ func modelSpread(s gossiptest.Spread) (out gossiptest.Spreading) {
 	return out
 }
 
-// arrival draws when a message to all reaches the i-th other node by the fastest
-// transport, or that it does by none.
+// arrival draws the time at which a broadcast reaches the i-th other node by the fastest transport, or that every
+// transport loses it.
 func arrival(s gossiptest.Spread, rng *rand.Rand, i int) (after time.Duration, arrives bool) {
 	if s.Gossip {
 		after, arrives = s.Network.Datagram(rng, i)

@@ -70,9 +70,8 @@ const (
 type Auditor struct {
 	log *ProbeLog
 
-	// asking is held while the node is asked about probes. Many claims can wait at
-	// once, after a pause or a split; if each asked about all that was missed, the
-	// questions alone would keep the node busy.
+	// asking is held while the node is asked about probes. Many claims can wait at once after a pause or a partition.
+	// If each asked about every missed probe, those requests alone would keep the node busy.
 	asking sync.Mutex
 
 	mu      sync.Mutex // guards refused

@@ -81,8 +81,8 @@ type batch struct {
 	done    chan struct{} // closed when they are durable, or err is set
 }
 
-// openRaw is the least that group commit takes: the first writer of a batch commits it once the disk is free, with
-// what others have added by then.
+// openRaw is a minimal group commit: the first writer of a batch commits it once the disk is free, together with what
+// other writers have added by then.
 func openRaw(_ context.Context, f *fixture.Fixture) (journal, error) {
 	commit, err := appender(f)
 	var syncs atomic.Uint64

@@ -24,8 +24,8 @@ const (
 	// not fill the cluster that it measures.
 	remoteLifetime = 15 * time.Minute
 
-	// pollInterval is the pause between two checks of one token on one node. It is short
-	// beside the window over a network, and leaves the nodes their processors.
+	// pollInterval is the pause between two checks of one token on one node. It is short compared with the propagation
+	// delay over a network, and leaves the processors to the nodes.
 	pollInterval = 500 * time.Microsecond
 )
 

@@ -16,8 +16,8 @@ import (
 	"gonum.org/v1/plot/vg/vgsvg"
 )
 
-// size of a drawing. Each plot is drawn twice, because letters that shrink with
-// the plot can't be read on a telephone; the style sheet shows one.
+// size of a drawing. Each plot is drawn twice, because text that shrinks with the plot is unreadable on a phone. The
+// style sheet shows one.
 type size struct {
 	width, height, letters vg.Length
 	labels                 int // how many numbers fit on a horizontal axis

@@ -15,8 +15,8 @@ type Distribution struct {
 	Values []float64 `json:"values"` // ascending, each once
 	Counts []int64   `json:"counts"` // as long as Values, above 0
 
-	// Lost of the samples never arrived. They are among the Counts, with the
-	// value Limit, the time that they were given.
+	// Lost is the number of samples that never arrived. Counts includes them with the value Limit, which was their
+	// timeout.
 	Lost  int64   `json:"lost,omitempty"`
 	Limit float64 `json:"limit,omitempty"`
 }

@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// Machine is what the figures were measured on. What the system does not report it
-// is empty.
+// Machine describes the machine on which the figures were measured. A field is empty if the system does not report it.
 type Machine struct {
 	Go     string  `json:"go"`
 	OS     string  `json:"os"`

@@ -9,8 +9,8 @@ type Axis struct {
 	Log   bool   `json:"log,omitempty"` // what isn't above 0 is then left out
 }
 
-// Percentiles shows latency by percentile: 90 %, 99 %, 99.9 % are as far apart
-// from each other, and the latency axis is logarithmic as well.
+// Percentiles shows latency by percentile. 90 %, 99 % and 99.9 % are evenly spaced, and the latency axis is logarithmic
+// too.
 type Percentiles struct {
 	Title         string         `json:"title"`
 	Caption       string         `json:"caption,omitempty"` // what to see, below the plot
@@ -54,8 +54,7 @@ type Line struct {
 	Steps  bool `json:"steps,omitempty"`  // each value holds until the next
 }
 
-// Timeline shows what happened when, with lines of values above: the staleness
-// that a node claims over the lag that was true.
+// Timeline shows events over time below lines of values, such as a node's reported staleness and its true lag.
 type Timeline struct {
 	Title   string   `json:"title"`
 	Caption string   `json:"caption,omitempty"`

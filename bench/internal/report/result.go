@@ -31,8 +31,7 @@ type Result struct {
 	// is their median.
 	Samples map[string][]float64 `json:"samples"`
 
-	// Better says of a figure whether less or more is better, where its name
-	// does not say so ([Direction]).
+	// Better states whether a lower or a higher figure is better, if the figure's name does not imply it ([Direction]).
 	Better map[string]Better `json:"better,omitempty"`
 
 	// Highlights are what a reader in a hurry takes away, at the top of the page.

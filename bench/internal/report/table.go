@@ -50,8 +50,8 @@ func (t Table) Numeric(column int) bool {
 	return some
 }
 
-// Number writes v with three significant digits and no exponent, thousands set
-// apart by commas: 0.0123, 4.57, 1,230. What is very small or large has one.
+// Number writes v with three significant digits and no exponent, thousands set apart by commas: 0.0123, 4.57, 1,230. A
+// very small or very large value gets an exponent.
 func Number(v float64) string {
 	a := math.Abs(v)
 	switch {
