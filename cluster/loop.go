@@ -104,7 +104,7 @@ func (l *loop) start(stored storedState, set *filter.Set, log *slog.Logger) (err
 	}
 	watermarks := make(map[gossip.Origin]gossip.Position, len(stored.watermarks))
 	for _, w := range stored.watermarks {
-		watermarks[gossip.Origin(w.Origin)] = gossip.Position(w.Position)
+		watermarks[gossip.Origin(w.Origin)] = w.Position
 	}
 	peers := make(map[gossip.Origin]gossip.StoredPeer, len(stored.peers))
 	for _, p := range stored.peers {
@@ -118,7 +118,7 @@ func (l *loop) start(stored storedState, set *filter.Set, log *slog.Logger) (err
 	}
 	l.core, err = l.mode.newCore(gossip.Config{
 		Origin: gossip.Origin(id.Origin), Key: id.Key, Epoch: id.Epoch, Name: l.cfg.Name,
-		Previous: gossip.Position(id.Previous), Watermarks: watermarks, Notes: peers, Complete: id.Complete,
+		Previous: id.Previous, Watermarks: watermarks, Notes: peers, Complete: id.Complete,
 		Founder: gossip.Origin(id.Founder), Former: gossip.Origin(id.Former),
 		HoldsLegacy:     func() bool { return set.LegacyUntil() != 0 },
 		FeedsOutdated:   func() bool { return len(l.feed.outdatedReaders()) > 0 },

@@ -242,7 +242,7 @@ func (m *sharedLogMode) reportProgress(core *gossip.Core) {
 	m.readAsOf = max(m.readAsOf, asOf)
 	held := make(map[gossip.Origin]gossip.Position, len(positions))
 	for o, at := range positions {
-		held[gossip.Origin(o)] = gossip.Position(at)
+		held[gossip.Origin(o)] = at
 	}
 	core.Vouch(steady(), asOf, held)
 }

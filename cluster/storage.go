@@ -291,7 +291,7 @@ func (c *committer) batchOf(commit *gossip.Commit) diskstore.Batch {
 	}
 	c.set.JoinAll(b.Records)
 	for o, at := range commit.Watermarks {
-		b.Watermarks = append(b.Watermarks, diskstore.Watermark{Origin: uint64(o), Position: diskstore.Position(at)})
+		b.Watermarks = append(b.Watermarks, diskstore.Watermark{Origin: uint64(o), Position: at})
 	}
 	for o, m := range commit.Notes {
 		b.Notes = append(b.Notes, diskstore.Note{

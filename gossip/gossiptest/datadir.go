@@ -54,7 +54,7 @@ func (s *Sim) openDataDir(n *node, previous gossip.Position) (disk, error) {
 	}
 	found.clock = cmp.Or(clock.Confirmed, n.disk.clock)
 	for _, f := range watermarks {
-		found.watermarks[gossip.Origin(f.Origin)] = gossip.Position(f.Position)
+		found.watermarks[gossip.Origin(f.Origin)] = f.Position
 	}
 	notes, err := n.dataDir.store.Notes()
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *Sim) openDataDir(n *node, previous gossip.Position) (disk, error) {
 		}
 	}
 	switch {
-	case id.Epoch != n.disk.epoch || gossip.Position(id.Previous) != previous:
+	case id.Epoch != n.disk.epoch || id.Previous != previous:
 		return disk{}, fmt.Errorf("the folder of n%d begins epoch %d after %v, want %d after %v",
 			n.index, id.Epoch, id.Previous, n.disk.epoch, previous)
 	case !maps.Equal(found.notes, n.disk.notes):
@@ -104,7 +104,7 @@ func (n *node) commitToDataDir(c *gossip.Commit) error {
 	b := diskstore.Batch{Own: c.Own, Records: slices.Clone(c.Records)}
 	n.set.JoinAll(b.Records)
 	for o, at := range c.Watermarks {
-		b.Watermarks = append(b.Watermarks, diskstore.Watermark{Origin: uint64(o), Position: diskstore.Position(at)})
+		b.Watermarks = append(b.Watermarks, diskstore.Watermark{Origin: uint64(o), Position: at})
 	}
 	for o, m := range c.Notes {
 		b.Notes = append(

@@ -18,7 +18,7 @@ import (
 
 // part is a part of a transfer that becomes a table. Its watermark claims its records.
 func part() Batch {
-	return Batch{Records: scattered(minTable, 3), Filling: true, Watermarks: []Watermark{{7, Position{1, 1}}}}
+	return Batch{Records: scattered(minTable, 3), Filling: true, Watermarks: []Watermark{watermark(7, 1, 1)}}
 }
 
 // mustKeep checks that the data directory opens, and holds b and the one record before it if b was acknowledged or its

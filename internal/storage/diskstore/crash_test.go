@@ -120,7 +120,7 @@ func TestCommitsOfOneDigestJoin(t *testing.T) {
 				err := s.Commit(Batch{
 					Records:    []rescind.Record{r},
 					Own:        uint64(1 + i*8 + w),
-					Watermarks: []Watermark{{7, Position{uint64(i), uint64(1000 - i)}}},
+					Watermarks: []Watermark{watermark(7, uint64(i), uint64(1000-i))},
 				})
 				if err != nil {
 					t.Error(err)
@@ -134,7 +134,7 @@ func TestCommitsOfOneDigestJoin(t *testing.T) {
 	for _, s := range []*Store{s, open(t, fs.CrashClone(vfs.CrashCloneCfg{}))} {
 		got, watermarks, err := contents(s)
 		if err != nil || !maps.Equal(got, set{want.Digest: want}) ||
-			!slices.Equal(watermarks, []Watermark{{7, Position{19, 981}}}) {
+			!slices.Equal(watermarks, []Watermark{watermark(7, 19, 981)}) {
 			t.Errorf("%v, %v, %v; want %v", got, watermarks, err, want)
 		}
 	}
@@ -148,15 +148,17 @@ func TestWatermarksAreKeptAndForgotten(t *testing.T) {
 	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
-	commit(t, s, Batch{Watermarks: []Watermark{{1, Position{2, 3}}, {4, Position{5, 9}}, {8, Position{1, 1}}}})
-	commit(t, s, Batch{Watermarks: []Watermark{{4, Position{6, 1}}, {8, Position{2, 2}}}, Forget: []uint64{1, 8, 99}})
-	want := []Watermark{{4, Position{6, 1}}}
+	commit(t, s, Batch{Watermarks: []Watermark{watermark(1, 2, 3), watermark(4, 5, 9), watermark(8, 1, 1)}})
+	commit(t, s, Batch{
+		Watermarks: []Watermark{watermark(4, 6, 1), watermark(8, 2, 2)}, Forget: []uint64{1, 8, 99},
+	})
+	want := []Watermark{watermark(4, 6, 1)}
 	if _, got, err := contents(open(t, fs.CrashClone(vfs.CrashCloneCfg{}))); err != nil || !slices.Equal(got, want) {
 		t.Errorf("watermarks %v, %v; want %v", got, err, want)
 	}
 	// A forgotten origin starts again from wherever it is.
-	commit(t, s, Batch{Watermarks: []Watermark{{1, Position{1, 1}}}})
-	if _, got, err := contents(s); err != nil || len(got) != 2 || got[0] != (Watermark{1, Position{1, 1}}) {
+	commit(t, s, Batch{Watermarks: []Watermark{watermark(1, 1, 1)}})
+	if _, got, err := contents(s); err != nil || len(got) != 2 || got[0] != watermark(1, 1, 1) {
 		t.Errorf("watermarks %v, %v", got, err)
 	}
 }

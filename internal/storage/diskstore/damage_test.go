@@ -85,7 +85,7 @@ func used(t testing.TB) (want set, crashed, closed dataDir) {
 	write := func(from, to uint64) {
 		for i := from; i < to; i++ {
 			r := record(i, far+rescind.Millis(i*1e5))
-			commit(t, s, Batch{Records: []rescind.Record{r}, Own: i + 1, Watermarks: []Watermark{{i % 3, Position{1, i}}}})
+			commit(t, s, Batch{Records: []rescind.Record{r}, Own: i + 1, Watermarks: []Watermark{watermark(i%3, 1, i)}})
 			want.join(r)
 		}
 	}

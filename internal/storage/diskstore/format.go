@@ -176,6 +176,6 @@ func watermarkOf(key, value []byte) (Watermark, error) {
 	}
 	return Watermark{
 		Origin:   binary.BigEndian.Uint64(key[1:]),
-		Position: Position{binary.BigEndian.Uint64(value), binary.BigEndian.Uint64(value[8:])},
+		Position: Position{Epoch: binary.BigEndian.Uint64(value), Seq: binary.BigEndian.Uint64(value[8:])},
 	}, nil
 }

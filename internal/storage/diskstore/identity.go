@@ -10,10 +10,11 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
+	"rescind/internal/progress"
 )
 
 // Position identifies a point in the records that one origin has accepted: the first Seq records of Epoch.
-type Position struct{ Epoch, Seq uint64 }
+type Position = progress.Position
 
 // Watermark states that this node holds all records of Origin up to Position.
 type Watermark struct {
@@ -125,7 +126,7 @@ func (s *Store) begin(opt Options) error {
 		}
 		m.keyCheck = opt.KeyCheck
 	}
-	s.identity.Previous = Position{m.epoch, own}
+	s.identity.Previous = Position{Epoch: m.epoch, Seq: own}
 	complete, err := s.readComplete()
 	if err != nil {
 		return err

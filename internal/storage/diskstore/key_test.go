@@ -34,7 +34,7 @@ func TestDataDirGetsAKey(t *testing.T) {
 		t.Errorf("the origin is %x, that of its key %x", id.Origin, id.Key.Origin())
 	case id.Former != 42:
 		t.Errorf("the former origin is %x, want 2a", id.Former)
-	case id.Previous != Position{epoch, 7} || id.Epoch <= epoch:
+	case id.Previous != Position{Epoch: epoch, Seq: 7} || id.Epoch <= epoch:
 		t.Errorf("the new origin begins epoch %d after %v, want one after %d, 7", id.Epoch, id.Previous, epoch)
 	}
 	if err := s.Close(); err != nil {

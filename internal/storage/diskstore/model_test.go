@@ -40,7 +40,7 @@ func TestDropFreesTheDisk(t *testing.T) {
 // FuzzEntries: whatever the disk says, decoding and joining end without a
 // panic, and what is read is what was written.
 func FuzzEntries(f *testing.F) {
-	r, at := record(7, far), Watermark{1, Position{2, 3}}
+	r, at := record(7, far), watermark(1, 2, 3)
 	f.Add(recordKey(r), recordValue(r), recordValue(record(8, far)))
 	f.Add(watermarkKey(1), watermarkValue(at), watermarkValue(at))
 	f.Add(keyOwn, make([]byte, 8), []byte("12345678"))

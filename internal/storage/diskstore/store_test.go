@@ -208,7 +208,8 @@ func TestEpochsRise(t *testing.T) {
 		}
 		id := s.Identity()
 		if id.Origin == 0 || id.Epoch > 2e12 || i == 0 && id.Previous != (Position{}) ||
-			i > 0 && (id.Origin != last.Origin || id.Epoch <= last.Epoch || id.Previous != Position{last.Epoch, uint64(i - 1)}) {
+			i > 0 && (id.Origin != last.Origin || id.Epoch <= last.Epoch ||
+				id.Previous != Position{Epoch: last.Epoch, Seq: uint64(i - 1)}) {
 			t.Errorf("open %d: identity %+v after %+v", i, id, last)
 		}
 		last = id
@@ -278,4 +279,8 @@ func ExampleStore_Load() {
 	// Output:
 	// 2096-10-02 07:06:40
 	// 2096-10-02 08:06:40
+}
+
+func watermark(origin, epoch, seq uint64) Watermark {
+	return Watermark{Origin: origin, Position: Position{Epoch: epoch, Seq: seq}}
 }
