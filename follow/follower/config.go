@@ -13,6 +13,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/internal/keys"
 	"rescind/internal/netpolicy"
+	"rescind/internal/replica"
 )
 
 // Config configures a follower. Parents is required. Key is also required if any address is not a loopback address.
@@ -52,22 +53,11 @@ type Config struct {
 	Now func() time.Time
 }
 
-// Policy holds the settings that [Node.SetPolicy] can change.
-type Policy struct {
-	// RejectStale makes Check return rescind.Stale when the staleness bound is unknown or exceeds MaxStaleness.
-	// Otherwise Check always answers from the revocations that this node has. A MaxStaleness of 0 means 10 s.
-	RejectStale  bool
-	MaxStaleness time.Duration
+// Policy holds the settings that [Node.SetPolicy] can change: RejectStale, MaxStaleness, VersionWait and Ack. A member
+// has the same settings. For their meanings, run go doc rescind/internal/replica.Policy.
+type Policy = replica.Policy
 
-	// VersionWait is the longest time that WaitFor waits. 0 means 1 s.
-	VersionWait time.Duration
-
-	// Ack replaces rescind.AckDefault in revocations made at this node or forwarded by it.
-	// 0 leaves the choice to the member that stores the revocation.
-	Ack rescind.Ack
-}
-
-func (p Policy) validate() error {
+func validatePolicy(p Policy) error {
 	if p.MaxStaleness < 0 || p.VersionWait < 0 {
 		return errNegative
 	}
@@ -85,7 +75,7 @@ func (c Config) Validate() error {
 // withDefaults returns c with defaults in place of zero values, and its parsed keys, or an error if c is invalid.
 func (c Config) withDefaults() (Config, stream.Keys, error) {
 	fail := func(err error) (Config, stream.Keys, error) { return c, stream.Keys{}, fmt.Errorf("follower: %w", err) }
-	err := c.Policy.validate()
+	err := validatePolicy(c.Policy)
 	if err != nil {
 		return fail(err)
 	}

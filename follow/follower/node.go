@@ -99,7 +99,7 @@ func Start(cfg Config) (*Node, error) {
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.replica = replica.New(replica.Config{
 		Set: n.set, Alive: n.alive, Ready: n.KnowsTime, Staleness: n.Staleness, Changed: n.publishEvent,
-		MaxLifetime: cmp.Or(cfg.MaxLifetime, defaultLifetime), Policy: replica.Policy(cfg.Policy),
+		MaxLifetime: cmp.Or(cfg.MaxLifetime, defaultLifetime), Policy: cfg.Policy,
 	})
 	n.writes = newWrites(n.replica, cfg.Logger.With("node", cfg.Name))
 	instance := rand.Uint64() | 1
@@ -240,10 +240,10 @@ func (n *Node) WaitFor(ctx context.Context, version string) error {
 
 // SetPolicy applies p to all calls that start afterwards. If it returns an error, nothing has changed.
 func (n *Node) SetPolicy(p Policy) error {
-	if err := p.validate(); err != nil {
+	if err := validatePolicy(p); err != nil {
 		return fmt.Errorf("follower: Policy: %w", err)
 	}
-	n.replica.SetPolicy(replica.Policy(p))
+	n.replica.SetPolicy(p)
 	return nil
 }
 

@@ -79,6 +79,7 @@ func followKey(cfg *config.Config) (string, error) {
 	return stream.DeriveKeys(keys.Secret(key), cfg.Cluster.Name).RelayText(), nil
 }
 
+// followPolicy returns the settings in p that a follower has.
 func followPolicy(p cluster.Policy) follower.Policy {
 	return follower.Policy{
 		RejectStale: p.RejectStale, MaxStaleness: p.MaxStaleness, VersionWait: p.VersionWait, Ack: p.Ack,
@@ -100,7 +101,8 @@ func (*followerAdapter) GossipAddr() string { return "" }
 
 func (f *followerAdapter) Shutdown(context.Context) error { return f.Close() }
 
-// Watch converts the follower's events to those of a member.
+// Watch converts the follower's events to those of a member. The two types cannot be one, because both are released
+// and their fields differ.
 func (f *followerAdapter) Watch(ctx context.Context) iter.Seq[cluster.Event] {
 	events := f.Node.Watch(ctx)
 	return func(yield func(cluster.Event) bool) {
@@ -119,7 +121,8 @@ func (f *followerAdapter) Watch(ctx context.Context) iter.Seq[cluster.Event] {
 	}
 }
 
-// Status converts the follower's status to that of a member.
+// Status converts the follower's status to that of a member. The two types cannot be one, because both are released
+// and they give different types to the fields Staleness and NotEnforcing.
 func (f *followerAdapter) Status() cluster.Status {
 	s := f.Node.Status()
 	status := cluster.Status{

@@ -13,17 +13,19 @@ const (
 	DefaultVersionWait  = time.Second
 )
 
-// Policy holds the settings that members and followers share and that can change at run time.
+// Policy holds the settings that members and followers share and that can change at run time. It is public as
+// follower.Policy, so the compatibility promise covers its fields.
 type Policy struct {
-	// RejectStale makes Check answer rescind.Stale while the staleness is unknown or
-	// exceeds MaxStaleness. A zero MaxStaleness means DefaultMaxStaleness.
+	// RejectStale makes Check return rescind.Stale when the staleness bound is unknown or exceeds MaxStaleness.
+	// Otherwise Check always answers from the revocations that this node has. A MaxStaleness of 0 means 10 s.
 	RejectStale  bool
 	MaxStaleness time.Duration
 
-	// VersionWait bounds WaitFor. Zero means DefaultVersionWait.
+	// VersionWait is the longest time that WaitFor waits. 0 means 1 s.
 	VersionWait time.Duration
 
-	// Ack replaces rescind.AckDefault. On a follower, zero leaves the choice to the member.
+	// Ack replaces rescind.AckDefault in revocations made at this node or forwarded by it. On a follower, 0 leaves the
+	// choice to the member that stores the revocation.
 	Ack rescind.Ack
 }
 
