@@ -1,6 +1,18 @@
 // Package rescind defines the types and errors that all packages of Rescind share. Rescind revokes JSON Web Tokens
-// (JWTs) before they expire. This package does nothing by itself: package cluster runs a node, package token
-// verifies tokens, and package token/issuer issues them.
+// (JWTs) before they expire. This package does nothing by itself.
+//
+// # Where to start
+//
+// Most programs need three packages:
+//
+//   - [rescind/guard/auto] opens a node as the environment describes it, and returns a guard.
+//   - [rescind/guard] protects routes and logs users out.
+//   - [rescind/token] gives a handler the token's claims, and has the finer settings of verification.
+//
+// To configure the node in code, use [rescind/cluster] for a member or [rescind/follow/follower] for a follower. To
+// issue tokens, use [rescind/token/issuer]. To test handlers, use [rescind/rescindtest].
+//
+// # Revocations
 //
 // A [Revocation] is an order to reject, until ExpiresAt, every token from Issuer whose claim named by Scope equals
 // ID and that was issued at or before IssuedBefore. A node stores a revocation as a [Record], in which a keyed

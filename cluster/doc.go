@@ -5,6 +5,8 @@
 // local memory, without I/O, waiting or allocation. [Node.Revoke] returns once the revocation is in this node's
 // storage and on as many other nodes as the caller asked for. [Node.Consume] accepts a one-time token once.
 //
+// Most programs do not import this package, because [rescind/guard/auto] opens a member for them.
+//
 // # Design
 //
 // A [Node] consists of the components below. Each component is a type that owns its fields, and the type's comment

@@ -8,8 +8,11 @@
 //	http.Handle("GET /me", g.Protect(me))
 //	http.HandleFunc("POST /logout", g.Logout)
 //
-// The node comes from cluster.Open or follower.Open. This package links neither, so a program that only follows a
-// cluster links no storage engine. For anything that a Guard does not offer, use package token.
+// Most programs need three packages: [rescind/guard/auto] opens the node and the guard in one call, this package
+// protects routes and logs out, and [rescind/token] has the claims and anything else that a Guard does not offer.
+//
+// For [New], the node comes from cluster.Open or follower.Open. This package links neither, so a program that only
+// follows a cluster links no storage engine.
 package guard
 
 import (

@@ -2,6 +2,9 @@
 // Create a [Verifier] with [NewVerifier], then call [Verifier.Verify] or wrap a net/http handler with [Middleware].
 // To issue tokens, see the subpackage issuer. The subpackage signing holds the signing keys.
 //
+// Most programs get their verifier from [rescind/guard/auto] and [rescind/guard], and use this package only for
+// [FromContext] and [TrustedIssuer].
+//
 // # What it guarantees
 //
 //   - Each token has one identity. Before any library sees a token, a strict parser rejects everything that two

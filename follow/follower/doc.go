@@ -12,6 +12,8 @@
 // Staleness bounds how far that copy may lag. Revoke forwards a revocation to a member, which stores it, and
 // returns that member's receipt.
 //
+// [rescind/guard/auto] can also open a follower, from the environment, but it links a member's code as well.
+//
 // # What a follower gives up
 //
 //   - While no parent is reachable, checks continue and Staleness grows. Revoke applies the revocation locally,

@@ -8,6 +8,8 @@
 //	http.Handle("GET /me", g.Protect(me))
 //	http.HandleFunc("POST /logout", g.Logout)
 //
+// Most programs need only this package, [rescind/guard] for the guard's methods, and [rescind/token] for the claims.
+//
 // The RESCIND_* variables are those of 'rescind serve'. They decide what the replica is:
 //
 //   - With RESCIND_GOSSIP_JOIN or RESCIND_NATS_URL, and RESCIND_CLUSTER_KEY, it is a member that keeps the list in

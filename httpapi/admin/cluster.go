@@ -157,6 +157,7 @@ type bucketJSON struct {
 	Count  uint64   `json:"count"`    // in this bucket alone
 }
 
+// GetCluster serves GET /v1/cluster, which reports the node's status and its view of the cluster.
 func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 	st := e.Node.Status()
 	wire.Write(w, http.StatusOK, ClusterStatus{

@@ -11,6 +11,7 @@ import (
 // BucketWidth is the span of expiry times that share a bucket.
 const BucketWidth = rescind.BucketWidth
 
+// These types describe the ranges of records that anti-entropy compares.
 type (
 	Bucket = rescind.Bucket // a span of expiry times
 	Bound  = rescind.Bound  // a place in the order of buckets and digests
