@@ -170,6 +170,8 @@ func (l *loop) handleEvents(ctx context.Context) error {
 			l.batch = append(l.batch, p)
 			l.takeProposals()
 			l.proposeBatch()
+		case <-l.writer.wantsAcks:
+			l.core.RequestAcks()
 		case m := <-l.network.inbox.messages:
 			l.stepDeferred() // They arrived earlier.
 			l.step(m)
@@ -216,9 +218,7 @@ func (l *loop) tick() error {
 	}
 	l.lastTick = now
 	l.core.SetForgetAfter(l.state.currentPolicy().ForgetAfter)
-	if l.state.needsTightBound() {
-		l.core.Hurry()
-	}
+	l.core.SetHurry(l.state.needsTightBound())
 	l.core.Tick(now, l.state.nowMillis())
 	l.publish()
 	switch {

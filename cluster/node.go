@@ -142,6 +142,7 @@ func (n *Node) assemble() {
 	n.writer = &writer{
 		name: cfg.Name, state: n.state, life: n.life, mode: n.mode, store: n.store, records: n.records,
 		replica: n.replica, gate: newAckGate(cfg, n.state), proposals: make(chan proposal, maxProposals),
+		wantsAcks: make(chan struct{}, 1),
 	}
 	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, mode: n.mode}
 	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}
@@ -243,7 +244,7 @@ func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&
 // node's staleness may exceed that limit, CheckWithin returns Stale instead of Valid. A node's staleness is usually
 // below 500 ms; but see [Node.ExpectMaxStaleness].
 func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
-	n.ExpectMaxStaleness(max)
+	n.keepFresh(max, keepFreshFor)
 	v, fresh := n.replica.CheckWithin(&t, max)
 	if !fresh {
 		n.counters.TooStale.Add(1)
@@ -255,25 +256,12 @@ func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
 // FreshWithin before Check. In the other order, the node could catch up between the two calls, and an outdated verdict
 // would appear fresh. FreshWithin does no I/O and never waits.
 func (n *Node) FreshWithin(max time.Duration) bool {
-	n.ExpectMaxStaleness(max)
+	n.keepFresh(max, keepFreshFor)
 	if n.replica.FreshWithin(max) {
 		return true
 	}
 	n.counters.TooStale.Add(1)
 	return false
-}
-
-// ExpectMaxStaleness announces that checks will use the staleness limit max. It matters only with Config.Memory.
-//
-// More than five such replicas send fewer heartbeats while nobody needs a tight bound, and their staleness then reaches
-// up to 10 s. A lower limit makes all replicas send frequent heartbeats for as long as this node runs. CheckWithin and
-// FreshWithin announce their limit themselves, but may fail for half a second after the first call. Call
-// ExpectMaxStaleness at the start to avoid that, as the option token.MaxStaleness does.
-func (n *Node) ExpectMaxStaleness(max time.Duration) {
-	if max < gossip.RelaxedStaleness && !n.state.askedTight.Load() {
-		n.state.askedTight.Store(true)
-		signal(n.network.inbox.wake)
-	}
 }
 
 // Staleness returns an upper bound on how far this node is behind the members in its member list.

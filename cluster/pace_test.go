@@ -70,3 +70,29 @@ func TestDeferredMessagesWakeTheLoopOnlyForAWaiter(t *testing.T) {
 		t.Errorf("%d messages are deferred and %d are urgent, want %d and 2", len(b.deferred), len(b.messages), maxDeferred)
 	}
 }
+
+func TestALoosenedPolicyAllowsSlowHeartbeatsAgain(t *testing.T) {
+	t.Parallel()
+	n := openReplica(t, Config{Name: "alone"})
+	for _, change := range []func(*Policy){
+		func(p *Policy) { p.RejectStale = true },
+		func(p *Policy) { p.MaxStaleness = 2 * time.Second },
+		func(p *Policy) { p.Ack = rescind.AckAll },
+	} {
+		loose, tight := *n.state.currentPolicy(), *n.state.currentPolicy()
+		change(&tight)
+		if err := n.SetPolicy(tight); err != nil || !n.state.needsTightBound() {
+			t.Errorf("%+v leaves heartbeats slow: %v", tight, err)
+		}
+		if err := n.SetPolicy(loose); err != nil || n.state.needsTightBound() {
+			t.Errorf("%+v keeps heartbeats fast: %v", loose, err)
+		}
+	}
+	n.FreshWithin(time.Second)
+	afterCheck := time.Duration(n.state.tightUntil.Load())
+	n.ExpectMaxStaleness(time.Second)
+	n.FreshWithin(time.Second)
+	if afterCheck > steady()+keepFreshFor || time.Duration(n.state.tightUntil.Load()) < forever {
+		t.Error("a check must keep heartbeats fast for an hour, and a route for good")
+	}
+}

@@ -86,6 +86,7 @@ type writer struct {
 	replica *replica.Replica
 
 	proposals chan proposal // The loop receives from this channel.
+	wantsAcks chan struct{} // A signal makes the loop ask all peers to acknowledge the records that it has sent.
 	acks      ackTracker    // The loop reports commits and acknowledgements to this tracker.
 	dedup     dedupCache
 }
@@ -137,6 +138,7 @@ func (w *writer) replicate(
 		}
 		if seq, ok := w.dedup.writtenEnough(record); ok && !changed {
 			w.acks.Rejoin(waiter, seq)
+			signal(w.wantsAcks) // The earlier writes may have asked only a sample of the peers.
 		} else if err := w.propose(ctx, record, waiter); err != nil {
 			return rescind.Receipt{}, err
 		}

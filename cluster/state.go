@@ -179,8 +179,8 @@ type nodeState struct {
 	view   atomic.Pointer[view]   // The pointer is nil until the storage is loaded.
 	// A copy of view.clockOff, so that Check need not load the view and test it for nil.
 	clockOff atomic.Bool
-	// A caller has asked for a staleness bound below gossip.RelaxedStaleness. The field is never reset.
-	askedTight atomic.Bool
+	// Until this time on the monotonic clock, callers need a staleness bound below gossip.RelaxedStaleness.
+	tightUntil atomic.Int64
 }
 
 func newNodeState(cfg Config, life *lifecycle) *nodeState {
@@ -226,14 +226,6 @@ func (s *nodeState) staleness() (bound time.Duration, known bool) {
 		return 0, true
 	}
 	return steady() - v.asOf, true
-}
-
-// needsTightBound reports whether the policy or a caller depends on frequent heartbeats: for a staleness bound, or
-// because the default ack level waits for each replica that counts as alive.
-func (s *nodeState) needsTightBound() bool {
-	p := s.currentPolicy()
-	return s.askedTight.Load() || p.RejectStale || p.MaxStaleness < gossip.RelaxedStaleness ||
-		dependsOnMembers(p.Ack)
 }
 
 // checkAccepting returns nil if the node may accept a new record now, and otherwise the error for the caller.
@@ -294,7 +286,9 @@ func (s *nodeState) handedOver(since time.Duration) bool {
 	if v == nil {
 		return true
 	}
+	// A killed replica can count as alive for seconds, so replicas soon settle for one holder.
+	needsAll := !s.traits.inMemory || v.at-since < gossip.HeartbeatEvery
 	return v.at > since && !v.awaitsSuccessor && !slices.ContainsFunc(v.members, func(m gossip.Member) bool {
-		return stateOf(m) == MemberAlive && v.counts(m) && m.Acked < v.durable
+		return needsAll && stateOf(m) == MemberAlive && v.counts(m) && m.Acked < v.durable
 	})
 }

@@ -29,6 +29,8 @@ type confirmer struct {
 	// peers for it. Both are 0 once any peer has acknowledged that number.
 	unconfirmed uint64
 	askAllAt    time.Duration
+
+	requestedTo uint64 // the last sequence number for which Core.RequestAcks has asked
 }
 
 // peerConfirmations is the confirmer's state for one epoch of a peer.
@@ -57,11 +59,13 @@ func (c *Core) ProposeSampled(now time.Duration, records []rescind.Record) (last
 }
 
 // RequestAcks asks all peers to acknowledge this node's records at once, including those of [Core.ProposeSampled]. It
-// repeats the last record, so a peer that has missed records also notices that.
+// repeats the last record, so a peer that has missed records also notices that. It asks only once for each record.
 func (c *Core) RequestAcks() {
-	c.confirmer.unconfirmed, c.confirmer.askAllAt = 0, 0
-	if records, _ := c.own.slice(c.own.received, c.own.received); c.cfg.Memory != nil && len(records) > 0 {
-		c.out.broadcastBatch(&Batch{First: c.own.received, Head: c.own.head, Records: records})
+	f, last := c.confirmer, c.own.received
+	f.unconfirmed, f.askAllAt = 0, 0
+	if records, _ := c.own.slice(last, last); c.cfg.Memory != nil && len(records) > 0 && last > f.requestedTo {
+		f.requestedTo = last
+		c.out.broadcastBatch(&Batch{First: last, Head: c.own.head, Records: records})
 	}
 }
 

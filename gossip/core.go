@@ -11,7 +11,7 @@ import (
 
 const (
 	// HeartbeatEvery is the interval between a node's heartbeats. Nodes with Config.Memory may use a longer one; see
-	// [Core.Hurry].
+	// [Core.SetHurry].
 	HeartbeatEvery = 250 * time.Millisecond
 
 	// TickWithin is the interval between ticks while a Core is waiting for something; see [Core.Next]. The caller

@@ -7,7 +7,7 @@ import (
 
 const (
 	// RelaxedStaleness is the staleness that a healthy node with Config.Memory stays below while its cluster sends
-	// heartbeats slowly. A caller that needs a lower bound must call [Core.Hurry].
+	// heartbeats slowly. A caller that needs a lower bound must call [Core.SetHurry].
 	RelaxedStaleness = 10 * time.Second
 
 	// intervalPerMember makes the slow heartbeat interval grow with the cluster, so that each node receives about 20
@@ -38,14 +38,14 @@ const (
 type pace struct {
 	core *Core
 
-	hurried  bool          // Core.Hurry has been called. The field is never reset.
+	hurried  bool          // This is the last argument of Core.SetHurry.
 	patient  bool          // This node is patient, as of the last tick.
 	slowdown time.Duration // The next periodic heartbeat follows the last one within HeartbeatEvery plus slowdown.
 }
 
-// Hurry makes the whole cluster send heartbeats every [HeartbeatEvery] for as long as this node runs. Call it when a
-// staleness bound below [RelaxedStaleness] is needed. It has no effect without Config.Memory.
-func (c *Core) Hurry() { c.heartbeats.pace.hurried = true }
+// SetHurry states whether the caller needs a staleness bound below [RelaxedStaleness]. While it does, the whole cluster
+// sends heartbeats every [HeartbeatEvery]. SetHurry has no effect without Config.Memory.
+func (c *Core) SetHurry(hurried bool) { c.heartbeats.pace.hurried = hurried }
 
 // update reconsiders whether this node is patient. It reports whether slow heartbeats must end now.
 func (p *pace) update(now time.Duration) (mustSpeedUp bool) {

@@ -66,7 +66,7 @@ func TestOneReplicaInAHurrySpeedsUpAll(t *testing.T) {
 	t.Parallel()
 	f := relaxedFleet(t, 20)
 	r := f.replicas[0]
-	r.core.Hurry()
+	r.core.SetHurry(true)
 	r.tickAt = f.now
 	isFresh := func() bool { return f.staleness(r) < 600*time.Millisecond }
 	f.mustReach(t, "a tight bound", 100*time.Millisecond, isFresh)
@@ -75,6 +75,8 @@ func TestOneReplicaInAHurrySpeedsUpAll(t *testing.T) {
 			t.Fatalf("the staleness is %v", f.staleness(r))
 		}
 	})
+	r.core.SetHurry(false)
+	f.mustReach(t, "slowing down again", 3*time.Second, func() bool { return !isFresh() })
 }
 
 // Reports on a killed replica pass through deferred heartbeats, which must not keep it alive.
@@ -143,6 +145,9 @@ func TestOnlyASampleAcknowledgesAtOnce(t *testing.T) {
 	acksFor(func() {})
 	if acksFor(r.core.RequestAcks); !allHold(last.seq) {
 		t.Errorf("after RequestAcks, the members are %v", r.core.Members(f.now))
+	}
+	if r.core.RequestAcks(); len(r.core.Ready(f.now).Send) > 0 {
+		t.Error("RequestAcks asks twice for one record")
 	}
 	f.logOut(r, f.wall(r))
 	if acksFor(func() { r.core.Propose([]rescind.Record{last.record}) }); !allHold(last.seq + 2) {
