@@ -25,10 +25,7 @@ func checkURL(rawURL string) error {
 	if err != nil || u.Host == "" || u.User != nil {
 		return errors.New("must be an absolute URL without user and password")
 	}
-	if u.Scheme == "https" || u.Scheme == "http" && netpolicy.IsLoopback(u.Host) {
-		return nil
-	}
-	return errors.New("must be https, or http on loopback")
+	return netpolicy.CheckURL(rawURL)
 }
 
 // peerClient returns a copy of c, or a new client, that follows no redirect: the
@@ -71,7 +68,7 @@ func readAnswer(resp *http.Response, limit int) ([]byte, error) {
 	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(limit)+1))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("read the response: %w", withoutURL(err))
+		return nil, fmt.Errorf("read the response: %w", netpolicy.WithoutURL(err))
 	case len(body) > limit:
 		return nil, errTooLarge
 	}
@@ -90,15 +87,6 @@ func authorize(r *http.Request, read func() (string, error)) error {
 	}
 	r.Header.Set("Authorization", "Bearer "+secret)
 	return nil
-}
-
-// withoutURL unwraps the error of an HTTP client, which repeats the URL with its
-// query.
-func withoutURL(err error) error {
-	if u, ok := errors.AsType[*url.Error](err); ok {
-		return u.Err
-	}
-	return err
 }
 
 // retryAfter returns the delay that the response behind err has asked for, or 0.

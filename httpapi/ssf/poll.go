@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/netpolicy"
+
 	"github.com/go-json-experiment/json"
 )
 
@@ -147,7 +149,7 @@ func (p *Poller) exchange(ctx context.Context, request pollRequest) (*pollRespon
 	}
 	resp, err := p.client.Do(r)
 	if err != nil {
-		return nil, fmt.Errorf("poll: %w", withoutURL(err))
+		return nil, fmt.Errorf("poll: %w", netpolicy.WithoutURL(err))
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {

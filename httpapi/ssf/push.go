@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/netpolicy"
 	"rescind/internal/telemetry"
 
 	"github.com/go-json-experiment/json"
@@ -121,7 +122,7 @@ func (t *Transmitter) pushOne(ctx context.Context, o *outlet, e entry) error {
 	}
 	resp, err := t.client.Do(r)
 	if err != nil {
-		return fmt.Errorf("push: %w", withoutURL(err))
+		return fmt.Errorf("push: %w", netpolicy.WithoutURL(err))
 	}
 	defer resp.Body.Close()
 	switch resp.StatusCode {

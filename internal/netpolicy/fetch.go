@@ -83,7 +83,7 @@ func Download(ctx context.Context, client *http.Client, rawURL string, d Documen
 	req.Header.Set("Accept", d.Accept)
 	resp, err := client.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("asking for %s: %w", d.Name, withoutURL(err))
+		return nil, fmt.Errorf("asking for %s: %w", d.Name, WithoutURL(err))
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
@@ -99,9 +99,9 @@ func Download(ctx context.Context, client *http.Client, rawURL string, d Documen
 	return body, nil
 }
 
-// withoutURL unwraps the error of an HTTP client, which repeats the URL with
+// WithoutURL unwraps the error of an HTTP client, which repeats the URL with
 // its query.
-func withoutURL(err error) error {
+func WithoutURL(err error) error {
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		return u.Err
 	}
