@@ -18,11 +18,18 @@ type load struct {
 	within    time.Duration // the time within which an anti-entropy pass must end
 }
 
-var loads = []load{
-	{1_000, 2 * time.Millisecond, time.Second},
-	{1_000, 40 * time.Millisecond, 4 * time.Second},
-	{10_000, 4 * time.Millisecond, 2 * time.Second},
-	{10_000, 40 * time.Millisecond, 10 * time.Second},
+// loads returns the loads to try. Without -sim.large, each rate meets one latency.
+func loads() []load {
+	all := []load{
+		{1_000, 40 * time.Millisecond, 4 * time.Second},
+		{10_000, 4 * time.Millisecond, 2 * time.Second},
+		{1_000, 2 * time.Millisecond, time.Second},
+		{10_000, 40 * time.Millisecond, 10 * time.Second},
+	}
+	if *large {
+		return all
+	}
+	return all[:2]
 }
 
 func (l load) String() string { return fmt.Sprintf("%d a second over %v", l.perSecond, l.latency) }
@@ -67,7 +74,7 @@ func (s scenario) busyUntil(l load, within time.Duration, done func() bool) {
 // In a busy cluster, a starting node becomes ready, and still finds the records that its snapshot omitted.
 func TestReadyWhileOthersWrite(t *testing.T) {
 	t.Parallel()
-	for _, l := range loads {
+	for _, l := range loads() {
 		t.Run(l.String(), func(t *testing.T) {
 			s := behindAfterRestart(t)
 			omitted := s.stock(s.nodes[:2])
@@ -85,7 +92,7 @@ func TestReadyWhileOthersWrite(t *testing.T) {
 
 func TestRepairedWhileOthersWrite(t *testing.T) {
 	t.Parallel()
-	for _, l := range loads {
+	for _, l := range loads() {
 		t.Run(l.String(), func(t *testing.T) {
 			s := newScenario(t, 3)
 			s.lasting, s.latency = true, l.latency
@@ -99,6 +106,9 @@ func TestRepairedWhileOthersWrite(t *testing.T) {
 
 // During this snapshot transfer, each stream grows by more than the repair logs hold, and some batches are lost.
 func TestTransferOutlastsTheLogs(t *testing.T) {
+	if !*large {
+		t.Skip("writes more than 280,000 records; run it with -sim.large")
+	}
 	t.Parallel()
 	s, l := behindAfterRestart(t), load{perSecond: 20_000, latency: 40 * time.Millisecond}
 	s.busyUntil(l, time.Minute, func() bool { return s.next > 140_000 })
@@ -126,7 +136,7 @@ func TestTransferOutlastsTheLogs(t *testing.T) {
 // Records that arrive during a repair must not need another repair, however slow the reply is.
 func TestRepairEndsWhileOthersWrite(t *testing.T) {
 	t.Parallel()
-	for _, l := range append(loads, load{perSecond: 2_000, latency: 300 * time.Millisecond}) {
+	for _, l := range append(loads(), load{perSecond: 2_000, latency: 300 * time.Millisecond}) {
 		t.Run(l.String(), func(t *testing.T) {
 			s := newScenario(t, 3)
 			s.lasting, s.latency = true, l.latency

@@ -91,9 +91,9 @@ func (p *passers) worstBound(d time.Duration, nodes ...int) (worst time.Duration
 // joining node still becomes ready only with all of their revocations.
 func TestLeaversDoNotSlowTheLiving(t *testing.T) {
 	t.Parallel()
-	leavers := 1000
-	if testing.Short() { // A thousand take many minutes with the race detector.
-		leavers = 100
+	leavers := 100
+	if *large {
+		leavers = 1000
 	}
 	p := newPassers(t, Options{Nodes: 4})
 	p.down(3)

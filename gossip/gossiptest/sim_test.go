@@ -13,7 +13,7 @@ import (
 var (
 	seeds = flag.Int("sim.seeds", 20, "how many seeds TestSim runs")
 	first = flag.Uint64("sim.first", 1, "the first of them; a failing seed replays with -sim.first=N -sim.seeds=1")
-	large = flag.Bool("sim.large", false, "compare sets of a million records in every test of anti-entropy")
+	large = flag.Bool("sim.large", false, "run the scenarios at full size, such as sets of a million records")
 )
 
 // TestSim simulates an open cluster once for each seed.
