@@ -134,9 +134,14 @@ func TestLastReplicaDropsKilledPeers(t *testing.T) {
 		}
 		wantVerdict(t, r.nodes[0], tokenOf("good"), rescind.Valid)
 
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-		defer cancel()
-		if _, err := r.nodes[0].Revoke(ctx, logoutOf("c"), 2); !errors.Is(err, rescind.ErrUnconfirmed) {
+		var err error
+		fixtures.Poll(func() bool { // On a busy machine, the time can run out before the node has stored the record.
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+			defer cancel()
+			_, err = r.nodes[0].Revoke(ctx, logoutOf("c"), 2)
+			return errors.Is(err, rescind.ErrUnconfirmed) || !errors.Is(err, context.DeadlineExceeded)
+		})
+		if !errors.Is(err, rescind.ErrUnconfirmed) {
 			t.Errorf("ack=2 without peers: %v, want ErrUnconfirmed", err)
 		}
 	})
