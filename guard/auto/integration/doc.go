@@ -1,5 +1,5 @@
 // Package integration tests replicas without disks as real processes, with a DNS server and a NATS server.
 //
-// Each replica is the README's program, built in a module outside the checkout. The tests assert no durations, but log
-// them: run "go test -v" to see how long a cold start or a logout took.
+// Each replica is the README's program. The tests assert no durations, but log them: run "go test -v" to see
+// how long a cold start or a logout took.
 package integration
