@@ -39,7 +39,7 @@ type Members interface {
 
 // Limits restricts the resources that the followers of one parent may use. Zero values mean the defaults.
 type Limits struct {
-	// Max is the maximum number of followers. Further ones are told to try another parent. 0 means 1,000.
+	// Max is the maximum number of followers. Further ones are directed to another parent. 0 means 1,000.
 	Max int
 	// Snapshots is the maximum number of concurrent snapshot transfers. 0 means GOMAXPROCS.
 	Snapshots int

@@ -28,7 +28,7 @@ type Certificates struct {
 	Names []string
 }
 
-// certificates are Certificates that are good. A nil one admits nobody.
+// certificates holds validated Certificates. A nil value admits nobody.
 type certificates struct {
 	pool    *x509.CertPool
 	roots   []*x509.Certificate
@@ -77,9 +77,8 @@ var (
 	errOtherCertificate = errors.New("httpapi: the client certificate matches none of the administrators' names")
 )
 
-// who returns the operator that chain, as the client sent it, certifies at now. All
-// is verified anew for each request: a connection may be older than a
-// revocation, and a resumed one was not verified by the handshake.
+// who returns the operator that the client's chain certifies at now. It verifies the chain for each request, because a
+// connection may be older than a revocation, and the handshake of a resumed connection verifies nothing.
 func (ad *certificates) who(chain []*x509.Certificate, now time.Time) (string, error) {
 	if ad == nil || len(chain) == 0 {
 		return "", errNoCertificate
@@ -98,7 +97,7 @@ func (ad *certificates) who(chain []*x509.Certificate, now time.Time) (string, e
 func (ad *certificates) verify(chain []*x509.Certificate, now time.Time) error {
 	leaf, between := chain[0], x509.NewCertPool()
 	if !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageClientAuth) {
-		// to crypto/x509 one without usages is for all
+		// crypto/x509 treats a certificate without usages as valid for all of them.
 		return errors.New("httpapi: the client certificate is not for client authentication")
 	}
 	for _, c := range chain[1:] {
@@ -118,8 +117,8 @@ func (ad *certificates) verify(chain []*x509.Certificate, now time.Time) error {
 	return err
 }
 
-// unrevoked looks at all of a chain but the root. An authority between has no list
-// here, and what it certifies can't be vouched for.
+// unrevoked checks every certificate of a chain except the root. An intermediate authority has no revocation list here,
+// so the certificates that it issued cannot be vouched for.
 func (ad *certificates) unrevoked(chain []*x509.Certificate, now time.Time) error {
 	if len(ad.revoked) == 0 {
 		return nil
@@ -161,8 +160,7 @@ func bears(c *x509.Certificate, name string) bool {
 	return false
 }
 
-// crossOrigin keeps foreign pages from using the certificate that a browser shows
-// by itself.
+// crossOrigin keeps foreign pages from using the certificate that a browser presents automatically.
 var crossOrigin = http.NewCrossOriginProtection()
 
 // Certified returns the name of the administrator whose certificate r's connection presented, or an error if there

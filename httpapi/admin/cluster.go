@@ -101,7 +101,7 @@ func followersOf(s *cluster.FollowStats) *followersJSON {
 	return all
 }
 
-// problemJSON is something that is wrong right now, in words.
+// problemJSON describes a current finding.
 type problemJSON struct {
 	Name     string `json:"name"`
 	Severity string `json:"severity"` // notice, warning or critical; the worst come first
@@ -124,8 +124,7 @@ type memberJSON struct {
 	Behind      uint64   `json:"behind"`
 	Unacked     uint64   `json:"unacked"`
 
-	// ClockSkewMS is by how much its clock is ahead of this node's, give or take
-	// ClockErrorMS.
+	// ClockSkewMS is how far the member's clock is ahead of this node's, give or take ClockErrorMS.
 	ClockSkewMS  float64 `json:"clock_skew_ms"`
 	ClockErrorMS float64 `json:"clock_error_ms"`
 }
@@ -138,7 +137,7 @@ type revocationsJSON struct {
 	ByScope  map[string]int `json:"by_scope"`
 }
 
-// comparisonsJSON counts the comparisons that the node began.
+// comparisonsJSON counts the anti-entropy rounds that the node began.
 type comparisonsJSON struct {
 	Equal      uint64 `json:"equal"`
 	Different  uint64 `json:"different"`

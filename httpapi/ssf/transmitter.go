@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// maxPending bounds what waits in memory to be written to the log, in bytes.
+	// maxPending limits the bytes that wait in memory to be written to the log.
 	maxPending = 8 << 20
 
 	pollsAtOnce = 2 // of one receiver, kept open
@@ -74,12 +74,12 @@ type Transmitter struct {
 	client  *http.Client
 	outlets []*outlet
 	self    atomic.Pointer[identity]
-	loaded  atomic.Bool // the node has been ready; a clock in doubt does not take that back
+	loaded  atomic.Bool // the node has been ready, even if its clock is in doubt now
 
 	mu      sync.Mutex // guards pending, held and lost
 	pending []announcement
 	held    int    // bytes of pending
-	lost    uint64 // announcements that found no room
+	lost    uint64 // announcements that were dropped because the queue was full
 
 	wake    chan struct{} // holds one notice that something is pending
 	ctx     context.Context
@@ -98,8 +98,7 @@ func (t *Transmitter) SetIdentity(issuer string, signer Signer) {
 	t.self.Store(&identity{strings.Clone(issuer), signer})
 }
 
-// announcement is a revocation that receivers are to be told of, or a
-// verification that one has asked for.
+// announcement is a revocation to report to receivers, or a verification that a receiver has requested.
 type announcement struct {
 	notice
 	rev  rescind.Key // what is revoked
@@ -168,7 +167,7 @@ func (t *Transmitter) Issuer() string { return t.self.Load().issuer }
 // is counted as dropped. A crash within the next few milliseconds may lose the event, but not the revocation. Only
 // the scopes sid and sub produce events.
 func (t *Transmitter) Announce(rev rescind.Revocation, r rescind.Receipt, from Origin) {
-	// It is kept, and the caller's strings may lie in a buffer that is used again.
+	// Copy the strings, because they are kept and may lie in a buffer that the caller reuses.
 	rev.Issuer, rev.ID = strings.Clone(rev.Issuer), strings.Clone(rev.ID)
 	from.Issuer, from.Txn = strings.Clone(from.Issuer), strings.Clone(from.Txn)
 	s := subjectOf(rev.Key)
@@ -203,8 +202,7 @@ func (t *Transmitter) Announce(rev rescind.Revocation, r rescind.Receipt, from O
 	}
 }
 
-// txnOf names what a revocation came of, so that it is known again if it comes
-// round.
+// txnOf identifies the cause of a revocation, so that the event is recognised if it returns.
 func txnOf(from Origin) string {
 	switch {
 	case from.Txn == "":
@@ -252,8 +250,7 @@ func (t *Transmitter) enqueue(a announcement) {
 	}
 }
 
-// intake writes to the log what is announced: what comes during a write makes up
-// the next.
+// intake writes announcements to the log. Those that arrive during one write make up the next.
 func (t *Transmitter) intake() {
 	failures := 0
 	for closing := false; !closing; {
@@ -321,8 +318,8 @@ func (t *Transmitter) store(all []announcement) error {
 	return failure
 }
 
-// shouldNotify reports whether the receiver gets an announcement: not back what it told
-// itself, and nothing that has come round to it in a ring of transmitters.
+// shouldNotify reports whether the receiver gets an announcement. It gets no event that it sent itself, and none that
+// has returned through a ring of transmitters.
 func (o *outlet) shouldNotify(a announcement) bool {
 	if a.to != nil {
 		return a.to == o
@@ -331,7 +328,7 @@ func (o *outlet) shouldNotify(a announcement) bool {
 		o.announced.first(fmt.Sprintf("%q%q%v%q%q", a.Event, a.Txn, a.rev.Scope, a.rev.Issuer, a.rev.ID))
 }
 
-// entry is what the log keeps of an announcement to one receiver.
+// entry is the stored form of an announcement to one receiver.
 func (a announcement) entry(queue string, seq uint64) (LogEntry, error) {
 	n := a.notice
 	n.ID = newID(seq)

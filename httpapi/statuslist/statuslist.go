@@ -55,8 +55,7 @@ const (
 
 	mediaType = "application/" + token.TypeStatusList
 
-	// statusTTLs is for how many times its ttl a list may be relied upon: readers
-	// get over a failure of that length.
+	// statusTTLs is a list's validity as a multiple of its ttl. Readers survive an outage of that length.
 	statusTTLs = 10
 )
 
@@ -66,7 +65,7 @@ func URI(base, name string) string {
 	return strings.TrimSuffix(base, "/") + Prefix + name
 }
 
-// published is a list and what was last made of it.
+// published is a list and its latest signed document.
 type published struct {
 	publication
 
@@ -88,8 +87,8 @@ type publication struct {
 	ttl         time.Duration
 }
 
-// entriesASecond bounds what making a list may take: each entry is a check, some
-// 0.1 us, so a tenth of one processor.
+// entriesASecond limits the work of building a list. Each entry is a check of about 0.1 us, so the limit is a tenth of
+// one processor.
 const entriesASecond = 1 << 20
 
 // Config configures a [Publisher]. The zero value publishes nothing.
@@ -222,8 +221,7 @@ func (d *document) serve(w http.ResponseWriter, r *http.Request, fresh time.Dura
 	w.Write(body) // a client that has gone away needs no answer
 }
 
-// errListStale: this node can't know what is revoked, or may have missed for
-// longer than the ttl what others know.
+// errListStale means that this node cannot know what is revoked, or is staler than the list's ttl.
 var errListStale = errors.New("httpapi: the node is too stale to publish a status list")
 
 // current returns the list as it was made at most a ttl before now.
@@ -248,8 +246,7 @@ func (l *published) current(n Node, signer Signer, now time.Time) (*document, er
 	return l.last, nil
 }
 
-// ask asks n about every entry. That takes no token: an entry is revoked by its
-// own name.
+// ask asks n about every entry. It needs no token, because an entry is revoked under its own name.
 func (l *published) ask(n Node) (*packed.List, error) {
 	list, err := packed.New(1, l.size)
 	if err != nil {

@@ -12,9 +12,8 @@ import (
 	"rescind/internal/userfile"
 )
 
-// Login names the files. At most one of CredsFile, NKeyFile, TokenFile and User is
-// set; a client certificate goes with each of them, or alone. The zero Login is of
-// servers that ask nobody who he is.
+// Login names the files. At most one of CredsFile, NKeyFile, TokenFile and User is set; a client certificate goes with
+// each of them, or alone. The zero Login is for servers that require no authentication.
 type Login struct {
 	CredsFile    string // a user's JWT and seed, as nsc writes them
 	NKeyFile     string // a user's seed, as nk writes it
@@ -27,12 +26,11 @@ type Login struct {
 	KeyFile  string
 
 	TLS  *tls.Config // in place of these three
-	Like *nats.Conn  // in place of all: the connection whose login is repeated
+	Like *nats.Conn  // replaces the other fields: reuse this connection's login
 }
 
-// Check reads the files once and returns what can't be right, under the names of
-// the settings: else a missing file would look like a server that is down. urls are
-// the servers'.
+// Check reads the files once, and reports their errors under the names of the settings. Otherwise a missing file would
+// look like a server that is down. urls lists the servers.
 func (l Login) Check(urls string) error {
 	ways := l.Methods()
 	switch {
@@ -64,7 +62,7 @@ func (l Login) Methods() (settings []string) {
 
 type way struct{ setting, value string }
 
-// ways are those in which a node may log in, of which it uses one.
+// ways lists the login methods, of which a node uses one.
 func (l Login) ways() []way {
 	return []way{
 		{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile},
@@ -72,7 +70,7 @@ func (l Login) ways() []way {
 	}
 }
 
-// files are all that are in use, with the names of their settings.
+// files returns the files in use, with the names of their settings.
 func (l Login) files() (used []way) {
 	for _, f := range []way{
 		{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile},

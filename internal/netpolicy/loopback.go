@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// IsLoopback reports whether address, a host with or without a port, stays on this machine. A name
-// other than localhost does not: who answers DNS decides about it.
+// IsLoopback reports whether address, a host with or without a port, stays on this machine. A name other than localhost
+// does not count, because DNS decides where it leads.
 func IsLoopback(address string) bool {
 	host := address
 	if h, _, err := net.SplitHostPort(address); err == nil {

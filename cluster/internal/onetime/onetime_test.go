@@ -96,7 +96,7 @@ func TestOneClaimWins(t *testing.T) {
 	}
 }
 
-// A server that is not known to sync is refused, and said to be.
+// A server that is not known to sync is refused, and the error says so.
 func TestServersThatMayNotSyncAreRefused(t *testing.T) {
 	s := single(t, "syncing")
 	for name, want := range map[string]error{"syncing": nil, "other": ErrMayNotSync, "": ErrMayNotSync} {

@@ -1,18 +1,15 @@
 // Package onetime decides who uses a one-time token first, once and for a whole
 // cluster.
 //
-// It guarantees that of all claims to one token, on all nodes and for as long
-// as the token can be accepted anywhere, at most one wins. Where that can't be
-// known, no claim wins: the loss of a server, of a majority or of an answer can
-// cost a token its one use, and never gives it a second.
+// It guarantees that at most one claim to a token wins, across all nodes and for as long as any node can accept the
+// token. If the outcome cannot be known, no claim wins. The loss of a server, a majority or an answer can therefore
+// cost a token its one use, but never gives it a second.
 //
-// A claim is a put-if-absent in a JetStream key-value bucket, which is
-// replicated by Raft. Several buckets share the digests among them, because one
-// bucket is one log with one leader. The promise is as good as the servers'
-// disks: a server that answers before it has synced can forget a claim when the
-// power fails (JetStream does by default, for two minutes), so a Store refuses
-// servers that are not known to sync. It also rests on nobody deleting keys by
-// hand.
+// A claim is a put-if-absent in a JetStream key-value bucket, which is replicated by Raft. The digests are spread over
+// several buckets, because one bucket is one log with one leader. The guarantee depends on the servers' disks. A server
+// that answers before it has synced can forget a claim when the power fails (JetStream does by default, for two
+// minutes), so a Store refuses servers that are not known to sync. The guarantee also requires that nobody deletes keys
+// by hand.
 //
 // The refreshes of one session share a key, which holds the greatest value that
 // has been claimed and moves by compare-and-set: see [Store.ClaimCounter].
@@ -21,8 +18,8 @@
 // the cluster key. A Store refuses buckets with another version or check value.
 // Unversioned buckets get both at their first use.
 //
-// A key occupies some 260 bytes of the server's memory until its token has
-// lapsed. Measured speed: see 'bench consume'.
+// A key occupies about 260 bytes of the server's memory until its token has expired. 'bench consume' measures the
+// speed.
 package onetime
 
 import (
@@ -43,9 +40,8 @@ import (
 	"rescind/internal/rules"
 )
 
-// Config says where claims are kept. All nodes of a cluster must use the same
-// servers and the same number of buckets; another number is refused as soon as
-// the buckets are there.
+// Config says where claims are kept. All nodes of a cluster must use the same servers and the same number of buckets.
+// Once the buckets exist, another number is refused.
 type Config struct {
 	// Cluster is part of the buckets' names: letters, digits, - and _.
 	Cluster string
@@ -53,7 +49,7 @@ type Config struct {
 	// URL lists the servers, separated by commas.
 	URL string
 
-	// Login says who this node is there, and which servers it believes.
+	// Login holds this node's credentials, and the authorities that it trusts.
 	Login natsconn.Login
 
 	// Domain is the JetStream domain that the buckets are in. Empty means the connected server's own. Buckets that
@@ -73,9 +69,9 @@ type Config struct {
 	// before they answer. Empty: none are.
 	SyncingServer string
 
-	// DangerouslyAssumeSync accepts servers of any name. Set it if every server
-	// has sync_interval: always in its configuration, which NATS does not tell
-	// its clients; otherwise a power failure can give a token a second use.
+	// DangerouslyAssumeSync accepts servers of any name. Set it if every server has sync_interval: always in its
+	// configuration, which NATS does not report to its clients. Without that setting, a power failure can give a token
+	// a second use.
 	DangerouslyAssumeSync bool
 
 	// KeyCheck identifies the key of the digests. Buckets that were written with another one are refused.
@@ -117,8 +113,7 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// ErrMayNotSync: the server is not known to sync what it acknowledges, see
-// Config.DangerouslyAssumeSync.
+// ErrMayNotSync means that the server is not known to sync what it acknowledges; see Config.DangerouslyAssumeSync.
 var ErrMayNotSync = errors.New("a node cannot check that the NATS servers sync each write, and without that a " +
 	"power failure can let a one-time token be used twice; set sync_interval: always on every server and then set " +
 	"one-time.dangerously-assume-sync, or use a node's embedded server")
@@ -142,8 +137,8 @@ type Store struct {
 	asOf      uint64      // the connection's number of reconnects when described was read
 }
 
-// Open returns a Store before there is a connection, and fails only for
-// settings that can't work: it dials for ever. The caller must Close it.
+// Open returns a Store without waiting for a connection, and keeps dialling in the background. It fails only for
+// invalid settings. The caller must Close the Store.
 func Open(cfg Config) (*Store, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("one-time tokens: %w", err)
@@ -171,7 +166,7 @@ func Open(cfg Config) (*Store, error) {
 // Close ends the connection. Claims that are under way fail.
 func (s *Store) Close() { s.conn.Close() }
 
-// bucket returns the bucket of d, and makes it at its first use.
+// bucket returns the bucket of d, and creates it on first use.
 func (s *Store) bucket(ctx context.Context, d rescind.Digest) (jetstream.KeyValue, error) {
 	if !s.cfg.DangerouslyAssumeSync && (s.cfg.SyncingServer == "" || s.conn.ConnectedServerName() != s.cfg.SyncingServer) {
 		return nil, cmp.Or(s.conn.Down(), ErrMayNotSync)

@@ -28,7 +28,7 @@ type Note struct {
 	Origin uint64
 	Name   string
 	Fate   uint8
-	Epoch  uint64 // the member's epoch when this node last heard from it
+	Epoch  uint64 // the member's epoch in its last message to this node
 	Heard  rescind.Millis
 	Leave  string // the member's signed leave announcement, or empty; not stored if 64 KiB or longer
 }
