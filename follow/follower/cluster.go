@@ -10,14 +10,9 @@ import (
 	"rescind/internal/telemetry"
 )
 
-const (
-	// defaultLifetime applies while neither a parent nor the Config states a lifetime.
-	defaultLifetime = 30 * 24 * time.Hour
-
-	// noticeFor is how long Status reports a conflict between parents after it was last seen. A follower changes
-	// its parent about this often, so it sees a lasting conflict again.
-	noticeFor = 15 * time.Minute
-)
+// noticeFor is how long Status reports a conflict between parents after it was last seen. A follower changes
+// its parent about this often, so it sees a lasting conflict again.
+const noticeFor = 15 * time.Minute
 
 // MaxLifetime returns the longest lifetime of a token that this node accepts now: ClusterLifetime, or
 // Config.MaxLifetime if that is set and shorter. It does not block.

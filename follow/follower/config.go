@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"strings"
 	"time"
 
 	"rescind"
@@ -14,6 +13,7 @@ import (
 	"rescind/internal/keys"
 	"rescind/internal/netpolicy"
 	"rescind/internal/replica"
+	"rescind/internal/rules"
 )
 
 // Config configures a follower. Parents is required. Key is also required if any address is not a loopback address.
@@ -99,18 +99,11 @@ func (c Config) withDefaults() (Config, stream.Keys, error) {
 	}
 	c.Logger = cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
 	if c.Key == "" {
-		for _, address := range append([]string{c.Listen}, c.Parents...) {
-			if address != "" && !netpolicy.IsLoopback(strings.TrimPrefix(address, "dns+")) {
-				return fail(
-					fmt.Errorf(
-						"without Config.Key only loopback addresses are allowed, and %s is not one; 'rescind keys follower' "+
-							"derives a key from the cluster key",
-						address,
-					),
-				)
-			}
+		if remote := netpolicy.FirstRemote(append([]string{c.Listen}, c.Parents...)...); remote != "" {
+			return fail(fmt.Errorf("without Config.Key only loopback addresses are allowed, and %s is not one; 'rescind keys "+
+				"follower' derives a key from the cluster key", remote))
 		}
-		return c, stream.DeriveKeys(keys.Secret(nil), "rescind"), nil
+		return c, stream.DeriveKeys(keys.Secret(nil), rules.DefaultCluster), nil
 	}
 	k, err := stream.ParseKeys(c.Key)
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
+	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
@@ -99,7 +100,7 @@ func Start(cfg Config) (*Node, error) {
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.replica = replica.New(replica.Config{
 		Set: n.set, Alive: n.alive, Ready: n.KnowsTime, Staleness: n.Staleness, Changed: n.publishEvent,
-		MaxLifetime: cmp.Or(cfg.MaxLifetime, defaultLifetime), Policy: cfg.Policy,
+		MaxLifetime: cmp.Or(cfg.MaxLifetime, rules.DefaultMaxLifetime), Policy: cfg.Policy,
 	})
 	n.writes = newWrites(n.replica, cfg.Logger.With("node", cfg.Name))
 	instance := rand.Uint64() | 1

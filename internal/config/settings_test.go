@@ -108,12 +108,11 @@ func samples(t *testing.T, key string) [3]string {
 	if _, err := load([]string{"--" + key + "=?"}, needs[key], ""); errors.As(err, &refusal) {
 		candidates = strings.Fields(strings.ReplaceAll(refusal.Problems[0].Want, ",", ""))
 	}
-	standard := mustLoad(t, nil, needs[key], "")
-	seen := []*Config{standard}
+	seen := []Config{settled(mustLoad(t, nil, needs[key], ""))}
 	for _, v := range append(candidates, "1", "2", "3", "1s", "1m", "1h") {
 		c, err := load([]string{"--" + key + "=" + v}, needs[key], "")
-		if err == nil && !slices.ContainsFunc(seen, func(other *Config) bool { return c.Changed(other) == nil }) {
-			seen, found = append(seen, c), append(found, v)
+		if err == nil && !slices.ContainsFunc(seen, func(other Config) bool { return reflect.DeepEqual(settled(c), other) }) {
+			seen, found = append(seen, settled(c)), append(found, v)
 		}
 		if len(found) == 3 {
 			return [3]string(found)

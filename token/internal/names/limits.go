@@ -1,9 +1,9 @@
 package names
 
-import "time"
+import "rescind/internal/rules"
 
 // These are the defaults of a token.Verifier, and an issuer's tokens stay within them.
 const (
-	DefaultMaxLifetime = 30 * 24 * time.Hour
+	DefaultMaxLifetime = rules.DefaultMaxLifetime
 	DefaultMaxDepth    = 16
 )
