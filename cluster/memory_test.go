@@ -134,17 +134,22 @@ func TestLastReplicaDropsKilledPeers(t *testing.T) {
 		}
 		wantVerdict(t, r.nodes[0], tokenOf("good"), rescind.Valid)
 
-		var err error
-		fixtures.Poll(func() bool { // On a busy machine, the time can run out before the node has stored the record.
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-			defer cancel()
-			_, err = r.nodes[0].Revoke(ctx, logoutOf("c"), 2)
-			return errors.Is(err, rescind.ErrUnconfirmed) || !errors.Is(err, context.DeadlineExceeded)
-		})
-		if !errors.Is(err, rescind.ErrUnconfirmed) {
+		if _, err := revokeImpatiently(t, r.nodes[0], "c", 2); !errors.Is(err, rescind.ErrUnconfirmed) {
 			t.Errorf("ack=2 without peers: %v, want ErrUnconfirmed", err)
 		}
 	})
+}
+
+// revokeImpatiently revokes with a deadline of 10 ms. It tries again if the deadline passes before the node has stored
+// the record, which happens on a busy machine.
+func revokeImpatiently(t *testing.T, n *Node, id string, ack rescind.Ack) (receipt rescind.Receipt, err error) {
+	fixtures.Poll(func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		receipt, err = n.Revoke(ctx, logoutOf(id), ack)
+		return errors.Is(err, rescind.ErrUnconfirmed) || !errors.Is(err, context.DeadlineExceeded)
+	})
+	return receipt, err
 }
 
 func TestNATSOutageProvesNothing(t *testing.T) {
@@ -155,9 +160,7 @@ func TestNATSOutageProvesNothing(t *testing.T) {
 	r.nats.Shutdown()
 	fixtures.Eventually(t, "the outage is noticed", func() bool { return !holder.state.latest().alone })
 
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	receipt, err := holder.Revoke(ctx, logoutOf("during the outage"), rescind.AckDefault)
+	receipt, err := revokeImpatiently(t, holder, "during the outage", rescind.AckDefault)
 	if !errors.Is(err, rescind.ErrUnconfirmed) || !strings.Contains(receipt.Reason, "no other replica") {
 		t.Errorf("a logout during the outage: %v, %q; want ErrUnconfirmed with the reason", err, receipt.Reason)
 	}
