@@ -41,6 +41,8 @@ func TestTableFailsAtEveryStep(t *testing.T) {
 	for step, done := int64(0), false; !done; step++ {
 		if testing.Short() {
 			step += 7
+		} else if !*allDamage {
+			step += 2
 		}
 		var writes atomic.Int64
 		disk := newFaulty(vfs.NewCrashableMem(), syscall.ENOSPC, func(op errorfs.Op) bool {

@@ -180,6 +180,9 @@ func TestTornLog(t *testing.T) {
 	}
 	last := -1
 	for length := range len(good) + 1 {
+		if !*allDamage && length%3 != 0 && length%sector != 0 && length != len(good) {
+			continue
+		}
 		for _, tail := range [][]byte{nil, make([]byte, 100), make([]byte, 2*blockLen)} {
 			if tail != nil && length%sector != 0 {
 				continue

@@ -149,6 +149,9 @@ func TestNoFailingOperationEndsTheProcess(t *testing.T) {
 	for name, kind := range kinds {
 		for _, file := range []string{".log", ".sst", "MANIFEST", ""} {
 			for _, where := range []string{"memory", "disk"} {
+				if where == "disk" && file != "" && !*allDamage { // The empty name matches every file.
+					continue
+				}
 				t.Run(fmt.Sprintf("%s of %q in %s", name, file, where), func(t *testing.T) {
 					t.Parallel()
 					dir, base := "data", vfs.FS(vfs.NewMem())

@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-var allDamage = flag.Bool("damage.all", false, "flip a bit of every byte, and repeat power cuts more often")
+var allDamage = flag.Bool("damage.all", false, "try every kind of damage at every place, not only a sample")
 
 // smallMemTable is for tests that open thousands of stores, where allocating memtables takes most of the time.
 const smallMemTable = 256 << 10
