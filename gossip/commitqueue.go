@@ -95,7 +95,7 @@ func (q *commitQueue) hasBulkCommit() bool { return len(q.records) >= transferCo
 
 // reserveBulkCommit grows the record buffer in advance, so that it need not be reallocated as a large snapshot arrives.
 func (q *commitQueue) reserveBulkCommit() {
-	if cap(q.records) < transferCommit {
+	if !q.noDisk && cap(q.records) < transferCommit {
 		q.records = append(slices.Grow(q.spare, transferCommit+snapshotPageSize), q.records...)
 		q.spare = nil
 	}

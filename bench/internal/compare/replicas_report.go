@@ -30,8 +30,9 @@ func (b *replicasBench) show() {
 				{"p99 of checks before, ms", "calm.p99_ms"}, {"and meanwhile", "during.p99_ms"},
 			},
 			Caption: "A join lasts from the start of the process until it is ready; a process without a list takes " +
-				b.r.Number("replicas.bare.startup_s") + " s. A running replica checks 1,000 tokens a second. A check " +
-				"counts from when it was due, so it includes the wait for a processor that the starting processes hold.",
+				b.r.Number("replicas.bare.startup_s") + " s, and as many at once take " + b.r.Number("replicas.bare.many_s") +
+				" s. A running replica checks 1,000 tokens a second. A check counts from when it was due, so it " +
+				"includes the wait for a processor that the starting processes hold.",
 		}))
 	}
 	b.r.Heading("Setup")

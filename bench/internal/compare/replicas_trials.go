@@ -25,13 +25,21 @@ const (
 
 func roundPrefix(n int, system string) string { return fmt.Sprintf("replicas.n%d.%s.", n, system) }
 
-// measureBare records the memory and the start-up time of a replica that opens no list.
+// measureBare records the memory and the start-up time of replicas that open no list.
 func (b *replicasBench) measureBare(ctx context.Context) error {
 	return fixture.With("", func(f *fixture.Fixture) error {
 		bare, err := startReplicas(ctx, f, [][]string{{noList}})
-		if err == nil {
-			b.r.Set("replicas.bare.resident_mb", residentMB(bare))
-			b.r.Set("replicas.bare.startup_s", bare[0].startup.Seconds())
+		if err != nil {
+			return err
+		}
+		b.r.Set("replicas.bare.resident_mb", residentMB(bare))
+		b.r.Set("replicas.bare.startup_s", bare[0].startup.Seconds())
+		if b.records == 0 {
+			return nil
+		}
+		bare, err = startReplicas(ctx, f, slices.Repeat([][]string{{noList}}, b.joining))
+		for _, p := range bare {
+			b.r.Set("replicas.bare.many_s", max(b.r.Figures["replicas.bare.many_s"], p.startup.Seconds()))
 		}
 		return err
 	})
