@@ -33,6 +33,9 @@ func newSite(t *testing.T, name string) *site {
 	if err != nil || s.sample.Access == "" {
 		t.Fatalf("package fixtures has no sample for this preset: %v", err)
 	}
+	if row.Refresh == preset.RefreshJWT && s.sample.Refresh == "" {
+		t.Fatal("the preset has RefreshJWT, so its sample in package fixtures needs Refresh and RefreshLifetime")
+	}
 	s.clock.Set(time.Date(2030, 1, 2, 3, 4, 5, 6e8, time.UTC))
 	s.node = rescindtest.NewNode(s.clock.Now)
 	s.entry = token.TrustedIssuer{Issuer: row.Issuer, Preset: row.Name, HS256SecretFile: s.sample.KeyFile(t)}
