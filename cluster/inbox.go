@@ -12,7 +12,7 @@ const (
 	maxArrivals     = 4096
 	maxArrivedBytes = 64 << 20
 
-	// maxDeferred is how many more messages may wait without waking the loop.
+	// maxDeferred is how many messages may wait in inbox.deferred, in addition to maxArrivals.
 	maxDeferred = 256
 )
 
@@ -20,13 +20,14 @@ const (
 type arrival struct {
 	gossip.Message
 	bytes int64
-	at    time.Duration // The time of arrival. It is set only in inbox.deferred.
+	at    time.Duration // The time of arrival. It is set only for messages in inbox.deferred.
 }
 
 // inbox queues received messages for the loop.
 //
 // Waking the loop costs more than processing a message does. A message that can wait (see gossip.CanWait) therefore
-// goes to the queue deferred, which the loop empties before each tick and before any other message.
+// goes to a second queue, deferred, which does not wake the loop. The loop empties that queue before each tick and
+// before it processes any other message.
 type inbox struct {
 	messages chan arrival
 	deferred chan arrival

@@ -16,10 +16,11 @@ const (
 
 // ExpectMaxStaleness announces that checks will use the staleness limit max. It matters only with Config.Memory.
 //
-// More than five such replicas send fewer heartbeats while nobody needs a tight bound, and their staleness then reaches
-// up to 10 s. If max is lower, all replicas send frequent heartbeats for as long as this node runs. A lower limit in
-// CheckWithin or FreshWithin has that effect for an hour, but those calls may fail during the first half second. Call
-// ExpectMaxStaleness at the start to avoid that, as the option token.MaxStaleness does.
+// A cluster of more than five such replicas slows its heartbeats while no replica needs a tight bound. The replicas'
+// staleness can then reach 10 s. If max is lower, all replicas send frequent heartbeats for as long as this node runs.
+// A call of CheckWithin or FreshWithin with a limit below 10 s has the same effect for an hour, but such calls may
+// report a stale node for the first half second. Call ExpectMaxStaleness at the start to avoid that, as the option
+// token.MaxStaleness does.
 func (n *Node) ExpectMaxStaleness(max time.Duration) { n.keepFresh(max, forever) }
 
 // keepFresh keeps heartbeats fast for about the given length of time, if the staleness limit needs that. It never
@@ -28,7 +29,7 @@ func (n *Node) keepFresh(limit, length time.Duration) {
 	if limit >= gossip.RelaxedStaleness || !n.state.traits.inMemory {
 		return
 	}
-	// Checks call this function, so it extends the time at most once a minute.
+	// Every check with a tight limit gets here, so write tightUntil and wake the loop at most once a minute.
 	for until := steady() + length; ; {
 		old := n.state.tightUntil.Load()
 		if time.Duration(old) > until-time.Minute {
@@ -41,8 +42,9 @@ func (n *Node) keepFresh(limit, length time.Duration) {
 	}
 }
 
-// needsTightBound reports whether the policy or a caller depends on frequent heartbeats: for a staleness bound, or
-// because the default ack level waits for each replica that counts as alive.
+// needsTightBound reports whether this node needs frequent heartbeats. It does if the policy or a caller needs a tight
+// staleness bound. It also does if the default ack level depends on which replicas are alive, because a killed replica
+// counts as alive for longer after a slow heartbeat.
 func (s *nodeState) needsTightBound() bool {
 	p := s.currentPolicy()
 	byPolicy := p.RejectStale || p.MaxStaleness < gossip.RelaxedStaleness || dependsOnMembers(p.Ack)

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// sampleSize is how many peers ProposeSampled asks for an acknowledgement. With two, a killed peer delays nothing.
+	// sampleSize is how many peers ProposeSampled asks for an acknowledgement. With two, one killed peer delays no write.
 	sampleSize = 2
 
 	// askAllAfter is how long this node waits for the sample before it asks all peers.
@@ -19,14 +19,15 @@ const (
 // Every peer receives every batch, but only the peers that the batch names (its confirmers) acknowledge it at once. The
 // others report it in their next heartbeat. The confirmers rotate, so the delay to every peer is still measured.
 //
-// An acknowledgement remains the default: a peer omits one only if it has received a waiver for every record that the
-// acknowledgement would cover. A lost or reordered batch therefore causes an extra acknowledgement, not a missing one.
+// A batch that names only other peers waives the receiver's acknowledgement. A peer omits an acknowledgement only if it
+// has received such a waiver for every record that the acknowledgement would cover. A lost or reordered batch therefore
+// causes an extra acknowledgement, not a missing one.
 type confirmer struct {
 	core *Core
 	last Origin // the peer that was chosen last; the rotation continues after it
 
 	// unconfirmed is the last sequence number for which only a sample was asked, and askAllAt is when this node asks all
-	// peers for it. Both are 0 once any peer has acknowledged that number.
+	// peers for it. Both are 0 once any peer has acknowledged that number, or all peers have been asked.
 	unconfirmed uint64
 	askAllAt    time.Duration
 
@@ -59,7 +60,8 @@ func (c *Core) ProposeSampled(now time.Duration, records []rescind.Record) (last
 }
 
 // RequestAcks asks all peers to acknowledge this node's records at once, including those of [Core.ProposeSampled]. It
-// repeats the last record, so a peer that has missed records also notices that. It asks only once for each record.
+// broadcasts the last record again, which also shows a gap to any peer that has missed records. A second call sends
+// nothing unless there is a new record. RequestAcks has no effect without Config.Memory.
 func (c *Core) RequestAcks() {
 	f, last := c.confirmer, c.own.received
 	f.unconfirmed, f.askAllAt = 0, 0
@@ -106,8 +108,9 @@ func (f *confirmer) noteAsked(b *Batch) {
 	}
 }
 
-// report passes on p's acknowledgement of the records after before and up to seq. It reports the records that p was not
-// asked for separately, because the time of their acknowledgement says nothing about their propagation.
+// report tells the caller that p has acknowledged the records in the range (before, seq]. If p was not asked to
+// acknowledge some of them at once, report marks those as Unasked, because the time of their acknowledgement says
+// nothing about their propagation delay.
 func (f *confirmer) report(p *peer, before, seq uint64) {
 	upTo := func(n uint64, unasked bool) {
 		if n = min(n, seq); n > before {

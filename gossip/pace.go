@@ -6,22 +6,24 @@ import (
 )
 
 const (
-	// RelaxedStaleness is the staleness that a healthy node with Config.Memory stays below while its cluster sends
-	// heartbeats slowly. A caller that needs a lower bound must call [Core.SetHurry].
+	// RelaxedStaleness limits the staleness bound of a healthy node with Config.Memory while its cluster sends slow
+	// heartbeats. A caller that needs a lower bound must call [Core.SetHurry].
 	RelaxedStaleness = 10 * time.Second
 
 	// intervalPerMember makes the slow heartbeat interval grow with the cluster, so that each node receives about 20
-	// heartbeats a second, whatever the cluster's size.
+	// heartbeats a second. Above 50 members, slowProofWithin caps the interval, and each node receives more.
 	intervalPerMember = 50 * time.Millisecond
 
 	// slowProofWithin limits the slow interval: an exchange of heartbeats must prove a staleness bound within this
-	// time. A node whose bound exceeds it by overdueAfter asks for fast heartbeats, before it reaches RelaxedStaleness.
+	// time. If a node's bound exceeds this time by overdueAfter, the node asks for fast heartbeats, so that its bound
+	// stays below RelaxedStaleness.
 	slowProofWithin = 7500 * time.Millisecond
 
 	// overdueAfter is how late a slow heartbeat or its echo may be before this node asks for fast heartbeats.
 	overdueAfter = 4 * HeartbeatEvery
 
-	// minRelaxedForgetAfter is the shortest Config.ForgetAfter that cannot expire between slow heartbeats.
+	// minRelaxedForgetAfter is the shortest Config.ForgetAfter that allows slow heartbeats. With a shorter one, a node
+	// could remove a healthy peer between two of them.
 	minRelaxedForgetAfter = 2 * RelaxedStaleness
 )
 
@@ -38,7 +40,7 @@ const (
 type pace struct {
 	core *Core
 
-	hurried  bool          // This is the last argument of Core.SetHurry.
+	hurried  bool          // The caller needs fast heartbeats; see Core.SetHurry.
 	patient  bool          // This node is patient, as of the last tick.
 	slowdown time.Duration // The next periodic heartbeat follows the last one within HeartbeatEvery plus slowdown.
 }
@@ -47,7 +49,8 @@ type pace struct {
 // sends heartbeats every [HeartbeatEvery]. SetHurry has no effect without Config.Memory.
 func (c *Core) SetHurry(hurried bool) { c.heartbeats.pace.hurried = hurried }
 
-// update reconsiders whether this node is patient. It reports whether slow heartbeats must end now.
+// update reconsiders whether this node is patient. It reports whether this node has slowed down and must return to
+// HeartbeatEvery at once.
 func (p *pace) update(now time.Duration) (mustSpeedUp bool) {
 	p.patient = p.isPatient(now)
 	return p.slowdown > 0 && !p.mayBeSlow()
@@ -71,7 +74,7 @@ func (p *pace) mayBeSlow() bool {
 	})
 }
 
-// matters reports whether q is on the member list and has not left.
+// matters reports whether q affects the pace. It does if it is on the member list and has not left.
 func (p *pace) matters(q *peer) bool {
 	return !q.hasLeft() && p.core.peers.isListed(p.core.tickedAt, q)
 }
@@ -84,8 +87,8 @@ func (p *pace) next(now time.Duration) time.Duration {
 	if p.slowdown == 0 {
 		return now + HeartbeatEvery
 	}
-	// The members slow down at about the same moment. A phase from the origin spreads their heartbeats over the
-	// interval, so that a lost record shows in some peer's version vector soon.
+	// The members slow down at about the same moment. Each derives a phase from its origin, which spreads their
+	// heartbeats over the interval. A node that has missed a record thus soon sees it in some peer's version vector.
 	interval := HeartbeatEvery + p.slowdown
 	phase := time.Duration(uint64(p.core.cfg.Origin) % uint64(interval))
 	return now + interval - (now+phase)%interval
@@ -108,9 +111,9 @@ func (p *pace) rotation() int {
 	return max(1, (len(p.core.peers.all())+perHeartbeat-1)/perHeartbeat)
 }
 
-// CanWait reports whether the caller may hold m back until the next Tick, which saves waking a goroutine for it. That is
-// so for a slow heartbeat, and for a batch that does not ask the node self for an acknowledgement. The caller must merge
-// the batch's records at once, and must later pass m to Step with the time of its arrival.
+// CanWait reports whether the caller may hold m back until the next Tick, which saves waking a goroutine for it. A slow
+// heartbeat can wait, and so can a batch that does not ask the receiver, self, for an acknowledgement. The caller must
+// merge the batch's records at once, and must later pass m to Step with the time of its arrival.
 func CanWait(m Message, self Origin) bool {
 	switch b := m.Body.(type) {
 	case *Heartbeat:

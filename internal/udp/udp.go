@@ -7,5 +7,5 @@
 //   - Between two writes, the kernel may run the receiver that the first write woke. [Writer] sends a broadcast in one
 //     system call.
 //
-// Elsewhere, both types call package net.
+// These optimizations apply to Linux on amd64 and arm64. Elsewhere, both types call package net.
 package udp

@@ -17,7 +17,7 @@ import (
 // Reader reads from a socket. It is not safe for concurrent use.
 type Reader struct {
 	conn    syscall.RawConn
-	tryRead func(fd uintptr) bool // It is r.receive. A method value would be allocated for each call.
+	tryRead func(fd uintptr) bool // This holds r.receive, so that Read does not allocate a method value.
 
 	// These are the argument and the results of receive.
 	buf   []byte
@@ -84,7 +84,8 @@ func (w *Writer) WriteAll(msg []byte, to []netip.AddrPort, failed func(netip.Add
 		w.batch = append(w.batch, ipv4.Message{Buffers: buffers, Addr: net.UDPAddrFromAddrPort(addr)})
 	}
 	for next := 0; next < len(to); {
-		// A batch ends before the first write that fails, and reports an error only if that is its first write.
+		// WriteBatch stops at the first write that fails. It returns that write's error only if it has sent nothing, so the
+		// next iteration retries the write and gets the error.
 		sent, err := w.conn.WriteBatch(w.batch[next:], 0)
 		if err != nil {
 			failed(to[next], err)

@@ -8,8 +8,9 @@ import (
 	"rescind"
 )
 
-// The encoding of a heartbeat has no fields for what only nodes in memory send. Those values travel as the last two
-// entries of Heartbeat.Answers, both with origin 0 and epoch 0, which releases that lack the fields ignore:
+// The encoding of a heartbeat has no fields for ListStart, Patient and Slowdown, which only nodes in memory send. Those
+// values travel in one or two extra entries at the end of Heartbeat.Answers. The entries have origin 0 and epoch 0, so
+// earlier releases ignore them:
 //
 //   - The number of the last entry is ListStart plus 1.
 //   - The entry before it is present only if Patient is set or Slowdown is not 0. Its number is twice Slowdown in
@@ -23,7 +24,7 @@ const (
 	MaxConfirmers = 8
 )
 
-// packMemory adds the entries to b.Answers, if InMemory is set.
+// packMemory appends the extra entries to b.Answers, if InMemory is set.
 func (b *Heartbeat) packMemory() {
 	if !b.InMemory {
 		return
@@ -51,7 +52,8 @@ func (b *Heartbeat) unpackMemory() {
 	}
 }
 
-// takeLastNumber removes the last entry of b.Answers, if it holds only a number from 1 to most, and returns the number.
+// takeLastNumber removes the last entry of b.Answers and returns its number, if that entry has origin 0, epoch 0 and a
+// number from 1 to most.
 func (b *Heartbeat) takeLastNumber(most uint64) (n uint64, ok bool) {
 	last := len(b.Answers) - 1
 	if last < 0 {
@@ -65,7 +67,8 @@ func (b *Heartbeat) takeLastNumber(most uint64) (n uint64, ok bool) {
 	return a.N, true
 }
 
-// sampledBatch is the decoder of a Batch with confirmers. Such a batch has a kind of its own, and starts with them.
+// sampledBatch is the decoder of a Batch with confirmers. Such a batch has its own message kind, and its encoding
+// starts with the confirmers.
 type sampledBatch struct{ *Batch }
 
 func (m sampledBatch) read(r *reader) {
