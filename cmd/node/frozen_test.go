@@ -45,7 +45,7 @@ func TestAbandonedRequestsAtAFrozenNode(t *testing.T) {
 			}
 			alice, bob := tokenOf("alice"), tokenOf("bob")
 
-			p.cmd.Process.Signal(syscall.SIGSTOP)
+			freeze(t, p.cmd.Process.Pid)
 			impatient := &http.Client{Transport: &http.Transport{}, Timeout: 500 * time.Millisecond}
 			for _, got := range []httpAnswer{
 				frozen.sendBy(impatient, http.MethodDelete, "/v1/sessions", alice, nil),
@@ -114,7 +114,7 @@ func TestAbandonedUsesAtAFrozenNode(t *testing.T) {
 	decode(frozen.send(http.MethodPost, "/v1/one-time-tokens", asBackend, wanted), &link)
 	use := jsonObject{"mode": "available", "purpose": "p"}
 
-	p.cmd.Process.Signal(syscall.SIGSTOP)
+	freeze(t, p.cmd.Process.Pid)
 	impatient := &http.Client{Transport: &http.Transport{}, Timeout: time.Second}
 	if got := frozen.sendBy(impatient, http.MethodGet, "/healthz", nil, nil); got.status != 0 {
 		t.Fatalf("the frozen node answers %v", got)
@@ -166,5 +166,22 @@ func (n *logoutNode) postAndHangUp(t *testing.T, path string, as credential, bod
 		check(err)
 		defer answer.Body.Close()
 		return answer.StatusCode
+	}
+}
+
+// freeze stops a child process, and waits until all of its threads have stopped. A process can still answer a request
+// after the signal has been sent.
+func freeze(t *testing.T, pid int) {
+	t.Helper()
+	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	var status syscall.WaitStatus
+	_, err := syscall.Wait4(pid, &status, syscall.WUNTRACED, nil)
+	for err == syscall.EINTR {
+		_, err = syscall.Wait4(pid, &status, syscall.WUNTRACED, nil)
+	}
+	if err != nil || !status.Stopped() {
+		t.Fatalf("the process has not stopped: status %v, %v", status, err)
 	}
 }
