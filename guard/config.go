@@ -1,13 +1,17 @@
 package guard
 
 import (
+	"bytes"
 	"cmp"
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/sha512"
 	"errors"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"rescind"
@@ -26,6 +30,19 @@ type Config struct {
 	// set. aud is checked only if Issuer.Audience is set.
 	Secret []byte
 
+	// OtherSecrets verify tokens as Secret does, whatever their length. To change Secret, first roll out the new secret
+	// here, then swap the two, and remove the old one after Lifetime. Empty entries are ignored, so an entry can come
+	// from a variable that is not always set. Never list a RefreshSecret here: its tokens would become access tokens.
+	OtherSecrets [][]byte
+
+	// RefreshSecret is the HMAC secret of refresh tokens, if they have their own. Tokens with this signature are refresh
+	// tokens, marked or not, and never access tokens. While you change it, list the other one in Issuer.RefreshSecrets.
+	RefreshSecret []byte
+
+	// OwnParser says that the application verifies its tokens itself, and passes them to CheckClaims, LogoutClaims and
+	// UseOnce. The guard then needs no key. Without a key, the methods that verify a token return an error.
+	OwnParser bool
+
 	// Issuer holds public keys, a provider's URL, a preset and all finer settings. Leave it empty if Secret is all
 	// that you need. Revocations are filed under Issuer.Issuer. If you change that name, or set it in place of
 	// DefaultIssuer, list the old name in Issuer.IssuerAliases. Otherwise logged-out tokens are accepted again.
@@ -43,6 +60,13 @@ type Config struct {
 	// token in any of these places. The logout handlers end the tokens in all of them, and clear the cookies that
 	// token.FromCookie has read. Empty means the header "Authorization: Bearer".
 	TokenFrom []token.Extractor
+
+	// Getenv returns a setting by the name of its variable, such as RESCIND_GOSSIP_JOIN, or "" if it is not set.
+	// auto.Open then ignores the RESCIND_* variables of the process. nil means the process's environment.
+	Getenv func(string) string
+
+	// Logger receives the log of the guard, and of a node that auto.Open starts. nil means slog.Default().
+	Logger *slog.Logger
 }
 
 func (c Config) validate() error {
@@ -50,9 +74,14 @@ func (c Config) validate() error {
 	case c.Lifetime < time.Second || c.Lifetime > rescind.MaxLifetimeLimit:
 		return fmt.Errorf("set Config.Lifetime to the longest life of any token, such as 24 * time.Hour; it is %v, and "+
 			"must be between 1s and %v", c.Lifetime, rescind.MaxLifetimeLimit)
-	case len(c.Secret) == 0 && reflect.ValueOf(c.Issuer).IsZero():
+	case len(c.Secret) == 0 && reflect.ValueOf(c.Issuer).IsZero() && !c.OwnParser:
 		return errors.New("set Config.Secret to the secret that signs your tokens, or Config.Issuer for public keys; " +
-			"both are empty")
+			"both are empty; if you verify tokens yourself, set Config.OwnParser")
+	case len(c.RefreshSecret)+len(slices.Concat(c.OtherSecrets...)) > 0 && !c.hasSecret():
+		return errors.New("set Config.Secret too; Config.OtherSecrets and Config.RefreshSecret work only beside it")
+	case len(c.RefreshSecret) > 0 && bytes.Equal(c.RefreshSecret, slices.Concat(c.Secret, c.Issuer.HS256Secret)):
+		return errors.New(`remove Config.RefreshSecret, which equals Config.Secret, and mark refresh tokens with ` +
+			`"token_type": "refresh"`)
 	case len(c.Secret) > 0 && len(c.Issuer.HS256Secret) > 0:
 		return errors.New("both Config.Secret and Config.Issuer.HS256Secret are set; remove one")
 	case c.UserClaim != "" && c.Issuer.SubjectClaim != "" && c.UserClaim != c.Issuer.SubjectClaim:
@@ -66,6 +95,16 @@ func (c Config) validate() error {
 	return nil
 }
 
+func (c Config) hasSecret() bool {
+	return len(c.Secret)+len(c.Issuer.HS256Secret)+len(c.Issuer.HS256SecretFile) > 0
+}
+
+// isKeyless reports whether only the application can verify its tokens. An issuer with public keys has Algorithms or a
+// Preset, even if those keys are discovered.
+func (c Config) isKeyless() bool {
+	return c.OwnParser && !c.hasSecret() && len(c.Issuer.Algorithms)+len(c.Issuer.Preset)+len(c.Issuer.DecryptionKeys) == 0
+}
+
 // trustedIssuer returns c.Issuer, completed by the other fields of c.
 func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 	issuer := c.Issuer
@@ -73,6 +112,11 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 		return issuer, err
 	}
 	issuer.SubjectClaim = cmp.Or(c.UserClaim, issuer.SubjectClaim)
+	issuer.OtherSecrets = withSecrets(issuer.OtherSecrets, c.OtherSecrets...)
+	issuer.RefreshSecrets = withSecrets(issuer.RefreshSecrets, c.RefreshSecret)
+	if c.isKeyless() { // The verifier needs a key, and gets one that has signed nothing.
+		c.Secret = []byte(rand.Text() + rand.Text())
+	}
 	if len(c.Secret) > 0 {
 		issuer.HS256Secret, issuer.LenientClaims = c.Secret, true
 		if issuer.Issuer == "" {
@@ -88,12 +132,18 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 			issuer.RefreshWindow)
 	}
 	if len(c.Secret) > 0 && len(issuer.Algorithms) == 0 {
-		issuer.Algorithms = algorithmsFor(c.Secret)
+		all := slices.Concat([][]byte{c.Secret}, issuer.OtherSecrets, issuer.RefreshSecrets)
+		issuer.Algorithms = algorithmsFor(slices.MaxFunc(all, func(a, b []byte) int { return len(a) - len(b) }))
 	}
 	// A preset knows only its library's default lifetime, so Config.Lifetime takes precedence.
 	issuer.AccessLifetime = cmp.Or(c.Issuer.AccessLifetime, c.Lifetime-issuer.RefreshWindow)
 	issuer.RefreshLifetime = cmp.Or(c.Issuer.RefreshLifetime, c.Lifetime-issuer.RefreshWindow)
 	return issuer, nil
+}
+
+// withSecrets returns a new list of the secrets in list and more that are not empty.
+func withSecrets(list [][]byte, more ...[]byte) [][]byte {
+	return slices.DeleteFunc(slices.Concat(list, more), func(secret []byte) bool { return len(secret) == 0 })
 }
 
 // secretBytes is the shortest secret that each HMAC algorithm allows (RFC 7518 section 3.2).
@@ -111,8 +161,13 @@ func algorithmsFor(secret []byte) []string {
 	return []string{"HS256"}
 }
 
-// keyField names the field that is most likely at fault if the verifier refuses the issuer.
-func (c Config) keyField() string {
+// keyField names the field that is most likely at fault if the verifier refuses the issuer with err.
+func (c Config) keyField(err error) string {
+	for _, field := range []string{"OtherSecrets", "RefreshSecret"} {
+		if strings.Contains(err.Error(), field) {
+			return "Config." + field
+		}
+	}
 	needsMore := func(algorithm string) bool { return len(c.Secret) < secretBytes[algorithm] }
 	isShort := needsMore("HS256") || slices.ContainsFunc(c.Issuer.Algorithms, needsMore)
 	if len(c.Secret) > 0 && (isShort || reflect.ValueOf(c.Issuer).IsZero()) {

@@ -16,6 +16,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,8 +66,8 @@ type Guard struct {
 	warnUndated, warnShortSecret sync.Once
 }
 
-// New returns a Guard that keeps its revocations in node. ctx governs construction only. The guard logs to
-// slog.Default. The caller closes the guard, and then the node.
+// New returns a Guard that keeps its revocations in node. ctx governs construction only. The caller closes the
+// guard, and then the node.
 func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	if v := reflect.ValueOf(node); node == nil || v.Kind() == reflect.Pointer && v.IsNil() {
 		return nil, errors.New("guard: the node is nil; pass the result of cluster.Open or follower.Open, and check " +
@@ -81,12 +82,12 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 			"MaxLifetime (tokens.max-lifetime) on every member", cfg.Lifetime, kept)
 	}
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
-		Checker: node, Issuers: []token.TrustedIssuer{issuer}, MaxLifetime: cfg.Lifetime,
+		Checker: node, Issuers: []token.TrustedIssuer{issuer}, MaxLifetime: cfg.Lifetime, Logger: cfg.Logger,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(), err)
+		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), err)
 	}
-	log := slog.Default().With("component", "rescind")
+	log := cmp.Or(cfg.Logger, slog.Default()).With("component", "rescind")
 	service := &logout.Service{
 		Node: node, Log: log, AckTimeout: logout.DefaultAckTimeout, AwaitNextLogin: true,
 		Complete: verifier.Complete, Names: verifier.Names,

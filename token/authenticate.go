@@ -92,6 +92,9 @@ func (v *Verifier) authenticateSigned(trust *trust, raw string) (*signedToken, e
 func (v *Verifier) newSignedToken(
 	trust *trust, c compact, h header, cl claims, t *trusted, key *jwks.Key, set *jwks.Set,
 ) (*signedToken, error) {
+	if t.signsRefreshTokens(key) {
+		cl.marks.refresh = cmp.Or(cl.marks.refresh, "signature")
+	}
 	if err := t.canonicalize(&cl, h.typ, c.payload); err != nil {
 		return nil, err
 	}

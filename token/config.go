@@ -129,6 +129,14 @@ type TrustedIssuer struct {
 	HS256MoreSecrets     [][]byte `json:"-" yaml:"-"`
 	HS256MoreSecretFiles []string `json:"hs256-more-secret-files" yaml:"hs256-more-secret-files"`
 
+	// OtherSecrets is like HS256MoreSecrets, but its secrets may have any length. With OtherSecrets or
+	// RefreshSecrets, each secret verifies all Algorithms, and none needs more than 32 bytes.
+	OtherSecrets [][]byte `json:"-" yaml:"-"`
+
+	// RefreshSecrets are HMAC secrets that sign only refresh tokens. A token with such a signature is a refresh token,
+	// whatever its claims say. The issuer needs a secret for its access tokens too.
+	RefreshSecrets [][]byte `json:"-" yaml:"-"`
+
 	// HS256SecretEncoding says how all of these secrets are written: "raw", "base64" or "hex". Set it if the
 	// application's library decodes the secret before it signs. Empty means "raw".
 	HS256SecretEncoding string `json:"hs256-secret-encoding" yaml:"hs256-secret-encoding"`

@@ -2,6 +2,8 @@ package token
 
 import (
 	"bytes"
+	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -33,6 +35,14 @@ const envLineAdvice = "the file seems to have a line of an env file (NAME=value)
 // accepted.
 func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog.Logger) (*jwks.Set, error) {
 	s := secretKeys{issuer: c, allowed: allowed}
+	if len(c.OtherSecrets)+len(c.RefreshSecrets) > 0 {
+		s.allowed = map[string]*jwks.Algorithm{"HS256": jwks.Algorithms["HS256"]}
+	}
+	for _, secret := range c.RefreshSecrets { // These come first; see signsRefreshTokens.
+		if err := s.add(secret); err != nil {
+			return nil, fmt.Errorf("RefreshSecrets: %w", err)
+		}
+	}
 	var ambiguous [][]byte
 	for _, path := range slices.Concat([]string{c.HS256SecretFile}, c.HS256MoreSecretFiles) {
 		if path == "" {
@@ -79,7 +89,24 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 		log.Warn("an HMAC secret is shorter than its algorithm needs, and easier to guess; rotate to a longer "+
 			"secret by using hs256-more-secret-files, then remove allow-short-secret", "issuer", c.Issuer)
 	}
+	for _, secret := range c.OtherSecrets {
+		key, err := s.decode(secret)
+		if err = cmp.Or(err, jwks.CheckSecret(key, nil)); err != nil {
+			return nil, fmt.Errorf("OtherSecrets: %w", err)
+		}
+		if len(key) < sha256.Size {
+			log.Warn("one of OtherSecrets is shorter than 32 bytes, and easier to guess; remove it as soon as its "+
+				"tokens have expired", "issuer", c.Issuer)
+		}
+		s.set.Keys = append(s.set.Keys, &jwks.Key{Type: jwks.TypeSymmetric, Public: key})
+	}
 	return s.set, nil
+}
+
+// signsRefreshTokens reports whether key is one of the issuer's RefreshSecrets. Those are tried first, so a secret that
+// is also listed elsewhere still signs no access token.
+func (t *trusted) signsRefreshTokens(key *jwks.Key) bool {
+	return t.refreshKeys > 0 && slices.Contains(t.keys().Keys[:t.refreshKeys], key)
 }
 
 // add adds the key that stored encodes. After an error, s is unchanged.

@@ -24,6 +24,8 @@ type trusted struct {
 	// keys returns the current key set without waiting, or nil if none has been fetched yet.
 	keys func() *jwks.Set
 
+	refreshKeys int // how many keys at the start of the set are RefreshSecrets
+
 	remote *jwks.Remote // nil unless the keys come from a URL
 
 	lists  *statusLists // nil if status lists are not checked
@@ -72,6 +74,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 	}
 	t.Clock = cmp.Or(t.Clock, new(IssuerClock))
 	t.HS256Secret, t.HS256MoreSecrets, t.JWKS, t.DecryptionKeys = nil, nil, nil, nil // only the key sets keep these
+	t.OtherSecrets, t.RefreshSecrets, t.refreshKeys = nil, nil, len(c.RefreshSecrets)
 	if err := t.findKeys(c, v, old); err != nil {
 		return nil, err
 	}

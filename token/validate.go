@@ -223,7 +223,7 @@ func (c TrustedIssuer) validateSource() error {
 		return errors.New("no Keys; make them with package signing")
 	case sources > 1:
 		return errors.New("at most one source of keys is used: " + keySources)
-	case !secret && len(c.HS256MoreSecrets)+len(c.HS256MoreSecretFiles) > 0:
+	case !secret && len(c.HS256MoreSecrets)+len(c.HS256MoreSecretFiles)+len(c.OtherSecrets)+len(c.RefreshSecrets) > 0:
 		return errors.New("more secrets go with hs256-secret-file or, in code, HS256Secret")
 	case c.AllowAnyIss && !secret:
 		return errors.New("an issuer with AllowAnyIss needs an HMAC secret; list the values of iss in IssuerAliases")

@@ -24,6 +24,7 @@
 package auto
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -47,7 +48,8 @@ import (
 // cfg.Lifetime is the node's maximum token lifetime. Close the guard before the program exits, so that the node hands
 // its latest logouts to a peer.
 func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
-	return guard.Open(ctx, &replica{environ: os.Environ(), lifetime: cfg.Lifetime, log: slog.Default()}, cfg)
+	log := cmp.Or(cfg.Logger, slog.Default())
+	return guard.Open(ctx, &replica{environ: environ(cfg.Getenv), lifetime: cfg.Lifetime, log: log}, cfg)
 }
 
 // replica is the guard's backend: a node, and the admin server in front of it.

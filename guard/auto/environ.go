@@ -1,0 +1,25 @@
+package auto
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"rescind/internal/config"
+)
+
+// environ returns the variables that describe the node. If getenv is not nil, it replaces the process's RESCIND_*
+// variables. The process's other variables stay, because they reveal the platform.
+func environ(getenv func(string) string) []string {
+	if getenv == nil {
+		return os.Environ()
+	}
+	pairs := slices.DeleteFunc(os.Environ(), func(pair string) bool { return strings.HasPrefix(pair, "RESCIND_") })
+	for _, name := range slices.AppendSeq(config.Variables(), maps.Keys(platforms)) {
+		if value := getenv(name); value != "" {
+			pairs = append(pairs, name+"="+value)
+		}
+	}
+	return pairs
+}
