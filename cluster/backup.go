@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/cluster/internal/sharedlog"
 	"rescind/follow/stream"
+	"rescind/gossip"
 	"rescind/internal/storage/backup"
 )
 
@@ -28,13 +29,17 @@ type Restored struct {
 // The file contains keyed hashes (digests) instead of token, session and user IDs, and is encrypted with the cluster
 // key. Restore reports a truncated file as an error.
 //
+// The backup of a list in memory includes the list's start time, so a cluster that restores it refuses older tokens.
+// Backup returns rescind.ErrNotReady while that time is not settled.
+//
 // Backup returns rescind.ErrClosed if the node is closed, because a closed node receives no revocations and may be out
 // of date. A node whose disk has failed can still write a backup from memory.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error) {
 	if n.life.isClosing() {
 		return 0, rescind.ErrClosed
 	}
-	if n.state.latest() == nil {
+	v := n.state.latest()
+	if v == nil || n.InMemory() && !v.synced {
 		return 0, rescind.ErrNotReady
 	}
 	sealer, check, err := n.cfg.backupSeal(false)
@@ -44,6 +49,11 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	out, err := backup.NewWriter(w, sealer, backup.Options{KeyCheck: check, Legacy: n.set.LegacyUntil() != 0})
 	if err != nil {
 		return 0, err
+	}
+	if n.InMemory() && v.listStart > gossip.Always {
+		if err := out.Add(n.startRecords(v.listStart)); err != nil {
+			return 0, err
+		}
 	}
 	return out.WriteSet(ctx, n.set, rescind.MillisOf(n.cfg.Now()))
 }
@@ -98,6 +108,9 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 		}
 		return n.writer.readmit(ctx, live)
 	})
+	if err == nil { // Every command publishes a view, which puts a restored start time into effect.
+		err = n.loop.do(ctx, func(*gossip.Core) error { return nil })
+	}
 	if err == nil && last != (rescind.Record{}) {
 		err = n.writer.confirmStream(ctx, last)
 	}

@@ -101,6 +101,11 @@ type Config struct {
 	// longer-lived tokens is rejected; see [Node.MaxLifetime].
 	MaxLifetime time.Duration
 
+	// Issuers optionally names the issuers of the tokens. When the start time of a list in memory moves into a store or
+	// a backup, the node also revokes the older tokens of these issuers. Only readers of the feed and nodes of earlier
+	// releases need those revocations.
+	Issuers []string
+
 	// MaxRevocations limits the number of unexpired revocations on this node. 0 means ten million. At the limit, Revoke
 	// fails with rescind.ErrFull.
 	//

@@ -56,12 +56,17 @@ func (c Config) checkMemory() error {
 func (n *Node) InMemory() bool { return n.cfg.Memory != nil }
 
 // ListStart returns the start time of the revocation list; see [Memory]. It returns the zero time if the list has no
-// start time, or if this node holds no list yet.
+// start time, or if this node holds no list yet. A store keeps the start time of a list that came from memory.
 func (n *Node) ListStart() time.Time {
 	if v := n.state.latest(); v != nil && v.listStart > gossip.Always {
 		return v.listStart.Time()
 	}
 	return time.Time{}
+}
+
+// startRecords returns the records that carry a start time into a store or a backup.
+func (n *Node) startRecords(start rescind.Millis) []rescind.Record {
+	return n.replica.StartRecords(start, n.cfg.Issuers, n.cfg.Now())
 }
 
 // forgottenAtRestart returns the warnings for a record that also covers future tokens. The start time of a new list

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -276,34 +275,6 @@ func TestStaleReplicaRefusesOlderTokens(t *testing.T) {
 	r.awaitOneList()
 	wantVerdict(t, r.nodes[0], tokenOf("new"), rescind.Stale)
 	wantVerdict(t, r.nodes[0], rescind.Token{Issuer: iss, ID: "old", IssuedAt: 1000}, rescind.Predated)
-}
-
-// This follows the steps of "Change the store" in docs/replicas.md.
-func TestListMovesFromMemoryToDisk(t *testing.T) {
-	t.Parallel()
-	old := openReplica(t, Config{})
-	start := rescind.MillisOf(old.ListStart())
-	(&rig{t: t, nodes: []*Node{old}}).revoke(0, "logged out", rescind.AckDefault)
-	var backup bytes.Buffer
-	if _, err := old.Backup(t.Context(), &backup); err != nil {
-		t.Fatal(err)
-	}
-	n, err := Open(t.Context(), Config{DataDir: t.TempDir(), Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
-	if _, err := n.Restore(t.Context(), &backup); err != nil {
-		t.Fatal(err)
-	}
-	issuer := rescind.Key{Scope: rescind.ScopeIss, Issuer: iss, ID: iss}
-	older := rescind.Revocation{Key: issuer, IssuedBefore: start.Time()}
-	if _, err := n.Revoke(t.Context(), older, rescind.AckDefault); err != nil {
-		t.Fatal(err)
-	}
-	wantVerdict(t, n, tokenOf("logged out"), rescind.Revoked)
-	wantVerdict(t, n, rescind.Token{Issuer: iss, ID: "predated", IssuedAt: start - 1000}, rescind.Revoked)
-	wantVerdict(t, n, rescind.Token{Issuer: iss, ID: "good", IssuedAt: start + 1000}, rescind.Valid)
 }
 
 func TestEmptyUntil(t *testing.T) {

@@ -71,7 +71,7 @@ func (p *publisher) publish(core *gossip.Core) *view {
 		// no delay between publishing v and marking the node ready.
 		p.set.Loaded()
 	}
-	if v.listStart != 0 {
+	if v.listStart = max(v.listStart, p.replica.StoredStart()); v.listStart != 0 {
 		p.replica.SetListStart(v.listStart, p.state.now())
 	}
 	p.feed.describe(v)

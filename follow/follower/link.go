@@ -294,6 +294,9 @@ func (l *link) publish() {
 	if l.trouble != nil {
 		s.trouble = l.trouble.Error()
 	}
+	if start := l.replica.StoredStart(); start != 0 {
+		l.replica.SetListStart(start, l.wallClock())
+	}
 	l.linkState.Store(s)
 	if s.ready && !before.ready {
 		l.set.Loaded()

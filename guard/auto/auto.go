@@ -49,12 +49,14 @@ import (
 // its latest logouts to a peer.
 func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 	log := cmp.Or(cfg.Logger, slog.Default())
-	return guard.Open(ctx, &replica{environ: environ(cfg.Getenv), lifetime: cfg.Lifetime, log: log}, cfg)
+	issuer := cmp.Or(cfg.Issuer.Issuer, guard.DefaultIssuer)
+	return guard.Open(ctx, &replica{environ: environ(cfg.Getenv), issuer: issuer, lifetime: cfg.Lifetime, log: log}, cfg)
 }
 
 // replica is the guard's backend: a node, and the admin server in front of it.
 type replica struct {
 	environ  []string
+	issuer   string
 	lifetime time.Duration
 	log      *slog.Logger
 
@@ -70,7 +72,8 @@ func (r *replica) Start() (_ guard.Node, err error) {
 		return nil, fmt.Errorf("auto: %w", err)
 	}
 	capacity := launch.Capacity{Records: r.settings.Revocations.Max}
-	if r.node, err = launch.Start(r.settings, launch.Options{Capacity: capacity, Logger: r.log}); err != nil {
+	options := launch.Options{Capacity: capacity, Issuer: r.issuer, Logger: r.log}
+	if r.node, err = launch.Start(r.settings, options); err != nil {
 		return nil, fmt.Errorf("auto: %w", inVariables{err})
 	}
 	return r.node, nil

@@ -257,7 +257,7 @@ func (l *published) ask(n Node) (*packed.List, error) {
 		switch n.Check(rescind.Token{Issuer: key.Issuer, ID: key.ID}) {
 		case rescind.Revoked:
 			list.Set(i, packed.Invalid)
-		case rescind.Valid:
+		case rescind.Valid, rescind.Predated: // An entry has no time of issue, so a start time says nothing about it.
 		default: // Stale, under the policy reject, or Unknown
 			return nil, errListStale
 		}

@@ -76,7 +76,8 @@ func (r *reading) following(c *Config) {
 		"cluster.members": len(c.Cluster.Members) > 0, "cluster.bootstrap": c.Cluster.Bootstrap,
 	} {
 		if set {
-			r.refuse(key, "remove it when cluster.follow is set: a follower is not a member")
+			r.refuse(key, "remove it when cluster.follow is set: a follower is not a member; if it replaces a "+
+				"replica in memory, let its parents join the replicas first")
 		}
 	}
 	if c.Store.Kind == "jetstream" || c.Store.Kind == "memory" {

@@ -85,9 +85,6 @@ func (c *Config) InMemory() bool { return c.Store.Kind == "memory" && len(c.Foll
 // memoryStore applies the defaults of the memory store, and refuses what that store cannot be combined with.
 func (r *reading) memoryStore(c *Config) {
 	if !c.InMemory() {
-		if !c.Store.EmptyUntil.IsZero() {
-			r.refuse("store.empty-until", "remove it: it applies only to a member whose store.kind is memory")
-		}
 		if c.Data.Dir == "" && r.values[dataDirKey].text == "" {
 			r.refuse(dataDirKey, "use a value that is not empty")
 		}

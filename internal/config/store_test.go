@@ -27,6 +27,7 @@ func TestMemoryStoreDefaults(t *testing.T) {
 func TestMemoryStoreRefuses(t *testing.T) {
 	inDays := func(n int) string { return time.Now().Add(time.Duration(n) * 24 * time.Hour).Format(time.RFC3339) }
 	mustLoad(t, []string{"--store.kind=memory", "--store.empty-until=" + inDays(6), "--nats.embedded"}, nil, "")
+	mustLoad(t, []string{"--store.kind=disk", "--store.empty-until=" + inDays(1)}, nil, "") // A leftover is ignored.
 	const publishes = "tokens: {issuers: [{issuer: a, jwks-file: f, publish-status: [l]}]}"
 	for _, c := range []struct{ flags, file, key, cure string }{
 		{"--cluster.members=a,b,c", "", "cluster.members", "remove it"},
@@ -41,7 +42,6 @@ func TestMemoryStoreRefuses(t *testing.T) {
 		{"--store.replicas=3", "", "store.replicas", "set store.kind to jetstream"},
 		{"--store.empty-until=" + inDays(8), "", "store.empty-until", "at most seven days ahead"},
 		{"--store.empty-until=24h", "", "store.empty-until", "such as 20"},
-		{"--store.kind=disk --store.empty-until=" + inDays(1), "", "store.empty-until", "store.kind is memory"},
 	} {
 		_, err := load(strings.Fields("--store.kind=memory "+c.flags), nil, c.file)
 		refused, _ := err.(*Error)

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
+	"strings"
 
 	"rescind"
 	"rescind/cluster"
@@ -39,6 +41,9 @@ type Options struct {
 
 	// NATSServer is the server of nats.embedded, or nil. The caller supplies it, so that this package links none.
 	NATSServer cluster.NATSServer
+
+	// Issuer names the issuer of a guard, which the settings do not list. It may be empty.
+	Issuer string
 
 	// Logger receives the node's log. nil means slog.Default().
 	Logger *slog.Logger
@@ -88,7 +93,7 @@ func clusterConfig(cfg *config.Config, opts Options) (cluster.Config, error) {
 		Cluster: cfg.Cluster.Name, Name: cfg.Node.Name, Key: key, DataDir: cfg.Data.Dir,
 		JoinTimeout: cfg.Cluster.JoinTimeout,
 		Members:     cfg.Cluster.Members, MaxMembers: cfg.Cluster.MaxMembers, Bootstrap: cfg.Cluster.Bootstrap,
-		MaxLifetime: cfg.Tokens.MaxLifetime, Logger: opts.Logger,
+		MaxLifetime: cfg.Tokens.MaxLifetime, Issuers: issuerNames(cfg, opts), Logger: opts.Logger,
 	}.With(Policy(cfg, opts.Capacity))
 	c.RevokeDoubleUsed = cfg.OneTime.OnDoubleUse == "end-session"
 	if cfg.OneTime.Strict {
@@ -120,6 +125,15 @@ func clusterConfig(cfg *config.Config, opts Options) (cluster.Config, error) {
 	}
 	c.TransportKeys, err = cfg.TransportKeys()
 	return c, err
+}
+
+// issuerNames returns the names under which the node's tokens are filed.
+func issuerNames(cfg *config.Config, opts Options) []string {
+	names := []string{opts.Issuer, cfg.Issuer.URL}
+	for _, i := range cfg.Tokens.Issuers {
+		names = append(append(names, i.Issuer), i.IssuerAliases...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" || strings.HasSuffix(name, "/*") })
 }
 
 // Policy returns the settings that a running node can change. Ack and ForgetAfter are zero unless they are given,

@@ -116,6 +116,8 @@ func statusTable(w io.Writer, v admin.ClusterStatus) {
 		row("revocations", "%d", v.Revocations.Total)
 	}
 	switch {
+	case !v.ListStart.IsZero() && !v.InMemory:
+		row("list", "taken over from memory, started %s; older tokens are rejected", v.ListStart.Format(time.RFC3339))
 	case !v.ListStart.IsZero():
 		row("list", "in memory, started %s; older tokens are rejected", v.ListStart.Format(time.RFC3339))
 	case v.InMemory && v.Ready:
