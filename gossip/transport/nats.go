@@ -66,14 +66,15 @@ func (c *NATSConfig) validate() error {
 type NATS struct {
 	cfg    NATSConfig
 	log    *slog.Logger
-	conn   *nats.Conn
+	conn   connection
 	all    string // the subject for broadcasts
 	queue  chan publication
 	queued atomic.Int64 // the total size in bytes of the messages in queue
 
-	subsMu sync.Mutex // subsMu guards the two fields below.
-	subs   []*nats.Subscription
-	lost   uint64 // the number of incoming messages dropped because the handler was slow; see NATS.overrun
+	subsMu      sync.Mutex // subsMu guards the three fields below.
+	subs        []*nats.Subscription
+	lost        uint64 // the number of incoming messages dropped because the handler was slow; see NATS.overrun
+	lostEarlier uint64 // the part of lost that earlier subscriptions dropped
 
 	gate       gate
 	counters   counters
@@ -189,7 +190,7 @@ func (n *NATS) publishOne(p publication) {
 		return
 	}
 	telemetry.MarkStage(n.cfg.Name, telemetry.Sending)
-	err := n.conn.Publish(p.subject, p.msg)
+	err := n.conn.Load().Publish(p.subject, p.msg)
 	if err == nil {
 		n.counters.sent(len(p.msg))
 		return

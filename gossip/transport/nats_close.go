@@ -36,7 +36,7 @@ func (n *NATS) flush(ctx context.Context) error {
 	}
 	select {
 	case <-mark.flushed:
-		if err := n.conn.FlushWithContext(ctx); err != nil && n.conn.IsConnected() {
+		if err := n.conn.FlushWithContext(ctx); err != nil && n.conn.Load().IsConnected() {
 			return err
 		}
 		return nil // A connection lost during the flush is treated like no connection.
@@ -51,8 +51,9 @@ func (n *NATS) halt() {
 	n.overrun()
 	n.gate.close()
 	n.stop()
-	n.conn.Close()
+	n.conn.Load().Close()
 	n.running.Wait()
+	n.conn.Load().Close() // NATS.reopen may have replaced the connection meanwhile.
 	n.ended.Wait()
 	n.link.up.Store(false)
 }

@@ -23,7 +23,7 @@ type link struct {
 	maxPayload atomic.Int64           // the server's message size limit in bytes
 	server     atomic.Pointer[string] // the host:port of the latest connection
 	upSince    atomic.Int64           // Unix nanoseconds; valid only while up is set
-	refused    atomic.Bool            // The server has denied access to a subject on this connection.
+	refused    atomic.Bool            // The server has denied access to a subject, and no probe has passed since.
 
 	login         atomic.Pointer[string] // why authentication with the server fails, or nil
 	loginsRefused atomic.Uint64
@@ -134,28 +134,49 @@ func (n *NATS) connect() error {
 	options, identity := n.withCredentials(n.options())
 	conn, err := nats.Connect(n.cfg.URL, options...)
 	if err != nil {
+		n.ended.Done()
 		return err
 	}
 	identity.Bind(conn)
-	n.conn = conn
-	for _, subject := range []string{subjectAll(n.cfg.Cluster), subjectNode(n.cfg.Cluster, n.cfg.Node)} {
-		if err := n.subscribe(subject); err != nil {
-			conn.Close()
-			n.ended.Wait()
-			return fmt.Errorf("subscribe to %s: %w", subject, err)
-		}
+	n.conn.Store(conn)
+	if err := n.subscribeAll(); err != nil {
+		conn.Close()
+		n.ended.Wait()
+		return err
 	}
 	n.link.refresh(conn) // The connect handler does this too, but asynchronously.
 	return nil
 }
 
+// subscribeAll subscribes to this node's subjects. It first ends any earlier subscriptions.
+func (n *NATS) subscribeAll() error {
+	n.overrun()
+	n.subsMu.Lock()
+	earlier := n.subs
+	n.subs, n.lostEarlier = nil, n.lost
+	n.subsMu.Unlock()
+	for _, sub := range earlier {
+		_ = sub.Unsubscribe() // It fails only if the subscription has ended with its connection.
+	}
+	for _, subject := range []string{subjectAll(n.cfg.Cluster), subjectNode(n.cfg.Cluster, n.cfg.Node)} {
+		if err := n.subscribe(subject); err != nil {
+			return fmt.Errorf("subscribe to %s: %w", subject, err)
+		}
+	}
+	return nil
+}
+
 func (n *NATS) subscribe(subject string) error {
-	sub, err := n.conn.Subscribe(subject, func(msg *nats.Msg) { n.receive(msg.Data) })
+	sub, err := n.conn.Load().Subscribe(subject, func(msg *nats.Msg) { n.receive(msg.Data) })
 	if err != nil {
 		return err
 	}
 	n.ended.Add(1)
-	sub.SetClosedHandler(func(string) { n.ended.Done() })
+	ended := sync.OnceFunc(n.ended.Done)
+	sub.SetClosedHandler(func(string) { ended() })
+	if !sub.IsValid() { // The connection was closed before the handler was set.
+		ended()
+	}
 	n.subsMu.Lock()
 	n.subs = append(n.subs, sub)
 	n.subsMu.Unlock()
@@ -179,10 +200,7 @@ func (n *NATS) linkChanged(conn *nats.Conn, err error) {
 	if n.closing.Load() {
 		return
 	}
-	select {
-	case n.probes.wake <- struct{}{}:
-	default:
-	}
+	signal(n.probes.wake)
 	if !n.link.up.Load() {
 		n.link.refused.Store(false) // The next server may allow the subject.
 	}
@@ -224,6 +242,7 @@ func (n *NATS) problem(_ *nats.Conn, _ *nats.Subscription, err error) {
 	}
 	if errors.Is(err, nats.ErrPermissionViolation) {
 		n.link.refused.Store(true)
+		signal(n.probes.wake)
 	}
 	err = n.explain(err)
 	n.counters.fail(err)
@@ -259,7 +278,7 @@ func (n *NATS) explain(err error) error {
 // credentialsChanged reconnects after the credential or TLS files have changed.
 func (n *NATS) credentialsChanged() {
 	n.log.Info("nats: the credential or TLS files changed; reconnecting")
-	if err := n.conn.ForceReconnect(); err != nil && !n.closing.Load() {
+	if err := n.conn.Load().ForceReconnect(); err != nil && !n.closing.Load() {
 		n.counters.fail(err)
 	}
 }
@@ -276,7 +295,7 @@ func (n *NATS) credentialsInvalid(err error) {
 func (n *NATS) overrun() uint64 {
 	n.subsMu.Lock()
 	defer n.subsMu.Unlock()
-	var sum uint64
+	sum := n.lostEarlier
 	for _, sub := range n.subs {
 		if dropped, err := sub.Dropped(); err == nil {
 			sum += uint64(dropped)

@@ -28,7 +28,7 @@ const probeSize = 1 + 8 + 8 + 1
 
 const (
 	probeEvery   = time.Minute
-	probeRetry   = 5 * time.Second // the interval after a failed probe
+	probeRetry   = 5 * time.Second // the longest interval after a failed probe
 	probeTimeout = 2 * time.Second
 )
 
@@ -66,11 +66,12 @@ func (n *NATS) receiveProbe(msg []byte) bool {
 	return true
 }
 
-// runProbes probes the subjects periodically and after each reconnection, until ctx ends.
+// runProbes probes the subjects periodically, and after each reconnection or denial, until ctx ends.
 func (n *NATS) runProbes(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	var next time.Time
+	afterFailure := retry.Backoff(firstRedial, probeRetry)
 	var connected int64 // the start time of the connection that was last probed
 	for {
 		select {
@@ -80,8 +81,10 @@ func (n *NATS) runProbes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		n.reopen()
 		since := n.link.upSince.Load()
-		if !n.link.up.Load() || since == connected && time.Now().Before(next) {
+		newlyDenied := n.link.refused.Load() && n.probes.broken.Load() == nil
+		if !n.link.up.Load() || since == connected && time.Now().Before(next) && !newlyDenied {
 			continue
 		}
 		connected = since
@@ -90,10 +93,12 @@ func (n *NATS) runProbes(ctx context.Context) {
 			return
 		}
 		n.recordProbe(err)
-		next = time.Now().Add(retry.Jitter(probeEvery))
 		if err != nil {
-			next = time.Now().Add(retry.Jitter(probeRetry))
+			next = time.Now().Add(afterFailure.NextBackOff())
+			continue
 		}
+		afterFailure.Reset()
+		next = time.Now().Add(retry.Jitter(probeEvery))
 	}
 }
 
@@ -101,6 +106,12 @@ func (n *NATS) runProbes(ctx context.Context) {
 func (n *NATS) recordProbe(err error) {
 	before := n.probes.broken.Load()
 	if err == nil {
+		if before != nil || n.link.refused.Load() {
+			// Silence up to now proves nothing about other members. The new time also causes one more probe, which finds
+			// a denial that has arrived just now.
+			n.link.upSince.Store(time.Now().UnixNano())
+			n.link.refused.Store(false)
+		}
 		n.probes.broken.Store(nil)
 		if before != nil {
 			n.log.Info("nats: the self-test succeeds on every subject again")
@@ -123,8 +134,14 @@ func (n *NATS) changed() {
 	}
 }
 
-// probe sends a probe on every subject, and returns nil once all have arrived.
+// probe sends a probe on every subject, and returns nil once all have arrived. After a fault, it first subscribes again.
 func (n *NATS) probe(ctx context.Context) error {
+	number := n.probes.last.Add(1)
+	if n.link.refused.Load() || n.probes.broken.Load() != nil {
+		if err := n.resubscribe(); err != nil {
+			return err
+		}
+	}
 	options := []nats.Option{
 		nats.Name("rescind " + n.cfg.Name + " (proves its subjects)"),
 		nats.Timeout(dialTimeout), nats.NoReconnect(),
@@ -135,10 +152,9 @@ func (n *NATS) probe(ctx context.Context) error {
 	conn, err := nats.Connect(n.cfg.URL, options...)
 	if err != nil {
 		n.log.Debug("nats: no second connection for the self-test", "error", describeError(n.cfg.Login.Explain(err)))
-		return n.probeByRefusals(subjects)
+		return n.probeByRefusals(number, subjects)
 	}
 	defer conn.Close()
-	number := n.probes.last.Add(1)
 	if err := n.publishProbes(conn, number, subjects); err != nil {
 		return err
 	}
@@ -149,14 +165,12 @@ func (n *NATS) probe(ctx context.Context) error {
 // second connection that probe needs, for example at max_connections. It publishes on the main connection, which does
 // not receive its own messages, so it cannot verify delivery. It fails only if publishing fails or the server has
 // denied access to a subject.
-func (n *NATS) probeByRefusals(subjects [numProbes]string) error {
-	if err := n.publishProbes(n.conn, n.probes.last.Add(1), subjects); err != nil {
+func (n *NATS) probeByRefusals(number uint64, subjects [numProbes]string) error {
+	before := n.conn.Load().LastError()
+	if err := n.publishProbes(n.conn.Load(), number, subjects); err != nil {
 		return err
 	}
-	if err := n.conn.LastError(); errors.Is(err, nats.ErrPermissionViolation) {
-		return fmt.Errorf("%w; grant %s", err, Grants(n.cfg.Cluster, n.cfg.Node))
-	}
-	return nil
+	return n.denialSince(before)
 }
 
 // publishProbes publishes one probe on each subject, and waits until the server has processed them.
@@ -192,7 +206,7 @@ func (n *NATS) awaitProbes(ctx context.Context, number uint64, subjects [numProb
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			if err := n.conn.LastError(); errors.Is(err, nats.ErrMaxSubscriptionsExceeded) {
+			if err := n.conn.Load().LastError(); errors.Is(err, nats.ErrMaxSubscriptionsExceeded) {
 				return fmt.Errorf("the transport needs two subscriptions; raise max_subscriptions: %w", err)
 			}
 			return fmt.Errorf("messages on %s do not arrive: "+

@@ -39,7 +39,7 @@ type Link struct {
 	deaf atomic.Pointer[DeniedError]
 
 	stop    context.CancelFunc
-	running sync.WaitGroup // who follows the files
+	running sync.WaitGroup // the goroutines that Dial starts
 }
 
 // Dial returns without waiting for a connection, and fails only for invalid settings. The caller must Close the Link.
@@ -79,6 +79,7 @@ func Dial(cfg Config) (*Link, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	l.stop = stop
 	l.running.Go(func() { cfg.Login.Follow(ctx, l.renewed, l.unusable) })
+	l.running.Go(func() { l.restoreSubscriptions(ctx) })
 	return l, nil
 }
 
