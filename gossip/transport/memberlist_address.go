@@ -103,10 +103,14 @@ func bindAddress(setting, bind string) (netip.AddrPort, error) {
 
 // everywhere returns the host that means "all interfaces": 0.0.0.0, or [::] if this machine has only IPv6 addresses.
 func everywhere(found []candidate) string {
-	if len(found) > 0 && !slices.ContainsFunc(found, func(c candidate) bool { return c.addr.Is4() }) {
+	if onlyIPv6(found) {
 		return "[::]"
 	}
 	return "0.0.0.0"
+}
+
+func onlyIPv6(found []candidate) bool {
+	return len(found) > 0 && !slices.ContainsFunc(found, func(c candidate) bool { return c.addr.Is4() })
 }
 
 // advertiseAddress returns the address at which other members should reach this node. The parameter bound is the actual
@@ -129,7 +133,7 @@ func advertiseAddress(ctx context.Context, bound netip.AddrPort, advertise strin
 	if err != nil {
 		return netip.AddrPort{}, fmt.Errorf("gossip.advertise is not set, and the interfaces can't be listed: %w", err)
 	}
-	addr, err := choose(found, outgoing(), bound.Addr().Is6())
+	addr, err := choose(found, outgoing(found), bound.Addr().Is6())
 	return netip.AddrPortFrom(addr, bound.Port()), err
 }
 
@@ -163,39 +167,30 @@ func candidates() ([]candidate, error) {
 	return found, nil
 }
 
-// outgoing returns the source address of the default route, preferring IPv4, or the zero Addr if there is none. It
-// finds the address by connecting a UDP socket to an IP address that is reserved for documentation. Connecting a UDP
-// socket sends no packet.
-func outgoing() netip.Addr {
-	for _, to := range []struct{ network, address string }{{"udp4", "198.51.100.1:9"}, {"udp6", "[2001:db8::1]:9"}} {
-		conn, err := (&net.Dialer{Timeout: time.Second}).Dial(to.network, to.address)
-		if err != nil {
-			continue
-		}
-		defer conn.Close()
-		return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
-	}
-	return netip.Addr{}
-}
-
 // sharedRange is the range for carrier-grade NAT (RFC 6598). Some clouds assign pod addresses from it.
 var sharedRange = netip.MustParsePrefix("100.64.0.0/10")
 
 // choose picks the private address to advertise: the source address of the default route, or else the only private
 // address. It fails rather than guess among several, because it might pick a bridge address such as Docker's, which is
-// the same on every host and useless to other members.
+// the same on every host and useless to other members. On a host with only IPv6, a global address will do if there is
+// no private one, because such networks usually assign nothing else.
 func choose(found []candidate, out netip.Addr, allow6 bool) (netip.Addr, error) {
-	var private []netip.Addr
+	var private, all []netip.Addr
 	for _, c := range found {
-		if (c.addr.IsPrivate() || sharedRange.Contains(c.addr)) && (c.addr.Is4() || allow6) {
+		all = append(all, c.addr)
+		if (c.addr.IsPrivate() || sharedRange.Contains(c.addr)) && (c.addr.Is4() || allow6 || onlyIPv6(found)) {
 			private = append(private, c.addr)
 		}
 	}
-	if slices.Contains(private, out) {
+	usable := private
+	if len(private) == 0 && onlyIPv6(found) {
+		usable = all
+	}
+	if slices.Contains(usable, out) {
 		return out, nil
 	}
-	if len(private) == 1 {
-		return private[0], nil
+	if len(usable) == 1 {
+		return usable[0], nil
 	}
 	return netip.Addr{},
 		errors.New("gossip.advertise is not set and can't be derived, since gossip.bind names every interface and " +

@@ -53,7 +53,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	m.transport.answers.SetKnown(m.roster.has)
 	m.transport.pathDatagram, m.transport.pathConn, m.transport.dataConn = m.pathDatagram, m.pathConn, m.receiveStream
 	m.bound = netip.AddrPortFrom(bind.Addr(), m.transport.port())
-	advertise, err := advertiseAddress(ctx, m.bound, m.cfg.Advertise)
+	advertise, err := m.pickAddress(ctx)
 	if err != nil {
 		return errors.Join(err, m.transport.Shutdown())
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rescind/internal/netpolicy"
+	"rescind/internal/retry"
 	"rescind/internal/telemetry"
 )
 
@@ -61,13 +62,13 @@ func (shared) Shutdown() error { return nil }
 // it knew before the change, because the node may have no seeds. It retries until it has a peer, because a new address
 // can appear before its routes do.
 func (m *Memberlist) watchAddress(ctx context.Context) {
-	tick := time.NewTicker(addressEvery)
-	defer tick.Stop()
 	var known []*member // the members known before the address changed, kept until the node has rejoined
 	for failures := 0; ; {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		pause := addressEvery
+		if m.seeksRoute() {
+			pause = time.Second
+		}
+		if !retry.Pause(ctx, pause) {
 			return
 		}
 		is := m.present.Load()
@@ -78,6 +79,7 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 		if to != is.advertise || is.over.Load() {
 			known = append(known, m.withdraw(is, to)...)
 			err = m.createPresence(to)
+			signal(m.joinNow)
 		}
 		if err == nil {
 			err = m.rejoin(ctx, known)
@@ -103,7 +105,8 @@ func (m *Memberlist) stopWatchingAddress() {
 }
 
 // addressNow returns the address to advertise. It keeps the previous address as long as that address is valid: the
-// configured Advertise host still resolves to it or, if Advertise is empty, a network interface still has it.
+// configured Advertise host still resolves to it or, if Advertise is empty, a network interface still has it. A node
+// without peers also follows the route to its seeds, which may not have resolved when the node started.
 func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (netip.AddrPort, error) {
 	if m.cfg.Advertise != "" {
 		addrs, err := resolve(ctx, net.DefaultResolver, m.cfg.Advertise)
@@ -112,16 +115,38 @@ func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (net
 		}
 	} else {
 		found, err := candidates()
-		if err != nil || slices.ContainsFunc(found, func(c candidate) bool { return c.addr == before.Addr() }) {
+		if err == nil && m.seeksRoute() {
+			// The node may find a peer during the search, which proves that its address works.
+			if routed, ok := m.addressTowardsSeeds(ctx, before.Addr()); ok && m.seeksRoute() {
+				return routed, nil
+			}
+		}
+		if err != nil || hasAddress(found, before.Addr()) {
 			return before, err
 		}
 	}
-	return advertiseAddress(ctx, m.bound, m.cfg.Advertise)
+	return m.pickAddress(ctx)
+}
+
+// seeksRoute reports whether the advertised address is a guess that no peer has confirmed.
+func (m *Memberlist) seeksRoute() bool { return m.followsSeeds() && len(m.roster.reachable()) == 0 }
+
+// pickAddress returns the address to advertise if the node has none.
+func (m *Memberlist) pickAddress(ctx context.Context) (netip.AddrPort, error) {
+	addr, err := advertiseAddress(ctx, m.bound, m.cfg.Advertise)
+	if routed, ok := m.addressTowardsSeeds(ctx, addr.Addr()); ok {
+		return routed, nil
+	}
+	return addr, err
 }
 
 // withdraw leaves the cluster under this node's old address, and returns the members that the node knew.
 func (m *Memberlist) withdraw(was *presence, to netip.AddrPort) (known []*member) {
-	m.log.Warn("gossip: the address of this node has changed", "before", was.advertise, "now", to)
+	log := m.log.Warn
+	if len(m.Peers()) == 0 {
+		log = m.log.Info // No member has used the old address.
+	}
+	log("gossip: the address of this node has changed", "before", was.advertise, "now", to)
 	// An error is normal here. Responses go to the old address, so all members appear dead.
 	if err := was.abandon(); err != nil {
 		m.log.Debug("gossip: could not notify all members that the old address is no longer used", "error", err)
