@@ -6,7 +6,6 @@ import (
 	"net/netip"
 
 	"rescind/internal/telemetry"
-	"rescind/internal/udp"
 )
 
 // Broadcast sends msg to all other members that are known to be alive. It never blocks. If a queue is full, the
@@ -64,14 +63,13 @@ func (m *Memberlist) enqueue(d datagram, destinations int) bool {
 // datagramSender holds the buffers of the goroutine that sends datagrams.
 type datagramSender struct {
 	*Memberlist
-	writer *udp.Writer
 	marked []byte // the marker byte and the message
 	addrs  []netip.AddrPort
 }
 
-// sendDatagrams sends queued datagrams until ctx ends. It blocks only if this host's network buffer is full.
+// sendDatagrams sends queued datagrams until ctx ends.
 func (m *Memberlist) sendDatagrams(ctx context.Context) {
-	s := datagramSender{Memberlist: m, writer: udp.NewWriter(m.transport.udp)}
+	s := datagramSender{Memberlist: m}
 	for {
 		select {
 		case d := <-m.datagrams:
@@ -101,7 +99,7 @@ func (s *datagramSender) send(msg []byte, members ...*member) {
 		}
 	}
 	sent := len(s.addrs)
-	s.writer.WriteAll(s.marked, s.addrs, func(to netip.AddrPort, err error) {
+	s.transport.writer.WriteAll(s.marked, s.addrs, func(to netip.AddrPort, err error) {
 		sent--
 		s.counters.drop(1)
 		s.counters.fail(fmt.Errorf("send to %s: %w", to, err))

@@ -80,6 +80,7 @@ type transport struct {
 
 	tcp     *net.TCPListener
 	udp     *net.UDPConn
+	writer  *udp.Writer
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	inbound *admission.Limiter // limits the number of incoming connections
@@ -130,6 +131,7 @@ func (t *transport) listen(bind netip.AddrPort) error {
 		return errors.Join(err, tcp.Close())
 	}
 	_ = t.udp.SetReadBuffer(socketBuffer) // A smaller buffer is acceptable, because lost datagrams are repaired.
+	t.writer = udp.NewWriter(t.udp)
 	return nil
 }
 
@@ -248,10 +250,9 @@ func (c *peekedConn) Read(p []byte) (int, error) {
 	return c.countedConn.Read(p)
 }
 
-// send writes one datagram, which must already start with its marker byte. It blocks only if this host's network
-// buffer is full.
-func (t *transport) send(to netip.AddrPort, marked []byte) error {
-	_, err := t.udp.WriteToUDPAddrPort(marked, to)
+// send writes one datagram, which must already start with its marker byte.
+func (t *transport) send(to netip.AddrPort, marked []byte) (err error) {
+	t.writer.WriteAll(marked, []netip.AddrPort{to}, func(_ netip.AddrPort, failure error) { err = failure })
 	return err
 }
 
@@ -308,6 +309,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 // Shutdown is part of memberlist.Transport. It closes the sockets and waits for the goroutines that read them.
 func (t *transport) Shutdown() error {
 	err := errors.Join(t.tcp.Close(), t.udp.Close())
+	t.writer.Close()
 	t.running.Wait()
 	return err
 }

@@ -18,6 +18,10 @@ const (
 	// maxStreams limits the number of concurrent transfers, each of which holds up to about three copies of its
 	// message.
 	maxStreams = 16
+
+	// smallTransfer is the size up to which a transfer does not count towards maxStreams. Otherwise the dials to that many
+	// dead members would delay a burst of logouts to the live ones.
+	smallTransfer = 16 << 10
 )
 
 // lane is the queue of messages that travel to one member over TCP.
@@ -75,7 +79,7 @@ func (s *streams) start(m *member) bool {
 // would run into the same timeout, and the replication protocol repairs losses anyway.
 func (s *streams) work(m *member) {
 	for msgs, size := m.lane.next(); msgs != nil; msgs, size = m.lane.next() {
-		if err := s.transfer(m, msgs); err != nil {
+		if err := s.transfer(m, msgs, size); err != nil {
 			s.counters.drop(len(msgs))
 			s.counters.fail(err)
 			s.empty(&m.lane, false)
@@ -88,7 +92,10 @@ func (s *streams) work(m *member) {
 
 // transfer sends msgs over one connection. It holds one of the maxStreams slots only for this transfer, so that a
 // member with a long queue cannot starve the others.
-func (s *streams) transfer(m *member, msgs [][]byte) error {
+func (s *streams) transfer(m *member, msgs [][]byte, size int) error {
+	if size <= smallTransfer && s.ctx.Err() == nil {
+		return s.send(m, msgs)
+	}
 	select {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()

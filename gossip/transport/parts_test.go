@@ -57,7 +57,8 @@ func TestChooseAdvertise(t *testing.T) {
 		{"several and no hint", addrs("172.17.0.1", "10.0.0.5", "203.0.113.9"), "203.0.113.9", false,
 			"several of these are private: 172.17.0.1 (if1), 10.0.0.5 (if1), 203.0.113.9 (if2)"},
 		{"public only", addrs("203.0.113.9"), "203.0.113.9", false, "none of these is usable and private: 203.0.113.9"},
-		{"IPv6 unheard on an IPv4 socket", addrs("fd00::2"), "", false, "none of these is usable and private: fd00::2"},
+		{"only IPv6", addrs("fd00::2"), "", false, "fd00::2"},
+		{"only global IPv6", addrs("2001:db8::2", "2001:db8::3"), "2001:db8::3", false, "2001:db8::3"},
 		{"IPv6", addrs("fd00::2"), "", true, "fd00::2"},
 		{"nothing", nil, "", false, "none of them has an address"},
 	} {
@@ -260,5 +261,17 @@ func TestRedact(t *testing.T) {
 	}
 	if n := len(natsconn.Redact(string(big(10_000)))); n > 300+3 {
 		t.Errorf("an error text of %d bytes", n)
+	}
+}
+
+func TestDialsToDeadMembersDoNotDelaySmallTransfers(t *testing.T) {
+	sent := false
+	s := &streams{ctx: t.Context(), counters: new(counters), slots: make(chan struct{})} // No slot is free.
+	s.send = func(*member, [][]byte) error { sent = true; return nil }
+	s.push(new(member), make([]byte, 2*MaxDatagram))
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := s.close(ctx); err != nil || !sent {
+		t.Fatalf("the message was not sent: %v", err)
 	}
 }

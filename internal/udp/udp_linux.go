@@ -4,10 +4,12 @@ package udp
 
 import (
 	"encoding/binary"
+	"errors"
 	"net"
 	"net/netip"
 	"os"
 	"strconv"
+	"sync"
 	"syscall"
 	"unsafe"
 
@@ -67,17 +69,30 @@ func (r *Reader) sender() netip.AddrPort {
 	return netip.AddrPortFrom(addr, port)
 }
 
-// Writer writes to a socket. It is not safe for concurrent use.
+// Writer writes to a socket, and never waits for its send buffer. It is safe for concurrent use.
+//
+// Linux charges a datagram to its socket while the datagram waits for ARP or neighbour discovery, which takes seconds
+// for a dead host on the same subnet. One dead host can fill the whole buffer, and would then delay the datagrams to all
+// live hosts. While the buffer is full, a Writer therefore uses a spare socket with another source port, and replaces
+// the spare whenever that is full too. The kernel bounds the datagrams that wait for each host.
 type Writer struct {
+	local *net.UDPAddr
 	conn  *ipv4.PacketConn // Its WriteBatch works for both address families.
+
+	mu    sync.Mutex // mu guards the fields below.
+	spare *ipv4.PacketConn
 	batch []ipv4.Message
 }
 
-// NewWriter returns a Writer for conn.
-func NewWriter(conn *net.UDPConn) *Writer { return &Writer{conn: ipv4.NewPacketConn(conn)} }
+// NewWriter returns a Writer for conn. The caller must close conn, and then the Writer.
+func NewWriter(conn *net.UDPConn) *Writer {
+	return &Writer{local: &net.UDPAddr{IP: conn.LocalAddr().(*net.UDPAddr).IP}, conn: ipv4.NewPacketConn(conn)}
+}
 
-// WriteAll sends msg to each address, and calls failed for each write that fails.
+// WriteAll sends msg to each address, and calls failed for each write that fails. failed must not use the Writer.
 func (w *Writer) WriteAll(msg []byte, to []netip.AddrPort, failed func(netip.AddrPort, error)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	buffers := [][]byte{msg}
 	w.batch = w.batch[:0]
 	for _, addr := range to {
@@ -86,10 +101,42 @@ func (w *Writer) WriteAll(msg []byte, to []netip.AddrPort, failed func(netip.Add
 	for next := 0; next < len(to); {
 		// WriteBatch stops at the first write that fails. It returns that write's error only if it has sent nothing, so the
 		// next iteration retries the write and gets the error.
-		sent, err := w.conn.WriteBatch(w.batch[next:], 0)
+		sent, err := w.conn.WriteBatch(w.batch[next:], syscall.MSG_DONTWAIT)
+		if errors.Is(err, syscall.EAGAIN) {
+			sent, err = w.writeSpareLocked(w.batch[next:])
+		}
 		if err != nil {
 			failed(to[next], err)
 		}
 		next += max(sent, 1)
 	}
+}
+
+func (w *Writer) writeSpareLocked(batch []ipv4.Message) (sent int, err error) {
+	if w.spare != nil {
+		if sent, err = w.spare.WriteBatch(batch, syscall.MSG_DONTWAIT); !errors.Is(err, syscall.EAGAIN) {
+			return sent, err
+		}
+	}
+	fresh, err := net.ListenUDP("udp", w.local)
+	if err != nil {
+		return 0, err
+	}
+	w.closeSpareLocked()
+	w.spare = ipv4.NewPacketConn(fresh)
+	return w.spare.WriteBatch(batch, syscall.MSG_DONTWAIT)
+}
+
+func (w *Writer) closeSpareLocked() {
+	if w.spare != nil {
+		w.spare.Close() // The kernel still sends the datagrams that it has accepted.
+		w.spare = nil
+	}
+}
+
+// Close closes the spare socket.
+func (w *Writer) Close() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.closeSpareLocked()
 }

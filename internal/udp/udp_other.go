@@ -18,7 +18,7 @@ func (r *Reader) Read(buf []byte) (int, netip.AddrPort, error) {
 	return r.conn.ReadFromUDPAddrPort(buf)
 }
 
-// Writer writes to a socket. It is not safe for concurrent use.
+// Writer writes to a socket. It is safe for concurrent use.
 type Writer struct{ conn *net.UDPConn }
 
 // NewWriter returns a Writer for conn.
@@ -32,3 +32,6 @@ func (w *Writer) WriteAll(msg []byte, to []netip.AddrPort, failed func(netip.Add
 		}
 	}
 }
+
+// Close does nothing on this system.
+func (w *Writer) Close() {}

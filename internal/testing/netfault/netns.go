@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 )
 
@@ -34,8 +35,11 @@ func Missing() string {
 // Network is hosts on one bridge: host i has the address 10.77.0.i+1. Its methods
 // are safe for concurrent use.
 type Network struct {
-	hosts      []string // names of namespaces
-	namespaces []string // those and the bridge's
+	hub   string       // the namespace of the bridge
+	hosts atomic.Int64 // the number of hosts
+
+	mu         sync.Mutex // mu guards namespaces.
+	namespaces []string
 }
 
 // NewNetwork makes a network. After an error there is none.
@@ -48,30 +52,57 @@ func NewNetwork(hosts int) (*Network, error) {
 }
 
 func (n *Network) make(hosts int) error {
-	prefix := fmt.Sprintf("rescind-%d-%d", os.Getpid(), made.Add(1))
-	hub := prefix + "-hub"
-	if err := n.namespace(hub); err != nil {
+	n.hub = fmt.Sprintf("rescind-%d-%d", os.Getpid(), made.Add(1))
+	if err := n.namespace(n.hub); err != nil {
 		return err
 	}
-	commands := [][]string{{"-n", hub, "link", "add", "br0", "type", "bridge"}, {"-n", hub, "link", "set", "br0", "up"}}
-	for i := range hosts {
-		name, port := fmt.Sprint(prefix, "-h", i), fmt.Sprint("port", i)
-		if err := n.namespace(name); err != nil {
-			return err
-		}
-		n.hosts = append(n.hosts, name)
-		commands = append(commands,
-			[]string{"-n", hub, "link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", name},
-			[]string{"-n", hub, "link", "set", port, "master", "br0", "up"},
-			[]string{"-n", name, "addr", "add", n.Address(i) + "/24", "dev", "eth0"},
-			[]string{"-n", name, "link", "set", "eth0", "up"})
+	if err := configure(n.hub, "link add br0 up type bridge mcast_snooping 0"); err != nil {
+		return err
 	}
-	for _, args := range commands {
-		if err := run(exec.Command("ip", args...)); err != nil {
+	for range hosts {
+		if _, err := n.AddHost(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// AddHost adds a host, and returns its number. A network holds up to 254 hosts.
+func (n *Network) AddHost() (host int, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	host = int(n.hosts.Load())
+	if err := n.namespace(n.name(host)); err != nil {
+		return 0, err
+	}
+	n.hosts.Add(1)
+	link := fmt.Sprintf("link add port%d master br0 up type veth peer name eth0 netns %s", host, n.name(host))
+	if err := configure(n.hub, link); err != nil {
+		return 0, err
+	}
+	return host, n.Configure(host, "addr add "+n.Address(host)+"/24 dev eth0", "link set eth0 up")
+}
+
+// name returns the name of a host's namespace.
+func (n *Network) name(host int) string { return fmt.Sprint(n.hub, "-h", host) }
+
+// Configure runs commands of ip(8) inside a host.
+func (n *Network) Configure(host int, commands ...string) error {
+	return configure(n.name(host), commands...)
+}
+
+func configure(namespace string, commands ...string) error {
+	cmd := exec.Command("ip", "-n", namespace, "-batch", "-")
+	cmd.Stdin = strings.NewReader(strings.Join(commands, "\n") + "\n")
+	return run(cmd)
+}
+
+// SetTable replaces the chains of one nftables table of a host. It needs nft(8). Heal leaves the table alone.
+func (n *Network) SetTable(host int, table, chains string) error {
+	cmd := n.Command(host, "nft", "-f", "-")
+	cmd.Stdin = strings.NewReader(fmt.Sprintf("table inet %s\ndelete table inet %[1]s\ntable inet %[1]s {\n%s\n}\n",
+		table, chains))
+	return run(cmd)
 }
 
 func (n *Network) namespace(name string) error {
@@ -85,6 +116,8 @@ func (n *Network) namespace(name string) error {
 // Close removes the network. Processes that still run in it keep their namespace
 // until they end.
 func (n *Network) Close() error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	var errs []error
 	for _, name := range n.namespaces {
 		errs = append(errs, run(exec.Command("ip", "netns", "del", name)))
@@ -106,7 +139,7 @@ func (n *Network) Address(host int) string { return fmt.Sprintf("10.77.0.%d", ho
 // Command returns a command that runs inside a host; its process is that of the
 // program.
 func (n *Network) Command(host int, args ...string) *exec.Cmd {
-	return exec.Command("ip", append([]string{"netns", "exec", n.hosts[host]}, args...)...)
+	return exec.Command("ip", append([]string{"netns", "exec", n.name(host)}, args...)...)
 }
 
 // Deafen drops what comes to a host from others: half of a partition.
@@ -138,7 +171,7 @@ func (n *Network) Slow(host int) (how string, err error) {
 // Heal takes every fault off every link.
 func (n *Network) Heal() error {
 	var errs []error
-	for i := range n.hosts {
+	for i := range int(n.hosts.Load()) {
 		errs = append(errs, run(n.Command(i, "iptables", "-w", "-F")))
 		_ = n.Command(i, "tc", "qdisc", "del", "dev", "eth0", "root").Run() // usually there is none
 	}

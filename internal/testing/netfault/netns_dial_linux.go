@@ -15,30 +15,30 @@ import (
 // Dial connects to a TCP address as seen inside a host. A socket belongs to the
 // namespace in which it was made.
 func (n *Network) Dial(ctx context.Context, host int, addr string) (conn net.Conn, err error) {
-	inside := n.inside(host, func() { conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr) })
+	inside := n.Inside(host, func() { conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr) })
 	return conn, errors.Join(inside, err)
 }
 
-// inside calls f on a thread that is inside a host.
-func (n *Network) inside(host int, f func()) error {
+// Inside calls f on a thread that is inside a host.
+func (n *Network) Inside(host int, f func()) error {
 	runtime.LockOSThread()
 	own, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return err
 	}
 	defer own.Close()
-	other, err := os.Open("/run/netns/" + n.hosts[host])
+	other, err := os.Open("/run/netns/" + n.name(host))
 	if err != nil {
 		return err
 	}
 	defer other.Close()
 	if err := unix.Setns(int(other.Fd()), unix.CLONE_NEWNET); err != nil {
-		return fmt.Errorf("enter %s: %w", n.hosts[host], err)
+		return fmt.Errorf("enter %s: %w", n.name(host), err)
 	}
 	f()
 	if back := unix.Setns(int(own.Fd()), unix.CLONE_NEWNET); back != nil {
 		// The thread stays locked, and ends with its goroutine.
-		return fmt.Errorf("come back from %s: %w", n.hosts[host], back)
+		return fmt.Errorf("come back from %s: %w", n.name(host), back)
 	}
 	runtime.UnlockOSThread()
 	return nil
@@ -46,7 +46,7 @@ func (n *Network) inside(host int, f func()) error {
 
 // Forget makes a host's firewall forget every connection, as happens when it is replaced or its table is full.
 func (n *Network) Forget(host int) (err error) {
-	inside := n.inside(host, func() { err = flushConnections() })
+	inside := n.Inside(host, func() { err = flushConnections() })
 	return errors.Join(inside, err)
 }
 

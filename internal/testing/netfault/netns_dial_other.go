@@ -17,3 +17,6 @@ func (n *Network) Forget(int) error {
 func (n *Network) Dial(context.Context, int, string) (net.Conn, error) {
 	return nil, errors.New("there are no network namespaces on this system")
 }
+
+// Inside works only on Linux.
+func (n *Network) Inside(int, func()) error { return errors.ErrUnsupported }
