@@ -5,9 +5,10 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
-// These limits bound the memory of a Guard, which uses about 8 KiB for each sending process.
+// These limits bound the memory of a Guard, which uses about 8 KiB for each process that is still sending.
 const (
 	// guardWindow is the size of the replay window, in messages. It covers several seconds at the highest rates. A
 	// message is rejected if its counter is at least this far below the highest one from the same process. The
@@ -17,6 +18,9 @@ const (
 	maxGuarded   = 1024 // maximum number of windows for senders that have sent a timestamp close to our clock
 	maxDoubtful  = 64   // maximum number of windows for all other senders, whose messages may be replays
 	guardedPaths = 2    // number of transports, each of which may deliver a message once
+
+	// idleWindow is how long a process must have been silent before its bitmaps are freed.
+	idleWindow = 10 * time.Second
 )
 
 // A Guard rejects a message with one of these errors.
@@ -39,10 +43,13 @@ var (
 //
 // The zero value is ready for use. A Guard is safe for concurrent use.
 type Guard struct {
-	mu       sync.RWMutex // mu guards the maps.
+	mu       sync.RWMutex // mu guards the maps and the fields of the latest sweep.
 	trusted  map[[saltSize]byte]*process
 	doubtful map[[saltSize]byte]*process
 	uses     atomic.Uint64
+
+	sweptAt   time.Time // when freeIdleLocked last ran
+	sweptUses uint64    // the value of uses at that time
 }
 
 // process is the replay window of one sending process. The field top is the highest message counter so far. For each
@@ -52,8 +59,10 @@ type process struct {
 
 	mu         sync.Mutex // mu guards the fields below.
 	first, top uint64
-	seen       [guardedPaths][guardWindow / 64]uint64
+	seen       *bitmaps // nil while the process is idle; every counter up to top then counts as delivered
 }
+
+type bitmaps [guardedPaths][guardWindow / 64]uint64
 
 // Seen returns an error if the encrypted message is a duplicate or a replay, so that the caller can drop it without
 // decrypting it. The parameter path is the index of the transport, 0 or 1. Seen records nothing, because the message is
@@ -119,7 +128,9 @@ func (g *Guard) remember(salt [saltSize]byte, counter uint64, fresh bool) *proce
 		return p
 	}
 	if p = g.doubtful[salt]; p == nil {
-		p = &process{first: counter, top: counter}
+		g.freeIdleLocked(time.Now())
+		p = &process{first: counter, top: counter, seen: new(bitmaps)}
+		p.used.Store(g.uses.Add(1))
 	}
 	if !fresh {
 		put(g.doubtful, maxDoubtful, salt, p)
@@ -128,6 +139,22 @@ func (g *Guard) remember(salt [saltSize]byte, counter uint64, fresh bool) *proce
 	delete(g.doubtful, salt)
 	put(g.trusted, maxGuarded, salt, p)
 	return p
+}
+
+// freeIdleLocked frees the bitmaps of the processes that have sent nothing since its previous run. Most of those have
+// ended, and a node may outlive any number of them.
+func (g *Guard) freeIdleLocked(now time.Time) {
+	if now.Sub(g.sweptAt) < idleWindow {
+		return
+	}
+	for _, p := range g.trusted {
+		p.mu.Lock()
+		if p.used.Load() <= g.sweptUses {
+			p.seen = nil
+		}
+		p.mu.Unlock()
+	}
+	g.sweptAt, g.sweptUses = now, g.uses.Load()
 }
 
 // put adds p to a table. If the table is full, put first evicts the least recently used window.
@@ -150,7 +177,7 @@ func (p *process) check(path int, counter uint64) error {
 	if counter > p.top {
 		return nil
 	}
-	if p.top-counter >= guardWindow {
+	if p.top-counter >= guardWindow || p.seen == nil {
 		return ErrReplayed
 	}
 	word, bit := counter%guardWindow/64, uint64(1)<<(counter%64)
@@ -165,6 +192,14 @@ func (p *process) check(path int, counter uint64) error {
 
 // mark records the arrival of counter, and advances the window if necessary. The caller must hold p.mu.
 func (p *process) mark(path int, counter uint64) {
+	if p.seen == nil {
+		p.seen = new(bitmaps)
+		for path := range p.seen {
+			for word := range p.seen[path] {
+				p.seen[path][word] = ^uint64(0)
+			}
+		}
+	}
 	if counter > p.top {
 		p.clear(p.top+1, counter)
 		p.top = counter
@@ -176,7 +211,7 @@ func (p *process) mark(path int, counter uint64) {
 // reset, these bits describe counters that have left the window.
 func (p *process) clear(from, to uint64) {
 	if to-from >= guardWindow-1 {
-		p.seen = [guardedPaths][guardWindow / 64]uint64{}
+		*p.seen = bitmaps{}
 		return
 	}
 	for c := from; c <= to; {

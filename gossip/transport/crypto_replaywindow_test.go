@@ -4,6 +4,8 @@ import (
 	"errors"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // A Guard admits each message once. It reports a copy from the other transport as a duplicate, and rejects messages
@@ -36,7 +38,7 @@ func TestGuard(t *testing.T) {
 // For any order of arrival, a Guard agrees with a set that remembers every message.
 func TestGuardAgainstAModel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
-	p := &process{}
+	p := &process{seen: new(bitmaps)}
 	seen := map[[2]uint64]bool{}
 	for range 200_000 {
 		top := p.top
@@ -63,6 +65,42 @@ func TestGuardAgainstAModel(t *testing.T) {
 		p.mark(path, counter)
 		seen[[2]uint64{uint64(path), counter}] = true
 	}
+}
+
+// A node that outlives many others keeps bitmaps only for the latest, and still rejects the replays of all.
+func TestGuardFreesTheWindowsOfEndedProcesses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g Guard
+		admit := func(sealed []byte, want error) {
+			t.Helper()
+			if err := g.Admit(0, sealed, true); !errors.Is(err, want) {
+				t.Fatalf("got %v, want %v", err, want)
+			}
+		}
+		live, paused := newSealer(t, 1, "prod"), newSealer(t, 1, "prod")
+		delayed, recorded := live.Seal(nil), paused.Seal(nil)
+		admit(recorded, nil)
+		for _, s := range manySealers(t, 700) {
+			admit(live.Seal(nil), nil)
+			admit(s.Seal(nil), nil)
+			time.Sleep(time.Second)
+		}
+		kept := 0
+		for _, p := range g.trusted {
+			if p.seen != nil {
+				kept++
+			}
+		}
+		if kept > 25 {
+			t.Errorf("%d processes have bitmaps", kept)
+		}
+		admit(delayed, nil)
+		admit(recorded, ErrReplayed)
+		first, second := paused.Seal(nil), paused.Seal(nil)
+		admit(second, nil)
+		admit(first, nil)
+		admit(recorded, ErrReplayed)
+	})
 }
 
 // Recordings of many processes cannot evict the window of a current sender, and a recording from before a process
