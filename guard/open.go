@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"rescind/internal/offline"
 	"rescind/token"
 )
 
@@ -49,9 +50,8 @@ func (c Config) checkKeys() error {
 	if err != nil {
 		return err
 	}
-	var neverAsked struct{ token.Checker }
 	verifier, err := token.NewVerifier(context.Background(), token.VerifierConfig{
-		Checker: neverAsked, MaxLifetime: c.Lifetime, Logger: slog.New(slog.DiscardHandler),
+		Checker: offline.Node{Lifetime: c.Lifetime}, MaxLifetime: c.Lifetime, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		return err

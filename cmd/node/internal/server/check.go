@@ -3,12 +3,14 @@ package server
 import (
 	"context"
 	"fmt"
+	"iter"
 	"log/slog"
-	"time"
 
+	"rescind/cluster"
 	"rescind/httpapi"
 	"rescind/internal/config"
 	"rescind/internal/launch"
+	"rescind/internal/offline"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
 )
@@ -42,19 +44,25 @@ func checkNode(cfg *config.Config) error {
 	return launch.Validate(cfg, launchOptions(cfg, budget, limits{}, nil))
 }
 
-// stubNode stands in for the node while checkAPI builds a verifier and an API. They call only MaxLifetime, so the
-// embedded interfaces stay nil.
-type stubNode struct {
-	httpapi.Node
-	token.Digester
-	maxLifetime time.Duration
+// offlineNode stands in for the node while checkAPI builds a verifier and an API.
+type offlineNode struct {
+	offline.Node
+	inMemory bool
 }
 
-func (n stubNode) MaxLifetime() time.Duration { return n.maxLifetime }
+func newOfflineNode(cfg *config.Config) offlineNode {
+	return offlineNode{offline.Node{Lifetime: cfg.Tokens.MaxLifetime}, cfg.InMemory()}
+}
+
+func (n offlineNode) Status() cluster.Status { return cluster.Status{InMemory: n.inMemory} }
+
+func (offlineNode) Watch(context.Context) iter.Seq[cluster.Event] {
+	return func(func(cluster.Event) bool) {}
+}
 
 // checkAPI builds a verifier, an issuer and an API from cfg, and discards them. It fetches no keys.
 func checkAPI(cfg *config.Config) error {
-	node, silent := stubNode{maxLifetime: cfg.Tokens.MaxLifetime}, slog.New(slog.DiscardHandler)
+	node, silent := newOfflineNode(cfg), slog.New(slog.DiscardHandler)
 	verifier, err := token.NewVerifier(context.Background(), verifierConfig(cfg, node, silent))
 	if err != nil {
 		return fmt.Errorf("tokens: %w", err)

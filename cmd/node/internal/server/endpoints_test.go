@@ -5,12 +5,13 @@ import (
 
 	"rescind/httpapi"
 	"rescind/httpapi/extauthz"
+	"rescind/internal/offline"
 	"rescind/token"
 )
 
 // TestGRPCIsPaced checks that a node paces its gRPC listener. The tests of extauthz cover the pacing itself.
 func TestGRPCIsPaced(t *testing.T) {
-	node := stubNode{maxLifetime: token.DefaultMaxLifetime}
+	node := offlineNode{Node: offline.Node{Lifetime: token.DefaultMaxLifetime}}
 	verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{Checker: node})
 	if err != nil {
 		t.Fatal(err)

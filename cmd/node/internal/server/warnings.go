@@ -41,7 +41,7 @@ func logInputs(cfg *config.Config, log *slog.Logger) {
 // errors to checkAPI.
 func keyWarnings(cfg *config.Config) (warnings []string) {
 	log := slog.New(warningCollector{&warnings})
-	node := stubNode{maxLifetime: cfg.Tokens.MaxLifetime}
+	node := newOfflineNode(cfg)
 	verifier, err := token.NewVerifier(context.Background(), verifierConfig(cfg, node, log))
 	if err != nil {
 		return nil
@@ -74,7 +74,8 @@ func (c warningCollector) Handle(_ context.Context, r slog.Record) error {
 func Warnings(cfg *config.Config) []string {
 	found := slices.Concat(inputWarnings(cfg), keyWarnings(cfg), AudienceWarnings(cfg), cfg.Inapplicable())
 	if len(cfg.Tokens.Issuers) == 0 && cfg.Issuer.URL == "" {
-		found = append(found, "tokens.issuers is empty: every token is refused")
+		found = append(found, "tokens.issuers is empty: every token is refused; for a program that calls auto.Open, "+
+			"add --embedded")
 	}
 	hasTransport := cfg.Gossip.Bind != "" || cfg.NATS.URL != "" || cfg.NATS.Embedded != ""
 	if !hasTransport && len(cfg.Follow.Parents) == 0 && !cfg.Cluster.Alone {
