@@ -1,6 +1,9 @@
 package blacklist
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 // doubts lists the forms of an identifier that a store has probably derived from the token's claim. Some issuers
 // write such claims themselves, so these forms are imported, with a warning. The first match applies.
@@ -24,15 +27,18 @@ var doubts = []struct {
 
 const uuidPattern = `[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`
 
-// doubtAbout returns a warning if a jti or sid may differ from the claim in the token, or else "". The node cannot
+// doubtAbout returns the reason why a jti or sid may differ from the claim in the token, or else "". The node cannot
 // notice such a difference: it would confirm a revocation that matches no token.
 func doubtAbout(id, scope string) string {
 	if scope != "jti" && scope != "sid" {
 		return ""
 	}
+	if len(id) <= uuidTextBytes && strings.Trim(id, "0123456789abcdef-") == "" { // This spares most rows the patterns.
+		return ""
+	}
 	for _, doubt := range doubts {
 		if doubt.form.MatchString(id) {
-			return "the first identifier " + doubt.cause + ". Unless a token's " + scope + " is exactly that text, " +
+			return doubt.cause + ". Unless a token's " + scope + " is exactly that text, " +
 				"the token stays valid; try a blacklisted token with 'rescind check'"
 		}
 	}

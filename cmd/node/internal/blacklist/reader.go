@@ -16,8 +16,6 @@ import (
 	"io"
 	"regexp"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Options supply what a file does not state itself. The zero value suits a file with a well-known header.
@@ -72,13 +70,14 @@ type Reader struct {
 	// Notes tell the user how the file is understood.
 	Notes []string
 
-	// Warning is set if the first row's identifier may differ from the claim in its token. The rows of an export
-	// have the same form, so the first one stands for all.
+	// Warning is set if the first row's identifier may differ from the claim in its token. It stands for all rows
+	// of that form, and Doubts names the others.
 	Warning string
 
 	// Verbatim is set if the file starts with revocations that are written for the node, and so is no export.
 	Verbatim bool
 
+	judge   judge
 	lines   *lines
 	next    func() (Row, error)
 	sampled []result // rows that Open has read, and that come before those of next
@@ -100,7 +99,7 @@ func Open(in io.Reader, opts Options) (*Reader, error) {
 	if err := lines.refuseBinary(); err != nil {
 		return nil, err
 	}
-	r := &Reader{Unit: "line", lines: lines}
+	r := &Reader{Unit: "line", lines: lines, judge: judge{opts: &opts}}
 	objects := &objects{opts: &opts}
 	switch {
 	case lines.startsDocument():
@@ -137,15 +136,15 @@ func (r *Reader) judgeSample(opts *Options) error {
 		if errors.Is(row.Err, errValidTokens) {
 			return row.Err
 		}
-		var named struct {
-			Scope string `json:"scope"`
-			ID    string `json:"id"`
-		}
-		if json.Unmarshal(row.Request, &named) != nil || named.ID == "" {
+		id, scope := row.identifier()
+		if id == "" {
 			continue
 		}
-		if ids[named.Scope] = append(ids[named.Scope], named.ID); i == 0 {
-			r.Warning = doubtAbout(named.ID, named.Scope)
+		if ids[scope] = append(ids[scope], id); namesTokens(scope) {
+			r.judge.learn(id)
+		}
+		if doubt := doubtAbout(id, scope); i == 0 && doubt != "" {
+			r.judge.firstDoubt, r.Warning = doubt, "the first identifier "+doubt
 		}
 	}
 	if r.Verbatim {
@@ -176,13 +175,16 @@ func (r *Reader) Next() (Row, error) {
 	return next.Row, next.err
 }
 
-// take returns the next row as the file has it.
+// take returns the next row of the file, once the judge has examined it.
 func (r *Reader) take() (next result) {
 	if len(r.sampled) > 0 {
 		next, r.sampled = r.sampled[0], r.sampled[1:]
-		return next
+	} else {
+		next.Row, next.err = r.next()
 	}
-	next.Row, next.err = r.next()
+	if !r.Verbatim {
+		next.Row = r.judge.examine(next.Row, r.Unit)
+	}
 	return next
 }
 

@@ -84,6 +84,11 @@ func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags) er
 	if rows.Warning != "" {
 		fmt.Fprintf(log, "warning: %s\n", rows.Warning)
 	}
+	defer func() {
+		for _, doubt := range rows.Doubts() {
+			fmt.Fprintf(log, "warning: %s\n", doubt)
+		}
+	}()
 	report := &blacklist.Report{
 		Out: bar.Around(e.Stdout), Log: log, Unit: rows.Unit, JSON: c.json, Progress: !hasBar && !dryRun,
 	}
