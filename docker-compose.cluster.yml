@@ -32,6 +32,10 @@
 #   docker compose -f docker-compose.cluster.yml --profile replicas up -d --scale replica=8 replica
 #   docker compose -f docker-compose.cluster.yml run --rm replica-load
 #
+# To watch the replicas, add the profile "observe", and choose the cluster "replicas" in Grafana:
+#
+#   docker compose -f docker-compose.cluster.yml --profile observe up -d prometheus grafana
+#
 # Set NODE1_PORT, API1_PORT and so on where a port is taken.
 
 x-node: &node
@@ -271,6 +275,10 @@ services:
       # Either transport is enough.
       RESCIND_GOSSIP_JOIN: dns+replica:7946
       RESCIND_NATS_URL: nats://replica-nats:4222
+      # Metrics, the dashboard and the admin API. The port is open only inside the Compose network.
+      RESCIND_ADMIN_ADDR: 0.0.0.0:9000
+      RESCIND_ADMIN_TOKEN_FILE: /run/secrets/replica-admin-token
+    secrets: [replica-admin-token]
 
   # This server only passes messages on, so it needs neither JetStream nor a volume.
   replica-nats:
@@ -334,6 +342,10 @@ services:
       - ./deploy/observe/grafana/provisioning:/etc/grafana/provisioning:ro
       - ./deploy/observe/grafana/dashboards:/var/lib/grafana/dashboards:ro
       - grafana:/var/lib/grafana
+
+secrets:
+  # The default is public, like the replicas' other secrets.
+  replica-admin-token: {file: "${REPLICA_ADMIN_TOKEN_FILE:-./deploy/replicas-demo-token.txt}"}
 
 volumes:
   keys:

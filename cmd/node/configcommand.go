@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
+	"flag"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,18 +13,22 @@ import (
 	"rescind/cmd/node/internal/client"
 	"rescind/cmd/node/internal/server"
 	"rescind/internal/config"
+	"rescind/internal/launch"
 )
 
 // configCommand returns 'rescind config', which examines the settings of serve without starting anything.
 func configCommand() *cobra.Command {
 	check := &cobra.Command{Use: "check [--section.key VALUE ...]", Short: "Validate the settings for 'rescind serve'"}
+	embedded := check.Flags().Bool("embedded", false, "check the variables of a Go program that calls auto.Open; "+
+		"this is the default if they describe such a replica and name no issuer")
 	print := &cobra.Command{
 		Use:   "print [--section.key VALUE ...]",
 		Short: "Print the effective settings and the source of each",
 	}
 	changed := print.Flags().Bool("changed", false, "print only the settings that differ from their defaults")
 	asJSON := print.Flags().Bool("json", false, "print JSON")
-	return group("config", "Check or print the settings for 'rescind serve'", withSettings(check, checkConfig),
+	return group("config", "Check or print the settings for 'rescind serve'",
+		withSettings(check, func(_ context.Context, e client.Env) error { return checkConfig(e, *embedded) }),
 		withSettings(print, func(_ context.Context, e client.Env) error {
 			cfg, err := usableConfig(e)
 			if err != nil {
@@ -37,7 +44,43 @@ func configCommand() *cobra.Command {
 		}))
 }
 
-func checkConfig(_ context.Context, e client.Env) error {
+// checkConfig checks the settings of 'rescind serve', or those of an embedded replica.
+func checkConfig(e client.Env, embedded bool) error {
+	if !embedded && !describesReplica(e) {
+		return checkServe(e)
+	}
+	cfg, err := config.Loader{Args: e.Args, Environ: os.Environ(), Auto: true}.Load()
+	if err == nil {
+		err = launch.Validate(cfg, launch.Options{Capacity: launch.Capacity{Records: cfg.Revocations.Max}})
+	}
+	if err == nil {
+		_, err = launch.AdminConfig(cfg)
+	}
+	if errors.Is(err, flag.ErrHelp) {
+		return err
+	}
+	if err != nil {
+		return client.Usage("%s", config.InVariables(err.Error()))
+	}
+	for _, warning := range append(config.IgnoredVariables(os.Environ()), cfg.Warnings()...) {
+		fmt.Fprintln(e.Stderr, "rescind: warning: "+client.Sanitize(config.InVariables(warning)))
+	}
+	fmt.Fprintln(e.Stderr, "rescind: the settings are good for a program that calls auto.Open; 'rescind serve' would "+
+		"need tokens.issuers too")
+	return nil
+}
+
+// describesReplica reports whether the variables alone set up a node, and auto.Open accepts them. They then name no
+// issuer, so 'rescind serve' would refuse every token.
+func describesReplica(e client.Env) bool {
+	if len(e.Args) > 0 || os.Getenv("RESCIND_CONFIG") != "" {
+		return false
+	}
+	c, err := config.Loader{Environ: os.Environ(), Auto: true}.Load()
+	return err == nil && (c.SeeksPeers() || c.Cluster.Alone || c.Given("admin.addr") || c.Given("store.empty-until"))
+}
+
+func checkServe(e client.Env) error {
 	cfg, err := usableConfig(e)
 	if err != nil {
 		return err

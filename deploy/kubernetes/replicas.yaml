@@ -3,7 +3,7 @@
 # Set the image, and create the Secret first:
 #
 #   kubectl create secret generic api --from-literal=jwt-secret="$(openssl rand -base64 32)" \
-#     --from-literal=cluster-key="$(openssl rand -base64 32)"
+#     --from-literal=cluster-key="$(openssl rand -base64 32)" --from-literal=admin-token="$(openssl rand -hex 32)"
 #   kubectl apply -f deploy/kubernetes/replicas.yaml
 apiVersion: apps/v1
 kind: Deployment
@@ -22,6 +22,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: api}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9000"}
     spec:
       # This covers SHUTDOWN_DELAY, 10 s for running requests, and the handover of unconfirmed logouts.
       terminationGracePeriodSeconds: 30
@@ -38,11 +39,17 @@ spec:
       securityContext:
         runAsNonRoot: true
         seccompProfile: {type: RuntimeDefault}
+      volumes:
+        - name: admin
+          secret:
+            secretName: api
+            items: [{key: admin-token, path: token}]
       containers:
         - name: api
           image: registry.example.com/api:0.1.0
           ports:
             - {name: http, containerPort: 8000}
+            - {name: admin, containerPort: 9000}
             - {name: gossip-tcp, containerPort: 7946}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
           env:
@@ -60,6 +67,11 @@ spec:
                 fieldRef: {fieldPath: status.podIP}
             - {name: RESCIND_GOSSIP_BIND, value: "$(POD_IP):7946"} # For IPv6, write [$(POD_IP)]:7946.
             - {name: RESCIND_GOSSIP_JOIN, value: "dns+api-gossip:7946"}
+            # Metrics, the dashboard and the admin API. Keep this port out of the Service for clients.
+            - {name: RESCIND_ADMIN_ADDR, value: ":9000"}
+            - {name: RESCIND_ADMIN_TOKEN_FILE, value: /run/admin/token}
+          volumeMounts:
+            - {name: admin, mountPath: /run/admin, readOnly: true}
           # Do not use /ready for a liveness probe. Restarting all replicas at once makes all users log in again.
           readinessProbe:
             httpGet: {path: /ready, port: http}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind/httpapi"
+	"rescind/httpapi/forwardauth"
 	"rescind/internal/admission"
 	"rescind/internal/launch"
 	"rescind/token"
@@ -40,6 +41,9 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 	}
 	log := r.log.With("component", "rescind")
 	c.Node, c.Verifier, c.Issuer, c.Logger = r.node, verifier, issuer, log
+	now := time.Now()
+	settings := httpapi.SettingsStatus{Digest: r.settings.Digest(), LoadedAt: now, ReadAt: now}
+	c.Settings = func() httpapi.SettingsStatus { return settings }
 	api, err := httpapi.New(c)
 	if err != nil {
 		return nil, err
@@ -57,7 +61,7 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 	limited := admission.NewLimiter("connections to admin.addr", adminConnections, log).Listener(listener)
 
 	ctx, stop := context.WithCancel(context.Background())
-	s := &adminServer{api: api, server: api.NewServer("", hosts.Handler(listener, api.AdminHandler())), stop: stop}
+	s := &adminServer{api: api, server: api.NewServer("", hosts.Handler(listener, adminAndChecks(api))), stop: stop}
 	s.running.Go(func() { api.Run(ctx) })
 	s.running.Go(func() {
 		if err := s.server.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
@@ -66,6 +70,18 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 	})
 	log.Info("serving the admin API", "address", listener.Addr().String())
 	return s, nil
+}
+
+// adminAndChecks adds /v1/check to the admin endpoints, because a replica has no other listener for 'rescind check'.
+func adminAndChecks(api *httpapi.API) http.Handler {
+	admin, public := api.AdminHandler(), api.PublicHandler()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == forwardauth.Path {
+			public.ServeHTTP(w, r)
+			return
+		}
+		admin.ServeHTTP(w, r)
+	})
 }
 
 func (s *adminServer) close() error {

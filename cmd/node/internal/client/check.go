@@ -37,7 +37,7 @@ Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not
 	subject := fs.String("subject", "",
 		"user to look up instead of a token; requires admin credentials, as --explain does")
 	issuer := fs.String("iss", "", "issuer of that user's tokens; optional if the node trusts only one issuer")
-	flags := addClientFlags(fs)
+	flags := addClientFlags(fs, httpAddr, adminAddr)
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		byUser := fs.Changed("subject")
 		switch {
@@ -66,10 +66,21 @@ Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not
 		if *explain {
 			return c.explain(ctx, e, raw, *kind == "refresh")
 		}
+		err = c.check(ctx, e, raw, *kind == "refresh")
+		if !errors.Is(err, errNoChecks) || fs.Changed("addr") || *flags.addr == localAddr() {
+			return err
+		}
+		*flags.addr = localAddr() // That was the admin listener of 'rescind serve', whose http.addr has its default.
+		if c, err = flags.newClient(); err != nil {
+			return err
+		}
 		return c.check(ctx, e, raw, *kind == "refresh")
 	})
 	return cmd
 }
+
+var errNoChecks = errors.New("this address checks no tokens; use http.addr of 'rescind serve', or RESCIND_ADMIN_ADDR " +
+	"of an embedded replica")
 
 // check prints whether the node accepts a token. The exit code is that of the verdict.
 func (c *apiClient) check(ctx context.Context, e Env, raw string, refresh bool) error {
@@ -100,6 +111,8 @@ func (c *apiClient) check(ctx context.Context, e Env, raw string, refresh bool) 
 		code, word = ExitOK, "valid"
 	case status == http.StatusServiceUnavailable:
 		code, word = ExitStale, "unknown"
+	case status == http.StatusNotFound:
+		return errors.Join(answer.problem(), errNoChecks)
 	case status != http.StatusUnauthorized:
 		return answer.problem()
 	}

@@ -64,11 +64,14 @@ func fromEnvironment(name string) string { return userfile.Value(os.Getenv(name)
 // adminAddr names the variable with the address of the admin endpoints, if they have their own listener.
 const adminAddr = "RESCIND_ADMIN_ADDR"
 
+// httpAddr names the variable with the address of the other endpoints. An embedded replica has only adminAddr.
+const httpAddr = "RESCIND_HTTP_ADDR"
+
 // localAddr returns the address at which this machine reaches the node that the environment configures. The first
 // variable that is set wins, of first and then RESCIND_HTTP_ADDR.
 func localAddr(first ...string) string {
 	addr := "127.0.0.1:8080"
-	for _, name := range append(first, "RESCIND_HTTP_ADDR") {
+	for _, name := range append(first, httpAddr) {
 		if set := fromEnvironment(name); set != "" {
 			addr = set
 			break

@@ -14,7 +14,7 @@ import (
 func HealthcheckCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "healthcheck", Short: "Exit with 0 if the node is ready", Args: onlyAddr}
 	fresh := Flags(cmd).Bool("fresh", false, "also fail while the node's staleness exceeds checks.max-staleness")
-	flags := addClientFlags(Flags(cmd))
+	flags := addClientFlags(Flags(cmd), httpAddr, adminAddr)
 	cmd.RunE = flags.action(func(c *apiClient, ctx context.Context, _ Env) error {
 		if *fresh {
 			return c.healthcheck(ctx, "/readyz/fresh")

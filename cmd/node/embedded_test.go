@@ -1,0 +1,76 @@
+package main
+
+import (
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/cmd/node/internal/client"
+	"rescind/guard"
+	"rescind/guard/auto"
+)
+
+// expectOutput runs a command in this process, and requires its exit code and a part of its output.
+func expectOutput(t *testing.T, line, stdin string, code int, says string) {
+	t.Helper()
+	var out lockedBuffer
+	got := run(t.Context(), strings.Fields(line), strings.NewReader(stdin), &out, &out)
+	if got != code || !strings.Contains(out.String(), says) {
+		t.Errorf("rescind %s: got %d, want %d and %q:\n%s", line, got, code, says, &out)
+	}
+}
+
+// TestCommandsAtAnEmbeddedReplica follows docs/blacklist.md with nothing but the replica's own variables.
+func TestCommandsAtAnEmbeddedReplica(t *testing.T) {
+	addr, adminFile := freePorts(t, 1)[0], filepath.Join(t.TempDir(), "admin.token")
+	put(t, adminFile, "an-admin-token-for-tests")
+	t.Setenv("RESCIND_ADMIN_ADDR", addr)
+	t.Setenv("RESCIND_ADMIN_TOKEN_FILE", adminFile)
+	t.Setenv("RESCIND_CLUSTER_ALONE", "true")
+	t.Setenv("RESCIND_STORE_EMPTY_UNTIL", time.Now().Add(time.Hour).Format(time.RFC3339))
+	expectOutput(t, "config check", "", client.ExitOK, "good for a program that calls auto.Open")
+
+	cfg := guard.Config{
+		Secret: []byte("q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1u"), RefreshSecret: []byte("Zk3vQ8pLx2Nw7RtY5mHc9BdF4sJg6AeU"),
+		Lifetime: 24 * time.Hour, Logger: slog.New(slog.DiscardHandler),
+	}
+	g, err := auto.Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+	mint := func(jti string, secret []byte) string {
+		raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
+			"sub": "ada", "jti": jti, "iat": time.Now().Add(-time.Hour).Unix(), "exp": time.Now().Add(time.Hour).Unix(),
+		}).SignedString(secret)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return raw
+	}
+	const a, b, c = "Hn42kQx9BvTe71Lm", "c0RfW8yJ3pZa6DsU", "7TqLw0xVe5NbK2sA"
+	whole := mint("whole", cfg.Secret)
+	keys := "bl:" + a + "\nbl:" + b + "\nbl:" + whole + "\n"
+	expectOutput(t, "revoke --file - --strip-prefix bl:", keys+"bl:rt_"+c, client.ExitRefused, "line 4")
+	expectOutput(t, "revoke --file - --strip-prefix bl:", keys, client.ExitOK, "")
+	expectOutput(t, "check", mint(a, cfg.Secret), client.ExitRefused, "revoked")
+	expectOutput(t, "check", whole, client.ExitRefused, "revoked")
+	expectOutput(t, "check", mint(c, cfg.Secret), client.ExitOK, "valid")
+	expectOutput(t, "check --explain", mint(c, cfg.Secret), client.ExitOK, "")
+	expectOutput(t, "check --require-type refresh", mint(b, cfg.RefreshSecret), client.ExitRefused, "revoked")
+	expectOutput(t, "check --require-type refresh", mint(c, cfg.RefreshSecret), client.ExitOK, "valid")
+	expectOutput(t, "healthcheck", "", client.ExitOK, "")
+	expectOutput(t, "status --check", "", client.ExitRefused, "empty-until")
+	if _, page := request(t, "GET", "http://"+addr+"/metrics", ""); !strings.Contains(page, "\nrescind_config_hash ") {
+		t.Error("the replica exports no rescind_config_hash")
+	}
+
+	t.Setenv("RESCIND_ADMIN_TOKEN_FILE", adminFile+".gone")
+	expectOutput(t, "config check", "", client.ExitUsage, "RESCIND_ADMIN_TOKEN_FILE")
+	t.Setenv("RESCIND_HTTP_ADDR", addr)
+	expectOutput(t, "config check --embedded", "", client.ExitUsage, "auto.Open cannot honour it")
+}
