@@ -112,6 +112,7 @@ type seen struct {
 	undatedRefresh, tooLong, notBackdated atomic.Bool
 
 	prefixed atomic.Bool // a token had the SubjectPrefixClaim
+	predated atomic.Bool // a token with iat was older than the revocation list
 
 	// tokenKinds is set once a token was marked as a refresh token or as an access token.
 	tokenKinds atomic.Bool

@@ -2,6 +2,7 @@ package token
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -29,6 +30,19 @@ func TestPredatedIsNotCached(t *testing.T) {
 		if allocs := testing.AllocsPerRun(100, func() { v.Verify(raw) }); allocs != 0 {
 			t.Errorf("a cached check of a predated token allocates %v times", allocs)
 		}
+	}
+}
+
+func TestATotalRestartIsLoggedOnce(t *testing.T) {
+	var log strings.Builder
+	v := newVerifier(t, nil, func(c *VerifierConfig) {
+		c.Checker, c.Logger = predating{}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	}, hsIssuer())
+	for range 3 {
+		v.Verify(signHS(hsHeader, payload("")))
+	}
+	if strings.Count(log.String(), "total restart") != 1 {
+		t.Errorf("want one warning of a total restart:\n%s", &log)
 	}
 }
 
