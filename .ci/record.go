@@ -12,7 +12,7 @@
 //	outbox/       one security event that waits for the receiver "partner"
 //	shared-log/   the store of a NATS server with the shared log and the buckets of a member without a disk
 //
-// For a release that has suspensions, record-suspensions.go adds to these.
+// For the later releases, record-suspensions.go and record-counters.go add to these.
 package main
 
 import (
@@ -59,10 +59,13 @@ var partner = ssf.Receiver{
 	Name: "partner", Audience: "partner", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("partner"))),
 }
 
-// record-suspensions.go replaces these functions. It is a separate file, because the first releases cannot compile it.
+// record-suspensions.go and record-counters.go replace these functions. They are separate files, because the first
+// releases cannot compile them.
 var (
 	recordSuspensionFiles = func(dir string) {}
 	recordSuspensions     = func(*cluster.Node) {}
+	recordCounters        = func(*cluster.Node) {}
+	recordMemoryFiles     = func(dir string) {}
 )
 
 func main() {
@@ -70,6 +73,7 @@ func main() {
 	defer os.RemoveAll(dir)
 
 	recordSuspensionFiles(dir) // first, so that the later decisions win
+	recordMemoryFiles(dir)
 	backup := recordMember(filepath.Join(dir, "buckets"), cluster.Config{DataDir: filepath.Join(dir, "data")})
 	check(os.WriteFile(filepath.Join(dir, "backup"), backup, 0o600))
 	recordMember(filepath.Join(dir, "shared-log"), cluster.Config{
@@ -107,6 +111,7 @@ func recordMember(natsDir string, cfg cluster.Config) []byte {
 		check(node.Consume(ctx, oneTime(fmt.Sprint("strict ", i)), rescind.Strict))
 	}
 	recordSuspensions(node)
+	recordCounters(node)
 	return backUpAndClose(node)
 }
 

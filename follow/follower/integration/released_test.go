@@ -49,6 +49,11 @@ const recordedStrictUses = 10
 // beforeSuspensions lists the releases that cannot suspend.
 var beforeSuspensions = []string{"f5fbbc1", "6b55d7a"}
 
+// beforeCounters lists the releases that have neither refresh counters nor the store in memory.
+var beforeCounters = []string{"f5fbbc1", "6b55d7a", "21033cc"}
+
+const recordedCounter = rescind.Counter(3)
+
 // recording is a private copy of what one release has written.
 type recording struct {
 	t      *testing.T
@@ -57,6 +62,7 @@ type recording struct {
 	behind time.Duration // how far the clocks of the nodes are behind real time
 
 	hasSuspensions bool // The recording has what .ci/record-suspensions.go describes.
+	hasCounters    bool // The recording has what .ci/record-counters.go describes.
 }
 
 // eachRelease runs test with the recording of each commit in .ci/releases.
@@ -75,6 +81,7 @@ func eachRelease(t *testing.T, test func(*testing.T, *recording)) {
 			}
 			defer archive.Close()
 			r := &recording{t: t, dir: t.TempDir(), hasSuspensions: !slices.Contains(beforeSuspensions, commit)}
+			r.hasCounters = !slices.Contains(beforeCounters, commit)
 			must(0, os.CopyFS(r.dir, archive))
 			r.at = must(time.Parse(time.RFC3339, string(must(os.ReadFile(r.path("recorded-at"))))))
 			r.behind = time.Since(r.at) - time.Minute
@@ -108,11 +115,13 @@ func (r *recording) strict(store string) cluster.Config {
 func (r *recording) member(cfg cluster.Config) *cluster.Node {
 	r.t.Helper()
 	cfg.Name, cfg.Now, cfg.Logger, cfg.JoinTimeout = "n0", r.now, quiet, 50*time.Millisecond
-	cfg.Followers, cfg.Bootstrap = &cluster.Followers{Listen: "127.0.0.1:0"}, cfg.SharedLog == nil
+	if cfg.Memory == nil {
+		cfg.Followers, cfg.Bootstrap = &cluster.Followers{Listen: "127.0.0.1:0"}, cfg.SharedLog == nil
+	}
 	if cfg.Key == nil {
 		cfg.Key = recordedKey
 	}
-	if cfg.DataDir == "" {
+	if cfg.DataDir == "" && cfg.Memory == nil {
 		cfg.DataDir = r.t.TempDir()
 	}
 	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
@@ -131,8 +140,12 @@ type consumer interface {
 	SuspendedUntil(issuer, subject string) (time.Time, bool)
 }
 
-// withFollower returns the member and a new follower of it, by a name for messages.
+// withFollower returns the member and a new follower of it, by a name for messages. A member in memory serves no
+// followers.
 func (r *recording) withFollower(member *cluster.Node) map[string]consumer {
+	if member.InMemory() {
+		return map[string]consumer{"member in memory": member}
+	}
 	return map[string]consumer{"member": member, "follower": open(r.t, func(c *follower.Config) {
 		c.Key = stream.DeriveKeys(recordedKey, "rescind").FollowerText()
 		c.Now = r.now
@@ -154,7 +167,14 @@ func (r *recording) consume(n consumer, id string, mode rescind.Mode) (err error
 	return err
 }
 
-// wantEverything checks that a member and its follower know every recorded revocation, use and suspension.
+// counterAt returns the token that tests or claims a value of the recorded counter.
+func (r *recording) counterAt(value rescind.Counter) rescind.Token {
+	token := r.dated(rescind.Token{Issuer: recordedIssuer, Session: rescind.DerivedIDPrefix + "refreshes"})
+	token.ID, token.IssuedAt = "refresh", value.IssuedBefore()
+	return token
+}
+
+// wantEverything checks that a member and its follower know every recorded revocation, use, counter and suspension.
 func (r *recording) wantEverything(member *cluster.Node) {
 	for name, n := range r.withFollower(member) {
 		for _, scope := range rescind.Scopes() {
@@ -171,6 +191,10 @@ func (r *recording) wantEverything(member *cluster.Node) {
 			if v := n.Check(token); v != rescind.Valid {
 				r.t.Errorf("%s: %s is %v", name, what, v)
 			}
+		}
+		reached, next := n.Check(r.counterAt(recordedCounter)), n.Check(r.counterAt(recordedCounter+1))
+		if r.hasCounters && (reached != rescind.Revoked || next != rescind.Valid) {
+			r.t.Errorf("%s: the counter's value is %v, and its next value is %v", name, reached, next)
 		}
 		for _, id := range []string{"available", "strict 0"} {
 			if err := r.consume(n, id, rescind.Available); !errors.Is(err, rescind.ErrConsumed) {
@@ -229,6 +253,12 @@ func (r *recording) wantStrictUses(member *cluster.Node) {
 			r.t.Errorf("%s: a second use of token %d returns %v", name, i, err)
 		}
 	}
+	if r.hasCounters {
+		err := member.Consume(r.t.Context(), r.counterAt(recordedCounter), rescind.Strict)
+		if !errors.Is(err, rescind.ErrConsumed) && !errors.Is(err, rescind.ErrRevoked) {
+			r.t.Errorf("a second claim of the counter's value returns %v", err)
+		}
+	}
 	for name, n := range nodes {
 		id := fmt.Sprint("new at ", member.FollowAddr(), name)
 		for _, want := range []error{nil, rescind.ErrConsumed} {
@@ -267,6 +297,19 @@ func TestReleasedBackup(t *testing.T) {
 		}
 		r.restore(member, "backup")
 		r.wantEverything(member)
+	})
+}
+
+func TestReleasedBackupOfMemory(t *testing.T) {
+	eachRelease(t, func(_ *testing.T, r *recording) {
+		if !r.hasCounters {
+			return
+		}
+		for _, cfg := range []cluster.Config{{}, {Memory: &cluster.Memory{EmptyUntil: r.now().Add(time.Hour)}}} {
+			member := r.member(cfg)
+			r.restore(member, "memory-backup")
+			r.wantEverything(member)
+		}
 	})
 }
 
