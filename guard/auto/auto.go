@@ -96,10 +96,7 @@ func (r *replica) load() (*config.Config, error) {
 	for _, warning := range append(config.IgnoredVariables(r.environ), c.Warnings()...) {
 		r.warn(warning)
 	}
-	if c.SeeksPeers() {
-		return c, nil
-	}
-	return c, r.runAlone(c)
+	return c, nil
 }
 
 // uniqueName returns the host's name with a random suffix, because several replicas may run on one host. A node with a

@@ -1,7 +1,6 @@
 package auto
 
 import (
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -16,7 +15,7 @@ func environ(getenv func(string) string) []string {
 		return os.Environ()
 	}
 	pairs := slices.DeleteFunc(os.Environ(), func(pair string) bool { return strings.HasPrefix(pair, "RESCIND_") })
-	for _, name := range slices.AppendSeq(config.Variables(), maps.Keys(platforms)) {
+	for _, name := range config.Variables() {
 		if value := getenv(name); value != "" {
 			pairs = append(pairs, name+"="+value)
 		}

@@ -87,12 +87,13 @@ func (c *Config) StoresOnDisk() bool {
 	return len(c.Follow.Parents) == 0 && c.Store.Kind != "jetstream" && c.Store.Kind != "memory"
 }
 
-// Warnings returns one sentence for each value or secret that is used as given although it looks like an accident.
+// Warnings returns one sentence for each value or secret that is used as given although it looks like an accident,
+// and one for a replica that is alone.
 // It reads the files again, and leaves their errors to the methods that return their content.
 func (c *Config) Warnings() []string {
 	again := *c
 	again.read = readAgain
-	return again.warnings()
+	return append(again.warnings(), c.aloneWarnings()...)
 }
 
 // readAgain reads only regular files, because reading a pipe would leave nothing for the node.

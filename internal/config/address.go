@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -131,40 +130,13 @@ func issuerURL(s string) (string, error) {
 	return s, nil
 }
 
-// collectorURL refuses passwords, as natsURLs does.
+// collectorURL refuses passwords, because the URL appears in logs and in 'config print'.
 func collectorURL(s string) (string, error) {
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
 		return "", errors.New("an http or https URL without user and password, such as http://collector:4318")
 	}
 	return s, nil
-}
-
-// natsURLs refuses passwords: URLs end up in logs, process lists and
-// 'config print'.
-func natsURLs(s string) (string, error) {
-	var urls []string
-	for part := range strings.SplitSeq(s, ",") {
-		part = strings.TrimSpace(part)
-		u, err := url.Parse(part)
-		if err != nil || !slices.Contains([]string{"nats", "tls", "ws", "wss"}, u.Scheme) || !address(withPort(u), false) {
-			return "", errors.New("nats://host:port (or tls, ws, wss), several separated by commas")
-		}
-		if u.User != nil {
-			return "", errors.New("a URL without user and password; they belong in nats.user and nats.password-file, " +
-				"nats.token-file or nats.creds-file")
-		}
-		urls = append(urls, part)
-	}
-	return strings.Join(urls, ","), nil
-}
-
-// withPort returns the URL's host:port, with NATS's usual port if it has none.
-func withPort(u *url.URL) string {
-	if u.Port() == "" {
-		return net.JoinHostPort(u.Hostname(), natsPort)
-	}
-	return u.Host
 }
 
 // embedded is nats.embedded. It stores "true" as such: derive resolves it when

@@ -172,9 +172,16 @@ func number(field *int, least, most int) codec {
 	})
 }
 
+// asFloat matches how Helm and JSON tools write whole numbers: 1e+06 or 1000.0. It does not match 1.000, in which the dot
+// may separate thousands.
+var asFloat = regexp.MustCompile(`^\d+(\.0|(\.\d+)?[eE]\+?\d+)$`)
+
 // numberWhere is a whole number that ok accepts. Underscores may separate its digits.
 func numberWhere(field *int, want string, ok func(int) bool) codec {
 	return single(field, strconv.Itoa, func(s string) (int, error) {
+		if f, err := strconv.ParseFloat(s, 64); err == nil && asFloat.MatchString(s) {
+			s = strconv.FormatFloat(f, 'f', -1, 64)
+		}
 		n, err := strconv.Atoi(strings.ReplaceAll(s, "_", ""))
 		if err != nil || !ok(n) {
 			return 0, errors.New(want)

@@ -51,6 +51,7 @@ type Config struct {
 	Tracing     Tracing
 	Log         Log
 
+	auto    bool                         // see Loader.Auto
 	key     *[]byte                      // from KeyVariable, or nil; a pointer, so that printing a Config hides it
 	sources map[string]string            // of each key, for Print
 	files   []string                     // that were read for this

@@ -16,9 +16,9 @@ import (
 // Settings that could not be read are empty in c and raise nothing further.
 func (r *reading) derive(c *Config) {
 	if c.Gossip.Bind == "" && len(c.Gossip.Join) > 0 {
-		c.Gossip.Bind = "127.0.0.1:" + r.portToBind(c)
+		c.Gossip.Bind = "127.0.0.1:" + c.portToBind(isOwnAddress)
 		if c.HasClusterKey() {
-			c.Gossip.Bind = "0.0.0.0:" + r.portToBind(c)
+			c.Gossip.Bind = "0.0.0.0:" + c.portToBind(isOwnAddress)
 		}
 		c.sources["gossip.bind"] = "from gossip.join and cluster.key-file"
 	}
@@ -30,7 +30,6 @@ func (r *reading) derive(c *Config) {
 	}
 	r.conflicts(c)
 	r.memoryStore(c)
-	r.alone(c)
 	if len(c.Cluster.Members) > 0 && !c.InMemory() && !c.Given("revocations.ack") {
 		c.Revocations.Ack, c.sources["revocations.ack"] = rescind.AckMajority, "from cluster.members"
 	}
@@ -53,29 +52,6 @@ func (r *reading) conflicts(c *Config) {
 		StrictOneTime: c.OneTime.Strict && len(c.Follow.Parents) == 0, // A follower asks its members.
 	}).Conflicts() {
 		r.refuse(conflict.Key, conflict.Advice)
-	}
-}
-
-// portToBind returns the gossip port of a node without gossip.bind. Replicas share their settings, so a replica must
-// listen on the port at which its own DNS seed makes the others look for it.
-func (r *reading) portToBind(c *Config) string {
-	for _, seed := range c.Gossip.Join {
-		if address, ok := strings.CutPrefix(seed, "dns+"); ok && (r.auto || c.InMemory()) {
-			return portOf(address)
-		}
-	}
-	return gossipPort
-}
-
-// SeeksPeers reports whether the settings name a place where the node finds other nodes.
-func (c *Config) SeeksPeers() bool {
-	return len(c.Gossip.Join) > 0 || c.NATS.URL != "" || len(c.Follow.Parents) > 0
-}
-
-// alone refuses cluster.alone on a node that has peers.
-func (r *reading) alone(c *Config) {
-	if c.Cluster.Alone && c.SeeksPeers() {
-		r.refuse("cluster.alone", "remove it when gossip.join, nats.url or cluster.follow is set: the node then has peers")
 	}
 }
 

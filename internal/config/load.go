@@ -63,6 +63,7 @@ func (l Loader) Load() (*Config, error) {
 	r.checkDataDir(c)
 	r.checkStateDirectory(c, state)
 	r.deriveMemory(c, l)
+	r.checkAlone(c, l.Environ)
 	if len(r.problems) > 0 {
 		return nil, &Error{r.problems}
 	}
@@ -119,7 +120,7 @@ var errNotUTF8 = errors.New("valid UTF-8")
 // store parses every value.
 func (r *reading) store() *Config {
 	c := r.config
-	c.sources, c.read, c.files = map[string]string{}, r.read, r.used
+	c.sources, c.read, c.files, c.auto = map[string]string{}, r.read, r.used, r.auto
 	for _, s := range r.settings {
 		v := located(s.Key, r.values[s.Key])
 		v.read = r.readSettings

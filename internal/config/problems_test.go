@@ -159,11 +159,6 @@ func TestProblems(t *testing.T) {
 			args: []string{"--nats.embedded", "--nats.url=nats://[::1]:1,nats://[::1]:2"},
 			want: `nats.embedded is "true" (--nats.embedded): use host:port, because nats.url names several servers`,
 		},
-		"password in a URL": {
-			args: []string{"--nats.url", "nats://u:p@127.0.0.1"},
-			want: `nats.url is "...127.0.0.1" (--nats.url): use a URL without user and password; ` +
-				`they belong in nats.user and nats.password-file, nats.token-file or nats.creds-file`,
-		},
 		"two logins": {
 			args: []string{"--nats.creds-file=c", "--nats.user=u", "--nats.password-file=p"},
 			want: `nats.creds-file is "c" (--nats.creds-file): set only one of nats.creds-file, nats.user; ` +
@@ -171,11 +166,8 @@ func TestProblems(t *testing.T) {
 		},
 		"with a comma": {
 			args: []string{"--nats.url", "nats://u:hun,ter2@127.0.0.1"},
-			want: `nats.url is "...127.0.0.1" (--nats.url): use nats://host:port (or tls, ws, wss), several separated by commas`,
-		},
-		"without a scheme": {
-			args: []string{"--nats.url", "u:hunter2@127.0.0.1,nats://u:p@h"},
-			want: `nats.url is "...h" (--nats.url): use nats://host:port (or tls, ws, wss), several separated by commas`,
+			want: `nats.url is "...127.0.0.1" (--nats.url): use nats://host:port (or tls, ws, wss), several separated by ` +
+				`commas; percent-encode special characters in a password`,
 		},
 		"without a host": {
 			args: []string{"--nats.url", "nats://u:hunter2"}, want: `nats.url is "nats:..." (--nats.url): ` +

@@ -45,8 +45,8 @@ func (r *reading) keyFromVariable(c *Config, v value) {
 	case c.Cluster.KeyFile != "":
 		bad("set either this or cluster.key-file (" + c.sources["cluster.key-file"] + ")")
 	case err != nil:
-		bad("use 32 random bytes in base64, as `openssl rand -base64 32` prints them, or the content of a key file; " +
-			"the path of a file belongs in " + envName("cluster.key-file"))
+		bad("use 32 random bytes in base64 or hex, as `openssl rand -base64 32` prints them, or the content of a key " +
+			"file; the path of a file belongs in " + envName("cluster.key-file"))
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 
 // NATS holds the settings of the section nats. At most one of CredsFile, NKeyFile, TokenFile and User is set.
 type NATS struct {
-	URL      string // URLs separated by commas; empty: none
+	URL      string // URLs separated by commas, perhaps with credentials; empty: none
 	Embedded string // host:port; empty: no embedded server
 
 	CredsFile    string
@@ -24,9 +24,9 @@ type NATS struct {
 
 func natsRows(c *Config) []setting {
 	return []setting{
-		row("nats.url", "", text(&c.NATS.URL, optional(natsURLs)),
-			"comma-separated URLs of NATS servers, each nats://host:port (or tls, ws, wss); if unset, no external NATS "+
-				"server is used", perNode),
+		row("nats.url", "", natsURLs(&c.NATS.URL),
+			"comma-separated URLs of NATS servers, each host:port or nats://host:port (or tls, ws, wss); user:password@ or "+
+				"token@ may precede the host, and is never printed; if unset, no external NATS server is used", perNode),
 		row("nats.embedded", "false", embedded(&c.NATS.Embedded),
 			"run a NATS server in this process: false, the host:port to listen on, or true to listen on the address in "+
 				"nats.url (127.0.0.1:4222 if that is unset)", perNode, notAuto),

@@ -6,6 +6,7 @@ import (
 	"crypto/hkdf"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"strings"
 )
 
@@ -46,8 +47,11 @@ func Secret(key []byte) []byte {
 	return known[:]
 }
 
-// Decode reads a secret as key files hold it: 32 bytes in base64, of either alphabet, padded or not.
+// Decode reads a secret as key files hold it: 32 bytes in hex, or in base64 of either alphabet, padded or not.
 func Decode(text string) (key []byte, ok bool) {
+	if key, err := hex.DecodeString(strings.TrimSpace(text)); err == nil && len(key) == 32 {
+		return key, true
+	}
 	standard := strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimSpace(text))
 	key, err := base64.RawStdEncoding.Strict().DecodeString(strings.TrimSuffix(standard, "="))
 	return key, err == nil && len(key) == 32
