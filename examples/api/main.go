@@ -45,7 +45,8 @@ func main() {
 	}
 
 	hello := func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, "hello") }
-	http.Handle("GET /hello", token.Middleware(verifier)(http.HandlerFunc(hello)))
+	mux := http.NewServeMux()
+	mux.Handle("GET /hello", token.Middleware(verifier)(http.HandlerFunc(hello)))
 
 	// Logout stays outside the middleware, which refuses expired tokens and retries.
 	logout := func(r *http.Request) error {
@@ -60,10 +61,10 @@ func main() {
 		_, err = node.Revoke(r.Context(), verified.Session(), rescind.AckMajority)
 		return err
 	}
-	http.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) {
 		if err := logout(r); err != nil {
 			token.WriteError(w, err, "api")
 		}
 	})
-	log.Fatal(http.ListenAndServe(os.Args[1], nil))
+	log.Fatal(http.ListenAndServe(os.Args[1], mux))
 }

@@ -22,22 +22,22 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	secret := []byte(os.Getenv("JWT_SECRET"))
+	mux, secret := http.NewServeMux(), []byte(os.Getenv("JWT_SECRET"))
 	g, err := auto.Open(ctx, guard.Config{Secret: secret, Lifetime: time.Hour}) // joins the other replicas
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer g.Close()
-	http.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) { // yours checks a password
+	mux.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) { // yours checks a password
 		now := time.Now().Unix()
 		claims := jwt.MapClaims{"sub": r.FormValue("user"), "sid": rand.Text(), "iat": now, "exp": now + 3600}
 		signed, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
 		fmt.Fprintln(w, signed)
 	})
 	hello := func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, "hello") }
-	http.Handle("GET /hello", g.Protect(http.HandlerFunc(hello)))
-	http.HandleFunc("POST /logout", g.Logout)
-	http.HandleFunc("POST /logout-everywhere", g.LogoutEverywhere)
-	go func() { log.Fatal(http.ListenAndServe(cmp.Or(os.Getenv("ADDR"), "localhost:9001"), nil)) }()
+	mux.Handle("GET /hello", g.Protect(http.HandlerFunc(hello)))
+	mux.HandleFunc("POST /logout", g.Logout)
+	mux.HandleFunc("POST /logout-everywhere", g.LogoutEverywhere)
+	go func() { log.Fatal(http.ListenAndServe(cmp.Or(os.Getenv("ADDR"), "localhost:9001"), mux)) }()
 	<-ctx.Done()
 }
