@@ -2,4 +2,7 @@
 //
 // Each replica is the README's program. The tests assert no durations, but log them: run "go test -v" to see
 // how long a cold start or a logout took.
+//
+// On loopback, a dead peer refuses connections at once. The tests named TestPlatform therefore give each process a
+// network namespace, in which packets can be dropped. They need root, and run only with -platform short or long.
 package integration

@@ -19,6 +19,10 @@ import (
 var programDir string
 
 func TestMain(m *testing.M) {
+	if settings := os.Getenv(natsSettingsVariable); settings != "" {
+		serveNATS(settings)
+		return
+	}
 	fixtures.RunInParallel(8) // The tests mostly wait.
 	var err error
 	if programDir, err = os.MkdirTemp("", "rescind-readme"); err != nil {

@@ -1,0 +1,147 @@
+//go:build unix
+
+package integration
+
+import (
+	"flag"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+var previousProgram = flag.String("platform.previous", "", "the README's program as the latest release builds it")
+
+func (p *platform) expectNoWarnings() {
+	p.t.Helper()
+	for _, r := range p.all {
+		for _, line := range slices.Concat(r.logged(" WARN "), r.logged(" ERROR ")) {
+			p.t.Errorf("%s has logged: %s", r.ip, line)
+		}
+	}
+}
+
+// A healthy cold start, rollout and scale-down refuse no good token and log no warning.
+func TestPlatformHealthyLife(t *testing.T) {
+	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
+		p := newPlatform(t, choice)
+		p.zone.setFaults(zoneFaults{lag: time.Second})
+		p.coldStart(3)
+		p.steady = true
+		p.roll()
+		for len(p.pods) > 1 {
+			p.pods[0].terminate()
+			p.pods[0].logOut()
+		}
+		p.observe(5 * time.Second)
+		if isLong() {
+			p.observe(time.Minute)
+		}
+		p.pods[0].terminate()
+		p.expectNoWarnings()
+	})
+}
+
+// The only replica is replaced, while DNS goes on listing the old address instead of the new one.
+func TestPlatformReplacementWhileDNSLags(t *testing.T) {
+	t.Parallel()
+	p := newPlatform(t, gossipAlone)
+	p.coldStart(1)
+	p.zone.setFaults(zoneFaults{lag: 30 * time.Second})
+	p.steady = true
+	p.roll()
+	r := p.pods[0]
+	p.observe(35*time.Second, func() {
+		r.logOut()
+		r.expect("logging out everywhere", r.post("/logout-everywhere?timeout=10s", r.logIn()), http.StatusOK)
+	})
+}
+
+// The old pods have no Rescind, so they refuse connections to the gossip port. Their tokens stay valid.
+func TestPlatformFirstDeployment(t *testing.T) {
+	t.Parallel()
+	secret, now := randomKey(), time.Now()
+	p := newPlatform(t, gossipAlone, "JWT_SECRET="+secret,
+		"RESCIND_STORE_EMPTY_UNTIL="+now.Add(time.Hour).Format(time.RFC3339))
+	claims := jwt.MapClaims{"sub": "ada", "sid": "1", "iat": now.Unix() - 60, "exp": now.Unix() + 1800}
+	existing, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
+	p.must(err)
+	p.good, p.steady = []string{existing}, true
+	for _, old := range p.addPods(3) {
+		p.run(p.addPod())[0].logOut()
+		p.proveOneList(p.pods...)
+		old.disconnect()
+		p.zone.unlist(old.ip)
+	}
+}
+
+// Six new pods outnumber the two replicas, but are no members while they are slow to start or crash.
+func TestPlatformScalesUpUnderReject(t *testing.T) {
+	t.Parallel()
+	p := newPlatform(t, gossipAlone, rejectMode)
+	old := p.coldStart(2)
+	p.steady = true
+	added := p.addPods(6)
+	for _, r := range added[:3] {
+		r.filter("drop")
+	}
+	logOut := func() { old[0].logOut() }
+	p.observe(10*time.Second, logOut)
+	p.steady = false // The replicas cannot know at once whether a crashed peer had accepted a logout.
+	for _, r := range p.run(added[3:]...) {
+		r.kill()
+	}
+	p.note("three new pods have crashed")
+	p.proveOneList(old...)
+	p.observe(5 * time.Second)
+	p.proveOneList(old...)
+	for _, r := range added[:3] {
+		r.filter()
+	}
+	p.run(added...)
+	p.proveOneList(p.pods...)
+}
+
+// A rollout with a wrong key stalls, even if the new pods outnumber the old ones.
+func TestPlatformWrongKey(t *testing.T) {
+	t.Parallel()
+	p := newPlatform(t, gossipAlone)
+	old := p.coldStart(1)[0]
+	p.steady = true
+	wrong := p.addPods(2, "RESCIND_CLUSTER_KEY="+randomKey())
+	for _, r := range wrong {
+		r.start()
+	}
+	wait := 25 * time.Second
+	if isLong() {
+		wait += time.Minute
+	}
+	p.observe(wait, func() {
+		if old.logOut(); slices.ContainsFunc(wrong, (*pod).isServing) {
+			t.Fatal("a pod with the wrong key serves")
+		}
+	})
+}
+
+func TestPlatformUpgradeAndRollback(t *testing.T) {
+	if *previousProgram == "" {
+		t.Skip("the test needs the latest release; run .ci/nightly platform")
+	}
+	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
+		for _, onStale := range []string{"serve", "reject"} {
+			t.Run(onStale, func(t *testing.T) {
+				p := newPlatform(t, choice, "RESCIND_CHECKS_ON_STALE="+onStale)
+				current := p.program
+				p.program = *previousProgram
+				p.coldStart(3)
+				p.steady = true
+				for _, p.program = range []string{current, *previousProgram} {
+					p.roll()
+					p.observe(5 * time.Second)
+				}
+			})
+		}
+	})
+}
