@@ -82,12 +82,12 @@ func (g ackGate) countOnceReady(ack rescind.Ack) func(*ackWaiter) bool {
 // The text is meant for a receipt. It is empty if nothing prevents the confirmation.
 func (g ackGate) blockedBy(ack rescind.Ack) string {
 	v := g.state.latest()
-	mustMeetPeer := g.expectsPeers && !g.bootstrap && !g.state.traits.inMemory
+	mustMeetPeer := g.expectsPeers && !g.bootstrap
 	switch {
 	case !g.state.traits.acksNeedEcho || v == nil:
 		return ""
-	case g.state.traits.inMemory && ack != rescind.AckLocal && v.live == 0 && !v.alone:
-		return "no other replica can be reached, and the transports cannot show that this replica is the only one"
+	case v.count != nil:
+		return v.count.Obstacle(ack)
 	case !v.counted:
 		return "no current member has answered this node since it started, so the cluster does not count its " +
 			"acknowledgements yet"

@@ -124,7 +124,8 @@ type Config struct {
 	MaxBytes int
 
 	// Ack is the default for how many nodes must store a revocation. It applies when the caller passes
-	// rescind.AckDefault. 0 means rescind.AckMajority with Members, one other node with Memory, and
+	// rescind.AckDefault. 0 means rescind.AckMajority with Members, or with Memory and RejectStale. It means one other
+	// node with Memory alone, and
 	// rescind.AckLocal otherwise.
 	Ack rescind.Ack
 

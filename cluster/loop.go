@@ -218,7 +218,9 @@ func (l *loop) tick() error {
 	}
 	l.lastTick = now
 	l.core.SetForgetAfter(l.state.currentPolicy().ForgetAfter)
-	l.core.SetHurry(l.state.needsTightBound())
+	if m, ok := l.mode.(*memoryMode); ok {
+		m.inform(l.core, now)
+	}
 	l.core.Tick(now, l.state.nowMillis())
 	l.publish()
 	switch {

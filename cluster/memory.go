@@ -22,11 +22,14 @@ import (
 // a token that was issued earlier. A token without a time of issue gets that verdict until the list is older than
 // Config.MaxLifetime.
 //
-// A starting replica copies the list and its start time from a peer. It starts a new list only after all transports
-// have worked for about three seconds and have shown no peer that holds one. While DNS or NATS fails, it stays unready.
+// A starting replica copies the list and its start time from a peer. If it finds none, it starts a new list after three
+// seconds. It waits longer if a transport fails or seeds are silent, and stays unready if most are. A new list is
+// provisional, and confirms no revocation, until the seeds lead to a replica or NATS works, and most replicas are
+// reached. docs/replicas.md has the rules.
 //
-// By default, Revoke succeeds once one other live replica holds the revocation, or at once if all transports show that
-// this replica is alone. The ack levels "all" and "majority" count live replicas.
+// By default, Revoke succeeds once one other live replica holds the revocation, or at once if this replica is alone.
+// The ack levels "all" and "majority" count live replicas. With Config.RejectStale, the default is a majority of all
+// members, and a minority confirms nothing.
 //
 // A suspension, or the revocation of a key, a client or an issuer, can also cover future tokens. A total restart
 // forgets such records, and the new list accepts the tokens that are issued after its start. Their receipts warn of

@@ -118,7 +118,7 @@ func TestLastReplicaDropsKilledPeers(t *testing.T) {
 	eachMode(t, func(t *testing.T, gossip, nats bool) {
 		r := newRigWith(t, 3, gossip, nats, func(c *Config) {
 			inMemory(c)
-			c.ForgetAfter, c.RejectStale = time.Hour, true // Only a census can drop the peers.
+			c.ForgetAfter, c.RejectStale = time.Hour, true // Only a survey can drop the peers.
 		})
 		r.kill(2)
 		if receipt := r.revoke(0, "a", rescind.AckAll); len(receipt.Acknowledged) != 1 {
@@ -157,7 +157,7 @@ func TestNATSOutageProvesNothing(t *testing.T) {
 	holder, good, addr := r.nodes[0], tokenOf("good"), strings.TrimPrefix(r.nats.ClientURL(), "nats://")
 	r.revoke(0, "while alone", rescind.AckDefault)
 	r.nats.Shutdown()
-	fixtures.Eventually(t, "the outage is noticed", func() bool { return !holder.state.latest().alone })
+	fixtures.Eventually(t, "the outage is noticed", func() bool { return !holder.state.latest().count.Alone })
 
 	receipt, err := revokeImpatiently(t, holder, "during the outage", rescind.AckDefault)
 	if !errors.Is(err, rescind.ErrUnconfirmed) || !strings.Contains(receipt.Reason, "no other replica") {
@@ -193,8 +193,8 @@ func TestSilentSeedProvesNothing(t *testing.T) {
 
 func TestTwoListsMeet(t *testing.T) {
 	t.Parallel()
-	firstAddr := freeAddr(t)
-	older := openReplica(t, Config{Name: "older", Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{firstAddr}}})
+	firstAddr, ownAddr := freeAddr(t), freeAddr(t)
+	older := openReplica(t, Config{Name: "older", Gossip: &Gossip{Bind: ownAddr, Join: []string{ownAddr, firstAddr}}})
 	good, early, late := tokenOf("good"), tokenOf("logged out early"), tokenOf("logged out late")
 	newer := openReplica(t, Config{Name: "newer", Gossip: &Gossip{Bind: "127.0.0.1:0"}})
 	r := &rig{t: t, nodes: []*Node{older, newer}}

@@ -71,7 +71,7 @@ func chooseMode(cfg Config, state *nodeState, store storage, network *network, l
 	}
 	switch {
 	case cfg.Memory != nil:
-		return &memoryMode{openMode: open, census: newCensusTaker(network, log)}
+		return newMemoryMode(open)
 	case len(cfg.Members) > 0:
 		return &staticMode{cfg: cfg, state: state, disk: store.(*diskStorage)}
 	case cfg.isStandalone():

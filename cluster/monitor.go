@@ -247,6 +247,9 @@ func (m *monitor) fillStatus(s *Status, delays map[gossip.Origin]rescind.Histogr
 	}
 	s.Identity, s.Reasons = v.clusterID, v.reasons
 	s.Quorum = quorumOf(v.quorum)
+	if v.count != nil {
+		s.Provisional, s.Minority = v.count.Provisional, v.count.Minority
+	}
 	s.Comparisons, s.Room = v.stats.compared, v.stats.capacity
 
 	c, refused := &s.Counters, v.stats.refused

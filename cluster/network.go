@@ -31,9 +31,6 @@ type messageTransport interface {
 	// the maximum size of a broadcast. The result is 0 if the transport currently has no route.
 	Limit(to transport.Node) int
 
-	// Census returns nil if the transport works, and shows no node other than those in heard. It may take seconds.
-	Census(ctx context.Context, heard []transport.Node) error
-
 	Status() transport.Status
 	Close(ctx context.Context) error
 }
@@ -89,6 +86,9 @@ func (n *network) open(self transport.Node, natsURL string) (err error) {
 			Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
 			Bind: g.Bind, Advertise: g.Advertise, Join: g.Join, Regional: g.Regional, MaxStreamBytes: g.MaxStreamBytes,
 			SparseChecks: n.cfg.Memory != nil, Handler: n.receive, OnChange: onChange, Logger: n.log,
+		}
+		if n.cfg.Memory != nil {
+			cfg.JoinGrace = lastingAfter
 		}
 		if len(n.cfg.Key) > 0 {
 			cfg.Keys = memberlistKeys(n.cfg.transportKeys())
@@ -208,7 +208,7 @@ func (n *network) receive(via string, sealed []byte) {
 		if errors.Is(err, transport.ErrForged) {
 			n.lastForeignKey.Store(time.Now().UnixNano())
 		}
-		n.countRefused("a message that is not encrypted with this cluster's key", err)
+		n.countRefused("a message that is not encrypted with this cluster's key; "+cureKey, err)
 		return
 	}
 	m, err := gossip.Decode(plain)

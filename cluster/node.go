@@ -218,7 +218,7 @@ func (n *Node) run(ctx context.Context) {
 		}
 	})
 	if m, ok := n.mode.(*memoryMode); ok && n.state.traits.hasPeers {
-		workers.Go(func() { m.census.run(ctx, func() { signal(n.network.changed) }) })
+		workers.Go(func() { m.surveyor.run(ctx) })
 	}
 	workers.Go(func() { n.records.sweep(ctx) })
 	workers.Go(func() { n.pauses.Run(ctx) })
@@ -230,7 +230,7 @@ func (n *Node) run(ctx context.Context) {
 // Check returns the verdict on a token whose signature and times the caller has verified. A token that is known to
 // be revoked is Revoked even while the node is not ready or is stale. No token is Valid while most members disagree
 // with this machine's clock, because the token's times were verified against that clock. With Config.Memory, a token
-// that was issued before the list's start time is Predated.
+// that was issued before the list's start time is Predated, or Unknown while the holder of an older list may appear.
 //
 // Check does not read the clock, so a suspension covers the tokens that are dated up to its end. For a token that is
 // dated in the future, also ask [Node.SuspendedUntil], as token.Verifier does.

@@ -43,6 +43,7 @@ func (p *publisher) publish(core *gossip.Core) *view {
 	v := &view{
 		at: now, wallAhead: p.state.wallAhead(), members: core.Members(now), durable: core.Durable(),
 		synced: standalone || core.Synced(), metPeer: core.Met(), counted: core.Counted(), clusterID: core.Identity(),
+		count: core.Decisions(),
 	}
 	for _, m := range v.members {
 		if m.Alive {
@@ -72,7 +73,7 @@ func (p *publisher) publish(core *gossip.Core) *view {
 		p.set.Loaded()
 	}
 	if v.listStart = max(v.listStart, p.replica.StoredStart()); v.listStart != 0 {
-		p.replica.SetListStart(v.listStart, p.state.now())
+		p.replica.SetListStart(v.listStart, v.count != nil && v.count.AwaitsOlderList, p.state.now())
 	}
 	p.feed.describe(v)
 	p.publishPositions(core, v)

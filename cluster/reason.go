@@ -59,6 +59,13 @@ const (
 	// transport cannot prove that there is none. The node is not ready.
 	ReasonNoList ReasonKind = "no-list"
 
+	// ReasonProvisional means that a node with Config.Memory has held a provisional list for a minute: its seeds lead to
+	// no replica, or it reaches at most half of them. The node stays ready, but confirms no revocation.
+	ReasonProvisional ReasonKind = "list-provisional"
+
+	// ReasonMinority means that a node with Config.Memory does not reach a majority of the members. The node stays ready.
+	ReasonMinority ReasonKind = "minority"
+
 	// ReasonEmptyUntil means that Memory.EmptyUntil has not passed yet, so a restart of all nodes undoes logouts. The
 	// node stays ready.
 	ReasonEmptyUntil ReasonKind = "empty-until"
@@ -75,7 +82,7 @@ func ReasonKinds() []ReasonKind {
 		ReasonNarrow, ReasonUnreachable, ReasonWritesPending, ReasonStoreUnread, ReasonStrictUnusable,
 		ReasonStoreAway, ReasonStoreFull, ReasonStoreLost, ReasonStoreUnfit, ReasonStoreRollup, ReasonStrangers,
 		ReasonMerged, ReasonNoParent, ReasonNoTransport, ReasonOtherCluster, ReasonMixedParents, ReasonLifetime,
-		ReasonNoList, ReasonEmptyUntil, ReasonOtherStore,
+		ReasonNoList, ReasonProvisional, ReasonMinority, ReasonEmptyUntil, ReasonOtherStore,
 	}
 }
 

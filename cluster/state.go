@@ -144,9 +144,8 @@ type view struct {
 	counted   bool          // The peers know that this node is running, so they will notice if they lack its records.
 
 	// These fields are set only with Config.Memory.
-	listStart       rescind.Millis // The start time of the list; see gossip.Core.ListStart.
-	alone           bool           // The transports show that no other replica is running.
-	awaitsSuccessor bool           // Stopping now would lose the list or a record that a peer may still take over.
+	listStart rescind.Millis    // The start time of the list; see gossip.Core.ListStart.
+	count     *gossip.Decisions // What follows from the count of the running replicas.
 
 	clockOff      bool           // This machine's wall clock differs too much from the clocks of most members.
 	expiryTime    rescind.Millis // The current time for the purpose of expiring records.
@@ -162,7 +161,7 @@ func (v *view) counts(m gossip.Member) bool { return v.quorum != nil || m.Counts
 
 // confirmsLike reports whether a waiting call of Revoke needs the same acknowledgements in the views v and w.
 func (v *view) confirmsLike(w *view) bool {
-	return v.metPeer == w.metPeer && v.counted == w.counted && v.live == w.live && v.alone == w.alone
+	return v.metPeer == w.metPeer && v.counted == w.counted && v.count == w.count
 }
 
 // nodeState holds the latest snapshot of the protocol's state (a view) and the current Policy. From these it determines
@@ -271,7 +270,7 @@ func (s *nodeState) ackMembers() map[gossip.Origin]string {
 		switch {
 		case m.Origin == 0: // This member has never been reached, so its ID is unknown. Use a placeholder.
 			names[gossip.Origin(i+1)] = m.Name
-		case v.counts(m) && (m.Alive || !s.traits.inMemory):
+		case v.counts(m) && (m.Alive || v.count == nil):
 			names[m.Origin] = m.Name
 		}
 	}
@@ -286,9 +285,10 @@ func (s *nodeState) handedOver(since time.Duration) bool {
 	if v == nil {
 		return true
 	}
-	// A killed replica can count as alive for seconds, so replicas soon settle for one holder.
-	needsAll := !s.traits.inMemory || v.at-since < gossip.HeartbeatEvery
-	return v.at > since && !v.awaitsSuccessor && !slices.ContainsFunc(v.members, func(m gossip.Member) bool {
-		return needsAll && stateOf(m) == MemberAlive && v.counts(m) && m.Acked < v.durable
+	if v.count != nil {
+		return v.count.MayStop(since)
+	}
+	return v.at > since && !slices.ContainsFunc(v.members, func(m gossip.Member) bool {
+		return stateOf(m) == MemberAlive && v.counts(m) && m.Acked < v.durable
 	})
 }

@@ -62,8 +62,10 @@ type Status struct {
 
 	Store StoreStats
 
-	InMemory  bool      // Config.Memory is set
-	ListStart time.Time // see [Node.ListStart]
+	InMemory    bool      // Config.Memory is set
+	ListStart   time.Time // see [Node.ListStart]
+	Provisional bool      // the list in memory is provisional, so revocations are not confirmed; see [Memory]
+	Minority    bool      // this replica in memory does not reach a majority of the members
 
 	Followers *FollowStats // the followers of this node; nil if it does not accept followers
 	Follows   *Following   // set on a follower; nil on a member

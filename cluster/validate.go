@@ -77,7 +77,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, err
 	}
 	c.Members = sorted(c.Members)
-	if len(c.Members) > 0 {
+	if len(c.Members) > 0 || c.Memory != nil && c.RejectStale {
 		setDefault(&c.Ack, rescind.AckMajority)
 	}
 	if c.Memory != nil {

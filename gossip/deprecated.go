@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"cmp"
+	"errors"
 	"time"
 
 	"rescind"
@@ -74,4 +75,39 @@ func (c Config) withDeprecated() Config {
 		c.Watermarks = c.Frontiers
 	}
 	return c
+}
+
+// CensusEvery is the interval between two censuses.
+//
+// Deprecated: Use [SurveyEvery].
+const CensusEvery = SurveyEvery
+
+// WantsCensus reports whether the caller should take a census, and lists the peers whose heartbeats arrive.
+//
+// Deprecated: Use [Core.Decisions] and [Core.SurveyTargets].
+func (c *Core) WantsCensus(now time.Duration) (heard []Origin, wanted bool) {
+	if c.Decisions() == nil {
+		return nil, false
+	}
+	heard, _ = c.SurveyTargets(now)
+	return heard, c.Decisions().WantsSurvey
+}
+
+// ObserveCensus takes the result of a census. complete is true if, after askedAt, every transport worked and showed no
+// node other than the heard ones.
+//
+// Deprecated: Use [Core.ObserveSurvey], which tells a silent address from a failed transport.
+func (c *Core) ObserveCensus(askedAt time.Duration, complete bool) {
+	s := Survey{At: askedAt, HasNATS: true} // Like NATS, a census shows no addresses, and works or fails as a whole.
+	if !complete {
+		s.NATSError = errors.New("the census has failed")
+	}
+	c.ObserveSurvey(max(askedAt, c.tickedAt), s)
+}
+
+// Alone reports whether this node, which has Config.Memory, may confirm a record without a peer.
+//
+// Deprecated: Use [Core.Decisions].
+func (c *Core) Alone(now time.Duration) bool {
+	return c.Decisions() != nil && c.Decisions().Alone && now-c.tickedAt <= CensusEvery
 }

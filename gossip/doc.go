@@ -51,7 +51,7 @@
 // To decide which records have expired, the caller uses the clock reading from [Core.ExpiryTime]. It deletes records
 // only while ExpiryTime reports that reading as trusted.
 // If the nodes share one durable log, the caller also reports what it has read there to [Core.Vouch]. If the nodes
-// have no storage ([Memory]), the caller takes the censuses that [Core.WantsCensus] asks for.
+// have no storage ([Memory]), the caller takes the surveys that [Core.Decisions] asks for.
 //
 // # Map of the source
 //

@@ -62,6 +62,10 @@ type dynamicPeer struct {
 	// echoedAt is when the peer last echoed (confirmed) a heartbeat of this node, or 0 if it never has. Only
 	// memoryMembership uses it.
 	echoedAt time.Duration
+
+	// copiesAsOf holds a time for each missing origin. This node has all records of that origin that the peer had at
+	// that time. Only memoryMembership uses it.
+	copiesAsOf map[Origin]time.Duration
 }
 
 // dynamic returns the dynamic membership of c, or nil if c has a static membership.
@@ -145,7 +149,7 @@ func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
 		switch {
 		case p.isUnconfirmed(now):
 			d.peers.drop(p)
-		case p.liveness.silence(now) > d.core.cfg.ForgetAfter:
+		case p.liveness.silence(now) > d.core.cfg.ForgetAfter && !p.liveness.isKept():
 			// A peer that an administrator has removed also stays in the peer table until it has been unreachable this
 			// long. Otherwise other members, which still report the peer, would make this node add it again.
 			unreachable = append(unreachable, p)
@@ -360,6 +364,13 @@ func (d *dynamicMembership) catchesUpByAntiEntropy() bool { return d.namedElsewh
 func (d *dynamicMembership) isSynced() bool { return d.core.readiness.isInformed() }
 
 func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
+	return d.stalenessBy(now, func(p *peer) stalenessBound { return p.bound })
+}
+
+// stalenessBy combines the members' bounds, which boundOf returns.
+func (d *dynamicMembership) stalenessBy(
+	now time.Duration, boundOf func(*peer) stalenessBound,
+) (asOf time.Duration, known bool) {
 	asOf, known = now, true
 	counted := 0
 	uncovered := false              // whether some node may acknowledge writes that the staleness bound misses
@@ -374,8 +385,8 @@ func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, kn
 			uncovered = uncovered || !p.hasLeft() && !p.usesSharedLog()
 		default:
 			counted++
-			asOf = min(asOf, p.bound.asOf)
-			known = known && p.bound.proven
+			bound := boundOf(p)
+			asOf, known = min(asOf, bound.asOf), known && bound.proven
 		}
 	}
 	if counted > 0 {

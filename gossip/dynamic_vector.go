@@ -80,7 +80,7 @@ func (a *vectorAdvertiser) omitsEnded() bool {
 // shouldAdvertise reports whether heartbeats carry a version vector entry for p. The entry is omitted if this node
 // holds none of p's records and has no proof that p exists, because another member may have made p up.
 func shouldAdvertise(now time.Duration, p *peer) bool {
-	return p.isEstablished() || p.isDirectlyReachable(now) || !claimsNothing(p.vectorEntry(now))
+	return p.isEstablished() || p.liveness.isKept() || p.isDirectlyReachable(now) || !claimsNothing(p.vectorEntry(now))
 }
 
 // entries returns the version vector entries of all other origins, including those that have left, sorted by origin.

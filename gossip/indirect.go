@@ -110,8 +110,12 @@ func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry
 }
 
 // ignores reports whether to discard the report v. It does so if the node that v describes has been unreachable for
-// longer than Config.ForgetAfter, and the peer table has no capacity for more such nodes.
+// longer than Config.ForgetAfter, and the peer table has no capacity for more such nodes. A node in memory
+// keeps a report that still counts the node, because a minority never forgets a member.
 func (h *heartbeater) ignores(now time.Duration, v VectorEntry) bool {
+	if v.Counts && h.core.cfg.Memory != nil {
+		return false
+	}
 	return v.Age != wire.AgeUnknown && v.Age > h.core.cfg.ForgetAfter && h.peers.isUnlistedFull(now)
 }
 
@@ -173,7 +177,7 @@ func (h *heartbeater) answers() []Answer {
 	answers := formerOrigin(&h.core.cfg)
 	for _, p := range h.peers.all() {
 		// The encoder may add three more Answers: the protocol version, the list's start time and the pace.
-		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxAnswers-3 {
+		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxDisputed {
 			answers = append(answers, Answer{Origin: p.origin, Epoch: disputed.Epoch, N: disputed.Seq})
 			p.current.heartbeats.disputed = Position{}
 		}

@@ -70,6 +70,9 @@ func (c *Core) Members(now time.Duration) []Member { return c.membership.members
 // member is listed again when its next heartbeat arrives. Remove fails with static membership.
 func (c *Core) Remove(now time.Duration, name string) error {
 	if d := c.dynamic(); d != nil {
+		if m, ok := c.membership.(*memoryMembership); ok {
+			defer m.recount(now)
+		}
 		return d.remove(now, name)
 	}
 	return errors.New("cannot be removed this way, because cluster.members is set; remove it from cluster.members")

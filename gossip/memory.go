@@ -1,10 +1,10 @@
 package gossip
 
 import (
-	"slices"
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/count"
 )
 
 // Memory configures a node that has no storage: its commits are discarded, and it has a new origin at every start.
@@ -21,11 +21,6 @@ type Memory struct {
 // Always is the start time of a list that has known every logout. It is earlier than any real time of issue.
 const Always rescind.Millis = 1
 
-// listQuiet is how long the censuses must show that no node holds a list before this node starts one. Censuses are a
-// second apart, so the wait takes three seconds. That exceeds the time that a peer needs to reconnect to NATS, and the
-// difference between the clocks of two nodes.
-const listQuiet = 2500 * time.Millisecond
-
 // memoryMembership is the dynamic membership of nodes without storage. It adds the start time of the list.
 //
 // It guarantees that this node holds the logouts since the start time that it announces. A node gets a start time in
@@ -35,12 +30,15 @@ const listQuiet = 2500 * time.Millisecond
 //     holder's version vector. Only then does it take the holder's start time. The version vector alone would not do,
 //     because it omits replicas that stopped long ago. A node that already holds a list also copies from a holder with
 //     an earlier start time, so two lists that meet end up with the earlier start time.
-//   - It starts a new list, once the transports have shown for listQuiet that there is no holder.
+//   - It starts a new list, when the count of the running nodes allows that.
 //
 // A node counts as caught up if and only if it has a start time. The start time only ever moves back.
 type memoryMembership struct {
 	*dynamicMembership
-	census census
+
+	count      *count.Count
+	conditions Conditions
+	decisions  *Decisions // The outcome of the last count. It is never nil.
 
 	// start is the start time of this node's list. It is 0 while this node holds no list.
 	start rescind.Millis
@@ -49,12 +47,13 @@ type memoryMembership struct {
 	// with a holder of that list. It is 0 at all other times. If both are set, copied is before start.
 	copied rescind.Millis
 
-	// holderAt is the last time at which a peer was alive that held a list, or might have held one.
-	holderAt time.Duration
+	handedOn uint64 // A peer has acknowledged this node's records up to this sequence number.
 }
 
 func newMemoryMembership(c *Core) *memoryMembership {
-	m := &memoryMembership{dynamicMembership: newDynamicMembership(c), census: census{peers: c.peers}}
+	m := &memoryMembership{dynamicMembership: newDynamicMembership(c)}
+	m.count = count.New(c.cfg.Origin, c.started, c.cfg.Memory.EmptyUntil)
+	m.recount(c.started)
 	c.snapshot.isWanted = m.hasEarlierList
 	return m
 }
@@ -83,13 +82,14 @@ func (m *memoryMembership) hasEarlierList(p *peer) bool {
 
 func (m *memoryMembership) describe(b *Heartbeat) {
 	m.dynamicMembership.describe(b)
-	b.InMemory, b.ListStart = true, m.start
+	b.InMemory, b.ListStart, b.Standing = true, m.start, m.count.Standing()
 }
 
 // observeHeartbeat schedules an anti-entropy round with a holder that is new or was unreachable. Such a holder may have
 // records of replicas that have come and gone in the meantime, and that its version vector omits.
 func (m *memoryMembership) observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat) {
 	m.dynamicMembership.observeHeartbeat(now, p, b)
+	m.observeCopies(now, p, b.Heartbeat)
 	if !b.echoed {
 		return
 	}
@@ -101,6 +101,11 @@ func (m *memoryMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 	*last = now
 }
 
+func (m *memoryMembership) observeAck(_ *peer, seq uint64, _ *MemberConfig) bool {
+	m.handedOn = max(m.handedOn, seq)
+	return true
+}
+
 func (m *memoryMembership) snapshotInstalled(listStart rescind.Millis) {
 	if isEarlier(listStart, m.start) && isEarlier(listStart, m.copied) {
 		m.copied = listStart
@@ -108,16 +113,15 @@ func (m *memoryMembership) snapshotInstalled(listStart rescind.Millis) {
 }
 
 func (m *memoryMembership) prune(now time.Duration) {
-	m.census.removeGone(now)
+	if m.recount(now); m.decisions.StartsList && !m.core.wall.isOff(now) {
+		m.startList(now)
+	}
 	m.dynamicMembership.prune(now)
 }
 
 func (m *memoryMembership) advance(now time.Duration) {
 	if m.copied != 0 {
 		m.finishCopy(now)
-	}
-	if m.start == 0 && m.mayStartList(now) {
-		m.startList(now)
 	}
 }
 
@@ -137,6 +141,7 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 		isRecent := now-p.bound.asOf < aliveWithin+HeartbeatEvery*time.Duration(c.heartbeats.pace.rotation())
 		if mayFinish && isRecent && m.holdsVectorOf(p) {
 			m.start, m.copied = m.copied, 0
+			m.recount(now)
 			c.heartbeats.sendBy(now)
 			return
 		}
@@ -146,32 +151,15 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 	}
 }
 
-// mayStartList reports whether it is established that no other node holds a list.
-func (m *memoryMembership) mayStartList(now time.Duration) bool {
-	if m.core.readiness.isFirstNode() {
-		return true
-	}
-	if m.mayHaveHolder(now) {
-		m.holderAt = now
-	}
-	return m.census.covers(m.holderAt, listQuiet) && !m.core.wall.isOff(now)
-}
-
-// mayHaveHolder reports whether a live peer holds a list, or has yet to say whether it does.
-func (m *memoryMembership) mayHaveHolder(now time.Duration) bool {
-	return slices.ContainsFunc(m.peers.all(), func(p *peer) bool {
-		return p.alive(now) && (p.listStart() != 0 || !p.current.claims.hasHeartbeat())
-	})
-}
-
 // startList starts a new list at the next whole second, because iat is rounded down to a second. A start time at the
 // beginning of the current second would admit tokens from before the list existed.
 func (m *memoryMembership) startList(now time.Duration) {
 	wall := m.core.wall.at(now)
 	m.start = wall - wall%1000 + 1000
-	if wall < m.core.cfg.Memory.EmptyUntil {
+	if m.decisions.StartsEmpty {
 		m.start = Always
 	}
+	m.recount(now)
 	m.core.heartbeats.sendBy(now)
 }
 

@@ -141,7 +141,7 @@ func (p *peer) isEstablished() bool { return p.admission.isAdmitted() || p.usesS
 // isUnconfirmed reports whether p may exist only in another node's false report. That is so if this node learned of p's
 // epoch more than dropUnconfirmedAfter ago, yet p is not a member, is not directly reachable, and has no records here.
 func (p *peer) isUnconfirmed(now time.Duration) bool {
-	isPresent := p.isEstablished() || p.isDirectlyReachable(now)
+	isPresent := p.isEstablished() || p.liveness.isKept() || p.isDirectlyReachable(now)
 	return !isPresent && !p.watermarks.holdsAny() && p.learnedEpochBefore(now-dropUnconfirmedAfter)
 }
 

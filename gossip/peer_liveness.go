@@ -22,6 +22,7 @@ type liveness struct {
 	// slowdown is how much longer than HeartbeatEvery the peer may wait between heartbeats; see pace.
 	slowdown time.Duration
 
+	kept    bool // the peer stays on the member list after Config.ForgetAfter; see count.Count.IsMember
 	met     bool // a recently sent heartbeat of the peer has arrived since this node started; never reset
 	removed bool // an administrator has removed the peer, and no recent heartbeat has arrived since; see Core.Remove
 }
@@ -77,6 +78,10 @@ func (l *liveness) isOnTime(now time.Duration) bool {
 func (l *liveness) remove() { l.removed = true }
 
 func (l *liveness) isRemoved() bool { return l.removed }
+
+func (l *liveness) setKept(kept bool) { l.kept = kept }
+
+func (l *liveness) isKept() bool { return l.kept && !l.removed }
 
 // isGuessed reports whether the time of the peer's last heartbeat is unknown.
 func (l *liveness) isGuessed() bool { return l.guessed }

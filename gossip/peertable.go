@@ -124,10 +124,10 @@ func (t *peerTable) findDeparted(o Origin) (int, bool) {
 	return slices.BinarySearchFunc(t.departed, o, func(d departed, o Origin) int { return cmp.Compare(d.origin, o) })
 }
 
-// isListed reports whether p belongs on the member list: p was last reachable within Config.ForgetAfter, and no
-// administrator has removed it.
+// isListed reports whether p belongs on the member list: p was last reachable within Config.ForgetAfter or is
+// kept, and no administrator has removed it.
 func (t *peerTable) isListed(now time.Duration, p *peer) bool {
-	return !p.liveness.isRemoved() && p.liveness.silence(now) <= t.cfg.ForgetAfter
+	return p.liveness.isKept() || !p.liveness.isRemoved() && p.liveness.silence(now) <= t.cfg.ForgetAfter
 }
 
 // isUnlistedFull reports whether the table has reached its limit on unlisted peers. These are peers that this node
@@ -307,6 +307,9 @@ func (t *peerTable) tidy(now time.Duration) {
 func (t *peerTable) vectorEntry(now time.Duration, p *peer) VectorEntry {
 	v := p.vectorEntry(now)
 	v.Counts = !p.hasLeft() && t.isListed(now, p) && p.isMember(now)
+	if t.cfg.Memory != nil && !p.hasLeft() && !p.isDirectlyReachable(now) {
+		v.Counts = p.liveness.isKept() // A joining node learns the unreachable members from this flag.
+	}
 	return v
 }
 

@@ -49,7 +49,7 @@ func (v *Verified) surviveLogins(c Checker, loginAt rescind.Millis) {
 		return
 	}
 	t.ID, t.Subject = "", "" // What remains is the client, the key, the issuer and the time of issue.
-	if verdict := c.Check(t); verdict != rescind.Revoked && verdict != rescind.Predated {
+	if verdict := c.Check(t); verdict == rescind.Valid || verdict == rescind.Stale {
 		v.Token.IssuedAt = displaced + 1
 	}
 }

@@ -136,6 +136,10 @@ func (v *Verifier) cutoffFor(raw string, t *Verified) (cutoff rescind.Millis, re
 	if checker != nil && checker.Check(rescind.Token{IssuedAt: t.Token.IssuedAt}) == rescind.Predated {
 		return 0, false, v.predatedError(t) // The token may be a stolen one whose logout was forgotten.
 	}
+	if checker != nil && checker.Check(rescind.Token{IssuedAt: t.Token.IssuedAt}) == rescind.Unknown &&
+		checker.Check(rescind.Token{IssuedAt: rescind.MillisOf(t.at)}) != rescind.Unknown {
+		return 0, false, problem.RefuseVerdict(rescind.Unknown) // The token predates a list that awaits an older one.
+	}
 	ended := v.endingOf(raw, t)
 	if ended.bySubject && t.issuer.AuthTime {
 		// A subject's record may have spared a session, which Complete would end by its login time. Only the record

@@ -295,7 +295,7 @@ func (l *link) publish() {
 		s.trouble = l.trouble.Error()
 	}
 	if start := l.replica.StoredStart(); start != 0 {
-		l.replica.SetListStart(start, l.wallClock())
+		l.replica.SetListStart(start, false, l.wallClock())
 	}
 	l.linkState.Store(s)
 	if s.ready && !before.ready {

@@ -18,7 +18,7 @@ const (
 	// the anti-entropy rounds after a partition, each of which takes five seconds if one of its messages is lost.
 	spreadTime = 30 * time.Second
 
-	// findTime is how long a ready replica must have been findable before no census may miss it.
+	// findTime is how long a ready replica must have been findable before no survey may miss it.
 	findTime = 7 * time.Second
 
 	checkEvery = 50 * time.Millisecond
@@ -79,6 +79,9 @@ func (o *oracle) fail(format string, args ...any) {
 
 func (o *oracle) confirmed(f *fleet, r *replica, l *logout) {
 	o.logouts = append(o.logouts, &trackedLogout{logout: l, lackedAt: f.now})
+	if f.users != nil {
+		f.users.logouts = append(f.users.logouts, confirmedLogout{l, r, f.now})
+	}
 	if r.acked >= l.seq {
 		return
 	}
@@ -88,7 +91,7 @@ func (o *oracle) confirmed(f *fleet, r *replica, l *logout) {
 	}
 }
 
-// findable returns a ready replica that r's censuses cannot have missed, or nil.
+// findable returns a ready replica that r's surveys cannot have missed, or nil.
 func (o *oracle) findable(f *fleet, r *replica) *replica {
 	for _, q := range f.replicas {
 		if p := o.since[condition{"finds", r, q}]; p.to >= f.now-checkEvery && p.to-p.from >= findTime {
@@ -105,6 +108,9 @@ func (o *oracle) check(f *fleet) error {
 		}
 	}
 	if f.now%checkEvery == 0 {
+		if f.users != nil {
+			f.users.act(f)
+		}
 		o.checkPairs(f)
 		for _, l := range o.logouts {
 			if !l.settled {
@@ -142,9 +148,8 @@ func (o *oracle) checkPairs(f *fleet) {
 			if q == r || q.readyAt == 0 {
 				continue
 			}
-			// A failure of r's own DNS or NATS is no excuse, because r must notice it.
-			onNATS := f.isOnNATS(q) && !(f.isHidden && f.areApart(r, q))
-			if f.gossip && f.isListedFor(r, q) || onNATS {
+			isResolved := f.gossip && f.isListedFor(r, q) && f.now >= max(f.dnsUpAt, r.dnsUpAt)
+			if f.connected(r, q) || isResolved && !f.areApart(r, q) {
 				o.holdsFor(f.now, condition{"finds", r, q})
 			}
 			isBehind := f.connected(r, q) && f.now >= f.pagesAt && !r.covers(q.core.ListStart())

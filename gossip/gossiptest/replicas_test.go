@@ -196,7 +196,7 @@ func (f *fleet) scaleTo(n int, stop func(*replica)) {
 	}
 }
 
-func (f *fleet) stopGracefully(r *replica) { r.stopBy, r.tickAt = f.now+2*time.Second, f.now }
+func (f *fleet) stopGracefully(r *replica) { r.stopBy, r.tickAt = f.now+handOver, f.now }
 
 func (f *fleet) injectFault() {
 	until := f.now + f.upTo([]time.Duration{10 * time.Second, time.Minute}[f.rng.IntN(2)])

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
+	"rescind/gossip/internal/count"
 	"rescind/internal/identity"
 	"rescind/internal/recordfmt"
 )
@@ -16,11 +17,14 @@ import (
 // fleet simulates replicas without disks: real cores with gossip.Memory, on a model of DNS, memberlist and NATS.
 // replicas_test.go injects the faults, and replicas_oracle_test.go checks the promise.
 type fleet struct {
+	platform
 	rng *rand.Rand
 	now time.Duration
 
 	gossip, nats bool // the transports in use
 	listsUnready bool // DNS also lists replicas that are not ready.
+	reject       bool // checks.on-stale is reject.
+	emptyUntil   rescind.Millis
 	loss         float64
 	largest      int // the most replicas that a fault scales to
 
@@ -41,6 +45,7 @@ type fleet struct {
 	heartbeats, acks int // how many have been delivered
 
 	oracle oracle
+	users  *users // nil if the faults may exceed the documented limits
 }
 
 type letter struct {
@@ -49,6 +54,7 @@ type letter struct {
 }
 
 type replica struct {
+	host
 	name   string
 	origin gossip.Origin
 	core   *gossip.Core // nil once the replica has stopped
@@ -65,9 +71,6 @@ type replica struct {
 	natsAt  time.Duration // when the replica's connection to NATS was or will be established
 	dnsUpAt time.Duration // The replica's own lookups fail until this time.
 
-	census   *pendingCensus
-	censusAt time.Duration // the earliest time for the next census
-
 	deferred []deferredMessage // the messages that wait for the next tick; see gossip.CanWait
 
 	acked   uint64    // A peer has acknowledged the replica's records up to this number.
@@ -82,12 +85,10 @@ type deferredMessage struct {
 	at time.Duration
 }
 
-type pendingCensus struct {
-	askedAt, endsAt time.Duration
-	heard           []gossip.Origin
-}
-
-const fleetTick = 5 * time.Millisecond
+const (
+	fleetTick = 5 * time.Millisecond
+	handOver  = 2 * time.Second // how long a stopping replica waits at most
+)
 
 func (f *fleet) upTo(most time.Duration) time.Duration {
 	return time.Duration(f.rng.Int64N(int64(most/fleetTick)+1)) * fleetTick
@@ -102,85 +103,23 @@ func (f *fleet) start() *replica {
 		name: fmt.Sprint("r", f.started), origin: gossip.Origin(key.Origin()), mesh: f.started,
 		set: filter.New(filter.Options{Key: [32]byte{1}}), skew: f.upTo(time.Second) - time.Second/2,
 		apart: f.now < f.healsAt && f.rng.IntN(2) == 0, natsAt: f.now,
+		host:    host{startedAt: f.now, afterStop: count.Refused, natsServer: 1, roster: map[*replica]bool{}},
 		ackedBy: map[gossip.Origin]uint64{}, timed: map[gossip.Origin]uint64{},
 	}
 	r.core = gossip.New(gossip.Config{
-		Origin: r.origin, Key: key, Epoch: 1, Name: r.name, Memory: &gossip.Memory{},
+		Origin: r.origin, Key: key, Epoch: 1, Name: r.name, Memory: &gossip.Memory{EmptyUntil: f.emptyUntil},
 		ForgetAfter: 30 * time.Second, MaxMembers: 64, Confirmed: f.wall(r),
 	}, f.now, f.wall(r))
-	f.replicas = append(f.replicas, r)
+	r.core.SetHurry(f.reject)
+	f.replicas, f.hosts = append(f.replicas, r), append(f.hosts, r)
 	f.note("%s starts", r.name)
 	return r
 }
 
 func (f *fleet) kill(r *replica) {
 	f.note("%s is gone", r.name)
-	r.core = nil
+	r.core, r.stoppedAt = nil, f.now
 	f.replicas = slices.DeleteFunc(slices.Clone(f.replicas), func(q *replica) bool { return q == r })
-}
-
-func (f *fleet) areApart(a, b *replica) bool { return f.now < f.healsAt && a.apart != b.apart }
-
-func (f *fleet) canReachNATS(r *replica) bool {
-	return f.nats && f.now >= f.natsUpAt && (f.now >= f.healsAt || f.isHidden || !r.apart)
-}
-
-func (f *fleet) isOnNATS(r *replica) bool { return f.canReachNATS(r) && f.now >= r.natsAt }
-
-// connected reports whether messages pass between a and b.
-func (f *fleet) connected(a, b *replica) bool {
-	return !f.areApart(a, b) && (f.gossip && a.mesh == b.mesh || f.isOnNATS(a) && f.isOnNATS(b))
-}
-
-// isListedFor reports whether the DNS name that asker resolves lists r.
-func (f *fleet) isListedFor(asker, r *replica) bool {
-	return (f.listsUnready || r.readyAt != 0) && !(f.isHidden && f.areApart(asker, r))
-}
-
-// resolve looks up r's seeds, and joins the replicas that answer. It returns the other listed replicas.
-func (f *fleet) resolve(r *replica) (listed []*replica, ok bool) {
-	if f.now < f.dnsUpAt || f.now < r.dnsUpAt {
-		return nil, false
-	}
-	for _, q := range f.replicas {
-		if q == r || !f.isListedFor(r, q) {
-			continue
-		}
-		listed = append(listed, q)
-		if joined := q.mesh; joined != r.mesh && !f.areApart(r, q) {
-			for _, member := range f.replicas {
-				if member.mesh == joined {
-					member.mesh = r.mesh
-				}
-			}
-		}
-	}
-	return listed, true
-}
-
-// takeCensus does for r what the transports' Census methods do.
-func (f *fleet) takeCensus(r *replica) {
-	c := r.census
-	if c == nil {
-		if heard, wanted := r.core.WantsCensus(f.now); wanted && f.now >= r.censusAt {
-			r.census, r.censusAt = &pendingCensus{askedAt: f.now, endsAt: f.now, heard: heard}, f.now+gossip.CensusEvery
-			if f.gossip && f.now < f.dnsFastAt {
-				r.census.endsAt += f.upTo(4 * time.Second)
-			}
-		}
-		return
-	}
-	if f.now < c.endsAt || f.isOnNATS(r) && f.now < r.natsAt+3*time.Second {
-		return
-	}
-	complete := !f.nats || f.isOnNATS(r)
-	if f.gossip {
-		listed, ok := f.resolve(r)
-		isUnheard := func(q *replica) bool { return !slices.Contains(c.heard, q.origin) }
-		complete = complete && ok && !slices.ContainsFunc(listed, isUnheard)
-	}
-	r.core.ObserveCensus(c.askedAt, complete)
-	r.census = nil
 }
 
 // step advances time by one tick.
@@ -235,24 +174,28 @@ func (f *fleet) run(r *replica) {
 		r.natsAt = f.now + fleetTick + f.upTo(2400*time.Millisecond) // the pause before the next attempt
 	}
 	if f.gossip && f.now >= r.joinAt && f.now >= f.dnsFastAt {
-		f.resolve(r)
+		_, _ = f.resolve(r)
 		r.joinAt = f.now + time.Second + f.upTo(4*time.Second)
 	}
-	if f.now < r.tickAt && (r.dueAt == 0 || f.now < r.dueAt) && r.census == nil {
+	if f.now < r.tickAt && (r.dueAt == 0 || f.now < r.dueAt) && (r.survey == nil || f.now != r.surveyAt) {
 		return
 	}
 	r.stepDeferred()
 	f.work(r)
+	r.core.SetConditions(gossip.Conditions{
+		RejectStale: f.reject, Ack: f.ack(), NATSServer: r.natsServer, NATSDown: f.nats && !f.isOnNATS(r),
+		Foreign: f.hasOtherKey,
+	})
 	r.core.Tick(f.now, f.wall(r))
 	r.tickAt = r.core.Next()
-	f.takeCensus(r)
+	f.takeSurvey(r)
 	f.work(r)
 	if start := r.core.ListStart(); r.readyAt == 0 && start != 0 && f.wall(r) >= start {
 		r.readyAt = f.now
 		f.note("%s is ready", r.name)
 	}
 	f.confirm(r)
-	if r.stopBy != 0 && (len(r.waiting) == 0 || f.now >= r.stopBy) {
+	if r.stopBy != 0 && (r.core.Decisions().MayStop(r.stopBy-handOver) || f.now >= r.stopBy) {
 		r.core.Leave()
 		f.work(r)
 		f.kill(r)
@@ -298,6 +241,9 @@ func (f *fleet) send(from *replica, out gossip.Outgoing) {
 	bytes := out.Message.Append(nil)
 	for _, to := range f.replicas {
 		if to != from && (out.To == 0 || out.To == to.origin) && f.connected(from, to) && f.rng.Float64() >= f.loss {
+			if f.gossip && from.mesh == to.mesh {
+				_, to.roster[from] = out.Message.Body.(*gossip.Leave)
+			}
 			at := f.now + fleetTick + f.upTo(2*fleetTick)
 			f.queue[at] = append(f.queue[at], letter{to, bytes})
 		}
@@ -318,17 +264,37 @@ func (f *fleet) logOut(r *replica, issuedAt rescind.Millis) *logout {
 		IssuedBefore: rescind.Ever, ExpiresAt: dawn.Add(24 * time.Hour),
 	}}
 	r.set.Merge(l.record)
-	l.seq = r.core.ProposeSampled(f.now, []rescind.Record{l.record})
+	if f.reject {
+		l.seq = r.core.Propose([]rescind.Record{l.record})
+	} else {
+		l.seq = r.core.ProposeSampled(f.now, []rescind.Record{l.record})
+	}
 	r.waiting, r.tickAt = append(r.waiting, l), f.now
 	f.work(r)
 	return l
 }
 
-// confirm reports success for r's logouts by the default rule: another replica holds the record, or r is alone.
+// ack returns the default ack level.
+func (f *fleet) ack() rescind.Ack {
+	if f.reject {
+		return rescind.AckMajority
+	}
+	return 1
+}
+
+// confirm reports success for those of r's logouts that the count confirms.
 func (f *fleet) confirm(r *replica) {
-	for len(r.waiting) > 0 && r.core.Counted() && (r.acked >= r.waiting[0].seq || r.core.Alone(f.now)) {
+	for ; len(r.waiting) > 0; r.waiting = r.waiting[1:] {
+		var holders []gossip.Origin
+		for o, seq := range r.ackedBy {
+			if seq >= r.waiting[0].seq {
+				holders = append(holders, o)
+			}
+		}
+		if !r.core.Decisions().Confirms(f.ack(), holders) {
+			return
+		}
 		f.oracle.confirmed(f, r, r.waiting[0])
-		r.waiting = r.waiting[1:]
 	}
 }
 

@@ -48,6 +48,10 @@ type MemberlistConfig struct {
 	// idle member's work stays constant. A firewall rule that blocks a path later is then noticed later.
 	SparseChecks bool
 
+	// JoinGrace is for seeds that normally list starting and stopped nodes too. If it is not 0, a failure to join is
+	// logged as a warning only once this node has been without members for that long.
+	JoinGrace time.Duration
+
 	// Keys encrypt and authenticate memberlist's own traffic. Each has 32 bytes. The first key encrypts, and all
 	// keys decrypt. Without keys, the traffic is not encrypted and only loopback addresses are allowed.
 	Keys [][]byte
@@ -102,6 +106,10 @@ type Memberlist struct {
 	changed   chan struct{} // wakes the goroutine that calls OnChange; has capacity 1
 	joinNow   chan struct{} // makes keepJoined contact the seeds at once; has capacity 1
 
+	addresses  addressBook
+	found      chan foundNode
+	otherKeyAt atomic.Int64 // when a seed last answered with another key, in Unix nanoseconds
+
 	nobody    atomic.Bool // There are no seeds, or the latest attempt to join had no error and found no member.
 	paths     paths
 	unreached atomic.Pointer[string] // why other members cannot reach this node, or nil
@@ -140,6 +148,7 @@ func NewMemberlist(cfg MemberlistConfig) (*Memberlist, error) {
 		datagrams: make(chan datagram, maxDatagrams),
 		changed:   make(chan struct{}, 1),
 		joinNow:   make(chan struct{}, 1),
+		found:     make(chan foundNode, maxTargets),
 		stop:      stop,
 	}
 	m.gate = gate{handler: cfg.Handler, counters: &m.counters}
@@ -150,6 +159,7 @@ func NewMemberlist(cfg MemberlistConfig) (*Memberlist, error) {
 	}
 	m.running.Go(func() { m.sendDatagrams(ctx) })
 	m.running.Go(func() { m.keepJoined(ctx) })
+	m.running.Go(func() { m.joinFound(ctx) })
 	m.running.Go(func() { m.notify(ctx) })
 	m.running.Go(func() { m.watchPaths(ctx) })
 	moving, settle := context.WithCancel(ctx)

@@ -29,7 +29,7 @@ func resolve(ctx context.Context, r *net.Resolver, hostport string) ([]netip.Add
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	addrs, err := r.LookupNetIP(ctx, "ip", host)
+	addrs, err := lookUpHost(ctx, r, host)
 	if err != nil {
 		return nil, err
 	}

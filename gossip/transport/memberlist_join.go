@@ -63,12 +63,17 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 		return
 	}
 	alone, withPeers := retry.Backoff(firstRetry, maxRetry), retry.Backoff(firstSettle, rejoinEvery)
-	for failures, settling := 0, true; ; {
-		if err := m.join(ctx, settling); err != nil && ctx.Err() == nil {
-			failures++
+	for failures, settling, joinedAt := 0, true, time.Now(); ; {
+		err := m.join(ctx, settling)
+		if err == nil || len(m.roster.reachable()) > 0 {
+			joinedAt = time.Now()
+		}
+		if err != nil && ctx.Err() == nil {
 			m.counters.fail(err)
-			if telemetry.ShouldLog(failures) {
-				m.log.Warn("gossip: could not join a seed; trying again",
+			if time.Since(joinedAt) < m.cfg.JoinGrace {
+				m.log.Debug("gossip: could not join a seed", "error", natsconn.Redact(err.Error()))
+			} else if failures++; telemetry.ShouldLog(failures) {
+				m.log.Warn("gossip: could not join a seed; trying again", "setting", "RESCIND_GOSSIP_JOIN",
 					"error", natsconn.Redact(err.Error()), "attempts", failures)
 			}
 		}
@@ -82,6 +87,35 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// foundNode is a process that a survey has found. Its node is 0 if the process did not answer as a member.
+type foundNode struct {
+	addr netip.AddrPort
+	node Node
+}
+
+// joinFound joins the nodes that surveys find, until ctx ends. It does not wait for keepJoined, whose rounds take
+// seconds if a seed is dead.
+func (m *Memberlist) joinFound(ctx context.Context) {
+	for {
+		select {
+		case found := <-m.found:
+			if m.roster.find(found.node) != nil {
+				continue // An earlier contact has introduced the node.
+			}
+			if err := m.contact(ctx, found.addr); err != nil && ctx.Err() == nil {
+				m.counters.fail(err)
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// SeedHasOtherKey reports whether a node that this node has recently tried to join uses another key.
+func (m *Memberlist) SeedHasOtherKey() bool {
+	return time.Since(time.Unix(0, m.otherKeyAt.Load())) < 2*maxRetry
 }
 
 // join contacts the seeds that are not members yet, and returns all errors. It handles the seeds concurrently, because
@@ -107,9 +141,6 @@ func (m *Memberlist) join(ctx context.Context, anyway bool) error {
 		if addr, ok := netip.ParseAddrPort(members[rand.N(len(members))].peer.Address); ok == nil {
 			err = errors.Join(err, m.contact(ctx, addr))
 		}
-	}
-	if err != nil && strings.Contains(err.Error(), undecrypted) {
-		m.counters.countUnknownKey()
 	}
 	m.nobody.Store(err == nil && len(m.roster.reachable()) == 0)
 	return err
@@ -206,6 +237,10 @@ func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 	}
 	if _, err := m.present.Load().list.Join([]string{addr.String()}); err != nil {
 		// Memberlist does not wrap the underlying error, so match its text.
+		if strings.Contains(err.Error(), undecrypted) {
+			m.counters.countUnknownKey()
+			m.otherKeyAt.Store(time.Now().UnixNano())
+		}
 		if strings.HasSuffix(err.Error(), "EOF") || strings.Contains(err.Error(), "EOF\n") {
 			return fmt.Errorf("%s closed the connection: it may have a different cluster.name, or too many connections: "+
 				"%w", addr, err)

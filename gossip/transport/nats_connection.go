@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"net"
 	"sync"
@@ -20,6 +21,7 @@ import (
 type link struct {
 	mu         sync.Mutex // mu serializes calls of link.refresh, so that a stale reading cannot overwrite a newer one.
 	up         atomic.Bool
+	serverID   atomic.Uint32          // see NATS.Server
 	maxPayload atomic.Int64           // the server's message size limit in bytes
 	server     atomic.Pointer[string] // the host:port of the latest connection
 	upSince    atomic.Int64           // Unix nanoseconds; valid only while up is set
@@ -44,6 +46,7 @@ func (l *link) refresh(conn *nats.Conn) {
 		l.maxPayload.Store(conn.MaxPayload())
 		server := conn.ConnectedAddr() // The URL might contain a token, so use the address.
 		l.server.Store(&server)
+		l.serverID.Store(crc32.ChecksumIEEE([]byte(conn.ConnectedServerId())))
 	}
 	if up && !l.up.Load() {
 		l.upSince.Store(time.Now().UnixNano())

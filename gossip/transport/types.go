@@ -139,3 +139,11 @@ func (g *gate) close() {
 	defer g.mu.Unlock()
 	g.shut = true
 }
+
+// signal wakes the receiver of ch, which has a capacity of 1. It never blocks.
+func signal(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}

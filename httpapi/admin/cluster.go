@@ -25,6 +25,8 @@ type ClusterStatus struct {
 	Draining    bool             `json:"draining"`
 	InMemory    bool             `json:"in_memory,omitzero"`
 	ListStart   time.Time        `json:"list_start,omitzero"` // left out if the list has no start time
+	Provisional bool             `json:"provisional,omitzero"`
+	Minority    bool             `json:"minority,omitzero"`
 	Reasons     []string         `json:"reasons"`
 	Problems    []problemJSON    `json:"problems"`
 	StalenessMS *float64         `json:"staleness_ms"`
@@ -173,6 +175,8 @@ func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 		Draining:    e.Draining(),
 		InMemory:    st.InMemory,
 		ListStart:   st.ListStart.UTC(),
+		Provisional: st.Provisional,
+		Minority:    st.Minority,
 		Reasons:     cluster.Words(st.Reasons),
 		Problems:    problemsOf(e.Problems()),
 		StalenessMS: wire.MillisOrNull(st.Staleness.Bound, st.Staleness.Known),

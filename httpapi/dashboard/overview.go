@@ -211,6 +211,8 @@ func tiles(st cluster.Status) (first, internals []tile) {
 func listTile(st cluster.Status) tile {
 	const name = "List in memory since"
 	switch start := st.ListStart.UTC(); {
+	case st.Provisional:
+		return tile{name, "provisional", "other replicas may not find this list; logouts are not confirmed"}
 	case !start.IsZero():
 		return tile{name, start.Format("15:04:05"), start.Format("UTC on 2006-01-02") + "; older tokens get 401"}
 	case st.Ready:

@@ -131,6 +131,16 @@ var known = map[cluster.ReasonKind]advice{
 		meaning: "A replica that this node cannot reach may hold logouts, so this node starts no list of its own.",
 		do: "Repair what the reason names: DNS for gossip.join, the connection to nats.url, or a firewall that drops " +
 			"gossip. The node then joins the other replicas or starts a list by itself."},
+	cluster.ReasonProvisional: {severity: Critical,
+		meaning: "Other replicas may have lists of their own, and accept the tokens that are logged out here. Logouts " +
+			"get 202.",
+		do: "Make gossip.join list every running replica, this one included, and open the gossip port for TCP and UDP. " +
+			"On Kubernetes, name the headless Service. If nats.url is set, check that server."},
+	cluster.ReasonMinority: {severity: Critical,
+		meaning: "This replica's staleness keeps growing. With checks.on-stale reject, checks get 503 and logouts are " +
+			"not confirmed.",
+		do: "Repair the network. If the missing replicas have stopped for good, remove them from the name in " +
+			"gossip.join, or run 'rescind members forget' at each remaining replica."},
 	cluster.ReasonEmptyUntil: {severity: Warning,
 		meaning: "Until store.empty-until, a total restart undoes logouts: a list that starts before that time " +
 			"accepts tokens of any age.",

@@ -58,6 +58,19 @@ var ofNode = []metric[status]{
 				put(max(s.ListStart.Unix(), 0))
 			}
 		}},
+	{"list_provisional", "1 while the list is provisional, so logouts are not confirmed. Absent unless store.kind is " +
+		"memory.", "",
+		func(s status, put put) {
+			if s.InMemory {
+				put(s.Provisional)
+			}
+		}},
+	{"minority", "1 while this replica does not reach a majority of the members. Absent unless store.kind is memory.", "",
+		func(s status, put put) {
+			if s.InMemory {
+				put(s.Minority)
+			}
+		}},
 	{"revocations", "Unexpired revocations on this node.", "scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {

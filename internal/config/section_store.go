@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"rescind"
 	"rescind/internal/rules"
 )
 
@@ -94,6 +95,9 @@ func (r *reading) memoryStore(c *Config) {
 	// These two values are for Print. The node gets zero for a setting that was not given, and applies its own default.
 	if !c.Given("revocations.ack") {
 		c.Revocations.Ack = rules.AckInMemory
+		if c.Checks.OnStale == "reject" {
+			c.Revocations.Ack = rescind.AckMajority
+		}
 	}
 	if !c.Given("cluster.forget-after") {
 		c.Cluster.ForgetAfter = rules.ForgetAfterInMemory

@@ -87,7 +87,7 @@ func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
 	case !ready:
 		return rescind.Unknown
 	case start.isAfter(t): // This comes before Stale, because some callers accept a token with that verdict.
-		return rescind.Predated
+		return start.verdict(t)
 	case stale:
 		return rescind.Stale
 	}

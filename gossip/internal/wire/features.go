@@ -38,6 +38,7 @@ func packFeatures(b Body) Body {
 			packed.Newest |= f.bit
 		}
 	}
+	packed.packStanding()
 	packed.packMemory()
 	return &packed
 }
@@ -50,5 +51,6 @@ func unpackFeatures(b Body) {
 			beat.Newest &^= f.bit
 		}
 		beat.unpackMemory()
+		beat.unpackStanding()
 	}
 }

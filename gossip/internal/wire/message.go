@@ -77,6 +77,7 @@ type Heartbeat struct {
 	// the sender holds no list.
 	InMemory  bool
 	ListStart rescind.Millis
+	Standing  Standing
 
 	// Only nodes in memory send these two fields. Slowdown is how much longer than usual the sender may take to send its
 	// next heartbeat, in whole milliseconds. Patient is true if the sender lets its peers slow down.

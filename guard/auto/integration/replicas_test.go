@@ -22,10 +22,17 @@ func TestReplicasComeAndGo(t *testing.T) {
 		d.timed("rolling replacement of 2", func() { replaceAll(d) })
 
 		d.kill(len(d.ready))
-		for i := range d.answers {
-			d.answers[i].want = predated
-		}
+		older := d.answers
+		d.answers = nil
 		d.timed("cold start while DNS lists only ready replicas", func() { d.scaleUp(3) })
+		for _, a := range older {
+			for _, r := range d.ready { // The token gets 503 while a list is provisional.
+				if r.check(a.token) == accepted {
+					d.t.Fatalf("%s passes at %s after a total restart", a.what, r.ip)
+				}
+			}
+			d.expect(a.what, a.token, predated)
+		}
 		logOutAndChangePassword(d, "alan")
 	})
 }

@@ -116,6 +116,8 @@ func statusTable(w io.Writer, v admin.ClusterStatus) {
 		row("revocations", "%d", v.Revocations.Total)
 	}
 	switch {
+	case v.Provisional:
+		row("list", "in memory, provisional; logouts are not confirmed")
 	case !v.ListStart.IsZero() && !v.InMemory:
 		row("list", "taken over from memory, started %s; older tokens are rejected", v.ListStart.Format(time.RFC3339))
 	case !v.ListStart.IsZero():

@@ -9,11 +9,11 @@ import (
 )
 
 // After an outage, the first member to reconnect must not conclude that it is alone while the others still pause.
-func TestCensusOutlastsTheLongestRedial(t *testing.T) {
+func TestSurveyOutlastsTheLongestRedial(t *testing.T) {
 	const heartbeat = 250 * time.Millisecond
 	for tries := range 1000 {
 		if d := redialDelay(tries); d+heartbeat >= reconnectedWithin {
-			t.Fatalf("a member may pause for %v, but a census waits only %v", d, reconnectedWithin)
+			t.Fatalf("a member may pause for %v, but a survey waits only %v", d, reconnectedWithin)
 		}
 	}
 }

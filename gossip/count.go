@@ -1,0 +1,130 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+
+	"rescind/gossip/internal/count"
+	"rescind/gossip/internal/wire"
+)
+
+// A node with Config.Memory must know who else is running. Package count has the rules, and this file connects it to
+// the peer table.
+type (
+	// Survey is what the transports saw when they looked for other nodes.
+	Survey = count.Survey
+
+	// Conditions are the facts that the count needs, and that only the caller knows.
+	Conditions = count.Conditions
+
+	// Decisions is the outcome of counting the running nodes.
+	Decisions = count.Decisions
+)
+
+// SurveyEvery is the interval between two surveys while Decisions.WantsSurvey is true.
+const SurveyEvery = count.SurveyEvery
+
+// Decisions returns the outcome of the count at the last Tick. It returns nil without Config.Memory.
+func (c *Core) Decisions() *Decisions {
+	if m, ok := c.membership.(*memoryMembership); ok {
+		return m.decisions
+	}
+	return nil
+}
+
+// SetConditions replaces the conditions for the next Tick. It has no effect without Config.Memory.
+func (c *Core) SetConditions(conditions Conditions) {
+	if m, ok := c.membership.(*memoryMembership); ok {
+		m.conditions = conditions
+	}
+}
+
+// ObserveSurvey takes a survey that has just finished. It has no effect without Config.Memory.
+func (c *Core) ObserveSurvey(now time.Duration, s Survey) {
+	if m, ok := c.membership.(*memoryMembership); ok {
+		m.count.Observe(now, s)
+		m.recount(now)
+	}
+}
+
+// SurveyTargets returns the peers whose heartbeats arrive, and the peers that a survey should look for.
+func (c *Core) SurveyTargets(now time.Duration) (reached, missing []Origin) {
+	for _, p := range c.peers.all() {
+		switch {
+		case p.hasLeft() || p.liveness.isRemoved():
+		case p.isDirectlyReachable(now):
+			reached = append(reached, p.origin)
+		default:
+			missing = append(missing, p.origin)
+		}
+	}
+	return reached, missing
+}
+
+// recount updates m.decisions, and removes the peers that the count has given up.
+func (m *memoryMembership) recount(now time.Duration) {
+	announced := m.count.Standing()
+	m.decisions = m.count.Decide(m.countInput(now))
+	if m.count.Standing() != announced {
+		m.core.heartbeats.sendBy(now)
+	}
+	for _, p := range m.peers.all() {
+		// A stopped peer stays listed while a live peer has records of it that this node lacks, because the staleness
+		// bound must not advance until those records arrive.
+		isGone := slices.Contains(m.decisions.Gone, p.origin) && !m.lacksRecordsOf(now, p)
+		if isGone || slices.Contains(m.decisions.Forgotten, p.origin) {
+			m.peers.remove(now, p)
+		}
+		p.liveness.setKept(m.count.IsMember(p.origin))
+	}
+}
+
+func (m *memoryMembership) countInput(now time.Duration) *count.Input {
+	c := m.core
+	in := &count.Input{
+		Conditions: m.conditions, Now: now, Wall: c.wall.at(now), ForgetAfter: c.cfg.ForgetAfter,
+		Standalone: c.readiness.isFirstNode(), Witnessed: c.ackGate.isOpen(now), ListStart: m.start,
+		Written: c.own.received, HandedOn: m.handedOn, Peers: make([]count.Peer, 0, len(m.peers.all())),
+		Counts: func(reporter, o Origin) bool { return m.peers.get(reporter).current.vector.entry(o).Counts },
+	}
+	in.Foreign = in.Foreign || c.otherStore.isRecent(now)
+	for _, p := range m.peers.all() {
+		if p.hasLeft() || p.liveness.isRemoved() {
+			continue
+		}
+		in.Peers = append(in.Peers, count.Peer{
+			Origin: p.origin, Name: p.shown(), Standing: p.standing(), ListStart: p.listStart(),
+			Reached: p.isDirectlyReachable(now), Met: p.admission.isAdmitted(), KnownSince: p.current.enteredAt,
+			SeenAt: p.liveness.lastSeen(), MissedAt: p.liveness.lastSeen() + p.liveness.aliveFor(),
+			EchoedAt: p.current.echo.echoedAt, Acked: p.current.vector.ackedUpTo(),
+		})
+	}
+	return in
+}
+
+// standing returns what p has announced for the count. A holder that does not count, such as a replica of an earlier
+// release, is a member, and is older than all that do.
+func (p *peer) standing() wire.Standing {
+	s := p.current.claims.latestHeartbeat().Standing
+	if !s.Counted && p.listStart() != 0 {
+		s.Member, s.Since = true, Always
+	}
+	return s
+}
+
+func (m *memoryMembership) lacksRecordsOf(now time.Duration, p *peer) bool {
+	return slices.ContainsFunc(m.peers.all(), func(q *peer) bool {
+		return q.alive(now) && !m.peers.holds(q.current.vector.entry(p.origin))
+	})
+}
+
+// members adds, in a minority, the members that this node has never met, so that an administrator can remove them.
+func (m *memoryMembership) members(now time.Duration) []Member {
+	members := m.dynamicMembership.members(now)
+	for _, p := range m.peers.all() {
+		if m.decisions.Minority && p.liveness.isKept() && !p.isMember(now) && !p.isDirectlyReachable(now) {
+			members = append(members, p.member(now))
+		}
+	}
+	return members
+}

@@ -1,0 +1,186 @@
+// Package count answers one question for a replica in memory: who else is running?
+//
+// Missing heartbeats prove nothing, because the network may have failed. So the transports survey the seeds and the
+// missing peers, and a [Count] sorts each replica into reached, gone or silent (tally.go). From that it decides when
+// a list starts and how long it is provisional (this file), which side of a partition is the majority (members.go),
+// and what confirms a logout (decisions.go). The more a wrong decision costs, the more evidence it needs.
+//
+// The tables under "Who else is running" in docs/replicas.md state the same rules. The package does no I/O and reads
+// no clock.
+package count
+
+import (
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/gossip/internal/wire"
+)
+
+const (
+	// waitIfClear is how long the surveys must agree before a list starts. Surveys are a second apart, so the wait
+	// takes three seconds. That exceeds the time that a peer needs to reconnect to NATS, and the difference between the
+	// clocks of two replicas.
+	waitIfClear = 2500 * time.Millisecond
+
+	// waitIfMost is the wait for a holder if some replicas are silent, or a transport has failed.
+	waitIfMost = 15 * time.Second
+
+	// Patience is the longest that a replica waits for a platform to catch up: for DNS to list an address, or for a
+	// network policy to admit a pod.
+	Patience = time.Minute
+
+	// SurveyEvery is the shortest interval between two surveys, and idleSurveyEvery is the longest.
+	SurveyEvery     = time.Second
+	idleSurveyEvery = 30 * time.Second
+)
+
+// Count turns surveys and heartbeats into [Decisions]. It is not safe for concurrent use.
+type Count struct {
+	// self is this replica. Its Since is 0 until it holds a list that is not provisional. Neither Since nor Member is
+	// ever reset.
+	self          Peer
+	establishedAt time.Duration // When self.Since was set.
+	emptyUntil    rescind.Millis
+
+	survey       *Survey       // The latest survey, or nil.
+	surveyedAt   time.Duration // When that survey finished.
+	seedSilentAt time.Duration // When a silent seed address last may have hidden a holder.
+	listings     listings
+
+	// reached is the number of reached replicas, and changedAt is when that number last changed.
+	reached   int
+	changedAt time.Duration
+
+	// holderAt is the last time at which a running node held a list, or may have held one. wait is how long after that
+	// a list may start, or 0 if none may. waitSince is the time of the first survey that led to this wait.
+	holderAt, wait, waitSince time.Duration
+
+	// members holds the peers that count towards a majority.
+	members map[Origin]bool
+
+	// isMajority is true if this replica's side is the majority, and sideSince is when that last changed.
+	isMajority bool
+	sideSince  time.Duration
+}
+
+// New returns the Count of the replica self, which starts now. Before emptyUntil, the seeds may list processes of an
+// earlier deployment that have no Rescind.
+func New(self Origin, now time.Duration, emptyUntil rescind.Millis) *Count {
+	return &Count{
+		self: Peer{Origin: self, Reached: true}, emptyUntil: emptyUntil, holderAt: now, members: map[Origin]bool{},
+		listings: listings{listedAt: map[listing]time.Duration{}, longest: map[string]int{}},
+	}
+}
+
+// Observe takes a survey that has just finished.
+func (c *Count) Observe(now time.Duration, s Survey) {
+	c.survey, c.surveyedAt = &s, now
+	c.listings.observe(&s)
+}
+
+// Standing returns what this replica announces in its heartbeats.
+func (c *Count) Standing() wire.Standing { return c.self.Standing }
+
+// Decide counts the replicas, and returns what follows from the count.
+func (c *Count) Decide(in *Input) *Decisions {
+	c.updateMembers(in)
+	t := c.tally(in)
+	d := &Decisions{Gone: t.gone, Blocked: in.Foreign, at: in.Now, tally: t, survey: c.survey, hasList: in.ListStart != 0}
+	if d.hasList {
+		c.establish(in, t)
+		d.Provisional = c.self.Since == 0
+		d.AwaitsOlderList = c.awaitsOlderList(in, t)
+	} else if d.StartsList = c.mayStartList(in, t); d.StartsList {
+		d.StartsEmpty = in.Wall < c.emptyUntil && (in.Standalone || c.survey.allWork() && !t.mayHideHolder())
+	}
+	c.chooseSide(in, t, d)
+	c.decideAcks(in, t, d)
+	d.WantsSurvey = !in.Standalone && c.wantsSurvey(in, t, d)
+
+	c.self.Counted, c.self.NATSServer, c.self.AwaitsOlderList = true, in.NATSServer, d.AwaitsOlderList
+	return d
+}
+
+// startWait returns how long a replica without a list waits for a holder, or 0 if it must not start a list.
+func (c *Count) startWait(in *Input, t *tally) time.Duration {
+	switch {
+	case !c.hasTransport(in):
+		return 0
+	case c.survey.allWork() && !in.NATSDown && len(t.silent) == 0:
+		return waitIfClear
+	case len(t.reached) > len(t.silent), t.hasOnlyRefusals():
+		return waitIfMost
+	case len(t.reached) == len(t.silent):
+		return Patience
+	}
+	return 0
+}
+
+func (c *Count) hasTransport(in *Input) bool {
+	return c.survey != nil && (c.survey.gossipWorks() || c.survey.natsWorks() && !in.NATSDown)
+}
+
+// mayStartList reports whether the wait for a holder is over.
+func (c *Count) mayStartList(in *Input, t *tally) bool {
+	mayHold := func(p Peer) bool { return in.Now < p.MissedAt && (p.ListStart != 0 || !p.Reached) }
+	if in.Foreign || slices.ContainsFunc(in.Peers, mayHold) {
+		c.holderAt = in.Now
+	}
+	if wait := c.startWait(in, t); wait != c.wait {
+		// A shorter wait needs surveys of its own. Surveys that supported a shorter wait also support a longer one.
+		if c.wait == 0 || wait < c.wait && in.Now-c.holderAt < c.wait {
+			c.waitSince = c.survey.At
+		}
+		c.wait = wait
+	}
+	return in.Standalone ||
+		c.wait != 0 && in.Now-c.holderAt >= c.wait && c.survey.At-max(c.holderAt, c.waitSince) >= waitIfClear
+}
+
+// establish ends the provisional state of this replica's list once other replicas can be expected to find the list.
+func (c *Count) establish(in *Input, t *tally) {
+	if c.self.Since != 0 || t.reachesEarlierList(in) {
+		return
+	}
+	isCopy := slices.ContainsFunc(t.reached, func(p *Peer) bool { return p.Since != 0 && p.ListStart == in.ListStart })
+	isFindable := c.hasTransport(in) && (t.seedsLeadToReplica || len(c.survey.Seeds) == 0 || c.survey.natsWorks())
+	if in.Standalone || isCopy || isFindable && len(t.reached) > len(t.silent) {
+		since := in.Wall
+		for _, p := range t.reached {
+			since = max(since, p.Since+1) // This replica is the youngest, whatever the clocks say.
+		}
+		c.self.Since, c.establishedAt = since, in.Now
+	}
+}
+
+// awaitsOlderList reports whether a replica may yet appear whose list covers the tokens from before this list's start.
+func (c *Count) awaitsOlderList(in *Input, t *tally) bool {
+	switch {
+	case t.reachesEarlierList(in):
+		return true
+	case in.Wall >= in.ListStart.Add(Patience):
+		return false
+	case c.self.Since == 0:
+		return true
+	case c.survey == nil: // This replica has copied the list before it could look for itself.
+		return slices.ContainsFunc(t.reached[1:], func(p *Peer) bool { return p.AwaitsOlderList })
+	}
+	return len(t.silent) > 0 || !c.survey.allWork()
+}
+
+// wantsSurvey reports whether a new survey could change a decision, or find a replica.
+func (c *Count) wantsSurvey(in *Input, t *tally, d *Decisions) bool {
+	if len(t.reached) != c.reached {
+		c.reached, c.changedAt = len(t.reached), in.Now
+	}
+	if c.survey == nil || c.survey.At < c.changedAt || in.Now-c.survey.At >= idleSurveyEvery {
+		return true
+	}
+	awaitsListing := func(p *Peer) bool {
+		return in.Now-p.KnownSince < Patience && !c.listings.anyHasListed(c.survey, c.survey.Addresses[p.Origin])
+	}
+	hasNames := slices.ContainsFunc(c.survey.Seeds, func(s Seed) bool { return s.Dynamic })
+	return c.self.Since == 0 || d.AwaitsOlderList || len(t.reached) == 1 || len(t.missing) > 0 ||
+		t.missesFixedSeed || t.has(Answered) || hasNames && slices.ContainsFunc(t.reached[1:], awaitsListing)
+}

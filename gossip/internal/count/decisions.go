@@ -1,0 +1,190 @@
+package count
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"rescind"
+)
+
+const (
+	// A survey shows that this replica is alone until surveyValid after it finished. If it took longer than
+	// maxSurveyTime, the process may have been frozen, and the survey shows nothing.
+	surveyValid   = 3 * SurveyEvery
+	maxSurveyTime = 7 * time.Second
+
+	// handOverToAll is how long a stopping replica waits for all reached peers before it settles for one. A killed
+	// peer can count as reached for seconds.
+	handOverToAll = 250 * time.Millisecond
+
+	// maxNamed limits the silent addresses that Evidence names.
+	maxNamed = 8
+)
+
+// Decisions is the outcome of one count. It is immutable, and safe for concurrent use.
+type Decisions struct {
+	ReachesHolder bool // A reached peer holds a list.
+	Blocked       bool // A node that this replica cannot join is running, and may hold a list.
+	StartsList    bool // This replica holds no list, and should start one.
+	StartsEmpty   bool // That list needs no start time, because this is the first deployment.
+
+	// Provisional is true if this replica holds a list that other replicas may be unable to find. It then confirms no
+	// logout.
+	Provisional bool
+
+	// AwaitsOlderList is true if the holder of an older list may yet appear. Tokens from before the start of this
+	// replica's list then get 503 instead of 401.
+	AwaitsOlderList bool
+
+	// Majority is true if this replica's side is the majority. Minority is true if it has not been for a few seconds.
+	Majority, Minority bool
+	Voters             []Origin // The reached peers that are members.
+	MissingMembers     []string // The names of the members that are neither reached nor gone.
+
+	// AcksByMajority is true if all holders confirm logouts by a majority. Every majority then holds every confirmed
+	// logout, so the majority's staleness does not depend on the missing members.
+	AcksByMajority bool
+
+	// Alone is true if this replica may confirm a logout without a peer.
+	Alone bool
+
+	// The caller should remove both kinds of peers. The peers in Gone have stopped. Those in Forgotten have been silent
+	// for too long.
+	Gone, Forgotten []Origin
+
+	// WantsSurvey is true if the caller should survey the transports, at most once in SurveyEvery.
+	WantsSurvey bool
+
+	at     time.Duration
+	tally  *tally
+	survey *Survey
+
+	hasList, witnessed, rejectStale bool
+
+	live  []Origin // The reached peers that have echoed a heartbeat.
+	votes int      // The number of voters that make a majority together with this replica.
+
+	hasSuccessor bool // Stopping now loses nothing that a peer could still take over.
+	allHaveAcked bool // All reached peers hold all records of this replica.
+}
+
+// decideAcks decides what confirms a logout, and when this replica may stop.
+func (c *Count) decideAcks(in *Input, t *tally, d *Decisions) {
+	s := c.side(t)
+	d.witnessed, d.rejectStale, d.allHaveAcked = in.Witnessed, in.RejectStale, true
+	if d.votes = s.quorum(); c.self.Member {
+		d.votes--
+	}
+	for _, p := range t.reached[1:] {
+		if p.Met || p.Member {
+			d.live = append(d.live, p.Origin)
+			d.allHaveAcked = d.allHaveAcked && p.Acked >= in.Written
+		}
+		if p.Member {
+			d.Voters = append(d.Voters, p.Origin)
+		}
+		d.ReachesHolder = d.ReachesHolder || p.ListStart != 0
+	}
+	d.Alone = in.Standalone || c.self.Since != 0 && len(t.reached) == 1 && c.confirmsAlone(in, t, s)
+	isOnlyHolder := d.hasList && len(t.reached) > 1 && !d.ReachesHolder
+	d.hasSuccessor = !isOnlyHolder && (d.Alone || in.HandedOn >= in.Written)
+}
+
+// confirmsAlone reports whether a replica that reaches no peer may confirm logouts.
+func (c *Count) confirmsAlone(in *Input, t *tally, s side) bool {
+	switch {
+	case !c.hasTransport(in), t.has(Answered):
+		return false
+	case in.Now-c.surveyedAt > surveyValid, c.surveyedAt-c.survey.At > maxSurveyTime:
+		return false
+	case in.RejectStale:
+		return c.isMajority
+	}
+	isSurvivorOfTwo := len(s.missing) == 1 && in.Now-s.missing[0].SeenAt > in.ForgetAfter
+	return len(s.missing) == 0 || isSurvivorOfTwo
+}
+
+// Obstacle explains why no logout can be confirmed at the level ack at present. It is empty if logouts can be.
+func (d *Decisions) Obstacle(ack rescind.Ack) string {
+	switch {
+	case ack == rescind.AckLocal:
+	case !d.hasList:
+		return "this replica holds no revocation list yet"
+	case d.Provisional:
+		return "the revocation list is provisional, because other replicas may be running that this one has not found"
+	case d.rejectStale && !d.Majority:
+		return "this replica does not reach a majority of the replicas"
+	case len(d.tally.reached) == 1 && !d.Alone:
+		return "no other replica can be reached, and the transports cannot show that this replica is the only one"
+	}
+	if !d.witnessed {
+		return "no other replica has answered this one yet, so the others would not notice that they lack its logouts"
+	}
+	return ""
+}
+
+// Confirms reports whether a logout that the given peers hold is confirmed at the level ack.
+func (d *Decisions) Confirms(ack rescind.Ack, holders []Origin) bool {
+	holding := func(peers []Origin) (n int) {
+		for _, o := range holders {
+			if slices.Contains(peers, o) {
+				n++
+			}
+		}
+		return n
+	}
+	switch {
+	case d.Obstacle(ack) != "":
+		return false
+	case ack == rescind.AckLocal:
+		return true
+	case len(holders) == 0:
+		return d.Alone && ack <= 1
+	case ack == rescind.AckAll:
+		return holding(d.live) == len(d.live)
+	case ack == rescind.AckMajority && d.rejectStale:
+		return holding(d.Voters) >= d.votes
+	case ack == rescind.AckMajority:
+		return holding(d.live) >= (len(d.live)+1)/2
+	}
+	return len(holders) >= int(ack)
+}
+
+// MayStop reports whether a replica that began to stop at the time since has handed over its list and its logouts.
+func (d *Decisions) MayStop(since time.Duration) bool {
+	return d.at > since && d.hasSuccessor && (d.allHaveAcked || d.at-since >= handOverToAll)
+}
+
+// Evidence describes the failed transports, the silent addresses and the seeds that lead to no replica. It is empty if
+// there are none.
+func (d *Decisions) Evidence() string {
+	if d.survey == nil {
+		return ""
+	}
+	var facts []string
+	if err := d.survey.NATSError; err != nil {
+		facts = append(facts, err.Error())
+	}
+	for _, seed := range d.survey.Seeds {
+		switch {
+		case seed.Error != nil:
+			facts = append(facts, fmt.Sprintf("the seed %s does not resolve: %v", seed.Name, seed.Error))
+		case d.hasList && len(seed.Addresses) == 0:
+			facts = append(facts, fmt.Sprintf("the seed %s does not exist in DNS", seed.Name))
+		case d.hasList && !d.tally.seedsLeadToReplica:
+			facts = append(facts, fmt.Sprintf("the seed %s leads to no replica", seed.Name))
+		case seed.Dynamic && len(d.tally.silent) > 0:
+			facts = append(facts, fmt.Sprintf("the seed %s has %d addresses", seed.Name, len(seed.Addresses)))
+		}
+	}
+	silent := d.tally.silent
+	for _, s := range silent[:min(len(silent), maxNamed)] {
+		facts = append(facts, fmt.Sprintf("%.80s %v", s.where, s.response))
+	}
+	if len(silent) > maxNamed {
+		facts = append(facts, fmt.Sprintf("%d more are silent", len(silent)-maxNamed))
+	}
+	return strings.Join(facts, "; ")
+}

@@ -1,0 +1,65 @@
+package count
+
+import (
+	"time"
+
+	"rescind"
+	"rescind/gossip/internal/wire"
+)
+
+// Origin identifies a replica.
+type Origin = wire.Origin
+
+// Conditions are the facts about a replica that only the caller of the replication core knows.
+type Conditions struct {
+	RejectStale bool        // Checks fail while the replica is stale.
+	Ack         rescind.Ack // The level for logouts that name none.
+	NATSServer  uint32      // A hash of the ID of the replica's NATS server, or 0.
+	NATSDown    bool        // The connection to NATS is known to be down, whatever the last survey showed.
+	Foreign     bool        // A node with another key or protocol version is running.
+}
+
+// Input is the state of a replica and its peers at one moment.
+type Input struct {
+	Conditions
+	Now         time.Duration
+	Wall        rescind.Millis
+	ForgetAfter time.Duration
+
+	Standalone bool           // The replica has no transport.
+	Witnessed  bool           // The peers include the replica's logouts in their staleness bounds.
+	ListStart  rescind.Millis // The start time of the replica's list, or 0 if it holds none.
+	Written    uint64         // The sequence number of the replica's last record.
+	HandedOn   uint64         // A peer has acknowledged the replica's records up to this sequence number.
+
+	// Peers lists the known replicas, except those that have said goodbye or have been removed.
+	Peers []Peer
+
+	// Counts reports whether the peer reporter has announced that it counts the replica o.
+	Counts func(reporter, o Origin) bool
+}
+
+// Peer is what the heartbeats show of another replica.
+type Peer struct {
+	Origin Origin
+	Name   string
+
+	// The peer announced Standing and ListStart in its latest heartbeat.
+	wire.Standing
+	ListStart rescind.Millis
+
+	Reached bool // The peer's heartbeats arrive.
+	Met     bool // The peer has echoed a heartbeat. Otherwise this replica may know it only from reports.
+
+	KnownSince time.Duration // When this replica learned of the peer.
+	SeenAt     time.Duration // When any replica last received a heartbeat from the peer.
+	MissedAt   time.Duration // From when the peer is unreachable, unless another heartbeat arrives.
+	EchoedAt   time.Duration // When this replica sent the last heartbeat that the peer has echoed.
+	Acked      uint64        // The peer holds this replica's records up to this sequence number.
+}
+
+// isOlder orders replicas by Standing.Since. A replica whose age is unknown comes first, so that it never helps this
+// side to win a tie.
+func (p *Peer) isOlder(q *Peer) bool {
+	return p.Since < q.Since || p.Since == q.Since && p.Origin < q.Origin
+}

@@ -1,0 +1,80 @@
+package count
+
+import (
+	"slices"
+	"time"
+)
+
+// Survey is what the transports saw when they looked for other replicas. It holds observations, and no conclusions.
+type Survey struct {
+	// At is when the survey was requested. All observations were made after that time.
+	At time.Duration
+
+	// Seeds has an entry for each configured gossip seed.
+	Seeds []Seed
+
+	// Addresses holds the gossip address of this replica, and the last known address of each peer that has one.
+	Addresses map[Origin]string
+
+	// Sightings has an entry for each address in Seeds and Addresses.
+	Sightings map[string]Sighting
+
+	// HasNATS is true if NATS is configured. NATSError then says why NATS does not work, and is nil if it does.
+	HasNATS   bool
+	NATSError error
+}
+
+// Seed is one resolved gossip seed.
+type Seed struct {
+	Name string // The seed as it is configured.
+
+	// Dynamic is true for a dns+ or dnssrv+ name. Such a name can list a Service without the gossip port, or a pod
+	// behind a network policy, so a refusal at its addresses proves less than at a fixed seed.
+	Dynamic bool
+
+	Addresses []string // A name that does not exist has no addresses, and no error.
+	Error     error    // Error is set if the lookup failed.
+}
+
+// Sighting is what a transport saw at one address.
+type Sighting struct {
+	Response Response
+	Origin   Origin // The replica that answered, if Response is Answered.
+
+	HadMember bool // A member of this cluster has used the address.
+	Goodbye   bool // The last member at the address announced that it was leaving.
+}
+
+// Response is the outcome of connecting to an address.
+type Response uint8
+
+// These are the responses.
+const (
+	TimedOut Response = iota // Nothing came back, or there is no route.
+	Reset                    // Something is there, but it did not answer as a replica of this cluster.
+	Refused                  // The host reported that nothing listens.
+	Answered                 // A replica of this cluster answered.
+)
+
+// String describes r in a few words.
+func (r Response) String() string {
+	return [...]string{"times out", "resets", "refuses", "answers, but sends no heartbeats"}[r]
+}
+
+func (s *Survey) natsWorks() bool { return s.HasNATS && s.NATSError == nil }
+
+// gossipWorks reports whether a seed resolves. A replica without seeds and without NATS waits for others to join it,
+// which cannot fail.
+func (s *Survey) gossipWorks() bool {
+	return len(s.Seeds) == 0 && !s.HasNATS || slices.ContainsFunc(s.Seeds, func(s Seed) bool { return s.Error == nil })
+}
+
+func (s *Survey) oneWorks() bool { return s.gossipWorks() || s.natsWorks() }
+
+func (s *Survey) allWork() bool {
+	return s.NATSError == nil && !slices.ContainsFunc(s.Seeds, func(s Seed) bool { return s.Error != nil })
+}
+
+func (s *Survey) lists(address string) bool {
+	return slices.ContainsFunc(s.Seeds, func(s Seed) bool { return slices.Contains(s.Addresses, address) })
+}

@@ -1,0 +1,148 @@
+package count
+
+import (
+	"cmp"
+	"slices"
+)
+
+// tally sorts the known peers and the seed addresses into reached, gone and silent. A replica counts once, whatever its
+// addresses.
+type tally struct {
+	reached []*Peer   // This replica comes first.
+	gone    []Origin  // The peers that have stopped.
+	missing []*Peer   // The peers that are neither reached nor gone.
+	silent  []silence // The missing peers, and the addresses at which another replica may be running.
+
+	seedsLeadToReplica bool // A reached replica, which may be this one, answers at a seed address.
+	missesFixedSeed    bool // No reached replica answers at some fixed seed.
+}
+
+// silence describes a replica that may be running, but is not reached.
+type silence struct {
+	where    string // An address, or else the name of a seed or a peer.
+	origin   Origin // The replica that answered there, or 0.
+	response Response
+}
+
+func (c *Count) tally(in *Input) *tally {
+	t := &tally{reached: append(make([]*Peer, 0, 1+len(in.Peers)), &c.self)}
+	for i := range in.Peers {
+		if p := &in.Peers[i]; p.Reached {
+			t.reached = append(t.reached, p)
+		}
+	}
+	if c.survey != nil {
+		t.addAddresses(c.survey, in.Wall < c.emptyUntil)
+	}
+	if t.mayHideHolder() {
+		c.seedSilentAt = in.Now
+	}
+	hasSource := c.source(in) != nil
+	for i := range in.Peers {
+		switch p := &in.Peers[i]; {
+		case p.Reached:
+		case !p.Met && !c.members[p.Origin] && in.Now >= p.MissedAt:
+			// Version vectors also report replicas that stopped long ago. A joining replica keeps them, because its source
+			// may yet name them as members.
+			if c.self.Member {
+				t.gone = append(t.gone, p.Origin)
+			}
+		case (p.Met || !hasSource) && c.isGone(in, t, p):
+			t.gone = append(t.gone, p.Origin)
+		default:
+			t.missing = append(t.missing, p)
+		}
+	}
+	for _, p := range t.missing {
+		var address string
+		if c.survey != nil {
+			address = c.survey.Addresses[p.Origin]
+		}
+		t.addSilent(silence{where: cmp.Or(address, p.Name), origin: p.Origin})
+	}
+	return t
+}
+
+// addAddresses adds the silent seeds and addresses.
+func (t *tally) addAddresses(s *Survey, isFirstDeployment bool) {
+	for _, seed := range s.Seeds {
+		if seed.Error != nil && s.gossipWorks() { // If no seed resolves, the whole transport counts as failed instead.
+			t.addSilent(silence{where: seed.Name})
+		}
+		for _, address := range seed.Addresses {
+			seen := s.Sightings[address]
+			if t.reaches(seen.Origin) {
+				t.seedsLeadToReplica = true
+				continue
+			}
+			t.missesFixedSeed = t.missesFixedSeed || !seed.Dynamic
+			isVacant := seen.Response == Refused && (!seed.Dynamic || seen.HadMember || isFirstDeployment)
+			if seen.Response == Answered || !isVacant && !seen.Goodbye {
+				t.addSilent(silence{address, seen.Origin, seen.Response})
+			}
+		}
+	}
+}
+
+func (t *tally) addSilent(s silence) {
+	isSame := func(o silence) bool { return o.where == s.where || o.origin == s.origin && s.origin != 0 }
+	if !slices.ContainsFunc(t.silent, isSame) {
+		t.silent = append(t.silent, s)
+	}
+}
+
+// isGone reports whether a survey has shown that the unreachable peer p has stopped. t.silent must hold only seeds.
+func (c *Count) isGone(in *Input, t *tally, p *Peer) bool {
+	s := c.survey
+	if s == nil || s.At < p.MissedAt {
+		return false
+	}
+	address, hasAddress := s.Addresses[p.Origin]
+	if !hasAddress {
+		// Only absence can show that p has stopped. A peer at another NATS server is also absent if NATS has split.
+		mayBeSplit := s.HasNATS && in.RejectStale && (!p.Met || p.Counted && p.NATSServer != in.NATSServer)
+		wouldBeFound := s.HasNATS && !in.NATSDown || s.lists(s.Addresses[c.self.Origin])
+		return s.allWork() && wouldBeFound && !t.mayHideHolder() && !mayBeSplit
+	}
+	switch seen := s.Sightings[address]; {
+	case seen.Response == Answered:
+		return seen.Origin != p.Origin
+	case seen.Response == Refused, seen.Goodbye:
+		return true
+	}
+	return !s.lists(address) && slices.ContainsFunc(s.Seeds, func(seed Seed) bool { return c.hasDropped(in, t, seed, p) })
+}
+
+// hasDropped reports whether a seed that omits p thereby shows that the platform has removed p.
+func (c *Count) hasDropped(in *Input, t *tally, seed Seed, p *Peer) bool {
+	s := c.survey
+	// If p were still running, an answer that is late or truncated would have shown p, or another silent address, by now.
+	isLongAbsent := in.Now-max(p.SeenAt, c.seedSilentAt) >= Patience && len(seed.Addresses) >= len(t.reached)
+	switch address := s.Addresses[p.Origin]; {
+	case seed.Error != nil || !slices.Contains(seed.Addresses, s.Addresses[c.self.Origin]):
+		return false
+	case c.listings.anyHasListed(s, address):
+		isComplete := isLongAbsent || !c.listings.mayBeTruncated(seed, 1+len(c.members))
+		return isComplete && c.listings.hasListed(seed, address)
+	}
+	// A replica can stop before DNS has listed it.
+	return seed.Dynamic && isLongAbsent && p.SeenAt-p.KnownSince < Patience
+}
+
+func (t *tally) reaches(o Origin) bool {
+	return slices.ContainsFunc(t.reached, func(p *Peer) bool { return p.Origin == o })
+}
+
+func (t *tally) reachesEarlierList(in *Input) bool {
+	return slices.ContainsFunc(t.reached, func(p *Peer) bool { return p.ListStart != 0 && p.ListStart < in.ListStart })
+}
+
+// has reports whether a silent replica gave the response r.
+func (t *tally) has(r Response) bool {
+	return slices.ContainsFunc(t.silent, func(s silence) bool { return s.response == r })
+}
+
+// mayHideHolder reports whether a silence is more likely a running replica than a process without Rescind.
+func (t *tally) mayHideHolder() bool { return t.has(TimedOut) || t.has(Answered) }
+
+func (t *tally) hasOnlyRefusals() bool { return !t.mayHideHolder() && !t.has(Reset) }

@@ -1,0 +1,60 @@
+package gossip
+
+import "time"
+
+// If every holder confirms logouts by a majority, the majority need not hear from a missing peer to bound its
+// staleness. Any two majorities share a member, so each logout that the missing peer has confirmed is held by this node
+// or by a member that this node reaches. This node is therefore up to date with the missing peer as of the time at
+// which it held all records of that peer that the reached members held.
+
+// observeCopies notes for which missing peers the heartbeat b proves that this node holds all that the sender holds.
+func (m *memoryMembership) observeCopies(now time.Duration, sender *peer, b *Heartbeat) {
+	if !m.decisions.AcksByMajority || !sender.hasEchoed() {
+		return
+	}
+	var proven map[Origin]time.Duration
+	for _, p := range m.peers.all() {
+		if p.liveness.silence(now) < HeartbeatEvery || !m.peers.isListed(now, p) {
+			continue
+		}
+		asOf := sender.current.dynamic.copiesAsOf[p.origin]
+		if covers(b, p.origin) && m.peers.holds(sender.current.vector.entry(p.origin)) {
+			asOf = sender.current.echo.echoedAt // The sender created b after this time.
+		}
+		if proven == nil {
+			proven = map[Origin]time.Duration{}
+		}
+		proven[p.origin] = asOf
+	}
+	sender.current.dynamic.copiesAsOf = proven
+}
+
+// boundOf returns how current this node's copy of p's confirmed records is.
+func (m *memoryMembership) boundOf(now time.Duration, p *peer) stalenessBound {
+	bound := p.bound
+	if !m.decisions.AcksByMajority || !m.decisions.Majority || !p.standing().AcksByMajority || p.alive(now) {
+		return bound
+	}
+	asOf, hasWitness := now, false
+	for _, o := range m.decisions.Voters {
+		if q := m.peers.get(o); q != nil {
+			asOf, hasWitness = min(asOf, q.current.dynamic.copiesAsOf[p.origin]), true
+		}
+	}
+	// Without another member, only a peer that was never admitted is sure to need this node for a majority.
+	if asOf > 0 && (hasWitness || !p.liveness.isKept()) {
+		bound.advance(asOf)
+	}
+	return bound
+}
+
+func (m *memoryMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
+	asOf, known = m.stalenessBy(now, func(p *peer) stalenessBound { return m.boundOf(now, p) })
+	for _, p := range m.peers.all() {
+		// A node that has joined a minority is no more current than that minority, although it has never met the rest.
+		if !m.decisions.Majority && p.liveness.isKept() {
+			asOf = min(asOf, p.liveness.lastSeen())
+		}
+	}
+	return asOf, known
+}
