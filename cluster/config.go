@@ -101,6 +101,14 @@ type Config struct {
 	// longer-lived tokens is rejected; see [Node.MaxLifetime].
 	MaxLifetime time.Duration
 
+	// RememberLifetime keeps MaxLifetime in the list, as one record, so that [Node.Retention] covers it even if all nodes
+	// restart at once with a shorter one. Without it, that record is stored only when running nodes differ.
+	RememberLifetime bool
+
+	// TokenSecrets are the secrets with which the application verifies tokens. The node only reports a peer that has none
+	// of them (ReasonSecretsDiffer). With no secret or more than four, nothing is compared.
+	TokenSecrets [][]byte
+
 	// Issuers optionally names the issuers of the tokens. When the start time of a list in memory moves into a store or
 	// a backup, the node also revokes the older tokens of these issuers. Only readers of the feed and nodes of earlier
 	// releases need those revocations.

@@ -124,7 +124,7 @@ func (l *loop) start(stored storedState, set *filter.Set, log *slog.Logger) (err
 		FeedsOutdated:   func() bool { return len(l.feed.outdatedReaders()) > 0 },
 		HasOldFollowers: l.feed.hasOldFollowers,
 		ForgetAfter:     l.state.currentPolicy().ForgetAfter, MaxMembers: l.cfg.MaxMembers,
-		Confirmed: stored.clock.Confirmed, ClockTrials: trials,
+		Confirmed: stored.clock.Confirmed, ClockTrials: trials, Tokens: l.cfg.tokenSettings(),
 	}, set)
 	if err != nil {
 		return err

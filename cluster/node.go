@@ -162,6 +162,10 @@ func (n *Node) assemble() {
 		publisher: &publisher{
 			life: n.life, state: n.state, mode: n.mode, set: n.set, replica: n.replica, acks: &n.writer.acks,
 			feed: n.feed, monitor: n.monitor, log: n.log,
+			tokens: &tokenComparer{
+				own: cfg.tokenSettings(), remember: cfg.RememberLifetime, state: n.state, replica: n.replica,
+				writer: n.writer, log: n.log, due: make(chan struct{}, 1), warnAt: map[ReasonKind]time.Duration{},
+			},
 			upgrade: upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},
 		},
 	}
@@ -221,6 +225,7 @@ func (n *Node) run(ctx context.Context) {
 		workers.Go(func() { m.surveyor.run(ctx) })
 	}
 	workers.Go(func() { n.records.sweep(ctx) })
+	workers.Go(func() { n.loop.publisher.tokens.run(ctx, n.Ready()) })
 	workers.Go(func() { n.pauses.Run(ctx) })
 	workers.Go(func() { (&liftKeeper{state: n.state, set: n.set, writer: n.writer}).run(ctx) })
 	workers.Go(func() { n.oneTime.monitorStrictMode(ctx, n.Ready()) })
@@ -324,6 +329,7 @@ func (n *Node) Close() error {
 // token is known to be revoked.
 func (n *Node) Shutdown(ctx context.Context) (err error) {
 	n.shutdown.Do(func() {
+		n.loop.publisher.tokens.store(ctx)
 		n.life.beginClosing()
 		err = n.feed.close()
 		n.awaitHandOver(ctx)

@@ -24,6 +24,7 @@ type publisher struct {
 	acks    *ackTracker
 	feed    *followerFeed
 	monitor *monitor
+	tokens  *tokenComparer
 	log     *slog.Logger
 	upgrade upgradeGate
 
@@ -66,6 +67,7 @@ func (p *publisher) publish(core *gossip.Core) *view {
 	skew, clockOff := core.ClockOff(now)
 	v.clockOff = clockOff
 	v.reasons = append(reasons, p.monitor.warnings(core, v, skew)...)
+	v.reasons = append(v.reasons, p.tokens.compare(v)...)
 
 	if ready && !p.life.isReady() {
 		// set.Loaded builds the Bloom filter, which takes milliseconds. Call it before publishing v, so that there is

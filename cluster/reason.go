@@ -70,6 +70,12 @@ const (
 	// node stays ready.
 	ReasonEmptyUntil ReasonKind = "empty-until"
 
+	// ReasonLifetimesDiffer means that a live member has another Config.MaxLifetime.
+	ReasonLifetimesDiffer ReasonKind = "lifetimes-differ"
+
+	// ReasonSecretsDiffer means that a live member has none of this node's Config.TokenSecrets.
+	ReasonSecretsDiffer ReasonKind = "secrets-differ"
+
 	// ReasonOtherStore means that this node ignores a peer, because only one of the two has Config.Memory.
 	ReasonOtherStore ReasonKind = "other-store"
 )
@@ -82,6 +88,7 @@ func ReasonKinds() []ReasonKind {
 		ReasonNarrow, ReasonUnreachable, ReasonWritesPending, ReasonStoreUnread, ReasonStrictUnusable,
 		ReasonStoreAway, ReasonStoreFull, ReasonStoreLost, ReasonStoreUnfit, ReasonStoreRollup, ReasonStrangers,
 		ReasonMerged, ReasonNoParent, ReasonNoTransport, ReasonOtherCluster, ReasonMixedParents, ReasonLifetime,
+		ReasonLifetimesDiffer, ReasonSecretsDiffer,
 		ReasonNoList, ReasonProvisional, ReasonMinority, ReasonEmptyUntil, ReasonOtherStore,
 	}
 }

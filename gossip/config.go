@@ -52,6 +52,9 @@ type Config struct {
 	// function counts as false.
 	HasOldFollowers func() bool
 
+	// Tokens is announced in every heartbeat. The zero value announces nothing.
+	Tokens TokenSettings
+
 	// Watermarks is the version vector that earlier process runs stored: for each origin, the position up to which this
 	// node holds all of that origin's records. It has an entry for this node's own origin only with static membership,
 	// that is, if Members is set.

@@ -103,6 +103,7 @@ func (h *heartbeater) next(now time.Duration) *Heartbeat {
 		Newest:   wire.Version,
 		Slowdown: h.pace.slowdown,
 		Patient:  h.pace.patient,
+		Tokens:   c.cfg.Tokens,
 
 		ReadsLegacy:         true,
 		EnforcesSuspensions: true,

@@ -17,6 +17,8 @@ type Member struct {
 	// These flags are copied from the fields of the same names in the member's latest Heartbeat.
 	Synced, ReadsLegacy, EnforcesSuspensions, FeedsOutdated, ReadsCounters bool
 
+	Tokens TokenSettings // from the member's latest Heartbeat
+
 	Alive  bool          // the member has not left, and some node has recently received its heartbeat
 	Left   bool          // the member announced that it is leaving
 	Echoes bool          // the member has confirmed that it received a heartbeat of this node
@@ -50,8 +52,8 @@ func (p *peer) member(now time.Duration) Member {
 	return Member{
 		Origin: p.origin, Name: p.shown(), Epoch: p.epoch(), Protocol: p.protocol(), Synced: beat.Synced,
 		ReadsLegacy: beat.ReadsLegacy, EnforcesSuspensions: beat.EnforcesSuspensions, FeedsOutdated: beat.FeedsOutdated,
-		ReadsCounters: beat.ReadsCounters,
-		Alive:         p.alive(now), Left: p.hasLeft(), Echoes: p.hasEchoed(), Heard: max(0, p.liveness.silence(now)),
+		ReadsCounters: beat.ReadsCounters, Tokens: beat.Tokens,
+		Alive: p.alive(now), Left: p.hasLeft(), Echoes: p.hasEchoed(), Heard: max(0, p.liveness.silence(now)),
 		Staleness: now - p.bound.asOf, Known: p.bound.proven,
 		Skew: p.skew.estimate(), SkewError: p.skew.uncertainty(),
 		Copied: p.clone.isRecent(now),

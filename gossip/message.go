@@ -35,6 +35,9 @@ type Batch = wire.Batch
 // Heartbeat reports that the sender is alive, the length of its stream, and its version vector.
 type Heartbeat = wire.Heartbeat
 
+// TokenSettings describes the tokens that a node accepts, so that its peers can notice a difference.
+type TokenSettings = wire.TokenSettings
+
 // Answer confirms (echoes) a peer's heartbeat. Unlike a VectorEntry, it does not state which records the sender holds.
 type Answer = wire.Answer
 

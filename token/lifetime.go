@@ -28,6 +28,8 @@ func (v *Verifier) maxLifetime() time.Duration {
 // also the longest time that a revocation can last.
 func (v *Verifier) clusterLifetime() time.Duration {
 	switch c := v.config.Checker.(type) {
+	case interface{ Retention() time.Duration }: // It also covers a lifetime that has been lowered.
+		return c.Retention()
 	case FollowingChecker:
 		return c.ClusterLifetime()
 	case LifetimeChecker:

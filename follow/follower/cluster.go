@@ -26,11 +26,15 @@ func (n *Node) MaxLifetime() time.Duration {
 // parent has stated a lifetime, it is Config.MaxLifetime, or 30 days. It does not block.
 func (n *Node) ClusterLifetime() time.Duration { return n.replica.MaxLifetime() }
 
+// Retention is like ClusterLifetime, but after the members have lowered their lifetime, it returns the earlier one until
+// the tokens of that lifetime have expired.
+func (n *Node) Retention() time.Duration { return n.replica.Retention(n.now().Wall) }
+
 // checkExpiry handles a revocation that is made before the node has had any parent. It returns rescind.ErrNotReady if
 // rev expires beyond the lifetime that the node assumes. The members' lifetime may be longer, so rev is not known to be
 // invalid.
 func (n *Node) checkExpiry(rev rescind.Revocation) error {
-	if n.linkState.Load().parent == "" && time.Until(rev.ExpiresAt) > n.ClusterLifetime()+rescind.MaxLeeway {
+	if n.linkState.Load().parent == "" && time.Until(rev.ExpiresAt) > n.Retention()+rescind.MaxLeeway {
 		return fmt.Errorf("%w: no parent has stated the maximum token lifetime yet%s", rescind.ErrNotReady, n.why())
 	}
 	return nil

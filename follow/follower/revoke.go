@@ -43,7 +43,7 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	}
 	var open openExpiry
 	if rev.ExpiresAt.IsZero() {
-		open = openExpiry{from: n.now().Wall, lifetime: n.ClusterLifetime()}
+		open = openExpiry{from: n.now().Wall, lifetime: n.Retention()}
 	}
 	record, err := n.replica.Record(rev, ack, n.wallClock())
 	if err != nil {

@@ -172,7 +172,7 @@ type openExpiry struct {
 // would expire before the tokens that it covers.
 func (w *writes) extend(q *request) {
 	p := q.pending
-	if p == nil || p.open == (openExpiry{}) || p.open.lifetime >= w.replica.MaxLifetime() {
+	if p == nil || p.open == (openExpiry{}) || p.open.lifetime >= w.replica.Retention(p.open.from) {
 		return
 	}
 	p.record.ExpiresAt = max(p.record.ExpiresAt, w.replica.LatestExpiry(p.open.from))

@@ -31,6 +31,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -50,7 +51,14 @@ import (
 func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 	log := cmp.Or(cfg.Logger, slog.Default())
 	issuer := cmp.Or(cfg.Issuer.Issuer, guard.DefaultIssuer)
-	return guard.Open(ctx, &replica{environ: environ(cfg.Getenv), issuer: issuer, lifetime: cfg.Lifetime, log: log}, cfg)
+	r := &replica{environ: environ(cfg.Getenv), issuer: issuer, lifetime: cfg.Lifetime, secrets: secretsOf(cfg), log: log}
+	return guard.Open(ctx, r, cfg)
+}
+
+// secretsOf returns the secrets that verify access tokens.
+func secretsOf(cfg guard.Config) [][]byte {
+	all := slices.Concat([][]byte{cfg.Secret, cfg.Issuer.HS256Secret}, cfg.OtherSecrets, cfg.Issuer.HS256MoreSecrets)
+	return slices.DeleteFunc(all, func(secret []byte) bool { return len(secret) == 0 })
 }
 
 // replica is the guard's backend: a node, and the admin server in front of it.
@@ -58,6 +66,7 @@ type replica struct {
 	environ  []string
 	issuer   string
 	lifetime time.Duration
+	secrets  [][]byte
 	log      *slog.Logger
 
 	settings *config.Config // set by Start
@@ -72,7 +81,8 @@ func (r *replica) Start() (_ guard.Node, err error) {
 		return nil, fmt.Errorf("auto: %w", err)
 	}
 	capacity := launch.Capacity{Records: r.settings.Revocations.Max}
-	options := launch.Options{Capacity: capacity, Issuer: r.issuer, Logger: r.log}
+	options := launch.Options{Capacity: capacity, Issuer: r.issuer, TokenSecrets: r.secrets, Logger: r.log}
+	options.RememberLifetime = !r.settings.InMemory() // In memory, only a running peer can hand the list on.
 	if r.node, err = launch.Start(r.settings, options); err != nil {
 		return nil, fmt.Errorf("auto: %w", inVariables{err})
 	}

@@ -341,7 +341,8 @@ func TestAdminAPI(t *testing.T) {
 		{"GET", "/v1/cluster", "", 200},
 		{"GET", "/metrics", "", 200},
 		{"GET", "/dashboard/check", "", 200},
-		{"GET", "/v1/check", "", 404},
+		{"GET", "/v1/check", "", 401},
+		{"DELETE", "/v1/session", "", 404},
 	} {
 		if got, body := ask(c.method, "http://"+addr+c.path, c.body); got != c.want {
 			t.Errorf("%s %s: %d %.300s", c.method, c.path, got, body)

@@ -107,6 +107,13 @@ func (e *Endpoints) checkTimes(rev rescind.Revocation) error {
 
 // maxLifetime returns how long a revocation may last.
 func (e *Endpoints) maxLifetime() time.Duration {
+	type retaining interface {
+		token.LifetimeChecker
+		Retention() time.Duration
+	}
+	if n, ok := e.Node.(retaining); ok && n.Retention() > n.MaxLifetime() {
+		return n.Retention()
+	}
 	if n, ok := e.Node.(token.FollowingChecker); ok {
 		return n.ClusterLifetime()
 	}

@@ -119,6 +119,12 @@ var known = map[cluster.ReasonKind]advice{
 			"If the members differ, a token that one accepts can outlive a revocation that another makes.",
 		do: "Set the same tokens.max-lifetime on all members, and leave it unset on followers. After a deliberate " +
 			"change on the members, this finding clears within 15 minutes."},
+	cluster.ReasonLifetimesDiffer: {severity: Warning,
+		meaning: "The node with the shorter lifetime refuses long-lived tokens. Logouts last for the longer one.",
+		do:      "Finish the rollout, or roll it back. See docs/operate-replicas.md."},
+	cluster.ReasonSecretsDiffer: {severity: Critical,
+		meaning: "A user who has logged in at one of these replicas gets 401 at the other.",
+		do:      "Roll back, and rotate the secret with guard.Config.OtherSecrets. See docs/operate-replicas.md."},
 	cluster.ReasonWritesPending: {severity: Critical,
 		meaning: "Other nodes still accept those tokens, and the revocations are lost if this process ends.",
 		do: "Let this follower reach a member, or fix the cause of the refusal. The follower retries by itself. " +

@@ -71,6 +71,12 @@ var ofNode = []metric[status]{
 				put(s.Minority)
 			}
 		}},
+	{"token_settings_differ",
+		"1 if a live member has another maximum token lifetime, or shares no secret with this replica.", "setting",
+		func(s status, put put) {
+			put(cluster.Has(s.Reasons, cluster.ReasonLifetimesDiffer), "lifetime")
+			put(cluster.Has(s.Reasons, cluster.ReasonSecretsDiffer), "secret")
+		}},
 	{"revocations", "Unexpired revocations on this node.", "scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {

@@ -45,6 +45,10 @@ type Options struct {
 	// Issuer names the issuer of a guard, which the settings do not list. It may be empty.
 	Issuer string
 
+	// These fields mean the same as in cluster.Config. A follower ignores them.
+	RememberLifetime bool
+	TokenSecrets     [][]byte
+
 	// Logger receives the node's log. nil means slog.Default().
 	Logger *slog.Logger
 }
@@ -94,6 +98,7 @@ func clusterConfig(cfg *config.Config, opts Options) (cluster.Config, error) {
 		JoinTimeout: cfg.Cluster.JoinTimeout,
 		Members:     cfg.Cluster.Members, MaxMembers: cfg.Cluster.MaxMembers, Bootstrap: cfg.Cluster.Bootstrap,
 		MaxLifetime: cfg.Tokens.MaxLifetime, Issuers: issuerNames(cfg, opts), Logger: opts.Logger,
+		RememberLifetime: opts.RememberLifetime, TokenSecrets: opts.TokenSecrets,
 	}.With(Policy(cfg, opts.Capacity))
 	c.RevokeDoubleUsed = cfg.OneTime.OnDoubleUse == "end-session"
 	if cfg.OneTime.Strict {

@@ -77,7 +77,8 @@ func (r *Replica) Decide(
 	held := r.set.Decision(request.Subject)
 	next, superseded := held.Next(request, rescind.MillisOf(now)), held.Supersedes(request)
 	logoutUpTo := func(cutoff rescind.Millis) rescind.Record {
-		expiresAt := recordfmt.RoundExpiry(rescind.MillisOf(now.Add(r.MaxLifetime())), r.MaxLifetime())
+		retention := r.Retention(rescind.MillisOf(now))
+		expiresAt := recordfmt.RoundExpiry(rescind.MillisOf(now.Add(retention)), retention)
 		return rescind.Record{Digest: next.Subject, IssuedBefore: cutoff, ExpiresAt: expiresAt}
 	}
 	var first rescind.Record // stored first, so that a failure leaves the subject suspended

@@ -42,7 +42,7 @@ func (r *Replica) SetPolicy(p Policy) {
 // Ack returns ack, or the policy's if ack is rescind.AckDefault.
 func (r *Replica) Ack(ack rescind.Ack) rescind.Ack { return cmp.Or(ack, r.Policy().Ack) }
 
-// MaxLifetime returns the maximum token lifetime from which Record computes expiries.
+// MaxLifetime returns the maximum token lifetime of this node. Records last at least that long; see Retention.
 func (r *Replica) MaxLifetime() time.Duration { return time.Duration(r.maxLifetime.Load()) }
 
 // SetMaxLifetime changes the lifetime for the records that are made afterwards.

@@ -17,7 +17,7 @@ func (r *Replica) Record(rev rescind.Revocation, ack rescind.Ack, now time.Time)
 	if err := ack.Validate(); err != nil {
 		return rescind.Record{}, err
 	}
-	lifetime := r.MaxLifetime()
+	lifetime := r.Retention(rescind.MillisOf(now))
 	before, expires, err := rev.Times(now, lifetime)
 	if err != nil {
 		return rescind.Record{}, err
@@ -30,7 +30,7 @@ func (r *Replica) Record(rev rescind.Revocation, ack rescind.Ack, now time.Time)
 
 // LatestExpiry returns an upper bound for the expiry of any record that Record makes at now.
 func (r *Replica) LatestExpiry(now rescind.Millis) rescind.Millis {
-	lifetime := r.MaxLifetime()
+	lifetime := r.Retention(now)
 	return recordfmt.RoundExpiry(now.Add(lifetime+rescind.MaxLeeway+time.Millisecond), lifetime)
 }
 

@@ -60,6 +60,8 @@ type Replica struct {
 	maxLifetime atomic.Int64              // a time.Duration
 	listStart   atomic.Pointer[listStart] // nil if the list has no start time
 	sweeper     sweeper
+
+	notedLifetime atomic.Pointer[rescind.Record] // see NoteLifetime; nil before its first call
 }
 
 // New returns the Replica of cfg.Set.

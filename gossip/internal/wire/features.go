@@ -38,6 +38,7 @@ func packFeatures(b Body) Body {
 			packed.Newest |= f.bit
 		}
 	}
+	packed.packTokens()
 	packed.packStanding()
 	packed.packMemory()
 	return &packed
@@ -52,5 +53,6 @@ func unpackFeatures(b Body) {
 		}
 		beat.unpackMemory()
 		beat.unpackStanding()
+		beat.unpackTokens()
 	}
 }

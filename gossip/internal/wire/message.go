@@ -84,6 +84,8 @@ type Heartbeat struct {
 	Slowdown time.Duration
 	Patient  bool
 
+	Tokens TokenSettings // the tokens that the sender accepts
+
 	// Views is a part of the sender's version vector, and After and UpTo say which part. Views has the sender's own
 	// entry, and the entries for all known origins in the interval (After, UpTo]. The interval wraps around after the
 	// largest origin. If After equals UpTo, it contains all origins.
