@@ -61,16 +61,20 @@ type Millis int64
 // Ever is the IssuedBefore that covers every token, whenever it was issued.
 const Ever = Millis(1<<63 - 1)
 
+// Narrowed is the IssuedBefore of a record with [Revocation.Narrowed]. It lies in the year 9999, so it covers every
+// token, and [Ever] wins over it.
+const Narrowed = Millis(253_402_214_400_000)
+
 // MillisOf returns t rounded down to a millisecond. Rounding down is safe for a token's issue time, because the
 // token can then only appear older than it is.
 func MillisOf(t time.Time) Millis {
 	return Millis(t.UnixMilli())
 }
 
-// Time returns m as a UTC time. It returns the zero time, which means "no limit", for [Ever] and for the
+// Time returns m as a UTC time. It returns the zero time, which means "no limit", for [Ever], [Narrowed] and the
 // IssuedBefore of a consumed one-time token.
 func (m Millis) Time() time.Time {
-	if m == Ever || m.isUse() {
+	if m == Ever || m == Narrowed || m.isUse() {
 		return time.Time{}
 	}
 	return time.UnixMilli(int64(m)).UTC()

@@ -75,6 +75,11 @@ type Revocation struct {
 	// Counter, if not 0, advances the [Counter] that Key names to this value, and revokes no token. IssuedBefore must
 	// be zero. A smaller value than the counter's has no effect.
 	Counter Counter
+
+	// Narrowed marks the revocation of a jti that several users may share. A node's Check refuses every token with that
+	// jti, but a token.Verifier refuses only those that further records name; see token.Verified.ByHolder. It has an
+	// effect only with ScopeJTI and a zero IssuedBefore.
+	Narrowed bool
 }
 
 // Times applies the defaults to IssuedBefore and ExpiresAt and returns both. It returns an [*InvalidError] if the
@@ -105,6 +110,8 @@ func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefor
 	switch {
 	case r.Counter != 0:
 		issuedBefore = r.Counter.IssuedBefore()
+	case r.IssuedBefore.IsZero() && r.Narrowed && r.Scope == ScopeJTI:
+		issuedBefore = Narrowed
 	case r.IssuedBefore.IsZero() && r.Scope.coversEver():
 		issuedBefore = Ever
 	case r.IssuedBefore.IsZero():

@@ -266,7 +266,8 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 	ever := r.IssuedBefore == rescind.Ever && scope != rescind.ScopeSub // Every scope but sub may be revoked for ever.
 	_, used := r.Use()
 	_, counts := r.Counter()
-	if !used && !counts && !ever && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
+	narrowed := r.IssuedBefore == rescind.Narrowed && scope == rescind.ScopeJTI
+	if !used && !counts && !ever && !narrowed && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
 		return &rescind.InvalidError{
 			Field:   "issued_before",
 			Problem: "is in the future, which would also revoke the tokens of later logins",

@@ -11,9 +11,9 @@ import (
 // Version is the newest protocol version that this package supports, and OldestVersion is the oldest. Old versions
 // stay supported because followers are upgraded independently of the members. Version 2 added Report, Compare, Sums
 // and Shard. Version 3 added Cluster, Inquiry and Offer. Version 4 added LegacyKey. Version 5 added Outdated.
-// Version 6 added Probe.OldBelow and Told.Counters.
+// Version 6 added Probe.OldBelow and Told.Counters. Version 7 allows rescind.Narrowed in a Write.
 const (
-	Version       = 6
+	Version       = 7
 	OldestVersion = 1
 )
 

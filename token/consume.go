@@ -34,20 +34,54 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 			return nil, errRevoked
 		}
 		for name := range verified.heldNames { // the Consumer does not know these names
-			if v.config.Checker.Check(name.Token) == rescind.Revoked {
+			if verified.verdictOf(v.config.Checker, &name.Token) == rescind.Revoked {
 				return nil, VerdictError(rescind.Revoked)
 			}
 		}
 	}
-	used := verified.Token
-	used.ExpiresAt = rescind.MillisOf(verified.lastExpiry())
-	switch err := c.Consume(ctx, used, mode); {
+	// Other releases consume by jti, and strict mode needs all nodes to agree on the name. So the content is the name
+	// only if the jti is visibly shared.
+	if verified.hasPlaceholderID() || verified.isNarrowed(v.config.Checker, name{Token: verified.Token}) {
+		err = v.consumeByContent(ctx, c, verified, mode)
+	} else {
+		err = c.Consume(ctx, verified.asUsed(), mode)
+	}
+	switch {
 	case errors.Is(err, rescind.ErrPredated):
 		return nil, v.predatedError(verified)
 	case err != nil:
 		return nil, ConsumeError(err)
 	}
 	return verified, nil
+}
+
+func (v *Verified) asUsed() rescind.Token {
+	used := v.Token
+	used.ExpiresAt = rescind.MillisOf(v.lastExpiry())
+	return used
+}
+
+// consumeByContent consumes t, and no other token with the same jti. Its errors are those of c.
+func (v *Verifier) consumeByContent(ctx context.Context, c Consumer, t *Verified, mode rescind.Mode) error {
+	used := t.asUsed()
+	node, revokes := v.config.Checker.(Revoker)
+	if t.narrow == nil || !revokes {
+		return c.Consume(ctx, used, mode)
+	}
+	// If another name refuses t, the Consumer gets the jti, and reports that refusal.
+	refused := t.verdictOf(v.config.Checker, &t.Token) == rescind.Revoked
+	content := rescind.Token{Issuer: used.Issuer, ID: t.ContentID(), IssuedAt: used.IssuedAt}
+	if !refused || v.config.Checker.Check(content) == rescind.Revoked {
+		used.ID = content.ID
+	}
+	if !refused {
+		for _, r := range t.narrowing(t.This()) {
+			if _, err := node.Revoke(ctx, r, rescind.AckLocal); err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
+				return err
+			}
+		}
+	}
+	return c.Consume(ctx, used, mode)
 }
 
 // VerifyOneTime runs the checks of Consume, except whether the token has been used or revoked. It does not consume

@@ -213,9 +213,11 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 	if !ok {
 		return nil
 	}
-	findings := name{Token: t.Token}.lookUp(explainer)
+	var findings []Finding
+	lookUp := func(n name) { findings = append(findings, n.lookUp(explainer)...) }
+	t.expand(v.config.Checker, name{Token: t.Token}, lookUp)
 	for name := range t.heldNames {
-		findings = append(findings, name.lookUp(explainer)...)
+		t.expand(v.config.Checker, name, lookUp)
 	}
 	if half, ended := t.endedAsOther(v.config.Checker); ended {
 		findings = append(findings, name{half, Login, true}.lookUp(explainer)...)
@@ -228,6 +230,8 @@ func (n name) lookUp(explainer Explainer) (findings []Finding) {
 	for _, f := range explainer.Explain(n.Token) {
 		found := Finding{Finding: f, Name: f.Scope.String(), Value: n.Value(f.Scope), key: keyOf(n.Token, f)}
 		switch {
+		case f.Scope == rescind.ScopeJTI && (n.ID == "" || n.IssuedAt > rescind.Narrowed):
+			continue // The narrow names stand for the jti.
 		case n.label == "":
 		case found.Value == "", f.Scope == rescind.ScopeIss && (n.ID == "" || n.derived): // Another name shows that iss.
 			continue

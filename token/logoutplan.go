@@ -52,6 +52,7 @@ type LogoutPlan struct {
 type LogoutStep struct {
 	rescind.Revocation
 	Before []rescind.Revocation
+	User   string // the subject of the token that asks for the step, or ""
 
 	limited bool // an ended token has asked for it, so the cutoff is in the past
 }
@@ -153,7 +154,7 @@ func (p *logoutPlanner) endSession(t *Verified) error {
 	if !t.canEnd(r) { // t has expired and has no session. Some issuers give its refresh token the same jti.
 		r.ExpiresAt = r.ExpiresAt.Add(p.verifier.clusterLifetime())
 	}
-	p.add(stepOf(t, r))
+	p.add(t.ByHolder(r))
 	return nil
 }
 
@@ -177,7 +178,7 @@ func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 			return errExpired
 		}
 	}
-	step := stepOf(t, r)
+	step := t.ByHolder(r)
 	step.limited = cutoff != 0
 	p.add(step)
 	if cutoff != 0 && !repeated { // The session may have been refreshed after the cutoff.
@@ -206,7 +207,7 @@ func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
 	case everywhere && len(p.Steps) == 0:
 		return // The logout is refused, and the client may need this token to get a fresh access token.
 	case t.canEnd(t.Session()):
-		p.add(stepOf(t, t.Session()))
+		p.add(t.ByHolder(t.Session()))
 		p.succeeded = p.succeeded || !everywhere
 	}
 	p.EndsRefreshToken = true
@@ -255,10 +256,6 @@ func (v *Verified) mayShareUser(holder *Verified) bool {
 		return v.Token.Subject == "" || holder.Token.Subject == ""
 	}
 	return !differ
-}
-
-func stepOf(t *Verified, r rescind.Revocation) LogoutStep {
-	return LogoutStep{Revocation: r, Before: t.Companions(r)}
 }
 
 // add appends step to the plan, or merges it into the step that has the same key.

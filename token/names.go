@@ -88,6 +88,7 @@ func (t *trusted) assignNames(v *Verified, c *claims, headerType string) error {
 	if len(set.issuers)+len(set.ids) > 2 || set.standIns != nil || set.exceptions != nil || v.published.ID != "" {
 		v.names = new(set)
 	}
+	v.allowNarrowing()
 	return nil
 }
 
@@ -256,6 +257,10 @@ const droppedPrefixClaim = "prv"
 // Verified.Companions, they do not depend on a token.
 func (v *Verifier) companions(t *trusted, r rescind.Revocation) []rescind.Revocation {
 	before := v.markersFor(t, r)
+	if r.Scope == rescind.ScopeJTI && !r.IssuedBefore.IsZero() && t.Keys == nil && r.Key.Validate() == nil &&
+		!strings.HasPrefix(r.ID, rescind.DerivedIDPrefix) {
+		before = append(before, datedCopy(r))
+	}
 	if prefix, bare, _ := strings.Cut(r.ID, ":"); r.Scope == rescind.ScopeSub && prefix != "" && bare != "" &&
 		t.SubjectPrefixClaim == droppedPrefixClaim {
 		r.Issuer, r.ID = t.issuerNames[0].standIn, bare

@@ -55,6 +55,8 @@ type Verified struct {
 	// names holds all names under which the token can be revoked. It is nil if Token is the only one.
 	names *nameSet
 
+	narrow *narrowCache // nil if Token.ID identifies the token; see narrow.go
+
 	// login is the ID that revokes the subject's sessions by their login time, which is loginAt. It is "" unless the
 	// session is dated later than its login. The names of "log out all other sessions" are compared with loginAt too.
 	login   string
@@ -112,7 +114,8 @@ func (v *Verified) decode(dst any, options ...json.Options) error {
 }
 
 // This returns the revocation of this one token. It lasts until the token expires, plus the issuer's RefreshWindow.
-// Revoke rejects it as invalid once that time is more than rescind.MaxLeeway in the past.
+// Revoke rejects it as invalid once that time is more than rescind.MaxLeeway in the past. It ends all tokens with
+// the same jti, so pass it to [Verified.ByHolder] if the issuer may repeat one.
 func (v *Verified) This() rescind.Revocation {
 	return rescind.Revocation{
 		Key:       rescind.Key{Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: v.Token.ID},

@@ -406,7 +406,7 @@ func (v *Verifier) checkRevocation(t *Verified, r verifyOptions, now rescind.Mil
 
 // check asks c about every name under which the token can be revoked.
 func check(c Checker, v *Verified) rescind.Verdict {
-	verdict := c.Check(v.Token)
+	verdict := v.verdictOf(c, &v.Token)
 	if v.names == nil {
 		return verdict
 	}
@@ -416,7 +416,7 @@ func check(c Checker, v *Verified) rescind.Verdict {
 		}
 	}
 	for name := range v.heldNames {
-		if verdict = checkers.Combine(verdict, c.Check(name.Token)); verdict == rescind.Revoked {
+		if verdict = checkers.Combine(verdict, v.verdictOf(c, &name.Token)); verdict == rescind.Revoked {
 			break
 		}
 	}

@@ -130,15 +130,38 @@ func (s *stream) open(v *Verified) {
 func (s *stream) watchNames() {
 	v, w := s.token, s.watcher
 	revoked := func() { s.end(v.revokedError(w)) }
-	watches := []func(){w.WatchToken(v.Token, revoked)}
+	var checker Checker
+	if v.narrow != nil {
+		checker = v.verifier.config.Checker
+	}
+	var watches []func()
+	watch := func(n name) {
+		watches = append(watches, w.WatchToken(n.Token, func() {
+			if v.isNarrowed(checker, n) && check(checker, v) != rescind.Revoked {
+				time.AfterFunc(0, s.watchAgain) // The caller may hold s.mu.
+			} else {
+				revoked()
+			}
+		}))
+	}
+	v.expand(checker, name{Token: v.Token}, watch)
 	for name := range v.allNames {
-		watches = append(watches, w.WatchToken(name.Token, revoked))
+		v.expand(checker, name, watch)
 	}
 	for _, exception := range v.exceptions() {
 		watches = append(watches, v.watchAsOther(w, exception, revoked))
 	}
 	s.stopWatches()
 	s.watches = watches
+}
+
+// watchAgain moves the watches to the token's narrow names, after a logout of a token with the same jti.
+func (s *stream) watchAgain() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.token != nil {
+		s.watchNames()
+	}
 }
 
 func (s *stream) stopWatches() {

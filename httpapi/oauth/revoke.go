@@ -42,13 +42,14 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	if err := e.Access.MayRevoke(client, form.Get("client_id"), verified.Token.ClientID); err != nil {
 		return err
 	}
-	if !e.Logout.Singles.Admits(&verified.Token, rev, time.Now()) {
+	step := verified.ByHolder(rev)
+	if !e.Logout.Singles.Admits(&verified.Token, step.Revocation, time.Now()) {
 		problem.TooMany.Write(w, fmt.Sprintf("the token was not revoked: %d unexpired tokens of its session have been "+
 			"revoked one by one; revoke the refresh token or log out to end the whole session", logout.MaxSingles))
 		return nil
 	}
 	return e.Serve(w, r, logout.Request{
-		Revocation: rev, Before: verified.Companions(rev), Protocol: logout.RFC7009, ByToken: true,
+		Revocation: step.Revocation, Before: step.Before, Protocol: logout.RFC7009, ByToken: true,
 	})
 }
 

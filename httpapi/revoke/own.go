@@ -94,14 +94,19 @@ func (v *Revoker) CarryOut(ctx context.Context, plan token.LogoutPlan, req logou
 	}
 	req.ByToken, req.ExtraWarnings = true, plan.Warnings
 	var all []logout.Request
+	var overQuota error
 	for _, step := range steps {
+		if err := v.Logout.Charge(step.User, step.Revocation, step.Before...); err != nil {
+			overQuota = err
+			continue
+		}
 		req.Revocation, req.Before = step.Revocation, step.Before
 		req.AwaitNextLogin = plan.Err == nil
 		all = append(all, req)
 		req.ExtraWarnings = nil
 	}
 	out, err := v.Logout.RevokeAll(ctx, all)
-	return out, cmp.Or(err, plan.Err)
+	return out, cmp.Or(err, overQuota, plan.Err)
 }
 
 // LogOutSession ends the session of raw, the token that the sender of r has presented, and writes the receipt. It is

@@ -76,6 +76,9 @@ type Service struct {
 
 	// Singles limits how many tokens of a session their holder revokes one by one. nil means no limit.
 	Singles *Singles
+
+	// Quota limits the records that one user causes; see Charge. nil means no limit.
+	Quota *Quota
 }
 
 // Request is one logout and who asks for it.

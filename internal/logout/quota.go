@@ -1,0 +1,102 @@
+package logout
+
+import (
+	"cmp"
+	"hash/maphash"
+	"maps"
+	"math/bits"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind"
+	"rescind/internal/problem"
+	"rescind/internal/rules"
+)
+
+const (
+	// userShare divides the list's free capacity into one user's quota. Each replica counts for itself, but the quota
+	// shrinks as the list grows, so a user cannot fill the list through many replicas either.
+	userShare = 32
+
+	// maxQuotaUsers bounds the users that a Quota tracks. At that number, it forgets the half with the fewest records.
+	maxQuotaUsers = 4096
+)
+
+var errQuota = &problem.Error{
+	Kind: problem.TooMany,
+	Detail: "the token was not revoked: this user's logouts and rotations have taken their share of the list; " +
+		"log out everywhere, or retry when earlier tokens have expired",
+}
+
+// Quota counts the unexpired records that each user has caused at this node. It is safe for concurrent use.
+type Quota struct {
+	Lifetime time.Duration // of a record that states no expiry
+
+	mu    sync.Mutex
+	users map[uint64]usage // by the hash of the user
+}
+
+// usage counts a user's records by the time at which they have left the list.
+type usage map[rescind.Millis]int
+
+// live deletes the counts of expired records, and returns the sum of the others.
+func (u usage) live(now rescind.Millis) (records int) {
+	for until, n := range u {
+		if until < now {
+			delete(u, until)
+		} else {
+			records += n
+		}
+	}
+	return records
+}
+
+// Charge counts main and the records in before towards the quota of user. If the user has no quota left, it returns an
+// error with the status 429. A repeat is free, and so is the logout of a subject, which has only one record.
+func (s *Service) Charge(user string, main rescind.Revocation, before ...rescind.Revocation) error {
+	if s.Quota == nil || user == "" || main.Scope == rescind.ScopeSub || s.inEffect([]rescind.Revocation{main}) {
+		return nil
+	}
+	free := rules.DefaultMaxRevocations
+	if node, ok := s.Node.(interface{ FreeCapacity() int }); ok {
+		free = node.FreeCapacity()
+	}
+	now := time.Now()
+	until := cmp.Or(main.ExpiresAt, now.Add(s.Quota.Lifetime)).Add(rescind.RetentionMargin)
+	// A full node refuses the record itself, with an error that names the real cause.
+	if free > 0 && !s.Quota.take(user, 1+len(before), free/userShare, rescind.MillisOf(until), rescind.MillisOf(now)) {
+		return errQuota
+	}
+	return nil
+}
+
+func (q *Quota) take(user string, records, limit int, until, now rescind.Millis) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	key := maphash.String(singlesSeed, user)
+	if q.users[key] == nil {
+		q.makeSpaceLocked(now)
+		q.users[key] = usage{}
+	}
+	if q.users[key].live(now) > limit {
+		return false
+	}
+	// Rounding up by at most a quarter of the remaining time keeps the counts few.
+	step := rescind.Millis(1) << bits.Len64(uint64(max(until-now, 0)/8)) // #nosec G115 -- not negative
+	q.users[key][until|(step-1)] += records
+	return true
+}
+
+func (q *Quota) makeSpaceLocked(now rescind.Millis) {
+	if q.users == nil {
+		q.users = map[uint64]usage{}
+	}
+	if len(q.users) < maxQuotaUsers {
+		return
+	}
+	byRecords := func(a, b uint64) int { return q.users[a].live(now) - q.users[b].live(now) }
+	for _, key := range slices.SortedFunc(maps.Keys(q.users), byRecords)[:maxQuotaUsers/2] {
+		delete(q.users, key)
+	}
+}

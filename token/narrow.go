@@ -1,0 +1,180 @@
+package token
+
+// This file keeps a holder's logout from ending the tokens of other users that have the same jti.
+//
+// No node can know that a jti is unique. The logout of a token without a session therefore stores records under narrow
+// names: the token's content, and its jti together with its user. It also stores a record under the jti alone, with the
+// cutoff rescind.Narrowed. A check that finds that cutoff looks up the narrow names in place of the jti, so other
+// checks cost nothing more. Earlier releases refuse all tokens with that jti, so a rollback revives no token. An
+// ordinary revocation of the jti has a greater cutoff, and overrides the narrowing.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/token/internal/checkers"
+	"rescind/token/internal/names"
+)
+
+// narrowCache holds the narrow names of one token, without their issuer. Most tokens never need them.
+type narrowCache = atomic.Pointer[[]name]
+
+// allowNarrowing gives v narrow names, unless its ID alone identifies it. That is so for a derived ID, for the random
+// IDs of this module's issuers, and for a refresh token without a user, which nothing else ties to its access token.
+func (v *Verified) allowNarrowing() {
+	if v.issuer.holdings == nil { // A Checker from outside this module need not know rescind.Narrowed.
+		return
+	}
+	tiedByID := v.Type == TypeRefresh && v.Token.Subject == "" && !v.hasPlaceholderID()
+	if !strings.HasPrefix(v.Token.ID, rescind.DerivedIDPrefix) && v.issuer.Keys == nil && !tiedByID {
+		v.narrow = new(narrowCache)
+	}
+}
+
+// hasPlaceholderID reports whether the jti visibly does not identify a login.
+func (v *Verified) hasPlaceholderID() bool {
+	return len(v.Token.ID) == 1 || v.Token.ID == v.Token.Subject
+}
+
+// ContentID returns an identifier that only tokens with exactly these claims have, even if the issuer repeats a jti.
+func (v *Verified) ContentID() string {
+	if strings.HasPrefix(v.Token.ID, rescind.DerivedIDPrefix) {
+		return v.Token.ID
+	}
+	return names.Derived("content\x00" + string(v.claims))
+}
+
+// siblingsID names the tokens of user that have the jti of v. All logins share a placeholder, so for such a jti it
+// names only the refresh tokens, or only the other tokens, that were issued together with v.
+func (v *Verified) siblingsID(user string, refresh bool) string {
+	text := "siblings\x00" + v.Token.ID + "\x00" + user
+	if v.hasPlaceholderID() {
+		text += fmt.Sprintf("\x00%d\x00%t", v.Token.IssuedAt, refresh)
+	}
+	return names.Derived(text)
+}
+
+// siblingUsers returns the users for siblingsID, to store a logout of v or to check v. A token that has the issuer's
+// SubjectClaim and one that lacks it meet under sub. Two tokens that have the claim do not, because many
+// applications give all users the same sub.
+func (v *Verified) siblingUsers(toStore bool) (users []string) {
+	if v.Token.Subject != "" {
+		users = append(users, v.Token.Subject)
+	}
+	switch {
+	case v.names == nil:
+	case v.names.replaced.Subject != "":
+		users = append(users, fmt.Sprintf("%s\x00%t", v.names.replaced.Subject, toStore))
+	case slices.ContainsFunc(v.names.standIns, func(n name) bool { return n.Subject != "" }):
+		users = append(users, fmt.Sprintf("%s\x00%t", v.Token.Subject, !toStore))
+	}
+	return users
+}
+
+// datedCopy returns r, the revocation of a jti up to a cutoff, under a narrow name. The copy keeps r in effect after
+// rescind.Narrowed has replaced its cutoff.
+func datedCopy(r rescind.Revocation) rescind.Revocation {
+	r.ID = datedID(r.ID)
+	return r
+}
+
+func datedID(jti string) string { return names.Derived("dated\x00" + jti) }
+
+func (v *Verified) narrowNames() []name {
+	if cached := v.narrow.Load(); cached != nil {
+		return *cached
+	}
+	var all []name
+	add := func(label, id string) {
+		all = append(all, name{rescind.Token{ID: id, IssuedAt: v.Token.IssuedAt}, label, true})
+	}
+	add("jti", v.ContentID())
+	add("jti (up to a cutoff)", datedID(v.Token.ID))
+	for _, user := range v.siblingUsers(false) {
+		add("jti (same user)", v.siblingsID(user, v.Type == TypeRefresh))
+	}
+	v.narrow.Store(&all)
+	return all
+}
+
+// isNarrowed reports whether n has the token's jti, and c holds a record for it with the cutoff rescind.Narrowed.
+func (v *Verified) isNarrowed(c Checker, n name) bool {
+	covers := func(at rescind.Millis) bool {
+		return c.Check(rescind.Token{Issuer: n.Issuer, ID: n.ID, IssuedAt: at}) == rescind.Revoked
+	}
+	return v.narrow != nil && c != nil && n.ID == v.Token.ID && covers(rescind.Narrowed) && !covers(rescind.Narrowed+1)
+}
+
+// expand visits n. If the jti of n is narrowed, it visits the narrow names and the rest of n instead.
+func (v *Verified) expand(c Checker, n name, visit func(name)) {
+	if v.isNarrowed(c, n) {
+		for _, narrow := range v.narrowNames() {
+			narrow.Issuer = n.Issuer
+			visit(narrow)
+		}
+		// This lookup finds only an ordinary revocation of the jti.
+		visit(name{rescind.Token{Issuer: n.Issuer, ID: n.ID, IssuedAt: rescind.Narrowed + 1}, "jti (all users)", true})
+		n.ID = ""
+	}
+	visit(n)
+}
+
+// verdictOf asks c about one name of the token.
+func (v *Verified) verdictOf(c Checker, t *rescind.Token) rescind.Verdict {
+	verdict := c.Check(*t)
+	if verdict == rescind.Revoked && v.narrow != nil {
+		verdict = rescind.Valid
+		v.expand(c, name{Token: *t}, func(n name) { verdict = checkers.Combine(verdict, c.Check(n.Token)) })
+	}
+	return verdict
+}
+
+// ByHolder returns what to store when the token's holder asks for r, which is a revocation that v has returned. Unlike
+// [Verified.This], the result ends no token of another user, even if the issuer repeats a jti. It includes the
+// [Verified.Companions].
+func (v *Verified) ByHolder(r rescind.Revocation) LogoutStep {
+	step := LogoutStep{Revocation: r, Before: v.Companions(r), User: v.Token.Subject}
+	if v.narrow == nil || r.Key != v.This().Key {
+		return step
+	}
+	// The content's record is the main one. The others may repeat an earlier logout's, and would get its receipt.
+	step.ID, step.Before = v.ContentID(), append(step.Before, v.narrowing(r)...)
+	r.IssuedBefore = v.siblingsCutoff()
+	for _, user := range v.siblingUsers(true) {
+		r.ID = v.siblingsID(user, v.Type != TypeRefresh)
+		step.Before = append(step.Before, r)
+	}
+	return step
+}
+
+// narrowing returns the revocations that make checks look up the narrow names, for as long as r lasts.
+func (v *Verified) narrowing(r rescind.Revocation) (all []rescind.Revocation) {
+	for _, f := range v.verifier.lookUps(v) {
+		held := rescind.Revocation{
+			Key: f.key, IssuedBefore: f.Record.IssuedBefore.Time(),
+			ExpiresAt: min(f.Record.ExpiresAt, rescind.MillisOf(v.at.Add(v.verifier.clusterLifetime()))).Time(),
+		}
+		if f.key == r.Key && f.Held && !held.IssuedBefore.IsZero() && held.ExpiresAt.After(v.at) {
+			all = append(all, datedCopy(held))
+		}
+	}
+	r.Narrowed = true
+	return append(all, r)
+}
+
+// siblingsCutoff returns up to which time of issue the logout of v ends the user's tokens with the same jti. The user's
+// next login may have that jti too, and iat has whole seconds, so the cutoff spares the current second if it can. A
+// token that has already ended cannot end later logins.
+func (v *Verified) siblingsCutoff() time.Time {
+	cutoff := max(earliestCutoff, min(v.mintedAt(), rescind.MillisOf(v.at.Add(rescind.MaxClockSkew)))).Time()
+	if c := v.verifier.config.Checker; c != nil {
+		if verdict := check(c, v); verdict == rescind.Revoked || verdict == rescind.Predated {
+			return cutoff
+		}
+	}
+	return later(cutoff, v.verifier.cutoff(v.issuer, v.at).Truncate(time.Second).Add(-time.Millisecond))
+}
