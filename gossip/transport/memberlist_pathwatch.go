@@ -75,10 +75,15 @@ func (m *Memberlist) checkFailed(to *member) {
 	}
 }
 
+// blockedChecks is how many checks in a row must find a path blocked before that is logged. A single check also fails
+// if the member has just stopped, and the news has not arrived yet.
+const blockedChecks = 2
+
 func (m *Memberlist) checkMember(ctx context.Context, to *member) {
+	wasAlive := slices.Contains(m.roster.reachable(), to)
 	path, err := m.checkPath(ctx, to.addr.String())
-	if ctx.Err() != nil {
-		return
+	if ctx.Err() != nil || m.closing.Load() || wasAlive != slices.Contains(m.roster.reachable(), to) {
+		return // One side has left during the check, so the result is out of date.
 	}
 	if err != nil {
 		m.checkFailed(to)
@@ -87,7 +92,7 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	to.inconclusive.Store(0)
 	there := path.TCPOut && path.Node == to.peer.Node
 	switch {
-	case !slices.Contains(m.roster.reachable(), to):
+	case !wasAlive:
 		self := to.peer.Node == m.cfg.Node // The entry may be this node at a previous address.
 		if there && !self && m.roster.revive(to, time.Now()) {
 			m.log.Warn("gossip: a member that others consider dead is reachable",
@@ -100,7 +105,7 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 		return
 	}
 	path.Node, path.Name = to.peer.Node, to.peer.Name
-	before := to.path.Swap(&path)
+	to.path.Store(&path)
 	every := pathEvery
 	if m.cfg.SparseChecks {
 		every = max(every, pathEveryPerMember*time.Duration(len(m.roster.reachable())))
@@ -110,9 +115,9 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	}
 	to.checkAt.Store(time.Now().Add(retry.Jitter(every)).UnixNano())
 	switch {
-	case path.Works() && before != nil && !before.Works():
+	case path.Works() && to.blocked.Swap(0) >= blockedChecks:
 		m.log.Info("gossip: all paths to the member work again", "member", path.Name, "address", path.Address)
-	case !path.Works() && (before == nil || before.Works()):
+	case !path.Works() && to.blocked.Add(1) == blockedChecks:
 		m.log.Warn("gossip: a path to or from the member is blocked",
 			"member", path.Name, "address", path.Address, "missing", path.Missing(), "why", natsconn.Redact(path.Why))
 	}

@@ -106,7 +106,7 @@ func (m *Memberlist) stopWatchingAddress() {
 
 // addressNow returns the address to advertise. It keeps the previous address as long as that address is valid: the
 // configured Advertise host still resolves to it or, if Advertise is empty, a network interface still has it. A node
-// without peers also follows the route to its seeds, which may not have resolved when the node started.
+// that no member reaches also follows the route to its seeds, which may not have resolved when the node started.
 func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (netip.AddrPort, error) {
 	if m.cfg.Advertise != "" {
 		addrs, err := resolve(ctx, net.DefaultResolver, m.cfg.Advertise)
@@ -116,7 +116,7 @@ func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (net
 	} else {
 		found, err := candidates()
 		if err == nil && m.seeksRoute() {
-			// The node may find a peer during the search, which proves that its address works.
+			// A member may reach this node during the search.
 			if routed, ok := m.addressTowardsSeeds(ctx, before.Addr()); ok && m.seeksRoute() {
 				return routed, nil
 			}
@@ -128,8 +128,11 @@ func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (net
 	return m.pickAddress(ctx)
 }
 
-// seeksRoute reports whether the advertised address is a guess that no peer has confirmed.
-func (m *Memberlist) seeksRoute() bool { return m.followsSeeds() && len(m.roster.reachable()) == 0 }
+// seeksRoute reports whether the advertised address is a guess at which no member is known to reach this node.
+// Having members proves nothing, because they may have joined through another address of this host.
+func (m *Memberlist) seeksRoute() bool {
+	return m.followsSeeds() && !slices.ContainsFunc(m.Paths(), func(p Path) bool { return p.TCPIn || p.UDPIn })
+}
 
 // pickAddress returns the address to advertise if the node has none.
 func (m *Memberlist) pickAddress(ctx context.Context) (netip.AddrPort, error) {
@@ -143,8 +146,8 @@ func (m *Memberlist) pickAddress(ctx context.Context) (netip.AddrPort, error) {
 // withdraw leaves the cluster under this node's old address, and returns the members that the node knew.
 func (m *Memberlist) withdraw(was *presence, to netip.AddrPort) (known []*member) {
 	log := m.log.Warn
-	if len(m.Peers()) == 0 {
-		log = m.log.Info // No member has used the old address.
+	if m.seeksRoute() {
+		log = m.log.Info // No member uses the old address.
 	}
 	log("gossip: the address of this node has changed", "before", was.advertise, "now", to)
 	// An error is normal here. Responses go to the old address, so all members appear dead.

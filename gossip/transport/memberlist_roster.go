@@ -95,6 +95,7 @@ type member struct {
 	path         atomic.Pointer[Path] // the result of the latest path check, or nil
 	checkAt      atomic.Int64         // the time of the next path check, in Unix nanoseconds
 	inconclusive atomic.Int32         // the number of consecutive inconclusive checks
+	blocked      atomic.Int32         // the number of consecutive checks that found a path blocked
 	urgent       atomic.Bool          // The member was reported gone, and no check has started since.
 }
 
