@@ -21,6 +21,9 @@ func TestPlatformIPv6(t *testing.T) {
 		"useless IPv4, DNS lags":      {prefix: "fd77::", hasIPv4: true, lag: 2 * time.Second},
 		"useless IPv4 that DNS lists": {prefix: "fd77::", hasIPv4: true, hasA: true},
 	}, func(t *testing.T, n network) {
+		if n.hasA { // Half of the seed's addresses are silent.
+			onlyLong(t)
+		}
 		p := newPlatform(t, gossipAlone)
 		p.prefix6 = n.prefix
 		p.zone.addIPv6()

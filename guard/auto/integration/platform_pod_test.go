@@ -22,9 +22,10 @@ import (
 // of the network affects them.
 type pod struct {
 	*machine
-	env     []string // variables besides those of the platform
-	logFile string
-	client  *http.Client
+	env        []string // variables besides those of the platform
+	resolvConf string   // If resolvConf is set, the program sees that file as /etc/resolv.conf.
+	logFile    string
+	client     *http.Client
 
 	cmd    *exec.Cmd
 	exited chan struct{}
@@ -71,6 +72,10 @@ func (r *pod) start() {
 	p.must(err)
 	defer log.Close()
 	cmd, exited := p.network.Command(r.host, p.program), make(chan struct{})
+	if r.resolvConf != "" {
+		cmd = p.network.Command(r.host, "/usr/bin/unshare", "--mount", "/bin/sh", "-c",
+			`mount --bind "$0" /etc/resolv.conf && exec "$1"`, r.resolvConf, p.program)
+	}
 	cmd.Env, cmd.Stderr = slices.Concat(p.env, r.env, []string{"ADDR=" + net.JoinHostPort(r.ip, "80")}), log
 	p.must(cmd.Start())
 	go func() {

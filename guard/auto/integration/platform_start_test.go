@@ -83,6 +83,28 @@ func TestPlatformAdmitsAPodLate(t *testing.T) {
 	})
 }
 
+// The query with the right search domain times out, and the others get NXDOMAIN. That does not show that the name is
+// missing, so the pod starts no list.
+func TestPlatformSearchDomainTimesOut(t *testing.T) {
+	t.Parallel()
+	p := newPlatform(t, gossipAlone)
+	short, domain, _ := strings.Cut(apiName, ".")
+	r := p.addPod("RESCIND_GOSSIP_JOIN=dns+" + short)
+	r.resolvConf = filepath.Join(t.TempDir(), "resolv.conf")
+	settings := "nameserver " + p.zone.ip + "\nsearch " + domain + " other.test\noptions ndots:5 timeout:1 attempts:1\n"
+	p.must(os.WriteFile(r.resolvConf, []byte(settings), 0o600))
+	p.zone.setFaults(zoneFaults{timeout: true})
+	r.start()
+	p.observe(20*time.Second, func() {
+		if r.isServing() {
+			r.fail("the pod has started a list")
+		}
+	})
+	p.zone.setFaults(zoneFaults{})
+	p.awaitServing(r)
+	r.logOut()
+}
+
 func TestPlatformColdStartDespiteAFault(t *testing.T) {
 	inParallel(t, map[string]func(*platform, []*pod){
 		"dead machine in DNS": func(p *platform, _ []*pod) { p.addPod().disconnect() },

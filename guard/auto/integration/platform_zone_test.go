@@ -27,6 +27,7 @@ type zoneFaults struct {
 	limit    int           // If limit is not 0, an answer has at most that many addresses, chosen at random.
 	nxdomain string        // the address of a client that gets NXDOMAIN
 	servfail bool
+	timeout  bool // Queries for apiName get no answer.
 }
 
 type zoneChange struct {
@@ -89,6 +90,8 @@ func (z *zone) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	reply := new(dns.Msg).SetReply(query)
 	reply.Authoritative, reply.Compress = true, true
 	switch {
+	case faults.timeout && question.Name == dns.Fqdn(apiName):
+		return
 	case faults.servfail:
 		reply.Rcode, ips = dns.RcodeServerFailure, nil
 	case len(ips) == 0 || question.Name != dns.Fqdn(apiName) || client == faults.nxdomain:
