@@ -35,6 +35,9 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 	return n.oneTime.countResult(n.oneTime.consume(ctx, t, mode))
 }
 
+// HasStrictMode reports whether the node is configured for the mode rescind.Strict.
+func (n *Node) HasStrictMode() bool { return n.oneTime.strict != nil }
+
 // oneTimeTokens decides whether a use of a one-time token is the first.
 //
 // It guarantees that this node accepts each token at most once, and reports success only after it has stored the use.

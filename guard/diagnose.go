@@ -2,19 +2,14 @@ package guard
 
 import (
 	"errors"
-	"fmt"
 	"strings"
-
-	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
 	"rescind/token"
 )
 
-var errTooLong = &token.Error{
-	Check: "time", Err: token.ErrLifetime, Claim: "exp", Reason: "the token lives longer than allowed",
-	Advice: "set guard.Config.Lifetime to the longest life of any token, plus any Issuer.RefreshWindow",
-}
+var errNoKey = errors.New("guard: this guard has Config.OwnParser and no key, so it cannot verify a token; call " +
+	"CheckClaims and LogoutClaims, or set Config.Secret")
 
 var errHasScheme = &token.Error{
 	Check: "form", Err: token.ErrMalformed, Reason: "the token starts with the word Bearer",
@@ -24,33 +19,13 @@ var errHasScheme = &token.Error{
 // explain returns err, or an equivalent error whose advice suits a program with a guard.
 func (g *Guard) explain(raw string, err error) error {
 	switch scheme, _, _ := strings.Cut(raw, " "); {
-	case errors.Is(err, token.ErrLifetime):
-		return errTooLong
+	case g.keyless && raw != "":
+		g.mismatches.warn(errNoKey.Error())
+		return errNoKey
 	case errors.Is(err, token.ErrMalformed) && strings.EqualFold(scheme, "Bearer"):
 		return errHasScheme
-	case errors.Is(err, token.ErrAlgorithm):
-		return g.explainAlgorithm(raw, err)
 	}
-	return g.explainUndated(raw, err)
-}
-
-// explainAlgorithm adds advice to err if the secret is too short for the token's algorithm. Protect shows no advice to
-// clients, so explainAlgorithm also logs it.
-func (g *Guard) explainAlgorithm(raw string, err error) error {
-	refusal, ok := errors.AsType[*token.Error](err)
-	unverified, _, unreadable := jwt.NewParser().ParseUnverified(raw, jwt.MapClaims{})
-	if !ok || unreadable != nil || len(g.issuer.HS256Secret) == 0 {
-		return err
-	}
-	algorithm := unverified.Method.Alg()
-	if len(g.issuer.HS256Secret) >= secretBytes[algorithm] {
-		return err
-	}
-	advised := *refusal
-	advised.Claim, advised.Advice = "alg", fmt.Sprintf("%s needs a guard.Config.Secret of at least %d bytes; "+
-		"use a longer secret, or sign with HS256", algorithm, secretBytes[algorithm])
-	g.warnShortSecret.Do(func() { g.log.Warn("refused a token for its algorithm; " + advised.Advice) })
-	return &advised
+	return advise(g.explainUndated(raw, err))
 }
 
 var errUndated = &token.Error{
@@ -61,7 +36,7 @@ var errUndated = &token.Error{
 // explainUndated replaces err by errUndated if the refused token has no time of issue and would pass if it had been
 // issued after every logout. Such a token may come from a new login.
 func (g *Guard) explainUndated(raw string, err error) error {
-	if !errors.Is(err, token.ErrRevoked) || errors.Is(err, rescind.ErrSuspended) {
+	if !errors.Is(err, token.ErrRevoked) || errors.Is(err, rescind.ErrSuspended) || errors.Is(err, token.ErrReused) {
 		return err
 	}
 	inspected, invalid := g.verifier.VerifyIgnoringRevocation(raw, token.Inspection{Types: []string{token.TypeRefresh}})
@@ -75,8 +50,6 @@ func (g *Guard) explainUndated(raw string, err error) error {
 	if dated || g.node.Check(newest) == rescind.Revoked {
 		return err
 	}
-	g.warnUndated.Do(func() {
-		g.log.Warn("refused a token without iat that may be newer than the logout of its user; " + errUndated.Advice)
-	})
+	g.mismatches.warn("refused a token without iat that may be newer than the logout of its user; " + errUndated.Advice)
 	return errUndated
 }

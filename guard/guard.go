@@ -5,8 +5,8 @@
 //		log.Fatal(err)
 //	}
 //	defer g.Close()
-//	http.Handle("GET /me", g.Protect(me))
-//	http.HandleFunc("POST /logout", g.Logout)
+//	mux.Handle("GET /me", g.Protect(me))
+//	mux.HandleFunc("POST /logout", g.Logout)
 //
 // Most programs need three packages: [rescind/guard/auto] opens the node and the guard in one call, this package
 // protects routes and logs out, and [rescind/token] has the claims and anything else that a Guard does not offer.
@@ -62,8 +62,8 @@ type Guard struct {
 
 	stopWatching func() // ends Verifier.WatchNames, and waits for it
 
-	// Clients can repeat the causes of these warnings at will, so the guard logs each once.
-	warnUndated, warnShortSecret sync.Once
+	mismatches *mismatchLog
+	keyless    bool // see Config.isKeyless
 }
 
 // New returns a Guard that keeps its revocations in node. ctx governs construction only. The caller closes the
@@ -81,17 +81,24 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		return nil, fmt.Errorf("guard: Config.Lifetime is %v, but the node keeps a logout for only %v; raise "+
 			"MaxLifetime (tokens.max-lifetime) on every member", cfg.Lifetime, kept)
 	}
+	log := cmp.Or(cfg.Logger, slog.Default()).With("component", "rescind")
+	mismatches := &mismatchLog{
+		log: log, namesUser: issuer.SubjectClaim != "",
+		datesAccess: cfg.Issuer.AccessLifetime != 0, datesRefresh: cfg.Issuer.RefreshLifetime != 0,
+	}
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
 		Checker: node, Issuers: []token.TrustedIssuer{issuer}, MaxLifetime: cfg.Lifetime, Logger: cfg.Logger,
+		Review: &token.Review{Token: mismatches.noteToken, Refusal: mismatches.noteRefusal},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), err)
 	}
-	log := cmp.Or(cfg.Logger, slog.Default()).With("component", "rescind")
 	service := &logout.Service{
 		Node: node, Log: log, AckTimeout: logout.DefaultAckTimeout, AwaitNextLogin: true,
 		Complete: verifier.Complete, Names: verifier.Names,
-		Warnings: &logout.Warnings{OfIssuer: verifier.Warnings, OfSubject: verifier.SubjectWarnings},
+		Warnings: &logout.Warnings{
+			OfIssuer: warningsInFields(verifier.Warnings), OfSubject: warningsInFields(verifier.SubjectWarnings),
+		},
 	}
 	var watching sync.WaitGroup
 	background, stop := context.WithCancel(context.Background())
@@ -99,6 +106,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	return &Guard{
 		stopWatching: func() { stop(); watching.Wait() },
 
+		mismatches: mismatches, keyless: cfg.isKeyless(),
 		node: node, issuer: issuer, userClaim: cfg.UserClaim, verifier: verifier, log: log,
 		places:  slices.Clone(cfg.TokenFrom),
 		revoker: revoke.Revoker{Logout: service, Access: new(access.Rules), Verifier: verifier},
@@ -120,11 +128,7 @@ func (g *Guard) Close() error {
 // Protect passes a request to next only if the request has a valid access token that has not been logged out. The
 // handler gets the token from token.FromContext. Other requests get 401, or 503 while the node cannot decide.
 func (g *Guard) Protect(next http.Handler) http.Handler {
-	refuse := func(w http.ResponseWriter, r *http.Request, err error) {
-		found, _ := g.places.Read(r)
-		token.WriteError(w, g.explain(found.Token, err), realm)
-	}
-	return token.Middleware(g.verifier, token.TokenFrom(g.places...), token.ErrorHandler(refuse))(next)
+	return g.Middleware()(next)
 }
 
 // Check returns the verified access token, or the reason to refuse it. It is Protect for other routers.
@@ -134,8 +138,9 @@ func (g *Guard) Check(ctx context.Context, raw string) (*token.Verified, error) 
 }
 
 // CheckRefresh is Check for the application's refresh route. Call it before you renew a token, so that a session that
-// has ended cannot be renewed. A claim such as "token_type": "refresh" must mark the token as a refresh token. If the
-// application renews the access token itself, set Config.Issuer.RefreshWindow, and CheckRefresh accepts that token too.
+// has ended cannot be renewed. A claim such as "token_type": "refresh" or Config.RefreshSecret must mark the token as
+// a refresh token. If the application renews the access token itself, set Config.Issuer.RefreshWindow, and CheckRefresh
+// accepts that token too. To accept each token only once, call Rotate instead.
 func (g *Guard) CheckRefresh(ctx context.Context, raw string) (*token.Verified, error) {
 	return g.check(ctx, raw, g.verifier.ForRefresh().Verify)
 }

@@ -39,6 +39,11 @@ func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
 
 func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 	w.Header().Set("Cache-Control", "no-store")
+	if g.keyless {
+		g.mismatches.warn(errNoKey.Error())
+		token.WriteError(w, errNoKey, realm)
+		return
+	}
 	presented, err := g.places.ReadLogout(w, r)
 	if err != nil {
 		token.WriteError(w, err, realm)
@@ -142,7 +147,9 @@ var errUnconfirmed = fmt.Errorf("%w: %w", problem.ErrNotConfirmed, rescind.ErrUn
 // result returns the error of a logout that the program has asked for, and logs its warnings.
 func (g *Guard) result(ctx context.Context, out logout.Outcome, err error) error {
 	for _, warning := range out.Warnings {
-		g.log.WarnContext(ctx, "a logout may not have the intended effect", "warning", warning)
+		if g.mismatches.isNew(warning) { // The audit log has the warnings of every logout.
+			g.log.WarnContext(ctx, "a logout may not have the intended effect", "warning", warning)
+		}
 	}
 	if out.HasReceipt && !out.Confirmed { // This matters more than an interrupted wait for the next login.
 		return errUnconfirmed

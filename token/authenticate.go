@@ -108,6 +108,10 @@ func (v *Verifier) newSignedToken(
 	if err := t.assignNames(&a.Verified, &cl, h.typ); err != nil {
 		return nil, err
 	}
+	if a.Type == TypeRefresh || a.refreshWindow() > 0 {
+		a.rotation = c.rotationID()
+	}
+	v.reviewToken(a)
 	t.seen.note(a)
 	t.seen.noteUser(a, v.config.Logger)
 	return a, nil
@@ -221,7 +225,7 @@ func (a *signedToken) checkType(r verifyOptions) error {
 	case r.refresh && (a.Type == TypeRefresh || a.refreshWindow() > 0):
 		return nil
 	case r.refresh:
-		return refuseClaim(ErrType, "type", claim, "the token is not a refresh token",
+		return refuseClaim(ErrType, "type", claim, problem.AccessForRefresh,
 			"a claim such as token_type must say refresh; set refresh-window if the application refreshes access tokens")
 	case a.isAccessToken(), slices.Contains(r.types, a.Type), r.foreignRefresh && a.claims.foreignRefresh:
 		return nil

@@ -336,6 +336,9 @@ type VerifierConfig struct {
 
 	// Trace, if not nil, is called for each request that is checked; see [Verifier.Observe].
 	Trace Trace
+
+	// Review, if not nil, receives well-signed tokens and their refusals. Package guard logs advice from them.
+	Review *Review
 }
 
 // signatureCacheSize resolves CacheSignatures. Call it before the other defaults are filled in.

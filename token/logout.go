@@ -83,10 +83,14 @@ var (
 // verifyToLogOut verifies the token of a logout. i lists the checks to relax in addition. If the token's signing key or
 // issuer is revoked for good, verifyToLogOut returns the token together with errSignerRevoked.
 func (v *Verifier) verifyToLogOut(raw string, i Inspection) (*Verified, error) {
+	return v.admitToLogOut(i, func(r verifyOptions) (*Verified, error) { return v.verify(raw, r) })
+}
+
+func (v *Verifier) admitToLogOut(i Inspection, verify func(verifyOptions) (*Verified, error)) (*Verified, error) {
 	i.AllowExpired, i.Early = true, rescind.MaxLifetimeLimit
 	r := i.options()
 	r.toRevoke, r.foreignRefresh = true, true
-	t, err := v.verify(raw, r)
+	t, err := verify(r)
 	if err == nil && t.lastExpiry().After(t.at.Add(v.clusterLifetime()+rescind.MaxLeeway)) {
 		err = ErrLifetime
 	}
@@ -177,6 +181,7 @@ type ending struct {
 // again afterwards. It also ignores a block of the whole client, which says nothing against this token's holder.
 func (v *Verifier) endingOf(raw string, t *Verified) (e ending) {
 	findings := v.lookUps(t)
+	e.alone = t.retiredSince(0)
 	e.unknown = findings == nil && v.config.Checker != nil && check(v.config.Checker, t) == rescind.Revoked
 	for _, f := range findings {
 		switch cutoff := f.Record.IssuedBefore; {

@@ -39,6 +39,11 @@ func ErrorHandler(h func(http.ResponseWriter, *http.Request, error)) Option {
 	return func(m *middleware) { m.onError = h }
 }
 
+// MapError sets a function that replaces the error of a rejected request before the [ErrorHandler] gets it.
+func MapError(f func(*http.Request, error) error) Option {
+	return func(m *middleware) { m.mapError = f }
+}
+
 // TokenFrom sets where to look for the token. The first place that has a token identifies the caller, and a revoked
 // token in any other place refuses the request; see [Places]. The default is [Bearer] alone. For other schemes of the
 // Authorization header, see [FromAuthorization].
@@ -110,7 +115,8 @@ type middleware struct {
 	options  verifyOptions
 	optional bool
 	open     []func(*http.Request) bool
-	watcher  Watcher // nil unless EndWithToken is set
+	watcher  Watcher                          // nil unless EndWithToken is set
+	mapError func(*http.Request, error) error // may be nil
 	onError  func(http.ResponseWriter, *http.Request, error)
 
 	warned atomic.Bool // warnOfUnreadToken has logged its warning.
@@ -148,6 +154,9 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	}
 	verified, err := m.verifier.Observe(r.Context(), func() (*Verified, error) { return m.admit(r) })
 	if err != nil {
+		if m.mapError != nil {
+			err = m.mapError(r, err)
+		}
 		m.onError(w, r, err)
 		return
 	}

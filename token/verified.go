@@ -44,6 +44,8 @@ type Verified struct {
 
 	others *[]string // others holds the tokens from WithOthers. It is a pointer for the same reason as signed.
 
+	rotation string // the ID of the record that retires the token, or "" if no refresh route accepts it
+
 	hasIat bool // the token states its time of issue, in iat or in the issuer's IssuedAtClaim
 
 	// lifetimeFrom is iat if the token has no exp and expires by the maximum lifetime, else 0.

@@ -285,6 +285,7 @@ type verifyOptions struct {
 	ignoreRevocation bool
 	checkStatus      bool // consult the status list despite ignoreRevocation
 	allowExpired     bool
+	allowRetired     bool          // a token that a rotation has retired is accepted
 	toRevoke         bool          // the token is verified in order to revoke it; see horizon
 	withoutExp       time.Duration // the lifetime of a token without exp; 0 leaves that to the issuer's settings
 	early            time.Duration // how far iat and nbf may be in the future, in addition to the leeway
@@ -310,6 +311,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 	if a == nil {
 		var err error
 		if a, err = v.authenticate(raw); err != nil {
+			v.reviewUnread(raw, err, r)
 			return nil, err
 		}
 		a.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
@@ -317,6 +319,11 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 			v.cache.put(a.raw, a, v.expiryCutoff())
 		}
 	}
+	return v.accept(verified, a, r)
+}
+
+// accept checks the claims and revocations of a, and fills verified if they pass.
+func (v *Verifier) accept(verified *Verified, a *signedToken, r verifyOptions) (*Verified, error) {
 	now := v.config.Now()
 	err := v.validateClaims(a, r, rescind.MillisOf(now))
 	if err != nil && dependsOnTime(err) {
@@ -324,9 +331,10 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 	}
 	if err != nil {
 		if errors.Is(err, ErrExpired) {
-			v.cache.drop(raw)
+			v.cache.drop(a.raw)
 		}
 		a.issuer.seen.noteRefusal(err)
+		v.reviewRefusal(err, r)
 		return nil, err
 	}
 	// A token that a suspension refuses is observed too, so that the cutoff of the reinstatement covers it.
@@ -391,6 +399,9 @@ func (v *Verifier) checkRevocation(t *Verified, r verifyOptions, now rescind.Mil
 	// beyond the end of a suspension that is still in effect.
 	if (err == errRevoked || t.Token.IssuedAt > now) && t.suspended(v.config.Checker) {
 		return errSuspended
+	}
+	if err == nil && !r.allowRetired && t.retiredSince(0) {
+		return errRetired
 	}
 	if err == nil && !fresh {
 		return errStale

@@ -12,7 +12,7 @@ import (
 // describesNode reports whether key is in a section that package launch applies.
 func describesNode(key string) bool {
 	section, _, _ := strings.Cut(key, ".")
-	return slices.Contains([]string{"node", "cluster", "gossip", "nats", "data", "store", "follow"}, section)
+	return slices.Contains([]string{"node", "cluster", "gossip", "nats", "data", "store", "follow", "one-time"}, section)
 }
 
 // insteadInAuto says what to do instead of a setting that package guard/auto does not honour.
@@ -29,7 +29,7 @@ func insteadInAuto(key string) string {
 	case key == "memory.limit":
 		return "set GOMEMLIMIT for the program, and " + envName("revocations.max") + " for the list"
 	case section == "log":
-		return "the guard logs to slog.Default, which the program configures"
+		return "the guard logs to guard.Config.Logger, or else to slog.Default"
 	}
 	return "only `rescind serve` has this setting"
 }

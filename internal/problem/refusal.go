@@ -41,6 +41,9 @@ func (e *Refusal) Unwrap() error { return e.Err }
 // change.
 const RefreshForAccess = "the token is a refresh token, not an access token"
 
+// AccessForRefresh is the Reason for any other token at a refresh route.
+const AccessForRefresh = "the token is not a refresh token"
+
 // Refuse returns a [*Refusal].
 func Refuse(err error, check, reason string) error {
 	return &Refusal{Check: check, Reason: reason, Err: err}

@@ -1,0 +1,82 @@
+package guard
+
+import (
+	"cmp"
+	"errors"
+	"reflect"
+	"strings"
+
+	"rescind/internal/problem"
+	"rescind/token"
+)
+
+// inFields replaces the names of the server's settings by the fields of Config.
+var inFields = func() *strings.Replacer {
+	pairs := []string{
+		" in tokens.issuers", "", "tokens.issuers", "guard.Config.Issuer",
+		"tokens.max-lifetime", "guard.Config.Lifetime", "subject-claim", "guard.Config.UserClaim",
+	}
+	for field := range reflect.TypeFor[token.TrustedIssuer]().Fields() {
+		if setting := field.Tag.Get("yaml"); strings.Index(setting, "-") > 0 { // Names of one word are ordinary words too.
+			pairs = append(pairs, setting, "guard.Config.Issuer."+field.Name)
+		}
+	}
+	return strings.NewReplacer(pairs...)
+}()
+
+// warningsInFields applies inFields to the results of a verifier's method.
+func warningsInFields[T any](find func(string, T) []string) func(string, T) []string {
+	return func(issuer string, of T) (warnings []string) {
+		for _, warning := range find(issuer, of) {
+			warnings = append(warnings, inFields.Replace(warning))
+		}
+		return warnings
+	}
+}
+
+// adviceFor returns the change of the tokens or of Config that cures a refusal.
+func adviceFor(refusal *token.Error) string {
+	const ownParser = "verify such tokens yourself, and call CheckClaims (guard.Config.OwnParser)"
+	switch is := func(target error) bool { return errors.Is(refusal, target) }; {
+	case is(token.ErrLifetime):
+		return "set guard.Config.Lifetime to the longest life of any token, plus any Issuer.RefreshWindow, and give a " +
+			"renewed token a new iat; a token that lacks iat must also fit Issuer.AccessLifetime or Issuer.RefreshLifetime"
+	case is(token.ErrAlgorithm):
+		return "list the algorithm in guard.Config.Issuer.Algorithms if that is set; HS384 needs a " +
+			"guard.Config.Secret of at least 48 bytes, and HS512 needs a guard.Config.Secret of at least 64 bytes"
+	case is(token.ErrSignature):
+		return "if you sign with several secrets, set guard.Config.RefreshSecret or OtherSecrets; with a key for each " +
+			"user, " + ownParser
+	case is(token.ErrAudience):
+		return "add the token's aud to guard.Config.Issuer.Audience, if the token is meant for this application"
+	case is(token.ErrNotYetValid), is(token.ErrIssuedInFuture) && refusal.Advice == "":
+		return "write " + refusal.Claim + " in seconds since 1970, and check the clock of the machine that signs"
+	case refusal.Reason == problem.RefreshForAccess:
+		return "send the access token; a refresh route calls Guard.CheckRefresh or Guard.Rotate"
+	case refusal.Reason == problem.AccessForRefresh:
+		return `mark refresh tokens with "token_type": "refresh", or sign them with guard.Config.RefreshSecret; ` +
+			"if you renew the access token itself, set guard.Config.Issuer.RefreshWindow"
+	case is(token.ErrType):
+		return "see " + refusal.Claim + ": " +
+			inFields.Replace(cmp.Or(refusal.Advice, "list the typ of access tokens in guard.Config.Issuer.Types"))
+	case is(token.ErrHolder):
+		return "remove cnf, or set guard.Config.Issuer.SenderConstrained"
+	case is(token.ErrClaims), is(token.ErrTooLarge), refusal.Check == "header":
+		return inFields.Replace(cmp.Or(refusal.Advice, "change the tokens")) + "; or " + ownParser
+	}
+	return inFields.Replace(refusal.Advice)
+}
+
+// advise returns err with the advice of adviceFor.
+func advise(err error) error {
+	refusal, ok := err.(*token.Error) // A wrapped refusal stays as it is, because its wrapper may decide the status.
+	if !ok {
+		return err
+	}
+	if advice := adviceFor(refusal); advice != refusal.Advice {
+		advised := *refusal
+		advised.Advice = advice
+		return &advised
+	}
+	return err
+}

@@ -1,0 +1,92 @@
+package auto
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"rescind/guard"
+	"rescind/internal/testing/fixtures"
+	"rescind/token"
+)
+
+// TestMethodsWithEveryStore calls the guard's methods at one replica, and expects their effect at another.
+func TestMethodsWithEveryStore(t *testing.T) {
+	t.Parallel()
+	for _, store := range []string{"memory", "disk", "jetstream", "strict"} {
+		t.Run(store, func(t *testing.T) {
+			t.Parallel()
+			addr := freeAddr()
+			environ := []string{withKey, natsURL(t, t.TempDir())}
+			second := []string{withKey, "RESCIND_CLUSTER_FOLLOW=" + addr}
+			if store == "memory" {
+				second = environ
+			} else {
+				environ = append(environ, "RESCIND_FOLLOW_LISTEN="+addr, "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms")
+			}
+			environ = append(environ, map[string][]string{
+				"disk": {"RESCIND_DATA_DIR=" + t.TempDir()}, "jetstream": {"RESCIND_STORE_KIND=jetstream"},
+				"strict": {"RESCIND_DATA_DIR=" + t.TempDir(), "RESCIND_ONE_TIME_STRICT=true", "RESCIND_ONE_TIME_REPLICAS=1",
+					"RESCIND_ONE_TIME_DANGEROUSLY_ASSUME_SYNC=true"},
+			}[store]...)
+			a, b := start(t, environ...), start(t, second...)
+			useMethods(t, "ada", a.Guard, b.Guard)
+			useMethods(t, "bob", b.Guard, a.Guard)
+		})
+	}
+}
+
+func issueFor(user, kind string) guard.Claims {
+	c := guard.Claims{IssuedAt: time.Now().Truncate(time.Second), ExpiresAt: time.Now().Add(time.Hour)}
+	c.Raw = must(jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
+		"sub": user, "sid": user, "jti": "1", "type": kind, "iat": c.IssuedAt.Unix(), "exp": c.ExpiresAt.Unix(),
+	}).SignedString(app.Secret))
+	return c
+}
+
+func useMethods(t *testing.T, user string, here, there *guard.Guard) {
+	ctx, access, refresh, link := t.Context(), issueFor(user, "access"), issueFor(user, "refresh"), issueFor(user, "link")
+	arrives := func(c guard.Claims) {
+		t.Helper()
+		fixtures.Eventually(t, "it is refused", func() bool { return errors.Is(there.CheckClaims(ctx, c), token.ErrRevoked) })
+	}
+	stream, cancel := there.UntilLogout(ctx, must(there.Check(ctx, access.Raw)))
+	defer cancel()
+
+	must(here.Rotate(ctx, refresh.Raw))
+	arrives(refresh)
+	must(there.Rotate(ctx, refresh.Raw))
+
+	fixtures.Eventually(t, "the link works", func() bool { return here.UseOnce(ctx, link) == nil })
+	arrives(link)
+	expectError(t, there.UseOnce(ctx, link), "used before")
+
+	must(there.ParseWithClaims(ctx, access.Raw, jwt.MapClaims{}))
+	fixtures.Eventually(t, "the logout is confirmed", func() bool { return here.LogoutClaims(ctx, access) == nil })
+	<-stream.Done()
+	expectError(t, context.Cause(stream), "revoked")
+
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(Metrics(there))
+	if all := fmt.Sprint(must(registry.Gather())); !strings.Contains(all, "rescind_ready") {
+		t.Errorf("the metrics are %s", all)
+	}
+}
+
+func TestUseOnceIsStrictIfTheMemberIs(t *testing.T) {
+	t.Parallel()
+	addr := freeAddr()
+	member := start(t, withKey, natsURL(t, ""), "RESCIND_DATA_DIR="+t.TempDir(), "RESCIND_FOLLOW_LISTEN="+addr,
+		"RESCIND_CLUSTER_JOIN_TIMEOUT=100ms", "RESCIND_ONE_TIME_STRICT=true")
+	for _, r := range []*running{member, start(t, withKey, "RESCIND_CLUSTER_FOLLOW="+addr)} {
+		if err := r.UseOnce(t.Context(), issueFor("ada", "link")); token.Status(err) != 503 {
+			t.Errorf("without JetStream, a strict use returns %v", err)
+		}
+	}
+}

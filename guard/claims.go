@@ -1,0 +1,76 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"rescind"
+	"rescind/internal/logout"
+	"rescind/token"
+)
+
+// Claims describe a token whose signature the application has verified itself, because the guard cannot: each user has
+// a key, the times are text, or the token is a reset link. Never fill them from an unverified token.
+//
+// All methods of a Guard name a token alike, so a logout by one is seen by all.
+type Claims struct {
+	// Raw is the token, and is required. Another spelling of a JWT's signature is the same token. A token of any other
+	// format counts byte for byte, so its parser must accept only one spelling.
+	Raw string
+
+	// ID, User and Session are optional, and count in addition to those that the guard can read in Raw. LogoutUser and
+	// Suspend reach only a token with a user.
+	ID, User, Session string
+
+	// IssuedAt and ExpiresAt are required, and at most Config.Lifetime apart. If the token states no time of issue,
+	// subtract its lifetime from ExpiresAt.
+	IssuedAt, ExpiresAt time.Time
+}
+
+// CheckClaims is Check for a token that the application has verified. It checks the times and the revocations, but not
+// the token's purpose. Incomplete claims give a *rescind.InvalidError that names the field.
+func (g *Guard) CheckClaims(ctx context.Context, c Claims) error {
+	_, err := g.verifier.Observe(ctx, g.vouch(c).Verify)
+	return advise(err)
+}
+
+// LogoutClaims is LogoutToken for a token that the application has verified. It ends the session, or else the token.
+func (g *Guard) LogoutClaims(ctx context.Context, c Claims) error {
+	plan := g.vouch(c).PlanLogout()
+	out, err := g.revoker.CarryOut(ctx, plan, logout.Request{Protocol: logout.Session, Endpoint: endpoint})
+	return advise(g.result(ctx, out, err))
+}
+
+// UseOnce is CheckClaims for a token that works once, such as a reset link. It returns nil for the first use, and
+// afterwards an error that matches token.ErrConsumed.
+//
+// UseOnce is strict if the node, or a follower's member, has one-time.strict: at most one use then succeeds in the
+// cluster. Without strict mode, two replicas that are asked at once may both agree.
+func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
+	consumer, ok := g.node.(token.Consumer)
+	if !ok {
+		return errors.New("guard: UseOnce needs a node that implements token.Consumer, such as a member or a follower")
+	}
+	charge := func(t *token.Verified) error {
+		step := t.ByHolder(t.This())
+		return g.revoker.Logout.Charge(step.User, step.Revocation, step.Before...)
+	}
+	return advise(g.vouch(c).Consume(ctx, strictIfOn{consumer}, rescind.Strict, charge))
+}
+
+func (g *Guard) vouch(c Claims) token.Vouched {
+	return g.verifier.Vouch(g.issuer.Issuer, token.OwnClaims(c))
+}
+
+// strictIfOn falls back to the mode rescind.Available if strict mode is off. A follower learns that only by trying.
+type strictIfOn struct{ token.Consumer }
+
+func (c strictIfOn) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
+	if member, ok := c.Consumer.(interface{ HasStrictMode() bool }); !ok || member.HasStrictMode() {
+		if err := c.Consumer.Consume(ctx, t, mode); !errors.Is(err, rescind.ErrStrictOff) {
+			return err
+		}
+	}
+	return c.Consumer.Consume(ctx, t, rescind.Available)
+}

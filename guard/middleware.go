@@ -1,0 +1,62 @@
+package guard
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/token"
+)
+
+// Middleware is Protect with options, such as token.Optional and token.ErrorHandler.
+func (g *Guard) Middleware(options ...token.Option) func(http.Handler) http.Handler {
+	explain := token.MapError(func(r *http.Request, err error) error {
+		found, _ := g.places.Read(r)
+		return g.explain(found.Token, err)
+	})
+	defaults := []token.Option{token.Realm(realm), token.TokenFrom(g.places...), explain}
+	return token.Middleware(g.verifier, append(defaults, options...)...)
+}
+
+// Verifier returns the guard's verifier, for the interceptors of package tokengrpc. The guard closes it.
+func (g *Guard) Verifier() *token.Verifier { return g.verifier }
+
+// Node returns the node that holds the guard's revocations.
+func (g *Guard) Node() Node { return g.node }
+
+// UntilLogout returns a context that ends with ctx, or when a check of the token would stop passing. Use it for
+// WebSockets and event streams, which are otherwise checked only when they open. context.Cause gives the reason; see
+// token.UntilRevoked. If verified is nil, the context has already ended. The caller must call the CancelFunc.
+func (g *Guard) UntilLogout(ctx context.Context, verified *token.Verified) (context.Context, context.CancelFunc) {
+	if verified == nil {
+		ctx, cancel := context.WithCancelCause(ctx)
+		cancel(token.ErrNoToken)
+		return ctx, func() {}
+	}
+	watcher, ok := g.node.(token.Watcher)
+	if !ok {
+		watcher = poller{g.node}
+	}
+	return token.UntilRevoked(ctx, watcher, verified)
+}
+
+// poller is the token.Watcher for an application's own Node that is none. It repeats the check every second.
+type poller struct{ token.Checker }
+
+func (p poller) WatchToken(t rescind.Token, revoked func()) (stop func()) {
+	var stopped atomic.Bool
+	var poll func()
+	poll = func() {
+		switch {
+		case stopped.Load():
+		case p.Check(t) == rescind.Revoked:
+			revoked()
+		default:
+			time.AfterFunc(time.Second, poll)
+		}
+	}
+	poll()
+	return func() { stopped.Store(true) }
+}

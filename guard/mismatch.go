@@ -1,0 +1,91 @@
+package guard
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"rescind/token"
+)
+
+// mismatchLog tells the application's developer where its tokens and the Config do not fit. Clients can repeat every
+// cause at will, so it logs each kind once. It is safe for concurrent use.
+type mismatchLog struct {
+	log       *slog.Logger
+	namesUser bool // The application has named the claim with the user.
+
+	// These fields report whether the application has stated the lifetime by which a token without iat is dated.
+	datesAccess, datesRefresh bool
+
+	logged sync.Map // The keys are the logged messages. No message contains text that a client has chosen.
+
+	firstSub     atomic.Pointer[string] // the sub of the first access token
+	withFirstSub atomic.Int64           // the number of access tokens with firstSub
+	subJudged    atomic.Bool            // noteSub has come to a result.
+}
+
+// isNew returns true once for each message.
+func (m *mismatchLog) isNew(message string) bool {
+	_, logged := m.logged.Load(message)
+	if !logged {
+		_, logged = m.logged.LoadOrStore(message, nil)
+	}
+	return !logged
+}
+
+func (m *mismatchLog) warn(message string) {
+	if m.isNew(message) {
+		m.log.Warn(message)
+	}
+}
+
+// noteRefusal logs why a well-signed token was refused. Expiry is no mismatch.
+func (m *mismatchLog) noteRefusal(refusal *token.Error) {
+	if !errors.Is(refusal, token.ErrExpired) {
+		m.warn("refused a well-signed token: " + refusal.Reason + "; " + adviceFor(refusal))
+	}
+}
+
+// noteToken logs what a well-signed access or refresh token lacks. The verifier itself reports a missing user.
+func (m *mismatchLog) noteToken(t *token.Inspected, hasIat bool) {
+	const undated = " has no iat, so it is dated as exp minus guard.Config.Lifetime; if such tokens live for less, " +
+		`new logins are refused after a total restart or "log out everywhere"; add iat, or state their lifetime in `
+	isRefresh := t.Type == token.TypeRefresh
+	switch {
+	case hasIat:
+	case isRefresh && !m.datesRefresh:
+		m.warn("a refresh token" + undated + "guard.Config.Issuer.RefreshLifetime")
+	case !isRefresh && !m.datesAccess:
+		m.warn("a token" + undated + "guard.Config.Issuer.AccessLifetime")
+	}
+	if t.Token.Session == "" {
+		m.warn("a token has no session, so its logout leaves the earlier, renewed and refresh tokens of its login " +
+			"valid; give all tokens of a login the same random sid, or set guard.Config.Issuer.SessionClaim " +
+			"(Claims.Session with your own parser)")
+	}
+	if !isRefresh && !m.namesUser && t.Token.Subject != "" && !m.subJudged.Load() {
+		m.noteSub((*token.Verified)(t))
+	}
+}
+
+// manyTokens is how many tokens with only one sub suggest that sub is a constant.
+const manyTokens = 20
+
+// noteSub warns if sub seems not to name the user, because it never varies or because the token has another user ID.
+func (m *mismatchLog) noteSub(t *token.Verified) {
+	text := func(claim string) string { return string(bytes.Trim(t.Claim(claim), `"`)) }
+	sub := t.Token.Subject
+	if m.firstSub.CompareAndSwap(nil, &sub); *m.firstSub.Load() != sub || text("sub") != sub {
+		m.subJudged.Store(true)
+		return
+	}
+	user := cmp.Or(text("UserId"), text("UserID"), text("userId"), text("userID"), text("user_id"), text("uid"), sub)
+	if m.withFirstSub.Add(1) >= manyTokens || user != sub {
+		m.subJudged.Store(true)
+		m.warn(`all tokens so far have the same sub, which may not name the user; if it is a constant, "log out ` +
+			`everywhere" logs all users out; set guard.Config.UserClaim to the claim that names the user, even if that is sub`)
+	}
+}

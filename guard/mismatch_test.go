@@ -1,0 +1,90 @@
+package guard_test
+
+import (
+	"bytes"
+	"maps"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/guard"
+	"rescind/token"
+)
+
+func merged(all ...claims) claims {
+	sum := claims{}
+	for _, c := range all {
+		maps.Copy(sum, c)
+	}
+	return sum
+}
+
+var serverSetting = regexp.MustCompile(`tokens\.\w|allow-|-lifetime|-window|-claim|-aliases|require_type`)
+
+func TestEachMismatchIsLoggedOnceWithItsCure(t *testing.T) {
+	const start, day = 946684800, 86400 // Package synctest starts its clock at the year 2000.
+	type issuer = token.TrustedIssuer
+	for name, c := range map[string]struct {
+		claims claims
+		issuer issuer
+		cure   string
+	}{
+		"none":                {},
+		"expiry":              {claims: claims{"iat": start - 7200, "exp": start - 3600}},
+		"a stated lifetime":   {claims: claims{"iat": nil}, issuer: issuer{AccessLifetime: time.Hour}},
+		"a renewal keeps iat": {claims: claims{"iat": start - day}, cure: "a new iat"},
+		"remember me":         {claims: claims{"exp": start + 30*day}, cure: "guard.Config.Lifetime"},
+		"no exp":              {claims: claims{"exp": nil}, cure: "guard.Config.Issuer.AllowNoExp"},
+		"no iat":              {claims: claims{"iat": nil}, cure: "guard.Config.Issuer.AccessLifetime"},
+		"no sid":              {claims: claims{"sid": nil}, cure: "random sid"},
+		"a constant sub":      {claims: claims{"sub": "login"}, cure: "guard.Config.UserClaim"},
+		"a user beside sub":   {claims: claims{"UserId": "ada"}, cure: "guard.Config.UserClaim"},
+		"an object in sub":    {claims: claims{"sub": claims{"id": 1}}, cure: "guard.Config.UserClaim"},
+		"times as text":       {claims: claims{"exp": "2000-01-02T00:00:00Z"}, cure: "CheckClaims"},
+		"milliseconds":        {claims: claims{"iat": start * 1000}, cure: "seconds"},
+		"a fast clock":        {claims: claims{"nbf": start + 600}, cure: "nbf"},
+		"a nonce":             {claims: claims{"iss": "shop", "nonce": "n"}, cure: "guard.Config.Issuer.AllowIDTokens"},
+		"a refresh token":     {claims: claims{"type": "refresh"}, cure: "Guard.Rotate"},
+		"a large token":       {claims: claims{"roles": strings.Repeat("r", 30_000)}, cure: "CheckClaims"},
+		"another iss":         {claims{"iss": "shop"}, issuer{Issuer: "api"}, "guard.Config.Issuer.IssuerAliases"},
+		"another aud":         {claims{"aud": "shop"}, issuer{Audience: []string{"api"}}, "guard.Config.Issuer.Audience"},
+		"HS512":               {cure: "64 bytes"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withGuard(t, guard.Config{Issuer: c.issuer}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+				method := jwt.SigningMethodHS256
+				if name == "HS512" {
+					method = jwt.SigningMethodHS512
+				}
+				send := func(key []byte) {
+					for n := range 25 {
+						call(me(g), "/", mintWith(method, key, merged(claims{"sub": n, "sid": n}, c.claims)))
+					}
+				}
+				if send(longSecret); log.Len() > 0 {
+					t.Fatalf("forged tokens are logged: %s", log)
+				}
+				send(secret)
+				got := log.String()
+				if strings.Count(got, "\n") != min(len(c.cure), 1) || !strings.Contains(got, c.cure) ||
+					serverSetting.MatchString(got) {
+					t.Errorf("want the cure %q, once and in fields of Config; the log has: %s", c.cure, got)
+				}
+			})
+		})
+	}
+}
+
+func TestWarningsOfALogoutNameFields(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+		want(t, call(me(g), "/", mint(claims{"id": 7})), 200, "")
+		log.Reset()
+		wantText(t, g.LogoutUser(t.Context(), "7"), "UserClaim")
+		if got := log.String(); serverSetting.MatchString(got) || !strings.Contains(got, "guard.Config.UserClaim") {
+			t.Errorf("the log has: %s", got)
+		}
+	})
+}

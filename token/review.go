@@ -1,0 +1,57 @@
+package token
+
+import (
+	"errors"
+
+	"rescind/token/internal/strict"
+	"rescind/token/jwks"
+)
+
+// Review receives the tokens that a trusted key has signed, so that a program can report those that do not fit its
+// settings. Forged tokens never reach it. Both functions run inside checks: they must be set, quick, and safe for
+// concurrent use.
+type Review struct {
+	// Token gets each access or refresh token with an expiry that is not in the cache. It must not change the token.
+	// hasIat reports whether the token states its time of issue.
+	Token func(t *Inspected, hasIat bool)
+
+	// Refusal gets each refusal that is due to a token's header or claims.
+	Refusal func(*Error)
+}
+
+func (v *Verifier) reviewToken(a *signedToken) {
+	expires := a.claims.exp != 0 || a.issuer.AllowNoExp
+	if v.config.Review != nil && expires && (a.isAccessToken() || a.Type == TypeRefresh) {
+		v.config.Review.Token((*Inspected)(&a.Verified), a.hasIat)
+	}
+}
+
+func (v *Verifier) reviewRefusal(err error, r verifyOptions) {
+	if refusal, ok := errors.AsType[*Error](err); ok && v.config.Review != nil && !r.asOther {
+		v.config.Review.Refusal(refusal)
+	}
+}
+
+// reviewUnread is reviewRefusal for an error of authenticate, which refuses many tokens before it checks a signature.
+func (v *Verifier) reviewUnread(raw string, err error, r verifyOptions) {
+	if v.config.Review == nil || errors.Is(err, ErrSignature) || errors.Is(err, ErrUnknownKey) {
+		return
+	}
+	c, malformed := splitCompact(raw, 4*v.config.MaxTokenBytes)
+	if malformed != nil {
+		return
+	}
+	trust := v.trust.Load()
+	if cl, unreadable := parseClaims(c.payload, v.config.MaxDepth); unreadable == nil && trust.names.find(cl.iss) == nil {
+		_, err = trust.issuerOf(&claims{iss: cl.iss}) // The right issuer's settings may allow the claims as they are.
+	}
+	name := strict.ClaimText(strict.FindClaim(c.header, "alg"))
+	for _, t := range trust.issuers {
+		if set, alg := t.keys(), jwks.Algorithms[name]; set != nil && alg != nil {
+			keys, _ := set.Find(strict.ClaimText(strict.FindClaim(c.header, "kid")), name, alg)
+			if c.signer(alg, keys) != nil {
+				v.reviewRefusal(err, r)
+			}
+		}
+	}
+}

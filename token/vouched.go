@@ -1,0 +1,171 @@
+package token
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"strings"
+	"time"
+
+	"rescind"
+	"rescind/token/internal/strict"
+	"rescind/token/jwks"
+)
+
+// OwnClaims are what an application's own parser has verified. guard.Claims describes the fields.
+type OwnClaims struct {
+	Raw                 string
+	ID, User, Session   string
+	IssuedAt, ExpiresAt time.Time
+}
+
+func (c OwnClaims) validate() error {
+	invalid := func(field, problem string) error {
+		return &rescind.InvalidError{Field: "Claims." + field, Problem: problem}
+	}
+	for i, id := range []string{c.ID, c.User, c.Session} {
+		if len(id) > rescind.MaxIDLen {
+			return invalid([]string{"ID", "User", "Session"}[i], fmt.Sprint("must not exceed ", rescind.MaxIDLen, " bytes"))
+		}
+	}
+	switch scheme, _, _ := strings.Cut(c.Raw, " "); {
+	case c.Raw == "":
+		return invalid("Raw", "is empty; pass the token that you have verified")
+	case strings.EqualFold(scheme, "Bearer"):
+		return invalid("Raw", "starts with the word Bearer; pass only the token")
+	case c.ExpiresAt.Unix() <= 0:
+		return invalid("ExpiresAt", "must be set, because a token without an expiry would outlive its logout")
+	case c.IssuedAt.Unix() <= 0:
+		return invalid("IssuedAt", "must be set; if the token does not state it, subtract its lifetime from its expiry")
+	}
+	return nil
+}
+
+// Vouched is a token whose signature the caller has verified. Its methods report an error in the claims.
+type Vouched struct {
+	token      *signedToken
+	ownSession string // the session that the token itself names
+	err        error
+}
+
+// Vouch takes the caller's word that issuer has signed c. The token gets the names that it would have in Verify, and
+// those in c. Most programs call the methods of guard.Guard that take Claims instead.
+func (v *Verifier) Vouch(issuer string, c OwnClaims) Vouched {
+	t := v.trust.Load().names.exact[issuer]
+	if err := c.validate(); err != nil || t == nil {
+		return Vouched{err: cmp.Or(err, ErrUnknownIssuer)}
+	}
+	// A part that this package cannot read contributes no names.
+	parts := splitVouched(c.Raw)
+	h, _ := parseHeader(parts.header, v.config.MaxDepth)
+	cl, _ := parseClaims(parts.payload, v.config.MaxDepth)
+	cl.iat, cl.exp, cl.nbf = rescind.MillisOf(c.IssuedAt), rescind.MillisOf(c.ExpiresAt), 0
+	if err := t.canonicalize(&cl, h.typ, parts.payload); err != nil {
+		return Vouched{err: err}
+	}
+	key := new(jwks.Key)
+	a := &signedToken{Verified: describe(parts, h, cl, key, t), key: key, claims: cl}
+	a.verifier, a.issuer, a.rotation = v, t, parts.rotationID()
+	err := t.assignNames(&a.Verified, &cl, h.typ)
+	vouched := Vouched{a, a.Token.Session, err}
+	a.addNames(c)
+	return vouched
+}
+
+// splitVouched returns the parts of a JWT without its signature, however they are padded. A token of another format has
+// no claims, and is its own signing input.
+func splitVouched(raw string) compact {
+	decode := func(part string) []byte {
+		decoded, _ := base64.RawURLEncoding.DecodeString(strings.TrimRight(part, "="))
+		return decoded
+	}
+	raw = strings.TrimSpace(raw)
+	if parts := strings.SplitN(raw, ".", 4); len(parts) == 3 && strict.FindClaim(decode(parts[0]), "alg") != nil {
+		return compact{signingInput: parts[0] + "." + parts[1], header: decode(parts[0]), payload: decode(parts[1])}
+	}
+	return compact{signingInput: raw, header: []byte("{}"), payload: []byte("{}")}
+}
+
+// addNames makes the user and session of c the token's main ones. The token's own names still count.
+func (v *Verified) addNames(c OwnClaims) {
+	own := v.Token
+	v.Token.Subject, v.Token.Session = cmp.Or(c.User, own.Subject), cmp.Or(c.Session, own.Session)
+	set := cmp.Or(v.names, &nameSet{issuers: v.issuer.issuerNames, ids: make([]name, 1)})
+	v.names, set.ids[0].Token = set, v.Token
+	set.add(&set.ids, "standard", rescind.Token{
+		Subject: unless(v.Token.Subject, own.Subject), Session: unless(v.Token.Session, own.Session),
+	})
+	if id := unless(own.ID, c.ID); id != "" { // This finds an administrator's revocation, and no other holder's logout.
+		set.ids = append(set.ids, name{Token: rescind.Token{ID: id, IssuedAt: rescind.Narrowed + 1}, label: "standard"})
+	}
+	v.allowNarrowing()
+}
+
+// verify checks the times and, as r says, the revocations. The caller has judged the token's purpose.
+func (v Vouched) verify(r verifyOptions) (*Verified, error) {
+	if v.err != nil {
+		return nil, v.err
+	}
+	r.types, r.anyAudience, r.anyHolder = []string{v.token.Type}, true, true
+	verified, err := v.token.verifier.accept(new(Verified), v.token, r)
+	if err == nil {
+		verified.signed = nil // UntilRevoked cannot repeat this check.
+	}
+	return verified, err
+}
+
+// Verify is [Verifier.Verify] for this token.
+func (v Vouched) Verify() (*Verified, error) {
+	if a := v.token; v.err == nil {
+		a.issuer.seen.note(a)
+		a.verifier.reviewToken(a)
+		if a.Token.Subject == "" {
+			a.issuer.seen.noteUser(a, a.verifier.config.Logger)
+		} else if !a.issuer.seen.namedUser.Load() {
+			a.issuer.seen.namedUser.Store(true)
+		}
+	}
+	return v.verify(verifyOptions{})
+}
+
+// PlanLogout is [Verifier.PlanLogout] for this token.
+func (v Vouched) PlanLogout() LogoutPlan {
+	if v.err != nil {
+		return LogoutPlan{Err: v.err}
+	}
+	p := logoutPlanner{verifier: v.token.verifier}
+	t, err := p.verifier.admitToLogOut(Inspection{}, v.verify)
+	if err == errSignerRevoked {
+		p.confirmSigner(t)
+	}
+	if p.Err = err; err != nil {
+		return p.LogoutPlan
+	}
+	p.Ends, p.Err = t.Session().Scope, p.endSession(t)
+	if t.Token.Session != v.ownSession { // A check without the caller's claims must see the logout too.
+		t.Token.Session = v.ownSession
+		p.Err = cmp.Or(p.Err, p.endSession(t))
+	}
+	return p.LogoutPlan
+}
+
+// Consume is [Verifier.Consume] for this token. It consumes no other token that has the same jti. Before it stores
+// anything, it passes a valid token to admit, which may refuse the use.
+func (v Vouched) Consume(ctx context.Context, c Consumer, mode rescind.Mode, admit func(*Verified) error) error {
+	t, err := v.verify(verifyOptions{})
+	if err == nil {
+		err = admit(t)
+	}
+	if err == nil {
+		return ConsumeError(t.verifier.consumeByContent(ctx, c, t, mode))
+	}
+	if err == errRevoked {
+		for _, f := range v.token.verifier.lookUps(&v.token.Verified) {
+			if _, used := f.Record.Use(); used && f.Covers {
+				return ConsumeError(ErrConsumed)
+			}
+		}
+	}
+	return err
+}
