@@ -51,6 +51,7 @@ func TestOneReplica(t *testing.T) {
 		}
 		return string(body)
 	}
+	expect(404, "GET /debug/vars", "", "")
 	expect(400, "POST /login", "", "")
 	phone, laptop := expect(200, "POST /login", "", "user=ada"), expect(200, "POST /login", "", "user=ada")
 	expect(200, "POST /logout", phone, "")

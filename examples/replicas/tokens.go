@@ -1,0 +1,64 @@
+package main
+
+import (
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/guard"
+	"rescind/token"
+)
+
+const (
+	accessLifetime  = time.Hour
+	refreshLifetime = 24 * time.Hour
+	resetLifetime   = 15 * time.Minute
+)
+
+func guardConfig(secret []byte) guard.Config {
+	return guard.Config{Secret: secret, Lifetime: refreshLifetime, Issuer: token.TrustedIssuer{AuthTime: true}}
+}
+
+// claims are the claims of all tokens. A refresh keeps the user, Session and AuthTime.
+type claims struct {
+	jwt.RegisteredClaims
+	Type    string `json:"token_type"`
+	Session string `json:"sid,omitempty"`
+
+	// AuthTime is when the user logged in. By it, "log out everywhere" also ends a refresh that runs at the same time.
+	AuthTime int64 `json:"auth_time,omitempty"`
+}
+
+func newSession(user string) claims {
+	c := claims{Session: rand.Text(), AuthTime: time.Now().Unix()}
+	c.Subject = user
+	return c
+}
+
+// sign returns a new token of the given type.
+func (c claims) sign(key []byte, tokenType string, lifetime time.Duration) (string, error) {
+	now := time.Now()
+	c.Type, c.ID = tokenType, rand.Text()
+	c.IssuedAt, c.ExpiresAt = jwt.NewNumericDate(now), jwt.NewNumericDate(now.Add(lifetime))
+	return jwt.NewWithClaims(jwt.SigningMethodHS256, c).SignedString(key)
+}
+
+// resetKey derives the key of reset links, so that a link never passes as an access token, or the reverse.
+func resetKey(secret []byte) []byte {
+	mac := hmac.New(sha256.New, secret)
+	mac.Write([]byte("password reset"))
+	return mac.Sum(nil)
+}
+
+// parseReset verifies the token of a reset link.
+func parseReset(secret []byte, raw string) (guard.Claims, error) {
+	var c claims
+	key := func(*jwt.Token) (any, error) { return resetKey(secret), nil }
+	if _, err := jwt.ParseWithClaims(raw, &c, key, jwt.WithValidMethods([]string{"HS256"})); err != nil {
+		return guard.Claims{}, err
+	}
+	return guard.Claims{Raw: raw, User: c.Subject, IssuedAt: c.IssuedAt.Time, ExpiresAt: c.ExpiresAt.Time}, nil
+}
