@@ -186,7 +186,6 @@ func (f *followerFeed) heartbeat() (report follow.Told) {
 // A follower builds the record itself, so followerRequests checks that the record's times are within the limits that
 // Revoke and Consume would apply. It is safe for concurrent use.
 type followerRequests struct {
-	maxLifetime time.Duration
 	state       *nodeState
 	set         *filter.Set
 	replica     *replica.Replica
@@ -198,7 +197,7 @@ type followerRequests struct {
 
 func (n *Node) followerRequests() followerRequests {
 	return followerRequests{
-		maxLifetime: n.cfg.MaxLifetime, state: n.state, set: n.set, replica: n.replica, writer: n.writer,
+		state: n.state, set: n.set, replica: n.replica, writer: n.writer,
 		suspensions: n.suspensions, oneTime: n.oneTime, counters: n.counters,
 	}
 }
@@ -243,7 +242,8 @@ func isValidDecision(r rescind.Record) bool {
 // checkRecord refuses a record that this node does not support, that has expired, that would outlive every token, or
 // that would cover tokens issued in the future.
 func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
-	rounded := f.maxLifetime * 721 / 720 // recordfmt.RoundExpiry can extend a lifetime by this much.
+	retention := f.replica.Retention(rescind.MillisOf(now.Add(-2 * rescind.MaxClockSkew))) // The follower may lag.
+	rounded := retention * 721 / 720                                                       // recordfmt.RoundExpiry can extend a lifetime by this much.
 	latest := rescind.MillisOf(now.Add(rounded + 2*rescind.MaxLeeway + rescind.MaxClockSkew))
 	switch {
 	case !r.Digest.Scope().Valid():
@@ -254,7 +254,7 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 	case r.ExpiresAt > latest:
 		return &rescind.InvalidError{Field: "expires_at", Problem: fmt.Sprintf(
 			"lies more than the members' maximum token lifetime of %v ahead; set the same one on members and followers",
-			f.maxLifetime,
+			retention,
 		)}
 	case r.Lapsed(rescind.MillisOf(now)):
 		return &rescind.InvalidError{
