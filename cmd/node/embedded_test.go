@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -9,9 +10,11 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"rescind"
 	"rescind/cmd/node/internal/client"
 	"rescind/guard"
 	"rescind/guard/auto"
+	"rescind/internal/testing/fixtures"
 )
 
 // expectOutput runs a command in this process, and requires its exit code and a part of its output.
@@ -73,4 +76,51 @@ func TestCommandsAtAnEmbeddedReplica(t *testing.T) {
 	expectOutput(t, "config check", "", client.ExitUsage, "RESCIND_ADMIN_TOKEN_FILE")
 	t.Setenv("RESCIND_HTTP_ADDR", addr)
 	expectOutput(t, "config check --embedded", "", client.ExitUsage, "auto.Open cannot honour it")
+}
+
+// TestRotatingTheKeyOfEmbeddedReplicas follows docs/operate-replicas.md. Each step replaces the only replica.
+func TestRotatingTheKeyOfEmbeddedReplicas(t *testing.T) {
+	t.Parallel()
+	dir, seeds, secret := t.TempDir(), freePorts(t, 2), []byte("q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1u")
+	keyFile := filepath.Join(dir, "cluster.key")
+	put(t, keyFile, "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
+	open := func(bind string) *guard.Guard {
+		variables := map[string]string{
+			"RESCIND_CLUSTER_KEY": get(t, keyFile), "RESCIND_CLUSTER_NAME": "shop",
+			"RESCIND_GOSSIP_BIND": bind, "RESCIND_GOSSIP_JOIN": strings.Join(seeds, ","),
+		}
+		var log lockedBuffer
+		g, err := auto.Open(t.Context(), guard.Config{
+			Secret: secret, Lifetime: time.Hour, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+			Getenv: func(name string) string { return variables[name] },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			if g.Close(); strings.Contains(log.String(), "share no secret") {
+				t.Error("the key has changed the fingerprint of the secret")
+			}
+		})
+		return g
+	}
+	mint := func(user string) string {
+		claims := jwt.MapClaims{"sub": user, "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour / 2).Unix()}
+		raw, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+		return raw
+	}
+	g := open(seeds[0])
+	ended, good := mint("ada"), mint("bob")
+	fixtures.Eventually(t, "the logout is confirmed", func() bool { return g.LogoutToken(t.Context(), ended) == nil })
+	for i, step := range []string{"add", "use", "retire"} {
+		expectOutput(t, "keys cluster "+step+" --cluster-name shop --dir "+dir, "", client.ExitOK, "")
+		old := g
+		g = open(seeds[(i+1)%2])
+		old.Close()
+		for raw, want := range map[string]error{ended: rescind.ErrRevoked, good: nil} {
+			if _, err := g.Check(t.Context(), raw); !errors.Is(err, want) {
+				t.Errorf("after %s: got %v, want %v", step, err, want)
+			}
+		}
+	}
 }

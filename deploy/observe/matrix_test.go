@@ -67,6 +67,15 @@ var matrix = []drill{
 	{"use in a partition", advice{"RescindDoubleUse": "mode `strict`"}, useInAPartition},
 	{"checks in a partition", advice{"RescindQueueFilling": "repair the network"}, checksInAPartition},
 
+	{"total restart", advice{"RescindTotalRestart": "Restore a backup"}, totalRestart},
+	{"wrong seed", advice{
+		"RescindStartTimesDiffer": "the same seeds",
+		"RescindListProvisional":  "Correct `gossip.join`",
+	}, wrongSeed},
+	{"frozen majority", advice{"RescindMinority": "Restore contact"}, frozenMajority},
+	{"other lifetime", advice{"RescindLifetimesDiffer": "Finish the"}, otherLifetime},
+	{"other secret", advice{"RescindSecretsDiffer": "Roll back"}, otherSecret},
+
 	{"flipped bits", advice{"RescindMemoryCorrupted": "Restart the node"}, flippedBits},
 	{"bad memory", advice{"RescindDigestsDiverge": "Rebuild that node"}, badMemory},
 	{"slow disk", advice{

@@ -11,3 +11,7 @@ scrape_configs:
   - job_name: rescind
     static_configs:
       - targets: [node1:8080, node2:8080, node3:8080]
+  # Replicas come and go, so DNS lists them. The port is that of RESCIND_ADMIN_ADDR.
+  - job_name: replicas
+    dns_sd_configs:
+      - {names: [replica], type: A, port: 9000, refresh_interval: 10s}

@@ -684,3 +684,125 @@ tests:
       - expr: count(ALERTS{alertname="RescindEventsLost", alertstate="firing"})
         eval_time: 4m
         exp_samples: []
+  - name: RescindTotalRestart fires for half an hour, also beside an unready replica
+    interval: 1m
+    input_series:
+      - {series: 'rescind_list_start_timestamp_seconds{job="api",instance="a"}', values: '1x39 stale'}
+      - {series: 'rescind_ready{job="api",instance="a"}', values: '1x39 stale'}
+      - {series: 'rescind_list_start_timestamp_seconds{job="api",instance="b"}', values: '_x41 2450x40'}
+      - {series: 'rescind_ready{job="api",instance="b"}', values: '_x41 1x40'}
+      - {series: 'rescind_list_start_timestamp_seconds{job="api",instance="c"}', values: '_x41 0x40'}
+      - {series: 'rescind_ready{job="api",instance="c"}', values: '_x41 0x40'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindTotalRestart", alertstate="firing"})
+        eval_time: 39m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RescindTotalRestart", alertstate="firing"})
+        eval_time: 42m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: count(ALERTS{alertname="RescindTotalRestart", alertstate="firing"})
+        eval_time: 72m
+        exp_samples: []
+  - name: RescindStartTimesDiffer fires until the lists meet, and is no total restart
+    interval: 1m
+    input_series:
+      - {series: 'rescind_list_start_timestamp_seconds{job="api",instance="a"}', values: '0x50'}
+      - {series: 'rescind_ready{job="api",instance="a"}', values: '1x50'}
+      - {series: 'rescind_list_start_timestamp_seconds{job="api",instance="b"}', values: '_x41 2450x4 0x4'}
+      - {series: 'rescind_ready{job="api",instance="b"}', values: '_x41 1x9'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindStartTimesDiffer", alertstate="firing"})
+        eval_time: 42m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RescindStartTimesDiffer", alertstate="firing"})
+        eval_time: 44m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: count(ALERTS{alertname="RescindTotalRestart", alertstate="firing"})
+        eval_time: 44m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RescindStartTimesDiffer", alertstate="firing"})
+        eval_time: 47m
+        exp_samples: []
+  - name: RescindListProvisional fires once it lasts
+    interval: 1m
+    input_series:
+      - {series: 'rescind_list_provisional{job="api",instance="a"}', values: '1x20'}
+      - {series: 'rescind_list_provisional{job="api",instance="b"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindListProvisional", alertstate="firing"})
+        eval_time: 45s
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RescindListProvisional", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: RescindMinority fires once it lasts
+    interval: 1m
+    input_series:
+      - {series: 'rescind_minority{job="api",instance="a"}', values: '1x20'}
+      - {series: 'rescind_minority{job="api",instance="b"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindMinority", alertstate="firing"})
+        eval_time: 105s
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RescindMinority", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: RescindSecretsDiffer fires once it lasts
+    interval: 1m
+    input_series:
+      - {series: 'rescind_token_settings_differ{job="api",instance="a",setting="secret"}', values: '1x20'}
+      - {series: 'rescind_token_settings_differ{job="api",instance="b",setting="secret"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindSecretsDiffer", alertstate="firing"})
+        eval_time: 45s
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RescindSecretsDiffer", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: RescindLifetimesDiffer fires once it lasts
+    interval: 1m
+    input_series:
+      - {series: 'rescind_token_settings_differ{job="api",instance="a",setting="lifetime"}', values: '1x20'}
+      - {series: 'rescind_token_settings_differ{job="api",instance="b",setting="lifetime"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindLifetimesDiffer", alertstate="firing"})
+        eval_time: 885s
+        exp_samples: []
+      - expr: count(ALERTS{alertname="RescindLifetimesDiffer", alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: A healthy rollout of a new version and lifetime fires no alert
+    interval: 1m
+    input_series:
+      - {series: 'rescind_list_start_timestamp_seconds{job="api",instance="old1"}', values: '1x42 stale'}
+      - {series: 'rescind_ready{job="api",instance="old1"}', values: '1x41 0 stale'}
+      - {series: 'up{job="api",instance="old1"}', values: '1x42 0 stale'}
+      - {series: 'rescind_build_info{job="api",instance="old1",version="v1"}', values: '1x42 stale'}
+      - {series: 'rescind_config_hash{job="api",instance="old1"}', values: '7x42 stale'}
+      - {series: 'rescind_token_settings_differ{job="api",instance="old1",setting="lifetime"}', values: '0x39 1x2 stale'}
+      - {series: 'rescind_members{job="api",instance="old1",state="alive"}', values: '1x39 2x2 stale'}
+      - {series: 'rescind_list_start_timestamp_seconds{job="api",instance="old2"}', values: '1x45 stale'}
+      - {series: 'rescind_ready{job="api",instance="old2"}', values: '1x44 0 stale'}
+      - {series: 'up{job="api",instance="old2"}', values: '1x45 0 stale'}
+      - {series: 'rescind_build_info{job="api",instance="old2",version="v1"}', values: '1x45 stale'}
+      - {series: 'rescind_config_hash{job="api",instance="old2"}', values: '7x45 stale'}
+      - {series: 'rescind_token_settings_differ{job="api",instance="old2",setting="lifetime"}', values: '0x39 1x5 stale'}
+      - {series: 'rescind_members{job="api",instance="old2",state="alive"}', values: '1x39 2x5 stale'}
+      - {series: 'rescind_list_start_timestamp_seconds{job="api",instance="new1"}', values: '_x40 0 1x25'}
+      - {series: 'rescind_ready{job="api",instance="new1"}', values: '_x40 0 1x25'}
+      - {series: 'up{job="api",instance="new1"}', values: '_x40 1x26'}
+      - {series: 'rescind_build_info{job="api",instance="new1",version="v2"}', values: '_x40 1x26'}
+      - {series: 'rescind_config_hash{job="api",instance="new1"}', values: '_x40 8x26'}
+      - {series: 'rescind_token_settings_differ{job="api",instance="new1",setting="lifetime"}', values: '_x40 1x5 0x20'}
+      - {series: 'rescind_members{job="api",instance="new1",state="alive"}', values: '_x40 2x5 1x20'}
+      - {series: 'rescind_list_start_timestamp_seconds{job="api",instance="new2"}', values: '_x43 0 1x25'}
+      - {series: 'rescind_ready{job="api",instance="new2"}', values: '_x43 0 1x25'}
+      - {series: 'up{job="api",instance="new2"}', values: '_x43 1x26'}
+      - {series: 'rescind_build_info{job="api",instance="new2",version="v2"}', values: '_x43 1x26'}
+      - {series: 'rescind_config_hash{job="api",instance="new2"}', values: '_x43 8x26'}
+      - {series: 'rescind_token_settings_differ{job="api",instance="new2",setting="lifetime"}', values: '_x43 1x2 0x20'}
+      - {series: 'rescind_members{job="api",instance="new2",state="alive"}', values: '_x43 2x2 1x20'}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[25m])
+        eval_time: 62m
+        exp_samples: []

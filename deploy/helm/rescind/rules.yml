@@ -384,3 +384,58 @@ groups:
           description: "The receiver will never learn of these logouts."
           do: "End the affected sessions at the receiver. Raise events.queue-bytes, or fix what the receiver rejects."
           runbook_url: docs/runbooks.md#rescindeventslost
+      - alert: RescindTotalRestart
+        # A rollout copies the start time. A replica that has no list yet reports 0, so only ready ones count.
+        expr: 'time() - min by (job) (rescind_list_start_timestamp_seconds and on (job, instance) rescind_ready == 1) < 1800'
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicas of {{ $labels.job }} started a new list {{ $value | humanizeDuration }} ago"
+          description: "No replica with the earlier list was running. All older tokens get 401, and suspensions are forgotten."
+          do: "Restore a backup or repeat the suspensions. Then find out why all replicas stopped at once."
+          runbook_url: docs/runbooks.md#rescindtotalrestart
+      - alert: RescindStartTimesDiffer
+        expr: 'count by (job) (count_values by (job) ("start", rescind_list_start_timestamp_seconds and on (job, instance) rescind_ready == 1)) > 1'
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicas of {{ $labels.job }} hold {{ $value }} separate lists"
+          description: "Replicas that reach each other agree on one start time. These do not, so a logout at one may not hold at another."
+          do: "Compare 'rescind members' on two replicas. Give all the same seeds, cluster name and key, and open the gossip port."
+          runbook_url: docs/runbooks.md#rescindstarttimesdiffer
+      - alert: RescindListProvisional
+        expr: 'rescind_list_provisional == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} cannot tell whether other replicas run"
+          description: "Its seeds lead to no replica, or most addresses do not answer. It enforces its own logouts, but confirms none."
+          do: "Read the log, which names the seed. Correct gossip.join, or open the gossip port for UDP and TCP."
+          runbook_url: docs/runbooks.md#rescindlistprovisional
+      - alert: RescindMinority
+        expr: 'rescind_minority == 1'
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} is cut off from most replicas"
+          description: "It may accept tokens that the others have logged out, or answers 503 if checks.on-stale is reject."
+          do: "Repair the network. If the other replicas are gone for good, run 'rescind members forget' for each."
+          runbook_url: docs/runbooks.md#rescindminority
+      - alert: RescindSecretsDiffer
+        expr: 'rescind_token_settings_differ{setting="secret"} == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} shares no secret with another replica"
+          description: "Each replica answers the other's tokens with 401."
+          do: "Roll back, or list the other secret in guard.Config.OtherSecrets."
+          runbook_url: docs/runbooks.md#rescindsecretsdiffer
+      - alert: RescindLifetimesDiffer
+        expr: 'rescind_token_settings_differ{setting="lifetime"} == 1'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} has another maximum token lifetime than a peer"
+          description: "The node with the shorter lifetime refuses long-lived tokens. Logouts last for the longer one."
+          do: "Finish the rollout, or give all nodes the same guard.Config.Lifetime or tokens.max-lifetime."
+          runbook_url: docs/runbooks.md#rescindlifetimesdiffer
