@@ -3,6 +3,7 @@ package token
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"rescind"
@@ -20,7 +21,10 @@ type signedToken struct {
 	key    *jwks.Key // the key that verified the signature
 	claims claims
 
-	seenBefore bool // the signature was in the signatureCache
+	decoded atomic.Pointer[decodedClaims] // set at most once, by cache.keepDecoded
+
+	cheap  bool // the signature was an HMAC, or was in the signatureCache
+	cached bool // the token was offered to the cache, so other requests may share it
 }
 
 // current reports whether the issuer configuration and the key set that verified a are still in effect.
@@ -45,7 +49,7 @@ func (v *Verifier) authenticateSigned(trust *trust, raw string) (*signedToken, e
 	if err != nil {
 		return nil, err
 	}
-	h, err := parseHeader(c.header, v.config.MaxDepth)
+	h, err := v.headers.parse(c.header, v.config.MaxDepth)
 	if err != nil {
 		return nil, err
 	}
@@ -65,13 +69,13 @@ func (v *Verifier) authenticateSigned(trust *trust, raw string) (*signedToken, e
 	if alg == nil {
 		return nil, refuse(ErrAlgorithm, "algorithm", "the algorithm is not allowed for the issuer")
 	}
-	seenBefore := false
+	cheap := alg.Type == jwks.TypeSymmetric
 	findSigner := func(set *jwks.Set, candidates []*jwks.Key) *jwks.Key {
 		if key := v.signatures.signer(t, set, candidates, raw); key != nil {
-			seenBefore = true
+			cheap = true
 			return key
 		}
-		key := c.signer(alg, candidates)
+		key := t.macs.signer(c, alg, candidates)
 		if salt, cacheable := v.signatures.salt(t, set, key); cacheable {
 			v.signatures.add(salt.hash(raw), cl.exp, v.expiryCutoff())
 		}
@@ -81,9 +85,10 @@ func (v *Verifier) authenticateSigned(trust *trust, raw string) (*signedToken, e
 	if err != nil {
 		return nil, err
 	}
+	v.headers.remember(c.header, h)
 	a, err := v.newSignedToken(trust, c, h, cl, t, key, set)
 	if err == nil {
-		a.seenBefore = seenBefore
+		a.cheap = cheap
 	}
 	return a, err
 }

@@ -16,9 +16,9 @@ const (
 	// tokens, about one in expirySample entries is then expired. Redis expires its keys by sampling too.
 	expirySample = 4
 
-	// readmitEvery is how many hits in the signatureCache it takes, on average, to move a token back into a full
-	// cache. A busy token returns soon, while a million occasional ones do not pay for evicting each other.
-	readmitEvery = 32
+	// admitEvery is how many checks it takes, on average, to move a token into a full cache if its signature is cheap
+	// to check. A busy token enters soon, while a million occasional ones do not pay for evicting each other.
+	admitEvery = 32
 )
 
 // cache holds tokens whose signature has been verified. The map key is the whole token, so two tokens cannot collide.
@@ -142,16 +142,26 @@ func (c *cache) put(raw string, a *signedToken, cutoff rescind.Millis) {
 	s.bytes += size(raw, a)
 }
 
-// readmits reports whether to put a token back whose signature is cached anyway.
-func (c *cache) readmits(raw string) bool {
-	if c == nil {
-		return false
-	}
+// admits reports whether to cache a token whose signature is cheap to check.
+func (c *cache) admits(raw string) bool {
 	s := c.shard(raw)
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	hasSpace := len(s.seen) < s.limit && s.bytes < s.maxBytes/10*9
-	return hasSpace || rand.IntN(readmitEvery) == 0
+	return hasSpace || rand.IntN(admitEvery) == 0
+}
+
+// keepDecoded adds d to the entry a. If d does not fit, it adds an empty value, so that callers do not try again.
+func (c *cache) keepDecoded(a *signedToken, d decodedClaims) {
+	s := c.shard(a.raw)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.seen[a.raw] != a || s.bytes+d.bytes > s.maxBytes {
+		d = decodedClaims{}
+	}
+	if a.decoded.CompareAndSwap(nil, &d) {
+		s.bytes += d.bytes
+	}
 }
 
 // expiryCutoff returns the latest exp of tokens that are expired now.
@@ -196,5 +206,9 @@ func size(raw string, a *signedToken) int {
 	const entryBytes, stringBytes = 1100, 16
 	c := &a.claims
 	listed := cap(c.aud) + cap(c.sessionAud) + cap(c.scope) + cap(c.scp)
-	return entryBytes + len(raw) + 2*len(a.Verified.claims) + stringBytes*listed + a.names.size()
+	bytes := entryBytes + len(raw) + 2*len(a.Verified.claims) + stringBytes*listed + a.names.size()
+	if d := a.decoded.Load(); d != nil {
+		bytes += d.bytes
+	}
+	return bytes
 }

@@ -27,6 +27,38 @@ func TestCacheStats(t *testing.T) {
 	}
 }
 
+func TestCachedVerifyDoesNotAllocate(t *testing.T) {
+	key := newECKey()
+	for raw, issuer := range map[string]TrustedIssuer{
+		signHS(hsHeader, payload("")):                    hsIssuer(),
+		ecToken(t, key, payload(`"jti":"ab","sid":"c"`)): ecIssuer("a", key),
+	} {
+		v := newVerifier(t, newNode(atEpoch), nil, issuer)
+		must(v.Verify(raw))
+		if allocs := testing.AllocsPerRun(100, func() { v.Verify(raw) }); allocs != 0 {
+			t.Errorf("%v: %v allocations", issuer.Algorithms, allocs)
+		}
+	}
+}
+
+func TestFullCacheAdmitsBusyHMACTokensAndFewOthers(t *testing.T) {
+	v := newVerifier(t, nil, func(c *VerifierConfig) { c.CacheTokens = cacheShards }, hsIssuer())
+	admitted := 0
+	for i := range 1000 {
+		raw := signHS(hsHeader, payload(fmt.Sprintf(`"n":%d`, i)))
+		if must(v.Verify(raw)); v.cache.get(raw) != nil {
+			admitted++
+		}
+	}
+	busy := signHS(hsHeader, payload(""))
+	for range 50 * admitEvery {
+		must(v.Verify(busy))
+	}
+	if hasBusy := v.cache.get(busy) != nil; admitted > 200 || !hasBusy {
+		t.Errorf("admitted %d of 1000 occasional tokens; admitted the busy token: %t", admitted, hasBusy)
+	}
+}
+
 // Shards that share a cache line would slow each other down.
 func TestShardsHaveCacheLinesOfTheirOwn(t *testing.T) {
 	if size := unsafe.Sizeof(shard{}); size%64 != 0 {

@@ -41,7 +41,7 @@ func (v *Verifier) authenticateEncrypted(trust *trust, raw string) (*signedToken
 	if err := d.checkReplicated(a, v.config.MaxDepth); err != nil {
 		return nil, err
 	}
-	a.seenBefore = false // only the cache of whole tokens saves the decryption
+	a.cheap = false // only the cache of whole tokens saves the decryption
 	return a, nil
 }
 

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	jsonv1 "github.com/go-json-experiment/json/v1"
@@ -45,12 +47,15 @@ func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, e
 	return verified.jwtToken(raw, claims), nil
 }
 
-// ClaimsAs returns the claims of v as a C, a struct with json tags or a map.
-func ClaimsAs[C any](v *Verified) (C, error) {
-	var c C
-	err := v.Decode(&c)
-	return c, err
-}
+// wholeSeconds decodes the usual jwt.NumericDate without its UnmarshalJSON, which starts a JSON decoder for each date.
+var wholeSeconds = json.WithUnmarshalers(json.UnmarshalFunc(func(value []byte, date *jwt.NumericDate) error {
+	seconds, err := strconv.ParseUint(string(value), 10, 53) // UnmarshalJSON rounds larger numbers.
+	if err != nil {
+		return date.UnmarshalJSON(value)
+	}
+	*date = *jwt.NewNumericDate(time.Unix(int64(seconds), 0))
+	return nil
+}))
 
 // jwtToken converts a verified token to golang-jwt's type. For an encrypted token, the header holds only alg.
 func (v *Verified) jwtToken(raw string, claims jwt.Claims) *jwt.Token {

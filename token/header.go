@@ -1,7 +1,10 @@
 package token
 
 import (
+	"bytes"
 	"errors"
+	"math/rand/v2"
+	"sync/atomic"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -46,6 +49,28 @@ func parseHeader(raw []byte, maxDepth int) (header, error) {
 		return header{}, refuseClaim(ErrAlgorithm, "header", "alg", "the header names no algorithm", wantAlgorithm)
 	}
 	return h, nil
+}
+
+// headerCache holds the header of one authentic token, because the tokens of a key all have the same header.
+type headerCache struct{ last atomic.Pointer[parsedHeader] }
+
+type parsedHeader struct {
+	header
+	raw []byte
+}
+
+func (c *headerCache) parse(raw []byte, maxDepth int) (header, error) {
+	if last := c.last.Load(); last != nil && bytes.Equal(last.raw, raw) {
+		return last.header, nil
+	}
+	return parseHeader(raw, maxDepth)
+}
+
+// remember seldom replaces a header, so that the tokens of several keys do not contend for the entry.
+func (c *headerCache) remember(raw []byte, h header) {
+	if last := c.last.Load(); last == nil || !bytes.Equal(last.raw, raw) && rand.IntN(admitEvery) == 0 {
+		c.last.Store(&parsedHeader{h, raw})
+	}
 }
 
 func (h *header) read(name string, dec *jsontext.Decoder) (err error) {

@@ -54,14 +54,25 @@ type Holder struct {
 // HolderOf returns the Holder for r. Do not use it behind a proxy that terminates TLS or rewrites the path: r's URL
 // then differs from the one in the proof, and the certificate is the proxy's.
 func HolderOf(r *http.Request) Holder {
-	scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	return Holder{
-		Scheme:      scheme,
-		Proofs:      r.Header["Dpop"],
-		Method:      r.Method,
-		URL:         &url.URL{Host: r.Host, Path: r.URL.Path, RawPath: r.URL.RawPath},
-		Certificate: peerCertificate(r.TLS),
+	h := holderOf(r)
+	h.URL = targetOf(r)
+	return h
+}
+
+// holderOf is HolderOf, but allocates the URL only if r has a proof to compare it with.
+func holderOf(r *http.Request) Holder {
+	h := Holder{Proofs: r.Header["Dpop"], Method: r.Method, Certificate: peerCertificate(r.TLS)}
+	if values := r.Header["Authorization"]; len(values) > 0 {
+		h.Scheme, _, _ = strings.Cut(values[0], " ")
 	}
+	if len(h.Proofs) > 0 {
+		h.URL = targetOf(r)
+	}
+	return h
+}
+
+func targetOf(r *http.Request) *url.URL {
+	return &url.URL{Host: r.Host, Path: r.URL.Path, RawPath: r.URL.RawPath}
 }
 
 func peerCertificate(s *tls.ConnectionState) []byte {

@@ -182,7 +182,7 @@ func (m *middleware) admit(r *http.Request) (*Verified, error) {
 		return nil, err
 	}
 	fresh := m.fresh.Tighten(r.Header[VersionHeader], r.Header[MaxStalenessHeader])
-	verified, err := m.verifier.verifyHeld(r.Context(), found.Token, fresh, HolderOf(r), m.options)
+	verified, err := m.verifier.verifyHeld(r.Context(), found.Token, fresh, holderOf(r), m.options)
 	if err == nil {
 		err = m.verifier.VerifyOthers(r.Context(), found.Others, fresh)
 	}
@@ -197,7 +197,7 @@ func (m *middleware) admit(r *http.Request) (*Verified, error) {
 // ErrRequest if there are several headers, because servers disagree on which one to use. It ignores tokens in the
 // query and the body.
 func Bearer(r *http.Request) (string, error) {
-	return BearerOf(r.Header.Values("Authorization"))
+	return BearerOf(r.Header["Authorization"])
 }
 
 // BearerOf is like Bearer, but takes the values of the Authorization header, for example from gRPC metadata.
@@ -224,6 +224,5 @@ func ClaimsFrom[T any](ctx context.Context) (claims T, err error) {
 	if !ok {
 		return claims, errors.Join(errors.New("token: the request did not pass the middleware"), ErrNoToken)
 	}
-	err = v.Decode(&claims)
-	return claims, err
+	return ClaimsAs[T](v)
 }

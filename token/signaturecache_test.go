@@ -92,8 +92,8 @@ func TestRememberedSignatureAmongSeveralKeys(t *testing.T) {
 	v := newVerifier(t, nil, signatureCacheOnly, issuer)
 	raw := sign(t, "ES256", key, `{"alg":"ES256"}`, payload(""))
 	first, again := must(v.authenticate(raw)), must(v.authenticate(raw))
-	if first.seenBefore || !again.seenBefore || first.key != again.key {
-		t.Errorf("seen before: %t, then %t; same key: %t", first.seenBefore, again.seenBefore, first.key == again.key)
+	if first.cheap || !again.cheap || first.key != again.key {
+		t.Errorf("seen before: %t, then %t; same key: %t", first.cheap, again.cheap, first.key == again.key)
 	}
 }
 
@@ -160,7 +160,7 @@ func TestBusyTokenReturnsToAFullCache(t *testing.T) {
 	for i := 0; v.cache.get(busy) != nil; i++ {
 		must(v.Verify(ecToken(t, key, payload(fmt.Sprintf(`"jti":"%d"`, i)))))
 	}
-	for range 50 * readmitEvery {
+	for range 50 * admitEvery {
 		must(v.Verify(busy))
 	}
 	if v.cache.get(busy) == nil {
@@ -176,8 +176,8 @@ func TestEncryptedTokenAlwaysReturnsToTheCache(t *testing.T) {
 	v := newVerifier(t, nil, signatureCacheOnly, issuer)
 	raw := encryptDir(t, ecToken(t, key, payload("")), nil)
 	must(v.authenticate(raw))
-	if again := must(v.authenticate(raw)); again.seenBefore || v.CacheStats().SignatureHits != 1 {
-		t.Errorf("seen before: %t; %+v", again.seenBefore, v.CacheStats())
+	if again := must(v.authenticate(raw)); again.cheap || v.CacheStats().SignatureHits != 1 {
+		t.Errorf("seen before: %t; %+v", again.cheap, v.CacheStats())
 	}
 }
 
@@ -276,7 +276,7 @@ func TestRememberedSignatureOfADroppedKey(t *testing.T) {
 	key := keys.Signer(rescind.MillisOf(epoch))
 	raw := must(key.Sign("JWT", jsontext.Value(payload(""))))
 	must(v.Verify(raw))
-	if !must(v.authenticate(raw)).seenBefore {
+	if !must(v.authenticate(raw)).cheap {
 		t.Fatal("the signature is not remembered")
 	}
 	wantError(t, keys.Drop(key.ID(), epoch), nil)

@@ -38,6 +38,7 @@ type trusted struct {
 	holdings    HoldingsChecker // the verifier's Checker if it is one, or nil
 
 	salts atomic.Pointer[keySalts] // kept for signatureCache
+	macs  macPool
 
 	replaced atomic.Bool // set by SetIssuers; it invalidates the issuer's entries in the token cache
 }

@@ -100,7 +100,7 @@ func (v *Verified) Claims() []byte { return v.claims }
 // Decode stores the claims in the value that dst points to, by the rules of
 // encoding/json/v2: names are case-sensitive. The error matches ErrClaims and
 // names the claim, but not its value.
-func (v *Verified) Decode(dst any) error { return v.decode(dst) }
+func (v *Verified) Decode(dst any) error { return v.decode(dst, wholeSeconds) }
 
 func (v *Verified) decode(dst any, options ...json.Options) error {
 	err := json.Unmarshal(v.claims, dst, options...)

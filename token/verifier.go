@@ -23,6 +23,7 @@ type Verifier struct {
 	trust      atomic.Pointer[trust]
 	cache      *cache
 	signatures *signatureCache
+	headers    headerCache
 
 	mu      sync.Mutex // held while the issuers are replaced
 	closed  bool
@@ -303,9 +304,10 @@ type verifyOptions struct {
 }
 
 func (v *Verifier) verify(raw string, r verifyOptions) (*Verified, error) {
-	return v.verifyInto(new(Verified), raw, r)
+	return v.verifyInto(nil, raw, r)
 }
 
+// verifyInto stores the result in verified, or in memory of its own choice if verified is nil.
 func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (*Verified, error) {
 	a := v.cache.get(raw)
 	if a == nil {
@@ -315,8 +317,13 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 			return nil, err
 		}
 		a.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
-		if !a.seenBefore || v.cache.readmits(raw) {
+		if a.cached = v.cache != nil && (!a.cheap || v.cache.admits(raw)); a.cached {
 			v.cache.put(a.raw, a, v.expiryCutoff())
+		}
+	}
+	if verified == nil {
+		if verified = &a.Verified; a.cached { // Only a token that other requests share needs a copy.
+			verified = new(Verified)
 		}
 	}
 	return v.accept(verified, a, r)

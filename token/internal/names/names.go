@@ -75,6 +75,7 @@ func ProofID(thumbprint, jti string) string { return Derived("proof\x00" + thumb
 
 // Derived returns the ID that stands for name. No jti has this form.
 func Derived(name string) string {
-	sum := sha256.Sum256([]byte(name))
-	return rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])
+	var buffer [512]byte // keeps all but the result off the heap
+	sum := sha256.Sum256(append(buffer[:0], name...))
+	return string(base64.RawURLEncoding.AppendEncode(append(buffer[:0], rescind.DerivedIDPrefix...), sum[:]))
 }

@@ -1,6 +1,7 @@
 package strict
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -19,11 +20,12 @@ func ReadClaims(
 ) error {
 	var seen uint64 // Bit i is set once registered[i] has occurred in any spelling.
 	return ReadObject(raw, maxDepth, nil, func(name string, dec *jsontext.Decoder) error {
-		for i, known := range registered {
-			if !strings.EqualFold(name, known) {
-				continue
-			}
-			switch {
+		i := slices.Index(registered, name)
+		if i < 0 {
+			i = slices.IndexFunc(registered, func(known string) bool { return strings.EqualFold(name, known) })
+		}
+		if i >= 0 {
+			switch known := registered[i]; {
 			case seen&(1<<i) != 0:
 				return &spellingError{name, "a second spelling of " + known + ", in another letter case"}
 			case len(name) != len(known):

@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
@@ -100,21 +99,32 @@ func ClaimText(value jsontext.Value) string {
 	return string(text)
 }
 
+// findMember returns a copy of the named member, or nil if object lacks it or is not a valid JSON object.
+func findMember(object jsontext.Value, name string) (found jsontext.Value) {
+	err := ReadObject(object, len(object), nil, func(member string, dec *jsontext.Decoder) error {
+		value, err := dec.ReadValue()
+		if member == name {
+			found = value.Clone()
+		}
+		return err
+	})
+	if err != nil {
+		return nil
+	}
+	return found
+}
+
 // FindClaim returns the member of object at path, or nil. Dots in path lead into nested objects. Names may contain dots
 // too, as https://example.com/session does, so Find tries the whole path as a name first.
 func FindClaim(object jsontext.Value, path string) jsontext.Value {
-	var members map[string]jsontext.Value
-	if object.Kind() != jsontext.KindBeginObject || json.Unmarshal(object, &members) != nil {
-		return nil
-	}
-	if value, ok := members[path]; ok {
+	if value := findMember(object, path); value != nil {
 		return value
 	}
 	for i, c := range path {
 		if c != '.' {
 			continue
 		}
-		if inner := members[path[:i]]; inner != nil {
+		if inner := findMember(object, path[:i]); inner != nil {
 			if value := FindClaim(inner, path[i+1:]); value != nil {
 				return value
 			}

@@ -35,6 +35,9 @@ func ParseNumericDate(text string) (rescind.Millis, error) {
 	if err != nil || seconds > MaxNumericDate {
 		return 0, ErrJSON
 	}
+	if fraction == "" {
+		return rescind.Millis(seconds * 1000), nil
+	}
 	if strings.Trim(fraction, "0123456789") != "" {
 		return 0, ErrJSON
 	}

@@ -42,10 +42,13 @@ func ReadObject(raw []byte, maxDepth int, known []string, member func(name strin
 	if t, err := dec.ReadToken(); err != nil || t.Kind() != '{' {
 		return ErrJSON
 	}
-	for dec.PeekKind() != '}' {
+	for {
 		t, err := dec.ReadToken()
 		if err != nil {
 			return ErrJSON
+		}
+		if t.Kind() == '}' {
+			break
 		}
 		name := t.String()
 		if CaseVariant(name, known) {
@@ -54,9 +57,6 @@ func ReadObject(raw []byte, maxDepth int, known []string, member func(name strin
 		if err := member(name, dec); err != nil {
 			return err
 		}
-	}
-	if _, err := dec.ReadToken(); err != nil {
-		return ErrJSON
 	}
 	if _, err := dec.ReadToken(); err != io.EOF {
 		return ErrJSON
@@ -83,6 +83,9 @@ func CaseVariant(name string, known []string) bool {
 // tooDeep reports whether raw nests deeper than limit. The result is arbitrary for invalid JSON, which the decoder
 // refuses later.
 func tooDeep(raw []byte, limit int) bool {
+	if bytes.Count(raw, []byte("{"))+bytes.Count(raw, []byte("[")) <= limit {
+		return false
+	}
 	depth, inString := 0, false
 	for i := 0; i < len(raw); i++ {
 		switch c := raw[i]; {

@@ -1,0 +1,112 @@
+//go:build unix
+
+package guard_test
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	mathrand "math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/cluster"
+	"rescind/guard"
+	"rescind/token"
+)
+
+type userClaims struct {
+	User    string `json:"sub"`
+	Session string `json:"sid"`
+}
+
+type registeredClaims struct {
+	jwt.RegisteredClaims
+	Session string `json:"sid"`
+}
+
+// BenchmarkProtect compares Protect and a handler that calls ClaimsFrom with the usual middleware for golang-jwt, which
+// checks no revocations. The two take turns and are charged CPU time, so the ratio holds on a busy machine.
+func BenchmarkProtect(b *testing.B) {
+	for _, users := range []int{1000, 100_000} {
+		headers := make([]string, users)
+		for i := range headers {
+			headers[i] = "Bearer " + mint(claims{"sub": fmt.Sprint("user-", i), "sid": rand.Text()})
+		}
+		b.Run(fmt.Sprint(users, "/struct"), func(b *testing.B) {
+			compareProtect[userClaims](b, headers, func() jwt.Claims { return new(registeredClaims) })
+		})
+		b.Run(fmt.Sprint(users, "/RegisteredClaims"), func(b *testing.B) {
+			compareProtect[registeredClaims](b, headers, func() jwt.Claims { return new(registeredClaims) })
+		})
+		b.Run(fmt.Sprint(users, "/MapClaims"), func(b *testing.B) {
+			compareProtect[claims](b, headers, func() jwt.Claims { return claims{} })
+		})
+	}
+}
+
+func compareProtect[C any](b *testing.B, headers []string, newClaims func() jwt.Claims) {
+	log := slog.New(slog.DiscardHandler)
+	node := must(cluster.Open(b.Context(), cluster.Config{DataDir: b.TempDir(), Logger: log}))
+	defer node.Close()
+	g := must(guard.New(b.Context(), node, guard.Config{Secret: secret, Lifetime: lifetime, Logger: log}))
+	defer g.Close()
+	ours := g.Protect(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		must(token.ClaimsFrom[C](r.Context()))
+	}))
+	theirs := protectByGolangJWT(newClaims, func(_ http.ResponseWriter, r *http.Request) {
+		_ = r.Context().Value(parsedClaims{}).(jwt.Claims)
+	})
+	serveAll(b, ours, headers)
+	var ourTime, theirTime float64
+	turn := make([]string, 2000)
+	for b.Loop() {
+		for i := range turn {
+			turn[i] = strings.Clone(headers[mathrand.IntN(len(headers))])
+		}
+		ourTime += serveAll(b, ours, turn)
+		theirTime += serveAll(b, theirs, turn)
+	}
+	b.ReportMetric(ourTime/float64(b.N*len(turn)), "ns/op")
+	b.ReportMetric(theirTime/float64(b.N*len(turn)), "golang-jwt-ns/op")
+	b.ReportMetric(theirTime/ourTime, "times-as-fast")
+}
+
+type parsedClaims struct{}
+
+func protectByGolangJWT(newClaims func() jwt.Claims, next http.HandlerFunc) http.HandlerFunc {
+	parser := jwt.NewParser(jwt.WithValidMethods([]string{"HS256"}))
+	key := func(*jwt.Token) (any, error) { return secret, nil }
+	return func(w http.ResponseWriter, r *http.Request) {
+		raw := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		parsed := must(parser.ParseWithClaims(raw, newClaims(), key))
+		next(w, r.WithContext(context.WithValue(r.Context(), parsedClaims{}, parsed.Claims)))
+	}
+}
+
+// serveAll serves a request for each Authorization header, and returns the nanoseconds of CPU time that this took.
+func serveAll(b *testing.B, h http.Handler, headers []string) float64 {
+	w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
+	start := cpuTime(b)
+	for i := range headers {
+		r.Header["Authorization"] = headers[i : i+1]
+		if h.ServeHTTP(w, r); w.Code != http.StatusOK {
+			b.Fatal(w.Code, w.Body)
+		}
+	}
+	return cpuTime(b) - start
+}
+
+func cpuTime(b *testing.B) float64 {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return float64(usage.Utime.Nano() + usage.Stime.Nano())
+}

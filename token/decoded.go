@@ -1,0 +1,140 @@
+package token
+
+// This file spares a cached token the decoding of its claims. The cache keeps one decoded value, which no caller ever
+// sees, and each caller gets a deep copy of it.
+
+import (
+	"encoding"
+	"reflect"
+	"slices"
+	"sync"
+
+	"github.com/go-json-experiment/json"
+	"github.com/golang-jwt/jwt/v5"
+)
+
+// decodedClaims holds a token's claims in the first type that a caller has asked for. It is immutable.
+type decodedClaims struct {
+	value any // a pointer to the claims, or nil if the cache cannot keep them
+	bytes int // the approximate memory of value
+}
+
+// ClaimsAs returns the claims of v as a C, a struct with json tags or a map. The caller may change the result.
+func ClaimsAs[C any](v *Verified) (C, error) {
+	var c C
+	a := v.signed
+	if a == nil || !a.cached {
+		err := v.Decode(&c)
+		return c, err
+	}
+	kept := a.decoded.Load()
+	if kept != nil {
+		if original, ok := kept.value.(*C); ok {
+			c = *original
+			unshare(reflect.ValueOf(&c).Elem())
+			return c, nil
+		}
+	}
+	err := v.Decode(&c)
+	if err == nil && kept == nil && isCopyable(reflect.TypeFor[C]()) {
+		original := &c
+		bytes := unshare(reflect.ValueOf(&original).Elem()) + len(v.claims) // The text is the bound for the strings.
+		v.verifier.cache.keepDecoded(a, decodedClaims{original, bytes})
+	}
+	return c, err
+}
+
+var copyableTypes sync.Map // holds the result of isCopyable for each reflect.Type
+
+// isCopyable reports whether unshare turns a decoded t into what a second decoding would give.
+func isCopyable(t reflect.Type) bool {
+	known, ok := copyableTypes.Load(t)
+	if !ok {
+		known, _ = copyableTypes.LoadOrStore(t, isPlain(t, nil))
+	}
+	return known.(bool)
+}
+
+// isPlain is isCopyable for a type within the types in outer. It refuses an application's type that decodes itself,
+// because such a type may have hidden references, or depend on more than the token.
+func isPlain(t reflect.Type, outer []reflect.Type) bool {
+	if t == reflect.TypeFor[jwt.NumericDate]() || t == reflect.TypeFor[jwt.ClaimStrings]() || slices.Contains(outer, t) {
+		return true
+	}
+	if slices.ContainsFunc(unmarshalers, reflect.PointerTo(t).Implements) {
+		return false
+	}
+	switch t.Kind() {
+	case reflect.Struct:
+		for field := range t.Fields() {
+			if !isPlain(field.Type, append(outer, t)) {
+				return false
+			}
+		}
+	case reflect.Pointer, reflect.Slice:
+		return isPlain(t.Elem(), append(outer, t))
+	case reflect.Map:
+		return t.ConvertibleTo(objectType)
+	case reflect.Array:
+		return false
+	}
+	return true
+}
+
+var (
+	objectType   = reflect.TypeFor[map[string]any]()
+	unmarshalers = []reflect.Type{
+		reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[json.UnmarshalerFrom](),
+		reflect.TypeFor[encoding.TextUnmarshaler](),
+	}
+)
+
+// unshare replaces everything mutable that v refers to with a copy, and returns the approximate size of the copies.
+func unshare(v reflect.Value) (bytes int) {
+	switch kind := v.Kind(); {
+	case kind == reflect.Struct:
+		for i := range v.NumField() {
+			bytes += unshare(v.Field(i))
+		}
+	case !v.CanSet(): // The decoder cannot set this field either.
+	case kind == reflect.Pointer && !v.IsNil():
+		copied := reflect.New(v.Type().Elem())
+		copied.Elem().Set(v.Elem())
+		v.Set(copied)
+		bytes = int(v.Type().Elem().Size()) + unshare(v.Elem())
+	case kind == reflect.Slice && !v.IsNil():
+		copied := reflect.MakeSlice(v.Type(), v.Len(), v.Len())
+		reflect.Copy(copied, v)
+		v.Set(copied)
+		for i := range v.Len() {
+			bytes += int(v.Type().Elem().Size()) + unshare(v.Index(i))
+		}
+	case kind == reflect.Map && !v.IsNil():
+		v.Set(reflect.ValueOf(cloneJSON(v.Convert(objectType).Interface(), &bytes)))
+	case kind == reflect.Interface && !v.IsNil():
+		v.Set(reflect.ValueOf(cloneJSON(v.Interface(), &bytes)))
+	}
+	return bytes
+}
+
+// cloneJSON returns a deep copy of what the decoder stores in an interface, and adds its approximate size to bytes.
+func cloneJSON(value any, bytes *int) any {
+	const valueBytes, mapBytes, memberBytes = 48, 336, 64
+	*bytes += valueBytes
+	switch value := value.(type) {
+	case map[string]any:
+		*bytes += mapBytes + memberBytes*len(value)
+		copied := make(map[string]any, len(value))
+		for name, member := range value {
+			copied[name] = cloneJSON(member, bytes)
+		}
+		return copied
+	case []any:
+		copied := make([]any, len(value))
+		for i, element := range value {
+			copied[i] = cloneJSON(element, bytes)
+		}
+		return copied
+	}
+	return value
+}

@@ -1,0 +1,57 @@
+package token
+
+import (
+	"crypto"
+	"crypto/hmac"
+	"hash"
+	"sync"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/token/jwks"
+)
+
+// macPool reuses keyed HMAC states, because setting one up costs more than hashing a token. It serves one trusted
+// issuer, whose secrets never change. The zero value is ready for use.
+type macPool struct{ pool sync.Pool }
+
+type macStates struct {
+	byKey  map[macKey]hash.Hash
+	buffer []byte
+}
+
+type macKey struct {
+	key  *jwks.Key
+	hash crypto.Hash
+}
+
+// signer has the same result as c.signer.
+func (p *macPool) signer(c compact, alg *jwks.Algorithm, keys []*jwks.Key) *jwks.Key {
+	method, isHMAC := alg.Method.(*jwt.SigningMethodHMAC)
+	if !isHMAC {
+		return c.signer(alg, keys)
+	}
+	s, ok := p.pool.Get().(*macStates)
+	if !ok {
+		s = &macStates{byKey: make(map[macKey]hash.Hash)}
+	}
+	defer p.pool.Put(s)
+	for _, key := range keys {
+		secret, isSecret := key.Public.([]byte)
+		if !isSecret {
+			continue
+		}
+		mac := s.byKey[macKey{key, method.Hash}]
+		if mac == nil {
+			mac = hmac.New(method.Hash.New, secret)
+			s.byKey[macKey{key, method.Hash}] = mac
+		}
+		s.buffer = append(s.buffer[:0], c.signingInput...)
+		mac.Reset()
+		mac.Write(s.buffer)
+		if hmac.Equal(mac.Sum(s.buffer[:0]), c.signature) {
+			return key
+		}
+	}
+	return nil
+}
