@@ -47,6 +47,9 @@ func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 	if dependsOnMembers(ack) && !g.state.isReady() && g.expectsPeers {
 		w.need = g.countOnceReady(ack)
 	}
+	if enough := w.need; ack != rescind.AckLocal && !g.state.traits.sharedStorage {
+		w.need = func(w *ackWaiter) bool { return enough(w) && (w.inMemory == 0 || g.hasEnoughDisks(w, ack)) }
+	}
 	minPeers := 0
 	if ack == rescind.AckMajority {
 		minPeers = g.seedMajority
@@ -56,6 +59,21 @@ func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 	}
 	enough := w.need
 	w.need = func(w *ackWaiter) bool { return g.blockedBy(ack) == "" && len(w.by) >= minPeers && enough(w) }
+}
+
+// hasEnoughDisks reports whether the level ack is also met without the replicas in memory.
+func (g ackGate) hasEnoughDisks(w *ackWaiter, ack rescind.Ack) bool {
+	disks := len(w.by) - w.inMemory
+	if !dependsOnMembers(ack) {
+		return disks >= int(ack)
+	}
+	v, others := g.state.latest(), 0
+	for _, m := range v.members {
+		if v.counts(m) && !m.InMemory {
+			others++
+		}
+	}
+	return ack == rescind.AckAll || disks >= (others+1)/2
 }
 
 // countOnceReady returns a function that reports whether enough peers have acknowledged a record for ack=all or

@@ -24,12 +24,13 @@ type ackWaiter struct {
 	// until ackWaiter.stored has been closed.
 	confirmed chan struct{}
 
-	mu      sync.Mutex               // This mutex guards the fields below.
-	seq     uint64                   // The sequence number that this node gave the record, or 0 until it has one.
-	done    bool                     // The wait is over: the record is confirmed, or the caller gave up.
-	by      []rescind.NodeAck        // The peers' acknowledgements that have arrived so far.
-	origins []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
-	missing map[gossip.Origin]string // The names of the members that have not acknowledged yet.
+	mu       sync.Mutex               // This mutex guards the fields below.
+	seq      uint64                   // The sequence number that this node gave the record, or 0 until it has one.
+	done     bool                     // The wait is over: the record is confirmed, or the caller gave up.
+	by       []rescind.NodeAck        // The peers' acknowledgements that have arrived so far.
+	origins  []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
+	inMemory int                      // How many of those peers have no storage.
+	missing  map[gossip.Origin]string // The names of the members that have not acknowledged yet.
 	// static is true if Config.Members is set. A configured member that has never been reached has no known ID, so the
 	// map ackWaiter.missing lists it under a placeholder ID.
 	static bool
@@ -287,6 +288,9 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
 		return w.done
 	}
 	w.origins = append(w.origins, a.Origin)
+	if a.InMemory {
+		w.inMemory++
+	}
 	w.by = append(w.by, rescind.NodeAck{Node: a.Name, After: now.Sub(w.start)})
 	delete(w.missing, a.Origin)
 	if w.static {

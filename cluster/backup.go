@@ -3,6 +3,7 @@ package cluster
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"time"
 
@@ -41,6 +42,9 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	v := n.state.latest()
 	if v == nil || n.InMemory() && !v.synced {
 		return 0, rescind.ErrNotReady
+	}
+	if n.InMemory() && (v.count.Provisional || v.count.AwaitsOlderList) {
+		return 0, fmt.Errorf("%w: the list is provisional, or an older list may still appear", rescind.ErrNotReady)
 	}
 	sealer, check, err := n.cfg.backupSeal(false)
 	if err != nil {

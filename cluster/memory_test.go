@@ -218,26 +218,6 @@ func TestTwoListsMeet(t *testing.T) {
 	r.refused(late.ID)
 }
 
-func TestStoresRefuseEachOther(t *testing.T) {
-	t.Parallel()
-	r := newReplicas(t, 1, true, false)
-	replica := r.nodes[0]
-	withDisk, err := Start(Config{
-		Name: "with a disk", DataDir: t.TempDir(), Bootstrap: true, Logger: quiet,
-		Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{replica.GossipAddr()}},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer withDisk.Close()
-	for _, n := range []*Node{replica, withDisk} {
-		fixtures.Eventually(t, "the reason", func() bool { return Has(n.Status().Reasons, ReasonOtherStore) })
-		if s := n.Status(); len(s.Members) != 0 || s.Ready != (n == replica) {
-			t.Errorf("%s: ready %v, members %v", s.Name, s.Ready, s.Members)
-		}
-	}
-}
-
 func TestTokensOlderThanTheList(t *testing.T) {
 	t.Parallel()
 	var ahead atomic.Int64

@@ -166,6 +166,9 @@ func (n *Node) assemble() {
 				own: cfg.tokenSettings(), remember: cfg.RememberLifetime, state: n.state, replica: n.replica,
 				writer: n.writer, log: n.log, due: make(chan struct{}, 1), warnAt: map[ReasonKind]time.Duration{},
 			},
+			takeover: &takeover{cfg: cfg, state: n.state, network: n.network, log: n.log, store: gossip.Store{
+				IsReady: n.life.hasBeenReady, StartRecords: n.startRecords, StoredStart: n.replica.StoredStart,
+			}},
 			upgrade: upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},
 		},
 	}
@@ -224,6 +227,7 @@ func (n *Node) run(ctx context.Context) {
 	if m, ok := n.mode.(*memoryMode); ok && n.state.traits.hasPeers {
 		workers.Go(func() { m.surveyor.run(ctx) })
 	}
+	workers.Go(func() { n.loop.publisher.takeover.search(ctx) })
 	workers.Go(func() { n.records.sweep(ctx) })
 	workers.Go(func() { n.loop.publisher.tokens.run(ctx, n.Ready()) })
 	workers.Go(func() { n.pauses.Run(ctx) })

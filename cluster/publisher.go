@@ -16,23 +16,22 @@ import (
 // the revocation set and the feed to the followers. Next, the view that accounts for those records is published. Only
 // then does the node become ready.
 type publisher struct {
-	life    *lifecycle
-	state   *nodeState
-	mode    mode
-	set     *filter.Set
-	replica *replica.Replica
-	acks    *ackTracker
-	feed    *followerFeed
-	monitor *monitor
-	tokens  *tokenComparer
-	log     *slog.Logger
-	upgrade upgradeGate
+	life     *lifecycle
+	state    *nodeState
+	mode     mode
+	set      *filter.Set
+	replica  *replica.Replica
+	acks     *ackTracker
+	feed     *followerFeed
+	monitor  *monitor
+	tokens   *tokenComparer
+	log      *slog.Logger
+	upgrade  upgradeGate
+	takeover *takeover
 
 	// lastEcho is when a peer last confirmed a heartbeat of this node. Until the first confirmation, lastEcho is the
 	// time at which the first view was published.
 	lastEcho time.Duration
-
-	loggedOtherStore bool // The node that is refused because of its store has been logged.
 }
 
 // publish takes a snapshot (view) of the protocol core, makes it visible to other goroutines, and returns it. The
@@ -73,9 +72,11 @@ func (p *publisher) publish(core *gossip.Core) *view {
 		// set.Loaded builds the Bloom filter, which takes milliseconds. Call it before publishing v, so that there is
 		// no delay between publishing v and marking the node ready.
 		p.set.Loaded()
+		p.takeover.warnIfEmpty(p.set.Len())
 	}
-	if v.listStart = max(v.listStart, p.replica.StoredStart()); v.listStart != 0 {
-		p.replica.SetListStart(v.listStart, v.count != nil && v.count.AwaitsOlderList, p.state.now())
+	stored := p.replica.StoredStart()
+	if v.listStart = max(v.listStart, stored); v.listStart != 0 {
+		p.replica.SetListStart(v.listStart, v.listStart > stored && v.count.AwaitsOlderList, p.state.now())
 	}
 	p.feed.describe(v)
 	p.publishPositions(core, v)
@@ -114,8 +115,8 @@ func (p *publisher) trackEchoes(now time.Duration, members []gossip.Member) time
 }
 
 // decideReady reports whether the node may be ready, and returns the reasons to show in Status. Normally p.mode makes
-// the decision. The exception is upgradeGate, which keeps the node unready while peers still run Rescind's first
-// release. Only upgradeGate can make a ready node unready.
+// the decision. The exceptions are upgradeGate, which keeps the node unready while peers still run Rescind's first
+// release, and takeover. Only upgradeGate can make a ready node unready.
 func (p *publisher) decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool) {
 	wasReady := p.life.hasBeenReady()
 	if reasons := p.upgrade.blockedBy(v, wasReady); reasons != nil {
@@ -125,11 +126,12 @@ func (p *publisher) decideReady(core *gossip.Core, v *view) (reasons []Reason, r
 		v.synced = false
 		return reasons, false
 	}
-	otherStore := p.otherStore(core, v.at)
-	if otherStore != nil && !wasReady && !core.Synced() && !p.state.traits.inMemory {
-		return otherStore, false // This node would start with none of the other nodes' revocations.
-	}
 	listening := !wasReady && p.upgrade.isListening(v)
+	otherStore, blocks := p.takeover.reasons(core, v.at)
+	if blocks {
+		v.synced = false
+		return otherStore, false
+	}
 	reasons, ready = p.mode.decideReady(core, v)
 	reasons = append(otherStore, reasons...)
 	if ready && listening {
@@ -137,19 +139,4 @@ func (p *publisher) decideReady(core *gossip.Core, v *view) (reasons []Reason, r
 		return []Reason{because(ReasonLooking, "listening for further peers")}, false
 	}
 	return reasons, ready
-}
-
-// otherStore returns a reason if the core refuses a running node because only one of the two has Config.Memory.
-func (p *publisher) otherStore(core *gossip.Core, now time.Duration) []Reason {
-	name, found := core.OtherStore(now)
-	wasLogged := p.loggedOtherStore
-	if p.loggedOtherStore = found; !found {
-		return nil
-	}
-	reason := because(ReasonOtherStore, "this node and the node %.80q ignore each other, because only one of them keeps "+
-		"its revocations in memory: give all nodes the same store.kind, or give the two groups a different cluster.name", name)
-	if !wasLogged {
-		p.log.Warn(reason.Text)
-	}
-	return []Reason{reason}
 }

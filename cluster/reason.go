@@ -76,7 +76,8 @@ const (
 	// ReasonSecretsDiffer means that a live member has none of this node's Config.TokenSecrets.
 	ReasonSecretsDiffer ReasonKind = "secrets-differ"
 
-	// ReasonOtherStore means that this node ignores a peer, because only one of the two has Config.Memory.
+	// ReasonOtherStore means that this node ignores a peer, because only one of the two has Config.Memory, and
+	// one has Config.Members or runs an earlier release.
 	ReasonOtherStore ReasonKind = "other-store"
 )
 

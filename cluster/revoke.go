@@ -295,17 +295,18 @@ type dedupCache struct {
 }
 
 type dedupEntry struct {
-	record  rescind.Record
-	seq     uint64            // The sequence number that this node gave the record.
-	origins []gossip.Origin   // The peers that acknowledged the record.
-	by      []rescind.NodeAck // by[i] is the acknowledgement from the peer origins[i].
-	writes  int               // How many calls have stored the record or waited for it.
+	record   rescind.Record
+	seq      uint64            // The sequence number that this node gave the record.
+	origins  []gossip.Origin   // The peers that acknowledged the record.
+	by       []rescind.NodeAck // by[i] is the acknowledgement from the peer origins[i].
+	inMemory int               // How many of those peers have no storage.
+	writes   int               // How many calls have stored the record or waited for it.
 }
 
 // remember caches a stored record together with the acknowledgements that w has collected.
 func (c *dedupCache) remember(record rescind.Record, w *ackWaiter) {
 	w.mu.Lock()
-	entry := dedupEntry{record, w.seq, slices.Clone(w.origins), slices.Clone(w.by), 1}
+	entry := dedupEntry{record, w.seq, slices.Clone(w.origins), slices.Clone(w.by), w.inMemory, 1}
 	w.mu.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -350,7 +351,7 @@ func (c *dedupCache) satisfies(record rescind.Record, w *ackWaiter) bool {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.seq = entry.seq
+	w.seq, w.inMemory = entry.seq, entry.inMemory
 	w.origins, w.by = slices.Clone(entry.origins), slices.Clone(entry.by)
 	for _, o := range entry.origins {
 		delete(w.missing, o)

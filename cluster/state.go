@@ -143,9 +143,8 @@ type view struct {
 	metPeer   bool          // A message from another member has arrived since the node started.
 	counted   bool          // The peers know that this node is running, so they will notice if they lack its records.
 
-	// These fields are set only with Config.Memory.
-	listStart rescind.Millis    // The start time of the list; see gossip.Core.ListStart.
-	count     *gossip.Decisions // What follows from the count of the running replicas.
+	listStart rescind.Millis    // The start time of the list; see Node.ListStart.
+	count     *gossip.Decisions // What follows from the count of the running replicas; nil without Config.Memory.
 
 	clockOff      bool           // This machine's wall clock differs too much from the clocks of most members.
 	expiryTime    rescind.Millis // The current time for the purpose of expiring records.
@@ -270,7 +269,7 @@ func (s *nodeState) ackMembers() map[gossip.Origin]string {
 		switch {
 		case m.Origin == 0: // This member has never been reached, so its ID is unknown. Use a placeholder.
 			names[gossip.Origin(i+1)] = m.Name
-		case v.counts(m) && (m.Alive || v.count == nil):
+		case v.counts(m) && (m.Alive || v.count == nil && !m.InMemory):
 			names[m.Origin] = m.Name
 		}
 	}

@@ -110,6 +110,9 @@ type Config struct {
 	// Memory, if not nil, declares that the caller discards commits. Members must then be nil.
 	Memory *Memory
 
+	// Store is for a node without Memory. If it is nil, the node ignores the nodes that have Memory.
+	Store *Store
+
 	// Deprecated: Use Watermarks.
 	Frontiers map[Origin]Position
 

@@ -75,7 +75,7 @@ func (c *Core) RequestAcks() {
 // acknowledgement, so a killed peer is chosen only once.
 func (f *confirmer) choose(now time.Duration) (sample []Origin) {
 	peers := f.core.peers.all()
-	if f.core.cfg.Memory == nil || len(peers) <= sampleSize {
+	if f.core.cfg.Memory == nil || len(peers) <= sampleSize || f.core.Decisions().NeedsStore() {
 		return nil
 	}
 	first := f.core.peers.rank(f.last + 1)
@@ -114,7 +114,9 @@ func (f *confirmer) noteAsked(b *Batch) {
 func (f *confirmer) report(p *peer, before, seq uint64) {
 	upTo := func(n uint64, unasked bool) {
 		if n = min(n, seq); n > before {
-			f.core.out.reportAck(PeerAck{Origin: p.origin, Name: p.shown(), Seq: n, Unasked: unasked})
+			f.core.out.reportAck(PeerAck{
+				Origin: p.origin, Name: p.shown(), Seq: n, Unasked: unasked, InMemory: p.isInMemory(),
+			})
 			before = n
 		}
 	}

@@ -152,7 +152,7 @@ func (c *Core) Step(now time.Duration, m Message) {
 		c.handleOwnOrigin(now, m, fresh)
 		return
 	}
-	if c.otherStore.refuses(now, m, fresh, c.cfg.Memory != nil) {
+	if c.otherStore.refuses(now, m, fresh, &c.cfg) {
 		return
 	}
 	c.heartbeats.observeVersion(now, m)

@@ -93,7 +93,7 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 			continue
 		}
 		in.Peers = append(in.Peers, count.Peer{
-			Origin: p.origin, Name: p.shown(), Standing: p.standing(), ListStart: p.listStart(),
+			Origin: p.origin, Name: p.shown(), Standing: p.standing(), ListStart: p.listStart(), HasStore: p.hasStore(),
 			Reached: p.isDirectlyReachable(now), Met: p.admission.isAdmitted(), KnownSince: p.current.enteredAt,
 			SeenAt: p.liveness.lastSeen(), MissedAt: p.liveness.lastSeen() + p.liveness.aliveFor(),
 			EchoedAt: p.current.echo.echoedAt, Acked: p.current.vector.ackedUpTo(),

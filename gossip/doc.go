@@ -83,7 +83,8 @@
 //	dynamic.go      dynamicMembership admits every node that can be reached
 //	memory.go       memoryMembership  adds the list's start time, for nodes without storage
 //	census.go       census            tracks what the transports prove about silent nodes
-//	otherstore.go   otherStore        keeps nodes with and without storage apart
+//	takeover.go     storeMembership   moves a list from memory into storage
+//	otherstore.go   otherStore        keeps nodes apart that cannot share a list
 //	static.go       staticMembership  admits a configured list, and works with majorities; its parts are in static_*.go
 //
 // Package internal/wire holds the message formats, and internal/quorum the arithmetic of majorities.

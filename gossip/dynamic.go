@@ -70,7 +70,10 @@ type dynamicPeer struct {
 
 // dynamic returns the dynamic membership of c, or nil if c has a static membership.
 func (c *Core) dynamic() *dynamicMembership {
-	if m, ok := c.membership.(*memoryMembership); ok {
+	switch m := c.membership.(type) {
+	case *memoryMembership:
+		return m.dynamicMembership
+	case *storeMembership:
 		return m.dynamicMembership
 	}
 	d, _ := c.membership.(*dynamicMembership)

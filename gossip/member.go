@@ -15,7 +15,7 @@ type Member struct {
 	Protocol int
 
 	// These flags are copied from the fields of the same names in the member's latest Heartbeat.
-	Synced, ReadsLegacy, EnforcesSuspensions, FeedsOutdated, ReadsCounters bool
+	Synced, ReadsLegacy, EnforcesSuspensions, FeedsOutdated, ReadsCounters, InMemory bool
 
 	Tokens TokenSettings // from the member's latest Heartbeat
 
@@ -52,7 +52,7 @@ func (p *peer) member(now time.Duration) Member {
 	return Member{
 		Origin: p.origin, Name: p.shown(), Epoch: p.epoch(), Protocol: p.protocol(), Synced: beat.Synced,
 		ReadsLegacy: beat.ReadsLegacy, EnforcesSuspensions: beat.EnforcesSuspensions, FeedsOutdated: beat.FeedsOutdated,
-		ReadsCounters: beat.ReadsCounters, Tokens: beat.Tokens,
+		ReadsCounters: beat.ReadsCounters, InMemory: beat.InMemory, Tokens: beat.Tokens,
 		Alive: p.alive(now), Left: p.hasLeft(), Echoes: p.hasEchoed(), Heard: max(0, p.liveness.silence(now)),
 		Staleness: now - p.bound.asOf, Known: p.bound.proven,
 		Skew: p.skew.estimate(), SkewError: p.skew.uncertainty(),

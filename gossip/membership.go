@@ -7,10 +7,11 @@ import (
 )
 
 // membership decides which nodes belong to the cluster. That determines whose acknowledgements count, and which nodes
-// Core.Staleness must take into account. New chooses one of three implementations:
+// Core.Staleness must take into account. New chooses one of four implementations:
 //
 //   - dynamicMembership accepts every node that it can reach, and measures staleness against all of them.
 //   - memoryMembership is a dynamicMembership for nodes without storage, whose list has a start time.
+//   - storeMembership is a dynamicMembership for nodes with storage, which take such a list over.
 //   - staticMembership has a configured list of names, and works with majorities of that list.
 //
 // The protocol code never asks which implementation it has. Only the exported methods that apply to a single kind of
@@ -84,7 +85,7 @@ type progressPolicy interface {
 	advance(now time.Duration)
 
 	// snapshotInstalled is called when a snapshot download is complete. listStart is the start time of the list that
-	// the snapshot was taken from, or 0 if a source held no list or has storage.
+	// the snapshot was taken from, or 0 if a source held no list.
 	snapshotInstalled(listStart rescind.Millis)
 
 	// needsAdvance reports whether the Core has to call the advance method after every message. If the result is false,
@@ -151,6 +152,8 @@ func newMembership(c *Core) membership {
 		return newStaticMembership(c)
 	case c.cfg.Memory != nil:
 		return newMemoryMembership(c)
+	case c.cfg.Store != nil:
+		return newStoreMembership(c)
 	}
 	return newDynamicMembership(c)
 }

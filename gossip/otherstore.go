@@ -5,32 +5,53 @@ import "time"
 // otherStoreFor is how long a node with another kind of store counts as running after its last heartbeat.
 const otherStoreFor = 5 * time.Second
 
-// otherStore keeps nodes with and without Config.Memory apart. A node with storage has no start time. If it copied a
-// list from memory, it would accept the tokens whose logouts that list has forgotten.
+// otherStore keeps a node in memory apart from a node with storage if the two cannot share a list: one of them runs an
+// earlier release, or has static membership, whose majorities would not cover the logouts in memory.
 type otherStore struct {
-	name   string        // the name of the last node that was refused
-	seenAt time.Duration // when its last heartbeat arrived; 0 means never
+	name    string // the name of the last node that was refused
+	isNamed bool   // that node or this one has static membership
+
+	// seenAt is when the last refused heartbeat arrived, and listSeenAt is when the last one with a list in memory did.
+	// 0 means never.
+	seenAt, listSeenAt time.Duration
+
+	hasMetMemory bool // this node has storage, and has received a heartbeat of a node in memory
 }
 
-// refuses reports whether m is a heartbeat of a node with the other kind of store. inMemory is this node's kind. A node
-// whose heartbeats are all refused never becomes a peer.
-func (o *otherStore) refuses(now time.Duration, m Message, fresh, inMemory bool) bool {
+// refuses reports whether m is a heartbeat of a node with which the node cfg cannot share a list. A node whose
+// heartbeats are all refused never becomes a peer.
+func (o *otherStore) refuses(now time.Duration, m Message, fresh bool, cfg *Config) bool {
 	b, ok := m.Body.(*Heartbeat)
-	if !ok || b.InMemory == inMemory {
+	if !ok || b.InMemory == (cfg.Memory != nil) {
+		return false
+	}
+	o.hasMetMemory = o.hasMetMemory || fresh && b.InMemory
+	if b.JoinsMemory || b.Standing.Counted && cfg.Store != nil && cfg.Members == nil {
 		return false
 	}
 	if fresh {
-		o.name, o.seenAt = b.Name, now
+		o.name, o.isNamed, o.seenAt = b.Name, b.Roll != nil || cfg.Members != nil, now
+		if b.ListStart != 0 {
+			o.listSeenAt = now
+		}
 	}
 	return true
+}
+
+// holdsList reports whether a refused node in memory is running and holds a list.
+func (o *otherStore) holdsList(now time.Duration) bool {
+	return o.listSeenAt != 0 && now-o.listSeenAt < otherStoreFor
 }
 
 func (o *otherStore) isRecent(now time.Duration) bool {
 	return o.seenAt != 0 && now-o.seenAt < otherStoreFor
 }
 
-// OtherStore returns the name of a running node that this node ignores, because only one of the two has Config.Memory.
-// ok is false if there is no such node.
+// OtherStore returns the name of a running node that this node ignores, because only one of the two has Config.Memory
+// and they cannot share a list. ok is false if there is no such node.
 func (c *Core) OtherStore(now time.Duration) (name string, ok bool) {
 	return c.otherStore.name, c.otherStore.isRecent(now)
 }
+
+// OtherStoreIsNamed reports whether the cause for [Core.OtherStore] is static membership, and not an earlier release.
+func (c *Core) OtherStoreIsNamed() bool { return c.otherStore.isNamed }

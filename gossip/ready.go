@@ -67,6 +67,9 @@ type PeerAck struct {
 	// Unasked is true if the member was not asked to acknowledge these records at once; see [Core.ProposeSampled]. The
 	// time of the acknowledgement is then no measure of their propagation.
 	Unasked bool
+
+	// InMemory is true if the member has no storage.
+	InMemory bool
 }
 
 // Ready returns the pending work, and returns each item only once. After it has returned a Commit, it returns no

@@ -48,7 +48,7 @@ func (e *election) tryBootstrap(now time.Duration, mayBootstrap bool) electionRe
 	if len(intact) > 0 || e.establishedPeer(now) != nil {
 		return undecided
 	}
-	if e.state.pending.Vote == 0 {
+	if e.state.pending.Vote == 0 && e.mayVote(now, mayBootstrap) {
 		late := now-e.core.started >= waitForAll
 		if candidate := e.chooseCandidate(electors, late, mayBootstrap); candidate != 0 {
 			e.state.vote(candidate)
@@ -73,6 +73,12 @@ func (e *election) tryBootstrap(now time.Duration, mayBootstrap bool) electionRe
 	}
 	e.state.createCluster(e.freshID, known)
 	return createdCluster
+}
+
+// mayVote reports whether a new cluster would leave no list in memory behind, as far as this node can tell.
+func (e *election) mayVote(now time.Duration, mayBootstrap bool) bool {
+	wait := e.core.waitWithoutList(now)
+	return wait == WaitsForNothing || wait == WaitsForSearch && mayBootstrap
 }
 
 // establishedPeer returns a running peer that is in this node's member list and already belongs to a cluster. It

@@ -153,9 +153,9 @@ var known = map[cluster.ReasonKind]advice{
 		do: "Keep at least one replica running until then. Afterwards the setting has no effect, and this finding " +
 			"clears by itself."},
 	cluster.ReasonOtherStore: {severity: Critical,
-		meaning: "Nodes that keep the list in memory and nodes with another store ignore each other, so logouts do " +
-			"not cross between them.",
-		do: "Set the same store.kind on all nodes, or give the two groups their own cluster.name and addresses."},
+		meaning: "Replicas in memory cannot share a list with named members, or with another store across releases, so " +
+			"logouts do not cross between them.",
+		do: "Upgrade before you change store.kind, and set cluster.members only when no replica in memory is left."},
 }
 
 // reasons reports the node's own reasons that no other rule covers.

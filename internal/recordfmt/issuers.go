@@ -6,7 +6,6 @@ const (
 	AccountEventsIssuer   = "urn:rescind:account-events"   // the order of a provider's events about an account
 	ClientAssertionIssuer = "urn:rescind:client-assertion" // the uses of OAuth client assertions
 	IdempotencyKeyIssuer  = "urn:rescind:idempotency-key"  // the requests that have consumed a one-time token
-	ListStartIssuer       = "urn:rescind:list-start"       // the start time of a list that came from memory
 	RetiredKeyIssuer      = "urn:rescind:retired-key"      // the signing keys that have been replaced
 	EventStreamIssuer     = "urn:rescind:ssf-stream"       // the settings of Shared Signals streams
 	OneTimeStoreIssuer    = "rescind.invalid/one-time"     // facts about the store of strict one-time tokens
@@ -17,7 +16,7 @@ const (
 func InternalIssuers() []string {
 	return []string{
 		AccountEventsIssuer, ClientAssertionIssuer, IdempotencyKeyIssuer, RetiredKeyIssuer, EventStreamIssuer,
-		OneTimeStoreIssuer, ListStartIssuer,
+		OneTimeStoreIssuer,
 	}
 }
 

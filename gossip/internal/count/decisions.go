@@ -63,8 +63,9 @@ type Decisions struct {
 
 	hasList, witnessed, rejectStale bool
 
-	live  []Origin // The reached peers that have echoed a heartbeat.
-	votes int      // The number of voters that make a majority together with this replica.
+	live   []Origin // The reached peers that have echoed a heartbeat.
+	stores []Origin // The reached peers that have taken the list over into a store.
+	votes  int      // The number of voters that make a majority together with this replica.
 
 	hasSuccessor bool // Stopping now loses nothing that a peer could still take over.
 	allHaveAcked bool // All reached peers hold all records of this replica.
@@ -81,6 +82,9 @@ func (c *Count) decideAcks(in *Input, t *tally, d *Decisions) {
 		if p.Met || p.Member {
 			d.live = append(d.live, p.Origin)
 			d.allHaveAcked = d.allHaveAcked && p.Acked >= in.Written
+		}
+		if p.HasStore && p.ListStart != 0 {
+			d.stores = append(d.stores, p.Origin)
 		}
 		if p.Member {
 			d.Voters = append(d.Voters, p.Origin)
@@ -125,6 +129,10 @@ func (d *Decisions) Obstacle(ack rescind.Ack) string {
 	return ""
 }
 
+// NeedsStore reports whether a logout is confirmed only once a peer with a store holds it. After a total restart, that
+// store keeps users logged in, so it must know their logouts.
+func (d *Decisions) NeedsStore() bool { return len(d.stores) > 0 }
+
 // Confirms reports whether a logout that the given peers hold is confirmed at the level ack.
 func (d *Decisions) Confirms(ack rescind.Ack, holders []Origin) bool {
 	holding := func(peers []Origin) (n int) {
@@ -140,6 +148,8 @@ func (d *Decisions) Confirms(ack rescind.Ack, holders []Origin) bool {
 		return false
 	case ack == rescind.AckLocal:
 		return true
+	case d.NeedsStore() && holding(d.stores) == 0:
+		return false
 	case len(holders) == 0:
 		return d.Alone && ack <= 1
 	case ack == rescind.AckAll:

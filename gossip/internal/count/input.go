@@ -48,8 +48,9 @@ type Peer struct {
 	wire.Standing
 	ListStart rescind.Millis
 
-	Reached bool // The peer's heartbeats arrive.
-	Met     bool // The peer has echoed a heartbeat. Otherwise this replica may know it only from reports.
+	HasStore bool // The peer has a disk or JetStream.
+	Reached  bool // The peer's heartbeats arrive.
+	Met      bool // The peer has echoed a heartbeat. Otherwise this replica may know it only from reports.
 
 	KnownSince time.Duration // When this replica learned of the peer.
 	SeenAt     time.Duration // When any replica last received a heartbeat from the peer.

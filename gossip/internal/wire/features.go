@@ -39,6 +39,7 @@ func packFeatures(b Body) Body {
 		}
 	}
 	packed.packTokens()
+	packed.packStore()
 	packed.packStanding()
 	packed.packMemory()
 	return &packed
@@ -53,6 +54,7 @@ func unpackFeatures(b Body) {
 		}
 		beat.unpackMemory()
 		beat.unpackStanding()
+		beat.unpackStore()
 		beat.unpackTokens()
 	}
 }

@@ -79,6 +79,10 @@ type Heartbeat struct {
 	ListStart rescind.Millis
 	Standing  Standing
 
+	// JoinsMemory is true if the sender has storage, and shares its list with nodes in memory. It then sends ListStart
+	// too. TookOver is true if that list has come from memory.
+	JoinsMemory, TookOver bool
+
 	// Only nodes in memory send these two fields. Slowdown is how much longer than usual the sender may take to send its
 	// next heartbeat, in whole milliseconds. Patient is true if the sender lets its peers slow down.
 	Slowdown time.Duration

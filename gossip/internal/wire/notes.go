@@ -13,6 +13,7 @@ const (
 	noteKindBits = 4
 
 	noteStanding = 1
+	noteStore    = 2
 	noteTokens   = 3
 
 	// MaxDisputed is how many entries of Heartbeat.Answers are left for disputed epochs.

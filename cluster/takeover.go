@@ -1,0 +1,125 @@
+package cluster
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"rescind/gossip"
+	"rescind/internal/retry"
+)
+
+// takeover keeps a starting member with a store unready while replicas in memory may hold revocations that it lacks. The
+// protocol core copies their list; see gossip.Store. takeover searches the seeds for the core, and explains the wait.
+//
+// Only the loop calls its methods, except for search.
+type takeover struct {
+	cfg     Config
+	state   *nodeState
+	network *network
+	log     *slog.Logger
+	store   gossip.Store
+
+	// obstacle says why a new store must not start a cluster, and is empty if it may. It is nil before the first search.
+	obstacle atomic.Pointer[string]
+
+	logAt time.Duration // When a lasting reason is logged next, or 0 if there is no reason.
+}
+
+const (
+	// listenOnNATS is how long a new store listens for the heartbeats of replicas on NATS.
+	listenOnNATS = 4 * gossip.HeartbeatEvery
+
+	logTakeoverEvery = 10 * time.Second
+)
+
+// configure returns the core's Config.Store, or nil if this node has no store or no transport.
+func (t *takeover) configure(isNew bool) *gossip.Store {
+	if t.store.New = isNew && t.cfg.Memory == nil; t.cfg.Memory != nil || t.cfg.isStandalone() {
+		return nil
+	}
+	t.store.MayStartEmpty = func() bool {
+		obstacle := t.obstacle.Load()
+		return obstacle != nil && (*obstacle == "" || t.cfg.Bootstrap)
+	}
+	return &t.store
+}
+
+// search surveys the seeds of a new store until the node is ready or ctx ends.
+func (t *takeover) search(ctx context.Context) {
+	began := steady()
+	if !t.store.New || t.network.nats != nil && !retry.Pause(ctx, min(listenOnNATS, t.cfg.JoinTimeout)) {
+		return
+	}
+	for pauses := retry.Backoff(gossip.HeartbeatEvery/4, gossip.SurveyEvery); !t.state.isReady(); {
+		var survey gossip.Survey
+		reached := []gossip.Origin{t.network.self}
+		for _, m := range t.state.members() {
+			if m.Alive {
+				reached = append(reached, m.Origin)
+			}
+		}
+		if t.network.memberlist != nil {
+			survey = t.network.memberlist.Survey(ctx, reached[1:], nil)
+		}
+		t.obstacle.Store(new(survey.FailingSeed(reached, steady()-began, t.cfg.JoinTimeout)))
+		if !retry.Pause(ctx, pauses.NextBackOff()) {
+			return
+		}
+	}
+}
+
+// reasons returns what Status shows about the other kind of store, and whether this node must stay unready.
+func (t *takeover) reasons(core *gossip.Core, now time.Duration) (reasons []Reason, blocks bool) {
+	wait := gossip.WaitsForNothing
+	if !t.state.life.hasBeenReady() {
+		wait = core.StoreWait(now)
+	}
+	reason := t.explain(core, now, wait)
+	switch {
+	case reason.Kind == "":
+		t.logAt = 0
+		return nil, false
+	case t.logAt == 0 && reason.Kind != ReasonOtherStore:
+		t.logAt = now + logTakeoverEvery
+	case now >= t.logAt && wait != gossip.WaitsForCopy:
+		t.logAt = now + logTakeoverEvery
+		t.log.Warn(reason.Text)
+	}
+	return []Reason{reason}, wait != gossip.WaitsForNothing
+}
+
+func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.StoreWait) Reason {
+	name, isRefused := core.OtherStore(now)
+	switch obstacle := t.obstacle.Load(); {
+	case isRefused && core.OtherStoreIsNamed():
+		return because(ReasonOtherStore, "this node and %.80q ignore each other, because named members cannot share a "+
+			"list with replicas in memory: first run the members without cluster.members, then replace the replicas, and "+
+			"set cluster.members only when no replica in memory is left", name)
+	case isRefused:
+		return because(ReasonOtherStore, "this node and %.80q ignore each other, because that node has another kind of "+
+			"store and runs an earlier release: upgrade first, and change the store in a second rollout", name)
+	case wait == gossip.WaitsForCopy:
+		return because(ReasonSynchronising, "taking over the revocation list and its start time from a peer")
+	case wait == gossip.WaitsForSettledList:
+		return because(ReasonSynchronising, "waiting to take over the list of the replicas in memory: they have no list "+
+			"yet, or it is provisional, or an older list may still appear; see their logs")
+	case wait == gossip.WaitsForLostList:
+		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list, so it would accept "+
+			"logged-out tokens: start one replica in memory, and stop it only when this node is ready")
+	case wait == gossip.WaitsForSearch && obstacle != nil:
+		return because(ReasonEmpty, "this node's store is empty, and a node with revocations may be running: %s. Fix "+
+			"gossip.join, or set cluster.bootstrap for this start only if the cluster is new", *obstacle)
+	case wait == gossip.WaitsForSearch:
+		return because(ReasonLooking, "looking for a peer")
+	}
+	return Reason{}
+}
+
+// warnIfEmpty is called just before the node becomes ready.
+func (t *takeover) warnIfEmpty(records int) {
+	if t.store.New && records == 0 && !t.state.life.hasBeenReady() {
+		t.log.Warn("the store is empty, and no replica in memory was found: this node knows no earlier logout")
+	}
+}

@@ -1,0 +1,39 @@
+package count
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// FailingSeed describes a seed that may hide a running replica from a member with a new store, or returns "". reached
+// lists that member and its live peers, and waited is how long it has searched.
+//
+// A failed lookup, a timeout and a reset count for as long as they last. The other signs also occur when a cluster is
+// new, so they count only for a while: a name that does not exist for Patience, and the rest for joinTimeout.
+func (s *Survey) FailingSeed(reached []Origin, waited, joinTimeout time.Duration) string {
+	var absent string
+	leadsToNode := false
+	for _, seed := range s.Seeds {
+		switch {
+		case seed.Error != nil:
+			return fmt.Sprintf("the seed %s does not resolve: %v", seed.Name, seed.Error)
+		case len(seed.Addresses) == 0 && waited < Patience:
+			absent = cmp.Or(absent, fmt.Sprintf("the seed %s does not exist in DNS", seed.Name))
+		}
+		for _, address := range seed.Addresses {
+			switch seen := s.Sightings[address]; {
+			case slices.Contains(reached, seen.Origin):
+				leadsToNode = true
+			case seen.Response == Refused && !seed.Dynamic:
+			case seen.Response == TimedOut, seen.Response == Reset, waited < joinTimeout:
+				return fmt.Sprintf("%s %v", address, seen.Response)
+			}
+		}
+	}
+	if leadsToNode {
+		return ""
+	}
+	return absent
+}

@@ -1,0 +1,24 @@
+package wire
+
+import "rescind"
+
+// packStore adds the note of a sender that has JoinsMemory. Its values are TookOver and ListStart.
+func (b *Heartbeat) packStore() {
+	var tookOver uint64
+	if b.TookOver {
+		tookOver = 1
+	}
+	if b.JoinsMemory {
+		b.addNote(noteStore, tookOver, uint64(b.ListStart))
+	}
+}
+
+func (b *Heartbeat) unpackStore() {
+	switch tookOver, start, ok := b.takeNote(noteStore); {
+	case !ok:
+	case b.InMemory || tookOver > 1 || start > uint64(MaxClock):
+		b.addNote(noteStore, tookOver, start) // A relayed heartbeat must still match its signature.
+	default:
+		b.JoinsMemory, b.TookOver, b.ListStart = true, tookOver == 1, rescind.Millis(start)
+	}
+}

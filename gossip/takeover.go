@@ -1,0 +1,204 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+
+	"rescind"
+)
+
+// Store lets a node with storage share an open cluster with nodes that have Config.Memory.
+type Store struct {
+	// New is true if the storage has never held the list of a cluster.
+	New bool
+
+	// MayStartEmpty reports whether the caller has looked for other nodes well enough. Until then, new storage does not
+	// start a cluster.
+	MayStartEmpty func() bool
+
+	// IsReady reports whether the caller answers checks. It may do so from its own storage before it has caught up.
+	IsReady func() bool
+
+	// StartRecords returns the records that store a list's start time. StoredStart returns the latest start time that
+	// the caller's set holds in such records, or 0.
+	StartRecords func(start rescind.Millis) []rescind.Record
+	StoredStart  func() rescind.Millis
+}
+
+// storeMembership is the dynamic membership of a node with Config.Store. It takes over lists from nodes in memory.
+//
+// It guarantees that a starting node that meets such a list does not count as caught up until its storage holds the
+// list's records and start time. From then on the node announces that time, so nodes in memory copy from it as from any
+// other holder. Storage that has never met a list in memory announces [Always].
+//
+// In memory, the earlier of two start times wins. Storage instead takes a later one, because it may have been out of use
+// since a rollback, and then lacks the logouts that the replicas have forgotten.
+type storeMembership struct {
+	*dynamicMembership
+	store *Store
+
+	// target is the start time of the list that this starting node is taking over, or 0. needsSnapshot is true until it
+	// has downloaded that list.
+	target        rescind.Millis
+	needsSnapshot bool
+
+	// A start time is first queued for a commit, then part of the commit in flight, and then durable. Commits are
+	// ordered, so the list's records are durable by then too.
+	queued, committing, durable rescind.Millis
+
+	// coldStartAt is when this node became ready without taking over a list, or 0.
+	coldStartAt rescind.Millis
+}
+
+func newStoreMembership(c *Core) *storeMembership {
+	s := &storeMembership{dynamicMembership: newDynamicMembership(c), store: c.cfg.Store}
+	c.snapshot.isWanted = func(p *peer) bool { return s.needsSnapshot && p.hasEchoed() && p.listStart() != 0 }
+	return s
+}
+
+func (p *peer) isInMemory() bool { return p.current.claims.latestHeartbeat().InMemory }
+
+func (p *peer) hasStore() bool { return p.current.claims.latestHeartbeat().JoinsMemory }
+
+// lists summarises the lists of the live peers. A start time is 0 if there is no such list.
+type lists struct {
+	earliest, latestInMemory, latestStored rescind.Millis
+
+	fromMemory bool // A peer is in memory, or has taken over a list from memory.
+	mayChange  bool // A list in memory is provisional, or may yet get an earlier start time.
+}
+
+func (s *storeMembership) lists(now time.Duration) (l lists) {
+	for _, p := range s.peers.all() {
+		if !p.alive(now) {
+			continue
+		}
+		b := p.current.claims.latestHeartbeat()
+		l.fromMemory = l.fromMemory || b.InMemory || b.TookOver
+		if isEarlier(b.ListStart, l.earliest) {
+			l.earliest = b.ListStart
+		}
+		if !b.InMemory {
+			l.latestStored = max(l.latestStored, b.ListStart)
+		} else if b.ListStart != 0 {
+			l.latestInMemory = max(l.latestInMemory, b.ListStart)
+			l.mayChange = l.mayChange || b.Standing.Since == 0 || b.Standing.AwaitsOlderList
+		}
+	}
+	l.mayChange = l.mayChange || l.latestInMemory > l.earliest
+	return l
+}
+
+// start returns the start time that this node enforces, or 0 if its storage has never met a list in memory.
+func (s *storeMembership) start() rescind.Millis { return max(s.queued, s.store.StoredStart()) }
+
+// hasMissed reports whether a list in memory was already running when this node started without it, and refuses tokens
+// that this node accepts. A list that began later has missed this node instead, and copies this node's start time.
+func (s *storeMembership) hasMissed(l lists) bool {
+	return l.latestInMemory > Always && l.latestInMemory <= s.coldStartAt && l.latestInMemory > s.start()
+}
+
+func (s *storeMembership) describe(b *Heartbeat) {
+	s.dynamicMembership.describe(b)
+	start := s.start()
+	b.JoinsMemory, b.TookOver = true, start != 0
+	if s.isSynced() && !s.hasMissed(s.lists(s.core.tickedAt)) {
+		b.ListStart = max(start, Always)
+	}
+}
+
+func (s *storeMembership) isStarting() bool { return !s.isSynced() && !s.store.IsReady() }
+
+func (s *storeMembership) advance(now time.Duration) {
+	l := s.lists(now)
+	if s.isStarting() {
+		s.takeOver(now, l)
+		return
+	}
+	s.needsSnapshot = false
+	if s.coldStartAt == 0 && s.queued == 0 {
+		s.coldStartAt = s.core.wall.at(now)
+	}
+	if s.hasMissed(l) && !l.mayChange {
+		s.save(l.latestInMemory) // Anti-entropy, which the replicas start with every new holder, brings the records.
+	}
+}
+
+// takeOver takes the next step in copying the list of the live holders. A version vector is not enough, because it omits
+// replicas that stopped long ago. So this node downloads a snapshot, unless both it and a peer have stored the list
+// before. Comparing the two sets is then cheaper, and does not write the list to a shared log again.
+func (s *storeMembership) takeOver(now time.Duration, l lists) {
+	c, start := s.core, max(l.latestInMemory, l.latestStored)
+	isHeld := func(p *peer) bool { return p.alive(now) && p.listStart() != 0 && s.holdsVectorOf(p) }
+	switch {
+	case s.queued != 0:
+	case start == 0 || l.mayChange || !l.fromMemory && !c.otherStore.hasMetMemory:
+		s.target, s.needsSnapshot = 0, false
+	case s.target != start:
+		s.target, s.needsSnapshot = start, s.store.New || l.latestStored == 0
+		if !s.needsSnapshot {
+			c.antiEntropy.requireVerification(now)
+		}
+	case s.needsSnapshot || c.otherStore.holdsList(now):
+	case slices.ContainsFunc(s.peers.all(), isHeld) && s.dynamicMembership.isCaughtUp(now):
+		s.save(start)
+		c.commits.markComplete()
+	}
+}
+
+func (s *storeMembership) snapshotInstalled(listStart rescind.Millis) {
+	s.needsSnapshot = s.needsSnapshot && (listStart == 0 || listStart > s.target)
+}
+
+func (s *storeMembership) save(start rescind.Millis) {
+	records := s.store.StartRecords(start)
+	s.core.out.apply(records)
+	s.core.commits.add(records)
+	s.queued = start
+}
+
+func (s *storeMembership) fillCommit(now time.Duration, commit *Commit) {
+	s.dynamicMembership.fillCommit(now, commit)
+	s.committing = s.queued
+}
+
+func (s *storeMembership) committed(commit *Commit) {
+	s.dynamicMembership.committed(commit)
+	s.durable = s.committing
+}
+
+func (s *storeMembership) isCaughtUp(now time.Duration) bool {
+	return s.durable != 0 || s.wait(now) == WaitsForNothing && s.dynamicMembership.isCaughtUp(now)
+}
+
+func (s *storeMembership) catchesUpByAntiEntropy() bool {
+	return s.wait(s.core.tickedAt) == WaitsForNothing && s.dynamicMembership.catchesUpByAntiEntropy()
+}
+
+// forgetReplicaAfter replaces Config.ForgetAfter for a peer in memory, which never returns once it has stopped.
+const forgetReplicaAfter = 30 * time.Second
+
+// prune forgets silent peers in memory if this node's side is the majority. As in package count, a node with storage is
+// older than all replicas, and so wins a tie against them.
+func (s *storeMembership) prune(now time.Duration) {
+	var due []*peer
+	margin, winsTie := 1, true
+	for _, p := range s.peers.all() {
+		switch {
+		case p.hasLeft() || !s.peers.isListed(now, p):
+		case p.alive(now) && p.isSynced():
+			margin++
+		case !p.alive(now):
+			margin, winsTie = margin-1, winsTie && p.isInMemory()
+			if p.isInMemory() && p.liveness.silence(now) > forgetReplicaAfter {
+				due = append(due, p)
+			}
+		}
+	}
+	if margin > 0 || margin == 0 && winsTie {
+		for _, p := range due {
+			s.peers.remove(now, p)
+		}
+	}
+	s.dynamicMembership.prune(now)
+}

@@ -1,0 +1,186 @@
+//go:build unix
+
+package integration
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/internal/testing/fixtures"
+)
+
+// fate is what has happened to a login.
+type fate string
+
+const (
+	loggedIn  fate = "logged in"
+	loggedOut fate = "logged out"
+	suspended fate = "suspended"
+)
+
+// login is a token of a user who has no other.
+type login struct {
+	user, token string
+	by          release
+	expires     time.Time
+	fate        fate
+	knownFrom   int // Replicas with at least this number started after the fate was confirmed.
+}
+
+func logIn(user string, by release) login {
+	now := time.Now().Truncate(time.Second)
+	claims := jwt.MapClaims{"sub": user, "sid": user, "iat": now.Unix(), "exp": now.Add(by.lifetime).Unix()}
+	token, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secretNumber(by.secrets()[0]))
+	return login{user: user, token: token, by: by, expires: now.Add(by.lifetime), fate: loggedIn}
+}
+
+// fits is false in the two cases in which a change is documented to refuse a good token: the replica has dropped the
+// token's secret, or has a shorter lifetime.
+func (l login) fits(m *member) bool {
+	return slices.Contains(m.secrets(), l.by.secrets()[0]) && l.by.lifetime <= m.lifetime
+}
+
+// users sends requests to a fleet, and knows the right answers.
+type users struct {
+	t      *testing.T
+	rounds atomic.Int64
+
+	mu     sync.Mutex // mu guards logins.
+	logins []login
+}
+
+// browse makes requests until stop is called.
+func (u *users) browse(f *fleet, seed uint64) (stop func()) {
+	ctx, cancel := context.WithCancel(u.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		random := rand.New(rand.NewPCG(seed, 1))
+		for pace := time.Tick(20 * time.Millisecond); ctx.Err() == nil && !u.t.Failed(); <-pace {
+			u.round(f, random)
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+		for _, m := range f.serving {
+			u.checkAll(m)
+		}
+		u.t.Logf("%d replicas served %d users", f.started, u.rounds.Load())
+	}
+}
+
+func (u *users) awaitRounds(n int64) {
+	n += u.rounds.Load()
+	fixtures.Eventually(u.t, "more requests", func() bool { return u.rounds.Load() >= n || u.t.Failed() })
+}
+
+// round logs a new user in at one replica, decides the user's fate at another, and asks all replicas.
+func (u *users) round(f *fleet, random *rand.Rand) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if len(f.serving) == 0 {
+		return
+	}
+	n := u.rounds.Load()
+	defer u.rounds.Add(1)
+	l := logIn(fmt.Sprint("user-", n), f.serving[random.IntN(len(f.serving))].release)
+	for _, m := range f.serving {
+		u.check(m, l)
+	}
+	switch at := f.serving[random.IntN(len(f.serving))]; {
+	case n%5 == 0:
+		ctx, cancel := context.WithTimeout(u.t.Context(), fixtures.Patience)
+		defer cancel()
+		if err := at.Suspend(ctx, l.user); err != nil {
+			u.t.Errorf("suspend a user at %v: %v", at, err)
+		}
+		l.fate = suspended
+	case n%2 == 0:
+		u.logOut(at, l)
+		l.fate = loggedOut
+	}
+	l.knownFrom = f.started + 1
+	for _, m := range slices.Concat(f.serving, f.parents) {
+		u.check(m, l)
+	}
+	u.mu.Lock()
+	u.logins = append(u.logins, l)
+	earlier := u.logins[random.IntN(len(u.logins))]
+	u.mu.Unlock()
+	for _, m := range f.serving {
+		u.check(m, earlier)
+	}
+}
+
+// logOut ends l's session with a renewed token, which may be shorter-lived than l. The test cannot wait for hours, so
+// the receipt must show that the record outlasts l.
+func (u *users) logOut(m *member, l login) {
+	w := call(http.HandlerFunc(m.Logout), logIn(l.user, m.release).token)
+	var receipt struct {
+		ExpiresAt time.Time `json:"expires_at"`
+	}
+	if err := json.Unmarshal(w.Body.Bytes(), &receipt); err != nil || w.Code != http.StatusOK {
+		u.t.Errorf("a logout at %v got %d %s", m, w.Code, w.Body)
+	} else if receipt.ExpiresAt.Before(l.expires) {
+		u.t.Errorf("%v keeps a logout until %v, but its token is valid until %v", m, receipt.ExpiresAt, l.expires)
+	}
+}
+
+func call(h http.Handler, token string) *httptest.ResponseRecorder {
+	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/"+patiently, nil)
+	r.Header.Set("Authorization", "Bearer "+token)
+	h.ServeHTTP(w, r)
+	return w
+}
+
+// check demands the right answer for l. Only a replica that was already running at a logout gets time to learn of it.
+func (u *users) check(m *member, l login) {
+	token, want := l.token, http.StatusUnauthorized
+	switch {
+	case u.t.Failed(), l.fate == loggedIn && !l.fits(m):
+		return
+	case l.fate == loggedIn:
+		want = http.StatusOK
+	case l.fate == suspended:
+		token = logIn(l.user, m.release).token
+	}
+	var got *httptest.ResponseRecorder
+	isRight := func() bool {
+		got = call(m.Protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})), token)
+		return got.Code == want
+	}
+	// A new list answers 503 to older tokens while it looks for their holder.
+	mayLag := func() bool { return got.Code == http.StatusServiceUnavailable || m.number < l.knownFrom }
+	if fixtures.Poll(func() bool { return isRight() || l.fate == loggedIn || !mayLag() }); got.Code != want {
+		u.t.Errorf("%s is %s, but %v answers %d %s", l.user, l.fate, m, got.Code, got.Body)
+	}
+}
+
+func (u *users) checkAll(m *member) {
+	u.mu.Lock()
+	logins := slices.Clone(u.logins)
+	u.mu.Unlock()
+	for _, l := range logins {
+		u.check(m, l)
+	}
+}
+
+// loseList notes a total restart in memory, which is documented to end all logins and to forget suspensions.
+func (u *users) loseList() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for i := range u.logins {
+		u.logins[i].fate = loggedOut
+	}
+}
