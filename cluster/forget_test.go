@@ -16,7 +16,7 @@ func TestForgetTakesEffectBeforeItReturns(t *testing.T) {
 	fixtures.Eventually(t, "n1 is loaded from disk", func() bool {
 		return len(n.Status().Members) == 1 && len(n.state.ackMembers()) == 1
 	})
-	if err := n.Forget(t.Context(), "n1"); err != nil {
+	if err := n.Forget(t.Context(), n.Status().Members[0].Origin); err != nil { // The name may not be stored yet.
 		t.Fatal(err)
 	}
 	if waitsFor := n.state.ackMembers(); len(waitsFor) != 0 {

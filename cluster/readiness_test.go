@@ -48,7 +48,7 @@ func TestNobodyReached(t *testing.T) {
 		"empty, a seed refuses": {seeds("127.0.0.1:1"), false, false, false,
 			"no peer reached, and this node's data directory is empty"},
 		"empty, a seed does not answer": {seeds(silent), false, false, false,
-			"no peer reached, and this node's data directory is empty"},
+			"no peer reached that holds a list, and this node's store is empty"},
 		"empty, reject": {both(seeds("127.0.0.1:1"), reject), false, false, false,
 			"no peer reached, and this node's data directory is empty"},
 		"empty, no seeds":         {seeds(), false, true, true, ""},

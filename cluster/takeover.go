@@ -109,8 +109,8 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list, so it would accept "+
 			"logged-out tokens: start one replica in memory, and stop it only when this node is ready")
 	case wait == gossip.WaitsForSearch && obstacle != nil:
-		return because(ReasonEmpty, "this node's store is empty, and a node with revocations may be running: %s. Fix "+
-			"gossip.join, or set cluster.bootstrap for this start only if the cluster is new", *obstacle)
+		return because(ReasonEmpty, "no peer reached that holds a list, and this node's store is empty; one may be "+
+			"running: %s. Fix gossip.join, or set cluster.bootstrap for this start only if the cluster is new", *obstacle)
 	case wait == gossip.WaitsForSearch:
 		return because(ReasonLooking, "looking for a peer")
 	}

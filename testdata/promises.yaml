@@ -61,7 +61,7 @@ promises:
   - promise: A replica in memory starts a list, or confirms a logout alone, only if every transport proves it right
     tests: [TestNATSOutageProvesNothing, TestSilentSeedProvesNothing, TestLastReplicaDropsKilledPeers]
   - promise: Two lists that meet take the earlier start time, and nodes with another store are refused
-    tests: [TestTwoListsMeet, TestStoresRefuseEachOther]
+    tests: [TestTwoListsMeet, TestStoreTakesTheListOverAndGivesItBack]
 
   # These tests show known limits.
   - promise: A witness that has recorded a second data directory under a name never counts the first again
