@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -30,6 +31,9 @@ var apiLogouts = map[string]route{
 // request is counted but is not a wrong answer.
 var errUnavailable = errors.New("the API gave no verdict")
 
+// balancerStatuses come from a load balancer that is overloaded or cannot reach a replica.
+var balancerStatuses = []int{http.StatusRequestTimeout, http.StatusBadGateway, http.StatusGatewayTimeout}
+
 // maxUnavailablePercent is the share of requests without a verdict above which a run fails. Without a limit, an API
 // that answers nothing would pass.
 const maxUnavailablePercent = 5
@@ -52,7 +56,7 @@ func apiSite(ctx context.Context, f *fixture.Fixture, access fixture.RemoteAcces
 	var status int
 	settled := func() bool {
 		status, err = n.Do(ctx, http.MethodGet, apiReadyPath, "", "", nil)
-		return err == nil && status < http.StatusInternalServerError
+		return err == nil && status < http.StatusInternalServerError && !slices.Contains(balancerStatuses, status)
 	}
 	if measure.WaitUntil(ctx, settled) != nil && err != nil {
 		return nil, fmt.Errorf("%s is unreachable: %w", n.URL, err)
@@ -72,7 +76,7 @@ func (a *remoteAPI) do(ctx context.Context, method, path, bearer, body string, o
 	status, err := a.Do(ctx, method, path, bearer, body, out)
 	a.requests.Add(1)
 	switch {
-	case err != nil, status == http.StatusBadGateway, status == http.StatusGatewayTimeout:
+	case err != nil, slices.Contains(balancerStatuses, status):
 		a.broken.Add(1)
 	case status == http.StatusServiceUnavailable:
 		a.unready.Add(1)
@@ -112,7 +116,7 @@ func (a *remoteAPI) show(r *report.Result) error {
 		count         int64
 	}{
 		{"503", "load.unavailable", a.unready.Load()},
-		{"connection errors, or 502 and 504 from the load balancer", "load.connection_errors", a.broken.Load()},
+		{"connection errors, or 408, 502 and 504 from the load balancer", "load.connection_errors", a.broken.Load()},
 		{"logouts that were not confirmed (202)", "load.unconfirmed", a.unconfirmed.Load()},
 	} {
 		t.Row(kind.label, r.Set(kind.figure, float64(kind.count)))

@@ -77,6 +77,8 @@ func TestLoadOfAnAPI(t *testing.T) {
 		"500":                 {"/me", 2, answering(500), "load.violations", "neither accepted nor refused"},
 		"a few 503":           {"/me", 40, answering(503), "load.unavailable", ""},
 		"a few 502":           {"/me", 40, answering(502), "load.connection_errors", ""},
+		"a few 408":           {"/me", 40, answering(408), "load.connection_errors", ""},
+		"408 to logouts":      {"/logout", 8, answering(408), "load.connection_errors", ""},
 		"broken connections":  {"/me", 40, cutOff, "load.connection_errors", ""},
 		"202 to lost logouts": {"/logout", 8, answering(202), "load.unconfirmed", ""},
 		"only 503":            {"/me", 1, answering(503), "load.unavailable", "got no verdict"},
