@@ -106,6 +106,7 @@ func commands() []command {
 		{"start-node", node.RunStartNode, never, ""},
 		{"faults-nats", fixture.RunNATS, never, ""},
 		{"replicas-one", compare.ServeReplica, never, ""},
+		{"replicas-lossy", compare.LossyReplicas, never, ""},
 		{"fleet-nats", compare.ServeJetStream, never, ""},
 		{"front-ours", compare.ServeFront, never, ""},
 		{"front-rival", compare.ServeFront, never, ""},

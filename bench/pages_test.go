@@ -60,9 +60,9 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		},
 		{ // without Redis, which may not be installed
 			[]string{"replicas", "--systems", "both", "--replicas", "3", "--duration", "200ms", "--idle", "50ms",
-				"--rounds", "1", "--records", "100", "--joining", "2"},
+				"--rounds", "1", "--records", "100", "--joining", "2", "--next", "2"},
 			[]string{"replicas.n3.both.p50_ms", "replicas.n3.both.acknowledged_ms", "replicas.kill.both.calls",
-				"replicas.join.both.one_s", "replicas.join.both.many_s"},
+				"replicas.join.both.one_s", "replicas.join.both.many_s", "replicas.next.both.busy.requests"},
 			[]string{"replicas.lost"}, []string{"replicas.n3.both.p50_ms"},
 		},
 		{
@@ -204,5 +204,21 @@ func TestOnePageFromSeveralFiles(t *testing.T) {
 	}
 	if err != nil || len(doc.Figures) != 2 {
 		t.Errorf("%v: %v", err, doc.Figures)
+	}
+}
+
+func TestReplicasUnderPacketLoss(t *testing.T) {
+	t.Parallel()
+	c, _ := find([]string{"replicas"})
+	r := report.New(c.name)
+	args := strings.Fields("--quick --systems gossip --replicas 3 --rounds 0 --next 0 --idle 1ms --lossy 3")
+	if err := c.run(t.Context(), args, r); err != nil {
+		t.Fatal(err)
+	}
+	if len(r.Noise) > 0 { // The machine cannot make a network namespace.
+		t.Skip(r.Noise)
+	}
+	if r.Figures["replicas.lossy.n3.gossip.calls"] != 3 || r.Figures["replicas.lossy.n3.gossip.p99_ms"] <= 0 {
+		t.Errorf("the figures are %v", r.Figures)
 	}
 }

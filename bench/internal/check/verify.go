@@ -166,7 +166,10 @@ type cost struct {
 	took      time.Duration
 }
 
-// costOf returns an empty account of v's verifications.
+// costOf returns an empty account of v's verifications. If costOf were inlined, the compiler would not inline Verify
+// into the copies of the closure, and each result would be allocated.
+//
+//go:noinline
 func costOf(v *token.Verifier) *cost {
 	return &cost{verify: func(raw string) error {
 		_, err := v.Verify(raw)

@@ -65,8 +65,10 @@ func (c ActiveCurve) Run(ctx context.Context, r *report.Result) error {
 		Title: "One verification, by the number of active tokens",
 		Caption: "ES256 tokens are drawn evenly, with default settings, after the verifier has seen each of them once. " +
 			"The ratio is golang-jwt's time divided by ours. The heap is what the verifier keeps alive.",
-		Prefix:  "verify.active.*.",
-		Columns: []report.Label{{"ns", "ns"}, {"times golang-jwt", "ratio.golang_jwt"}, {"heap MB", "mb"}},
+		Prefix: "verify.active.*.",
+		Columns: []report.Label{
+			{"ns", "ns"}, {"times golang-jwt", "ratio.golang_jwt"}, {"allocations", "allocs"}, {"heap MB", "mb"},
+		},
 	}
 	set := revocations(c.Revoked)
 	for _, n := range sizes {

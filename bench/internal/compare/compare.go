@@ -19,14 +19,15 @@ import (
 // settings of one run of bench compare.
 type settings struct {
 	rounds      int
-	slice       time.Duration // of each measurement
-	revoked     int           // beforehand
-	tokens      int           // that are checked in turn
-	active      int           // the largest number of active tokens in the curve
-	callers     int           // at once, for the throughput
-	window      time.Duration // within which a logout must hold everywhere
-	leak        time.Duration // how long tokens are logged out while checks run
-	userTimeout time.Duration // for an answer while a store is down
+	slice       time.Duration  // of each measurement
+	revoked     int            // beforehand
+	tokens      int            // that are checked in turn
+	active      int            // the largest number of active tokens in the curve
+	users       report.Numbers // active users of the middleware
+	callers     int            // at once, for the throughput
+	window      time.Duration  // within which a logout must hold everywhere
+	leak        time.Duration  // how long tokens are logged out while checks run
+	userTimeout time.Duration  // for an answer while a store is down
 	alg         string
 	program     string // rescind
 }
@@ -34,12 +35,13 @@ type settings struct {
 // Run compares ways to refuse logged-out tokens.
 func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("compare", flag.ContinueOnError)
-	s := settings{leak: 5 * time.Second, userTimeout: 8 * time.Second}
+	s := settings{leak: 5 * time.Second, userTimeout: 8 * time.Second, users: report.Numbers{1000, 100_000}}
 	fs.IntVar(&s.rounds, "rounds", 9, "rounds; the tables show the median of each figure")
 	fs.DurationVar(&s.slice, "slice", 500*time.Millisecond, "how long each is measured, three times in each round")
 	fs.IntVar(&s.revoked, "revoked", 100_000, "tokens that are revoked beforehand")
 	fs.IntVar(&s.tokens, "tokens", 1000, "tokens that are checked in turn")
 	check.ActiveFlag(fs, &s.active)
+	fs.Var(&s.users, "users", "`numbers` of active users of the middleware, separated by commas")
 	fs.IntVar(&s.callers, "callers", 16, "requests at once, for the throughput")
 	fs.DurationVar(&s.window, "window", time.Second, "what is accepted this long after its logout has leaked")
 	fs.StringVar(&s.alg, "alg", "ES256", "how tokens are signed: ES256 or RS256")
@@ -49,6 +51,7 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 		s.slice = 60 * time.Millisecond
 		s.revoked = 20_000
 		s.active = check.QuickActiveTokens
+		s.users = report.Numbers{1000, check.QuickActiveTokens}
 		s.leak, s.userTimeout = 2*time.Second, 1500*time.Millisecond
 	})
 	if err := r.Parse(fs, args); err != nil {
@@ -61,12 +64,15 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	if s.alg != "ES256" && s.alg != "RS256" {
 		return errors.New("use --alg ES256 or RS256")
 	}
+	if !s.users.Within(1, 10_000_000) {
+		return errors.New("use --users from 1 to 10,000,000")
+	}
 	curve := check.ActiveCurve{Tokens: s.active, Rounds: s.rounds, Revoked: s.revoked}
 	if err := curve.Run(ctx, r); err != nil {
 		return err
 	}
 	c := &comparison{settings: s, r: r}
-	return c.run(ctx, "", c.startRescind, c.startLocal, c.startRedis, c.startPostgres,
+	return c.run(ctx, "", c.measureMiddleware, c.startRescind, c.startLocal, c.startRedis, c.startPostgres,
 		c.measure, c.measureLeaks, c.measureOutages, c.show)
 }
 

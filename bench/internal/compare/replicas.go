@@ -23,7 +23,7 @@ const (
 	joinedReplicas = 5
 )
 
-const allReplicaSystems = "gossip,nats,both,floor,redis,redis_replicated"
+const allReplicaSystems = "gossip,nats,both,ack1,floor,redis,redis_replicated"
 
 // replicasBench is one run of bench replicas.
 type replicasBench struct {
@@ -37,26 +37,34 @@ type replicasBench struct {
 	kill     bool
 	records  int // in the list that replicas join; 0 leaves that trial out
 	joining  int
+	next     int // logouts that are followed by requests over HTTP
+	lossy    int // logouts under packet loss
 
 	random  *rand.Rand // chooses where a logout enters
 	logouts uint64     // the number of token IDs used so far
+
+	// delays holds the milliseconds to the last replica from all rounds, by the prefix of their figures.
+	delays map[string][]float64
+}
+
+func newReplicasBench(ctx context.Context, args []string, r *report.Result) (*replicasBench, error) {
+	b := &replicasBench{r: r, delays: map[string][]float64{}}
+	b.random = rand.New(rand.NewPCG(1, 2)) // #nosec G404 -- it only spreads the load
+	return b, b.parse(ctx, args)
 }
 
 // Replicas measures API replicas that are the cluster, beside replicas that share a Redis.
 func Replicas(ctx context.Context, args []string, r *report.Result) error {
-	b := &replicasBench{r: r, random: rand.New(rand.NewPCG(1, 2))} // #nosec G404 -- it only spreads the load
-	if err := b.parse(ctx, args); err != nil {
+	b, err := newReplicasBench(ctx, args, r)
+	if err != nil {
 		return err
 	}
 	var steps report.Steps
 	add := func(s replicaSystem, n int, what string, trial func(context.Context, replicaSystem, *deployment) error) {
 		steps.Add(fmt.Sprintf("%s, %d replicas: %s", s.name, n, what), func() error {
 			return fixture.With("", func(f *fixture.Fixture) error {
-				d, err := s.start(ctx, f, n)
+				d, err := s.deploy(ctx, f, n)
 				if err != nil {
-					return err
-				}
-				if _, err := d.add(ctx, n); err != nil {
 					return err
 				}
 				return trial(ctx, s, d)
@@ -79,6 +87,18 @@ func Replicas(ctx context.Context, args []string, r *report.Result) error {
 			add(s, min(joinedReplicas, b.sizes[0]), "others join", b.measureJoins)
 		}
 	}
+	for _, s := range b.appSystems() {
+		if b.next > 0 {
+			steps.Add(s.name+": the next request", func() error {
+				return fixture.With("", func(f *fixture.Fixture) error { return b.measureNext(ctx, f, s) })
+			})
+		}
+	}
+	if b.lossy > 0 && len(b.lossySystems()) > 0 {
+		steps.Add(fmt.Sprintf("packet loss, for %d s", b.lossy/lossyRate), func() error {
+			return fixture.With("", func(f *fixture.Fixture) error { return b.measureLossy(ctx, f, args) })
+		})
+	}
 	if err := steps.Run(ctx); err != nil {
 		return err
 	}
@@ -95,13 +115,16 @@ func (b *replicasBench) parse(ctx context.Context, args []string) error {
 	systems := fs.String("systems", allReplicaSystems, "what to measure, separated by commas")
 	fs.Var(&b.sizes, "replicas", "`numbers` of replicas, separated by commas")
 	fs.IntVar(&b.rate, "rate", 200, "logouts a second, over all replicas")
-	fs.IntVar(&b.rounds, "rounds", 3, "rounds; the tables show the median of each figure")
-	fs.DurationVar(&b.duration, "duration", 3*time.Second, "how long logouts are measured in a round, after a warm-up")
+	fs.IntVar(&b.rounds, "rounds", 3, "rounds; the tables show the median of each figure; 0 leaves them out")
+	fs.DurationVar(&b.duration, "duration", 4*time.Second, "how long logouts are measured in a round, after a warm-up")
 	fs.DurationVar(&b.idle, "idle", 5*time.Second, "how long idle replicas are measured in a round")
 	fs.BoolVar(&b.kill, "kill", true, "also kill one process during logouts, at the first value of --replicas")
 	fs.IntVar(&b.records, "records", 100_000, "revocations in the list that new replicas join; 0 leaves that out")
 	fs.IntVar(&b.joining, "joining", 20, "how many replicas join at once")
-	b.r.Quick(fs, "20 replicas, 1 short round, and no failures or joins", func() {
+	fs.IntVar(&b.next, "next", 500, "logouts over HTTP, each followed by requests to the others; 0 leaves that out")
+	fs.IntVar(&b.lossy, "lossy", tailLogouts, "logouts under packet loss, for gossip and redis; 0 leaves that out")
+	b.r.Quick(fs, "20 replicas, 1 short round, and no failures, joins or packet loss", func() {
+		b.next, b.lossy = 50, 0
 		b.sizes, b.rounds, b.kill, b.records = report.Numbers{20}, 1, false, 0
 		b.duration, b.idle = 2*time.Second, time.Second
 	})
@@ -115,8 +138,10 @@ func (b *replicasBench) parse(ctx context.Context, args []string) error {
 		return fmt.Errorf("use a --rate from 1 to %d", maxFleetRate)
 	case b.joining < 1 || b.joining > mostJoining:
 		return fmt.Errorf("use --joining from 1 to %d", mostJoining)
-	case b.rounds < 1 || min(b.duration, b.idle) <= 0 || b.records < 0:
-		return errors.New("use positive values for --rounds, --duration, --idle and --records")
+	case min(b.duration, b.idle) <= 0:
+		return errors.New("use positive values for --duration and --idle")
+	case min(b.rounds, b.records, b.next, b.lossy) < 0:
+		return errors.New("use 0 or more for --rounds, --records, --next and --lossy")
 	}
 	return b.selectSystems(ctx, strings.Split(*systems, ","))
 }

@@ -28,6 +28,13 @@ const (
 	floorList      = "floor"            // Its arguments are its own address and those of its peers.
 	redisList      = "redis"            // Its argument is the server's address.
 	replicatedList = "redis-replicated" // Its argument is the primary's address.
+	ackOneList     = "rescind-ack1"     // It is rescindList, but its logouts ask for ack=1.
+
+	// appList serves the application over HTTP. Its arguments are an address, a secret in hex, and another kind with
+	// its arguments: Rescind, or one of the two below, which take the address of Redis.
+	appList    = "app"
+	lookUpList = "redis-look-up"
+	cachedList = "redis-cached"
 )
 
 // ServeReplica is the hidden command "replicas-one ADDRESS KIND ARGUMENT...". It opens a list, waits until the list is
@@ -61,7 +68,11 @@ func ServeReplica(ctx context.Context, args []string, _ *report.Result) error {
 func openList(ctx context.Context, f *fixture.Fixture, kind string, args []string) (localList, error) {
 	switch kind {
 	case rescindList:
-		return openMemoryNode(ctx, f, args)
+		return openMemoryNode(ctx, f, args, rescind.AckDefault)
+	case ackOneList:
+		return openMemoryNode(ctx, f, args, 1)
+	case appList:
+		return nil, serveApp(ctx, f, args[0], args[1], args[2], args[3:])
 	case floorList:
 		return openFloorNode(f, args)
 	case redisList, replicatedList:
@@ -76,7 +87,7 @@ func openList(ctx context.Context, f *fixture.Fixture, kind string, args []strin
 }
 
 // openMemoryNode opens the node that auto.Open would, without a guard: the alternatives verify no tokens either.
-func openMemoryNode(ctx context.Context, f *fixture.Fixture, environ []string) (*embeddedNode, error) {
+func openMemoryNode(ctx context.Context, f *fixture.Fixture, environ []string, ack rescind.Ack) (*embeddedNode, error) {
 	settings, err := config.Loader{Environ: environ, Auto: true}.Load()
 	if err != nil {
 		return nil, err
@@ -95,7 +106,7 @@ func openMemoryNode(ctx context.Context, f *fixture.Fixture, environ []string) (
 		return nil, ctx.Err()
 	}
 	node := started.(*cluster.Node)
-	n := &embeddedNode{node: node, count: func() int { return node.Status().Revocations[rescind.ScopeJTI] }}
+	n := &embeddedNode{node: node, ack: ack, count: func() int { return node.Status().Revocations[rescind.ScopeJTI] }}
 	recordArrivals(ctx, f, n, node.Watch, func(e cluster.Event) arrival { return arrival{e.Record.Digest, e.At, e.Lost} })
 	return n, nil
 }
@@ -104,7 +115,7 @@ func openMemoryNode(ctx context.Context, f *fixture.Fixture, environ []string) (
 // clock, which the processes share.
 type Replica struct {
 	ctx   context.Context
-	list  localList // list is nil for noList.
+	list  localList // list is nil for noList and appList.
 	ready time.Time
 }
 
@@ -201,6 +212,7 @@ func startReplicas(ctx context.Context, f *fixture.Fixture, args [][]string) ([]
 		if err := p.Start(ctx); err != nil {
 			return err
 		}
+		context.AfterFunc(ctx, func() { p.client.Close() }) // An interrupt must not wait for a call that takes minutes.
 		var ready time.Time
 		err := p.call("Ready", struct{}{}, &ready)
 		p.startup = ready.Sub(began)

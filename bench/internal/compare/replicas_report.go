@@ -2,13 +2,31 @@ package compare
 
 import (
 	"fmt"
+	"slices"
 
 	"rescind/bench/internal/report"
 )
 
+var logoutColumns = []report.Label{
+	{"last replica p50", "p50_ms"}, {"p99", "p99_ms"}, {"acknowledged p50", "acknowledged_ms"},
+	{"logouts", "calls"}, {"failed", "failed"}, {"lost", "lost"},
+}
+
 func (b *replicasBench) show() {
-	b.showRounds()
-	b.showRatios()
+	if b.next > 0 {
+		b.showNext()
+	}
+	if b.rounds > 0 {
+		b.showRounds()
+		b.showRatios()
+	}
+	if b.lossy > 0 {
+		b.r.Grid(b.bySystem(report.Grid{
+			Title:  fmt.Sprintf("1 %% of packets are lost among %d replicas, in ms", b.lossyReplicas()),
+			Prefix: b.lossyPrefix() + "*.", Columns: logoutColumns,
+			Caption: fmt.Sprintf("nftables drops the packets. Each system takes %d logouts a second.", lossyRate),
+		}))
+	}
 	if b.kill {
 		b.r.Grid(b.bySystem(report.Grid{
 			Title: fmt.Sprintf("One process is killed, with %d replicas", b.sizes[0]), Prefix: "replicas.kill.*.",
@@ -49,15 +67,30 @@ func (b *replicasBench) bySystem(g report.Grid) report.Grid {
 	return g
 }
 
+func (b *replicasBench) showNext() {
+	grid := report.Grid{
+		Title: "Requests that pass right after a logout's 200", Prefix: "replicas.next.*.",
+		Columns: []report.Label{
+			{"idle, %", "idle.passed_percent"}, {"one replica busy, %", "busy.passed_percent"},
+			{"logout p50 ms, idle", "idle.acknowledged_ms"}, {"and busy", "busy.acknowledged_ms"},
+		},
+		Caption: fmt.Sprintf("%d replicas serve the README's application over HTTP. Each of %d users visits them all, "+
+			"logs out at one, and at once asks the others. A busy replica also serves %d clients with %v of work for "+
+			"each request. Client-side caching uses rueidis.", appReplicas, b.next, busyClients, busyWork),
+	}
+	for _, s := range b.appSystems() {
+		grid.Row(s.name, s.key)
+	}
+	b.r.Grid(grid)
+}
+
 func (b *replicasBench) showRounds() {
 	delays := report.Grid{
 		Title: fmt.Sprintf("Delay and CPU time for each of %d logouts a second, in ms", b.rate), Prefix: "*",
-		Columns: []report.Label{
-			{"last replica p50", "p50_ms"}, {"p99", "p99_ms"}, {"acknowledged p50", "acknowledged_ms"},
-			{"CPU of all processes", "cpu_ms"}, {"failed", "failed"}, {"lost", "lost"},
-		},
+		Columns: slices.Concat(logoutColumns, []report.Label{{"CPU of all processes", "cpu_ms"}}),
 		Caption: fmt.Sprintf("Delays count from the time when a call was due. A logout that fails or takes longer "+
-			"than %v is recorded as that. CPU time includes what the processes would use while idle.", delayTimeout),
+			"than %v is recorded as that. CPU time includes what the processes would use while idle. A p99 pools all "+
+			"rounds, and is unreliable with fewer than %d logouts.", delayTimeout, tailLogouts),
 	}
 	idle := report.Grid{
 		Title: "An idle replica with an empty list", Prefix: "*",
@@ -94,7 +127,7 @@ func (b *replicasBench) showRatios() {
 	}
 	grid := report.Grid{
 		Title: "Divided by Redis", Prefix: "*",
-		Caption: "Each ratio is taken within a round. Below 1, the system is faster than Redis or uses less CPU time.",
+		Caption: "Ratios are taken within a round, except at p99. Below 1, the system does better than Redis.",
 	}
 	for _, ratio := range ratios {
 		grid.Columns = append(grid.Columns, report.Label{ratio.label, ratio.name + "." + ratio.other})

@@ -21,13 +21,23 @@ type replicaSystem struct {
 	isRedis   bool
 	isFloor   bool // A system that is neither Redis nor the floor is Rescind.
 
-	start startSystem
+	logoutQuery string // what a client appends to the path of a logout
+	start       startSystem
 }
 
 // startSystem starts the servers for the given number of replicas, if the system has any. They stop with f.
 type startSystem func(ctx context.Context, f *fixture.Fixture, replicas int) (*deployment, error)
 
 func (s replicaSystem) isRescind() bool { return !s.isRedis && !s.isFloor }
+
+// deploy starts the system with n replicas.
+func (s replicaSystem) deploy(ctx context.Context, f *fixture.Fixture, n int) (*deployment, error) {
+	d, err := s.start(ctx, f, n)
+	if err == nil {
+		_, err = d.add(ctx, n)
+	}
+	return d, err
+}
 
 // deployment is a running system.
 type deployment struct {
@@ -57,11 +67,16 @@ const recommended = "gossip"
 
 func replicaSystems(r *report.Result) []replicaSystem {
 	const memory = "each replica is a member with store.kind memory and the defaults of auto.Open, so a logout is " +
-		"acknowledged when one other replica holds it; "
+		"acknowledged when every reached replica enforces it; "
+	defaults := func(gossip, nats bool) startSystem { return inMemory(rescindList, gossip, nats) }
 	return []replicaSystem{
-		{key: "gossip", name: "Rescind, gossip", setup: memory + "there is no server", start: inMemory(true, false)},
-		{key: "nats", name: "Rescind, NATS", setup: memory + "one NATS server relays", start: inMemory(false, true)},
-		{key: "both", name: "Rescind, both", setup: memory + "gossip and NATS both run", start: inMemory(true, true)},
+		{key: "gossip", name: "Rescind, gossip", setup: memory + "there is no server", start: defaults(true, false)},
+		{key: "nats", name: "Rescind, NATS", setup: memory + "one NATS server relays", start: defaults(false, true)},
+		{key: "both", name: "Rescind, both", setup: memory + "gossip and NATS both run", start: defaults(true, true)},
+		{
+			key: "ack1", name: "Rescind, gossip, ack=1", logoutQuery: "?ack=1", start: inMemory(ackOneList, true, false),
+			setup: "as with gossip, but a logout is acknowledged when one other replica holds it",
+		},
 		{
 			key: "floor", name: "bare UDP", isFloor: true, start: startFloor,
 			setup: "the least that a Go program without a server can do; a logout is one plain datagram to each " +
@@ -83,11 +98,11 @@ func replicaSystems(r *report.Result) []replicaSystem {
 // gossipSeeds is how many of the first replicas every replica joins.
 const gossipSeeds = 3
 
-func inMemory(gossip, nats bool) startSystem {
+func inMemory(list string, gossip, nats bool) startSystem {
 	return func(ctx context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
 		d, key := &deployment{f: f}, make([]byte, 32)
 		rand.Read(key)
-		shared := []string{rescindList, "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key)}
+		shared := []string{list, "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key)}
 		if nats {
 			command := func(addr string) *exec.Cmd { return fixture.Self("faults-nats", addr) }
 			server, err := f.Service(ctx, fixture.Service{Name: "NATS", Command: command})

@@ -20,6 +20,9 @@ const (
 	// killTimeout is how long a logout may take to reach the living replicas after a kill, before it counts as lost.
 	killTimeout = 10 * time.Second
 
+	// tailLogouts is how many logouts a trustworthy p99 needs.
+	tailLogouts = 2000
+
 	lostFigure = "replicas.lost"
 )
 
@@ -89,27 +92,47 @@ func (b *replicasBench) measureRound(ctx context.Context, s replicaSystem, d *de
 		return err
 	}
 	replicasAfter, serversAfter := d.cpu()
-	arrivals, err := awaitArrivals(ctx, d.replicas, calls, delayTimeout)
+	used := replicasAfter - replicasBefore + serversAfter - serversBefore
+	b.r.Sample(prefix+"cpu_ms", measure.Millis(used)/float64(len(calls)))
+	return b.recordDelays(ctx, s, prefix, d.replicas, calls)
+}
+
+// recordDelays adds one round to the delays below prefix. A round is too short for a p99, which thus pools all rounds.
+func (b *replicasBench) recordDelays(
+	ctx context.Context, s replicaSystem, prefix string, replicas []*replicaProcess, calls []logoutCall,
+) error {
+	arrivals, err := awaitArrivals(ctx, replicas, calls, delayTimeout)
 	if err != nil {
 		return err
 	}
-	delays, used := delaysOf(calls, arrivals, delayTimeout), replicasAfter-replicasBefore+serversAfter-serversBefore
+	delays := delaysOf(calls, arrivals, delayTimeout)
+	b.delays[prefix] = append(b.delays[prefix], delays.lastNode...)
 	b.r.Sample(prefix+"p50_ms", report.Quantile(delays.lastNode, 0.5))
-	b.r.Sample(prefix+"p99_ms", report.Quantile(delays.lastNode, 0.99))
+	b.r.Rounds(prefix+"p99_ms", []float64{report.Quantile(b.delays[prefix], 0.99)})
 	b.r.Sample(prefix+"acknowledged_ms", report.Quantile(delays.acknowledged, 0.5))
-	b.r.Sample(prefix+"cpu_ms", measure.Millis(used)/float64(len(calls)))
 	b.countLosses(s, prefix, calls, arrivals)
 	return nil
 }
 
-// logOut makes logouts on schedule during d, each at a random one of the replicas.
+// logOut makes logouts on schedule during d.
 func (b *replicasBench) logOut(ctx context.Context, replicas []*replicaProcess, d time.Duration) ([]logoutCall, error) {
-	plans, start := make([][]Logout, len(replicas)), time.Now().Add(planLead)
-	for i := range max(1, int(float64(b.rate)*d.Seconds())) {
+	n, gap := max(1, int(float64(b.rate)*d.Seconds())), time.Second/time.Duration(b.rate)
+	return carryOut(ctx, replicas, b.plan(len(replicas), n, time.Now().Add(planLead), gap))
+}
+
+// plan gives each of n logouts to a random replica, and returns the logouts of each replica.
+func (b *replicasBench) plan(replicas, n int, start time.Time, gap time.Duration) [][]Logout {
+	plans := make([][]Logout, replicas)
+	for i := range n {
 		b.logouts++
-		at, due := b.random.IntN(len(plans)), start.Add(time.Duration(i)*time.Second/time.Duration(b.rate))
-		plans[at] = append(plans[at], Logout{ID: fixture.TokenID(b.logouts), Due: due})
+		at := b.random.IntN(replicas)
+		plans[at] = append(plans[at], Logout{ID: fixture.TokenID(b.logouts), Due: start.Add(time.Duration(i) * gap)})
 	}
+	return plans
+}
+
+// carryOut has each replica make the logouts of its plan.
+func carryOut(ctx context.Context, replicas []*replicaProcess, plans [][]Logout) ([]logoutCall, error) {
 	done := make([][]Logout, len(replicas))
 	err := eachReplica(ctx, replicas, func(i int, p *replicaProcess) error { return p.call("LogOut", plans[i], &done[i]) })
 	var calls []logoutCall

@@ -69,7 +69,7 @@ var measured = []string{
 	"github.com/HdrHistogram/hdrhistogram-go", "github.com/bits-and-blooms/bloom/v3",
 	"github.com/cockroachdb/pebble/v2", "github.com/golang-jwt/jwt/v5",
 	"github.com/hashicorp/memberlist", "github.com/nats-io/nats-server/v2", "github.com/nats-io/nats.go",
-	"github.com/redis/go-redis/v9", "github.com/jackc/pgx/v5",
+	"github.com/redis/go-redis/v9", "github.com/redis/rueidis", "github.com/jackc/pgx/v5",
 }
 
 // versions returns the commit that the program was built from and the modules

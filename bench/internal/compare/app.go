@@ -1,0 +1,129 @@
+package compare
+
+// This file has the README's application, once with the guard and once with golang-jwt and a denylist.
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	"github.com/redis/rueidis"
+
+	"rescind/bench/internal/fixture"
+	"rescind/guard"
+	"rescind/guard/auto"
+	"rescind/token"
+)
+
+// app holds the handlers of an application. hello needs a valid token, and answers with the user's name.
+type app struct{ hello, logout http.HandlerFunc }
+
+type appClaims struct {
+	jwt.RegisteredClaims
+	Session string `json:"sid"`
+}
+
+// logIn returns a token with the README's claims. A token of a key pair also names its issuer and audience.
+func logIn(signer *fixture.Signer, user int) (string, error) {
+	now := time.Now()
+	claims := jwt.MapClaims{
+		"sub": fmt.Sprint("user-", user), "sid": sessionOf(user),
+		"iat": now.Unix(), "exp": now.Add(fixture.TokenLifetime).Unix(),
+	}
+	if signer.Alg != "HS256" {
+		claims["iss"], claims["aud"] = fixture.Issuer, fixture.Audience
+	}
+	return signer.SignClaims(claims)
+}
+
+func sessionOf(user int) string { return fixture.TokenID(uint64(user)) }
+
+// guardedApp calls auto.Open with the given variables. The guard closes with f.
+func guardedApp(ctx context.Context, f *fixture.Fixture, signer *fixture.Signer, environ []string) (app, error) {
+	cfg := guard.Config{Lifetime: fixture.TokenLifetime, Logger: fixture.Quiet}
+	cfg.Getenv = func(name string) string {
+		for _, pair := range environ {
+			if value, ok := strings.CutPrefix(pair, name+"="); ok {
+				return value
+			}
+		}
+		return ""
+	}
+	if cfg.Secret, _ = signer.Public.([]byte); cfg.Secret == nil {
+		cfg.Issuer = signer.Trust
+	}
+	g, err := auto.Open(ctx, cfg)
+	if err != nil {
+		return app{}, err
+	}
+	f.DeferErr(g.Close)
+	hello := g.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		claims, err := token.ClaimsFrom[appClaims](r.Context())
+		if err != nil {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+		_, _ = io.WriteString(w, claims.Subject)
+	}))
+	return app{hello: hello.ServeHTTP, logout: g.Logout}, nil
+}
+
+type claimsKey struct{}
+
+// denylistApp verifies tokens with golang-jwt, and looks their sessions up in list.
+func denylistApp(signer *fixture.Signer, list denylist) app {
+	parser := jwt.NewParser(jwt.WithValidMethods([]string{signer.Alg}), jwt.WithExpirationRequired())
+	protect := func(next http.HandlerFunc) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			raw, claims := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "), new(appClaims)
+			if _, err := parser.ParseWithClaims(raw, claims, signer.Key); err != nil {
+				w.WriteHeader(http.StatusUnauthorized)
+				return
+			}
+			switch revoked, err := list.revoked(r.Context(), claims.Session); {
+			case err != nil:
+				w.WriteHeader(http.StatusServiceUnavailable)
+			case revoked:
+				w.WriteHeader(http.StatusUnauthorized)
+			default:
+				next(w, r.WithContext(context.WithValue(r.Context(), claimsKey{}, claims)))
+			}
+		}
+	}
+	claimsOf := func(r *http.Request) *appClaims { return r.Context().Value(claimsKey{}).(*appClaims) }
+	return app{
+		hello: protect(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, claimsOf(r).Subject) }),
+		logout: protect(func(w http.ResponseWriter, r *http.Request) {
+			if list.revoke(r.Context(), claimsOf(r).Session) != nil {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+		}),
+	}
+}
+
+// cachedRedisKeys is redisKeys with client-side caching: rueidis keeps each answer until Redis invalidates it.
+type cachedRedisKeys struct{ client rueidis.Client }
+
+func newCachedRedisKeys(f *fixture.Fixture, addr string) (denylist, error) {
+	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}})
+	if err != nil {
+		return nil, err
+	}
+	f.Defer(client.Close)
+	return cachedRedisKeys{client}, nil
+}
+
+func (r cachedRedisKeys) revoked(ctx context.Context, id string) (bool, error) {
+	err := r.client.DoCache(ctx, r.client.B().Get().Key(redisKey(id)).Cache(), fixture.TokenLifetime).Error()
+	if rueidis.IsRedisNil(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (r cachedRedisKeys) revoke(ctx context.Context, id string) error {
+	return r.client.Do(ctx, r.client.B().Set().Key(redisKey(id)).Value("1").Ex(fixture.TokenLifetime).Build()).Error()
+}

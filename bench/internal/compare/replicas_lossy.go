@@ -1,0 +1,117 @@
+package compare
+
+// This file has the trial of bench replicas in which packets are lost.
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+	"rescind/internal/testing/netfault"
+)
+
+const (
+	lossyRate = 10 // logouts a second
+
+	// lossyLead is planLead for a network that also loses the packets of a plan.
+	lossyLead = time.Second
+
+	// dropOnePercent drops packets on arrival, so that their senders get no error.
+	dropOnePercent = "chain input {\ntype filter hook input priority 0\nnumgen random mod 100 0 drop\n}"
+)
+
+func (b *replicasBench) lossyReplicas() int { return min(20, slices.Max(b.sizes)) }
+
+func (b *replicasBench) lossyPrefix() string {
+	return fmt.Sprintf("replicas.lossy.n%d.", b.lossyReplicas())
+}
+
+// lossySystems returns the selected systems that take part. They are at most two, because they run at the same time.
+func (b *replicasBench) lossySystems() []replicaSystem {
+	return slices.DeleteFunc(slices.Clone(b.systems), func(s replicaSystem) bool {
+		return s.key != recommended && s.key != "redis"
+	})
+}
+
+// measureLossy runs [LossyReplicas] in a new network namespace whose loopback loses packets, and copies its figures.
+func (b *replicasBench) measureLossy(ctx context.Context, f *fixture.Fixture, args []string) error {
+	why := netfault.Missing()
+	if _, err := exec.LookPath("nft"); err != nil && why == "" {
+		why = "needs nft"
+	}
+	if why != "" {
+		b.r.Doubt("Left out: packet loss: " + why)
+		return nil
+	}
+	network, err := netfault.NewNetwork(1)
+	if err != nil {
+		return err
+	}
+	f.DeferErr(network.Close)
+	if err := network.SetTable(0, "loss", dropOnePercent); err != nil {
+		return err
+	}
+	file, stderr := filepath.Join(f.Dir, "lossy.json"), new(bytes.Buffer)
+	args = slices.Concat(fixture.Self("replicas-lossy").Args, args, []string{"--out=", "--json", file})
+	cmd := network.Command(0, args...)
+	cmd.Stderr = stderr
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(os.Interrupt) })() // It may have ended already.
+	if err := cmd.Wait(); err != nil {
+		return fmt.Errorf("%w: %s", err, stderr)
+	}
+	inside, err := report.Read(file)
+	if err != nil {
+		return err
+	}
+	inside.Figures[lostFigure] += b.r.Figures[lostFigure]
+	maps.Copy(b.r.Figures, inside.Figures)
+	return nil
+}
+
+// LossyReplicas is the part of bench replicas that runs inside the namespace, with the same flags. The trial is long
+// and its load is light, so the systems run at the same time, and their logouts alternate.
+func LossyReplicas(ctx context.Context, args []string, r *report.Result) error {
+	b, err := newReplicasBench(ctx, args, r)
+	if err != nil {
+		return err
+	}
+	return fixture.With("", func(f *fixture.Fixture) error {
+		systems := b.lossySystems()
+		fleets := make([][]*replicaProcess, len(systems))
+		for i, s := range systems {
+			d, err := s.deploy(ctx, f, b.lossyReplicas())
+			if err != nil {
+				return err
+			}
+			fleets[i] = d.replicas
+		}
+		const gap = time.Second / lossyRate
+		start := time.Now().Add(b.idle + lossyLead)
+		plans, calls := make([][][]Logout, len(fleets)), make([][]logoutCall, len(fleets))
+		for i, fleet := range fleets {
+			plans[i] = b.plan(len(fleet), b.lossy, start.Add(time.Duration(i)*gap/2), gap)
+		}
+		err := measure.Parallel(ctx, len(fleets), len(fleets), func(i int) (err error) {
+			calls[i], err = carryOut(ctx, fleets[i], plans[i])
+			return err
+		})
+		for i := 0; i < len(systems) && err == nil; i++ {
+			err = b.recordDelays(ctx, systems[i], b.lossyPrefix()+systems[i].key+".", fleets[i], calls[i])
+		}
+		prefix := b.lossyPrefix()
+		r.Ratio(prefix+"ratio_p99.redis", prefix+recommended+".p99_ms", prefix+"redis.p99_ms", report.Lower)
+		return err
+	})
+}

@@ -1,0 +1,205 @@
+package compare
+
+// This file has the trial of bench replicas that sends the next request right after a logout, over HTTP.
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+	"rescind/internal/testing/proc"
+)
+
+const (
+	appReplicas = 5
+	busyClients = 8
+	busyWork    = 2 * time.Millisecond // for each request of a busy client
+)
+
+// appSystems returns the selected systems that can serve the application. Redis takes part in two ways.
+func (b *replicasBench) appSystems() (systems []replicaSystem) {
+	for _, s := range b.systems {
+		if s.isRescind() {
+			systems = append(systems, s)
+		} else if s.key == "redis" {
+			systems = append(systems,
+				replicaSystem{key: "redis", name: "Redis look-up", start: onRedis(b.r, lookUpList)},
+				replicaSystem{key: "redis_cached", name: "Redis, client-side caching", start: onRedis(b.r, cachedList)})
+		}
+	}
+	return systems
+}
+
+// serveApp serves the application at addr until f stops.
+func serveApp(ctx context.Context, f *fixture.Fixture, addr, hexSecret, kind string, args []string) error {
+	secret, err := hex.DecodeString(hexSecret)
+	if err != nil {
+		return err
+	}
+	a, err := openApp(ctx, f, &fixture.Signer{Alg: "HS256", Public: secret}, kind, args)
+	if err != nil {
+		return err
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/hello", a.hello)
+	mux.Handle("/logout", a.logout)
+	mux.HandleFunc("/work", func(http.ResponseWriter, *http.Request) {
+		for began := time.Now(); time.Since(began) < busyWork; {
+		}
+	})
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return err
+	}
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(listener) }) // The client reports a failure.
+	f.Defer(serving.Wait)
+	f.DeferErr(server.Close)
+	return nil
+}
+
+func openApp(ctx context.Context, f *fixture.Fixture, signer *fixture.Signer, kind string, args []string) (app, error) {
+	switch kind {
+	case lookUpList:
+		return denylistApp(signer, redisKeys{newRedisClient(f, args[0])}), nil
+	case cachedList:
+		list, err := newCachedRedisKeys(f, args[0])
+		return denylistApp(signer, list), err
+	}
+	return guardedApp(ctx, f, signer, args)
+}
+
+// measureNext starts the application's replicas, and counts the requests that pass after a logout.
+func (b *replicasBench) measureNext(ctx context.Context, f *fixture.Fixture, s replicaSystem) error {
+	signer, err1 := fixture.NewSigner("HS256")
+	d, err2 := s.start(ctx, f, appReplicas)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	c := &appClient{signer: signer, logoutPath: "/logout" + s.logoutQuery}
+	c.http = http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2 * busyClients}, Timeout: time.Minute}
+	defer c.http.CloseIdleConnections()
+	listArgs, secret := d.nextArgs, hex.EncodeToString(signer.Trust.HS256Secret)
+	d.nextArgs = func() ([]string, error) {
+		args, err1 := listArgs()
+		addr, err2 := proc.FreeAddr()
+		c.addrs = append(c.addrs, addr)
+		return append([]string{appList, addr, secret}, args...), errors.Join(err1, err2)
+	}
+	if _, err := d.add(ctx, appReplicas); err != nil {
+		return err
+	}
+	measure.Sleep(ctx, b.idle)
+	prefix := "replicas.next." + s.key
+	if err := c.measure(ctx, b.r, prefix+".idle.", b.next); err != nil {
+		return err
+	}
+	stop := c.keepBusy(ctx)
+	return errors.Join(c.measure(ctx, b.r, prefix+".busy.", b.next), stop())
+}
+
+// appClient logs users in and out at the replicas of the application.
+type appClient struct {
+	http       http.Client
+	signer     *fixture.Signer
+	addrs      []string
+	logoutPath string
+	users      int // the number of users so far
+}
+
+// keepBusy loads the first replica until stop is called.
+func (c *appClient) keepBusy(ctx context.Context) (stop func() error) {
+	var clients errgroup.Group
+	var stopped atomic.Bool
+	for range busyClients {
+		clients.Go(func() (err error) {
+			for err == nil && !stopped.Load() {
+				_, err = c.ask(ctx, c.addrs[:1], "/work", "")
+			}
+			return err
+		})
+	}
+	return func() error {
+		stopped.Store(true)
+		return clients.Wait()
+	}
+}
+
+// measure logs n users out, one after another, and asks the other replicas as soon as each logout has its 200. No
+// logout enters at the first replica, so that the busy replica is always among those that are asked.
+func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string, n int) error {
+	passed, answers := 0, make([]float64, n)
+	for i := range answers {
+		c.users++
+		raw, err := logIn(c.signer, c.users)
+		if err != nil {
+			return err
+		}
+		if err := c.mustPass(ctx, c.addrs, "/hello", raw); err != nil { // This also fills the replicas' caches.
+			return err
+		}
+		at := 1 + i%(len(c.addrs)-1)
+		others, began := slices.Concat(c.addrs[:at], c.addrs[at+1:]), time.Now()
+		if err := c.mustPass(ctx, c.addrs[at:at+1], c.logoutPath, raw); err != nil {
+			return err
+		}
+		answers[i] = measure.Millis(time.Since(began))
+		late, err := c.ask(ctx, others, "/hello", raw)
+		if err != nil {
+			return err
+		}
+		passed += late
+	}
+	requests := r.Set(prefix+"requests", float64(n*(len(c.addrs)-1)))
+	r.Set(prefix+"passed_percent", 100*float64(passed)/requests)
+	r.Better[prefix+"passed_percent"] = report.Lower
+	r.Set(prefix+"acknowledged_ms", report.Median(answers))
+	return nil
+}
+
+func (c *appClient) mustPass(ctx context.Context, addrs []string, path, raw string) error {
+	passed, err := c.ask(ctx, addrs, path, raw)
+	if err == nil && passed < len(addrs) {
+		return fmt.Errorf("%s refuses a valid token", path)
+	}
+	return err
+}
+
+// ask sends a request to all addrs at once, and returns how many answer 200. Any status but 200 and 401 is an error.
+func (c *appClient) ask(ctx context.Context, addrs []string, path, raw string) (int, error) {
+	var passed atomic.Int64
+	err := measure.Parallel(ctx, len(addrs), len(addrs), func(i int) error {
+		request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addrs[i]+path, nil)
+		if err != nil {
+			return err
+		}
+		request.Header.Set("Authorization", "Bearer "+raw)
+		response, err := c.http.Do(request)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		if response.StatusCode == http.StatusOK {
+			passed.Add(1)
+		} else if response.StatusCode != http.StatusUnauthorized {
+			return fmt.Errorf("%s answers %s: %s", path, response.Status, body)
+		}
+		return err
+	})
+	return int(passed.Load()), err
+}
