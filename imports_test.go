@@ -26,7 +26,7 @@ var layers = map[string][]string{
 	"guard":            {"token", "httpapi"},
 	"guard/auto":       {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"cmd":              {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
-	"bench":            {"filter", "gossip", "follow", "cluster", "token", "httpapi", "cmd"},
+	"bench":            {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard", "cmd"},
 
 	"gossip/gossiptest": {"filter"},
 	"internal/testing":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
