@@ -4,6 +4,9 @@ package guard_test
 
 import (
 	"context"
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
 	"crypto/rand"
 	"fmt"
 	"log/slog"
@@ -13,6 +16,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -52,17 +56,49 @@ func BenchmarkProtect(b *testing.B) {
 }
 
 func compareProtect[C any](b *testing.B, headers []string, newClaims func() jwt.Claims) {
-	log := slog.New(slog.DiscardHandler)
-	node := must(cluster.Open(b.Context(), cluster.Config{DataDir: b.TempDir(), Logger: log}))
-	defer node.Close()
-	g := must(guard.New(b.Context(), node, guard.Config{Secret: secret, Lifetime: lifetime, Logger: log}))
-	defer g.Close()
+	g := benchGuard(b, guard.Config{Secret: secret})
 	ours := g.Protect(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		must(token.ClaimsFrom[C](r.Context()))
 	}))
 	theirs := protectByGolangJWT(newClaims, func(_ http.ResponseWriter, r *http.Request) {
 		_ = r.Context().Value(parsedClaims{}).(jwt.Claims)
 	})
+	compare(b, ours, theirs, headers)
+}
+
+// BenchmarkVerifyES256 compares Verify alone with golang-jwt, for users who fit only into the cache of signatures.
+func BenchmarkVerifyES256(b *testing.B) {
+	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	tokens := make([]string, 200_000)
+	for i := range tokens {
+		id, now := fmt.Sprintf("%036d", i), time.Now().Unix()
+		tokens[i] = must(jwt.NewWithClaims(jwt.SigningMethodES256, claims{
+			"iss": "https://id.example", "aud": "api", "client_id": "shop", "iat": now, "exp": now + 3600,
+			"jti": id, "sub": "user-" + id, "sid": "session-" + id,
+		}).SignedString(key))
+	}
+	v := benchGuard(b, guard.Config{Issuer: token.TrustedIssuer{
+		Issuer: "https://id.example", Audience: []string{"api"}, Algorithms: []string{"ES256"},
+		PublicKeys: []crypto.PublicKey{key.Public()},
+	}}).Verifier()
+	public := func(*jwt.Token) (any, error) { return key.Public(), nil }
+	ours := func(_ http.ResponseWriter, r *http.Request) { must(v.Verify(r.Header["Authorization"][0])) }
+	theirs := func(_ http.ResponseWriter, r *http.Request) {
+		must(jwt.ParseWithClaims(r.Header["Authorization"][0], new(jwt.RegisteredClaims), public))
+	}
+	compare(b, http.HandlerFunc(ours), http.HandlerFunc(theirs), tokens)
+}
+
+func benchGuard(b *testing.B, cfg guard.Config) *guard.Guard {
+	cfg.Lifetime, cfg.Logger = lifetime, slog.New(slog.DiscardHandler)
+	node := must(cluster.Open(b.Context(), cluster.Config{DataDir: b.TempDir(), Logger: cfg.Logger}))
+	g := must(guard.New(b.Context(), node, cfg))
+	b.Cleanup(func() { g.Close(); node.Close() })
+	return g
+}
+
+// compare lets ours see each header once, and then gives both handlers the same random headers in turns.
+func compare(b *testing.B, ours, theirs http.Handler, headers []string) {
 	serveAll(b, ours, headers)
 	var ourTime, theirTime float64
 	turn := make([]string, 2000)
