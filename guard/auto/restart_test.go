@@ -1,0 +1,31 @@
+package auto
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rescind/token"
+)
+
+func TestTheWarningsCureKeepsADeveloperLoggedIn(t *testing.T) {
+	cure := "RESCIND_DATA_DIR=" + t.TempDir() + "/.rescind"
+	synctest.Test(t, func(t *testing.T) {
+		if !start(t).hasLogged("RESCIND_DATA_DIR") {
+			t.Error("the warning of a replica in memory does not name the cure")
+		}
+		r := start(t, cure)
+		access, refresh, link := issueFor("ada", "access"), issueFor("ada", "refresh"), issueFor("ada", "link")
+		must(r.Rotate(t.Context(), refresh.Raw))
+		must(0, r.UseOnce(t.Context(), link))
+		r.stop(t)
+
+		time.Sleep(time.Minute)
+		r = start(t, cure)
+		r.expect(t, access.Raw, nil)
+		expectError(t, r.UseOnce(t.Context(), link), "used before")
+		_, err := r.Rotate(t.Context(), refresh.Raw)
+		expectError(t, err, "already been exchanged")
+		r.expect(t, access.Raw, token.ErrRevoked)
+	})
+}
