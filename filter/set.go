@@ -310,6 +310,9 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 // Len returns how many records the set holds.
 func (s *Set) Len() int { return int(s.counts.total.Load()) }
 
+// Free estimates how many more records Add accepts.
+func (s *Set) Free() int { return s.counts.free() }
+
 // Held returns how many records of one scope the set holds.
 func (s *Set) Held(scope rescind.Scope) int {
 	s.counts.mu.Lock()

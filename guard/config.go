@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/netpolicy"
 	"rescind/internal/recordfmt"
 	"rescind/token"
 )
@@ -61,6 +62,10 @@ type Config struct {
 	// token.FromCookie has read. Empty means the header "Authorization: Bearer".
 	TokenFrom []token.Extractor
 
+	// TrustedOrigins lists the front ends on other sites that may log out by cookie, such as https://app.example. Any
+	// other site gets 403. The application still sets its own CORS headers.
+	TrustedOrigins []string
+
 	// Getenv returns a setting by the name of its variable, such as RESCIND_GOSSIP_JOIN, or "" if it is not set.
 	// auto.Open then ignores the RESCIND_* variables of the process. nil means the process's environment.
 	Getenv func(string) string
@@ -86,6 +91,12 @@ func (c Config) validate() error {
 		return errors.New("both Config.Secret and Config.Issuer.HS256Secret are set; remove one")
 	case c.UserClaim != "" && c.Issuer.SubjectClaim != "" && c.UserClaim != c.Issuer.SubjectClaim:
 		return errors.New("the fields Config.UserClaim and Config.Issuer.SubjectClaim differ; remove one")
+	}
+	for i, origin := range c.TrustedOrigins {
+		if !netpolicy.IsExactOrigin(origin) {
+			return fmt.Errorf("entry %d of Config.TrustedOrigins is not an origin as browsers send it; write it like "+
+				"https://app.example, in lower case and without a path, wildcard or default port", i)
+		}
 	}
 	for i, extract := range c.TokenFrom {
 		if extract == nil {

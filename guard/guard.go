@@ -31,6 +31,7 @@ import (
 	"rescind/httpapi/access"
 	"rescind/httpapi/revoke"
 	"rescind/httpapi/wire"
+	"rescind/internal/admission"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/token"
@@ -54,6 +55,7 @@ type Guard struct {
 	userClaim string
 	verifier  *token.Verifier
 	places    token.Places
+	origins   []string // Config.TrustedOrigins
 	revoker   revoke.Revoker
 	log       *slog.Logger
 	backend   Backend // nil unless the guard owns its node
@@ -86,7 +88,11 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		log: log, namesUser: issuer.SubjectClaim != "",
 		datesAccess: cfg.Issuer.AccessLifetime != 0, datesRefresh: cfg.Issuer.RefreshLifetime != 0,
 	}
+	memory := admission.OwnGuest()
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
+		CacheBytes:      memory.CacheBytes(token.DefaultCacheBytes),
+		CacheSignatures: memory.Signatures(token.DefaultCacheSignatures),
+
 		Checker: node, Issuers: []token.TrustedIssuer{issuer}, MaxLifetime: cfg.Lifetime, Logger: cfg.Logger,
 		Review: &token.Review{Token: mismatches.noteToken, Refusal: mismatches.noteRefusal},
 	})
@@ -95,7 +101,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	}
 	service := &logout.Service{
 		Node: node, Log: log, AckTimeout: logout.DefaultAckTimeout, AwaitNextLogin: true,
-		Complete: verifier.Complete, Names: verifier.Names,
+		Complete: verifier.Complete, Names: verifier.Names, Quota: &logout.Quota{Lifetime: cfg.Lifetime},
 		Warnings: &logout.Warnings{
 			OfIssuer: warningsInFields(verifier.Warnings), OfSubject: warningsInFields(verifier.SubjectWarnings),
 		},
@@ -109,6 +115,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		mismatches: mismatches, keyless: cfg.isKeyless(),
 		node: node, issuer: issuer, userClaim: cfg.UserClaim, verifier: verifier, log: log,
 		places:  slices.Clone(cfg.TokenFrom),
+		origins: slices.Clone(cfg.TrustedOrigins),
 		revoker: revoke.Revoker{Logout: service, Access: new(access.Rules), Verifier: verifier},
 	}, nil
 }

@@ -23,7 +23,8 @@ const endpoint = "guard"
 // receipt that says what has ended, or 202 if too few nodes have confirmed the logout yet.
 //
 // Logout ends every valid token in the places of Config.TokenFrom, and clears the cookies that it has read. It ignores
-// the cookies of a cross-site request; see token.Places.ReadLogout.
+// the cookies of a cross-site request and answers 403, unless Config.TrustedOrigins lists the site. It answers 429 to
+// a user whose logouts and rotations at this replica hold more than 1/32 of the list's free capacity.
 //
 // Do not wrap Logout in Protect. Logout verifies the token itself, and also accepts one that is expired or revoked.
 func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
@@ -44,7 +45,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 		token.WriteError(w, errNoKey, realm)
 		return
 	}
-	presented, err := g.places.ReadLogout(w, r)
+	presented, err := g.places.ReadLogoutFrom(w, r, g.origins)
 	if err != nil {
 		token.WriteError(w, err, realm)
 		return
@@ -94,7 +95,10 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 // LogoutUser returns the context's error, although the logout is stored.
 //
 // If the guard has seen tokens and none had Config.UserClaim, LogoutUser, Suspend and Reinstate store their record but
-// return an error, because the record matches none of those tokens.
+// return an error, because the record matches none of those tokens. LogoutUser and Suspend do the same if the guard has
+// seen refresh tokens that lack the claim, and cannot tell which are the user's.
+//
+// These three methods use the administrators' reserve, so they work on a full list.
 func (g *Guard) LogoutUser(ctx context.Context, user string) error {
 	return g.revokeUser(ctx, user, logout.Revoke)
 }
@@ -119,8 +123,10 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 		return &rescind.InvalidError{Field: "user", Problem: "is a whole token; pass the user's ID, or call LogoutToken"}
 	}
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: g.issuer.Issuer, ID: user}
-	out, err := g.revoker.Logout.Revoke(ctx, logout.Request{
-		Revocation: rescind.Revocation{Key: key}, Action: action, Protocol: logout.Session, Endpoint: endpoint,
+	before, complete := g.verifier.UserCompanions(key)
+	out, err := g.revoker.Logout.Revoke(rescind.AsAdministrator(ctx), logout.Request{
+		Revocation: rescind.Revocation{Key: key}, Before: before, Action: action,
+		Protocol: logout.Session, Endpoint: endpoint,
 	})
 	if err := g.result(ctx, out, err); err != nil {
 		return err
@@ -129,6 +135,11 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	// They are an error if the application has named another claim in Config.UserClaim.
 	if seen := g.status(); seen.LacksUsers && (g.userClaim != "" || !seen.WithSubject) {
 		return g.errNoUser("the tokens seen so far have")
+	}
+	if !complete && action != logout.Reinstate {
+		return &rescind.InvalidError{Field: "user", Problem: fmt.Sprintf("may still refresh: the access tokens have "+
+			"ended, but refresh tokens lack the claim %s (guard.Config.UserClaim); add it to them",
+			cmp.Or(g.issuer.SubjectClaim, "sub"))}
 	}
 	return nil
 }

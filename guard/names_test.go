@@ -2,6 +2,7 @@ package guard_test
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"strings"
 	"testing"
@@ -85,4 +86,61 @@ func TestGuardLogsRevocationsUnderAnotherName(t *testing.T) {
 	if strings.Count(log.String(), `revocations for the issuer \"app\"`) != 1 {
 		t.Errorf("the log does not name the issuer once:\n%s", log)
 	}
+}
+
+func TestConstantIDEndsOnlyThatToken(t *testing.T) {
+	atEachRole(t, func(t *testing.T, node guard.Node) {
+		here, there := newGuard(t, node, guard.Config{}), newGuard(t, node, guard.Config{})
+		own := mint(claims{"jti": "1", "sub": "ada"})
+		want(t, call(here.Logout, "/", own), 200, `"ended":"token"`)
+		want(t, call(me(there), "/", own), 401, "revoked")
+		want(t, call(me(there), "/", mint(claims{"jti": "1", "sub": "bob"})), 200, "bob")
+		want(t, call(me(there), "/", mint(claims{"jti": "1", "sub": "ada", "device": 2})), 200, "ada")
+	})
+}
+
+func TestLogoutUserEndsRefreshTokensOrSaysWhyNot(t *testing.T) {
+	for _, c := range []struct {
+		access claims
+		sub    any // of the refresh token of user 7
+		ends   bool
+	}{
+		{claims{"uid": 7, "sub": "ada"}, "ada", true},
+		{claims{"uid": 7}, "7", true},
+		{claims{"uid": 8}, "7", true},
+		{claims{"uid": 7}, "ada", false},
+		{claims{"uid": 8, "sub": "bob"}, "ada", false},
+		{claims{"uid": 7}, nil, false},
+	} {
+		for _, end := range []func(*guard.Guard, context.Context, string) error{
+			(*guard.Guard).LogoutUser, (*guard.Guard).Suspend,
+		} {
+			withNode(t, guard.Config{UserClaim: "uid"}, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
+				refresh, other := mint(claims{"sub": c.sub, "type": "refresh"}), mint(claims{"sub": "bob", "type": "refresh"})
+				wantErr(t, errOf(g.Check(t.Context(), mint(c.access))), nil)
+				wantErr(t, errOf(g.CheckRefresh(t.Context(), refresh)), nil)
+				if err := end(g, t.Context(), "7"); c.ends {
+					wantErr(t, err, nil)
+					wantErr(t, errOf(g.CheckRefresh(t.Context(), refresh)), token.ErrRevoked)
+				} else {
+					wantText(t, err, "refresh tokens lack the claim uid")
+				}
+				wantErr(t, errOf(g.CheckRefresh(t.Context(), other)), nil)
+			})
+		}
+	}
+}
+
+func TestLogoutWarnsOfUserWhoLooksPrefixed(t *testing.T) {
+	cfg := guard.Config{Issuer: token.TrustedIssuer{SubjectPrefixClaim: "tenant"}}
+	withGuard(t, cfg, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+		for _, user := range []string{"acme:2", "acme:3"} {
+			want(t, call(me(g), "/", mint(claims{"sub": user, "tenant": "globex"})), 200, "")
+		}
+		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "2", "tenant": "acme"})), 200, "contain a colon")
+		got := call(g.LogoutEverywhere, "/", mint(claims{"sub": "2", "tenant": "globex"}))
+		if strings.Contains(got.Body.String(), "warnings") || strings.Count(log.String(), "contains a colon") != 1 {
+			t.Errorf("another tenant's user gets %s, and the log has:\n%s", got.Body, log)
+		}
+	})
 }

@@ -30,7 +30,7 @@ func TestGuardLogoutByCookies(t *testing.T) {
 		both := []string{"jwt=" + whole + "; " + chunks}
 
 		refused := callWith(g.Logout, http.Header{"Cookie": both, "Sec-Fetch-Site": {"cross-site"}})
-		want(t, refused, 401, "another site")
+		want(t, refused, 403, "another site")
 		want(t, callWith(me(g), http.Header{"Cookie": {chunks}}), 200, "")
 
 		done := callWith(g.Logout, http.Header{"Cookie": both})

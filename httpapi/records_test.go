@@ -140,7 +140,7 @@ func TestRecordsThatAClientCanAdd(t *testing.T) {
 		"logout of one session": {once: 1, send: func(r *recordsRig, id string) answer {
 			return r.Do("DELETE", "/v1/session", apitest.AccessToken(r.T, "jti", id), "", "")
 		}},
-		"logout of a token without a session": {each: 1, send: func(r *recordsRig, id string) answer {
+		"logout of a token without a session": {each: 3, send: func(r *recordsRig, id string) answer {
 			return r.Do("DELETE", "/v1/session", apitest.AccessToken(r.T, "jti", id, "sid", nil), "", "")
 		}},
 		"logout everywhere": {once: 1, send: func(r *recordsRig, id string) answer {
@@ -149,7 +149,7 @@ func TestRecordsThatAClientCanAdd(t *testing.T) {
 		"logout everywhere at the own issuer": {once: 2, send: func(r *recordsRig, _ string) answer {
 			return r.Do("DELETE", "/v1/sessions", r.session.AccessToken, "", "")
 		}},
-		"logout with a refresh token": {each: 2, send: func(r *recordsRig, id string) answer {
+		"logout with a refresh token": {each: 6, send: func(r *recordsRig, id string) answer {
 			refresh := apitest.RefreshToken(r.T, "jti", "refresh-"+id, "sid", nil)
 			return r.Do("DELETE", "/v1/session", apitest.AccessToken(r.T, "jti", id, "sid", nil), "application/json",
 				`{"refresh_token":"`+refresh+`"}`)
@@ -284,5 +284,17 @@ func TestClientRateLimitsABackendThatAddsRecords(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestHolderEndsNoOtherUsersTokenWithTheSameID(t *testing.T) {
+	t.Parallel()
+	r := newRecordsRig(t, 0, 0)
+	of := func(user string) string { return apitest.AccessToken(t, "jti", "shared", "sub", user, "sid", nil) }
+	ada, bob, eve := of("ada"), of("bob"), of("eve")
+	apitest.WantStatus(t, r.Do("DELETE", "/v1/session", ada, "", ""), 200)
+	apitest.WantStatus(t, r.FormAs("/oauth2/revoke", "", "token", bob), 200)
+	for raw, status := range map[string]int{ada: 401, bob: 401, eve: 200} {
+		apitest.WantStatus(t, r.Do("GET", "/v1/check", raw, "", ""), status)
 	}
 }

@@ -332,6 +332,12 @@ attacks:
   - attack: foreign page that logs a user out by the token's cookie (CSRF)
     outcome: the cookie is neither read nor cleared
     tests: [TestCrossSiteRequestNeitherLogsOutNorClears, TestLogoutByCookies, TestGuardLogoutByCookies]
+  - attack: logout of a token whose jti all users share
+    outcome: the other users' tokens stay valid
+    tests: [TestHoldersLogoutEndsNoOtherUsersToken, TestConstantIDEndsOnlyThatToken]
+  - attack: one user logs in and out at a guard in a loop
+    outcome: refused with 429 before the list is full
+    tests: [TestOneUserCannotFillTheList]
   - attack: a revoked token in a cookie or header, beside a valid one
     outcome: refused, also if it is padded, escaped or marked as cross-site
     tests: [TestRevokedTokenNeverHidesBehindAnother, TestUnclearPlacesAreRefusedOnOptionalRoutesToo]

@@ -18,7 +18,8 @@ var (
 	errNestedCookie = refuse(ErrRequest, "request", "the token's cookie does not follow a semicolon")
 )
 
-// FromCookie takes the token from a cookie. It joins a token that is split into the cookies name.0, name.1 and so on.
+// FromCookie takes the token from a cookie. It joins a token that is split into the cookies name.0, name.1 and so on,
+// and ignores the chunks that an earlier, longer token has left behind.
 // It refuses cookies that hold different tokens, because a backend might use any of them. A logout through
 // [Places.ReadLogout] ends them all.
 //
@@ -147,6 +148,7 @@ func (c *tokenCookie) add(number int, value string) error {
 
 // token returns the one token that c holds. Repetitions of that token count once.
 func (c *tokenCookie) token() (string, error) {
+	c.dropStaleChunks()
 	var found Presented
 	found.add(c.whole...)
 	found.add(c.joined()...)
@@ -178,7 +180,7 @@ func (c *tokenCookie) joined() (candidates []string) {
 				continue
 			}
 			text.WriteString(copies[min(n, len(copies)-1)])
-			if i+1 == len(c.chunks) || len(c.chunks[i+1]) < len(copies) {
+			if i+1 == len(c.chunks) || len(c.chunks[i+1]) < len(copies) || isComplete(text.String()) {
 				candidates = append(candidates, text.String())
 			}
 		}

@@ -13,6 +13,8 @@ var (
 	errSeveralTokens = refuse(ErrRequest, "request", "there is more than one token in the request")
 	errBareToken     = refuse(ErrNoToken, "request", "the Authorization header has no scheme; send Bearer before the "+
 		"token, or add Authorization to checks.token-headers, or in Go to TokenFrom with FromHeader")
+	errUnreadScheme = refuse(ErrNoToken, "request", "the scheme of the Authorization header is not accepted; "+
+		"add it to checks.token-schemes, or in Go to FromAuthorization")
 	errOtherScheme = refuse(ErrRequest, "request", "the header with the token has a scheme that is not accepted; "+
 		"add it to checks.token-schemes, or in Go to Schemes")
 	errUnparsedQuery = refuse(ErrRequest, "request", "the query parameter with the token cannot be parsed; "+
@@ -46,8 +48,7 @@ func (s Schemes) TokenOf(values []string) (string, error) {
 	scheme, raw := cutScheme(values[0])
 	switch accepted := s.accepts(scheme); {
 	case !accepted && strings.HasPrefix(raw, "eyJ"): // the start of a JWT
-		return "", refuse(ErrNoToken, "request", "the scheme of the Authorization header is not accepted; "+
-			"add it to checks.token-schemes, or in Go to FromAuthorization")
+		return "", errUnreadScheme
 	case !accepted && strings.HasPrefix(scheme, "eyJ"):
 		return "", errBareToken
 	case !accepted:

@@ -119,6 +119,10 @@ type seen struct {
 
 	namedUser, missedUser atomic.Bool // see noteUser
 
+	links userLinks
+
+	lookalikes atomic.Uint64 // see noteLookalike
+
 	userForms atomic.Uint32 // the set of userForm that tokens have had
 
 	// refreshLacksSubject and refreshLacksPrefix are set once a refresh token had no SubjectClaim or no

@@ -4,16 +4,26 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
+
+	"rescind/internal/problem"
 )
 
-var errCrossSite = refuse(ErrNoToken, "request",
-	"nothing was logged out, because the request comes from another site; send the token in the Authorization header")
+// errCrossSite matches ErrNoToken, but its status is 403, because the user is still logged in.
+var errCrossSite = fmt.Errorf("%w: %w", ErrNoToken, &problem.Error{
+	Kind: problem.CrossSite,
+	Detail: "the cookies were not logged out, because the request comes from another site; send the token in the " +
+		"Authorization header, or add the site to checks.trusted-origins (guard.Config.TrustedOrigins in Go)",
+})
+
+// misplaced lists the errors of a request that seems to carry a token, although none was read.
+var misplaced = []error{errUnreadHeader, errUnreadCookie, errUnreadQuery, errBareToken, errUnreadScheme}
 
 // LogoutRequest holds what [Places.ReadLogout] has found in a request.
 type LogoutRequest struct {
@@ -22,6 +32,7 @@ type LogoutRequest struct {
 
 	request *http.Request
 	cookies []string // the names of the cookies that were read, once for each value
+	skipped bool     // the request is cross-site, and has a token that is not in Tokens
 }
 
 // ReadLogout is like Read, but for a logout route. It also accepts a cookie that is repeated with different tokens.
@@ -31,11 +42,16 @@ type LogoutRequest struct {
 // derive other headers from cookies, so ReadLogout then reads only the Authorization header, unless the CORS headers of
 // w allow the request's origin.
 func (p Places) ReadLogout(w http.ResponseWriter, r *http.Request) (LogoutRequest, error) {
+	return p.ReadLogoutFrom(w, r, nil)
+}
+
+// ReadLogoutFrom is like ReadLogout, but reads all places if the request's Origin is one of trusted.
+func (p Places) ReadLogoutFrom(w http.ResponseWriter, r *http.Request, trusted []string) (LogoutRequest, error) {
 	l := LogoutRequest{request: r}
 	r = r.WithContext(context.WithValue(r.Context(), cookiesKey{}, &l.cookies))
 	origin := r.Header.Get("Origin")
 	allowed := origin != "" && w.Header().Get("Access-Control-Allow-Origin") == origin
-	foreign := isCrossSite(r, allowed)
+	foreign := isCrossSite(r, allowed) && (origin == "" || !slices.Contains(trusted, origin))
 	switch {
 	case foreign && allowed:
 		r.Header = r.Header.Clone()
@@ -44,11 +60,26 @@ func (p Places) ReadLogout(w http.ResponseWriter, r *http.Request) (LogoutReques
 		r.Header = http.Header{"Authorization": r.Header["Authorization"]}
 	}
 	found, _, err := p.read(r)
-	if foreign && errors.Is(err, ErrNoToken) {
-		err = errCrossSite
-	}
 	l.Tokens = found.All()
+	switch {
+	case foreign && errors.Is(err, ErrNoToken):
+		err = errCrossSite
+	case foreign:
+		all, _, unclear := p.read(l.request)
+		l.skipped = unclear != nil || len(all.All()) > len(l.Tokens)
+	case slices.Contains(misplaced, err): // A 401 would say that this token has ended.
+		err = fmt.Errorf("%w: %w", err, &problem.Error{Kind: problem.Header, Detail: Reason(err)})
+	}
 	return l, err
+}
+
+// Refusal returns the answer to a logout of l.Tokens that has failed with err. It replaces a 401, which says that the
+// user is logged out, if the request has a further token that another site may not end.
+func (l LogoutRequest) Refusal(err error) error {
+	if l.skipped && Status(err) == http.StatusUnauthorized {
+		return errCrossSite
+	}
+	return err
 }
 
 // isCrossSite reports whether a page of another site has caused r. allowed says that CORS admits the page's origin.
@@ -129,6 +160,9 @@ func (l LogoutRequest) clearing(name, domain, path string) string {
 	c := http.Cookie{ // #nosec G124 -- over plain HTTP, a browser would ignore the header if it had Secure
 		Name: name, Domain: domain, Path: path, MaxAge: -1, Expires: time.Unix(0, 0), HttpOnly: true,
 		Secure: overTLS || hasPrefix("__host-") || hasPrefix("__secure-") || hasPrefix("__http-"),
+	}
+	if r.Header.Get("Sec-Fetch-Site") == "cross-site" { // A browser ignores all other cookies of such a response.
+		c.SameSite, c.Secure = http.SameSiteNoneMode, true
 	}
 	if c.Valid() != nil || hasPrefix("__host-") && (domain != "" || path != "/") {
 		return ""

@@ -175,6 +175,11 @@ func PrefixedSubject(prefix, subject string) string {
 
 var prefixEscaper = strings.NewReplacer("%", "%25", ":", "%3A")
 
+// lacksSubjectClaim reports whether the token's sub stands in for a configured claim.
+func (v *Verified) lacksSubjectClaim() bool {
+	return v.names != nil && slices.ContainsFunc(v.names.standIns, func(n name) bool { return n.Subject != "" })
+}
+
 // size estimates the memory of s, which may be nil.
 func (s *nameSet) size() int {
 	if s == nil {

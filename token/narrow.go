@@ -10,7 +10,6 @@ package token
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -69,7 +68,7 @@ func (v *Verified) siblingUsers(toStore bool) (users []string) {
 	case v.names == nil:
 	case v.names.replaced.Subject != "":
 		users = append(users, fmt.Sprintf("%s\x00%t", v.names.replaced.Subject, toStore))
-	case slices.ContainsFunc(v.names.standIns, func(n name) bool { return n.Subject != "" }):
+	case v.lacksSubjectClaim():
 		users = append(users, fmt.Sprintf("%s\x00%t", v.Token.Subject, !toStore))
 	}
 	return users

@@ -2,7 +2,9 @@ package token
 
 import (
 	"cmp"
+	"hash/crc32"
 	"log/slog"
+	"strings"
 )
 
 // noteUser records whether a, an access or refresh token, names its user. A node accepts a suspension of any subject,
@@ -13,6 +15,8 @@ func (s *seen) noteUser(a *signedToken, log *slog.Logger) {
 	t, isAccess := a.issuer, a.isAccessToken()
 	if isAccess || a.Type == TypeRefresh {
 		t.noteUserForms(a)
+		s.links.note(a)
+		s.noteLookalike(a, log)
 	}
 	if t.EventsOnly || !isAccess && a.Type != TypeRefresh || isAccess && s.namedUser.Load() {
 		return
@@ -28,6 +32,28 @@ func (s *seen) noteUser(a *signedToken, log *slog.Logger) {
 	case isAccess:
 		s.namedUser.Store(true)
 	}
+}
+
+// noteLookalike records that the subject of a looks prefixed even without its prefix, as "acme:2" does. A revocation
+// of user 2 of acme refuses that token too, because it equals one of "acme:2" from before the SubjectPrefixClaim.
+func (s *seen) noteLookalike(a *signedToken, log *slog.Logger) {
+	if a.issuer.SubjectPrefixClaim == "" {
+		return
+	}
+	bits := prefixBit(a.issuer.withoutPrefix(a.Token.Subject)) | prefixBit(a.claims.sub)
+	if bits&^s.lookalikes.Load() != 0 && s.lookalikes.Or(bits) == 0 {
+		log.Warn(`a user's ID contains a colon, and the issuer has a subject-prefix-claim; logging out user B with the `+
+			`prefix A also ends the tokens of any user whose ID is "A:B"; name users by a claim without colons`,
+			"iss", a.issuer.Issuer)
+	}
+}
+
+// prefixBit returns one bit that depends on the text before the first colon of subject, or 0 if there is no such text.
+func prefixBit(subject string) uint64 {
+	if prefix, _, found := strings.Cut(subject, ":"); found && prefix != "" {
+		return 1 << (crc32.ChecksumIEEE([]byte(prefix)) % 64)
+	}
+	return 0
 }
 
 // lacksUsers reports whether a token has lacked the claim that names its user, and no access token has had it.

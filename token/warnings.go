@@ -70,6 +70,10 @@ func (v *Verifier) SubjectWarnings(issuer, subject string) []string {
 		return nil
 	}
 	warnings := t.userFormWarnings(subject)
+	if t.seen.lookalikes.Load()&prefixBit(subject) != 0 {
+		warnings = append(warnings, fmt.Sprintf("Some users' IDs contain a colon. If one of them equals this prefix:sub, "+
+			"that user's tokens end too, under every value of %s (subject-prefix-claim).", t.SubjectPrefixClaim))
+	}
 	if !t.seen.prefixed.Load() || strings.Contains(subject, ":") {
 		return warnings
 	}

@@ -38,6 +38,7 @@ SCOPES = {"jti": 1, "sid": 2, "sub": 3, "client_id": 4, "kid": 5, "iss": 6}
 RECORD = 32  # bytes
 LEGACY_ISSUER = 0x6C656733  # the issuer bits of every record of the first release
 
+NARROWED = 253_402_214_400_000  # in scope jti, this issued_before means that further names decide
 DECISION = 1 << 60  # in scope sub, an issued_before from here on holds a suspension or a reinstatement
 DAY = 86_400_000  # milliseconds
 MAX_SKEW = 30_000  # milliseconds by which an issuer's clock may be ahead
@@ -259,6 +260,8 @@ class Token:
         self._session = session or self._standard["sid"]
         self._client = client or self._standard["client_id"]
         self._subjects = {subject, self._standard["sub"]} - {""}
+        self._user, self._sub = (f"{prefix}:{name}" if name and issuer.subject_prefix_claim and (prefix or ":" in name)
+                                 else name for name in (subject or self._standard["sub"], self._standard["sub"]))
         if issuer.subject_prefix_claim:
             self._subjects |= {f"{prefix}:{name}" for name in self._subjects if prefix or ":" in name}
         self._stand_ins: set[tuple[str, str]] = set()  # standard claims in place of configured ones that are absent
@@ -316,6 +319,17 @@ class Token:
             if self._issuer.auth_time and self._session_issued:
                 names += [Name("jti", iss, derived(b"logins\0" + subject), self._login) for subject in subjects]
         return names + self._status_entry()
+
+    def narrow_names(self, jti: Name, payload: bytes) -> list[Name]:
+        """Returns the names that replace the token's jti if its record is narrowed."""
+        users = [self._user] if self._user else []
+        if self._sub not in ("", self._user):
+            users.append(self._sub + "\0false")
+        elif ("sub", self._user) in self._stand_ins:
+            users.append(self._user + "\0true")
+        together = f"\0{self._issued}\0false" if len(jti.value.encode()) == 1 or jti.value == self._user else ""
+        texts = [f"dated\0{jti.value}", *(f"siblings\0{jti.value}\0{user}{together}" for user in users)]
+        return [jti._replace(value=derived(text)) for text in (b"content\0" + payload, *map(str.encode, texts))]
 
     def _status_entry(self) -> list[Name]:
         status = self._claims.get("status")
@@ -413,8 +427,8 @@ class Feed:
         parts = token.split(".")
         if len(parts) != 3:
             raise ValueError("a signed token has three parts; of an encrypted token, pass the token inside")
-        header, claims = (parse(base64.urlsafe_b64decode(part + "==")) for part in parts[:2])
-        return self._refuses(header, claims, derived(".".join(parts[:2]).encode()), kid)
+        header, payload = (base64.urlsafe_b64decode(part + "==") for part in parts[:2])
+        return self._refuses(parse(header), parse(payload), derived(".".join(parts[:2]).encode()), kid, payload)
 
     def refuses(self, header: Mapping[str, Any], claims: Mapping[str, Any]) -> bool:
         """Deprecated: use refuses_token.
@@ -427,7 +441,8 @@ class Feed:
             raise ValueError("the token has no jti, so only its text tells whether it is revoked; call refuses_token")
         return refused
 
-    def _refuses(self, header: Mapping[str, Any], claims: Mapping[str, Any], derived_id: str, kid: str) -> bool:
+    def _refuses(self, header: Mapping[str, Any], claims: Mapping[str, Any], derived_id: str, kid: str,
+                 payload: bytes = b"") -> bool:
         ready = self.ready.is_set()  # before the look-ups, which could otherwise miss the first records
         try:
             token = Token(self._issuer_of(claims), header, claims, derived_id, kid)
@@ -435,8 +450,9 @@ class Feed:
                 return True
         except Malformed:
             return True
-        if any(map(self._covered, token.names())):
-            return True
+        for name in filter(self._covered, token.names()):
+            if not (payload and self._narrowed(name)) or any(map(self._covered, token.narrow_names(name, payload))):
+                return True
         if any(self._covered(name) and any(map(self._covered, token.halves(name))) for name in token.exceptions()):
             return True
         if not ready:
@@ -458,6 +474,10 @@ class Feed:
             if record is not None and name.at <= record[0]:
                 return True
         return name.scope == "sub" and self._covered_by_decision(name)
+
+    def _narrowed(self, name: Name) -> bool:
+        at, after = name._replace(at=NARROWED), name._replace(at=NARROWED + 1)
+        return name.scope == "jti" and self._covered(at) and not self._covered(after)
 
     def _covered_by_decision(self, name: Name) -> bool:
         """Reports whether the subject is suspended, or was when the token was issued."""

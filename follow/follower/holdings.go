@@ -1,9 +1,21 @@
 package follower
 
-import "rescind"
+import (
+	"cmp"
+	"math"
+
+	"rescind"
+	"rescind/internal/rules"
+)
 
 // MayHold implements token.HoldingsChecker.
 func (n *Node) MayHold(issuer string) func() bool { return n.replica.MayHold(issuer) }
+
+// FreeCapacity is cluster.Node.FreeCapacity, by the limit that the parent has stated.
+func (n *Node) FreeCapacity() int {
+	limit := cmp.Or(n.linkState.Load().cluster.MaxRevocations, rules.DefaultMaxRevocations)
+	return max(int(min(limit, math.MaxInt))-n.set.Len(), 0) // #nosec G115 -- bounded
+}
 
 // Holdings implements token.HoldingsChecker.
 func (n *Node) Holdings() map[uint32]rescind.Holding { return n.replica.Holdings(n.wallClock()) }

@@ -38,6 +38,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/guard"
+	"rescind/internal/admission"
 	"rescind/internal/config"
 	"rescind/internal/launch"
 	"rescind/token"
@@ -100,6 +101,9 @@ func (r *replica) load() (*config.Config, error) {
 			"because Lifetime is the maximum token lifetime", c.Tokens.MaxLifetime, r.lifetime)
 	}
 	c.SetMaxLifetime(r.lifetime)
+	if !c.Given("revocations.max") {
+		c.Revocations.Max = admission.OwnGuest().Records(c.Revocations.Max)
+	}
 	if c.Node.Name == "" && !c.StoresOnDisk() {
 		c.Node.Name = uniqueName()
 	}

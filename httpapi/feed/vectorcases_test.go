@@ -26,6 +26,9 @@ const (
 	// thisToken stands for the identifier that is derived from the text of the case's token.
 	thisToken = "(this token)"
 
+	// thisContent stands for the narrow name that is derived from the claims of the case's token.
+	thisContent = "(this content)"
+
 	// list stands for the URL of a status list of the case's issuer.
 	list = "(list)"
 
@@ -71,6 +74,7 @@ func (c vectorCase) vector() vector {
 	for _, r := range c.revoked {
 		r.Issuer = strings.NewReplacer(list, listURL, alias, aliasURL, standIn, standInName).Replace(cmp.Or(r.Issuer, issuer))
 		r.ID = strings.ReplaceAll(cmp.Or(r.ID, r.Issuer), thisToken, derived(signed))
+		r.ID = strings.ReplaceAll(r.ID, thisContent, derived("content\x00"+claims))
 		v.Revocations = append(v.Revocations, r)
 	}
 	return v
@@ -101,7 +105,31 @@ func allBut(at rescind.Millis, subject, session string) []revokedName {
 
 func vectorCases() []vectorCase {
 	return slices.Concat(standardCases(), timeCases(), claimSettingCases(), sessionCases(), statusCases(),
-		libraryCases())
+		libraryCases(), narrowedCases())
+}
+
+func narrowedCases() []vectorCase {
+	none, byUID := settings{}, settings{SubjectClaim: "uid"}
+	narrowed := func(jti, id string, at rescind.Millis) []revokedName {
+		return append(upTo(rescind.Narrowed, "jti", jti), upTo(at, "jti", id)...)
+	}
+	siblings := func(jti, user string, at rescind.Millis) []revokedName {
+		return narrowed(jti, derived("siblings\x00"+jti+"\x00"+user), at)
+	}
+	return []vectorCase{
+		{"narrowed, this content", "revoked", none, "", standard, narrowed("t1", thisContent, 0)},
+		{"narrowed, dated", "revoked", none, "", standard, narrowed("t1", derived("dated\x00t1"), issued)},
+		{"narrowed, same user", "revoked", none, "", standard, siblings("t1", "ada", issued)},
+		{"narrowed, next login", "valid", none, "", standard, siblings("t1", "ada", issued-1)},
+		{"narrowed, another user", "valid", none, "", standard, siblings("t1", "bob", issued)},
+		{"narrowed, only sub", "revoked", byUID, "", standard, siblings("t1", "ada\x00true", issued)},
+		{"narrowed, by sub", "revoked", byUID, "", standard + `,"uid":"7"`, siblings("t1", "ada\x00false", issued)},
+		{"narrowed, shared sub", "valid", byUID, "", standard + `,"uid":"7"`, siblings("t1", "ada\x00true", issued)},
+		{
+			"narrowed, placeholder", "revoked", none, "", iat + `"jti":"1","sub":"ada"`,
+			siblings("1", "ada\x001800000000000\x00false", issued),
+		},
+	}
 }
 
 const (

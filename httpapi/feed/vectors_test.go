@@ -177,7 +177,7 @@ func revokeAll(t *testing.T, node *cluster.Node, names []revokedName) []string {
 		r := rescind.Revocation{
 			Key: rescind.Key{Scope: scope, Issuer: name.Issuer, ID: name.ID}, ExpiresAt: vectorsExpire.Time(),
 		}
-		if name.IssuedBefore != 0 {
+		if r.Narrowed = name.IssuedBefore == rescind.Narrowed; name.IssuedBefore != 0 {
 			r.IssuedBefore = name.IssuedBefore.Time()
 		}
 		if _, err := node.Revoke(t.Context(), r, rescind.AckLocal); err != nil {

@@ -61,6 +61,9 @@ type Settings struct {
 	// followed a link. An empty name disables that place.
 	TokenCookie, TokenQuery string
 
+	// TrustedOrigins lists the front ends on other sites that may log out by cookie, such as https://app.example.
+	TrustedOrigins []string
+
 	// CertificateHeader names the header in which the proxy sends the client's certificate, for certificate-bound
 	// tokens. The value is base64 as in RFC 9440, or percent-encoded PEM as nginx writes it. The proxy must set the
 	// header on every request, or a client could forge it. Empty means that no such header is read.

@@ -72,7 +72,7 @@ func (v *Revoker) ServePresented(
 	if err == nil {
 		ended.Write(w)
 	}
-	return err
+	return presented.Refusal(err)
 }
 
 var endedNames = map[rescind.Scope]string{

@@ -46,13 +46,21 @@ func TestLogoutByCookies(t *testing.T) {
 			"", http.Header{"X-Token": {a}, "Cookie": {"jwt=" + strings.Repeat("x", 33<<10)}}, 401, []string{a}, "",
 		},
 		"cross-site": {
-			"", http.Header{"Cookie": {"jwt=" + a}, "X-Token": {b}, "Sec-Fetch-Site": {"cross-site"}}, 401, nil, "",
+			"", http.Header{"Cookie": {"jwt=" + a}, "X-Token": {b}, "Sec-Fetch-Site": {"cross-site"}}, 403, nil, "",
 		},
-		"other host": {"", http.Header{"Cookie": {"jwt=" + a}, "Origin": {"http://other.example"}}, 401, nil, ""},
-		"known page": {"", http.Header{"Cookie": {"jwt=" + a}, "Origin": {"https://app.example"}}, 200, []string{a}, "jwt"},
+		"other host": {"", http.Header{"Cookie": {"jwt=" + a}, "Origin": {"http://other.example"}}, 403, nil, ""},
+		"trusted site": {
+			"", http.Header{"Cookie": {"jwt=" + a}, "Origin": {"https://front.example"}, "Sec-Fetch-Site": {"cross-site"}},
+			200, []string{a}, "jwt",
+		},
+		"stale chunk": {"", http.Header{"Cookie": {"jwt.0=" + a + "; jwt.1=" + b[90:]}}, 200, []string{a}, "jwt.0 jwt.1"},
+		"known page":  {"", http.Header{"Cookie": {"jwt=" + a}, "Origin": {"https://app.example"}}, 200, []string{a}, "jwt"},
 	} {
 		for _, path := range []string{"/v1/session", "/v1/sessions"} {
-			r, req := apitest.New(t, withPlaces), httptest.NewRequest("DELETE", path+c.query, nil)
+			r := apitest.New(t, withPlaces, func(c *httpapi.Config) {
+				c.ForwardAuth.TrustedOrigins = []string{"https://front.example"}
+			})
+			req := httptest.NewRequest("DELETE", path+c.query, nil)
 			req.Header = c.header
 			if got := r.Send(req); got.Code != c.status || clearedNames(got) != c.cleared {
 				t.Errorf("%s at %s: %d %s clears %q", name, path, got.Code, got.Body, clearedNames(got))

@@ -19,7 +19,7 @@ func (e *Endpoints) endOwn(w http.ResponseWriter, r *http.Request, everywhere bo
 	if err := e.Access.Anonymous(r); err != nil {
 		return err
 	}
-	presented, err := e.Checks.Places().ReadLogout(w, r)
+	presented, err := e.Checks.Places().ReadLogoutFrom(w, r, e.Checks.TrustedOrigins)
 	if err != nil {
 		return err
 	}

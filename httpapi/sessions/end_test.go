@@ -101,7 +101,7 @@ func TestLogoutOfABrowser(t *testing.T) {
 	apitest.WantStatus(t, r.Do("GET", "/v1/session/events?timeout=1ms&tk="+raw, "", "", ""), 204)
 	req := apitest.NewRequest(t, "DELETE", "/v1/session", "", "")
 	req.Header = http.Header{"Cookie": {"tk=" + raw}, "Sec-Fetch-Site": {"cross-site"}, "X-Forwarded-For": {"10.0.0.1"}}
-	apitest.WantStatus(t, r.Send(req), 401)
+	apitest.WantStatus(t, r.Send(req), 403)
 	req.Header.Set("Sec-Fetch-Site", "same-origin")
 	apitest.WantStatus(t, r.Send(req), 200)
 	if wait := r.Node.Calls()[0].Timeout; wait > time.Second {

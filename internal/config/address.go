@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"rescind/internal/netpolicy"
 )
 
 const (
@@ -97,9 +99,7 @@ func network(s string) (netip.Prefix, error) {
 
 // origin is an element of http.cors-origins.
 func origin(s string) (string, error) {
-	u, err := url.Parse(s)
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" ||
-		s != strings.ToLower(u.Scheme+"://"+u.Host) {
+	if !netpolicy.IsOrigin(s) {
 		return "", errors.New("origins as browsers send them, such as https://app.example: lower case, with no path " +
 			"or trailing slash")
 	}

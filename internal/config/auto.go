@@ -24,6 +24,8 @@ func insteadInAuto(key string) string {
 		return "set Secret or Issuer in guard.Config"
 	case strings.HasPrefix(key, "checks.token-"):
 		return "set TokenFrom in guard.Config"
+	case key == "checks.trusted-origins":
+		return "set TrustedOrigins in guard.Config"
 	case key == "nats.embedded":
 		return "run a NATS server and set " + envName("nats.url") + ", or use " + envName("gossip.join")
 	case key == "memory.limit":

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"rescind/internal/netpolicy"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
 )
@@ -19,6 +20,7 @@ type Checks struct {
 	TokenSchemes            []string // of the Authorization header; not empty
 	TokenHeaders            []string // besides Authorization with a scheme
 	TokenCookie, TokenQuery string   // empty: no token is looked for there
+	TrustedOrigins          []string // other sites that may log out by cookie
 	CertificateHeader       string   // empty: no certificate of a client is known
 }
 
@@ -42,6 +44,9 @@ func checkRows(c *Config) []setting {
 		row("checks.token-cookie", "", text(&c.Checks.TokenCookie, optional(tokenName)),
 			"name of a cookie that may carry the token in checks and logouts; NAME.0, NAME.1 and so on are joined, and a "+
 				"logout clears them; if unset, cookies are ignored", live),
+		row("checks.trusted-origins", "", listOf(&c.Checks.TrustedOrigins, "origins", each(trustedOrigin)),
+			"origins of front ends on other sites that may log out by cookie, such as https://app.example; any other "+
+				"site gets 403; list them in http.cors-origins too, unless a proxy answers preflight requests", live),
 		row("checks.token-query", "", text(&c.Checks.TokenQuery, optional(tokenName)),
 			"name of a query parameter that may carry the token in forward-auth requests, for browsers' WebSockets; beware "+
 				"that URLs end up in logs; if unset, the query is ignored", live),
@@ -57,6 +62,13 @@ func tokenSchemes(schemes []string) ([]string, error) {
 		return nil, errors.New("one or more schemes with commas between them, such as Bearer, JWT")
 	}
 	return schemes, nil
+}
+
+func trustedOrigin(s string) (string, error) {
+	if netpolicy.IsOrigin(s) && !netpolicy.IsExactOrigin(s) {
+		return "", errors.New("origins without a wildcard or a default port, such as https://app.example")
+	}
+	return origin(s)
 }
 
 func tokenHeader(name string) (string, error) {

@@ -21,7 +21,8 @@ func revocationRows(c *Config) []setting {
 	return []setting{
 		row("revocations.max", rules.DefaultMaxRevocations, number(&c.Revocations.Max, 1, unbounded),
 			"maximum number of unexpired revocations; at this limit new ones are refused; with a memory limit (see "+
-				"memory.limit), the default is the number that fits", live, auto).membersOnly(followerHoldsAll),
+				"memory.limit), the default is the number that fits; with guard/auto, it is the number that fits into a "+
+				"sixteenth of the container's limit or of GOMEMLIMIT", live, auto).membersOnly(followerHoldsAll),
 		row("revocations.issuer-share", 50, number(&c.Revocations.IssuerShare, 0, 100),
 			"percentage of revocations.max that a node accepts for one issuer if several are trusted, counting issuer.url; "+
 				"administrators' revocations are exempt; 0 means no limit", live).membersOnly(followerHoldsAll),

@@ -186,6 +186,8 @@ var (
 	OtherClient = Kind{Title: "Issued to another client", Status: http.StatusBadRequest, OAuth: invalidGrant,
 		GRPC:   CodePermissionDenied,
 		Detail: "the token was issued to another client"}
+	CrossSite = Kind{Name: "cross-site", Title: "Forbidden", Status: http.StatusForbidden, OAuth: accessDenied,
+		GRPC: CodePermissionDenied}
 	MayNot = Kind{Name: "client-may-not", Title: "Forbidden", Status: http.StatusForbidden, OAuth: accessDenied,
 		GRPC:   CodePermissionDenied,
 		Detail: "this client is not allowed to introspect tokens"}
@@ -296,7 +298,7 @@ func Kinds() []Kind {
 		GrantType, StrictOff,
 		Target, StreamExists, MemberTooOld,
 		Token, NoToken, Predated, OtherType, Proof, Header, OtherIssuer, OtherClaim, Scope, Superseded, Consumed,
-		Admin, Receiver, Feed, AdminOff, InvalidClient, OtherClient, MayNot,
+		Admin, Receiver, Feed, AdminOff, InvalidClient, OtherClient, MayNot, CrossSite,
 		CannotKnow, Stale, Undecided, Behind, Busy, Full, FullStore, FullWithdrawals, NotReady, Closing, Isolated,
 		NotConsumed, Pending, Unstored, NotConfirmed, Timeout, Unconfirmed, Unexpected,
 	}

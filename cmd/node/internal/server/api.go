@@ -33,6 +33,7 @@ func APIConfig(cfg *config.Config) (httpapi.Config, error) {
 		TokenCookie:  cfg.Checks.TokenCookie,
 		TokenQuery:   cfg.Checks.TokenQuery,
 
+		TrustedOrigins:    cfg.Checks.TrustedOrigins,
 		CertificateHeader: cfg.Checks.CertificateHeader,
 
 		Claims: map[string]map[string]string{},

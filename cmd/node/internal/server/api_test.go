@@ -18,3 +18,13 @@ func TestDeprecatedMetricsHaveASetting(t *testing.T) {
 		}
 	}
 }
+
+func TestTrustedOriginsHaveASetting(t *testing.T) {
+	cfg, err := config.Loader{Args: []string{"--checks.trusted-origins", "https://a.test, https://b.test"}}.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if api, err := APIConfig(cfg); err != nil || len(api.ForwardAuth.TrustedOrigins) != 2 {
+		t.Errorf("got %q, %v", api.ForwardAuth.TrustedOrigins, err)
+	}
+}

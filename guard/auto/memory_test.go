@@ -1,0 +1,41 @@
+package auto
+
+import (
+	"fmt"
+	"runtime/debug"
+	"testing"
+
+	"rescind/token"
+)
+
+// This test changes the process's memory limit, so it must not run in parallel.
+func TestDefaultListFitsTheMemoryLimit(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
+	if got := start(t).node.Status().Max; got != 349_525 {
+		t.Errorf("with 256 MiB, the limit is %d", got)
+	}
+	if got := start(t, "RESCIND_REVOCATIONS_MAX=2000000").node.Status().Max; got != 2_000_000 {
+		t.Errorf("a given limit has become %d", got)
+	}
+}
+
+func TestReplicaJoinsAListBeyondItsLimit(t *testing.T) {
+	t.Parallel()
+	nats := natsURL(t, "")
+	large := start(t, withKey, nats)
+	var ended []string
+	for user := range 5 {
+		ended = append(ended, mint(fmt.Sprint(user)))
+		if err := large.LogoutToken(t.Context(), ended[user]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	small := start(t, withKey, nats, "RESCIND_REVOCATIONS_MAX=2")
+	for _, raw := range ended {
+		small.expect(t, raw, token.ErrRevoked)
+	}
+	small.expect(t, mint("bob"), nil)
+	if err := small.Suspend(t.Context(), "bob"); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,22 @@
+package netpolicy
+
+import (
+	"net/url"
+	"strings"
+)
+
+// IsOrigin reports whether s has the form of an Origin header: lower case, with no path or trailing slash.
+func IsOrigin(s string) bool {
+	u, err := url.Parse(s)
+	return err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != "" &&
+		s == strings.ToLower(u.Scheme+"://"+u.Host)
+}
+
+// IsExactOrigin is like IsOrigin, but also refuses what no browser sends: a wildcard, and the scheme's default port.
+func IsExactOrigin(s string) bool {
+	defaultPort := ":80"
+	if strings.HasPrefix(s, "https:") {
+		defaultPort = ":443"
+	}
+	return IsOrigin(s) && !strings.Contains(s, "*") && !strings.HasSuffix(s, defaultPort)
+}
