@@ -272,6 +272,7 @@ services:
       # These two defaults are public. Outside a demo, make each with: openssl rand -base64 32
       JWT_SECRET: ${REPLICA_JWT_SECRET:-a public secret, for this demo only}
       RESCIND_CLUSTER_KEY: ${REPLICA_CLUSTER_KEY:-YSBwdWJsaWMga2V5LCBmb3IgdGhpcyBkZW1vIG9ubHk=}
+      RESCIND_CLUSTER_NAME: api-demo
       # Either transport is enough.
       RESCIND_GOSSIP_JOIN: dns+replica:7946
       RESCIND_NATS_URL: nats://replica-nats:4222

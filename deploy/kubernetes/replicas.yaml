@@ -59,14 +59,16 @@ spec:
             - name: JWT_SECRET
               valueFrom:
                 secretKeyRef: {name: api, key: jwt-secret}
+            # Each application and environment has its own name and key. Never change the name of a running cluster.
+            - {name: RESCIND_CLUSTER_NAME, value: api-production}
             - name: RESCIND_CLUSTER_KEY
               valueFrom:
                 secretKeyRef: {name: api, key: cluster-key}
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
-            - {name: RESCIND_GOSSIP_BIND, value: "$(POD_IP):7946"} # For IPv6, write [$(POD_IP)]:7946.
-            - {name: RESCIND_GOSSIP_JOIN, value: "dns+api-gossip:7946"}
+            - {name: RESCIND_GOSSIP_BIND, value: "$(POD_IP)"} # IPv4 or IPv6, on port 7946
+            - {name: RESCIND_GOSSIP_JOIN, value: "dns+api-gossip:7946"} # the headless Service below
             # Metrics, the dashboard and the admin API. Keep this port out of the Service for clients.
             - {name: RESCIND_ADMIN_ADDR, value: ":9000"}
             - {name: RESCIND_ADMIN_TOKEN_FILE, value: /run/admin/token}
