@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind/gossip/internal/count"
+	"rescind/gossip/internal/survey"
 	"rescind/gossip/internal/wire"
 )
 
@@ -12,7 +13,7 @@ import (
 // the peer table.
 type (
 	// Survey is what the transports saw when they looked for other nodes.
-	Survey = count.Survey
+	Survey = survey.Survey
 
 	// Conditions are the facts that the count needs, and that only the caller knows.
 	Conditions = count.Conditions

@@ -11,7 +11,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/internal/count"
+	"rescind/gossip/internal/survey"
 )
 
 var platformSeeds = flag.Int("sim.platforms", 6, "the number of seeds for TestSimPlatforms")
@@ -86,8 +86,8 @@ func (f *fleet) confirms(r *replica) bool {
 	return isReady(r) && r.core.Decisions().Confirms(f.ack(), holders)
 }
 
-func strangers(n int, response count.Response) map[string]count.Response {
-	addresses := map[string]count.Response{}
+func strangers(n int, response survey.Response) map[string]survey.Response {
+	addresses := map[string]survey.Response{}
 	for i := range n {
 		addresses[fmt.Sprint("stranger", i)] = response
 	}
@@ -107,22 +107,22 @@ func TestReplicasStartAList(t *testing.T) {
 	}{
 		"healthy":                {replicas: 3, seconds: 3},
 		"a misspelled seed":      {replicas: 3, platform: platform{listsNobody: true}, seconds: 3, provisional: true},
-		"one dead machine":       {replicas: 2, platform: platform{strangers: strangers(1, count.TimedOut)}, seconds: 15},
-		"most machines are dead": {replicas: 2, platform: platform{strangers: strangers(3, count.TimedOut)}, seconds: never},
-		"most addresses reset":   {replicas: 1, platform: platform{strangers: strangers(2, count.Reset)}, seconds: never},
+		"one dead machine":       {replicas: 2, platform: platform{strangers: strangers(1, survey.TimedOut)}, seconds: 15},
+		"most machines are dead": {replicas: 2, platform: platform{strangers: strangers(3, survey.TimedOut)}, seconds: never},
+		"most addresses reset":   {replicas: 1, platform: platform{strangers: strangers(2, survey.Reset)}, seconds: never},
 		"another key": {replicas: 3, seconds: never,
-			platform: platform{hasOtherKey: true, strangers: strangers(2, count.Reset)}},
+			platform: platform{hasOtherKey: true, strangers: strangers(2, survey.Reset)}},
 		"NATS is down": {replicas: 3, natsDown: true, first: true, seconds: 15},
 		"a Service without the port": {replicas: 3, seconds: 15, provisional: true,
-			platform: platform{listsNobody: true, strangers: strangers(1, count.Refused)}},
+			platform: platform{listsNobody: true, strangers: strangers(1, survey.Refused)}},
 		"half of the machines are dead": {replicas: 1, seconds: 60, provisional: true,
-			platform: platform{strangers: strangers(1, count.TimedOut)}},
+			platform: platform{strangers: strangers(1, survey.TimedOut)}},
 		"fixed seeds that refuse": {replicas: 1, seconds: 3,
-			platform: platform{fixedSeeds: true, strangers: strangers(2, count.Refused)}},
+			platform: platform{fixedSeeds: true, strangers: strangers(2, survey.Refused)}},
 		"a dead fixed seed": {replicas: 2, first: true, seconds: 15,
-			platform: platform{fixedSeeds: true, strangers: strangers(1, count.TimedOut)}},
+			platform: platform{fixedSeeds: true, strangers: strangers(1, survey.TimedOut)}},
 		"old pods without Rescind": {replicas: 1, first: true, seconds: 3, isUndated: true,
-			platform: platform{strangers: strangers(3, count.Refused)}},
+			platform: platform{strangers: strangers(3, survey.Refused)}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, "gossip")
@@ -155,11 +155,11 @@ func TestReplicasStartAList(t *testing.T) {
 func TestANewPodIsIsolated(t *testing.T) {
 	t.Parallel()
 	for _, late := range []time.Duration{10 * time.Second, 40 * time.Second} {
-		for _, response := range []count.Response{count.TimedOut, count.Reset, count.Refused, count.Answered} {
+		for _, response := range []survey.Response{survey.TimedOut, survey.Reset, survey.Refused, survey.Answered} {
 			s := newSite(t, "gossip")
 			old := s.running(3)
 			r := s.start()
-			if s.isolatedGets = response; response == count.Answered {
+			if s.isolatedGets = response; response == survey.Answered {
 				s.dnsLag, r.missingUntil = late, s.now+late // Nobody finds the pod, and the pod gets NXDOMAIN.
 			} else {
 				r.admittedAt = s.now + late
@@ -177,7 +177,7 @@ func TestTheOnlyReplicaIsReplacedWhileDNSLags(t *testing.T) {
 	s := newSite(t, "gossip")
 	s.dnsLag = 30 * time.Second
 	replicas := s.running(2)
-	replicas[0].afterStop = count.TimedOut
+	replicas[0].afterStop = survey.TimedOut
 	s.stopGracefully(replicas[0])
 	s.wait(2 * time.Second)
 	s.throughout(time.Minute, "logouts succeed", all(replicas[1:], s.confirms))
@@ -252,7 +252,7 @@ func TestScalingUpWithBadPodsCausesNo503(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "gossip reject")
 	old := s.running(2)
-	for _, response := range []count.Response{count.TimedOut, count.Refused} {
+	for _, response := range []survey.Response{survey.TimedOut, survey.Refused} {
 		s.strangers = strangers(6, response)
 		s.throughout(20*time.Second, "the new pods are slow", all(old, s.confirms))
 	}
@@ -265,7 +265,7 @@ func TestScalingUpWithBadPodsCausesNo503(t *testing.T) {
 		s.throughout(2*time.Second, "the new pods start", all(old, s.serves))
 		for _, r := range s.replicas[2:] {
 			if s.vanish(r, forGood); copies {
-				r.afterStop = count.Refused
+				r.afterStop = survey.Refused
 			}
 		}
 		s.throughout(40*time.Second, "the new pods have crashed", all(old, s.serves))
@@ -381,7 +381,7 @@ func (f *fleet) coldStart() {
 	*f.users = users{readyBy: f.now + f.dnsLag + 10*time.Second}
 	switch fault := f.rng.IntN(3); {
 	case fault == 0 && f.gossip && f.listsUnready:
-		f.strangers, f.users.readyBy = strangers(1, count.Response(f.rng.IntN(3))), f.now+20*time.Second
+		f.strangers, f.users.readyBy = strangers(1, survey.Response(f.rng.IntN(3))), f.now+20*time.Second
 	case fault == 1 && f.gossip && f.nats:
 		f.natsUpAt, f.users.readyBy = forGood, f.now+20*time.Second
 	}
@@ -391,7 +391,7 @@ func (f *fleet) coldStart() {
 // injectPlatformFault injects a random fault, and returns for how long it lasts.
 func (f *fleet) injectPlatformFault() time.Duration {
 	length, victim := f.upTo(45*time.Second), f.anyReplica()
-	f.isolatedGets = count.Response(f.rng.IntN(3))
+	f.isolatedGets = survey.Response(f.rng.IntN(3))
 	switch f.rng.IntN(7) {
 	case 0:
 		f.coldStart()

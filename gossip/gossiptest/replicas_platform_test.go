@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/gossip/internal/count"
+	"rescind/gossip/internal/survey"
 )
 
 // platform models what the transports see of a real network. Each replica's address is its name.
@@ -14,15 +14,15 @@ type platform struct {
 	hosts []*replica // all replicas that have ever started
 
 	// strangers are addresses that the seed lists, although no replica has used them.
-	strangers map[string]count.Response
+	strangers map[string]survey.Response
 
-	hasOtherKey  bool           // A node with another cluster key is running.
-	fixedSeeds   bool           // The seeds are a fixed list instead of a dns+ name.
-	listsNobody  bool           // The seed lists no replica, because it is misspelled or names another Service.
-	dnsLag       time.Duration  // DNS shows the replicas as they were this long ago.
-	answerLimit  int            // If not 0, DNS returns at most this many addresses, chosen at random.
-	splitsNATS   bool           // A partition runs between two NATS servers, so both sides stay connected.
-	isolatedGets count.Response // What the network policy does to the connections of an isolated replica.
+	hasOtherKey  bool            // A node with another cluster key is running.
+	fixedSeeds   bool            // The seeds are a fixed list instead of a dns+ name.
+	listsNobody  bool            // The seed lists no replica, because it is misspelled or names another Service.
+	dnsLag       time.Duration   // DNS shows the replicas as they were this long ago.
+	answerLimit  int             // If not 0, DNS returns at most this many addresses, chosen at random.
+	splitsNATS   bool            // A partition runs between two NATS servers, so both sides stay connected.
+	isolatedGets survey.Response // What the network policy does to the connections of an isolated replica.
 
 	// bug, if not nil, falsifies each survey.
 	bug func(*replica, *gossip.Survey)
@@ -31,10 +31,10 @@ type platform struct {
 // host is a replica's place on the platform.
 type host struct {
 	startedAt, stoppedAt time.Duration
-	admittedAt           time.Duration  // A network policy isolates the replica until this time.
-	missingUntil         time.Duration  // The replica's resolver has cached NXDOMAIN until this time.
-	listedUntil          time.Duration  // DNS lists the stopped replica at least until this time.
-	afterStop            count.Response // What the address does once the replica has stopped.
+	admittedAt           time.Duration   // A network policy isolates the replica until this time.
+	missingUntil         time.Duration   // The replica's resolver has cached NXDOMAIN until this time.
+	listedUntil          time.Duration   // DNS lists the stopped replica at least until this time.
+	afterStop            survey.Response // What the address does once the replica has stopped.
 	natsServer           uint32
 
 	roster   map[*replica]bool // The replicas that memberlist has shown. The value is true after a goodbye.
@@ -91,17 +91,17 @@ func (f *fleet) resolve(r *replica) (listed []*replica, err error) {
 }
 
 // sight returns what r sees at the address of q.
-func (f *fleet) sight(r, q *replica) (seen count.Sighting) {
+func (f *fleet) sight(r, q *replica) (seen survey.Sighting) {
 	seen.Goodbye, seen.HadMember = r.roster[q]
 	switch {
 	case r != q && f.now < max(r.admittedAt, q.admittedAt):
 		seen.Response = f.isolatedGets
 	case r != q && f.areApart(r, q):
-		seen.Response = count.TimedOut
+		seen.Response = survey.TimedOut
 	case q.core == nil:
 		seen.Response = q.afterStop
 	default:
-		seen.Response, seen.Origin = count.Answered, q.origin
+		seen.Response, seen.Origin = survey.Answered, q.origin
 	}
 	return seen
 }
@@ -130,15 +130,15 @@ func (f *fleet) takeSurvey(r *replica) {
 // surveyGossip fills in what memberlist sees, and returns how long that takes.
 func (f *fleet) surveyGossip(r *replica, s *gossip.Survey) (takes time.Duration) {
 	listed, err := f.resolve(r)
-	seed := count.Seed{Name: "dns+api:7946", Dynamic: !f.fixedSeeds, Error: err}
-	s.Addresses, s.Sightings = map[gossip.Origin]string{r.origin: r.name}, map[string]count.Sighting{}
+	seed := survey.Seed{Name: "dns+api:7946", Dynamic: !f.fixedSeeds, Error: err}
+	s.Addresses, s.Sightings = map[gossip.Origin]string{r.origin: r.name}, map[string]survey.Sighting{}
 	for _, q := range listed {
 		seed.Addresses, s.Sightings[q.name] = append(seed.Addresses, q.name), f.sight(r, q)
 	}
 	for address, response := range f.strangers {
-		seed.Addresses, s.Sightings[address] = append(seed.Addresses, address), count.Sighting{Response: response}
+		seed.Addresses, s.Sightings[address] = append(seed.Addresses, address), survey.Sighting{Response: response}
 	}
-	s.Seeds = []count.Seed{seed}
+	s.Seeds = []survey.Seed{seed}
 	reached, missing := r.core.SurveyTargets(f.now)
 	for q := range r.roster {
 		if slices.Contains(reached, q.origin) || slices.Contains(missing, q.origin) {
@@ -146,7 +146,7 @@ func (f *fleet) surveyGossip(r *replica, s *gossip.Survey) (takes time.Duration)
 		}
 	}
 	for _, seen := range s.Sightings {
-		if seen.Response == count.TimedOut {
+		if seen.Response == survey.TimedOut {
 			takes = time.Second
 		}
 	}
@@ -158,7 +158,7 @@ func (f *fleet) surveyGossip(r *replica, s *gossip.Survey) (takes time.Duration)
 
 // vanish stops r as a dead machine does: its address drops packets, and DNS lists it for the given time.
 func (f *fleet) vanish(r *replica, listedFor time.Duration) {
-	r.afterStop, r.listedUntil = count.TimedOut, f.now+listedFor
+	r.afterStop, r.listedUntil = survey.TimedOut, f.now+listedFor
 	f.kill(r)
 }
 

@@ -9,7 +9,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/gossip/internal/count"
+	"rescind/gossip/internal/survey"
 	"rescind/internal/identity"
 	"rescind/internal/recordfmt"
 )
@@ -103,7 +103,7 @@ func (f *fleet) start() *replica {
 		name: fmt.Sprint("r", f.started), origin: gossip.Origin(key.Origin()), mesh: f.started,
 		set: filter.New(filter.Options{Key: [32]byte{1}}), skew: f.upTo(time.Second) - time.Second/2,
 		apart: f.now < f.healsAt && f.rng.IntN(2) == 0, natsAt: f.now,
-		host:    host{startedAt: f.now, afterStop: count.Refused, natsServer: 1, roster: map[*replica]bool{}},
+		host:    host{startedAt: f.now, afterStop: survey.Refused, natsServer: 1, roster: map[*replica]bool{}},
 		ackedBy: map[gossip.Origin]uint64{}, timed: map[gossip.Origin]uint64{},
 	}
 	r.core = gossip.New(gossip.Config{

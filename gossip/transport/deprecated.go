@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"rescind/gossip/internal/count"
+	"rescind/gossip/internal/survey"
 )
 
 // Whole reports whether UDP and TCP both work in both directions.
@@ -24,19 +24,19 @@ func (n *NATS) Census(ctx context.Context, _ []Node) error { return n.Survey(ctx
 //
 // Deprecated: Use [Memberlist.Survey].
 func (m *Memberlist) Census(ctx context.Context, heard []Node) (err error) {
-	reached, members := []count.Origin{count.Origin(m.cfg.Node)}, []count.Origin(nil)
+	reached, members := []survey.Origin{survey.Origin(m.cfg.Node)}, []survey.Origin(nil)
 	for _, node := range heard {
-		reached = append(reached, count.Origin(node))
+		reached = append(reached, survey.Origin(node))
 	}
 	for _, member := range m.roster.reachable() {
-		members = append(members, count.Origin(member.peer.Node))
+		members = append(members, survey.Origin(member.peer.Node))
 	}
 	s := m.Survey(ctx, reached, members)
 	for _, seed := range s.Seeds {
 		err = errors.Join(err, seed.Error)
 	}
 	for address, seen := range s.Sightings {
-		if seen.Response != count.Refused && !slices.Contains(reached, seen.Origin) {
+		if seen.Response != survey.Refused && !slices.Contains(reached, seen.Origin) {
 			err = errors.Join(err, fmt.Errorf("%s %v", address, seen.Response))
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"rescind/gossip/internal/count"
+	"rescind/gossip/internal/survey"
 	"rescind/internal/retry"
 )
 
@@ -61,15 +61,15 @@ func (n *NATS) Server() uint32 { return n.link.serverID.Load() }
 // Survey resolves the seeds, and reports what it sees at their addresses and at those of the missing nodes. It does not
 // connect to the reached nodes, whose heartbeats arrive. If it finds another node, the transport joins that node in the
 // background.
-func (m *Memberlist) Survey(ctx context.Context, reached, missing []count.Origin) count.Survey {
-	s := count.Survey{Seeds: m.lookUpSeeds(ctx), Sightings: map[string]count.Sighting{}}
-	self, peers := count.Origin(m.cfg.Node), m.Peers()
+func (m *Memberlist) Survey(ctx context.Context, reached, missing []survey.Origin) survey.Survey {
+	s := survey.Survey{Seeds: m.lookUpSeeds(ctx), Sightings: map[string]survey.Sighting{}}
+	self, peers := survey.Origin(m.cfg.Node), m.Peers()
 	slices.SortFunc(peers, func(a, b Peer) int { return a.Since.Compare(b.Since) })
 	s.Addresses = m.addresses.locate(slices.Concat(reached, missing), peers)
 	s.Addresses[self] = m.Advertised()
 	for o, address := range s.Addresses {
 		if o == self || slices.Contains(reached, o) && address != m.Advertised() {
-			s.Sightings[address] = count.Sighting{Response: count.Answered, Origin: o, HadMember: true}
+			s.Sightings[address] = survey.Sighting{Response: survey.Answered, Origin: o, HadMember: true}
 		}
 	}
 
@@ -79,7 +79,7 @@ func (m *Memberlist) Survey(ctx context.Context, reached, missing []count.Origin
 	}
 	slices.Sort(targets)
 	targets = slices.DeleteFunc(slices.Compact(targets), func(a string) bool { return s.Sightings[a].Origin != 0 })
-	seen := make([]count.Sighting, len(targets))
+	seen := make([]survey.Sighting, len(targets))
 	var tests errgroup.Group
 	tests.SetLimit(maxSightings)
 	for i, address := range targets {
@@ -101,33 +101,33 @@ func (m *Memberlist) Survey(ctx context.Context, reached, missing []count.Origin
 // memory of a dead member.
 type addressBook struct {
 	mu   sync.Mutex
-	last map[count.Origin]string
+	last map[survey.Origin]string
 }
 
 // locate returns the last known addresses of the given nodes, and forgets all others. peers is sorted by Peer.Since.
-func (b *addressBook) locate(nodes []count.Origin, peers []Peer) map[count.Origin]string {
+func (b *addressBook) locate(nodes []survey.Origin, peers []Peer) map[survey.Origin]string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.last == nil {
-		b.last = map[count.Origin]string{}
+		b.last = map[survey.Origin]string{}
 	}
 	for _, p := range peers {
-		b.last[count.Origin(p.Node)] = p.Address
+		b.last[survey.Origin(p.Node)] = p.Address
 	}
-	maps.DeleteFunc(b.last, func(o count.Origin, _ string) bool { return !slices.Contains(nodes, o) })
+	maps.DeleteFunc(b.last, func(o survey.Origin, _ string) bool { return !slices.Contains(nodes, o) })
 	return maps.Clone(b.last)
 }
 
 // lookUpSeeds resolves all seeds. If a name has addresses in this node's IP family, it omits the others, so that a
 // dual-stack replica counts once.
-func (m *Memberlist) lookUpSeeds(ctx context.Context) []count.Seed {
+func (m *Memberlist) lookUpSeeds(ctx context.Context) []survey.Seed {
 	is4 := m.present.Load().advertise.Addr().Is4()
 	isOwnFamily := func(a netip.AddrPort) bool { return a.Addr().Is4() == is4 }
-	seeds := make([]count.Seed, len(m.cfg.Join))
+	seeds := make([]survey.Seed, len(m.cfg.Join))
 	var lookups sync.WaitGroup
 	for i, name := range m.cfg.Join {
 		lookups.Go(func() {
-			seed := count.Seed{Name: name, Dynamic: strings.HasPrefix(name, dnsPrefix) || strings.HasPrefix(name, srvPrefix)}
+			seed := survey.Seed{Name: name, Dynamic: strings.HasPrefix(name, dnsPrefix) || strings.HasPrefix(name, srvPrefix)}
 			found, err := lookUp(ctx, strictResolver(), name)
 			if !isOnlyNotFound(err) {
 				seed.Error = err
@@ -145,38 +145,38 @@ func (m *Memberlist) lookUpSeeds(ctx context.Context) []count.Seed {
 }
 
 // sight finds out what is at the address, and has the transport join a node that it finds there.
-func (m *Memberlist) sight(ctx context.Context, address string) count.Sighting {
+func (m *Memberlist) sight(ctx context.Context, address string) survey.Sighting {
 	response, node := m.askWho(ctx, address)
 	for try := 1; node == m.cfg.Node && try < balancerTries; try++ {
-		if again, other := m.askWho(ctx, address); again == count.Answered {
+		if again, other := m.askWho(ctx, address); again == survey.Answered {
 			node = other
 		}
 	}
-	if response == count.Refused && m.echoes(ctx, address) {
-		response = count.TimedOut // A firewall rejects TCP, but a node is running behind it.
+	if response == survey.Refused && m.echoes(ctx, address) {
+		response = survey.TimedOut // A firewall rejects TCP, but a node is running behind it.
 	}
-	isUnknown := response == count.Answered && node != m.cfg.Node && m.roster.find(node) == nil
-	if addr, err := netip.ParseAddrPort(address); err == nil && (isUnknown || response == count.Reset) {
+	isUnknown := response == survey.Answered && node != m.cfg.Node && m.roster.find(node) == nil
+	if addr, err := netip.ParseAddrPort(address); err == nil && (isUnknown || response == survey.Reset) {
 		select {
 		case m.found <- foundNode{addr, node}: // After a reset, joining shows whether the process has another key.
 		default:
 		}
 	}
-	return count.Sighting{Response: response, Origin: count.Origin(node)}
+	return survey.Sighting{Response: response, Origin: survey.Origin(node)}
 }
 
 // askWho connects to the address, and asks which node is there.
-func (m *Memberlist) askWho(ctx context.Context, address string) (count.Response, Node) {
+func (m *Memberlist) askWho(ctx context.Context, address string) (survey.Response, Node) {
 	ctx, cancel := context.WithTimeout(ctx, sightTimeout)
 	defer cancel()
 	conn, err := m.pathDial(ctx, address)
 	switch {
 	case isConnectionRefused(err):
-		return count.Refused, 0
+		return survey.Refused, 0
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return count.Reset, 0
+		return survey.Reset, 0
 	case err != nil:
-		return count.TimedOut, 0
+		return survey.TimedOut, 0
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(sightTimeout)) // This fails only if conn is closed, and then so does the read.
@@ -184,11 +184,11 @@ func (m *Memberlist) askWho(ctx context.Context, address string) (count.Response
 	_ = m.paths.write(conn, question) // If this fails, no answer arrives.
 	switch answer, err := m.paths.read(conn); {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return count.TimedOut, 0
+		return survey.TimedOut, 0
 	case err != nil || answer.Kind != pathHere || answer.Nonce != question.Nonce:
-		return count.Reset, 0
+		return survey.Reset, 0
 	default:
-		return count.Answered, answer.Node
+		return survey.Answered, answer.Node
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/survey"
 	"rescind/gossip/internal/wire"
 )
 
@@ -25,10 +26,6 @@ const (
 
 	// waitIfMost is the wait for a holder if some replicas are silent, or a transport has failed.
 	waitIfMost = 15 * time.Second
-
-	// Patience is the longest that a replica waits for a platform to catch up: for DNS to list an address, or for a
-	// network policy to admit a pod.
-	Patience = time.Minute
 
 	// SurveyEvery is the shortest interval between two surveys, and idleSurveyEvery is the longest.
 	SurveyEvery     = time.Second
@@ -43,9 +40,9 @@ type Count struct {
 	establishedAt time.Duration // When self.Since was set.
 	emptyUntil    rescind.Millis
 
-	survey       *Survey       // The latest survey, or nil.
-	surveyedAt   time.Duration // When that survey finished.
-	seedSilentAt time.Duration // When a silent seed address last may have hidden a holder.
+	survey       *survey.Survey // The latest survey, or nil.
+	surveyedAt   time.Duration  // When that survey finished.
+	seedSilentAt time.Duration  // When a silent seed address last may have hidden a holder.
 	listings     listings
 
 	// reached is the number of reached replicas, and changedAt is when that number last changed.
@@ -74,7 +71,7 @@ func New(self Origin, now time.Duration, emptyUntil rescind.Millis) *Count {
 }
 
 // Observe takes a survey that has just finished.
-func (c *Count) Observe(now time.Duration, s Survey) {
+func (c *Count) Observe(now time.Duration, s survey.Survey) {
 	c.survey, c.surveyedAt = &s, now
 	c.listings.observe(&s)
 }
@@ -92,7 +89,7 @@ func (c *Count) Decide(in *Input) *Decisions {
 		d.Provisional = c.self.Since == 0
 		d.AwaitsOlderList = c.awaitsOlderList(in, t)
 	} else if d.StartsList = c.mayStartList(in, t); d.StartsList {
-		d.StartsEmpty = in.Wall < c.emptyUntil && (in.Standalone || c.survey.allWork() && !t.mayHideHolder())
+		d.StartsEmpty = in.Wall < c.emptyUntil && (in.Standalone || c.survey.AllWork() && !t.mayHideHolder())
 	}
 	c.chooseSide(in, t, d)
 	c.decideAcks(in, t, d)
@@ -107,18 +104,18 @@ func (c *Count) startWait(in *Input, t *tally) time.Duration {
 	switch {
 	case !c.hasTransport(in):
 		return 0
-	case c.survey.allWork() && !in.NATSDown && len(t.silent) == 0:
+	case c.survey.AllWork() && !in.NATSDown && len(t.silent) == 0:
 		return waitIfClear
 	case len(t.reached) > len(t.silent), t.hasOnlyRefusals():
 		return waitIfMost
 	case len(t.reached) == len(t.silent):
-		return Patience
+		return survey.Patience
 	}
 	return 0
 }
 
 func (c *Count) hasTransport(in *Input) bool {
-	return c.survey != nil && (c.survey.gossipWorks() || c.survey.natsWorks() && !in.NATSDown)
+	return c.survey != nil && (c.survey.GossipWorks() || c.survey.NATSWorks() && !in.NATSDown)
 }
 
 // mayStartList reports whether the wait for a holder is over.
@@ -144,7 +141,7 @@ func (c *Count) establish(in *Input, t *tally) {
 		return
 	}
 	isCopy := slices.ContainsFunc(t.reached, func(p *Peer) bool { return p.Since != 0 && p.ListStart == in.ListStart })
-	isFindable := c.hasTransport(in) && (t.seedsLeadToReplica || len(c.survey.Seeds) == 0 || c.survey.natsWorks())
+	isFindable := c.hasTransport(in) && (t.seedsLeadToReplica || len(c.survey.Seeds) == 0 || c.survey.NATSWorks())
 	if in.Standalone || isCopy || isFindable && len(t.reached) > len(t.silent) {
 		since := in.Wall
 		for _, p := range t.reached {
@@ -159,14 +156,14 @@ func (c *Count) awaitsOlderList(in *Input, t *tally) bool {
 	switch {
 	case t.reachesEarlierList(in):
 		return true
-	case in.Wall >= in.ListStart.Add(Patience):
+	case in.Wall >= in.ListStart.Add(survey.Patience):
 		return false
 	case c.self.Since == 0:
 		return true
 	case c.survey == nil: // This replica has copied the list before it could look for itself.
 		return slices.ContainsFunc(t.reached[1:], func(p *Peer) bool { return p.AwaitsOlderList })
 	}
-	return len(t.silent) > 0 || !c.survey.allWork()
+	return len(t.silent) > 0 || !c.survey.AllWork()
 }
 
 // wantsSurvey reports whether a new survey could change a decision, or find a replica.
@@ -178,9 +175,9 @@ func (c *Count) wantsSurvey(in *Input, t *tally, d *Decisions) bool {
 		return true
 	}
 	awaitsListing := func(p *Peer) bool {
-		return in.Now-p.KnownSince < Patience && !c.listings.anyHasListed(c.survey, c.survey.Addresses[p.Origin])
+		return in.Now-p.KnownSince < survey.Patience && !c.listings.anyHasListed(c.survey, c.survey.Addresses[p.Origin])
 	}
-	hasNames := slices.ContainsFunc(c.survey.Seeds, func(s Seed) bool { return s.Dynamic })
+	hasNames := slices.ContainsFunc(c.survey.Seeds, func(s survey.Seed) bool { return s.Dynamic })
 	return c.self.Since == 0 || d.AwaitsOlderList || len(t.reached) == 1 || len(t.missing) > 0 ||
-		t.missesFixedSeed || t.has(Answered) || hasNames && slices.ContainsFunc(t.reached[1:], awaitsListing)
+		t.missesFixedSeed || t.has(survey.Answered) || hasNames && slices.ContainsFunc(t.reached[1:], awaitsListing)
 }

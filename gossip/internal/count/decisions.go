@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/survey"
 )
 
 const (
@@ -59,7 +60,7 @@ type Decisions struct {
 
 	at     time.Duration
 	tally  *tally
-	survey *Survey
+	survey *survey.Survey
 
 	hasList, witnessed, rejectStale bool
 
@@ -99,7 +100,7 @@ func (c *Count) decideAcks(in *Input, t *tally, d *Decisions) {
 // confirmsAlone reports whether a replica that reaches no peer may confirm logouts.
 func (c *Count) confirmsAlone(in *Input, t *tally, s side) bool {
 	switch {
-	case !c.hasTransport(in), t.has(Answered):
+	case !c.hasTransport(in), t.has(survey.Answered):
 		return false
 	case in.Now-c.surveyedAt > surveyValid, c.surveyedAt-c.survey.At > maxSurveyTime:
 		return false

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/survey"
 )
 
 // Once a list runs, only members count, as in the keep-majority rule of Akka's split brain resolver. A member is a
@@ -107,18 +108,18 @@ func (c *Count) chooseSide(in *Input, t *tally, d *Decisions) {
 // winsTie reports whether s reaches exactly half of the members, among them the oldest. The other half may consider
 // this replica gone if it has lost NATS or has dropped out of DNS, so a survey must first rule that out.
 func (c *Count) winsTie(in *Input, s side) bool {
-	survey := c.survey
-	if len(s.reached) != len(s.missing) || !c.hasTransport(in) || len(survey.Seeds) > 0 && !survey.gossipWorks() {
+	last := c.survey
+	if len(s.reached) != len(s.missing) || !c.hasTransport(in) || len(last.Seeds) > 0 && !last.GossipWorks() {
 		return false
 	}
-	address := survey.Addresses[c.self.Origin]
-	hasDropped := func(seed Seed) bool {
+	address := last.Addresses[c.self.Origin]
+	hasDropped := func(seed survey.Seed) bool {
 		return c.listings.hasListed(seed, address) && !c.listings.mayBeTruncated(seed, 1+len(c.members))
 	}
-	if !survey.lists(address) && slices.ContainsFunc(survey.Seeds, hasDropped) {
+	if !last.Lists(address) && slices.ContainsFunc(last.Seeds, hasDropped) {
 		return false
 	}
 	return slices.ContainsFunc(s.reached, func(p *Peer) bool {
-		return !slices.ContainsFunc(s.missing, func(q *Peer) bool { return survey.At < q.MissedAt || q.isOlder(p) })
+		return !slices.ContainsFunc(s.missing, func(q *Peer) bool { return last.At < q.MissedAt || q.isOlder(p) })
 	})
 }

@@ -3,6 +3,8 @@ package count
 import (
 	"cmp"
 	"slices"
+
+	"rescind/gossip/internal/survey"
 )
 
 // tally sorts the known peers and the seed addresses into reached, gone and silent. A replica counts once, whatever its
@@ -21,7 +23,7 @@ type tally struct {
 type silence struct {
 	where    string // An address, or else the name of a seed or a peer.
 	origin   Origin // The replica that answered there, or 0.
-	response Response
+	response survey.Response
 }
 
 func (c *Count) tally(in *Input) *tally {
@@ -64,9 +66,9 @@ func (c *Count) tally(in *Input) *tally {
 }
 
 // addAddresses adds the silent seeds and addresses.
-func (t *tally) addAddresses(s *Survey, isFirstDeployment bool) {
+func (t *tally) addAddresses(s *survey.Survey, isFirstDeployment bool) {
 	for _, seed := range s.Seeds {
-		if seed.Error != nil && s.gossipWorks() { // If no seed resolves, the whole transport counts as failed instead.
+		if seed.Error != nil && s.GossipWorks() { // If no seed resolves, the whole transport counts as failed instead.
 			t.addSilent(silence{where: seed.Name})
 		}
 		for _, address := range seed.Addresses {
@@ -76,8 +78,8 @@ func (t *tally) addAddresses(s *Survey, isFirstDeployment bool) {
 				continue
 			}
 			t.missesFixedSeed = t.missesFixedSeed || !seed.Dynamic
-			isVacant := seen.Response == Refused && (!seed.Dynamic || seen.HadMember || isFirstDeployment)
-			if seen.Response == Answered || !isVacant && !seen.Goodbye {
+			isVacant := seen.Response == survey.Refused && (!seed.Dynamic || seen.HadMember || isFirstDeployment)
+			if seen.Response == survey.Answered || !isVacant && !seen.Goodbye {
 				t.addSilent(silence{address, seen.Origin, seen.Response})
 			}
 		}
@@ -101,23 +103,23 @@ func (c *Count) isGone(in *Input, t *tally, p *Peer) bool {
 	if !hasAddress {
 		// Only absence can show that p has stopped. A peer at another NATS server is also absent if NATS has split.
 		mayBeSplit := s.HasNATS && in.RejectStale && (!p.Met || p.Counted && p.NATSServer != in.NATSServer)
-		wouldBeFound := s.HasNATS && !in.NATSDown || s.lists(s.Addresses[c.self.Origin])
-		return s.allWork() && wouldBeFound && !t.mayHideHolder() && !mayBeSplit
+		wouldBeFound := s.HasNATS && !in.NATSDown || s.Lists(s.Addresses[c.self.Origin])
+		return s.AllWork() && wouldBeFound && !t.mayHideHolder() && !mayBeSplit
 	}
 	switch seen := s.Sightings[address]; {
-	case seen.Response == Answered:
+	case seen.Response == survey.Answered:
 		return seen.Origin != p.Origin
-	case seen.Response == Refused, seen.Goodbye:
+	case seen.Response == survey.Refused, seen.Goodbye:
 		return true
 	}
-	return !s.lists(address) && slices.ContainsFunc(s.Seeds, func(seed Seed) bool { return c.hasDropped(in, t, seed, p) })
+	return !s.Lists(address) && slices.ContainsFunc(s.Seeds, func(seed survey.Seed) bool { return c.hasDropped(in, t, seed, p) })
 }
 
 // hasDropped reports whether a seed that omits p thereby shows that the platform has removed p.
-func (c *Count) hasDropped(in *Input, t *tally, seed Seed, p *Peer) bool {
+func (c *Count) hasDropped(in *Input, t *tally, seed survey.Seed, p *Peer) bool {
 	s := c.survey
 	// If p were still running, an answer that is late or truncated would have shown p, or another silent address, by now.
-	isLongAbsent := in.Now-max(p.SeenAt, c.seedSilentAt) >= Patience && len(seed.Addresses) >= len(t.reached)
+	isLongAbsent := in.Now-max(p.SeenAt, c.seedSilentAt) >= survey.Patience && len(seed.Addresses) >= len(t.reached)
 	switch address := s.Addresses[p.Origin]; {
 	case seed.Error != nil || !slices.Contains(seed.Addresses, s.Addresses[c.self.Origin]):
 		return false
@@ -126,7 +128,7 @@ func (c *Count) hasDropped(in *Input, t *tally, seed Seed, p *Peer) bool {
 		return isComplete && c.listings.hasListed(seed, address)
 	}
 	// A replica can stop before DNS has listed it.
-	return seed.Dynamic && isLongAbsent && p.SeenAt-p.KnownSince < Patience
+	return seed.Dynamic && isLongAbsent && p.SeenAt-p.KnownSince < survey.Patience
 }
 
 func (t *tally) reaches(o Origin) bool {
@@ -138,11 +140,11 @@ func (t *tally) reachesEarlierList(in *Input) bool {
 }
 
 // has reports whether a silent replica gave the response r.
-func (t *tally) has(r Response) bool {
+func (t *tally) has(r survey.Response) bool {
 	return slices.ContainsFunc(t.silent, func(s silence) bool { return s.response == r })
 }
 
 // mayHideHolder reports whether a silence is more likely a running replica than a process without Rescind.
-func (t *tally) mayHideHolder() bool { return t.has(TimedOut) || t.has(Answered) }
+func (t *tally) mayHideHolder() bool { return t.has(survey.TimedOut) || t.has(survey.Answered) }
 
-func (t *tally) hasOnlyRefusals() bool { return !t.mayHideHolder() && !t.has(Reset) }
+func (t *tally) hasOnlyRefusals() bool { return !t.mayHideHolder() && !t.has(survey.Reset) }

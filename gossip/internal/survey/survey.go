@@ -1,11 +1,21 @@
-package count
+// Package survey describes what the transports see of other replicas. Package count draws the conclusions.
+package survey
 
 import (
 	"slices"
 	"time"
+
+	"rescind/internal/progress"
 )
 
-// Survey is what the transports saw when they looked for other replicas. It holds observations, and no conclusions.
+// Patience is the longest that a node waits for a platform to catch up: for DNS to list an address, or for a network
+// policy to admit a pod.
+const Patience = time.Minute
+
+// Origin identifies a replica.
+type Origin = progress.Origin
+
+// Survey is what the transports saw when they looked for other replicas.
 type Survey struct {
 	// At is when the survey was requested. All observations were made after that time.
 	At time.Duration
@@ -61,20 +71,21 @@ func (r Response) String() string {
 	return [...]string{"times out", "resets", "refuses", "answers, but sends no heartbeats"}[r]
 }
 
-func (s *Survey) natsWorks() bool { return s.HasNATS && s.NATSError == nil }
+// NATSWorks reports whether NATS is configured and works.
+func (s *Survey) NATSWorks() bool { return s.HasNATS && s.NATSError == nil }
 
-// gossipWorks reports whether a seed resolves. A replica without seeds and without NATS waits for others to join it,
+// GossipWorks reports whether a seed resolves. A replica without seeds and without NATS waits for others to join it,
 // which cannot fail.
-func (s *Survey) gossipWorks() bool {
+func (s *Survey) GossipWorks() bool {
 	return len(s.Seeds) == 0 && !s.HasNATS || slices.ContainsFunc(s.Seeds, func(s Seed) bool { return s.Error == nil })
 }
 
-func (s *Survey) oneWorks() bool { return s.gossipWorks() || s.natsWorks() }
-
-func (s *Survey) allWork() bool {
+// AllWork reports whether every seed resolves, and NATS works if it is configured.
+func (s *Survey) AllWork() bool {
 	return s.NATSError == nil && !slices.ContainsFunc(s.Seeds, func(s Seed) bool { return s.Error != nil })
 }
 
-func (s *Survey) lists(address string) bool {
+// Lists reports whether a seed lists the address.
+func (s *Survey) Lists(address string) bool {
 	return slices.ContainsFunc(s.Seeds, func(s Seed) bool { return slices.Contains(s.Addresses, address) })
 }
