@@ -18,6 +18,7 @@ type ackWaiter struct {
 	need  func(*ackWaiter) bool // need reports whether enough peers have acknowledged. Call it with mu held.
 
 	needsSeveral bool // The call may need the acknowledgements of more than one peer.
+	isUrgent     bool // A user waits for the record to take effect everywhere.
 
 	stored chan struct{} // This channel is closed when this node has stored the record.
 	// This channel is closed when enough peers have the record. ackTracker.Durable assigns the field, so do not read it
@@ -31,6 +32,7 @@ type ackWaiter struct {
 	origins  []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
 	inMemory int                      // How many of those peers have no storage.
 	missing  map[gossip.Origin]string // The names of the members that have not acknowledged yet.
+	awaited  []gossip.Origin          // The call also waits for these replicas, for a limited time; see everywhere.go.
 	// static is true if Config.Members is set. A configured member that has never been reached has no known ID, so the
 	// map ackWaiter.missing lists it under a placeholder ID.
 	static bool
@@ -58,7 +60,7 @@ func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]str
 
 // settle closes the channel w.confirmed once enough peers have acknowledged the record. The caller holds w.mu.
 func (w *ackWaiter) settle() {
-	if !w.done && w.need(w) {
+	if !w.done && w.isComplete() {
 		w.done = true
 		close(w.confirmed)
 	}
@@ -92,6 +94,7 @@ type ackTracker struct {
 	mu      sync.Mutex
 	unsaved []*ackWaiter // waiters whose records are not on this node's disk yet, by sequence number
 	waiting map[*ackWaiter]bool
+	late    lateReplicas
 	latest  map[gossip.Origin]gossip.PeerAck // each peer's latest acknowledgement
 
 	// started holds the start times of recent calls of Revoke. It is a ring buffer, indexed by the record's sequence
@@ -153,7 +156,7 @@ func (t *ackTracker) Durable(seq uint64) {
 // markStoredLocked wakes w, whose record is on this node's disk, and keeps tracking w if it still needs peers.
 func (t *ackTracker) markStoredLocked(w *ackWaiter) {
 	w.mu.Lock()
-	if w.done = w.done || w.need(w); w.done {
+	if w.done = w.done || w.isComplete(); w.done {
 		w.confirmed = w.stored
 	} else {
 		if t.waiting == nil {
@@ -170,8 +173,14 @@ func (t *ackTracker) markStoredLocked(w *ackWaiter) {
 func (t *ackTracker) Again() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.settleLocked()
+}
+
+// settleLocked completes the calls that need no further acknowledgement. No call waits for a late replica.
+func (t *ackTracker) settleLocked() {
 	for w := range t.waiting {
 		w.mu.Lock()
+		w.awaited = slices.DeleteFunc(w.awaited, func(o gossip.Origin) bool { return t.late[o] })
 		if w.settle(); w.done {
 			delete(t.waiting, w)
 		}
@@ -189,6 +198,7 @@ func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 	}
 	t.latest[a.Origin] = a
 	now := time.Now()
+	t.noteCatchUpLocked(a, now)
 	for _, w := range t.unsaved {
 		w.acked(a, now) // the peer may have stored the record before this node has
 	}
@@ -210,6 +220,9 @@ func (t *ackTracker) Meet(members []gossip.Member) {
 		t.measured = map[gossip.Origin]uint64{}
 	}
 	for _, m := range members {
+		if m.Left {
+			t.late.add(m.Origin) // No acknowledgement will come.
+		}
 		if _, met := t.measured[m.Origin]; !met {
 			t.measured[m.Origin] = t.last
 			t.windowOf(m.Origin) // create the histogram now, so that Status shows it before the first sample
@@ -229,6 +242,7 @@ func (t *ackTracker) forget(members []gossip.Member) {
 	}
 	gone := func(o gossip.Origin) bool { return !listed[o] }
 	maps.DeleteFunc(t.windows, func(o gossip.Origin, _ *telemetry.Histogram) bool { return gone(o) })
+	maps.DeleteFunc(t.late, func(o gossip.Origin, _ bool) bool { return gone(o) })
 	maps.DeleteFunc(t.latest, func(o gossip.Origin, _ gossip.PeerAck) bool { return gone(o) })
 	maps.DeleteFunc(t.measured, func(o gossip.Origin, _ uint64) bool { return gone(o) })
 }

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/gossip/transport"
 	"rescind/internal/recordfmt"
 )
 
@@ -34,9 +35,13 @@ func (c *counters) countRevokeError(err error) {
 // countFirstDelivery counts records that one transport delivered before any other transport did. The parameter via is
 // the name of that transport.
 func (c *counters) countFirstDelivery(via string, records int) {
-	if via == "gossip" {
+	switch via {
+	case transport.ViaEpidemic:
+		c.FirstByEpidemic.Add(uint64(records))
+		fallthrough
+	case "gossip":
 		c.FirstByGossip.Add(uint64(records))
-	} else {
+	default:
 		c.FirstByNATS.Add(uint64(records))
 	}
 }

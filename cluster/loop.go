@@ -343,10 +343,14 @@ func (l *loop) proposeBatch() {
 	}
 	l.proposed = append(l.proposed, records...)
 	var last uint64
-	if slices.ContainsFunc(l.batch, func(p proposal) bool { return p.waiter.needsSeveral }) {
+	isUrgent := slices.ContainsFunc(l.batch, func(p proposal) bool { return p.waiter.isUrgent })
+	if isUrgent || slices.ContainsFunc(l.batch, func(p proposal) bool { return p.waiter.needsSeveral }) {
 		last = l.core.Propose(records)
 	} else {
 		last = l.core.ProposeSampled(steady(), records)
+	}
+	if isUrgent {
+		l.core.Expedite(steady())
 	}
 	for i, p := range l.batch {
 		l.writer.acks.Enter(p.waiter, last-uint64(len(records)-1-i))

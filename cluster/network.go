@@ -166,6 +166,10 @@ func (n *network) send(out gossip.Outgoing, live int) {
 		telemetry.MarkStage(n.cfg.Name, telemetry.Encrypted)
 	}
 	switch to := transport.Node(out.To); {
+	case out.Gossip:
+		if n.memberlist != nil {
+			n.memberlist.Gossip(sealed, to)
+		}
 	case to == 0 && isSlowHeartbeat(out.Message) && n.memberlist != nil && n.memberlist.Status().Members >= live:
 		n.memberlist.Broadcast(sealed)
 	case to == 0:
@@ -235,7 +239,7 @@ func (n *network) receive(via string, sealed []byte) {
 
 // pathOf converts the name of a transport to the number by which the replay guard identifies that transport.
 func pathOf(via string) int {
-	if via == "gossip" {
+	if via == "gossip" || via == transport.ViaEpidemic {
 		return 0
 	}
 	return 1

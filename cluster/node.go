@@ -94,6 +94,7 @@ func Start(cfg Config) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	isAckConfigured := cfg.Ack != rescind.AckDefault
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
@@ -111,6 +112,7 @@ func Start(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n.assemble()
+	n.writer.isAckConfigured.Store(isAckConfigured)
 	if err := n.connect(); err != nil {
 		return nil, errors.Join(err, n.release(context.Background()))
 	}
@@ -142,7 +144,7 @@ func (n *Node) assemble() {
 	n.writer = &writer{
 		name: cfg.Name, state: n.state, life: n.life, mode: n.mode, store: n.store, records: n.records,
 		replica: n.replica, gate: newAckGate(cfg, n.state), proposals: make(chan proposal, maxProposals),
-		wantsAcks: make(chan struct{}, 1),
+		wantsAcks: make(chan struct{}, 1), counters: n.counters,
 	}
 	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, mode: n.mode}
 	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}

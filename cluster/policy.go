@@ -66,6 +66,7 @@ func (n *Node) SetPolicy(p Policy) error {
 	if err != nil {
 		return err
 	}
+	n.writer.isAckConfigured.Store(p.Ack != rescind.AckDefault)
 	n.state.setPolicy(c.policy())
 	n.replica.SetPolicy(c.policy().replicaPolicy())
 	n.set.SetLimits(c.MaxRevocations, c.MaxBytes)

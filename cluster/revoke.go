@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rescind"
@@ -16,6 +17,9 @@ import (
 
 // Revoke revokes the tokens that rev covers. This node rejects those tokens at once, even before Revoke returns. Revoke
 // returns nil once the revocation is stored on this node and on as many other nodes as ack requires.
+//
+// With Config.Memory, if neither ack nor Config.Ack names a level, Revoke also waits up to 250 ms until every reached
+// replica enforces the revocation. Receipt.Missing names those that have not acknowledged it.
 //
 // Revoke waits for the other nodes until ctx ends, or for five seconds if ctx has no deadline. If too few nodes have
 // acknowledged by then, the error is rescind.ErrUnconfirmed and the receipt lists those that have. The revocation then
@@ -76,14 +80,17 @@ type proposal struct {
 // It guarantees that a record is in effect on this node before it is proposed, and that a write succeeds only after
 // this node has stored the record. All methods are safe for concurrent use.
 type writer struct {
-	name    string // The node's name, used to label latency measurements.
-	life    *lifecycle
-	state   *nodeState
-	mode    mode
-	gate    ackGate
-	store   storage
-	records *recordSet
-	replica *replica.Replica
+	name     string // The node's name, used to label latency measurements.
+	life     *lifecycle
+	state    *nodeState
+	mode     mode
+	gate     ackGate
+	store    storage
+	records  *recordSet
+	replica  *replica.Replica
+	counters *counters
+
+	isAckConfigured atomic.Bool // The policy names an ack level, instead of leaving it to the default.
 
 	proposals chan proposal // The loop receives from this channel.
 	wantsAcks chan struct{} // A signal makes the loop ask all peers to acknowledge the records that it has sent.
@@ -107,7 +114,7 @@ func (w *writer) submit(
 		return rescind.Receipt{}, err
 	}
 	telemetry.MarkStage(w.name, telemetry.Merged)
-	return w.replicate(ctx, start, joined, changed, w.replica.Ack(ack))
+	return w.replicate(ctx, start, joined, changed, ack)
 }
 
 // submitInternal is like submit, but for a revocation that the node itself initiates, such as ending a session after
@@ -131,10 +138,10 @@ func (w *writer) replicate(
 	// Even a record that was already in the set may not be durable, because an earlier request may still be writing it.
 	// So write the record again, unless the cache w.dedup shows that an earlier write of it got enough
 	// acknowledgements.
-	waiter := w.newWaiter(start, ack)
+	waiter := w.newWaiter(ctx, start, ack)
 	if changed || !w.dedup.satisfies(record, waiter) {
 		if !changed {
-			waiter = w.newWaiter(start, ack) // Use a fresh waiter: dedup.satisfies may have modified the old one.
+			waiter = w.newWaiter(ctx, start, ack) // Use a fresh waiter: dedup.satisfies may have modified the old one.
 		}
 		if seq, ok := w.dedup.writtenEnough(record); ok && !changed {
 			w.acks.Rejoin(waiter, seq)
@@ -149,7 +156,7 @@ func (w *writer) replicate(
 	}
 	receipt = waiter.Receipt()
 	if err != nil {
-		receipt.Reason = w.gate.blockedBy(ack)
+		receipt.Reason = w.gate.blockedBy(w.replica.Ack(ack))
 	}
 	receipt.Digest = record.Digest
 	receipt.IssuedBefore, receipt.ExpiresAt = record.IssuedBefore.Time(), record.ExpiresAt.Time()
@@ -172,9 +179,14 @@ func (w *writer) persist(ctx context.Context, start time.Time, record rescind.Re
 
 // newWaiter returns an ackWaiter, which collects the peers' acknowledgements of one record. The ack level and the kind
 // of cluster (w.mode) determine how many are required.
-func (w *writer) newWaiter(start time.Time, ack rescind.Ack) *ackWaiter {
+func (w *writer) newWaiter(ctx context.Context, start time.Time, ack rescind.Ack) *ackWaiter {
+	isUrgent := w.isUrgent(ctx, ack)
+	ack = w.replica.Ack(ack)
 	waiter := newAckWaiter(start, ack, w.state.ackMembers())
 	w.mode.requireAcks(waiter, ack)
+	if waiter.isUrgent = isUrgent; isUrgent && w.state.traits.inMemory {
+		w.acks.Await(waiter, w.state.members())
+	}
 	return waiter
 }
 
@@ -212,6 +224,9 @@ func (w *writer) propose(ctx context.Context, record rescind.Record, waiter *ack
 func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 	if err := w.awaitStored(ctx, waiter); err != nil {
 		return err
+	}
+	if waiter.isUrgent && w.state.traits.inMemory {
+		w.awaitEverywhere(ctx, waiter)
 	}
 	// If the record is already confirmed, return now. That avoids creating a timer, and succeeds even if ctx has ended.
 	select {
@@ -356,5 +371,5 @@ func (c *dedupCache) satisfies(record rescind.Record, w *ackWaiter) bool {
 	for _, o := range entry.origins {
 		delete(w.missing, o)
 	}
-	return w.need(w)
+	return w.isComplete()
 }

@@ -78,6 +78,7 @@ type Core struct {
 	readiness  *readiness
 	ackGate    *ackGate
 	confirmer  *confirmer
+	resender   *resender
 }
 
 // New returns a Core, given the current readings of the monotonic clock and the wall clock.
@@ -92,6 +93,7 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	c.readiness = &readiness{commits: c.commits}
 	c.ackGate = &ackGate{peers: c.peers}
 	c.confirmer = &confirmer{core: c}
+	c.resender = &resender{core: c}
 	c.buildReplication(now)
 	c.heartbeats = newHeartbeater(c, now)
 	c.membership = newMembership(c)
@@ -339,6 +341,7 @@ func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.observeWall(now, wall)
 	c.heartbeats.tick(now)
 	c.confirmer.tick(now)
+	c.resender.tick(now)
 	c.repair.tick(now)
 	// Do not request snapshots from a cluster whose fixed member list omits this node: the members would ignore the
 	// requests.
@@ -366,8 +369,10 @@ func (c *Core) Next() time.Duration {
 	if busy || !c.Synced() {
 		next = min(next, c.tickedAt+TickWithin)
 	}
-	if at := c.confirmer.askAllAt; at != 0 {
-		next = min(next, at)
+	for _, at := range [...]time.Duration{c.confirmer.askAllAt, c.resender.dueAt} {
+		if at != 0 {
+			next = min(next, at)
+		}
 	}
 	return next
 }

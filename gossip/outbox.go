@@ -37,6 +37,12 @@ func (o *outbox) sendTo(receiver Origin, b Body) {
 // broadcast queues a message for all peers.
 func (o *outbox) broadcast(b Body) { o.sendTo(0, b) }
 
+// gossip queues a batch for the caller to spread by gossip, beginning with the peer first.
+func (o *outbox) gossip(first Origin, b *Batch) {
+	m := Message{From: o.from, Epoch: o.epoch, Body: b}
+	o.pending.Send = append(o.pending.Send, Outgoing{To: first, Message: m, Gossip: true})
+}
+
 // maxBatch bounds the records in one Batch.
 const maxBatch = 4096
 

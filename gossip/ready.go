@@ -25,6 +25,10 @@ type Ready struct {
 type Outgoing struct {
 	To      Origin
 	Message Message
+
+	// Gossip asks the caller to spread the message from member to member, beginning with To unless that is 0. A caller
+	// without such a transport drops the message.
+	Gossip bool
 }
 
 // Commit is the state that the caller must make durable before it calls [Core.Advance]. The caller must store all

@@ -42,7 +42,8 @@ type fleet struct {
 	healsAt  time.Duration
 	isHidden bool
 
-	heartbeats, acks int // how many have been delivered
+	heartbeats, acks int             // how many have been delivered
+	gossipers        []gossip.Origin // the peers with which gossip has begun; the fleet does not model its spread
 
 	oracle oracle
 	users  *users // nil if the faults may exceed the documented limits
@@ -236,6 +237,10 @@ func (f *fleet) work(r *replica) {
 
 func (f *fleet) send(from *replica, out gossip.Outgoing) {
 	if _, isPage := out.Message.Body.(*gossip.StateReply); isPage && f.now < f.pagesAt {
+		return
+	}
+	if out.Gossip {
+		f.gossipers = append(f.gossipers, out.To)
 		return
 	}
 	bytes := out.Message.Append(nil)

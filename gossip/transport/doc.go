@@ -16,8 +16,9 @@
 // other transport is a fallback.
 //
 // Memberlist sends a message of up to [MaxDatagram] bytes as one datagram directly to each member, and a larger
-// message over a new TCP connection. It avoids memberlist's broadcast queue, which carries only about 150 messages
-// a second and may silently replace one message with another of the same size. NATS publishes each message once.
+// message over a new TCP connection. [Memberlist.Gossip] uses memberlist's broadcast queue instead. That is only a
+// fallback, because the queue carries about 150 messages a second, and may replace one message with another of the same
+// size. NATS publishes each message once.
 //
 // # Encryption guarantees
 //

@@ -99,6 +99,7 @@ type Memberlist struct {
 	keys      *memberlist.Keyring // nil if traffic is not encrypted
 
 	roster    *roster
+	epidemic  *epidemic
 	streams   streams
 	datagrams chan datagram
 	gate      gate
@@ -133,6 +134,8 @@ type datagram struct {
 	to      *member // nil for a broadcast
 	msg     []byte
 	flushed chan struct{}
+
+	isGossip bool // The member is to pass the message on; see Memberlist.Gossip.
 }
 
 // NewMemberlist starts the transport, and returns once it is listening. It joins the seeds in the background and
@@ -151,6 +154,7 @@ func NewMemberlist(cfg MemberlistConfig) (*Memberlist, error) {
 		found:     make(chan foundNode, maxTargets),
 		stop:      stop,
 	}
+	m.epidemic = newEpidemic(m.roster)
 	m.gate = gate{handler: cfg.Handler, counters: &m.counters}
 	m.streams = streams{ctx: ctx, send: m.sendStream, counters: &m.counters, slots: make(chan struct{}, maxStreams)}
 	if err := m.listen(ctx); err != nil {

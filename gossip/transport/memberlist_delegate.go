@@ -14,6 +14,7 @@ const (
 	frameData    = 0 // One message follows.
 	frameMany    = 2 // Several messages follow, each prefixed with its length.
 	frameGoodbye = 1 // The memberlist name of a departing process follows.
+	frameGossip  = 3 // One message follows, which the receiver passes on.
 )
 
 func frame(kind byte, rest []byte) []byte {
@@ -51,6 +52,8 @@ func (d delegate) NotifyMsg(buf []byte) {
 	switch {
 	case len(buf) > 1 && buf[0] == frameData && sendable(buf[1:]):
 		d.m.gate.deliver(d.m.Name(), buf[1:])
+	case len(buf) > 1 && len(buf) <= 1+MaxDatagram && buf[0] == frameGossip:
+		d.m.receiveGossip(buf[1:])
 	case len(buf) > 1 && buf[0] == frameMany:
 		d.deliverMany(buf[1:])
 	case len(buf) > 1 && len(buf) <= 1+maxUniqueName && buf[0] == frameGoodbye:
@@ -73,10 +76,8 @@ func (d delegate) deliverMany(buf []byte) {
 	}
 }
 
-// GetBroadcasts, LocalState and MergeRemoteState do nothing, because package gossip has its own broadcast and
-// anti-entropy. Memberlist spreads only the membership.
+// LocalState and MergeRemoteState do nothing, because package gossip has its own anti-entropy.
 
-func (delegate) GetBroadcasts(int, int) [][]byte      { return nil }
 func (delegate) LocalState(bool) []byte               { return nil }
 func (delegate) MergeRemoteState(buf []byte, _ bool)  {}
 func (d delegate) NotifyUpdate(node *memberlist.Node) { d.NotifyJoin(node) }

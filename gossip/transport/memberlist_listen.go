@@ -71,8 +71,8 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	return nil
 }
 
-// gossipEvery is how often memberlist gossips membership changes. It does not delay revocations, which are sent
-// directly. A shorter interval would wake an idle member more often.
+// gossipEvery is how often memberlist gossips. It delays only the revocations whose direct datagrams are lost.
+// A shorter interval would wake an idle member more often.
 const gossipEvery = 200 * time.Millisecond
 
 func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
@@ -88,7 +88,7 @@ func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
 	}
 	cfg.GossipInterval = gossipEvery
 	cfg.Name, cfg.Logger = p.name, m.listLog
-	cfg.DelegateProtocolMax = directVersion
+	cfg.DelegateProtocolMax = gossipVersion
 	cfg.Label = m.cfg.Cluster
 	cfg.Keyring = m.keys
 	cfg.Transport = shared{m.transport}

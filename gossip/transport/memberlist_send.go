@@ -76,6 +76,10 @@ func (m *Memberlist) sendDatagrams(ctx context.Context) {
 			switch {
 			case d.flushed != nil:
 				close(d.flushed)
+			case d.isGossip:
+				if err := m.present.Load().list.SendBestEffort(d.to.node, frame(frameGossip, d.msg)); err != nil {
+					m.counters.fail(err)
+				}
 			case d.to != nil:
 				s.send(d.msg, d.to)
 			default:

@@ -192,6 +192,10 @@ var ofReplication = []metric[status]{
 				put(s.Counters.FirstBy(t.Name), promtable.Label(t.Name))
 			}
 		}},
+	{"epidemic_deliveries_total", "Revocations that memberlist's gossip delivered because no direct message came.", "",
+		func(s status, put put) { put(s.Counters.FirstByEpidemic) }},
+	{"logout_deadlines_missed_total", "Times that a replica did not acknowledge a logout of this one within 250 ms.", "",
+		func(s status, put put) { put(s.Counters.MissedDeadlines) }},
 	{"records_applied_total", "Records from other nodes that changed this node's revocation list.", "",
 		func(s status, put put) { put(s.Counters.Applied) }},
 	{"repairs_total", "Ranges of records requested to fill a gap in replication.", "",

@@ -1,0 +1,98 @@
+package gossip
+
+import (
+	"time"
+
+	"rescind/gossip/internal/wire"
+)
+
+const (
+	// resendAfter is how long a peer may take to acknowledge an urgent record before the record is sent again.
+	resendAfter = 20 * time.Millisecond
+
+	// UrgentFor is how long a node keeps sending an urgent record again. Repair delivers it after that.
+	UrgentFor = 250 * time.Millisecond
+
+	// maxResent limits the records that are sent again, so that they fit into one datagram with the MACs of 64 peers.
+	maxResent = 16
+)
+
+// resender repairs the loss of an urgent record within milliseconds. Without it, a peer would notice the loss only at
+// the next heartbeat.
+//
+// It sends the record again to each peer that has not acknowledged it. It also has the record gossiped, because the
+// path from this node to that peer may be broken, and this node may stop. However many records there are, it sends at
+// most one datagram to each peer in resendAfter.
+type resender struct {
+	core *Core
+
+	urgentTo uint64        // The last urgent record.
+	until    time.Duration // When that record stops being urgent.
+
+	// At dueAt, the peers should have acknowledged the records up to dueTo. dueAt is 0 while nothing is urgent.
+	dueTo uint64
+	dueAt time.Duration
+
+	// gossipedTo is the last record that has been gossiped, and handedTo the last that a peer was given to gossip on.
+	gossipedTo, handedTo uint64
+}
+
+// Expedite marks the records that [Core.Propose] has taken so far as urgent. The Core sends them again every 20 ms, for
+// up to [UrgentFor], to the peers that have not acknowledged them. It then also asks the caller to gossip them; see
+// Outgoing.Gossip.
+func (c *Core) Expedite(now time.Duration) {
+	r := c.resender
+	r.urgentTo, r.until = c.own.received, now+UrgentFor
+	if r.dueAt == 0 {
+		r.dueTo, r.dueAt = r.urgentTo, now+resendAfter
+	}
+}
+
+func (r *resender) tick(now time.Duration) {
+	if r.dueAt == 0 || now < r.dueAt {
+		return
+	}
+	var lacking []Origin
+	var holder Origin
+	heldByAll := r.urgentTo
+	for _, p := range r.core.peers.all() {
+		if !p.isSynced() || !p.isDirectlyReachable(now) || !p.hasEchoed() {
+			continue
+		}
+		acked := p.current.vector.ackedUpTo()
+		if heldByAll = min(heldByAll, acked); acked < r.dueTo {
+			lacking = append(lacking, p.origin)
+		} else {
+			holder = p.origin
+		}
+	}
+	if len(lacking) > 0 {
+		r.resend(heldByAll, lacking, holder)
+	}
+	if r.dueTo, r.dueAt = r.urgentTo, now+resendAfter; heldByAll == r.urgentTo || r.dueAt > r.until {
+		r.dueAt = 0
+	}
+}
+
+// resend sends the latest of the due records that follow the sequence number after. holder is a peer that has
+// acknowledged them, so this node can reach it, or 0.
+func (r *resender) resend(after uint64, lacking []Origin, holder Origin) {
+	c := r.core
+	first := r.dueTo - min(r.dueTo-after, maxResent) + 1
+	records, _ := c.own.slice(first, r.dueTo)
+	b := &Batch{First: first, Head: r.dueTo, Records: records}
+	if b.Codes = c.auth.batchMACs(b); len(records) == 0 || len(b.Codes) > wire.MaxBatchMACs {
+		return
+	}
+	for _, o := range lacking {
+		c.out.sendTo(o, b)
+	}
+	switch {
+	case holder != 0 && r.handedTo < r.dueTo:
+		r.gossipedTo, r.handedTo = r.dueTo, r.dueTo
+		c.out.gossip(holder, b)
+	case r.gossipedTo < r.dueTo:
+		r.gossipedTo = r.dueTo
+		c.out.gossip(0, b)
+	}
+}
