@@ -125,7 +125,7 @@ func (l *loop) start(stored storedState, set *filter.Set, log *slog.Logger) (err
 		HasOldFollowers: l.feed.hasOldFollowers,
 		ForgetAfter:     l.state.currentPolicy().ForgetAfter, MaxMembers: l.cfg.MaxMembers,
 		Confirmed: stored.clock.Confirmed, ClockTrials: trials, Tokens: l.cfg.tokenSettings(),
-		Store: l.publisher.takeover.configure(!id.Complete && set.Len() == 0),
+		Store: l.publisher.takeover.configure(!id.Complete && !stored.logIsUsed),
 	}, set)
 	if err != nil {
 		return err

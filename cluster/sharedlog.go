@@ -75,7 +75,10 @@ func (l *logStorage) load(
 	loader := set.NewLoader(changed)
 	defer loader.Flush()
 	if s.clock, err = l.Clock(); err == nil {
-		s.watermarks, err = l.Load(ctx, loadCutoff(s.clock, l.now()), loader.Add)
+		s.watermarks, err = l.Load(ctx, loadCutoff(s.clock, l.now()), func(r rescind.Record) {
+			s.logIsUsed = true
+			loader.Add(r)
+		})
 	}
 	if err == nil {
 		s.clock, err = l.Clock() // Ask again: Load may have read another node's record of the time from the log.

@@ -79,6 +79,7 @@ type storedState struct {
 	watermarks []diskstore.Watermark
 	peers      []diskstore.Note
 	clock      diskstore.Clock
+	logIsUsed  bool // The storage is a shared log that holds records.
 }
 
 // storageHost is what a storage needs from the node for its background work.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -307,5 +308,42 @@ func TestMemoryIsNoDisk(t *testing.T) {
 		if _, err := revokeImpatiently(t, a, "z", rescind.AckMajority); !errors.Is(err, rescind.ErrUnconfirmed) {
 			t.Fatalf("ack=majority with one disk of two: %v, want ErrUnconfirmed", err)
 		}
+	})
+}
+
+func TestReplicasWaitForTheStore(t *testing.T) {
+	t.Parallel()
+	r := newLogRig(t, 1, func(c *Config) { c.Gossip, c.JoinTimeout = joining(), time.Millisecond })
+	replica := openReplica(t, Config{Name: "replica", Gossip: joining(r.nodes[0].GossipAddr())})
+	r.nodes = append(r.nodes, replica, openReplica(t, Config{Name: "other", Gossip: joining(replica.GossipAddr())}))
+	r.revoke(1, "stored", 1)
+	r.nats.Shutdown()
+	attempt := 0
+	fixtures.Eventually(t, "a logout that only the other replica holds is unconfirmed", func() bool {
+		attempt++
+		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		defer cancel()
+		receipt, err := replica.Revoke(ctx, logoutOf(fmt.Sprint(attempt)), 1)
+		return errors.Is(err, rescind.ErrUnconfirmed) && len(receipt.Acknowledged) == 1
+	})
+}
+
+// The store still lists members that have stopped. They must not hold up a rollback, or the next attempt.
+func TestFormerMembersOfAStoreDoNotCount(t *testing.T) {
+	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
+		r := &rig{t: t, nodes: []*Node{startNode(t, member("a"))}}
+		a := r.nodes[0]
+		for i, name := range []string{"b", "c"} {
+			r.nodes = append(r.nodes, startNode(t, patient(member(name, a.GossipAddr()))))
+			fixtures.Eventually(t, "ready", r.nodes[i+1].life.isReady)
+			r.revoke(i+1, name, rescind.AckAll)
+		}
+		r.kill(1)
+		r.kill(2)
+		replica := openReplica(t, Config{Name: "replica", Gossip: joining(a.GossipAddr())})
+		fixtures.Eventually(t, "a majority", func() bool { return replica.state.latest().count.Majority })
+		a.Close()
+		a = startNode(t, patient(member("a", replica.GossipAddr())))
+		fixtures.Eventually(t, "a staleness bound", func() bool { return a.Staleness().Known })
 	})
 }

@@ -86,7 +86,10 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 		Conditions: m.conditions, Now: now, Wall: c.wall.at(now), ForgetAfter: c.cfg.ForgetAfter,
 		Standalone: c.readiness.isFirstNode(), Witnessed: c.ackGate.isOpen(now), ListStart: m.start,
 		Written: c.own.received, HandedOn: m.handedOn, Peers: make([]count.Peer, 0, len(m.peers.all())),
-		Counts: func(reporter, o Origin) bool { return m.peers.get(reporter).current.vector.entry(o).Counts },
+		Counts: func(reporter, o Origin) bool {
+			p := m.peers.get(reporter) // A peer with a store takes no surveys, so it counts stopped members for a long time.
+			return !p.hasStore() && p.current.vector.entry(o).Counts
+		},
 	}
 	in.Foreign = in.Foreign || c.otherStore.isRecent(now)
 	for _, p := range m.peers.all() {

@@ -88,7 +88,7 @@ func (p *peer) hasUnstoredReturn() bool {
 	case Left:
 		return restarted || !p.hasLeft()
 	case Forgotten, Removed:
-		return restarted || p.current.claims.hasHeartbeat()
+		return restarted || p.current.claims.hasHeartbeat() && !p.isInMemory()
 	}
 	isDynamic := !p.usesSharedLog() && !p.current.static.hasConfig()
 	isStored := p.stored.Epoch > 0 && p.watermarks.isStored()
@@ -134,6 +134,9 @@ func (t *peerTable) remove(now time.Duration, p *peer) {
 func (t *peerTable) statusOf(now time.Duration, p *peer) PeerStatus {
 	switch {
 	case p.liveness.isRemoved():
+		return Removed
+	case p.isInMemory() && t.cfg.Store != nil:
+		// Replicas come and go while this node is down, so after a restart it counts only those that it meets again.
 		return Removed
 	case !t.isListed(now, p):
 		return Forgotten

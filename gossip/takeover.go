@@ -143,6 +143,20 @@ func (s *storeMembership) takeOver(now time.Duration, l lists) {
 	case slices.ContainsFunc(s.peers.all(), isHeld) && s.dynamicMembership.isCaughtUp(now):
 		s.save(start)
 		c.commits.markComplete()
+		if l.latestInMemory != 0 {
+			s.removeFormerMembers(now)
+		}
+	}
+}
+
+// removeFormerMembers removes the members that only this node's storage remembers, from before a rollback. Otherwise
+// this node's staleness would be unknown for Config.ForgetAfter.
+func (s *storeMembership) removeFormerMembers(now time.Duration) {
+	for _, p := range s.peers.all() {
+		counts := func(q *peer) bool { return q.alive(now) && q.isInMemory() && q.current.vector.entry(p.origin).Counts }
+		if p.stored.loaded && !p.current.claims.hasHeartbeat() && !slices.ContainsFunc(s.peers.all(), counts) {
+			s.peers.remove(now, p)
+		}
 	}
 }
 

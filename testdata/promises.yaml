@@ -60,8 +60,10 @@ promises:
     tests: [TestSimReplicas, TestReplicasKeepLogoutsUntilATotalRestart, TestLogoutsOutliveTheMemoryOfTheirReplica]
   - promise: A replica in memory starts a list, or confirms a logout alone, only if every transport proves it right
     tests: [TestNATSOutageProvesNothing, TestSilentSeedProvesNothing, TestLastReplicaDropsKilledPeers]
-  - promise: Two lists that meet take the earlier start time, and nodes with another store are refused
-    tests: [TestTwoListsMeet, TestStoreTakesTheListOverAndGivesItBack]
+  - promise: Two lists that meet take the earlier start time
+    tests: [TestTwoListsMeet]
+  - promise: Adding a store, rolling that back and restoring a backup of a list in memory revive no token
+    tests: [TestRandomRollouts, TestStoreTakesTheListOverAndGivesItBack, TestBackupCarriesTheStartTime]
 
   # These tests show known limits.
   - promise: A witness that has recorded a second data directory under a name never counts the first again

@@ -32,10 +32,9 @@ func TestRandomRollouts(t *testing.T) {
 			o.add(o.current, fleetSize)
 			defer o.users.browse(o.fleet, seed)()
 			o.restartAll() // From now on, only the start time keeps some logged-out tokens from passing.
-			first := o.current
-			first.store = stores[seed%3]
-			o.change(first)
-			for range *rolloutSteps - 1 {
+			o.change(release{store: stores[seed%3], lifetime: o.current.lifetime})
+			o.change(release{store: o.current.store, lifetime: lifetimes[0], rotation: 1})
+			for range *rolloutSteps - 2 {
 				o.step()
 			}
 		})

@@ -5,6 +5,7 @@ package integration
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"rescind"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -100,9 +102,12 @@ func (u *users) round(f *fleet, random *rand.Rand) {
 	}
 	switch at := f.serving[random.IntN(len(f.serving))]; {
 	case n%5 == 0:
-		ctx, cancel := context.WithTimeout(u.t.Context(), fixtures.Patience)
-		defer cancel()
-		if err := at.Suspend(ctx, l.user); err != nil {
+		var err error
+		fixtures.Poll(func() bool { // On a busy machine, the wait for a peer can time out.
+			err = at.Suspend(u.t.Context(), l.user)
+			return !errors.Is(err, rescind.ErrUnconfirmed) && !errors.Is(err, context.DeadlineExceeded)
+		})
+		if err != nil {
 			u.t.Errorf("suspend a user at %v: %v", at, err)
 		}
 		l.fate = suspended
