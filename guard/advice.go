@@ -24,6 +24,12 @@ var inFields = func() *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }()
 
+// errorInFields applies inFields to the text of an error.
+type errorInFields struct{ error }
+
+func (e errorInFields) Error() string { return inFields.Replace(e.error.Error()) }
+func (e errorInFields) Unwrap() error { return e.error }
+
 // warningsInFields applies inFields to the results of a verifier's method.
 func warningsInFields[T any](find func(string, T) []string) func(string, T) []string {
 	return func(issuer string, of T) (warnings []string) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -95,4 +96,22 @@ func TestBadClaimsNameTheField(t *testing.T) {
 	}
 	wantText(t, errOf(g.Check(t.Context(), mint(nil))), "OwnParser")
 	want(t, call(g.Logout, "/", mint(nil)), 500, "")
+}
+
+func TestOneUserCannotFillTheListWithRotationsOrLinks(t *testing.T) {
+	captureLog(t)
+	g := newGuard(t, openMember(t, cluster.Config{DataDir: t.TempDir(), MaxRevocations: 500}), guard.Config{})
+	for user, spend := range map[string]func(string) error{
+		"rotates":  func(raw string) error { return errOf(g.Rotate(t.Context(), raw)) },
+		"uses":     func(raw string) error { return g.UseOnce(t.Context(), own(raw)) },
+		"logs out": func(raw string) error { return g.LogoutClaims(t.Context(), own(raw)) },
+	} {
+		var err error
+		for n := 0; n < 100 && err == nil; n++ {
+			err = spend(mint(claims{"sub": user, "jti": fmt.Sprint(user, n), "token_type": "refresh"}))
+		}
+		if token.Status(err) != 429 {
+			t.Errorf("the user who %s gets %v", user, err)
+		}
+	}
 }

@@ -113,7 +113,8 @@ func (c Config) hasSecret() bool {
 // isKeyless reports whether only the application can verify its tokens. An issuer with public keys has Algorithms or a
 // Preset, even if those keys are discovered.
 func (c Config) isKeyless() bool {
-	return c.OwnParser && !c.hasSecret() && len(c.Issuer.Algorithms)+len(c.Issuer.Preset)+len(c.Issuer.DecryptionKeys) == 0
+	return c.OwnParser && !c.hasSecret() &&
+		len(c.Issuer.Algorithms)+len(c.Issuer.Preset)+len(c.Issuer.DecryptionKeys) == 0
 }
 
 // trustedIssuer returns c.Issuer, completed by the other fields of c.

@@ -69,11 +69,12 @@ func TestRefreshSecretSignsOnlyRefreshTokens(t *testing.T) {
 
 func TestBadSecretsNameTheirField(t *testing.T) {
 	for text, cfg := range map[string]guard.Config{
-		"Config.RefreshSecret: ": {Secret: secret, RefreshSecret: secret[:8]},
-		"equals Config.Secret":   {Secret: secret, RefreshSecret: secret},
-		"Config.OtherSecrets: ":  {Secret: secret, OtherSecrets: [][]byte{[]byte("replace-with-random-value")}},
-		"Config.Secret: ":        {Secret: secret[:8], OtherSecrets: [][]byte{secret}},
-		"set Config.Secret too":  {OwnParser: true, RefreshSecret: secret},
+		"Config.RefreshSecret: ":  {Secret: secret, RefreshSecret: secret[:8]},
+		"Issuer.AllowShortSecret": {Secret: secret[:20]},
+		"equals Config.Secret":    {Secret: secret, RefreshSecret: secret},
+		"Config.OtherSecrets: ":   {Secret: secret, OtherSecrets: [][]byte{[]byte("replace-with-random-value")}},
+		"Config.Secret: ":         {Secret: secret[:8], OtherSecrets: [][]byte{secret}},
+		"set Config.Secret too":   {OwnParser: true, RefreshSecret: secret},
 	} {
 		cfg.Lifetime = lifetime
 		_, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)

@@ -97,7 +97,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		Review: &token.Review{Token: mismatches.noteToken, Refusal: mismatches.noteRefusal},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), err)
+		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{err})
 	}
 	service := &logout.Service{
 		Node: node, Log: log, AckTimeout: logout.DefaultAckTimeout, AwaitNextLogin: true,

@@ -86,6 +86,7 @@ func (m *mismatchLog) noteSub(t *token.Verified) {
 	if m.withFirstSub.Add(1) >= manyTokens || user != sub {
 		m.subJudged.Store(true)
 		m.warn(`all tokens so far have the same sub, which may not name the user; if it is a constant, "log out ` +
-			`everywhere" logs all users out; set guard.Config.UserClaim to the claim that names the user, even if that is sub`)
+			`everywhere" logs all users out; set guard.Config.UserClaim to the claim that names the user, ` +
+			"even if that is sub")
 	}
 }

@@ -58,7 +58,7 @@ func (c Config) checkKeys() error {
 	}
 	defer verifier.Close()
 	if _, err := verifier.PrepareIssuers([]token.TrustedIssuer{issuer}); err != nil {
-		return fmt.Errorf("%s: %w", c.keyField(err), err)
+		return fmt.Errorf("%s: %w", c.keyField(err), errorInFields{err})
 	}
 	return nil
 }

@@ -5,8 +5,8 @@
 //		log.Fatal(err)
 //	}
 //	defer g.Close()
-//	http.Handle("GET /me", g.Protect(me))
-//	http.HandleFunc("POST /logout", g.Logout)
+//	mux.Handle("GET /me", g.Protect(me))
+//	mux.HandleFunc("POST /logout", g.Logout)
 //
 // Most programs need only this package, [rescind/guard] for the guard's methods, and [rescind/token] for the claims.
 //

@@ -54,7 +54,7 @@ func useMethods(t *testing.T, user string, here, there *guard.Guard) {
 	ctx, access, refresh, link := t.Context(), issueFor(user, "access"), issueFor(user, "refresh"), issueFor(user, "link")
 	arrives := func(c guard.Claims) {
 		t.Helper()
-		fixtures.Eventually(t, "it is refused", func() bool { return errors.Is(there.CheckClaims(ctx, c), token.ErrRevoked) })
+		fixtures.Eventually(t, "a refusal", func() bool { return errors.Is(there.CheckClaims(ctx, c), token.ErrRevoked) })
 	}
 	stream, cancel := there.UntilLogout(ctx, must(there.Check(ctx, access.Raw)))
 	defer cancel()
