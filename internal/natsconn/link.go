@@ -27,7 +27,7 @@ type Config struct {
 
 // Link is a connection that may be down at the moment.
 type Link struct {
-	*nats.Conn
+	conn     atomic.Pointer[nats.Conn]
 	cfg      Config
 	ended    sync.WaitGroup // nats.go's last call of us
 	attempts attempts
@@ -48,9 +48,20 @@ func Dial(cfg Config) (*Link, error) {
 		return nil, fmt.Errorf("connect to NATS: %w", err)
 	}
 	l := &Link{cfg: cfg}
-	identity := cfg.Login.New()
+	if err := l.connect(); err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	l.stop = stop
+	l.running.Go(func() { cfg.Login.Follow(ctx, l.renewed, l.unusable) })
+	l.running.Go(func() { l.repair(ctx) })
+	return l, nil
+}
+
+func (l *Link) connect() error {
+	identity := l.cfg.Login.New()
 	options := append([]nats.Option{
-		nats.Name(cfg.Name),
+		nats.Name(l.cfg.Name),
 		nats.Timeout(2 * time.Second),
 		nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(),
 		nats.ReconnectWait(250 * time.Millisecond), nats.ReconnectJitter(100*time.Millisecond, 100*time.Millisecond),
@@ -70,18 +81,18 @@ func Dial(cfg Config) (*Link, error) {
 		nats.ClosedHandler(func(*nats.Conn) { l.ended.Done() }),
 	}, identity.Options(&net.Dialer{Timeout: 2 * time.Second, Control: netpolicy.NarrowSegments}, false)...)
 	l.ended.Add(1)
-	conn, err := nats.Connect(cfg.URL, options...)
+	conn, err := nats.Connect(l.cfg.URL, options...)
 	if err != nil {
-		return nil, fmt.Errorf("connect to NATS: %w", err)
+		l.ended.Done()
+		return fmt.Errorf("connect to NATS: %w", err)
 	}
 	identity.Bind(conn)
-	l.Conn = conn
-	ctx, stop := context.WithCancel(context.Background())
-	l.stop = stop
-	l.running.Go(func() { cfg.Login.Follow(ctx, l.renewed, l.unusable) })
-	l.running.Go(func() { l.restoreSubscriptions(ctx) })
-	return l, nil
+	l.conn.Store(conn)
+	return nil
 }
+
+// Conn returns the current connection. The Link replaces a connection that the NATS client has closed.
+func (l *Link) Conn() *nats.Conn { return l.conn.Load() }
 
 // Refused returns why the server and this node do not accept each other's credentials, or nil if no such failure is
 // known.
@@ -97,7 +108,7 @@ func (l *Link) Down() error {
 	if why := l.Refused(); why != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, why)
 	}
-	if l.IsConnected() {
+	if l.Conn().IsConnected() {
 		return nil
 	}
 	if why := l.lastErr.Load(); why != nil {
@@ -134,7 +145,7 @@ func (l *Link) problem(err error) {
 
 // renewed reconnects with the current content of the login's files.
 func (l *Link) renewed() {
-	if err := l.Conn.ForceReconnect(); err != nil {
+	if err := l.Conn().ForceReconnect(); err != nil {
 		l.cfg.Logger.Debug("NATS connection for "+l.cfg.Name, "error", err)
 	}
 }
@@ -148,6 +159,6 @@ func (l *Link) unusable(err error) {
 func (l *Link) Close() {
 	l.stop()
 	l.running.Wait()
-	l.Conn.Close()
+	l.Conn().Close()
 	l.ended.Wait()
 }

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-
-	"rescind/internal/retry"
 )
 
 // DeniedError reports that the server does not let this client use a subject. The server reports that outside the
@@ -115,19 +113,6 @@ func (l *Link) denied(err error) {
 		case d.Verb == "subscribe",
 			slices.ContainsFunc(one.about, func(about string) bool { return strings.Contains(d.Subject, about) }):
 			one.cancel(d)
-		}
-	}
-}
-
-// resubscribeEvery is how often a Link tries again to get a subscription that the server has denied.
-const resubscribeEvery = 5 * time.Second
-
-// restoreSubscriptions reconnects for as long as the server denies a subscription, until ctx ends. A server does not
-// restore a subscription when the permission returns, but the client subscribes again on each new connection.
-func (l *Link) restoreSubscriptions(ctx context.Context) {
-	for retry.Pause(ctx, resubscribeEvery) {
-		if l.deaf.Load() != nil {
-			l.renewed()
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -61,22 +62,18 @@ type Settings struct {
 
 // JetStream is the JetStream API of one domain, reached over a Link.
 type JetStream struct {
-	jetstream.JetStream
 	link     *Link
 	domain   string
 	settings Settings
+
+	mu  sync.Mutex // mu guards api.
+	api jetstream.JetStream
 }
 
 // JetStream returns the API of a domain. The empty domain is that of the connected server. It does no I/O.
 func (l *Link) JetStream(domain string, settings Settings) (*JetStream, error) {
-	js := &JetStream{link: l, domain: domain, settings: settings}
-	var err error
-	if domain == "" {
-		js.JetStream, err = jetstream.New(l.Conn)
-	} else {
-		js.JetStream, err = jetstream.NewWithDomain(l.Conn, domain)
-	}
-	return js, err
+	api, err := newAPI(l.Conn(), domain)
+	return &JetStream{link: l, domain: domain, settings: settings, api: api}, err
 }
 
 // Explain returns why a request under the context of an Attempt failed, as one of this package's errors if one fits.
@@ -100,7 +97,7 @@ func (js *JetStream) Explain(ctx context.Context, err error) error {
 	case errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount):
 		return fmt.Errorf("%w for the account of this node's NATS user; enable it there", ErrOff)
 	case errors.Is(err, jetstream.ErrJetStreamNotEnabled), errors.Is(err, nats.ErrNoResponders):
-		where := js.link.ConnectedServerName()
+		where := js.link.Conn().ConnectedServerName()
 		if js.domain != "" {
 			where += ", in the domain " + js.domain
 		}
@@ -175,11 +172,11 @@ func (js *JetStream) Create(
 		return nil, false, err
 	}
 	config.MaxBytes = size(quota)
-	if s, err = js.CreateStream(ctx, config); err == nil {
+	if s, err = js.API().CreateStream(ctx, config); err == nil {
 		return s, true, nil
 	}
 	if Code(err) != 0 { // the other node's stream may also have taken the last of a quota
-		if s, err := js.Stream(ctx, config.Name); err == nil {
+		if s, err := js.API().Stream(ctx, config.Name); err == nil {
 			return s, false, nil
 		}
 	}
@@ -193,7 +190,7 @@ func (js *JetStream) Create(
 func (js *JetStream) quota(ctx context.Context, replicas int) (Quota, error) {
 	ctx, cancel := js.link.Watch(ctx, ".API.INFO")
 	defer cancel()
-	account, err := js.AccountInfo(ctx)
+	account, err := js.API().AccountInfo(ctx)
 	switch err = js.Explain(ctx, err); {
 	case errors.Is(err, ErrDenied):
 		return Quota{Largest: -1, Free: -1}, nil
@@ -212,7 +209,7 @@ var oldest = [2]int{2, 11}
 
 // CheckVersion returns an ErrTooOld if the connected server is too old.
 func (l *Link) CheckVersion() error {
-	version := l.ConnectedServerVersion()
+	version := l.Conn().ConnectedServerVersion()
 	major, minor, ok := versionOf(version)
 	if ok && (major < oldest[0] || major == oldest[0] && minor < oldest[1]) {
 		return fmt.Errorf("%w: it is NATS %.40s; use %d.%d or later", ErrTooOld, version, oldest[0], oldest[1])

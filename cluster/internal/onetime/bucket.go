@@ -26,16 +26,17 @@ func (s *Store) bucketName(i int) string { return fmt.Sprint(bucketPrefix, s.cfg
 // open returns bucket number i, and creates it if necessary.
 func (s *Store) open(ctx context.Context, i int) (jetstream.KeyValue, error) {
 	s.mu.Lock()
+	conn := s.connLocked()
 	known := s.buckets[i]
 	s.mu.Unlock()
 	if known != nil {
 		return known, nil
 	}
 	name, js := s.bucketName(i), s.js.Load()
-	kv, err := js.KeyValue(ctx, name)
+	kv, err := js.API().KeyValue(ctx, name)
 	if errors.Is(err, jetstream.ErrBucketNotFound) {
 		if _, _, err = js.Create(ctx, s.newBucket(name), s.bucketSize); err == nil {
-			kv, err = js.KeyValue(ctx, name)
+			kv, err = js.API().KeyValue(ctx, name)
 		}
 	}
 	if err != nil {
@@ -45,7 +46,9 @@ func (s *Store) open(ctx context.Context, i int) (jetstream.KeyValue, error) {
 		return nil, fmt.Errorf("bucket %s: %w", name, err)
 	}
 	s.mu.Lock()
-	s.buckets[i] = kv
+	if s.connLocked() == conn {
+		s.buckets[i] = kv
+	}
 	s.mu.Unlock()
 	return kv, nil
 }

@@ -50,10 +50,10 @@ func (s *Store) attemptCounter(
 	// KeyValue.Update would store the key without a TTL, so publish as KeyValue.Create does.
 	js := s.js.Load()
 	subject := "$KV." + kv.Bucket() + "." + key
-	if domain := js.Options().Domain; domain != "" {
+	if domain := js.API().Options().Domain; domain != "" {
 		subject = "$JS." + domain + ".API." + subject
 	}
-	_, err = js.PublishMsg(request, &nats.Msg{Subject: subject, Data: mine},
+	_, err = js.API().PublishMsg(request, &nats.Msg{Subject: subject, Data: mine},
 		jetstream.WithExpectLastSequencePerSubject(entry.Revision()), jetstream.WithMsgTTL(s.keyTTL(r.ExpiresAt)))
 	if err != nil {
 		return nil, !notWritten(request, key, err), s.cause(request, err)

@@ -54,7 +54,7 @@ func TestEachValueOfACounterWinsOnce(t *testing.T) {
 			}
 		}
 		name := stores[0].bucketName(0)
-		stream, err := stores[0].js.Load().Stream(t.Context(), "KV_"+name)
+		stream, err := stores[0].js.Load().API().Stream(t.Context(), "KV_"+name)
 		if err != nil {
 			t.Fatal(err)
 		}

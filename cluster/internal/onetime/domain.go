@@ -31,7 +31,7 @@ func (s *Store) locate(ctx context.Context) error {
 	}
 	ctx, cancel := s.request(ctx)
 	defer cancel()
-	_, err := s.js.Load().KeyValue(ctx, s.bucketName(0))
+	_, err := s.js.Load().API().KeyValue(ctx, s.bucketName(0))
 	switch err = s.cause(ctx, err); {
 	case err == nil:
 	case errors.Is(err, jetstream.ErrBucketNotFound), errors.Is(err, natsconn.ErrOff), errors.Is(err, natsconn.ErrDenied):

@@ -56,7 +56,7 @@ func TestBucketIsAKeyValueBucket(t *testing.T) {
 	if err := s.Probe(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	js, name := s.js.Load(), s.bucketName(0)
+	js, name := s.js.Load().API(), s.bucketName(0)
 	configNow := func() jetstream.StreamConfig {
 		stream, err := js.Stream(t.Context(), "KV_"+name)
 		if err != nil {
@@ -91,7 +91,7 @@ func TestLostAnswerMayHaveConsumed(t *testing.T) {
 	}
 	silent := s.newBucket(s.bucketName(0))
 	silent.NoAck = true
-	if _, err := s.js.Load().UpdateStream(t.Context(), silent); err != nil {
+	if _, err := s.js.Load().API().UpdateStream(t.Context(), silent); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), attemptTimeout)

@@ -51,8 +51,9 @@ func (s *Store) identify(ctx context.Context) (d description, err error) {
 	ctx, cancel := s.request(ctx)
 	defer cancel()
 	defer func() { err = s.cause(ctx, err) }()
-	connected := s.conn.Stats().Reconnects
+	connected := s.conn.Conn().Stats().Reconnects
 	s.mu.Lock()
+	s.connLocked()
 	held, asOf := s.described, s.asOf
 	s.mu.Unlock()
 	if held.identity != 0 && asOf == connected {
@@ -62,7 +63,7 @@ func (s *Store) identify(ctx context.Context) (d description, err error) {
 	if err != nil {
 		return d, err
 	}
-	info, err := s.js.Load().Stream(ctx, "KV_"+kv.Bucket())
+	info, err := s.js.Load().API().Stream(ctx, "KV_"+kv.Bucket())
 	if err != nil {
 		return d, fmt.Errorf("ask for the identity of bucket %s: %w", kv.Bucket(), err)
 	}

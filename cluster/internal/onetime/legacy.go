@@ -74,7 +74,7 @@ func (s *Store) findLegacyClaims(ctx context.Context) (rescind.Millis, error) {
 func (s *Store) listClaims(ctx context.Context, bucket string) (claims []storedClaim, err error) {
 	ctx, cancel := s.conn.Attempt(ctx, listTimeout, bucket)
 	defer cancel()
-	stream, err := s.js.Load().Stream(ctx, "KV_"+bucket)
+	stream, err := s.js.Load().API().Stream(ctx, "KV_"+bucket)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil, nil
 	}

@@ -127,6 +127,20 @@ func TestBucketsMustAgree(t *testing.T) {
 	}
 }
 
+// The NATS client closes its connection for good after some errors. The store goes on with a new one.
+func TestClosedConnectionIsReplaced(t *testing.T) {
+	t.Parallel()
+	store := openStore(t, single(t, "one").ClientURL(), 1, 1)
+	if _, err := store.Claim(t.Context(), digest(1), use(1), in(time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	store.conn.Conn().Close()
+	fixtures.Eventually(t, "a claim is decided", func() bool {
+		_, err := store.Claim(t.Context(), digest(2), use(1), in(time.Hour))
+		return err == nil
+	})
+}
+
 // A key outlives its token by the largest leeway and skew, and no longer than
 // that by much.
 func TestKeysOutliveTheirTokens(t *testing.T) {
@@ -135,7 +149,7 @@ func TestKeysOutliveTheirTokens(t *testing.T) {
 	if _, err := store.Claim(t.Context(), digest(1), use(1), in(time.Minute)); err != nil {
 		t.Fatal(err)
 	}
-	stream, err := store.js.Load().Stream(t.Context(), "KV_rescind-onetime-test-0")
+	stream, err := store.js.Load().API().Stream(t.Context(), "KV_rescind-onetime-test-0")
 	if err != nil {
 		t.Fatal(err)
 	}

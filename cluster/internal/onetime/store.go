@@ -33,6 +33,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
@@ -132,6 +133,7 @@ type Store struct {
 	writingFormat chan struct{} // has capacity 1, and is full while a call of writeFormat runs
 
 	mu        sync.Mutex // guards the fields below; never held during I/O
+	cachedFor *nats.Conn // the connection to which buckets and described belong
 	buckets   []jetstream.KeyValue
 	described description // the zero value: not known
 	asOf      uint64      // the connection's number of reconnects when described was read
@@ -163,12 +165,22 @@ func Open(cfg Config) (*Store, error) {
 	return s, nil
 }
 
+// connLocked returns the current connection, and first drops what was cached for an earlier one.
+func (s *Store) connLocked() *nats.Conn {
+	if conn := s.conn.Conn(); conn != s.cachedFor {
+		clear(s.buckets)
+		s.cachedFor, s.described = conn, description{}
+	}
+	return s.cachedFor
+}
+
 // Close ends the connection. Claims that are under way fail.
 func (s *Store) Close() { s.conn.Close() }
 
 // bucket returns the bucket of d, and creates it on first use.
 func (s *Store) bucket(ctx context.Context, d rescind.Digest) (jetstream.KeyValue, error) {
-	if !s.cfg.DangerouslyAssumeSync && (s.cfg.SyncingServer == "" || s.conn.ConnectedServerName() != s.cfg.SyncingServer) {
+	if !s.cfg.DangerouslyAssumeSync &&
+		(s.cfg.SyncingServer == "" || s.conn.Conn().ConnectedServerName() != s.cfg.SyncingServer) {
 		return nil, cmp.Or(s.conn.Down(), ErrMayNotSync)
 	}
 	if _, err := s.open(ctx, 0); err != nil { // it says how many there are

@@ -126,7 +126,7 @@ type part struct {
 
 // recordsPerMessage returns how many records keep a message within the size limit.
 func (l *Log) recordsPerMessage() int {
-	if payload := l.link.MaxPayload(); payload > 0 {
+	if payload := l.link.Conn().MaxPayload(); payload > 0 {
 		return min(maxRecords, max(1, (int(payload)-4096)/recordfmt.Size))
 	}
 	return maxRecords

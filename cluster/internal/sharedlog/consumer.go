@@ -106,7 +106,7 @@ func (l *Log) createConsumer(ctx context.Context, s *stream, replicas int) (jets
 	name := fmt.Sprintf("rescind-%016x-%d", l.identity.Origin, l.consumers.created)
 	attempt, cancel := l.attempt(ctx, "CONSUMER.CREATE")
 	defer cancel()
-	created, err := l.js.CreateConsumer(attempt, l.cfg.Stream, jetstream.ConsumerConfig{
+	created, err := l.js.API().CreateConsumer(attempt, l.cfg.Stream, jetstream.ConsumerConfig{
 		Name:              name,
 		FilterSubject:     s.prefix + ">", // a recreated stream of the same name has none of these subjects
 		DeliverPolicy:     jetstream.DeliverByStartSequencePolicy,
@@ -128,7 +128,7 @@ func (l *Log) deleteConsumer(ctx context.Context, name string) {
 	defer cancel()
 	c := &l.consumers
 	c.undeleted = slices.DeleteFunc(c.undeleted, func(other string) bool { return other == name })
-	err := l.cause(ctx, l.js.DeleteConsumer(ctx, l.cfg.Stream, name))
+	err := l.cause(ctx, l.js.API().DeleteConsumer(ctx, l.cfg.Stream, name))
 	if err == nil || errors.Is(err, jetstream.ErrConsumerNotFound) {
 		return
 	}

@@ -69,6 +69,20 @@ func troubled(l *Log) error {
 	return err
 }
 
+// The NATS client closes its connection for good after some errors. The log goes on with a new one.
+func TestClosedConnectionIsReplaced(t *testing.T) {
+	t.Parallel()
+	p := newProcess(t, storeDir(t))
+	l, _ := loaded(t, config(p.url()))
+	l.link.Conn().Close()
+	if err := l.Commit(t.Context(), batch(1)); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := l.stream.Load().Info(t.Context()); err != nil || info.State.Msgs == 0 {
+		t.Errorf("the stream is %+v: %v", info, err)
+	}
+}
+
 // Without a server, a load and a commit wait and report why. Both complete when the server returns.
 func TestServerDownAndBack(t *testing.T) {
 	t.Parallel()

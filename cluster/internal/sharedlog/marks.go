@@ -117,7 +117,7 @@ func (l *Log) writeMarks(ctx context.Context) {
 func (l *Log) replaced(ctx context.Context, s *stream) bool {
 	ctx, cancel := l.attempt(ctx, "STREAM.INFO")
 	defer cancel()
-	found, err := l.js.Stream(ctx, l.cfg.Stream)
+	found, err := l.js.API().Stream(ctx, l.cfg.Stream)
 	if err != nil {
 		return errors.Is(err, jetstream.ErrStreamNotFound)
 	}

@@ -53,7 +53,7 @@ func (l *Log) send(ctx context.Context, s *stream, m *nats.Msg, opts ...jetstrea
 func (l *Log) publish(ctx context.Context, m *nats.Msg, opts ...jetstream.PublishOpt) (*jetstream.PubAck, error) {
 	ctx, cancel := l.attempt(ctx, m.Subject)
 	defer cancel()
-	ack, err := l.js.PublishMsg(ctx, m, append(opts, jetstream.WithExpectStream(l.cfg.Stream))...)
+	ack, err := l.js.API().PublishMsg(ctx, m, append(opts, jetstream.WithExpectStream(l.cfg.Stream))...)
 	if err = l.cause(ctx, err); errors.Is(err, ErrQuota) {
 		err = fmt.Errorf("%w: %w", ErrFull, err) // on a publish, an exceeded quota means that no space is left
 	}

@@ -29,7 +29,7 @@ import (
 //
 // where ID is random. So a node cannot accidentally write to a recreated stream of the same name.
 type stream struct {
-	jetstream.Stream
+	*natsconn.Stream
 	prefix string // "rescind.CLUSTER.log.ID.", the common prefix of the stream's subjects
 	id     uint64
 	rollup atomic.Bool // the stream still allows roll-up headers; see Log.forbidRollup
@@ -98,7 +98,7 @@ func (l *Log) open(ctx context.Context) (*stream, error) {
 func (l *Log) lookUp(ctx context.Context) (jetstream.Stream, error) {
 	ctx, cancel := l.attempt(ctx, "STREAM.INFO")
 	defer cancel()
-	s, err := l.js.Stream(ctx, l.cfg.Stream)
+	s, err := l.js.API().Stream(ctx, l.cfg.Stream)
 	return s, l.cause(ctx, err)
 }
 
@@ -117,7 +117,7 @@ func (l *Log) reconfigure(ctx context.Context, s *stream, change func(*jetstream
 	}
 	ctx, cancel := l.attempt(ctx, "STREAM.UPDATE")
 	defer cancel()
-	_, err = l.js.UpdateStream(ctx, c)
+	_, err = l.js.API().UpdateStream(ctx, c)
 	return l.cause(ctx, err)
 }
 
@@ -133,7 +133,7 @@ func (l *Log) make(ctx context.Context) (s jetstream.Stream, made bool, err erro
 func (l *Log) unmake(ctx context.Context) {
 	ctx, cancel := l.attempt(ctx, "STREAM.DELETE")
 	defer cancel()
-	if err := l.js.DeleteStream(ctx, l.cfg.Stream); err != nil {
+	if err := l.js.API().DeleteStream(ctx, l.cfg.Stream); err != nil {
 		l.log.Warn("the server created the stream with a different configuration than requested, and the node cannot "+
 			"delete it; delete it by hand",
 			"stream", l.cfg.Stream, "error", l.cause(ctx, err))
@@ -145,7 +145,7 @@ func (l *Log) checkSyncing() error {
 	if err := l.link.Down(); err != nil {
 		return err
 	}
-	known := l.cfg.SyncingServer != "" && l.link.ConnectedServerName() == l.cfg.SyncingServer
+	known := l.cfg.SyncingServer != "" && l.link.Conn().ConnectedServerName() == l.cfg.SyncingServer
 	if !known && !l.cfg.DangerouslyAssumeSync {
 		return cmp.Or(l.link.Down(), ErrMayNotSync) // a connection that has just ended has no server name
 	}
@@ -181,7 +181,7 @@ func (l *Log) check(found jetstream.Stream) (*stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{Stream: found, replicas: c.Replicas, inactiveThreshold: inactiveThreshold}
+	s := &stream{Stream: l.js.Keep(found), replicas: c.Replicas, inactiveThreshold: inactiveThreshold}
 	if limit := c.ConsumerLimits.InactiveThreshold; limit > 0 {
 		s.inactiveThreshold = min(inactiveThreshold, limit)
 	}

@@ -35,13 +35,13 @@ func TestLinkRecoversFromAWithdrawnSubscription(t *testing.T) {
 	l, err := Dial(Config{URL: url, Logger: slog.New(slog.DiscardHandler)})
 	check(err)
 	defer l.Close()
-	replies, err := l.SubscribeSync("replies")
+	replies, err := l.Conn().SubscribeSync("replies")
 	check(err)
 	check(s.ReloadOptions(options(&server.Permissions{Subscribe: &server.SubjectPermission{Deny: []string{">"}}})))
 	fixtures.Eventually(t, "the subscription is denied", func() bool { return l.deaf.Load() != nil })
 	check(s.ReloadOptions(options(nil)))
 	fixtures.Eventually(t, "a message arrives", func() bool {
-		_ = l.Publish("replies", nil) // It fails during the reconnection.
+		_ = l.Conn().Publish("replies", nil) // It fails during the reconnection.
 		waiting, _, _ := replies.Pending()
 		return waiting > 0
 	})
