@@ -3,13 +3,18 @@
 package integration
 
 import (
+	"cmp"
+	"context"
 	"flag"
 	"net/http"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/internal/retry"
 )
 
 var previousProgram = flag.String("platform.previous", "", "the README's program as the latest release builds it")
@@ -102,6 +107,37 @@ func TestPlatformScalesUpUnderReject(t *testing.T) {
 	}
 	p.run(added...)
 	p.proveOneList(p.pods...)
+}
+
+// A replica under constant load answers every request while others join and leave. Spot checks would miss a 503 that
+// lasts for milliseconds.
+func TestPlatformJoinsUnderReject(t *testing.T) {
+	onlyLong(t)
+	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
+		p := newPlatform(t, choice, rejectMode)
+		r := p.coldStart(3)[0]
+		good, current := p.good[0], p.program
+		ctx, stop := context.WithCancel(t.Context())
+		var load sync.WaitGroup
+		defer load.Wait()
+		defer stop()
+		load.Go(func() {
+			for retry.Pause(ctx, time.Millisecond) {
+				if got := r.check(good); got.status != http.StatusOK {
+					p.note("FAILED at %s: a good token gets %v", r.ip, got)
+					t.Fail()
+					retry.Pause(ctx, time.Second)
+				}
+			}
+		})
+		p.observe(12 * time.Second) // The replicas are now older than checks.max-staleness.
+		for _, p.program = range []string{current, cmp.Or(*previousProgram, current)} {
+			p.note("pods of %s join", p.program)
+			for range 8 {
+				p.run(p.addPod())[0].terminate()
+			}
+		}
+	})
 }
 
 // A rollout with a wrong key stalls, even if the new pods outnumber the old ones.
