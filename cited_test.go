@@ -33,7 +33,7 @@ func testsOfModule(t *testing.T) map[string]bool {
 // a deleted test would claim evidence that does not exist.
 func TestCitedTestsExist(t *testing.T) {
 	exist := testsOfModule(t)
-	for _, file := range []string{"docs/protocol.md", "testdata/attacks.yaml", "testdata/promises.yaml"} {
+	for _, file := range []string{"testdata/attacks.yaml", "testdata/promises.yaml"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

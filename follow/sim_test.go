@@ -268,7 +268,7 @@ func (w *world) stepMember(m *simMember) {
 	w.acknowledge(m)
 	w.publishMember(m)
 	// A member whose data directory was rolled back, and that crashes again before it has stored its past, does not
-	// know what it lacks. That is a known limit of open clusters (docs/protocol.md), not of followers.
+	// know what it lacks. That is a known limit of open clusters (gossip/rules.go), not of followers.
 	m.wentBack = m.wentBack && !(m.core.Synced() && len(m.disk.records) == m.set.Len())
 	if w.happens(10*time.Second) && !m.wentBack {
 		m.down, m.upAt = true, w.aWhile()

@@ -32,6 +32,46 @@
 // Anti-entropy finds the differences that sequence numbers cannot reveal. About every 30 seconds, a node compares
 // checksums with one peer ([Compare]), and each supplies the records that the other lacks.
 //
+// rules.go states the rules that comments cite by labels such as W1, and the protocol's known limits.
+//
+// # Terms
+//
+// docs/glossary.md has the terms that users meet. The code also uses these:
+//
+//   - Commit: one durable write of records and watermarks.
+//   - Clone: a second process that runs on a copy of a data directory.
+//   - Base (Based): the records of an origin's earlier epochs, without which a watermark is not valid.
+//   - Head: the length of a stream.
+//   - Tombstone: the watermark that a node keeps for a former member.
+//   - Echo: the part of a heartbeat that confirms a peer's heartbeat.
+//   - Indirect report: one member's statement about another.
+//   - Heartbeat relay: a member that forwards heartbeats around a broken link. It has nothing to do with followers.
+//   - Dynamic membership: the rules of an open cluster. Static membership: the rules for named members.
+//   - Bootstrap: the creation of a cluster. Its identity (ClusterID, or Founder in an open cluster) tells separately
+//     created clusters apart.
+//   - Plant: an injected bug, which tests the simulator.
+//
+// Go has no alias for a field, so released fields keep their names. They say Views for version vector, Roll for member
+// configuration, Whole for intact, Sure for a passed rollback check, and Lapsing and Confirmed for the expiry clock.
+// Other released names say Carrier for transport, Seal for encrypt, Code for MAC, Lapsed for expired, Donor for source,
+// Told for a parent's report and Room for capacity.
+//
+// # Why it works this way
+//
+// Anti-entropy uses range-based set reconciliation over sums that the filter already keeps. A Merkle tree would be a
+// second copy of the keys, and an invertible Bloom table needs a guess of the difference's size.
+//
+// Heartbeats are signed, but records are not. A signature would triple a record's size and cost far more than merging
+// it, and the worst forged record is a surplus revocation. Cheap pairwise MACs protect stream numbers instead. Node
+// certificates would need an authority, and two rogue processes can form a confirming majority.
+//
+// Two open clusters that meet merge. They may be halves of one cluster, and each would otherwise accept the other's
+// revoked tokens for ever. An administrator removes a member node by node, because a removal message would let any key
+// holder shrink the others' bounds.
+//
+// Recovery never waits for a quiet moment. Every snapshot and repair has a fixed target or keeps up with new writes.
+// Delay is not treated as failure, because extra retries would keep an overloaded cluster from recovering.
+//
 // # The caller's contract
 //
 // The caller owns one [Core] and calls it from one goroutine. It calls Step for each message and Propose for new
@@ -82,7 +122,7 @@
 //	membership.go   membership        is the interface of the kinds of membership
 //	dynamic.go      dynamicMembership admits every node that can be reached
 //	memory.go       memoryMembership  adds the list's start time, for nodes without storage
-//	census.go       census            tracks what the transports prove about silent nodes
+//	count.go        count.Count       decides who else is running, for nodes without storage
 //	takeover.go     storeMembership   moves a list from memory into storage
 //	otherstore.go   otherStore        keeps nodes apart that cannot share a list
 //	static.go       staticMembership  admits a configured list, and works with majorities; its parts are in static_*.go

@@ -28,7 +28,7 @@ const (
 // that are gone: it replaces their full state by a small tombstone.
 //
 // The table also guarantees that retiring a peer does not lower the peer's entry in the version vector (rule W2 of
-// docs/protocol.md). The tombstone keeps the stored watermark, and a peer that returns resumes from there. There are
+// gossip/rules.go). The tombstone keeps the stored watermark, and a peer that returns resumes from there. There are
 // two exceptions: a tombstone expires after the period rememberFor, and no tombstone is added beyond maxTombstones. In
 // both cases the watermark is deleted from the disk too.
 type peerTable struct {

@@ -42,7 +42,7 @@ type Membership struct {
 //   - A new directory must first catch up with a majority of the other members (static_recovery.go).
 //   - After each restart, peers must confirm that the directory was not rolled back (static_rollback.go).
 //
-// Comments cite protocol rules by labels such as W2 and I3. docs/protocol.md states those rules.
+// Comments cite protocol rules by labels such as W2 and I3. gossip/rules.go states those rules.
 type staticMembership struct {
 	core  *Core
 	peers *peerTable
@@ -93,7 +93,7 @@ func (s *staticMembership) peerLeft(*peer) {}
 // prune drops the peers for which there is no evidence that they exist (see peer.isUnconfirmed). It keeps such a peer
 // if the member configuration records its data directory under a member's name. Unlike dynamic membership, prune never
 // replaces a peer by a tombstone: there are few peers, and majorities depend on their watermarks (rule W2 in
-// docs/protocol.md).
+// gossip/rules.go).
 func (s *staticMembership) prune(now time.Duration) {
 	for _, p := range slices.Clone(s.peers.all()) {
 		if !s.state.isRecorded(p) && p.isUnconfirmed(now) {
@@ -146,7 +146,7 @@ func (s *staticMembership) vector(now time.Duration) []VectorEntry {
 }
 
 // fillVector puts the whole version vector into every heartbeat. The receiver can prove a staleness bound only from a
-// complete vector that was taken at one moment (rule R1 in docs/protocol.md).
+// complete vector that was taken at one moment (rule R1 in gossip/rules.go).
 func (s *staticMembership) fillVector(now time.Duration, receiver Origin, b *Heartbeat) {
 	b.Views = s.vector(now)
 	if s.rollback.isPending() {
@@ -213,7 +213,7 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 	s.tally.invalidate()
 }
 
-// observeAck counts an acknowledgement only if its sender is a voter (rule I3 in docs/protocol.md).
+// observeAck counts an acknowledgement only if its sender is a voter (rule I3 in gossip/rules.go).
 func (s *staticMembership) observeAck(p *peer, seq uint64, r *MemberConfig) bool {
 	if r.IsVoter() {
 		p.current.static.recordAck(r, seq)

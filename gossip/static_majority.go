@@ -134,7 +134,7 @@ func voteOf(p *peer, r *MemberConfig, lookUp func(string) Incarnation, upTo uint
 // computeBound returns this node's staleness bound. That is the latest time T for which two conditions hold. First,
 // each member of a majority has echoed a heartbeat that this node sent at or after T; this node counts towards the
 // majority. Second, this node holds all records in the version vectors of those members. See rules R1 and R2 in
-// docs/protocol.md.
+// gossip/rules.go.
 func (t *tally) computeBound(now time.Duration) (asOf time.Duration, ok bool) {
 	if !t.rollback.isVoter() {
 		return 0, false
@@ -156,7 +156,7 @@ func (t *tally) computeBound(now time.Duration) (asOf time.Duration, ok bool) {
 }
 
 // confirmedUpTo returns two sequence numbers in this node's stream: the highest that a majority has acknowledged, and
-// the highest that all members have acknowledged (rule W3 in docs/protocol.md). This node counts as having acknowledged
+// the highest that all members have acknowledged (rule W3 in gossip/rules.go). This node counts as having acknowledged
 // all of its own records.
 func (t *tally) confirmedUpTo() (majority, everywhere uint64) {
 	if !t.rollback.isVoter() {

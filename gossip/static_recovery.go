@@ -13,7 +13,7 @@ import (
 // intact: it is complete enough for this node to vote.
 //
 // It guarantees that the directory holds every record that an earlier directory of this name may have acknowledged as
-// part of a majority (rules I1 to I3 in docs/protocol.md). Each directory under a name is a numbered incarnation.
+// part of a majority (rules I1 to I3 in gossip/rules.go). Each directory under a name is a numbered incarnation.
 // First, a majority of the other members reports the incarnations that they know, and this directory takes a higher
 // number. Then voters witness the new incarnation in two rounds:
 //
@@ -146,7 +146,7 @@ func (rc *recovery) restart() {
 }
 
 // chooseIncarnation gives this data directory an incarnation number, once a majority of the other members has reported
-// the incarnations that they know (rule I2 in docs/protocol.md). It first learns the active member list from them,
+// the incarnations that they know (rule I2 in gossip/rules.go). It first learns the active member list from them,
 // because that list may differ from this node's cluster.members setting.
 func (rc *recovery) chooseIncarnation(now time.Duration) {
 	var heard []string
@@ -221,7 +221,7 @@ func (rc *recovery) lossSuffices(set quorum.Set) bool { return rc.lossAccepted &
 // firstSuffices handles a cluster that grows from one member to three. It returns true if both of these are true:
 //
 //   - The given set contains the original member.
-//   - This node may catch up from the original member alone (rule I4 in docs/protocol.md).
+//   - This node may catch up from the original member alone (rule I4 in gossip/rules.go).
 //
 // In a list of three, no data directory becomes a voter without catching up from the original member. So if the
 // original member knows no earlier directory under this node's name, no earlier directory has acknowledged a record.

@@ -123,7 +123,7 @@ func (m *memberState) ownVote() quorum.Vote {
 
 // successorAt asks whether member p believes that another data directory has taken over this node's name. It returns
 // that directory's origin (node ID), or 0 if there is none. If there is one, no majority may contain both p and this
-// node (rules R2 and W3 in docs/protocol.md).
+// node (rules R2 and W3 in gossip/rules.go).
 func (m *memberState) successorAt(p *peer) Origin {
 	if !p.current.static.isIntact() || p.name == m.self || !m.isRecorded(p) {
 		return 0

@@ -1,4 +1,4 @@
-# The map from each promise of docs/protocol.md to its tests. cited_test.go checks that the tests exist.
+# The map from each promise of the protocol to its tests. cited_test.go checks that the tests exist.
 promises:
   - promise: Three named members survive the loss of one; the last one refuses checks until another returns
     tests: [TestNamedMajority, TestNamedRestartOfAll]
@@ -70,3 +70,48 @@ promises:
     tests: [TestNamesakeThatWasNoted]
   - promise: A restored snapshot can go unnoticed, unless the member starts with an empty data directory
     tests: [TestSnapshotWithoutTheStep, TestSnapshotIsMovedAside]
+
+# What bounds the memory of a node, and what happens beyond each bound.
+bounds:
+  - bound: wire.MaxMembers limits the named members
+    beyond: The list is refused.
+    tests: [TestMembersAreChecked]
+  - bound: gossip.maxPeers limits the listed members
+    beyond: Joining nodes are turned away.
+    tests: [TestFullClusterTellsJoiners]
+  - bound: gossip.maxForgotten limits the removed members in the vector
+    beyond: The oldest become tombstones.
+    tests: [TestManyForgottenMembers]
+  - bound: gossip.maxTombstones limits the tombstones of former members
+    beyond: Further ones are dropped.
+    tests: [TestCrowdedOutIsCounted]
+  - bound: gossip.maxDeparted limits the departed members in the vector
+    beyond: Anti-entropy brings their records.
+    tests: [TestCrowdedOutIsCounted]
+  - bound: gossip.maxIntroduced limits the indirectly reported streams per reporter
+    beyond: Further ones are ignored.
+    tests: [TestCrowdedOutIsCounted]
+  - bound: wire.MaxVectorEntries limits the vector entries per member
+    beyond: It cannot make nodes ready.
+    tests: [TestCrowdedOutIsCounted]
+  - bound: wire.MaxBatchMACs limits the MACs per batch
+    beyond: The batch is repeated.
+    tests: [TestBatchesToMany]
+  - bound: transport.maxSalts limits the cached ciphers
+    beyond: The oldest is derived again.
+    tests: [TestSealRemembersBoundedSalts]
+  - bound: transport.maxGuarded limits the replay windows
+    beyond: The stalest is dropped.
+    tests: [TestGuardIsBounded]
+  - bound: transport.maxDoubtful limits the windows without current timestamps
+    beyond: The stalest is dropped.
+    tests: [TestGuardIsBounded]
+  - bound: replica.MaxWaiting limits the callers awaiting a version
+    beyond: They get 503.
+    tests: [TestWaitingRequestsAreBounded]
+  - bound: dashboard.maxStreams limits the live dashboard pages
+    beyond: They get 503.
+    tests: [TestStreamsEndWithTheNodeAndAreBounded]
+  - bound: gossip.maxLogs limits the records in repair logs
+    beyond: Repair needs a snapshot.
+    tests: [TestLogsOfAllStreamsAreBounded]

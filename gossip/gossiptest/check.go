@@ -69,7 +69,7 @@ func (n *node) refuses(r rescind.Record) bool {
 func (s *Sim) required(r rescind.Record) bool { return s.trueTime() <= r.ExpiresAt.Add(required) }
 
 // checkVector verifies that a node's version vector, in memory and on disk, covers everything that the node has ever
-// acknowledged (rule W2 in docs/protocol.md).
+// acknowledged (rule W2 in gossip/rules.go).
 func (s *Sim) checkVector(n *node) error {
 	held := n.core.Held()
 	for i := range s.nodes {
@@ -95,7 +95,7 @@ func (s *Sim) checkVector(n *node) error {
 // time.
 const checkedAgain = 256
 
-// checkAcks verifies the acknowledgements that n has received (rule W1 in docs/protocol.md). Each sender must have the
+// checkAcks verifies the acknowledgements that n has received (rule W1 in gossip/rules.go). Each sender must have the
 // acknowledged records on its disk. The sender's stored position in n's stream, the watermark, must cover them too.
 func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 	for _, a := range acks {

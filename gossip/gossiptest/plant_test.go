@@ -13,7 +13,7 @@ import (
 
 var plant = flag.Bool("sim.plant", false, "plant bugs and see whether TestSim finds them; some ten seconds each")
 
-// namedBugs holds one-line bugs that each break a rule of named members. docs/protocol.md defines the rules.
+// namedBugs holds one-line bugs that each break a rule of named members. gossip/rules.go defines the rules.
 var namedBugs = []bug{
 	{"no W1", "gossip/peer_watermarks.go", "if w.current.hasPriorEpochs {", "if w.current.epoch > 0 {"},
 	{"no W2", "gossip/peer_watermarks.go", "logged && w.committed.Before(at)", "logged && w.committed != at"},

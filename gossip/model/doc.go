@@ -1,5 +1,5 @@
 // Package model explores every order of events in a small cluster of named members. It proves nothing about the code
-// of package gossip. It shows that the rules in docs/protocol.md are sufficient, and which of them are necessary;
+// of package gossip. It shows that the rules in gossip/rules.go are sufficient, and which of them are necessary;
 // package gossiptest checks that the code follows them.
 //
 // The method is explicit-state model checking as in TLC (Yu, Manolios, Lamport, 1999). The model is written in Go

@@ -184,7 +184,7 @@ func (t *turn) take(p *process, i int, num uint8) {
 }
 
 // joiningMember emits the steps of a new member: process i started with an empty data directory, and catches up until
-// it is a full (intact) member. These are the rules I1 and I2 of docs/protocol.md.
+// it is a full (intact) member. These are the rules I1 and I2 of gossip/rules.go.
 func (t *turn) joiningMember(i int) {
 	for j := range t.count() {
 		if t.name(i) != t.name(j) && t.s.P[j].is(exists) && t.counts(&t.s.P[j]) {

@@ -5,7 +5,7 @@ import "fmt"
 // A Rule is a protocol rule that a [Quorum] can omit, to show that the rule is necessary.
 type Rule uint32
 
-// These are the rules. The names that start with W, R or I refer to docs/protocol.md, where q is the size of a
+// These are the rules. The names that start with W, R or I refer to gossip/rules.go, where q is the size of a
 // majority. An incarnation is one of the successive data directories of a member. A witness is a voter from which a
 // joining node catches up.
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// This file models four rules of docs/protocol.md, each apart from all others and from the code.
+// This file models four rules of gossip/rules.go, each apart from all others and from the code.
 // A message, once sent, may arrive at any later time, any number of times, or never.
 
 // machine is a System that is defined by a list of events.

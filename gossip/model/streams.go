@@ -5,7 +5,7 @@ import "fmt"
 // Coverage is a protocol rule that [Streams] can omit, to show that the rule is necessary.
 type Coverage uint8
 
-// These are the rules. W1, W2 and R1 refer to docs/protocol.md. An epoch is one process run of an origin. A member has
+// These are the rules. W1, W2 and R1 refer to gossip/rules.go. An epoch is one process run of an origin. A member has
 // the base of an epoch if it holds the origin's records from all earlier epochs.
 const (
 	W1         Coverage = 1 << iota // A member acknowledges a stored record only if it has the epoch's base.

@@ -1,9 +1,3 @@
-// Package feed lets programs in any language keep a cluster's revocations in their own memory by polling for
-// changes over HTTP. docs/feed.md describes the requests, the records and the digests, and examples/feed has a
-// reader.
-//
-// Each response bounds the reader's staleness. Once the reader has merged the whole response, it holds every
-// revocation that was acknowledged more than Rescind-Bound before it sent the request.
 package feed
 
 import (

@@ -11,7 +11,7 @@ import (
 	"rescind"
 )
 
-// vectorCase is the source of one vector. The cases spell out their names as docs/feed.md does, without
+// vectorCase is the source of one vector. The cases spell out their names as doc.go does, without
 // the verifier's code, so that they fail when the page and the verifier differ.
 type vectorCase struct {
 	name     string

@@ -39,7 +39,7 @@ var (
 	encode     = base64.RawURLEncoding.EncodeToString
 )
 
-// specification opens docs/reference/tokens.json. It has the rules of parsing that docs/feed.md leaves to that file.
+// specification opens docs/reference/tokens.json. It has the rules of parsing that doc.go leaves to that file.
 var specification = []string{
 	"Times count in milliseconds, rounded down from the decimal text. Binary floating point can be a millisecond " +
 		"off. An absent time is 0, and a time of 0 counts as absent.",

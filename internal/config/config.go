@@ -6,7 +6,7 @@
 // by itself.
 //
 // A setting is declared in its section's file, section_NAME.go, as a field and a row. The row is the source of the key,
-// the variable, the flag, the help text, [Config.Print] and the reference page. CONTRIBUTING.md shows how to add one.
+// the variable, the flag, the help text, [Config.Print] and the reference page.
 //
 // Every misspelt or invalid setting is refused, because a setting that is silently ignored is a hole in a security
 // product. All errors are reported at once, each with its location and the expected form. Only the value that wins is
@@ -23,6 +23,37 @@
 // Secrets are read from files, except that [KeyVariable] may hold the cluster key.
 // No message repeats a secret, a password in a URL, or the value of a key that
 // is unknown.
+//
+// # Adding a setting
+//
+// The example is metrics.deprecated. First, declare the setting. The small sections memory, shutdown, metrics, tracing
+// and log share section_process.go. Add a field to the section's struct, and a row to the file's list of rows:
+//
+//	row("metrics.deprecated", true, onOff(&c.Metrics.Deprecated), "also export the metric names ...",
+//		perNode, autoAdmin),
+//
+// A row has the key, the default, the kind of value with its field and bounds, the help, and optional marks. codec.go
+// has the kinds: onOff, number, duration, size, choice, text and listOf. settings.go has the marks:
+//
+//   - live: a reload applies a new value. cmd/node/internal/server/reloadable.go lists the parts that reload.
+//   - perNode: the nodes of one cluster may differ in the setting, as in an address or a path.
+//   - auto, autoAdmin: guard/auto applies it, and its section is not node, cluster, gossip, nats, data, store, follow
+//     or one-time.
+//   - row(...).membersOnly(why): a follower ignores the setting.
+//
+// Second, use the value where the settings become a package's Config: in package launch for the member, the follower
+// and the admin API, and in cmd/node/internal/server for everything else (api.go for the HTTP API, serve.go for logs).
+// The value is already checked.
+//
+// Third, test its effect next to its use, as TestDeprecatedMetricsHaveASetting in cmd/node/internal/server/api_test.go
+// does: load flags with config.Loader{Args: args}.Load(), and check the result.
+//
+// Last, run this package's tests with -update-reference. That rewrites docs/reference/configuration.md, and tests your
+// setting as a flag, as a variable and in a file. If a test there needs a decision from you, its message says which.
+//
+// If the package that uses the value has a default or a bound for it, write that once, in package rules, and name the
+// constant in the row, as cluster.max-members does. A rule that involves several settings goes into derive.go, or into
+// conflicts.go of package rules if cluster.Config must obey it too.
 package config
 
 // Config holds the settings that are in effect on one node. [Loader.Load] makes it; all

@@ -3,7 +3,25 @@
 // One table has a row for each of them. Package token fills in a TrustedIssuer from a row, the command
 // "rescind issuers suggest" recognizes a row's tokens, and docs/frameworks.md is generated from the table. A new row
 // also needs samples of its tokens in internal/testing/fixtures, with which the tests check what the row promises.
-// CONTRIBUTING.md shows how to add one.
+// The preset lexik is an example.
+//
+// # Adding a preset
+//
+//  1. Add a row to table.go. Fields are the fields of an issuer's entry that the preset fills in. Marks are claims by
+//     which rescind issuers suggest recognizes a token; leave them out if the tokens have no distinctive claims.
+//  2. Add a sample of its access token to internal/testing/fixtures/preset_samples.go, with a comment that names your
+//     source. presets.go there lists the placeholders. For a library that signs with a secret, set SecretBytes. If your
+//     row says Refresh: RefreshJWT, also give the sample Refresh and RefreshLifetime, as simplejwt does.
+//  3. In preset_kinds.go, next to the samples, list the other tokens that the library signs with the same key, such as
+//     refresh tokens and reset links. The preset must refuse them, usually with a field such as RequireClaims:
+//     []string{"kind:access"}. If there are none, write "lexik": {}.
+//  4. Run this package's tests, which check that a logout ends the sample's tokens. Then test "rescind issuers suggest"
+//     with the sample, and rewrite docs/frameworks.md.
+//
+// The last two commands are:
+//
+//	go test ./cmd/node/internal/client -run TestEntry
+//	go test ./docs -run TestFrameworksPage -update-reference
 package preset
 
 import (

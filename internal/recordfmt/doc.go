@@ -38,6 +38,29 @@
 // no separate flag that could be lost, or arrive later than the records.
 //
 // Software that knows only the current digest would accept the tokens that these records revoke.
-// So no format or protocol lets such software load them: see the callers of [IsLegacy], and
-// "Legacy records" in docs/protocol.md.
+// So no format or protocol lets such software load them:
+//
+//   - A data directory or shared log has format 2 while it holds one. A directory's conversion replaces the key check
+//     last, and is repeated after a crash.
+//   - A message that carries one sets bit 7 of its version, and heartbeats announce support. A restore or bootstrap
+//     with legacy records is refused while a needed member lacks it.
+//   - A parent refuses followers below version 4, and the feed answers 503 to readers that do not ask for the legacy
+//     key.
+//
+// # Stored formats
+//
+// A record is digest 16, issued-before 8, expires-at 8, with times in milliseconds. The digest holds 93 bits of a keyed
+// hash, 32 bits that identify the issuer, and the scope. Records with the same digest merge by maximum.
+//
+//	data               format  with legacy records  location of the number
+//	data directory     1       2                    the first 8 bytes under the key "m"
+//	shared log         1       2                    the metadata rescind-format, absent in format 1
+//	member's backup    1       3                    the byte after the magic
+//	follower's backup  2       4                    the byte after the magic
+//
+// Each also holds a key check: the first 16 bytes of the SHA-256 of the digest key. A node reports an unknown format
+// and leaves the data unchanged.
+//
+// Counters do not change the version number of any stored format. Older releases keep counters in data directories and
+// backups like any record. In the shared log, they skip the counters' messages as unreadable, and leave them in place.
 package recordfmt

@@ -24,4 +24,18 @@
 //
 // RFC 6749 section 6 (refreshing), RFC 9700 section 4.14 (rotation and reuse), RFC 9068
 // (access tokens).
+//
+// # Why it works this way
+//
+// The next refresh token's jti is a plain hash of the previous one's, so a retry gets the same successor on any node,
+// across key rotations.
+//
+// A lost response is not theft. By default, a used refresh token returns its successor until the successor is used. The
+// stricter rule would log out every user with a sleeping browser tab.
+//
+// Logouts are dated by the clock that is furthest ahead, and logins by their own. A hybrid logical clock would date
+// every token by the fastest clock, and APIs without leeway would refuse them all.
+//
+// Signing keys carry the time from which they sign. Nodes therefore switch together without talking, and a key is
+// published before its first use.
 package issuer

@@ -6,7 +6,7 @@
 // directory has been replaced, because a replaced directory may have lost what it acknowledged.
 //
 // The package is pure arithmetic: it keeps no state and does no I/O. The rules are W3 and R2 of
-// docs/protocol.md.
+// gossip/rules.go.
 package quorum
 
 import (

@@ -12,4 +12,27 @@
 //
 // Each node reads and writes [Version] and the version before it. The files in testdata/golden fix the bytes of
 // both. Package gossip exports the message types under aliases, so their exported fields and methods are public API.
+//
+// # Layout
+//
+// A message is version, kind, origin 8, epoch, wall clock, body, where a number after a field is its size in bytes.
+// Heartbeats and leaves add public key 32, signature 64. Other integers are minimal unsigned varints, and records are
+// big-endian. The bodies are:
+//
+//   - batch: first number, head, records, MACs 8 each. A sampled batch begins with one to eight origins, 8 each.
+//   - heartbeat: number, name, head, caught up, end of the previous epoch, wall clock, interval of origins 16, omits
+//     those that left, vector entries, answers, member configuration, identity 8.
+//   - ack: position, member configuration, MAC 16.
+//   - range request: origin 8, epoch, from, to.
+//   - range reply: origin 8, epoch, from, gone, records, MAC 16.
+//   - state request: cursor 16, page size.
+//   - state reply: cursor 16, next cursor 16, done, version vector, records, MAC 16.
+//   - compare: round, hop, cut, reply size, ranges with sums or records.
+//   - supply: records.
+//   - leave: head.
+//   - full: the member limit.
+//
+// A position is an epoch and a number in its stream. An answer is an echo outside the vector: an origin, an epoch and a
+// heartbeat's number. A heartbeat states the newest version that its sender speaks. Version 9 appends it as one byte,
+// and version 8 carries it as the epoch of a last answer to origin 0. Its high bits announce features; see features.go.
 package wire
