@@ -19,7 +19,7 @@ type signedToken struct {
 	raw    string    // a copy of the token, which is also its key in the cache
 	set    *jwks.Set // the key set that contained key
 	key    *jwks.Key // the key that verified the signature
-	claims claims
+	claims keptClaims
 
 	decoded atomic.Pointer[decodedClaims] // set at most once, by cache.keepDecoded
 
@@ -107,7 +107,7 @@ func (v *Verifier) newSignedToken(
 		return nil, refuseClaim(ErrUnknownIssuer, "issuer", "iss", "the issuer is not trusted here",
 			"in a logout token or security event it must equal the issuer or one of its issuer-aliases")
 	}
-	a := &signedToken{Verified: describe(c, h, cl, key, t), set: set, key: key, claims: cl}
+	a := &signedToken{Verified: describe(c, h, cl, key, t), set: set, key: key, claims: cl.keptClaims}
 	a.verifier, a.issuer = v, t
 	a.Token.ExpiresAt = v.expiry(a, verifyOptions{})
 	if err := t.assignNames(&a.Verified, &cl, h.typ); err != nil {

@@ -204,8 +204,7 @@ func (s *shard) dropLocked(raw string) {
 // claims, and the structures that hold them. A list of short scopes takes several times the length of its text.
 func size(raw string, a *signedToken) int {
 	const entryBytes, stringBytes = 1100, 16
-	c := &a.claims
-	listed := cap(c.aud) + cap(c.sessionAud) + cap(c.scope) + cap(c.scp)
+	listed := cap(a.Audience) + cap(a.claims.sessionAud) + cap(a.scopes)
 	bytes := entryBytes + len(raw) + 2*len(a.Verified.claims) + stringBytes*listed + a.names.size()
 	if d := a.decoded.Load(); d != nil {
 		bytes += d.bytes

@@ -14,14 +14,32 @@ import (
 // claims holds the claims that the verifier checks. Identifiers are kept byte for byte and never normalised, so the NFC
 // and NFD forms of a name are different identifiers.
 type claims struct {
-	iss, sub, jti, sid, clientID, azp string
+	keptClaims
+
+	iss, sid, clientID, azp string
 
 	aud []string
 
 	// Only package issuer sets these claims; see package names.
-	sessionAud    []string
 	sessionIssued rescind.Millis
 	clientSession bool
+
+	confirmation *confirmation
+
+	scope, scp []string // the scopes in each of these claims
+
+	// nonStandard is the refusal for the first claim in a form that only LenientClaims accepts. compositeSub is the
+	// refusal for a sub that is an object or array, which only SubjectClaim accepts. Which of them apply is known
+	// only after iss has been read.
+	nonStandard, compositeSub error
+
+	typ string // the token's type, set by trusted.canonicalize
+}
+
+// keptClaims is the part of claims that a signedToken needs beside its Verified. Each cache miss allocates it.
+type keptClaims struct {
+	jti, sub   string
+	sessionAud []string // Only package issuer sets this claim.
 
 	// A time is 0 if the token lacks the claim. An exp of 0 is a flaw; see readExpiry. In the other claims, 0 counts as
 	// absent, because Keycloak writes it that way.
@@ -29,20 +47,10 @@ type claims struct {
 
 	status statusClaim
 
-	confirmation *confirmation
-
-	scope, scp []string // the scopes in each of these claims
-
 	marks marks
-
-	// nonStandard is the refusal for the first claim in a form that only LenientClaims accepts. compositeSub is the
-	// refusal for a sub that is an object or array, which only SubjectClaim accepts. Which of them apply is known
-	// only after iss has been read.
-	nonStandard, compositeSub error
 
 	// The remaining fields are set by trusted.canonicalize.
 
-	typ            string // the token's type
 	typeClaim      string // the claim that decided typ; "" if the header did
 	foreignRefresh bool   // it is a refresh token, and not one of package issuer
 

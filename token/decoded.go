@@ -5,6 +5,7 @@ package token
 
 import (
 	"encoding"
+	"maps"
 	"reflect"
 	"slices"
 	"sync"
@@ -119,14 +120,17 @@ func unshare(v reflect.Value) (bytes int) {
 
 // cloneJSON returns a deep copy of what the decoder stores in an interface, and adds its approximate size to bytes.
 func cloneJSON(value any, bytes *int) any {
-	const valueBytes, mapBytes, memberBytes = 48, 336, 64
+	const valueBytes, mapBytes, memberBytes = 48, 336, 112
 	*bytes += valueBytes
 	switch value := value.(type) {
 	case map[string]any:
 		*bytes += mapBytes + memberBytes*len(value)
-		copied := make(map[string]any, len(value))
+		copied := maps.Clone(value)
 		for name, member := range value {
-			copied[name] = cloneJSON(member, bytes)
+			switch member.(type) {
+			case map[string]any, []any:
+				copied[name] = cloneJSON(member, bytes)
+			}
 		}
 		return copied
 	case []any:

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"rescind/token/internal/strict"
 )
 
 var (
@@ -53,7 +55,7 @@ func (s Schemes) TokenOf(values []string) (string, error) {
 		return "", errBareToken
 	case !accepted:
 		return "", errNoBearer
-	case raw == "" || strings.ContainsAny(raw, " ,\t"):
+	case raw == "" || strict.ContainsAny(raw, " ,\t"):
 		return "", refuse(ErrRequest, "request", "the Authorization header does not hold exactly one token")
 	}
 	return raw, nil

@@ -65,7 +65,7 @@ func (v *Verifier) Vouch(issuer string, c OwnClaims) Vouched {
 		return Vouched{err: err}
 	}
 	key := new(jwks.Key)
-	a := &signedToken{Verified: describe(parts, h, cl, key, t), key: key, claims: cl}
+	a := &signedToken{Verified: describe(parts, h, cl, key, t), key: key, claims: cl.keptClaims}
 	a.verifier, a.issuer, a.rotation = v, t, parts.rotationID()
 	err := t.assignNames(&a.Verified, &cl, h.typ)
 	vouched := Vouched{a, a.Token.Session, err}
