@@ -47,7 +47,8 @@ type memoryMembership struct {
 	// with a holder of that list. It is 0 at all other times. If both are set, copied is before start.
 	copied rescind.Millis
 
-	handedOn uint64 // A peer has acknowledged this node's records up to this sequence number.
+	bound    stalenessBound // The latest known result of the method staleness.
+	handedOn uint64         // A peer has acknowledged this node's records up to this sequence number.
 }
 
 func newMemoryMembership(c *Core) *memoryMembership {

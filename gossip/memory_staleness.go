@@ -1,6 +1,9 @@
 package gossip
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // If every holder confirms logouts by a majority, the majority need not hear from a missing peer to bound its
 // staleness. Any two majorities share a member, so each logout that the missing peer has confirmed is held by this node
@@ -50,11 +53,21 @@ func (m *memoryMembership) boundOf(now time.Duration, p *peer) stalenessBound {
 
 func (m *memoryMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
 	asOf, known = m.stalenessBy(now, func(p *peer) stalenessBound { return m.boundOf(now, p) })
+	hasUnseenRecords := func(p *peer) bool {
+		return p.alive(now) && !p.bound.proven && p.isSynced() && !p.current.stream.holdsToHead()
+	}
+	if !known && !slices.ContainsFunc(m.peers.all(), hasUnseenRecords) {
+		// A joining peer stops the bound until its first echo, but does not undo what this node already knew.
+		asOf, known = m.bound.asOf, m.bound.proven
+	}
 	for _, p := range m.peers.all() {
 		// A node that has joined a minority is no more current than that minority, although it has never met the rest.
 		if !m.decisions.Majority && p.liveness.isKept() {
 			asOf = min(asOf, p.liveness.lastSeen())
 		}
+	}
+	if known && m.start != 0 {
+		m.bound = stalenessBound{asOf: asOf, proven: true}
 	}
 	return asOf, known
 }

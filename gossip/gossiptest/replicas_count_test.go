@@ -421,3 +421,15 @@ func (f *fleet) injectPlatformFault() time.Duration {
 	}
 	return length
 }
+
+// Another member can vouch for a joining replica before that replica's first echo arrives.
+func TestJoiningReplicasCauseNo503(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{1, 3} {
+		s := newSite(t, "nats reject")
+		old := s.running(size)
+		s.loss = 0.2
+		s.scaleTo(10, nil)
+		s.throughout(5*time.Second, "the running replicas serve", all(old, s.serves))
+	}
+}
