@@ -570,3 +570,50 @@ attacks:
   - attack: the clocks of a minority jump
     outcome: those nodes answer 503
     tests: [TestClockInDoubt, TestNoInterfaceRefusesByAClockInDoubt]
+
+# These are all the ways to add records without the admin token. Repeating a request adds none, unless its entry says
+# so. A logout stores one more record if the token has an entry in a published status list, or a renamed claim.
+records:
+  - who: token holder
+    does: logs out, also at the guard or by /oauth2/revoke
+    at-most: one for each session, or for each token that ends alone; three if another issuer gave that token a jti
+  - who: token holder
+    does: logs out everywhere, or ends the other sessions
+    at-most: two for each user, or three with both
+  - who: token holder
+    does: refreshes
+    at-most: one for each session
+  - who: token holder
+    does: refreshes, and revokes the new access token
+    at-most: one each time, until that token expires; 64 for each session at each node
+  - who: token holder
+    does: consumes a one-time token
+    at-most: one for each token; auxiliary
+  - who: token holder
+    does: sends a DPoP proof, also in a check over HTTP or gRPC
+    at-most: one for each request, for about three minutes; auxiliary
+  - who: OAuth client
+    does: signs an assertion with a jti
+    at-most: one for each request, for up to an hour; auxiliary
+  - who: client with issue
+    does: logs a user in
+    at-most: none; three for each user if logins end other sessions, or one more than the user's clients
+  - who: client with issue
+    does: ends a session or a user, or reports a new password
+    at-most: two for each name that it sends; sparing a session takes 65 for each user, and one for each spared session
+  - who: client with issue
+    does: suspends or reinstates
+    at-most: two for each name; one for 15 minutes if the user is not suspended, which is auxiliary
+  - who: identity provider
+    does: sends a logout token or a global revocation
+    at-most: one for each message, and those of the logout
+  - who: identity provider
+    does: pushes an event, or has it polled
+    at-most: those of a logout or suspension, for up to 16 names; suspending or reinstating adds one for each name and
+      one for each event
+  - who: event receiver
+    does: changes its stream
+    at-most: one for each receiver
+  - who: follower key
+    does: writes any record, unless follow.writes is refuse
+    at-most: one issuer's share for all followers, and the rest of the list and the reserves in an administrator's name

@@ -3,7 +3,41 @@
 // docs/reference/digests.json defines the digest of a name under the key D, and docs/reference/tokens.json defines how
 // to parse claims. Both have test vectors. examples/feed has a complete reader.
 //
-// docs/feed.md describes the key, the requests and the records.
+// # Requests
+//
+// The key from "rescind keys follower" is a name, a colon and 96 bytes in Base64: D (32 bytes), C (32) and a public
+// key. The reader token is 32 bytes of HKDF-SHA256 of C, with no salt and the info "rescind key 1 feed reader", in
+// unpadded base64url.
+//
+//	GET /v1/feed?after=<cursor>&wait=250ms
+//	Authorization: Bearer <reader token>
+//
+// Omit "after" to get everything, and to switch clusters, as after a restore. If nothing is new, the node waits for up
+// to "wait", at most 30s. The response has these headers:
+//
+//   - Rescind-After is the next cursor, valid at every node of this cluster.
+//   - Rescind-Bound is the node's staleness bound in seconds, absent if unknown.
+//   - Rescind-Forget lets you drop the records that expire before this time. If it is absent, keep all.
+//   - Rescind-Max-Lifetime is tokens.max-lifetime in seconds. If it is absent, keep your last value.
+//
+// After a 400, the cursor is invalid, so ask without it. A 401 means a wrong token, and a 501 a node without
+// follow.listen. After a 503, ask another node or wait for Retry-After: the node is unready, busy or in another
+// cluster, or has legacy records.
+//
+// # Records
+//
+// The body is a series of 32-byte records: a digest of 16 bytes, then issued_before and expires_at with 8 bytes each.
+// Numbers are big-endian, and times are milliseconds since 1970.
+//
+// The last record has the digest 0, and the number of preceding records as its issued_before. If that record is
+// missing, discard the response and repeat the request. You have 30 seconds to read each 512 KiB, and 15 minutes in
+// all.
+//
+// Keep one record for each digest. Merge two by taking the later value of each time, so that order and repetition do
+// not matter.
+//
+// After a full read, ask the same node next. Another node resends everything if over 131,072 revocations have arrived
+// since that read began.
 //
 // # Staleness
 //
@@ -30,7 +64,7 @@
 // feed.
 //
 // The session, subject and client are the claims that those settings name. If a setting or its claim is absent or
-// null, they are sid, sub, and client_id or else azp. The prefix is the subject-prefix-claim, with "%" and ":" written as
+// null, they are sid, sub, and client_id or else azp. The prefix is the subject-prefix-claim, with "%" and ":" as
 // %25 and %3A. Where one of these four settings lists several claims, as "id or userId" does, take the first that is
 // present and not null.
 //
