@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -109,32 +110,44 @@ func TestPlatformScalesUpUnderReject(t *testing.T) {
 	p.proveOneList(p.pods...)
 }
 
-// A replica under constant load answers every request while others join and leave. Spot checks would miss a 503 that
-// lasts for milliseconds.
+// keepChecking demands that r accepts a good token about every millisecond, until stop is called. Spot checks would miss
+// a short 503.
+func (r *pod) keepChecking() (stop func()) {
+	good := r.p.good[0]
+	ctx, cancel := context.WithCancel(r.p.t.Context())
+	var load sync.WaitGroup
+	load.Go(func() {
+		for retry.Pause(ctx, time.Millisecond) {
+			if got := r.check(good); got.status != http.StatusOK {
+				r.p.note("FAILED at %s: a good token gets %v", r.ip, got)
+				r.p.t.Fail()
+				return
+			}
+		}
+	})
+	return func() { cancel(); load.Wait() }
+}
+
+// A replica under constant load answers every request while others join and leave.
 func TestPlatformJoinsUnderReject(t *testing.T) {
 	onlyLong(t)
 	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
 		p := newPlatform(t, choice, rejectMode)
 		r := p.coldStart(3)[0]
-		good, current := p.good[0], p.program
-		ctx, stop := context.WithCancel(t.Context())
-		var load sync.WaitGroup
-		defer load.Wait()
-		defer stop()
-		load.Go(func() {
-			for retry.Pause(ctx, time.Millisecond) {
-				if got := r.check(good); got.status != http.StatusOK {
-					p.note("FAILED at %s: a good token gets %v", r.ip, got)
-					t.Fail()
-					retry.Pause(ctx, time.Second)
-				}
-			}
-		})
+		current := p.program
+		defer r.keepChecking()()
 		p.observe(12 * time.Second) // The replicas are now older than checks.max-staleness.
 		for _, p.program = range []string{current, cmp.Or(*previousProgram, current)} {
 			p.note("pods of %s join", p.program)
-			for range 8 {
-				p.run(p.addPod())[0].terminate()
+			for i := range 4 {
+				added := p.addPod()
+				added.start()
+				// While r gets no processor time, the other replicas admit a pod that has never answered r.
+				p.must(r.cmd.Process.Signal(syscall.SIGSTOP))
+				retry.Pause(t.Context(), time.Duration(i)*time.Second)
+				p.must(r.cmd.Process.Signal(syscall.SIGCONT))
+				p.awaitServing(added)
+				added.terminate()
 			}
 		}
 	})
@@ -173,10 +186,15 @@ func TestPlatformUpgradeAndRollback(t *testing.T) {
 				p.program = *previousProgram
 				p.coldStart(3)
 				p.steady = true
-				for _, p.program = range []string{current, *previousProgram} {
-					p.roll()
-					p.observe(5 * time.Second)
-				}
+				p.program = current
+				p.roll()
+				stop := p.pods[0].keepChecking()
+				defer stop()
+				p.observe(pastForgetting)
+				p.program = *previousProgram
+				p.run(p.addPod())
+				stop()
+				p.roll()
 			})
 		}
 	})
