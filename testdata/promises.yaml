@@ -9,7 +9,7 @@ promises:
   - promise: Members with the same setting reach that list, whatever changes overlapped before
     tests: [TestOverlappingListChanges, TestOverlappingEditsConverge, TestStuckMembersOfEarlierReleasesConverge,
       TestSimEdits, TestOverlapsHold]
-  - promise: A client without the admin token adds no more records than docs/limits.md states
+  - promise: A client without the admin token adds no more records than attacks.yaml states
     tests: [TestRecordsThatAClientCanAdd, TestRepeatedLogoutsShareTheirRecords, TestRefreshLoopLeavesCapacityForLogouts,
       TestReinstatementsLeaveCapacityForLogouts, TestReinstatementLastsOnlyIfItLiftsASuspension, TestStreamManagement,
       TestFollowersGetOneIssuersShare, TestFollowersWriteWithinBounds, TestOneIssuerTakesItsShareOnly, TestRateLimits,
