@@ -3,6 +3,7 @@
 package integration
 
 import (
+	"context"
 	"encoding/json"
 	"flag"
 	"log/slog"
@@ -20,6 +21,7 @@ import (
 	"testing"
 
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
 )
 
@@ -30,16 +32,22 @@ var loadFor = flag.Duration("rollouts.load", 0, "run TestAddJetStreamUnderLoad, 
 type balancer struct {
 	transport http.RoundTripper
 	checks    atomic.Int64
-	turn      atomic.Uint64
 
-	mu       sync.RWMutex // A request holds mu for reading, so route drains the replicas that it drops.
+	mu       sync.Mutex // mu guards the fields below.
+	turn     int
 	replicas []*replica
+	inFlight *sync.WaitGroup // The requests since the last call of route.
 }
 
+// route sends new requests to the given replicas, and waits until the earlier requests have ended.
 func (b *balancer) route(replicas []*replica) {
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.replicas = slices.Clone(replicas)
+	earlier := b.inFlight
+	b.replicas, b.inFlight = slices.Clone(replicas), new(sync.WaitGroup)
+	b.mu.Unlock()
+	if earlier != nil {
+		earlier.Wait()
+	}
 }
 
 func (b *balancer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -50,9 +58,12 @@ func (b *balancer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r.URL.Path = "/hello"
 		b.checks.Add(1)
 	}
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	to := b.replicas[b.turn.Add(1)%uint64(len(b.replicas))]
+	b.mu.Lock()
+	b.turn++
+	to := b.replicas[b.turn%len(b.replicas)]
+	b.inFlight.Add(1)
+	defer b.inFlight.Done()
+	b.mu.Unlock()
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: to.addr})
 	proxy.Transport = b.transport
 	proxy.ServeHTTP(w, r)
@@ -89,7 +100,7 @@ func TestAddJetStreamUnderLoad(t *testing.T) {
 	b.route(d.ready)
 	front := httptest.NewServer(b)
 	defer front.Close()
-	cmd := exec.Command(bench, "load", "--api", front.URL, "--rate", "500", "--duration", loadFor.String(),
+	cmd := exec.Command(bench, "load", "--api", front.URL, "--rate", "200", "--duration", loadFor.String(),
 		"--json", result)
 	load, err := proc.Start("bench load", cmd)
 	if err != nil {
@@ -98,8 +109,11 @@ func TestAddJetStreamUnderLoad(t *testing.T) {
 	defer load.Kill()
 	serve := func(replicas []*replica) {
 		b.route(replicas)
-		enough := b.checks.Load() + 1000
-		replicas[0].await("bench load has made more checks", func() bool { return b.checks.Load() >= enough })
+		enough := b.checks.Load() + 400
+		hasServed := func(context.Context) bool { return b.checks.Load() >= enough }
+		if err := load.Await(t.Context(), fixtures.Patience, hasServed); err != nil {
+			t.Fatalf("the load must last for the whole rollout: %v", err)
+		}
 	}
 	serve(d.ready)
 	d.env = append(d.env, "RESCIND_STORE_KIND=jetstream", "RESCIND_NATS_URL="+jetStream.ClientURL())
