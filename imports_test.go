@@ -104,30 +104,40 @@ func TestImportsPointOneWay(t *testing.T) {
 	}
 }
 
-// TestFollowersAreLight checks that a program with a follower links no package of the members' protocol, no storage
-// engine or member transport, and only a few modules.
-func TestFollowersAreLight(t *testing.T) {
-	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}",
-		"./follow/follower", "./token", "./guard").Output()
-	if err != nil {
-		t.Fatalf("go list: %v", err)
-	}
-	var modules []string
-	for line := range strings.Lines(string(out)) {
-		module, path, _ := strings.Cut(strings.TrimSpace(line), " ")
-		modules = append(modules, module)
-		if within(path, "rescind/gossip") {
-			t.Errorf("an API that follows needs %s", path)
+// TestEmbeddersLinkLittle bounds the third-party modules that each kind of program links. A follower also needs no
+// package of the members' protocol.
+func TestEmbeddersLinkLittle(t *testing.T) {
+	for _, c := range []struct {
+		program    string
+		args       []string
+		maxModules int
+		without    []string
+	}{
+		{"a replica", []string{"./guard/auto"}, 56, nil},
+		{"a replica without a disk", []string{"-tags=rescind_nodisk", "./guard/auto"}, 36,
+			[]string{"pebble", "sentry", "zstd"}},
+		{"a follower", []string{"./follow/follower", "./token", "./guard"}, 12,
+			[]string{"pebble", "memberlist", "nats", "rescind/gossip"}},
+	} {
+		args := []string{"list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}"}
+		list := exec.Command("go", append(args, c.args...)...)
+		list.Env = append(list.Environ(), "GOOS=linux", "CGO_ENABLED=1") // Both decide which modules are linked.
+		out, err := list.Output()
+		if err != nil {
+			t.Fatalf("go list: %v", err)
 		}
-	}
-	slices.Sort(modules)
-	modules = slices.Compact(modules)
-	if i := slices.Index(modules, "rescind"); i < 0 || len(modules)-1 > 12 {
-		t.Errorf("an API that follows needs %d modules: %v", len(modules)-1, modules)
-	}
-	for _, heavy := range []string{"pebble", "memberlist", "nats"} {
-		if i := slices.IndexFunc(modules, func(m string) bool { return strings.Contains(m, heavy) }); i >= 0 {
-			t.Errorf("an API that follows needs %s", modules[i])
+		var modules []string
+		for line := range strings.Lines(string(out)) {
+			module, path, _ := strings.Cut(strings.TrimSpace(line), " ")
+			if module != "rescind" && !slices.Contains(modules, module) {
+				modules = append(modules, module)
+			}
+			if slices.ContainsFunc(c.without, func(heavy string) bool { return strings.Contains(path, heavy) }) {
+				t.Errorf("%s links %s", c.program, path)
+			}
+		}
+		if len(modules) == 0 || len(modules) > c.maxModules {
+			t.Errorf("%s links %d modules, want 1 to %d: %v", c.program, len(modules), c.maxModules, modules)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // BenchmarkBootstrap measures how long an empty node takes until it is ready
@@ -52,7 +52,7 @@ func fill(b *testing.B, s storage, n int) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	now := rescind.MillisOf(time.Now())
 	for n > 0 {
-		batch := diskstore.Batch{Records: make([]rescind.Record, min(n, 10_000))}
+		batch := durable.Batch{Records: make([]rescind.Record, min(n, 10_000))}
 		for i := range batch.Records {
 			batch.Records[i] = rescind.Record{
 				Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, rng.Uint64(), rng.Uint64()),

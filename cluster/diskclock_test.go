@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // The disk drops a record some hours of running time after memory does. It keeps a record that memory dropped by a
@@ -29,7 +29,7 @@ func TestDiskDropsLater(t *testing.T) {
 		t.Errorf("the disk is %v behind memory", lag)
 	}
 	for range 5 { // each start continues where the last process run ended
-		c = diskClock{diskstore.Clock{Confirmed: c.Confirmed, Waiting: c.Waiting, Waited: c.Waited}}
+		c = diskClock{durable.Clock{Confirmed: c.Confirmed, Waiting: c.Waiting, Waited: c.Waited}}
 		at, _ = run(&c, at, time.Hour)
 	}
 	before := at

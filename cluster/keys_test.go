@@ -12,7 +12,7 @@ import (
 	"rescind"
 	"rescind/internal/keys"
 	"rescind/internal/storage/backup"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -178,7 +178,7 @@ func TestChangedKeyAndTheSharedLog(t *testing.T) {
 		until := rescind.MillisOf(time.Now().Add(time.Hour))
 		written++
 		records := []rescind.Record{{Digest: digest, IssuedBefore: rescind.Ever, ExpiresAt: until}}
-		must(0, old.store.commit(t.Context(), diskstore.Batch{Records: records, Own: written}))
+		must(0, old.store.commit(t.Context(), durable.Batch{Records: records, Own: written}))
 	}
 	write("before")
 	r.cfgs[0].Key = changed(leaked, 3)

@@ -11,7 +11,7 @@ import (
 	"rescind/gossip"
 	"rescind/internal/identity"
 	"rescind/internal/rules"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // Memory configures a replica without a disk. The replicas hold the revocation list in memory, and spread it through
@@ -84,25 +84,25 @@ func (c Config) forgottenAtRestart(what string) []string {
 
 // memoryStorage is the storage of a node with Config.Memory. It keeps nothing, so the node has a new ID at every start.
 type memoryStorage struct {
-	id  diskstore.Identity
+	id  durable.Identity
 	now func() time.Time
 }
 
 func newMemoryStorage(cfg Config) *memoryStorage {
 	key := identity.New()
-	return &memoryStorage{id: diskstore.Identity{Origin: key.Origin(), Key: key, Epoch: 1}, now: cfg.Now}
+	return &memoryStorage{id: durable.Identity{Origin: key.Origin(), Key: key, Epoch: 1}, now: cfg.Now}
 }
 
-func (s *memoryStorage) Identity() diskstore.Identity { return s.id }
+func (s *memoryStorage) Identity() durable.Identity { return s.id }
 
 // load starts the expiry clock at the wall clock's time. Without a stored time, a node would expire nothing during its
 // first hour, and replicas that live for less than an hour would pass on a list that only grows.
 func (s *memoryStorage) load(context.Context, *filter.Set, func(rescind.Record)) (storedState, error) {
-	return storedState{clock: diskstore.Clock{Confirmed: rescind.MillisOf(s.now())}}, nil
+	return storedState{clock: durable.Clock{Confirmed: rescind.MillisOf(s.now())}}, nil
 }
 
-func (*memoryStorage) loadingReason() Reason                         { return Reason{ReasonLoading, "starting"} }
-func (*memoryStorage) commit(context.Context, diskstore.Batch) error { return nil }
-func (*memoryStorage) maintain(context.Context, storageHost) error   { return nil }
-func (*memoryStorage) Stats() diskstore.Stats                        { return diskstore.Stats{} }
-func (*memoryStorage) Close() error                                  { return nil }
+func (*memoryStorage) loadingReason() Reason                       { return Reason{ReasonLoading, "starting"} }
+func (*memoryStorage) commit(context.Context, durable.Batch) error { return nil }
+func (*memoryStorage) maintain(context.Context, storageHost) error { return nil }
+func (*memoryStorage) Stats() durable.Stats                        { return durable.Stats{} }
+func (*memoryStorage) Close() error                                { return nil }

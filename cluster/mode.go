@@ -73,7 +73,7 @@ func chooseMode(cfg Config, state *nodeState, store storage, network *network, l
 	case cfg.Memory != nil:
 		return newMemoryMode(open)
 	case len(cfg.Members) > 0:
-		return &staticMode{cfg: cfg, state: state, disk: store.(*diskStorage)}
+		return &staticMode{cfg: cfg, state: state, disk: store.(memberStorage)}
 	case cfg.isStandalone():
 		return standaloneMode{open}
 	}

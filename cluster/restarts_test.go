@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -91,7 +91,7 @@ func TestDiskIsPrunedAcrossRestarts(t *testing.T) {
 		for run := 1; run <= 16; run++ {
 			cfg.DataDir = runFor(t, cfg, 50*time.Minute, true, func(n *Node) {
 				stored := 0
-				if _, err := n.store.(*diskStorage).Load(0, func(rescind.Record) { stored++ }); err != nil {
+				if _, err := n.store.(recordLoader).Load(0, func(rescind.Record) { stored++ }); err != nil {
 					t.Fatal(err)
 				}
 				if run <= 7 && stored != 10 || run == 16 && stored != 0 {
@@ -168,10 +168,15 @@ func storeInLog(t *testing.T, cfg Config, trial gossip.ClockTrial) {
 	}
 	log := must(openStorage(cfg, cfg.NATS.URL, quiet)).(*logStorage)
 	defer log.Close()
-	if err := log.KeepClock(diskstore.Clock{Trials: string(gossip.ClockTrials{trial}.Encode())}); err != nil {
+	if err := log.KeepClock(durable.Clock{Trials: string(gossip.ClockTrials{trial}.Encode())}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := log.Load(t.Context(), 0, func(rescind.Record) {}); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// recordLoader reads the records of a data directory.
+type recordLoader interface {
+	Load(now rescind.Millis, yield func(rescind.Record)) ([]durable.Watermark, error)
 }

@@ -14,7 +14,7 @@ import (
 	"rescind/filter"
 	"rescind/internal/natsconn"
 	"rescind/internal/replica"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // SharedLog configures a node without a disk. The revocations are stored in one JetStream stream on the servers of
@@ -96,7 +96,7 @@ func (l *logStorage) loadingReason() Reason {
 	return Reason{ReasonLoading, "reading the stream of revocations"}
 }
 
-func (l *logStorage) commit(ctx context.Context, b diskstore.Batch) error { return l.Commit(ctx, b) }
+func (l *logStorage) commit(ctx context.Context, b durable.Batch) error { return l.Commit(ctx, b) }
 
 // maintain does three jobs on the shared log: it reads the other nodes' records, stores the expiry clock, and deletes
 // expired records. The expiry clock is the time that decides which records have expired. A failed deletion is not
@@ -133,9 +133,9 @@ func (l *logStorage) shareClock(ctx context.Context, state *nodeState) {
 			return
 		case <-ticker.C:
 		}
-		var c diskstore.Clock
+		var c durable.Clock
 		if v := state.latest(); v.expiryTrusted {
-			c = diskstore.Clock{Confirmed: v.expiryTime, Trials: string(v.clockTrials.Encode())}
+			c = durable.Clock{Confirmed: v.expiryTime, Trials: string(v.clockTrials.Encode())}
 		}
 		_ = l.KeepClock(c) // KeepClock does no I/O and never fails.
 	}

@@ -15,7 +15,7 @@ import (
 	"rescind/filter"
 	"rescind/gossip/transport/embedded"
 	"rescind/internal/keys"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
@@ -198,7 +198,7 @@ func TestLogReachesWhomGossipDoesNot(t *testing.T) {
 		Digest: r.nodes[0].set.Digest(key), IssuedBefore: rescind.Ever,
 		ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour)),
 	}
-	if err := ghost.store.commit(t.Context(), diskstore.Batch{Records: []rescind.Record{rec}, Own: 1}); err != nil {
+	if err := ghost.store.commit(t.Context(), durable.Batch{Records: []rescind.Record{rec}, Own: 1}); err != nil {
 		t.Fatal(err)
 	}
 	ghost.store.Close()
@@ -268,7 +268,7 @@ func TestStreamOfAnotherCluster(t *testing.T) {
 	r.cfgs[0].Key = make([]byte, 32)
 	n := r.start(0)
 	<-n.Failed()
-	if !errors.Is(n.Err(), diskstore.ErrOtherCluster) || n.Status().Ready {
+	if !errors.Is(n.Err(), durable.ErrOtherCluster) || n.Status().Ready {
 		t.Errorf("%v, ready: %v", n.Err(), n.Status().Ready)
 	}
 }

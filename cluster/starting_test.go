@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -25,7 +25,7 @@ func TestNoValidWhileLoading(t *testing.T) {
 		t.Fatal(err)
 	}
 	const many = 200
-	var b diskstore.Batch
+	var b durable.Batch
 	for i := range many {
 		d := n.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(i)})
 		b.Records = append(b.Records, rescind.Record{

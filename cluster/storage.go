@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -10,7 +9,7 @@ import (
 	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/keys"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // storage keeps a node's records durably, either in a data directory (diskStorage) or in a JetStream stream
@@ -19,8 +18,8 @@ import (
 // Once the method commit has returned nil, its records are durable: the method load returns them until they expire,
 // even if every node is killed in between. The exception is memoryStorage, which keeps nothing.
 type storage interface {
-	Identity() diskstore.Identity
-	Stats() diskstore.Stats
+	Identity() durable.Identity
+	Stats() durable.Stats
 	Close() error
 
 	// load merges the stored records into the given set, and returns the rest of the stored state. It calls changed for
@@ -32,7 +31,7 @@ type storage interface {
 	loadingReason() Reason
 
 	// commit stores a batch durably.
-	commit(ctx context.Context, b diskstore.Batch) error
+	commit(ctx context.Context, b durable.Batch) error
 
 	// maintain does the storage's background work, such as deleting expired records, until ctx ends. Call it after
 	// load. An error means that the storage has failed for good.
@@ -47,6 +46,12 @@ type epochStorage interface {
 
 	// BeginAbove makes the next start of the node use an epoch (process run number) above the given one.
 	BeginAbove(epoch uint64) error
+}
+
+// memberStorage is a storage that keeps the member configuration of a cluster with Config.Members.
+type memberStorage interface {
+	// Roll returns the encoded member configuration that was committed last, or nil.
+	Roll() ([]byte, error)
 }
 
 // remoteStorage is a storage on other machines. Unlike a disk, it can be unavailable for a while and then recover.
@@ -76,9 +81,9 @@ func outageOf(s storage) (changed <-chan struct{}, err error) {
 
 // storedState is what a storage holds besides the records.
 type storedState struct {
-	watermarks []diskstore.Watermark
-	peers      []diskstore.Note
-	clock      diskstore.Clock
+	watermarks []durable.Watermark
+	peers      []durable.Note
+	clock      durable.Clock
 	logIsUsed  bool // The storage is a shared log that holds records.
 }
 
@@ -102,20 +107,14 @@ func openStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) 
 	case cfg.SharedLog != nil:
 		return openLogStorage(cfg, natsURL, log)
 	}
-	s, err := diskstore.Open(cfg.DataDir, diskstore.Options{
-		KeyCheck: cfg.keyCheck(), LegacyKeyCheck: cfg.legacyKeyCheck(), Logger: log,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("open the revocations in %s: %w", cfg.DataDir, err)
-	}
-	return &diskStorage{Store: s, now: cfg.Now}, nil
+	return openDiskStorage(cfg, log)
 }
 
 // loadCutoff returns the cutoff time for loading: a starting node skips the stored records that expired before it. The
 // node cannot tell yet whether its wall clock is right, so the cutoff is the earlier of the wall clock and the last
 // trusted time that the node stored. If the wall clock has been set back, the node thus reloads any records that it
 // expired too early and that are still in the storage.
-func loadCutoff(stored diskstore.Clock, now time.Time) rescind.Millis {
+func loadCutoff(stored durable.Clock, now time.Time) rescind.Millis {
 	return min(stored.Confirmed, rescind.MillisOf(now))
 }
 
@@ -150,90 +149,6 @@ func dropPeriodically(ctx context.Context, drop func(elapsed time.Duration) erro
 		interval = min(2*interval, dropEvery)
 		ticker.Reset(interval)
 	}
-}
-
-// diskStorage stores records in the node's data directory. Its reads and writes ignore contexts, because a write that
-// has begun cannot be cancelled.
-type diskStorage struct {
-	*diskstore.Store
-	now   func() time.Time
-	clock diskClock // The method load initialises this field. Afterwards only the method maintain uses it.
-}
-
-var _ epochStorage = (*diskStorage)(nil)
-
-func (d *diskStorage) load(
-	_ context.Context, set *filter.Set, changed func(rescind.Record),
-) (s storedState, err error) {
-	if s.clock, err = d.Clock(); err == nil {
-		s.watermarks, err = d.LoadShards(loadCutoff(s.clock, d.now()), func(shard []rescind.Record) {
-			set.MergeAll(shard, changed)
-		})
-	}
-	if withdrawals := set.Withdrawals(); err == nil && len(withdrawals) > 0 {
-		// A withdrawal is a record that revokes the tokens of a whole issuer. The store loads withdrawals before all
-		// other records, unless an older release wrote them. Write them again, so that all of them are loaded first at
-		// the next start.
-		err = d.Commit(diskstore.Batch{Records: withdrawals})
-	}
-	if err != nil {
-		return s, fmt.Errorf("load the revocations: %w", err)
-	}
-	d.clock = diskClock{s.clock}
-	s.peers, err = d.Notes()
-	return s, err
-}
-
-func (*diskStorage) loadingReason() Reason {
-	return Reason{ReasonLoading, "loading revocations from disk"}
-}
-
-func (d *diskStorage) commit(_ context.Context, b diskstore.Batch) error { return d.Commit(b) }
-
-// maintain periodically stores the expiry clock, which is the time that decides which records have expired. While that
-// clock is trusted, it also deletes from disk the records that expired at least diskLag ago.
-func (d *diskStorage) maintain(ctx context.Context, host storageHost) error {
-	return dropPeriodically(ctx, func(elapsed time.Duration) error {
-		v := host.state.latest()
-		d.clock.Trials = string(v.clockTrials.Encode())
-		var cutoff rescind.Millis
-		if v.expiryTrusted {
-			cutoff = d.clock.advance(v.expiryTime, elapsed)
-		}
-		if err := d.KeepClock(d.clock.Clock); err != nil {
-			return fmt.Errorf("store the expiry clock: %w", err)
-		}
-		if cutoff == 0 {
-			return nil
-		}
-		if err := d.Drop(cutoff); err != nil && ctx.Err() == nil {
-			return fmt.Errorf("delete expired revocations from disk: %w", err)
-		}
-		return nil
-	})
-}
-
-// diskLag is the minimum time that an expired record stays on disk after it is dropped from memory. The maximum is
-// twice as long, and only time during which the node runs counts. The delay protects against a wrong clock that expires
-// records early: correcting the clock and restarting the node within diskLag brings the records back.
-const diskLag = 6 * time.Hour
-
-// diskClock delays the deletion of expired records from disk by diskLag.
-type diskClock struct{ diskstore.Clock }
-
-// advance updates the clock. The parameter expiryTime is the time that the in-memory set now uses to expire records.
-// The parameter elapsed is how long the node has run since the previous call. advance returns the time up to which the
-// disk may delete expired records, or 0 if the disk must delete nothing.
-func (c *diskClock) advance(expiryTime rescind.Millis, elapsed time.Duration) (cutoff rescind.Millis) {
-	c.Confirmed = expiryTime
-	c.Waiting = min(c.Waiting, expiryTime) // c.Waiting is the next cutoff. It follows a clock that was set back.
-	c.Waited += min(elapsed, 2*dropEvery)
-	if c.Waited < diskLag {
-		return 0
-	}
-	cutoff = c.Waiting
-	c.Waiting, c.Waited = expiryTime, 0
-	return cutoff
 }
 
 // committer writes batches of records (commits) to the storage on its own goroutine, so that the event loop never waits
@@ -273,29 +188,29 @@ func (c *committer) run(ctx context.Context) {
 
 // write stores b, split into several batches if it exceeds the store's batch limit. The replication progress (sequence
 // numbers and watermarks) goes in the last batch, so that a crash cannot leave progress stored without its records.
-func (c *committer) write(ctx context.Context, b diskstore.Batch) error {
-	for len(b.Records) > diskstore.MaxBatch {
-		if err := c.store.commit(ctx, diskstore.Batch{Records: b.Records[:diskstore.MaxBatch]}); err != nil {
+func (c *committer) write(ctx context.Context, b durable.Batch) error {
+	for len(b.Records) > durable.MaxBatch {
+		if err := c.store.commit(ctx, durable.Batch{Records: b.Records[:durable.MaxBatch]}); err != nil {
 			return err
 		}
-		b.Records = b.Records[diskstore.MaxBatch:]
+		b.Records = b.Records[durable.MaxBatch:]
 	}
 	return c.store.commit(ctx, b)
 }
 
 // batchOf converts a commit to a storage batch. It merges each record with the set's current record for the same
 // digest, so that an older version of a record cannot overwrite a newer one in the storage.
-func (c *committer) batchOf(commit *gossip.Commit) diskstore.Batch {
-	b := diskstore.Batch{
+func (c *committer) batchOf(commit *gossip.Commit) durable.Batch {
+	b := durable.Batch{
 		Own: commit.Own, Records: commit.Records, Complete: commit.Complete, Founder: uint64(commit.Founder),
 		Filling: !c.life.isReady() && !commit.Complete,
 	}
 	c.set.JoinAll(b.Records)
 	for o, at := range commit.Watermarks {
-		b.Watermarks = append(b.Watermarks, diskstore.Watermark{Origin: uint64(o), Position: at})
+		b.Watermarks = append(b.Watermarks, durable.Watermark{Origin: uint64(o), Position: at})
 	}
 	for o, m := range commit.Notes {
-		b.Notes = append(b.Notes, diskstore.Note{
+		b.Notes = append(b.Notes, durable.Note{
 			Origin: uint64(o), Name: m.Name, Fate: uint8(m.Fate), Epoch: m.Epoch, Heard: m.Heard, Leave: m.Leave,
 		})
 	}

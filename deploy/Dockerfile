@@ -37,7 +37,7 @@ ENTRYPOINT ["/api"]
 
 # The example API whose replicas are the cluster, for the profile "replicas": --target replica.
 FROM build AS replica-build
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/replica examples/replicas/*.go
+RUN CGO_ENABLED=0 go build -trimpath -tags rescind_nodisk -ldflags "-s -w" -o /out/replica examples/replicas/*.go
 
 FROM scratch AS replica
 COPY --from=replica-build /out/replica /replica

@@ -22,6 +22,7 @@ import (
 	"rescind"
 	"rescind/internal/keys"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // The hosts of the network: the members, then three followers, then NATS.
@@ -115,7 +116,7 @@ func (s *site) confirmClocks() {
 	for i := range members {
 		folder, err := diskstore.Open(s.data(i), diskstore.Options{KeyCheck: [16]byte(check[:])})
 		if err == nil {
-			err = errors.Join(folder.KeepClock(diskstore.Clock{Confirmed: rescind.MillisOf(time.Now())}), folder.Close())
+			err = errors.Join(folder.KeepClock(durable.Clock{Confirmed: rescind.MillisOf(time.Now())}), folder.Close())
 		}
 		if err != nil {
 			s.t.Fatal(err)

@@ -1,3 +1,5 @@
+//go:build !rescind_nodisk
+
 package ssf
 
 import (

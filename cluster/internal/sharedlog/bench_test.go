@@ -10,19 +10,20 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/storetest"
 )
 
 // disk is the other store, for comparison.
 type disk struct{ *diskstore.Store }
 
-func (d disk) Commit(_ context.Context, b diskstore.Batch) error { return d.Store.Commit(b) }
+func (d disk) Commit(_ context.Context, b durable.Batch) error { return d.Store.Commit(b) }
 
 type committer interface {
-	Commit(context.Context, diskstore.Batch) error
+	Commit(context.Context, durable.Batch) error
 }
 
-func commitTo(b *testing.B, s committer, batch diskstore.Batch) {
+func commitTo(b *testing.B, s committer, batch durable.Batch) {
 	b.Helper()
 	if err := s.Commit(b.Context(), batch); err != nil {
 		b.Fatal(err)
@@ -54,7 +55,7 @@ func BenchmarkCommit(b *testing.B) {
 				s := open(b)
 				n := uint64(0)
 				for b.Loop() {
-					batch := diskstore.Batch{Records: make([]rescind.Record, group)}
+					batch := durable.Batch{Records: make([]rescind.Record, group)}
 					for i := range batch.Records {
 						batch.Records[i] = storetest.Record(n, storetest.Far)
 						n++
@@ -81,7 +82,7 @@ func BenchmarkServerMemory(b *testing.B) {
 			before := resident(b, p.cmd.Process.Pid)
 			total := min(records, group*20_000)
 			for n := 0; n < total; n += group {
-				batch := diskstore.Batch{Records: make([]rescind.Record, group)}
+				batch := durable.Batch{Records: make([]rescind.Record, group)}
 				for i := range batch.Records {
 					// Lifetimes of up to 30 days.
 					expires := storetest.Far + rescind.Millis((n+i)%(30*24))*3_600_000

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // A node without a disk stores its confirmed clock in the stream. Otherwise a cluster whose nodes all restart more
@@ -24,23 +24,23 @@ const clockHeader = "Rescind-Clock"
 
 // clocks holds the clock that this node has read from the stream and the clock that it writes there.
 type clocks struct {
-	received atomic.Pointer[diskstore.Clock] // from the last mark that had a clock
-	outgoing atomic.Pointer[diskstore.Clock] // sent with this node's marks; nil: none is sent
+	received atomic.Pointer[durable.Clock] // from the last mark that had a clock
+	outgoing atomic.Pointer[durable.Clock] // sent with this node's marks; nil: none is sent
 }
 
 // Clock returns the expiry clock from the latest mark that carried one, whichever node wrote it. Only Confirmed and
 // Trials are set. Call Clock after Load.
-func (l *Log) Clock() (diskstore.Clock, error) {
+func (l *Log) Clock() (durable.Clock, error) {
 	if c := l.clocks.received.Load(); c != nil {
 		return *c, nil
 	}
-	return diskstore.Clock{}, nil
+	return durable.Clock{}, nil
 }
 
 // KeepClock stores c.Confirmed and c.Trials with this node's next marks. After a call with the zero Clock, the
 // marks carry no clock. KeepClock does no I/O and never fails.
-func (l *Log) KeepClock(c diskstore.Clock) error {
-	if c == (diskstore.Clock{}) {
+func (l *Log) KeepClock(c durable.Clock) error {
+	if c == (durable.Clock{}) {
 		l.clocks.outgoing.Store(nil)
 	} else {
 		l.clocks.outgoing.Store(&c)
@@ -76,5 +76,5 @@ func (l *Log) takeClock(m jetstream.Msg, of mark) {
 		return
 	}
 	confirmed := max(0, rescind.Millis(binary.BigEndian.Uint64(rest)))
-	l.clocks.received.Store(&diskstore.Clock{Confirmed: confirmed, Trials: string(rest[8:])})
+	l.clocks.received.Store(&durable.Clock{Confirmed: confirmed, Trials: string(rest[8:])})
 }

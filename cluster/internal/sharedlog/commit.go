@@ -14,7 +14,7 @@ import (
 	"rescind"
 	"rescind/internal/recordfmt"
 	"rescind/internal/retry"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // maxInFlight bounds the messages of one commit that wait for an answer.
@@ -26,13 +26,13 @@ const maxInFlight = 16
 //
 // Commit does not store b.Watermarks or b.Forget. A node without a disk learns the other nodes' positions from the
 // stream when it starts.
-func (l *Log) Commit(ctx context.Context, b diskstore.Batch) error {
+func (l *Log) Commit(ctx context.Context, b durable.Batch) error {
 	if err := b.Validate(); err != nil {
 		return err
 	}
 	ctx, done, ok := l.during(ctx)
 	if !ok {
-		return diskstore.ErrClosed
+		return durable.ErrClosed
 	}
 	defer done()
 	if len(b.Records) > 0 || b.Own > l.own.Load() {
@@ -46,7 +46,7 @@ func (l *Log) Commit(ctx context.Context, b diskstore.Batch) error {
 
 // commit publishes b as one or more messages and retries those that fail. The last message carries this node's
 // position, and is sent only after the others are stored.
-func (l *Log) commit(ctx context.Context, b diskstore.Batch) error {
+func (l *Log) commit(ctx context.Context, b durable.Batch) error {
 	s := l.stream.Load()
 	if s == nil {
 		return errors.New("commit before the log was loaded")
@@ -79,7 +79,7 @@ func (l *Log) persistAll(ctx context.Context, s *stream, parts []part, own uint6
 		return err
 	}
 	last := &parts[len(parts)-1]
-	last.at = diskstore.Position{Epoch: l.identity.Epoch, Seq: own}
+	last.at = durable.Position{Epoch: l.identity.Epoch, Seq: own}
 	var group errgroup.Group
 	group.SetLimit(maxInFlight)
 	for rest := parts[:len(parts)-1]; len(rest) > 0; {
@@ -121,7 +121,7 @@ type part struct {
 	bucket   uint64 // 0 for counters
 	number   uint64
 	records  []rescind.Record
-	at       diskstore.Position
+	at       durable.Position
 }
 
 // recordsPerMessage returns how many records keep a message within the size limit.
@@ -162,7 +162,7 @@ func (l *Log) split(records []rescind.Record) (parts []part) {
 // the message ID, so that the stream stores the message only once.
 func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() error) error {
 	e := entry{
-		origin: l.identity.Origin, at: cmp.Or(p.at, diskstore.Position{Epoch: l.identity.Epoch}), number: p.number,
+		origin: l.identity.Origin, at: cmp.Or(p.at, durable.Position{Epoch: l.identity.Epoch}), number: p.number,
 		records: p.records,
 	}
 	m := &nats.Msg{Subject: s.bucketSubject(p.bucket)}

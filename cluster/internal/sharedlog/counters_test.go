@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
@@ -27,7 +27,7 @@ func (m *member) count(t *testing.T, r rescind.Record) {
 	t.Helper()
 	m.merge(r)
 	m.own++
-	if err := m.Commit(t.Context(), diskstore.Batch{Records: []rescind.Record{r}, Own: m.own}); err != nil {
+	if err := m.Commit(t.Context(), durable.Batch{Records: []rescind.Record{r}, Own: m.own}); err != nil {
 		t.Fatal(err)
 	}
 	m.mu.Lock()

@@ -47,7 +47,7 @@
 //	a message cannot be decrypted       it is skipped and counted. Otherwise anybody who may publish to the stream
 //	                                    could keep every node from starting. Acknowledged messages can always be
 //	                                    decrypted, and a wrong key is detected from the stream's metadata
-//	the stream was made for another     Load returns diskstore.ErrOtherCluster
+//	the stream was made for another     Load returns durable.ErrOtherCluster
 //	key or cluster name
 //	the server comes back older, or     Trouble wraps ErrLost; Follow reads again from the beginning, and one
 //	somebody removes messages           of the nodes that run writes back what is missing

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // dropTimeout bounds one Drop.
@@ -22,7 +22,7 @@ const dropTimeout = 20 * time.Second
 func (l *Log) Drop(ctx context.Context, now rescind.Millis) error {
 	ctx, done, ok := l.during(ctx)
 	if !ok {
-		return diskstore.ErrClosed
+		return durable.ErrClosed
 	}
 	defer done()
 	l.noteExpiry(now)

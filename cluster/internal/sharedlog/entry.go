@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // entry is the content of a message of records. Before it is encrypted, it is
@@ -17,8 +17,8 @@ import (
 // records of such an entry are read as legacy records (see takeLegacy).
 type entry struct {
 	origin uint64
-	at     diskstore.Position // the stream has all of origin's records up to this position; unknown if Seq is 0
-	number uint64             // the message's number among origin's record messages; 0 in the first release
+	at     durable.Position // the stream has all of origin's records up to this position; unknown if Seq is 0
+	number uint64           // the message's number among origin's record messages; 0 in the first release
 	// records holds the revocations. Each is encoded with rescind.Record.Append.
 	records []rescind.Record
 }
@@ -61,7 +61,7 @@ func entryOf(b []byte) (e entry, err error) {
 		return e, errEntry
 	}
 	n := func(i int) uint64 { return binary.BigEndian.Uint64(b[1+8*i:]) }
-	e = entry{origin: n(0), at: diskstore.Position{Epoch: n(1), Seq: n(2)}, number: n(3)}
+	e = entry{origin: n(0), at: durable.Position{Epoch: n(1), Seq: n(2)}, number: n(3)}
 	if e.origin == 0 || e.at.Epoch == 0 {
 		return e, errEntry
 	}
@@ -92,9 +92,9 @@ func (e entry) bucket() (bucket uint64, one bool) {
 type mark struct {
 	stream  uint64 // the stream's ID; the mark is invalid in any other stream
 	origin  uint64
-	at      diskstore.Position // the stream has all of origin's records up to this position
-	number  uint64             // the mark's number among origin's marks
-	written []tally            // how many messages origin has written to each unexpired bucket
+	at      durable.Position // the stream has all of origin's records up to this position
+	number  uint64           // the mark's number among origin's marks
+	written []tally          // how many messages origin has written to each unexpired bucket
 }
 
 // tally is the number of messages that a node has written to one expiry bucket. If a mark has maxTallies tallies, the
@@ -127,7 +127,7 @@ func markOf(b []byte) (m mark, err error) {
 		return m, errEntry
 	}
 	n := func(i int) uint64 { return binary.BigEndian.Uint64(b[1+8*i:]) }
-	m = mark{stream: n(0), origin: n(1), at: diskstore.Position{Epoch: n(2), Seq: n(3)}, number: n(4)}
+	m = mark{stream: n(0), origin: n(1), at: durable.Position{Epoch: n(2), Seq: n(3)}, number: n(4)}
 	if m.origin == 0 || m.at.Epoch == 0 || m.number == 0 {
 		return m, errEntry
 	}

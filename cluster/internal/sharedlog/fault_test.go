@@ -14,15 +14,15 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 	"rescind/internal/testing/netfault"
 	"rescind/internal/testing/storetest"
 )
 
-func batch(n uint64) diskstore.Batch {
-	return diskstore.Batch{Records: []rescind.Record{storetest.Record(n, storetest.Far)}, Own: n}
+func batch(n uint64) durable.Batch {
+	return durable.Batch{Records: []rescind.Record{storetest.Record(n, storetest.Far)}, Own: n}
 }
 
 // loaded opens the log and loads it.
@@ -123,7 +123,7 @@ func TestServerDownAndBack(t *testing.T) {
 	go func() { done <- l.Commit(t.Context(), batch(3)) }()
 	fixtures.Eventually(t, "the commit under way", func() bool { return l.counters.batches.Load() == 3 })
 	l.Close()
-	if err := <-done; !errors.Is(err, diskstore.ErrClosed) {
+	if err := <-done; !errors.Is(err, durable.ErrClosed) {
 		t.Errorf("commit: %v", err)
 	}
 }
@@ -165,7 +165,7 @@ func TestFullStream(t *testing.T) {
 	var acked atomic.Uint64
 	go func() {
 		for n := uint64(0); ; n++ {
-			var b diskstore.Batch
+			var b durable.Batch
 			for k := range uint64(20) {
 				b.Records = append(b.Records, storetest.Record(n*20+k, storetest.Far))
 			}
@@ -208,7 +208,7 @@ func TestStrangers(t *testing.T) {
 	js := admin(t, p.url())
 	prefix := l.stream.Load().prefix
 	good := entry{
-		origin: 7, at: diskstore.Position{Epoch: 7}, number: 1, records: []rescind.Record{storetest.Record(9, storetest.Far)},
+		origin: 7, at: durable.Position{Epoch: 7}, number: 1, records: []rescind.Record{storetest.Record(9, storetest.Far)},
 	}.append(nil)
 	for _, m := range []string{
 		"", "noise", "sealed", "sealed\x01", "sealed" + string(good[:len(good)-1]), "sealed\x02" + string(good[1:]),
@@ -272,7 +272,7 @@ func TestWrongStreams(t *testing.T) {
 	first, _ := loaded(t, config(p.url()))
 	other := config(p.url())
 	other.KeyCheck[3]++
-	if err := load(other); !errors.Is(err, diskstore.ErrOtherCluster) {
+	if err := load(other); !errors.Is(err, durable.ErrOtherCluster) {
 		t.Errorf("another key: %v", err)
 	}
 	lazy := config(p.url())
@@ -387,7 +387,7 @@ func TestFollow(t *testing.T) {
 			if asOf <= committed {
 				return false
 			}
-			if len(got) != int(n) || at != (diskstore.Position{Epoch: writer.Identity().Epoch, Seq: n}) {
+			if len(got) != int(n) || at != (durable.Position{Epoch: writer.Identity().Epoch, Seq: n}) {
 				t.Fatalf("as of after commit %d: %d records, position %+v", n, len(got), at)
 			}
 			return true
@@ -418,7 +418,7 @@ func TestThreeServers(t *testing.T) {
 		running.Go(func() {
 			for n := i; ctx.Err() == nil; n += nodes {
 				r := storetest.Record(n, storetest.Far+rescind.Millis(n)*1e5)
-				if l.Commit(ctx, diskstore.Batch{Records: []rescind.Record{r}, Own: n/nodes + 1}) == nil {
+				if l.Commit(ctx, durable.Batch{Records: []rescind.Record{r}, Own: n/nodes + 1}) == nil {
 					mu.Lock()
 					want.Join(r)
 					mu.Unlock()
@@ -462,7 +462,7 @@ func TestThreeServers(t *testing.T) {
 func TestLargeCommit(t *testing.T) {
 	p := newProcess(t, storeDir(t))
 	l, _ := loaded(t, config(p.url()))
-	var b diskstore.Batch
+	var b durable.Batch
 	want := storetest.Set{}
 	for n := range uint64(3*maxRecords + 5) {
 		r := storetest.Record(n, storetest.Far)
@@ -500,10 +500,10 @@ func TestSettingsThatCantWork(t *testing.T) {
 // FuzzEntry checks that an entry decodes to what was encoded, and that nothing else decodes.
 func FuzzEntry(f *testing.F) {
 	f.Add(mark{
-		stream: 9, origin: 1, at: diskstore.Position{Epoch: 2, Seq: 3}, number: 4, written: []tally{{5, 6}},
+		stream: 9, origin: 1, at: durable.Position{Epoch: 2, Seq: 3}, number: 4, written: []tally{{5, 6}},
 	}.append(nil))
 	f.Add(entry{
-		origin: 1, at: diskstore.Position{Epoch: 2}, records: []rescind.Record{storetest.Record(1, storetest.Far)},
+		origin: 1, at: durable.Position{Epoch: 2}, records: []rescind.Record{storetest.Record(1, storetest.Far)},
 	}.append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, err := entryOf(b)

@@ -6,12 +6,12 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 )
 
 func TestGoldenEntries(t *testing.T) {
-	at := diskstore.Position{Epoch: 2, Seq: 3}
+	at := durable.Position{Epoch: 2, Seq: 3}
 	record := rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeSub, 5, 6<<8), IssuedBefore: 7, ExpiresAt: 8}
 	e := entry{origin: 1, at: at, number: 4, records: []rescind.Record{record}}
 	m := mark{stream: 9, origin: 1, at: at, number: 4, written: []tally{{5, 6}}}

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
@@ -15,7 +15,7 @@ func TestHeldIsNotAhead(t *testing.T) {
 	writer, _ := loaded(t, config(p.url()))
 	follow(t, writer, func(rescind.Record) {}, func() {})
 	reader, _ := loaded(t, config(p.url()))
-	bad := make(chan diskstore.Position, 100)
+	bad := make(chan durable.Position, 100)
 	merged := uint64(0)
 	follow(t, reader, func(r rescind.Record) {
 		positions, _ := reader.Held() // as cluster's loop may at this moment
@@ -32,7 +32,7 @@ func TestHeldIsNotAhead(t *testing.T) {
 		_, ok := p[writer.Identity().Origin]
 		return ok
 	})
-	var b diskstore.Batch
+	var b durable.Batch
 	for n := range uint64(1000) {
 		b.Records = append(b.Records, storetest.Record(n, storetest.Far))
 	}

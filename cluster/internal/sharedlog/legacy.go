@@ -11,7 +11,7 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // A stream that holds legacy records (see package recordfmt) has format 2, and any other has format 1.
@@ -32,9 +32,9 @@ func (l *Log) checkFormat(c jetstream.StreamConfig) (subjects []string, err erro
 	format := c.Metadata[formatName]
 	switch {
 	case format != "" && format != legacyFormat:
-		return nil, fmt.Errorf("%w: it has format %.20q, and this release reads 1 and 2", diskstore.ErrFormat, format)
+		return nil, fmt.Errorf("%w: it has format %.20q, and this release reads 1 and 2", durable.ErrFormat, format)
 	case c.Metadata[keyCheckName] != hex.EncodeToString(l.cfg.KeyCheck[:]) && !l.ofFirstRelease(c):
-		return nil, diskstore.ErrOtherCluster
+		return nil, durable.ErrOtherCluster
 	}
 	for _, subject := range c.Subjects {
 		if !strings.HasSuffix(subject, legacySubject) {

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 func streamConfig(t *testing.T, js jetstream.JetStream) jetstream.StreamConfig {
@@ -62,7 +62,7 @@ func TestUnknownFormatIsRefused(t *testing.T) {
 	if _, err := js.UpdateStream(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openLog(t, cfg).Load(t.Context(), 0, func(rescind.Record) {}); !errors.Is(err, diskstore.ErrFormat) {
-		t.Errorf("got %v, want %v", err, diskstore.ErrFormat)
+	if _, err := openLog(t, cfg).Load(t.Context(), 0, func(rescind.Record) {}); !errors.Is(err, durable.ErrFormat) {
+		t.Errorf("got %v, want %v", err, durable.ErrFormat)
 	}
 }

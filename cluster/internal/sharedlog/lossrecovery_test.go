@@ -15,7 +15,7 @@ import (
 
 	"rescind"
 	"rescind/internal/retry"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
@@ -71,7 +71,7 @@ func (m *member) revoke(ctx context.Context, n uint64) error {
 	r := storetest.Record(n, storetest.Far+rescind.Millis(n%3)*rescind.Millis(BucketWidth.Milliseconds()))
 	m.merge(r)
 	m.own++
-	if err := m.Commit(ctx, diskstore.Batch{Records: []rescind.Record{r}, Own: m.own}); err != nil {
+	if err := m.Commit(ctx, durable.Batch{Records: []rescind.Record{r}, Own: m.own}); err != nil {
 		return err
 	}
 	m.mu.Lock()
@@ -284,7 +284,7 @@ func TestIDsOfOthers(t *testing.T) {
 
 	m := &nats.Msg{
 		Subject: s.bucketSubject(bucketOf(storetest.Far)),
-		Data:    plain{}.Seal(entry{origin: 7, at: diskstore.Position{Epoch: 7}, records: batch(99).Records}.append(nil)),
+		Data:    plain{}.Seal(entry{origin: 7, at: durable.Position{Epoch: 7}, records: batch(99).Records}.append(nil)),
 	}
 	for subject, data := range map[string][]byte{m.Subject: []byte("junk"), s.prefix + "r.1": m.Data} {
 		id := newID()
@@ -430,7 +430,7 @@ func TestTenant(t *testing.T) {
 func TestReplayedMarks(t *testing.T) {
 	r := &reader{}
 	r.reset(false)
-	at := func(seq uint64) diskstore.Position { return diskstore.Position{Epoch: 1, Seq: seq} }
+	at := func(seq uint64) durable.Position { return durable.Position{Epoch: 1, Seq: seq} }
 	r.takeMark(mark{origin: 5, at: at(9), number: 3, written: []tally{{1 << 40, 9}}}, 1000, 1)
 	if len(r.positions) != 0 || r.isIntactLocked(1) {
 		t.Errorf("positions %v, whole: %v", r.positions, r.isIntactLocked(1))

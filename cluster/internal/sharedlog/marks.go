@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 const (
@@ -63,7 +63,7 @@ func (l *Log) mark(ctx context.Context, s *stream, n uint64) (seq uint64, err er
 func (l *Log) sealMark(s *stream, n uint64) []byte {
 	l.writing.Lock()
 	m := mark{
-		stream: s.id, origin: l.identity.Origin, at: diskstore.Position{Epoch: l.identity.Epoch, Seq: l.own.Load()},
+		stream: s.id, origin: l.identity.Origin, at: durable.Position{Epoch: l.identity.Epoch, Seq: l.own.Load()},
 		number: n,
 	}
 	l.written.forget(l.reader.expiredBuckets())

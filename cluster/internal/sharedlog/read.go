@@ -16,7 +16,7 @@ import (
 
 	"rescind"
 	"rescind/internal/retry"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/telemetry"
 )
 
@@ -33,8 +33,8 @@ type reader struct {
 	// isLate reports whether a mark that was sent at the given time has taken longer than purgeDelay to come back.
 	isLate func(sentAt time.Duration) bool
 
-	mu         sync.Mutex                    // guards the fields below
-	positions  map[uint64]diskstore.Position // by origin; only if all messages in its last mark were read
+	mu         sync.Mutex                  // guards the fields below
+	positions  map[uint64]durable.Position // by origin; only if all messages in its last mark were read
 	origins    map[uint64]*origin
 	seen       map[uint64]uint64 // how many messages the stream must hold in each bucket
 	counters   counterLog
@@ -67,7 +67,7 @@ func (r *reader) reset(recovering bool) {
 	r.next = 1
 	r.taken.Store(0)
 	r.retired.last.Store(nil)
-	r.positions, r.origins, r.seen = map[uint64]diskstore.Position{}, map[uint64]*origin{}, map[uint64]uint64{}
+	r.positions, r.origins, r.seen = map[uint64]durable.Position{}, map[uint64]*origin{}, map[uint64]uint64{}
 	r.claim, r.claimAt, r.earlier = 0, 0, 0
 	r.counters = counterLog{}
 }
@@ -175,7 +175,7 @@ func (r *reader) takeMark(m mark, at rescind.Millis, self uint64) (news, lost bo
 }
 
 // before reports whether a lies before b.
-func before(a, b diskstore.Position) bool {
+func before(a, b durable.Position) bool {
 	return a.Epoch < b.Epoch || a.Epoch == b.Epoch && a.Seq < b.Seq
 }
 
@@ -210,7 +210,7 @@ const alive = 10 * time.Second
 // Held returns, for each other origin, the position up to which this node has read that origin's records from the log.
 // Everything that those origins acknowledged before asOf, a time on Config.Steady, has been read. A listed origin
 // writes all its records to the log.
-func (l *Log) Held() (positions map[uint64]diskstore.Position, asOf time.Duration) {
+func (l *Log) Held() (positions map[uint64]durable.Position, asOf time.Duration) {
 	l.reader.mu.Lock()
 	defer l.reader.mu.Unlock()
 	return maps.Clone(l.reader.positions), l.reader.asOf
@@ -242,10 +242,10 @@ func (l *Log) Blank() bool {
 // Load yields every record that was acknowledged before the call and has not expired at now. A record that was written
 // several times is yielded several times. Load waits for the servers until ctx ends. yield must not call the Log. The
 // returned watermarks are always nil; use Held instead.
-func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]diskstore.Watermark, error) {
+func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]durable.Watermark, error) {
 	ctx, done, ok := l.during(ctx)
 	if !ok {
-		return nil, diskstore.ErrClosed
+		return nil, durable.ErrClosed
 	}
 	defer done()
 	l.reader.reset(false)

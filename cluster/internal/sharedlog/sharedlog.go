@@ -14,7 +14,7 @@ import (
 	"rescind/internal/identity"
 	"rescind/internal/natsconn"
 	"rescind/internal/rules"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/telemetry"
 )
 
@@ -128,7 +128,7 @@ type Log struct {
 	log      *slog.Logger
 	link     *natsconn.Link
 	js       *natsconn.JetStream
-	identity diskstore.Identity
+	identity durable.Identity
 
 	closed  context.Context // ends with Close
 	close   context.CancelFunc
@@ -172,7 +172,7 @@ func Open(cfg Config) (*Log, error) {
 	}
 	l := &Log{
 		cfg: cfg, log: cfg.Logger, link: link, identity: newIdentity(),
-		published: telemetry.NewHistogram(diskstore.SyncBounds),
+		published: telemetry.NewHistogram(durable.SyncBounds),
 	}
 	l.closed, l.close = context.WithCancel(context.Background())
 	l.written, l.marking = counts{}, make(chan struct{}, 1)
@@ -188,15 +188,15 @@ func Open(cfg Config) (*Log, error) {
 }
 
 // newIdentity generates a new identity for this process run. A node without a disk keeps none across restarts.
-func newIdentity() diskstore.Identity {
+func newIdentity() durable.Identity {
 	key := identity.New()
-	return diskstore.Identity{Origin: key.Origin(), Key: key, Epoch: uint64(max(time.Now().UnixMilli(), 1))}
+	return durable.Identity{Origin: key.Origin(), Key: key, Epoch: uint64(max(time.Now().UnixMilli(), 1))}
 }
 
 // Identity returns this node's identity, which is new in every process run.
-func (l *Log) Identity() diskstore.Identity { return l.identity }
+func (l *Log) Identity() durable.Identity { return l.identity }
 
-// Close aborts calls in progress with diskstore.ErrClosed and disconnects. Committed batches remain durable. Close may
+// Close aborts calls in progress with durable.ErrClosed and disconnects. Committed batches remain durable. Close may
 // be called more than once.
 func (l *Log) Close() error {
 	l.closing.Lock()
@@ -217,15 +217,15 @@ func (l *Log) during(ctx context.Context) (inner context.Context, done func(), o
 	}
 	l.calls.Add(1)
 	inner, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(l.closed, func() { cancel(diskstore.ErrClosed) })
+	stop := context.AfterFunc(l.closed, func() { cancel(durable.ErrClosed) })
 	return inner, func() { stop(); cancel(nil); l.calls.Done() }, true
 }
 
 // Stats returns the counters since Open. Stats.Syncs measures the time from publishing each message to its
 // acknowledgement.
-func (l *Log) Stats() diskstore.Stats {
+func (l *Log) Stats() durable.Stats {
 	_, err := l.Trouble()
-	st := diskstore.Stats{
+	st := durable.Stats{
 		Commits:    l.counters.commits.Load(),
 		Syncs:      l.published.Snapshot(),
 		Skipped:    l.counters.skipped.Load(),

@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind/internal/natsconn"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // stream is an opened stream. Its subjects are
@@ -81,7 +81,7 @@ func (l *Log) open(ctx context.Context) (*stream, error) {
 	}
 	opened, err := l.check(s)
 	if err != nil {
-		if made && !errors.Is(err, diskstore.ErrOtherCluster) {
+		if made && !errors.Is(err, durable.ErrOtherCluster) {
 			l.unmake(ctx)
 		}
 		return nil, fmt.Errorf("the stream %s: %w", l.cfg.Stream, err)
@@ -223,6 +223,6 @@ func (s *stream) markSubject(origin uint64) string { return fmt.Sprintf("%sm.%01
 
 // fatal reports whether err is permanent, so that retrying cannot help.
 func fatal(err error) bool {
-	return errors.Is(err, diskstore.ErrOtherCluster) || errors.Is(err, diskstore.ErrFormat) ||
+	return errors.Is(err, durable.ErrOtherCluster) || errors.Is(err, durable.ErrFormat) ||
 		errors.Is(err, ErrWrongStream) || errors.Is(err, ErrMayNotSync)
 }

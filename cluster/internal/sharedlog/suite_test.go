@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/storetest"
 )
 
@@ -47,7 +47,7 @@ func TestCloseAmidCalls(t *testing.T) {
 		for range 4 {
 			calling.Go(func() {
 				for range 200 {
-					if err := l.Commit(t.Context(), diskstore.Batch{}); err != nil && !errors.Is(err, diskstore.ErrClosed) {
+					if err := l.Commit(t.Context(), durable.Batch{}); err != nil && !errors.Is(err, durable.ErrClosed) {
 						t.Error(err)
 					}
 				}

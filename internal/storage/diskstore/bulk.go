@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"rescind"
+	"rescind/internal/storage/durable"
 )
 
 // This file speeds up large commits, such as those of a joining member that downloads a snapshot.
@@ -38,11 +39,11 @@ func (s *sorter) inKeyOrder(records []rescind.Record) iter.Seq[rescind.Record] {
 			return
 		}
 		order := s.order(records)
-		last := records[order[0]%MaxBatch]
+		last := records[order[0]%durable.MaxBatch]
 		var fetched [128]rescind.Record // filled in a separate loop, so that the cache misses overlap
 		for part := range slices.Chunk(order, len(fetched)) {
 			for i, at := range part {
-				fetched[i] = records[at%MaxBatch]
+				fetched[i] = records[at%durable.MaxBatch]
 			}
 			for _, r := range fetched[:len(part)] {
 				if r.Digest == last.Digest && bucketOf(r.ExpiresAt) == bucketOf(last.ExpiresAt) {
@@ -61,9 +62,9 @@ func (s *sorter) inKeyOrder(records []rescind.Record) iter.Seq[rescind.Record] {
 func (s *sorter) order(records []rescind.Record) []uint64 {
 	s.memory = slices.Grow(s.memory, 2*len(records))
 	order := roughOrder(records, s.memory[:2*len(records)])
-	byKey := func(a, b uint64) int { return compareKeys(records[a%MaxBatch], records[b%MaxBatch]) }
+	byKey := func(a, b uint64) int { return compareKeys(records[a%durable.MaxBatch], records[b%durable.MaxBatch]) }
 	for from, to := 0, 1; from < len(order); from, to = to, to+1 {
-		for to < len(order) && order[to]/MaxBatch == order[from]/MaxBatch {
+		for to < len(order) && order[to]/durable.MaxBatch == order[from]/durable.MaxBatch {
 			to++
 		}
 		if to-from > 1 {
@@ -94,9 +95,9 @@ func roughOrder(records []rescind.Record, memory []uint64) []uint64 {
 	bucketBits := uint(bits.Len64(last - first))
 	for i := range records {
 		key := (bucketOf(records[i].ExpiresAt)-first)<<(64-bucketBits) | records[i].Digest.Hi>>bucketBits
-		keys[i] = key/MaxBatch*MaxBatch + uint64(i)
+		keys[i] = key/durable.MaxBatch*durable.MaxBatch + uint64(i)
 	}
-	for shift := bits.Len(MaxBatch - 1); shift < 64; shift += bits.Len(digit - 1) {
+	for shift := bits.Len(durable.MaxBatch - 1); shift < 64; shift += bits.Len(digit - 1) {
 		var next [digit + 1]int // where the next key with each digit goes
 		for _, k := range keys {
 			next[k>>shift%digit+1]++

@@ -12,23 +12,7 @@ import (
 	"rescind"
 )
 
-// Clock is the stored state of the clock that decides when records expire. It keeps a node that starts with a wall
-// clock far in the future from treating its records as expired. A new data directory has the zero value.
-type Clock struct {
-	// Confirmed is the time up to which records in memory have expired.
-	Confirmed rescind.Millis
-
-	// Waiting is a pending cutoff: records on disk that expire by then are deleted after a waiting period. Waited is how
-	// long the node has run since that period began.
-	Waiting rescind.Millis
-	Waited  time.Duration
-
-	// Trials encodes the forward jumps of the wall clock that the node does not trust yet. The store does not interpret
-	// it.
-	Trials string
-}
-
-func (c Clock) append(b []byte) []byte {
+func appendClock(b []byte, c Clock) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Confirmed))
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Waiting))
 	return binary.BigEndian.AppendUint64(b, uint64(c.Waited))
@@ -88,7 +72,7 @@ func (s *Store) KeepClock(c Clock) error {
 	s.measureSpace() // done here because KeepClock runs every minute and may block on the disk
 	return s.shared(func() error {
 		return s.write("store the clock", func(b *pebble.Batch) error {
-			clock := c.append(nil)
+			clock := appendClock(nil, c)
 			return errors.Join(b.Set(keyClock, clock, nil), b.Set(keyTrials, append(clock, c.Trials...), nil))
 		}, pebble.Sync)
 	})

@@ -26,7 +26,7 @@ func TestTrialsAcrossADowngrade(t *testing.T) {
 		t.Errorf("the clock has %d bytes (%v); older versions refuse any length but 24", len(b), err)
 	}
 	older := Clock{Confirmed: 4}
-	if err := s.db.Set(keyClock, older.append(nil), pebble.Sync); err != nil {
+	if err := s.db.Set(keyClock, appendClock(nil, older), pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := s.Clock(); got != older || err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"rescind/internal/storage/durable"
 	"rescind/internal/telemetry"
 )
 
@@ -87,7 +88,7 @@ const mergeCategory = "pebble-compaction"
 func newFailStopFS(disk vfs.FS, dir string, onTrip func(error)) *failStopFS {
 	f := &failStopFS{
 		FS: disk, onTrip: onTrip, scratch: vfs.NewMem(), released: make(chan struct{}), giveUp: make(chan struct{}),
-		syncs: telemetry.NewHistogram(SyncBounds),
+		syncs: telemetry.NewHistogram(durable.SyncBounds),
 	}
 	if err := f.scratch.MkdirAll(dir, 0o700); err != nil {
 		f.trip(err) // cannot happen on an in-memory file system

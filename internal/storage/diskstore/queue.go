@@ -7,6 +7,8 @@ import (
 	"regexp"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"rescind/internal/storage/durable"
 )
 
 // MaxQueued bounds the value of an entry of a queue, in bytes.
@@ -30,8 +32,8 @@ func queueKey(queue string, seq uint64) []byte {
 // Enqueue makes entries durable, all or none of them; its errors are those of
 // Commit.
 func (s *Store) Enqueue(entries []Queued) error {
-	if len(entries) > MaxBatch {
-		return fmt.Errorf("enqueue %d entries; %d are allowed", len(entries), MaxBatch)
+	if len(entries) > durable.MaxBatch {
+		return fmt.Errorf("enqueue %d entries; %d are allowed", len(entries), durable.MaxBatch)
 	}
 	for _, e := range entries {
 		if !queueNames.MatchString(e.Queue) || len(e.Value) > MaxQueued {

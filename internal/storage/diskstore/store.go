@@ -20,23 +20,9 @@ var (
 	// ErrLocked means that another process, or another Store in this process, has the data directory open.
 	ErrLocked = errors.New("the data directory is in use by another process")
 
-	// ErrOtherCluster means that the data was stored under another cluster name or key. Digests depend on both, so the
-	// stored records would never match a token.
-	ErrOtherCluster = errors.New("the stored revocations belong to another cluster name or cluster key; " +
-		"start the node with the name and the key that they were stored under")
-
-	// ErrFormat means that the data was written in a format that this release cannot read.
-	ErrFormat = errors.New("the data was written by another version of the software; keep it, and run that version")
-
 	// ErrCorrupt means that the data on disk is damaged. To recover, start the node with an empty data directory: it gets
 	// a new identity and loads the revocations from its peers.
 	ErrCorrupt = errors.New("the data directory is damaged")
-
-	// ErrFailed means that a write has failed. The store refuses all further writes until a restart.
-	ErrFailed = errors.New("the store has failed")
-
-	// ErrClosed: the store was used after Close.
-	ErrClosed = errors.New("the store is closed")
 )
 
 // Options configures Open.

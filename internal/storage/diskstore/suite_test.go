@@ -10,17 +10,18 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/storetest"
 )
 
 // disk is a store as the suite knows it.
 type disk struct{ *diskstore.Store }
 
-func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Record)) ([]diskstore.Watermark, error) {
+func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Record)) ([]durable.Watermark, error) {
 	return d.Store.Load(now, yield)
 }
-func (d disk) Commit(_ context.Context, b diskstore.Batch) error { return d.Store.Commit(b) }
-func (d disk) Drop(_ context.Context, now rescind.Millis) error  { return d.Store.Drop(now) }
+func (d disk) Commit(_ context.Context, b durable.Batch) error  { return d.Store.Commit(b) }
+func (d disk) Drop(_ context.Context, now rescind.Millis) error { return d.Store.Drop(now) }
 
 // dataDir is a data directory on a disk whose power can be cut.
 type dataDir struct {

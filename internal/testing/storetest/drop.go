@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // dropAgainstAMap compares the store with a plain map of everything ever committed, while the clock moves forwards and
@@ -26,7 +26,7 @@ func dropAgainstAMap(t *testing.T, b Backend) {
 				now+rescind.Millis(rapid.Int64Range(-6*width, 6*width).Draw(t, "expires")))
 			r.IssuedBefore = now + rescind.Millis(rapid.Int64Range(-9, 9).Draw(t, "issued"))
 			model.Join(r) // as callers must: a store may join within a bucket only
-			Commit(t, s, diskstore.Batch{Records: []rescind.Record{model[r.Digest]}})
+			Commit(t, s, durable.Batch{Records: []rescind.Record{model[r.Digest]}})
 			now += rescind.Millis(rapid.Int64Range(-2*width, 4*width).Draw(t, "step"))
 			latest = max(latest, now)
 			if err := s.Drop(context.Background(), now); err != nil {
@@ -80,7 +80,7 @@ func dropAtTheBorder(t *testing.T, b Backend) {
 	last := width*1000 - 1 // of its bucket
 	p := b.New(t)
 	s, _ := Open(t, p)
-	Commit(t, s, diskstore.Batch{Records: []rescind.Record{Record(1, last), Record(2, last-width+1), Record(3, last+1)}})
+	Commit(t, s, durable.Batch{Records: []rescind.Record{Record(1, last), Record(2, last-width+1), Record(3, last+1)}})
 	for _, c := range []struct {
 		now  rescind.Millis
 		want int

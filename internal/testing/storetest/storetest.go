@@ -13,16 +13,16 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
-	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
 // Store is what both offer.
 type Store interface {
-	Identity() diskstore.Identity
-	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]diskstore.Watermark, error)
-	Commit(ctx context.Context, b diskstore.Batch) error
+	Identity() durable.Identity
+	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]durable.Watermark, error)
+	Commit(ctx context.Context, b durable.Batch) error
 	Drop(ctx context.Context, now rescind.Millis) error
-	Stats() diskstore.Stats
+	Stats() durable.Stats
 	Close() error
 }
 
@@ -99,7 +99,7 @@ func Open(t T, p Place) (Store, Set) {
 }
 
 // Commit makes b durable.
-func Commit(t T, s Store, b diskstore.Batch) {
+func Commit(t T, s Store, b durable.Batch) {
 	t.Helper()
 	if err := s.Commit(context.Background(), b); err != nil {
 		t.Fatal(err)
@@ -134,7 +134,7 @@ func committedSurvivesCrashes(t *testing.T, b Backend) {
 		for own := range uint64(rng.IntN(20)) {
 			r := Record(rng.Uint64N(100), Far+rescind.Millis(rng.Int64N(1e7)))
 			r.IssuedBefore = rescind.Millis(rng.Int64N(1e12))
-			Commit(t, s, diskstore.Batch{Records: []rescind.Record{r}, Own: own + 1})
+			Commit(t, s, durable.Batch{Records: []rescind.Record{r}, Own: own + 1})
 			want.Join(r)
 		}
 		p.Crash(t)
@@ -157,7 +157,7 @@ func crashAmidCommits(t *testing.T, b Backend) {
 			done.Go(func() {
 				for i := range uint64(1000) {
 					n := w*1000 + i
-					var batch diskstore.Batch
+					var batch durable.Batch
 					for k := range uint64(perBatch) {
 						batch.Records = append(batch.Records, Record(n*perBatch+k, Far))
 					}
@@ -211,7 +211,7 @@ func commitsOfOneDigestJoin(t *testing.T, b Backend) {
 				r := Record(1, Far+rescind.Millis(i*8+w))
 				r.IssuedBefore = rescind.Millis(1000 - i*8 - w)
 				if err := s.Commit(context.Background(),
-					diskstore.Batch{Records: []rescind.Record{r}, Own: uint64(1 + i*8 + w)}); err != nil {
+					durable.Batch{Records: []rescind.Record{r}, Own: uint64(1 + i*8 + w)}); err != nil {
 					t.Error(err)
 				}
 			}
@@ -238,16 +238,16 @@ func badBatchesAreRefused(t *testing.T, b Backend) {
 		"expires":   {Digest: good.Digest, ExpiresAt: -1},
 		"issued":    {Digest: good.Digest, IssuedBefore: -1, ExpiresAt: Far},
 	} {
-		err := s.Commit(context.Background(), diskstore.Batch{Records: []rescind.Record{good, r}})
-		if err == nil || errors.Is(err, diskstore.ErrFailed) {
+		err := s.Commit(context.Background(), durable.Batch{Records: []rescind.Record{good, r}})
+		if err == nil || errors.Is(err, durable.ErrFailed) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := s.Commit(context.Background(), diskstore.Batch{Forget: make([]uint64, diskstore.MaxBatch+1)}); err == nil ||
-		errors.Is(err, diskstore.ErrFailed) {
+	if err := s.Commit(context.Background(), durable.Batch{Forget: make([]uint64, durable.MaxBatch+1)}); err == nil ||
+		errors.Is(err, durable.ErrFailed) {
 		t.Errorf("too large: %v", err)
 	}
-	Commit(t, s, diskstore.Batch{Records: []rescind.Record{Record(2, rescind.Ever)}})
+	Commit(t, s, durable.Batch{Records: []rescind.Record{Record(2, rescind.Ever)}})
 	p.Crash(t)
 	if _, got := Open(t, p); len(got) != 1 {
 		t.Errorf("%v; want the one good record", got)
@@ -266,7 +266,7 @@ func epochsAreUnused(t *testing.T, b Backend) {
 			t.Errorf("life %d has identity %+v", i, id)
 		}
 		seen[life{id.Origin, id.Epoch}] = true
-		Commit(t, s, diskstore.Batch{Records: []rescind.Record{Record(uint64(i), Far)}, Own: 1})
+		Commit(t, s, durable.Batch{Records: []rescind.Record{Record(uint64(i), Far)}, Own: 1})
 		if i%2 == 0 {
 			p.Crash(t)
 		} else if err := s.Close(); err != nil {
@@ -277,15 +277,15 @@ func epochsAreUnused(t *testing.T, b Backend) {
 
 func closed(t *testing.T, b Backend) {
 	s, _ := Open(t, b.New(t))
-	Commit(t, s, diskstore.Batch{Records: []rescind.Record{Record(1, Far)}})
+	Commit(t, s, durable.Batch{Records: []rescind.Record{Record(1, Far)}})
 	if err := errors.Join(s.Close(), s.Close()); err != nil {
 		t.Error(err)
 	}
 	_, err := s.Load(context.Background(), 0, func(rescind.Record) {})
 	for what, err := range map[string]error{
-		"commit": s.Commit(context.Background(), diskstore.Batch{}), "drop": s.Drop(context.Background(), Far), "load": err,
+		"commit": s.Commit(context.Background(), durable.Batch{}), "drop": s.Drop(context.Background(), Far), "load": err,
 	} {
-		if !errors.Is(err, diskstore.ErrClosed) {
+		if !errors.Is(err, durable.ErrClosed) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

@@ -1,0 +1,21 @@
+//go:build rescind_nodisk
+
+package auto
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"rescind/httpapi/ssf"
+)
+
+func TestNoDiskRefusesADataDirectory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "data")
+	expectError(t, openWith(t.Context(), app, "RESCIND_DATA_DIR="+dir), dir, "rescind_nodisk")
+	_, err := ssf.OpenLog(dir, quiet)
+	expectError(t, err, dir, "rescind_nodisk")
+	if _, err := os.Stat(dir); err == nil {
+		t.Error("the refused data directory was created")
+	}
+}
