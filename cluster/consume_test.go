@@ -31,6 +31,18 @@ func mustConsume(t *testing.T, n *Node, token rescind.Token, mode rescind.Mode) 
 	}
 }
 
+// consumeStrictly presents a token until the store decides, since a busy machine can exceed any timeout. mayHaveWon
+// reports that an attempt ended with an unknown outcome, and may be the use to which a later attempt lost.
+func consumeStrictly(t *testing.T, n *Node, token rescind.Token) (mayHaveWon bool, err error) {
+	fixtures.Poll(func() bool {
+		err = n.Consume(t.Context(), token, rescind.Strict)
+		undecided := errors.Is(err, rescind.ErrUndecided)
+		mayHaveWon = mayHaveWon || undecided && !errors.Is(err, rescind.ErrNotConsumed)
+		return !undecided
+	})
+	return mayHaveWon, err
+}
+
 func refuses(t *testing.T, n *Node, token rescind.Token, mode rescind.Mode, want error) {
 	t.Helper()
 	if err := n.Consume(t.Context(), token, mode); !errors.Is(err, want) {
@@ -269,13 +281,27 @@ func strictRig(t *testing.T, nodes int) *rig {
 // All requests arrive at once, so most of them pass the limit while the others still wait for JetStream.
 func TestStrictUsesLeaveCapacityForLogouts(t *testing.T) {
 	t.Parallel()
-	n := strictRig(t, 2).nodes[0]
+	r := strictRig(t, 2)
+	n := r.nodes[0]
+	var answerLost sync.Map
+	firstUse := func(id string) error {
+		mayHaveWon, err := consumeStrictly(t, n, oneTimeToken(id))
+		if mayHaveWon {
+			answerLost.Store(id, true)
+		}
+		if _, lost := answerLost.Load(id); lost && errors.Is(err, rescind.ErrConsumed) {
+			return nil
+		}
+		return err
+	}
 	n.set.SetLimits(20, 0)
-	mustConsume(t, n, oneTimeToken("first"), rescind.Strict)
+	if err := firstUse("first"); err != nil {
+		t.Fatal(err)
+	}
 	var wg sync.WaitGroup
 	errs := make([]error, 40)
 	for i := range errs {
-		wg.Go(func() { errs[i] = n.Consume(t.Context(), oneTimeToken(fmt.Sprint(i)), rescind.Strict) })
+		wg.Go(func() { errs[i] = firstUse(fmt.Sprint(i)) })
 	}
 	wg.Wait()
 	if _, err := n.Revoke(t.Context(), logoutOf("t"), rescind.AckLocal); err != nil {
@@ -285,11 +311,13 @@ func TestStrictUsesLeaveCapacityForLogouts(t *testing.T) {
 	n.set.SetLimits(100, 0)
 	for i, err := range errs {
 		if errors.Is(err, rescind.ErrFull) { // The refusal has not consumed the token.
-			mustConsume(t, n, oneTimeToken(fmt.Sprint(i)), rescind.Strict)
-		} else if err != nil {
+			err = firstUse(fmt.Sprint(i))
+		}
+		if err != nil {
 			t.Error(err)
 		}
 	}
+	r.stop(1) // An anti-entropy round would bring the swept records back.
 	if sweepIn(n, 2*time.Hour); n.set.Len() != 1 {
 		t.Fatalf("%d records remain, want the logout", n.set.Len())
 	}
@@ -301,16 +329,17 @@ func TestStrictHasOneWinner(t *testing.T) {
 	t.Parallel()
 	r := strictRig(t, 3)
 	const tokens = 20
-	won := make([]int, tokens)
+	won, answerLost := make([]int, tokens), make([]bool, tokens)
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for i := range tokens {
 		token := oneTimeToken(string(rune('a' + i)))
 		for _, n := range r.nodes {
 			wg.Go(func() {
-				err := n.Consume(t.Context(), token, rescind.Strict)
+				mayHaveWon, err := consumeStrictly(t, n, token)
 				mu.Lock()
 				defer mu.Unlock()
+				answerLost[i] = answerLost[i] || mayHaveWon
 				if err == nil {
 					won[i]++
 				} else if !errors.Is(err, rescind.ErrConsumed) {
@@ -321,7 +350,7 @@ func TestStrictHasOneWinner(t *testing.T) {
 	}
 	wg.Wait()
 	for i, w := range won {
-		if w != 1 {
+		if w > 1 || w == 0 && !answerLost[i] {
 			t.Errorf("token %d has %d winners", i, w)
 		}
 	}

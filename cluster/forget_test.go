@@ -3,6 +3,7 @@ package cluster
 import (
 	"testing"
 
+	"rescind"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -10,6 +11,9 @@ import (
 func TestForgetTakesEffectBeforeItReturns(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2, true, false)
+	// A node stores an idle peer only after a delay, but stores a writer before it acknowledges the record.
+	r.revoke(1, "stored", rescind.AckLocal)
+	fixtures.Eventually(t, "n0 has stored n1", func() bool { return r.nodes[1].state.members()[0].Acked > 0 })
 	r.stop(0) // n0 stops first, so it never learns that n1 has left
 	r.stop(1)
 	n := r.start(0)

@@ -7,11 +7,27 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )
+
+// whileInTouch returns a result of observe from a time at which n reached all its peers. Only reachable peers vote on a
+// clock, and a busy machine can make any peer unreachable for a moment.
+func (r *rig) whileInTouch(n *Node, observe func() bool) (result bool) {
+	r.t.Helper()
+	inTouch := func() bool { return n.state.latest().live == len(r.nodes)-1 }
+	fixtures.Eventually(r.t, "all peers are reachable", func() bool {
+		if !inTouch() {
+			return false
+		}
+		result = observe()
+		return inTouch()
+	})
+	return result
+}
 
 // A node whose clock jumps by a day soon distrusts its clock. It finds no token valid, and still refuses those that it
 // knows to be revoked. It recovers once the clock is right. The other nodes never distrust their clocks.
@@ -23,38 +39,46 @@ func TestClockInDoubt(t *testing.T) {
 			c.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		}
 	})
-	if _, err := r.nodes[0].Revoke(t.Context(), rescind.Revocation{
-		Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "gone"},
-	}, rescind.AckAll); err != nil {
-		t.Fatal(err)
-	}
+	r.revoke(0, "gone", rescind.AckLocal)
+	r.refused("gone")
 	n, everywhere := r.nodes[2], rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: iss, ID: "alice"}}
 	if !n.KnowsTime() || n.Check(tokenOf("x")) != rescind.Valid {
 		t.Fatal("a clock that agrees is doubted")
 	}
+	isRefused := func(rev rescind.Revocation) bool {
+		_, err := n.Revoke(t.Context(), rev, rescind.AckLocal)
+		return errors.Is(err, rescind.ErrNotReady)
+	}
 	for _, by := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
-		ahead.Store(int64(by))
-		if n.KnowsTime() {
+		// The loop publishes a view after the command, before the core has read the clock again.
+		if err := n.loop.do(t.Context(), func(*gossip.Core) error { ahead.Store(int64(by)); return nil }); err != nil {
+			t.Fatal(err)
+		}
+		if r.whileInTouch(n, n.KnowsTime) {
 			t.Errorf("%v: right after the jump the clock is relied upon", by)
 		}
-		if _, err := n.Revoke(t.Context(), everywhere, rescind.AckLocal); !errors.Is(err, rescind.ErrNotReady) {
-			t.Errorf("%v: right after the jump a revocation of all tokens until now is accepted: %v", by, err)
+		if !r.whileInTouch(n, func() bool { return isRefused(everywhere) }) {
+			t.Errorf("%v: right after the jump a revocation of all tokens until now is not refused as unready", by)
 		}
 		fixtures.Eventually(t, "doubt", func() bool {
 			return n.Check(tokenOf("x")) == rescind.Unknown && !n.Status().Ready && Has(n.Status().Reasons, ReasonClockOff)
 		})
-		throughout(t, time.Second, func() {
-			if n.KnowsTime() || n.Check(tokenOf("x")) != rescind.Unknown || n.Check(tokenOf("gone")) != rescind.Revoked {
+		// The doubt must outlast a new comparison of the clocks, which comes with the echo of a later heartbeat.
+		doubted, other := steady(), r.nodes[0]
+		fixtures.Eventually(t, "the clocks are compared again", func() bool {
+			compared := n.state.latest().lastEcho > doubted && other.state.latest().asOf > doubted
+			if !r.whileInTouch(n, func() bool {
+				return !n.KnowsTime() && n.Check(tokenOf("x")) == rescind.Unknown && n.Check(tokenOf("gone")) == rescind.Revoked
+			}) {
 				t.Fatalf("%v: the clock is relied upon, or what is revoked is not", by)
 			}
-			if !r.nodes[0].KnowsTime() || r.nodes[0].Check(tokenOf("x")) != rescind.Valid {
+			if !r.whileInTouch(other, func() bool { return other.KnowsTime() && other.Check(tokenOf("x")) == rescind.Valid }) {
 				t.Fatalf("%v: one of two clocks that agree is doubted", by)
 			}
+			return compared
 		})
-		if _, err := n.Revoke(t.Context(), rescind.Revocation{
-			Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "y"},
-		}, rescind.AckLocal); !errors.Is(err, rescind.ErrNotReady) {
-			t.Errorf("%v: a revocation is accepted: %v", by, err)
+		if !r.whileInTouch(n, func() bool { return isRefused(logoutOf("y")) }) {
+			t.Errorf("%v: a revocation is not refused as unready", by)
 		}
 		ahead.Store(0)
 		fixtures.Eventually(t, "trust", func() bool {

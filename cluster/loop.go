@@ -62,6 +62,10 @@ type loop struct {
 	lastLimits  time.Duration // The last time at which the core was given the message size limits.
 	batch       []proposal    // New records to pass to the core. It is empty between loop iterations.
 
+	// wallAhead is the wall clock minus the monotonic clock, read just before the core last got the time. A view with a
+	// later reading would hide a jump of the clock that the core has not yet compared with the peers' clocks.
+	wallAhead time.Duration
+
 	proposed []rescind.Record // Records that the core has taken, and that processReady has not yet given to the feed.
 }
 
@@ -97,6 +101,7 @@ func signal(ch chan<- struct{}) {
 
 // start creates the core from the stored state, and publishes the first view.
 func (l *loop) start(stored storedState, set *filter.Set, log *slog.Logger) (err error) {
+	l.wallAhead = l.state.wallAhead()
 	id := l.store.Identity()
 	if !l.state.traits.hasPeers {
 		// Do not sign heartbeats. No peer checks the signatures, and signing would dominate an idle node's CPU use.
@@ -222,6 +227,7 @@ func (l *loop) tick() error {
 	if m, ok := l.mode.(*memoryMode); ok {
 		m.inform(l.core, now)
 	}
+	l.wallAhead = l.state.wallAhead()
 	l.core.Tick(now, l.state.nowMillis())
 	l.publish()
 	switch {
@@ -248,7 +254,7 @@ func (l *loop) tick() error {
 // publish makes a new snapshot of the protocol's state (a view) visible to other goroutines. It also periodically
 // updates the core's message size limits, so that the core builds no message that the transports cannot carry.
 func (l *loop) publish() {
-	v := l.publisher.publish(l.core)
+	v := l.publisher.publish(l.core, l.wallAhead)
 	if v.at < l.lastLimits+limitsEvery {
 		return
 	}

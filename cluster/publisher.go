@@ -37,11 +37,11 @@ type publisher struct {
 // publish takes a snapshot (view) of the protocol core, makes it visible to other goroutines, and returns it. The
 // snapshot claims that this node has every record that the core has delivered, so the caller must first merge those
 // records into the revocation set.
-func (p *publisher) publish(core *gossip.Core) *view {
+func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	now, standalone := steady(), !p.state.traits.hasPeers
 	p.monitor.sampleStaleness(now)
 	v := &view{
-		at: now, wallAhead: p.state.wallAhead(), members: core.Members(now), durable: core.Durable(),
+		at: now, wallAhead: wallAhead, members: core.Members(now), durable: core.Durable(),
 		synced: standalone || core.Synced(), metPeer: core.Met(), counted: core.Counted(), clusterID: core.Identity(),
 		count: core.Decisions(),
 	}

@@ -127,7 +127,7 @@ func (l *lifecycle) endReasons() []Reason {
 // are on the monotonic clock.
 type view struct {
 	at        time.Duration // The time at which the view was made.
-	wallAhead time.Duration // The wall clock minus the monotonic clock when the view was made.
+	wallAhead time.Duration // The wall clock minus the monotonic clock at the core's last tick.
 
 	clusterID string
 	members   []gossip.Member

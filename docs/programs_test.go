@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -21,9 +22,13 @@ func TestProgramsCompile(t *testing.T) {
 					t.Fatal(err)
 				}
 				// The go command resolves the file's imports in the module of its working directory.
-				build := exec.CommandContext(t.Context(), "go", "build", "-o", os.DevNull, file)
+				// "list -export" compiles without linking, which takes seconds and would only find a missing main.
+				build := exec.CommandContext(t.Context(), "go", "list", "-export", file)
 				if out, err := build.CombinedOutput(); err != nil {
 					t.Errorf("the code does not compile: %v\n%s", err, out)
+				}
+				if strings.Contains(source, "package main\n") && !strings.Contains(source, "\nfunc main() {") {
+					t.Error("the program has no function main")
 				}
 			}
 		})
