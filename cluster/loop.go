@@ -58,6 +58,7 @@ type loop struct {
 	core        *gossip.Core
 	commitTimer *time.Timer   // This timer fires when a delayed write to the storage is due.
 	tickTimer   *time.Timer   // This timer fires when the next tick is due.
+	tickAt      time.Duration // The time at which tickTimer fires.
 	lastTick    time.Duration // The time of the last tick.
 	lastLimits  time.Duration // The last time at which the core was given the message size limits.
 	batch       []proposal    // New records to pass to the core. It is empty between loop iterations.
@@ -167,6 +168,7 @@ func (l *loop) handleEvents(ctx context.Context) error {
 		if l.core.Full() {
 			proposals = nil // Apply backpressure until the storage has caught up.
 		}
+		onlyRecords := false // The event has only added or acknowledged records.
 		select {
 		case <-ctx.Done():
 			l.core.Leave()
@@ -176,11 +178,12 @@ func (l *loop) handleEvents(ctx context.Context) error {
 			l.batch = append(l.batch, p)
 			l.takeProposals()
 			l.proposeBatch()
+			onlyRecords = true
 		case <-l.writer.wantsAcks:
 			l.core.RequestAcks()
 		case m := <-l.network.inbox.messages:
 			l.stepDeferred() // They arrived earlier.
-			l.step(m)
+			onlyRecords = l.step(m)
 		case r := <-l.readers.done:
 			r.deliver()
 		case err := <-l.committer.results:
@@ -200,10 +203,30 @@ func (l *loop) handleEvents(ctx context.Context) error {
 		case <-l.tickTimer.C:
 		}
 		l.processReady()
+		if onlyRecords && l.postponeTick() {
+			continue
+		}
 		if err := l.tick(); err != nil {
 			return err
 		}
 	}
+}
+
+// postponeTick lets a replica in memory leave its next tick to the core's own deadline, and reports whether it did.
+// Every replica acknowledges every logout, and a tick would cost more than the acknowledgement.
+func (l *loop) postponeTick() bool {
+	if !l.state.traits.inMemory || !l.life.isReady() || l.life.isClosing() {
+		return false
+	}
+	if next := l.core.Next(); next < l.tickAt {
+		l.setTickTimer(next)
+	}
+	return true
+}
+
+func (l *loop) setTickTimer(at time.Duration) {
+	l.tickAt = at
+	l.tickTimer.Reset(at - steady())
 }
 
 // tick advances the core's time and publishes a new view. The loop calls it after every event, but tick does its work
@@ -215,7 +238,7 @@ func (l *loop) tick() error {
 		if l.life.isReady() {
 			next = max(next, min(l.core.Next(), l.lastTick+publishWithin))
 		}
-		l.tickTimer.Reset(next - now)
+		l.setTickTimer(next)
 		return nil
 	}
 	if l.stepDeferred() {
@@ -247,7 +270,7 @@ func (l *loop) tick() error {
 	} else if !l.state.traits.hasPeers && !l.feed.enabled() {
 		next = now + time.Second // No peer or follower waits for this node's heartbeats.
 	}
-	l.tickTimer.Reset(next - now)
+	l.setTickTimer(next)
 	return nil
 }
 
@@ -365,19 +388,26 @@ func (l *loop) proposeBatch() {
 	l.batch = slices.Delete(l.batch, 0, len(l.batch))
 }
 
-// step passes the message m to the core, followed by up to maxPerTurn more messages that are waiting in the inbox.
-func (l *loop) step(m arrival) {
+// step passes the message m to the core, followed by up to maxPerTurn more messages that are waiting in the inbox. It
+// reports whether all of them were batches or acknowledgements.
+func (l *loop) step(m arrival) (onlyRecords bool) {
+	onlyRecords = true
 	now, inbox := steady(), l.network.inbox
 	for i := 0; ; i++ {
 		inbox.release(m)
 		l.core.Step(now, m.Message)
+		switch m.Body.(type) {
+		case *gossip.Batch, *gossip.Ack:
+		default:
+			onlyRecords = false
+		}
 		if i == maxPerTurn {
-			return
+			return onlyRecords
 		}
 		select {
 		case m = <-inbox.messages:
 		default:
-			return
+			return onlyRecords
 		}
 	}
 }
@@ -415,8 +445,8 @@ func (l *loop) processReady() {
 	for _, out := range r.Send {
 		l.network.send(out, l.state.latest().live)
 	}
-	if l.state.traits.inMemory && len(r.Send) > 0 {
-		runtime.Gosched() // Let the transports send before the loop does its bookkeeping.
+	if l.state.traits.inMemory && len(r.Send) > 0 && r.Send[0].To == 0 {
+		runtime.Gosched() // Let the transports broadcast before the loop does its bookkeeping.
 	}
 	if r.Commit != nil && !l.state.traits.inMemory {
 		// If only one caller of Revoke is waiting, yield so that the transports send before the disk write starts. Sending

@@ -77,6 +77,7 @@ func (r *Reader) sender() netip.AddrPort {
 // the spare whenever that is full too. The kernel bounds the datagrams that wait for each host.
 type Writer struct {
 	local *net.UDPAddr
+	raw   syscall.RawConn
 	conn  *ipv4.PacketConn // Its WriteBatch works for both address families.
 
 	mu    sync.Mutex // mu guards the fields below.
@@ -86,11 +87,15 @@ type Writer struct {
 
 // NewWriter returns a Writer for conn. The caller must close conn, and then the Writer.
 func NewWriter(conn *net.UDPConn) *Writer {
-	return &Writer{local: &net.UDPAddr{IP: conn.LocalAddr().(*net.UDPAddr).IP}, conn: ipv4.NewPacketConn(conn)}
+	raw, _ := conn.SyscallConn() // It fails only if conn is nil.
+	return &Writer{local: &net.UDPAddr{IP: conn.LocalAddr().(*net.UDPAddr).IP}, raw: raw, conn: ipv4.NewPacketConn(conn)}
 }
 
 // WriteAll sends msg to each address, and calls failed for each write that fails. failed must not use the Writer.
 func (w *Writer) WriteAll(msg []byte, to []netip.AddrPort, failed func(netip.AddrPort, error)) {
+	if len(to) == 1 && to[0].Addr().Is4() && w.tryWrite(msg, to[0]) {
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	buffers := [][]byte{msg}
@@ -110,6 +115,20 @@ func (w *Writer) WriteAll(msg []byte, to []netip.AddrPort, failed func(netip.Add
 		}
 		next += max(sent, 1)
 	}
+}
+
+// tryWrite sends one datagram over IPv4, and reports whether that worked. Like Reader.Read, it uses a raw system call,
+// because a replica wakes up only to read a logout and to acknowledge it.
+func (w *Writer) tryWrite(msg []byte, to netip.AddrPort) (sent bool) {
+	addr := syscall.RawSockaddrInet4{Family: syscall.AF_INET, Addr: to.Addr().As4()}
+	addr.Port = binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, to.Port()))
+	err := w.raw.Control(func(fd uintptr) {
+		_, _, errno := syscall.RawSyscall6(syscall.SYS_SENDTO, fd,
+			uintptr(unsafe.Pointer(unsafe.SliceData(msg))), uintptr(len(msg)), syscall.MSG_DONTWAIT,
+			uintptr(unsafe.Pointer(&addr)), syscall.SizeofSockaddrInet4)
+		sent = errno == 0
+	})
+	return err == nil && sent
 }
 
 func (w *Writer) writeSpareLocked(batch []ipv4.Message) (sent int, err error) {
