@@ -49,6 +49,9 @@ type memoryMembership struct {
 
 	bound    stalenessBound // The latest known result of the method staleness.
 	handedOn uint64         // A peer has acknowledged this node's records up to this sequence number.
+
+	// minorityAt is when this node was last in a minority. It is 0 once this node has caught up with the majority.
+	minorityAt time.Duration
 }
 
 func newMemoryMembership(c *Core) *memoryMembership {
@@ -117,6 +120,7 @@ func (m *memoryMembership) prune(now time.Duration) {
 	if m.recount(now); m.decisions.StartsList && !m.core.wall.isOff(now) {
 		m.startList(now)
 	}
+	m.trackRejoin(now)
 	m.dynamicMembership.prune(now)
 }
 

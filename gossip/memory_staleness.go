@@ -35,7 +35,12 @@ func (m *memoryMembership) observeCopies(now time.Duration, sender *peer, b *Hea
 // boundOf returns how current this node's copy of p's confirmed records is.
 func (m *memoryMembership) boundOf(now time.Duration, p *peer) stalenessBound {
 	bound := p.bound
-	if !m.decisions.AcksByMajority || !m.decisions.Majority || !p.standing().AcksByMajority || p.alive(now) {
+	if !m.decisions.AcksByMajority || !m.decisions.Majority || !p.standing().AcksByMajority {
+		return bound
+	}
+	if p.alive(now) {
+		// A peer that returns from a minority has confirmed nothing there, so it does not undo what this node knew.
+		bound.asOf = max(bound.asOf, m.bound.asOf)
 		return bound
 	}
 	asOf, hasWitness := now, false
@@ -49,6 +54,19 @@ func (m *memoryMembership) boundOf(now time.Duration, p *peer) stalenessBound {
 		bound.advance(asOf)
 	}
 	return bound
+}
+
+// trackRejoin updates m.minorityAt. No peer's bound covers the logouts of replicas that stopped behind a partition. A
+// node that leaves a minority therefore stays stale until the heartbeats have had time to report those replicas, and
+// until it holds their records.
+func (m *memoryMembership) trackRejoin(now time.Duration) {
+	isLacking := func(p *peer) bool { return !p.alive(now) && m.lacksRecordsOf(now, p) }
+	switch {
+	case m.decisions.Minority:
+		m.minorityAt = now
+	case m.minorityAt != 0 && now-m.minorityAt >= aliveWithin && !slices.ContainsFunc(m.peers.all(), isLacking):
+		m.minorityAt = 0
+	}
 }
 
 func (m *memoryMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
@@ -65,6 +83,9 @@ func (m *memoryMembership) staleness(now time.Duration) (asOf time.Duration, kno
 		if !m.decisions.Majority && p.liveness.isKept() {
 			asOf = min(asOf, p.liveness.lastSeen())
 		}
+	}
+	if m.minorityAt != 0 && m.bound.proven {
+		asOf = min(asOf, m.bound.asOf)
 	}
 	if known && m.start != 0 {
 		m.bound = stalenessBound{asOf: asOf, proven: true}

@@ -94,7 +94,10 @@ func (c *Count) decideAcks(in *Input, t *tally, d *Decisions) {
 	}
 	d.Alone = in.Standalone || c.self.Since != 0 && len(t.reached) == 1 && c.confirmsAlone(in, t, s)
 	isOnlyHolder := d.hasList && len(t.reached) > 1 && !d.ReachesHolder
-	d.hasSuccessor = !isOnlyHolder && (d.Alone || in.HandedOn >= in.Written)
+	// While members are missing, a new holder may need this replica's echo to be admitted.
+	isAdmitting := c.isMajority && len(s.missing) > 0 &&
+		slices.ContainsFunc(t.reached[1:], func(p *Peer) bool { return !p.Member })
+	d.hasSuccessor = !isOnlyHolder && !isAdmitting && (d.Alone || in.HandedOn >= in.Written)
 }
 
 // confirmsAlone reports whether a replica that reaches no peer may confirm logouts.

@@ -86,7 +86,7 @@ func (c *Count) chooseSide(in *Input, t *tally, d *Decisions) {
 		echoed := slices.DeleteFunc(slices.Clone(s.reached), func(p *Peer) bool { return p.EchoedAt < c.establishedAt })
 		c.self.Member = len(echoed) >= s.quorum()
 	}
-	isSettled := in.Now-c.sideSince >= min(sideSettles, in.ForgetAfter)
+	isSettled := c.isSettled(in)
 	d.Majority, d.Minority = isMajority, d.hasList && !isMajority && isSettled
 
 	// A replica that has lost its source before it held the list knows no more than it would after a restart.
@@ -103,6 +103,20 @@ func (c *Count) chooseSide(in *Input, t *tally, d *Decisions) {
 	c.self.AcksByMajority = in.RejectStale && (in.Ack == rescind.AckMajority || in.Ack == rescind.AckAll)
 	d.AcksByMajority = c.self.AcksByMajority &&
 		!slices.ContainsFunc(in.Peers, func(p Peer) bool { return p.Met && p.ListStart != 0 && !p.AcksByMajority })
+}
+
+func (c *Count) isSettled(in *Input) bool {
+	return in.Now-c.sideSince >= min(sideSettles, in.ForgetAfter)
+}
+
+// mayBeCutOff reports whether this replica is in a minority, and the majority may be running at a silent seed address.
+// A rollout or a scale-down of that majority takes its members out of DNS, which must not make this side a second
+// majority. Without reject, only an address that may belong to a successor counts.
+func (c *Count) mayBeCutOff(in *Input, t *tally) bool {
+	return !c.isMajority && c.isSettled(in) && slices.ContainsFunc(t.silent, func(s silence) bool {
+		isNew := s.response != survey.Refused && !slices.Contains(c.silentBefore, s)
+		return isNew && (in.RejectStale || !c.survey.Sightings[s.where].HadMember)
+	})
 }
 
 // winsTie reports whether s reaches exactly half of the members, among them the oldest. The other half may consider

@@ -55,6 +55,9 @@ func (c *Count) tally(in *Input) *tally {
 			t.missing = append(t.missing, p)
 		}
 	}
+	if len(t.missing) == 0 {
+		c.silentBefore = t.silent
+	}
 	for _, p := range t.missing {
 		var address string
 		if c.survey != nil {
@@ -71,6 +74,7 @@ func (t *tally) addAddresses(s *survey.Survey, isFirstDeployment bool) {
 		if seed.Error != nil && s.GossipWorks() { // If no seed resolves, the whole transport counts as failed instead.
 			t.addSilent(silence{where: seed.Name})
 		}
+		t.missesFixedSeed = t.missesFixedSeed || !seed.Dynamic && len(seed.Addresses) == 0
 		for _, address := range seed.Addresses {
 			seen := s.Sightings[address]
 			if t.reaches(seen.Origin) {
@@ -112,7 +116,8 @@ func (c *Count) isGone(in *Input, t *tally, p *Peer) bool {
 	case seen.Response == survey.Refused, seen.Goodbye:
 		return true
 	}
-	return !s.Lists(address) && slices.ContainsFunc(s.Seeds, func(seed survey.Seed) bool { return c.hasDropped(in, t, seed, p) })
+	return !s.Lists(address) &&
+		slices.ContainsFunc(s.Seeds, func(seed survey.Seed) bool { return c.hasDropped(in, t, seed, p) })
 }
 
 // hasDropped reports whether a seed that omits p thereby shows that the platform has removed p.
@@ -121,7 +126,7 @@ func (c *Count) hasDropped(in *Input, t *tally, seed survey.Seed, p *Peer) bool 
 	// If p were still running, an answer that is late or truncated would have shown p, or another silent address, by now.
 	isLongAbsent := in.Now-max(p.SeenAt, c.seedSilentAt) >= survey.Patience && len(seed.Addresses) >= len(t.reached)
 	switch address := s.Addresses[p.Origin]; {
-	case seed.Error != nil || !slices.Contains(seed.Addresses, s.Addresses[c.self.Origin]):
+	case seed.Error != nil || !slices.Contains(seed.Addresses, s.Addresses[c.self.Origin]), c.mayBeCutOff(in, t):
 		return false
 	case c.listings.anyHasListed(s, address):
 		isComplete := isLongAbsent || !c.listings.mayBeTruncated(seed, 1+len(c.members))
