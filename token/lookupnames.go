@@ -15,8 +15,8 @@ import (
 
 // nameSet holds every name under which a token may have been revoked: its names under the current settings, and the
 // names that it would have without one of the issuer's aliases, its prefix claim or a renamed claim. A revocation under
-// any of these names refuses the token, so adding a setting makes no revoked token valid again. naming.go reports the
-// changes of settings that can do so.
+// any of these names refuses the token, so adding a setting makes no revoked token valid again.
+// changedsettings.go reports the changes of settings that can do so.
 //
 // Each identifier counts under each issuer name. The set does not change once it is built.
 type nameSet struct {

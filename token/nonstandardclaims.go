@@ -2,7 +2,7 @@ package token
 
 // This file turns a library's token into the canonical one. The settings of TrustedIssuer that describe an issuer's
 // claims are applied here, once for each token, so that the rest of the verifier sees only standard claims.
-// names.go applies the settings that name the session, subject and client.
+// lookupnames.go applies the settings that name the session, subject and client.
 
 import (
 	"slices"
