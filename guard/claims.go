@@ -38,7 +38,7 @@ func (g *Guard) CheckClaims(ctx context.Context, c Claims) error {
 // LogoutClaims is LogoutToken for a token that the application has verified. It ends the session, or else the token.
 func (g *Guard) LogoutClaims(ctx context.Context, c Claims) error {
 	plan := g.vouch(c).PlanLogout()
-	out, err := g.revoker.CarryOut(ctx, plan, logout.Request{Protocol: logout.Session, Endpoint: endpoint})
+	out, err := g.logouts.CarryOut(ctx, plan, logout.Request{Protocol: logout.Session, Endpoint: endpoint})
 	return advise(g.result(ctx, out, err))
 }
 
@@ -54,7 +54,7 @@ func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
 	}
 	charge := func(t *token.Verified) error {
 		step := t.ByHolder(t.This())
-		return g.revoker.Logout.Charge(step.User, step.Revocation, step.Before...)
+		return g.logouts.Charge(step.User, step.Revocation, step.Before...)
 	}
 	return advise(g.vouch(c).Consume(ctx, strictIfOn{consumer}, rescind.Strict, charge))
 }

@@ -28,9 +28,6 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/httpapi/access"
-	"rescind/httpapi/revoke"
-	"rescind/httpapi/wire"
 	"rescind/internal/admission"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
@@ -56,7 +53,7 @@ type Guard struct {
 	verifier  *token.Verifier
 	places    token.Places
 	origins   []string // Config.TrustedOrigins
-	revoker   revoke.Revoker
+	logouts   *logout.Service
 	log       *slog.Logger
 	backend   Backend // nil unless the guard owns its node
 
@@ -99,12 +96,10 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	if err != nil {
 		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{err})
 	}
-	service := &logout.Service{
-		Node: node, Log: log, AckTimeout: logout.DefaultAckTimeout, AwaitNextLogin: true,
-		Complete: verifier.Complete, Names: verifier.Names, Quota: &logout.Quota{Lifetime: cfg.Lifetime},
-		Warnings: &logout.Warnings{
-			OfIssuer: warningsInFields(verifier.Warnings), OfSubject: warningsInFields(verifier.SubjectWarnings),
-		},
+	service := logout.New(node, verifier, log)
+	service.AwaitNextLogin, service.Quota = true, &logout.Quota{Lifetime: cfg.Lifetime}
+	service.Warnings = &logout.Warnings{
+		OfIssuer: warningsInFields(verifier.Warnings), OfSubject: warningsInFields(verifier.SubjectWarnings),
 	}
 	var watching sync.WaitGroup
 	background, stop := context.WithCancel(context.Background())
@@ -116,7 +111,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		node: node, issuer: issuer, userClaim: cfg.UserClaim, verifier: verifier, log: log,
 		places:  slices.Clone(cfg.TokenFrom),
 		origins: slices.Clone(cfg.TrustedOrigins),
-		revoker: revoke.Revoker{Logout: service, Access: new(access.Rules), Verifier: verifier},
+		logouts: service,
 	}, nil
 }
 
@@ -171,7 +166,7 @@ func (g *Guard) Ready(w http.ResponseWriter, _ *http.Request) {
 		token.WriteError(w, problem.ErrNotReady, realm)
 		return
 	}
-	wire.Write(w, http.StatusOK, map[string]bool{"ready": true})
+	problem.WriteJSON(w, http.StatusOK, map[string]bool{"ready": true})
 }
 
 func (g *Guard) status() token.IssuerStatus {

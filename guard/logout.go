@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
+	"net/netip"
 
 	"rescind"
-	"rescind/httpapi/revoke"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/internal/userfile"
 	"rescind/token"
 )
 
@@ -45,35 +45,31 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 		token.WriteError(w, errNoKey, realm)
 		return
 	}
-	presented, err := g.places.ReadLogoutFrom(w, r, g.origins)
+	asked := logout.Request{Remote: r.RemoteAddr, Endpoint: r.Pattern}
+	if peer, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
+		asked.Remote = peer.Addr().Unmap().String()
+	}
+	tokens, err := g.logouts.Serve(w, r, logout.Route{
+		Places: g.places, TrustedOrigins: g.origins, Everywhere: everywhere,
+		Ignores: func(name string) bool { return name != "ack" && name != "timeout" }, // the application's parameters
+	}, asked)
+	if len(tokens) > 0 {
+		err = g.explainLogout(tokens[0], err)
+	}
 	if err != nil {
 		token.WriteError(w, err, realm)
-		return
-	}
-	if err := g.revoker.ServePresented(w, withLogoutQuery(r), presented, everywhere); err != nil {
-		token.WriteError(w, g.explainLogout(presented.Tokens[0], err), realm)
 	}
 }
 
 // explainLogout is explain for the error of a logout. It keeps the status, because 401 says that the token has ended.
 func (g *Guard) explainLogout(raw string, err error) error {
 	switch {
-	case errors.Is(err, revoke.ErrNoSubject):
+	case errors.Is(err, logout.ErrNoSubject):
 		return g.errNoUser("this token has")
 	case token.Status(err) == http.StatusUnauthorized:
 		return g.explain(raw, err)
 	}
 	return err
-}
-
-// withLogoutQuery returns r with only the query parameters of a logout. The other parameters belong to the
-// application, and Rescind's own routes would refuse them.
-func withLogoutQuery(r *http.Request) *http.Request {
-	query := r.URL.Query()
-	maps.DeleteFunc(query, func(name string, _ []string) bool { return name != "ack" && name != "timeout" })
-	r = r.Clone(r.Context())
-	r.URL.RawQuery = query.Encode()
-	return r
 }
 
 // LogoutToken ends the session of a token, or only that token if it has no sid claim. It accepts the same tokens as
@@ -84,7 +80,7 @@ func withLogoutQuery(r *http.Request) *http.Request {
 // the call is safe.
 func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 	plan := g.verifier.PlanLogout(token.OwnLogout{Tokens: []string{raw}})
-	out, err := g.revoker.CarryOut(ctx, plan, logout.Request{Protocol: logout.Session, Endpoint: endpoint})
+	out, err := g.logouts.CarryOut(ctx, plan, logout.Request{Protocol: logout.Session, Endpoint: endpoint})
 	return g.explainLogout(raw, g.result(ctx, out, err))
 }
 
@@ -119,12 +115,15 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	if user == "" {
 		return &rescind.InvalidError{Field: "user", Problem: "must not be empty"}
 	}
-	if _, err := g.revoker.Verify(user); err == nil {
+	anyToken := token.Inspection{
+		AllowExpired: true, Types: []string{token.TypeRefresh, token.TypeOneTime}, AnyAudience: true,
+	}
+	if _, err := g.verifier.VerifyToRevoke(userfile.Token(user), anyToken); err == nil {
 		return &rescind.InvalidError{Field: "user", Problem: "is a whole token; pass the user's ID, or call LogoutToken"}
 	}
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: g.issuer.Issuer, ID: user}
 	before, complete := g.verifier.UserCompanions(key)
-	out, err := g.revoker.Logout.Revoke(rescind.AsAdministrator(ctx), logout.Request{
+	out, err := g.logouts.Revoke(rescind.AsAdministrator(ctx), logout.Request{
 		Revocation: rescind.Revocation{Key: key}, Before: before, Action: action,
 		Protocol: logout.Session, Endpoint: endpoint,
 	})

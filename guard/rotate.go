@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/token"
 )
 
@@ -35,7 +36,7 @@ func (g *Guard) Rotate(ctx context.Context, raw string) (*token.Verified, error)
 	case retire == nil:
 		return verified, err
 	case err != nil:
-		out, failed := g.revoker.Logout.Revoke(ctx, logout.Request{
+		out, failed := g.logouts.Revoke(ctx, logout.Request{
 			Revocation: *retire, Protocol: logout.Session, Endpoint: endpoint, Reason: "refresh token reused",
 		})
 		return nil, cmp.Or(g.result(ctx, out, failed), err)
@@ -45,13 +46,13 @@ func (g *Guard) Rotate(ctx context.Context, raw string) (*token.Verified, error)
 			"and is then retired too; give each refresh token a random jti")
 	}
 	// A client that has gone would never get the successor.
-	if err := cmp.Or(ctx.Err(), g.revoker.Logout.Charge(verified.Token.Subject, *retire)); err != nil {
+	if err := cmp.Or(ctx.Err(), g.logouts.Charge(verified.Token.Subject, *retire)); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rotationWait)
 	defer cancel()
 	_, err = g.node.Revoke(ctx, *retire, rescind.AckDefault)
-	if !logout.Stored(err) && !errors.Is(err, rescind.ErrPending) {
+	if !nodeapi.Stored(err) && !errors.Is(err, rescind.ErrPending) {
 		return nil, err
 	}
 	return verified, nil

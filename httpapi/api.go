@@ -336,12 +336,9 @@ func (a *API) Run(ctx context.Context) {
 }
 
 func newLogout(cfg Config) *logout.Service {
-	s := &logout.Service{
-		Node: cfg.Node, Log: cfg.Logger, AckTimeout: cfg.AckTimeout, Complete: cfg.Verifier.Complete,
-		Names:    cfg.Verifier.Names,
-		Singles:  new(logout.Singles),
-		Warnings: &logout.Warnings{OfIssuer: cfg.Verifier.Warnings, OfSubject: cfg.Verifier.SubjectWarnings},
-	}
+	s := logout.New(cfg.Node, cfg.Verifier, cfg.Logger)
+	s.AckTimeout, s.Singles = cfg.AckTimeout, new(logout.Singles)
+	s.Warnings = &logout.Warnings{OfIssuer: cfg.Verifier.Warnings, OfSubject: cfg.Verifier.SubjectWarnings}
 	if cfg.Transmitter != nil {
 		s.Repeats = new(logout.Repeats)
 		s.Announce = func(rev rescind.Revocation, receipt rescind.Receipt, from logout.Origin) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/token/internal/issuing"
 	"rescind/token/jwe"
 	"rescind/token/jwks"
@@ -338,7 +338,7 @@ func (i *Issuer) RevokeKey(ctx context.Context, kid string) error {
 
 // unlessStored returns err, or nil if the revocation is durable on at least one member.
 func unlessStored(_ rescind.Receipt, err error) error {
-	if logout.Stored(err) {
+	if nodeapi.Stored(err) {
 		return nil
 	}
 	return err

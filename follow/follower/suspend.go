@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 )
@@ -82,7 +82,7 @@ func (n *Node) decide(
 	// The member may hold an earlier decision that had not reached this node, and whose stamp is nevertheless greater.
 	// The caller is still waiting and the request has had no effect, so this node can safely stamp the request again,
 	// just after that decision.
-	if sentOnce && slices.Contains(receipt.Warnings, logout.Superseded) && replica.SteadyClock()-entered < promptAnswer {
+	if sentOnce && slices.Contains(receipt.Warnings, nodeapi.Superseded) && replica.SteadyClock()-entered < promptAnswer {
 		held := n.set.Decision(d.Subject)
 		if madeMeanwhile := d.Stamp.Add(stampError) < held.Stamp && held.Stamp <= n.parentClock(); !madeMeanwhile {
 			if again, ok := n.stamps.Restamp(d, held); ok {
@@ -95,7 +95,7 @@ func (n *Node) decide(
 	n.stamps.Done(d, held)
 	opposite := (held.Kind == recordfmt.Suspend) != (d.Kind == recordfmt.Suspend)
 	if errors.Is(err, rescind.ErrUnconfirmed) && opposite && held.Supersedes(d) {
-		receipt.Warnings = append(receipt.Warnings, logout.Superseded) // An unconfirmed receipt arrives without warnings.
+		receipt.Warnings = append(receipt.Warnings, nodeapi.Superseded) // An unconfirmed receipt arrives without warnings.
 	}
 	receipt.Warnings = append(key.Warnings(), receipt.Warnings...)
 	return receipt, err

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/token"
 	"rescind/token/issuer"
 )
@@ -246,7 +246,7 @@ func (p *Playground) revoke(
 		return err
 	}
 	completed, before := n.Verifier.Complete(what(verified))
-	_, err = logout.Store(ctx, n.Node, rescind.AckAll, completed, before...)
+	_, err = nodeapi.Store(ctx, n.Node, rescind.AckAll, completed, before...)
 	return err
 }
 

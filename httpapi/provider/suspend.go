@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/problem"
 	"rescind/internal/recordfmt"
 	"rescind/token"
@@ -86,7 +87,7 @@ func (p *Endpoints) markLatest(ctx context.Context, e accountEvent) (bool, error
 	}
 	storing, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.Logout.AckTimeout)
 	defer cancel()
-	if _, err := p.Logout.Node.Revoke(storing, order, rescind.AckLocal); !logout.Stored(err) {
+	if _, err := p.Logout.Node.Revoke(storing, order, rescind.AckLocal); !nodeapi.Stored(err) {
 		return false, err
 	}
 	if err := p.Logout.AwaitCatchUp(context.WithoutCancel(ctx)); err != nil {

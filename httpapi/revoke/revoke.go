@@ -1,5 +1,4 @@
-// Package revoke holds what all HTTP endpoints that revoke have in common. It parses how many nodes a request waits
-// for, makes the revocation, and writes the receipt.
+// Package revoke connects the HTTP endpoints that revoke to the logout, which package internal/logout implements.
 //
 // The audit log always records the caller, the caller's address and the endpoint. The status is 200 or 201 only if
 // the revocation is on disk on as many nodes as the caller asked for.
@@ -16,6 +15,29 @@ import (
 	"rescind/internal/userfile"
 	"rescind/token"
 )
+
+type (
+	// Receipt is the JSON form of a [rescind.Receipt].
+	Receipt = logout.Receipt
+
+	// Acknowledgement reports how many milliseconds a node took to acknowledge the revocation.
+	Acknowledgement = logout.Acknowledgement
+)
+
+// NewReceipt converts a receipt to its JSON form. confirmed says that as many nodes as requested have acknowledged.
+func NewReceipt(r rescind.Receipt, confirmed bool) Receipt { return logout.NewReceipt(r, confirmed) }
+
+// MaxWait, one minute, is the maximum of the parameter ?timeout=.
+const MaxWait = logout.MaxWait
+
+// Confirmation parses ?ack= and ?timeout=, and refuses other parameters with a *rescind.InvalidError. An omitted
+// parameter yields the zero value.
+func Confirmation(r *http.Request) (ack rescind.Ack, timeout time.Duration, err error) {
+	return logout.Confirmation(r)
+}
+
+// ParseWait parses a duration such as 500ms, or a plain number of seconds.
+func ParseWait(s string) (time.Duration, error) { return logout.ParseWait(s) }
 
 // Revoker makes revocations under the access rules of one listener. Its fields must not change once it is in use.
 type Revoker struct {

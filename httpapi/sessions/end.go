@@ -1,6 +1,10 @@
 package sessions
 
-import "net/http"
+import (
+	"net/http"
+
+	"rescind/internal/logout"
+)
 
 // EndSession logs out the device that presents the token. It revokes the token's session, or only the token if it
 // has no session. The token may have expired.
@@ -19,14 +23,10 @@ func (e *Endpoints) endOwn(w http.ResponseWriter, r *http.Request, everywhere bo
 	if err := e.Access.Anonymous(r); err != nil {
 		return err
 	}
-	presented, err := e.Checks.Places().ReadLogoutFrom(w, r, e.Checks.TrustedOrigins)
-	if err != nil {
-		return err
+	route := logout.Route{Places: e.Checks.Places(), TrustedOrigins: e.Checks.TrustedOrigins, Everywhere: everywhere}
+	if name := e.Checks.TokenQuery; name != "" && r.URL.Query().Has(name) {
+		route.Ignores = func(parameter string) bool { return parameter == name }
 	}
-	if query := r.URL.Query(); e.Checks.TokenQuery != "" && query.Has(e.Checks.TokenQuery) {
-		query.Del(e.Checks.TokenQuery) // A logout refuses the parameters that it does not know.
-		r = r.Clone(r.Context())
-		r.URL.RawQuery = query.Encode()
-	}
-	return e.ServePresented(w, r, presented, everywhere)
+	_, err := e.Logout.Serve(w, r, route, e.Asked(r, logout.Request{}))
+	return err
 }

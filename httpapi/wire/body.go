@@ -9,10 +9,11 @@ import (
 	"os"
 
 	"rescind/internal/problem"
+	"rescind/internal/rules"
 )
 
 // MaxBody is the maximum size of a request body in bytes. It holds two tokens of 32 KiB, and 16 KiB of other fields.
-const MaxBody = 80 << 10
+const MaxBody = rules.MaxBody
 
 // Read returns the whole request body, which must have the given media type. It refuses a compressed body, because
 // a few bytes of gzip can expand to gigabytes. Errors are of type *problem.Error.

@@ -3,7 +3,6 @@ package wire
 import (
 	"errors"
 	"io"
-	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -74,10 +73,4 @@ func memberName(at jsontext.Pointer) string {
 
 // PlainName returns name if it looks like a field name, and a placeholder otherwise. This keeps an error from
 // echoing a token that was pasted in the wrong place.
-func PlainName(name string) string {
-	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
-	if name == "" || len(name) > 24 || strings.Trim(name, letters) != "" {
-		return "(unnamed)"
-	}
-	return name
-}
+func PlainName(name string) string { return problem.PlainName(name) }

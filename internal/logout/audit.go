@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/problem"
 )
 
@@ -42,7 +43,7 @@ func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receip
 		slog.String("reason", req.Reason),
 	}
 	stored, refused := req.Action.auditMessages()
-	if !Stored(err) {
+	if !nodeapi.Stored(err) {
 		attrs = append(attrs, slog.String("problem", problem.Of(err).Name))
 		s.Log.LogAttrs(ctx, slog.LevelWarn, refused, attrs...)
 		return
@@ -57,7 +58,7 @@ func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receip
 		slog.Bool("confirmed", err == nil),
 		slog.Int("acknowledged", len(receipt.Acknowledged)),
 		slog.Int("missing", len(receipt.Missing)),
-		slog.Float64("window_ms", float64(receipt.Window().Microseconds())/1000),
+		slog.Float64("window_ms", millis(receipt.Window())),
 	)
 	if len(receipt.Warnings) > 0 {
 		attrs = append(attrs, slog.Any("warnings", receipt.Warnings))

@@ -1,7 +1,16 @@
 // Package logout is the one use case behind every way to revoke: a route, a poller of security
 // events, a page of the dashboard, or a method of an issuer.
 //
-// It judges a logout by its effect:
+// A user's logout has four steps, at a guard and at the HTTP API alike. [Service.Serve] starts them:
+//
+//  1. Read the request: its tokens, how long to wait (request_query.go), and a refresh token (request_body.go).
+//  2. Plan. The verifier says what each genuine token may end: its session, or else itself, or its user's tokens.
+//  3. Store each step of the plan with [Service.Revoke] (service.go), within the user's quota (quota.go).
+//  4. Answer with a status (protocol.go) and a receipt (receipt.go), and clear the cookies.
+//
+// Administrators and identity providers name what to end, so their logouts enter at step 3.
+//
+// The package judges a logout by its effect:
 //
 //   - Success means that every record is as durable as the ack requires. A [Protocol] says how its callers learn
 //     that a logout is stored but not confirmed.
@@ -16,240 +25,155 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
+	"net/http"
 	"slices"
-	"time"
+	"strings"
+	"sync"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
+	"rescind/internal/problem"
+	"rescind/token"
 )
 
-// LocalWait limits a revocation that waits for no other node, because a disk may hang.
-const LocalWait = 10 * time.Second
+// Route describes a route at which users log themselves out.
+type Route struct {
+	Places         token.Places // where requests carry tokens
+	TrustedOrigins []string     // the other sites that may log a cookie out
+	Everywhere     bool         // end all tokens of the user, and not only the session
 
-// DefaultAckTimeout is the usual value of Service.AckTimeout.
-const DefaultAckTimeout = 2 * time.Second
-
-// Node holds revocations. *cluster.Node and *follower.Node implement it.
-type Node interface {
-	// Revoke returns once the revocation is durable here and on as many other nodes
-	// as were asked for. If ctx ends between the two, it returns the receipt together
-	// with rescind.ErrUnconfirmed.
-	Revoke(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error)
+	// Ignores reports whether a query parameter is not meant for the logout, which refuses those that it does not know.
+	// nil means that none is ignored.
+	Ignores func(parameter string) bool
 }
 
-// Service revokes on one node. Its fields do not change while it is used, and it is
-// safe for concurrent use.
-type Service struct {
-	Node Node
-	Log  *slog.Logger
-
-	// AckTimeout is how long to wait for other nodes if a Request sets no timeout.
-	AckTimeout time.Duration
-
-	// AwaitNextLogin delays the answer to the logout or reinstatement of a subject until the subject's next token
-	// would pass. That takes up to a second, because most issuers round iat down to a second.
-	AwaitNextLogin bool
-
-	// Complete extends a revocation so that it ends everything that it names, and returns the revocations that must be
-	// stored before it. nil means that revocations are stored as given.
-	Complete func(rescind.Revocation) (completed rescind.Revocation, before []rescind.Revocation)
-
-	// Names returns a key under each name of its issuer, as token.Verifier.Names does. nil means that each issuer has
-	// only one name.
-	Names func(rescind.Key) []rescind.Key
-
-	// Aliases returns the other names of an issuer. Programs can reach this field through revoke.Revoker.
-	//
-	// Deprecated: The service does not call it. Set Names.
-	Aliases func(issuer string) []string
-
-	// Warnings finds and counts the reasons why a revocation may end nothing. nil means that
-	// receipts have only the node's warnings.
-	Warnings *Warnings
-
-	// Announce notifies others of a successful logout. It must not wait. nil means that nobody
-	// is notified.
-	Announce func(rescind.Revocation, rescind.Receipt, Origin)
-
-	// Repeats keeps a token's repeated logouts from being announced. nil means that each is announced.
-	Repeats *Repeats
-
-	// Singles limits how many tokens of a session their holder revokes one by one. nil means no limit.
-	Singles *Singles
-
-	// Quota limits the records that one user causes; see Charge. nil means no limit.
-	Quota *Quota
-}
-
-// Request is one logout and who asks for it.
-type Request struct {
-	rescind.Revocation
-
-	// Action says whether the subject of Revocation is suspended or reinstated instead. Only its key counts then.
-	// Until is when a suspension ends; the zero value means that it lasts until it is lifted.
-	Action Action
-	Until  time.Time
-
-	// Before is revoked first; see Store.
-	Before []rescind.Revocation
-
-	// Also lists further revocations that the same message asks for. Each is treated like Revocation, and the
-	// logout succeeds only if all do.
-	Also []rescind.Revocation
-
-	// Incomplete, if not nil, says why these revocations do not cover all that the caller means.
-	// The service still stores them, and then returns this error.
-	Incomplete error
-
-	// Used is the revocation that marks a single-use message, such as a logout token, as consumed. It is stored
-	// after the logout is confirmed, so that the sender can retry until then. The zero value means none.
-	Used rescind.Revocation
-
-	// Announced is the key that the audit log and security events show if Revocation has an internal name. The zero
-	// value means Revocation.
-	Announced rescind.Key
-
-	// ByToken reports that only a token authorises the logout, and that token may be stolen. A repeated logout then
-	// sends no security event. Revocation is stored only if the records in Before are in effect, because Revocation
-	// ends the token, and a retry with an ended token might not be allowed to store those records.
-	ByToken bool
-
-	// AwaitNextLogin is like Service.AwaitNextLogin, but waits only for the current second to end. If the cutoff is
-	// further ahead, the receipt tells the caller how long to wait.
-	AwaitNextLogin bool
-
-	// ExtraWarnings are added to the receipt.
-	ExtraWarnings []string
-
-	// Protocol says how the caller is answered.
-	Protocol Protocol
-
-	// Ack says on how many nodes the revocation must be durable, and Timeout how long
-	// to wait for them; 0 means Service.AckTimeout, or LocalWait for rescind.AckLocal.
-	Ack     rescind.Ack
-	Timeout time.Duration
-
-	// These fields are for the audit log: the reason, the caller's name ("" if only a token is known), the caller's
-	// address, and the endpoint.
-	Reason, Caller, Remote, Endpoint string
-
-	Origin Origin
-
-	// AsItIs omits the records that Service.Complete would add. Programs reach this field through
-	// revoke.Revoker.
-	//
-	// Deprecated: A logout without those records can leave tokens valid.
-	AsItIs bool
-}
-
-// Origin identifies the security event that caused a revocation, so that the revocation is not sent back to the event's
-// sender. The zero value means that no event caused it.
-type Origin struct {
-	Issuer string
-	Txn    string // identifies the transaction in all events about it
-
-	NewPassword bool // The subject has changed its password, and receivers are notified of that too.
-
-	// Suspended is set for a suspension without an end, and Reinstated for a reinstatement.
-	Suspended, Reinstated bool
-}
-
-// Revoke carries out a logout. It continues after ctx ends: a browser that logs out and closes the page must be
-// logged out. An error is the answer for the caller, whatever its protocol.
-func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
-	req, err := s.allowForPause(ctx, req)
+// Serve logs out the tokens of r, and returns them. asked describes the sender for the audit log. If Serve returns an
+// error, it has written no answer.
+func (s *Service) Serve(w http.ResponseWriter, r *http.Request, route Route, asked Request) ([]string, error) {
+	presented, err := route.Places.ReadLogoutFrom(w, r, route.TrustedOrigins)
 	if err != nil {
-		return Outcome{}, err
+		return nil, err
 	}
-	out, err := s.revoke(ctx, req)
-	for _, rev := range req.Also {
-		next := req
-		next.Revocation, next.Before = rev, nil
-		if err != nil && !isInvalid(err) {
-			next.Timeout = afterFailureWait
-		}
-		nextOut, nextErr := s.revoke(ctx, next)
-		// Prefer a node's fault, which the sender retries. A confirmed record must not hide an unconfirmed one.
-		if err == nil && (nextErr != nil || out.Confirmed) || nextErr != nil && isInvalid(err) {
-			out, err = nextOut, nextErr
-		}
+	if route.Ignores != nil {
+		r = withoutParameters(r, route.Ignores)
 	}
-	if err = cmp.Or(err, req.Incomplete); err == nil && req.Used.Key != (rescind.Key{}) {
-		s.markUsed(ctx, req)
-	}
-	if err == nil && req.Scope == rescind.ScopeSub && req.Action != Suspend {
-		err = awaitNextLogin(ctx, out.IssuedBefore, s.loginWait(req))
-	}
-	return out, err
+	return presented.Tokens, s.ServePresented(w, r, presented, route.Everywhere, asked)
 }
 
-// afterFailureWait is the timeout for the remaining revocations of a logout after one has failed. They are still
-// attempted, since many providers never retry.
-const afterFailureWait = time.Millisecond
-
-func isInvalid(err error) bool {
-	_, invalid := errors.AsType[*rescind.InvalidError](err)
-	return invalid
+// ServePresented ends the tokens that were read, and answers. It clears their cookies, unless a later logout still
+// needs them.
+func (s *Service) ServePresented(
+	w http.ResponseWriter, r *http.Request, presented token.LogoutRequest, everywhere bool, asked Request,
+) error {
+	status, receipt, err := s.End(w, r, presented.Tokens, everywhere, asked)
+	// An expired token cannot log out everywhere, but can still end its session.
+	mayLiveOn := errors.Is(err, token.ErrTooLarge) || everywhere && errors.Is(err, token.ErrExpired)
+	if status == http.StatusOK || token.Status(err) == http.StatusUnauthorized && !mayLiveOn {
+		presented.ClearCookies(w)
+	}
+	if err == nil {
+		problem.WriteJSON(w, status, receipt)
+	}
+	return presented.Refusal(err)
 }
 
-// revoke carries out req.Revocation with all the records that belong to it.
-func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
-	if req.Action != Revoke {
-		return s.decide(ctx, req)
-	}
-	if s.Complete != nil && !req.AsItIs {
-		completed, before := s.Complete(req.Revocation)
-		req.Revocation, req.Before = completed, append(slices.Clip(req.Before), before...)
-	}
-	return s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
-		node := s.Node
-		if req.Announced == (rescind.Key{}) {
-			node = beforeAuditor{s, req}
-		}
-		failure := storeBefore(ctx, node, req.Before)
-		if failure != nil && req.ByToken && !s.inEffect(req.Before) {
-			return rescind.Receipt{}, failure
-		}
-		return storeMain(ctx, node, req.Ack, req.Revocation, failure)
+// End plans and stores the logout of tokens, and of the refresh token in the body of r. It sets the version header,
+// and returns the rest of the answer.
+func (s *Service) End(
+	w http.ResponseWriter, r *http.Request, tokens []string, everywhere bool, req Request,
+) (status int, _ Receipt, _ error) {
+	plan := s.verifier.PlanLogout(token.OwnLogout{
+		Tokens: tokens, Everywhere: everywhere, RefreshToken: func() (string, error) { return refreshTokenOf(r) },
 	})
+	if len(plan.Steps) == 0 {
+		return 0, Receipt{}, plan.Err
+	}
+	ack, timeout, err := Confirmation(r)
+	if err != nil {
+		return 0, Receipt{}, err
+	}
+	req.Protocol, req.Ack, req.Timeout = Session, ack, cmp.Or(timeout, s.defaultWait(r))
+	out, err := s.CarryOut(r.Context(), plan, req)
+	if out.Version != "" {
+		w.Header().Set(token.VersionHeader, out.Version)
+	}
+	if err != nil {
+		return 0, Receipt{}, err
+	}
+	receipt := NewReceipt(out.Receipt, out.Confirmed)
+	receipt.Ended, receipt.RefreshTokenEnded = endedNames[plan.Ends], plan.EndsRefreshToken
+	return out.Status, receipt, nil
 }
 
-// Run is Revoke for a logout whose records are made by store, such as a method of an issuer. The
-// audit log and receivers of events see it as req.Revocation.
-func (s *Service) Run(
-	ctx context.Context, req Request, store func(context.Context) (rescind.Receipt, error),
-) (Outcome, error) {
-	ctx, cancel := s.detach(ctx, req)
-	defer cancel()
-	receipt, err := store(ctx)
-	req.Key = cmp.Or(req.Announced, req.Key)
-	if s.Warnings != nil && Stored(err) {
-		noted := s.Warnings.note(req.Key, req.Protocol.HasReceipt, time.Now())
-		receipt.Warnings = s.Warnings.add(noted, slices.Concat(receipt.Warnings, req.ExtraWarnings))
+// CarryOut stores the steps of plan, each as a copy of req. If plan.Err is set and a step is unconfirmed, the error is
+// a 503, because a client would conclude from a 401 that the logout is complete.
+func (s *Service) CarryOut(ctx context.Context, plan token.LogoutPlan, req Request) (Outcome, error) {
+	steps := slices.DeleteFunc(slices.Clone(plan.Steps), func(s token.LogoutStep) bool {
+		return s.Scope == rescind.ScopeSub && s.ID == ""
+	})
+	if len(steps) < len(plan.Steps) {
+		plan.Err = ErrNoSubject
 	}
-	s.audit(ctx, req, receipt, err)
-	out, err := req.Protocol.answer(receipt, err)
-	if err == nil && s.Announce != nil && (!req.ByToken || s.Repeats == nil || s.Repeats.isNews(receipt, time.Now())) {
-		s.Announce(req.Revocation, receipt, req.Origin)
+	if plan.Err != nil {
+		req.Protocol = Protocol{}
 	}
+	req.ByToken, req.ExtraWarnings = true, plan.Warnings
+	var all []Request
+	var overQuota error
+	for _, step := range steps {
+		if err := s.Charge(step.User, step.Revocation, step.Before...); err != nil {
+			overQuota = err
+			continue
+		}
+		req.Revocation, req.Before = step.Revocation, step.Before
+		req.AwaitNextLogin = plan.Err == nil
+		all = append(all, req)
+		req.ExtraWarnings = nil
+	}
+	out, err := s.RevokeAll(ctx, all)
+	return out, cmp.Or(err, overQuota, plan.Err)
+}
+
+// ErrNoSubject is the error of "log out everywhere" for a token that names no user.
+var ErrNoSubject error = &rescind.InvalidError{
+	Field: "sub", Problem: "is missing from this token, so there is no user to log out; use DELETE /v1/session, " +
+		"or set subject-claim if another claim names the user",
+}
+
+// RevokeAll carries out several logouts at the same time, and returns one answer for them. The answer has the receipt
+// of the first unconfirmed logout, or of the first logout if all are confirmed, with the warnings and versions of all
+// of them. If several logouts fail, RevokeAll prefers a fault of the node to an invalid request, so that the caller
+// retries.
+func (s *Service) RevokeAll(ctx context.Context, all []Request) (Outcome, error) {
+	if len(all) == 0 {
+		return Outcome{}, nil
+	}
+	outs, errs := make([]Outcome, len(all)), make([]error, len(all))
+	var others sync.WaitGroup
+	for i := 1; i < len(all); i++ {
+		others.Go(func() { outs[i], errs[i] = s.Revoke(ctx, all[i]) })
+	}
+	outs[0], errs[0] = s.Revoke(ctx, all[0])
+	others.Wait()
+
+	var (
+		err                error
+		warnings, versions []string
+	)
+	for i, out := range outs {
+		if err == nil || errs[i] != nil && isInvalid(err) {
+			err = errs[i]
+		}
+		for _, warning := range out.Warnings {
+			if !slices.Contains(warnings, warning) {
+				warnings = append(warnings, warning)
+			}
+		}
+		if out.Version != "" && len(versions) < nodeapi.MaxVersions {
+			versions = append(versions, out.Version)
+		}
+	}
+	out := outs[max(0, slices.IndexFunc(outs, func(o Outcome) bool { return !o.Confirmed }))]
+	out.Warnings, out.Version = warnings, strings.Join(versions, ",")
 	return out, err
-}
-
-// markUsed stores req.Used. A failure does not fail the logout, and at worst allows a replay. Reporting it would
-// not help: the node may have applied the record despite the error, and would then refuse the sender's retry.
-func (s *Service) markUsed(ctx context.Context, req Request) {
-	ctx, cancel := s.detach(ctx, req)
-	defer cancel()
-	req.Revocation, req.Action = req.Used, Revoke
-	receipt, err := s.Node.Revoke(ctx, req.Used, req.Ack)
-	s.audit(ctx, req, receipt, err)
-}
-
-// detach returns a context that ignores the cancellation of ctx and ends after the timeout of req.
-func (s *Service) detach(ctx context.Context, req Request) (context.Context, context.CancelFunc) {
-	wait := s.AckTimeout
-	if req.Ack == rescind.AckLocal {
-		wait = LocalWait
-	}
-	return context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(req.Timeout, wait))
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/problem"
 )
 
@@ -43,7 +44,7 @@ type Outcome struct {
 // answer applies the table of Protocol to what a node has returned.
 func (p Protocol) answer(receipt rescind.Receipt, err error) (Outcome, error) {
 	switch {
-	case !Stored(err):
+	case !nodeapi.Stored(err):
 		return Outcome{}, err
 	case err != nil && !p.HasReceipt:
 		return Outcome{}, problem.ErrNotConfirmed

@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/rescindtest"
 )
 
@@ -20,7 +21,7 @@ type choosyNode struct {
 }
 
 func (n *choosyNode) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	if r.ID == n.id && !logout.Stored(n.err) {
+	if r.ID == n.id && !nodeapi.Stored(n.err) {
 		return rescind.Receipt{}, n.err
 	}
 	receipt, err := n.Node.Revoke(ctx, r, ack)

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 )
 
 // Receivers of security events apply the last one that they get.
 func TestSupersededDecisionIsNotAnnounced(t *testing.T) {
-	for _, warnings := range [][]string{nil, {Superseded}} {
+	for _, warnings := range [][]string{nil, {nodeapi.Superseded}} {
 		announced := false
 		s := &Service{
 			Node: warningNode{warnings: warnings}, Log: slog.New(slog.DiscardHandler), AckTimeout: time.Second,

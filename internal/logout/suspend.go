@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/problem"
 )
 
@@ -25,10 +26,6 @@ type Suspender interface {
 	Suspend(context.Context, rescind.Suspension, rescind.Ack) (rescind.Receipt, error)
 	Reinstate(context.Context, rescind.Reinstatement, rescind.Ack) (rescind.Receipt, error)
 }
-
-// Superseded is the warning in the receipt of a decision that has lost to a later one. Followers recognize it in their
-// parents' receipts, so the text is part of their protocol.
-const Superseded = "A later suspension or reinstatement of the subject is in effect, and stays in effect."
 
 var errNoSuspender = &problem.Error{Kind: problem.NotHere, Detail: "this node does not support suspensions"}
 
@@ -53,7 +50,7 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 		}
 		receipt, err := s.suspend(ctx, node, req, slices.Concat(req.Before, before))
 		if err == nil { // The new suspension is stored first, so that the subject's tokens are refused throughout.
-			if _, err := reinstate(ctx, node, others, time.Time{}, rescind.AckLocal); !Stored(err) {
+			if _, err := reinstate(ctx, node, others, time.Time{}, rescind.AckLocal); !nodeapi.Stored(err) {
 				return rescind.Receipt{}, err
 			}
 		}
@@ -68,7 +65,7 @@ func (s *Service) announcingWinners() *Service {
 	}
 	service := *s
 	service.Announce = func(rev rescind.Revocation, receipt rescind.Receipt, origin Origin) {
-		if !slices.Contains(receipt.Warnings, Superseded) {
+		if !slices.Contains(receipt.Warnings, nodeapi.Superseded) {
 			s.Announce(rev, receipt, origin)
 		}
 	}
@@ -99,7 +96,7 @@ func reinstate(
 		if i == len(keys)-1 {
 			return node.Reinstate(ctx, lift, ack)
 		}
-		if _, err := node.Reinstate(ctx, lift, rescind.AckLocal); !Stored(err) {
+		if _, err := node.Reinstate(ctx, lift, rescind.AckLocal); !nodeapi.Stored(err) {
 			return rescind.Receipt{}, err
 		}
 	}
@@ -118,13 +115,13 @@ func (s *Service) suspend(
 		detail := "the subject was not suspended: " + err.Error()
 		return receipt, &problem.Error{Kind: problem.MemberTooOld, Detail: detail}
 	}
-	if !Stored(err) || req.IssuedBefore.IsZero() && len(before) == 0 {
+	if !nodeapi.Stored(err) || req.IssuedBefore.IsZero() && len(before) == 0 {
 		return receipt, err
 	}
-	_, failure := Store(ctx, s.Node, rescind.AckLocal, req.Revocation, before...)
+	_, failure := nodeapi.Store(ctx, s.Node, rescind.AckLocal, req.Revocation, before...)
 	// The error of an unconfirmed suspension takes precedence, and makes the caller retry. ErrPending is no failure,
 	// because a follower delivers a pending logout by itself.
-	if err == nil && !Stored(failure) && !errors.Is(failure, rescind.ErrPending) {
+	if err == nil && !nodeapi.Stored(failure) && !errors.Is(failure, rescind.ErrPending) {
 		return rescind.Receipt{}, failure
 	}
 	return receipt, err

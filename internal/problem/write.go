@@ -203,10 +203,13 @@ func WriteOAuthError(w http.ResponseWriter, status int, code, description string
 
 // writeBody answers with v in JSON of the given media type. The body is complete
 // before the first byte leaves.
+// WriteJSON answers with v in JSON.
+func WriteJSON(w http.ResponseWriter, status int, v any) { writeBody(w, status, "application/json", v) }
+
 func writeBody(w http.ResponseWriter, status int, mediaType string, v any) {
 	body, err := json.Marshal(v, jsontext.AllowInvalidUTF8(true))
 	if err != nil {
-		panic(err) // both types can always be encoded
+		panic(err) // every type that is passed here can be encoded
 	}
 	body = append(body, '\n') // for terminals
 	h := w.Header()
@@ -214,4 +217,13 @@ func writeBody(w http.ResponseWriter, status int, mediaType string, v any) {
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
 	w.Write(body) // a client that has gone away needs no answer
+}
+
+// PlainName returns name if it looks like a field name, and a placeholder if it may be a misplaced token.
+func PlainName(name string) string {
+	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
+	if name == "" || len(name) > 24 || strings.Trim(name, letters) != "" {
+		return "(unnamed)"
+	}
+	return name
 }

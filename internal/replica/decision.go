@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/recordfmt"
 )
 
@@ -66,7 +66,7 @@ func (r *Replica) afterHeld(request recordfmt.Decision) recordfmt.Decision {
 // the decision's end.
 //
 // The request may have waited, and other members may get copies of it. Its records are therefore dated by its stamp.
-// If a later decision is in effect, the receipt has the warning logout.Superseded, and ack applies to that decision.
+// If a later decision is in effect, the receipt has the warning nodeapi.Superseded, and ack applies to that decision.
 //
 // A suspension and its lifting each come with an ordinary "log out everywhere", so that followers and feed readers
 // that know nothing of decisions refuse at least the tokens that have been issued so far.
@@ -98,25 +98,25 @@ func (r *Replica) Decide(
 		}
 	}
 	if first != (rescind.Record{}) {
-		if _, err := store(first, rescind.AckLocal); !logout.Stored(err) {
+		if _, err := store(first, rescind.AckLocal); !nodeapi.Stored(err) {
 			return rescind.Receipt{}, err
 		}
 	}
 	receipt, err := store(winner.Record(), ack)
-	if !logout.Stored(err) {
+	if !nodeapi.Stored(err) {
 		return rescind.Receipt{}, err
 	}
 	if next.Kind == recordfmt.Suspend { // last, so that watchers find the subject suspended when they are called
 		// If the decision is unconfirmed, the caller's deadline has passed and this logout may fail for that reason.
 		// The decision's error then takes precedence, and makes the caller retry.
 		_, failure := store(logoutUpTo(min(rescind.MillisOf(now), next.Stamp)), rescind.AckLocal)
-		if err == nil && !logout.Stored(failure) {
+		if err == nil && !nodeapi.Stored(failure) {
 			return rescind.Receipt{}, failure
 		}
 	}
 	receipt.Digest, receipt.IssuedBefore = next.Subject, r.set.Decision(next.Subject).End.Time()
 	if superseded {
-		receipt.Warnings = append(receipt.Warnings, logout.Superseded)
+		receipt.Warnings = append(receipt.Warnings, nodeapi.Superseded)
 	} else if next.Kind == recordfmt.LiftUnknown {
 		receipt.Warnings = append(receipt.Warnings, "The subject was not suspended, as far as this node knows.")
 	}

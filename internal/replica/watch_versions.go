@@ -15,13 +15,13 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/progress"
 )
 
 const (
 	// maxVersions bounds the versions in one call of WaitFor.
-	maxVersions = logout.MaxVersions
+	maxVersions = nodeapi.MaxVersions
 
 	// MaxWaiting limits the callers that wait at the same time. A caller whose version the node already holds does not
 	// count. A client that fills the limit with invented versions therefore blocks no ordinary check, and a node that

@@ -42,6 +42,9 @@ const (
 	MaxListSize                          = 1 << 24
 )
 
+// MaxBody bounds the body of a request, at the HTTP API and at a guard.
+const MaxBody = 80 << 10
+
 // ClusterName and ListName match the valid names of a cluster and of a published status list.
 var (
 	ClusterName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)

@@ -16,6 +16,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 )
@@ -206,7 +207,7 @@ func TestDelayedDecisionLosesToALaterOne(t *testing.T) {
 				pod, _, f := followThrough(t, member.FollowAddr(), clockOffBy(off))
 				done := f.freezeWith(t, func() {
 					receipt, err := decide(t.Context(), pod, suspendFirst)
-					if err != nil || !slices.Contains(receipt.Warnings, logout.Superseded) {
+					if err != nil || !slices.Contains(receipt.Warnings, nodeapi.Superseded) {
 						t.Errorf("warnings %q, %v", receipt.Warnings, err)
 					}
 				})

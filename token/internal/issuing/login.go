@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/problem"
 	"rescind/token/internal/checkers"
 	"rescind/token/internal/names"
@@ -103,7 +103,7 @@ func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pai
 	if err = i.claimDate(ctx, &s); err == nil {
 		err = i.endOthersOfLogin(ctx, s, key)
 	}
-	if !logout.Stored(err) {
+	if !nodeapi.Stored(err) {
 		return Pair{}, err
 	}
 	pair.Unconfirmed = err != nil
@@ -141,7 +141,7 @@ func (i *Issuer) keepLinksEnded(ctx context.Context, subject string) error {
 		}
 	}
 	links := rescind.Revocation{Key: i.derivedKey(names.LinksID(subject)), IssuedBefore: ended.Time()}
-	if _, err := i.end(ctx, rescind.AckLocal, links); !logout.Stored(err) {
+	if _, err := i.end(ctx, rescind.AckLocal, links); !nodeapi.Stored(err) {
 		return err
 	}
 	return nil
@@ -195,7 +195,7 @@ func (i *Issuer) displace(
 	ctx context.Context, s session, key *signing.Key, ack rescind.Ack, others rescind.Key, first ...rescind.Revocation,
 ) (rescind.Receipt, error) {
 	receipt, err := i.end(ctx, ack, rescind.Revocation{Key: others, IssuedBefore: (s.valid() - 1).Time()}, first...)
-	if logout.Stored(err) && i.coveredAt(i.covering(&s, key.ID()), s.valid()) {
+	if nodeapi.Stored(err) && i.coveredAt(i.covering(&s, key.ID()), s.valid()) {
 		err = problem.Refuse(problem.ErrSuperseded, "revocation",
 			"a later login or logout has ended this session already")
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"rescind"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/token/internal/names"
 	"rescind/token/signing"
 )
@@ -99,7 +99,7 @@ func (i *Issuer) keepOnly(
 	}
 	links := i.revocationBefore(&s, names.LinksID(s.subject))
 	receipt, err := i.displace(ctx, s, key, ack, subjectKey(i.Config.Issuer, s.subject), links)
-	if !logout.Stored(err) {
+	if !nodeapi.Stored(err) {
 		i.unfinished.add(v.Token.ID, s.dated)
 		return Pair{}, receipt, err
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/problem"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
@@ -283,7 +283,7 @@ func (i *Issuer) sessionEnded(v *Verified) bool {
 // propagating, and an error would cost the client its session.
 func (i *Issuer) revoke(ctx context.Context, r rescind.Revocation) error {
 	_, err := i.Config.Revoker.Revoke(ctx, r, i.Config.Ack)
-	if logout.Stored(err) {
+	if nodeapi.Stored(err) {
 		return nil
 	}
 	return err

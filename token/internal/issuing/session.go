@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/token/internal/names"
 )
 
@@ -21,11 +21,11 @@ func (i *Issuer) Logout(ctx context.Context, v *Verified, ack rescind.Ack) (resc
 	return i.end(ctx, ack, r)
 }
 
-// end stores the revocations in before, and then r; see records.Store.
+// end stores the revocations in before, and then r; see nodeapi.Store.
 func (i *Issuer) end(
 	ctx context.Context, ack rescind.Ack, r rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
-	receipt, err := logout.Store(ctx, i.Config.Revoker, cmp.Or(ack, i.Config.Ack), r, before...)
+	receipt, err := nodeapi.Store(ctx, i.Config.Revoker, cmp.Or(ack, i.Config.Ack), r, before...)
 	if err != nil {
 		err = fmt.Errorf("issuer: revoking: %w", err)
 	}

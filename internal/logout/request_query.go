@@ -1,13 +1,14 @@
-package revoke
+package logout
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
-	"rescind/httpapi/wire"
 	"time"
 
 	"rescind"
 	"rescind/internal/duration"
+	"rescind/internal/problem"
 )
 
 // MaxWait is the maximum of the parameter ?timeout=. It bounds how long a client can keep a revocation request
@@ -28,7 +29,7 @@ func Confirmation(r *http.Request) (ack rescind.Ack, timeout time.Duration, err 
 	for name, values := range query {
 		if name != "ack" && name != "timeout" {
 			return ack, 0, &rescind.InvalidError{
-				Field: wire.PlainName(name), Problem: "is not a known parameter; the supported ones are " +
+				Field: problem.PlainName(name), Problem: "is not a known parameter; the supported ones are " +
 					"ack and timeout",
 			}
 		}
@@ -57,4 +58,25 @@ func ParseWait(s string) (time.Duration, error) {
 		}
 	}
 	return d, nil
+}
+
+// proxiedWait is how long a logout that comes through a proxy waits for other nodes. After 1.2 s the recipes give up on
+// this node and ask the next.
+const proxiedWait = time.Second
+
+// defaultWait returns how long to wait for other nodes, or 0 for the default of the node.
+func (s *Service) defaultWait(r *http.Request) time.Duration {
+	if r.Header["X-Forwarded-For"] == nil {
+		return 0
+	}
+	return min(s.AckTimeout, proxiedWait)
+}
+
+// withoutParameters returns r without the query parameters for which drop is true.
+func withoutParameters(r *http.Request, drop func(name string) bool) *http.Request {
+	query := r.URL.Query()
+	maps.DeleteFunc(query, func(name string, _ []string) bool { return drop(name) })
+	r = r.Clone(r.Context())
+	r.URL.RawQuery = query.Encode()
+	return r
 }

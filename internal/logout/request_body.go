@@ -1,4 +1,4 @@
-package revoke
+package logout
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"rescind"
-	"rescind/httpapi/wire"
+	"rescind/internal/rules"
 	"rescind/internal/userfile"
 )
 
@@ -50,7 +50,7 @@ func bodyFields(r *http.Request) (url.Values, error) {
 	if r.Body == nil || r.Body == http.NoBody || len(r.PostForm) > 0 {
 		return nil, nil
 	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, wire.MaxBody+1))
+	body, err := io.ReadAll(io.LimitReader(r.Body, rules.MaxBody+1))
 	mediaType, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	text := bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
 	switch encoding := r.Header.Get("Content-Encoding"); {
@@ -58,14 +58,14 @@ func bodyFields(r *http.Request) (url.Values, error) {
 		return nil, nil
 	case err != nil:
 		return nil, errors.New("the body could not be read completely")
-	case len(body) > wire.MaxBody:
+	case len(body) > rules.MaxBody:
 		return nil, errors.New("the body is too large")
 	case len(body) > 0 && encoding != "" && encoding != "identity":
 		return nil, errors.New("compressed bodies are not supported; omit Content-Encoding")
 	case !bytes.Contains(body, []byte("refresh")):
 		return nil, nil
 	case mediaType == "multipart/form-data":
-		form, err := multipart.NewReader(bytes.NewReader(body), params["boundary"]).ReadForm(wire.MaxBody)
+		form, err := multipart.NewReader(bytes.NewReader(body), params["boundary"]).ReadForm(rules.MaxBody)
 		if err != nil {
 			return nil, errors.New("the body is not a valid multipart form")
 		}

@@ -1,11 +1,9 @@
-package revoke
+package logout
 
 import (
 	"time"
 
 	"rescind"
-	"rescind/httpapi/wire"
-	"rescind/internal/logout"
 )
 
 // Receipt is the JSON form of a [rescind.Receipt].
@@ -61,16 +59,18 @@ func NewReceipt(r rescind.Receipt, confirmed bool) Receipt {
 		Warnings:     r.Warnings,
 		Acknowledged: make([]Acknowledgement, 0, len(r.Acknowledged)),
 		Missing:      append([]string{}, r.Missing...),
-		WindowMS:     wire.MillisOrNull(r.Window(), len(r.Acknowledged) > 0),
+	}
+	if len(r.Acknowledged) > 0 {
+		out.WindowMS = new(millis(r.Window()))
 	}
 	if t := r.IssuedBefore; !t.IsZero() {
 		out.IssuedBefore = &t
 		if r.Digest.Scope() == rescind.ScopeSub {
-			out.NextLoginAt = new(logout.NextLogin(t))
+			out.NextLoginAt = new(NextLogin(t))
 		}
 	}
 	for _, a := range r.Acknowledged {
-		out.Acknowledged = append(out.Acknowledged, Acknowledgement{Node: a.Node, MS: wire.Millis(a.After)})
+		out.Acknowledged = append(out.Acknowledged, Acknowledgement{Node: a.Node, MS: millis(a.After)})
 	}
 	if !confirmed {
 		out.Note = unconfirmedNote
@@ -79,4 +79,10 @@ func NewReceipt(r rescind.Receipt, confirmed bool) Receipt {
 		}
 	}
 	return out
+}
+
+func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+var endedNames = map[rescind.Scope]string{
+	rescind.ScopeJTI: "token", rescind.ScopeSID: "session", rescind.ScopeSub: "user",
 }
