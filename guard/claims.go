@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/token"
 )
 
@@ -48,15 +49,15 @@ func (g *Guard) LogoutClaims(ctx context.Context, c Claims) error {
 // UseOnce is strict if the node, or a follower's member, has one-time.strict: at most one use then succeeds in the
 // cluster. Without strict mode, two replicas that are asked at once may both agree.
 func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
-	consumer, ok := g.node.(token.Consumer)
-	if !ok {
+	node := &g.logouts.Abilities
+	if node.Consumer == nil {
 		return errors.New("guard: UseOnce needs a node that implements token.Consumer, such as a member or a follower")
 	}
 	charge := func(t *token.Verified) error {
 		step := t.ByHolder(t.This())
 		return g.logouts.Charge(step.User, step.Revocation, step.Before...)
 	}
-	return advise(g.vouch(c).Consume(ctx, strictIfOn{consumer}, rescind.Strict, charge))
+	return advise(g.vouch(c).Consume(ctx, strictIfOn{node}, rescind.Strict, charge))
 }
 
 func (g *Guard) vouch(c Claims) token.Vouched {
@@ -64,10 +65,10 @@ func (g *Guard) vouch(c Claims) token.Vouched {
 }
 
 // strictIfOn falls back to the mode rescind.Available if strict mode is off. A follower learns that only by trying.
-type strictIfOn struct{ token.Consumer }
+type strictIfOn struct{ *nodeapi.Abilities }
 
 func (c strictIfOn) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
-	if member, ok := c.Consumer.(interface{ HasStrictMode() bool }); !ok || member.HasStrictMode() {
+	if c.Strict == nil || c.Strict.HasStrictMode() {
 		if err := c.Consumer.Consume(ctx, t, mode); !errors.Is(err, rescind.ErrStrictOff) {
 			return err
 		}

@@ -38,6 +38,10 @@ import (
 const realm = "api"
 
 // Node holds the revocations. *cluster.Node, *follower.Node and *rescindtest.Node implement it.
+//
+// Those types have further methods that a guard uses, so a wrapper should embed one of them, and not this interface.
+// New logs one warning with the methods that a node lacks. Without MaxLifetime, New cannot check Config.Lifetime, and
+// a logout fails if its receipt shows that the record ends before the tokens do.
 type Node interface {
 	token.Checker
 	token.Revoker

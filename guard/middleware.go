@@ -35,8 +35,8 @@ func (g *Guard) UntilLogout(ctx context.Context, verified *token.Verified) (cont
 		cancel(token.ErrNoToken)
 		return ctx, func() {}
 	}
-	watcher, ok := g.node.(token.Watcher)
-	if !ok {
+	watcher := g.logouts.Abilities.Watcher
+	if watcher == nil {
 		watcher = poller{g.node}
 	}
 	return token.UntilRevoked(ctx, watcher, verified)

@@ -45,6 +45,7 @@ import (
 	"rescind/httpapi/statuslist"
 	"rescind/internal/admission"
 	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/rules"
 	"rescind/token"
 	"rescind/token/issuer"
@@ -252,8 +253,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, errors.New("httpapi: Config.Verifier is nil")
 	}
 	most := rescind.MaxLifetimeLimit
-	_, following := c.Node.(token.FollowingChecker)
-	if n, ok := c.Node.(token.LifetimeChecker); ok && !following {
+	if n := nodeapi.Resolve(c.Node); n.Lifetime != nil && n.Following == nil {
 		most = n.MaxLifetime()
 		c.MaxLifetime = cmp.Or(c.MaxLifetime, most)
 	}

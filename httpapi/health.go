@@ -3,7 +3,6 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
-	"time"
 
 	"rescind/cluster"
 	"rescind/httpapi/wire"
@@ -42,7 +41,7 @@ func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
 // maximum: the condition under which a node that rejects stale checks answers them with 503.
 func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
 	most := replica.DefaultMaxStaleness
-	if n, ok := a.cfg.Node.(interface{ MaxStaleness() time.Duration }); ok {
+	if n := a.logout.Abilities.Policy; n != nil {
 		most = n.MaxStaleness()
 	}
 	st := a.cfg.Node.Status()

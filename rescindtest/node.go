@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/internal/replica"
+	"rescind/internal/rules"
 	"rescind/token"
 )
 
@@ -144,6 +145,12 @@ func (n *Node) KnowsTime() bool { return n.alive.Err() == nil && !n.trouble.Load
 
 // ClocksAhead implements token.PeersChecker.
 func (*Node) ClocksAhead() time.Duration { return 0 }
+
+// FreeCapacity returns the default capacity of a real node, because this node never fills up.
+func (*Node) FreeCapacity() int { return rules.DefaultMaxRevocations }
+
+// RecentPause reports that the process was not frozen.
+func (*Node) RecentPause() (began, ended time.Duration, ok bool) { return 0, 0, false }
 
 // MaxLifetime implements token.LifetimeChecker, with the default of a real node.
 func (*Node) MaxLifetime() time.Duration { return token.DefaultMaxLifetime }

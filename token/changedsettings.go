@@ -202,8 +202,8 @@ type NamingProblem struct {
 // token, and has no such problems. NamingProblems is meant for diagnosis, and is safe for concurrent use.
 func (v *Verifier) NamingProblems() (found []NamingProblem) {
 	trust := v.trust.Load()
-	node, ok := v.config.Checker.(HoldingsChecker)
-	if !ok || len(trust.issuers) == 0 {
+	node := v.node.Holdings
+	if node == nil || len(trust.issuers) == 0 {
 		return nil
 	}
 	unclaimed := maps.Clone(node.Holdings())
@@ -334,8 +334,8 @@ func (v *Verifier) WatchNames(ctx context.Context) {
 
 // renewMarkers stores the markers that the held revocations need. The next call repeats what has failed.
 func (v *Verifier) renewMarkers(ctx context.Context, problems []NamingProblem) {
-	node, ok := v.config.Checker.(Revoker)
-	if !ok || v.following != nil { // A follower that may not write would keep the markers as pending revocations.
+	node := v.node.Revoker
+	if node == nil || v.node.Following != nil { // A follower that may not write would keep the markers as pending revocations.
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchNamesEvery)

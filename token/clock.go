@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/token/internal/checkers"
+	"rescind/internal/logout/nodeapi"
 )
 
 // ClockChecker is a Checker that knows whether this machine's wall clock can be trusted. *cluster.Node implements
@@ -36,7 +36,7 @@ func dependsOnTime(err error) bool {
 }
 
 // KnowsTime reports whether c trusts this machine's clock; see [ClockChecker]. It returns true if c is nil.
-func KnowsTime(c Checker) bool { return checkers.KnowsTime(c) }
+func KnowsTime(c Checker) bool { return new(nodeapi.Resolve(c)).KnowsTime() }
 
 // PeersChecker is a Checker that measures the clocks of the other nodes that issue tokens for the same issuer.
 // *cluster.Node implements it.
@@ -49,16 +49,16 @@ type PeersChecker interface {
 }
 
 // ClocksAhead returns c.ClocksAhead() if c is a [PeersChecker], and 0 otherwise.
-func ClocksAhead(c Checker) time.Duration { return checkers.ClocksAhead(c) }
+func ClocksAhead(c Checker) time.Duration { return new(nodeapi.Resolve(c)).ClocksAhead() }
 
 // refuseByTime checks again a token that failed a time check, because the clock may have jumped. The rejection
 // holds only if the clock is trusted both before and after it is read again. A revoked token is rejected in any
 // case.
 func (v *Verifier) refuseByTime(a *signedToken, r verifyOptions) (now time.Time, err error) {
-	trustedBefore := KnowsTime(v.config.Checker)
+	trustedBefore := v.node.KnowsTime()
 	now = v.config.Now()
 	err = v.validateClaims(a, r, rescind.MillisOf(now))
-	if err != nil && trustedBefore && KnowsTime(v.config.Checker) {
+	if err != nil && trustedBefore && v.node.KnowsTime() {
 		return now, err
 	}
 	if refusal := v.checkRevocationAndStatus(a, r, rescind.MillisOf(now)); refusal != nil && !isUndecided(refusal) {

@@ -27,7 +27,7 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 		return nil, err
 	}
 	if v.config.Checker != nil {
-		if verified.suspended(v.config.Checker) {
+		if verified.suspended(&v.node) {
 			return nil, errSuspended
 		}
 		if _, ended := verified.endedAsOther(v.config.Checker); ended {
@@ -64,8 +64,8 @@ func (v *Verified) asUsed() rescind.Token {
 // consumeByContent consumes t, and no other token with the same jti. Its errors are those of c.
 func (v *Verifier) consumeByContent(ctx context.Context, c Consumer, t *Verified, mode rescind.Mode) error {
 	used := t.asUsed()
-	node, revokes := v.config.Checker.(Revoker)
-	if t.narrow == nil || !revokes {
+	node := v.node.Revoker
+	if t.narrow == nil || node == nil {
 		return c.Consume(ctx, used, mode)
 	}
 	// If another name refuses t, the Consumer gets the jti, and reports that refusal.

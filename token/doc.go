@@ -50,7 +50,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/token/internal/checkers"
+	"rescind/internal/logout/nodeapi"
 )
 
 // Checker reports whether a token is revoked. *cluster.Node implements it. Check is called on every verification,
@@ -72,7 +72,7 @@ type LifetimeChecker interface {
 
 // Remembers returns how long c keeps a revocation that has no explicit expiry. It returns rescind.MaxLifetimeLimit
 // if c is not a [LifetimeChecker].
-func Remembers(c Checker) time.Duration { return checkers.Remembers(c) }
+func Remembers(c Checker) time.Duration { return new(nodeapi.Resolve(c)).MaxLifetime() }
 
 // Revoker stores a revocation durably and replicates it. *cluster.Node implements it. When Revoke returns nil or
 // [rescind.ErrUnconfirmed], the revocation is on the accepting node's disk, and that node's Check enforces it.

@@ -198,7 +198,7 @@ func (v *Verifier) findings(t *Verified) []Finding {
 		f.SameSecond = f.Covers && t.Token.IssuedAt%1000 == 0 && f.Record.IssuedBefore/1000 == t.Token.IssuedAt/1000
 		f.undated = f.Covers && t.Token.IssuedAt == 0
 		f.backdated = f.Covers && mayBeBackdated && f.Record.IssuedBefore <= ifBackdated.Add(time.Second)
-		f.SuspendedUntil = f.suspendedUntil(v.config.Checker)
+		f.SuspendedUntil = f.suspendedUntil(&v.node)
 		f.Covers = f.Covers || !f.SuspendedUntil.IsZero() // also if the token is dated after the suspension's end
 	}
 	return found
@@ -209,8 +209,8 @@ const usualBackdating = 5 * time.Minute
 
 // lookUps asks the Checker about every name under which t can be revoked.
 func (v *Verifier) lookUps(t *Verified) []Finding {
-	explainer, ok := v.config.Checker.(Explainer)
-	if !ok {
+	explainer := v.node.Explainer
+	if explainer == nil {
 		return nil
 	}
 	var findings []Finding

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/token/internal/checkers"
 )
 
 // SubjectStatus describes what a node holds against one user. It omits the revocations of single tokens and sessions,
@@ -35,8 +34,8 @@ func (v *Verifier) ExplainSubject(issuer, subject string) (SubjectStatus, error)
 	if err := key.Validate(); err != nil {
 		return SubjectStatus{}, err
 	}
-	explainer, ok := v.config.Checker.(Explainer)
-	if !ok {
+	explainer := v.node.Explainer
+	if explainer == nil {
 		return SubjectStatus{}, errors.New("token: the Checker is not an Explainer")
 	}
 	keys := v.Names(key)
@@ -52,7 +51,7 @@ func (v *Verifier) ExplainSubject(issuer, subject string) (SubjectStatus, error)
 	}
 	s := SubjectStatus{Issuer: keys[0].Issuer, Subject: subject}
 	for _, key := range keys {
-		until, suspended := checkers.SuspendedUntil(v.config.Checker, key.Issuer, key.ID)
+		until, suspended := v.node.SuspendedUntil(key.Issuer, key.ID)
 		if until.After(s.SuspendedUntil) {
 			s.SuspendedUntil = until
 		}

@@ -143,8 +143,8 @@ func (v *Verifier) waitFor(ctx context.Context, version string) error {
 	if v.config.Checker == nil {
 		return nil
 	}
-	c, ok := v.config.Checker.(FreshChecker)
-	if !ok {
+	c := v.node.Fresh
+	if c == nil {
 		return refuse(rescind.ErrBehind, "revocation", "this service can not wait for versions")
 	}
 	err := c.WaitFor(ctx, version)
@@ -167,7 +167,7 @@ func (v *Verifier) waitFor(ctx context.Context, version string) error {
 // that fresh from the start; see cluster.Node.ExpectMaxStaleness. The middleware and the gRPC interceptors call it. A
 // max of 0 has no effect.
 func (v *Verifier) ExpectMaxStaleness(max time.Duration) {
-	if c, ok := v.config.Checker.(interface{ ExpectMaxStaleness(time.Duration) }); ok && max != 0 {
+	if c := v.node.Expecter; c != nil && max != 0 {
 		c.ExpectMaxStaleness(max)
 	}
 }
@@ -178,6 +178,6 @@ func (v *Verifier) freshWithin(max time.Duration) bool {
 	if max == 0 {
 		return true
 	}
-	c, ok := v.config.Checker.(FreshChecker)
-	return ok && c.FreshWithin(max)
+	c := v.node.Fresh
+	return c != nil && c.FreshWithin(max)
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"rescind/internal/logout/nodeapi"
 )
 
 type expectingChecker struct {
@@ -15,7 +17,7 @@ func (c *expectingChecker) ExpectMaxStaleness(max time.Duration) { c.limits = ap
 
 func TestARouteAnnouncesItsStalenessLimit(t *testing.T) {
 	checker, v := new(expectingChecker), new(Verifier)
-	v.config.Checker = checker
+	v.node = nodeapi.Resolve(checker)
 	Middleware(v)
 	Middleware(v, MaxStaleness(time.Second))
 	if !slices.Equal(checker.limits, []time.Duration{time.Second}) {

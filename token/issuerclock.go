@@ -64,7 +64,7 @@ func (c *IssuerClock) Ahead(now time.Time) time.Duration {
 func (v *Verifier) cutoff(t *trusted, now time.Time) time.Time {
 	ahead := t.Clock.Ahead(now)
 	if t.AuthTime {
-		ahead = max(ahead, ClocksAhead(v.config.Checker))
+		ahead = max(ahead, v.node.ClocksAhead())
 	}
 	return now.Add(min(ahead, rescind.MaxClockSkew))
 }

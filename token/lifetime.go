@@ -18,22 +18,26 @@ type FollowingChecker interface {
 
 // maxLifetime returns the longest lifetime of a token that the verifier accepts now.
 func (v *Verifier) maxLifetime() time.Duration {
-	if v.following == nil {
+	if v.node.Following == nil {
 		return v.config.MaxLifetime
 	}
-	return min(v.config.MaxLifetime, v.following.MaxLifetime())
+	return min(v.config.MaxLifetime, v.node.Following.MaxLifetime())
 }
+
+// LatestExpiry returns when a token of the longest lifetime that v accepts would expire if it were issued now. The
+// revocation of a session or a subject must last that long.
+func (v *Verifier) LatestExpiry() time.Time { return v.config.Now().Add(v.maxLifetime()) }
 
 // clusterLifetime returns the longest lifetime of a token that any node may accept, which is
 // also the longest time that a revocation can last.
 func (v *Verifier) clusterLifetime() time.Duration {
-	switch c := v.config.Checker.(type) {
-	case interface{ Retention() time.Duration }: // It also covers a lifetime that has been lowered.
-		return c.Retention()
-	case FollowingChecker:
-		return c.ClusterLifetime()
-	case LifetimeChecker:
-		return c.MaxLifetime()
+	switch n := &v.node; {
+	case n.Retainer != nil: // It also covers a lifetime that has been lowered.
+		return n.Retainer.Retention()
+	case n.Following != nil:
+		return n.Following.ClusterLifetime()
+	case n.Lifetime != nil:
+		return n.MaxLifetime()
 	}
 	return v.config.MaxLifetime
 }

@@ -119,8 +119,7 @@ func (v *Verifier) signerRecords(t *Verified) []Finding {
 
 // signerError returns the error for a token whose signing key or issuer is revoked at present.
 func (v *Verifier) signerError(t *Verified) error {
-	_, explains := v.config.Checker.(Explainer)
-	if explains && len(v.signerRecords(t)) == 0 && !isMessage(t.Type) &&
+	if v.node.Explainer != nil && len(v.signerRecords(t)) == 0 && !isMessage(t.Type) &&
 		t.lastExpiry().Before(t.at.Add(v.clusterLifetime())) {
 		return errSignerBlocked
 	}
@@ -161,7 +160,7 @@ func (v *Verifier) cutoffFor(raw string, t *Verified) (cutoff rescind.Millis, re
 	case t.Token.IssuedAt.Time().After(t.at.Add(rescind.MaxClockSkew)):
 		return 0, false, fmt.Errorf("%w: %w", errOutlivesLogout, errLongerThanAccessLifetime)
 	case ended.unknown, ended.alone && t.Token.IssuedAt == 0:
-		return 0, false, t.revokedError(checker)
+		return 0, false, t.revokedError(&v.node)
 	case ended.alone:
 		return t.mintedAt(), false, nil
 	}
@@ -188,7 +187,7 @@ func (v *Verifier) endingOf(raw string, t *Verified) (e ending) {
 		case !f.Covers:
 		case f.Name == Login:
 			e.bySubject = true
-		case f.Scope == rescind.ScopeSub && f.suspendedUntil(v.config.Checker).IsZero():
+		case f.Scope == rescind.ScopeSub && f.suspendedUntil(&v.node).IsZero():
 			e.bySubject, e.loggedOut = true, max(e.loggedOut, cutoff)
 		case f.Scope == rescind.ScopeSub: // The suspension has logged the subject out, and its cutoff is its end.
 			e.bySubject, e.alone = true, true
@@ -215,7 +214,7 @@ func (v *Verifier) loginsEndedUpTo(t *Verified) rescind.Millis {
 	if t.login != "" {
 		logins.IssuedAt = t.loginAt
 	}
-	for _, f := range v.config.Checker.(Explainer).Explain(logins) {
+	for _, f := range v.node.Explainer.Explain(logins) {
 		if f.Scope == rescind.ScopeJTI && f.Covers {
 			return f.Record.IssuedBefore
 		}

@@ -49,7 +49,7 @@ func startService(t *testing.T, node *rescindtest.Node, entries ...token.Trusted
 		t.Fatal(err)
 	}
 	t.Cleanup(v.Close)
-	return service{v, &logout.Service{Node: node, Log: log, AckTimeout: time.Second, Complete: v.Complete, Names: v.Names}}
+	return service{v, logout.New(node, v, log)}
 }
 
 func (s service) do(t *testing.T, req logout.Request) {

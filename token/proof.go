@@ -136,7 +136,7 @@ func (v *Verifier) readProof(proofs []string, want expectedProof) (p proof, err 
 	p.issued, err = strict.ReadNumericDate(jsontext.NewDecoder(strings.NewReader(string(p.IssuedAt))))
 	age := v.config.Now().Sub(p.issued.Time())
 	if err != nil || age > proofWindow || age < -rescind.MaxClockSkew {
-		if err == nil && !KnowsTime(v.config.Checker) {
+		if err == nil && !v.node.KnowsTime() {
 			return p, VerdictError(rescind.Unknown)
 		}
 		return p, refuseProof("the iat of the DPoP proof is too far from the current time")
@@ -168,8 +168,8 @@ func sameResource(raw string, asked *url.URL) bool {
 
 // useProof consumes a proof in the cluster, so that it cannot be replayed for as long as its iat is acceptable.
 func (v *Verifier) useProof(ctx context.Context, issuer string, p proof) error {
-	once, ok := v.config.Checker.(Consumer)
-	if !ok {
+	once := v.node.Consumer
+	if once == nil {
 		return fmt.Errorf("token: DPoP replay protection needs a Checker that implements Consumer")
 	}
 	err := once.Consume(ctx, rescind.Token{
@@ -200,7 +200,7 @@ const noncePeriod = 5 * time.Minute
 // so every node accepts those of the other nodes without storing any.
 func (v *Verifier) checkNonce(p proof) error {
 	nonce := func(at time.Time) string {
-		digest := v.config.Checker.(Digester).Digest(rescind.Key{
+		digest := v.node.Digester.Digest(rescind.Key{
 			Scope: rescind.ScopeJTI, Issuer: "urn:rescind:dpop-nonce",
 			ID: fmt.Sprint(p.key, " ", at.Truncate(noncePeriod).Unix()),
 		})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 )
 
 type digesting struct{ Checker }
@@ -18,7 +19,8 @@ func (digesting) Digest(k rescind.Key) rescind.Digest {
 // TestNonceIsForOneKeyAndAWhile: it counts where clocks differ, and not for long.
 func TestNonceIsForOneKeyAndAWhile(t *testing.T) {
 	after := func(d time.Duration) *Verifier {
-		return &Verifier{config: VerifierConfig{Checker: digesting{}, Now: func() time.Time { return epoch.Add(d) }}}
+		now := func() time.Time { return epoch.Add(d) }
+		return &Verifier{config: VerifierConfig{Now: now}, node: nodeapi.Resolve(digesting{})}
 	}
 	asked, ok := errors.AsType[*NonceError](after(0).checkNonce(proof{key: "a"}))
 	if !ok {

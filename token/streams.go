@@ -84,7 +84,7 @@ func (v *Verifier) checkAgain(old *Verified) (*Verified, premises, error) {
 	a, now := verified.signed, rescind.MillisOf(verified.at)
 	p.issuer, p.keys, p.keyUntil = a.issuer, a.set, a.key.Until
 	p = p.withStatusList(a, now)
-	return verified, p, a.checkStatus(now, func() bool { return KnowsTime(v.config.Checker) })
+	return verified, p, a.checkStatus(now, v.node.KnowsTime)
 }
 
 // failedGroups returns the groups whose premises do not hold at now. While all hold, it asks the Checker at most twice.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/problem"
-	"rescind/token/internal/checkers"
 )
 
 // SuspensionChecker is a Checker that can distinguish a suspension from a revocation. *cluster.Node and
@@ -19,12 +19,12 @@ type SuspensionChecker interface {
 var errSuspended = refuse(problem.ErrSubjectSuspended, "revocation", "the token's subject is suspended")
 
 // suspended reports whether checker knows the token's subject to be suspended, under any of its names.
-func (v *Verified) suspended(checker any) bool {
-	if _, ok := checkers.SuspendedUntil(checker, v.Token.Issuer, v.Token.Subject); ok {
+func (v *Verified) suspended(checker *nodeapi.Abilities) bool {
+	if _, ok := checker.SuspendedUntil(v.Token.Issuer, v.Token.Subject); ok {
 		return true
 	}
 	for name := range v.heldNames {
-		if _, ok := checkers.SuspendedUntil(checker, name.Issuer, name.Subject); ok {
+		if _, ok := checker.SuspendedUntil(name.Issuer, name.Subject); ok {
 			return true
 		}
 	}
@@ -32,7 +32,7 @@ func (v *Verified) suspended(checker any) bool {
 }
 
 // revokedError returns the error for the token, which checker has refused.
-func (v *Verified) revokedError(checker any) error {
+func (v *Verified) revokedError(checker *nodeapi.Abilities) error {
 	if v.suspended(checker) {
 		return errSuspended
 	}
@@ -40,10 +40,10 @@ func (v *Verified) revokedError(checker any) error {
 }
 
 // suspendedUntil returns the end of the suspension that f has found, or the zero time.
-func (f Finding) suspendedUntil(checker Checker) time.Time {
+func (f Finding) suspendedUntil(checker *nodeapi.Abilities) time.Time {
 	if f.Scope != rescind.ScopeSub {
 		return time.Time{}
 	}
-	until, _ := checkers.SuspendedUntil(checker, f.key.Issuer, f.key.ID)
+	until, _ := checker.SuspendedUntil(f.key.Issuer, f.key.ID)
 	return until
 }

@@ -10,6 +10,7 @@ import (
 	"unique"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/userfile"
 	"rescind/token/jwks"
 )
@@ -44,7 +45,7 @@ type trusted struct {
 }
 
 // newTrusted validates c and loads its keys. old is the previous issuer with the same name, or nil.
-func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, error) {
+func newTrusted(c TrustedIssuer, v *VerifierConfig, node *nodeapi.Abilities, old *trusted) (*trusted, error) {
 	c, err := c.WithPreset()
 	if err != nil {
 		return nil, fmt.Errorf("preset: %w", err)
@@ -52,10 +53,10 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 	if err := cmp.Or(c.validate(), c.validateClaimSettings(v.MaxLifetime)); err != nil {
 		return nil, err
 	}
-	if _, once := v.Checker.(Consumer); c.SenderConstrained == BoundCheck && !once {
+	if c.SenderConstrained == BoundCheck && node.Consumer == nil {
 		return nil, errors.New("sender-constrained: check needs a Checker that implements Consumer, such as a node")
 	}
-	if _, keyed := v.Checker.(Digester); c.DPoPNonce && (!keyed || c.SenderConstrained != BoundCheck) {
+	if c.DPoPNonce && (node.Digester == nil || c.SenderConstrained != BoundCheck) {
 		return nil, errors.New("dpop-nonce needs sender-constrained: check, and a node as the Checker")
 	}
 	c = c.owned()
@@ -65,7 +66,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 	}
 	t := &trusted{TrustedIssuer: c, name: unique.Make(c.Issuer), allowed: allowed, types: c.accessTypes()}
 	t.Issuer = t.name.Value()
-	t.holdings, _ = v.Checker.(HoldingsChecker)
+	t.holdings = node.Holdings
 	t.issuerNames, t.ownMarkers = t.listIssuerNames(), t.markers(t.Issuer)
 	if t.seen = new(seen); old != nil && old.readsClaimsLike(c) {
 		t.seen = old.seen

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/netpolicy"
 	"rescind/internal/preset"
 	"rescind/token/internal/names"
@@ -17,14 +18,14 @@ import (
 )
 
 // withDefaults returns c with its defaults filled in, or an error if c is invalid.
-func (c VerifierConfig) withDefaults() (VerifierConfig, error) {
+func (c VerifierConfig) withDefaults(node *nodeapi.Abilities) (VerifierConfig, error) {
 	setDefault(&c.Leeway, DefaultLeeway)
 	c.Leeway = max(c.Leeway, 0)
-	_, following := c.Checker.(FollowingChecker)
+	following := node.Following != nil
 	if following {
 		setDefault(&c.MaxLifetime, rescind.MaxLifetimeLimit) // Verifier.maxLifetime applies the Checker's limit
 	}
-	setDefault(&c.MaxLifetime, min(DefaultMaxLifetime, Remembers(c.Checker)))
+	setDefault(&c.MaxLifetime, min(DefaultMaxLifetime, node.MaxLifetime()))
 	setDefault(&c.MaxTokenBytes, DefaultMaxTokenBytes)
 	setDefault(&c.MaxDepth, DefaultMaxDepth)
 	setDefault(&c.CacheTokens, DefaultCacheTokens)
@@ -42,9 +43,9 @@ func (c VerifierConfig) withDefaults() (VerifierConfig, error) {
 		return c, fmt.Errorf("a Leeway of %v; at most %v is allowed", c.Leeway, rescind.MaxLeeway)
 	case c.MaxLifetime < 0 || c.MaxLifetime > rescind.MaxLifetimeLimit:
 		return c, fmt.Errorf("a MaxLifetime of %v; use at most %v", c.MaxLifetime, rescind.MaxLifetimeLimit)
-	case !following && c.MaxLifetime > Remembers(c.Checker):
+	case !following && c.MaxLifetime > node.MaxLifetime():
 		return c, fmt.Errorf("a MaxLifetime of %v; the Checker keeps revocations for only %v: "+
-			"raise its MaxLifetime on every node first", c.MaxLifetime, Remembers(c.Checker))
+			"raise its MaxLifetime on every node first", c.MaxLifetime, node.MaxLifetime())
 	case c.MaxTokenBytes < 0 || c.MaxDepth < 0:
 		return c, errors.New("negative MaxTokenBytes or MaxDepth; they must not be negative")
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/problem"
 	"rescind/internal/telemetry"
 	"rescind/token/internal/checkers"
@@ -19,7 +20,7 @@ import (
 // Verifier checks the signature, claims and revocation status of tokens. It is safe for concurrent use.
 type Verifier struct {
 	config     VerifierConfig
-	following  FollowingChecker // config.Checker if it is one, or nil
+	node       nodeapi.Abilities // of config.Checker
 	trust      atomic.Pointer[trust]
 	cache      *cache
 	signatures *signatureCache
@@ -56,15 +57,15 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 		return nil, fmt.Errorf("token: making a verifier: %w", err)
 	}
 	signatures := newSignatureCache(c.signatureCacheSize())
-	c, err := c.withDefaults()
+	node := nodeapi.Resolve(c.Checker)
+	c, err := c.withDefaults(&node)
 	if err != nil {
 		return nil, fmt.Errorf("token: VerifierConfig: %w", err)
 	}
 	issuers := c.Issuers
 	c.Issuers = nil // these may hold secrets, which only the key sets should keep
 	v := &Verifier{config: c, cache: newCache(c.CacheTokens, c.CacheBytes), times: telemetry.NewHistogram(checkBounds)}
-	v.signatures = signatures
-	v.following, _ = c.Checker.(FollowingChecker)
+	v.signatures, v.node = signatures, node
 	v.trust.Store(&trust{})
 	if err := v.SetIssuers(issuers); err != nil {
 		return nil, err
@@ -92,7 +93,7 @@ func (v *Verifier) PrepareIssuers(issuers []TrustedIssuer) (commit func(), err e
 	if v.closed {
 		return nil, errors.New("token: the verifier is closed")
 	}
-	next, err := newTrust(issuers, &v.config, v.trust.Load())
+	next, err := v.newTrust(issuers, v.trust.Load())
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +110,7 @@ func (v *Verifier) PrepareIssuers(issuers []TrustedIssuer) (commit func(), err e
 	}, nil
 }
 
-func newTrust(issuers []TrustedIssuer, c *VerifierConfig, old *trust) (*trust, error) {
+func (v *Verifier) newTrust(issuers []TrustedIssuer, old *trust) (*trust, error) {
 	next := &trust{issuers: make(map[string]*trusted), names: issuerNames{exact: make(map[string]*trusted)}}
 	for _, ic := range issuers {
 		if err := next.decryption.Add(ic.Issuer, ic.DecryptionKeys); err != nil {
@@ -117,7 +118,7 @@ func newTrust(issuers []TrustedIssuer, c *VerifierConfig, old *trust) (*trust, e
 		}
 	}
 	for i, ic := range issuers {
-		t, err := newTrusted(ic.beside(issuers), c, old.issuers[ic.Issuer])
+		t, err := newTrusted(ic.beside(issuers), &v.config, &v.node, old.issuers[ic.Issuer])
 		if err != nil {
 			return nil, fmt.Errorf("token: issuer %d (%.80q): %w", i+1, ic.Issuer, err)
 		}
@@ -268,7 +269,7 @@ func (v *Verifier) checkSigner(verified *Verified) error {
 	}
 	switch verdict {
 	case rescind.Valid, rescind.Stale: // a stale node must not block logouts
-		if !KnowsTime(v.config.Checker) {
+		if !v.node.KnowsTime() {
 			return errClock // a wrong clock could make a live token look expired
 		}
 		return nil
@@ -381,8 +382,7 @@ func (v *Verifier) checkRevocationAndStatus(a *signedToken, r verifyOptions, now
 	if r.ignoreRevocation && !r.checkStatus || err != nil && !isUndecided(err) {
 		return err
 	}
-	knowsTime := func() bool { return KnowsTime(v.config.Checker) }
-	if status := a.checkStatus(now, knowsTime); err == nil || status != nil && !isUndecided(status) {
+	if status := a.checkStatus(now, v.node.KnowsTime); err == nil || status != nil && !isUndecided(status) {
 		return status
 	}
 	return err
@@ -404,7 +404,7 @@ func (v *Verifier) checkRevocation(t *Verified, r verifyOptions, now rescind.Mil
 	err := VerdictError(verdict)
 	// Check refuses the tokens that are dated up to the end of a suspension. A token that is dated in the future may lie
 	// beyond the end of a suspension that is still in effect.
-	if (err == errRevoked || t.Token.IssuedAt > now) && t.suspended(v.config.Checker) {
+	if (err == errRevoked || t.Token.IssuedAt > now) && t.suspended(&v.node) {
 		return errSuspended
 	}
 	if err == nil && !r.allowRetired && t.retiredSince(0) {

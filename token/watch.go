@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 )
 
 // Watcher notifies callers when a token is revoked. *cluster.Node implements it.
@@ -129,7 +130,7 @@ func (s *stream) open(v *Verified) {
 // watchNames watches every name under which s.token can be revoked, in place of the names watched so far.
 func (s *stream) watchNames() {
 	v, w := s.token, s.watcher
-	revoked := func() { s.end(v.revokedError(w)) }
+	revoked := func() { s.end(v.revokedError(new(nodeapi.Resolve(w)))) }
 	var checker Checker
 	if v.narrow != nil {
 		checker = v.verifier.config.Checker

@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"rescind"
-	"rescind/internal/logout"
+	"rescind/internal/logout/nodeapi"
 )
 
 // decide suspends or reinstates the user of the trial by HTTP.
@@ -30,12 +30,12 @@ func (tr *trial) decideInDashboard(action string) answer {
 
 func suspendInGo(ctx context.Context, tr *trial) error {
 	s := rescind.Suspension{Issuer: backendIssuer, Subject: tr.user}
-	return errorOf(tr.entry.Node().(logout.Suspender).Suspend(ctx, s, rescind.AckDefault))
+	return errorOf(tr.entry.Node().(nodeapi.Suspender).Suspend(ctx, s, rescind.AckDefault))
 }
 
 func reinstateInGo(ctx context.Context, tr *trial) error {
 	r := rescind.Reinstatement{Issuer: backendIssuer, Subject: tr.user, IssuedBefore: tr.issuerNow()}
-	return errorOf(tr.entry.Node().(logout.Suspender).Reinstate(ctx, r, rescind.AckDefault))
+	return errorOf(tr.entry.Node().(nodeapi.Suspender).Reinstate(ctx, r, rescind.AckDefault))
 }
 
 // suspendBeforehand suspends the user on all members, if the entrance is a reinstatement.

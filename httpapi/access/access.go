@@ -18,6 +18,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"rescind/internal/logout/nodeapi"
 	"rescind/internal/problem"
 	"rescind/token"
 )
@@ -59,7 +60,7 @@ type Rules struct {
 	trustedProxies []netip.Prefix
 
 	urls     []string
-	once     token.Consumer
+	node     nodeapi.Abilities // of Config.Once
 	verifier *token.Verifier
 	schemes  token.Schemes // of access tokens that have the scope of administrators
 	log      *slog.Logger
@@ -99,7 +100,7 @@ func New(cfg Config, old *Rules) (*Rules, error) {
 	}
 	return &Rules{
 		Administrators: true, admins: admins, clients: clients, trustedProxies: cfg.TrustedProxies,
-		urls: cfg.URLs, once: cfg.Once,
+		urls: cfg.URLs, node: nodeapi.Resolve(cfg.Once),
 		adminLimit:     old.adminLimit.changedTo(cfg.AdminRate, &old.stats.Admin),
 		clientLimit:    old.clientLimit.changedTo(cfg.ClientRate, &old.stats.Client),
 		anonymousLimit: old.anonymousLimit.changedTo(cfg.AnonymousRate, &old.stats.Client),

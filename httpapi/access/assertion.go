@@ -17,7 +17,6 @@ import (
 	"rescind"
 	"rescind/internal/problem"
 	"rescind/internal/recordfmt"
-	"rescind/token"
 	"rescind/token/jwks"
 )
 
@@ -70,7 +69,7 @@ func (ru *Rules) asserted(r *http.Request, form url.Values) (*Client, error) {
 	case base == "" || len(claims.Audience) == 0 || slices.ContainsFunc(claims.Audience, foreign):
 		return nil, badAssertion("must have as its only aud the issuer or an endpoint in this node's metadata")
 	case timely.Validate(claims) != nil || time.Until(claims.ExpiresAt.Time) > maxAssertionLifetime:
-		if node, ok := ru.once.(token.ClockChecker); ok && !node.KnowsTime() {
+		if node := ru.node.Clock; node != nil && !node.KnowsTime() {
 			return nil, rescind.ErrNotReady
 		}
 		return nil, badAssertion("must be valid now and expire within an hour")
@@ -104,12 +103,12 @@ func (ru *Rules) consume(ctx context.Context, claims *jwt.RegisteredClaims) erro
 		return nil
 	}
 	expires := claims.ExpiresAt.Time
-	if node, ok := ru.once.(token.LifetimeChecker); ok && time.Until(expires) > node.MaxLifetime()+rescind.MaxClockSkew {
+	if node := ru.node.Lifetime; node != nil && time.Until(expires) > node.MaxLifetime()+rescind.MaxClockSkew {
 		return badAssertion("must not live longer than the maximum token lifetime of " + node.MaxLifetime().String())
 	}
 	// An assertion without iat counts as new. Otherwise a node in memory would refuse every assertion of its client.
 	issued := cmp.Or(claims.IssuedAt, jwt.NewNumericDate(time.Now()))
-	err := ru.once.Consume(ctx, rescind.Token{
+	err := ru.node.Consumer.Consume(ctx, rescind.Token{
 		Issuer:    recordfmt.ClientAssertionIssuer,
 		ID:        fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q%q", claims.Issuer, claims.ID))),
 		IssuedAt:  rescind.MillisOf(issued.Time),

@@ -99,7 +99,7 @@ func (e *Endpoints) checkTimes(rev rescind.Revocation) error {
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); !ok || invalid.Field != "expires_at" {
 		return err
 	}
-	if checker, ok := e.Node.(token.Checker); ok && !token.KnowsTime(checker) {
+	if !e.Logout.Abilities.KnowsTime() {
 		return rescind.ErrNotReady // The tokens may only seem to have expired.
 	}
 	return expiredError{err}
@@ -107,15 +107,11 @@ func (e *Endpoints) checkTimes(rev rescind.Revocation) error {
 
 // maxLifetime returns how long a revocation may last.
 func (e *Endpoints) maxLifetime() time.Duration {
-	type retaining interface {
-		token.LifetimeChecker
-		Retention() time.Duration
-	}
-	if n, ok := e.Node.(retaining); ok && n.Retention() > n.MaxLifetime() {
-		return n.Retention()
-	}
-	if n, ok := e.Node.(token.FollowingChecker); ok {
-		return n.ClusterLifetime()
+	switch n := &e.Logout.Abilities; {
+	case n.Retainer != nil && n.Retainer.Retention() > n.MaxLifetime():
+		return n.Retainer.Retention()
+	case n.Following != nil:
+		return n.Following.ClusterLifetime()
 	}
 	return e.MaxLifetime
 }

@@ -9,11 +9,6 @@ import (
 	"rescind/internal/problem"
 )
 
-// digester is a Node that can return the digest of a key.
-type digester interface {
-	Digest(rescind.Key) rescind.Digest
-}
-
 // beforeAuditor is a Node that passes revocations to the service's node, and writes an audit line for each record
 // of req.Before. Service.Run audits the main record.
 type beforeAuditor struct {
@@ -48,7 +43,7 @@ func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receip
 		s.Log.LogAttrs(ctx, slog.LevelWarn, refused, attrs...)
 		return
 	}
-	if d, ok := s.Node.(digester); ok && req.Key == req.Announced {
+	if d := s.Abilities.Digester; d != nil && req.Key == req.Announced {
 		receipt.Digest = d.Digest(req.Announced)
 	}
 	attrs = append(attrs,

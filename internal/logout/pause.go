@@ -15,12 +15,6 @@ import (
 // But a request can wait in the socket of a frozen process until its caller has given up, repeated it at another node
 // and moved on. Dated on arrival, it would then end later logins, or undo later decisions.
 
-// pausable is a Node that notices when its process was frozen. *cluster.Node and *follower.Node implement it.
-type pausable interface {
-	RecentPause() (began, ended time.Duration, ok bool)
-	FreshWithin(time.Duration) bool
-}
-
 const (
 	// hangUpWait is how long net/http may take to notice that a connection was closed before its request was read.
 	hangUpWait = 100 * time.Millisecond
@@ -42,7 +36,7 @@ var (
 // Abandoned returns an error if the process was just frozen and the caller of an HTTP request has hung up. ctx is the
 // context of that request, whose body must have been read. Abandoned waits briefly, but only after a pause.
 func (s *Service) Abandoned(ctx context.Context) error {
-	if node, ok := s.Node.(pausable); ok {
+	if node := s.Abilities.Pauses; node != nil {
 		if _, _, paused := node.RecentPause(); paused && !retry.Pause(ctx, hangUpWait) {
 			return errAbandoned
 		}
@@ -52,8 +46,8 @@ func (s *Service) Abandoned(ctx context.Context) error {
 
 // AwaitCatchUp returns nil unless the process was just frozen and the node still lacks what happened meanwhile.
 func (s *Service) AwaitCatchUp(ctx context.Context) error {
-	node, ok := s.Node.(pausable)
-	if !ok {
+	node := s.Abilities.Pauses
+	if node == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
@@ -72,9 +66,9 @@ func (s *Service) AwaitCatchUp(ctx context.Context) error {
 // tokens from before the pause, and is reported as failed. A suspension or reinstatement has no effect, and
 // allowForPause returns an error for it.
 func (s *Service) allowForPause(ctx context.Context, req Request) (Request, error) {
-	node, ok := s.Node.(pausable)
+	node := s.Abilities.Pauses
 	datedBySender := req.Origin.Issuer != "" && req.Action == Revoke && req.Protocol != GlobalRevocation
-	if !ok || req.Remote == "" || datedBySender {
+	if node == nil || req.Remote == "" || datedBySender {
 		return req, nil
 	}
 	began, ended, paused := node.RecentPause()

@@ -59,7 +59,7 @@ func (s *Service) Charge(user string, main rescind.Revocation, before ...rescind
 		return nil
 	}
 	free := rules.DefaultMaxRevocations
-	if node, ok := s.Node.(interface{ FreeCapacity() int }); ok {
+	if node := s.Abilities.Capacity; node != nil {
 		free = node.FreeCapacity()
 	}
 	now := time.Now()

@@ -33,7 +33,9 @@ func (n *choosyNode) Revoke(ctx context.Context, r rescind.Revocation, ack resci
 
 func serviceFailing(id string, err error) (*logout.Service, *choosyNode) {
 	node := &choosyNode{rescindtest.NewNode(time.Now), id, err}
-	return &logout.Service{Node: node, Log: slog.New(slog.DiscardHandler), AckTimeout: time.Second}, node
+	return &logout.Service{
+		Node: node, Abilities: nodeapi.Resolve(node), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Second,
+	}, node
 }
 
 func byToken(scope rescind.Scope, id string) logout.Request {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -25,8 +26,9 @@ type Node = nodeapi.Revoker
 // Service revokes on one node. Its fields do not change while it is used, and it is
 // safe for concurrent use.
 type Service struct {
-	Node Node
-	Log  *slog.Logger
+	Node      Node
+	Abilities nodeapi.Abilities // of Node
+	Log       *slog.Logger
 
 	// AckTimeout is how long to wait for other nodes if a Request sets no timeout.
 	AckTimeout time.Duration
@@ -69,10 +71,16 @@ type Service struct {
 }
 
 // New returns a Service for the tokens that verifier accepts. The caller may set further fields before the first use.
+// New warns if node lacks optional methods.
 func New(node Node, verifier *token.Verifier, log *slog.Logger) *Service {
+	abilities := nodeapi.Resolve(node)
+	if missing := abilities.Missing(); missing != nil {
+		log.Warn("the node lacks optional methods, which weakens checks and logouts; if it is a wrapper, embed the "+
+			"node's own type, such as *cluster.Node, and not an interface", "type", fmt.Sprintf("%T", node), "missing", missing)
+	}
 	return &Service{
 		Node: node, Log: log, AckTimeout: DefaultAckTimeout, Complete: verifier.Complete, Names: verifier.Names,
-		verifier: verifier,
+		Abilities: abilities, verifier: verifier,
 	}
 }
 
@@ -196,6 +204,10 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		completed, before := s.Complete(req.Revocation)
 		req.Revocation, req.Before = completed, append(slices.Clip(req.Before), before...)
 	}
+	var lastExpiry time.Time // stays zero if the node states its lifetime, with which constructors have compared theirs
+	if s.Abilities.Lifetime == nil && s.verifier != nil {
+		lastExpiry = cmp.Or(req.ExpiresAt, s.verifier.LatestExpiry())
+	}
 	return s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		node := s.Node
 		if req.Announced == (rescind.Key{}) {
@@ -205,7 +217,11 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		if failure != nil && req.ByToken && !s.inEffect(req.Before) {
 			return rescind.Receipt{}, failure
 		}
-		return nodeapi.StoreMain(ctx, node, req.Ack, req.Revocation, failure)
+		receipt, err := nodeapi.StoreMain(ctx, node, req.Ack, req.Revocation, failure)
+		if nodeapi.Stored(err) {
+			err = cmp.Or(nodeapi.Outlasts(receipt, lastExpiry), err)
+		}
+		return receipt, err
 	})
 }
 
@@ -249,16 +265,11 @@ func (s *Service) detach(ctx context.Context, req Request) (context.Context, con
 	return context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(req.Timeout, wait))
 }
 
-// explainer is a Node that can look records up.
-type explainer interface {
-	Explain(rescind.Token) []rescind.Finding
-}
-
 // inEffect reports whether the node holds all the revocations in memory. If the node holds them although the call to
 // store them has failed, it will still deliver them to the members.
 func (s *Service) inEffect(revs []rescind.Revocation) bool {
-	node, ok := s.Node.(explainer)
-	return ok && !slices.ContainsFunc(revs, func(r rescind.Revocation) bool {
+	node := s.Abilities.Explainer
+	return node != nil && !slices.ContainsFunc(revs, func(r rescind.Revocation) bool {
 		named := rescind.Token{Issuer: r.Issuer, ID: r.ID, Session: r.ID, Subject: r.ID}
 		if !r.IssuedBefore.IsZero() {
 			named.IssuedAt = rescind.MillisOf(r.IssuedBefore)

@@ -19,6 +19,7 @@ func TestSupersededDecisionIsNotAnnounced(t *testing.T) {
 			Node: warningNode{warnings: warnings}, Log: slog.New(slog.DiscardHandler), AckTimeout: time.Second,
 			Announce: func(rescind.Revocation, rescind.Receipt, Origin) { announced = true },
 		}
+		s.Abilities = nodeapi.Resolve(s.Node)
 		req := Request{Action: Reinstate}
 		req.Key = rescind.Key{Scope: rescind.ScopeSub, Issuer: "iss", ID: "u"}
 		out, err := s.Revoke(t.Context(), req)
@@ -31,7 +32,7 @@ func TestSupersededDecisionIsNotAnnounced(t *testing.T) {
 // warningNode only reinstates.
 type warningNode struct {
 	Node
-	Suspender
+	nodeapi.Suspender
 	warnings []string
 }
 

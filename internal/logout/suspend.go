@@ -21,18 +21,12 @@ const (
 	Reinstate               // lift the subject's suspension
 )
 
-// Suspender is a Node that can suspend subjects. *cluster.Node and *follower.Node implement it.
-type Suspender interface {
-	Suspend(context.Context, rescind.Suspension, rescind.Ack) (rescind.Receipt, error)
-	Reinstate(context.Context, rescind.Reinstatement, rescind.Ack) (rescind.Receipt, error)
-}
-
 var errNoSuspender = &problem.Error{Kind: problem.NotHere, Detail: "this node does not support suspensions"}
 
 // decide carries out a suspension or a reinstatement of the subject that req.Key names.
 func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
-	node, ok := s.Node.(Suspender)
-	if !ok {
+	node := s.Abilities.Suspender
+	if node == nil {
 		return Outcome{}, errNoSuspender
 	}
 	others := s.otherSuspensions(req.Key)
@@ -75,21 +69,18 @@ func (s *Service) announcingWinners() *Service {
 // otherSuspensions returns the keys under which the subject is suspended by an alias of its issuer. New decisions are
 // stored under the issuer's own name. Such a suspension still refuses tokens, so a decision must replace it too.
 func (s *Service) otherSuspensions(subject rescind.Key) []rescind.Key {
-	node, ok := s.Node.(interface {
-		SuspendedUntil(issuer, subject string) (time.Time, bool)
-	})
-	if !ok || s.Names == nil {
+	if s.Names == nil {
 		return nil
 	}
 	return slices.DeleteFunc(s.Names(subject)[1:], func(key rescind.Key) bool {
-		_, suspended := node.SuspendedUntil(key.Issuer, key.ID)
+		_, suspended := s.Abilities.SuspendedUntil(key.Issuer, key.ID)
 		return !suspended
 	})
 }
 
 // reinstate lifts the suspension under each key, and returns the last receipt. Only the last call needs ack; see Store.
 func reinstate(
-	ctx context.Context, node Suspender, keys []rescind.Key, cutoff time.Time, ack rescind.Ack,
+	ctx context.Context, node nodeapi.Suspender, keys []rescind.Key, cutoff time.Time, ack rescind.Ack,
 ) (receipt rescind.Receipt, err error) {
 	for i, key := range keys {
 		lift := rescind.Reinstatement{Issuer: key.Issuer, Subject: key.ID, IssuedBefore: cutoff}
@@ -107,7 +98,7 @@ func reinstate(
 // dated ahead would escape that logout after an early reinstatement, so suspend then stores the logout from
 // Service.Complete too. The suspension goes first, so that nobody is logged out if the node refuses it.
 func (s *Service) suspend(
-	ctx context.Context, node Suspender, req Request, before []rescind.Revocation,
+	ctx context.Context, node nodeapi.Suspender, req Request, before []rescind.Revocation,
 ) (rescind.Receipt, error) {
 	suspension := rescind.Suspension{Issuer: req.Issuer, Subject: req.ID, Until: req.Until}
 	receipt, err := node.Suspend(ctx, suspension, req.Ack)

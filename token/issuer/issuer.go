@@ -177,7 +177,7 @@ func (i *Issuer) Name() string { return i.core.Config.Issuer }
 // the access tokens of i. It follows the rotation of signing keys, but not SetEncryptionKeys.
 func (i *Issuer) Trust() token.TrustedIssuer {
 	bound := token.BoundRefuse
-	if _, once := i.core.Config.Checker.(token.Consumer); once {
+	if i.core.Node.Consumer != nil {
 		bound = token.BoundCheck
 	}
 	return token.TrustedIssuer{

@@ -15,7 +15,6 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/follower"
-	"rescind/internal/logout"
 	"rescind/internal/logout/nodeapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
@@ -24,7 +23,7 @@ import (
 // decider is a member or a follower.
 type decider interface {
 	checker
-	logout.Suspender
+	nodeapi.Suspender
 	SuspendedUntil(issuer, subject string) (time.Time, bool)
 }
 

@@ -1,6 +1,4 @@
-// Package checkers asks a token.Checker the questions that both the verifier and the issuer have. Most of the methods
-// that answer them are optional, and package token documents them. Each function here has an answer for a Checker that
-// lacks the method.
+// Package checkers asks a token.Checker the questions that both the verifier and the issuer have.
 package checkers
 
 import (
@@ -13,48 +11,6 @@ import (
 // Checker is token.Checker.
 type Checker interface {
 	Check(rescind.Token) rescind.Verdict
-}
-
-// KnowsTime reports whether c trusts this machine's clock; see token.ClockChecker. It returns true if c is nil.
-func KnowsTime(c Checker) bool {
-	switch c := c.(type) {
-	case nil:
-		return true
-	case interface{ KnowsTime() bool }:
-		return c.KnowsTime()
-	default:
-		return c.Check(rescind.Token{}) != rescind.Unknown // an empty token reveals only whether c is ready
-	}
-}
-
-// ClocksAhead returns the lead of the fastest clock that c has measured, or 0; see token.PeersChecker.
-func ClocksAhead(c Checker) time.Duration {
-	if peers, ok := c.(interface{ ClocksAhead() time.Duration }); ok {
-		return peers.ClocksAhead()
-	}
-	return 0
-}
-
-// Remembers returns how long c keeps a revocation that has no explicit expiry; see token.LifetimeChecker.
-func Remembers(c Checker) time.Duration {
-	if limited, ok := c.(interface{ MaxLifetime() time.Duration }); ok {
-		return limited.MaxLifetime()
-	}
-	return rescind.MaxLifetimeLimit
-}
-
-// suspensionChecker is token.SuspensionChecker.
-type suspensionChecker interface {
-	SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
-}
-
-// SuspendedUntil returns when the suspension of a subject ends. ok is false if the subject is not suspended, or if
-// checker knows nothing of suspensions.
-func SuspendedUntil(checker any, issuer, subject string) (until time.Time, ok bool) {
-	if c, can := checker.(suspensionChecker); can && subject != "" {
-		return c.SuspendedUntil(issuer, subject)
-	}
-	return time.Time{}, false
 }
 
 // Cutoff returns the latest time of issue at which c refuses t, or 0 if c refuses t at no time of issue. It

@@ -46,15 +46,9 @@ func (g generation) counter(sinceLogin rescind.Millis) rescind.Counter {
 	return rescind.Counter(g)<<useTimeBits | rescind.Counter(sinceLogin)
 }
 
-// counterKeeper is implemented by the nodes of packages cluster and follower.
-type counterKeeper interface {
-	// KeepsCounters reports whether every node of the cluster reads counters.
-	KeepsCounters() bool
-}
-
 // startGenerations returns first if a session may start to count generations now, and otherwise noGeneration.
 func (i *Issuer) startGenerations(first generation) generation {
-	if keeper, ok := i.Config.Checker.(counterKeeper); ok && keeper.KeepsCounters() {
+	if keeper := i.Node.Counters; keeper != nil && keeper.KeepsCounters() {
 		return first
 	}
 	return noGeneration

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout/nodeapi"
 	"rescind/token/internal/checkers"
 	"rescind/token/internal/names"
 	"rescind/token/signing"
@@ -54,6 +55,7 @@ type Config struct {
 type Issuer struct {
 	// Config has its defaults filled in. It must not change while the Issuer is in use.
 	Config Config
+	Node   *nodeapi.Abilities // of Config.Checker
 
 	// Spread returns a random number below SpreadOver.
 	Spread func() rescind.Millis
@@ -92,19 +94,20 @@ func (i *Issuer) Stats() Stats {
 // New returns an Issuer, or says what is wrong with c.
 func New(c Config) (*Issuer, error) {
 	c = c.owned()
+	node := new(nodeapi.Resolve(c.Checker))
 	c.AccessLifetime = cmp.Or(c.AccessLifetime, DefaultAccessLifetime)
-	c.SessionLifetime = cmp.Or(c.SessionLifetime, min(names.DefaultMaxLifetime, c.fixedLifetime()))
+	c.SessionLifetime = cmp.Or(c.SessionLifetime, min(names.DefaultMaxLifetime, fixedLifetime(node)))
 	c.RefreshLifetime = cmp.Or(c.RefreshLifetime, c.SessionLifetime)
 	c.RetryGrace = cmp.Or(c.RetryGrace, DefaultRetryGrace)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
 	c.Logger = cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
-	if err := c.validate(); err != nil {
+	if err := c.validate(node); err != nil {
 		return nil, fmt.Errorf("issuer: Config: %w", err)
 	}
 	return &Issuer{
-		Config: c, Spread: spread, rotating: make(map[string]chan struct{}),
+		Config: c, Node: node, Spread: spread, rotating: make(map[string]chan struct{}),
 		claimed: make(map[string]claim), contested: make(map[string]claim),
 	}, nil
 }
@@ -123,7 +126,7 @@ func owned(list []string) []string {
 	return list
 }
 
-func (c Config) validate() error {
+func (c Config) validate(node *nodeapi.Abilities) error {
 	switch {
 	case c.Keys.Public() == nil:
 		return errors.New("no Keys; use signing.Generate or signing.Load")
@@ -132,9 +135,9 @@ func (c Config) validate() error {
 	case c.AccessLifetime < time.Second || c.AccessLifetime > c.RefreshLifetime ||
 		c.RefreshLifetime > c.SessionLifetime:
 		return errors.New("lifetimes must satisfy 1 s <= AccessLifetime <= RefreshLifetime <= SessionLifetime")
-	case c.SessionLifetime > c.fixedLifetime():
+	case c.SessionLifetime > fixedLifetime(node):
 		return fmt.Errorf("a SessionLifetime of %v; the Checker keeps revocations for only %v: "+
-			"raise its MaxLifetime on every node first", c.SessionLifetime, checkers.Remembers(c.Checker))
+			"raise its MaxLifetime on every node first", c.SessionLifetime, node.MaxLifetime())
 	case c.RetryGrace > MaxRetryGrace:
 		return fmt.Errorf("a RetryGrace of %v; at most %v is allowed", c.RetryGrace, MaxRetryGrace)
 	}
@@ -142,16 +145,16 @@ func (c Config) validate() error {
 }
 
 // fixedLifetime returns the Checker's maximum lifetime, or rescind.MaxLifetimeLimit if that lifetime can change.
-func (c Config) fixedLifetime() time.Duration {
-	if _, following := c.Checker.(followingChecker); following {
+func fixedLifetime(node *nodeapi.Abilities) time.Duration {
+	if node.Following != nil {
 		return rescind.MaxLifetimeLimit
 	}
-	return checkers.Remembers(c.Checker)
+	return node.MaxLifetime()
 }
 
 // sessionLifetime returns how long a session may live now.
 func (i *Issuer) sessionLifetime() time.Duration {
-	return min(i.Config.SessionLifetime, checkers.Remembers(i.Config.Checker))
+	return min(i.Config.SessionLifetime, i.Node.MaxLifetime())
 }
 
 // RevokeKey implements issuer.Issuer.RevokeKey.

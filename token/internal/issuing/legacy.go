@@ -11,8 +11,8 @@ import (
 // take. That release recorded a use by revoking the token's jti up to the time of the use. It derived the successor in
 // another way, so a retry within the grace can only be refused.
 func (i *Issuer) usedUnderFirstRelease(v *Verified) bool {
-	checker, ok := i.Config.Checker.(explainer)
-	return ok && slices.ContainsFunc(checker.Explain(v.Token), func(f rescind.Finding) bool {
+	checker := i.Node.Explainer
+	return checker != nil && slices.ContainsFunc(checker.Explain(v.Token), func(f rescind.Finding) bool {
 		used := f.Record.IssuedBefore
 		isLegacyUse := f.Scope == rescind.ScopeJTI && f.Covers && recordfmt.IsLegacy(f.Record)
 		return isLegacyUse && (used == rescind.Ever || !i.inGrace(used))

@@ -366,7 +366,7 @@ func (i *Issuer) latest() time.Time { return i.Config.Now().Add(i.ahead()) }
 // ahead returns the largest lead of any node's clock over this node's, as the Checker has measured it and as
 // accepted tokens have shown it. A follower that issues tokens is not among the clocks that the Checker knows.
 func (i *Issuer) ahead() time.Duration {
-	return min(max(checkers.ClocksAhead(i.Config.Checker), i.Verifier.Ahead(i.Config.Now())), rescind.MaxClockSkew)
+	return min(max(i.Node.ClocksAhead(), i.Verifier.Ahead(i.Config.Now())), rescind.MaxClockSkew)
 }
 
 func latest(a, b time.Time) time.Time {

@@ -10,7 +10,6 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
-	"rescind/token/internal/checkers"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/signing"
@@ -80,7 +79,7 @@ func (i *Issuer) mint(s session, key *signing.Key) (Pair, error) {
 	now := i.now()
 	accessEnd, refreshEnd := i.expiry(s, i.Config.AccessLifetime), i.expiry(s, i.Config.RefreshLifetime)
 	if end := i.expiry(s, i.sessionLifetime()); end <= now || end <= s.issued {
-		if !checkers.KnowsTime(i.Config.Checker) {
+		if !i.Node.KnowsTime() {
 			return Pair{}, problem.Refuse(problem.ErrNotReady, "time",
 				"this node cannot confirm right now that its clock is correct")
 		}

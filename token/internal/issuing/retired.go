@@ -9,7 +9,6 @@ import (
 	"rescind"
 	"rescind/internal/problem"
 	"rescind/internal/recordfmt"
-	"rescind/token/internal/checkers"
 )
 
 // RetireAfter is how long after a key is replaced its retirement is recorded in the cluster. By then the key file has
@@ -29,7 +28,7 @@ func (i *Issuer) isRetired(kid string) bool {
 
 // RetireKeys implements issuer.Issuer.RetireKeys.
 func (i *Issuer) RetireKeys(ctx context.Context) error {
-	if !checkers.KnowsTime(i.Config.Checker) {
+	if !i.Node.KnowsTime() {
 		return nil
 	}
 	now := i.now()

@@ -25,7 +25,11 @@ func (i *Issuer) Logout(ctx context.Context, v *Verified, ack rescind.Ack) (resc
 func (i *Issuer) end(
 	ctx context.Context, ack rescind.Ack, r rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
+	lastExpiry := cmp.Or(r.ExpiresAt, i.Config.Now().Add(i.Config.SessionLifetime))
 	receipt, err := nodeapi.Store(ctx, i.Config.Revoker, cmp.Or(ack, i.Config.Ack), r, before...)
+	if i.Node.Lifetime == nil && nodeapi.Stored(err) {
+		err = cmp.Or(nodeapi.Outlasts(receipt, lastExpiry), err)
+	}
 	if err != nil {
 		err = fmt.Errorf("issuer: revoking: %w", err)
 	}

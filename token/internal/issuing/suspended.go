@@ -1,13 +1,10 @@
 package issuing
 
-import (
-	"rescind/internal/problem"
-	"rescind/token/internal/checkers"
-)
+import "rescind/internal/problem"
 
 // checkSuspended returns an error that matches rescind.ErrSuspended if subject is suspended.
 func (i *Issuer) checkSuspended(subject string) error {
-	if _, suspended := checkers.SuspendedUntil(i.Config.Checker, i.Config.Issuer, subject); suspended {
+	if _, suspended := i.Node.SuspendedUntil(i.Config.Issuer, subject); suspended {
 		return problem.Refuse(problem.ErrSubjectSuspended, "revocation", "the subject is suspended")
 	}
 	return nil

@@ -46,11 +46,4 @@ type (
 	Consumer interface {
 		Consume(context.Context, rescind.Token, rescind.Mode) error
 	}
-	explainer interface {
-		Explain(rescind.Token) []rescind.Finding
-	}
-	followingChecker interface {
-		MaxLifetime() time.Duration
-		ClusterLifetime() time.Duration
-	}
 )

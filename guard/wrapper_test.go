@@ -1,0 +1,74 @@
+package guard_test
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/follow/follower"
+	"rescind/guard"
+	"rescind/internal/logout/nodeapi"
+	"rescind/rescindtest"
+)
+
+func TestRealNodesLackNoAbility(t *testing.T) {
+	for _, node := range []guard.Node{new(cluster.Node), new(follower.Node), new(rescindtest.Node)} {
+		if missing := new(nodeapi.Resolve(node)).Missing(); missing != nil {
+			t.Errorf("%T lacks %v", node, missing)
+		}
+	}
+}
+
+// A wrapper hides the node's lifetime from New. A logout must then last as long as its token, or fail.
+func TestLogoutThroughAWrapperOutlastsItsTokenOrFails(t *testing.T) {
+	for _, kept := range []time.Duration{time.Hour, lifetime} {
+		log, dir := captureLog(t), t.TempDir()
+		synctest.Test(t, func(t *testing.T) {
+			node := openMember(t, cluster.Config{DataDir: dir, MaxLifetime: kept})
+			g, ctx := newGuard(t, struct{ guard.Node }{node}, guard.Config{}), t.Context()
+			expiry := time.Now().Add(lifetime)
+			forADay := func(user string, session any) string {
+				return mint(claims{"sub": user, "sid": session, "exp": expiry.Unix()})
+			}
+			post := func(handler http.HandlerFunc, raw string) error {
+				if w := call(handler, "/logout", raw); w.Code != http.StatusOK {
+					return errors.New(w.Body.String())
+				}
+				return nil
+			}
+			vouched := guard.Claims{Raw: "opaque", Session: "5", IssuedAt: time.Now(), ExpiresAt: expiry}
+			for name, err := range map[string]error{
+				"session":     post(g.Logout, forADay("a", "1")),
+				"token":       post(g.Logout, forADay("b", nil)),
+				"everywhere":  post(g.LogoutEverywhere, forADay("c", "3")),
+				"LogoutToken": g.LogoutToken(ctx, forADay("d", "4")),
+				"claims":      g.LogoutClaims(ctx, vouched),
+				"user":        g.LogoutUser(ctx, "f"),
+			} {
+				if (err == nil) != (kept == lifetime) || err != nil && !strings.Contains(err.Error(), "lifetime") {
+					t.Errorf("%s, at a node that keeps a logout for %v: %v", name, kept, err)
+				}
+			}
+			if _, err := g.Check(ctx, forADay("a", "1")); err == nil {
+				t.Error("the session's record was not stored")
+			}
+
+			suspended := must(g.Check(ctx, forADay("g", "7")))
+			err := errors.Join(g.Suspend(ctx, "g"), g.Reinstate(ctx, "g"))
+			found := node.Explain(suspended.Token)
+			lasts := func(f rescind.Finding) bool { return f.Covers && !f.Record.ExpiresAt.Time().Before(expiry) }
+			if (err == nil) != slices.ContainsFunc(found, lasts) {
+				t.Errorf("a lifted suspension, at a node that keeps a logout for %v: %v, %+v", kept, err, found)
+			}
+		})
+		if text := log.String(); strings.Count(text, "lacks optional") != 1 || !strings.Contains(text, " MaxLifetime ") {
+			t.Errorf("want one warning that names MaxLifetime:\n%s", text)
+		}
+	}
+}

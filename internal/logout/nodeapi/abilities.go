@@ -1,0 +1,194 @@
+// Package nodeapi is what the packages above a node know about it: its optional methods, and the order in which the
+// records of one logout are stored. It lies below package token, whose verifier and issuer use it too.
+package nodeapi
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/internal/problem"
+)
+
+// Abilities holds the optional methods of a node. The public interfaces cannot grow, so a constructor calls [Resolve]
+// once and keeps the result. A field is nil if the node lacks its methods, as a wrapper that embeds an interface does.
+// Each comment says what happens then. Package token documents the methods themselves.
+type Abilities struct {
+	// Without Lifetime, no constructor can compare lifetimes, so each logout must pass [Outlasts].
+	Lifetime interface{ MaxLifetime() time.Duration }
+
+	// Without Following, which only followers have, the lifetime counts as fixed.
+	Following interface {
+		MaxLifetime() time.Duration
+		ClusterLifetime() time.Duration
+	}
+
+	// Without Retainer, a token from before the lifetime was lowered cannot log out.
+	Retainer interface{ Retention() time.Duration }
+
+	// Without Clock, the clock is trusted while the node is ready. Without Peers, no other clock counts as ahead.
+	Clock interface{ KnowsTime() bool }
+	Peers interface{ ClocksAhead() time.Duration }
+
+	// Without Pauses, a request that has waited in a frozen process is dated on arrival.
+	Pauses interface {
+		RecentPause() (began, ended time.Duration, ok bool)
+		FreshWithin(time.Duration) bool
+	}
+
+	// Without Fresh, a check that asks for a version or a staleness limit fails. Without Expecter, the node does not
+	// learn of such a limit in advance. Without Policy, readiness assumes the default limit.
+	Fresh interface {
+		FreshWithin(time.Duration) bool
+		WaitFor(ctx context.Context, version string) error
+	}
+	Expecter interface{ ExpectMaxStaleness(time.Duration) }
+	Policy   interface{ MaxStaleness() time.Duration }
+
+	// Without Explainer, a revoked token cannot log out everywhere, and a repeated logout counts towards the quota.
+	// Without Digester, DPoP nonces are an error.
+	Explainer explainer
+	Digester  digester
+
+	// Without Holdings, each alias of an issuer costs a lookup, and changed settings go unnoticed.
+	Holdings interface {
+		explainer
+		digester
+		MayHold(issuer string) func() bool
+		Holdings() map[uint32]rescind.Holding
+	}
+
+	// Without Capacity, a user's quota is a share of the default capacity.
+	Capacity interface{ FreeCapacity() int }
+
+	// Without Revoker, a verifier stores no records of its own.
+	Revoker Revoker
+
+	// Without Suspender, a suspension is an error. Without Suspensions, a suspended user's token counts as revoked.
+	Suspender   Suspender
+	Suspensions interface {
+		SuspendedUntil(issuer, subject string) (time.Time, bool)
+	}
+
+	// Without Consumer, one-time tokens and DPoP are errors. Without Strict, a guard tries strict mode to find out
+	// whether it is on. Without Counters, an issuer stores a record for each refresh.
+	Consumer interface {
+		Consume(context.Context, rescind.Token, rescind.Mode) error
+	}
+	Strict   interface{ HasStrictMode() bool }
+	Counters interface{ KeepsCounters() bool }
+
+	// Without Watcher, a guard checks the token of an open stream every second.
+	Watcher interface {
+		WatchToken(t rescind.Token, revoked func()) (stop func())
+	}
+
+	checker interface {
+		Check(rescind.Token) rescind.Verdict
+	}
+}
+
+// Suspender is a node that can suspend subjects.
+type Suspender interface {
+	Suspend(context.Context, rescind.Suspension, rescind.Ack) (rescind.Receipt, error)
+	Reinstate(context.Context, rescind.Reinstatement, rescind.Ack) (rescind.Receipt, error)
+}
+
+type explainer interface {
+	Explain(rescind.Token) []rescind.Finding
+}
+
+type digester interface {
+	Digest(rescind.Key) rescind.Digest
+}
+
+// Resolve returns the abilities of node, which may be nil. It calls none of the node's methods.
+func Resolve(node any) (a Abilities) {
+	assign(&a.Lifetime, node)
+	assign(&a.Following, node)
+	assign(&a.Retainer, node)
+	assign(&a.Clock, node)
+	assign(&a.Peers, node)
+	assign(&a.Pauses, node)
+	assign(&a.Fresh, node)
+	assign(&a.Expecter, node)
+	assign(&a.Policy, node)
+	assign(&a.Explainer, node)
+	assign(&a.Digester, node)
+	assign(&a.Holdings, node)
+	assign(&a.Capacity, node)
+	assign(&a.Revoker, node)
+	assign(&a.Suspender, node)
+	assign(&a.Suspensions, node)
+	assign(&a.Consumer, node)
+	assign(&a.Strict, node)
+	assign(&a.Counters, node)
+	assign(&a.Watcher, node)
+	assign(&a.checker, node)
+	return a
+}
+
+func assign[T any](field *T, node any) { *field, _ = node.(T) }
+
+// Missing names the methods whose absence weakens checks or logouts. Members, followers and the node of package
+// rescindtest have them all.
+func (a *Abilities) Missing() (methods []string) {
+	for name, ability := range map[string]any{
+		"MaxLifetime": a.Lifetime, "KnowsTime": a.Clock, "ClocksAhead": a.Peers, "RecentPause": a.Pauses,
+		"FreshWithin/WaitFor": a.Fresh, "Explain": a.Explainer, "Digest": a.Digester, "Holdings/MayHold": a.Holdings,
+		"FreeCapacity": a.Capacity, "Suspend/Reinstate": a.Suspender, "SuspendedUntil": a.Suspensions,
+		"Consume": a.Consumer, "WatchToken": a.Watcher,
+	} {
+		if ability == nil {
+			methods = append(methods, name)
+		}
+	}
+	slices.Sort(methods)
+	return methods
+}
+
+// KnowsTime reports whether the node trusts this machine's clock. It returns true if there is no node.
+func (a *Abilities) KnowsTime() bool {
+	if a.Clock != nil {
+		return a.Clock.KnowsTime()
+	}
+	return a.checker == nil || a.checker.Check(rescind.Token{}) != rescind.Unknown
+}
+
+// ClocksAhead returns the lead of the fastest clock that the node has measured, or 0.
+func (a *Abilities) ClocksAhead() time.Duration {
+	if a.Peers == nil {
+		return 0
+	}
+	return a.Peers.ClocksAhead()
+}
+
+// MaxLifetime returns the longest token lifetime that the node allows, or the highest possible one if that is unknown.
+func (a *Abilities) MaxLifetime() time.Duration {
+	if a.Lifetime == nil {
+		return rescind.MaxLifetimeLimit
+	}
+	return a.Lifetime.MaxLifetime()
+}
+
+// SuspendedUntil returns when the suspension of a subject ends. ok is false unless the node knows of one.
+func (a *Abilities) SuspendedUntil(issuer, subject string) (until time.Time, ok bool) {
+	if a.Suspensions == nil || subject == "" {
+		return time.Time{}, false
+	}
+	return a.Suspensions.SuspendedUntil(issuer, subject)
+}
+
+// Outlasts returns an error if a receipt shows that its record ends before a token that expires at lastExpiry. It allows
+// for the clock of the member that has dated the record. A receipt without an expiry shows nothing.
+func Outlasts(receipt rescind.Receipt, lastExpiry time.Time) error {
+	if receipt.ExpiresAt.IsZero() || !receipt.ExpiresAt.Add(rescind.MaxClockSkew).Before(lastExpiry) {
+		return nil
+	}
+	return &problem.Error{Kind: problem.Unexpected, Detail: fmt.Sprintf(
+		"the logout is stored, but ends %v before its tokens may expire; raise the node's MaxLifetime "+
+			"(tokens.max-lifetime), and let any wrapper of the node forward the method MaxLifetime",
+		lastExpiry.Sub(receipt.ExpiresAt).Round(time.Second))}
+}
