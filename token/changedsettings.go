@@ -335,7 +335,8 @@ func (v *Verifier) WatchNames(ctx context.Context) {
 // renewMarkers stores the markers that the held revocations need. The next call repeats what has failed.
 func (v *Verifier) renewMarkers(ctx context.Context, problems []NamingProblem) {
 	node := v.node.Revoker
-	if node == nil || v.node.Following != nil { // A follower that may not write would keep the markers as pending revocations.
+	// A follower that may not write would keep the markers as pending revocations.
+	if node == nil || v.node.Following != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchNamesEvery)

@@ -68,6 +68,7 @@ func New(t testing.TB, change ...func(*httpapi.Config)) *Rig {
 	}
 	r.API, r.Handler = api, api.Handler()
 	r.Config = cfg
+	r.Log.Reset() // New has warned of the methods that FakeNode lacks.
 	return r
 }
 

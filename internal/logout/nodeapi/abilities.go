@@ -181,8 +181,8 @@ func (a *Abilities) SuspendedUntil(issuer, subject string) (until time.Time, ok 
 	return a.Suspensions.SuspendedUntil(issuer, subject)
 }
 
-// Outlasts returns an error if a receipt shows that its record ends before a token that expires at lastExpiry. It allows
-// for the clock of the member that has dated the record. A receipt without an expiry shows nothing.
+// Outlasts returns an error if a receipt shows that its record ends before a token that expires at lastExpiry. It
+// allows for the clock of the member that has dated the record. A receipt without an expiry shows nothing.
 func Outlasts(receipt rescind.Receipt, lastExpiry time.Time) error {
 	if receipt.ExpiresAt.IsZero() || !receipt.ExpiresAt.Add(rescind.MaxClockSkew).Before(lastExpiry) {
 		return nil
