@@ -208,6 +208,9 @@ func (n *network) receive(via string, sealed []byte) {
 	defer plaintexts.Put(buffer)
 	*buffer = slices.Grow(*buffer, len(sealed))
 	plain, err := n.sealer.AppendOpen(*buffer, sealed)
+	if err != nil && via == transport.ViaEpidemic {
+		return // Gossip can outlast the rotation of its key. Memberlist has authenticated the member that passed it on.
+	}
 	if err != nil {
 		if errors.Is(err, transport.ErrForged) {
 			n.lastForeignKey.Store(time.Now().UnixNano())
