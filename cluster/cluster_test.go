@@ -23,7 +23,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(8)
+	fixtures.RunInParallel(12)
 	goleak.VerifyTestMain(m, append(natstest.Leftovers,
 		// memberlist's push/pull trigger sleeps for a random time before it
 		// sees that it has been stopped.
@@ -242,15 +242,14 @@ func TestAbsentNodeCatchesUp(t *testing.T) {
 	}
 	wg.Wait()
 	back := r.start(2)
-	for end := time.Now().Add(4 * deadline); !back.life.isReady(); {
-		// asking all along takes a processor from those it waits for
-		if v := back.Check(tokenOf("nobody revoked this")); v == rescind.Valid && !back.life.isReady() {
-			t.Fatal("answered valid before it was ready")
+	fixtures.Eventually(t, "ready", func() bool {
+		for range 1000 { // Checking without a pause would take a processor from the download and from other tests.
+			if v := back.Check(tokenOf("nobody revoked this")); v == rescind.Valid && !back.life.isReady() {
+				t.Fatal("answered valid before it was ready")
+			}
 		}
-		if time.Now().After(end) {
-			t.Fatal("never ready")
-		}
-	}
+		return back.life.isReady()
+	})
 	for i := range n {
 		if v := back.Check(tokenOf(fmt.Sprint("meanwhile-", i))); v != rescind.Revoked {
 			t.Fatalf("ready, and says %v of revocation %d", v, i)

@@ -149,6 +149,7 @@ var revokingPackages = []string{
 
 // TestOnlyKnownPackagesRevoke notices an entrance of a new kind, which TestEveryEntranceHasARow cannot list.
 func TestOnlyKnownPackagesRevoke(t *testing.T) {
+	t.Parallel()
 	for path, source := range productSources(t, "../..") {
 		dir := filepath.ToSlash(filepath.Dir(path))
 		top, _, _ := strings.Cut(dir, "/")

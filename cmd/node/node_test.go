@@ -40,7 +40,7 @@ func buildOnce(name, pkg string) func() error {
 }
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(4) // These tests mostly wait for heartbeats and timeouts.
+	fixtures.RunInParallel(6) // These tests mostly wait for heartbeats and timeouts.
 	var err error
 	if binaryDir, err = os.MkdirTemp("", "rescind-test-"); err != nil {
 		panic(err)

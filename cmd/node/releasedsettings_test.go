@@ -124,6 +124,7 @@ func TestReleasedSettingsStillServe(t *testing.T) {
 			role := strings.TrimSuffix(filepath.Base(path), ".yaml")
 			name := m[1] + "-" + role
 			t.Run(name, func(t *testing.T) {
+				t.Parallel()
 				put(t, filepath.Join(files, name), strings.NewReplacer("127.0.0.1:4222", nats, "127.0.0.1:7947", parent,
 					"127.0.0.1:4318", collector.Listener.Addr().String(), "rescind-data", name+"-data",
 				).Replace(get(t, path)))

@@ -21,8 +21,9 @@ type olderMember struct {
 	in inbox
 }
 
-func (olderMember) NodeMeta(int) []byte    { return appendMetadata(nil, 2, "older") }
-func (o olderMember) NotifyMsg(buf []byte) { o.in.handle("", buf) }
+func (olderMember) NodeMeta(int) []byte             { return appendMetadata(nil, 2, "older") }
+func (olderMember) GetBroadcasts(int, int) [][]byte { return nil }
+func (o olderMember) NotifyMsg(buf []byte)          { o.in.handle("", buf) }
 
 func TestLargeMessagesWithAnOlderMember(t *testing.T) {
 	a, in := startGossip(t, 1, nil), newInbox()
