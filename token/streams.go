@@ -91,7 +91,8 @@ func (v *Verifier) checkAgain(old *Verified) (*Verified, premises, error) {
 func (v *Verifier) failedGroups(groups []*streamGroup, now rescind.Millis) []*streamGroup {
 	verdict := rescind.Valid
 	if v.config.Checker != nil {
-		verdict = v.config.Checker.Check(rescind.Token{}) // An empty token reveals only the state of the node.
+		// A token without names that predates no list reveals only the state of the node.
+		verdict = v.config.Checker.Check(rescind.Token{IssuedAt: rescind.Ever})
 	}
 	var tightest time.Duration
 	for _, g := range groups {

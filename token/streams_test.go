@@ -34,6 +34,8 @@ func (n *streamNode) Check(t rescind.Token) rescind.Verdict {
 	switch {
 	case n.unready.Load():
 		return rescind.Unknown
+	case t == rescind.Token{}: // This is the answer of a young list in memory, even if it is stale.
+		return rescind.Predated
 	case n.rejectsStale.Load():
 		return rescind.Stale
 	}
