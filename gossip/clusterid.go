@@ -99,7 +99,11 @@ func (c *clusterIdentity) tick(now time.Duration, self Origin, peers []*peer) {
 	}
 }
 
+// isLowestAlive also counts a peer whose heartbeats are merely late. Otherwise both nodes would create an ID, and then
+// report a merge.
 func isLowestAlive(now time.Duration, self Origin, peers []*peer) bool {
-	i := slices.IndexFunc(peers, func(p *peer) bool { return p.alive(now) })
+	i := slices.IndexFunc(peers, func(p *peer) bool {
+		return p.alive(now) || !p.hasLeft() && p.liveness.silence(now) < chooseIDAfter
+	})
 	return i < 0 || self < peers[i].origin
 }

@@ -36,3 +36,16 @@ func TestMergedClustersKeepTheLowerIdentity(t *testing.T) {
 		t.Error("the former identity was reported as another cluster")
 	}
 }
+
+func TestLateHeartbeatsCreateNoSecondClusterID(t *testing.T) {
+	var id clusterIdentity
+	lower := newPeer(0, 3)
+	lower.liveness = lastSeenAt(chooseIDAfter)
+	id.tick(time.Second, 7, []*peer{lower})
+	if id.tick(chooseIDAfter+3*time.Second, 7, []*peer{lower}); id.current() != 0 {
+		t.Error("the node creates an ID after three seconds without a heartbeat")
+	}
+	if id.tick(2*chooseIDAfter, 7, []*peer{lower}); id.current() != 7 {
+		t.Error("the node waits for a dead peer")
+	}
+}
