@@ -134,7 +134,8 @@ func (n *NATS) changed() {
 	}
 }
 
-// probe sends a probe on every subject, and returns nil once all have arrived. After a fault, it first subscribes again.
+// probe sends a probe on every subject, and returns nil once all have arrived. After a fault, it first subscribes
+// again.
 func (n *NATS) probe(ctx context.Context) error {
 	number := n.probes.last.Add(1)
 	if n.link.refused.Load() || n.probes.broken.Load() != nil {

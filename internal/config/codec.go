@@ -172,8 +172,8 @@ func number(field *int, least, most int) codec {
 	})
 }
 
-// asFloat matches how Helm and JSON tools write whole numbers: 1e+06 or 1000.0. It does not match 1.000, in which the dot
-// may separate thousands.
+// asFloat matches how Helm and JSON tools write whole numbers: 1e+06 or 1000.0. It does not match 1.000, in which the
+// dot may separate thousands.
 var asFloat = regexp.MustCompile(`^\d+(\.0|(\.\d+)?[eE]\+?\d+)$`)
 
 // numberWhere is a whole number that ok accepts. Underscores may separate its digits.

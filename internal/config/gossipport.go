@@ -10,7 +10,8 @@ import (
 )
 
 // portToBind returns the gossip port of a node without gossip.bind. Replicas share their settings, so a replica must
-// listen on the port at which its own seeds make the others look for it. isOwn reports whether this host has an address.
+// listen on the port at which its own seeds make the others look for it. isOwn reports whether this host has an
+// address.
 func (c *Config) portToBind(isOwn func(netip.Addr) bool) string {
 	if !c.isReplica() {
 		return gossipPort

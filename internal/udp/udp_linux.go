@@ -72,9 +72,9 @@ func (r *Reader) sender() netip.AddrPort {
 // Writer writes to a socket, and never waits for its send buffer. It is safe for concurrent use.
 //
 // Linux charges a datagram to its socket while the datagram waits for ARP or neighbour discovery, which takes seconds
-// for a dead host on the same subnet. One dead host can fill the whole buffer, and would then delay the datagrams to all
-// live hosts. While the buffer is full, a Writer therefore uses a spare socket with another source port, and replaces
-// the spare whenever that is full too. The kernel bounds the datagrams that wait for each host.
+// for a dead host on the same subnet. One dead host can fill the whole buffer, and would then delay the datagrams to
+// all live hosts. While the buffer is full, a Writer therefore uses a spare socket with another source port, and
+// replaces the spare whenever that is full too. The kernel bounds the datagrams that wait for each host.
 type Writer struct {
 	local *net.UDPAddr
 	raw   syscall.RawConn

@@ -11,7 +11,8 @@ import (
 	"rescind/internal/testing/netfault"
 )
 
-// Datagrams that wait for ARP fill the send buffer. Here ARP never gives up, so a writer that waits for the buffer fails.
+// Datagrams that wait for ARP fill the send buffer. Here ARP never gives up, so a writer that waits for the buffer
+// fails.
 func TestDeadHostsDoNotDelayALiveOne(t *testing.T) {
 	if why := netfault.Missing(); why != "" {
 		t.Skip(why)

@@ -110,8 +110,8 @@ func TestPlatformScalesUpUnderReject(t *testing.T) {
 	p.proveOneList(p.pods...)
 }
 
-// keepChecking demands that r accepts a good token about every millisecond, until stop is called. Spot checks would miss
-// a short 503.
+// keepChecking demands that r accepts a good token about every millisecond, until stop is called. Spot checks would
+// miss a short 503.
 func (r *pod) keepChecking() (stop func()) {
 	good := r.p.good[0]
 	ctx, cancel := context.WithCancel(r.p.t.Context())

@@ -16,8 +16,8 @@ var (
 	faultRounds = flag.Int("platform.rounds", 2, "the number of rounds of TestPlatformMixedFaults, at most 100")
 )
 
-// mixedFaults is a seeded run. Each round has one fault of the network, during which pods come and go and users log out.
-// At most one pod crashes in a round, so every confirmed logout keeps a holder.
+// mixedFaults is a seeded run. Each round has one fault of the network, during which pods come and go and users log
+// out. At most one pod crashes in a round, so every confirmed logout keeps a holder.
 type mixedFaults struct {
 	*platform
 	random *rand.Rand

@@ -212,8 +212,8 @@ func (p *platform) coldStart(n int) []*pod {
 	return pods
 }
 
-// proveOneList waits until the last of the pods confirms a logout, and all enforce it and accept a new login. It adds the
-// two tokens to p.ended and p.good.
+// proveOneList waits until the last of the pods confirms a logout, and all enforce it and accept a new login. It adds
+// the two tokens to p.ended and p.good.
 func (p *platform) proveOneList(pods ...*pod) {
 	p.t.Helper()
 	var ended string

@@ -11,8 +11,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// zone is the DNS server of a platform. It resolves apiName like a headless Service that includes unready pods. No other
-// name exists.
+// zone is the DNS server of a platform. It resolves apiName like a headless Service that includes unready pods. No
+// other name exists.
 type zone struct {
 	*machine
 
