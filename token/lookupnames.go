@@ -31,6 +31,7 @@ type nameSet struct {
 	replaced rescind.Token
 
 	exceptions []rescind.Token // the lookups of "log out all other sessions"; see except.go
+	ownSubject *string         // the subject before Vouch added the caller's names, or nil
 }
 
 // name is one lookup.

@@ -9,7 +9,9 @@ package token
 // ordinary revocation of the jti has a greater cutoff, and overrides the narrowing.
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -28,7 +30,7 @@ func (v *Verified) allowNarrowing() {
 	if v.issuer.holdings == nil { // A Checker from outside this module need not know rescind.Narrowed.
 		return
 	}
-	tiedByID := v.Type == TypeRefresh && v.Token.Subject == "" && !v.hasPlaceholderID()
+	tiedByID := v.Type == TypeRefresh && v.Token.Subject == "" && !v.hasPlaceholderID() && v.likelyUser() == ""
 	if !strings.HasPrefix(v.Token.ID, rescind.DerivedIDPrefix) && v.issuer.Keys == nil && !tiedByID {
 		v.narrow = new(narrowCache)
 	}
@@ -36,7 +38,36 @@ func (v *Verified) allowNarrowing() {
 
 // hasPlaceholderID reports whether the jti visibly does not identify a login.
 func (v *Verified) hasPlaceholderID() bool {
-	return len(v.Token.ID) == 1 || v.Token.ID == v.Token.Subject
+	return len(v.Token.ID) == 1 || v.Token.ID == v.ownSubject()
+}
+
+// ownSubject returns the subject that the token itself names, whatever a caller of Vouch has added.
+func (v *Verified) ownSubject() string {
+	if v.names != nil && v.names.ownSubject != nil {
+		return *v.names.ownSubject
+	}
+	return v.Token.Subject
+}
+
+// usualUserClaims are where applications keep the user if sub is absent or a constant. IDs come first, because refresh
+// tokens often have nothing else.
+var usualUserClaims = strings.Fields(`user_id userId userID UserId UserID userid uid UID id ID Id user.id data.id
+	account_id username userName Username UserName user_name user`)
+
+// likelyUser returns what tells users apart besides ownSubject, or "". It matters only among tokens with one jti.
+func (v *Verified) likelyUser() string {
+	sub, paths := v.ownSubject(), usualUserClaims
+	if sub == "" {
+		paths = slices.Concat(paths, []string{"email", "Email"})
+	} else if v.issuer.SubjectClaim != "" {
+		paths = nil
+	}
+	for _, path := range paths {
+		if id, err := v.issuer.identifierAt(v.claims, path); err == nil && id != "" && id != "0" {
+			return unless(sub, id)
+		}
+	}
+	return unless(sub, v.Token.Subject)
 }
 
 // ContentID returns an identifier that only tokens with exactly these claims have, even if the issuer repeats a jti.
@@ -59,17 +90,28 @@ func (v *Verified) siblingsID(user string, refresh bool) string {
 
 // siblingUsers returns the users for siblingsID, to store a logout of v or to check v. A token that has the issuer's
 // SubjectClaim and one that lacks it meet under sub. Two tokens that have the claim do not, because many
-// applications give all users the same sub.
+// applications give all users the same sub. Likewise, two tokens that have a subject and a likelyUser must agree in
+// both, and each meets a token that has only one of the two.
 func (v *Verified) siblingUsers(toStore bool) (users []string) {
-	if v.Token.Subject != "" {
-		users = append(users, v.Token.Subject)
+	const ofPair = "\x00of a pair"
+	sub, likely := v.ownSubject(), v.likelyUser()
+	switch one, both := cmp.Or(sub, likely), sub != "" && likely != ""; {
+	case one == "":
+	case both && toStore:
+		users = []string{sub + "\x00and\x00" + likely, sub + ofPair, likely + ofPair}
+	case both:
+		users = []string{sub + "\x00and\x00" + likely, sub, likely}
+	case toStore:
+		users = []string{one}
+	default:
+		users = []string{one, one + ofPair}
 	}
 	switch {
 	case v.names == nil:
 	case v.names.replaced.Subject != "":
 		users = append(users, fmt.Sprintf("%s\x00%t", v.names.replaced.Subject, toStore))
 	case v.lacksSubjectClaim():
-		users = append(users, fmt.Sprintf("%s\x00%t", v.Token.Subject, !toStore))
+		users = append(users, fmt.Sprintf("%s\x00%t", sub, !toStore))
 	}
 	return users
 }

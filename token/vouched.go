@@ -92,7 +92,7 @@ func (v *Verified) addNames(c OwnClaims) {
 	own := v.Token
 	v.Token.Subject, v.Token.Session = cmp.Or(c.User, own.Subject), cmp.Or(c.Session, own.Session)
 	set := cmp.Or(v.names, &nameSet{issuers: v.issuer.issuerNames, ids: make([]name, 1)})
-	v.names, set.ids[0].Token = set, v.Token
+	v.names, set.ids[0].Token, set.ownSubject = set, v.Token, new(own.Subject)
 	set.add(&set.ids, "standard", rescind.Token{
 		Subject: unless(v.Token.Subject, own.Subject), Session: unless(v.Token.Session, own.Session),
 	})
