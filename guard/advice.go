@@ -2,7 +2,9 @@ package guard
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"log/slog"
 	"reflect"
 	"strings"
 
@@ -13,6 +15,7 @@ import (
 // inFields replaces the names of the server's settings by the fields of Config.
 var inFields = func() *strings.Replacer {
 	pairs := []string{
+		"the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or guard.Config.UserClaim)", "guard.Config.UserClaim",
 		" in tokens.issuers", "", "tokens.issuers", "guard.Config.Issuer",
 		"tokens.max-lifetime", "guard.Config.Lifetime", "subject-claim", "guard.Config.UserClaim",
 	}
@@ -29,6 +32,24 @@ type errorInFields struct{ error }
 
 func (e errorInFields) Error() string { return inFields.Replace(e.error.Error()) }
 func (e errorInFields) Unwrap() error { return e.error }
+
+// logInFields applies inFields to the messages and advice in the verifier's log.
+type logInFields struct{ slog.Handler }
+
+func (h logInFields) Handle(ctx context.Context, r slog.Record) error {
+	out := slog.NewRecord(r.Time, r.Level, inFields.Replace(r.Message), r.PC)
+	for attr := range r.Attrs {
+		if attr.Key == "cause" || attr.Key == "advice" {
+			attr.Value = slog.StringValue(inFields.Replace(attr.Value.String()))
+		}
+		out.AddAttrs(attr)
+	}
+	return h.Handler.Handle(ctx, out)
+}
+
+func (h logInFields) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return logInFields{h.Handler.WithAttrs(attrs)}
+}
 
 // warningsInFields applies inFields to the results of a verifier's method.
 func warningsInFields[T any](find func(string, T) []string) func(string, T) []string {

@@ -67,6 +67,7 @@ type Guard struct {
 
 	mismatches *mismatchLog
 	keyless    bool // see Config.isKeyless
+	ownParser  bool // Config.OwnParser
 }
 
 // New returns a Guard that keeps its revocations in node. ctx governs construction only. The caller closes the
@@ -94,7 +95,8 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		CacheBytes:      memory.CacheBytes(token.DefaultCacheBytes),
 		CacheSignatures: memory.Signatures(token.DefaultCacheSignatures),
 
-		Checker: node, Issuers: []token.TrustedIssuer{issuer}, MaxLifetime: cfg.Lifetime, Logger: cfg.Logger,
+		Checker: node, Issuers: []token.TrustedIssuer{issuer}, MaxLifetime: cfg.Lifetime,
+		Logger: slog.New(logInFields{cmp.Or(cfg.Logger, slog.Default()).Handler()}),
 		Review: &token.Review{Token: mismatches.noteToken, Refusal: mismatches.noteRefusal},
 	})
 	if err != nil {
@@ -111,7 +113,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	return &Guard{
 		stopWatching: func() { stop(); watching.Wait() },
 
-		mismatches: mismatches, keyless: cfg.isKeyless(),
+		mismatches: mismatches, keyless: cfg.isKeyless(), ownParser: cfg.OwnParser,
 		node: node, issuer: issuer, userClaim: cfg.UserClaim, verifier: verifier, log: log,
 		places:  slices.Clone(cfg.TokenFrom),
 		origins: slices.Clone(cfg.TrustedOrigins),

@@ -67,6 +67,11 @@ func (g *Guard) explainLogout(raw string, err error) error {
 	case errors.Is(err, logout.ErrNoSubject):
 		return g.errNoUser("this token has")
 	case token.Status(err) == http.StatusUnauthorized:
+		ended := errors.Is(err, token.ErrRevoked) || errors.Is(err, token.ErrExpired) || errors.Is(err, token.ErrPredated)
+		if g.ownParser && !g.keyless && !ended { // CheckClaims may still accept the token.
+			return &rescind.InvalidError{Field: "token", Problem: "was not logged out: " + token.Reason(err) +
+				"; call LogoutClaims for a token that your own parser verifies"}
+		}
 		return g.explain(raw, err)
 	}
 	return err

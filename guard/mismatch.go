@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -25,7 +26,11 @@ type mismatchLog struct {
 	firstSub     atomic.Pointer[string] // the sub of the first access token
 	withFirstSub atomic.Int64           // the number of access tokens with firstSub
 	subJudged    atomic.Bool            // noteSub has come to a result.
+
+	firstLogin atomic.Pointer[login] // of the first access token that has a session and a user
 }
+
+type login struct{ session, user string }
 
 // isNew returns true once for each message.
 func (m *mismatchLog) isNew(message string) bool {
@@ -66,8 +71,24 @@ func (m *mismatchLog) noteToken(t *token.Inspected, hasIat bool) {
 			"valid; give all tokens of a login the same random sid, or set guard.Config.Issuer.SessionClaim " +
 			"(Claims.Session with your own parser)")
 	}
+	if !isRefresh && t.Token.Session != "" && t.Token.Subject != "" {
+		m.noteLogin(login{t.Token.Session, t.Token.Subject})
+	}
 	if !isRefresh && !m.namesUser && t.Token.Subject != "" && !m.subJudged.Load() {
 		m.noteSub((*token.Verified)(t))
+	}
+}
+
+// noteLogin warns if the session visibly does not identify one login. A field that was never set yields zeros.
+func (m *mismatchLog) noteLogin(l login) {
+	if m.firstLogin.Load() == nil {
+		m.firstLogin.Store(new(l))
+	}
+	first := m.firstLogin.Load()
+	if l.session == l.user || strings.Trim(l.session, "0-") == "" || l.session == first.session && l.user != first.user {
+		m.warn("a token's session is zero, is its user, or is another user's too; a logout ends all tokens with that " +
+			"session, including later logins; give each login a random sid, or set guard.Config.Issuer.SessionClaim " +
+			"(Claims.Session with your own parser)")
 	}
 }
 

@@ -40,6 +40,9 @@ func TestEachMismatchIsLoggedOnceWithItsCure(t *testing.T) {
 		"no exp":              {claims: claims{"exp": nil}, cure: "guard.Config.Issuer.AllowNoExp"},
 		"no iat":              {claims: claims{"iat": nil}, cure: "guard.Config.Issuer.AccessLifetime"},
 		"no sid":              {claims: claims{"sid": nil}, cure: "random sid"},
+		"a constant sid":      {claims: claims{"sid": "web"}, cure: "each login a random sid"},
+		"the user as sid":     {claims{"sid": 7, "uid": 7}, issuer{SubjectClaim: "uid"}, "each login a random sid"},
+		"no user":             {claims: claims{"sub": nil}, cure: "set guard.Config.UserClaim to"},
 		"a constant sub":      {claims: claims{"sub": "login"}, cure: "guard.Config.UserClaim"},
 		"a user beside sub":   {claims: claims{"UserId": "ada"}, cure: "guard.Config.UserClaim"},
 		"an object in sub":    {claims: claims{"sub": claims{"id": 1}}, cure: "guard.Config.UserClaim"},
@@ -61,7 +64,7 @@ func TestEachMismatchIsLoggedOnceWithItsCure(t *testing.T) {
 				}
 				send := func(key []byte) {
 					for n := range 25 {
-						call(me(g), "/", mintWith(method, key, merged(claims{"sub": n, "sid": n}, c.claims)))
+						call(me(g), "/", mintWith(method, key, merged(claims{"sub": n, "sid": 100 + n}, c.claims)))
 					}
 				}
 				if send(longSecret); log.Len() > 0 {

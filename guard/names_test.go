@@ -83,8 +83,8 @@ func TestGuardLogsRevocationsUnderAnotherName(t *testing.T) {
 		<-time.After(5 * time.Minute)
 		wantErr(t, named.Close(), nil)
 	})
-	if strings.Count(log.String(), `revocations for the issuer \"app\"`) != 1 {
-		t.Errorf("the log does not name the issuer once:\n%s", log)
+	if strings.Count(log.String(), `revocations for the issuer \"app\"`) != 1 || serverSetting.Match(log.Bytes()) {
+		t.Errorf("the log does not name the issuer once, with fields of Config:\n%s", log)
 	}
 }
 
