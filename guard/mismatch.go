@@ -47,7 +47,7 @@ func (m *mismatchLog) warn(message string) {
 	}
 }
 
-// noteRefusal logs why a well-signed token was refused. Expiry is no mismatch.
+// noteRefusal logs why a well-signed token was refused. An expired token is not a mismatch.
 func (m *mismatchLog) noteRefusal(refusal *token.Error) {
 	if !errors.Is(refusal, token.ErrExpired) {
 		m.warn("refused a well-signed token: " + refusal.Reason + "; " + adviceFor(refusal))

@@ -89,9 +89,9 @@ func (v *Verified) siblingsID(user string, refresh bool) string {
 }
 
 // siblingUsers returns the users for siblingsID, to store a logout of v or to check v. A token that has the issuer's
-// SubjectClaim and one that lacks it meet under sub. Two tokens that have the claim do not, because many
+// SubjectClaim and one that lacks it are matched by sub. Two tokens that have the claim are not, because many
 // applications give all users the same sub. Likewise, two tokens that have a subject and a likelyUser must agree in
-// both, and each meets a token that has only one of the two.
+// both, and each matches a token that has only one of the two.
 func (v *Verified) siblingUsers(toStore bool) (users []string) {
 	const ofPair = "\x00of a pair"
 	sub, likely := v.ownSubject(), v.likelyUser()
