@@ -105,8 +105,8 @@ type Config struct {
 	// restart at once with a shorter one. Without it, that record is stored only when running nodes differ.
 	RememberLifetime bool
 
-	// TokenSecrets are the secrets with which the application verifies tokens. The node only reports a peer that has none
-	// of them (ReasonSecretsDiffer). With no secret or more than four, nothing is compared.
+	// TokenSecrets are the secrets with which the application verifies tokens. The node uses them only to report a peer
+	// that has none of them (ReasonSecretsDiffer). With no secret or more than four, nothing is compared.
 	TokenSecrets [][]byte
 
 	// Issuers optionally names the issuers of the tokens. When the start time of a list in memory moves into a store or
@@ -132,9 +132,8 @@ type Config struct {
 	MaxBytes int
 
 	// Ack is the default for how many nodes must store a revocation. It applies when the caller passes
-	// rescind.AckDefault. 0 means rescind.AckMajority with Members, or with Memory and RejectStale. It means one other
-	// node with Memory alone, and
-	// rescind.AckLocal otherwise.
+	// rescind.AckDefault. With Members, 0 means rescind.AckMajority. With Memory, 0 means one other node, or
+	// rescind.AckMajority if RejectStale is set. Otherwise 0 means rescind.AckLocal.
 	Ack rescind.Ack
 
 	// RefuseIsolated makes Revoke fail with rescind.ErrIsolated once the node has had no contact with any peer for

@@ -26,8 +26,9 @@ func (l *lateReplicas) add(o gossip.Origin) {
 }
 
 // isUrgent reports whether a revocation should take effect everywhere at once. With every store, an urgent record is
-// sent again and gossiped if a peer does not acknowledge it. In memory, a configured ack level opts out of that, like
-// one in the call, because it spares most peers their acknowledgements.
+// sent again and gossiped if a peer does not acknowledge it. In memory, a record is not urgent if the call or the
+// policy names an ack level, so that most peers need not acknowledge it at once. The rows of an import are never
+// urgent.
 func (w *writer) isUrgent(ctx context.Context, ack rescind.Ack) bool {
 	optsOut := w.state.traits.inMemory && (ack != rescind.AckDefault || w.isAckConfigured.Load())
 	return !optsOut && !replica.IsImport(ctx)
@@ -54,8 +55,8 @@ func (w *ackWaiter) lacksAckOf(o gossip.Origin) bool {
 	return isMissing
 }
 
-// awaitEverywhere waits until the call that waiter tracks is complete, or until only its confirmation is worth waiting
-// for. This node must have stored the record.
+// awaitEverywhere waits until the call that waiter tracks is complete, gossip.UrgentFor has passed, or ctx ends. After
+// that, the call waits only for its ack level. This node must have stored the record.
 func (w *writer) awaitEverywhere(ctx context.Context, waiter *ackWaiter) {
 	deadline := time.NewTimer(gossip.UrgentFor)
 	defer deadline.Stop()
@@ -86,7 +87,8 @@ func (t *ackTracker) GiveUp(w *ackWaiter, areLate bool) int {
 	return len(t.late) - before
 }
 
-// noteCatchUpLocked takes the sender of a off the late replicas, unless the first record that it lacks is overdue.
+// noteCatchUpLocked removes the sender of the acknowledgement a from the late replicas, unless the first record that
+// the sender lacks is overdue.
 func (t *ackTracker) noteCatchUpLocked(a gossip.PeerAck, now time.Time) {
 	size := uint64(len(t.started))
 	if a.Seq >= t.last || t.last-a.Seq < size && now.Sub(t.started[(a.Seq+1)%size]) < gossip.UrgentFor/2 {

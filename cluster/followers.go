@@ -243,7 +243,8 @@ func isValidDecision(r rescind.Record) bool {
 // that would cover tokens issued in the future.
 func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 	retention := f.replica.Retention(rescind.MillisOf(now.Add(-2 * rescind.MaxClockSkew))) // The follower may lag.
-	rounded := retention * 721 / 720                                                       // recordfmt.RoundExpiry can extend a lifetime by this much.
+	// recordfmt.RoundExpiry can extend a lifetime by this much.
+	rounded := retention * 721 / 720
 	latest := rescind.MillisOf(now.Add(rounded + 2*rescind.MaxLeeway + rescind.MaxClockSkew))
 	switch {
 	case !r.Digest.Scope().Valid():

@@ -229,9 +229,9 @@ func (l *loop) setTickTimer(at time.Duration) {
 	l.tickTimer.Reset(at - steady())
 }
 
-// tick advances the core's time and publishes a new view. The loop calls it after every event, but tick does its work
-// at most once per gossip.TickWithin, and otherwise sets a timer. A ready node lets that timer wait for up to
-// publishWithin. An idle node wakes only at the core's next deadline.
+// tick advances the core's time and publishes a new view. The loop calls it after every event unless postponeTick
+// applies, but tick does its work at most once per gossip.TickWithin, and otherwise sets a timer. A ready node lets
+// that timer wait for up to publishWithin. An idle node wakes only at the core's next deadline.
 func (l *loop) tick() error {
 	now := steady()
 	if next := l.lastTick + gossip.TickWithin; l.lastTick != 0 && now < next {

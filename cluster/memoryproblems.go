@@ -85,7 +85,7 @@ func (p *replicaProblems) withList(now time.Duration, d *gossip.Decisions) (reas
 // episode is an unbroken period in which a problem exists. The zero value means that there is no problem.
 type episode struct{ began, loggedAt time.Duration }
 
-// lasted notes whether the problem exists now, and returns for how long it has.
+// lasted notes whether the problem exists now, and returns how long it has existed.
 func (e *episode) lasted(now time.Duration, exists bool) time.Duration {
 	if !exists {
 		*e = episode{}

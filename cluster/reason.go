@@ -60,7 +60,7 @@ const (
 	ReasonNoList ReasonKind = "no-list"
 
 	// ReasonProvisional means that a node with Config.Memory has held a provisional list for a minute: its seeds lead to
-	// no replica, or it reaches at most half of them. The node stays ready, but confirms no revocation.
+	// no replica, or it reaches at most half of the replicas. The node stays ready, but confirms no revocation.
 	ReasonProvisional ReasonKind = "list-provisional"
 
 	// ReasonMinority means that a node with Config.Memory does not reach a majority of the members. The node stays ready.
@@ -76,8 +76,8 @@ const (
 	// ReasonSecretsDiffer means that a live member has none of this node's Config.TokenSecrets.
 	ReasonSecretsDiffer ReasonKind = "secrets-differ"
 
-	// ReasonOtherStore means that this node ignores a peer, because only one of the two has Config.Memory, and
-	// one has Config.Members or runs an earlier release.
+	// ReasonOtherStore means that this node ignores a peer. One of the two has Config.Memory and the other has a store,
+	// and they cannot share a list because of Config.Members or because the peer runs an earlier release.
 	ReasonOtherStore ReasonKind = "other-store"
 )
 

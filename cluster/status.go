@@ -242,7 +242,8 @@ type Counts[T any] struct {
 	FirstByGossip T `json:"first_by_gossip"`
 	FirstByNATS   T `json:"first_by_nats"` // new records that NATS delivered before memberlist did
 	Duplicates    T `json:"duplicates"`    // messages that also arrived over a second transport
-	// FirstByEpidemic counts those of FirstByGossip that members passed on by gossip, because no direct message came.
+	// FirstByEpidemic is the part of FirstByGossip that memberlist's broadcast queue delivered before any direct
+	// message.
 	FirstByEpidemic T `json:"first_by_epidemic"`
 	// MissedDeadlines counts how often a replica in memory did not acknowledge a logout within 250 ms. Logouts then stop
 	// waiting for that replica until it has caught up.

@@ -82,7 +82,7 @@ func (s *surveyor) take(ctx context.Context, r *surveyRequest) (survey gossip.Su
 	return survey
 }
 
-// foreignFor is how long a node that this node cannot understand counts as running after its last message.
+// foreignFor is how long a node with another key or protocol version counts as running after its last message.
 const foreignFor = 5 * time.Second
 
 // hearsOtherVersion reports whether a node with an unsupported protocol version is running.

@@ -10,8 +10,9 @@ import (
 	"rescind/internal/retry"
 )
 
-// takeover keeps a starting member with a store unready while replicas in memory may hold revocations that it lacks. The
-// protocol core copies their list; see gossip.Store. takeover searches the seeds for the core, and explains the wait.
+// takeover keeps a starting member with a store unready while replicas in memory may hold revocations that it lacks.
+// The protocol core copies their list; see gossip.Store. On the core's behalf, takeover surveys the seeds and explains
+// the wait.
 //
 // Only the loop calls its methods, except for search.
 type takeover struct {
@@ -117,7 +118,7 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 	return Reason{}
 }
 
-// warnIfEmpty is called just before the node becomes ready.
+// warnIfEmpty logs a warning if a new store holds no records. The loop calls it just before the node becomes ready.
 func (t *takeover) warnIfEmpty(records int) {
 	if t.store.New && records == 0 && !t.state.life.hasBeenReady() {
 		t.log.Warn("the store is empty, and no replica in memory was found: this node knows no earlier logout")

@@ -19,14 +19,15 @@ import (
 // maxFingerprints is how many fingerprints of 16 bits fit into a heartbeat.
 const maxFingerprints = 4
 
-// tokenSettings returns what the node tells its peers about its tokens. A secret's fingerprint is 16 bits of a MAC under
-// the cluster key, and is never shown. A node with too many secrets announces none, and so causes no false finding.
+// tokenSettings returns what the node tells its peers about its tokens. A secret's fingerprint is 16 bits of a MAC
+// under the cluster key, and is never shown. A node with too many secrets announces none, and so causes no false
+// finding.
 func (c Config) tokenSettings() gossip.TokenSettings {
 	s := gossip.TokenSettings{Lifetime: c.MaxLifetime.Truncate(time.Millisecond)}
 	if len(c.TokenSecrets) > maxFingerprints {
 		return s
 	}
-	key := keys.Derive(keys.RingOf(c.Key).Secrets[0], "token secrets of "+c.Cluster) // A key rotation keeps this one.
+	key := keys.Derive(keys.RingOf(c.Key).Secrets[0], "token secrets of "+c.Cluster) // Key rotations keep Secrets[0].
 	for _, secret := range c.TokenSecrets {
 		mac := hmac.New(sha256.New, key[:])
 		mac.Write(secret)
@@ -140,6 +141,6 @@ func (c *tokenComparer) store(ctx context.Context) {
 	}
 }
 
-// Retention returns how long a revocation without an expiry lasts. That is MaxLifetime, or the longer lifetime of a
-// present or former peer until the tokens of that lifetime have expired.
+// Retention returns how long a revocation without an expiry lasts. That is normally MaxLifetime. If a present or former
+// peer has a longer lifetime, that lifetime applies until its tokens have expired.
 func (n *Node) Retention() time.Duration { return n.replica.Retention(rescind.MillisOf(n.cfg.Now())) }

@@ -106,8 +106,8 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 	return in
 }
 
-// standing returns what p has announced for the count. A holder that does not count, such as a replica of an earlier
-// release, is a member, and is older than all that do.
+// standing returns what p has announced for the count. A peer that holds a list but announces no Standing, such as a
+// replica of an earlier release, is treated as a member that is older than all peers with a Standing.
 func (p *peer) standing() wire.Standing {
 	s := p.current.claims.latestHeartbeat().Standing
 	if !s.Counted && p.listStart() != 0 {
@@ -122,7 +122,8 @@ func (m *memoryMembership) lacksRecordsOf(now time.Duration, p *peer) bool {
 	})
 }
 
-// members adds, in a minority, the members that this node has never met, so that an administrator can remove them.
+// members lists the members. In a minority, it includes those that this node has never met, so that an administrator
+// can remove them.
 func (m *memoryMembership) members(now time.Duration) []Member {
 	members := m.dynamicMembership.members(now)
 	for _, p := range m.peers.all() {

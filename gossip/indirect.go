@@ -176,7 +176,8 @@ func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 func (h *heartbeater) answers() []Answer {
 	answers := formerOrigin(&h.core.cfg)
 	for _, p := range h.peers.all() {
-		// The encoder may add three more Answers: the protocol version, the list's start time and the pace.
+		// The encoder may add more Answers: the protocol version, the list's start time, the pace, and the notes of
+		// package wire.
 		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxDisputed {
 			answers = append(answers, Answer{Origin: p.origin, Epoch: disputed.Epoch, N: disputed.Seq})
 			p.current.heartbeats.disputed = Position{}

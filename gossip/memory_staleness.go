@@ -7,8 +7,8 @@ import (
 
 // If every holder confirms logouts by a majority, the majority need not hear from a missing peer to bound its
 // staleness. Any two majorities share a member, so each logout that the missing peer has confirmed is held by this node
-// or by a member that this node reaches. This node is therefore up to date with the missing peer as of the time at
-// which it held all records of that peer that the reached members held.
+// or by a member that this node reaches. So once this node has copied the missing peer's records from all reached
+// members, it is up to date with that peer.
 
 // observeCopies notes for which missing peers the heartbeat b proves that this node holds all that the sender holds.
 func (m *memoryMembership) observeCopies(now time.Duration, sender *peer, b *Heartbeat) {

@@ -33,7 +33,7 @@ type resender struct {
 	dueTo uint64
 	dueAt time.Duration
 
-	// gossipedTo is the last record that has been gossiped, and handedTo the last that a peer was given to gossip on.
+	// gossipedTo is the last record that has been gossiped, and handedTo is the last whose gossip began at a holder.
 	gossipedTo, handedTo uint64
 }
 
@@ -75,7 +75,7 @@ func (r *resender) tick(now time.Duration) {
 }
 
 // resend sends the latest of the due records that follow the sequence number after. holder is a peer that has
-// acknowledged them, so this node can reach it, or 0.
+// acknowledged them, or 0 if none has. Gossip begins at holder, because the path to it works.
 func (r *resender) resend(after uint64, lacking []Origin, holder Origin) {
 	c := r.core
 	first := r.dueTo - min(r.dueTo-after, maxResent) + 1

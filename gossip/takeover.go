@@ -12,8 +12,8 @@ type Store struct {
 	// New is true if the storage has never held the list of a cluster.
 	New bool
 
-	// MayStartEmpty reports whether the caller has looked for other nodes well enough. Until then, new storage does not
-	// start a cluster.
+	// MayStartEmpty reports whether the caller has finished its search for other nodes. Until then, new storage does
+	// not start a cluster.
 	MayStartEmpty func() bool
 
 	// IsReady reports whether the caller answers checks. It may do so from its own storage before it has caught up.
@@ -31,8 +31,8 @@ type Store struct {
 // list's records and start time. From then on the node announces that time, so nodes in memory copy from it as from any
 // other holder. Storage that has never met a list in memory announces [Always].
 //
-// In memory, the earlier of two start times wins. Storage instead takes a later one, because it may have been out of use
-// since a rollback, and then lacks the logouts that the replicas have forgotten.
+// In memory, the earlier of two start times wins. In storage, the later one wins. The storage may have been unused
+// since a rollback, and then lacks the logouts between that rollback and the start of the replicas' list.
 type storeMembership struct {
 	*dynamicMembership
 	store *Store
@@ -124,9 +124,9 @@ func (s *storeMembership) advance(now time.Duration) {
 	}
 }
 
-// takeOver takes the next step in copying the list of the live holders. A version vector is not enough, because it omits
-// replicas that stopped long ago. So this node downloads a snapshot, unless both it and a peer have stored the list
-// before. Comparing the two sets is then cheaper, and does not write the list to a shared log again.
+// takeOver takes the next step in copying the list of the live holders. A version vector is not enough, because it
+// omits replicas that stopped long ago. So this node downloads a snapshot, unless both it and a peer have stored the
+// list before. Comparing the two sets is then cheaper, and does not write the list to a shared log again.
 func (s *storeMembership) takeOver(now time.Duration, l lists) {
 	c, start := s.core, max(l.latestInMemory, l.latestStored)
 	isHeld := func(p *peer) bool { return p.alive(now) && p.listStart() != 0 && s.holdsVectorOf(p) }

@@ -14,10 +14,10 @@ import (
 // Claims describe a token whose signature the application has verified itself, because the guard cannot: each user has
 // a key, the times are text, or the token is a reset link. Never fill them from an unverified token.
 //
-// All methods of a Guard name a token alike, so a logout by one is seen by all.
+// All methods of a Guard identify a token in the same way, so each of them sees the logouts that the others make.
 type Claims struct {
-	// Raw is the token, and is required. Another spelling of a JWT's signature is the same token. A token of any other
-	// format counts byte for byte, so its parser must accept only one spelling.
+	// Raw is the token, and is required. Two JWTs that differ only in their signatures are the same token. Tokens of
+	// any other format are compared byte for byte, so their parser must accept only one encoding of each.
 	Raw string
 
 	// ID, User and Session are optional, and count in addition to those that the guard can read in Raw. LogoutUser and

@@ -37,7 +37,8 @@ type Config struct {
 	OtherSecrets [][]byte
 
 	// RefreshSecret is the HMAC secret of refresh tokens, if they have their own. Tokens with this signature are refresh
-	// tokens, marked or not, and never access tokens. While you change it, list the other one in Issuer.RefreshSecrets.
+	// tokens, marked or not, and never access tokens. While you rotate this secret, list the one that is not signing in
+	// Issuer.RefreshSecrets.
 	RefreshSecret []byte
 
 	// OwnParser says that the application verifies its tokens itself, and passes them to CheckClaims, LogoutClaims and

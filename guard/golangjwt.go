@@ -15,8 +15,9 @@ import (
 )
 
 // ParseWithClaims replaces jwt.ParseWithClaims of github.com/golang-jwt/jwt/v5. That library decodes and validates
-// claims, so the fields, the call of their Validate method and the errors stay the same. As there, claims may be filled
-// although the token is refused. An error also matches one of package token, so token.WriteError can answer it.
+// claims, so the fields, the call of their Validate method and the errors stay the same. As with that library, claims
+// may be filled although the token is refused. Each error also matches an error of package token, so token.WriteError
+// can answer it.
 //
 // ParseWithClaims also refuses what Check refuses:
 //

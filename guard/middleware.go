@@ -42,7 +42,7 @@ func (g *Guard) UntilLogout(ctx context.Context, verified *token.Verified) (cont
 	return token.UntilRevoked(ctx, watcher, verified)
 }
 
-// poller is the token.Watcher for an application's own Node that is none. It repeats the check every second.
+// poller implements token.Watcher for a Node that lacks WatchToken. It repeats the check every second.
 type poller struct{ token.Checker }
 
 func (p poller) WatchToken(t rescind.Token, revoked func()) (stop func()) {

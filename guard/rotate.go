@@ -45,7 +45,7 @@ func (g *Guard) Rotate(ctx context.Context, raw string) (*token.Verified, error)
 		g.mismatches.warn("rotated a token that has no jti; a successor from the same second may be the same token, " +
 			"and is then retired too; give each refresh token a random jti")
 	}
-	// A client that has gone would never get the successor.
+	// Do not retire the token if the client has disconnected, because that client would never get the successor.
 	if err := cmp.Or(ctx.Err(), g.logouts.Charge(verified.Token.Subject, *retire)); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,6 @@
 package token
 
-// This file spares a cached token the decoding of its claims. The cache keeps one decoded value, which no caller ever
+// This file avoids decoding the claims of a cached token again. The cache keeps one decoded value, which no caller ever
 // sees, and each caller gets a deep copy of it.
 
 import (
@@ -39,7 +39,7 @@ func ClaimsAs[C any](v *Verified) (C, error) {
 	err := v.Decode(&c)
 	if err == nil && kept == nil && isCopyable(reflect.TypeFor[C]()) {
 		original := &c
-		bytes := unshare(reflect.ValueOf(&original).Elem()) + len(v.claims) // The text is the bound for the strings.
+		bytes := unshare(reflect.ValueOf(&original).Elem()) + len(v.claims) // The JSON bounds the size of strings.
 		v.verifier.cache.keepDecoded(a, decodedClaims{original, bytes})
 	}
 	return c, err

@@ -17,7 +17,7 @@ const logNoIatEvery = time.Minute
 // predatedError returns the error for a token that the Checker has found to be rescind.Predated.
 func (v *Verifier) predatedError(t *Verified) error {
 	if t.hasIat {
-		// Only such a token tells a total restart from a first start, which is no reason for a warning.
+		// Warn here and not when the list starts, because only an older token shows that users are affected.
 		if seen := &t.issuer.seen.predated; !seen.Load() && !seen.Swap(true) {
 			v.config.Logger.Warn("refused a token that is older than the revocation list: after a total restart, or a "+
 				"first deployment without RESCIND_STORE_EMPTY_UNTIL, all users must log in again, and earlier suspensions "+

@@ -11,8 +11,8 @@ import (
 // settings. Forged tokens never reach it. Both functions run inside checks: they must be set, quick, and safe for
 // concurrent use.
 type Review struct {
-	// Token gets each access or refresh token with an expiry that is not in the cache. It must not change the token.
-	// hasIat reports whether the token states its time of issue.
+	// Token gets each access or refresh token that is not in the cache, unless the token lacks a required exp. It must
+	// not change the token. hasIat reports whether the token states its time of issue.
 	Token func(t *Inspected, hasIat bool)
 
 	// Refusal gets each refusal that is due to a token's header or claims.

@@ -53,8 +53,9 @@ func (l *userLinks) note(a *signedToken) {
 }
 
 // UserCompanions is [Verified.Companions] for a revocation that names a subject, and has no token. If the verifier has
-// recently seen that user's sub beside the issuer's SubjectClaim, before ends the tokens that have only sub. complete
-// is false if the verifier has seen refresh tokens that may still escape. UserCompanions is safe for concurrent use.
+// recently seen that user's sub beside the issuer's SubjectClaim, the result before holds a revocation of the tokens
+// that have only sub. complete is false if the verifier has seen refresh tokens that may still escape. UserCompanions
+// is safe for concurrent use.
 func (v *Verifier) UserCompanions(subject rescind.Key) (before []rescind.Revocation, complete bool) {
 	t := v.trust.Load().names.find(subject.Issuer)
 	if t == nil {

@@ -308,7 +308,7 @@ func (v *Verifier) verify(raw string, r verifyOptions) (*Verified, error) {
 	return v.verifyInto(nil, raw, r)
 }
 
-// verifyInto stores the result in verified, or in memory of its own choice if verified is nil.
+// verifyInto is verify, but stores the result in verified unless that is nil.
 func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (*Verified, error) {
 	a := v.cache.get(raw)
 	if a == nil {

@@ -35,7 +35,8 @@ func (s *seen) noteUser(a *signedToken, log *slog.Logger) {
 }
 
 // noteLookalike records that the subject of a looks prefixed even without its prefix, as "acme:2" does. A revocation
-// of user 2 of acme refuses that token too, because it equals one of "acme:2" from before the SubjectPrefixClaim.
+// of user 2 of acme refuses that token too, because it has the same key as a revocation of "acme:2" that was made
+// before SubjectPrefixClaim was set.
 func (s *seen) noteLookalike(a *signedToken, log *slog.Logger) {
 	if a.issuer.SubjectPrefixClaim == "" {
 		return

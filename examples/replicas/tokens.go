@@ -28,7 +28,7 @@ type claims struct {
 	Type    string `json:"token_type"`
 	Session string `json:"sid,omitempty"`
 
-	// AuthTime is when the user logged in. By it, "log out everywhere" also ends a refresh that runs at the same time.
+	// AuthTime is when the user logged in. It lets "log out everywhere" also end the tokens of a concurrent refresh.
 	AuthTime int64 `json:"auth_time,omitempty"`
 }
 

@@ -26,8 +26,8 @@ func (n *Node) MaxLifetime() time.Duration {
 // parent has stated a lifetime, it is Config.MaxLifetime, or 30 days. It does not block.
 func (n *Node) ClusterLifetime() time.Duration { return n.replica.MaxLifetime() }
 
-// Retention is like ClusterLifetime, but after the members have lowered their lifetime, it returns the earlier one until
-// the tokens of that lifetime have expired.
+// Retention is like ClusterLifetime, but after the members have lowered their lifetime, it returns the earlier one
+// until the tokens of that lifetime have expired.
 func (n *Node) Retention() time.Duration { return n.replica.Retention(n.now().Wall) }
 
 // checkExpiry handles a revocation that is made before the node has had any parent. It returns rescind.ErrNotReady if

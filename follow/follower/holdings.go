@@ -11,7 +11,7 @@ import (
 // MayHold implements token.HoldingsChecker.
 func (n *Node) MayHold(issuer string) func() bool { return n.replica.MayHold(issuer) }
 
-// FreeCapacity is cluster.Node.FreeCapacity, by the limit that the parent has stated.
+// FreeCapacity estimates how many more revocations the cluster accepts, from the limit that the parent has stated.
 func (n *Node) FreeCapacity() int {
 	limit := cmp.Or(n.linkState.Load().cluster.MaxRevocations, rules.DefaultMaxRevocations)
 	return max(int(min(limit, math.MaxInt))-n.set.Len(), 0) // #nosec G115 -- bounded

@@ -128,7 +128,7 @@ func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (net
 	return m.pickAddress(ctx)
 }
 
-// seeksRoute reports whether the advertised address is a guess at which no member is known to reach this node.
+// seeksRoute reports whether the advertised address is only a guess, and no member is known to reach this node there.
 // Having members proves nothing, because they may have joined through another address of this host.
 func (m *Memberlist) seeksRoute() bool {
 	return m.followsSeeds() && !slices.ContainsFunc(m.Paths(), func(p Path) bool { return p.TCPIn || p.UDPIn })

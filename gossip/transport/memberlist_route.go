@@ -19,8 +19,8 @@ func (m *Memberlist) followsSeeds() bool {
 }
 
 // addressTowardsSeeds returns this host's address on the route to a seed. If the seeds lie on several routes, as those
-// of a name with A and AAAA records do, it prefers a route on which a seed accepts connections, and then the address
-// preferred. It returns false if the node does not follow its seeds, or if no seed has a route yet.
+// of a name with A and AAAA records do, it prefers a route on which a seed accepts connections. The parameter preferred
+// breaks a tie. It returns false if the node does not follow its seeds, or if no seed has a route yet.
 func (m *Memberlist) addressTowardsSeeds(ctx context.Context, preferred netip.Addr) (netip.AddrPort, bool) {
 	if !m.followsSeeds() {
 		return netip.AddrPort{}, false

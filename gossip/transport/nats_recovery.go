@@ -54,7 +54,8 @@ func (n *NATS) resubscribe() error {
 	return n.denialSince(before)
 }
 
-// denialSince returns an error if the server has denied a subject since before was the connection's last error.
+// denialSince returns an error if the server has denied a subject again. The parameter before is an earlier result of
+// the connection's LastError.
 func (n *NATS) denialSince(before error) error {
 	if err := n.conn.Load().LastError(); !errors.Is(err, before) && errors.Is(err, nats.ErrPermissionViolation) {
 		return fmt.Errorf("%w; grant %s", err, Grants(n.cfg.Cluster, n.cfg.Node))

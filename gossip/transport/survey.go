@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// reconnectedWithin is how long after this node the other members may need to return from an outage of the NATS
+	// reconnectedWithin is how much later than this node the other members may reconnect after an outage of the NATS
 	// server. It covers the longest pause of redialDelay, and a heartbeat.
 	reconnectedWithin = maxRedial + time.Second
 

@@ -88,8 +88,8 @@ func (c *Config) StoresOnDisk() bool {
 }
 
 // Warnings returns one sentence for each value or secret that is used as given although it looks like an accident,
-// and one for a replica that is alone.
-// It reads the files again, and leaves their errors to the methods that return their content.
+// and one for a replica that is alone. Warnings reads the files again, and leaves their errors to the methods that
+// return their content.
 func (c *Config) Warnings() []string {
 	again := *c
 	again.read = readAgain

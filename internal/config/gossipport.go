@@ -10,8 +10,7 @@ import (
 )
 
 // portToBind returns the gossip port of a node without gossip.bind. Replicas share their settings, so a replica must
-// listen on the port at which its own seeds make the others look for it. isOwn reports whether this host has an
-// address.
+// listen on the port that its seeds name. isOwn reports whether an address belongs to this host.
 func (c *Config) portToBind(isOwn func(netip.Addr) bool) string {
 	if !c.isReplica() {
 		return gossipPort

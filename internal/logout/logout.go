@@ -42,7 +42,7 @@ type Route struct {
 	TrustedOrigins []string     // the other sites that may log a cookie out
 	Everywhere     bool         // end all tokens of the user, and not only the session
 
-	// Ignores reports whether a query parameter is not meant for the logout, which refuses those that it does not know.
+	// Ignores reports whether a query parameter belongs to the caller. The logout refuses all other unknown parameters.
 	// nil means that none is ignored.
 	Ignores func(parameter string) bool
 }

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// userShare divides the list's free capacity into one user's quota. Each replica counts for itself, but the quota
+	// One user's quota is the list's free capacity divided by userShare. Each replica counts for itself, but the quota
 	// shrinks as the list grows, so a user cannot fill the list through many replicas either.
 	userShare = 32
 
@@ -37,7 +37,7 @@ type Quota struct {
 	users map[uint64]usage // by the hash of the user
 }
 
-// usage counts a user's records by the time at which they have left the list.
+// usage counts a user's records by the time at which they leave the list.
 type usage map[rescind.Millis]int
 
 // live deletes the counts of expired records, and returns the sum of the others.
@@ -82,7 +82,7 @@ func (q *Quota) take(user string, records, limit int, until, now rescind.Millis)
 	if q.users[key].live(now) > limit {
 		return false
 	}
-	// Rounding up by at most a quarter of the remaining time keeps the counts few.
+	// Rounding up by at most a quarter of the remaining time keeps the user's map small.
 	step := rescind.Millis(1) << bits.Len64(uint64(max(until-now, 0)/8)) // #nosec G115 -- not negative
 	q.users[key][until|(step-1)] += records
 	return true

@@ -204,7 +204,7 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		completed, before := s.Complete(req.Revocation)
 		req.Revocation, req.Before = completed, append(slices.Clip(req.Before), before...)
 	}
-	var lastExpiry time.Time // stays zero if the node states its lifetime, with which constructors have compared theirs
+	var lastExpiry time.Time // It stays zero if the node states its lifetime, which the constructors have checked.
 	if s.Abilities.Lifetime == nil && s.verifier != nil {
 		lastExpiry = cmp.Or(req.ExpiresAt, s.verifier.LatestExpiry())
 	}

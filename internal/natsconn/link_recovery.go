@@ -15,9 +15,9 @@ import (
 // repairEvery is how often a Link looks for the faults that the NATS client does not repair.
 const repairEvery = 5 * time.Second
 
-// repair runs until ctx ends. It replaces a connection that the client has closed, which the client does after any
-// error from the server that it does not know. It also reconnects while the server denies a subscription, because a
-// server does not restore a subscription when the permission returns.
+// repair runs until ctx ends. The NATS client closes its connection after any unknown error from the server, and repair
+// replaces such a connection. It also reconnects while the server denies a subscription, because a server does not
+// restore a subscription when the permission returns.
 func (l *Link) repair(ctx context.Context) {
 	for retry.Pause(ctx, repairEvery) {
 		if conn := l.Conn(); conn.IsClosed() {

@@ -5,7 +5,7 @@ import "context"
 type importKey struct{}
 
 // AsImport marks the revocations that are made with the returned context as rows of an import. No user waits for such
-// a row, so a node spares it the measures that make a logout take effect everywhere at once.
+// a row, so a node does not send it urgently, and does not wait until every replica enforces it.
 func AsImport(ctx context.Context) context.Context { return context.WithValue(ctx, importKey{}, true) }
 
 // IsImport reports whether ctx comes from AsImport.

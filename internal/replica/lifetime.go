@@ -10,8 +10,9 @@ import (
 // The lifetime record says that some node of this list has accepted tokens of a certain lifetime. It refuses no token.
 // As an ordinary record, it reaches joining nodes, followers, stores and backups, also through earlier releases.
 //
-// Its IssuedBefore is the time of writing. It expires after the lifetime and an eighth, so it also outlasts the tokens
-// that are issued during that eighth. It shares an internal issuer name, because earlier releases warn of a new one.
+// Its IssuedBefore is the time of writing. The record expires after 9/8 of the lifetime, so it also outlasts the tokens
+// that are issued during the first eighth. Its key reuses the issuer name of retired keys, because earlier releases
+// warn of an unknown issuer name.
 var lifetimeKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.RetiredKeyIssuer, ID: "longest token lifetime"}
 
 // Retention returns how long a revocation without an expiry lasts if it is made at now. That is the longest lifetime of
@@ -33,7 +34,8 @@ func lifetimeOf(r rescind.Record) time.Duration {
 	return time.Duration(min(int64(span-span/9), rescind.MaxLifetimeLimit.Milliseconds())) * time.Millisecond
 }
 
-// NoteLifetime makes Retention cover a node that accepts tokens of this lifetime at now. Only one goroutine may call it.
+// NoteLifetime makes Retention cover a node that accepts tokens of this lifetime at now. Only one goroutine may call
+// it.
 func (r *Replica) NoteLifetime(lifetime time.Duration, now rescind.Millis) {
 	noted := r.notedLifetime.Load()
 	if noted == nil || lifetime >= lifetimeOf(*noted) || !coversLifetime(*noted, lifetime, now) {

@@ -9,7 +9,7 @@ import (
 
 // startKey names the record that carries the start time of a list in memory into stores, followers and backups. The
 // record's IssuedBefore is the start time. Records merge by maximum, so a stored start time never moves back. The
-// key shares an internal issuer name, because earlier releases warn of a new one.
+// key reuses the issuer name of retired keys, because earlier releases warn of an unknown issuer name.
 var startKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.RetiredKeyIssuer, ID: "list start"}
 
 // StoredStart returns the start time that the set holds as a record, or 0. The node passes it to SetListStart.

@@ -113,7 +113,7 @@ func warmDenylists(ctx context.Context, f *fixture.Fixture, users int) (map[stri
 // sampleApp records one round of the mean time of a request.
 func (c *comparison) sampleApp(figure string, a app, tokens []string) error {
 	const atOnce = 200
-	runtime.GC() // No application pays for another's garbage.
+	runtime.GC() // Otherwise one application would pay for another's garbage.
 	var total time.Duration
 	requests := 0
 	for ; total < c.slice; requests += atOnce {

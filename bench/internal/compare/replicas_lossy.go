@@ -35,7 +35,7 @@ func (b *replicasBench) lossyPrefix() string {
 	return fmt.Sprintf("replicas.lossy.n%d.", b.lossyReplicas())
 }
 
-// lossySystems returns the selected systems that take part. They are at most two, because they run at the same time.
+// lossySystems returns the selected systems that take part. There are at most two, because they run at the same time.
 func (b *replicasBench) lossySystems() []replicaSystem {
 	return slices.DeleteFunc(slices.Clone(b.systems), func(s replicaSystem) bool {
 		return s.key != recommended && s.key != "redis"

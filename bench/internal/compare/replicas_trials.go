@@ -97,7 +97,7 @@ func (b *replicasBench) measureRound(ctx context.Context, s replicaSystem, d *de
 	return b.recordDelays(ctx, s, prefix, d.replicas, calls)
 }
 
-// recordDelays adds one round to the delays below prefix. A round is too short for a p99, which thus pools all rounds.
+// recordDelays adds one round to the delays below prefix. The p99 pools all rounds, because one is too short.
 func (b *replicasBench) recordDelays(
 	ctx context.Context, s replicaSystem, prefix string, replicas []*replicaProcess, calls []logoutCall,
 ) error {

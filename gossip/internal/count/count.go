@@ -42,8 +42,8 @@ type Count struct {
 
 	survey       *survey.Survey // The latest survey, or nil.
 	surveyedAt   time.Duration  // When that survey finished.
-	seedSilentAt time.Duration  // When a silent seed address last may have hidden a holder.
-	silentBefore []silence      // What was silent when no peer was missing.
+	seedSilentAt time.Duration  // The last time at which a silent seed address may have hidden a holder.
+	silentBefore []silence      // The silent addresses at the last count that missed no peer.
 	listings     listings
 
 	// reached is the number of reached replicas, and changedAt is when that number last changed.

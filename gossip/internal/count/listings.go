@@ -11,8 +11,8 @@ import (
 // usualAnswerLimit is the number of addresses to which Route 53 and Cloud Map limit an answer.
 const usualAnswerLimit = 8
 
-// listings remembers what the seeds have listed. That a seed omits an address says something only if the seed has
-// listed the address before, and if its answer is complete.
+// listings remembers what the seeds have listed. A missing address is evidence only if the seed has listed the address
+// before, and if its answer is complete.
 type listings struct {
 	listedAt map[listing]time.Duration // When a survey last showed each listing.
 	longest  map[string]int            // The size of each seed's longest answer.

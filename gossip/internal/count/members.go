@@ -13,8 +13,8 @@ import (
 // holder that was admitted while it reached a majority of the members. Replicas that start behind a partition are
 // therefore never admitted, and cannot turn a minority into a majority.
 
-// sideSettles is how long a side must have been a minority before that is reported, and a majority before it forgets
-// members. It lets a survey find out that killed members are gone.
+// sideSettles is how long a minority waits before it reports itself, and how long a majority waits before it forgets
+// members. The delay lets a survey find out that killed members are gone.
 const sideSettles = 5 * time.Second
 
 // IsMember reports whether the peer o counts towards a majority. The caller must keep such a peer, however long it is
@@ -71,7 +71,8 @@ func (c *Count) side(t *tally) side {
 	}
 }
 
-// quorum returns how many members make a majority on a side that is the majority. After a tie, that is all of them.
+// quorum returns how many members make a majority on a side that is the majority. In a tie, that is all reached
+// members.
 func (s side) quorum() int { return min(len(s.reached), (len(s.reached)+len(s.missing))/2+1) }
 
 // chooseSide decides whether this replica is in the majority, whether it is admitted, and which peers it forgets.
@@ -111,7 +112,7 @@ func (c *Count) isSettled(in *Input) bool {
 
 // mayBeCutOff reports whether this replica is in a minority, and the majority may be running at a silent seed address.
 // A rollout or a scale-down of that majority takes its members out of DNS, which must not make this side a second
-// majority. Without reject, only an address that may belong to a successor counts.
+// majority. Without RejectStale, an address counts only if a replacement for a missing member may be running there.
 func (c *Count) mayBeCutOff(in *Input, t *tally) bool {
 	return !c.isMajority && c.isSettled(in) && slices.ContainsFunc(t.silent, func(s silence) bool {
 		isNew := s.response != survey.Refused && !slices.Contains(c.silentBefore, s)

@@ -26,7 +26,7 @@ func (b *Heartbeat) features() [4]feature {
 }
 
 // packFeatures returns b in its wire form. For a heartbeat, that is a copy whose feature fields are encoded as bits of
-// Heartbeat.Newest, and whose list start time is encoded as an Answer.
+// Heartbeat.Newest, and whose list start time and notes are encoded as Answers.
 func packFeatures(b Body) Body {
 	beat, ok := b.(*Heartbeat)
 	if !ok {

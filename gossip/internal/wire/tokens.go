@@ -6,7 +6,7 @@ import (
 	"rescind"
 )
 
-// TokenSettings describes the tokens that a node accepts. The zero value means that the node does not say.
+// TokenSettings describes the tokens that a node accepts. The zero value means that the node announces none.
 type TokenSettings struct {
 	Lifetime time.Duration // the maximum token lifetime, in whole milliseconds
 	Secrets  uint64        // fingerprints of the secrets that verify tokens; the protocol does not interpret them

@@ -27,8 +27,8 @@ import (
 
 var loadFor = flag.Duration("rollouts.load", 0, "run TestAddJetStreamUnderLoad, with load for this long")
 
-// balancer spreads requests over replicas, and never retries one. It maps the routes that bench load expects to those of
-// the README's program.
+// balancer spreads requests over replicas, and never retries one. It maps the routes that bench load expects to those
+// of the README's program.
 type balancer struct {
 	transport http.RoundTripper
 	checks    atomic.Int64

@@ -33,7 +33,7 @@ func doubtAbout(id, scope string) string {
 	if scope != "jti" && scope != "sid" {
 		return ""
 	}
-	if len(id) <= uuidTextBytes && strings.Trim(id, "0123456789abcdef-") == "" { // This spares most rows the patterns.
+	if len(id) <= uuidTextBytes && strings.Trim(id, "0123456789abcdef-") == "" { // Most rows can skip the patterns.
 		return ""
 	}
 	for _, doubt := range doubts {

@@ -18,8 +18,8 @@ import (
 type judge struct {
 	opts *Options
 
-	// plain holds the lengths of the identifiers without added text, other than UUIDs. Random text can look as if it had
-	// a prefix, but is then no longer than its neighbours.
+	// plain holds the lengths of the identifiers without added text, other than UUIDs. A random identifier can seem to
+	// have a prefix, but its length then matches that of the other rows.
 	plain   [rescind.MaxIDLen + 1]bool
 	numbers bool // some identifier is a number
 	learned int
@@ -127,8 +127,8 @@ func (j *judge) examine(row Row, unit string) Row {
 	return row
 }
 
-// Doubts returns a warning for each row so far whose identifier may differ from the claim in its token. It may be called
-// during Next.
+// Doubts returns a warning for each row so far whose identifier may differ from the claim in its token. It may be
+// called during Next.
 func (r *Reader) Doubts() []string {
 	r.judge.mu.Lock()
 	defer r.judge.mu.Unlock()

@@ -70,7 +70,7 @@ Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not
 		if !errors.Is(err, errNoChecks) || fs.Changed("addr") || *flags.addr == localAddr() {
 			return err
 		}
-		*flags.addr = localAddr() // That was the admin listener of 'rescind serve', whose http.addr has its default.
+		*flags.addr = localAddr() // The admin listener of 'rescind serve' checks no tokens, so try http.addr.
 		if c, err = flags.newClient(); err != nil {
 			return err
 		}
