@@ -29,6 +29,21 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			[]string{"memory.1000.bytes_per_entry", "memory.1000.gc_ms", "memory.curve.1000.rescind.bytes_per_entry",
 				"memory.curve.1000.map.bytes_per_entry"}, nil, nil,
 		},
+		{ // without Redis, which may not be installed
+			[]string{"fleet", "--systems", "rescind,nats", "--nodes", "3", "--rates", "100", "--duration", "100ms",
+				"--rounds", "1", "--loss=false"},
+			[]string{"fleet.rescind.n3.r100.p50_ms", "fleet.rescind.n3.r100.acknowledged.p50_ms",
+				"fleet.nats.n3.r100.p99_ms", "fleet.rescind.n3.r100.ratio.nats.p50_ms"},
+			[]string{"fleet.rescind.n3.r100.late_or_failed", "fleet.nats.n3.r100.late_or_failed"},
+			[]string{"fleet.rescind.n3.r100.p50_ms"},
+		},
+		{ // without Redis, which may not be installed
+			[]string{"replicas", "--systems", "both", "--replicas", "3", "--duration", "200ms", "--idle", "50ms",
+				"--rounds", "1", "--records", "100", "--joining", "2", "--next", "2"},
+			[]string{"replicas.n3.both.p50_ms", "replicas.n3.both.acknowledged_ms", "replicas.kill.both.calls",
+				"replicas.join.both.one_s", "replicas.join.both.many_s", "replicas.next.both.busy.requests"},
+			[]string{"replicas.lost"}, []string{"replicas.n3.both.p50_ms"},
+		},
 		{
 			[]string{
 				"propagation", "--nodes", "2", "--rate", "100", "--duration", "200ms", "--warm-up", "50ms", "--rounds",
@@ -49,21 +64,6 @@ func TestCommandsFillTheirPages(t *testing.T) {
 				"--rounds", "1", "--large", "0", "--herd", "2", "--delay", "5ms", "--idle", "0"},
 			[]string{"followers.region.p50_ms", "followers.spread.p50_ms", "followers.join.ratio.tcp"},
 			[]string{"followers.lost", "followers.understated"}, nil,
-		},
-		{ // without Redis, which may not be installed
-			[]string{"fleet", "--systems", "rescind,nats", "--nodes", "3", "--rates", "100", "--duration", "100ms",
-				"--rounds", "1", "--loss=false"},
-			[]string{"fleet.rescind.n3.r100.p50_ms", "fleet.rescind.n3.r100.acknowledged.p50_ms",
-				"fleet.nats.n3.r100.p99_ms", "fleet.rescind.n3.r100.ratio.nats.p50_ms"},
-			[]string{"fleet.rescind.n3.r100.late_or_failed", "fleet.nats.n3.r100.late_or_failed"},
-			[]string{"fleet.rescind.n3.r100.p50_ms"},
-		},
-		{ // without Redis, which may not be installed
-			[]string{"replicas", "--systems", "both", "--replicas", "3", "--duration", "200ms", "--idle", "50ms",
-				"--rounds", "1", "--records", "100", "--joining", "2", "--next", "2"},
-			[]string{"replicas.n3.both.p50_ms", "replicas.n3.both.acknowledged_ms", "replicas.kill.both.calls",
-				"replicas.join.both.one_s", "replicas.join.both.many_s", "replicas.next.both.busy.requests"},
-			[]string{"replicas.lost"}, []string{"replicas.n3.both.p50_ms"},
 		},
 		{
 			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10", "--active", "50"},

@@ -357,6 +357,7 @@ func TestUnconfirmedLogoutIsNoSuccess(t *testing.T) {
 }
 
 func TestLogoutAtFollowerSurvivesRestart(t *testing.T) {
+	t.Parallel()
 	key, dir := bytes.Repeat([]byte{7}, 32), t.TempDir()
 	member := openMember(t, cluster.Config{DataDir: dir, Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
 	node := must(follower.Open(t.Context(), follower.Config{

@@ -17,6 +17,7 @@ import (
 // Whatever hostile receivers do to a push over real HTTP, the other receivers are notified meanwhile, and the
 // transmitter reads no more than its limit.
 func TestHostileReceivers(t *testing.T) {
+	t.Parallel()
 	var elsewhere atomic.Int64
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) }))
 	defer other.Close()

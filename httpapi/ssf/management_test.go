@@ -59,6 +59,7 @@ func managed(t *testing.T, node *apitest.FakeNode, push string) *apitest.Rig {
 
 // TestStreamManagement: each request goes to another transmitter than the one before.
 func TestStreamManagement(t *testing.T) {
+	t.Parallel()
 	const change = "https://schemas.openid.net/secevent/caep/event-type/credential-change"
 	pushed := make(chan string, 8)
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
