@@ -255,3 +255,27 @@ func TestUseThatAClosingParentRefusesIsUnavailable(t *testing.T) {
 		t.Errorf("a use after the pause: %v", err)
 	}
 }
+
+func TestALogoutReachesAMemberThatIgnoresTheLongestLifetime(t *testing.T) {
+	for _, callerWaits := range []bool{true, false} {
+		w := testQueue(t)
+		w.replica.NoteLifetime(9*time.Hour, 0)
+		q := logOut(t, w, 20, rescind.AckLocal)
+		if !callerWaits {
+			w.abandon(q)
+		}
+		first := due(t, w, 1)
+		if first.Record.ExpiresAt != replica.ExpiryAfter(0, 9*time.Hour) {
+			t.Fatalf("sent %+v first", first)
+		}
+		answer(w, first, &rescind.InvalidError{Field: "expires_at", Problem: "is too late"}, 1)
+		again := due(t, w, 1)
+		if again == nil || again.Record.ExpiresAt != replica.ExpiryAfter(0, time.Hour) || len(q.answer) != 0 {
+			t.Fatalf("sent %+v after the refusal, and gave the caller %d answers", again, len(q.answer))
+		}
+		answer(w, again, nil, 1)
+		if all, _, _ := w.backlog(); all != 0 {
+			t.Errorf("%d revocations are still pending", all)
+		}
+	}
+}

@@ -30,7 +30,11 @@ func (r *Replica) Record(rev rescind.Revocation, ack rescind.Ack, now time.Time)
 
 // LatestExpiry returns an upper bound for the expiry of any record that Record makes at now.
 func (r *Replica) LatestExpiry(now rescind.Millis) rescind.Millis {
-	lifetime := r.Retention(now)
+	return ExpiryAfter(now, r.Retention(now))
+}
+
+// ExpiryAfter returns the expiry of a record that outlasts all tokens of this lifetime that were issued until now.
+func ExpiryAfter(now rescind.Millis, lifetime time.Duration) rescind.Millis {
 	return recordfmt.RoundExpiry(now.Add(lifetime+rescind.MaxLeeway+time.Millisecond), lifetime)
 }
 
