@@ -65,7 +65,9 @@ func knownPrefix(id, scope string) string {
 
 // findKeyPrefix returns an error if id seems to be the key of a cache, which no token has as its claim.
 func findKeyPrefix(id, scope string, opts *Options) error {
-	if prefix := knownPrefix(id, scope); prefix != "" && !opts.keepsPrefixes() {
+	prefix := knownPrefix(id, scope)
+	byChance := len(id) == opts.randomLength && strings.EqualFold(prefix, "bl_") // One in 65,536 starts like that.
+	if prefix != "" && !byChance && !opts.keepsPrefixes() {
 		return opts.prefixError("the identifier seems to have a key prefix", prefix)
 	}
 	return nil

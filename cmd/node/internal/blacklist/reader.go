@@ -39,6 +39,8 @@ type Options struct {
 	Insist bool
 
 	stripped string // StripPrefix, once a row has had it
+
+	randomLength int // see base64Sample.usualLength
 }
 
 // Row is one entry of a file. Either Request or Err is set.
@@ -114,11 +116,14 @@ func Open(in io.Reader, opts Options) (*Reader, error) {
 		r.next, r.Notes = t.next, t.notes
 	}
 	// Revocations that are written for the node keep their identifiers, and are sent as they arrive.
+	var random base64Sample
 	for more := true; more; {
 		row, err := r.next()
 		r.sampled, r.Verbatim = append(r.sampled, result{row, err}), objects.verbatim
-		more = err == nil && !r.Verbatim && len(r.sampled) < lookAhead
+		random.add(row)
+		more = err == nil && !r.Verbatim && (len(r.sampled) < lookAhead || random.mayBeSortedStart())
 	}
+	opts.randomLength = random.usualLength()
 	if err := r.judgeSample(&opts); err != nil {
 		return nil, err
 	}
