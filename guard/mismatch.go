@@ -56,7 +56,8 @@ func (m *mismatchLog) noteRefusal(refusal *token.Error) {
 
 // noteToken logs what a well-signed access or refresh token lacks. The verifier itself reports a missing user.
 func (m *mismatchLog) noteToken(t *token.Inspected, hasIat bool) {
-	const undated = " has no iat, so it is dated as exp minus guard.Config.Lifetime; if such tokens live for less, " +
+	const undated = " has no iat, so it is dated as exp minus guard.Config.Lifetime; lowering that can revive " +
+		"logged-out tokens, and raising it can lock users out; if such tokens live for less, " +
 		`new logins are refused after a total restart or "log out everywhere"; add iat, or state their lifetime in `
 	isRefresh := t.Type == token.TypeRefresh
 	switch {

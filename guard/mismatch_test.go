@@ -39,6 +39,7 @@ func TestEachMismatchIsLoggedOnceWithItsCure(t *testing.T) {
 		"remember me":         {claims: claims{"exp": start + 30*day}, cure: "guard.Config.Lifetime"},
 		"no exp":              {claims: claims{"exp": nil}, cure: "guard.Config.Issuer.AllowNoExp"},
 		"no iat":              {claims: claims{"iat": nil}, cure: "guard.Config.Issuer.AccessLifetime"},
+		"no iat in a rollout": {claims: claims{"iat": nil}, cure: "lowering that can revive"},
 		"no sid":              {claims: claims{"sid": nil}, cure: "random sid"},
 		"a constant sid":      {claims: claims{"sid": "web"}, cure: "each login a random sid"},
 		"the user as sid":     {claims{"sid": 7, "uid": 7}, issuer{SubjectClaim: "uid"}, "each login a random sid"},
