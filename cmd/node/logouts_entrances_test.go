@@ -316,11 +316,11 @@ var entrances = []entrance{
 		}),
 	},
 	{
-		via: "Guard.LogoutUser", ends: endsUser, receipt: true,
+		via: "Guard.LogoutUser", ends: endsUser, receipt: true, reserve: true,
 		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error { return g.LogoutUser(ctx, tr.user) }),
 	},
 	{
-		via: "Guard.Suspend", ends: endsUser, receipt: true, suspends: true,
+		via: "Guard.Suspend", ends: endsUser, receipt: true, suspends: true, reserve: true,
 		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error { return g.Suspend(ctx, tr.user) }),
 	},
 	{
