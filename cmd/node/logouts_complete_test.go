@@ -29,7 +29,8 @@ var notEntrances = map[string][]string{
 		"POST /oauth2/introspect", "POST /dashboard/check", "POST /dashboard/user", "POST /dashboard/revoke",
 		"rescind backup", "rescind check", "rescind healthcheck", "rescind members", "rescind status", "rescind watch",
 		"Node.Backup", "Node.WaitFor", "Node.Watch", "Verifier.Observe", "Verifier.VerifyFresh",
-		"API.Judge", "API.RefusalOf", "Guard.Check", "Guard.CheckRefresh",
+		"API.Judge", "API.RefusalOf", "Guard.Check", "Guard.CheckRefresh", "Guard.CheckClaims", "Guard.ParseWithClaims",
+		"Guard.UntilLogout",
 	},
 	"It talks to no node.": {
 		"rescind completion bash", "rescind completion fish", "rescind completion powershell", "rescind completion zsh",
@@ -45,8 +46,9 @@ var notEntrances = map[string][]string{
 	},
 	"It issues or consumes a one-time token, or a proof.": {
 		"POST /v1/one-time-tokens", "POST /v1/tokens/consume", "Issuer.OneTime", "Node.Consume", "Verifier.Consume",
-		"Verifier.VerifyHeld", "Verifier.VerifyOthers", "Verifier.VerifyProof",
+		"Verifier.VerifyHeld", "Verifier.VerifyOthers", "Verifier.VerifyProof", "Guard.UseOnce",
 	},
+	"It ends a session only after a fixed grace, so package guard tests it on a virtual clock.": {"Guard.Rotate"},
 	"It manages the events that this node sends.": {
 		"POST /v1/security-events/poll", "POST /v1/security-events/verify", "POST /v1/security-events/status",
 		"POST /v1/security-events/stream", "PATCH /v1/security-events/stream", "PUT /v1/security-events/stream",
@@ -139,7 +141,7 @@ func methodsWithContext(pointers ...any) (names []string) {
 var revokingPackages = []string{
 	// TestLogouts covers their entrances.
 	"httpapi", "httpapi/admin", "httpapi/dashboard", "httpapi/oauth", "httpapi/provider", "httpapi/revoke",
-	"httpapi/sessions", "guard", "internal/logout", "token/internal/issuing",
+	"httpapi/sessions", "guard", "internal/logout", "internal/logout/nodeapi", "token/internal/issuing",
 
 	"httpapi/ssf", // It keeps the settings of streams in records.
 	"token",       // It keeps the markers of issuers' settings in records.

@@ -316,6 +316,13 @@ var entrances = []entrance{
 		}),
 	},
 	{
+		via: "Guard.LogoutClaims", ends: endsSession, receipt: true, endsCredential: true,
+		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error {
+			now := time.Now()
+			return g.LogoutClaims(ctx, guard.Claims{Raw: tr.target.Access, IssuedAt: now, ExpiresAt: now.Add(time.Minute)})
+		}),
+	},
+	{
 		via: "Guard.LogoutUser", ends: endsUser, receipt: true, reserve: true,
 		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error { return g.LogoutUser(ctx, tr.user) }),
 	},
