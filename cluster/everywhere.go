@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/replica"
+	"rescind/internal/rules"
 )
 
 // In memory, a logout that names no ack level answers only once every reached replica enforces it, so that the client's
@@ -31,7 +31,7 @@ func (l *lateReplicas) add(o gossip.Origin) {
 // urgent.
 func (w *writer) isUrgent(ctx context.Context, ack rescind.Ack) bool {
 	optsOut := w.state.traits.inMemory && (ack != rescind.AckDefault || w.isAckConfigured.Load())
-	return !optsOut && !replica.IsImport(ctx)
+	return !optsOut && !rules.IsImport(ctx)
 }
 
 // Await makes w wait for those of the members that answer checks and are not late.

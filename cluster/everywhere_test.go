@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -9,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/replica"
+	"rescind/internal/rules"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -22,8 +23,17 @@ func TestALogoutIsEnforcedEverywhereWhenItReturns(t *testing.T) {
 		})
 		for i := range 50 {
 			receipt := r.revoke(0, fmt.Sprint(i), rescind.AckDefault)
+			link := tokenOf(fmt.Sprint("link", i))
+			link.ExpiresAt = link.IssuedAt.Add(time.Minute)
+			if err := r.nodes[0].Consume(rules.AsUrgentUse(t.Context()), link, rescind.Available); err != nil {
+				t.Fatal(err)
+			}
+			second := r.nodes[4].Consume(t.Context(), link, rescind.Available)
 			if r.nodes[0].Status().Counters.MissedDeadlines > 0 {
 				t.Skip("the machine is so busy that a replica has missed the deadline")
+			}
+			if !errors.Is(second, rescind.ErrConsumed) {
+				t.Errorf("a second use of a link at another replica: %v", second)
 			}
 			if len(receipt.Acknowledged) != 4 {
 				t.Fatalf("the logout did not wait for %v", receipt.Missing)
@@ -41,7 +51,7 @@ func TestOnlyALogoutWithoutAnAckLevelIsUrgent(t *testing.T) {
 	if !n.writer.isUrgent(ctx, rescind.AckDefault) {
 		t.Error("a plain logout is not urgent")
 	}
-	if n.writer.isUrgent(ctx, 1) || n.writer.isUrgent(replica.AsImport(ctx), rescind.AckDefault) {
+	if n.writer.isUrgent(ctx, 1) || n.writer.isUrgent(rules.AsImport(ctx), rescind.AckDefault) {
 		t.Error("a logout with an ack level, or an imported one, is urgent")
 	}
 	if err := n.SetPolicy(Policy{Ack: 1}); err != nil || n.writer.isUrgent(ctx, rescind.AckDefault) {

@@ -12,6 +12,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/replica"
+	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
@@ -168,9 +169,13 @@ func (w *writer) replicate(
 	return receipt, err
 }
 
-// persist stores a record that is already in the set. The record replicates, but persist does not wait for the peers.
+// persist stores a record that is already in the set. The record replicates, but persist needs no acknowledgement.
 func (w *writer) persist(ctx context.Context, start time.Time, record rescind.Record) error {
 	waiter := newAckWaiter(start, rescind.AckLocal, nil)
+	if w.state.traits.inMemory && rules.IsUrgentUse(ctx) {
+		waiter.isUrgent, waiter.missing = true, w.state.ackMembers()
+		w.acks.Await(waiter, w.state.members())
+	}
 	if err := w.propose(ctx, record, waiter); err != nil {
 		return err
 	}

@@ -137,7 +137,7 @@ func (c *tokenComparer) store(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(rescind.AsAdministrator(ctx), storageGrace)
 	defer cancel()
 	if _, err := c.writer.submit(ctx, time.Now(), "", record, rescind.AckLocal); err != nil {
-		c.log.Debug("could not store the longest token lifetime", "error", err)
+		c.log.Warn("could not store the longest token lifetime; do not lower the lifetime until this is fixed", "error", err)
 	}
 }
 

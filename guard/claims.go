@@ -8,6 +8,7 @@ import (
 	"rescind"
 	"rescind/internal/logout"
 	"rescind/internal/logout/nodeapi"
+	"rescind/internal/rules"
 	"rescind/token"
 )
 
@@ -47,7 +48,8 @@ func (g *Guard) LogoutClaims(ctx context.Context, c Claims) error {
 // afterwards an error that matches token.ErrConsumed.
 //
 // UseOnce is strict if the node, or a follower's member, has one-time.strict: at most one use then succeeds in the
-// cluster. Without strict mode, two replicas that are asked at once may both agree.
+// cluster. Without strict mode, two replicas that are asked at once may both agree. Replicas in memory refuse a use
+// that follows the first one, because UseOnce waits for them as a logout does.
 func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
 	node := &g.logouts.Abilities
 	if node.Consumer == nil {
@@ -57,7 +59,7 @@ func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
 		step := t.ByHolder(t.This())
 		return g.logouts.Charge(step.User, step.Revocation, step.Before...)
 	}
-	return advise(g.vouch(c).Consume(ctx, strictIfOn{node}, rescind.Strict, charge))
+	return advise(g.vouch(c).Consume(rules.AsUrgentUse(ctx), strictIfOn{node}, rescind.Strict, charge))
 }
 
 func (g *Guard) vouch(c Claims) token.Vouched {

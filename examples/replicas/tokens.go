@@ -60,5 +60,8 @@ func parseReset(secret []byte, raw string) (guard.Claims, error) {
 	if _, err := jwt.ParseWithClaims(raw, &c, key, jwt.WithValidMethods([]string{"HS256"})); err != nil {
 		return guard.Claims{}, err
 	}
+	if c.IssuedAt == nil || c.ExpiresAt == nil {
+		return guard.Claims{}, jwt.ErrTokenRequiredClaimMissing
+	}
 	return guard.Claims{Raw: raw, User: c.Subject, IssuedAt: c.IssuedAt.Time, ExpiresAt: c.ExpiresAt.Time}, nil
 }

@@ -16,7 +16,7 @@ import (
 	"rescind/httpapi/wire"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
-	"rescind/internal/replica"
+	"rescind/internal/rules"
 	"rescind/internal/userfile"
 )
 
@@ -198,7 +198,7 @@ func (b *bulk) revoke(n int, line []byte) bulkLine {
 	}
 	req.Ack, req.Timeout = b.asked.Ack, b.asked.Timeout
 	req.Caller, req.Remote, req.Endpoint = b.asked.Caller, b.asked.Remote, b.asked.Endpoint
-	done, err := b.batch.Revoke(replica.AsImport(b.r.Context()), req)
+	done, err := b.batch.Revoke(rules.AsImport(b.r.Context()), req)
 	if err != nil {
 		return b.refuse(n, describeWithdrawal(req, err))
 	}

@@ -1,0 +1,24 @@
+package rules
+
+import "context"
+
+type (
+	importKey    struct{}
+	urgentUseKey struct{}
+)
+
+// AsImport marks the revocations that are made with the returned context as rows of an import. No user waits for such
+// a row, so a node does not send it urgently, and does not wait until every replica enforces it.
+func AsImport(ctx context.Context) context.Context { return context.WithValue(ctx, importKey{}, true) }
+
+// IsImport reports whether ctx comes from AsImport.
+func IsImport(ctx context.Context) bool { return ctx.Value(importKey{}) != nil }
+
+// AsUrgentUse makes a replica in memory treat the use of a one-time token like a logout: the call waits briefly until
+// every reached replica knows of the use. Other uses do not wait, because a DPoP proof is one for each request.
+func AsUrgentUse(ctx context.Context) context.Context {
+	return context.WithValue(ctx, urgentUseKey{}, true)
+}
+
+// IsUrgentUse reports whether ctx comes from AsUrgentUse.
+func IsUrgentUse(ctx context.Context) bool { return ctx.Value(urgentUseKey{}) != nil }
