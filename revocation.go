@@ -1,56 +1,10 @@
 package rescind
 
 import (
+	"context"
 	"fmt"
-	"strings"
 	"time"
-	"unicode/utf8"
 )
-
-// Key identifies the target of a revocation. Identifiers are compared byte for byte and never normalised. They are
-// scoped by issuer, because two issuers may use the same jti or sub.
-type Key struct {
-	Scope  Scope
-	Issuer string
-	ID     string // the claim's value; for ScopeIss, empty or equal to Issuer
-}
-
-// Validate returns an [*InvalidError] for the first invalid field of k, or nil.
-func (k Key) Validate() error {
-	if !k.Scope.Valid() {
-		return &InvalidError{Field: "scope", Problem: "must be jti, sid, sub, client_id, kid or iss"}
-	}
-	if err := validIdentifier("iss", k.Issuer); err != nil {
-		return err
-	}
-	if k.Scope == ScopeIss {
-		if k.ID != "" && k.ID != k.Issuer {
-			return &InvalidError{Field: "id", Problem: "must be omitted or equal to iss when the scope is iss"}
-		}
-		return nil
-	}
-	return validIdentifier("id", k.ID)
-}
-
-func validIdentifier(field, s string) error {
-	switch {
-	case s == "":
-		return &InvalidError{Field: field, Problem: "must not be empty"}
-	case len(s) > MaxIDLen:
-		return &InvalidError{Field: field, Problem: fmt.Sprintf("has %d bytes; at most %d are allowed", len(s), MaxIDLen)}
-	case !utf8.ValidString(s):
-		return &InvalidError{Field: field, Problem: "is not valid UTF-8"}
-	case strings.HasPrefix(s, DerivedIDPrefix) && field == "id":
-		return nil
-	case strings.IndexByte(s, 0) >= 0:
-		return &InvalidError{Field: field, Problem: "contains a NUL character"}
-	}
-	return nil
-}
-
-// DerivedIDPrefix starts the ID of a token that has no jti. The rest of the ID is a digest of the token's signing
-// input. A real jti cannot collide with such an ID, because claims that contain NUL are rejected.
-const DerivedIDPrefix = "\x00sha256:"
 
 // Revocation is an order to reject, until ExpiresAt, every token that matches Key and was issued at or before
 // IssuedBefore. It has no field for a reason, because reasons cannot be merged; they belong in the audit log.
@@ -141,4 +95,33 @@ func (r Revocation) withdrawal(now time.Time, maxLifetime time.Duration) (issued
 		}
 	}
 	return Ever, MillisOf(now.Add(maxLifetime + MaxLeeway + time.Millisecond)), nil
+}
+
+type administratorKey struct{}
+
+// AsAdministrator returns a context that marks revocations as made by an administrator. A node that has reached its
+// revocation limit still accepts such revocations, up to a reserve. Use it only for authenticated administrators,
+// never for a request from the holder of a token.
+func AsAdministrator(ctx context.Context) context.Context {
+	return context.WithValue(ctx, administratorKey{}, true)
+}
+
+type callerKey struct{}
+
+// ForCaller returns a context that attributes a node's work to one caller, such as the subject of a token. The node
+// uses it to limit each caller's share of common resources, such as the slots for requests that wait for a version.
+func ForCaller(ctx context.Context, caller string) context.Context {
+	return context.WithValue(ctx, callerKey{}, caller)
+}
+
+// CallerOf returns the caller that [ForCaller] stored in ctx, or "" if there is none.
+func CallerOf(ctx context.Context) string {
+	caller, _ := ctx.Value(callerKey{}).(string)
+	return caller
+}
+
+// ByAdministrator reports whether ctx comes from AsAdministrator.
+func ByAdministrator(ctx context.Context) bool {
+	by, _ := ctx.Value(administratorKey{}).(bool)
+	return by
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind"
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 // Config configures a node. The only required setting is the storage: set Memory, or DataDir, or both SharedLog and

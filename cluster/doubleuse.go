@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 	"rescind/internal/recordfmt"
 )
 

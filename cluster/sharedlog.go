@@ -12,7 +12,7 @@ import (
 	"rescind"
 	"rescind/cluster/internal/sharedlog"
 	"rescind/filter"
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/replica"
 	"rescind/internal/storage/durable"
 )

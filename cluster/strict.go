@@ -12,7 +12,7 @@ import (
 	"rescind"
 	"rescind/cluster/internal/onetime"
 	"rescind/filter"
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/recordfmt"
 	"rescind/internal/retry"
 )

@@ -17,7 +17,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/keys"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
 )

@@ -28,8 +28,8 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/admission"
 	"rescind/internal/logout"
+	"rescind/internal/network/admission"
 	"rescind/internal/problem"
 	"rescind/token"
 )

@@ -5,7 +5,7 @@ import (
 
 	"rescind/httpapi/diagnosis"
 	"rescind/httpapi/provider"
-	"rescind/internal/promtable"
+	"rescind/internal/telemetry/promtable"
 )
 
 // inVainFor is how long a message without effect counts against its provider.

@@ -1,4 +1,4 @@
-# The map from attack to test. docs/threat-model.md describes the attackers for users, and cited_test.go checks that
+# The map from attack to test. docs/threat-model.md describes the attackers for users. TestCitedTestsExist checks that
 # every test named here exists. "go run .ci/mutate.go" removes defences from the code and expects these tests to fail.
 
 # Each attacker has a row of the same name in the first table of docs/threat-model.md.

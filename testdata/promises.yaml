@@ -1,4 +1,4 @@
-# The map from each promise of the protocol to its tests. cited_test.go checks that the tests exist.
+# The map from each promise of the protocol to its tests. TestCitedTestsExist checks that the tests exist.
 promises:
   - promise: Three named members survive the loss of one; the last one refuses checks until another returns
     tests: [TestNamedMajority, TestNamedRestartOfAll]

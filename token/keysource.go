@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 )
 
 // KeySource describes the keys of one issuer that come from a URL, for metrics.

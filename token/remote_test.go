@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )

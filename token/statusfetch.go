@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 	"rescind/internal/retry"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 	"rescind/token/jwks"
 	"rescind/token/statuslist"
 )

@@ -11,7 +11,7 @@ import (
 
 	"rescind"
 	"rescind/internal/logout/nodeapi"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 	"rescind/internal/preset"
 	"rescind/token/internal/names"
 	"rescind/token/jwe"

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"rescind/cmd/node/internal/client"
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 )
 
 // commands returns the command tree. Help, shell completion and docs/reference/cli.md are all generated from it.

@@ -12,8 +12,8 @@ import (
 
 	"rescind/cmd/node/internal/client"
 	"rescind/cmd/node/internal/server"
-	"rescind/internal/config"
-	"rescind/internal/launch"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/launch"
 )
 
 // configCommand returns 'rescind config', which examines the settings of serve without starting anything.

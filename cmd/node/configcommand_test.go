@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"rescind/cmd/node/internal/client"
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 )
 
 // systemd runs the check before each start, and operators run it before a deployment.

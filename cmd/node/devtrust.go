@@ -8,7 +8,7 @@ import (
 	"rescind/cmd/node/internal/server"
 	"rescind/httpapi/forwardauth"
 	"rescind/httpapi/provider"
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 	"rescind/token"
 )
 

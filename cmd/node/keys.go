@@ -17,8 +17,8 @@ import (
 	"rescind"
 	"rescind/cmd/node/internal/client"
 	"rescind/follow/stream"
-	"rescind/internal/config"
 	"rescind/internal/userfile"
+	"rescind/internal/wiring/config"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )

@@ -14,8 +14,8 @@ import (
 
 	"rescind/cmd/node/internal/client"
 	"rescind/cmd/node/internal/server"
-	"rescind/internal/admission"
-	"rescind/internal/config"
+	"rescind/internal/network/admission"
+	"rescind/internal/wiring/config"
 )
 
 func serveCommand() *cobra.Command {

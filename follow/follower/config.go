@@ -11,7 +11,7 @@ import (
 	"rescind"
 	"rescind/follow/stream"
 	"rescind/internal/keys"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
 )

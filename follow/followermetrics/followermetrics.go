@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/follow/follower"
-	"rescind/internal/promtable"
+	"rescind/internal/telemetry/promtable"
 )
 
 // Of returns a collector of n's metrics for the caller to register. Each scrape calls n.Status once. Package

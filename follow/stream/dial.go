@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rescind/follow"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 )
 
 // dialWait limits one Dial, from the DNS lookup to the end of the TLS handshake.

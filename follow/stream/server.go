@@ -19,7 +19,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )

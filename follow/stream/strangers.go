@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"rescind/gossip/transport"
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 // These are the limits of messages and keys, and the states of a peer.

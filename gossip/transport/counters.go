@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 // counters holds the statistics that Status reports. All methods are safe for concurrent use.

@@ -4,7 +4,7 @@ import (
 	"crypto/cipher"
 	"sync"
 
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 )
 
 // maxSalts limits the number of cached ciphers. Each running member needs one. A cache miss costs a key derivation,

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 )
 
 // boundConn is a connection that has a deadline, and that closes when the transport's context ends.

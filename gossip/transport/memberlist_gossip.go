@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/retry"
 	"rescind/internal/telemetry"
 )

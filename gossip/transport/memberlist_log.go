@@ -6,7 +6,7 @@ import (
 	"log"
 	"log/slog"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 // debugLog returns a logger for memberlist that writes to slog at debug level. At a higher level, a flood of

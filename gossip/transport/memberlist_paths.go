@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/admission"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/admission"
+	"rescind/internal/network/netpolicy"
 )
 
 // A path check tests UDP and TCP between two members, separately in each direction. A firewall may block only one

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/retry"
 )
 

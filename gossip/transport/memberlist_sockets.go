@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rescind/internal/admission"
-	"rescind/internal/netpolicy"
-	"rescind/internal/udp"
+	"rescind/internal/network/admission"
+	"rescind/internal/network/netpolicy"
+	"rescind/internal/network/udp"
 )
 
 const (

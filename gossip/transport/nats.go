@@ -12,7 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/telemetry"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/internal/natsconn"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/natsconn"
+	"rescind/internal/network/netpolicy"
 )
 
 // link caches the state of the connection to the NATS server, so that readers never wait for the NATS client's lock.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 // ":7946" means all interfaces of the host's IP family, so that an IPv6-only host can advertise its address.

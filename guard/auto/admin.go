@@ -11,8 +11,8 @@ import (
 
 	"rescind/httpapi"
 	"rescind/httpapi/forwardauth"
-	"rescind/internal/admission"
-	"rescind/internal/launch"
+	"rescind/internal/network/admission"
+	"rescind/internal/wiring/launch"
 	"rescind/token"
 )
 

@@ -38,9 +38,9 @@ import (
 
 	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/admission"
-	"rescind/internal/config"
-	"rescind/internal/launch"
+	"rescind/internal/network/admission"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/launch"
 	"rescind/token"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 )
 
 // environ returns the variables that describe the node. If getenv is not nil, it replaces the process's RESCIND_*

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 	"rescind/internal/userfile"
 )
 

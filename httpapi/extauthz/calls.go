@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/tap"
 
 	"rescind/httpapi/forwardauth"
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 )
 
 const (

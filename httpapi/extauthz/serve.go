@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"rescind/httpapi/forwardauth"
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 )
 
 // API is the part of the HTTP interface that the gRPC server uses. *httpapi.API implements it.

@@ -5,7 +5,7 @@ import (
 
 	"rescind/httpapi/provider"
 	"rescind/httpapi/ssf"
-	"rescind/internal/promtable"
+	"rescind/internal/telemetry/promtable"
 )
 
 var ofProviders = []metric[provider.Entry]{

@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/promtable"
+	"rescind/internal/telemetry/promtable"
 )
 
 // status is a node's status at the moment of a scrape.

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"rescind/cluster"
-	"rescind/internal/promtable"
+	"rescind/internal/telemetry/promtable"
 )
 
 // These constants limit how many peers get their own series. Peer names come from the network, so a cluster whose

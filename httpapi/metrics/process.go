@@ -6,7 +6,7 @@ import (
 
 	"rescind/httpapi/access"
 	"rescind/httpapi/diagnosis"
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 )
 
 var ofCertificates = []metric[diagnosis.Certificate]{

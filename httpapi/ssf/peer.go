@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 
 	"github.com/go-json-experiment/json"
 )

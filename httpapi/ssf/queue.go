@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 )
 
 // Log stores events on disk until they are delivered, in named queues of numbered entries. [DiskLog] implements it.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 )
 
 var metadataDocument = netpolicy.Document{

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/netpolicy"
+	"rescind/internal/network/netpolicy"
 	"rescind/internal/retry"
 )
 

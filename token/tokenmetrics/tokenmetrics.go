@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"rescind/internal/promtable"
+	"rescind/internal/telemetry/promtable"
 	"rescind/token"
 	"rescind/token/issuer"
 )

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"rescind/bench/internal/fixture"
-	"rescind/internal/udp"
+	"rescind/internal/network/udp"
 )
 
 // The first byte of a datagram says what it is. A token ID follows.

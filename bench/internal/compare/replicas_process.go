@@ -17,8 +17,8 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/cluster"
-	"rescind/internal/config"
-	"rescind/internal/launch"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/launch"
 )
 
 // These are the kinds of list that a replica can have.

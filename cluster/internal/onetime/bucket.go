@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 // spreadOver is the key in a bucket's metadata that holds the number of buckets. Two nodes that disagreed on that

@@ -7,7 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 var settings = natsconn.Settings{Replicas: "one-time.replicas", Size: "one-time.buckets"}

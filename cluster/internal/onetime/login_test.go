@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"rescind"
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )

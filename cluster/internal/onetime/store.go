@@ -37,7 +37,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/rules"
 )
 

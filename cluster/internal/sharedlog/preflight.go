@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 // These errors explain why the NATS servers cannot host the stream. An operator can fix each cause while the node runs,

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind/internal/identity"
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/rules"
 	"rescind/internal/storage/durable"
 	"rescind/internal/telemetry"

@@ -5,7 +5,7 @@ package config
 import (
 	"io"
 
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 )
 
 // These types read and hold the settings.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 // Config configures an embedded NATS server.

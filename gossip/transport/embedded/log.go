@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/telemetry"
 )
 

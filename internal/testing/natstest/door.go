@@ -21,7 +21,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nkeys"
 
-	"rescind/internal/natsconn"
+	"rescind/internal/network/natsconn"
 )
 
 // Wrong is a generation that no Door accepts.

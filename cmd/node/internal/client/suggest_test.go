@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/config"
 	"rescind/internal/preset"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/wiring/config"
 	"rescind/token"
 )
 

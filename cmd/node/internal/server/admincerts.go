@@ -8,8 +8,8 @@ import (
 	"fmt"
 
 	"rescind/httpapi"
-	"rescind/internal/config"
 	"rescind/internal/userfile"
+	"rescind/internal/wiring/config"
 )
 
 // maxPEM bounds a file of certificates or CRLs, in bytes.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/config"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/wiring/config"
 )
 
 // Files that are not what they should be are refused, and not repeated.

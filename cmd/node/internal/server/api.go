@@ -8,8 +8,8 @@ import (
 	"rescind/httpapi/forwardauth"
 	"rescind/httpapi/provider"
 	"rescind/httpapi/statuslist"
-	"rescind/internal/config"
-	"rescind/internal/launch"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/launch"
 	"rescind/token/signing"
 )
 

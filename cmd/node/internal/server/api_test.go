@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 )
 
 func TestDeprecatedMetricsHaveASetting(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind/httpapi"
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 )
 
 // certExpiry tracks when the configured certificate files expire.

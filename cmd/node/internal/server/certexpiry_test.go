@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/config"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/wiring/config"
 )
 
 // TestExpiries checks that certificates, CAs and CRLs cause a warning shortly before they expire, and an error

@@ -8,9 +8,9 @@ import (
 
 	"rescind/cluster"
 	"rescind/httpapi"
-	"rescind/internal/config"
-	"rescind/internal/launch"
 	"rescind/internal/offline"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/launch"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
 )

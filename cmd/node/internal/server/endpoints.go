@@ -12,7 +12,7 @@ import (
 
 	"rescind/httpapi"
 	"rescind/httpapi/extauthz"
-	"rescind/internal/admission"
+	"rescind/internal/network/admission"
 )
 
 // endpoint is a server on its listener.

@@ -11,7 +11,7 @@ import (
 
 	"rescind"
 	"rescind/httpapi"
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
 	"rescind/token/jwe"

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"rescind/internal/admission"
-	"rescind/internal/config"
+	"rescind/internal/network/admission"
+	"rescind/internal/wiring/config"
 )
 
 // limits bound the connections, requests and memory that unauthenticated clients can take. A nil limiter admits

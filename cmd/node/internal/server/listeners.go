@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 
-	"rescind/internal/admission"
-	"rescind/internal/config"
+	"rescind/internal/network/admission"
+	"rescind/internal/wiring/config"
 )
 
 // listeners are the node's HTTP and gRPC sockets. admin and grpc are nil unless their addresses are set.

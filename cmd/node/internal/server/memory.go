@@ -7,9 +7,9 @@ import (
 	"math"
 	"runtime/debug"
 
-	"rescind/internal/admission"
-	"rescind/internal/config"
-	"rescind/internal/launch"
+	"rescind/internal/network/admission"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/launch"
 )
 
 const (

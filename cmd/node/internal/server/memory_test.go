@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 )
 
 func TestMemoryIsSharedOut(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"log/slog"
 
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/config"
-	"rescind/internal/launch"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/launch"
 )
 
 // Node is what a [Service] serves: a member or a follower.

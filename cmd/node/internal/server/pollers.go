@@ -10,7 +10,7 @@ import (
 
 	"rescind/httpapi"
 	"rescind/httpapi/ssf"
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 )
 
 // eventPollers fetch security events from the issuers that have an events-poll-url. The zero value polls nothing.

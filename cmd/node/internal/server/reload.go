@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind/httpapi"
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 )
 
 // reloadEvery is how often the reloader looks for changed files. Polling is cheap and works on every file system, also

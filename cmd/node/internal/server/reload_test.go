@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/internal/config"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/wiring/config"
 )
 
 // reloadRig is a reloader of two parts, each of which reads a file.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"rescind/cluster"
-	"rescind/internal/config"
-	"rescind/internal/launch"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/launch"
 )
 
 // reloadables returns the parts of s that follow changed settings, in the order in which they commit. The verifier

@@ -17,9 +17,9 @@ import (
 
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
-	"rescind/internal/config"
-	"rescind/internal/launch"
 	"rescind/internal/replica"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/launch"
 	"rescind/token"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
-	"rescind/internal/launch"
 	"rescind/internal/replica"
 	"rescind/internal/retry"
+	"rescind/internal/wiring/launch"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
 )

@@ -8,7 +8,7 @@ import (
 
 	"rescind/httpapi"
 	"rescind/httpapi/ssf"
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 	"rescind/token/signing"
 )
 

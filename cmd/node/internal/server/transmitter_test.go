@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"rescind/httpapi"
-	"rescind/internal/config"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/wiring/config"
 	"rescind/token/signing"
 )
 

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 
 	"rescind/httpapi/statuslist"
-	"rescind/internal/config"
+	"rescind/internal/wiring/config"
 	"rescind/token"
 	"rescind/token/jwe"
 )

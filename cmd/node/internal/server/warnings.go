@@ -10,8 +10,8 @@ import (
 	"runtime"
 	"slices"
 
-	"rescind/internal/config"
 	"rescind/internal/userfile"
+	"rescind/internal/wiring/config"
 	"rescind/token"
 )
 

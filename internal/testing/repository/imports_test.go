@@ -1,0 +1,145 @@
+package repository_test
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// layers says which top-level directories of the module the code in each directory may reach, directly or through
+// other packages. A directory may always reach itself, the root package and internal, whose packages get their own
+// rows where they reach further. The longest matching row applies.
+var layers = map[string][]string{
+	"":                 {},
+	"filter":           {},
+	"gossip":           {},
+	"token":            {},
+	"internal":         {},
+	"internal/logout":  {"token"},
+	"internal/replica": {"filter"},
+	"internal/wiring":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
+	"follow":           {"filter"},
+	"cluster":          {"filter", "gossip", "follow"},
+	"rescindtest":      {"filter", "token"},
+	"httpapi":          {"filter", "gossip", "follow", "cluster", "token"},
+	"guard":            {"token"},
+	"guard/auto":       {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
+	"cmd":              {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
+	"bench":            {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard", "cmd"},
+
+	"gossip/gossiptest": {"filter"},
+	"internal/testing":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
+}
+
+// forbidden lists dependencies that embedders of a package must not get.
+var forbidden = map[string][]string{
+	"rescind/token":            {"google.golang.org/grpc", "github.com/nats-io", "rescind/internal/storage"},
+	"rescind/cluster":          {"google.golang.org/grpc", "github.com/nats-io/nats-server"},
+	"rescind/httpapi":          {"google.golang.org/grpc", "github.com/nats-io/nats-server"},
+	"rescind/httpapi/extauthz": {"rescind/cluster"},
+	"rescind/gossip":           {"rescind/gossip/transport", "rescind/internal/storage"},
+	"rescind/gossip/transport": {"rescind/gossip/internal/wire"},
+	"rescind/gossip/model":     {"rescind"},
+	"rescind/guard/auto": {
+		"google.golang.org/grpc", "github.com/nats-io/nats-server", "github.com/spf13/cobra", "go.opentelemetry.io/otel/sdk",
+	},
+	"rescind/follow": {"rescind/filter", "rescind/follow/stream"},
+}
+
+// within reports whether path is dir or lies below it.
+func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
+
+// dependencies returns all direct and indirect imports of each package of the module.
+func dependencies(t *testing.T) map[string][]string {
+	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Deps " "}}`, "./...").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	deps := map[string][]string{}
+	for line := range strings.Lines(string(out)) {
+		fields := strings.Fields(line)
+		deps[fields[0]] = fields[1:]
+	}
+	return deps
+}
+
+// mayReach reports whether the layers allow the package at path to depend on dep.
+func mayReach(path, dep string) bool {
+	if dep == "rescind" || !within(dep, "rescind") {
+		return true
+	}
+	row := ""
+	for dir := range layers {
+		if within(path, "rescind/"+dir) && len(dir) > len(row) {
+			row = dir
+		}
+	}
+	own, _, _ := strings.Cut(row, "/")
+	top := strings.Split(dep, "/")[1]
+	return top == own || top == "internal" || slices.Contains(layers[row], top)
+}
+
+// isTestSupport reports whether only tests and benchmarks use the package.
+func isTestSupport(path string) bool {
+	return strings.HasSuffix(path, "test") || within(path, "rescind/internal/testing") || within(path, "rescind/bench")
+}
+
+func TestImportsPointOneWay(t *testing.T) {
+	t.Chdir(root)
+	for path, deps := range dependencies(t) {
+		for _, dep := range deps {
+			isForbidden := slices.ContainsFunc(forbidden[path], func(dir string) bool { return within(dep, dir) })
+			if isForbidden || !mayReach(path, dep) {
+				t.Errorf("%s reaches %s", path, dep)
+			}
+			isFixture := within(dep, "rescind/internal/testing") || dep == "rescind/httpapi/internal/apitest"
+			if isFixture && !isTestSupport(path) {
+				t.Errorf("%s links the test fixture %s", path, dep)
+			}
+			host, _, _ := strings.Cut(dep, "/")
+			if path == "rescind" && (host == "rescind" || strings.Contains(host, ".")) {
+				t.Errorf("the root package imports %s, which is not in the standard library", dep)
+			}
+		}
+	}
+}
+
+// TestEmbeddersLinkLittle bounds the third-party modules that each kind of program links. A follower also needs no
+// package of the members' protocol.
+func TestEmbeddersLinkLittle(t *testing.T) {
+	t.Chdir(root)
+	for _, c := range []struct {
+		program    string
+		args       []string
+		maxModules int
+		without    []string
+	}{
+		{"a replica", []string{"./guard/auto"}, 56, nil},
+		{"a replica without a disk", []string{"-tags=rescind_nodisk", "./guard/auto"}, 36,
+			[]string{"pebble", "sentry", "zstd"}},
+		{"a follower", []string{"./follow/follower", "./token", "./guard"}, 12,
+			[]string{"pebble", "memberlist", "nats", "rescind/gossip"}},
+	} {
+		args := []string{"list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}"}
+		list := exec.Command("go", append(args, c.args...)...)
+		list.Env = append(list.Environ(), "GOOS=linux", "CGO_ENABLED=1") // Both decide which modules are linked.
+		out, err := list.Output()
+		if err != nil {
+			t.Fatalf("go list: %v", err)
+		}
+		var modules []string
+		for line := range strings.Lines(string(out)) {
+			module, path, _ := strings.Cut(strings.TrimSpace(line), " ")
+			if module != "rescind" && !slices.Contains(modules, module) {
+				modules = append(modules, module)
+			}
+			if slices.ContainsFunc(c.without, func(heavy string) bool { return strings.Contains(path, heavy) }) {
+				t.Errorf("%s links %s", c.program, path)
+			}
+		}
+		if len(modules) == 0 || len(modules) > c.maxModules {
+			t.Errorf("%s links %d modules, want 1 to %d: %v", c.program, len(modules), c.maxModules, modules)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package config
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"rescind/internal/network/netpolicy"
+	"rescind/internal/replica"
+	"rescind/internal/rules"
+)
+
+// Checks holds the settings of the section checks.
+type Checks struct {
+	OnStale      string
+	MaxStaleness time.Duration
+	VersionWait  time.Duration
+
+	TokenSchemes            []string // of the Authorization header; not empty
+	TokenHeaders            []string // besides Authorization with a scheme
+	TokenCookie, TokenQuery string   // empty: no token is looked for there
+	TrustedOrigins          []string // other sites that may log out by cookie
+	CertificateHeader       string   // empty: no certificate of a client is known
+}
+
+func checkRows(c *Config) []setting {
+	return []setting{
+		row("checks.on-stale", "serve", choice(&c.Checks.OnStale, "serve", "reject"),
+			"what checks do while the node's staleness exceeds checks.max-staleness: serve (answer from local data, which "+
+				"may accept a revoked token) or reject (answer 503)", live, auto),
+		row("checks.max-staleness", replica.DefaultMaxStaleness, duration(&c.Checks.MaxStaleness, positive, unbounded),
+			"how far the node may lag behind the cluster before it counts as stale; see checks.on-stale", live, auto),
+		row("checks.version-wait", replica.DefaultVersionWait,
+			duration(&c.Checks.VersionWait, time.Millisecond, rules.MaxVersionWait),
+			"how long a check that carries a revocation's version waits for that revocation to arrive", live),
+		row("checks.token-schemes", "Bearer", listOf(&c.Checks.TokenSchemes, "schemes", tokenSchemes),
+			"schemes of the Authorization header that carry a user's token, such as Bearer, JWT; list all that your "+
+				"application accepts, because a request with another scheme counts as anonymous; DPoP is always accepted",
+			live),
+		row("checks.token-headers", "", listOf(&c.Checks.TokenHeaders, "names", each(tokenHeader)),
+			"further request headers that may carry the token in checks and logouts, with or without a scheme, such as "+
+				"X-Forwarded-Access-Token; naming Authorization allows a token without a scheme there", live),
+		row("checks.token-cookie", "", text(&c.Checks.TokenCookie, optional(tokenName)),
+			"name of a cookie that may carry the token in checks and logouts; NAME.0, NAME.1 and so on are joined, and a "+
+				"logout clears them; if unset, cookies are ignored", live),
+		row("checks.trusted-origins", "", listOf(&c.Checks.TrustedOrigins, "origins", each(trustedOrigin)),
+			"origins of front ends on other sites that may log out by cookie, such as https://app.example; any other "+
+				"site gets 403; list them in http.cors-origins too, unless a proxy answers preflight requests", live),
+		row("checks.token-query", "", text(&c.Checks.TokenQuery, optional(tokenName)),
+			"name of a query parameter that may carry the token in forward-auth requests, for browsers' WebSockets; beware "+
+				"that URLs end up in logs; if unset, the query is ignored", live),
+		row("checks.certificate-header", "", text(&c.Checks.CertificateHeader, optional(tokenName)),
+			"name of the header, such as Client-Cert, in which your proxy passes the client's certificate for "+
+				"certificate-bound tokens; the proxy must always overwrite it, or clients can forge it; if unset, no header "+
+				"is trusted", live),
+	}
+}
+
+func tokenSchemes(schemes []string) ([]string, error) {
+	if len(schemes) == 0 || slices.ContainsFunc(schemes, func(s string) bool { return !tokenNames.MatchString(s) }) {
+		return nil, errors.New("one or more schemes with commas between them, such as Bearer, JWT")
+	}
+	return schemes, nil
+}
+
+func trustedOrigin(s string) (string, error) {
+	if netpolicy.IsOrigin(s) && !netpolicy.IsExactOrigin(s) {
+		return "", errors.New("origins without a wildcard or a default port, such as https://app.example")
+	}
+	return origin(s)
+}
+
+func tokenHeader(name string) (string, error) {
+	switch {
+	case !tokenNames.MatchString(name):
+		return "", errors.New("header names with commas between them, such as X-Forwarded-Access-Token")
+	case strings.EqualFold(name, "Cookie"):
+		return "", errors.New("headers other than Cookie; name the cookie in checks.token-cookie")
+	}
+	return name, nil
+}

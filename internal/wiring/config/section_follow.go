@@ -1,0 +1,93 @@
+package config
+
+import (
+	"errors"
+	"time"
+
+	"rescind/follow/stream"
+	"rescind/internal/network/netpolicy"
+	"rescind/internal/rules"
+)
+
+// Follow holds cluster.follow and the settings of the section follow.
+type Follow struct {
+	Parents []string // host:port or dns+name:port; empty: this node keeps revocations itself
+	Listen  string   // host:port; empty: nobody follows this node
+	KeyFile string   // empty: derived from the cluster's key
+
+	Max       int // followers
+	Snapshots int // at a time; 0: one for each processor
+	MaxAge    time.Duration
+
+	Writes          string
+	WritesPerSecond int // 0: no bound
+}
+
+func followRows(c *Config) []setting {
+	return []setting{
+		row("cluster.follow", "", listOf(&c.Follow.Parents, "host:port and dns+name:port", each(parent)),
+			"members or relays to follow, each host:port or dns+name:port, as a list, comma-separated or in repeated flags; "+
+				"this makes the node a follower, which holds revocations in memory and needs no data directory"),
+		row("follow.listen", "", text(&c.Follow.Listen, optional(listenAddr)),
+			"host:port (TCP) on which this node accepts followers; if unset, it accepts none", perNode),
+		row("follow.key-file", "", text(&c.Follow.KeyFile, anyText),
+			"file with a follower's key, from 'rescind keys follower'; this key cannot be used to act as a member; if "+
+				"unset, it is derived from cluster.key-file", perNode),
+		row("follow.max", rules.DefaultFollowers, number(&c.Follow.Max, 1, unbounded),
+			"maximum number of followers connected to this node; further followers try another parent"),
+		row("follow.snapshots", 0, number(&c.Follow.Snapshots, 0, unbounded),
+			"maximum number of followers that receive a full snapshot at the same time; 0 means one per CPU"),
+		row("follow.max-age", rules.DefaultFollowerAge, duration(&c.Follow.MaxAge, time.Second, unbounded),
+			"approximate time after which a follower chooses its parent again, so that followers spread to new members"),
+		row("follow.writes", "allow", choice(&c.Follow.Writes, "allow", "refuse"),
+			"whether followers may revoke and consume tokens: allow or refuse"),
+		row("follow.writes-per-second", 0, number(&c.Follow.WritesPerSecond, 0, unbounded),
+			"maximum writes per second that this node accepts from all followers together; one follower may use a quarter "+
+				"of it; 0 means no limit"),
+	}
+}
+
+// OwnMaxLifetime returns tokens.max-lifetime, or 0 on a follower that leaves the lifetime to its parent.
+func (c *Config) OwnMaxLifetime() time.Duration {
+	if len(c.Follow.Parents) > 0 && !c.Given("tokens.max-lifetime") {
+		return 0
+	}
+	return c.Tokens.MaxLifetime
+}
+
+func parent(address string) (string, error) {
+	if stream.CheckAddress(address) != nil {
+		return "", errors.New("the members' follow.listen addresses, each host:port or dns+name:port")
+	}
+	return address, nil
+}
+
+// following refuses settings that have no effect on a follower, such as those of gossip, because their author expects
+// the node to be a member.
+func (r *reading) following(c *Config) {
+	if len(c.Follow.Parents) == 0 {
+		if c.Follow.KeyFile != "" {
+			r.refuse("follow.key-file", "remove it, or set cluster.follow; a member uses cluster.key-file instead")
+		}
+		return
+	}
+	for key, set := range map[string]bool{
+		"gossip.bind": c.Gossip.Bind != "", "nats.url": c.NATS.URL != "", "nats.embedded": c.NATS.Embedded != "",
+		"cluster.members": len(c.Cluster.Members) > 0, "cluster.bootstrap": c.Cluster.Bootstrap,
+	} {
+		if set {
+			r.refuse(key, "remove it when cluster.follow is set: a follower is not a member; if it replaces a "+
+				"replica in memory, let its parents join the replicas first")
+		}
+	}
+	if c.Store.Kind == "jetstream" || c.Store.Kind == "memory" {
+		r.refuse("store.kind", "remove it when cluster.follow is set: a follower holds revocations in memory only")
+	}
+	if c.Follow.KeyFile != "" && c.HasClusterKey() {
+		r.refuse("follow.key-file", "set either this or cluster.key-file; prefer this, because a follower key cannot be "+
+			"used to act as a member")
+	}
+	if c.Follow.KeyFile == "" && !c.HasClusterKey() && netpolicy.FirstRemote(c.Follow.Parents...) != "" {
+		r.refuse("cluster.follow", "a non-loopback address needs follow.key-file; print the key with `rescind keys follower`")
+	}
+}
