@@ -23,7 +23,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(12)
+	fixtures.RunInParallel(8)
 	goleak.VerifyTestMain(m, append(natstest.Leftovers,
 		// memberlist's push/pull trigger sleeps for a random time before it
 		// sees that it has been stopped.
