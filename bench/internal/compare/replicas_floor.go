@@ -16,19 +16,16 @@ import (
 // The first byte of a datagram says what it is. A token ID follows.
 const (
 	floorLogout = 'l'
-	floorAsk    = 'a' // This is a logout that the receiver acknowledges.
 	floorAck    = 'k'
 )
 
-// floorConfirmers is how many receivers acknowledge a logout, as with Rescind.
-const floorConfirmers = 2
-
-// floorNode sends each logout to every peer in one plain datagram. It has no encryption, heartbeats or repair.
+// floorNode sends each logout to every peer in one plain datagram, and waits until all have answered. It has
+// no encryption, heartbeats or repair.
 type floorNode struct {
 	arrivalMap
 	conn    *net.UDPConn
 	peers   []netip.AddrPort
-	waiting sync.Map // It maps a token ID to a channel, which the first acknowledgement closes.
+	waiting sync.Map // It maps a token ID to a channel, which gets one value for each acknowledgement.
 }
 
 // startFloor prepares a fixed number of replicas, because each must know the addresses of all others.
@@ -61,7 +58,8 @@ func openFloorNode(f *fixture.Fixture, addrs []string) (_ *floorNode, err error)
 
 // receive handles datagrams until the socket is closed.
 func (n *floorNode) receive() {
-	buf, reader := make([]byte, 1500), udp.NewReader(n.conn)
+	buf, reader, writer := make([]byte, 1500), udp.NewReader(n.conn), udp.NewWriter(n.conn)
+	defer writer.Close()
 	for {
 		size, from, err := reader.Read(buf)
 		if err != nil || size == 0 {
@@ -70,13 +68,12 @@ func (n *floorNode) receive() {
 		switch id := string(buf[1:size]); buf[0] {
 		case floorLogout:
 			n.add(id)
-		case floorAsk:
-			n.add(id)
 			buf[0] = floorAck
-			_, _ = n.conn.WriteToUDPAddrPort(buf[:size], from) // A lost acknowledgement counts as a failed logout.
+			// A lost acknowledgement counts as a failed logout.
+			writer.WriteAll(buf[:size], []netip.AddrPort{from}, func(netip.AddrPort, error) {})
 		case floorAck:
-			if acked, ok := n.waiting.LoadAndDelete(id); ok {
-				close(acked.(chan struct{}))
+			if acked, ok := n.waiting.Load(id); ok {
+				acked.(chan struct{}) <- struct{}{}
 			}
 		}
 	}
@@ -84,20 +81,22 @@ func (n *floorNode) receive() {
 
 func (n *floorNode) logout(ctx context.Context, id string) error {
 	n.add(id)
-	acked := make(chan struct{})
+	acked := make(chan struct{}, len(n.peers))
 	n.waiting.Store(id, acked)
 	defer n.waiting.Delete(id)
 	var err error
 	writer, failed := udp.NewWriter(n.conn), func(_ netip.AddrPort, cause error) { err = cause }
-	writer.WriteAll(append([]byte{floorAsk}, id...), n.peers[:floorConfirmers], failed)
-	writer.WriteAll(append([]byte{floorLogout}, id...), n.peers[floorConfirmers:], failed)
+	defer writer.Close()
+	writer.WriteAll(append([]byte{floorLogout}, id...), n.peers, failed)
 	if err != nil {
 		return err
 	}
-	select {
-	case <-acked:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	for range n.peers {
+		select {
+		case <-acked:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
+	return nil
 }

@@ -80,7 +80,7 @@ func replicaSystems(r *report.Result) []replicaSystem {
 		{
 			key: "floor", name: "bare UDP", isFloor: true, start: startFloor,
 			setup: "the least that a Go program without a server can do; a logout is one plain datagram to each " +
-				"peer, and two peers acknowledge it; there is no encryption, heartbeat or repair",
+				"peer, and each peer acknowledges it; there is no encryption, heartbeat or repair",
 		},
 		{
 			key: "redis", name: "Redis", isRedis: true, start: onRedis(r, redisList),
