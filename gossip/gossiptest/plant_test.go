@@ -57,8 +57,12 @@ var replicaBugs = []bug{
 	{"two lists keep their start times", "gossip/memory.go", "return p.hasEchoed() &&",
 		"return m.start == 0 && p.hasEchoed() &&"},
 	{"a new list reaches into the past", "gossip/memory.go", "wall%1000 + 1000", "wall%1000 - 4000"},
-	{"a list starts beside a live holder", "gossip/memory.go", "if m.mayHaveHolder(now) {", "if m.copied != 0 {"},
-	{"a failed census counts", "gossip/census.go", "case !complete || c.", "case c."},
+	{"a list starts beside a live holder", "gossip/internal/count/count.go", "(p.ListStart != 0 || !p.Reached)", "false"},
+	{"a new list is never provisional", "gossip/internal/count/count.go", "if in.Standalone || isCopy ||",
+		"if in.ListStart != 0 || isCopy ||"},
+	{"a silent address is a veto", "gossip/internal/count/count.go", "return waitIfMost", "return 0"},
+	{"a minority forgets the majority", "gossip/internal/count/members.go", "forgetsMembers := isMajority &&",
+		"forgetsMembers :="},
 }
 
 type bug struct{ name, file, right, wrong string }
@@ -96,8 +100,8 @@ var bugs = []bug{
 		"gossip/dynamic.go", "c.antiEntropy.isVerifying() || c.awaitsPeer(now) {", "c.antiEntropy.isVerifying() {"},
 	{"a new epoch counts without its base", "gossip/peer_watermarks.go", "return peerStream{",
 		"return peerStream{hasPriorEpochs: true, "},
-	{"a commit returns before the sync", "internal/storage/diskstore/commit.go", `s.write("commit", b.fill, pebble.Sync)`,
-		`s.write("commit", b.fill, pebble.NoSync)`},
+	{"a commit returns before the sync", "internal/storage/diskstore/commit.go", "fill(to, b) }, pebble.Sync)",
+		"fill(to, b) }, pebble.NoSync)"},
 	{"the disk drops a bucket too early", "internal/storage/diskstore/commit.go", "end := firstLive(now)",
 		"end := firstLive(now.Add(2*BucketWidth+rescind.RetentionMargin))"},
 	{"an epoch keeps the number of the one before",
@@ -140,7 +144,9 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 		case slices.Contains(namedBugs, bug):
 			days = []string{"-run", "^TestSimNamed$", "-sim.named", "400"}
 		case slices.Contains(replicaBugs, bug):
-			days = []string{"-run", "^Test(SimReplicas|LogoutsOutlive.*)$", "-sim.replicas", "400"}
+			days = []string{
+				"-run", "^Test(SimReplicas|SimPlatforms|LogoutsOutlive.*)$", "-sim.replicas", "400", "-sim.platforms", "60",
+			}
 		}
 		t.Run(strings.ReplaceAll(bug.name, " ", "_"), func(t *testing.T) {
 			wrong := overlay(t, filepath.Join(root, bug.file), bug.planted(t, root))

@@ -155,7 +155,7 @@ var known = map[cluster.ReasonKind]advice{
 	cluster.ReasonOtherStore: {severity: Critical,
 		meaning: "Replicas in memory cannot share a list with named members, or with another store across releases, so " +
 			"logouts do not cross between them.",
-		do: "Upgrade before you change store.kind, and set cluster.members only when no replica in memory is left."},
+		do: "Upgrade before you change store.kind, and name the members only when no replica in memory is left."},
 }
 
 // reasons reports the node's own reasons that no other rule covers.
