@@ -42,7 +42,7 @@ func (h *history) logOut(t *testing.T, n *Node, id string) {
 	h.loggedOut = append(h.loggedOut, id)
 }
 
-// check waits until n is ready, and then allows it no delay.
+// check waits until n is ready, and from then on allows it no wrong answer.
 func (h *history) check(t *testing.T, n *Node) {
 	t.Helper()
 	fixtures.Eventually(t, n.cfg.Name+" is ready", n.life.isReady)
@@ -51,7 +51,14 @@ func (h *history) check(t *testing.T, n *Node) {
 	}
 	later := h.start.Add(time.Hour)
 	wantVerdict(t, n, rescind.Token{Issuer: iss, ID: "suspended", Subject: "banned", IssuedAt: later}, rescind.Revoked)
-	wantVerdict(t, n, rescind.Token{Issuer: "any issuer", ID: "older", IssuedAt: h.start - 1}, rescind.Predated)
+	older := rescind.Token{Issuer: "any issuer", ID: "older", IssuedAt: h.start - 1}
+	verdict := n.Check(older)
+	if n.InMemory() && verdict == rescind.Unknown { // A peer's last heartbeat may still announce an earlier start time.
+		fixtures.Poll(func() bool { verdict = n.Check(older); return verdict != rescind.Unknown })
+	}
+	if verdict != rescind.Predated {
+		t.Errorf("%s gives an older token the verdict %v, want predated", n.cfg.Name, verdict)
+	}
 	wantVerdict(t, n, rescind.Token{Issuer: iss, ID: "good", IssuedAt: h.start}, rescind.Valid)
 }
 

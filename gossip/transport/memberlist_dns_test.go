@@ -39,7 +39,10 @@ func TestASeedWorksIfItHasAddressesOrDoesNotExist(t *testing.T) {
 	stopped := make(chan error)
 	go func() { stopped <- server.ActivateAndServe() }()
 	defer func() { _ = server.Shutdown(); <-stopped }()
-	useResolver(t, func(context.Context) (net.Conn, error) { return net.Dial("udp", socket.LocalAddr().String()) })
+	// An abandoned query can outlive this test. net.Dial would then read net.DefaultResolver while the next test sets it.
+	useResolver(t, func(context.Context) (net.Conn, error) {
+		return net.DialUDP("udp", nil, socket.LocalAddr().(*net.UDPAddr))
+	})
 
 	for name, want := range map[string][]string{ // nil means that the lookup fails.
 		"works.fails":     {"127.0.0.1:1"},

@@ -93,14 +93,15 @@ func TestNATSReconnects(t *testing.T) {
 	b := startNATS(t, url, 2, nil)
 	fixtures.Eventually(t, "OnChange tells of the connection", func() bool { return changes.Load() == 1 })
 	server.Shutdown()
-	fixtures.Eventually(t, "both notice", func() bool { return !a.Status().Connected && !b.Status().Connected })
+	// Status.Connected can turn false earlier, because of a probe that the shutdown has interrupted.
+	fixtures.Eventually(t, "both notice", func() bool { return a.Limit(2) == 0 && b.Limit(1) == 0 })
 	a.Broadcast([]byte("lost"))
 	if a.Send(2, []byte("lost")) || a.Status().Dropped != 2 {
 		t.Errorf("sending without a server: %+v", a.Status())
 	}
 	startServer(t, strings.TrimPrefix(url, "nats://"))
 	fixtures.Eventually(t, "both reconnect", func() bool {
-		return a.Status().Reconnects == 1 && b.Status().Reconnects == 1
+		return a.Status().Reconnects == 1 && b.Status().Reconnects == 1 && a.Status().Connected && b.Status().Connected
 	})
 	a.Broadcast([]byte("found"))
 	b.in.await(t, []byte("found"))
@@ -123,12 +124,12 @@ func TestNATSSendsNothingLate(t *testing.T) {
 	for i := range 1000 { // before and after the loss is noticed
 		a.Broadcast([]byte("old"))
 		if i == 500 {
-			fixtures.Eventually(t, "the loss is noticed", func() bool { return !a.Status().Connected && !b.Status().Connected })
+			fixtures.Eventually(t, "the loss is noticed", func() bool { return a.Limit(2) == 0 && b.Limit(1) == 0 })
 		}
 	}
 	startServer(t, strings.TrimPrefix(url, "nats://"))
 	fixtures.Eventually(t, "both reconnect", func() bool {
-		return a.Status().Reconnects >= 1 && b.Status().Reconnects >= 1
+		return a.Status().Reconnects >= 1 && b.Status().Reconnects >= 1 && a.Status().Connected && b.Status().Connected
 	})
 	a.Broadcast([]byte("new"))
 	select {
@@ -146,7 +147,7 @@ func TestNATSSendsNothingLate(t *testing.T) {
 
 func TestNATSServerStartsLater(t *testing.T) {
 	t.Parallel()
-	first := startServer(t, "127.0.0.1:0")
+	first := startServer(t, freeAddr(t))
 	url := first.ClientURL()
 	first.Shutdown()
 	a, b := startNATS(t, url, 1, nil), startNATS(t, url, 2, nil)
