@@ -41,7 +41,7 @@ const realm = "api"
 //
 // Those types have further methods that a guard uses, so a wrapper should embed one of them, and not this interface.
 // New logs one warning with the methods that a node lacks. Without MaxLifetime, New cannot check Config.Lifetime, and
-// a logout fails if its receipt shows that the record ends before the tokens do.
+// a logout fails if its receipt shows that the record of a session or a user ends within that lifetime.
 type Node interface {
 	token.Checker
 	token.Revoker

@@ -61,7 +61,8 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 	}
 }
 
-// explainLogout is explain for the error of a logout. It keeps the status, because 401 says that the token has ended.
+// explainLogout adds advice to a logout's error. Clients read 401 as logged out, so a token that the application's
+// parser may still accept gets 400.
 func (g *Guard) explainLogout(raw string, err error) error {
 	switch {
 	case errors.Is(err, logout.ErrNoSubject):
@@ -148,7 +149,8 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	return nil
 }
 
-// errNoUser reports that tokens lack the claim that names the user. which is the subject and verb of that sentence.
+// errNoUser reports that tokens lack the claim that names the user. The parameter which starts the clause, as in
+// "this token has".
 func (g *Guard) errNoUser(which string) error {
 	claim := cmp.Or(g.issuer.SubjectClaim, "sub")
 	return &rescind.InvalidError{Field: "sub", Problem: fmt.Sprintf(

@@ -2,9 +2,11 @@ package guard_test
 
 import (
 	"errors"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,8 +15,10 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/guard"
+	"rescind/internal/logout"
 	"rescind/internal/logout/nodeapi"
 	"rescind/rescindtest"
+	"rescind/token"
 )
 
 func TestRealNodesLackNoAbility(t *testing.T) {
@@ -69,6 +73,52 @@ func TestLogoutThroughAWrapperOutlastsItsTokenOrFails(t *testing.T) {
 		})
 		if text := log.String(); strings.Count(text, "lacks optional") != 1 || !strings.Contains(text, " MaxLifetime ") {
 			t.Errorf("want one warning that names MaxLifetime:\n%s", text)
+		}
+	}
+}
+
+// changingLifetime is a wrapper that forwards only MaxLifetime. A follower's value changes when it finds a parent.
+type changingLifetime struct {
+	guard.Node
+	isLowered atomic.Bool
+}
+
+func (n *changingLifetime) MaxLifetime() time.Duration {
+	if n.isLowered.Load() {
+		return time.Hour
+	}
+	return lifetime
+}
+
+func TestLogoutFailsAfterAWrappedLifetimeHasFallen(t *testing.T) {
+	log := captureLog(t)
+	node := &changingLifetime{Node: openMember(t, cluster.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})}
+	g := newGuard(t, node, guard.Config{})
+	node.isLowered.Store(true)
+	want(t, call(g.Logout, "/logout", access(claims{"sub": "ada", "sid": "phone"})), 500, "max-lifetime")
+	if text := log.String(); !strings.Contains(text, "digest") {
+		t.Errorf("the audit log does not show the stored record:\n%s", text)
+	}
+}
+
+// A verifier that cannot see the node's lifetime accepts tokens of 30 days. Only a token that needs them must fail.
+func TestDefaultLifetimeFailsOnlyTheLogoutOfALongToken(t *testing.T) {
+	member := openMember(t, cluster.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})
+	wrapped := struct{ guard.Node }{member}
+	verifier := must(token.NewVerifier(t.Context(), token.VerifierConfig{
+		Checker: wrapped, Issuers: []token.TrustedIssuer{{
+			Issuer: "app", Audience: []string{"api"}, Algorithms: []string{"HS256"}, HS256Secret: secret,
+		}},
+	}))
+	defer verifier.Close()
+	for _, node := range []guard.Node{member, wrapped} {
+		service := logout.New(node, verifier, slog.New(slog.DiscardHandler))
+		for lasts, fits := range map[time.Duration]bool{time.Minute: true, lifetime: false} {
+			raw := mint(claims{"iss": "app", "aud": "api", "sid": lasts.String(), "exp": time.Now().Add(lasts).Unix()})
+			plan := verifier.PlanLogout(token.OwnLogout{Tokens: []string{raw}})
+			if _, err := service.CarryOut(t.Context(), plan, logout.Request{}); (err == nil) != fits {
+				t.Errorf("%T, a token that lasts %v: %v", node, lasts, err)
+			}
 		}
 	}
 }

@@ -30,7 +30,7 @@ type cache struct {
 }
 
 type shard struct {
-	// mu guards the fields below. seen holds at most limit tokens, which take at most maxBytes together.
+	// mu guards seen and bytes. seen holds at most limit tokens, which take at most maxBytes together.
 	mu       sync.RWMutex
 	seen     map[string]*signedToken
 	bytes    int // the sum of size over seen

@@ -14,7 +14,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// decodedClaims holds a token's claims in the first type that a caller has asked for. It is immutable.
+// decodedClaims holds a token's claims in the first copyable type that a caller has asked for. It is immutable.
 type decodedClaims struct {
 	value any // a pointer to the claims, or nil if the cache cannot keep them
 	bytes int // the approximate memory of value
@@ -56,8 +56,8 @@ func isCopyable(t reflect.Type) bool {
 	return known.(bool)
 }
 
-// isPlain is isCopyable for a type within the types in outer. It refuses an application's type that decodes itself,
-// because such a type may have hidden references, or depend on more than the token.
+// isPlain implements isCopyable. outer lists the enclosing types, so that the recursion ends. It refuses a type that
+// decodes itself, because such a type may have hidden references, or depend on more than the token.
 func isPlain(t reflect.Type, outer []reflect.Type) bool {
 	if t == reflect.TypeFor[jwt.NumericDate]() || t == reflect.TypeFor[jwt.ClaimStrings]() || slices.Contains(outer, t) {
 		return true

@@ -51,7 +51,7 @@ func parseHeader(raw []byte, maxDepth int) (header, error) {
 	return h, nil
 }
 
-// headerCache holds the header of one authentic token, because the tokens of a key all have the same header.
+// headerCache holds the header of one authentic token, because most tokens of a key have the same header.
 type headerCache struct{ last atomic.Pointer[parsedHeader] }
 
 type parsedHeader struct {

@@ -25,7 +25,7 @@ type macKey struct {
 	hash crypto.Hash
 }
 
-// signer has the same result as c.signer.
+// signer returns the first of the keys that verifies the signature of c, or nil.
 func (p *macPool) signer(c compact, alg *jwks.Algorithm, keys []*jwks.Key) *jwks.Key {
 	method, isHMAC := alg.Method.(*jwt.SigningMethodHMAC)
 	if !isHMAC {

@@ -24,9 +24,9 @@ func (v *Verifier) maxLifetime() time.Duration {
 	return min(v.config.MaxLifetime, v.node.Following.MaxLifetime())
 }
 
-// LatestExpiry returns when a token of the longest lifetime that v accepts would expire if it were issued now. The
-// revocation of a session or a subject must last that long.
-func (v *Verifier) LatestExpiry() time.Time { return v.config.Now().Add(v.maxLifetime()) }
+// StatedLifetime returns VerifierConfig.MaxLifetime, or a follower's current limit if that is shorter. The revocation of
+// a session or a subject must last that long. It returns 0 if the field was not set.
+func (v *Verifier) StatedLifetime() time.Duration { return min(v.statedLifetime, v.maxLifetime()) }
 
 // clusterLifetime returns the longest lifetime of a token that any node may accept, which is
 // also the longest time that a revocation can last.

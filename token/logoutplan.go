@@ -54,6 +54,9 @@ type LogoutStep struct {
 	Before []rescind.Revocation
 	User   string // the subject of the token that asks for the step, or ""
 
+	// TokenLasts is how much longer that token could be accepted or refreshed.
+	TokenLasts time.Duration
+
 	limited bool // an ended token has asked for it, so the cutoff is in the past
 }
 
@@ -266,7 +269,7 @@ func (p *logoutPlanner) add(step LogoutStep) {
 		return
 	}
 	held := &p.Steps[i]
-	held.Before = append(held.Before, step.Before...)
+	held.Before, held.TokenLasts = append(held.Before, step.Before...), max(held.TokenLasts, step.TokenLasts)
 	switch {
 	case held.limited == step.limited:
 		held.IssuedBefore, held.ExpiresAt = later(held.IssuedBefore, step.IssuedBefore), later(held.ExpiresAt, step.ExpiresAt)

@@ -178,7 +178,7 @@ func (v *Verified) verdictOf(c Checker, t *rescind.Token) rescind.Verdict {
 // [Verified.This], the result ends no token of another user, even if the issuer repeats a jti. It includes the
 // [Verified.Companions].
 func (v *Verified) ByHolder(r rescind.Revocation) LogoutStep {
-	step := LogoutStep{Revocation: r, Before: v.Companions(r), User: v.Token.Subject}
+	step := LogoutStep{Revocation: r, Before: v.Companions(r), User: v.Token.Subject, TokenLasts: v.lastExpiry().Sub(v.at)}
 	if v.narrow == nil || r.Key != v.This().Key {
 		return step
 	}

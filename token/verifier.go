@@ -26,6 +26,8 @@ type Verifier struct {
 	signatures *signatureCache
 	headers    headerCache
 
+	statedLifetime time.Duration // config.MaxLifetime before its default
+
 	mu      sync.Mutex // held while the issuers are replaced
 	closed  bool
 	running sync.WaitGroup // the loops of the remote key sets and the status lists
@@ -57,7 +59,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 		return nil, fmt.Errorf("token: making a verifier: %w", err)
 	}
 	signatures := newSignatureCache(c.signatureCacheSize())
-	node := nodeapi.Resolve(c.Checker)
+	node, statedLifetime := nodeapi.Resolve(c.Checker), c.MaxLifetime
 	c, err := c.withDefaults(&node)
 	if err != nil {
 		return nil, fmt.Errorf("token: VerifierConfig: %w", err)
@@ -65,7 +67,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	issuers := c.Issuers
 	c.Issuers = nil // these may hold secrets, which only the key sets should keep
 	v := &Verifier{config: c, cache: newCache(c.CacheTokens, c.CacheBytes), times: telemetry.NewHistogram(checkBounds)}
-	v.signatures, v.node = signatures, node
+	v.signatures, v.node, v.statedLifetime = signatures, node, statedLifetime
 	v.trust.Store(&trust{})
 	if err := v.SetIssuers(issuers); err != nil {
 		return nil, err

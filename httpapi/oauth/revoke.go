@@ -49,7 +49,8 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	return e.Serve(w, r, logout.Request{
-		Revocation: step.Revocation, Before: step.Before, Protocol: logout.RFC7009, ByToken: true,
+		Revocation: step.Revocation, Before: step.Before, TokenLasts: step.TokenLasts,
+		Protocol: logout.RFC7009, ByToken: true,
 	})
 }
 

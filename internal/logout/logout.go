@@ -1,12 +1,14 @@
-// Package logout is the one use case behind every way to revoke: a route, a poller of security
-// events, a page of the dashboard, or a method of an issuer.
+// Package logout carries out the logouts of the packages guard and httpapi.
 //
-// A user's logout has four steps, at a guard and at the HTTP API alike. [Service.Serve] starts them:
+// A user's logout has four steps. [Service.Serve] starts them:
 //
-//  1. Read the request: its tokens, how long to wait (request_query.go), and a refresh token (request_body.go).
-//  2. Plan. The verifier says what each genuine token may end: its session, or else itself, or its user's tokens.
-//  3. Store each step of the plan with [Service.Revoke] (service.go), within the user's quota (quota.go).
-//  4. Answer with a status (protocol.go) and a receipt (receipt.go), and clear the cookies.
+//  1. Read the request: its tokens ([token.Places.ReadLogoutFrom]), how long to wait (request_query.go), and a refresh
+//     token (request_body.go).
+//  2. Plan with [token.Verifier.PlanLogout]. A genuine token ends its session, or itself if it has no session. "Log out
+//     everywhere" ends the tokens that its user has so far; a token that has already ended cannot end later logins.
+//  3. Store each step of the plan with [Service.Revoke] (service.go), within the user's quota (quota.go). A token's
+//     record lasts until the token expires. That of a session or a user lasts for the maximum token lifetime.
+//  4. Answer with a status (protocol.go) and a receipt (receipt.go), and clear the cookies. The caller writes errors.
 //
 // Administrators and identity providers name what to end, so their logouts enter at step 3.
 //
@@ -17,8 +19,8 @@
 //   - A logout attempts all of its records even if one fails, and a repeated logout does the
 //     work again. A message that works once counts as used only after its logout is confirmed.
 //   - A logout that may end nothing is stored as given, and its receipt has warnings.
-//   - Each record has a line in the audit log, with who asked and the result. The line shows a
-//     digest, because identifiers may be personal data.
+//   - Each logout, except in a large [Batch], has a line in the audit log, with who asked and the result. The line
+//     shows a digest, because identifiers may be personal data.
 package logout
 
 import (
@@ -47,12 +49,12 @@ type Route struct {
 	Ignores func(parameter string) bool
 }
 
-// Serve logs out the tokens of r, and returns them. asked describes the sender for the audit log. If Serve returns an
-// error, it has written no answer.
+// Serve logs out the tokens of r, and writes the receipt. asked describes the sender for the audit log. After an error,
+// Serve has written no answer. It returns the tokens so that the caller can explain the error.
 func (s *Service) Serve(w http.ResponseWriter, r *http.Request, route Route, asked Request) ([]string, error) {
 	presented, err := route.Places.ReadLogoutFrom(w, r, route.TrustedOrigins)
 	if err != nil {
-		return nil, err
+		return nil, refusalWithoutToken(r, err)
 	}
 	if route.Ignores != nil {
 		r = withoutParameters(r, route.Ignores)
@@ -125,7 +127,7 @@ func (s *Service) CarryOut(ctx context.Context, plan token.LogoutPlan, req Reque
 			overQuota = err
 			continue
 		}
-		req.Revocation, req.Before = step.Revocation, step.Before
+		req.Revocation, req.Before, req.TokenLasts = step.Revocation, step.Before, step.TokenLasts
 		req.AwaitNextLogin = plan.Err == nil
 		all = append(all, req)
 		req.ExtraWarnings = nil

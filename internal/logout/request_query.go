@@ -60,8 +60,8 @@ func ParseWait(s string) (time.Duration, error) {
 	return d, nil
 }
 
-// proxiedWait is how long a logout that comes through a proxy waits for other nodes. After 1.2 s the recipes give up on
-// this node and ask the next.
+// proxiedWait is how long a logout that comes through a proxy waits for other nodes. After 1.2 s the proxies of
+// deploy/recipes give up on this node and ask the next.
 const proxiedWait = time.Second
 
 // defaultWait returns how long to wait for other nodes, or 0 for the default of the node.

@@ -88,13 +88,16 @@ func New(node Node, verifier *token.Verifier, log *slog.Logger) *Service {
 type Request struct {
 	rescind.Revocation
 
-	// Action says whether the subject of Revocation is suspended or reinstated instead. Only its key counts then.
-	// Until is when a suspension ends; the zero value means that it lasts until it is lifted.
+	// Action says whether the subject of Revocation is suspended or reinstated instead. Those actions use only
+	// Revocation.Key. Until is when a suspension ends; the zero value means that it lasts until it is lifted.
 	Action Action
 	Until  time.Time
 
 	// Before is revoked first; see nodeapi.Store.
 	Before []rescind.Revocation
+
+	// TokenLasts is how much longer the token that asks for the logout could be used, or 0.
+	TokenLasts time.Duration
 
 	// Also lists further revocations that the same message asks for. Each is treated like Revocation, and the
 	// logout succeeds only if all do.
@@ -204,11 +207,8 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		completed, before := s.Complete(req.Revocation)
 		req.Revocation, req.Before = completed, append(slices.Clip(req.Before), before...)
 	}
-	var lastExpiry time.Time // It stays zero if the node states its lifetime, which the constructors have checked.
-	if s.Abilities.Lifetime == nil && s.verifier != nil {
-		lastExpiry = cmp.Or(req.ExpiresAt, s.verifier.LatestExpiry())
-	}
-	return s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
+	lastExpiry := s.expiryToCheck(req)
+	out, err := s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		node := s.Node
 		if req.Announced == (rescind.Key{}) {
 			node = beforeAuditor{s, req}
@@ -217,12 +217,22 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		if failure != nil && req.ByToken && !s.inEffect(req.Before) {
 			return rescind.Receipt{}, failure
 		}
-		receipt, err := nodeapi.StoreMain(ctx, node, req.Ack, req.Revocation, failure)
-		if nodeapi.Stored(err) {
-			err = cmp.Or(nodeapi.Outlasts(receipt, lastExpiry), err)
-		}
-		return receipt, err
+		return nodeapi.StoreMain(ctx, node, req.Ack, req.Revocation, failure)
 	})
+	return out, cmp.Or(err, nodeapi.Outlasts(out.Receipt, lastExpiry))
+}
+
+// expiryToCheck returns until when the record of req must last, or the zero time if the node's lifetime ensures that. A
+// wrapper of the node can hide that lifetime, or a change of it, from the verifier.
+func (s *Service) expiryToCheck(req Request) time.Time {
+	needed := req.TokenLasts
+	if s.verifier != nil {
+		needed = max(needed, s.verifier.StatedLifetime())
+	}
+	if s.Abilities.Lifetime != nil && needed <= s.Abilities.MaxLifetime() {
+		return time.Time{}
+	}
+	return cmp.Or(req.ExpiresAt, time.Now().Add(needed))
 }
 
 // Run is Revoke for a logout whose records are made by store, such as a method of an issuer. The

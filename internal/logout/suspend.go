@@ -78,7 +78,7 @@ func (s *Service) otherSuspensions(subject rescind.Key) []rescind.Key {
 	})
 }
 
-// reinstate lifts the suspension under each key, and returns the last receipt. Only the last call needs ack; see Store.
+// reinstate lifts the suspension under each key, and returns the last receipt. Only the last call needs ack; see nodeapi.Store.
 func reinstate(
 	ctx context.Context, node nodeapi.Suspender, keys []rescind.Key, cutoff time.Time, ack rescind.Ack,
 ) (receipt rescind.Receipt, err error) {

@@ -1,5 +1,5 @@
-// Package nodeapi is what the packages above a node know about it: its optional methods, and the order in which the
-// records of one logout are stored. It lies below package token, whose verifier and issuer use it too.
+// Package nodeapi declares a node's optional methods, and the order in which the records of one logout are stored.
+// It lies below package token, whose verifier and issuer use it too.
 package nodeapi
 
 import (
@@ -52,7 +52,8 @@ type Abilities struct {
 	Explainer explainer
 	Digester  digester
 
-	// Without Holdings, each alias of an issuer costs a lookup, and changed settings go unnoticed.
+	// Without Holdings, each alias of an issuer costs a lookup, changed settings go unnoticed, and a holder's logout
+	// by jti ends every token with that jti.
 	Holdings interface {
 		explainer
 		digester
@@ -189,6 +190,6 @@ func Outlasts(receipt rescind.Receipt, lastExpiry time.Time) error {
 	}
 	return &problem.Error{Kind: problem.Unexpected, Detail: fmt.Sprintf(
 		"the logout is stored, but ends %v before its tokens may expire; raise the node's MaxLifetime "+
-			"(tokens.max-lifetime), and let any wrapper of the node forward the method MaxLifetime",
+			"(tokens.max-lifetime), and let any wrapper embed the node's own type instead of an interface",
 		lastExpiry.Sub(receipt.ExpiresAt).Round(time.Second))}
 }
