@@ -334,16 +334,3 @@ func TestLiveRefreshTokenLogsOutEverywhere(t *testing.T) {
 		want(t, call(me(g), "/", other), 401, "revoked")
 	})
 }
-
-// A client would conclude from a 401 that its refresh token has ended.
-func TestRefreshTokenAloneInTheBodyGetsNo401(t *testing.T) {
-	withNode(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
-		renewal := refresh(claims{"sub": "ada"})
-		for _, handler := range []http.HandlerFunc{g.Logout, g.LogoutEverywhere} {
-			want(t, withRefreshToken(handler, "", renewal), 400, "in its place")
-			want(t, post(handler, "", "application/json", `{"device": 7}`), 401, "")
-		}
-		want(t, call(g.Logout, "/", renewal), 200, "")
-		wantRefresh(t, g, renewal, token.ErrRevoked)
-	})
-}

@@ -54,7 +54,7 @@ type Route struct {
 func (s *Service) Serve(w http.ResponseWriter, r *http.Request, route Route, asked Request) ([]string, error) {
 	presented, err := route.Places.ReadLogoutFrom(w, r, route.TrustedOrigins)
 	if err != nil {
-		return nil, refusalWithoutToken(r, err)
+		return nil, err
 	}
 	if route.Ignores != nil {
 		r = withoutParameters(r, route.Ignores)

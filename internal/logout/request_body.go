@@ -14,7 +14,6 @@ import (
 	"rescind"
 	"rescind/internal/rules"
 	"rescind/internal/userfile"
-	"rescind/token"
 )
 
 // refreshTokenNames are the names under which clients send a refresh token: OAuth's, that of most JavaScript code, and
@@ -43,19 +42,6 @@ func refreshTokenOf(r *http.Request) (string, error) {
 		return found[0], nil
 	}
 	return "", &rescind.InvalidError{Field: "refresh_token", Problem: "was not revoked: it is given more than once"}
-}
-
-// refusalWithoutToken returns the answer to a logout whose token could not be read because of err. It replaces a 401 if
-// the body has a refresh token, because the client would conclude that this token has ended.
-func refusalWithoutToken(r *http.Request, err error) error {
-	if token.Status(err) != http.StatusUnauthorized {
-		return err
-	}
-	if raw, _ := refreshTokenOf(r); raw == "" {
-		return err
-	}
-	return &rescind.InvalidError{Field: "refresh_token", Problem: "was not revoked: the request has no other token; " +
-		"send the access token too, even if it has expired, or send the refresh token in its place"}
 }
 
 // bodyFields parses a body in JSON or as a form. It recognises JSON by the first character, because curl, fetch and
