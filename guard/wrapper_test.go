@@ -55,7 +55,7 @@ func TestLogoutThroughAWrapperOutlastsItsTokenOrFails(t *testing.T) {
 				"claims":      g.LogoutClaims(ctx, vouched),
 				"user":        g.LogoutUser(ctx, "f"),
 			} {
-				if (err == nil) != (kept == lifetime) || err != nil && !strings.Contains(err.Error(), "lifetime") {
+				if (err == nil) != (kept == lifetime) || err != nil && !strings.Contains(err.Error(), "wrapper") {
 					t.Errorf("%s, at a node that keeps a logout for %v: %v", name, kept, err)
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -202,8 +203,7 @@ func printToken(ctx context.Context, e client.Env, dir, user, device string, lif
 	}
 	sessions, err := issuer.New(issuer.Config{
 		Issuer: demoIssuer, Audience: []string{demoAudience}, Keys: keys, AccessLifetime: lifetime,
-		Checker: unconnected{},
-		Revoker: unconnected{},
+		Checker: unconnected{}, Revoker: unconnected{}, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		return err

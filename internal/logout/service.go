@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -74,10 +73,7 @@ type Service struct {
 // New warns if node lacks optional methods.
 func New(node Node, verifier *token.Verifier, log *slog.Logger) *Service {
 	abilities := nodeapi.Resolve(node)
-	if missing := abilities.Missing(); missing != nil {
-		log.Warn("the node lacks optional methods, which weakens checks and logouts; if it is a wrapper, embed the "+
-			"node's own type, such as *cluster.Node, and not an interface", "type", fmt.Sprintf("%T", node), "missing", missing)
-	}
+	abilities.WarnOfMissing(log, node)
 	return &Service{
 		Node: node, Log: log, AckTimeout: DefaultAckTimeout, Complete: verifier.Complete, Names: verifier.Names,
 		Abilities: abilities, verifier: verifier,
@@ -219,6 +215,9 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		}
 		return nodeapi.StoreMain(ctx, node, req.Ack, req.Revocation, failure)
 	})
+	if !lastExpiry.IsZero() && req.TokenLasts > 0 {
+		err = nodeapi.ExplainRefusedExpiry(err)
+	}
 	return out, cmp.Or(err, nodeapi.Outlasts(out.Receipt, lastExpiry))
 }
 

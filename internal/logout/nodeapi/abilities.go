@@ -4,7 +4,9 @@ package nodeapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -150,6 +152,14 @@ func (a *Abilities) Missing() (methods []string) {
 	return methods
 }
 
+// WarnOfMissing logs the result of Missing, if there is one. node is the value that was resolved.
+func (a *Abilities) WarnOfMissing(log *slog.Logger, node any) {
+	if missing := a.Missing(); missing != nil {
+		log.Warn("the node lacks optional methods, which weakens checks and logouts; if it is a wrapper, embed the "+
+			"node's own type, such as *cluster.Node, and not an interface", "type", fmt.Sprintf("%T", node), "missing", missing)
+	}
+}
+
 // KnowsTime reports whether the node trusts this machine's clock. It returns true if there is no node.
 func (a *Abilities) KnowsTime() bool {
 	if a.Clock != nil {
@@ -188,8 +198,20 @@ func Outlasts(receipt rescind.Receipt, lastExpiry time.Time) error {
 	if receipt.ExpiresAt.IsZero() || !receipt.ExpiresAt.Add(rescind.MaxClockSkew).Before(lastExpiry) {
 		return nil
 	}
-	return &problem.Error{Kind: problem.Unexpected, Detail: fmt.Sprintf(
-		"the logout is stored, but ends %v before its tokens may expire; raise the node's MaxLifetime "+
-			"(tokens.max-lifetime), and let any wrapper embed the node's own type instead of an interface",
-		lastExpiry.Sub(receipt.ExpiresAt).Round(time.Second))}
+	return shortLifetimeError(fmt.Sprintf("the logout is stored, but ends %v before its tokens may expire",
+		lastExpiry.Sub(receipt.ExpiresAt).Round(time.Second)))
+}
+
+// ExplainRefusedExpiry returns err, unless the node has refused a record's expiry. Call it if that expiry comes from a
+// verified token: the fault then lies in the node's settings, and not in the request.
+func ExplainRefusedExpiry(err error) error {
+	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok && invalid.Field == "expires_at" {
+		return shortLifetimeError("the token was not logged out: its expiry " + invalid.Problem)
+	}
+	return err
+}
+
+func shortLifetimeError(what string) error {
+	return &problem.Error{Kind: problem.Unexpected, Detail: what + "; raise the node's MaxLifetime " +
+		"(tokens.max-lifetime), and let any wrapper embed the node's own type instead of an interface"}
 }

@@ -106,6 +106,7 @@ func New(c Config) (*Issuer, error) {
 	if err := c.validate(node); err != nil {
 		return nil, fmt.Errorf("issuer: Config: %w", err)
 	}
+	node.WarnOfMissing(c.Logger, c.Checker)
 	return &Issuer{
 		Config: c, Node: node, Spread: spread, rotating: make(map[string]chan struct{}),
 		claimed: make(map[string]claim), contested: make(map[string]claim),

@@ -84,7 +84,7 @@ func checkAPI(cfg *config.Config) error {
 		return err
 	}
 	if own.Keys != nil {
-		own.Checker, own.Revoker = node, node
+		own.Checker, own.Revoker, own.Logger = node, node, silent
 		if _, err := tokenissuer.New(own); err != nil {
 			return fmt.Errorf("issuer.*: %w", err)
 		}
