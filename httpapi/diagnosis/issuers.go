@@ -57,7 +57,7 @@ func issuers(v View) (found []Problem) {
 				"A token that was issued for another service also works here, and so does an ID token that is not " +
 					"marked as one.",
 				"In the issuer's entry in tokens.issuers, set audience to the aud value of the tokens for " +
-					"your services."})
+					"your services. In Go, set guard.Config.Issuer.Audience."})
 		}
 	}
 	if more := len(found) - maxOfIssuers; more > 0 {

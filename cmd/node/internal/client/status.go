@@ -193,7 +193,7 @@ func states(v admin.ClusterStatus) string {
 	if parts == nil {
 		return "none"
 	}
-	return strings.Join(parts, ", ")
+	return strings.Join(parts, ", ") + " (not counting this node)"
 }
 
 func millis(ms *float64) string {

@@ -41,7 +41,7 @@ version      v9, up 1 h 2 min
 ready        false
 staleness    unknown
 revocations  7 of 9
-members      2 alive, 1 silent
+members      2 alive, 1 silent (not counting this node)
 followers    2 of 9 connected, 6 including those below relays
              ├─ relay, 300 ms
              │  └─ 4 below it; stalest: pod, 7.0 s
