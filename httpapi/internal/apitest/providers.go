@@ -50,7 +50,7 @@ func (r *Rig) Findings() string {
 const (
 	EventAudience    = "https://api.example/events"
 	SessionRevoked   = "https://schemas.openid.net/secevent/caep/event-type/session-revoked"
-	CredentialChange = "https://schemas.openid.net/secevent/caep/event-type/credential-change"
+	CredentialChange = "https://schemas.openid.net/secevent/caep/event-type/credential-change" // #nosec G101 -- a type
 	AccountDisabled  = "https://schemas.openid.net/secevent/risc/event-type/account-disabled"
 	Verification     = "https://schemas.openid.net/secevent/ssf/event-type/verification"
 )

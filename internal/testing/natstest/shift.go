@@ -69,5 +69,5 @@ func shiftBlock(path string, by time.Duration) error {
 		le.PutUint64(message[12:], le.Uint64(message[12:])+uint64(by)) // #nosec G115 -- wraps as the signed sum does
 		le.PutUint64(message[hashAt:], hash())
 	}
-	return os.WriteFile(path, block, 0o600)
+	return os.WriteFile(path, block, 0o600) // #nosec G703 -- the test names the directory
 }

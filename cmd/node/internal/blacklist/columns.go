@@ -37,7 +37,7 @@ const (
 // roles has the role of each known column name, as plainName spells it.
 var roles = func() map[string]role {
 	all := make(map[string]role)
-	for r, names := range map[role]string{
+	for r, names := range map[role]string{ // #nosec G101 -- names of columns
 		roleJTI:      "jti jtis jwtid tokenjti jwtjti accessjti refreshjti accesstokenjti refreshtokenjti",
 		roleSID:      "sid sessionid",
 		roleSub:      "sub subject userid",

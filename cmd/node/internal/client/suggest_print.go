@@ -13,7 +13,7 @@ import (
 
 // Where the entry expects the key.
 const (
-	secretFile    = "/etc/rescind/jwt.secret"
+	secretFile    = "/etc/rescind/jwt.secret" // #nosec G101 -- a path
 	publicKeyFile = "/etc/rescind/jwt.pem"
 )
 
