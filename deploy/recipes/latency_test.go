@@ -18,6 +18,7 @@ func BenchmarkCheck(b *testing.B) {
 			url := p.start(b, s.backend.URL, s.addrs())
 			checked := request(b, "GET", url, "Authorization", "Bearer "+mint(b, "a"))
 			unchecked := request(b, "OPTIONS", url, "Access-Control-Request-Method", "GET")
+			unchecked.Header.Set("Origin", page)
 			for range 50 { // connections are made, and the token is remembered
 				answer(b, checked)
 				answer(b, unchecked)
