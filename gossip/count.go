@@ -87,8 +87,8 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 		Standalone: c.readiness.isFirstNode(), Witnessed: c.ackGate.isOpen(now), ListStart: m.start,
 		Written: c.own.received, HandedOn: m.handedOn, Peers: make([]count.Peer, 0, len(m.peers.all())),
 		Counts: func(reporter, o Origin) bool {
-			p := m.peers.get(reporter) // A peer with a store takes no surveys, so it counts stopped members for a long time.
-			return !p.hasStore() && p.current.vector.entry(o).Counts
+			p := m.peers.get(reporter)
+			return p.countsForReplicas(p.current.vector.entry(o))
 		},
 	}
 	in.Foreign = in.Foreign || c.otherStore.isRecent(now)
@@ -105,6 +105,10 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 	}
 	return in
 }
+
+// countsForReplicas reports whether p's entry v tells a node in memory of a member. A peer with a store takes no
+// surveys, so it counts stopped members for a long time.
+func (p *peer) countsForReplicas(v VectorEntry) bool { return v.Counts && !p.hasStore() }
 
 // standing returns what p has announced for the count. A peer that holds a list but announces no Standing, such as a
 // replica of an earlier release, is treated as a member that is older than all peers with a Standing.

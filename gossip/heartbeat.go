@@ -259,7 +259,7 @@ func (h *heartbeater) stepVector(now, sentAt time.Duration, p *peer, b receivedH
 		}
 		report := aged(v, now-sentAt)
 		finished := v.Left && h.peers.holds(v) // the origin has left, and this node holds all of its records
-		tracked := h.peers.get(v.Origin) != nil || !h.ignores(now, report)
+		tracked := h.peers.get(v.Origin) != nil || !h.ignores(now, p, report)
 		if tracked && !finished {
 			overflowed = overflowed || !p.current.vector.record(v)
 		}

@@ -92,7 +92,7 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 // introduce adds a node to the peer table when this node first learns of it from v, an entry in reporter's version
 // vector. It returns the new peer, or nil if the caller should ignore the entry.
 func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry) *peer {
-	if h.peers.isOver(v.Origin, v.At) || h.ignores(now, v) {
+	if h.peers.isOver(v.Origin, v.At) || h.ignores(now, reporter, v) {
 		return nil
 	}
 	if !reporter.admission.mayIntroduce() {
@@ -112,8 +112,8 @@ func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry
 // ignores reports whether to discard the report v. It does so if the node that v describes has been unreachable for
 // longer than Config.ForgetAfter, and the peer table has no capacity for more such nodes. A node in memory
 // keeps a report that still counts the node, because a minority never forgets a member.
-func (h *heartbeater) ignores(now time.Duration, v VectorEntry) bool {
-	if v.Counts && h.core.cfg.Memory != nil {
+func (h *heartbeater) ignores(now time.Duration, reporter *peer, v VectorEntry) bool {
+	if h.core.cfg.Memory != nil && reporter.countsForReplicas(v) {
 		return false
 	}
 	return v.Age != wire.AgeUnknown && v.Age > h.core.cfg.ForgetAfter && h.peers.isUnlistedFull(now)

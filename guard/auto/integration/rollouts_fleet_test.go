@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -104,6 +105,8 @@ func newFleet(t *testing.T, choice transports) *fleet {
 	return f
 }
 
+var auditLine = regexp.MustCompile(`.* msg=(revoked|suspended) .*\n`)
+
 func logOnFailure(t *testing.T) *slog.Logger {
 	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
@@ -112,6 +115,7 @@ func logOnFailure(t *testing.T) *slog.Logger {
 	t.Cleanup(func() {
 		file.Close()
 		if text, _ := os.ReadFile(file.Name()); t.Failed() {
+			text = auditLine.ReplaceAll(text, nil)
 			t.Logf("the end of the replicas' log:\n%s", text[max(0, len(text)-8000):])
 		}
 	})
@@ -166,7 +170,11 @@ func (f *fleet) open(r release, slots []slot) (members []*member) {
 				f.t.Errorf("open %v: %v", m, err)
 				return
 			}
-			f.t.Cleanup(func() { m.Close() })
+			f.t.Cleanup(func() {
+				if m.Guard != nil {
+					m.Close()
+				}
+			})
 			f.users.checkAll(m)
 		})
 	}
@@ -183,6 +191,7 @@ func (f *fleet) close(members []*member) {
 		if err := m.Close(); err != nil {
 			f.t.Errorf("close %v: %v", m, err)
 		}
+		m.Guard = nil // Hundreds of stopped replicas would hold gigabytes until the test ends.
 	}
 }
 
