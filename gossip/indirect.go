@@ -78,7 +78,8 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 	if v.At.Epoch != p.epoch() {
 		return
 	}
-	if v.Left && !p.isMember(now) {
+	isOnlyInLog := p.usesSharedLog() && !p.admission.isAdmitted() && !p.current.claims.confirmsEpoch()
+	if v.Left && (isOnlyInLog || !p.isMember(now)) {
 		p.current.departure.record(nil)
 	}
 	if !p.current.stream.reportHead(v.At.Seq) {

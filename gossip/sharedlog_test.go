@@ -105,3 +105,19 @@ func TestVouchForMany(t *testing.T) {
 		t.Errorf("%d peers, %d forgotten", len(c.peers.byOrigin), forgotten)
 	}
 }
+
+// Replicas in memory pass on that a member has left, but may lack its signed Leave.
+func TestOriginKnownOnlyFromTheLogLeavesByReport(t *testing.T) {
+	for _, isMet := range []bool{false, true} {
+		c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}, 0, 0)
+		c.Vouch(0, 0, map[Origin]Position{1: pos(5, 3)})
+		if isMet {
+			c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Name: "one", Head: 3}})
+		}
+		report := VectorEntry{Origin: 1, At: pos(5, 3), Based: true, Left: true, Age: time.Minute}
+		c.Step(time.Minute, Message{From: 3, Epoch: 7, Body: &Heartbeat{N: 1, Views: []VectorEntry{report}}})
+		if hasLeft := c.peers.get(1).hasLeft(); hasLeft == isMet {
+			t.Errorf("the origin was met: %v; it has left: %v", isMet, hasLeft)
+		}
+	}
+}
