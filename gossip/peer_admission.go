@@ -1,6 +1,6 @@
 package gossip
 
-// maxIntroduced limits how many unknown nodes one member's reports may add to the peer table.
+// maxIntroduced limits how many of the peers in the table can come from one member's reports.
 const maxIntroduced = 256
 
 // admission records the evidence that a peer is a real member, and not an origin that another node invented. Evidence
@@ -11,7 +11,7 @@ type admission struct {
 	vouched  bool // another peer, itself admitted, has reported this peer as a member
 
 	introducer Origin // the peer whose indirect report added this peer to the table, or 0
-	introduced int    // how many peers this peer's reports have added to the table; from 0 to maxIntroduced
+	introduced int    // how many peers in the table come from this peer's reports; from 0 to maxIntroduced
 }
 
 // admit makes the peer a member, and reports whether this is its first admission.

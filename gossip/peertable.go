@@ -231,20 +231,16 @@ func (t *peerTable) revive(p *peer) {
 	}
 }
 
-func (t *peerTable) unlink(p *peer) {
+// drop removes p from the table and leaves no tombstone. Use retire for a peer that has state on disk.
+func (t *peerTable) drop(p *peer) {
+	p.admission.refundIntroduction(t)
 	delete(t.byOrigin, p.origin)
 	t.sorted = slices.DeleteFunc(t.sorted, func(q *peer) bool { return q == p })
 }
 
-// drop removes p from the table and leaves no tombstone. Call it only for a peer that has no state on disk.
-func (t *peerTable) drop(p *peer) {
-	p.admission.refundIntroduction(t)
-	t.unlink(p)
-}
-
 // retire replaces p by a tombstone, or deletes p if its watermark is not worth keeping.
 func (t *peerTable) retire(now time.Duration, p *peer) {
-	t.unlink(p)
+	t.drop(p)
 	ended := p.hasEnded()
 	worthKeeping := ended || p.watermarks.hasHistory() || p.stored.loaded
 	switch {

@@ -140,3 +140,27 @@ func TestReplicaJoinsAStoreWithManyFormerMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestStoreJoinsAfterMoreDeparturesThanOneMemberMayIntroduce(t *testing.T) {
+	m := &mixedCluster{t: t}
+	replica := m.start(true)
+	for range 10 * time.Second / SurveyEvery {
+		survey := Survey{At: m.now, HasNATS: true}
+		m.run(SurveyEvery)
+		replica.ObserveSurvey(m.now, survey)
+	}
+	first := m.start(false)
+	m.awaitList(first)
+	m.stop(replica, true)
+
+	for range maxIntroduced + 10 {
+		next := m.start(false)
+		m.awaitList(next)
+		if got, want := next.set.Len(), first.set.Len(); got != want {
+			t.Fatalf("node %d holds %d of %d records", m.started, got, want)
+		}
+		m.logOut(next)
+		m.run(HeartbeatEvery)
+		m.stop(next, true)
+	}
+}
