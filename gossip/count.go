@@ -106,8 +106,8 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 	return in
 }
 
-// countsForReplicas reports whether p's entry v tells a node in memory of a member. A peer with a store takes no
-// surveys, so it counts stopped members for a long time.
+// countsForReplicas reports whether a node in memory may treat v's origin as a member because p counts it. A peer with
+// a store takes no surveys, so it counts stopped members for a long time.
 func (p *peer) countsForReplicas(v VectorEntry) bool { return v.Counts && !p.hasStore() }
 
 // standing returns what p has announced for the count. A peer that holds a list but announces no Standing, such as a

@@ -242,7 +242,9 @@ func (h *heartbeater) stepHeartbeat(now, sentAt time.Duration, p *peer, m *Messa
 // stepVector processes the version vector of p's heartbeat.
 func (h *heartbeater) stepVector(now, sentAt time.Duration, p *peer, b receivedHeartbeat) {
 	self := h.core.cfg.Origin
-	p.current.vector.beginHeartbeat(b.Heartbeat, h.peers.holds)
+	p.current.vector.beginHeartbeat(b.Heartbeat, func(v VectorEntry) bool {
+		return h.peers.holds(v) || h.isLongGone(v) && h.peers.get(v.Origin) == nil
+	})
 	// Process the entry about this node first, because it confirms (echoes) one of this node's heartbeats. Until p has
 	// confirmed one, p's entries about other nodes cannot vouch for those nodes.
 	for _, v := range b.Views {

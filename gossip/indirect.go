@@ -11,8 +11,10 @@ import (
 // reports let a node discover records of peers that it cannot reach. A faulty or malicious member can forge such
 // reports, so their effect is limited:
 //
-//   - A report never stops a node, and never makes a member leave. While a peer is directly reachable, a report cannot
-//     change its epoch. No report extends a stream by more than maxLead records.
+//   - A report never stops a node. It makes a member leave only if this node knows that member from the shared log
+//     alone, because no running node may have that member's signed Leave.
+//   - While a peer is directly reachable, a report cannot change its epoch. No report extends a stream by more than
+//     maxLead records.
 //   - If a peer's epoch is known only from reports, the peer can refute it by sending a heartbeat with a lower epoch.
 //     To prove that it is newer than the reports, that heartbeat must echo one that this node sent after them.
 //   - A report alone never makes a peer a member. The peer must echo (confirm) a heartbeat of this node, or be directly
@@ -110,14 +112,21 @@ func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry
 	return p
 }
 
-// ignores reports whether to discard the report v. It does so if the node that v describes has been unreachable for
-// longer than Config.ForgetAfter, and the peer table has no capacity for more such nodes. A node in memory
-// keeps a report that still counts the node, because a minority never forgets a member.
+// ignores reports whether to discard the report v. It does so if the node that v describes is long gone, and the peer
+// table has no capacity for more such nodes.
 func (h *heartbeater) ignores(now time.Duration, reporter *peer, v VectorEntry) bool {
-	if h.core.cfg.Memory != nil && reporter.countsForReplicas(v) {
+	if !h.isLongGone(v) || !h.peers.isUnlistedFull(now) {
 		return false
 	}
-	return v.Age != wire.AgeUnknown && v.Age > h.core.cfg.ForgetAfter && h.peers.isUnlistedFull(now)
+	// A node in memory makes two exceptions. A minority never forgets a member, and a node that returns from a minority
+	// must learn of the members that came and went without it.
+	m, inMemory := h.core.membership.(*memoryMembership)
+	return !inMemory || !reporter.countsForReplicas(v) && !m.mayHaveMissed(now, v)
+}
+
+// isLongGone reports whether the node that v describes has been unreachable for longer than Config.ForgetAfter.
+func (h *heartbeater) isLongGone(v VectorEntry) bool {
+	return v.Age != wire.AgeUnknown && v.Age > h.core.cfg.ForgetAfter
 }
 
 // aged returns v with the duration by added to v.Age. The caller passes the estimated delay of the message that carried

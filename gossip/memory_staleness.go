@@ -69,6 +69,23 @@ func (m *memoryMembership) trackRejoin(now time.Duration) {
 	}
 }
 
+// mayHaveMissed reports whether this node, on its return from a minority, must track the stopped member that v
+// describes. It tracks the maxForgotten members that stopped last, as pruneUnreachable does. The snapshot that supplies
+// their records has those of the other stopped members too.
+func (m *memoryMembership) mayHaveMissed(now time.Duration, v VectorEntry) bool {
+	if m.minorityAt == 0 {
+		return false
+	}
+	stoppedLater := 0
+	for _, p := range m.peers.all() {
+		// Without the margin, two members that stopped together could replace each other in the table forever.
+		if !m.peers.isListed(now, p) && p.liveness.silence(now) < v.Age+aliveWithin {
+			stoppedLater++
+		}
+	}
+	return stoppedLater < maxForgotten
+}
+
 func (m *memoryMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
 	asOf, known = m.stalenessBy(now, func(p *peer) stalenessBound { return m.boundOf(now, p) })
 	hasUnseenRecords := func(p *peer) bool {

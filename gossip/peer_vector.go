@@ -25,13 +25,13 @@ type peerVector struct {
 //
 // If b.Living is set, b leaves out the members that have left the cluster, although the peer may still hold their
 // records. Deleting such an entry could hide records that this node has yet to fetch. So in that case an entry is
-// deleted only if isHeld reports that this node already holds the entry's records.
-func (pv *peerVector) beginHeartbeat(b *Heartbeat, isHeld func(VectorEntry) bool) {
+// deleted only if isSettled reports that this node holds the entry's records, or has stopped tracking its origin.
+func (pv *peerVector) beginHeartbeat(b *Heartbeat, isSettled func(VectorEntry) bool) {
 	if pv.entries == nil {
 		pv.entries = map[Origin]VectorEntry{}
 	}
 	maps.DeleteFunc(pv.entries, func(o Origin, v VectorEntry) bool {
-		return covers(b, o) && (!b.Living || isHeld(v))
+		return covers(b, o) && (!b.Living || isSettled(v))
 	})
 }
 

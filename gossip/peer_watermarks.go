@@ -278,9 +278,11 @@ func (w *watermarks) isStoredToHead() bool {
 	return s.holdsToHead() && (s.logged || !w.committed.Before(s.end()))
 }
 
-// holdsAny reports whether any watermark of the origin is nonzero.
+// holdsAny reports whether any watermark of the origin is nonzero, or a snapshot has covered its empty stream. If this
+// node forgot such a stream, the next report of the origin would cause another snapshot.
 func (w *watermarks) holdsAny() bool {
-	return w.current.received > 0 || w.past != Position{} || w.committed != Position{}
+	isFromSnapshot := w.current.hasPriorEpochs && !w.current.previousKnown
+	return isFromSnapshot || w.current.received > 0 || w.past != Position{} || w.committed != Position{}
 }
 
 // hasHistory reports whether the origin is known to have written a record, or to have had an earlier epoch.

@@ -106,7 +106,7 @@ func TestVouchForMany(t *testing.T) {
 	}
 }
 
-// Replicas in memory pass on that a member has left, but may lack its signed Leave.
+// Replicas in memory report a member's departure, but may lack that member's signed Leave.
 func TestOriginKnownOnlyFromTheLogLeavesByReport(t *testing.T) {
 	for _, isMet := range []bool{false, true} {
 		c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}, 0, 0)
