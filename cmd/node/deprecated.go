@@ -128,6 +128,6 @@ func answerDemoPair(w http.ResponseWriter, pair issuer.Pair, err error) {
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Content-Type", "application/json")
-	// #nosec G117 -- the tokens are the answer
+	// #nosec G117 -- this endpoint exists to return the tokens
 	_ = json.NewEncoder(w).Encode(pair) // an error means that the client has gone
 }
