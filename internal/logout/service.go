@@ -215,7 +215,7 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		}
 		return nodeapi.StoreMain(ctx, node, req.Ack, req.Revocation, failure)
 	})
-	if !lastExpiry.IsZero() && req.TokenLasts > 0 {
+	if req.TokenLasts > 0 && lastExpiry.After(time.Now()) {
 		err = nodeapi.ExplainRefusedExpiry(err)
 	}
 	return out, cmp.Or(err, nodeapi.Outlasts(out.Receipt, lastExpiry))

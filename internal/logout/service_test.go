@@ -146,3 +146,15 @@ func TestUnconfirmedFirstStepDoesNotEndALogout(t *testing.T) {
 		t.Errorf("%d of 2 are revoked: %+v, %v", n.revoked, out, err)
 	}
 }
+
+func TestOnlyAFutureExpiryIsBlamedOnTheLifetime(t *testing.T) {
+	refusal := &rescind.InvalidError{Field: "expires_at", Problem: "is refused"}
+	s := &Service{Node: &node{fails: map[string]error{"a": refusal}}, Log: slog.New(slog.DiscardHandler)}
+	for _, fromNow := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
+		req := Request{Revocation: session("a"), TokenLasts: time.Second, Ack: rescind.AckLocal}
+		req.ExpiresAt = time.Now().Add(fromNow)
+		if _, err := s.Revoke(t.Context(), req); errors.Is(err, refusal) != (fromNow < 0) {
+			t.Errorf("an expiry %v from now: %v", fromNow, err)
+		}
+	}
+}

@@ -152,7 +152,7 @@ func (a *Abilities) Missing() (methods []string) {
 	return methods
 }
 
-// WarnOfMissing logs the result of Missing, if there is one. node is the value that was resolved.
+// WarnOfMissing logs a warning if the node lacks optional methods. node is the value passed to Resolve.
 func (a *Abilities) WarnOfMissing(log *slog.Logger, node any) {
 	if missing := a.Missing(); missing != nil {
 		log.Warn("the node lacks optional methods, which weakens checks and logouts; if it is a wrapper, embed the "+
@@ -202,8 +202,8 @@ func Outlasts(receipt rescind.Receipt, lastExpiry time.Time) error {
 		lastExpiry.Sub(receipt.ExpiresAt).Round(time.Second)))
 }
 
-// ExplainRefusedExpiry returns err, unless the node has refused a record's expiry. Call it if that expiry comes from a
-// verified token: the fault then lies in the node's settings, and not in the request.
+// ExplainRefusedExpiry turns a refused expiry into an error that names the node's settings, and returns other errors
+// unchanged. Call it only for an expiry that comes from a verified token and lies in the future.
 func ExplainRefusedExpiry(err error) error {
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok && invalid.Field == "expires_at" {
 		return shortLifetimeError("the token was not logged out: its expiry " + invalid.Problem)
