@@ -4,10 +4,8 @@
 //
 //  1. Read the request: its tokens ([token.Places.ReadLogoutFrom]), how long to wait (request_query.go), and a refresh
 //     token (request_body.go).
-//  2. Plan with [token.Verifier.PlanLogout]. A genuine token ends its session, or itself if it has no session. "Log out
-//     everywhere" ends the tokens that its user has so far; a token that has already ended cannot end later logins.
-//  3. Store each step of the plan with [Service.Revoke] (service.go), within the user's quota (quota.go). A token's
-//     record lasts until the token expires. That of a session or a user lasts for the maximum token lifetime.
+//  2. Plan which records end those tokens (plan.go).
+//  3. Store each step of the plan with [Service.Revoke] (service.go), within the user's quota (quota.go).
 //  4. Answer with a status (protocol.go) and a receipt (receipt.go), and clear the cookies. The caller writes errors.
 //
 // Administrators and identity providers name what to end, so their logouts enter at step 3.
@@ -84,9 +82,7 @@ func (s *Service) ServePresented(
 func (s *Service) End(
 	w http.ResponseWriter, r *http.Request, tokens []string, everywhere bool, req Request,
 ) (status int, _ Receipt, _ error) {
-	plan := s.verifier.PlanLogout(token.OwnLogout{
-		Tokens: tokens, Everywhere: everywhere, RefreshToken: func() (string, error) { return refreshTokenOf(r) },
-	})
+	plan := s.plan(r, tokens, everywhere)
 	if len(plan.Steps) == 0 {
 		return 0, Receipt{}, plan.Err
 	}
