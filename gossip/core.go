@@ -316,6 +316,9 @@ func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
 			c.learn(now, p, v)
 		}
 	}
+	if c.cfg.Memory != nil {
+		c.peers.buryDeparted(now, vector)
+	}
 	c.antiEntropy.snapshotInstalled(now, source.origin)
 	c.membership.snapshotInstalled(finished.listStart)
 }

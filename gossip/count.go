@@ -106,7 +106,7 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 	return in
 }
 
-// countsForReplicas reports whether a node in memory may treat v's origin as a member because p counts it. A peer with
+// countsForReplicas reports whether p counts v's origin as a member, and a node in memory may rely on that. A peer with
 // a store takes no surveys, so it counts stopped members for a long time.
 func (p *peer) countsForReplicas(v VectorEntry) bool { return v.Counts && !p.hasStore() }
 

@@ -12,7 +12,7 @@ import (
 // reports, so their effect is limited:
 //
 //   - A report never stops a node. It makes a member leave only if this node knows that member from the shared log
-//     alone, because no running node may have that member's signed Leave.
+//     alone, because that member's signed Leave may be lost.
 //   - While a peer is directly reachable, a report cannot change its epoch. No report extends a stream by more than
 //     maxLead records.
 //   - If a peer's epoch is known only from reports, the peer can refute it by sending a heartbeat with a lower epoch.
@@ -112,16 +112,15 @@ func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry
 	return p
 }
 
-// ignores reports whether to discard the report v. It does so if the node that v describes is long gone, and the peer
-// table has no capacity for more such nodes.
+// ignores reports whether to discard the report v. Of the nodes that are long gone, this node tracks only the
+// maxForgotten that stopped last. The snapshot that supplies their records holds the whole list, so it also covers the
+// untracked nodes.
 func (h *heartbeater) ignores(now time.Duration, reporter *peer, v VectorEntry) bool {
-	if !h.isLongGone(v) || !h.peers.isUnlistedFull(now) {
-		return false
+	if h.core.cfg.Memory != nil && reporter.countsForReplicas(v) {
+		return false // A minority never forgets a member.
 	}
-	// A node in memory makes two exceptions. A minority never forgets a member, and a node that returns from a minority
-	// must learn of the members that came and went without it.
-	m, inMemory := h.core.membership.(*memoryMembership)
-	return !inMemory || !reporter.countsForReplicas(v) && !m.mayHaveMissed(now, v)
+	// Without the margin of aliveWithin, two nodes that stopped together could replace each other in the table forever.
+	return h.isLongGone(v) && h.peers.isUnlistedFull(now, now-v.Age-aliveWithin)
 }
 
 // isLongGone reports whether the node that v describes has been unreachable for longer than Config.ForgetAfter.

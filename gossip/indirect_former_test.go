@@ -46,41 +46,73 @@ func TestFormerMembersCauseNoRepeatedSnapshots(t *testing.T) {
 	}
 }
 
-func TestRejoiningReplicaWaitsForLogoutsOfMembersThatItNeverMet(t *testing.T) {
-	for _, unmet := range []int{1, 2 * maxForgotten} {
-		withFormerMembers(t, func(m *mixedCluster, inMemory, saidGoodbye bool) {
-			replica := m.start(true)
-			m.awaitList(replica)
-			for range maxForgotten {
-				m.comeAndGo(inMemory, true, false)
-				m.run(40 * time.Second)
-			}
-			m.isolated = replica
-			for range unmet {
-				m.run(40 * time.Second)
-				m.comeAndGo(inMemory, true, saidGoodbye)
-			}
-			m.run(time.Minute)
-			if !replica.Decisions().Minority {
-				m.t.Fatal("the isolated replica is not in a minority")
-			}
+// The crashed members leave one free place in the table, which the older members must not take one after the other.
+func TestOneSnapshotCoversAllMembersThatLeftLongAgo(t *testing.T) {
+	m := &mixedCluster{t: t}
+	m.awaitList(m.start(true))
+	m.awaitList(m.start(true))
+	for i := range 2*maxForgotten - 1 {
+		m.comeAndGo(true, true, i < maxForgotten)
+		m.run(10 * time.Second)
+	}
+	m.run(time.Minute)
+	m.awaitList(m.start(true))
+	m.scans = 0
+	if m.run(5 * time.Minute); m.scans > 0 {
+		t.Errorf("%d further snapshots", m.scans)
+	}
+}
 
-			m.isolated = mixedNode{}
-			for healedAt := m.now; ; m.run(50 * time.Millisecond) {
-				if asOf, known := replica.Staleness(m.now); known && asOf >= healedAt {
-					break
+func TestRejoiningReplicaWaitsForLogoutsOfMembersThatItNeverMet(t *testing.T) {
+	for name, c := range map[string]struct {
+		unmet    int
+		isFrozen bool
+	}{"cut off": {1, false}, "cut off during a rollout": {2 * maxForgotten, false}, "frozen": {1, true}} {
+		t.Run(name, func(t *testing.T) {
+			withFormerMembers(t, func(m *mixedCluster, inMemory, saidGoodbye bool) {
+				first, replica := m.nodes[0], m.start(true)
+				m.awaitList(replica)
+				for range maxForgotten {
+					m.comeAndGo(inMemory, true, false)
+					m.run(10 * time.Second)
 				}
-				if m.now > healedAt+10*time.Second {
-					m.t.Fatal("the replica stays stale")
+				m.isolated, m.isFrozen = replica, c.isFrozen
+				m.run(time.Minute)
+				for range c.unmet {
+					m.comeAndGo(inMemory, true, saidGoodbye)
+					m.run(10 * time.Second)
 				}
-			}
-			first := m.nodes[0]
-			if got, want := replica.set.Len(), first.set.Len(); got != want {
-				m.t.Errorf("the replica is fresh with %d of %d records", got, want)
-			}
-			if m.run(10 * time.Second); !replica.dynamic().holdsVectorOf(replica.peers.get(first.cfg.Origin)) {
-				m.t.Error("the replica waits for a member that it does not track, so it could not merge two lists")
-			}
+				m.run(time.Minute)
+
+				m.isolated = mixedNode{}
+				m.awaitFresh(replica)
+				if got, want := replica.set.Len(), first.set.Len(); got != want {
+					m.t.Errorf("the replica is fresh with %d of %d records", got, want)
+				}
+				if m.run(10 * time.Second); !replica.dynamic().holdsVectorOf(replica.peers.get(first.cfg.Origin)) {
+					m.t.Error("the replica waits for a member that it does not track, so it could not merge two lists")
+				}
+			})
 		})
+	}
+}
+
+func TestFullTableTakesOnlyAMemberThatStoppedLater(t *testing.T) {
+	now := time.Second
+	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour}, now, 0)
+	var views []VectorEntry
+	for o := range Origin(maxForgotten) {
+		views = append(views, VectorEntry{Origin: 100 + o, At: pos(5, 1), Age: 3 * time.Hour})
+	}
+	const later, together, earlier = 200, 201, 202
+	views = append(views,
+		VectorEntry{Origin: earlier, At: pos(5, 1), Age: 4 * time.Hour},
+		VectorEntry{Origin: together, At: pos(5, 1), Age: 3*time.Hour - HeartbeatEvery},
+		VectorEntry{Origin: later, At: pos(5, 1), Age: 2 * time.Hour})
+	c.Step(now, Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Views: views}})
+	for _, o := range []Origin{later, together, earlier} {
+		if isTracked := c.peers.get(o) != nil; isTracked != (o == later) {
+			t.Errorf("member %d is tracked: %v", o, isTracked)
+		}
 	}
 }

@@ -50,12 +50,13 @@ type memoryMembership struct {
 	bound    stalenessBound // The latest known result of the method staleness.
 	handedOn uint64         // A peer has acknowledged this node's records up to this sequence number.
 
-	// minorityAt is when this node was last in a minority. It is 0 once this node has caught up with the majority.
-	minorityAt time.Duration
+	// absentAt is when this node was last frozen or in a minority. It is 0 once this node has caught up with the
+	// majority. runningAt is the time of the last finished Tick.
+	absentAt, runningAt time.Duration
 }
 
 func newMemoryMembership(c *Core) *memoryMembership {
-	m := &memoryMembership{dynamicMembership: newDynamicMembership(c)}
+	m := &memoryMembership{dynamicMembership: newDynamicMembership(c), runningAt: c.started}
 	m.count = count.New(c.cfg.Origin, c.started, c.cfg.Memory.EmptyUntil)
 	m.recount(c.started)
 	c.snapshot.isWanted = m.hasEarlierList

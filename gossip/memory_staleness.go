@@ -56,34 +56,26 @@ func (m *memoryMembership) boundOf(now time.Duration, p *peer) stalenessBound {
 	return bound
 }
 
-// trackRejoin updates m.minorityAt. No peer's bound covers the logouts of replicas that stopped behind a partition. A
-// node that leaves a minority therefore stays stale until the heartbeats have had time to report those replicas, and
-// until it holds their records.
+// frozenAfter is the time without a Tick after which this node assumes that its process was frozen.
+const frozenAfter = 3 * time.Second
+
+// wasFrozen reports whether this node has just woken up. A node without a transport cannot have missed anything.
+func (m *memoryMembership) wasFrozen(now time.Duration) bool {
+	return now-m.runningAt > frozenAfter && !m.core.readiness.isFirstNode()
+}
+
+// trackRejoin updates m.absentAt. No peer's bound covers the logouts of replicas that came and went while this node was
+// frozen or in a minority. Afterwards this node therefore stays stale until the heartbeats have had time to report
+// those replicas, and until it holds their records.
 func (m *memoryMembership) trackRejoin(now time.Duration) {
 	isLacking := func(p *peer) bool { return !p.alive(now) && m.lacksRecordsOf(now, p) }
 	switch {
-	case m.decisions.Minority:
-		m.minorityAt = now
-	case m.minorityAt != 0 && now-m.minorityAt >= aliveWithin && !slices.ContainsFunc(m.peers.all(), isLacking):
-		m.minorityAt = 0
+	case m.decisions.Minority, m.wasFrozen(now), m.absentAt != 0 && !m.decisions.Majority:
+		m.absentAt = now
+	case m.absentAt != 0 && now-m.absentAt >= aliveWithin && !slices.ContainsFunc(m.peers.all(), isLacking):
+		m.absentAt = 0
 	}
-}
-
-// mayHaveMissed reports whether this node, on its return from a minority, must track the stopped member that v
-// describes. It tracks the maxForgotten members that stopped last, as pruneUnreachable does. The snapshot that supplies
-// their records has those of the other stopped members too.
-func (m *memoryMembership) mayHaveMissed(now time.Duration, v VectorEntry) bool {
-	if m.minorityAt == 0 {
-		return false
-	}
-	stoppedLater := 0
-	for _, p := range m.peers.all() {
-		// Without the margin, two members that stopped together could replace each other in the table forever.
-		if !m.peers.isListed(now, p) && p.liveness.silence(now) < v.Age+aliveWithin {
-			stoppedLater++
-		}
-	}
-	return stoppedLater < maxForgotten
+	m.runningAt = now
 }
 
 func (m *memoryMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
@@ -101,7 +93,7 @@ func (m *memoryMembership) staleness(now time.Duration) (asOf time.Duration, kno
 			asOf = min(asOf, p.liveness.lastSeen())
 		}
 	}
-	if m.minorityAt != 0 && m.bound.proven {
+	if (m.absentAt != 0 || m.wasFrozen(now)) && m.bound.proven {
 		asOf = min(asOf, m.bound.asOf)
 	}
 	if known && m.start != 0 {

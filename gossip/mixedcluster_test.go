@@ -20,6 +20,7 @@ type mixedCluster struct {
 	nodes   []mixedNode
 
 	isolated mixedNode // The network loses the messages to and from this node, and no others.
+	isFrozen bool      // The isolated node does not run.
 	scans    int       // scans counts the pages of snapshots.
 }
 
@@ -70,6 +71,9 @@ func (m *mixedCluster) run(d time.Duration) {
 	for end := m.now + d; m.now < end; {
 		m.now += 50 * time.Millisecond
 		for _, n := range m.nodes {
+			if n == m.isolated && m.isFrozen {
+				continue
+			}
 			if d := n.Decisions(); d != nil && d.WantsSurvey && m.now%SurveyEvery == 0 {
 				n.ObserveSurvey(m.now, m.survey(n))
 			}
@@ -122,6 +126,17 @@ func (m *mixedCluster) awaitList(n mixedNode) {
 			m.t.Fatalf("node %d does not catch up", m.started)
 		}
 	}
+}
+
+// awaitFresh runs the cluster until the staleness bound of n has passed the time of the call.
+func (m *mixedCluster) awaitFresh(n mixedNode) {
+	m.t.Helper()
+	for began := m.now; m.now < began+10*time.Second; m.run(50 * time.Millisecond) {
+		if asOf, known := n.Staleness(m.now); known && asOf >= began {
+			return
+		}
+	}
+	m.t.Fatal("the node stays stale")
 }
 
 // comeAndGo starts a node, and stops it once it has the list.

@@ -3,6 +3,7 @@ package gossip
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -131,11 +132,11 @@ func (t *peerTable) isListed(now time.Duration, p *peer) bool {
 }
 
 // isUnlistedFull reports whether the table has reached its limit on unlisted peers. These are peers that this node
-// still tracks although they are not on the member list (see isListed).
-func (t *peerTable) isUnlistedFull(now time.Duration) bool {
+// still tracks although they are not on the member list (see isListed). Only peers seen after since count.
+func (t *peerTable) isUnlistedFull(now, since time.Duration) bool {
 	unlisted := 0
 	for _, p := range t.sorted {
-		if !t.isListed(now, p) {
+		if !t.isListed(now, p) && p.liveness.lastSeen() > since {
 			unlisted++
 		}
 	}
@@ -170,7 +171,7 @@ func (t *peerTable) add(now time.Duration, o Origin, hasLeft bool) *peer {
 // addUnlisted creates a peer that is tracked but does not appear on the member list. It returns nil if there is no
 // capacity.
 func (t *peerTable) addUnlisted(now time.Duration, o Origin) *peer {
-	if t.isUnlistedFull(now) {
+	if t.isUnlistedFull(now, math.MinInt64) {
 		return nil
 	}
 	p := t.add(now, o, false)
@@ -263,6 +264,19 @@ func (t *peerTable) bury(o Origin, kept tombstone) {
 	if kept.left {
 		i, _ := t.findDeparted(o)
 		t.departed = slices.Insert(t.departed, i, departed{origin: o, tombstone: kept, shown: true})
+	}
+}
+
+// buryDeparted adds a tombstone for each unknown member that has left, according to the version vector of a downloaded
+// snapshot. A later report of such a member then causes no further snapshot. Only a node in memory may call it, because
+// a node with storage must commit a watermark before it keeps a tombstone.
+func (t *peerTable) buryDeparted(now time.Duration, vector map[Origin]VectorEntry) {
+	for _, o := range slices.Sorted(maps.Keys(vector)) {
+		v, kept := vector[o], t.tombstones[o]
+		isKnown := o == t.cfg.Origin || t.byOrigin[o] != nil || kept.left || v.At.Before(kept.at)
+		if v.Left && v.Based && !isKnown && len(t.tombstones) < maxTombstones {
+			t.bury(o, tombstone{at: v.At, seenAt: now - v.Age, left: true})
+		}
 	}
 }
 

@@ -19,8 +19,9 @@ const (
 	// hangUpWait is how long net/http may take to notice that a connection was closed before its request was read.
 	hangUpWait = 100 * time.Millisecond
 
-	// catchUpWait is how long AwaitCatchUp waits, and catchUpPoll how often it looks.
-	catchUpWait = time.Second
+	// catchUpWait is how long AwaitCatchUp waits, and catchUpPoll how often it looks. A replica in memory needs
+	// more than a second after a long pause.
+	catchUpWait = 2 * time.Second
 	catchUpPoll = 20 * time.Millisecond
 )
 
