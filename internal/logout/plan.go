@@ -6,27 +6,30 @@ import (
 	"rescind/token"
 )
 
-// plan decides what a user's logout ends, and stores nothing. Each token of the request adds the steps of the first row
-// that fits it:
+// plan decides what a user's logout ends, and stores nothing. A token is genuine if a trusted issuer has signed it for
+// this audience. These are the usual cases, of which the first that fits a token applies:
 //
 //	the token                    a logout ends       "log out everywhere" ends
 //	is not genuine               nothing (401)       nothing (401)
 //	has logged out everywhere    its session         the same tokens as the first time
-//	has expired                  its session         nothing (401)
+//	has expired                  its session         nothing (401), unless the issuer refreshes expired tokens
 //	has logged out               its session         its session, and the user's tokens that are no newer than it
 //	is valid                     its session         all tokens that the user has now
 //
-// An expired token ends its session because the session can still be refreshed. A token that has logged out stores its
-// records again, because the first logout may be unconfirmed. Such a token may be stolen, so it never ends a later
-// login. Within its issuer's RefreshWindow, an expired token counts as valid. One token's 401 is the answer only if no
-// other token has succeeded.
+// An expired token ends its session because the session can still be refreshed. It may do so for one maximum token
+// lifetime. A token that has logged out stores its records again, because the first logout may be unconfirmed. Such a
+// token may be stolen, so it never ends a later login. A token that cannot be ended now but may pass later, such as one
+// that would outlive its record, gets 400 or 503.
 //
-// A token without a session ends itself instead. Issuers repeat jti values, so that step has several records, which
-// together spare other users' tokens with the same jti. A refresh token in the body ends too, unless it belongs to
-// another user.
+// A token without a session ends itself instead. Some issuers reuse a jti, so the records name the token's content and
+// its user as well, and spare other users' tokens.
 //
-// The record of a token lasts until the token expires. The record of a session or a user lasts for the maximum token
-// lifetime.
+// A request with several tokens gets 401 if every token is refused, or if one is too large. A successful logout also
+// ends the refresh token in the body. If that token is invalid or belongs to another user, the answer is 400, and the
+// other tokens still end.
+//
+// The record of a token lasts for as long as the token could be used or refreshed. The record of a session or a user
+// lasts for the maximum token lifetime.
 //
 // The verifier applies these rules, because they depend on the issuer's settings, and because applications with their
 // own logout route call the same method.
