@@ -99,7 +99,14 @@ func (s *storeMembership) start() rescind.Millis { return max(s.queued, s.store.
 // hasMissed reports whether a list in memory was already running when this node started without it, and refuses tokens
 // that this node accepts. A list that began later has missed this node instead, and copies this node's start time.
 func (s *storeMembership) hasMissed(l lists) bool {
-	return l.latestInMemory > Always && l.latestInMemory <= s.coldStartAt && l.latestInMemory > s.start()
+	wasRunning := s.hasJustStartedCold() || l.latestInMemory <= s.coldStartAt
+	return wasRunning && l.latestInMemory > max(s.start(), Always)
+}
+
+// hasJustStartedCold reports whether this node is ready without a takeover, and the method advance has not yet set
+// coldStartAt. The node may send a heartbeat in that moment, and a replica can copy [Always] from one heartbeat.
+func (s *storeMembership) hasJustStartedCold() bool {
+	return s.coldStartAt == 0 && s.queued == 0 && !s.isStarting()
 }
 
 func (s *storeMembership) describe(b *Heartbeat) {
@@ -125,7 +132,7 @@ func (s *storeMembership) advance(now time.Duration) {
 		return
 	}
 	s.needsSnapshot = false
-	if s.coldStartAt == 0 && s.queued == 0 {
+	if s.hasJustStartedCold() {
 		s.coldStartAt = s.core.wall.at(now)
 	}
 	if s.hasMissed(l) && !l.mayChange {

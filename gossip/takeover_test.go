@@ -121,6 +121,39 @@ func TestStoreWaitsForALogoutThatOnlyOneOfTwoHoldersHas(t *testing.T) {
 	m.awaitList(store)
 }
 
+// A store may answer a replica's heartbeat in the moment after it has become ready, before its next Tick.
+func TestStoreThatHasJustMissedAListOffersItNoEarlierStartTime(t *testing.T) {
+	m := &mixedCluster{t: t}
+	replica := m.start(true)
+	m.awaitList(replica)
+	m.run(time.Minute)
+	want := replica.ListStart()
+
+	m.isolated = replica
+	store := m.start(false)
+	m.run(time.Second)
+	store.MarkFirstNode()
+	m.isolated = mixedNode{}
+	replica.heartbeats.send(m.now, 0)
+	m.work(replica)
+	m.work(store)
+
+	// The network loses the heartbeats that could correct the store's answer.
+	m.loses = func(to mixedNode, message Message) bool {
+		_, isHeartbeat := message.Body.(*Heartbeat)
+		return to == replica && isHeartbeat
+	}
+	m.run(time.Second)
+	m.loses = nil
+	m.run(10 * time.Second)
+	if got := replica.ListStart(); got != want {
+		t.Errorf("the replica's start time has moved from %d to %d", want, got)
+	}
+	if got := store.cfg.Store.StoredStart(); got != want {
+		t.Errorf("the store's start time is %d, want %d", got, want)
+	}
+}
+
 func carriesRecords(m Message) bool {
 	switch m.Body.(type) {
 	case *Batch, *RangeReply, *StateReply, *Supply:
