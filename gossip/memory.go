@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"slices"
 	"time"
 
 	"rescind"
@@ -145,7 +146,7 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 		// A stopped holder can count as alive for seconds, through slow or relayed heartbeats. Its version vector is old
 		// by then, so only a recent echo shows that the copy is current.
 		isRecent := now-p.bound.asOf < aliveWithin+HeartbeatEvery*time.Duration(c.heartbeats.pace.rotation())
-		if mayFinish && isRecent && m.holdsVectorOf(p) {
+		if mayFinish && isRecent && m.holdsVectorOf(p) && !m.mayWithdrawStart(now, p) {
 			m.start, m.copied = m.copied, 0
 			m.recount(now)
 			c.heartbeats.sendBy(now)
@@ -155,6 +156,16 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 	if !hasHolder {
 		m.copied = 0
 	}
+}
+
+// mayWithdrawStart reports whether p is a store that has not met a running replica with a later start time. When they
+// meet, p may find that it has missed that replica's list; see storeMembership.hasMissed. They may never meet, so this
+// node waits only for the duration knownByOthers after its start.
+func (m *memoryMembership) mayWithdrawStart(now time.Duration, p *peer) bool {
+	isUnmet := func(q *peer) bool {
+		return q.alive(now) && q.isInMemory() && q.listStart() > m.copied && !p.current.vector.entry(q.origin).Counts
+	}
+	return p.hasStore() && now-m.core.started < knownByOthers && slices.ContainsFunc(m.peers.all(), isUnmet)
 }
 
 // startList starts a new list at the next whole second, because iat is rounded down to a second. A start time at the

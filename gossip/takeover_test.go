@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"rescind"
 )
 
 // A member with a store remembers stopped members for an hour, and a replica in memory only for 30 s.
@@ -151,6 +153,33 @@ func TestStoreThatHasJustMissedAListOffersItNoEarlierStartTime(t *testing.T) {
 	}
 	if got := store.cfg.Store.StoredStart(); got != want {
 		t.Errorf("the store's start time is %d, want %d", got, want)
+	}
+}
+
+// A joining replica may reach both sides before they reach each other.
+func TestJoiningReplicaTakesNoEarlierStartTimeFromAStoreThatMissedTheList(t *testing.T) {
+	m := &mixedCluster{t: t}
+	replica := m.start(true)
+	m.awaitList(replica)
+	m.run(time.Minute)
+	want := replica.ListStart()
+
+	m.isolated = replica
+	store := m.start(false)
+	store.MarkFirstNode()
+	m.run(time.Second)
+	m.isolated = mixedNode{}
+	m.loses = func(to mixedNode, message Message) bool {
+		return to == replica && message.From == store.cfg.Origin || to == store && message.From == replica.cfg.Origin
+	}
+	joining := m.start(true)
+	m.run(time.Second)
+	m.loses = nil
+	m.run(10 * time.Second)
+	for _, got := range []rescind.Millis{replica.ListStart(), joining.ListStart(), store.cfg.Store.StoredStart()} {
+		if got != want {
+			t.Errorf("a node has the start time %d, want %d", got, want)
+		}
 	}
 }
 
