@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind/gossip/internal/wire"
+	"rescind/internal/rules"
 )
 
 // TestVersionIsNegotiatedPerPeer follows member 2 through an upgrade and back. Member 3 is
@@ -45,13 +46,24 @@ func TestReplayedHeartbeatIsNotTheLastWord(t *testing.T) {
 	}
 }
 
+const (
+	datagram = 1200 - 42 // transport.MaxDatagram minus transport.Overhead
+	date     = 1_800_000_000_000
+	many     = 250_000_000 // each member's number of revocations and of heartbeats; two years of heartbeats
+)
+
+// A repeat that outgrows a datagram needs a TCP connection, which takes longer than the repeat may.
+func TestRepeatOfUrgentRecordsFitsADatagram(t *testing.T) {
+	m := Message{From: 1, Epoch: date, Clock: date, Body: &Batch{
+		First: many, Head: many, Records: freshRecords(0, rules.MaxResent), Codes: make([]uint64, rules.MaxResentMembers),
+	}}
+	if size := len(m.Append(nil)); size > datagram {
+		t.Errorf("it has %d bytes, and %d fit", size, datagram)
+	}
+}
+
 // A heartbeat that outgrows a datagram costs a TCP connection to each member, four times a second.
 func TestHeartbeatOfAnOldClusterFitsADatagram(t *testing.T) {
-	const (
-		datagram = 1200 - 42 // transport.MaxDatagram minus transport.Overhead
-		date     = 1_800_000_000_000
-		many     = 250_000_000 // each member's number of revocations and of heartbeats; two years of heartbeats
-	)
 	at := pos(date, many)
 	view := VectorEntry{Origin: 1, At: at, Past: at, Echo: many, Age: 30 * time.Minute}
 	m := Message{From: 1, Epoch: date, Clock: date, Body: &Heartbeat{
