@@ -1,0 +1,84 @@
+package guard_test
+
+import (
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/pem"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/guard"
+	"rescind/rescindtest"
+	"rescind/token"
+)
+
+// These tests follow docs/migrate.md for applications whose existing refresh tokens have no mark.
+
+func TestSharedSecretBecomesTheRefreshSecret(t *testing.T) {
+	shared := slices.Concat([]byte("old "), secret)
+	withNode(t, guard.Config{RefreshSecret: shared}, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
+		old := mintWith(jwt.SigningMethodHS256, shared, claims{"sub": "ada", "role": "admin", "exp": in(lifetime)})
+		want(t, call(me(g), "/", old), http.StatusUnauthorized, "")
+
+		var decoded struct {
+			Role string `json:"role"`
+			jwt.RegisteredClaims
+		}
+		wantErr(t, must(g.CheckRefresh(t.Context(), old)).Decode(&decoded), nil)
+		if decoded.Role != "admin" || decoded.Subject != "ada" {
+			t.Errorf("the claims are %+v", decoded)
+		}
+
+		renewed := mint(claims{"sub": decoded.Subject, "sid": "new"})
+		want(t, call(me(g), "/", renewed), http.StatusOK, "ada")
+		want(t, withRefreshToken(g.Logout, renewed, old), http.StatusOK, "")
+		wantRefresh(t, g, old, token.ErrRevoked)
+	})
+}
+
+func TestRefreshKeyPairIsReplaced(t *testing.T) {
+	captureLog(t)
+	newKey := func(seed byte) ed25519.PrivateKey {
+		return ed25519.NewKeyFromSeed(slices.Repeat([]byte{seed}, ed25519.SeedSize))
+	}
+	accessKey, oldRefreshKey, refreshKey := newKey(1), newKey(2), newKey(3)
+	var trusted []byte
+	for _, key := range []ed25519.PrivateKey{accessKey, refreshKey} {
+		public := &pem.Block{Type: "PUBLIC KEY", Bytes: must(x509.MarshalPKIXPublicKey(key.Public()))}
+		trusted = append(trusted, pem.EncodeToMemory(public)...)
+	}
+	file := filepath.Join(t.TempDir(), "public.pem")
+	wantErr(t, os.WriteFile(file, trusted, 0o600), nil)
+	issuer := token.TrustedIssuer{Issuer: "app", AllowNoIss: true, JWKSFile: file, Algorithms: []string{"EdDSA"}}
+	g := must(guard.New(t.Context(), rescindtest.NewNode(time.Now), guard.Config{Issuer: issuer, Lifetime: lifetime}))
+	defer g.Close()
+
+	old := mintWith(jwt.SigningMethodEdDSA, oldRefreshKey, claims{"sub": "ada"})
+	marked := mintWith(jwt.SigningMethodEdDSA, refreshKey, claims{"sub": "ada", "token_type": "refresh"})
+	want(t, call(me(g), "/", mintWith(jwt.SigningMethodEdDSA, accessKey, claims{"sub": "ada"})), http.StatusOK, "ada")
+	want(t, call(me(g), "/", old), http.StatusUnauthorized, "")
+	want(t, call(me(g), "/", marked), http.StatusUnauthorized, "")
+	wantRefresh(t, g, marked, nil)
+}
+
+func TestLogoutHandlersAcceptAnyMethod(t *testing.T) {
+	withNode(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
+		for _, method := range []string{http.MethodGet, http.MethodDelete} {
+			for name, handler := range map[string]http.HandlerFunc{"one": g.Logout, "all": g.LogoutEverywhere} {
+				raw := mint(claims{"sub": method + name, "sid": method + name})
+				r, w := httptest.NewRequest(method, "/", nil), httptest.NewRecorder()
+				r.Header.Set("Authorization", "Bearer "+raw)
+				handler(w, r)
+				want(t, w, http.StatusOK, "")
+				want(t, call(me(g), "/", raw), http.StatusUnauthorized, "")
+			}
+		}
+	})
+}
