@@ -1,6 +1,7 @@
 package guard_test
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/pem"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,7 +21,7 @@ import (
 	"rescind/token"
 )
 
-// These tests follow docs/migrate.md for applications whose existing refresh tokens have no mark.
+// These tests follow the advice of docs/migrate.md.
 
 func TestSharedSecretBecomesTheRefreshSecret(t *testing.T) {
 	shared := slices.Concat([]byte("old "), secret)
@@ -80,5 +82,31 @@ func TestLogoutHandlersAcceptAnyMethod(t *testing.T) {
 				want(t, call(me(g), "/", raw), http.StatusUnauthorized, "")
 			}
 		}
+	})
+}
+
+func TestCheckRefreshBeforeRotateIsReported(t *testing.T) {
+	const warning = "call only Rotate"
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+		checked, rotated := refresh(claims{"sub": "ada", "sid": "a"}), refresh(claims{"sub": "ada", "sid": "b"})
+		wantRefresh(t, g, checked, nil)
+		wantErr(t, errOf(g.Rotate(t.Context(), rotated)), nil)
+		if strings.Contains(log.String(), warning) {
+			t.Fatalf("the calls got different tokens, but the log has: %s", log)
+		}
+		wantErr(t, errOf(g.Rotate(t.Context(), checked)), nil)
+		if !strings.Contains(log.String(), warning) {
+			t.Errorf("the log lacks %q: %s", warning, log)
+		}
+	})
+}
+
+func TestExistingRefreshTokenWithoutAUserEndsThroughCheckClaims(t *testing.T) {
+	withGuard(t, guard.Config{UserClaim: "id"}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		now, old := time.Now(), refresh(claims{"exp": in(time.Hour)})
+		withUser := guard.Claims{Raw: old, User: "3", IssuedAt: now, ExpiresAt: now.Add(time.Hour)}
+		wantErr(t, g.CheckClaims(t.Context(), withUser), nil)
+		want(t, call(g.LogoutEverywhere, "/", mint(claims{"id": 3, "sid": "a"})), http.StatusOK, "")
+		wantErr(t, g.CheckClaims(t.Context(), withUser), token.ErrRevoked)
 	})
 }

@@ -168,8 +168,10 @@ func (g *Guard) Check(ctx context.Context, raw string) (*token.Verified, error) 
 // CheckRefresh is Check for the application's refresh route. Call it before you renew a token, so that a session that
 // has ended cannot be renewed. A claim such as "token_type": "refresh" or Config.RefreshSecret must mark the token as
 // a refresh token. If the application renews the access token itself, set Config.Issuer.RefreshWindow, and CheckRefresh
-// accepts that token too. To accept each token only once, call Rotate instead.
+// accepts that token too. To accept each token only once, call Rotate instead. Do not call both: CheckRefresh refuses a
+// retired token without ending its session.
 func (g *Guard) CheckRefresh(ctx context.Context, raw string) (*token.Verified, error) {
+	g.mismatches.noteCheckRefresh(raw)
 	return g.check(ctx, raw, g.verifier.ForRefresh().Verify)
 }
 

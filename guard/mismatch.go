@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"hash/maphash"
 	"log/slog"
 	"strings"
 	"sync"
@@ -28,6 +29,8 @@ type mismatchLog struct {
 	subJudged    atomic.Bool            // noteSub has come to a result.
 
 	firstLogin atomic.Pointer[login] // of the first access token that has a session and a user
+
+	lastChecked atomic.Uint64 // a hash of the last token that was passed to CheckRefresh
 }
 
 type login struct{ session, user string }
@@ -90,6 +93,20 @@ func (m *mismatchLog) noteLogin(l login) {
 		m.warn("a token's session is zero, is its user, or is another user's too; a logout ends all tokens with that " +
 			"session, including later logins; give each login a random sid, or set guard.Config.Issuer.SessionClaim " +
 			"(Claims.Session with your own parser)")
+	}
+}
+
+var hashSeed = maphash.MakeSeed()
+
+func (m *mismatchLog) noteCheckRefresh(raw string) {
+	m.lastChecked.Store(maphash.String(hashSeed, raw))
+}
+
+// noteRotate warns if CheckRefresh has just seen the same token. Such a route never passes a retired token to Rotate.
+func (m *mismatchLog) noteRotate(raw string) {
+	if m.lastChecked.Load() == maphash.String(hashSeed, raw) {
+		m.warn("CheckRefresh and Rotate got the same token; call only Rotate, because CheckRefresh refuses a client's " +
+			"retry, and does not end the session of a stolen token")
 	}
 }
 

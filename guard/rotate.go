@@ -38,6 +38,7 @@ const (
 // A call that fails for any other reason than a refused token has retired nothing, so the client can retry at any time.
 // Once the token is retired at this replica, Rotate succeeds, even if the store or the other replicas are unreachable.
 func (g *Guard) Rotate(ctx context.Context, raw string) (*token.Verified, error) {
+	g.mismatches.noteRotate(raw)
 	var r plannedRotation
 	_, err := g.check(ctx, raw, func(raw string) (_ *token.Verified, err error) {
 		r, err = g.planRotation(raw)
