@@ -16,7 +16,8 @@ import (
 // ended, and then call LogoutSession. Pass a numeric sid in decimal.
 //
 // The sid stays refused for Config.Lifetime, so never give it to another login. If the guard has seen access tokens and
-// none had a session, LogoutSession stores its record but returns an error, because the record matches none of them.
+// none had a session, LogoutSession stores its record but returns a *rescind.InvalidError, because the record matches
+// none of them. Expect that error for a while after you add the claim. Repeating the call does not cure it.
 //
 // If ctx carries a token from Protect, the logout counts towards the quota of that token's user, as in Logout. The
 // other errors are those of LogoutToken.
@@ -38,8 +39,9 @@ func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 		return err
 	}
 	if seen := g.status(); seen.Seen && !seen.WithSession {
-		return &rescind.InvalidError{Field: "sid", Problem: fmt.Sprintf("matches no token: the access tokens seen so far "+
-			"have no claim %s; add it, or set guard.Config.Issuer.SessionClaim", cmp.Or(g.issuer.SessionClaim, "sid"))}
+		return &rescind.InvalidError{Field: "sid", Problem: fmt.Sprintf("is revoked, but may match no token: the access "+
+			"tokens seen so far have no claim %s; if new tokens lack it too, add it, or set guard.Config.Issuer.SessionClaim",
+			cmp.Or(g.issuer.SessionClaim, "sid"))}
 	}
 	return nil
 }
