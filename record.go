@@ -66,7 +66,8 @@ func (r Record) Join(s Record) Record {
 // at IssuedBefore is revoked, because it cannot be proven newer.
 func (r Record) Covers(issuedAt Millis) bool { return issuedAt <= r.IssuedBefore }
 
-// Withdraws reports whether r withdraws an issuer: see [Revocation.Withdraw].
+// Withdraws reports whether r withdraws an issuer: see [Revocation.Withdraw]. One record covers all the issuer's other
+// records, so nodes can drop them in any order. A list of records to delete would have to reach every disk and backup.
 func (r Record) Withdraws() bool {
 	return r.Digest.Scope() == ScopeIss && r.IssuedBefore == Ever
 }

@@ -146,7 +146,7 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 		// A stopped holder can count as alive for seconds, through slow or relayed heartbeats. Its version vector is old
 		// by then, so only a recent echo shows that the copy is current.
 		isRecent := now-p.bound.asOf < aliveWithin+HeartbeatEvery*time.Duration(c.heartbeats.pace.rotation())
-		if mayFinish && isRecent && m.holdsVectorOf(p) && !m.mayWithdrawStart(now, p) {
+		if mayFinish && isRecent && m.holdsVectorOf(p) && !m.mayRetractStart(now, p) {
 			m.start, m.copied = m.copied, 0
 			m.recount(now)
 			c.heartbeats.sendBy(now)
@@ -158,10 +158,10 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 	}
 }
 
-// mayWithdrawStart reports whether p is a store that has not met a running replica with a later start time. When they
+// mayRetractStart reports whether p is a store that has not met a running replica with a later start time. When they
 // meet, p may find that it has missed that replica's list; see storeMembership.hasMissed. They may never meet, so this
 // node waits only for the duration knownByOthers after its start.
-func (m *memoryMembership) mayWithdrawStart(now time.Duration, p *peer) bool {
+func (m *memoryMembership) mayRetractStart(now time.Duration, p *peer) bool {
 	isUnmet := func(q *peer) bool {
 		return q.alive(now) && q.isInMemory() && q.listStart() > m.copied && !p.current.vector.entry(q.origin).Counts
 	}
