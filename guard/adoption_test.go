@@ -3,8 +3,11 @@ package guard_test
 import (
 	"bytes"
 	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 	"encoding/pem"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -42,6 +45,18 @@ func TestSharedSecretBecomesTheRefreshSecret(t *testing.T) {
 		want(t, call(me(g), "/", renewed), http.StatusOK, "ada")
 		want(t, withRefreshToken(g.Logout, renewed, old), http.StatusOK, "")
 		wantRefresh(t, g, old, token.ErrRevoked)
+	})
+}
+
+func TestRepeatOfAnExistingRefreshTokenCannotOutliveItsSuccessorsLogout(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		old := mint(claims{"sub": "ada", "Type": "refresh"})
+		renew := func() string {
+			wantErr(t, errOf(g.Rotate(t.Context(), old)), nil)
+			return mint(claims{"sub": "ada", "sid": fmt.Sprintf("%x", sha256.Sum256([]byte(old))), "jti": rand.Text()})
+		}
+		want(t, call(g.Logout, "/", renew()), http.StatusOK, "")
+		want(t, call(me(g), "/", renew()), http.StatusUnauthorized, "revoked")
 	})
 }
 
