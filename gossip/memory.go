@@ -159,8 +159,8 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 }
 
 // mayRetractStart reports whether p is a store that has not met a running replica with a later start time. When they
-// meet, p may find that it has missed that replica's list; see storeMembership.hasMissed. They may never meet, so this
-// node waits only for the duration knownByOthers after its start.
+// meet, p may find that it has missed that replica's list; see storeMembership.hasMissed. The two may never meet, so
+// this node waits only until it has run for the duration knownByOthers.
 func (m *memoryMembership) mayRetractStart(now time.Duration, p *peer) bool {
 	isUnmet := func(q *peer) bool {
 		return q.alive(now) && q.isInMemory() && q.listStart() > m.copied && !p.current.vector.entry(q.origin).Counts

@@ -104,7 +104,7 @@ func (s *storeMembership) hasMissed(l lists) bool {
 }
 
 // hasJustStartedCold reports whether this node is ready without a takeover, and the method advance has not yet set
-// coldStartAt. The node may send a heartbeat in that moment, and a replica can copy [Always] from one heartbeat.
+// coldStartAt. A heartbeat in that moment must not offer [Always] to a replica that was already running.
 func (s *storeMembership) hasJustStartedCold() bool {
 	return s.coldStartAt == 0 && s.queued == 0 && !s.isStarting()
 }

@@ -52,7 +52,7 @@ const (
 	many     = 250_000_000 // each member's number of revocations and of heartbeats; two years of heartbeats
 )
 
-// A repeat that outgrows a datagram needs a TCP connection, which takes longer than the repeat may.
+// A repeat that outgrows a datagram needs a TCP connection, which is too slow.
 func TestRepeatOfUrgentRecordsFitsADatagram(t *testing.T) {
 	m := Message{From: 1, Epoch: date, Clock: date, Body: &Batch{
 		First: many, Head: many, Records: freshRecords(0, rules.MaxResent), Codes: make([]uint64, rules.MaxResentMembers),

@@ -102,7 +102,7 @@ func (m *mismatchLog) noteCheckRefresh(raw string) {
 	m.lastChecked.Store(maphash.String(hashSeed, raw))
 }
 
-// noteRotate warns if CheckRefresh has just seen the same token. Such a route never passes a retired token to Rotate.
+// noteRotate warns if CheckRefresh has just seen the same token. A route that calls both hides replays from Rotate.
 func (m *mismatchLog) noteRotate(raw string) {
 	if m.lastChecked.Load() == maphash.String(hashSeed, raw) {
 		m.warn("CheckRefresh and Rotate got the same token; call only Rotate, because CheckRefresh refuses a client's " +

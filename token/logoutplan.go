@@ -73,13 +73,14 @@ const (
 
 // PlanLogout decides what the holder of tokens may end. It accepts the same tokens as [Verifier.VerifyToEndSession] and
 // [Verifier.VerifyToEndSubject], and also an expired token without a session. It stores nothing, and is safe for
-// concurrent use. Carry out the plan like this:
+// concurrent use. For each [LogoutStep] of the plan:
 //
-//  1. For each step, call completed, before := v.Complete(step.Revocation).
+//  1. Call completed, before := v.Complete(step.Revocation).
 //  2. Revoke the entries of step.Before and of before, with rescind.AckLocal. Stop if the node refuses one.
 //  3. Revoke completed, with the acknowledgement level that you require.
-//  4. Answer with the plan's Err, if any. Put the receipt's Version into the header [VersionHeader]. If the client
-//     sends that header back, any node waits for the logout before it checks the token.
+//
+// Then answer with the plan's Err, if any. Put the receipt's Version into the header [VersionHeader]. If the client
+// sends that header back, any node waits for the logout before it checks the token.
 func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
 	p := logoutPlanner{verifier: v}
 	for _, raw := range req.Tokens {

@@ -37,7 +37,7 @@ const (
 	handshakeWithin = 10 * time.Second
 
 	// Setting the flow-control windows fixes their size. Otherwise grpc-go lets a fast client send up to 16 MiB of
-	// a message that nobody reads.
+	// a message that nobody reads. Fixed windows cost some latency.
 	streamWindow     = 64 << 10
 	connectionWindow = 256 << 10
 

@@ -196,6 +196,7 @@ func (l *Log) check(found jetstream.Stream) (*stream, error) {
 	if !fits {
 		return nil, fmt.Errorf("%w: its subjects are %.200q", ErrWrongStream, c.Subjects)
 	}
+	// A limit on the age or number of messages would drop live revocations.
 	for what, wrong := range map[string]bool{
 		"it must use file storage":           c.Storage != jetstream.FileStorage,
 		"it must use the discard policy new": c.Discard != jetstream.DiscardNew,
