@@ -68,6 +68,8 @@ func (p *peer) isOnlyStored() bool { return p.stored.loaded && !p.current.claims
 type lists struct {
 	earliest, latestInMemory, latestStored rescind.Millis
 
+	latestMissed rescind.Millis // The latest start time among the lists in memory that ran at this node's cold start.
+
 	fromMemory bool // A peer is in memory, or has taken over a list from memory.
 	mayChange  bool // A list in memory is provisional, or may yet get an earlier start time.
 }
@@ -86,6 +88,9 @@ func (s *storeMembership) lists(now time.Duration) (l lists) {
 			l.latestStored = max(l.latestStored, b.ListStart)
 		} else if b.ListStart != 0 {
 			l.latestInMemory = max(l.latestInMemory, b.ListStart)
+			if s.hasJustStartedCold() || b.ListStart <= s.coldStartAt {
+				l.latestMissed = max(l.latestMissed, b.ListStart)
+			}
 			l.mayChange = l.mayChange || b.Standing.Since == 0 || b.Standing.AwaitsOlderList
 		}
 	}
@@ -98,10 +103,7 @@ func (s *storeMembership) start() rescind.Millis { return max(s.queued, s.store.
 
 // hasMissed reports whether a list in memory was already running when this node started without it, and refuses tokens
 // that this node accepts. A list that began later has missed this node instead, and copies this node's start time.
-func (s *storeMembership) hasMissed(l lists) bool {
-	wasRunning := s.hasJustStartedCold() || l.latestInMemory <= s.coldStartAt
-	return wasRunning && l.latestInMemory > max(s.start(), Always)
-}
+func (s *storeMembership) hasMissed(l lists) bool { return l.latestMissed > max(s.start(), Always) }
 
 // hasJustStartedCold reports whether this node is ready without a takeover, and the method advance has not yet set
 // coldStartAt. A heartbeat in that moment must not offer [Always] to a replica that was already running.

@@ -183,6 +183,36 @@ func TestJoiningReplicaTakesNoEarlierStartTimeFromAStoreThatMissedTheList(t *tes
 	}
 }
 
+func TestLaterListDoesNotHideTheListThatAStoreHasMissed(t *testing.T) {
+	m := &mixedCluster{t: t}
+	early := m.start(true)
+	m.awaitList(early)
+	m.run(time.Minute)
+	want := early.ListStart()
+
+	m.loses = func(mixedNode, Message) bool { return true }
+	store := m.start(false)
+	store.MarkFirstNode()
+	m.run(3 * time.Second)
+	late := m.start(true)
+	m.awaitList(late)
+	m.run(15 * time.Second)
+
+	// The store hears the later list, and then meets the earlier one.
+	m.loses = func(to mixedNode, _ Message) bool { return to != store }
+	late.heartbeats.send(m.now, 0)
+	m.work(late)
+	m.loses = func(to mixedNode, message Message) bool { return to == late || message.From == late.cfg.Origin }
+	m.run(time.Second)
+	m.loses = nil
+	m.run(90 * time.Second)
+	for _, got := range []rescind.Millis{early.ListStart(), late.ListStart(), store.cfg.Store.StoredStart()} {
+		if got != want {
+			t.Errorf("a node has the start time %d, want %d", got, want)
+		}
+	}
+}
+
 func carriesRecords(m Message) bool {
 	switch m.Body.(type) {
 	case *Batch, *RangeReply, *StateReply, *Supply:
