@@ -106,6 +106,9 @@ func startNode(ctx context.Context, f *fixture.Fixture, environ []string) (*clus
 		return nil, err
 	}
 	f.DeferErr(started.Close)
+	node := started.(*cluster.Node)
+	// The benchmark shows this output if it gives up waiting.
+	defer measure.Every(time.Minute, func() { fmt.Fprintln(os.Stderr, "not ready:", node.Status().Reasons) })()
 	select {
 	case <-started.Ready():
 	case <-started.Failed():
@@ -113,7 +116,7 @@ func startNode(ctx context.Context, f *fixture.Fixture, environ []string) (*clus
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	return started.(*cluster.Node), nil
+	return node, nil
 }
 
 func openNode(ctx context.Context, f *fixture.Fixture, environ []string, ack rescind.Ack) (*embeddedNode, error) {
