@@ -126,6 +126,7 @@
 //	memory.go       memoryMembership  adds the list's start time, for nodes without storage
 //	count.go        count.Count       decides who else is running, for nodes without storage
 //	takeover.go     storeMembership   moves a list from memory into storage
+//	coldstart.go    peerTable         finds the lists that a store has missed
 //	otherstore.go   otherStore        keeps nodes apart that cannot share a list
 //	static.go       staticMembership  admits a configured list, and works with majorities; its parts are in static_*.go
 //

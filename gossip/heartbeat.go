@@ -85,7 +85,7 @@ func (h *heartbeater) tick(now time.Duration) {
 func (h *heartbeater) send(now time.Duration, receiver Origin) {
 	b := h.next(now)
 	h.core.membership.fillVector(now, receiver, b)
-	b.Answers = h.answers()
+	b.Answers = append(h.answers(), b.Answers...)
 	h.core.out.sendTo(receiver, b)
 }
 

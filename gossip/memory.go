@@ -1,11 +1,11 @@
 package gossip
 
 import (
-	"slices"
 	"time"
 
 	"rescind"
 	"rescind/gossip/internal/count"
+	"rescind/gossip/internal/wire"
 )
 
 // Memory configures a node that has no storage: its commits are discarded, and it has a new origin at every start.
@@ -33,7 +33,8 @@ const Always rescind.Millis = 1
 //     an earlier start time, so two lists that meet end up with the earlier start time.
 //   - It starts a new list, when the count of the running nodes allows that.
 //
-// A node counts as caught up if and only if it has a start time. The start time only ever moves back.
+// A node counts as caught up if and only if it has a start time. The start time only ever moves back,
+// unless it comes from a store that has missed a running list; see coldstart.go.
 type memoryMembership struct {
 	*dynamicMembership
 
@@ -43,6 +44,9 @@ type memoryMembership struct {
 
 	// start is the start time of this node's list. It is 0 while this node holds no list.
 	start rescind.Millis
+
+	// coldStart is the cold start of the store from which this node's list descends, or 0.
+	coldStart rescind.Millis
 
 	// copied is the start time of a list whose snapshot this node has downloaded, while this node still has to catch up
 	// with a holder of that list. It is 0 at all other times. If both are set, copied is before start.
@@ -83,12 +87,19 @@ func isEarlier(a, b rescind.Millis) bool { return a != 0 && (b == 0 || a < b) }
 
 // hasEarlierList reports whether this node should download p's snapshot in order to take p's start time.
 func (m *memoryMembership) hasEarlierList(p *peer) bool {
-	return p.hasEchoed() && isEarlier(p.listStart(), m.start) && isEarlier(p.listStart(), m.copied)
+	return p.hasEchoed() && isEarlier(p.listStart(), m.start) && isEarlier(p.listStart(), m.copied) &&
+		!m.hasMissedList(m.core.tickedAt, p)
+}
+
+// hasMissedList reports whether p's list has missed this node's list, or that of another live replica.
+func (m *memoryMembership) hasMissedList(now time.Duration, p *peer) bool {
+	return m.start != 0 && m.start <= p.coldStart() || m.peers.hasMissedList(now, p)
 }
 
 func (m *memoryMembership) describe(b *Heartbeat) {
 	m.dynamicMembership.describe(b)
 	b.InMemory, b.ListStart, b.Standing = true, m.start, m.count.Standing()
+	wire.SetColdStart(b, m.coldStart)
 }
 
 // observeHeartbeat schedules an anti-entropy round with a holder that is new or was unreachable. Such a holder may have
@@ -130,6 +141,16 @@ func (m *memoryMembership) advance(now time.Duration) {
 	if m.copied != 0 {
 		m.finishCopy(now)
 	}
+	// A later start time only refuses more tokens, so this node need not wait until anti-entropy brings the records.
+	if p := m.peers.missedHolder(now, m.start, m.coldStart); p != nil {
+		m.takeStart(now, p.listStart(), p)
+	}
+}
+
+func (m *memoryMembership) takeStart(now time.Duration, start rescind.Millis, holder *peer) {
+	m.start, m.coldStart, m.copied = start, holder.coldStart(), 0
+	m.recount(now)
+	m.core.heartbeats.sendBy(now)
 }
 
 // finishCopy takes the start time of the downloaded list once this node has caught up with a holder of that list. If
@@ -139,33 +160,21 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 	mayFinish := !c.wall.isOff(now) && !c.antiEntropy.isVerifying() && !c.awaitsPeer(now)
 	hasHolder := false
 	for _, p := range m.peers.all() {
-		if !p.alive(now) || p.listStart() == 0 || p.listStart() > m.copied {
+		if !p.alive(now) || p.listStart() == 0 || p.listStart() > m.copied || m.hasMissedList(now, p) {
 			continue
 		}
 		hasHolder = true
 		// A stopped holder can count as alive for seconds, through slow or relayed heartbeats. Its version vector is old
 		// by then, so only a recent echo shows that the copy is current.
 		isRecent := now-p.bound.asOf < aliveWithin+HeartbeatEvery*time.Duration(c.heartbeats.pace.rotation())
-		if mayFinish && isRecent && m.holdsVectorOf(p) && !m.mayRetractStart(now, p) {
-			m.start, m.copied = m.copied, 0
-			m.recount(now)
-			c.heartbeats.sendBy(now)
+		if mayFinish && isRecent && m.holdsVectorOf(p) {
+			m.takeStart(now, m.copied, p)
 			return
 		}
 	}
 	if !hasHolder {
 		m.copied = 0
 	}
-}
-
-// mayRetractStart reports whether p is a store that has not met a running replica with a later start time. When they
-// meet, p may find that it has missed that replica's list; see storeMembership.hasMissed. The two may never meet, so
-// this node waits only until it has run for the duration knownByOthers.
-func (m *memoryMembership) mayRetractStart(now time.Duration, p *peer) bool {
-	isUnmet := func(q *peer) bool {
-		return q.alive(now) && q.isInMemory() && q.listStart() > m.copied && !p.current.vector.entry(q.origin).Counts
-	}
-	return p.hasStore() && now-m.core.started < knownByOthers && slices.ContainsFunc(m.peers.all(), isUnmet)
 }
 
 // startList starts a new list at the next whole second, because iat is rounded down to a second. A start time at the

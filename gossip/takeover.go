@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 )
 
 // Store lets a node with storage share an open cluster with nodes that have Config.Memory.
@@ -47,7 +48,8 @@ type storeMembership struct {
 	// ordered, so the list's records are durable by then too.
 	queued, committing, durable rescind.Millis
 
-	// coldStartAt is when this node became ready without taking over a list, or 0.
+	// coldStartAt is when this node became ready without taking over a list. After a takeover it is the cold start of
+	// that list, which may be 0. Read it with the method coldStart.
 	coldStartAt rescind.Millis
 }
 
@@ -68,7 +70,7 @@ func (p *peer) isOnlyStored() bool { return p.stored.loaded && !p.current.claims
 type lists struct {
 	earliest, latestInMemory, latestStored rescind.Millis
 
-	latestMissed rescind.Millis // The latest start time among the lists in memory that ran at this node's cold start.
+	latestColdStart rescind.Millis // The latest cold start that a peer announces; see coldstart.go.
 
 	fromMemory bool // A peer is in memory, or has taken over a list from memory.
 	mayChange  bool // A list in memory is provisional, or may yet get an earlier start time.
@@ -81,16 +83,16 @@ func (s *storeMembership) lists(now time.Duration) (l lists) {
 		}
 		b := p.current.claims.latestHeartbeat()
 		l.fromMemory = l.fromMemory || b.InMemory || b.TookOver
-		if isEarlier(b.ListStart, l.earliest) {
+		l.latestColdStart = max(l.latestColdStart, p.coldStart())
+		// No replica takes the start time of a list that has missed another. A starting node must not copy that list
+		// either, so it waits as if the replicas could.
+		if isEarlier(b.ListStart, l.earliest) && (s.isStarting() || !s.peers.hasMissedList(now, p)) {
 			l.earliest = b.ListStart
 		}
 		if !b.InMemory {
 			l.latestStored = max(l.latestStored, b.ListStart)
 		} else if b.ListStart != 0 {
 			l.latestInMemory = max(l.latestInMemory, b.ListStart)
-			if s.hasJustStartedCold() || b.ListStart <= s.coldStartAt {
-				l.latestMissed = max(l.latestMissed, b.ListStart)
-			}
 			l.mayChange = l.mayChange || b.Standing.Since == 0 || b.Standing.AwaitsOlderList
 		}
 	}
@@ -103,20 +105,26 @@ func (s *storeMembership) start() rescind.Millis { return max(s.queued, s.store.
 
 // hasMissed reports whether a list in memory was already running when this node started without it, and refuses tokens
 // that this node accepts. A list that began later has missed this node instead, and copies this node's start time.
-func (s *storeMembership) hasMissed(l lists) bool { return l.latestMissed > max(s.start(), Always) }
+func (s *storeMembership) hasMissed(now time.Duration) bool {
+	return s.peers.missedHolder(now, max(s.start(), Always), s.coldStart(now)) != nil
+}
 
-// hasJustStartedCold reports whether this node is ready without a takeover, and the method advance has not yet set
-// coldStartAt. A heartbeat in that moment must not offer [Always] to a replica that was already running.
-func (s *storeMembership) hasJustStartedCold() bool {
-	return s.coldStartAt == 0 && s.queued == 0 && !s.isStarting()
+// coldStart returns coldStartAt, and sets it first if this node has just become ready without a takeover.
+func (s *storeMembership) coldStart(now time.Duration) rescind.Millis {
+	if s.coldStartAt == 0 && s.queued == 0 && !s.isStarting() {
+		s.coldStartAt = s.core.wall.at(now)
+	}
+	return s.coldStartAt
 }
 
 func (s *storeMembership) describe(b *Heartbeat) {
 	s.dynamicMembership.describe(b)
 	start := s.start()
 	b.JoinsMemory, b.TookOver = true, start != 0
-	if s.isSynced() && !s.hasMissed(s.lists(s.core.tickedAt)) {
+	// Replicas of earlier releases ignore the cold start, so this node withholds a start time that it knows to be wrong.
+	if now := s.core.tickedAt; s.isSynced() && !s.hasMissed(now) {
 		b.ListStart = max(start, Always)
+		wire.SetColdStart(b, s.coldStart(now))
 	}
 }
 
@@ -134,10 +142,7 @@ func (s *storeMembership) advance(now time.Duration) {
 		return
 	}
 	s.needsSnapshot = false
-	if s.hasJustStartedCold() {
-		s.coldStartAt = s.core.wall.at(now)
-	}
-	if s.hasMissed(l) && !l.mayChange {
+	if s.hasMissed(now) && !l.mayChange {
 		s.save(l.latestInMemory) // Anti-entropy, which the replicas start with every new holder, brings the records.
 	}
 }
@@ -160,6 +165,7 @@ func (s *storeMembership) takeOver(now time.Duration, l lists) {
 	case s.needsSnapshot || c.otherStore.holdsList(now):
 	case slices.ContainsFunc(s.peers.all(), isHeld) && s.dynamicMembership.isCaughtUp(now):
 		s.save(start)
+		s.coldStartAt = l.latestColdStart
 		c.commits.markComplete()
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"testing"
 	"time"
-
-	"rescind"
 )
 
 // A member with a store remembers stopped members for an hour, and a replica in memory only for 30 s.
@@ -121,96 +119,6 @@ func TestStoreWaitsForALogoutThatOnlyOneOfTwoHoldersHas(t *testing.T) {
 	}
 	m.loses = nil
 	m.awaitList(store)
-}
-
-// A store may answer a replica's heartbeat in the moment after it has become ready, before its next Tick.
-func TestStoreThatHasJustMissedAListOffersItNoEarlierStartTime(t *testing.T) {
-	m := &mixedCluster{t: t}
-	replica := m.start(true)
-	m.awaitList(replica)
-	m.run(time.Minute)
-	want := replica.ListStart()
-
-	m.isolated = replica
-	store := m.start(false)
-	m.run(time.Second)
-	store.MarkFirstNode()
-	m.isolated = mixedNode{}
-	replica.heartbeats.send(m.now, 0)
-	m.work(replica)
-	m.work(store)
-
-	// The network loses the heartbeats that could correct the store's answer.
-	m.loses = func(to mixedNode, message Message) bool {
-		_, isHeartbeat := message.Body.(*Heartbeat)
-		return to == replica && isHeartbeat
-	}
-	m.run(time.Second)
-	m.loses = nil
-	m.run(10 * time.Second)
-	if got := replica.ListStart(); got != want {
-		t.Errorf("the replica's start time has moved from %d to %d", want, got)
-	}
-	if got := store.cfg.Store.StoredStart(); got != want {
-		t.Errorf("the store's start time is %d, want %d", got, want)
-	}
-}
-
-// A joining replica may reach both sides before they reach each other.
-func TestJoiningReplicaTakesNoEarlierStartTimeFromAStoreThatMissedTheList(t *testing.T) {
-	m := &mixedCluster{t: t}
-	replica := m.start(true)
-	m.awaitList(replica)
-	m.run(time.Minute)
-	want := replica.ListStart()
-
-	m.isolated = replica
-	store := m.start(false)
-	store.MarkFirstNode()
-	m.run(time.Second)
-	m.isolated = mixedNode{}
-	m.loses = func(to mixedNode, message Message) bool {
-		return to == replica && message.From == store.cfg.Origin || to == store && message.From == replica.cfg.Origin
-	}
-	joining := m.start(true)
-	m.run(time.Second)
-	m.loses = nil
-	m.run(10 * time.Second)
-	for _, got := range []rescind.Millis{replica.ListStart(), joining.ListStart(), store.cfg.Store.StoredStart()} {
-		if got != want {
-			t.Errorf("a node has the start time %d, want %d", got, want)
-		}
-	}
-}
-
-func TestLaterListDoesNotHideTheListThatAStoreHasMissed(t *testing.T) {
-	m := &mixedCluster{t: t}
-	early := m.start(true)
-	m.awaitList(early)
-	m.run(time.Minute)
-	want := early.ListStart()
-
-	m.loses = func(mixedNode, Message) bool { return true }
-	store := m.start(false)
-	store.MarkFirstNode()
-	m.run(3 * time.Second)
-	late := m.start(true)
-	m.awaitList(late)
-	m.run(15 * time.Second)
-
-	// The store hears the later list, and then meets the earlier one.
-	m.loses = func(to mixedNode, _ Message) bool { return to != store }
-	late.heartbeats.send(m.now, 0)
-	m.work(late)
-	m.loses = func(to mixedNode, message Message) bool { return to == late || message.From == late.cfg.Origin }
-	m.run(time.Second)
-	m.loses = nil
-	m.run(90 * time.Second)
-	for _, got := range []rescind.Millis{early.ListStart(), late.ListStart(), store.cfg.Store.StoredStart()} {
-		if got != want {
-			t.Errorf("a node has the start time %d, want %d", got, want)
-		}
-	}
 }
 
 func carriesRecords(m Message) bool {

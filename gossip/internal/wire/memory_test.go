@@ -61,6 +61,35 @@ func TestThePaceOfAStoreSurvivesRelaying(t *testing.T) {
 	}
 }
 
+// The fullest heartbeat has every note, and as many other entries as are allowed.
+func TestAColdStartSurvivesRelaying(t *testing.T) {
+	for _, sent := range []*Heartbeat{
+		{InMemory: true, Standing: Standing{Counted: true}},
+		{JoinsMemory: true},
+	} {
+		sent.N, sent.Newest, sent.ListStart, sent.Patient = 1, Version, 1, true
+		sent.Tokens = TokenSettings{Lifetime: time.Hour}
+		sent.Answers = slices.Repeat([]Answer{{7, noteColdStart, 2}}, MaxDisputed)
+		SetColdStart(sent, 5000)
+		key := identity.New()
+		m := Message{From: Origin(key.Origin()), Epoch: 1, Body: sent}
+		m.Sign(key)
+		decoded, err := Decode(m.Append(nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := decoded.Body.(*Heartbeat); ColdStart(got) != 5000 || got.pace() != sent.pace() || got.Tokens != sent.Tokens {
+			t.Errorf("sent %+v, got %+v", sent, got)
+		}
+		if !bytes.Equal(decoded.Append(nil), m.Append(nil)) {
+			t.Error("the heartbeat changes when it is relayed")
+		}
+		if entries := len(packFeatures(sent).(*Heartbeat).Answers); entries >= MaxAnswers {
+			t.Errorf("%d entries leave no space for the protocol version", entries)
+		}
+	}
+}
+
 func TestConfirmersAreEncodedAndAuthenticated(t *testing.T) {
 	sent := &Batch{First: 3, Head: 3, Confirmers: []Origin{7, 9}}
 	encoded := Message{From: 1, Epoch: 1, Body: sent}.Append(nil)

@@ -12,10 +12,11 @@ import (
 const (
 	noteKindBits = 4
 
-	noteStanding = 1
-	noteStore    = 2
-	noteTokens   = 3
-	notePace     = 4
+	noteStanding  = 1
+	noteStore     = 2
+	noteTokens    = 3
+	notePace      = 4
+	noteColdStart = 5
 
 	// MaxDisputed is how many entries of Heartbeat.Answers are left for disputed epochs.
 	MaxDisputed = 2

@@ -23,6 +23,24 @@ func (b *Heartbeat) unpackStore() {
 	}
 }
 
+// SetColdStart announces when the sender's list last started cold; see package gossip. The value 0 adds nothing. The
+// note has no field of its own, and stays in b.Answers.
+func SetColdStart(b *Heartbeat, at rescind.Millis) {
+	if at != 0 {
+		b.addNote(noteColdStart, 0, uint64(at))
+	}
+}
+
+// ColdStart returns the time that SetColdStart has added to b, or 0.
+func ColdStart(b *Heartbeat) rescind.Millis {
+	for _, a := range b.Answers {
+		if a.Origin == 0 && a.Epoch == noteColdStart && a.N <= uint64(MaxClock) {
+			return rescind.Millis(a.N)
+		}
+	}
+	return 0
+}
+
 // packPace adds the note in which a sender with storage announces Patient and Slowdown.
 func (b *Heartbeat) packPace() {
 	if pace := b.pace(); pace != 0 && !b.InMemory {
