@@ -128,9 +128,9 @@ type peerAntiEntropy struct {
 	// peers for its rounds.
 	demotedUntil time.Duration
 
-	// repairedByThirdParty is set when this node has fetched some of this peer's records from a third node. It is
-	// cleared after an anti-entropy round with this peer, which checks what the third node sent.
-	repairedByThirdParty bool
+	// needsRound is set when the version vectors may hide a difference from this peer, for example because this node has
+	// fetched some of the peer's records from a third node. It is cleared after an anti-entropy round with this peer.
+	needsRound bool
 }
 
 // CompareStats counts the anti-entropy rounds that this node initiated, by outcome.
@@ -180,15 +180,17 @@ func (a *antiEntropy) snapshotInstalled(now time.Duration, source Origin) {
 }
 
 // compareSoon makes the next anti-entropy round due early, with p as the preferred partner.
-func (a *antiEntropy) compareSoon(p *peer) { a.lastSource = p.origin }
+func (a *antiEntropy) compareSoon(p *peer) {
+	if !p.antiEntropy.needsRound {
+		a.abandonPass(p)
+	}
+	p.antiEntropy.needsRound = true
+}
 
 // thirdPartyRepaired notes that this node received some of p's records from another peer, source. A later anti-entropy
 // round with p verifies those records.
 func (a *antiEntropy) thirdPartyRepaired(p *peer, source Origin) {
-	if !p.antiEntropy.repairedByThirdParty {
-		a.abandonPass(p)
-	}
-	p.antiEntropy.repairedByThirdParty = true
+	a.compareSoon(p)
 	a.lastSource = source
 }
 
@@ -258,14 +260,14 @@ func (a *antiEntropy) timeOut(now time.Duration) {
 }
 
 // isDue reports whether it is time for an anti-entropy round. Normally that is at nextAt. A round is due sooner if this
-// node has received records secondhand, in a snapshot or from a node other than their origin, and has not verified them
-// yet. The round is then due as soon as the previous round's deadline has passed.
+// node has received records secondhand and has not verified them yet, or if compareSoon was called. The round is then
+// due as soon as the previous round's deadline has passed.
 func (a *antiEntropy) isDue(now time.Duration) bool {
 	if now >= a.nextAt {
 		return true
 	}
 	canVerify := func(p *peer) bool {
-		return p.antiEntropy.repairedByThirdParty && p.isDirectlyReachable(now) && p.hasEchoed()
+		return p.antiEntropy.needsRound && p.isDirectlyReachable(now) && p.hasEchoed()
 	}
 	return now >= a.round.deadline && (a.lastSource != 0 || slices.ContainsFunc(a.peers.all(), canVerify))
 }
@@ -329,8 +331,8 @@ func (a *antiEntropy) prefers(now time.Duration, p, q *peer) bool {
 		return isDemoted(q)
 	case (p.origin == a.lastSource) != (q.origin == a.lastSource):
 		return q.origin == a.lastSource
-	case p.antiEntropy.repairedByThirdParty != q.antiEntropy.repairedByThirdParty:
-		return p.antiEntropy.repairedByThirdParty
+	case p.antiEntropy.needsRound != q.antiEntropy.needsRound:
+		return p.antiEntropy.needsRound
 	case a.continuesWith(p) != a.continuesWith(q):
 		return a.continuesWith(p)
 	default:
@@ -476,7 +478,7 @@ func (a *antiEntropy) endRound(now time.Duration, different, unfinished bool) (e
 		if !unfinished {
 			state.cursor = recordfmt.Bound{}
 		}
-		state.repairedByThirdParty = state.repairedByThirdParty && a.continuesWith(p)
+		state.needsRound = state.needsRound && a.continuesWith(p)
 		p.batchSize.answered(0)
 	}
 	if !different && a.round.resume == (recordfmt.Bound{}) {

@@ -70,3 +70,22 @@ func TestSuspectQueueDelaysDeduplicatesAndIsBounded(t *testing.T) {
 		t.Error("the queue held a difference twice")
 	}
 }
+
+// The version vectors omit a replica that came and went during a partition, so only anti-entropy finds its logout.
+func TestReplicaComparesFirstWithAHolderThatHasReturned(t *testing.T) {
+	m := &mixedCluster{t: t}
+	for range 5 {
+		m.awaitList(m.start(true))
+	}
+	returning := m.nodes[2]
+	m.isolated = returning
+	m.run(10 * time.Second)
+	returning.set.Merge(freshRecords(1, 1)[0])
+	m.isolated = mixedNode{}
+	m.run(time.Second)
+	for _, n := range m.nodes {
+		if got := n.antiEntropy.round.with; n != returning && got != returning.cfg.Origin {
+			t.Errorf("%s has not compared with the holder that has returned", n.cfg.Name)
+		}
+	}
+}
