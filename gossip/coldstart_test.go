@@ -8,12 +8,13 @@ import (
 	"rescind"
 )
 
-// startSettledList starts a replica, and runs until its list's start time is final.
+// startSettledList starts a replica, and runs until its list's start time is final. The list has one logout, which the
+// version vector omits because its origin has left long ago.
 func (m *mixedCluster) startSettledList() (replica mixedNode, start rescind.Millis) {
 	replica = m.start(true)
 	m.awaitList(replica)
-	m.logOut(replica)
-	m.run(time.Minute)
+	m.comeAndGo(true, true, true)
+	m.run(3 * time.Minute)
 	return replica, replica.ListStart()
 }
 
@@ -31,6 +32,11 @@ func (m *mixedCluster) cutOff(n mixedNode, isApart func(mixedNode) bool) {
 		isSender := func(from mixedNode) bool { return from.cfg.Origin == message.From && isApart(from) }
 		return message.From == n.cfg.Origin && isApart(to) || to == n && slices.ContainsFunc(m.nodes, isSender)
 	}
+}
+
+func (n mixedNode) holds(records []rescind.Record) bool {
+	_, ok := n.set.Lookup(records[0].Digest)
+	return ok
 }
 
 func anyNode(mixedNode) bool { return true }
@@ -89,7 +95,7 @@ func TestJoiningReplicaPrefersTheListThatAStoreHasMissed(t *testing.T) {
 	m.wantStart(want, replica, joining, store)
 }
 
-// The nodes that copy from such a store cannot know yet that a list is running.
+// Nodes that copy from a cold store cannot know yet that another list is running.
 func TestListThatAStoreHasMissedWinsOverCopiesOfTheStore(t *testing.T) {
 	for name, copyStore := range map[string]func(m *mixedCluster, store mixedNode){
 		"a replica joins the store":       func(m *mixedCluster, _ mixedNode) { m.awaitList(m.start(true)) },
@@ -105,13 +111,19 @@ func TestListThatAStoreHasMissedWinsOverCopiesOfTheStore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := &mixedCluster{t: t}
 			replica, want := m.startSettledList()
+			logout, _, _ := replica.set.Scan(rescind.Digest{}, 1)
 			m.cutOff(replica, anyNode)
 			copyStore(m, m.startCold())
 			m.run(20 * time.Second)
 
 			m.loses = nil
-			for end := m.now + 90*time.Second; m.now < end && !t.Failed(); m.run(50 * time.Millisecond) {
+			for end := m.now + 20*time.Second; m.now < end && !t.Failed(); m.run(50 * time.Millisecond) {
 				m.wantStart(want, replica)
+				for _, n := range m.nodes {
+					if n.ListStart() == want && !n.holds(logout) {
+						t.Errorf("%s offers the list without its logout", n.cfg.Name)
+					}
+				}
 			}
 			m.wantStart(want, m.nodes...)
 		})
@@ -125,11 +137,14 @@ func TestStoreTakesAMissedListAlthoughAnotherStoreNeverMeetsIt(t *testing.T) {
 	store := m.startCold()
 	apart := m.start(false)
 	m.awaitList(apart)
-	m.run(time.Second)
+	m.run(10 * time.Second)
 
 	m.cutOff(replica, func(n mixedNode) bool { return n == apart })
-	m.run(90 * time.Second)
+	m.run(12 * time.Second)
 	m.wantStart(want, replica, store)
+	if logout, _, _ := replica.set.Scan(rescind.Digest{}, 1); !store.holds(logout) {
+		t.Error("the store lacks the list's logout")
+	}
 }
 
 func TestLaterListDoesNotHideTheListThatAStoreHasMissed(t *testing.T) {

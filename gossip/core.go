@@ -21,10 +21,10 @@ const (
 	// aliveWithin is how long a peer counts as reachable after its last heartbeat, unless it has slowed down.
 	aliveWithin = 5 * HeartbeatEvery
 
-	// coldStart is how long a starting node waits to find a peer that has already caught up. If all nodes start
+	// syncedPeerWait is how long a starting node waits to find a peer that has already caught up. If all nodes start
 	// together, there is no such peer. After this wait, the node therefore also counts as caught up if it holds all
 	// records of the other starting nodes that it can reach.
-	coldStart = time.Second
+	syncedPeerWait = time.Second
 
 	// knownByOthers is how long a starting node waits for a member's own heartbeat, when it knows of that member only
 	// from other members' reports. It also limits the wait for a peer's records; see Core.awaitsPeer.

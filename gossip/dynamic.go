@@ -333,7 +333,7 @@ func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
 	// hold is not enough.
 	lacking := !c.commits.isComplete() && len(c.snapshot.needy()) > 0
 	holdsAll := all && heard > 0
-	return holdsAll && now-c.started >= coldStart && !lacking
+	return holdsAll && now-c.started >= syncedPeerWait && !lacking
 }
 
 // awaitsPeer reports whether this starting node still has to wait for the records of some peer. For each peer, this

@@ -33,8 +33,9 @@ const Always rescind.Millis = 1
 //     an earlier start time, so two lists that meet end up with the earlier start time.
 //   - It starts a new list, when the count of the running nodes allows that.
 //
-// A node counts as caught up if and only if it has a start time. The start time only ever moves back,
-// unless it comes from a store that has missed a running list; see coldstart.go.
+// A node counts as caught up if and only if it has a start time. The start time moves forward in only one case:
+// this node's list descends from a store that has missed a running list, and this node then copies the running list.
+// See coldstart.go.
 type memoryMembership struct {
 	*dynamicMembership
 
@@ -49,7 +50,7 @@ type memoryMembership struct {
 	coldStart rescind.Millis
 
 	// copied is the start time of a list whose snapshot this node has downloaded, while this node still has to catch up
-	// with a holder of that list. It is 0 at all other times. If both are set, copied is before start.
+	// with a holder of that list. It is 0 at all other times.
 	copied rescind.Millis
 
 	bound    stalenessBound // The latest known result of the method staleness.
@@ -64,7 +65,7 @@ func newMemoryMembership(c *Core) *memoryMembership {
 	m := &memoryMembership{dynamicMembership: newDynamicMembership(c), runningAt: c.started}
 	m.count = count.New(c.cfg.Origin, c.started, c.cfg.Memory.EmptyUntil)
 	m.recount(c.started)
-	c.snapshot.isWanted = m.hasEarlierList
+	c.snapshot.isWanted = m.hasWantedList
 	return m
 }
 
@@ -85,15 +86,19 @@ func (p *peer) listStart() rescind.Millis { return p.current.claims.latestHeartb
 // later than every start time.
 func isEarlier(a, b rescind.Millis) bool { return a != 0 && (b == 0 || a < b) }
 
-// hasEarlierList reports whether this node should download p's snapshot in order to take p's start time.
-func (m *memoryMembership) hasEarlierList(p *peer) bool {
-	return p.hasEchoed() && isEarlier(p.listStart(), m.start) && isEarlier(p.listStart(), m.copied) &&
-		!m.hasMissedList(m.core.tickedAt, p)
+// hasWantedList reports whether this node should download p's snapshot in order to take p's start time.
+func (m *memoryMembership) hasWantedList(p *peer) bool {
+	return p.hasEchoed() && m.wantsStart(p.listStart()) && !m.hasMissedList(m.core.tickedAt, p)
+}
+
+// wantsStart reports whether a list with the given start time should replace this node's list and its download.
+func (m *memoryMembership) wantsStart(start rescind.Millis) bool {
+	return (isEarlier(start, m.start) || misses(m.start, m.coldStart, start)) && isEarlier(start, m.copied)
 }
 
 // hasMissedList reports whether p's list has missed this node's list, or that of another live replica.
 func (m *memoryMembership) hasMissedList(now time.Duration, p *peer) bool {
-	return m.start != 0 && m.start <= p.coldStart() || m.peers.hasMissedList(now, p)
+	return misses(p.listStart(), p.coldStart(), m.start) || m.peers.hasMissedList(now, p)
 }
 
 func (m *memoryMembership) describe(b *Heartbeat) {
@@ -124,7 +129,7 @@ func (m *memoryMembership) observeAck(_ *peer, seq uint64, _ *MemberConfig) bool
 }
 
 func (m *memoryMembership) snapshotInstalled(listStart rescind.Millis) {
-	if isEarlier(listStart, m.start) && isEarlier(listStart, m.copied) {
+	if m.wantsStart(listStart) {
 		m.copied = listStart
 	}
 }
@@ -141,16 +146,6 @@ func (m *memoryMembership) advance(now time.Duration) {
 	if m.copied != 0 {
 		m.finishCopy(now)
 	}
-	// A later start time only refuses more tokens, so this node need not wait until anti-entropy brings the records.
-	if p := m.peers.missedHolder(now, m.start, m.coldStart); p != nil {
-		m.takeStart(now, p.listStart(), p)
-	}
-}
-
-func (m *memoryMembership) takeStart(now time.Duration, start rescind.Millis, holder *peer) {
-	m.start, m.coldStart, m.copied = start, holder.coldStart(), 0
-	m.recount(now)
-	m.core.heartbeats.sendBy(now)
 }
 
 // finishCopy takes the start time of the downloaded list once this node has caught up with a holder of that list. If
@@ -168,7 +163,9 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 		// by then, so only a recent echo shows that the copy is current.
 		isRecent := now-p.bound.asOf < aliveWithin+HeartbeatEvery*time.Duration(c.heartbeats.pace.rotation())
 		if mayFinish && isRecent && m.holdsVectorOf(p) {
-			m.takeStart(now, m.copied, p)
+			m.start, m.coldStart, m.copied = m.copied, p.coldStart(), 0
+			m.recount(now)
+			c.heartbeats.sendBy(now)
 			return
 		}
 	}

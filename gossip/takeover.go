@@ -48,8 +48,8 @@ type storeMembership struct {
 	// ordered, so the list's records are durable by then too.
 	queued, committing, durable rescind.Millis
 
-	// coldStartAt is when this node became ready without taking over a list. After a takeover it is the cold start of
-	// that list, which may be 0. Read it with the method coldStart.
+	// coldStartAt is when this node became ready without taking over a list. After a takeover, it is the latest cold
+	// start that a live peer announced, or 0. Read it with the method coldStart.
 	coldStartAt rescind.Millis
 }
 
@@ -84,8 +84,8 @@ func (s *storeMembership) lists(now time.Duration) (l lists) {
 		b := p.current.claims.latestHeartbeat()
 		l.fromMemory = l.fromMemory || b.InMemory || b.TookOver
 		l.latestColdStart = max(l.latestColdStart, p.coldStart())
-		// No replica takes the start time of a list that has missed another. A starting node must not copy that list
-		// either, so it waits as if the replicas could.
+		// Replicas ignore a list that has missed another, so that list cannot change their start time. A starting node
+		// still counts it, which keeps mayChange true until that list is corrected.
 		if isEarlier(b.ListStart, l.earliest) && (s.isStarting() || !s.peers.hasMissedList(now, p)) {
 			l.earliest = b.ListStart
 		}
@@ -103,10 +103,11 @@ func (s *storeMembership) lists(now time.Duration) (l lists) {
 // start returns the start time that this node enforces, or 0 if its storage has never met a list in memory.
 func (s *storeMembership) start() rescind.Millis { return max(s.queued, s.store.StoredStart()) }
 
-// hasMissed reports whether a list in memory was already running when this node started without it, and refuses tokens
-// that this node accepts. A list that began later has missed this node instead, and copies this node's start time.
-func (s *storeMembership) hasMissed(now time.Duration) bool {
-	return s.peers.missedHolder(now, max(s.start(), Always), s.coldStart(now)) != nil
+// missedHolder returns a replica whose list was already running when this node started without it, and refuses tokens
+// that this node accepts. It returns nil if there is no such replica. A list that began later has missed this node
+// instead, and copies this node's start time.
+func (s *storeMembership) missedHolder(now time.Duration) *peer {
+	return s.peers.missedHolder(now, max(s.start(), Always), s.coldStart(now))
 }
 
 // coldStart returns coldStartAt, and sets it first if this node has just become ready without a takeover.
@@ -122,7 +123,7 @@ func (s *storeMembership) describe(b *Heartbeat) {
 	start := s.start()
 	b.JoinsMemory, b.TookOver = true, start != 0
 	// Replicas of earlier releases ignore the cold start, so this node withholds a start time that it knows to be wrong.
-	if now := s.core.tickedAt; s.isSynced() && !s.hasMissed(now) {
+	if now := s.core.tickedAt; s.isSynced() && s.missedHolder(now) == nil {
 		b.ListStart = max(start, Always)
 		wire.SetColdStart(b, s.coldStart(now))
 	}
@@ -142,8 +143,9 @@ func (s *storeMembership) advance(now time.Duration) {
 		return
 	}
 	s.needsSnapshot = false
-	if s.hasMissed(now) && !l.mayChange {
-		s.save(l.latestInMemory) // Anti-entropy, which the replicas start with every new holder, brings the records.
+	if p := s.missedHolder(now); p != nil && !l.mayChange {
+		s.save(l.latestInMemory)
+		s.core.antiEntropy.compareSoon(p)
 	}
 }
 

@@ -23,8 +23,8 @@ func (b *Heartbeat) unpackStore() {
 	}
 }
 
-// SetColdStart announces when the sender's list last started cold; see package gossip. The value 0 adds nothing. The
-// note has no field of its own, and stays in b.Answers.
+// SetColdStart adds the cold start of the store from which the sender's list descends; see package gossip. The value 0
+// adds nothing. The note has no field of its own, and stays in b.Answers.
 func SetColdStart(b *Heartbeat, at rescind.Millis) {
 	if at != 0 {
 		b.addNote(noteColdStart, 0, uint64(at))
