@@ -257,6 +257,17 @@ func TestReceiptSaysThatOnlyTheTokenHasEnded(t *testing.T) {
 	})
 }
 
+// After an application has added sid, clients hold new access tokens and old refresh tokens.
+func TestReceiptDoesNotAskForAnAccessTokenThatWasSent(t *testing.T) {
+	withNode(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
+		wantRefresh(t, g, refresh(claims{"sub": "bob", "sid": "laptop"}), nil)
+		got := withRefreshToken(g.Logout, access(claims{"sub": "ada", "sid": "phone"}), refresh(claims{"sub": "ada"}))
+		if want(t, got, 200, `"refresh_token_ended":true`); strings.Contains(got.Body.String(), "warnings") {
+			t.Errorf("both tokens have ended: %s", got.Body)
+		}
+	})
+}
+
 func TestRefreshTokenAsClientsSendIt(t *testing.T) {
 	const form = "application/x-www-form-urlencoded"
 	withNode(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {

@@ -334,10 +334,11 @@ func (p *logoutPlanner) addWarnings() {
 			access = cmp.Or(access, warnRefreshLacksSession)
 		}
 	}
+	hasAccessToken := slices.ContainsFunc(p.holders, func(t *Verified) bool { return t.Type != TypeRefresh })
 	switch {
 	case access != "" && refresh == "" && !p.EndsRefreshToken:
 		p.Warnings = append(p.Warnings, access)
-	case refresh != "" && access == "":
+	case refresh != "" && !hasAccessToken:
 		p.Warnings = append(p.Warnings, refresh)
 	}
 }
