@@ -230,9 +230,9 @@ var (
 		"no member answered; this follower has applied the revocation and will forward it later, but loses it if the "+
 			"process exits first. It is safe to retry")
 	Unstored = passing("unavailable", "Write could not be stored", 5*time.Second,
-		"the write was not stored durably: the revocation store is unavailable or, on a follower, the parent is "+
-			"unreachable or rejects writes (follow.writes is refuse, or follow.writes-per-second is exceeded). A "+
-			"revocation may already be in effect on some nodes. Retry, or send the request to a member")
+		"the write was not stored durably, but may already be in effect on some nodes. Send the request again. The "+
+			"usual cause is an unavailable store. If this node is a follower, its parent is unreachable or rejects "+
+			"writes (follow.writes is refuse, or follow.writes-per-second is exceeded), so try a member")
 	NotConfirmed = passing("not-confirmed", "Revocation not confirmed", 5*time.Second,
 		"fewer nodes than required have stored the revocation, so it could still be lost; send the request again")
 	Timeout = passing("not-accepted-in-time", "Request timed out", time.Second,
