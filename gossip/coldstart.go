@@ -7,17 +7,19 @@ import (
 	"rescind/gossip/internal/wire"
 )
 
-// A store starts cold if it becomes ready without taking over a list from memory, whether it is new or restarts. The
-// store's start time then rests on the assumption that no list in memory was running. Heartbeats therefore carry the
-// time of the cold start, and a node that copies the store's list announces that time too.
+// A store starts cold if it becomes ready without meeting a holder of the list, whether it is new or restarts. The
+// store's start time then rests on the assumption that no list in memory was running. That moment is the cold start of
+// the store's list. Heartbeats carry it, and every store or replica that copies the list inherits it.
 //
 // A list in memory that had started by that time disproves the assumption: the store has missed that list. This is the
 // one case in which the later of two start times wins among replicas.
 
 func (p *peer) coldStart() rescind.Millis { return wire.ColdStart(p.current.claims.latestHeartbeat()) }
 
-// misses reports whether a list with the given start time and cold start has missed a list that started at other.
-func misses(start, coldStart, other rescind.Millis) bool { return start < other && other <= coldStart }
+// misses reports whether the list with start and coldStart has missed the list whose start time is otherStart.
+func misses(start, coldStart, otherStart rescind.Millis) bool {
+	return start < otherStart && otherStart <= coldStart
+}
 
 // missedHolder returns a live replica in memory whose list started after start and no later than coldStart, or nil.
 func (t *peerTable) missedHolder(now time.Duration, start, coldStart rescind.Millis) *peer {

@@ -184,3 +184,20 @@ func TestJoiningReplicaPrefersAStoreToALaterList(t *testing.T) {
 	m.run(10 * time.Second)
 	m.wantStart(Always, joining, late)
 }
+
+// Stores that replace each other have served throughout, so they have not missed a list that began meanwhile.
+func TestRollingRestartOfStoresDoesNotMakeALaterListMissed(t *testing.T) {
+	m := &mixedCluster{t: t}
+	first := m.startCold()
+	m.isolated = first
+	late, _ := m.startSettledList()
+	m.isolated = late
+	second := m.start(false)
+	m.awaitList(second)
+	m.stop(first, true)
+	replica := m.replace(second)
+
+	m.isolated = mixedNode{}
+	m.run(20 * time.Second)
+	m.wantStart(Always, replica, late)
+}

@@ -91,7 +91,7 @@ func (m *memoryMembership) hasWantedList(p *peer) bool {
 	return p.hasEchoed() && m.wantsStart(p.listStart()) && !m.hasMissedList(m.core.tickedAt, p)
 }
 
-// wantsStart reports whether a list with the given start time should replace this node's list and its download.
+// wantsStart reports whether a list with the given start time should replace both m.start and m.copied.
 func (m *memoryMembership) wantsStart(start rescind.Millis) bool {
 	return (isEarlier(start, m.start) || misses(m.start, m.coldStart, start)) && isEarlier(start, m.copied)
 }

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -48,8 +49,8 @@ type storeMembership struct {
 	// ordered, so the list's records are durable by then too.
 	queued, committing, durable rescind.Millis
 
-	// coldStartAt is when this node became ready without taking over a list. After a takeover, it is the latest cold
-	// start that a live peer announced, or 0. Read it with the method coldStart.
+	// coldStartAt is the cold start of this node's list; see coldstart.go. It is 0 while this node is starting, and if
+	// the list began in memory. Read it with the method coldStart.
 	coldStartAt rescind.Millis
 }
 
@@ -70,7 +71,7 @@ func (p *peer) isOnlyStored() bool { return p.stored.loaded && !p.current.claims
 type lists struct {
 	earliest, latestInMemory, latestStored rescind.Millis
 
-	latestColdStart rescind.Millis // The latest cold start that a peer announces; see coldstart.go.
+	latestColdStart rescind.Millis // The latest is the safest, because it lets the most lists count as missed.
 
 	fromMemory bool // A peer is in memory, or has taken over a list from memory.
 	mayChange  bool // A list in memory is provisional, or may yet get an earlier start time.
@@ -84,8 +85,8 @@ func (s *storeMembership) lists(now time.Duration) (l lists) {
 		b := p.current.claims.latestHeartbeat()
 		l.fromMemory = l.fromMemory || b.InMemory || b.TookOver
 		l.latestColdStart = max(l.latestColdStart, p.coldStart())
-		// Replicas ignore a list that has missed another, so that list cannot change their start time. A starting node
-		// still counts it, which keeps mayChange true until that list is corrected.
+		// Replicas never take the start time of a list that has missed another. A starting node still counts such a
+		// list, and therefore waits until it is corrected, instead of copying it.
 		if isEarlier(b.ListStart, l.earliest) && (s.isStarting() || !s.peers.hasMissedList(now, p)) {
 			l.earliest = b.ListStart
 		}
@@ -103,9 +104,8 @@ func (s *storeMembership) lists(now time.Duration) (l lists) {
 // start returns the start time that this node enforces, or 0 if its storage has never met a list in memory.
 func (s *storeMembership) start() rescind.Millis { return max(s.queued, s.store.StoredStart()) }
 
-// missedHolder returns a replica whose list was already running when this node started without it, and refuses tokens
-// that this node accepts. It returns nil if there is no such replica. A list that began later has missed this node
-// instead, and copies this node's start time.
+// missedHolder returns a live replica whose list this node has missed, or nil. Such a replica refuses tokens that this
+// node accepts. A list that began after the cold start has missed this node instead, and copies this node's start time.
 func (s *storeMembership) missedHolder(now time.Duration) *peer {
 	return s.peers.missedHolder(now, max(s.start(), Always), s.coldStart(now))
 }
@@ -113,7 +113,7 @@ func (s *storeMembership) missedHolder(now time.Duration) *peer {
 // coldStart returns coldStartAt, and sets it first if this node has just become ready without a takeover.
 func (s *storeMembership) coldStart(now time.Duration) rescind.Millis {
 	if s.coldStartAt == 0 && s.queued == 0 && !s.isStarting() {
-		s.coldStartAt = s.core.wall.at(now)
+		s.coldStartAt = cmp.Or(s.lists(now).latestColdStart, s.core.wall.at(now))
 	}
 	return s.coldStartAt
 }

@@ -23,8 +23,8 @@ func (b *Heartbeat) unpackStore() {
 	}
 }
 
-// SetColdStart adds the cold start of the store from which the sender's list descends; see package gossip. The value 0
-// adds nothing. The note has no field of its own, and stays in b.Answers.
+// SetColdStart adds a note with the cold start of the sender's list, unless that is 0; see package gossip. Unlike the
+// other notes, this one has no field, and stays in b.Answers after decoding.
 func SetColdStart(b *Heartbeat, at rescind.Millis) {
 	if at != 0 {
 		b.addNote(noteColdStart, 0, uint64(at))
