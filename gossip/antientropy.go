@@ -128,8 +128,9 @@ type peerAntiEntropy struct {
 	// peers for its rounds.
 	demotedUntil time.Duration
 
-	// needsRound is set when the version vectors may hide a difference from this peer, for example because this node has
-	// fetched some of the peer's records from a third node. It is cleared after an anti-entropy round with this peer.
+	// needsRound is set when the version vectors may hide a difference from this peer, for example because this node
+	// has fetched some of the peer's records from a third node. It is cleared after an anti-entropy round with this
+	// peer.
 	needsRound bool
 }
 

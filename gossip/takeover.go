@@ -122,7 +122,7 @@ func (s *storeMembership) describe(b *Heartbeat) {
 	s.dynamicMembership.describe(b)
 	start := s.start()
 	b.JoinsMemory, b.TookOver = true, start != 0
-	// Replicas of earlier releases ignore the cold start, so this node withholds a start time that it knows to be wrong.
+	// Replicas of earlier releases ignore the cold start, so this node withholds a start time that is too early.
 	if now := s.core.tickedAt; s.isSynced() && s.missedHolder(now) == nil {
 		b.ListStart = max(start, Always)
 		wire.SetColdStart(b, s.coldStart(now))

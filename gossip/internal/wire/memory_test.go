@@ -78,7 +78,8 @@ func TestAColdStartSurvivesRelaying(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := decoded.Body.(*Heartbeat); ColdStart(got) != 5000 || got.pace() != sent.pace() || got.Tokens != sent.Tokens {
+		got := decoded.Body.(*Heartbeat)
+		if ColdStart(got) != 5000 || got.pace() != sent.pace() || got.Tokens != sent.Tokens {
 			t.Errorf("sent %+v, got %+v", sent, got)
 		}
 		if !bytes.Equal(decoded.Append(nil), m.Append(nil)) {
