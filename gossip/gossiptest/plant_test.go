@@ -144,16 +144,14 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 		case slices.Contains(namedBugs, bug):
 			days = []string{"-run", "^TestSimNamed$", "-sim.named", "400"}
 		case slices.Contains(replicaBugs, bug):
-			days = []string{
-				"-run", "^Test(SimReplicas|SimPlatforms|LogoutsOutlive.*)$", "-sim.replicas", "400", "-sim.platforms", "60",
-			}
+			days = []string{"-run", "^TestSim(Replicas|Platforms)$", "-sim.replicas", "400", "-sim.platforms", "60"}
 		}
 		t.Run(strings.ReplaceAll(bug.name, " ", "_"), func(t *testing.T) {
 			wrong := overlay(t, filepath.Join(root, bug.file), bug.planted(t, root))
 			test := func(args ...string) ([]byte, error) {
 				return exec.Command("go", append([]string{"test", "-overlay", wrong, "."}, args...)...).CombinedOutput()
 			}
-			out, err := test("..", "-run", "^Test(Rule.*|TwoChanges|ExpiryClock|ReplayOfTheDead)$")
+			out, err := test("..", "-run", "^Test(Rule.*|TwoChanges|ExpiryClock|ReplayOfTheDead|LogoutsOutlive.*)$")
 			if err == nil {
 				out, err = test(days...)
 			}

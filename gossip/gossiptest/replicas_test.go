@@ -90,6 +90,27 @@ func TestLogoutsOutliveTheMemoryOfTheirReplica(t *testing.T) {
 	}
 }
 
+// A joining replica must download the snapshot even if the version vector shows nothing missing. The test above cannot
+// show that, because the entries of its departed replicas already cause a download.
+func TestLogoutsOutliveEveryEntryOfTheVector(t *testing.T) {
+	t.Parallel()
+	f := newFleet(2)
+	f.loss = 0
+	holder := f.start()
+	if err := f.await(10*time.Second, f.hasOneList); err != nil {
+		t.Fatal(err)
+	}
+	unlisted := f.newLogout(f.wall(holder) + 1000)
+	holder.set.Merge(unlisted.record)
+	joining := f.start()
+	if err := f.await(10*time.Second, func() bool { return isReady(joining) }); err != nil {
+		t.Fatal(err)
+	}
+	if !joining.holds(unlisted) {
+		t.Error("a replica is ready without a logout that no version vector lists")
+	}
+}
+
 // After a long partition, a logout whose replica is long gone must not wait for the periodic anti-entropy round.
 func TestLogoutsOutliveALongPartition(t *testing.T) {
 	t.Parallel()

@@ -263,12 +263,17 @@ type logout struct {
 	seq      uint64
 }
 
-// logOut revokes, at r, a token that was issued at the given time.
-func (f *fleet) logOut(r *replica, issuedAt rescind.Millis) *logout {
-	l := &logout{issuedAt: issuedAt - issuedAt%1000, record: rescind.Record{
+// newLogout returns a logout that no replica holds yet.
+func (f *fleet) newLogout(issuedAt rescind.Millis) *logout {
+	return &logout{issuedAt: issuedAt - issuedAt%1000, record: rescind.Record{
 		Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, f.rng.Uint64(), f.rng.Uint64()<<36),
 		IssuedBefore: rescind.Ever, ExpiresAt: dawn.Add(24 * time.Hour),
 	}}
+}
+
+// logOut revokes, at r, a token that was issued at the given time.
+func (f *fleet) logOut(r *replica, issuedAt rescind.Millis) *logout {
+	l := f.newLogout(issuedAt)
 	r.set.Merge(l.record)
 	if f.reject {
 		l.seq = r.core.Propose([]rescind.Record{l.record})
