@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/recordfmt"
 )
 
 // startSettledList starts a replica, and runs until its list's start time is final. The list has one logout, which the
@@ -144,6 +145,33 @@ func TestStoreTakesAMissedListAlthoughAnotherStoreNeverMeetsIt(t *testing.T) {
 	m.wantStart(want, replica, store)
 	if logout, _, _ := replica.set.Scan(rescind.Digest{}, 1); !store.holds(logout) {
 		t.Error("the store lacks the list's logout")
+	}
+}
+
+// A store that has a peer has just had an anti-entropy round, and the next periodic one is half a minute away.
+func TestStoresCompareSoonWithTheListThatTheyHaveMissed(t *testing.T) {
+	m := &mixedCluster{t: t}
+	replica := m.start(true) // Its version vector lists no departed replica, which would cause a snapshot download.
+	m.awaitList(replica)
+	m.run(3 * time.Minute)
+	unlisted := []rescind.Record{{
+		Digest:       recordfmt.MakeDigest(rescind.ScopeSID, 7, 7),
+		IssuedBefore: rescind.Ever, ExpiresAt: m.wall().Add(time.Hour),
+	}}
+	replica.set.Merge(unlisted[0])
+	m.cutOff(replica, anyNode)
+	stores := []mixedNode{m.startCold(), m.start(false)}
+	m.awaitList(stores[1])
+	m.run(10 * time.Second)
+
+	// The stores alone must find the difference, so the network loses the rounds that the replica initiates.
+	m.loses = func(_ mixedNode, message Message) bool {
+		round, ok := message.Body.(*Compare)
+		return ok && round.Hop == 0 && message.From == replica.cfg.Origin
+	}
+	m.run(compareWithin + settle + 2*time.Second)
+	if !slices.ContainsFunc(stores, func(store mixedNode) bool { return store.holds(unlisted) }) {
+		t.Error("no store has fetched the logout that the version vector omits")
 	}
 }
 
