@@ -44,8 +44,8 @@ func (n *network) natsCanStandBy(members []gossip.Member) bool {
 }
 
 // ackRoutes decides which acknowledgements also go over NATS. Gossip may work in only one direction, and the copy of a
-// batch on NATS may arrive after the acknowledgement has been sent. ackRoutes therefore keeps that acknowledgement for
-// the copy. The zero value is ready for concurrent use.
+// batch on NATS may arrive after the acknowledgement has been sent. ackRoutes therefore keeps that acknowledgement,
+// which goes over NATS when the copy arrives. The zero value is ready for concurrent use.
 type ackRoutes struct {
 	mu    sync.Mutex
 	peers map[gossip.Origin]*ackRoute
@@ -54,7 +54,7 @@ type ackRoutes struct {
 // ackRoute describes the latest batches of one peer.
 type ackRoute struct {
 	batches  [16]messageID // The latest is first. NATS may lag several batches behind gossip.
-	usesNATS bool          // Since the latest batch, one has arrived over NATS or through memberlist's broadcast queue.
+	usesNATS bool          // A batch came by NATS or memberlist's broadcast queue. Each new batch resets this.
 	withheld []byte        // The latest encrypted acknowledgement that has gone over gossip alone, or nil.
 }
 
@@ -91,7 +91,7 @@ func (r *ackRoutes) noteBatch(from gossip.Origin, batch []byte, isDirect bool) (
 }
 
 // noteCopy records that NATS has delivered a copy of an encrypted message. If the message is a peer's recent batch,
-// noteCopy returns what noteBatch would.
+// noteCopy returns that peer and its withheld acknowledgement, if there is one.
 func (r *ackRoutes) noteCopy(message []byte) (to gossip.Origin, ack []byte) {
 	id := idOf(message)
 	r.mu.Lock()

@@ -42,7 +42,7 @@ type resender struct {
 	resentTo uint64
 	failures int
 
-	// gossipedTo is the last record that has been gossiped, and handedTo is the last whose gossip began at a holder.
+	// gossipedTo is the last gossiped record. handedTo is the last one gossiped through a peer that acknowledged it.
 	gossipedTo, handedTo uint64
 }
 
@@ -88,12 +88,12 @@ func (r *resender) survey(now time.Duration) (lacking []Origin, holder Origin, h
 	return lacking, holder, heldByAll
 }
 
-// resend sends the latest of the due records that follow the sequence number after. It fills the datagram with later
-// records, which the same fault may have lost. holder is a peer that has acknowledged the due records, or 0 if none
-// has. Gossip begins at holder, because the path to it works.
-func (r *resender) resend(after uint64, lacking []Origin, holder Origin) {
+// resend sends the newest due records that some peer lacks. It fills the datagram with later records, which the same
+// fault may have lost. holder is a peer that has acknowledged the due records, or 0 if none has. Gossip begins at
+// holder, because the path to it works.
+func (r *resender) resend(heldByAll uint64, lacking []Origin, holder Origin) {
 	c := r.core
-	first := r.dueTo - min(r.dueTo-after, rules.MaxResent) + 1
+	first := r.dueTo - min(r.dueTo-heldByAll, rules.MaxResent) + 1
 	last := min(r.urgentTo, first+rules.MaxResent-1)
 	records, _ := c.own.slice(first, last)
 	b := &Batch{First: first, Head: last, Records: records}
@@ -109,7 +109,7 @@ func (r *resender) resend(after uint64, lacking []Origin, holder Origin) {
 			live++
 		}
 	}
-	if r.failures++; r.resentTo <= after {
+	if r.failures++; r.resentTo <= heldByAll {
 		r.failures = 0
 	}
 	switch r.resentTo = r.dueTo; {
