@@ -69,6 +69,12 @@ func (s *seedSearch) observe(
 	return obstacle, obstacle != "" && s.spent[s.stage] >= s.limit(survey)
 }
 
+// expectsHeartbeat reports whether a node has only just answered a probe. That is part of a normal start, so it is too
+// early to report an obstacle.
+func (s *seedSearch) expectsHeartbeat() bool {
+	return s.stage == nodeAnswers && s.spent[nodeAnswers] < heardWithin
+}
+
 // limit returns how long the current stage may keep the member unready. A member with a new store waits without limit.
 // A member with a used store must become ready after a restart of the whole cluster, even if a seed's machine is gone.
 // It waits longer if its list came from memory, because the cluster may since have been rolled back to memory.

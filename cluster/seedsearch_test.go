@@ -211,6 +211,22 @@ func TestStoreCopiesTheListOfAReplicaBehindAFailingSeed(t *testing.T) {
 	}
 }
 
+// The reported obstacle recommends cluster.bootstrap, which would mislead the operator of a healthy cluster.
+func TestSearchExpectsAHeartbeatOnlyJustAfterAnAnswer(t *testing.T) {
+	search, now := seedSearch{isNew: true}, time.Duration(0)
+	for _, step := range []struct {
+		after time.Duration
+		sign  string
+		want  bool
+	}{{time.Second, "times out", false}, {time.Minute, answers, true}, {heardWithin, answers, false}} {
+		survey := surveyOf(t, step.sign)
+		now += step.after
+		if search.observe(now, &survey, nil); search.expectsHeartbeat() != step.want {
+			t.Errorf("at %v, when the seed %s: expectsHeartbeat is %v", now, step.sign, !step.want)
+		}
+	}
+}
+
 // A replica answers at its address a moment before its first heartbeat arrives. This test prolongs that moment.
 func TestNewStoreWaitsForANodeThatAnswers(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {

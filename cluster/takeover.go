@@ -22,8 +22,8 @@ type takeover struct {
 	log     *slog.Logger
 	store   gossip.Store
 
-	// obstacle says why this node must not become ready without a running peer, and is empty if it may. It is nil before
-	// the first survey.
+	// obstacle says why this node must not become ready without a running peer, and is empty if it may. It is nil
+	// before the first survey, and while seedSearch expects a heartbeat.
 	obstacle atomic.Pointer[string]
 
 	logAt time.Duration // When a lasting reason is logged next, or 0 if there is no reason.
@@ -82,7 +82,11 @@ func (t *takeover) search(ctx context.Context) {
 			}
 			obstacle, hasWarned = "", true
 		}
-		t.obstacle.Store(&obstacle)
+		if search.expectsHeartbeat() {
+			t.obstacle.Store(nil)
+		} else {
+			t.obstacle.Store(&obstacle)
+		}
 		if !retry.Pause(ctx, pauses.NextBackOff()) {
 			return
 		}
