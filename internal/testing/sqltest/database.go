@@ -3,6 +3,7 @@ package sqltest
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 
@@ -17,13 +18,16 @@ type Database struct {
 
 // NewDatabase creates an empty database.
 func (s *Server) NewDatabase() (*Database, error) {
-	name := fmt.Sprintf("%s%d", s.Kind, s.databases.Add(1))
+	return s.createDatabase(fmt.Sprintf("%s%d", s.Kind, s.databases.Add(1)))
+}
+
+func (s *Server) createDatabase(name string) (*Database, error) {
 	create := fmt.Sprintf("CREATE DATABASE %s OWNER %s", name, User)
 	if s.Kind == MariaDB {
 		create = fmt.Sprintf("CREATE DATABASE %s; GRANT ALL ON %[1]s.* TO %s", name, User)
 	}
 	_, err := s.admin("", create)
-	return &Database{s, name}, err
+	return &Database{Server: s, Name: name}, err
 }
 
 // URL returns the database's URL, as store.url and the PostgreSQL drivers take it.
@@ -48,11 +52,26 @@ func (d *Database) Admin(statements string) (string, error) {
 	return d.Server.admin(d.Name, statements)
 }
 
+// RunAs is like Admin, but logs in as the given role. In MariaDB, that role must have no password.
+func (d *Database) RunAs(role, statements string) (string, error) {
+	return d.Server.runAs(role, d.Name, statements)
+}
+
 // Dump returns a dump that drops the tables and then creates them again, from pg_dump or mariadb-dump.
 func (d *Database) Dump() (string, error) {
-	dump, err := run("", d.Server.client(
-		[]string{"pg_dump", "--clean", "--if-exists", d.Name},
-		[]string{"mariadb-dump", "--single-transaction", "--hex-blob", d.Name})...)
+	if d.Server.Kind == MariaDB {
+		return d.DumpAs(d.Server.administrator(), "--single-transaction")
+	}
+	return d.DumpAs(d.Server.administrator())
+}
+
+// DumpAs is like Dump, but logs in as the given role, and passes the options to the program. Without options,
+// mariadb-dump locks the tables. In MariaDB, the role must have no password.
+func (d *Database) DumpAs(role string, options ...string) (string, error) {
+	client := d.Server.client(role,
+		[]string{"pg_dump", "--clean", "--if-exists"},
+		[]string{"mariadb-dump", "--hex-blob"})
+	dump, err := run("", slices.Concat(client, options, []string{d.Name})...)
 	return dump + "\n", err
 }
 

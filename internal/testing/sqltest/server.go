@@ -2,7 +2,8 @@
 // the servers' own command-line clients, and so imports no driver. As root, it runs each server as that server's user.
 //
 // A test calls [New] for a fresh database on a server that the whole test binary shares, and its TestMain calls
-// [StopShared]. A test that crashes a server calls [Start] for one of its own.
+// [StopShared]. A test that crashes a server, creates roles or calls [Database.SwitchOver] calls [Start] for a server of
+// its own.
 package sqltest
 
 import (
@@ -208,21 +209,34 @@ func (s *Server) stop() {
 	_ = os.RemoveAll(s.dir) // A leftover is in the temporary directory.
 }
 
-// client returns the command line of a client program that connects as the administrator.
-func (s *Server) client(ofPostgres, ofMariaDB []string) []string {
+// administrator returns the name of the server's superuser.
+func (s *Server) administrator() string {
 	if s.Kind == MariaDB {
-		return append([]string{find(ofMariaDB[0]), "--no-defaults", "-uroot", "-S", filepath.Join(s.dir, "socket")},
+		return "root"
+	}
+	return "postgres"
+}
+
+// client returns the command line of a client program. It connects through the server's Unix socket, which every
+// network namespace reaches, and sends no password.
+func (s *Server) client(role string, ofPostgres, ofMariaDB []string) []string {
+	if s.Kind == MariaDB {
+		return append([]string{find(ofMariaDB[0]), "--no-defaults", "-u", role, "-S", filepath.Join(s.dir, "socket")},
 			ofMariaDB[1:]...)
 	}
 	if s.backend != nil {
 		s = s.backend
 	}
-	return append([]string{find(ofPostgres[0]), "-h", s.dir, "-p", s.port(), "-U", "postgres"}, ofPostgres[1:]...)
+	return append([]string{find(ofPostgres[0]), "-h", s.dir, "-p", s.port(), "-U", role}, ofPostgres[1:]...)
 }
 
 // admin runs statements as the administrator, in the given database or in none.
 func (s *Server) admin(database, statements string) (string, error) {
-	return run(statements, s.client(
+	return s.runAs(s.administrator(), database, statements)
+}
+
+func (s *Server) runAs(role, database, statements string) (string, error) {
+	return run(statements, s.client(role,
 		[]string{"psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "--dbname=" + database},
 		[]string{"mariadb", "-BN", "--binary-mode", "--database=" + database})...)
 }
