@@ -147,7 +147,10 @@ func (s *Server) initialise() (err error) {
 		_, err = run("", s.asServer("initdb", "-D", data, "-U", "postgres", "--no-sync", "--no-locale", "-E", "UTF8",
 			"--auth-local=trust", "--auth-host=scram-sha-256")...)
 	case MariaDB:
-		common := []string{"--no-defaults", "--datadir=" + data, "--innodb-log-file-size=16M", "--skip-name-resolve"}
+		// A server that starts deletes the temporary tables in its tmpdir, including those of any other server.
+		common := []string{
+			"--no-defaults", "--datadir=" + data, "--tmpdir=" + s.dir, "--innodb-log-file-size=16M", "--skip-name-resolve",
+		}
 		s.command = s.asServer("mariadbd", append(common, "--bind-address=127.0.0.1", "--port="+s.port(),
 			"--socket="+filepath.Join(s.dir, "socket"), "--max-connections=300")...)
 		_, err = run("", s.asServer("mariadb-install-db", append(common, "--skip-test-db",
