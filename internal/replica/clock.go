@@ -6,11 +6,11 @@ var processStart = time.Now()
 
 // SteadyClock reads a clock that does not step, and on Linux goes on while the machine is suspended.
 //
-// Go's own clock can be before the start of the process only where it is virtual, in a bubble of testing/synctest.
-// Timers then use that clock, so deadlines must, too.
+// Go's own clock lacks a monotonic reading only where it is virtual, in a bubble of testing/synctest. Timers then use
+// that clock, so deadlines must, too.
 func SteadyClock() time.Duration {
 	now := time.Now()
-	if now.Before(processStart) {
+	if isVirtual := now == now.Round(0); isVirtual { // Round(0) removes only the monotonic reading.
 		return time.Duration(now.UnixNano())
 	}
 	return system(now)
