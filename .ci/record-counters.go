@@ -33,6 +33,6 @@ func advanceCounter(node *cluster.Node) {
 func memoryFiles(dir string) {
 	scratch := must(os.MkdirTemp("", "record-"))
 	defer os.RemoveAll(scratch)
-	backup := recordMember(scratch, cluster.Config{Memory: &cluster.Memory{}})
+	backup := recordMember("memory", scratch, cluster.Config{Memory: &cluster.Memory{}})
 	check(os.WriteFile(filepath.Join(dir, "memory-backup"), backup, 0o600))
 }

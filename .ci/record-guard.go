@@ -4,8 +4,8 @@
 // directory, the backups and the shared log get its rotations, logouts and uses, and the buckets get its strict uses.
 // Each member also stores the lifetime record.
 //
-// The zip file gets an entry guard/NAME.json for each of the members "disk", "memory" and "shared-log". It has the
-// tokens of that member in these lists:
+// The zip file gets an entry guard/NAME.json for each store, such as "disk", "memory" and "shared-log". It has the
+// tokens of that store's member in these lists:
 //
 //	Retired    pairs of a refresh token that Rotate has retired, and its successor
 //	Ended      access tokens that a logout has ended, and the refresh tokens that have the same jti and user
@@ -15,11 +15,13 @@
 package main
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -38,6 +40,8 @@ type guardTokens struct {
 }
 
 var (
+	guardMu sync.Mutex // guardMu guards the variables below, because the databases are recorded at the same time.
+
 	tokensOfMember = map[string]guardTokens{}
 
 	// issuedAt dates all tokens of the current member. A list in memory would refuse those of an earlier member.
@@ -49,26 +53,18 @@ func init() {
 	recordGuard, recordGuardFiles = useGuard, guardFiles
 }
 
-func useGuard(node *cluster.Node, cfg cluster.Config) {
+func useGuard(node *cluster.Node, store string) {
+	guardMu.Lock()
+	defer guardMu.Unlock()
 	g := must(guard.New(ctx, node, guard.Config{Secret: guardSecret, Lifetime: lifetime, Logger: quiet}))
 	defer g.Close()
 	issuedAt = time.Now().Truncate(time.Second)
 	var tokens guardTokens
 	tokens.rotate(g)
 	tokens.logOutSharedIDs(g)
-	tokens.OwnEnded, tokens.OwnUsed = ownClaims("ended"), ownClaims("used")
-	for i := range tokens.OwnEnded {
-		check(g.LogoutClaims(ctx, tokens.OwnEnded[i]))
-		check(g.UseOnce(ctx, tokens.OwnUsed[i]))
-	}
-	switch {
-	case cfg.Memory != nil:
-		tokensOfMember["memory"] = tokens
-	case cfg.SharedLog != nil:
-		tokensOfMember["shared-log"] = tokens
-	default:
-		tokensOfMember["disk"] = tokens
-	}
+	tokens.OwnEnded = applyToOwnClaims(g.LogoutClaims, "ended")
+	tokens.OwnUsed = applyToOwnClaims(g.UseOnce, "used")
+	tokensOfMember[store] = tokens
 }
 
 func (t *guardTokens) rotate(g *guard.Guard) {
@@ -96,6 +92,20 @@ func (t *guardTokens) logOutSharedIDs(g *guard.Guard) {
 			check(g.LogoutToken(ctx, access))
 		}
 	}
+}
+
+// applyToOwnClaims applies a method of the guard to the result of ownClaims, and returns the tokens that it has
+// accepted. The later releases refuse a token that is JSON.
+func applyToOwnClaims(method func(context.Context, guard.Claims) error, purpose string) (accepted []guard.Claims) {
+	for _, claims := range ownClaims(purpose) {
+		err := method(ctx, claims)
+		if err != nil && json.Valid([]byte(claims.Raw)) {
+			continue
+		}
+		check(err)
+		accepted = append(accepted, claims)
+	}
+	return accepted
 }
 
 // ownClaims returns a token in each of several formats that an application's own parser may accept.

@@ -2,8 +2,7 @@
 
 // Record makes a released commit write everything that a node stores, and packs it into the zip file that its
 // argument names. .ci/record-release runs it inside the source of that commit, so it uses only what every release has.
-// follow/follower/integration/released_test.go reads the result, and repeats the key and the tokens of
-// this program.
+// Package internal/testing/recorded reads the result, and repeats the key and the tokens of this program.
 //
 //	recorded-at   the time at which the recording ended, in RFC 3339
 //	data/         the data directory of a member with strict one-time tokens
@@ -12,12 +11,13 @@
 //	outbox/       one security event that waits for the receiver "partner"
 //	shared-log/   the store of a NATS server with the shared log and the buckets of a member without a disk
 //
-// For the later releases, record-suspensions.go, record-counters.go and record-guard.go add to these.
+// For the later releases, the files record-*.go add to these.
 package main
 
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -25,6 +25,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -51,8 +52,9 @@ var revoked = []rescind.Key{
 }
 
 var (
-	ctx   = context.Background()
-	quiet = slog.New(slog.DiscardHandler)
+	ctx        = context.Background()
+	quiet      = slog.New(slog.DiscardHandler)
+	clusterKey = bytes.Repeat([]byte{7}, 32)
 )
 
 var partner = ssf.Receiver{
@@ -67,8 +69,11 @@ var (
 	recordCounters        = func(*cluster.Node) {}
 	recordMemoryFiles     = func(dir string) {}
 	configureMember       = func(*cluster.Config) {}
-	recordGuard           = func(*cluster.Node, cluster.Config) {}
+	recordGuard           = func(node *cluster.Node, store string) {}
 	recordGuardFiles      = func(dir string) {}
+
+	// slowRecorders wait for minutes, and so run at the same time.
+	slowRecorders []func(dir string)
 )
 
 func main() {
@@ -76,10 +81,15 @@ func main() {
 	defer os.RemoveAll(dir)
 
 	recordSuspensionFiles(dir) // first, so that the later decisions win
+	var slow sync.WaitGroup
+	for _, record := range slowRecorders {
+		slow.Go(func() { record(dir) })
+	}
+	slow.Wait()
 	recordMemoryFiles(dir)
-	backup := recordMember(filepath.Join(dir, "buckets"), cluster.Config{DataDir: filepath.Join(dir, "data")})
+	backup := recordMember("disk", filepath.Join(dir, "buckets"), cluster.Config{DataDir: filepath.Join(dir, "data")})
 	check(os.WriteFile(filepath.Join(dir, "backup"), backup, 0o600))
-	recordMember(filepath.Join(dir, "shared-log"), cluster.Config{
+	recordMember("shared-log", filepath.Join(dir, "shared-log"), cluster.Config{
 		SharedLog: &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true},
 	})
 	recordGuardFiles(dir)
@@ -94,20 +104,33 @@ func main() {
 }
 
 // recordMember runs a member and its NATS server, revokes and consumes tokens, and returns the member's backup.
-func recordMember(natsDir string, cfg cluster.Config) []byte {
-	nats := must(server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: natsDir, SyncAlways: true, NoSigs: true,
-	}))
-	nats.Start()
-	defer nats.WaitForShutdown()
-	defer nats.Shutdown()
-	if !nats.ReadyForConnections(time.Minute) {
-		log.Fatal("the NATS server did not start")
-	}
-	cfg.NATS = &cluster.NATS{URL: nats.ClientURL()}
+func recordMember(store, natsDir string, cfg cluster.Config) []byte {
+	url, stop := startNATS(natsDir)
+	defer stop()
+	cfg.NATS = &cluster.NATS{URL: url}
 	cfg.OneTime = &cluster.OneTime{DangerouslyAssumeSync: true}
 	configureMember(&cfg)
 	node := openMember(cfg)
+	recordList(node, store)
+	return backUpAndClose(node)
+}
+
+func startNATS(dir string) (url string, stop func()) {
+	nats := must(server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: dir, SyncAlways: true, NoSigs: true,
+	}))
+	nats.Start()
+	if !nats.ReadyForConnections(time.Minute) {
+		log.Fatal("the NATS server did not start")
+	}
+	return nats.ClientURL(), func() {
+		nats.Shutdown()
+		nats.WaitForShutdown()
+	}
+}
+
+// recordList makes node store every kind of record that the release has.
+func recordList(node *cluster.Node, store string) {
 	for _, key := range revoked {
 		must(node.Revoke(ctx, rescind.Revocation{Key: key}, rescind.AckLocal))
 	}
@@ -117,13 +140,18 @@ func recordMember(natsDir string, cfg cluster.Config) []byte {
 	}
 	recordSuspensions(node)
 	recordCounters(node)
-	recordGuard(node, cfg)
-	return backUpAndClose(node)
+	recordGuard(node, store)
 }
 
+// openMember opens a member. Its name and key are those of the recording, unless cfg has others.
 func openMember(cfg cluster.Config) *cluster.Node {
-	cfg.Name, cfg.Key, cfg.Logger = "n0", bytes.Repeat([]byte{7}, 32), quiet
-	cfg.MaxLifetime, cfg.JoinTimeout = lifetime, time.Second
+	cfg.Name = cmp.Or(cfg.Name, "n0")
+	if cfg.Key == nil {
+		cfg.Key = clusterKey
+	}
+	cfg.Logger = quiet
+	cfg.MaxLifetime = lifetime
+	cfg.JoinTimeout = time.Second
 	return must(cluster.Open(ctx, cfg))
 }
 

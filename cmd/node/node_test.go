@@ -21,6 +21,7 @@ import (
 	"rescind/cmd/node/internal/client"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
+	"rescind/internal/testing/sqltest"
 )
 
 // These tests run the real binary as processes, as users do, and a real
@@ -46,6 +47,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	defer os.RemoveAll(binaryDir)
+	defer sqltest.StopShared()
 	m.Run()
 }
 

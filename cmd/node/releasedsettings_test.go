@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/sqltest"
 )
 
 // releasedRoles gives each role its groups of testdata/every-feature.yaml. A release has the role if its list of names
@@ -25,6 +26,7 @@ var releasedRoles = []struct{ name, groups, entry string }{
 	{"named", "any member durable named", "setting cluster.members "},
 	{"jetstream", "any member durable jetstream", "setting store.stream "},
 	{"memory", "any member memory", "setting store.empty-until "},
+	{"sql", "any member durable sql", "setting store.url-file "},
 	{"follower", "any durable follower", "setting cluster.follow "},
 }
 
@@ -37,6 +39,7 @@ func writeFeatureFiles(t *testing.T, dir string) {
 	for name, content := range map[string]string{
 		"secret":          "Zk3vQ8pLx2Nw7RtY5mHc9BdF4sJg6AeU1oKi0TnW",
 		"admins.yaml":     "- {name: deploy, sha256: " + strings.Repeat("ab", 32) + "}",
+		"database.url":    "postgres://app@127.0.0.1:5432/shop",
 		"clients.yaml":    "- {id: web}",
 		"receivers.yaml":  "- {name: audit, audience: https://audit.example, sha256: " + strings.Repeat("cd", 32) + "}",
 		"encryption.jwks": fmt.Sprintf(jwk, "e"),
@@ -125,8 +128,12 @@ func TestReleasedSettingsStillServe(t *testing.T) {
 			name := m[1] + "-" + role
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
+				if role == "sql" {
+					put(t, filepath.Join(files, name+".url"), sqltest.New(t, sqltest.Postgres).URL())
+				}
 				put(t, filepath.Join(files, name), strings.NewReplacer("127.0.0.1:4222", nats, "127.0.0.1:7947", parent,
 					"127.0.0.1:4318", collector.Listener.Addr().String(), "rescind-data", name+"-data",
+					"database.url", name+".url",
 				).Replace(get(t, path)))
 				outputIn(t, files, program, "config", "check", "--config", name)
 				addr := freePorts(t, 1)[0]

@@ -86,5 +86,8 @@ jetstream:
 memory:
   store.kind: memory
   store.empty-until: "2020-01-01T00:00:00Z"
+sql:
+  store.kind: sql
+  store.url-file: database.url
 follower:
   cluster.follow: 127.0.0.1:7947

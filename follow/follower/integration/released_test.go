@@ -1,7 +1,6 @@
 package integration_test
 
 import (
-	"archive/zip"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -9,8 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,90 +20,31 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/httpapi/ssf"
-	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
+	"rescind/internal/testing/recorded"
 )
 
-// These tests open what each released commit has really written. .ci/record.go describes the recordings, and has
-// the same key and tokens as this file. The tests are in this package because they set a follower's clock.
+// These tests open what each released commit has really written; see package recorded. They are in this package because
+// they set a follower's clock.
 
-const recordedIssuer = "https://issuer.example"
-
-var recordedKey = bytes.Repeat([]byte{7}, 32)
-
-// recordedRevoked holds, for each scope, a token that only the revocation of that scope covers.
-var recordedRevoked = map[rescind.Scope]rescind.Token{
-	rescind.ScopeJTI:      {Issuer: recordedIssuer, ID: "an identifier that is longer than two blocks"},
-	rescind.ScopeSID:      {Issuer: recordedIssuer, Session: "phone"},
-	rescind.ScopeSub:      {Issuer: recordedIssuer, Subject: "alice"},
-	rescind.ScopeClientID: {Issuer: recordedIssuer, ClientID: "app"},
-	rescind.ScopeKID:      {Issuer: recordedIssuer, KeyID: "k1"},
-	rescind.ScopeIss:      {Issuer: "https://other.example"},
-}
-
-const recordedStrictUses = 10
-
-// beforeSuspensions lists the releases that cannot suspend.
-var beforeSuspensions = []string{"f5fbbc1", "6b55d7a"}
-
-// beforeCounters lists the releases that have neither refresh counters nor the store in memory.
-var beforeCounters = []string{"f5fbbc1", "6b55d7a", "21033cc"}
-
-// beforeRotations lists the releases whose guard, if any, has no Rotate.
-var beforeRotations = []string{"f5fbbc1", "6b55d7a", "21033cc", "e43a25f"}
-
-const recordedCounter = rescind.Counter(3)
-
-// recording is a private copy of what one release has written.
+// recording is the recording of one release, in one test.
 type recording struct {
-	t      *testing.T
-	dir    string
-	at     time.Time     // when the recording ended
-	behind time.Duration // how far the clocks of the nodes are behind real time
-
-	hasSuspensions bool // The recording has what .ci/record-suspensions.go describes.
-	hasCounters    bool // The recording has what .ci/record-counters.go describes.
-	hasGuard       bool // The recording has what .ci/record-guard.go describes.
+	*recorded.Recording
+	t *testing.T
 
 	hasStart bool // The members have restored the start time of a list in memory.
 }
 
 // eachRelease runs test with the recording of each commit in .ci/releases.
 func eachRelease(t *testing.T, test func(*testing.T, *recording)) {
-	t.Parallel()
-	for line := range strings.Lines(string(must(os.ReadFile("../../../.ci/releases")))) {
-		commit, _, _ := strings.Cut(line, "#")
-		if commit = strings.TrimSpace(commit); commit == "" {
-			continue
-		}
-		t.Run(commit, func(t *testing.T) {
-			t.Parallel()
-			archive, err := zip.OpenReader(filepath.Join("testdata", "releases", commit+".zip"))
-			if err != nil {
-				t.Fatalf("%v; record it with .ci/record-release %s", err, commit)
-			}
-			defer archive.Close()
-			r := &recording{t: t, dir: t.TempDir(), hasSuspensions: !slices.Contains(beforeSuspensions, commit)}
-			r.hasCounters = !slices.Contains(beforeCounters, commit)
-			r.hasGuard = !slices.Contains(beforeRotations, commit)
-			must(0, os.CopyFS(r.dir, archive))
-			r.at = must(time.Parse(time.RFC3339, string(must(os.ReadFile(r.path("recorded-at"))))))
-			r.behind = time.Since(r.at) - time.Minute
-			test(t, r)
-		})
-	}
+	recorded.Each(t, func(t *testing.T, r *recorded.Recording) { test(t, &recording{Recording: r, t: t}) })
 }
-
-func (r *recording) path(name string) string { return filepath.Join(r.dir, name) }
-
-// now is the clock of all nodes. It starts a minute after the recording, whatever the real time is.
-func (r *recording) now() time.Time { return time.Now().Add(-r.behind) }
 
 // strict starts a NATS server on a recorded store, and returns the settings of a member that uses its buckets.
 func (r *recording) strict(store string) cluster.Config {
-	natstest.ShiftStore(r.t, r.path(store), r.behind)
+	natstest.ShiftStore(r.t, r.Path(store), r.Behind)
 	s := must(server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: r.path(store), NoSigs: true,
+		Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: r.Path(store), NoSigs: true,
 	}))
 	s.Start()
 	r.t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
@@ -118,15 +56,22 @@ func (r *recording) strict(store string) cluster.Config {
 	}
 }
 
+// sharedLog is like strict, but the member also keeps its list in the recorded store.
+func (r *recording) sharedLog(store string) cluster.Config {
+	cfg := r.strict(store)
+	cfg.SharedLog = &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true}
+	return cfg
+}
+
 // member opens a member, by default with the recorded key and an empty data directory.
 func (r *recording) member(cfg cluster.Config) *cluster.Node {
 	r.t.Helper()
-	cfg.Name, cfg.Now, cfg.Logger, cfg.JoinTimeout = "n0", r.now, quiet, 50*time.Millisecond
+	cfg.Name, cfg.Now, cfg.Logger, cfg.JoinTimeout = "n0", r.Now, quiet, 50*time.Millisecond
 	if cfg.Memory == nil {
 		cfg.Followers, cfg.Bootstrap = &cluster.Followers{Listen: "127.0.0.1:0"}, cfg.SharedLog == nil
 	}
 	if cfg.Key == nil {
-		cfg.Key = recordedKey
+		cfg.Key = recorded.Key
 	}
 	if cfg.DataDir == "" && cfg.Memory == nil {
 		cfg.DataDir = r.t.TempDir()
@@ -141,79 +86,28 @@ func (r *recording) member(cfg cluster.Config) *cluster.Node {
 	return n
 }
 
-type consumer interface {
-	checker
-	Consume(context.Context, rescind.Token, rescind.Mode) error
-	SuspendedUntil(issuer, subject string) (time.Time, bool)
-}
-
 // withFollower returns the member and a new follower of it, by a name for messages. A member in memory serves no
 // followers.
-func (r *recording) withFollower(member *cluster.Node) map[string]consumer {
+func (r *recording) withFollower(member *cluster.Node) map[string]recorded.Node {
 	if member.InMemory() {
-		return map[string]consumer{"member in memory": member}
+		return map[string]recorded.Node{"member in memory": member}
 	}
-	return map[string]consumer{"member": member, "follower": open(r.t, func(c *follower.Config) {
-		c.Key = stream.DeriveKeys(recordedKey, "rescind").FollowerText()
-		c.Now = r.now
+	return map[string]recorded.Node{"member": member, "follower": open(r.t, func(c *follower.Config) {
+		c.Key = stream.DeriveKeys(recorded.Key, "rescind").FollowerText()
+		c.Now = r.Now
 	}, member.FollowAddr())}
-}
-
-// dated returns t as issued before the recording, and as not expired.
-func (r *recording) dated(t rescind.Token) rescind.Token {
-	t.IssuedAt, t.ExpiresAt = rescind.MillisOf(r.at.Add(-time.Minute)), rescind.MillisOf(r.at.Add(4*time.Minute))
-	return t
-}
-
-// consume repeats a use for as long as it is undecided, which it is while a follower waits for the legacy key.
-func (r *recording) consume(n consumer, id string, mode rescind.Mode) (err error) {
-	fixtures.Eventually(r.t, "a use is decided", func() bool {
-		err = n.Consume(r.t.Context(), r.dated(rescind.Token{Issuer: recordedIssuer, ID: id}), mode)
-		return !errors.Is(err, rescind.ErrUndecided) && !errors.Is(err, rescind.ErrNotReady)
-	})
-	return err
-}
-
-// counterAt returns the token that tests or claims a value of the recorded counter.
-func (r *recording) counterAt(value rescind.Counter) rescind.Token {
-	token := r.dated(rescind.Token{Issuer: recordedIssuer, Session: rescind.DerivedIDPrefix + "refreshes"})
-	token.ID, token.IssuedAt = "refresh", value.IssuedBefore()
-	return token
 }
 
 // wantEverything checks that a member and its follower know every recorded revocation, use, counter and suspension.
 func (r *recording) wantEverything(member *cluster.Node) {
-	for name, n := range r.withFollower(member) {
-		for _, scope := range rescind.Scopes() {
-			if v := n.Check(r.dated(recordedRevoked[scope])); v != rescind.Revoked {
-				r.t.Errorf("%s: the token that was revoked by %v is %v", name, scope, v)
-			}
-		}
-		for what, token := range map[string]rescind.Token{
-			"an unrevoked token": r.dated(rescind.Token{
-				Issuer: recordedIssuer, ID: "other", Session: "laptop", Subject: "bob", ClientID: "web", KeyID: "k2",
-			}),
-			"a later login": {Issuer: recordedIssuer, Subject: "alice", IssuedAt: rescind.MillisOf(r.now())},
-		} {
-			want := rescind.Valid
-			if r.hasStart && token.IssuedAt < rescind.MillisOf(r.at) {
-				want = rescind.Predated
-			}
-			if v := n.Check(token); v != want {
-				r.t.Errorf("%s: %s is %v, want %v", name, what, v, want)
-			}
-		}
-		reached, next := n.Check(r.counterAt(recordedCounter)), n.Check(r.counterAt(recordedCounter+1))
-		if r.hasCounters && (reached != rescind.Revoked || next != rescind.Valid) {
-			r.t.Errorf("%s: the counter's value is %v, and its next value is %v", name, reached, next)
-		}
-		for _, id := range []string{"available", "strict 0"} {
-			if err := r.consume(n, id, rescind.Available); !errors.Is(err, rescind.ErrConsumed) {
-				r.t.Errorf("%s: a second use of %q returns %v", name, id, err)
-			}
-		}
+	older := rescind.Valid
+	if r.hasStart {
+		older = rescind.Predated
 	}
-	if r.hasSuspensions {
+	for name, n := range r.withFollower(member) {
+		r.WantList(r.t, name, n, older)
+	}
+	if r.HasSuspensions {
 		r.wantSuspensions(member)
 		// Only the stored reinstatements keep this backup from suspending their subjects again.
 		r.restore(member, "earlier-backup")
@@ -224,32 +118,13 @@ func (r *recording) wantEverything(member *cluster.Node) {
 // wantSuspensions checks that a member and its follower enforce the recorded suspensions and reinstatements.
 func (r *recording) wantSuspensions(member *cluster.Node) {
 	for name, n := range r.withFollower(member) {
-		for subject, lasts := range map[string]time.Duration{
-			"suspended": rescind.MaxSuspension, "suspended for a day": 24 * time.Hour, "reinstated": 0, "reinstated unseen": 0,
-		} {
-			until, suspended := n.SuspendedUntil(recordedIssuer, subject)
-			if suspended != (lasts != 0) || suspended && until.Sub(r.at.Add(lasts)).Abs() > time.Minute {
-				r.t.Errorf("%s: subject %q is suspended: %v, until %v; want a suspension of %v",
-					name, subject, suspended, until, lasts)
-			}
-			want := rescind.Valid
-			if lasts != 0 {
-				want = rescind.Revoked
-			}
-			login := rescind.Token{Issuer: recordedIssuer, Subject: subject, IssuedAt: rescind.MillisOf(r.now())}
-			if v := n.Check(login); v != want {
-				r.t.Errorf("%s: a later login of subject %q is %v, want %v", name, subject, v, want)
-			}
-		}
-		if v := n.Check(r.dated(rescind.Token{Issuer: recordedIssuer, Subject: "reinstated"})); v != rescind.Revoked {
-			r.t.Errorf("%s: a token from before the lifted suspension is %v", name, v)
-		}
+		r.WantSuspensions(r.t, name, n)
 	}
 }
 
 func (r *recording) restore(member *cluster.Node, backup string) {
 	r.t.Helper()
-	if _, err := member.Restore(r.t.Context(), bytes.NewReader(must(os.ReadFile(r.path(backup))))); err != nil {
+	if _, err := member.Restore(r.t.Context(), bytes.NewReader(r.Read(r.t, backup))); err != nil {
 		r.t.Fatalf("restore %s: %v", backup, err)
 	}
 }
@@ -258,14 +133,15 @@ func (r *recording) restore(member *cluster.Node, backup string) {
 // and the follower try different tokens, because a member remembers each claim that it has lost.
 func (r *recording) wantStrictUses(member *cluster.Node) {
 	nodes := r.withFollower(member)
-	for i := range recordedStrictUses {
+	for i := range recorded.StrictUses {
 		name := []string{"follower", "member"}[i%2]
-		if err := r.consume(nodes[name], fmt.Sprint("strict ", i), rescind.Strict); !errors.Is(err, rescind.ErrConsumed) {
+		err := r.Consume(r.t, nodes[name], recorded.StrictID(i), rescind.Strict)
+		if !errors.Is(err, rescind.ErrConsumed) {
 			r.t.Errorf("%s: a second use of token %d returns %v", name, i, err)
 		}
 	}
-	if r.hasCounters {
-		err := member.Consume(r.t.Context(), r.counterAt(recordedCounter), rescind.Strict)
+	if r.HasCounters {
+		err := member.Consume(r.t.Context(), r.CounterAt(recorded.Counter), rescind.Strict)
 		if !errors.Is(err, rescind.ErrConsumed) && !errors.Is(err, rescind.ErrRevoked) {
 			r.t.Errorf("a second claim of the counter's value returns %v", err)
 		}
@@ -273,7 +149,7 @@ func (r *recording) wantStrictUses(member *cluster.Node) {
 	for name, n := range nodes {
 		id := fmt.Sprint("new at ", member.FollowAddr(), name)
 		for _, want := range []error{nil, rescind.ErrConsumed} {
-			if err := r.consume(n, id, rescind.Strict); !errors.Is(err, want) {
+			if err := r.Consume(r.t, n, id, rescind.Strict); !errors.Is(err, want) {
 				r.t.Errorf("%s: the use of a new token returns %v, want %v", name, err, want)
 			}
 		}
@@ -283,7 +159,7 @@ func (r *recording) wantStrictUses(member *cluster.Node) {
 func TestReleasedDataDirectory(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
 		cfg := r.strict("buckets")
-		cfg.DataDir = r.path("data")
+		cfg.DataDir = r.Path("data")
 		for range 2 { // the second start reads what the first one has made of the directory
 			member := r.member(cfg)
 			r.wantEverything(member)
@@ -298,10 +174,10 @@ func TestReleasedDataDirectory(t *testing.T) {
 func TestReleasedBackup(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
 		member := r.member(cluster.Config{})
-		if r.hasSuspensions { // The later backup must lift what the earlier one suspends.
+		if r.HasSuspensions { // The later backup must lift what the earlier one suspends.
 			r.restore(member, "earlier-backup")
 			for _, subject := range []string{"reinstated", "reinstated unseen"} {
-				if _, suspended := member.SuspendedUntil(recordedIssuer, subject); !suspended {
+				if _, suspended := member.SuspendedUntil(recorded.Issuer, subject); !suspended {
 					t.Errorf("the earlier backup does not suspend subject %q", subject)
 				}
 			}
@@ -313,11 +189,11 @@ func TestReleasedBackup(t *testing.T) {
 
 func TestReleasedBackupOfMemory(t *testing.T) {
 	eachRelease(t, func(_ *testing.T, r *recording) {
-		if !r.hasCounters {
+		if !r.HasCounters {
 			return
 		}
-		r.hasStart = r.hasGuard // The backups of earlier releases lack the start time.
-		for _, cfg := range []cluster.Config{{}, {Memory: &cluster.Memory{EmptyUntil: r.now().Add(time.Hour)}}} {
+		r.hasStart = r.HasGuard // The backups of earlier releases lack the start time.
+		for _, cfg := range []cluster.Config{{}, {Memory: &cluster.Memory{EmptyUntil: r.Now().Add(time.Hour)}}} {
 			member := r.member(cfg)
 			r.restore(member, "memory-backup")
 			r.wantEverything(member)
@@ -327,9 +203,7 @@ func TestReleasedBackupOfMemory(t *testing.T) {
 
 func TestReleasedSharedLog(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
-		cfg := r.strict("shared-log")
-		cfg.SharedLog = &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true}
-		member := r.member(cfg)
+		member := r.member(r.sharedLog("shared-log"))
 		r.wantEverything(member)
 		r.wantStrictUses(member)
 	})
@@ -344,7 +218,7 @@ func TestReleasedBuckets(t *testing.T) {
 		must(0, member.Close())
 
 		cfg.Key = bytes.Repeat([]byte{8}, 32)
-		token := r.dated(rescind.Token{Issuer: recordedIssuer, ID: "strict 0"})
+		token := r.Dated(rescind.Token{Issuer: recorded.Issuer, ID: "strict 0"})
 		err := r.member(cfg).Consume(t.Context(), token, rescind.Strict)
 		if !errors.Is(err, rescind.ErrUndecided) || !strings.Contains(err.Error(), "another cluster key") {
 			t.Errorf("with another key a use returns %v", err)
@@ -362,7 +236,7 @@ func (claimsInHex) SignJWT(_ string, claims any) (string, error) {
 
 // wantEvents checks that exactly these events wait in a recorded outbox. An event is given by parts of its claims.
 func (r *recording) wantEvents(dir string, events ...[]string) {
-	outbox := must(ssf.OpenLog(r.path(dir), quiet))
+	outbox := must(ssf.OpenLog(r.Path(dir), quiet))
 	defer outbox.Close()
 	transmitter := must(ssf.NewTransmitter(ssf.TransmitterConfig{
 		Issuer: "https://rescind.example", Signer: claimsInHex{}, Log: outbox, Logger: quiet,
@@ -378,7 +252,7 @@ func (r *recording) wantEvents(dir string, events ...[]string) {
 	var waiting []string
 	for jti, event := range answer.Sets {
 		claims := string(must(hex.DecodeString(event)))
-		if !containsAll(claims, jti, recordedIssuer) {
+		if !containsAll(claims, jti, recorded.Issuer) {
 			r.t.Errorf("the event %s lacks its jti or the subject's issuer: %s", jti, claims)
 		}
 		waiting = append(waiting, claims)
@@ -400,7 +274,7 @@ func containsAll(text string, parts ...string) bool {
 func TestReleasedOutbox(t *testing.T) {
 	eachRelease(t, func(_ *testing.T, r *recording) {
 		r.wantEvents("outbox", []string{`"sub":"alice"`, `"txn":"t1"`, "session-revoked"})
-		if r.hasSuspensions {
+		if r.HasSuspensions {
 			r.wantEvents("account-outbox",
 				[]string{`"sub":"suspended"`, `"txn":"t2"`, "session-revoked"},
 				[]string{`"sub":"suspended"`, `"txn":"t2"`, "account-disabled"},

@@ -128,9 +128,8 @@ func TestDecisionsSurviveBackupsAndRestarts(t *testing.T) {
 // A decision is kept in a shared log that an earlier release has created, beyond the restart of its only member.
 func TestSuspensionInASharedLog(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
-		cfg := r.strict("shared-log")
-		cfg.SharedLog = &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true}
-		member, later := r.member(cfg), tokenAt(r.now().Add(time.Hour))
+		cfg := r.sharedLog("shared-log")
+		member, later := r.member(cfg), tokenAt(r.Now().Add(time.Hour))
 		pod := r.withFollower(member)["follower"].(*follower.Node)
 		if receipt := must(pod.Suspend(t.Context(), suspendU, rescind.AckDefault)); len(receipt.Warnings) > 0 {
 			t.Errorf("warnings: %q", receipt.Warnings)

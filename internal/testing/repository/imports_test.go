@@ -30,6 +30,8 @@ var layers = map[string][]string{
 
 	"gossip/gossiptest": {"filter"},
 	"internal/testing":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
+
+	"internal/testing/recorded": {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard"},
 }
 
 // forbidden lists dependencies that embedders of a package must not get.

@@ -1,0 +1,139 @@
+// Package recorded opens what each released commit has really stored, and checks that a node of this source tree
+// enforces it. The recordings are in testdata. .ci/record.go describes them, and has the same key and tokens as this
+// package.
+package recorded
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/json"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// These are the settings of the recorded members.
+const (
+	Issuer   = "https://issuer.example"
+	Lifetime = 5 * time.Minute
+)
+
+// Key is the cluster key of the recorded members.
+var Key = bytes.Repeat([]byte{7}, 32)
+
+var quiet = slog.New(slog.DiscardHandler)
+
+// Recording is a private copy of what one release has written.
+type Recording struct {
+	At time.Time // At is when the recording ended.
+
+	// Behind is how far the clock of Now is behind real time.
+	Behind time.Duration
+
+	HasSuspensions bool // The recording has what .ci/record-suspensions.go describes.
+	HasCounters    bool // The recording has what .ci/record-counters.go describes.
+	HasGuard       bool // The recording has what .ci/record-guard.go describes.
+	HasSessions    bool // The recording has what .ci/record-sessions.go describes.
+	HasDatabase    bool // The recording has what .ci/record-database.go describes.
+
+	dir string
+}
+
+// Each runs test in parallel with the recording of each commit in .ci/releases.
+func Each(t *testing.T, test func(*testing.T, *Recording)) {
+	t.Parallel()
+	root := repositoryRoot(t)
+	list, err := os.ReadFile(filepath.Join(root, ".ci", "releases"))
+	check(t, err)
+
+	var commits []string
+	for line := range strings.Lines(string(list)) {
+		commit, _, _ := strings.Cut(line, "#")
+		commits = append(commits, strings.Fields(commit)...)
+	}
+	for i, commit := range commits {
+		isSince := func(release string) bool { return slices.Contains(commits[:i+1], release) }
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			r := &Recording{
+				HasSuspensions: isSince("21033cc"),
+				HasCounters:    isSince("e43a25f"),
+				HasGuard:       isSince("915036f3"),
+				HasSessions:    isSince("3b45b4b3"),
+				HasDatabase:    isSince("3b45b4b3"),
+				dir:            t.TempDir(),
+			}
+			r.unpack(t, root, commit)
+			test(t, r)
+		})
+	}
+}
+
+// repositoryRoot returns the directory above the test's package that has go.work.
+func repositoryRoot(t *testing.T) string {
+	dir, err := os.Getwd()
+	check(t, err)
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.work")); err == nil {
+			return dir
+		}
+	}
+	t.Fatal("the test does not run inside the repository")
+	return ""
+}
+
+func (r *Recording) unpack(t *testing.T, root, commit string) {
+	archive, err := zip.OpenReader(filepath.Join(root, "internal", "testing", "recorded", "testdata", commit+".zip"))
+	if err != nil {
+		t.Fatalf("%v; record it with .ci/record-release %s", err, commit)
+	}
+	defer archive.Close()
+	check(t, os.CopyFS(r.dir, archive))
+
+	r.At, err = time.Parse(time.RFC3339, string(r.Read(t, "recorded-at")))
+	check(t, err)
+	r.Behind = time.Since(r.At) - time.Minute
+}
+
+// Path returns the path of an entry of the recording.
+func (r *Recording) Path(name string) string { return filepath.Join(r.dir, name) }
+
+// Read returns the content of an entry.
+func (r *Recording) Read(t testing.TB, name string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(r.Path(name))
+	check(t, err)
+	return content
+}
+
+// Decode reads an entry that holds JSON.
+func (r *Recording) Decode(t testing.TB, name string, into any) {
+	t.Helper()
+	check(t, json.Unmarshal(r.Read(t, name), into))
+}
+
+// Now is the clock for the nodes of a test. It starts a minute after the recording, whatever the real time is.
+func (r *Recording) Now() time.Time { return time.Now().Add(-r.Behind) }
+
+// InBubble runs test in a bubble of testing/synctest, whose clock starts a minute after the recording. A guard needs
+// that, because it has no clock that a test could set. test gets a Recording whose Now is the bubble's clock.
+func (r *Recording) InBubble(t *testing.T, test func(*testing.T, *Recording)) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(r.At.Add(time.Minute)))
+		inside := *r
+		inside.Behind = 0
+		test(t, &inside)
+	})
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
