@@ -77,6 +77,9 @@ type Config struct {
 	To    string        // host:port; empty: connections are ended until Lead is called
 	Delay time.Duration // in each direction
 
+	// Dial makes the far half of each connection, such as inside a host of a Network. The default dials TCP.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
+
 	// NATS says that the far end is a NATS server. Drop then loses only whole messages on the way back, and the
 	// rest of the protocol passes, so that neither end notices.
 	NATS bool
@@ -88,6 +91,7 @@ type Link struct {
 	There, Back Direction
 
 	delay    time.Duration
+	dial     func(ctx context.Context, addr string) (net.Conn, error)
 	listener net.Listener
 	ctx      context.Context
 	stop     context.CancelFunc
@@ -105,11 +109,19 @@ func NewLink(cfg Config) (*Link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for the link to %s: %w", cfg.To, err)
 	}
-	l := &Link{to: cfg.To, delay: cfg.Delay, listener: listener, conns: map[net.Conn]func(){}}
+	l := &Link{to: cfg.To, delay: cfg.Delay, dial: cfg.Dial, listener: listener, conns: map[net.Conn]func(){}}
+	if l.dial == nil {
+		l.dial = dialTCP
+	}
 	l.Back.nats = cfg.NATS
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	l.running.Go(l.accept)
 	return l, nil
+}
+
+func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	return dialer.DialContext(ctx, "tcp", addr)
 }
 
 // Addr is the near end, host:port.
@@ -175,8 +187,7 @@ func (l *Link) connect(near net.Conn) {
 	if !open || !sleep(ctx, l.delay) || l.There.wait(ctx) == Hold {
 		return
 	}
-	dialer := net.Dialer{Timeout: dialTimeout}
-	far, err := dialer.DialContext(ctx, "tcp", to)
+	far, err := l.dial(ctx, to)
 	if err != nil {
 		return
 	}

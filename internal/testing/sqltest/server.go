@@ -2,8 +2,8 @@
 // the servers' own command-line clients, and so imports no driver. As root, it runs each server as that server's user.
 //
 // A test calls [New] for a fresh database on a server that the whole test binary shares, and its TestMain calls
-// [StopShared]. A test that crashes a server, creates roles or calls [Database.SwitchOver] calls [Start] for a server of
-// its own.
+// [StopShared]. A test that crashes a server, creates roles or calls [Database.SwitchOver] calls [Start] for a
+// server of its own.
 package sqltest
 
 import (
@@ -149,7 +149,8 @@ func (s *Server) initialise() (err error) {
 	case MariaDB:
 		// A server that starts deletes the temporary tables in its tmpdir, including those of any other server.
 		common := []string{
-			"--no-defaults", "--datadir=" + data, "--tmpdir=" + s.dir, "--innodb-log-file-size=16M", "--skip-name-resolve",
+			"--no-defaults", "--datadir=" + data, "--tmpdir=" + s.dir,
+			"--innodb-log-file-size=16M", "--skip-name-resolve",
 		}
 		s.command = s.asServer("mariadbd", append(common, "--bind-address=127.0.0.1", "--port="+s.port(),
 			"--socket="+filepath.Join(s.dir, "socket"), "--max-connections=300")...)
