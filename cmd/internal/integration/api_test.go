@@ -5,6 +5,7 @@ package integration
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -18,6 +19,7 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -54,9 +56,8 @@ type apiSettings struct {
 	Secrets     [][]byte // The first secret is guard.Config.Secret.
 	Lifetime    time.Duration
 	Driver, DSN string // Without a driver, the API has no database.
+	PoolSize    int    // The pool opens and keeps at most this many connections. The default is defaultPoolSize.
 }
-
-var drivers = map[sqltest.Kind]string{sqltest.Postgres: "pgx", sqltest.MariaDB: "mysql"}
 
 // answer is a response of the API, together with what the API has measured.
 type answer struct {
@@ -71,15 +72,13 @@ type answer struct {
 	HasStoppedWaiting bool              // The replica has logged, at some time, that checks do not wait for a read.
 }
 
-const (
-	tick     = 20 * time.Millisecond
-	poolSize = 4
-)
+const tick = 20 * time.Millisecond
 
 // api is the application in a replica's process.
 type api struct {
-	guard *guard.Guard
-	db    *sql.DB
+	guard    *guard.Guard
+	db       *sql.DB
+	poolSize int
 
 	ticks             atomic.Int64
 	hasStoppedWaiting atomic.Bool
@@ -96,12 +95,14 @@ func serveAPI(settings string) (err error) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	a, test := new(api), os.Getppid()
+	test := os.Getppid()
+	a := &api{poolSize: cmp.Or(s.PoolSize, defaultPoolSize)}
 	if s.Driver != "" {
-		if a.db, err = sql.Open(s.Driver, s.DSN); err != nil {
+		var closePool func()
+		if a.db, closePool, err = openPool(s.Driver, s.DSN, a.poolSize); err != nil {
 			return err
 		}
-		a.db.SetMaxOpenConns(poolSize)
+		defer closePool() // With pgxpool, this waits for every connection that the guard has not returned.
 	}
 	a.guard, err = auto.Open(ctx, guard.Config{
 		Secret: s.Secrets[0], OtherSecrets: s.Secrets[1:], Lifetime: s.Lifetime, DB: a.db,
@@ -191,10 +192,12 @@ func (a *api) checkEach(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(statuses)
 }
 
-func (a *api) exhaustPool(w http.ResponseWriter, _ *http.Request) {
+// exhaustPool holds the pool's connections, except for as many as the parameter "spare" says.
+func (a *api) exhaustPool(w http.ResponseWriter, r *http.Request) {
+	spare, _ := strconv.Atoi(r.FormValue("spare")) // Without the parameter, no connection is spared.
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for len(a.held) < poolSize {
+	for len(a.held) < a.poolSize-spare {
 		conn, err := a.db.Conn(context.Background())
 		if err != nil {
 			http.Error(w, fmt.Sprint("take a connection: ", err), http.StatusInternalServerError)

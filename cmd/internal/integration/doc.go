@@ -10,6 +10,17 @@
 //
 //	go test ./cmd/internal/integration -v -timeout 1h -run DatabaseFaults -faults long -faults.seed 7 -faults.for 10m
 //
-// A seed fixes the faults, but not their timing. No verdict depends on the machine's speed. A replica states its own
-// staleness with each answer, and measures a wait in ticks of its own, which stop while the process does not run.
+// A seed fixes the faults, but not their timing. A replica states its own staleness with each answer, and measures a
+// wait in ticks of its own, which stop while the process does not run. So the oracle does not depend on the machine's
+// speed.
+//
+// With -faults long, the same oracle judges what a database's other users do. Each scenario has a site of its own:
+//
+//	TestDatabaseFaultsBackup                 a role that can only read dumps the database
+//	TestDatabaseFaultsRotatedLogins          the replicas move to another login, and the first one is dropped
+//	TestDatabaseFaultsMigrationRole          another role runs the manual's DDL
+//	TestDatabaseFaultsFailover               pooled connections stay at a former primary, with each driver
+//	TestDatabaseFaultsFrozenBetweenRequests  replicas run only during requests, with each driver
+//
+// The last two need a machine that is not overloaded: a recovery may take 20 s, and most reads must take under 500 ms.
 package integration

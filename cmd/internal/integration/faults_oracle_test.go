@@ -16,10 +16,11 @@ import (
 
 // These limits are the documented ones. They are repeated here, so that a change in the store cannot relax them.
 const (
-	freshFor = 400 * time.Millisecond
+	freshFor  = 400 * time.Millisecond
+	checkWait = 500 * time.Millisecond // A check waits this long for an overdue read.
 
 	// Both waits are compared with answer.Took, and include a margin for the work around the wait.
-	maxCheckWait  = 500*time.Millisecond + 250*time.Millisecond
+	maxCheckWait  = checkWait + 250*time.Millisecond
 	maxLogoutWait = 2*time.Second + time.Second + freshFor + time.Second // The storage gets a second beyond the timeout.
 )
 
@@ -42,6 +43,7 @@ type logout struct {
 //   - No check or logout takes longer than its limit.
 //   - A replica that has refused a token never accepts it again.
 //   - A token gets 401 from the moment that its logout is confirmed. The method excuses has the two exceptions.
+//   - A replica that is frozen between its requests has no excuse, unless that very check has waited in vain.
 type oracle struct {
 	site     *site
 	oldLogin login
@@ -54,8 +56,8 @@ type oracle struct {
 	repairedAt time.Time
 	violations []string
 	tally      struct {
-		users, checks, late, duringRestore, unavailable, givenUp int
-		longestCheck                                             time.Duration
+		users, checks, late, waitedInVain, duringRestore, unavailable, givenUp int
+		longestCheck                                                           time.Duration
 	}
 }
 
@@ -74,6 +76,15 @@ func (o *oracle) violate(format string, args ...any) {
 
 func (o *oracle) found() (violations []string) {
 	o.locked(func() { violations = slices.Clone(o.violations) })
+	return violations
+}
+
+// takeFound returns the violations that it has not returned before.
+func (o *oracle) takeFound() []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	violations := o.violations
+	o.violations = nil
 	return violations
 }
 
@@ -158,11 +169,19 @@ func (o *oracle) logOut(r *replica, l login) (confirmed *logout, got answer) {
 }
 
 func (o *oracle) check(r *replica, l login) answer {
+	sent := time.Now()
 	got := r.send("/hello", l.token)
 	if got.Took > maxCheckWait {
 		o.violate("a check at %v took %v", r, got.Took)
 	}
 	o.locked(func() { o.tally.checks, o.tally.longestCheck = o.tally.checks+1, max(o.tally.longestCheck, got.Took) })
+
+	// On a busy machine, a healthy database can miss the wait. Such a check has no verdict, unless it is a refusal.
+	hasWaitedInVain := time.Since(sent) >= checkWait && got.Status != http.StatusUnauthorized
+	if r.isOnDemand && hasWaitedInVain {
+		o.locked(func() { o.tally.waitedInVain++ })
+		return answer{}
+	}
 	return got
 }
 
@@ -190,7 +209,7 @@ func (o *oracle) checkEnded(r *replica, l *logout) bool {
 		o.violate("%v answers a logged-out token with %d %s", r, got.Status, got.Body)
 	case hasRefused:
 		o.violate("%v accepts the token of %s, which it has refused before", r, l.user)
-	case !o.excuses(l, sent, got):
+	case r.isOnDemand || !o.excuses(l, sent, got):
 		o.violate("%s at %v, %v after the logout of %s: %+v", passesAfterLogout, r, sent.Sub(l.confirmed), l.user, got)
 	}
 	return false

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
@@ -35,6 +36,9 @@ type site struct {
 	network  *netfault.Network
 	database *sqltest.Database
 	dsn      string  // The other hosts reach the database by this name.
+	port     uint16  // The name has this port, also after a failover.
+	driver   string  // New replicas use this driver.
+	login    string  // New replicas log in to the database as this role.
 	db       *sql.DB // This is the test's own pool, which connects from the spare host.
 	key      string
 	started  int
@@ -55,30 +59,73 @@ func newSite(t *testing.T, kind sqltest.Kind) *site {
 	network, err := netfault.NewNetwork(databaseHost + 1)
 	must(t, err)
 	t.Cleanup(func() { must(t, network.Close()) })
-	s := &site{t: t, network: network, key: randomKey()}
+	s := &site{t: t, network: network, driver: drivers[kind], login: sqltest.User, key: randomKey()}
 
-	var server *sqltest.Server
-	must(t, network.Inside(databaseHost, func() { server, err = sqltest.Start(kind) }))
-	if missing, ok := errors.AsType[*proc.Missing](err); ok {
-		t.Skip("no site: ", missing)
-	}
-	must(t, err)
-	t.Cleanup(server.Stop)
+	server := s.startServer(kind)
 	s.database, err = server.NewDatabase()
 	must(t, err)
-	s.publishDatabase()
+	s.port = portOf(server.Addr)
+	s.dsn = strings.Replace(s.database.DSN(), "127.0.0.1", s.network.Address(databaseHost), 1)
+	s.atDatabase(func() error { return os.WriteFile("/proc/sys/net/ipv4/conf/eth0/route_localnet", []byte("1"), 0) })
+	s.publish(server.Addr)
 	s.openPool()
 	return s
 }
 
-// publishDatabase forwards a port of the database's host to its loopback interface, where the server listens.
-func (s *site) publishDatabase() {
-	s.atDatabase(func() error { return os.WriteFile("/proc/sys/net/ipv4/conf/eth0/route_localnet", []byte("1"), 0) })
+// startServer starts a server on the loopback interface of the database's host.
+func (s *site) startServer(kind sqltest.Kind) (server *sqltest.Server) {
+	var err error
+	must(s.t, s.network.Inside(databaseHost, func() { server, err = sqltest.Start(kind) }))
+	if missing, ok := errors.AsType[*proc.Missing](err); ok {
+		s.t.Skip("no site: ", missing)
+	}
+	must(s.t, err)
+	s.t.Cleanup(server.Stop)
+	return server
+}
+
+func portOf(addr string) uint16 { return netip.MustParseAddrPort(addr).Port() }
+
+// publish leads new connections from the other hosts to a loopback address of the database's host. Open connections
+// stay where they are.
+func (s *site) publish(addr string) {
 	must(s.t, s.network.SetTable(databaseHost, "publish", fmt.Sprintf(
-		"chain to {\ntype nat hook prerouting priority -100\ntcp dport %d dnat ip to 127.0.0.1\n}\n"+
-			"chain from {\ntype nat hook input priority 100\ntcp dport %[1]d snat ip to 127.0.0.1\n}",
-		netip.MustParseAddrPort(s.database.Server.Addr).Port())))
-	s.dsn = strings.Replace(s.database.DSN(), "127.0.0.1", s.network.Address(databaseHost), 1)
+		"chain to {\ntype nat hook prerouting priority -100\ntcp dport %d dnat ip to %s\n}\n"+
+			"chain from {\ntype nat hook input priority 100\ntcp dport %d snat ip to 127.0.0.1\n}",
+		s.port, addr, portOf(addr))))
+}
+
+// delayDatabase makes new connections take the given time in each direction.
+func (s *site) delayDatabase(delay time.Duration) {
+	config := netfault.Config{
+		To:    s.database.Server.Addr,
+		Delay: delay,
+		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+			return s.network.Dial(ctx, databaseHost, addr)
+		},
+	}
+	var link *netfault.Link
+	s.atDatabase(func() (err error) {
+		link, err = netfault.NewLink(config)
+		return err
+	})
+	s.t.Cleanup(link.Close)
+	s.publish(link.Addr())
+}
+
+// silence drops all packets between a server and the other hosts, so that no connection is reset.
+func (s *site) silence(server *sqltest.Server) {
+	must(s.t, s.network.SetTable(databaseHost, "silence", fmt.Sprintf(
+		"chain in {\ntype filter hook input priority 0\niif eth0 tcp dport %d drop\n}\n"+
+			"chain out {\ntype filter hook output priority 0\nip daddr != 127.0.0.1 tcp sport %[1]d drop\n}",
+		portOf(server.Addr))))
+}
+
+// admin runs statements as the database's administrator.
+func (s *site) admin(statements string) {
+	s.t.Helper()
+	_, err := s.database.Admin(statements)
+	must(s.t, err)
 }
 
 func (s *site) atDatabase(do func() error) {
@@ -110,16 +157,35 @@ func (s *site) openPool() {
 
 var faultsRelease = release{store: inDatabase, lifetime: longestLifetime}
 
+// replicaOptions says how a replica differs from the others. The zero value is a replica without gossip.
+type replicaOptions struct {
+	gossips  bool
+	poolSize int    // The default is defaultPoolSize.
+	onStale  string // This is the setting checks.on-stale, if it is not empty.
+}
+
 // start starts a replica on a host, and does not wait for it.
 func (s *site) start(host int, gossips bool) *replica {
+	return s.startWith(host, replicaOptions{gossips: gossips})
+}
+
+func (s *site) startWith(host int, options replicaOptions) *replica {
 	s.started++
 	// With one processor, the ticks that measure a wait stop whenever the waiting request cannot run.
-	env := []string{"GOMAXPROCS=1", "RESCIND_CLUSTER_KEY=" + s.key, "RESCIND_GOSSIP_OFF=true"}
-	if gossips { // A host has no default route, from which the replica could take its address.
-		env[2] = "RESCIND_GOSSIP_ADVERTISE=" + s.network.Address(host) + ":7946"
+	env := []string{"GOMAXPROCS=1", "RESCIND_CLUSTER_KEY=" + s.key}
+	if options.gossips { // A host has no default route, from which the replica could take its address.
+		env = append(env, "RESCIND_GOSSIP_ADVERTISE="+s.network.Address(host)+":7946")
+	} else {
+		env = append(env, "RESCIND_GOSSIP_OFF=true")
 	}
+	if options.onStale != "" {
+		env = append(env, "RESCIND_CHECKS_ON_STALE="+options.onStale)
+	}
+
 	settings := faultsRelease.settings()
-	settings.Driver, settings.DSN = drivers[s.database.Server.Kind], s.dsn
+	settings.Driver = s.driver
+	settings.DSN = strings.Replace(s.dsn, sqltest.User+":", s.login+":", 1)
+	settings.PoolSize = options.poolSize
 	r := startReplica(s.t, fmt.Sprint("replica-", s.started), s.network.Command(host, testBinary(s.t)), settings, env)
 	if host != spareHost {
 		s.replicas[host] = r

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	faultsLength = flag.String("faults", "", "short: each fault once, with PostgreSQL; long: also MariaDB")
+	faultsLength = flag.String("faults", "", "short: each fault once, with PostgreSQL; long: all scenarios")
 	faultsSeed   = flag.Uint64("faults.seed", 1, "the seed of TestDatabaseFaults")
 	faultsFor    = flag.Duration("faults.for", 10*time.Minute, "how long -faults long goes on")
 )
@@ -34,6 +34,14 @@ func needFaults(t *testing.T) (isLong bool) {
 	}
 	t.Parallel()
 	return *faultsLength == "long"
+}
+
+// needLongFaults is for the scenarios that only -faults long runs. Their tests run one after another, and before the
+// random faults, because some of them measure a recovery.
+func needLongFaults(t *testing.T) {
+	if *faultsLength != "long" {
+		t.Skip("set -faults to long")
+	}
 }
 
 func TestDatabaseFaults(t *testing.T) {
@@ -91,6 +99,23 @@ type run struct {
 	dumps  []dump
 }
 
+// scenario runs play as a parallel subtest on a site of its own, which has no replica yet. Users browse at the replicas
+// that play admits, and a wrong answer fails the test.
+func scenario(t *testing.T, name string, kind sqltest.Kind, play func(*run)) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		s := newSite(t, kind)
+		r := &run{site: s, oracle: newOracle(s), random: rand.New(rand.NewPCG(*faultsSeed, 0))}
+		stopBrowsing := r.oracle.browse()
+		defer func() {
+			stopBrowsing()
+			t.Logf("%d confirmed logouts in effect, %+v", len(r.oracle.logouts), r.oracle.tally)
+			r.reportViolations()
+		}()
+		play(r)
+	})
+}
+
 type dump struct {
 	text  string
 	began time.Time // The dump holds every logout that was confirmed by this time.
@@ -142,11 +167,18 @@ func (r *run) all() {
 }
 
 func (r *run) eachFaultWhileCompacting() {
+	r.duringCompaction(func() {
+		for _, i := range r.random.Perm(len(faults)) {
+			r.inject(faults[i])
+		}
+	})
+}
+
+// duringCompaction calls do while the log is compacted often, and demands that a compaction succeeds.
+func (r *run) duringCompaction(do func()) {
 	defer r.compactOften()()
 	first := r.firstRow()
-	for _, i := range r.random.Perm(len(faults)) {
-		r.inject(faults[i])
-	}
+	do()
 	r.eventually("a compaction", func() bool { return r.firstRow() != first })
 }
 
@@ -158,11 +190,16 @@ func (r *run) inject(f fault) {
 	}
 }
 
-func (r *run) stopAtViolation() {
+func (r *run) reportViolations() {
 	r.t.Helper()
-	if found := r.oracle.found(); len(found) > 0 {
+	if found := r.oracle.takeFound(); len(found) > 0 {
 		r.t.Errorf("%d wrong answers:\n%s", len(found), strings.Join(found[:min(len(found), 10)], "\n"))
 	}
+}
+
+func (r *run) stopAtViolation() {
+	r.t.Helper()
+	r.reportViolations()
 	if r.t.Failed() {
 		r.t.FailNow()
 	}

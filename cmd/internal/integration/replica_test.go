@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
@@ -31,6 +33,11 @@ type replica struct {
 	client *http.Client
 
 	isEnding atomic.Bool // The test is stopping or killing the process, so requests may fail.
+
+	// isOnDemand means that the process is frozen, and that send lets it run for one request. The request lasts for
+	// requestLength after its answer. Only one goroutine may use such a replica.
+	isOnDemand    bool
+	requestLength time.Duration
 }
 
 func must(t *testing.T, err error) {
@@ -94,6 +101,10 @@ func (r *replica) awaitReady() error {
 func (r *replica) send(path, token string, lines ...string) (got answer) {
 	request, _ := http.NewRequest(http.MethodPost, "http://api"+path, strings.NewReader(strings.Join(lines, "\n")))
 	request.Header.Set("Authorization", "Bearer "+token)
+	if r.isOnDemand {
+		request = r.thawFor(request)
+		defer r.freezeAfterRequest()
+	}
 	response, err := r.client.Do(request)
 	if err == nil {
 		defer response.Body.Close()
@@ -106,6 +117,33 @@ func (r *replica) send(path, token string, lines ...string) (got answer) {
 		r.t.Errorf("%v does not answer: %v", r, err)
 	}
 	return got
+}
+
+// runOnDemand freezes the process. From now on it runs only during requests, as on AWS Lambda.
+func (r *replica) runOnDemand(requestLength time.Duration) {
+	r.isOnDemand = true
+	r.requestLength = requestLength
+	r.signal(syscall.SIGSTOP)
+}
+
+// thawFor returns a request that thaws the process once it is sent, so that the process gets no head start.
+func (r *replica) thawFor(request *http.Request) *http.Request {
+	trace := &httptrace.ClientTrace{
+		WroteRequest: func(httptrace.WroteRequestInfo) { r.signal(syscall.SIGCONT) },
+	}
+	return request.WithContext(httptrace.WithClientTrace(request.Context(), trace))
+}
+
+func (r *replica) freezeAfterRequest() {
+	time.Sleep(r.requestLength) // This stands for the application's own work.
+	r.signal(syscall.SIGSTOP)
+}
+
+// signal serves where Pause and Continue are too slow, because they search for the children of the process.
+func (r *replica) signal(sig syscall.Signal) {
+	if err := r.Signal(sig); err != nil {
+		r.t.Error(err)
+	}
 }
 
 // stop sends SIGTERM, and expects a clean exit.
