@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -95,11 +96,29 @@ func (d *deployment) survivesTotalRestarts() {
 	}
 }
 
-func TestLogoutsOutliveAllReplicasWithADatabase(t *testing.T) {
-	d := deployment{T: t, program: os.Args[0], protected: "GET /me", variables: func(addr string) []string {
+// newDeployment returns a deployment of this example, which has no database and no replica yet.
+func newDeployment(t *testing.T) *deployment {
+	return &deployment{T: t, program: os.Args[0], protected: "GET /me", variables: func(addr string) []string {
 		return []string{asReplica + "=1", "LISTEN_ADDR=" + addr, "RESCIND_GOSSIP_BIND=" + freeAddr(t)}
 	}}
-	d.survivesTotalRestarts()
+}
+
+func TestLogoutsOutliveAllReplicasWithADatabase(t *testing.T) {
+	newDeployment(t).survivesTotalRestarts()
+}
+
+func TestMySQLURL(t *testing.T) {
+	u, err := url.Parse("mysql://app:p%40ss%2F@db.example/shop?tls=true")
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, err := mysqlConfig(u)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := config.FormatDSN(), "app:p@ss/@tcp(db.example:3306)/shop?tls=true"; got != want {
+		t.Errorf("the driver gets %s, want %s", got, want)
+	}
 }
 
 func TestREADMEProgramWithADatabase(t *testing.T) {
@@ -130,18 +149,22 @@ func TestREADMEProgramWithADatabase(t *testing.T) {
 }
 
 func TestBadDatabaseURLIsRefusedWithoutItsPassword(t *testing.T) {
-	for _, url := range []string{
+	for _, rawURL := range []string{
 		"postgres://app:hunter2%@127.0.0.1/app",
 		"postgres://app:12/hunter2@127.0.0.1/app",
 		"postgres://app:12?hunter2@127.0.0.1/app",
 		"postgres://app:12#hunter2@127.0.0.1/app",
 		"postgres://app:x@hunter2@127.0.0.1/app",
 		"postgres://127.0.0.1/app?password=hunter2&sslmode=sometimes",
-		"mysql://app:hunter2@127.0.0.1/app",
+		"mysql://app:12/hunter2@127.0.0.1/app",
+		"mysql://app:x@hunter2@127.0.0.1/app",
+		"mysql://app:hunter2@127.0.0.1/app?timeout=soon",
+		"mysql://127.0.0.1/app?password=hunter2",
+		"sqlserver://app:hunter2@127.0.0.1/app",
 		"app:hunter2@127.0.0.1/app",
 	} {
-		if _, err := openDatabase(url); err == nil || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%s gets the error %v", url, err)
+		if _, err := openDatabase(rawURL); err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s gets the error %v", rawURL, err)
 		}
 	}
 }

@@ -5,7 +5,7 @@
 //	JWT_SECRET      the secret that signs tokens: at least 32 bytes, and the same on all replicas
 //	LISTEN_ADDR     the address to listen on; the default is 127.0.0.1:8000
 //	SHUTDOWN_DELAY  how long to keep serving after SIGTERM while /ready answers 503, such as 5s; the default is 0s
-//	DATABASE_URL    a PostgreSQL database, in which logouts outlive all replicas; without it, they are kept in memory
+//	DATABASE_URL    a postgres:// or mysql:// database, in which logouts outlive all replicas; the default is memory
 //	RESCIND_*       the cluster key and, without a database, how the replicas find each other; see package auto
 //
 // The command "replicas healthcheck" succeeds if the replica at LISTEN_ADDR is ready.
