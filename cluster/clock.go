@@ -30,6 +30,9 @@ func (n *Node) ClocksAhead() time.Duration {
 		return 0
 	}
 	ahead := time.Duration(0)
+	if n.state.database != nil { // Gossip may be off, or may not reach every replica.
+		ahead = n.state.database.ClocksAhead()
+	}
 	for _, m := range v.members {
 		if !m.Left {
 			ahead = max(ahead, m.Skew-m.SkewError-n.state.clockStepSince(v))

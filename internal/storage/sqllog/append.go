@@ -1,6 +1,7 @@
 package sqllog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -46,7 +47,7 @@ func (l *Log) Commit(ctx context.Context, b durable.Batch) error {
 // append retries appendOnce until it succeeds or ctx ends. A retry may store e twice, which is harmless because records
 // merge.
 func (l *Log) append(ctx context.Context, e entry) error {
-	watch := l.outage.watch()
+	watch := l.outage.watch(l.db.explainDelay)
 	defer watch.stop()
 	for pauses := retry.Backoff(50*time.Millisecond, maxPause); ; {
 		err := l.appendOnce(ctx, e)
@@ -161,29 +162,48 @@ func (o *outage) setLocked(err error) {
 type outageWatch struct {
 	outage *outage
 	timer  *time.Timer
-	cause  error // The cause is nil once the append has succeeded.
-	isLate bool
+
+	explainDelay func() error
+	failure      error         // This is the result of the latest attempt that has ended.
+	waited       time.Duration // The timer adds up its own ticks, so a freeze counts as only one.
+	isOver       bool
 }
 
-func (o *outage) watch() *outageWatch {
-	w := &outageWatch{outage: o, cause: errNoAnswer}
-	w.timer = time.AfterFunc(reportOutageAfter, func() {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		if w.isLate = true; w.cause != nil {
-			o.setLocked(w.cause)
-		}
-	})
+func (o *outage) watch(explainDelay func() error) *outageWatch {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	w := &outageWatch{outage: o, explainDelay: explainDelay}
+	w.timer = time.AfterFunc(watchEvery, w.tick)
 	return w
+}
+
+func (w *outageWatch) tick() {
+	w.outage.mu.Lock()
+	defer w.outage.mu.Unlock()
+	w.waited += watchEvery
+	switch {
+	case w.isOver:
+	case w.waited < reportOutageAfter:
+		w.timer.Reset(watchEvery)
+	default:
+		w.outage.setLocked(cmp.Or(w.failure, w.explainDelay()))
+	}
 }
 
 // report takes the result of an attempt.
 func (w *outageWatch) report(err error) {
 	w.outage.mu.Lock()
 	defer w.outage.mu.Unlock()
-	if w.cause = err; err == nil || w.isLate || NeedsOperator(err) {
+	w.failure = err
+	w.isOver = err == nil
+	if err == nil || w.waited >= reportOutageAfter || NeedsOperator(err) {
 		w.outage.setLocked(err)
 	}
 }
 
-func (w *outageWatch) stop() { w.timer.Stop() }
+func (w *outageWatch) stop() {
+	w.outage.mu.Lock()
+	defer w.outage.mu.Unlock()
+	w.isOver = true
+	w.timer.Stop()
+}

@@ -18,8 +18,16 @@ const claimTimeout = 5 * time.Second
 type claim struct {
 	record rescind.Record
 	caller context.Context
-	done   chan struct{} // This channel is closed once the fields below are set.
 
+	// nonce marks the claim's row. If an answer is lost, it shows the next attempt that the stored claim is its own.
+	nonce int64
+
+	// The channel has no buffer, so a successful send proves that the caller has the decision.
+	decided chan decision
+}
+
+// decision is the outcome of a claim. Unless err is nil, the claim may or may not be stored.
+type decision struct {
 	hasWon bool
 	winner rescind.Millis
 	err    error
@@ -28,8 +36,8 @@ type claim struct {
 // Claim tries to store r, which records a one-time token's use or a counter's value. A use wins if it is the token's
 // first. A value wins if it exceeds all earlier values. winner is the IssuedBefore of the winning claim.
 //
-// An error matches rescind.ErrUndecided. The claim may then have been stored, unless the error also matches
-// rescind.ErrNotConsumed.
+// An error matches rescind.ErrUndecided. The Log then withdraws the claim, so that a retry can win. If that fails too,
+// the claim may stay stored, unless the error also matches rescind.ErrNotConsumed.
 func (l *Log) Claim(ctx context.Context, r rescind.Record) (hasWon bool, winner rescind.Millis, err error) {
 	_, outage := l.Trouble()
 	if err := cmp.Or(outage, l.failure.Load().lasting(l.cfg.Steady())); err != nil {
@@ -37,49 +45,75 @@ func (l *Log) Claim(ctx context.Context, r rescind.Record) (hasWon bool, winner 
 	}
 	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
-	c := &claim{record: r, caller: ctx, done: make(chan struct{})}
+	c := claim{record: r, caller: ctx, nonce: rand.Int64() | 1, decided: make(chan decision)}
 	select {
 	case l.claims <- c:
 	case <-ctx.Done():
-		return false, 0, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, errNoAnswer)
+		return false, 0, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, l.db.explainDelay())
 	}
+
+	var d decision
 	select {
-	case <-c.done:
+	case d = <-c.decided:
 	case <-ctx.Done():
-		return false, 0, fmt.Errorf("%w: %w", rescind.ErrUndecided, errNoAnswer)
+		d.err = l.db.explainDelay()
 	}
+	hasExpired := l.cfg.Now().After(r.ExpiresAt.Time().Add(rescind.MaxLeeway))
 	switch {
-	case c.err != nil:
-		return false, 0, fmt.Errorf("%w: %w", rescind.ErrUndecided, c.err)
-	case c.hasWon && l.cfg.Now().After(r.ExpiresAt.Time().Add(rescind.MaxLeeway)): // An earlier claim may be deleted.
+	case d.err != nil:
+		return false, 0, fmt.Errorf("%w: %w", rescind.ErrUndecided, d.err)
+	case d.hasWon && hasExpired: // An earlier claim may have been deleted.
 		return false, 0, fmt.Errorf("%w: the token expired during the request", rescind.ErrUndecided)
 	}
-	return c.hasWon, c.winner, nil
+	return d.hasWon, d.winner, nil
 }
 
 // decideClaims decides claims until ctx ends. It decides one at a time, so that a commit waits behind at most one
-// claim's statement. The timeout of Claim stops the retries, but does not cancel a running statement.
+// claim's statement, and so that a retry comes after the withdrawal of its predecessor.
 func (l *Log) decideClaims(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case c := <-l.claims:
-			// If an answer is lost, the nonce shows the next attempt that the stored claim is its own.
-			nonce := rand.Int64()
-			for pauses := retry.Backoff(50*time.Millisecond, maxPause); ; {
-				c.hasWon, c.winner, c.err = l.tryClaim(ctx, c.record, nonce)
-				if c.err == nil || NeedsOperator(c.err) || ctx.Err() != nil || !retry.Pause(c.caller, pauses.NextBackOff()) {
-					break
-				}
-			}
-			close(c.done)
+			l.answer(ctx, c)
 		}
 	}
 }
 
-func (l *Log) tryClaim(ctx context.Context, r rescind.Record, nonce int64) (bool, rescind.Millis, error) {
-	digest, value := r.Digest.Append(nil), int64(r.IssuedBefore)
+// answer decides a claim, and withdraws it unless its caller learns that it has won. Nobody has then acted on it.
+func (l *Log) answer(ctx context.Context, c claim) {
+	wanted, cancel := context.WithCancel(c.caller)
+	defer cancel()
+	stop := context.AfterFunc(ctx, cancel)
+	defer stop()
+
+	d := l.decide(wanted, c)
+	isDelivered := false
+	select {
+	case c.decided <- d:
+		isDelivered = true
+	case <-c.caller.Done():
+	}
+	if d.err != nil || (d.hasWon && !isDelivered) {
+		l.withdraw(ctx, c)
+	}
+}
+
+// decide repeats tryClaim until it has an outcome or ctx ends.
+func (l *Log) decide(ctx context.Context, c claim) decision {
+	for pauses := retry.Backoff(50*time.Millisecond, maxPause); ; {
+		d := l.tryClaim(ctx, c)
+		if d.err == nil || NeedsOperator(d.err) || !retry.Pause(ctx, pauses.NextBackOff()) {
+			return d
+		}
+	}
+}
+
+func (l *Log) tryClaim(ctx context.Context, c claim) decision {
+	r := c.record
+	digest := r.Digest.Append(nil)
+	value := int64(r.IssuedBefore)
 	expires := r.ExpiresAt.Add(rescind.RetentionMargin).Time().Unix() + 1
 	writes := []statement{insertClaim}
 	_, isCounter := r.Counter()
@@ -87,14 +121,39 @@ func (l *Log) tryClaim(ctx context.Context, r rescind.Record, nonce int64) (bool
 		writes = []statement{raiseClaim, insertClaim}
 	}
 	for _, s := range writes {
-		if changed, err := l.write(ctx, s, digest, value, nonce, expires); err != nil || changed > 0 {
-			return err == nil, r.IssuedBefore, err
+		changed, err := l.write(ctx, s, digest, value, c.nonce, expires)
+		if err != nil {
+			return decision{err: err}
+		}
+		if changed > 0 {
+			return decision{hasWon: true, winner: r.IssuedBefore}
 		}
 	}
+
 	var held, heldNonce int64
 	exists, err := l.lookUp(ctx, readClaim, []any{digest}, &held, &heldNonce)
-	if err == nil && (!exists || isCounter && held < value) {
-		err = errConflict // The row has changed between the statements.
+	switch {
+	case err != nil:
+		return decision{err: err}
+	case !exists, isCounter && held < value:
+		return decision{err: errConflict} // The row has changed between the statements.
 	}
-	return err == nil && heldNonce == nonce, rescind.Millis(held), err
+	return decision{hasWon: heldNonce == c.nonce, winner: rescind.Millis(held)}
+}
+
+// withdraw undoes a claim if it is stored. A counter goes back by one, which frees its value and no earlier one that
+// has won.
+func (l *Log) withdraw(ctx context.Context, c claim) {
+	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
+	defer cancel()
+	undo := releaseClaim
+	if _, isCounter := c.record.Counter(); isCounter {
+		undo = lowerClaim
+	}
+	for pauses := retry.Backoff(50*time.Millisecond, maxPause); ; {
+		_, err := l.write(ctx, undo, c.record.Digest.Append(nil), c.nonce)
+		if err == nil || NeedsOperator(err) || !retry.Pause(ctx, pauses.NextBackOff()) {
+			return
+		}
+	}
 }

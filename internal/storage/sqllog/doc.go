@@ -8,10 +8,11 @@
 //
 // A replica enforces a committed record at most [FreshFor] later, even without gossip and after a freeze. It reads the
 // log twice in that time, and [Log.AwaitRead] holds checks back when a read is overdue. The guarantee is suspended
-// while the database is slow or unavailable.
+// while the database is late, as freshness.go defines that.
 //
 // Every statement stands alone, without a transaction, a lock or session state. A frozen replica therefore blocks
-// nobody, and connection poolers work. A replica has at most two statements under way.
+// nobody, and connection poolers work. A replica has at most two statements under way, except while it tests the pool's
+// connections after a timeout.
 //
 // # The log
 //
@@ -29,15 +30,19 @@
 //
 // # Map of the source
 //
+//	statements.go          what a dialect must be able to do
 //	postgres.go, mysql.go  the SQL
 //	pool.go, errors.go     runs statements, and classifies their errors
+//	connections.go         borrows connections, and replaces those that a failover has spoiled
+//	call.go, drivers.go    one use of a connection, whatever the driver does with a cancelled context
 //	prepare.go             creates the tables, and checks their format and key
+//	access.go              decides which of PostgreSQL's roles may use the tables
 //	entry.go               the content of a row
 //	append.go, read.go     writes the log, and follows it
 //	positions.go           how far the log holds each replica's records
 //	load.go                the start of a replica
 //	freshness.go           decides when a check waits
-//	peers.go               the registered replicas
+//	peers.go, clocks.go    the registered replicas, and how far their clocks differ
 //	recovery.go            writes back what the database has lost
 //	compact.go             replaces old rows with a copy of the list
 //	claims.go              decides the first use of a one-time token

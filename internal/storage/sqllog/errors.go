@@ -34,8 +34,11 @@ const (
 	errTables      unfit = "the tables rescind_* differ from the DDL in docs/database.md; restore their columns and keys"
 	errNotReadBack unfit = "this replica cannot read the row that it has written; send all statements to one primary, " +
 		"and give the role the rights listed in docs/database.md"
-	errOtherKey unfit = "the database holds the revocations of a cluster with this name and another key; use that key, " +
-		"or give this cluster its own RESCIND_CLUSTER_NAME"
+	errOtherKey unfit = "the database holds the revocations of a cluster with this name and another key; use that key. " +
+		"Another application, or one whose key is lost, needs its own RESCIND_CLUSTER_NAME. A new name starts an empty " +
+		"list, which gives up all logouts, suspensions and uses of one-time tokens. So if the key is lost, change the " +
+		"secret that signs the tokens at the same time, and repeat the suspensions"
+	errClosed   unfit = "the application has closed the database's pool; close the guard or the node first"
 	errPacket   unfit = "a row exceeds the server's max_allowed_packet; raise that setting to at least 1 MiB"
 	errNewerKey unfit = "another replica uses a newer cluster key; restart this replica with the latest key file"
 	errDamaged  unfit = "a row cannot be decrypted, and no running replica holds its logouts; restore the table, or " +
@@ -47,7 +50,8 @@ var (
 
 	errConflict = errors.New("another replica was faster")
 	errNoTable  = errors.New("a table is missing")
-	errNoAnswer = errors.New("the database does not answer, or its pool has no free connection")
+	errNoAnswer = errors.New("the database does not answer in time")
+	errBroken   = errors.New("the connection to the database is broken")
 	errPooler   = errors.New("a connection pooler breaks the driver's prepared statements; see docs/database.md")
 )
 
@@ -61,6 +65,7 @@ var causes = map[error]string{
 	errTables:   "42703 42P10 1054",
 	errPooler:   "42P05 26000",
 	errPacket:   "1153",
+	errBroken:   "57P01 57P02 57P05 1053 1927 4031",
 }
 
 // This package imports no driver, so it recognises some errors by their text.
@@ -92,12 +97,21 @@ func classify(err error) error {
 	switch {
 	case refusedLogin.MatchString(text): // PgBouncer has one code for all its errors.
 		return fmt.Errorf("%w (%.300s)", errLogin, text)
-	case text == "sql: database is closed":
-		return unfit("the application has closed the database's pool; close the guard or the node first")
+	case text == "sql: database is closed", text == "closed pool": // The second text is pgxpool's.
+		return errClosed
 	case errors.Is(err, context.DeadlineExceeded):
 		return errNoAnswer
 	}
 	return fmt.Errorf("the database is unavailable: %.300s", text)
+}
+
+// classifyAnswer is classify for the result of a statement. An error that the server has not sent means that the
+// connection is broken.
+func classifyAnswer(err error) error {
+	if err != nil && codeOf(err) == "" {
+		return fmt.Errorf("%w (%v)", errBroken, classify(err))
+	}
+	return classify(err)
 }
 
 // codeOf returns the SQLSTATE code or the error number that the database has sent, or "".

@@ -1,8 +1,6 @@
 package sqllog
 
 import (
-	"cmp"
-	"errors"
 	"log/slog"
 	"math"
 	"sync"
@@ -12,57 +10,89 @@ import (
 	"rescind/internal/telemetry"
 )
 
+// One rule decides whether a check waits:
+//
+//	A check waits for a fresh read, unless the database is late.
+//
+// A read is fresh if it is complete and began at most FreshFor before the check. The database becomes late when a read
+// fails, when a check has waited for maxCheckWait, or when a read is slow soon after other trouble. It is late until a
+// read is punctual.
+//
+// Frozen time says nothing about the database. So these durations count only the time in which the process runs, and a
+// freeze cancels all earlier verdicts, including that on the read which it interrupts.
+
 const (
-	// FreshFor is how long a complete read stays fresh, counted from its beginning. After that, checks wait for a read.
+	// FreshFor is how long a complete read stays fresh, counted from its beginning.
 	FreshFor = 2 * readEvery
+
+	// punctual is how long a read may take without being slow. A process that runs therefore knows that a read is slow
+	// before the previous read has stopped being fresh.
+	punctual = readEvery * 3 / 4
 
 	maxCheckWait = 500 * time.Millisecond
 
-	// A read is punctual if it succeeds within the duration punctual. If a check waits for a read that is not punctual,
-	// waiting is suspended. Checks wait again once all reads have been punctual for the duration probation.
-	punctual  = readEvery
+	// probation is how long trouble is remembered. A database that is often slow delays checks only the first time.
 	probation = 10 * time.Second
+
+	// tickEvery is how often the process proves that it is running, while that matters.
+	tickEvery = 20 * time.Millisecond
+
+	// frozenAfter is how long the process may miss its ticks before it counts as frozen.
+	frozenAfter = readEvery
 )
 
-var errSlow = errors.New("a read took more than 200 ms")
-
-// freshness makes a check wait for one read if the latest complete read is too old, as after a freeze. It guarantees
-// that a slow or unavailable database delays checks only once.
+// freshness applies the rule above. Its methods are safe for concurrent use, but reads must not overlap.
 type freshness struct {
-	steady func() time.Duration
-	log    *slog.Logger
+	steady       func() time.Duration
+	explainDelay func() error
+	log          *slog.Logger
+
 	wanted chan struct{} // A signal makes the next read begin at once.
 	waits  atomic.Uint64
 
-	// A check that arrives after deadline must wait. The value is math.MaxInt64 while no check may wait. It is written
-	// with mu held.
+	// deadline is the rule as one number: a check waits if it arrives after this time. While the database is late, each
+	// tick moves the deadline to frozenAfter ahead. A frozen process misses its ticks, so its next check waits, whichever
+	// goroutine wakes first. Only publishLocked writes this field.
 	deadline atomic.Int64
 
-	mu          sync.Mutex
-	changed     chan struct{} // This channel is closed when deadline may have changed.
-	awaitedAt   moment        // The first of the waiting checks arrived at this time.
-	resumeAt    moment        // Checks do not wait before this time. It is not set while checks wait.
-	isEnabled   bool
-	suspensions int
+	mu      sync.Mutex  // mu guards the fields below.
+	changed sync.Cond   // Each tick and the end of each read wake the waiting checks.
+	ticker  *time.Timer // The ticker runs during a read, while a check waits, and during a probation.
+
+	isEnabled  bool
+	freshUntil time.Duration
+	waiting    int          // This many checks are waiting.
+	read       *currentRead // The pointer is nil between reads.
+
+	seenAt time.Duration // The process was running at this time.
+	ran    time.Duration // This clock advances only while the process runs and the ticker runs.
+
+	lateness   error  // This is why the database is late, or nil.
+	troubleAt  moment // The database was last slow or late at this time.
+	isReported bool   // The log has the present lateness.
+	reports    int
 }
 
-func (f *freshness) init(steady func() time.Duration, log *slog.Logger) {
-	f.steady, f.log, f.wanted, f.changed = steady, log, make(chan struct{}, 1), make(chan struct{})
+// currentRead is a read that has begun.
+type currentRead struct {
+	began       time.Duration // This time is on the steady clock.
+	slowAt      time.Duration // This time is on the clock freshness.ran.
+	spansFreeze bool
+}
+
+func (f *freshness) init(cfg Config, explainDelay func() error) {
+	f.steady = cfg.Steady
+	f.explainDelay = explainDelay
+	f.log = cfg.Logger
+	f.wanted = make(chan struct{}, 1)
+	f.changed.L = &f.mu
 	f.deadline.Store(math.MaxInt64)
 }
 
-// enable lets checks wait from now on. Load calls it last, with the time when the latest complete read began.
-func (f *freshness) enable(began time.Duration) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.isEnabled = true
-	f.setLocked(began + FreshFor)
-}
-
-// AwaitRead returns at once if a complete read began within FreshFor. It then takes no lock and does not allocate.
-// Otherwise it waits for one read, for at most 500 ms.
+// AwaitRead returns at once if a complete read began within FreshFor, or if the database is late. It then takes no lock
+// and does not allocate. Otherwise it waits for a read, for at most 500 ms of running time.
 func (l *Log) AwaitRead() {
-	if now := l.cfg.Steady(); int64(now) > l.freshness.deadline.Load() {
+	if now := l.cfg.Steady(); l.freshness.mustWait(now) {
 		l.freshness.wait(now)
 	}
 }
@@ -70,63 +100,165 @@ func (l *Log) AwaitRead() {
 // Waits returns how many calls of AwaitRead have waited.
 func (l *Log) Waits() uint64 { return l.freshness.waits.Load() }
 
+func (f *freshness) mustWait(arrived time.Duration) bool { return int64(arrived) > f.deadline.Load() }
+
 func (f *freshness) wait(arrived time.Duration) {
 	f.waits.Add(1)
-	timeout := time.NewTimer(maxCheckWait)
-	defer timeout.Stop()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for int64(arrived) > f.deadline.Load() {
-		if !f.awaitedAt.isSet {
-			f.awaitedAt = moment{arrived, true}
+
+	f.advanceLocked()
+	giveUpAt := f.ran + maxCheckWait
+	f.waiting++
+	f.publishLocked()
+
+	for f.mustWait(arrived) {
+		if f.ran >= giveUpAt {
+			f.setLateLocked(f.explainDelay())
+			f.publishLocked()
+			break
+		}
+		if f.read == nil {
 			signal(f.wanted)
 		}
-		changed := f.changed
-		f.mu.Unlock()
-		select {
-		case <-changed:
-			f.mu.Lock()
-		case <-timeout.C:
-			f.mu.Lock()
-			f.suspendLocked(errNoAnswer)
-		}
+		f.changed.Wait()
 	}
+	f.waiting--
 }
 
-// observe takes the result of a read that began at the given time.
-func (f *freshness) observe(began time.Duration, err error) {
+// change applies an event, after it has brought the clocks up to date.
+func (f *freshness) change(event func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.advanceLocked()
+	event()
+	f.publishLocked()
+}
+
+// enable lets checks wait from now on. The reads of a replica's start take long, so it forgets their lateness.
+func (f *freshness) enable() {
+	f.change(func() {
+		f.isEnabled = true
+		f.forgetLocked()
+	})
+}
+
+// disable releases the waiting checks, and stops the ticker.
+func (f *freshness) disable() {
+	f.change(func() { f.isEnabled = false })
+}
+
+// beginRead notes that a read begins, and returns the time.
+func (f *freshness) beginRead() (began time.Duration) {
+	f.change(func() {
+		began = f.seenAt
+		f.read = &currentRead{began: began, slowAt: f.ran + punctual}
+		select {
+		case <-f.wanted: // This read is the wanted one.
+		default:
+		}
+	})
+	return began
+}
+
+// endRead takes the result of the read that has begun.
+func (f *freshness) endRead(err error) {
+	f.change(func() {
+		read := f.read
+		f.read = nil
+		if err == nil {
+			f.freshUntil = read.began + FreshFor
+		}
+
+		switch {
+		case read.spansFreeze:
+		case err != nil:
+			f.setLateLocked(err)
+		case f.ran > read.slowAt:
+			f.troubleAt = momentOf(f.seenAt)
+		default:
+			f.lateness = nil
+		}
+	})
+}
+
+func (f *freshness) tick() {
+	f.change(func() {
+		f.ticker = nil
+		isSlow := f.read != nil && !f.read.spansFreeze && f.ran > f.read.slowAt
+		if isSlow && f.isOnProbationLocked() {
+			f.setLateLocked(f.explainDelay())
+		}
+	})
+}
+
+// advanceLocked notes that the process is running now, and notices whether it was frozen. A freeze that is too short to
+// be noticed adds at most one tick to the running time. A time without ticks looks like a freeze too, but there is then
+// no verdict to cancel.
+func (f *freshness) advanceLocked() {
 	now := f.steady()
-	isLate := err != nil || now-began > punctual
-	// A read that began long before the checks arrived was frozen with the process, and says nothing about the database.
-	isAwaited := f.awaitedAt.isSet && began >= f.awaitedAt.at-FreshFor
-	if isAwaited {
-		f.awaitedAt = moment{}
+	unseen := now - f.seenAt
+	f.seenAt = now
+	f.ran += min(unseen, tickEvery)
+
+	if unseen > frozenAfter {
+		f.forgetLocked()
 	}
+}
+
+// forgetLocked cancels all verdicts on the database.
+func (f *freshness) forgetLocked() {
+	f.lateness = nil
+	f.troubleAt = moment{}
+	if f.read != nil {
+		f.read.spansFreeze = true
+	}
+}
+
+func (f *freshness) isOnProbationLocked() bool {
+	return f.lateness != nil || f.troubleAt.isAfter(f.seenAt-probation)
+}
+
+func (f *freshness) setLateLocked(cause error) {
+	if f.lateness == nil {
+		f.isReported = false
+	}
+	f.lateness = cause
+	f.troubleAt = momentOf(f.seenAt)
+}
+
+// publishLocked derives the deadline and the ticker from the other fields.
+func (f *freshness) publishLocked() {
+	isLate := f.isEnabled && f.lateness != nil
+	deadline := f.freshUntil
 	switch {
 	case !f.isEnabled:
-	case isLate && (isAwaited || f.resumeAt.isSet):
-		f.suspendLocked(cmp.Or(err, errSlow))
-	case err == nil && !f.resumeAt.isAfter(now):
-		f.resumeAt = moment{}
-		f.setLocked(began + FreshFor)
+		deadline = math.MaxInt64
+	case isLate:
+		deadline = max(deadline, f.seenAt+frozenAfter)
 	}
-}
-
-func (f *freshness) suspendLocked(cause error) {
-	if !f.resumeAt.isSet {
-		if f.suspensions++; telemetry.ShouldLog(f.suspensions) {
-			f.log.Warn("checks do not wait for the database until it has been punctual for 10 s; meanwhile a logout "+
-				"that gossip does not deliver takes effect late", "error", cause, "so_far", f.suspensions)
-		}
-	}
-	f.awaitedAt, f.resumeAt = moment{}, moment{f.steady() + probation, true}
-	f.setLocked(math.MaxInt64)
-}
-
-func (f *freshness) setLocked(deadline time.Duration) {
 	f.deadline.Store(int64(deadline))
-	close(f.changed)
-	f.changed = make(chan struct{})
+	f.changed.Broadcast()
+
+	needsTicks := f.isEnabled && (f.read != nil || f.waiting > 0 || f.isOnProbationLocked())
+	switch {
+	case needsTicks && f.ticker == nil:
+		f.ticker = time.AfterFunc(tickEvery, f.tick)
+	case !needsTicks && f.ticker != nil && f.ticker.Stop():
+		f.ticker = nil
+	}
+
+	if isLate && !f.isReported && f.seenAt+tickEvery > f.freshUntil {
+		f.reportLocked()
+	}
+}
+
+// reportLocked logs that checks are answered without a fresh read.
+func (f *freshness) reportLocked() {
+	f.isReported = true
+	f.reports++
+	if telemetry.ShouldLog(f.reports) {
+		f.log.Warn("checks do not wait for the database while it is late; meanwhile a logout that gossip does not "+
+			"deliver takes effect late", "error", f.lateness, "so_far", f.reports)
+	}
 }

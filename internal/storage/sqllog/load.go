@@ -29,7 +29,8 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 	})
 	for pauses, failures := retry.Backoff(readEvery/4, maxPause), 0; err == nil; {
 		if err = l.start(ctx, failures > 0); err == nil {
-			l.freshness.enable(l.progress.Load().began)
+			l.warnOfUnsafeSetting(ctx)
+			l.freshness.enable()
 			return nil
 		}
 		if !NeedsOperator(err) && retry.Pause(ctx, pauses.NextBackOff()) {

@@ -80,7 +80,7 @@ type Log struct {
 	recovery  atomic.Pointer[recovery] // The pointer is nil unless the replica is comparing its list with the log.
 	needsCopy atomic.Bool
 	wake      chan struct{} // A signal makes the maintenance run at once.
-	claims    chan *claim
+	claims    chan claim
 
 	closed  context.Context
 	close   context.CancelCauseFunc
@@ -91,21 +91,21 @@ type Log struct {
 }
 
 // Open returns a Log without using the database. The caller must close the Log.
-func Open(cfg Config) *Log { return open(cfg, &pool{db: cfg.DB, cluster: cfg.Cluster}) }
+func Open(cfg Config) *Log { return open(cfg, newPool(cfg.DB, cfg.Cluster)) }
 
 func open(cfg Config, db database) *Log {
 	cfg.EmptyWait = cmp.Or(cfg.EmptyWait, 3*time.Second)
 	key := identity.New()
 	l := &Log{
 		cfg: cfg, identity: durable.Identity{Origin: key.Origin(), Key: key, Epoch: epoch},
-		reading: make(lane, 1), writing: make(lane, 1), wake: make(chan struct{}, 1), claims: make(chan *claim),
+		reading: make(lane, 1), writing: make(lane, 1), wake: make(chan struct{}, 1), claims: make(chan claim),
 		appends: telemetry.NewHistogram(durable.SyncBounds),
 	}
 	l.db = tableWatcher{db, l}
 	l.closed, l.close = context.WithCancelCause(context.Background())
 	l.unread.isCommitted, l.outage.changed = map[int64]bool{}, make(chan struct{})
 	l.progress.Store(&progress{})
-	l.freshness.init(cfg.Steady, cfg.Logger)
+	l.freshness.init(cfg, db.explainDelay)
 	l.registry.init()
 	return l
 }
@@ -158,13 +158,9 @@ const maxPause = time.Second
 func (l *Log) Close() error {
 	l.closing.Do(func() {
 		l.close(durable.ErrClosed)
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		if l.cluster.Load() != nil { // After an error, the registration expires by itself.
-			_ = l.reading.do(ctx, func() error {
-				_, err := l.db.exec(ctx, deletePeers, int64(l.identity.Origin))
-				return err
-			})
+		l.freshness.disable()
+		if l.cluster.Load() != nil {
+			l.unregister()
 		}
 	})
 	return nil

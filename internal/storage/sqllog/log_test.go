@@ -58,68 +58,6 @@ func TestIdleReplica(t *testing.T) {
 	})
 }
 
-// The freeze begins in the middle of a read, whose result is therefore old.
-func TestCheckAfterAFreezeWaitsForOneRead(t *testing.T) {
-	for _, length := range []time.Duration{time.Second, 5 * time.Minute} {
-		inWorld(t, func(t *testing.T, w *world) {
-			writer, frozen := w.start(), w.start()
-			thaw := frozen.freeze()
-			time.Sleep(length)
-			logout := writer.commit(records(0, 1))
-			if peers, ok := writer.CurrentPeers(t.Context()); !ok || (len(peers) == 1) != (length < Lease) {
-				t.Errorf("after %v, the peers are %v (%v)", length, peers, ok)
-			}
-			thaw()
-			if d := lasts(frozen.AwaitRead); d > 10*time.Millisecond || frozen.Waits() != 1 {
-				t.Errorf("%d checks have waited, the last for %v", frozen.Waits(), d)
-			}
-			frozen.wantAll(logout)
-			// The replica now answers without reading, so logouts must wait for it again.
-			if peers, _ := writer.CurrentPeers(t.Context()); len(peers) != 1 || peers[0].Address != "10.0.0.1:7946" {
-				t.Errorf("after the freeze, the peers are %v", peers)
-			}
-		})
-	}
-}
-
-func TestBadDatabaseDelaysChecksOnce(t *testing.T) {
-	for name, spoil := range map[string]func(*node){
-		"down":   func(n *node) { n.failure = errDown },
-		"slow":   func(n *node) { n.latency = 250 * time.Millisecond },
-		"silent": func(n *node) { n.latency = 20 * time.Second },
-	} {
-		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(t *testing.T, w *world) {
-				n := w.start()
-				waited := func(d time.Duration) (total time.Duration) {
-					for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-						total += lasts(n.AwaitRead)
-					}
-					return total
-				}
-				w.change(func() { spoil(n) })
-				if d := waited(time.Minute); n.Waits() != 1 || d > maxCheckWait {
-					t.Errorf("%d checks have waited for %v", n.Waits(), d)
-				}
-				waitsAfterFreeze := func() bool {
-					before, thaw := n.Waits(), n.freeze()
-					time.Sleep(time.Second)
-					thaw()
-					n.AwaitRead()
-					return n.Waits() > before
-				}
-				w.change(func() { n.failure, n.latency = nil, time.Millisecond })
-				if time.Sleep(8 * time.Second); waitsAfterFreeze() {
-					t.Error("a check waits before the reads have been punctual for 10 s")
-				}
-				if time.Sleep(time.Minute); !waitsAfterFreeze() {
-					t.Error("checks never wait again")
-				}
-			})
-		})
-	}
-}
-
 func TestOutageIsReportedAndTheCommitFollows(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
@@ -291,6 +229,28 @@ func TestRestoreDuringACompaction(t *testing.T) {
 	}
 }
 
+// The restored log holds every record, so nothing is written back. It lacks the copy's first part, so the rest of that
+// copy must not replace the older rows.
+func TestCopyStopsAfterARestore(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		all := n.commit(records(0, 3*maxRecords))
+		time.Sleep(time.Second)
+		dump := w.dump()
+		w.change(func() {
+			n.after = func(s statement) {
+				if s == appendRow {
+					w.tables = dump.clone()
+					n.after = nil
+				}
+			}
+		})
+		n.RequestCopy()
+		time.Sleep(5 * trimAfter)
+		w.wantStored(all)
+	})
+}
+
 // A dump of MySQL creates the table before it locks and fills it. A row that is appended in between gets a lower number
 // than the dump's rows, so a copy in the dump appears to replace that row.
 func TestAppendInTheMiddleOfARestore(t *testing.T) {
@@ -407,26 +367,6 @@ func TestTablesOfAnotherKeyAreLeftAlone(t *testing.T) {
 		err := n.Commit(ctx, durable.Batch{Records: records(0, 1)})
 		if rows := len(w.dump().log); !errors.Is(err, errOtherKey) || rows != 1 {
 			t.Errorf("the commit ends with %v, and the log has %d rows", err, rows)
-		}
-	})
-}
-
-func TestClaimSurvivesALostAnswer(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		first, second := w.start(), w.start()
-		use := storetest.Record(1, rescind.MillisOf(time.Now().Add(time.Hour)))
-		use.IssuedBefore = rescind.Use{At: rescind.MillisOf(time.Now())}.IssuedBefore()
-		w.change(func() { first.lose = insertClaim })
-		for i, n := range []*node{first, second, first} {
-			if hasWon, winner, err := n.Claim(t.Context(), use); hasWon != (i == 0) || winner != use.IssuedBefore {
-				t.Errorf("claim %d: %v, %v, %v", i, hasWon, winner, err)
-			}
-		}
-		if time.Sleep(time.Hour); len(w.dump().claims) != 1 {
-			t.Error("the claim does not outlast its token")
-		}
-		if time.Sleep(5 * time.Minute); len(w.dump().claims) != 0 {
-			t.Error("the claim stays")
 		}
 	})
 }

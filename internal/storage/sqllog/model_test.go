@@ -9,11 +9,13 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"rescind"
 	"rescind/gossip/transport"
+	"rescind/internal/retry"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/storetest"
 )
@@ -121,7 +123,7 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 	case readPeers:
 		for node, row := range t.peers {
 			if row.seq > now {
-				rows = append(rows, []any{node, row.data})
+				rows = append(rows, []any{node, row.data, time.Now().UnixMilli()})
 			}
 		}
 	case deletePeers:
@@ -134,6 +136,16 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 	case readClaim:
 		if held, exists := t.claims[string(args[0].([]byte))]; exists {
 			rows = append(rows, []any{held[0], held[1]})
+		}
+	case releaseClaim, lowerClaim:
+		key := string(args[0].([]byte))
+		held, exists := t.claims[key]
+		switch {
+		case !exists || held[1] != number(1):
+		case s == releaseClaim:
+			delete(t.claims, key)
+		default:
+			t.claims[key] = [3]int64{held[0] - 1, 0, held[2]}
 		}
 	case deleteClaims:
 		maps.DeleteFunc(t.claims, func(_ string, held [3]int64) bool { return held[2] < min(now, number(0)) })
@@ -150,18 +162,25 @@ type node struct {
 	set   storetest.Set
 	ahead time.Duration // The expiry clock is this far ahead.
 
-	latency    time.Duration
-	failure    error               // Every statement fails with this error.
-	lose       statement           // The next such statement is carried out, but its answer is lost.
-	thaw       chan struct{}       // Answers wait until this channel is closed, unless it is nil.
-	statements int                 // This many statements have begun.
-	underWay   int                 // This many statements have not ended.
-	after      func(ran statement) // This function is called with the world locked, unless it is nil.
+	skipped  atomic.Int64 // The steady clock has jumped this far, as it does over a freeze.
+	wallLead atomic.Int64 // The wall clock is this far ahead.
+
+	latency      time.Duration
+	claimLatency time.Duration       // The next statement that stores a claim has this latency, unless it is 0.
+	failure      error               // Every statement fails with this error.
+	lose         statement           // The next such statement is carried out, but its answer is lost.
+	thaw         chan struct{}       // Answers wait until this channel is closed, unless it is nil.
+	statements   int                 // This many statements have begun.
+	underWay     int                 // This many statements have not ended.
+	after        func(ran statement) // This function is called with the world locked, unless it is nil.
 }
 
 var errDown = errors.New("the database is down")
 
 func (n *node) run(ctx context.Context, s statement, args []any) (changed int64, rows [][]any, err error) {
+	if ctx.Err() != nil {
+		return 0, nil, errNoAnswer
+	}
 	var wait time.Duration
 	var thaw chan struct{}
 	n.world.change(func() {
@@ -174,6 +193,10 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 		} else if err == nil {
 			changed, rows, err = n.world.run(s, args)
 		}
+		if (s == insertClaim || s == raiseClaim) && changed > 0 && n.claimLatency > 0 {
+			wait = n.claimLatency
+			n.claimLatency = 0
+		}
 		if s == n.lose && s != createTables {
 			n.lose, err = createTables, errDown
 		}
@@ -182,6 +205,16 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 		}
 	})
 	defer n.world.change(func() { n.underWay-- })
+
+	// As in the real pool, a statement that has been sent outlives its context.
+	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() {
+		retry.Pause(running, answerGrace)
+		cancel()
+	})
+	defer stop()
+	ctx = running
 	if thaw != nil {
 		select {
 		case <-thaw:
@@ -213,6 +246,10 @@ func (n *node) query(ctx context.Context, s statement, args, columns []any, each
 	}
 	return len(rows), err
 }
+
+func (*node) repairAccess(context.Context) (string, error)  { return "", nil }
+func (*node) unsafeSetting(context.Context) (string, error) { return "", nil }
+func (*node) explainDelay() error                           { return errNoAnswer }
 
 func (n *node) Merge(records []rescind.Record, _ bool) {
 	n.world.change(func() {
@@ -246,7 +283,8 @@ func (w *world) tryStart(keys int) (*node, error) {
 	n := &node{world: w, set: storetest.Set{}, latency: time.Millisecond}
 	cfg := Config{
 		Current: keys - 1, Address: func() string { return "10.0.0.1:7946" }, Logger: slog.New(slog.DiscardHandler),
-		Now: time.Now, Steady: func() time.Duration { return time.Hour + time.Since(w.began) },
+		Now:    func() time.Time { return time.Now().Add(time.Duration(n.wallLead.Load())) },
+		Steady: func() time.Duration { return time.Hour + time.Since(w.began) + time.Duration(n.skipped.Load()) },
 	}
 	for i := range keys {
 		sealer, _ := transport.NewSealer([32]byte{byte(i)}, "test")
@@ -271,6 +309,9 @@ func (w *world) start() *node {
 	}
 	return n
 }
+
+// skip freezes n for d, at this very point of whatever it is doing. Only its steady clock shows that.
+func (n *node) skip(d time.Duration) { n.skipped.Add(int64(d)) }
 
 // freeze holds back the answers to n until the result is called.
 func (n *node) freeze() (thaw func()) {

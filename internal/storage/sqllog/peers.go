@@ -30,8 +30,9 @@ type registry struct {
 	latest  atomic.Pointer[listing] // The pointer is never nil.
 	failure atomic.Pointer[failure] // The pointer is nil unless the latest attempt to register or to list has failed.
 
-	// The lane Log.reading guards these times.
+	// The lane Log.reading guards these fields.
 	renewedAt, listedAt, failedAt moment
+	clock                         clockLead
 }
 
 // listing is the result of one read of rescind_peers. It is immutable.
@@ -39,6 +40,7 @@ type listing struct {
 	number   uint64
 	peers    []Peer
 	hasSelf  bool
+	ahead    time.Duration // The fastest clock of the peers is this far ahead of this replica's, or 0.
 	replaced chan struct{} // This channel is closed when there is a later listing.
 }
 
@@ -76,15 +78,12 @@ func (l *Log) keepRegistered(ctx context.Context) {
 	if r.failedAt.isAfter(now - maxPause) {
 		return
 	}
-	var err error
-	if !r.renewedAt.isAfter(now - renewEvery) {
-		address := l.seal([]byte(l.cfg.Address()))
-		if _, err = l.db.exec(ctx, registerPeer, int64(l.identity.Origin), address, int64(Lease.Seconds())); err == nil {
-			r.renewedAt = moment{now, true}
-		}
-	}
+	err := l.renewIfDue(ctx)
 	if err == nil && !r.listedAt.isAfter(now-listEvery) {
 		err = l.readRegistry(ctx)
+		if err == nil {
+			err = l.renewIfDue(ctx) // The listing may have shown that the row is missing or outdated.
+		}
 	}
 	if r.failedAt = (moment{now, err != nil}); err != nil {
 		r.failure.Store(&failure{cmp.Or(r.failure.Load(), &failure{since: now}).since, err})
@@ -93,25 +92,68 @@ func (l *Log) keepRegistered(ctx context.Context) {
 	}
 }
 
+// renewIfDue writes this replica's row, unless it is recent and correct. The caller holds the lane for reading.
+func (l *Log) renewIfDue(ctx context.Context) error {
+	r := &l.registry
+	now := l.cfg.Steady()
+	if r.renewedAt.isAfter(now-renewEvery) && !r.clock.hasMoved() {
+		return nil
+	}
+	own := registration{address: l.cfg.Address(), lead: r.clock.measured}
+	_, err := l.db.exec(ctx, registerPeer, int64(l.identity.Origin), l.seal(own.encode()), int64(Lease.Seconds()))
+	if err == nil {
+		r.renewedAt = momentOf(now)
+		r.clock.registered = own.lead
+	}
+	return err
+}
+
+// unregister deletes this replica's row, so that logouts stop waiting for this replica.
+func (l *Log) unregister() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	err := l.reading.do(ctx, func() error {
+		_, err := l.db.exec(ctx, deletePeers, int64(l.identity.Origin))
+		return err
+	})
+	if err != nil {
+		l.cfg.Logger.Warn("this replica could not delete its registration, so logouts at the other replicas take "+
+			"400 ms for up to 30 s", "error", err)
+	}
+}
+
 // readRegistry publishes a new listing. The caller holds the lane for reading.
 func (l *Log) readRegistry(ctx context.Context) error {
-	r, began := &l.registry, l.cfg.Steady()
+	r := &l.registry
+	began := l.cfg.Steady()
 	next := &listing{number: r.begun.Add(1), replaced: make(chan struct{})}
-	var node int64
+	var leads []time.Duration
+
+	var node, databaseTime int64
 	var data []byte
-	_, err := l.db.query(ctx, readPeers, nil, []any{&node, &data}, func() error {
+	before := l.cfg.Now()
+	rows, err := l.db.query(ctx, readPeers, nil, []any{&node, &data, &databaseTime}, func() error {
 		if uint64(node) == l.identity.Origin {
 			next.hasSelf = true
-		} else {
-			address, _ := l.unseal(data) // A replica with an unreadable address still answers checks.
-			next.peers = append(next.peers, Peer{uint64(node), string(address)})
+			return nil
 		}
+		plain, _ := l.unseal(data) // A replica with an unreadable row still answers checks.
+		peer := decodeRegistration(plain)
+		next.peers = append(next.peers, Peer{Origin: uint64(node), Address: peer.address})
+		leads = append(leads, peer.lead)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	if r.listedAt = (moment{began, true}); !next.hasSelf {
+
+	if rows > 0 {
+		r.clock.measure(before, time.UnixMilli(databaseTime), l.cfg.Now())
+		r.clock.warnIfFar(l.cfg.Logger)
+	}
+	next.ahead = r.clock.behind(leads)
+	r.listedAt = momentOf(began)
+	if !next.hasSelf {
 		r.renewedAt = moment{}
 	}
 	close(r.latest.Swap(next).replaced)

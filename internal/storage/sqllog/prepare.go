@@ -43,10 +43,36 @@ func (l *Log) prepare(ctx context.Context) error {
 			err = l.checkTables(ctx)
 		}
 	}
-	if err == nil {
+	switch {
+	case err == nil:
 		l.missingAt.Store(0)
+		l.repairAccess(ctx)
+	case errors.Is(err, errRights), errors.Is(err, errNotReadBack):
+		if remaining, _ := l.db.repairAccess(ctx); remaining != "" {
+			return fmt.Errorf("%w; the tables' owner must also run: %s", err, remaining)
+		}
 	}
 	return err
+}
+
+// repairAccess corrects who may use the tables, or logs what their owner must do. The replica works either way.
+func (l *Log) repairAccess(ctx context.Context) {
+	remaining, err := l.db.repairAccess(ctx)
+	switch {
+	case err != nil && ctx.Err() == nil:
+		l.cfg.Logger.Warn("could not find out which roles may use the tables rescind_*", "error", err)
+	case remaining != "":
+		l.cfg.Logger.Warn("the tables rescind_* are hidden from backups by other roles, or open to the web's roles; "+
+			"this replica could not correct that, so run this SQL as their owner", "sql", remaining)
+	}
+}
+
+// warnOfUnsafeSetting warns if the server confirms commits that a crash would lose.
+func (l *Log) warnOfUnsafeSetting(ctx context.Context) {
+	if name, _ := l.db.unsafeSetting(ctx); name != "" { // A server that lacks the setting has another kind of storage.
+		l.cfg.Logger.Warn("the database confirms a commit before it is on disk, so a crash of the database and all "+
+			"replicas loses confirmed logouts; restore the default of the server's setting", "setting", name)
+	}
 }
 
 func (l *Log) checkTables(ctx context.Context) error {

@@ -55,6 +55,8 @@ type moment struct {
 	isSet bool
 }
 
+func momentOf(at time.Duration) moment { return moment{at: at, isSet: true} }
+
 func (m moment) isAfter(t time.Duration) bool { return m.isSet && m.at > t }
 
 // progress is the result of the latest complete read. It is immutable.
@@ -99,7 +101,7 @@ func (l *Log) ReadTrouble() error {
 // poll reads the log to its end.
 func (l *Log) poll(ctx context.Context) error {
 	return l.reading.do(ctx, func() error {
-		began := l.cfg.Steady()
+		began := l.freshness.beginRead()
 		l.failure.CompareAndSwap(nil, &failure{began, errNoAnswer})
 		err := l.readToEnd(ctx)
 		if err == nil {
@@ -109,7 +111,7 @@ func (l *Log) poll(ctx context.Context) error {
 		} else {
 			l.failure.Store(&failure{l.failure.Load().since, err})
 		}
-		l.freshness.observe(began, err)
+		l.freshness.endRead(err)
 		return err
 	})
 }
@@ -225,6 +227,9 @@ func (l *Log) take(row place, data []byte) error {
 	switch e.kind {
 	case kindHello, kindRepairRequest:
 		r.hasHello = r.hasHello || isOwn
+		if r.isFollowing {
+			signal(l.registry.wanted) // The new replica's clock matters from its first login on.
+		}
 		if e.kind == kindRepairRequest && r.isFollowing && rec == nil {
 			return errLost // Read the log again to find the fault that the author saw, and then append a copy.
 		}

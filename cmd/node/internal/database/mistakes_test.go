@@ -39,6 +39,8 @@ func TestMistakesLoseNothing(t *testing.T) {
 		fails("check the user, the password", poolOf(t, strings.Replace(d.URL(), "/"+d.Name, "/other", 1)))
 		otherKey := func(c *cluster.Config) { c.Key = bytes.Repeat([]byte{8}, 32) }
 		fails("RESCIND_CLUSTER_NAME", db, otherKey)
+		fails("gives up all logouts", db, otherKey)
+		fails("change the secret that signs the tokens", db, otherKey)
 		other := must(tryOpen(t, db, otherKey, func(c *cluster.Config) { c.Cluster = "Rescind" }))(t)
 		if v := other.Check(tokenOf("kept")); v != rescind.Valid {
 			t.Errorf("in a cluster with another name, the token is %v", v)
@@ -72,9 +74,7 @@ func TestRoleWithoutRights(t *testing.T) {
 		steps := []string{
 			"CREATE ROLE guest LOGIN PASSWORD '" + sqltest.Password + "'",
 			sqllog.PostgresDDL,
-			"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO guest", // Row security still applies.
-			"ALTER TABLE rescind_clusters OWNER TO guest; ALTER TABLE rescind_log OWNER TO guest;" +
-				"ALTER TABLE rescind_peers OWNER TO guest; ALTER TABLE rescind_claims OWNER TO guest",
+			"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO guest",
 		}
 		if d.Server.Kind == sqltest.MariaDB {
 			steps = []string{

@@ -19,6 +19,7 @@ import (
 	"rescind/cluster"
 	"rescind/cmd/node/internal/database"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/proc"
 	"rescind/internal/testing/sqltest"
 )
 
@@ -43,6 +44,17 @@ func eachServer(t *testing.T, test func(*testing.T, *sqltest.Database)) {
 			test(t, sqltest.New(t, kind))
 		})
 	}
+}
+
+// ownDatabase returns an empty database on a new server, for a test that changes or crashes the server.
+func ownDatabase(t *testing.T, kind sqltest.Kind) *sqltest.Database {
+	t.Helper()
+	server, err := sqltest.Start(kind)
+	if missing, ok := errors.AsType[*proc.Missing](err); ok {
+		t.Skip(missing)
+	}
+	t.Cleanup(must(server, err)(t).Stop)
+	return must(server.NewDatabase())(t)
 }
 
 func must[T any](v T, err error) func(testing.TB) T {

@@ -2,8 +2,14 @@ package database_test
 
 import (
 	"context"
+	"errors"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 
 	"rescind"
 	"rescind/cmd/node/internal/database"
@@ -41,6 +47,101 @@ func TestConnectionWithoutAutocommitConfirmsNothing(t *testing.T) {
 	r.Close()
 	db.Close()
 	open(t, d).wantRevoked(t, "token")
+}
+
+func TestClaimWithoutAutocommitIsStored(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.MariaDB)
+	db := poolOf(t, d.URL())
+	db.SetMaxOpenConns(1)
+	r := must(tryOpen(t, db))(t)
+	must(db.Exec("SET autocommit = 0"))(t)
+	r.consume(t, linkOf("link"))
+	if rows := admin(t, d, "SELECT count(*) FROM rescind_claims"); rows != "1" {
+		t.Errorf("%s claims are committed", rows)
+	}
+}
+
+func linkOf(id string) rescind.Token {
+	return rescind.Token{Issuer: "app", ID: id, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour))}
+}
+
+// consume repeats the use of a one-time token after a 503, as a client does, and expects it to succeed.
+func (r replica) consume(t *testing.T, link rescind.Token) {
+	t.Helper()
+	var err error
+	fixtures.Poll(func() bool {
+		err = r.Consume(t.Context(), link, rescind.Strict)
+		return !errors.Is(err, rescind.ErrUndecided)
+	})
+	if err != nil {
+		t.Errorf("use %s: %v", link.ID, err)
+	}
+}
+
+func TestUseThatGaveUpCanBeRepeated(t *testing.T) {
+	eachServer(t, func(t *testing.T, d *sqltest.Database) {
+		db := poolOf(t, d.URL())
+		db.SetMaxOpenConns(1)
+		r := must(tryOpen(t, db))(t)
+		giveUp := func(link rescind.Token) {
+			ctx, cancel := context.WithTimeout(t.Context(), 700*time.Millisecond)
+			defer cancel()
+			if err := r.Consume(ctx, link, rescind.Strict); !errors.Is(err, rescind.ErrUndecided) {
+				t.Fatalf("the first use of %s: %v", link.ID, err)
+			}
+		}
+
+		unsent := linkOf("that waits for the pool")
+		held := must(db.Conn(t.Context()))(t)
+		giveUp(unsent)
+		held.Close()
+		r.consume(t, unsent)
+
+		db.SetMaxOpenConns(3)
+		sent := linkOf("that waits for a lock")
+		lock, unlock := "BEGIN; LOCK rescind_claims IN SHARE MODE", "COMMIT"
+		if d.Server.Kind == sqltest.MariaDB {
+			lock, unlock = "LOCK TABLES rescind_claims READ", "UNLOCK TABLES"
+		}
+		held = must(db.Conn(t.Context()))(t)
+		defer held.Close()
+		must(held.ExecContext(t.Context(), lock))(t)
+		giveUp(sent)
+		must(held.ExecContext(t.Context(), unlock))(t)
+		r.consume(t, sent)
+	})
+}
+
+func TestLogNamesASaturatedPool(t *testing.T) {
+	eachDriver(t, func(t *testing.T, d *sqltest.Database, driver driverCase) {
+		db := driver.open(t, d.DSN(), 2)
+		r := must(tryOpen(t, db))(t)
+		for range 2 {
+			defer must(db.Conn(t.Context()))(t).Close()
+		}
+		fixtures.Eventually(t, "a warning about checks that names the pool", func() bool {
+			r.Check(tokenOf("any"))
+			return regexp.MustCompile(`checks do not wait.*small pool of its own`).MatchString(r.log.String())
+		})
+	})
+}
+
+func TestLogSaysThatThePoolWasClosedFirst(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	db := poolOf(t, d.URL())
+	native := must(pgxpool.New(t.Context(), d.DSN()))(t)
+	t.Cleanup(native.Close)
+	replicas := []replica{must(tryOpen(t, db))(t), must(tryOpen(t, closing(t, stdlib.OpenDBFromPool(native))))(t)}
+	db.Close()
+	native.Close()
+	for _, r := range replicas {
+		r.Close()
+		if !regexp.MustCompile(`take 400 ms.*close the guard or the node first`).MatchString(r.log.String()) {
+			t.Errorf("the log is:\n%s", r.log)
+		}
+	}
 }
 
 // The second logout waits behind the commit of the first, which gets its connection only during the shutdown.

@@ -1,0 +1,159 @@
+package database_test
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"rescind/internal/storage/sqllog"
+	"rescind/internal/testing/sqltest"
+)
+
+// hideRows gives the tables the row-level security with which release 3b45b4b3 creates them.
+const hideRows = `ALTER TABLE rescind_clusters ENABLE ROW LEVEL SECURITY;
+	ALTER TABLE rescind_log ENABLE ROW LEVEL SECURITY;
+	ALTER TABLE rescind_peers ENABLE ROW LEVEL SECURITY;
+	ALTER TABLE rescind_claims ENABLE ROW LEVEL SECURITY`
+
+// site is a PostgreSQL database with the roles of an ordinary team.
+type site struct {
+	*sqltest.Database
+	t *testing.T
+}
+
+// openAs starts a replica that logs in as another role.
+func (s site) openAs(role string) (replica, error) {
+	return tryOpen(s.t, poolOf(s.t, strings.Replace(s.URL(), "//"+sqltest.User, "//"+role, 1)))
+}
+
+// logOut runs a replica as the tables' owner for one logout, and returns its log.
+func (s site) logOut() string {
+	r := open(s.t, s.Database)
+	r.revoke(s.t, "token")
+	r.Close()
+	return r.log.String()
+}
+
+// wantUsable checks that the backup holds the logout, and that the second login finds it.
+func (s site) wantUsable(dumpOptions ...string) {
+	s.t.Helper()
+	dump := must(s.DumpAs("backup", dumpOptions...))(s.t)
+	admin(s.t, s.Database, "DELETE FROM rescind_log")
+	admin(s.t, s.Database, dump)
+	r := must(s.openAs("second"))(s.t)
+	r.wantRevoked(s.t, "token")
+	r.revoke(s.t, "another")
+	r.Close()
+}
+
+// wantHiddenFrom checks that the roles can neither read nor delete a row.
+func (s site) wantHiddenFrom(roles ...string) {
+	s.t.Helper()
+	for _, role := range roles {
+		for _, table := range []string{"rescind_clusters", "rescind_log"} {
+			for _, statement := range []string{"SELECT 1 FROM " + table, "DELETE FROM " + table + " RETURNING 1"} {
+				if rows, _ := s.Admin("SET ROLE " + role + "; " + statement); rows != "" {
+					s.t.Errorf("%s can run %s", role, statement)
+				}
+			}
+		}
+	}
+}
+
+func loggedSQL(t *testing.T, log string) string {
+	t.Helper()
+	match := regexp.MustCompile(`sql=(".*")`).FindStringSubmatch(log)
+	if match == nil {
+		t.Fatalf("the log names no statement:\n%s", log)
+	}
+	return must(strconv.Unquote(match[1]))(t)
+}
+
+func TestOtherRoles(t *testing.T) {
+	t.Parallel()
+	server := ownDatabase(t, sqltest.Postgres)
+	admin(t, server, `CREATE ROLE backup LOGIN IN ROLE pg_read_all_data;
+		CREATE ROLE second LOGIN PASSWORD '`+sqltest.Password+`';
+		CREATE ROLE anon; CREATE ROLE authenticated; CREATE ROLE "Web User";
+		CREATE ROLE authenticator NOINHERIT IN ROLE "Web User"`)
+	web := []string{"anon", "authenticated", `"Web User"`}
+	grantNewTablesTo := func(s site, roles string) {
+		admin(s.t, s.Database, "ALTER DEFAULT PRIVILEGES FOR ROLE app GRANT ALL ON TABLES TO "+roles)
+	}
+
+	for name, test := range map[string]func(site){
+		"new tables": func(s site) {
+			s.logOut()
+			s.wantUsable()
+		},
+		"tables with row-level security": func(s site) {
+			s.logOut()
+			admin(s.t, s.Database, hideRows)
+			if log := s.logOut(); strings.Contains(log, "sql=") {
+				s.t.Errorf("the owner's log is:\n%s", log)
+			}
+			s.wantUsable()
+		},
+		"a login that does not own such tables": func(s site) {
+			s.logOut()
+			admin(s.t, s.Database, hideRows)
+			_, err := s.openAs("second")
+			wantError(s.t, err, "must also run: ")
+			_, cure, _ := strings.Cut(err.Error(), "must also run: ")
+			must(s.RunAs(sqltest.User, cure))(s.t)
+			s.wantUsable()
+		},
+		"a backup that holds such tables": func(s site) {
+			s.logOut()
+			admin(s.t, s.Database, hideRows)
+			backup := must(poolOf(s.t, s.URL()).Begin())(s.t)
+			must(backup.Exec("LOCK rescind_log IN ACCESS SHARE MODE"))(s.t)
+			cure := loggedSQL(s.t, s.logOut())
+			must(backup, backup.Commit())(s.t)
+			admin(s.t, s.Database, cure)
+			s.wantUsable()
+		},
+		"a policy of the administrator": func(s site) {
+			s.logOut()
+			admin(s.t, s.Database, hideRows+"; CREATE POLICY own ON rescind_log USING (current_user <> 'second')")
+			s.logOut()
+			if got := admin(s.t, s.Database, "SELECT relname FROM pg_class WHERE relrowsecurity"); got != "rescind_log" {
+				s.t.Errorf("these tables have row-level security: %q", got)
+			}
+		},
+		"Supabase": func(s site) {
+			grantNewTablesTo(s, strings.Join(web, ", "))
+			s.logOut()
+			s.wantHiddenFrom(web...)
+			s.wantUsable()
+		},
+		"Supabase, with row-level security": func(s site) {
+			s.logOut()
+			admin(s.t, s.Database, hideRows+"; GRANT ALL ON ALL TABLES IN SCHEMA public TO "+strings.Join(web, ", "))
+			s.logOut()
+			s.wantHiddenFrom(web...)
+			s.wantUsable()
+		},
+		"Supabase, with a migration": func(s site) {
+			grantNewTablesTo(s, strings.Join(web, ", "))
+			must(s.RunAs(sqltest.User, sqllog.PostgresDDL+"INSERT INTO rescind_log VALUES ('other', 1, 1, '')"))(s.t)
+			s.wantHiddenFrom(web...)
+			must(s.openAs("second"))(s.t).revoke(s.t, "token")
+		},
+		"rights for everybody": func(s site) {
+			grantNewTablesTo(s, "PUBLIC")
+			s.logOut()
+			s.wantHiddenFrom(web...)
+			s.wantUsable("--enable-row-security")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := site{Database: must(server.Server.NewDatabase())(t), t: t}
+			admin(t, s.Database,
+				"ALTER DEFAULT PRIVILEGES FOR ROLE app GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO second")
+			test(s)
+		})
+	}
+}

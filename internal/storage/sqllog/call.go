@@ -1,0 +1,155 @@
+package sqllog
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// watchEvery is how often a call looks at its clock. It counts these ticks, so a freeze costs it only one.
+	watchEvery = 250 * time.Millisecond
+
+	// answerGrace is how long a statement may go on after its context has ended. Cancelling it would cost the
+	// application a connection, and would leave its outcome unknown.
+	answerGrace = time.Second
+)
+
+// call is one use of one connection. The driver runs in a goroutine of its own, because not every driver returns when
+// its context ends.
+type call struct {
+	*connections
+	patience time.Duration // The call fails after this much silence.
+
+	// Only the driver's goroutine uses these fields.
+	conn    *sql.Conn
+	wanted  context.Context // This context is the caller's.
+	running context.Context // This context is the driver's. It ends when the call is abandoned.
+
+	hasProgressed atomic.Bool // The call has got its connection or a row since the last tick.
+
+	mu          sync.Mutex // mu guards these fields, and is held while a row is handed to the caller.
+	isAbandoned bool       // The caller has returned, so the call must not touch the caller's variables.
+	callbacks   int
+}
+
+// run gets a connection, and calls work. It returns errNoAnswer if the database is silent for too long. work may then
+// go on, but its queries hand over no more rows.
+func (c *call) run(ctx context.Context, work func(*call) error) error {
+	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	c.wanted = ctx
+	c.running = running
+	done := make(chan error, 1)
+	go func() { done <- c.serve(work) }()
+
+	ticker := time.NewTicker(watchEvery)
+	defer ticker.Stop()
+	var silent, unwanted time.Duration
+	for silent < c.patience && unwanted < answerGrace {
+		select {
+		case err := <-done:
+			return err
+		case <-ticker.C:
+		}
+		silent += watchEvery
+		if c.hasProgressed.Swap(false) {
+			silent = watchEvery
+		}
+		if ctx.Err() != nil {
+			unwanted += watchEvery
+		}
+	}
+
+	cause := c.explainDelay()
+	c.abandon()
+	cancel()
+	select {
+	case <-done:
+	case <-ticker.C: // lib/pq cannot be interrupted while it logs in. The goroutine ends with that connection.
+	}
+	return cause
+}
+
+func (c *call) abandon() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.isAbandoned = true
+}
+
+// hasCalledBack reports whether a query has handed a row to the caller's function.
+func (c *call) hasCalledBack() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.callbacks > 0
+}
+
+// serve is the driver's goroutine.
+func (c *call) serve(work func(*call) error) (err error) {
+	if c.conn, err = c.connect(c.wanted, c.patience); err != nil {
+		return err
+	}
+	defer c.conn.Close()
+	c.hasProgressed.Store(true)
+
+	stop := interruptWhenDone(c.running, c.conn)
+	defer stop()
+	err = work(c)
+	if errors.Is(err, errReadOnly) {
+		discard(c.running, c.conn)
+	}
+	return err
+}
+
+func (c *call) exec(text string, parameters []any) (changed int64, err error) {
+	result, err := c.conn.ExecContext(c.running, text, parameters...)
+	if err == nil {
+		changed, err = result.RowsAffected()
+	}
+	return changed, classifyAnswer(err)
+}
+
+func (c *call) execAll(texts []string) error {
+	for _, text := range texts {
+		if _, err := c.exec(text, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// query scans each row of the result into columns, and then calls each, which may be nil.
+func (c *call) query(text string, parameters, columns []any, each func() error) (count int, err error) {
+	rows, err := c.conn.QueryContext(c.running, text, parameters...)
+	if err != nil {
+		return 0, classifyAnswer(err)
+	}
+	defer rows.Close()
+	for ; rows.Next(); count++ {
+		if err := c.handOver(rows, columns, each); err != nil {
+			return count, err
+		}
+		c.hasProgressed.Store(true)
+	}
+	return count, classifyAnswer(rows.Err())
+}
+
+func (c *call) handOver(rows *sql.Rows, columns []any, each func() error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.isAbandoned {
+		return errNoAnswer
+	}
+	if err := rows.Scan(columns...); err != nil {
+		return fmt.Errorf("%w (%.300s)", errTables, err)
+	}
+	if each == nil {
+		return nil
+	}
+	c.callbacks++
+	return each()
+}

@@ -1,0 +1,166 @@
+package sqllog
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind/internal/retry"
+)
+
+// A failover leaves the application's pool full of connections to the former primary. Some are broken, some lead to a
+// server that has become read-only, and some are silent. A pool hands out its idle connections before it opens a new
+// one, so the replica reaches the new primary only after it has removed them all.
+
+const (
+	// maxSpoiled is how many broken or read-only connections are skipped at once, from one successful write to the next.
+	// Beyond that, new connections are probably no better, and each statement tries only one.
+	maxSpoiled = 64
+
+	// A sweep begins a probe this often, and begins at most maxProbes.
+	probeEvery = 100 * time.Millisecond
+	maxProbes  = 64
+
+	// firstPatience is how long a statement may be silent, unless it has timed out before. pgxpool needs 15 s more to
+	// replace a silent connection, and recovery must not take more than 20 s.
+	firstPatience = 2 * time.Second
+
+	// maxDoublings limits the patience to 8 s. That is how long a statement may still wait for a dead address when the
+	// database is back.
+	maxDoublings = 2
+)
+
+// patience is how long one kind of statement may be silent. It doubles after a timeout, so that a statement that is
+// merely slow gets through. The zero value means firstPatience.
+type patience struct{ doublings atomic.Int32 }
+
+func (p *patience) limit() time.Duration { return firstPatience << p.doublings.Load() }
+
+func (p *patience) adapt(took time.Duration, err error) {
+	switch {
+	case errors.Is(err, errNoAnswer):
+		p.doublings.Store(min(p.doublings.Load()+1, maxDoublings))
+	case took < firstPatience:
+		p.doublings.Store(0)
+	}
+}
+
+// connections borrows connections from the application's pool, each for one statement. It keeps none, because the
+// application may need it, and because pgxpool's Close would wait for it.
+type connections struct {
+	db *sql.DB
+
+	spoiled  atomic.Int32 // This many connections were broken or read-only since the latest successful write.
+	hasSwept atomic.Bool  // A sweep has begun, and the database has not answered since.
+
+	connecting      atomic.Int32 // This many calls are waiting for a connection.
+	connectedSlowly atomic.Bool  // The latest call has waited long for its connection.
+}
+
+// use runs work on a connection, and repeats it on another one if the connection turns out to be broken or read-only.
+// All our statements are safe to repeat.
+func (p *connections) use(ctx context.Context, patience *patience, work func(*call) error) error {
+	for {
+		began := time.Now()
+		c := &call{connections: p, patience: patience.limit()}
+		err := c.run(ctx, work)
+		if ctx.Err() != nil {
+			return err
+		}
+		patience.adapt(time.Since(began), err)
+
+		if errors.Is(err, errNoAnswer) {
+			p.sweep(ctx)
+			return err
+		}
+		p.hasSwept.Store(false)
+		isSpoiled := errors.Is(err, errReadOnly) || errors.Is(err, errBroken)
+		if !isSpoiled || c.hasCalledBack() || p.spoiled.Add(1) > maxSpoiled {
+			return err
+		}
+	}
+}
+
+// noteWrite notes that a statement has reached the primary.
+func (p *connections) noteWrite() { p.spoiled.Store(0) }
+
+// sweep removes the silent connections from the pool. Each costs a timeout, so sweep takes one after the other without
+// waiting, until one answers. That is the first one if the database was merely slow. While the database stays silent,
+// there is no second sweep.
+func (p *connections) sweep(ctx context.Context) {
+	if p.isExhausted() || !p.hasSwept.CompareAndSwap(false, true) {
+		return
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+
+	var probes sync.WaitGroup
+	for range maxProbes {
+		probes.Go(func() {
+			probe := &call{connections: p, patience: firstPatience}
+			err := probe.run(ctx, func(c *call) error { return c.execAll([]string{"SELECT 1"}) })
+			if !errors.Is(err, errNoAnswer) && !errors.Is(err, errBroken) {
+				stop()
+			}
+		})
+		if !retry.Pause(ctx, probeEvery) {
+			break
+		}
+	}
+	probes.Wait()
+
+	if ctx.Err() != nil { // A probe was answered, or the caller has cut the sweep short.
+		p.hasSwept.Store(false)
+	}
+}
+
+// connect waits for a connection, for at most the given time. The limit is a deadline of the context, because pgxpool
+// would otherwise test a silent connection for a minute.
+func (p *connections) connect(ctx context.Context, limit time.Duration) (*sql.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	p.connecting.Add(1)
+	defer p.connecting.Add(-1)
+
+	began := time.Now()
+	conn, err := p.db.Conn(ctx)
+	p.connectedSlowly.Store(time.Since(began) > punctual/2)
+	switch {
+	case ctx.Err() != nil:
+		if err == nil {
+			_ = conn.Close() // This only returns the connection to the pool.
+		}
+		return nil, p.noConnection()
+	case err != nil:
+		return nil, classify(err)
+	}
+	return conn, nil
+}
+
+// isExhausted reports whether all connections are in use. It cannot see into a pgxpool.
+func (p *connections) isExhausted() bool {
+	stats := p.db.Stats()
+	return stats.MaxOpenConnections > 0 && stats.InUse >= stats.MaxOpenConnections
+}
+
+// noConnection returns the error for a call that has got no connection in time.
+func (p *connections) noConnection() error {
+	const cure = "give Rescind a small pool of its own, as docs/database.md shows"
+	if p.isExhausted() {
+		return fmt.Errorf("%w: all %d connections of the pool are in use; %s",
+			errNoAnswer, p.db.Stats().MaxOpenConnections, cure)
+	}
+	return fmt.Errorf("%w: the pool has no connection ready; if the application keeps the pool busy, %s",
+		errNoAnswer, cure)
+}
+
+func (p *connections) explainDelay() error {
+	if p.connecting.Load() > 0 || p.connectedSlowly.Load() {
+		return p.noConnection()
+	}
+	return errNoAnswer
+}
