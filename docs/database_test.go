@@ -13,7 +13,8 @@ func TestDatabasePageHasTheCodesDDL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, ddl := range map[string]string{"PostgreSQL": sqllog.PostgresDDL, "MySQL and MariaDB": sqllog.MySQLDDL} {
+	both := sqllog.LogTables.DDL()
+	for name, ddl := range map[string]string{"PostgreSQL": both.Postgres, "MySQL and MariaDB": both.MySQL} {
 		if block := "```sql\n-- " + name + "\n" + ddl + "```\n"; !strings.Contains(string(page), block) {
 			t.Errorf("database.md lacks this block:\n%s", block)
 		}

@@ -16,6 +16,9 @@ import (
 // reportOutageAfter is how long the database may fail or stay silent before that is reported.
 const reportOutageAfter = 2 * time.Second
 
+// watchEvery is the tick in which an append counts that time.
+const watchEvery = 250 * time.Millisecond
+
 // Commit appends b.Records to the log, and notes there that this replica's records up to b.Own are stored. It retries
 // until it succeeds or ctx ends; meanwhile, Trouble reports the cause. Commit ignores the other fields of b.
 func (l *Log) Commit(ctx context.Context, b durable.Batch) error {
@@ -47,7 +50,7 @@ func (l *Log) Commit(ctx context.Context, b durable.Batch) error {
 // append retries appendOnce until it succeeds or ctx ends. A retry may store e twice, which is harmless because records
 // merge.
 func (l *Log) append(ctx context.Context, e entry) error {
-	watch := l.outage.watch(l.db.explainDelay)
+	watch := l.outage.watch(l.db.ExplainDelay)
 	defer watch.stop()
 	for pauses := retry.Backoff(50*time.Millisecond, maxPause); ; {
 		err := l.appendOnce(ctx, e)

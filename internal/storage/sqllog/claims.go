@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/retry"
+	"rescind/internal/storage/sqldb"
 )
 
 // claimTimeout limits the wait for a decision. It is far below the margin by which a claim outlives its token.
@@ -49,14 +50,14 @@ func (l *Log) Claim(ctx context.Context, r rescind.Record) (hasWon bool, winner 
 	select {
 	case l.claims <- c:
 	case <-ctx.Done():
-		return false, 0, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, l.db.explainDelay())
+		return false, 0, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, l.db.ExplainDelay())
 	}
 
 	var d decision
 	select {
 	case d = <-c.decided:
 	case <-ctx.Done():
-		d.err = l.db.explainDelay()
+		d.err = l.db.ExplainDelay()
 	}
 	hasExpired := l.cfg.Now().After(r.ExpiresAt.Time().Add(rescind.MaxLeeway))
 	switch {
@@ -136,7 +137,7 @@ func (l *Log) tryClaim(ctx context.Context, c claim) decision {
 	case err != nil:
 		return decision{err: err}
 	case !exists, isCounter && held < value:
-		return decision{err: errConflict} // The row has changed between the statements.
+		return decision{err: sqldb.ErrConflict} // The row has changed between the statements.
 	}
 	return decision{hasWon: heldNonce == c.nonce, winner: rescind.Millis(held)}
 }

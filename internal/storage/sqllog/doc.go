@@ -32,11 +32,8 @@
 //
 //	statements.go          what a dialect must be able to do
 //	postgres.go, mysql.go  the SQL
-//	pool.go, errors.go     runs statements, and classifies their errors
-//	connections.go         borrows connections, and replaces those that a failover has spoiled
-//	call.go, drivers.go    one use of a connection, whatever the driver does with a cancelled context
+//	pool.go                runs statements, with package sqldb
 //	prepare.go             creates the tables, and checks their format and key
-//	access.go              decides which of PostgreSQL's roles may use the tables
 //	entry.go               the content of a row
 //	append.go, read.go     writes the log, and follows it
 //	positions.go           how far the log holds each replica's records

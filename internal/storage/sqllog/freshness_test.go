@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/storage/sqldb"
 )
 
 // The freeze begins in the middle of a read, whose result is therefore old.
@@ -132,21 +133,21 @@ func TestReadThatFailsOverAFreezeIsNotJudged(t *testing.T) {
 func TestFreezeDuringACommitIsNoOutage(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
-		watch := n.outage.watch(n.explainDelay)
+		watch := n.outage.watch(n.ExplainDelay)
 		defer watch.stop()
 		watch.tick() // However long the freeze was, the timer fires once.
 		if _, err := n.Trouble(); err != nil {
 			t.Errorf("after one tick, the trouble is %v", err)
 		}
 		time.Sleep(reportOutageAfter)
-		if _, err := n.Trouble(); !errors.Is(err, errNoAnswer) {
+		if _, err := n.Trouble(); !errors.Is(err, sqldb.ErrNoAnswer) {
 			t.Errorf("after %v, the trouble is %v", reportOutageAfter, err)
 		}
 	})
 }
 
-// The replica runs in slices from a microsecond to a few reads, and is frozen in between, at any point of a read or of a
-// check's wait. Another replica logs out just before each freeze. The database is healthy, or has been healthy since
+// The replica runs in slices from a microsecond to a few reads, and is frozen in between, at any point of a read or of
+// a check's wait. Another replica logs out just before each freeze. The database is healthy, or has been healthy since
 // before the latest long freeze. Every check must then see each logout that is older than FreshFor.
 func TestRandomFreezes(t *testing.T) {
 	for seed := range uint64(60) {

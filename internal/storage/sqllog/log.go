@@ -15,6 +15,7 @@ import (
 	"rescind/internal/identity"
 	"rescind/internal/retry"
 	"rescind/internal/storage/durable"
+	"rescind/internal/storage/sqldb"
 	"rescind/internal/telemetry"
 )
 
@@ -91,7 +92,7 @@ type Log struct {
 }
 
 // Open returns a Log without using the database. The caller must close the Log.
-func Open(cfg Config) *Log { return open(cfg, newPool(cfg.DB, cfg.Cluster)) }
+func Open(cfg Config) *Log { return open(cfg, pool{Pool: sqldb.New(cfg.DB), cluster: cfg.Cluster}) }
 
 func open(cfg Config, db database) *Log {
 	cfg.EmptyWait = cmp.Or(cfg.EmptyWait, 3*time.Second)
@@ -105,7 +106,7 @@ func open(cfg Config, db database) *Log {
 	l.closed, l.close = context.WithCancelCause(context.Background())
 	l.unread.isCommitted, l.outage.changed = map[int64]bool{}, make(chan struct{})
 	l.progress.Store(&progress{})
-	l.freshness.init(cfg, db.explainDelay)
+	l.freshness.init(cfg, db.ExplainDelay)
 	l.registry.init()
 	return l
 }
@@ -208,7 +209,7 @@ func (l *Log) write(ctx context.Context, s statement, args ...any) (changed int6
 		changed, err = l.db.exec(ctx, s, args...)
 		return err
 	})
-	if errors.Is(err, errConflict) {
+	if errors.Is(err, sqldb.ErrConflict) {
 		return 0, nil
 	}
 	return changed, err

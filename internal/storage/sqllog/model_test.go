@@ -17,6 +17,7 @@ import (
 	"rescind/gossip/transport"
 	"rescind/internal/retry"
 	"rescind/internal/storage/durable"
+	"rescind/internal/storage/sqldb"
 	"rescind/internal/testing/storetest"
 )
 
@@ -81,7 +82,7 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 		*t = tables{exist: true, peers: map[int64]storedRow{}, claims: map[string][3]int64{}}
 	}
 	if !t.exist {
-		return 0, nil, errNoTable
+		return 0, nil, sqldb.ErrNoTable
 	}
 	switch s {
 	case readCluster:
@@ -175,11 +176,14 @@ type node struct {
 	after        func(ran statement) // This function is called with the world locked, unless it is nil.
 }
 
+// answerGrace is how long package sqldb lets a statement outlive its context.
+const answerGrace = time.Second
+
 var errDown = errors.New("the database is down")
 
 func (n *node) run(ctx context.Context, s statement, args []any) (changed int64, rows [][]any, err error) {
 	if ctx.Err() != nil {
-		return 0, nil, errNoAnswer
+		return 0, nil, sqldb.ErrNoAnswer
 	}
 	var wait time.Duration
 	var thaw chan struct{}
@@ -225,7 +229,7 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 	case <-time.After(wait):
 		return changed, rows, err
 	case <-ctx.Done():
-		return 0, nil, errNoAnswer
+		return 0, nil, sqldb.ErrNoAnswer
 	}
 }
 
@@ -247,9 +251,9 @@ func (n *node) query(ctx context.Context, s statement, args, columns []any, each
 	return len(rows), err
 }
 
-func (*node) repairAccess(context.Context) (string, error)  { return "", nil }
-func (*node) unsafeSetting(context.Context) (string, error) { return "", nil }
-func (*node) explainDelay() error                           { return errNoAnswer }
+func (*node) RepairAccess(context.Context) (string, error)  { return "", nil }
+func (*node) UnsafeSetting(context.Context) (string, error) { return "", nil }
+func (*node) ExplainDelay() error                           { return sqldb.ErrNoAnswer }
 
 func (n *node) Merge(records []rescind.Record, _ bool) {
 	n.world.change(func() {

@@ -1,9 +1,9 @@
 package sqllog
 
-import "strings"
+import "rescind/internal/storage/sqldb"
 
-// MySQLDDL creates the tables in MySQL and MariaDB. Cluster names are binary, because text would ignore their case.
-const MySQLDDL = `CREATE TABLE IF NOT EXISTS rescind_clusters (cluster varbinary(64) PRIMARY KEY,
+// Cluster names are binary, because text would ignore their case.
+const mysqlTables = `CREATE TABLE IF NOT EXISTS rescind_clusters (cluster varbinary(64) PRIMARY KEY,
   format int NOT NULL, id bigint NOT NULL, key_check blob NOT NULL, clock blob NOT NULL) ENGINE=InnoDB;
 CREATE TABLE IF NOT EXISTS rescind_log (cluster varbinary(64), seq bigint,
   id bigint NOT NULL, data mediumblob NOT NULL, PRIMARY KEY (cluster, seq)) ENGINE=InnoDB;
@@ -14,63 +14,41 @@ CREATE TABLE IF NOT EXISTS rescind_claims (cluster varbinary(64), digest binary(
   INDEX rescind_claims_expires (cluster, expires)) ENGINE=InnoDB;
 `
 
-const (
-	mysqlIsPrimary = `@@read_only IN ('0', 'OFF') AND @@innodb_read_only = 0 AND ` + mysqlCommits
+var mysql = map[statement]string{
+	readCluster: `SELECT format, id, key_check, clock, UNIX_TIMESTAMP() FROM rescind_clusters
+		WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
+	insertCluster: `INSERT INTO rescind_clusters (cluster, format, id, key_check, clock) VALUES ($1, $2, $3, $4, $5)`,
+	saveClock:     `UPDATE rescind_clusters SET clock = $2 WHERE cluster = $1`,
 
-	// A write tests only this part of mysqlIsPrimary. With statement-based replication, a read-only standby runs the
-	// write too, and must not skip it.
-	mysqlCommits = `@@autocommit = 1`
+	// An insert that looked for the highest number itself would lock the gap at the table's end, and two such inserts
+	// deadlock. So a query finds that number first, and appendRow takes it as its last argument.
+	lastRow: `SELECT COALESCE(MAX(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + sqldb.MySQLIsPrimary,
+	// The row that was the last one must still exist. After a compaction or a restore, the next number may be free
+	// without being the log's end. Finding that row locks no gap.
+	appendRow: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, $4 + 1, $2, $3
+		FROM (SELECT 1) AS one LEFT JOIN rescind_log AS previous ON previous.cluster = $1 AND previous.seq = $4
+		WHERE (previous.seq IS NOT NULL OR $4 = 0) AND ` + sqldb.MySQLCommits,
+	readRows: `SELECT seq, id, CASE WHEN seq > $2 THEN data END FROM rescind_log
+		WHERE cluster = $1 AND seq >= $2 AND ` + sqldb.MySQLIsPrimary + ` ORDER BY seq LIMIT ` + stepText,
+	firstRow: `SELECT COALESCE(MIN(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + sqldb.MySQLIsPrimary,
+	// MySQL allows no subquery on the table from which it deletes, but it allows a join.
+	deleteRows: `DELETE covered FROM rescind_log AS covered JOIN rescind_log AS anchor
+		ON anchor.cluster = $1 AND anchor.seq = $3 AND anchor.id = $4 WHERE covered.cluster = $1 AND covered.seq <= $2`,
 
-	// UNIX_TIMESTAMP(NOW(3)) would be an hour off when daylight saving time ends.
-	mysqlNowMillis = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000`
-)
+	registerPeer: `INSERT INTO rescind_peers (cluster, node, data, expires) VALUES ($1, $2, $3, UNIX_TIMESTAMP() + $4)
+		ON DUPLICATE KEY UPDATE data = $3, expires = UNIX_TIMESTAMP() + $4`,
+	readPeers: `SELECT node, data, ` + sqldb.MySQLNowMillis + ` FROM rescind_peers
+		WHERE cluster = $1 AND expires > UNIX_TIMESTAMP() AND ` + sqldb.MySQLIsPrimary,
+	deletePeers: `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < UNIX_TIMESTAMP())`,
 
-// With parameters, the MySQL driver would prepare, run and close each statement. Literals need one round trip.
-var mysql = &dialect{
-	usesLiterals: true,
-
-	create:    strings.Split(strings.TrimSuffix(MySQLDDL, ";\n"), ";\n"),
-	isPrimary: mysqlIsPrimary,
-	home:      "SELECT CONCAT('`', REPLACE(DATABASE(), '`', '``'), '`')",
-	unsafeSetting: `SELECT CASE WHEN @@innodb_flush_log_at_trx_commit IN (0, 2)
-		THEN 'innodb_flush_log_at_trx_commit' ELSE '' END`,
-
-	// An insert that looked for the highest number itself would lock the gap at the table's end. Two such inserts deadlock.
-	lastRow: `SELECT COALESCE(MAX(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + mysqlIsPrimary,
-
-	statements: map[statement]string{
-		readCluster: `SELECT format, id, key_check, clock, UNIX_TIMESTAMP() FROM rescind_clusters
-			WHERE cluster = $1 AND ` + mysqlIsPrimary,
-		insertCluster: `INSERT INTO rescind_clusters (cluster, format, id, key_check, clock) VALUES ($1, $2, $3, $4, $5)`,
-		saveClock:     `UPDATE rescind_clusters SET clock = $2 WHERE cluster = $1`,
-
-		// The row that was the last one must still exist. After a compaction or a restore, the next number may be free
-		// without being the log's end. Finding that row locks no gap.
-		appendRow: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, $4 + 1, $2, $3
-			FROM (SELECT 1) AS one LEFT JOIN rescind_log AS previous ON previous.cluster = $1 AND previous.seq = $4
-			WHERE previous.seq IS NOT NULL OR $4 = 0`,
-		readRows: `SELECT seq, id, CASE WHEN seq > $2 THEN data END FROM rescind_log
-			WHERE cluster = $1 AND seq >= $2 AND ` + mysqlIsPrimary + ` ORDER BY seq LIMIT ` + stepText,
-		firstRow: `SELECT COALESCE(MIN(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + mysqlIsPrimary,
-		// MySQL allows no subquery on the table from which it deletes, but it allows a join.
-		deleteRows: `DELETE covered FROM rescind_log AS covered JOIN rescind_log AS anchor
-			ON anchor.cluster = $1 AND anchor.seq = $3 AND anchor.id = $4 WHERE covered.cluster = $1 AND covered.seq <= $2`,
-
-		registerPeer: `INSERT INTO rescind_peers (cluster, node, data, expires) VALUES ($1, $2, $3, UNIX_TIMESTAMP() + $4)
-			ON DUPLICATE KEY UPDATE data = $3, expires = UNIX_TIMESTAMP() + $4`,
-		readPeers: `SELECT node, data, ` + mysqlNowMillis + ` FROM rescind_peers
-			WHERE cluster = $1 AND expires > UNIX_TIMESTAMP() AND ` + mysqlIsPrimary,
-		deletePeers: `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < UNIX_TIMESTAMP())`,
-
-		insertClaim: `INSERT INTO rescind_claims (cluster, digest, value, nonce, expires)
-			SELECT $1, $2, $3, $4, $5 FROM DUAL WHERE ` + mysqlCommits,
-		raiseClaim: `UPDATE rescind_claims SET value = $3, nonce = $4, expires = GREATEST(expires, $5)
-			WHERE cluster = $1 AND digest = $2 AND value < $3 AND ` + mysqlCommits,
-		readClaim:    `SELECT value, nonce FROM rescind_claims WHERE cluster = $1 AND digest = $2 AND ` + mysqlIsPrimary,
-		releaseClaim: `DELETE FROM rescind_claims WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
-		lowerClaim: `UPDATE rescind_claims SET value = value - 1, nonce = 0
-			WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
-		deleteClaims: `DELETE FROM rescind_claims WHERE cluster = $1 AND expires < LEAST($2, UNIX_TIMESTAMP())
-			ORDER BY expires, digest LIMIT ` + stepText,
-	},
+	insertClaim: `INSERT INTO rescind_claims (cluster, digest, value, nonce, expires)
+		SELECT $1, $2, $3, $4, $5 FROM DUAL WHERE ` + sqldb.MySQLCommits,
+	raiseClaim: `UPDATE rescind_claims SET value = $3, nonce = $4, expires = GREATEST(expires, $5)
+		WHERE cluster = $1 AND digest = $2 AND value < $3 AND ` + sqldb.MySQLCommits,
+	readClaim:    `SELECT value, nonce FROM rescind_claims WHERE cluster = $1 AND digest = $2 AND ` + sqldb.MySQLIsPrimary,
+	releaseClaim: `DELETE FROM rescind_claims WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
+	lowerClaim: `UPDATE rescind_claims SET value = value - 1, nonce = 0
+		WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
+	deleteClaims: `DELETE FROM rescind_claims WHERE cluster = $1 AND expires < LEAST($2, UNIX_TIMESTAMP())
+		ORDER BY expires, digest LIMIT ` + stepText,
 }

@@ -11,6 +11,7 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/durable"
+	"rescind/internal/storage/sqldb"
 )
 
 // clusterRow is the cluster's row in rescind_clusters.
@@ -38,7 +39,7 @@ func (l *Log) sealClock(c durable.Clock) []byte {
 // prepare creates the tables and the cluster's row if they are missing. It fails unless this replica may use them.
 func (l *Log) prepare(ctx context.Context) error {
 	err := l.checkTables(ctx)
-	if errors.Is(err, errNoTable) {
+	if errors.Is(err, sqldb.ErrNoTable) {
 		if _, err = l.write(ctx, createTables); err == nil {
 			err = l.checkTables(ctx)
 		}
@@ -47,8 +48,8 @@ func (l *Log) prepare(ctx context.Context) error {
 	case err == nil:
 		l.missingAt.Store(0)
 		l.repairAccess(ctx)
-	case errors.Is(err, errRights), errors.Is(err, errNotReadBack):
-		if remaining, _ := l.db.repairAccess(ctx); remaining != "" {
+	case errors.Is(err, sqldb.ErrRights), errors.Is(err, errNotReadBack):
+		if remaining, _ := l.db.RepairAccess(ctx); remaining != "" {
 			return fmt.Errorf("%w; the tables' owner must also run: %s", err, remaining)
 		}
 	}
@@ -57,7 +58,7 @@ func (l *Log) prepare(ctx context.Context) error {
 
 // repairAccess corrects who may use the tables, or logs what their owner must do. The replica works either way.
 func (l *Log) repairAccess(ctx context.Context) {
-	remaining, err := l.db.repairAccess(ctx)
+	remaining, err := l.db.RepairAccess(ctx)
 	switch {
 	case err != nil && ctx.Err() == nil:
 		l.cfg.Logger.Warn("could not find out which roles may use the tables rescind_*", "error", err)
@@ -69,7 +70,7 @@ func (l *Log) repairAccess(ctx context.Context) {
 
 // warnOfUnsafeSetting warns if the server confirms commits that a crash would lose.
 func (l *Log) warnOfUnsafeSetting(ctx context.Context) {
-	if name, _ := l.db.unsafeSetting(ctx); name != "" { // A server that lacks the setting has another kind of storage.
+	if name, _ := l.db.UnsafeSetting(ctx); name != "" { // A server that lacks the setting has another kind of storage.
 		l.cfg.Logger.Warn("the database confirms a commit before it is on disk, so a crash of the database and all "+
 			"replicas loses confirmed logouts; restore the default of the server's setting", "setting", name)
 	}
@@ -146,7 +147,7 @@ func (w tableWatcher) query(ctx context.Context, s statement, args, columns []an
 }
 
 func (w tableWatcher) note(err error) error {
-	if errors.Is(err, errNoTable) {
+	if errors.Is(err, sqldb.ErrNoTable) {
 		w.log.missingAt.CompareAndSwap(0, int64(w.log.cfg.Steady()))
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/durable"
+	"rescind/internal/storage/sqldb"
 	"rescind/internal/telemetry"
 )
 
@@ -102,7 +103,7 @@ func (l *Log) ReadTrouble() error {
 func (l *Log) poll(ctx context.Context) error {
 	return l.reading.do(ctx, func() error {
 		began := l.freshness.beginRead()
-		l.failure.CompareAndSwap(nil, &failure{began, errNoAnswer})
+		l.failure.CompareAndSwap(nil, &failure{began, sqldb.ErrNoAnswer})
 		err := l.readToEnd(ctx)
 		if err == nil {
 			r := &l.reader
@@ -151,7 +152,7 @@ func (l *Log) readToEnd(ctx context.Context) error {
 			}
 			return nil
 		default:
-			l.failure.Store(&failure{l.cfg.Steady(), errNoAnswer})
+			l.failure.Store(&failure{l.cfg.Steady(), sqldb.ErrNoAnswer})
 		}
 	}
 }

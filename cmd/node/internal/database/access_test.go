@@ -137,7 +137,8 @@ func TestOtherRoles(t *testing.T) {
 		},
 		"Supabase, with a migration": func(s site) {
 			grantNewTablesTo(s, strings.Join(web, ", "))
-			must(s.RunAs(sqltest.User, sqllog.PostgresDDL+"INSERT INTO rescind_log VALUES ('other', 1, 1, '')"))(s.t)
+			ddl := sqllog.LogTables.DDL().Postgres
+			must(s.RunAs(sqltest.User, ddl+"INSERT INTO rescind_log VALUES ('other', 1, 1, '')"))(s.t)
 			s.wantHiddenFrom(web...)
 			must(s.openAs("second"))(s.t).revoke(s.t, "token")
 		},

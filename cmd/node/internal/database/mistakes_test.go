@@ -73,13 +73,13 @@ func TestRoleWithoutRights(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		steps := []string{
 			"CREATE ROLE guest LOGIN PASSWORD '" + sqltest.Password + "'",
-			sqllog.PostgresDDL,
+			sqllog.LogTables.DDL().Postgres,
 			"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO guest",
 		}
 		if d.Server.Kind == sqltest.MariaDB {
 			steps = []string{
 				"GRANT SELECT, INSERT, UPDATE ON * TO guest IDENTIFIED BY '" + sqltest.Password + "'",
-				sqllog.MySQLDDL,
+				sqllog.LogTables.DDL().MySQL,
 				"GRANT DELETE ON * TO guest",
 			}
 		}

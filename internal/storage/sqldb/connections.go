@@ -1,4 +1,4 @@
-package sqllog
+package sqldb
 
 import (
 	"context"
@@ -32,6 +32,9 @@ const (
 	// maxDoublings limits the patience to 8 s. That is how long a statement may still wait for a dead address when the
 	// database is back.
 	maxDoublings = 2
+
+	// slowConnect is the wait for a connection from which ExplainDelay blames the pool.
+	slowConnect = 75 * time.Millisecond
 )
 
 // patience is how long one kind of statement may be silent. It doubles after a timeout, so that a statement that is
@@ -42,7 +45,7 @@ func (p *patience) limit() time.Duration { return firstPatience << p.doublings.L
 
 func (p *patience) adapt(took time.Duration, err error) {
 	switch {
-	case errors.Is(err, errNoAnswer):
+	case errors.Is(err, ErrNoAnswer):
 		p.doublings.Store(min(p.doublings.Load()+1, maxDoublings))
 	case took < firstPatience:
 		p.doublings.Store(0)
@@ -62,7 +65,6 @@ type connections struct {
 }
 
 // use runs work on a connection, and repeats it on another one if the connection turns out to be broken or read-only.
-// All our statements are safe to repeat.
 func (p *connections) use(ctx context.Context, patience *patience, work func(*call) error) error {
 	for {
 		began := time.Now()
@@ -73,12 +75,12 @@ func (p *connections) use(ctx context.Context, patience *patience, work func(*ca
 		}
 		patience.adapt(time.Since(began), err)
 
-		if errors.Is(err, errNoAnswer) {
+		if errors.Is(err, ErrNoAnswer) {
 			p.sweep(ctx)
 			return err
 		}
 		p.hasSwept.Store(false)
-		isSpoiled := errors.Is(err, errReadOnly) || errors.Is(err, errBroken)
+		isSpoiled := errors.Is(err, ErrReadOnly) || errors.Is(err, errBroken)
 		if !isSpoiled || c.hasCalledBack() || p.spoiled.Add(1) > maxSpoiled {
 			return err
 		}
@@ -102,8 +104,11 @@ func (p *connections) sweep(ctx context.Context) {
 	for range maxProbes {
 		probes.Go(func() {
 			probe := &call{connections: p, patience: firstPatience}
-			err := probe.run(ctx, func(c *call) error { return c.execAll([]string{"SELECT 1"}) })
-			if !errors.Is(err, errNoAnswer) && !errors.Is(err, errBroken) {
+			err := probe.run(ctx, func(c *call) error {
+				_, err := c.exec("SELECT 1", nil)
+				return err
+			})
+			if !errors.Is(err, ErrNoAnswer) && !errors.Is(err, errBroken) {
 				stop()
 			}
 		})
@@ -128,7 +133,7 @@ func (p *connections) connect(ctx context.Context, limit time.Duration) (*sql.Co
 
 	began := time.Now()
 	conn, err := p.db.Conn(ctx)
-	p.connectedSlowly.Store(time.Since(began) > punctual/2)
+	p.connectedSlowly.Store(time.Since(began) > slowConnect)
 	switch {
 	case ctx.Err() != nil:
 		if err == nil {
@@ -152,15 +157,16 @@ func (p *connections) noConnection() error {
 	const cure = "give Rescind a small pool of its own, as docs/database.md shows"
 	if p.isExhausted() {
 		return fmt.Errorf("%w: all %d connections of the pool are in use; %s",
-			errNoAnswer, p.db.Stats().MaxOpenConnections, cure)
+			ErrNoAnswer, p.db.Stats().MaxOpenConnections, cure)
 	}
 	return fmt.Errorf("%w: the pool has no connection ready; if the application keeps the pool busy, %s",
-		errNoAnswer, cure)
+		ErrNoAnswer, cure)
 }
 
-func (p *connections) explainDelay() error {
+// ExplainDelay returns the likely reason why statements are slow. The error matches ErrNoAnswer.
+func (p *connections) ExplainDelay() error {
 	if p.connecting.Load() > 0 || p.connectedSlowly.Load() {
 		return p.noConnection()
 	}
-	return errNoAnswer
+	return ErrNoAnswer
 }

@@ -1,4 +1,4 @@
-package sqllog
+package sqldb
 
 import (
 	"context"
@@ -9,6 +9,24 @@ import (
 // Supabase and other servers built on PostgREST give each new table to the roles in which they run requests from the
 // web. Those roles must not reach our tables. Every other role must be able to use the rights that it was granted.
 // Row-level security is the last resort for that, because it makes pg_dump fail for the whole database.
+
+// webRoles finds the usual roles of the web by name. It finds the others as those into which PostgREST's own
+// role can switch, except for trusted ones such as Supabase's service_role.
+const webRoles = `SELECT oid FROM pg_roles WHERE rolname <> current_user AND NOT (rolsuper OR rolbypassrls)
+    AND (rolname IN ('anon', 'anonymous', 'authenticated', 'web_anon')
+      OR oid IN (SELECT roleid FROM pg_auth_members WHERE member = to_regrole('authenticator')))`
+
+// askForAccess returns the fields of tableAccess. The grantee 0 is PUBLIC.
+var askForAccess = SQL{Postgres: `WITH web AS (` + webRoles + `)
+	SELECT format('%s.%I', relnamespace::regnamespace, relname), relrowsecurity,
+		EXISTS (SELECT FROM pg_policy WHERE polrelid = t.oid),
+		COALESCE((SELECT string_agg(DISTINCT web.oid::regrole::text, ', ') FROM web, aclexplode(relacl)
+			WHERE grantee = web.oid AND grantee <> relowner), ''),
+		COALESCE((SELECT string_agg(DISTINCT quote_literal(pg_get_userbyid(web.oid)), ', ')
+			FROM web, aclexplode(relacl) WHERE grantee <> relowner AND grantee NOT IN (SELECT oid FROM web)
+			AND CASE WHEN grantee = 0 THEN true ELSE pg_has_role(web.oid, grantee, 'USAGE') END), '')
+	FROM pg_class AS t WHERE oid IN (to_regclass('` + strings.Join(allTables, `'), to_regclass('`) + `'))
+	ORDER BY relname`}
 
 // tableAccess is who may use one table in PostgreSQL.
 type tableAccess struct {
@@ -41,12 +59,14 @@ func (t tableAccess) repairs() (statements []string) {
 	return statements
 }
 
-func (p *pool) repairAccess(ctx context.Context) (remaining string, err error) {
-	d, err := p.findDialect(ctx)
-	if err != nil || d.access == "" {
+// RepairAccess corrects who may use the tables, as far as this role may. It returns the statements that remain for the
+// tables' owner, or "".
+func (p *Pool) RepairAccess(ctx context.Context) (remaining string, err error) {
+	server, err := p.Server(ctx)
+	if err != nil || !server.IsPostgres {
 		return "", err
 	}
-	needed, err := p.findRepairs(ctx, d)
+	needed, err := p.findRepairs(ctx)
 	if err != nil || needed == "" {
 		return "", err
 	}
@@ -54,20 +74,17 @@ func (p *pool) repairAccess(ctx context.Context) (remaining string, err error) {
 	// The block is atomic. While it waits for a backup's lock, all reads of the table queue behind it, so it gives up
 	// soon. It also fails for a role that does not own the tables. The second look shows what remains in any case.
 	block := "DO $repair$ BEGIN SET LOCAL lock_timeout = '100ms'; " + needed + " END $repair$"
-	_ = p.use(ctx, new(patience), func(c *call) error { return c.execAll([]string{block}) })
-	return p.findRepairs(ctx, d)
+	_, _ = p.Exec(ctx, SQL{Postgres: block})
+	return p.findRepairs(ctx)
 }
 
-func (p *pool) findRepairs(ctx context.Context, d *dialect) (string, error) {
+func (p *Pool) findRepairs(ctx context.Context) (string, error) {
 	var statements []string
 	var t tableAccess
 	columns := []any{&t.name, &t.hasRowSecurity, &t.hasPolicy, &t.granted, &t.inheriting}
-	err := p.use(ctx, new(patience), func(c *call) error {
-		_, err := c.query(d.access, nil, columns, func() error {
-			statements = append(statements, t.repairs()...)
-			return nil
-		})
-		return err
+	_, err := p.Query(ctx, askForAccess, nil, columns, func() error {
+		statements = append(statements, t.repairs()...)
+		return nil
 	})
 	return strings.Join(statements, " "), err
 }

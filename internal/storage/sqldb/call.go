@@ -1,4 +1,4 @@
-package sqllog
+package sqldb
 
 import (
 	"context"
@@ -37,7 +37,7 @@ type call struct {
 	callbacks   int
 }
 
-// run gets a connection, and calls work. It returns errNoAnswer if the database is silent for too long. work may then
+// run gets a connection, and calls work. It returns ErrNoAnswer if the database is silent for too long. work may then
 // go on, but its queries hand over no more rows.
 func (c *call) run(ctx context.Context, work func(*call) error) error {
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -65,7 +65,7 @@ func (c *call) run(ctx context.Context, work func(*call) error) error {
 		}
 	}
 
-	cause := c.explainDelay()
+	cause := c.ExplainDelay()
 	c.abandon()
 	cancel()
 	select {
@@ -99,7 +99,7 @@ func (c *call) serve(work func(*call) error) (err error) {
 	stop := interruptWhenDone(c.running, c.conn)
 	defer stop()
 	err = work(c)
-	if errors.Is(err, errReadOnly) {
+	if errors.Is(err, ErrReadOnly) {
 		discard(c.running, c.conn)
 	}
 	return err
@@ -111,15 +111,6 @@ func (c *call) exec(text string, parameters []any) (changed int64, err error) {
 		changed, err = result.RowsAffected()
 	}
 	return changed, classifyAnswer(err)
-}
-
-func (c *call) execAll(texts []string) error {
-	for _, text := range texts {
-		if _, err := c.exec(text, nil); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // query scans each row of the result into columns, and then calls each, which may be nil.
@@ -142,7 +133,7 @@ func (c *call) handOver(rows *sql.Rows, columns []any, each func() error) error 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.isAbandoned {
-		return errNoAnswer
+		return ErrNoAnswer
 	}
 	if err := rows.Scan(columns...); err != nil {
 		return fmt.Errorf("%w (%.300s)", errTables, err)

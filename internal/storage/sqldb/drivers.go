@@ -1,4 +1,4 @@
-package sqllog
+package sqldb
 
 import (
 	"context"
@@ -20,8 +20,8 @@ func discard(ctx context.Context, conn *sql.Conn) {
 // interruptWhenDone closes a connection of lib/pq when ctx ends. Call stop before the connection returns to its pool.
 //
 // pgx and go-sql-driver interrupt a statement by themselves, and must not be closed while they work. lib/pq only sends
-// the server a request to cancel, and goes on waiting. On a silent connection, it would keep its place in the pool until
-// the kernel gives up. Its Close may be called while it waits.
+// the server a request to cancel, and goes on waiting. On a silent connection, it would keep its place in the pool
+// until the kernel gives up. Its Close may be called while it waits.
 func interruptWhenDone(ctx context.Context, conn *sql.Conn) (stop func()) {
 	var stubborn driver.Conn
 	_ = conn.Raw(func(raw any) error {

@@ -1,4 +1,4 @@
-package sqllog
+package sqldb
 
 import (
 	"errors"
@@ -21,7 +21,7 @@ func TestAMissingTableIsRecognisedWithoutSQLState(t *testing.T) {
 		errors.New("ERROR: " + message + " (SQLSTATE=42P01)"),
 		errors.New("Error 1146: Table 'app.rescind_clusters' doesn't exist"),
 	} {
-		if got := classify(err); !errors.Is(got, errNoTable) {
+		if got := classify(err); !errors.Is(got, ErrNoTable) {
 			t.Errorf("%q is classified as %q", err, got)
 		}
 	}

@@ -1,0 +1,166 @@
+package sqldb
+
+import (
+	"context"
+	"database/sql"
+	"encoding/hex"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// SQL is one statement in both dialects. In both, its parameters are $1, $2 and so on, and it has no other dollar sign
+// unless it has no parameters. An argument is an int64, a []byte or a string.
+type SQL struct{ Postgres, MySQL string }
+
+// These are parts of statements.
+const (
+	// PostgresIsPrimary and MySQLIsPrimary hold if the connection's statements can write, and commit by themselves. A
+	// standby of PostgreSQL reports every transaction as read-only.
+	PostgresIsPrimary = `current_setting('transaction_read_only') = 'off'`
+	MySQLIsPrimary    = `@@read_only IN ('0', 'OFF') AND @@innodb_read_only = 0 AND ` + MySQLCommits
+
+	// MySQLCommits is the part of MySQLIsPrimary that a write may test. With statement-based replication, a read-only
+	// standby runs the write too, and must not skip it.
+	MySQLCommits = `@@autocommit = 1`
+
+	// PostgresDurably ends a write. It makes the write's own transaction commit synchronously, if the server or the role
+	// has turned that off. It leaves a stricter level and the connection as they are.
+	PostgresDurably = ` RETURNING CASE current_setting('synchronous_commit')
+			WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
+
+	// These are the database's time in Unix seconds and milliseconds. UNIX_TIMESTAMP(NOW(3)) would be an hour off when
+	// daylight saving time ends.
+	PostgresNow       = `extract(epoch FROM now())::bigint`
+	PostgresNowMillis = `(extract(epoch FROM clock_timestamp()) * 1000)::bigint`
+	MySQLNowMillis    = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000`
+)
+
+// Server describes the database behind a pool. It is immutable.
+type Server struct {
+	IsPostgres bool   // If this is false, the server is MySQL or MariaDB.
+	Name       string // This is the name of the database, and in PostgreSQL also of the tables' schema.
+
+	schema string // The tables are in this quoted schema. It is empty if the statements must not name one.
+}
+
+var (
+	askIfPrimary = SQL{
+		Postgres: `SELECT 1 WHERE ` + PostgresIsPrimary,
+		MySQL:    `SELECT 1 FROM DUAL WHERE ` + MySQLIsPrimary,
+	}
+
+	// askForHome returns the database's name, and the quoted schema that holds the tables, or else the default one.
+	askForHome = SQL{
+		Postgres: `SELECT current_database(), COALESCE((SELECT relnamespace::regnamespace::text FROM pg_class
+			WHERE oid = to_regclass('rescind_log')), quote_ident(current_schema()))`,
+		MySQL: "SELECT DATABASE(), CONCAT('`', REPLACE(DATABASE(), '`', '``'), '`')",
+	}
+)
+
+// Server asks the server what it is, once. The driver's type would not show that, because drivers get wrapped.
+func (p *Pool) Server(ctx context.Context) (*Server, error) {
+	if s := p.server.Load(); s != nil {
+		return s, nil
+	}
+	var found *Server
+	err := p.use(ctx, &p.firstContact, func(c *call) (err error) {
+		found, err = askServer(c)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.server.CompareAndSwap(nil, found)
+	return p.server.Load(), nil
+}
+
+func askServer(c *call) (*Server, error) {
+	var version string
+	if _, err := c.query("SELECT version()", nil, []any{&version}, nil); err != nil {
+		if unknownFunction.MatchString(err.Error()) {
+			return nil, errUnsupported
+		}
+		return nil, err
+	}
+	s := &Server{IsPostgres: strings.HasPrefix(version, "PostgreSQL")}
+	isMySQL := version != "" && '0' <= version[0] && version[0] <= '9'
+	if !s.IsPostgres && !isMySQL {
+		return nil, fmt.Errorf("%w (the server is %.40q)", errUnsupported, version)
+	}
+	if err := s.checkPrimary(c); err != nil {
+		return nil, err
+	}
+
+	var name, schema sql.NullString
+	if _, err := c.query(s.choose(askForHome), nil, []any{&name, &schema}, nil); err != nil {
+		return nil, err
+	}
+	s.Name = name.String
+	if s.IsPostgres {
+		s.Name += "." + schema.String
+	}
+	// Without a schema, the first statement fails and names the cause. A dollar sign would be taken for a parameter, and
+	// an apostrophe would end a string that names a table.
+	if !strings.ContainsAny(schema.String, "$'") {
+		s.schema = schema.String
+	}
+	return s, nil
+}
+
+// checkPrimary returns ErrReadOnly unless the connection's statements can write, and commit by themselves.
+func (s *Server) checkPrimary(c *call) error {
+	rows, err := c.query(s.choose(askIfPrimary), nil, []any{new(int)}, nil)
+	if err == nil && rows == 0 {
+		return ErrReadOnly
+	}
+	return err
+}
+
+func (s *Server) choose(statement SQL) string {
+	if s.IsPostgres {
+		return statement.Postgres
+	}
+	return statement.MySQL
+}
+
+// tableName matches the name of one of our tables, unless it already has a schema.
+var tableName = regexp.MustCompile(`(^|[^.\w])(` + strings.Join(allTables, "|") + `)\b`)
+
+// qualify puts the tables' schema before their names, because the application may change a connection's default.
+func (s *Server) qualify(text string) string {
+	if s.schema == "" {
+		return text
+	}
+	return tableName.ReplaceAllString(text, "${1}"+s.schema+".${2}")
+}
+
+// bind returns the text and the parameters of a statement. With parameters, the MySQL driver would prepare, run and
+// close each statement, whereas literals need one round trip. A literal consists of digits, and so needs no escaping.
+func (s *Server) bind(text string, args []any) (_ string, parameters []any) {
+	if s.IsPostgres || len(args) == 0 {
+		return text, args
+	}
+	parts := strings.Split(text, "$")
+	b := []byte(parts[0])
+	for _, part := range parts[1:] {
+		rest := strings.TrimLeft(part, "0123456789")
+		number, _ := strconv.Atoi(part[:len(part)-len(rest)])
+		b = appendLiteral(b, args[number-1])
+		b = append(b, rest...)
+	}
+	return string(b), nil
+}
+
+// appendLiteral appends a MySQL literal. A string becomes binary, so that it compares by its bytes.
+func appendLiteral(b []byte, arg any) []byte {
+	switch arg := arg.(type) {
+	case string:
+		return appendLiteral(b, []byte(arg))
+	case []byte:
+		b = hex.AppendEncode(append(b, "X'"...), arg)
+		return append(b, '\'')
+	}
+	return strconv.AppendInt(b, arg.(int64), 10)
+}

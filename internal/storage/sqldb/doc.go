@@ -1,0 +1,32 @@
+// Package sqldb runs statements in an application's PostgreSQL, MySQL or MariaDB database, as a guest. It imports no
+// driver, keeps no connection, changes no session state, and never closes or reconfigures the pool.
+//
+// # Guarantees
+//
+// A call returns even if the driver does not. It gives the server 2 s for each answer, and up to 8 s after a timeout.
+// Time in which the process is frozen does not count. A call whose context has ended sends nothing, but a statement
+// that has been sent gets another second, because cancelling it would cost the application a connection.
+//
+// Connections that a failover has left broken, read-only or silent are removed from the pool. No error holds a
+// password.
+//
+// # What the caller must do
+//
+// Each statement runs in a transaction of its own, and is repeated if its connection breaks. It must therefore be safe
+// to run twice. After an error, a statement may or may not have taken effect.
+//
+// A query must have the condition [PostgresIsPrimary] or [MySQLIsPrimary], so that a former primary returns no rows.
+// The pool then finds out why the result is empty. A write that must survive a crash needs [PostgresDurably] and
+// [MySQLCommits].
+//
+// # Map of the source
+//
+//	pool.go         runs statements
+//	dialect.go      finds out what the server is, and adapts a statement to it
+//	connections.go  borrows connections, and replaces those that a failover has spoiled
+//	call.go         one use of one connection
+//	drivers.go      makes up for what drivers do with a cancelled context and a bad connection
+//	errors.go       classifies the drivers' errors
+//	tables.go       creates a table
+//	access.go       decides which of PostgreSQL's roles may use the tables
+package sqldb

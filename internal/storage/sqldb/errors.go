@@ -1,0 +1,124 @@
+package sqldb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Unfit is an error that lasts until an operator acts.
+type Unfit string
+
+func (e Unfit) Error() string { return string(e) }
+
+// NeedsOperator reports whether err is more than a database that is slow or unreachable.
+func NeedsOperator(err error) bool {
+	_, is := errors.AsType[Unfit](err)
+	return is
+}
+
+// These errors need an operator.
+const (
+	errUnsupported Unfit = "the database is not PostgreSQL, MySQL or MariaDB; in place of SQLite, set RESCIND_DATA_DIR " +
+		"to keep the revocations on the same disk"
+	errBadURL Unfit = "the driver cannot parse the database's URL; check its form, and percent-encode special " +
+		"characters in the password"
+	errLogin    Unfit = "the database refuses the connection; check the user, the password and the rest of its URL"
+	ErrReadOnly Unfit = "the database connection is read-only, or has autocommit off; connect to the primary"
+	ErrRights   Unfit = "the database role may not create or use the tables rescind_*; run the DDL in docs/database.md, " +
+		"and give the role the rights listed there"
+	errTables Unfit = "the tables rescind_* differ from the DDL in docs/database.md; restore their columns and keys"
+	errClosed Unfit = "the application has closed the database's pool; close the guard or the node first"
+	errPacket Unfit = "a row exceeds the server's max_allowed_packet; raise that setting to at least 1 MiB"
+)
+
+// These errors may pass.
+var (
+	ErrConflict = errors.New("another replica was faster")
+	ErrNoTable  = errors.New("a table is missing")
+	ErrNoAnswer = errors.New("the database does not answer in time")
+	errBroken   = errors.New("the connection to the database is broken")
+	errPooler   = errors.New("a connection pooler breaks the driver's prepared statements; see docs/database.md")
+)
+
+// causes maps PostgreSQL's SQLSTATE codes, which have five characters, and MySQL's error numbers, which have four.
+var causes = map[error]string{
+	ErrConflict: "23505 40001 40P01 42P07 42710 1062 1213",
+	ErrNoTable:  "42P01 1146",
+	errLogin:    "28000 28P01 3D000 42704 1044 1045 1046 1049 1130 1698",
+	ErrReadOnly: "25006 1290 1792 1836",
+	ErrRights:   "42501 3F000 1142 1143",
+	errTables:   "42703 42P10 1054",
+	errPooler:   "42P05 26000",
+	errPacket:   "1153",
+	errBroken:   "57P01 57P02 57P05 1053 1927 4031",
+}
+
+// This package imports no driver, so it recognises some errors by their text.
+var (
+	codeInText      = regexp.MustCompile(`\bError (\d{4})\b|SQLSTATE[ =](\w{5})\b`)
+	unknownFunction = regexp.MustCompile(`(?i)no such function|not a recognized built-in function|sqlite`)
+	unparsable      = regexp.MustCompile(`cannot parse|parse "|connection (info )?string|invalid DSN`)
+	refusedLogin    = regexp.MustCompile(
+		`authentication failed|no such (database|user)|SSL is not enabled|startup parameter`)
+	credentials = regexp.MustCompile(`(?s)://.*@|password=.*`)
+)
+
+// classify returns the cause of a driver's error, followed by its text. The result does not wrap the driver's error,
+// which may hold the password.
+func classify(err error) error {
+	if err == nil {
+		return nil
+	}
+	text, code := err.Error(), codeOf(err)
+	if code == "" && unparsable.MatchString(text) {
+		return errBadURL // The text quotes the URL, and a malformed URL does not show where its password ends.
+	}
+	text = strings.Join(strings.Fields(credentials.ReplaceAllString(text, "...")), " ")
+	for cause, codes := range causes {
+		if slices.Contains(strings.Fields(codes), code) {
+			return fmt.Errorf("%w (%.300s)", cause, text)
+		}
+	}
+	switch {
+	case refusedLogin.MatchString(text): // PgBouncer has one code for all its errors.
+		return fmt.Errorf("%w (%.300s)", errLogin, text)
+	case text == "sql: database is closed", text == "closed pool": // The second text is pgxpool's.
+		return errClosed
+	case errors.Is(err, context.DeadlineExceeded):
+		return ErrNoAnswer
+	}
+	return fmt.Errorf("the database is unavailable: %.300s", text)
+}
+
+// classifyAnswer is classify for the result of a statement. An error that the server has not sent means that the
+// connection is broken.
+func classifyAnswer(err error) error {
+	if err != nil && codeOf(err) == "" {
+		return fmt.Errorf("%w (%v)", errBroken, classify(err))
+	}
+	return classify(err)
+}
+
+// codeOf returns the SQLSTATE code or the error number that the database has sent, or "".
+func codeOf(err error) string {
+	if coded, ok := errors.AsType[interface {
+		error
+		SQLState() string
+	}](err); ok {
+		return coded.SQLState()
+	}
+	if fields, ok := errors.AsType[interface { // Older versions of lib/pq lack SQLState.
+		error
+		Get(field byte) string
+	}](err); ok {
+		return fields.Get('C')
+	}
+	if match := codeInText.FindStringSubmatch(err.Error()); match != nil {
+		return match[1] + match[2]
+	}
+	return ""
+}

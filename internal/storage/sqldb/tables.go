@@ -1,0 +1,78 @@
+package sqldb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// allTables are the names of Rescind's tables. Statements get their schema, and RepairAccess looks after them.
+var allTables = []string{
+	"rescind_clusters", "rescind_log", "rescind_peers", "rescind_claims",
+	"rescind_keys", "rescind_settings", "rescind_sessions",
+}
+
+// Tables describes tables that are created together.
+type Tables struct {
+	Names string // The names are separated by a comma and a space.
+
+	// Create holds the statements that create the tables unless they exist. Each ends with a semicolon and a newline.
+	Create SQL
+}
+
+// DDL returns the statements that an administrator runs to create the tables. In PostgreSQL, the last one takes the
+// tables away from the roles of the web.
+func (t Tables) DDL() SQL {
+	revoke := `DO $$ DECLARE web regrole; BEGIN
+  FOR web IN ` + webRoles + `
+  LOOP
+    EXECUTE 'REVOKE ALL ON ` + t.Names + ` FROM ' || web;
+  END LOOP;
+END $$;
+`
+	return SQL{Postgres: t.Create.Postgres + revoke, MySQL: t.Create.MySQL}
+}
+
+// Create creates the tables unless they exist. It may return ErrConflict if another replica is creating them too.
+func (p *Pool) Create(ctx context.Context, t Tables) error {
+	server, err := p.Server(ctx)
+	if err != nil {
+		return err
+	}
+	ddl := server.choose(t.DDL())
+	statements := strings.Split(strings.TrimSuffix(ddl, ";\n"), ";\n")
+	if server.IsPostgres { // One block is atomic, so the web never gets a table.
+		statements = []string{"DO $create$ BEGIN\n" + ddl + "END $create$"}
+	}
+	for _, text := range statements {
+		if _, err := p.Exec(ctx, SQL{Postgres: text, MySQL: text}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Using calls use. If the tables are missing, it creates them, and calls use again. If the role may not create or use
+// them, the error holds their DDL.
+func (p *Pool) Using(ctx context.Context, t Tables, use func() error) error {
+	err := use()
+	if errors.Is(err, ErrNoTable) {
+		err = p.Create(ctx, t)
+		if err == nil || errors.Is(err, ErrConflict) {
+			_, _ = p.RepairAccess(ctx) // The log's start reports what remains.
+			err = use()
+		}
+	}
+	if errors.Is(err, ErrRights) {
+		return p.Lacks(t, err)
+	}
+	return err
+}
+
+// Lacks returns an error that holds the DDL of tables which are missing, or which the role may not use. The cause must
+// come from a statement.
+func (p *Pool) Lacks(t Tables, cause error) error {
+	ddl := strings.Join(strings.Fields(p.server.Load().choose(t.DDL())), " ")
+	return fmt.Errorf("%w; the DDL of %s is: %s", cause, t.Names, ddl)
+}
