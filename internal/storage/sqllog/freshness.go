@@ -193,13 +193,17 @@ func (f *freshness) tick() {
 }
 
 // advanceLocked notes that the process is running now, and notices whether it was frozen. A freeze that is too short to
-// be noticed adds at most one tick to the running time. A time without ticks looks like a freeze too, but there is then
+// be noticed adds little to the running time. A time without ticks looks like a freeze too, but there is then
 // no verdict to cancel.
 func (f *freshness) advanceLocked() {
 	now := f.steady()
 	unseen := now - f.seenAt
 	f.seenAt = now
-	f.ran += min(unseen, tickEvery)
+	limit := tickEvery
+	if f.waiting > 0 { // A request is under way, so a late tick more likely means a busy machine than a freeze.
+		limit = frozenAfter / 2
+	}
+	f.ran += min(unseen, limit)
 
 	if unseen > frozenAfter {
 		f.forgetLocked()

@@ -1,0 +1,129 @@
+package sqldb
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// These tests measure in virtual time how long a recovery takes. Package cmd/node/internal/database has the same faults
+// with real drivers.
+
+// primary is a server whose older connections can go bad. It is its own connector.
+type primary struct {
+	driver.Connector
+	dials  atomic.Int64
+	former atomic.Int64 // The connections up to this number lead to a former primary.
+
+	// answerAsFormer and answer are how the two kinds of connection answer a statement.
+	answerAsFormer, answer func(context.Context) error
+}
+
+type connection struct {
+	driver.Conn
+	server *primary
+	number int64
+	isBad  bool
+}
+
+func (p *primary) Connect(context.Context) (driver.Conn, error) {
+	return &connection{server: p, number: p.dials.Add(1)}, nil
+}
+
+func (c *connection) ExecContext(ctx context.Context, _ string, _ []driver.NamedValue) (driver.Result, error) {
+	answer := c.server.answer
+	if c.number <= c.server.former.Load() {
+		answer = c.server.answerAsFormer
+	}
+	err := answer(ctx)
+	c.isBad = ctx.Err() != nil
+	return driver.RowsAffected(1), err
+}
+
+func (c *connection) IsValid() bool { return !c.isBad }
+func (c *connection) Close() error  { return nil }
+
+func after(d time.Duration) func(context.Context) error {
+	return func(ctx context.Context) error {
+		select {
+		case <-time.After(d):
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func readOnly(context.Context) error { return errors.New("read-only transaction (SQLSTATE 25006)") }
+
+// afterFailover returns a pool whose idle connections all lead to the former primary.
+func afterFailover(t *testing.T, server *primary, idle int) *Pool {
+	db := sql.OpenDB(server)
+	t.Cleanup(func() { db.Close() })
+	db.SetMaxIdleConns(idle + 1)
+	for range idle {
+		conn, err := db.Conn(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+	}
+	server.former.Store(int64(idle))
+	p := New(db)
+	p.server.Store(&Server{IsPostgres: true})
+	return p
+}
+
+// write repeats a statement every second until it succeeds, and reports whether that happens in time.
+func write(t *testing.T, p *Pool, within time.Duration) bool {
+	for end := time.Now().Add(within); time.Now().Before(end); time.Sleep(time.Second) {
+		if _, err := p.Exec(t.Context(), SQL{Postgres: "UPDATE"}); err == nil {
+			return time.Now().Before(end)
+		}
+	}
+	return false
+}
+
+func TestManySilentConnectionsCostOneTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := afterFailover(t, &primary{answerAsFormer: after(time.Hour), answer: after(time.Millisecond)}, 60)
+		if !write(t, p, 12*time.Second) {
+			t.Error("no statement has succeeded")
+		}
+	})
+}
+
+func TestManyReadOnlyConnectionsFailNoStatement(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := afterFailover(t, &primary{answerAsFormer: readOnly, answer: after(time.Millisecond)}, 60)
+		if !write(t, p, time.Second) {
+			t.Error("the first statement has failed")
+		}
+	})
+}
+
+func TestSlowStatementGetsThrough(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if p := afterFailover(t, &primary{answer: after(6 * time.Second)}, 0); !write(t, p, time.Minute) {
+			t.Error("no statement has succeeded")
+		}
+	})
+}
+
+func TestLastingFaultOpensFewConnections(t *testing.T) {
+	for name, answer := range map[string]func(context.Context) error{"read-only": readOnly, "silent": after(time.Hour)} {
+		synctest.Test(t, func(t *testing.T) {
+			const seconds = 600
+			server := &primary{answer: answer}
+			write(t, afterFailover(t, server, 0), seconds*time.Second)
+			if dials := server.dials.Load(); dials > seconds+maxSpoiled {
+				t.Errorf("a %s server gets %d connections", name, dials)
+			}
+		})
+	}
+}
