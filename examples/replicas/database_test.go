@@ -104,6 +104,7 @@ func newDeployment(t *testing.T) *deployment {
 }
 
 func TestLogoutsOutliveAllReplicasWithADatabase(t *testing.T) {
+	t.Parallel()
 	newDeployment(t).survivesTotalRestarts()
 }
 

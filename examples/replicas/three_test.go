@@ -114,15 +114,15 @@ func (p phone) expect(want int, route string, with tokens, form ...string) token
 	return got
 }
 
-// awaitEnded waits until every replica refuses the tokens. On a busy machine, a replica may lag behind the answer.
-func (p phone) awaitEnded(held tokens) {
+// awaitRefusal waits until every replica refuses the access token. On a busy machine, a replica may lag behind the
+// answer to a logout.
+func (p phone) awaitRefusal(held tokens) {
 	for _, addr := range p.addrs {
 		fixtures.Eventually(p.T, "the session's end", func() bool {
 			status, _ := p.send(addr, "GET /me", held, "")
 			return status == http.StatusUnauthorized
 		})
 	}
-	p.expect(401, "POST /refresh", held)
 }
 
 // live plays one session, from its login to its logout or a thief's replay.
@@ -164,7 +164,8 @@ func (p phone) live(user string) {
 		}
 		pinned.expect(401, "POST /refresh", stolen)
 	}
-	p.awaitEnded(held)
+	p.awaitRefusal(held)
+	p.expect(401, "POST /refresh", held)
 }
 
 // TestThreeReplicas sends a mix of logins, refreshes, lost answers, replays and logouts to three processes. With
