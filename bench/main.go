@@ -66,6 +66,8 @@ func commands() []command {
 	return []command{
 		{"replicas", compare.Replicas, always,
 			"delay, CPU time and losses of a logout among API replicas, in memory or with PostgreSQL, compared with Redis"},
+		{"contention", compare.Contention, inFull,
+			"logouts a second and deadlocks of replicas that share MariaDB or PostgreSQL, compared with a table"},
 		{"propagation", propagation.RunPropagation, always,
 			"delay from a revocation on one member until all other members refuse the token"},
 		{"fleet", compare.Fleet, inFull,

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"testing"
 
 	"rescind/bench/internal/report"
+	"rescind/internal/testing/proc"
 )
 
 // TestCommandsFillTheirPages runs each command as small as it gets. The names of
@@ -238,6 +240,28 @@ func TestReplicasWithADatabase(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestContention(t *testing.T) {
+	t.Parallel()
+	c, _ := find([]string{"contention"})
+	r := report.New(c.name)
+	err := c.run(t.Context(), strings.Fields("--replicas 2 --rate 50 --rounds 1 --duration 200ms"), r)
+	if missing, ok := errors.AsType[*proc.Missing](err); ok {
+		t.Skip(missing)
+	}
+	for _, server := range []string{"mariadb", "postgres"} {
+		prefix := "contention." + server + "."
+		for _, system := range []string{"sql", "sql_off", "blacklist"} {
+			deadlocks, isCounted := r.Figures[prefix+system+".deadlocks"]
+			if r.Figures[prefix+system+".calls"] != 10 || !isCounted || deadlocks != 0 {
+				t.Fatalf("%s on %s: the error is %v, and the figures are %v", system, server, err, r.Figures)
+			}
+		}
+		if r.Figures[prefix+"sql.ratio.blacklist.p50_ms"] <= 0 {
+			t.Errorf("the ratio on %s is missing from %v", server, r.Figures)
+		}
 	}
 }
 

@@ -20,9 +20,11 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
 	"rescind/internal/testing/proc"
+	"rescind/internal/testing/sqltest"
 )
 
-// databaseVariable holds the URL of the application's database, among the variables of a replica.
+// databaseVariable names the application's database among the variables of a replica. It holds a URL of PostgreSQL,
+// or a DSN of the MySQL driver.
 const databaseVariable = "DATABASE_URL"
 
 // database is a running PostgreSQL with an empty blacklist table.
@@ -61,13 +63,13 @@ func (db *database) number(ctx context.Context, query string) (n float64, err er
 	return n, err
 }
 
-// variables returns the variables of one more replica of Rescind. Its gossip stays on loopback.
-func (db *database) variables(gossip bool) ([]string, error) {
+// replicaVariables adds the variables of one more replica of Rescind to the shared ones. Its gossip stays on loopback.
+func replicaVariables(shared []string, gossip bool) ([]string, error) {
 	if !gossip {
-		return append(slices.Clone(db.environ), "RESCIND_GOSSIP_OFF=true"), nil
+		return append(slices.Clone(shared), "RESCIND_GOSSIP_OFF=true"), nil
 	}
 	addr, err := proc.FreeAddr()
-	return append(slices.Clone(db.environ), "RESCIND_GOSSIP_BIND="+addr), err
+	return append(slices.Clone(shared), "RESCIND_GOSSIP_BIND="+addr), err
 }
 
 // lookUpVariable returns the value of a variable in environ, or "".
@@ -80,7 +82,7 @@ func lookUpVariable(environ []string, name string) string {
 	return ""
 }
 
-// statements counts the statements that this process has sent through openPool and openBlacklist.
+// statements counts the statements that this process has sent to PostgreSQL through openPool and openBlacklist.
 var statements statementCounter
 
 // statementCounter is a pgx.QueryTracer.
@@ -100,6 +102,13 @@ func openPool(f *fixture.Fixture, environ []string) (*sql.DB, error) {
 	url := lookUpVariable(environ, databaseVariable)
 	if url == "" {
 		return nil, nil
+	}
+	if kindOf(url) == sqltest.MariaDB {
+		db, err := sql.Open("mysql", url)
+		if err == nil {
+			f.DeferErr(db.Close)
+		}
+		return db, err
 	}
 	cfg, err := pgx.ParseConfig(url)
 	if err != nil {

@@ -63,7 +63,7 @@ func (c *comparison) databaseApps(ctx context.Context, f *fixture.Fixture) (map[
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, nil, err
 	}
-	environ, err := db.variables(true)
+	environ, err := replicaVariables(db.environ, true)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -8,6 +8,8 @@
 //     for Rescind's memory store and for Redis. It also measures the next request after a logout, packet loss,
 //     idle replicas, a killed process, and joining. Further trials use PostgreSQL as the store, beside a
 //     blacklist table.
+//   - bench contention ([Contention]) lets replicas log out at a high rate into one MariaDB or PostgreSQL, beside
+//     plain inserts into a blacklist table. It fails on a deadlock or a failed logout.
 //   - bench fleet ([Fleet]) follows a logout from one API node through the servers to all other API nodes, for Rescind,
 //     Redis and NATS. It also counts what each system loses when a server or a connection fails.
 //   - bench sessions ([Sessions]) compares logins, refreshes and logouts with sessions in PostgreSQL and Redis.

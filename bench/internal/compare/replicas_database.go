@@ -30,7 +30,7 @@ func (b *replicasBench) databaseSystems() (withGossip, withoutGossip, table repl
 		return func(ctx context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
 			db, err := newDatabase(ctx, f, b.r)
 			return &deployment{f: f, database: db, nextArgs: func() ([]string, error) {
-				environ, err := db.variables(gossip)
+				environ, err := replicaVariables(db.environ, gossip)
 				return append([]string{list}, environ...), err
 			}}, err
 		}
@@ -235,7 +235,7 @@ func startFilled(ctx context.Context, f *fixture.Fixture, s replicaSystem, recor
 	db := d.database
 	db.environ = append(db.environ, fmt.Sprint("RESCIND_REVOCATIONS_MAX=", 2*max(records, smallLog)))
 	err = fixture.With("", func(f *fixture.Fixture) error {
-		environ, _ := db.variables(false) // Only gossip needs an address.
+		environ, _ := replicaVariables(db.environ, false) // Only gossip needs an address.
 		node, err := startNode(ctx, f, environ)
 		if err != nil {
 			return err

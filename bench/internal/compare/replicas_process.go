@@ -31,6 +31,7 @@ const (
 	replicatedList = "redis-replicated" // Its argument is the primary's address.
 	ackOneList     = "rescind-ack1"     // It is rescindList, but its logouts ask for ack=1.
 	tableList      = "table"            // It is a blacklist table, and its arguments are those of rescindList.
+	insertList     = "insert"           // It is like tableList, but only inserts, and also works with MariaDB.
 
 	// appList serves the application over HTTP. Its arguments are an address, a secret in hex, and another kind with
 	// its arguments: Rescind, tableList, or one of the two below, which take the address of Redis.
@@ -75,6 +76,8 @@ func openList(ctx context.Context, f *fixture.Fixture, kind string, args []strin
 		return openNode(ctx, f, args, 1)
 	case tableList:
 		return openBlacklist(ctx, f, args)
+	case insertList:
+		return openInserter(ctx, f, args)
 	case appList:
 		return nil, serveApp(ctx, f, args[0], args[1], args[2], args[3:])
 	case floorList:

@@ -37,7 +37,7 @@ func (b *replicasBench) measureRefreshes(ctx context.Context, f *fixture.Fixture
 	if err != nil {
 		return err
 	}
-	environ, _ := db.variables(false) // Only gossip needs an address.
+	environ, _ := replicaVariables(db.environ, false) // Only gossip needs an address.
 	node, err := startNode(ctx, f, environ)
 	if err != nil {
 		return err
