@@ -71,7 +71,14 @@ func (m *databaseMode) keepOrphans(core *gossip.Core) {
 
 // withLogged adds to held the positions of the replicas that this node knows only from the log. The core tracks only a
 // few such replicas, and without gossip the node knows every other replica only from the log.
+//
+// withLogged leaves out the replicas of which neither source shows a record. Such a replica may have been frozen for so
+// long that a compaction has dropped its position. WaitFor would then never reach the versions of its earlier records.
 func (m *databaseMode) withLogged(held []gossip.StreamProgress) []gossip.StreamProgress {
+	held = slices.DeleteFunc(held, func(h gossip.StreamProgress) bool {
+		_, isLogged := m.logged[uint64(h.Origin)]
+		return isLogged && h.At.Seq == 0
+	})
 	byOrigin := func(h gossip.StreamProgress, o gossip.Origin) int { return cmp.Compare(h.Origin, o) }
 	for o, at := range m.logged {
 		if i, found := slices.BinarySearchFunc(held, gossip.Origin(o), byOrigin); !found && at.Seq > 0 {

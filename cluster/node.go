@@ -137,6 +137,7 @@ func (n *Node) assemble() {
 	checks := replica.Config{
 		Set: n.set, Alive: n.life.alive, Ready: n.state.answersChecks, Staleness: n.state.staleness,
 		Changed: n.events.recordChanged, MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),
+		Hurry: n.hurryForVersion, KeepsFormer: !n.state.traits.sharedStorage,
 	}
 	if n.state.database, _ = n.store.(*databaseStorage); n.state.database != nil {
 		checks.Ready = func() bool { return n.state.awaitRead().answersChecks() }

@@ -30,9 +30,10 @@ func TestOneTerminalState(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer n.Close()
-			if _, err := n.Revoke(t.Context(), rescind.Revocation{
+			receipt, err := n.Revoke(t.Context(), rescind.Revocation{
 				Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "out"},
-			}, rescind.AckLocal); err != nil {
+			}, rescind.AckLocal)
+			if err != nil {
 				t.Fatal(err)
 			}
 			ended := make(chan Event, 1)
@@ -49,7 +50,7 @@ func TestOneTerminalState(t *testing.T) {
 			session, stop := token.UntilRevoked(t.Context(), n, verified)
 			defer stop()
 			waits := make(chan error, 1)
-			go func() { waits <- n.WaitFor(t.Context(), "00000000000000ff.1.1") }()
+			go func() { waits <- n.WaitFor(t.Context(), receipt.Version+"0") }()
 
 			end.by(n)
 

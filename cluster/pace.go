@@ -10,6 +10,9 @@ const (
 	// keepFreshFor is how long one check with a tight staleness limit keeps heartbeats fast.
 	keepFreshFor = time.Hour
 
+	// hurryFor is how long a wait for the version of an unknown origin keeps heartbeats fast.
+	hurryFor = 2 * time.Minute
+
 	// forever outlasts every process, and does not overflow when it is added to the monotonic clock.
 	forever = 100 * 365 * 24 * time.Hour
 )
@@ -22,6 +25,9 @@ const (
 // report a stale node for the first half second. Call ExpectMaxStaleness at the start to avoid that, as the option
 // token.MaxStaleness does.
 func (n *Node) ExpectMaxStaleness(max time.Duration) { n.keepFresh(max, forever) }
+
+// hurryForVersion keeps heartbeats fast enough for the staleness bound to advance during a call of WaitFor.
+func (n *Node) hurryForVersion() { n.keepFresh(n.replica.Policy().VersionWait, hurryFor) }
 
 // keepFresh keeps heartbeats fast for about the given length of time, if the staleness limit needs that. It never
 // blocks.

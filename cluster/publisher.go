@@ -76,6 +76,7 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	p.feed.describe(v)
 	p.publishPositions(core, v)
 	previous := p.state.publish(v)
+	p.replica.Versions.BoundMoved()
 	if previous != nil && !v.confirmsLike(previous) {
 		p.acks.Again() // Waiting calls of Revoke may now be confirmable, so check them again.
 	}

@@ -141,7 +141,10 @@ func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 //
 // WaitFor returns immediately if the node already has those revocations, and otherwise within a few milliseconds of
 // their arrival. It gives up when ctx ends or after Config.VersionWait. A forged version can make the call wait that
-// long, but has no other effect.
+// long.
+//
+// The node may have forgotten the replica that issued an old version. WaitFor then returns once the node is up to date
+// as of the caller's first call with that version, which takes about one heartbeat or one read of the store.
 //
 // The possible errors are:
 //   - *rescind.InvalidError if version is malformed;

@@ -254,6 +254,9 @@ attacks:
   - attack: a thousand versions that one caller made up, on open connections
     outcome: 32 of one subject wait, the others are refused at once; nobody else notices
     tests: [TestOneCallerWaitsWithinItsPart]
+  - attack: made-up versions of unknown replicas, to fill memory or to shorten the wait of a later logout
+    outcome: a node remembers 4,096 of them, and each counts only for the subject that sent it
+    tests: [TestMemoryOfVersionsIsBounded, TestRetryCountsFromTheFirstSighting]
   - attack: ESC, OSC and right-to-left marks in claims, names and reasons, at an operator's terminal
     outcome: shown as escapes
     tests: [TestNothingOfANodeActsOnTheTerminal]

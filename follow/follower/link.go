@@ -300,6 +300,9 @@ func (l *link) publish() {
 		l.replica.SetListStart(start, false, l.wallClock())
 	}
 	l.linkState.Store(s)
+	if s.proof != before.proof {
+		l.replica.Versions.BoundMoved()
+	}
 	l.warnOfMissingBound(s)
 	if s.ready && !before.ready {
 		l.set.Loaded()

@@ -233,8 +233,10 @@ func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 }
 
 // WaitFor returns nil once this node has every revocation up to version, which is the Receipt.Version from any
-// member or follower. It gives up when ctx ends or after Config.VersionWait. The possible errors are
-// *rescind.InvalidError, rescind.ErrBehind, rescind.ErrBusy, rescind.ErrNotReady and rescind.ErrClosed.
+// member or follower. For the version of a member that the cluster has forgotten, it waits until this node is up to
+// date as of the caller's first call with that version. It gives up when ctx ends or after Config.VersionWait. The
+// possible errors are *rescind.InvalidError, rescind.ErrBehind, rescind.ErrBusy, rescind.ErrNotReady and
+// rescind.ErrClosed.
 func (n *Node) WaitFor(ctx context.Context, version string) error {
 	return n.replica.WaitFor(ctx, version)
 }

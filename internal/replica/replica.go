@@ -22,7 +22,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Config connects a Replica to its node. All fields but Changed are required.
+// Config connects a Replica to its node. The fields Hurry, KeepsFormer and Changed are optional.
 type Config struct {
 	// Set holds the records. The node calls [Replica.Notify] for each record that changes it.
 	Set *filter.Set
@@ -35,6 +35,13 @@ type Config struct {
 	// block or allocate, except that a node with a database waits briefly after a freeze.
 	Ready     func() bool
 	Staleness func() (bound time.Duration, known bool)
+
+	// Hurry asks the node to advance its staleness bound soon, because a caller of WaitFor needs that. It must not block.
+	Hurry func()
+
+	// KeepsFormer makes WaitFor remember the origins that the node stops publishing, and go on waiting for their later
+	// versions. Set it if the node's staleness bound leaves out the members that the node has forgotten.
+	KeepsFormer bool
 
 	// Changed receives every record passed to Notify. It must not block.
 	Changed func(r rescind.Record, here bool)
@@ -69,8 +76,9 @@ type Replica struct {
 // New returns the Replica of cfg.Set.
 func New(cfg Config) *Replica {
 	r := &Replica{
-		Watches: NewTokens(),
-		set:     cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
+		Versions: Versions{alive: cfg.Alive, staleness: cfg.Staleness, hurry: cfg.Hurry, keepsFormer: cfg.KeepsFormer},
+		Watches:  NewTokens(),
+		set:      cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
 	}
 	r.SetPolicy(cfg.Policy)
 	r.SetMaxLifetime(cfg.MaxLifetime)
@@ -135,7 +143,7 @@ func (r *Replica) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 // WaitFor returns nil once the set holds every revocation up to version. It waits for at
 // most Policy.VersionWait.
 func (r *Replica) WaitFor(ctx context.Context, version string) error {
-	return r.Versions.WaitFor(ctx, version, r.Policy().VersionWait, r.alive)
+	return r.Versions.WaitFor(ctx, version, r.Policy().VersionWait)
 }
 
 // Notify reports to the watchers that record has changed the set. here is true if this node

@@ -1,28 +1,18 @@
 package replica
 
 import (
-	"cmp"
 	"context"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"rescind"
-	"rescind/internal/nodeapi"
 	"rescind/internal/progress"
 )
 
 const (
-	// maxVersions bounds the versions in one call of WaitFor.
-	maxVersions = nodeapi.MaxVersions
-
 	// MaxWaiting limits the callers that wait at the same time. A caller whose version the node already holds does not
 	// count. A client that fills the limit with invented versions therefore blocks no ordinary check, and a node that
 	// is not behind answers all other callers.
@@ -37,6 +27,9 @@ type waiters struct {
 	mu  sync.Mutex
 	all int
 	by  map[string]int // those that are known by name
+
+	// woken is closed by the next call of wake. It is nil if no caller has asked for it since the last call.
+	woken chan struct{}
 }
 
 // enter reports whether one more caller may wait. That caller must call leave when it stops waiting.
@@ -74,113 +67,98 @@ func (w *waiters) leave(caller string) {
 	}
 }
 
-// Version is a revocation's place in its origin's stream.
-type Version struct {
-	Origin progress.Origin
-	At     progress.Position
-}
-
-func (v Version) String() string {
-	b := hex.AppendEncode(make([]byte, 0, 64), binary.BigEndian.AppendUint64(make([]byte, 0, 8), uint64(v.Origin)))
-	b = strconv.AppendUint(append(b, '.'), v.At.Epoch, 10)
-	return string(strconv.AppendUint(append(b, '.'), v.At.Seq, 10))
-}
-
-// parseVersion reads what String writes, in that one form only.
-func parseVersion(s string) (v Version, ok bool) {
-	origin, rest, _ := strings.Cut(s, ".")
-	epoch, seq, _ := strings.Cut(rest, ".")
-	o, err1 := strconv.ParseUint(origin, 16, 64)
-	e, err2 := strconv.ParseUint(epoch, 10, 64)
-	q, err3 := strconv.ParseUint(seq, 10, 64)
-	v = Version{progress.Origin(o), progress.Position{Epoch: e, Seq: q}}
-	return v, errors.Join(err1, err2, err3) == nil && v.String() == s
-}
-
-// parseVersions reads a list. The error repeats nothing of it.
-func parseVersions(list string) ([]Version, error) {
-	var versions []Version
-	for s := range strings.SplitSeq(list, ",") {
-		v, ok := parseVersion(strings.Trim(s, " \t"))
-		if !ok || len(versions) == maxVersions {
-			return nil, &rescind.InvalidError{
-				Field:   "version",
-				Problem: fmt.Sprintf("must be the version of a receipt, or up to %d separated by commas", maxVersions),
-			}
-		}
-		versions = append(versions, v)
+// next returns a channel that the next call of wake closes.
+func (w *waiters) next() <-chan struct{} {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.woken == nil {
+		w.woken = make(chan struct{})
 	}
-	return versions, nil
+	return w.woken
 }
 
-// reach is how far each origin's stream is held here.
-type reach struct {
-	held   []progress.Stream // by origin
-	passed chan struct{}     // closed by a later reach if a caller waits; otherwise that reach reuses it
+func (w *waiters) wake() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.woken != nil {
+		close(w.woken)
+		w.woken = nil
+	}
 }
 
-// Versions lets callers wait for versions. The zero value is not ready until the first Publish.
+// Versions lets callers wait for versions. It is not ready until the first Publish.
+//
+// If the node knows a version's origin, the caller waits until the node holds that origin's records up to the version.
+//
+// The node cannot know every origin, because each start of a replica without a disk makes a new one. For a version of
+// an unknown origin, the caller waits until the node is up to date as of the time when the caller presented the
+// version. The revocation was acknowledged before that time, so the staleness bound then covers it. An origin that is
+// merely new becomes known during that wait, and its position then decides.
 type Versions struct {
-	reach   atomic.Pointer[reach]
-	waiting waiters
+	// These fields come from the Config of the Replica.
+	alive       context.Context
+	staleness   func() (time.Duration, bool)
+	hurry       func()
+	keepsFormer bool
+
+	reach     atomic.Pointer[reach]
+	waiting   waiters
+	sightings sightings
 
 	Waits, Timeouts, Refused atomic.Uint64 // calls that waited, that timed out, and that exceeded MaxWaiting
 }
 
 // Publish reports how far the node holds each origin's stream, and wakes the waiting callers if a position has changed.
-// Only one goroutine may call it.
+// held must be sorted by origin. Only one goroutine may call Publish.
 func (v *Versions) Publish(held []progress.Stream) {
 	last := v.reach.Load()
-	if last == nil {
-		v.reach.Store(&reach{held: held, passed: make(chan struct{})})
+	if last.equals(held) {
 		return
 	}
-	if slices.Equal(last.held, held) {
-		return
+	next := &reach{held: held}
+	if last != nil && v.keepsFormer {
+		next.former = last.formerAfter(held)
 	}
-	// Reuse the channel unless a caller waits. Store before checking, so that a caller that registers after the check
-	// loads the new reach.
-	v.reach.Store(&reach{held: held, passed: last.passed})
-	if v.waiting.len() > 0 {
-		v.reach.Store(&reach{held: held, passed: make(chan struct{})})
-		close(last.passed)
-	}
+	v.reach.Store(next)
+	v.waiting.wake()
 }
+
+// BoundMoved wakes the waiting callers. The node calls it when its staleness bound may have advanced.
+func (v *Versions) BoundMoved() { v.waiting.wake() }
 
 // Waiting returns how many callers wait, of at most MaxWaiting.
 func (v *Versions) Waiting() int { return v.waiting.len() }
 
-func (r *reach) covers(versions []Version) bool {
-	for _, v := range versions {
-		i, known := slices.BinarySearchFunc(
-			r.held,
-			v.Origin,
-			func(h progress.Stream, o progress.Origin) int { return cmp.Compare(h.Origin, o) },
-		)
-		if !known || !r.held[i].Covers(v.At) {
-			return false
-		}
-	}
-	return true
-}
-
 // WaitFor returns nil once the node holds everything up to version, which may list several versions separated by
-// commas. It waits for at most the duration most, and until ctx or alive ends. It can return *rescind.InvalidError,
+// commas. It waits for at most the duration most, and until ctx or the node ends. It can return *rescind.InvalidError,
 // rescind.ErrBehind, ErrBusy beyond MaxWaiting calls or 32 of one caller, ErrNotReady before the first Publish, or the
-// cause with which alive has ended.
-func (v *Versions) WaitFor(ctx context.Context, version string, most time.Duration, alive context.Context) error {
+// cause with which the node has ended.
+func (v *Versions) WaitFor(ctx context.Context, version string, most time.Duration) error {
 	versions, err := parseVersions(version)
 	if err != nil {
 		return err
 	}
 	r := v.reach.Load()
-	switch {
-	case r == nil:
+	if r == nil {
 		return rescind.ErrNotReady
-	case r.covers(versions):
+	}
+	found := r.judge(versions)
+	if found == isHeld {
 		return nil
 	}
+
 	caller := rescind.CallerOf(ctx)
+	presentedAt := SteadyClock()
+	if found == isUnknown {
+		presentedAt = v.sightings.first(caller, version, presentedAt)
+		if v.holds(versions, presentedAt) {
+			return nil
+		}
+		if v.hurry != nil {
+			v.hurry()
+		}
+	}
+
 	if !v.waiting.enter(caller) {
 		v.Refused.Add(1)
 		return rescind.ErrBusy
@@ -189,12 +167,19 @@ func (v *Versions) WaitFor(ctx context.Context, version string, most time.Durati
 	v.Waits.Add(1)
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	// Load the reach again: a Publish before waiting.enter did not close the channel.
-	for r = v.reach.Load(); !r.covers(versions); r = v.reach.Load() {
+	return v.await(ctx, versions, presentedAt)
+}
+
+func (v *Versions) await(ctx context.Context, versions []Version, presentedAt time.Duration) error {
+	for {
+		woken := v.waiting.next() // Take the channel before the test, so that no later change goes unnoticed.
+		if v.holds(versions, presentedAt) {
+			return nil
+		}
 		select {
-		case <-r.passed:
-		case <-alive.Done():
-			cause := context.Cause(alive)
+		case <-woken:
+		case <-v.alive.Done():
+			cause := context.Cause(v.alive)
 			if errors.Is(cause, rescind.ErrClosed) {
 				return cause
 			}
@@ -204,5 +189,17 @@ func (v *Versions) WaitFor(ctx context.Context, version string, most time.Durati
 			return rescind.ErrBehind
 		}
 	}
-	return nil
+}
+
+// holds reports whether the node holds the revocations of versions that existed at the time presentedAt.
+func (v *Versions) holds(versions []Version, presentedAt time.Duration) bool {
+	if found := v.reach.Load().judge(versions); found != isUnknown {
+		return found == isHeld
+	}
+	now := SteadyClock() // Read the clock before the bound, so that their difference errs towards the past.
+	bound, isKnown := v.staleness()
+	isUpToDate := isKnown && now-bound >= presentedAt
+
+	// Judge again, because the messages that have advanced the bound may also have introduced the origin.
+	return isUpToDate && v.reach.Load().judge(versions) != isLacking
 }

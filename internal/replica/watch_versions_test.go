@@ -47,17 +47,33 @@ func TestVersionsHaveOneForm(t *testing.T) {
 	}
 }
 
-// waitingNode is a node without a loop, which the test plays.
-type waitingNode struct{ Versions }
+// waitingNode is a node without a loop, which the test plays. Its staleness is unknown until the first catchUp.
+type waitingNode struct {
+	Versions
+	asOf    atomic.Int64
+	hurried atomic.Int64
+}
 
 func newWaitingNode() *waitingNode {
 	n := new(waitingNode)
+	n.alive = context.Background()
+	n.hurry = func() { n.hurried.Add(1) }
+	n.staleness = func() (time.Duration, bool) {
+		asOf := time.Duration(n.asOf.Load())
+		return SteadyClock() - asOf, asOf != 0
+	}
 	n.Publish([]progress.Stream{heldTo(1, 5, 10)})
 	return n
 }
 
+// catchUp makes the node up to date as of the given time ago.
+func (n *waitingNode) catchUp(ago time.Duration) {
+	n.asOf.Store(int64(SteadyClock() - ago))
+	n.BoundMoved()
+}
+
 func (n *waitingNode) WaitFor(ctx context.Context, version string) error {
-	return n.Versions.WaitFor(ctx, version, time.Second, context.Background())
+	return n.Versions.WaitFor(ctx, version, time.Second)
 }
 
 func heldTo(o progress.Origin, epoch, seq uint64) progress.Stream {

@@ -1,0 +1,107 @@
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
+	"rescind/token"
+)
+
+// forgottenVersion names an origin that no node knows, like that of a replica which stopped a thousand starts ago.
+const forgottenVersion = "00000000000000ff.1.7"
+
+// withItsFollower returns the member and a new follower of it, by a name for messages. A member in memory serves no
+// followers.
+func withItsFollower(t *testing.T, member *Node) map[string]token.FreshChecker {
+	nodes := map[string]token.FreshChecker{"member": member}
+	if member.InMemory() {
+		return nodes
+	}
+	f := must(follower.Open(t.Context(), follower.Config{
+		Parents: []string{member.FollowAddr()},
+		Key:     stream.DeriveKeys(member.cfg.Key, "rescind").FollowerText(),
+		Logger:  quiet,
+	}))
+	t.Cleanup(func() { f.Close() })
+	nodes["follower"] = f
+	return nodes
+}
+
+func TestVersionOfAForgottenOrigin(t *testing.T) {
+	t.Parallel()
+	withNames := func(c *Config) {
+		followed(c)
+		c.Members = threeNames
+	}
+	for name, start := range map[string]func(*testing.T) *Node{
+		"alone":         func(t *testing.T) *Node { return alone(t, followed) },
+		"disks":         func(t *testing.T) *Node { return newRigWith(t, 2, true, false, followed).nodes[0] },
+		"named members": func(t *testing.T) *Node { return newRigWith(t, 3, false, true, withNames).nodes[0] },
+		"shared log":    func(t *testing.T) *Node { return newLogRig(t, 2, followed).nodes[0] },
+		"memory":        func(t *testing.T) *Node { return newReplicas(t, 2, true, false).nodes[0] },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for role, n := range withItsFollower(t, start(t)) {
+				fixtures.Eventually(t, "the "+role+" holds the version", func() bool {
+					return n.WaitFor(t.Context(), forgottenVersion) == nil
+				})
+			}
+		})
+	}
+}
+
+// A fleet in memory slows its heartbeats, and must speed them up if its staleness bound is to advance within the wait.
+func TestOnlyAnUnknownOriginHurriesTheHeartbeats(t *testing.T) {
+	t.Parallel()
+	r := newReplicas(t, 2, true, false)
+	n := r.nodes[0]
+	known := r.revoke(1, "known", rescind.AckAll).Version
+	_ = n.WaitFor(t.Context(), known+"0")
+	if n.state.needsTightBound() {
+		t.Error("the version of a member keeps heartbeats fast")
+	}
+	_ = n.WaitFor(t.Context(), forgottenVersion)
+	if !n.state.needsTightBound() {
+		t.Error("the version of an unknown origin leaves heartbeats slow")
+	}
+}
+
+// The nodes call themselves up to date once they have forgotten a member, although it runs behind a partition.
+func TestVersionFromBehindAPartitionWaits(t *testing.T) {
+	t.Parallel()
+	for name, store := range map[string]func(*Config){"disks": followed, "memory": inMemory} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRigWith(t, 2, false, true, func(c *Config) {
+				store(c)
+				c.Key = bytes.Repeat([]byte{7}, 32)
+				c.ForgetAfter = 3 * time.Second
+			})
+			member, cutOff := r.nodes[0], r.nodes[1]
+			nodes := withItsFollower(t, member)
+			before := r.revoke(1, "before", rescind.AckAll).Version
+			for _, n := range nodes {
+				fixtures.Eventually(t, "the version arrives", func() bool { return n.WaitFor(t.Context(), before) == nil })
+			}
+
+			must(0, cutOff.SetTransportKeys([][]byte{bytes.Repeat([]byte{8}, 32)}))
+			fixtures.Eventually(t, "the member is forgotten", func() bool { return len(member.state.members()) == 0 })
+			behind := r.revoke(1, "behind", rescind.AckLocal).Version
+			for role, n := range nodes {
+				if err := n.WaitFor(t.Context(), before); err != nil {
+					t.Errorf("%s: the version from before the partition: %v", role, err)
+				}
+				if err := n.WaitFor(t.Context(), behind); !errors.Is(err, rescind.ErrBehind) {
+					t.Errorf("%s: the version from behind the partition: %v", role, err)
+				}
+			}
+		})
+	}
+}
