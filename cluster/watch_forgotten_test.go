@@ -9,6 +9,8 @@ import (
 	"rescind"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
+	"rescind/gossip"
+	"rescind/internal/replica"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
@@ -103,5 +105,21 @@ func TestVersionFromBehindAPartitionWaits(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The protocol keeps the positions of only a few forgotten members, and a partition can cut off more. A node with a
+// shared log needs no such positions, because the log has the records of every member.
+func TestOnlyANodeWithoutASharedLogRemembersFormerOrigins(t *testing.T) {
+	t.Parallel()
+	former := gossip.StreamProgress{Origin: 0xff, At: gossip.Position{Epoch: 1, Seq: 7}, Based: true}
+	version := replica.Version{Origin: former.Origin, At: former.At}.String()
+	for n, wantsHeld := range map[*Node]bool{alone(t, nil): true, newLogRig(t, 1, followed).nodes[0]: false} {
+		must(0, n.Close()) // The test takes the place of the loop.
+		n.replica.Versions.Publish([]gossip.StreamProgress{former})
+		n.replica.Versions.Publish(nil)
+		if err := n.replica.WaitFor(t.Context(), version); (err == nil) != wantsHeld {
+			t.Errorf("with a shared log: %v; WaitFor returns %v", !wantsHeld, err)
+		}
 	}
 }

@@ -22,7 +22,7 @@ import (
 // logOutLongAgo logs a token out, and returns the version. More replicas than the log keeps positions for then start,
 // log out and stop, and the last one compacts the log. All that takes the past ten minutes of a virtual clock.
 func logOutLongAgo(t *testing.T, d *sqltest.Database, id string) (version string) {
-	const starts = 100
+	const starts = 150
 	began := time.Now().Add(-10 * time.Minute)
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(began))
@@ -34,7 +34,7 @@ func logOutLongAgo(t *testing.T, d *sqltest.Database, id string) (version string
 			}
 			r.revoke(t, fmt.Sprint("later ", i))
 			if i == starts-1 {
-				time.Sleep(2 * time.Minute)
+				time.Sleep(4 * time.Minute) // The first copy of the list still has the old position, and the second has not.
 			}
 			must(r, r.Close())(t)
 		}
