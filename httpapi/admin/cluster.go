@@ -161,7 +161,7 @@ type bucketJSON struct {
 // GetCluster serves GET /v1/cluster, which reports the node's status and its view of the cluster.
 func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 	st := e.Node.Status()
-	wire.Write(w, http.StatusOK, ClusterStatus{
+	status := ClusterStatus{
 		Cluster:     st.Cluster,
 		Identity:    st.Identity,
 		Name:        st.Name,
@@ -192,8 +192,30 @@ func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 		Window:      windowOf(st.Window),
 		Followers:   followersOf(st.Followers),
 		Follows:     (*followingJSON)(st.Follows),
-	})
+	}
+	wire.Write(w, http.StatusOK, clusterJSON{ClusterStatus: status, Store: storeOf(st)})
 	return nil
+}
+
+// clusterJSON is the whole response of GET /v1/cluster.
+type clusterJSON struct {
+	ClusterStatus
+	Store string `json:"store,omitempty"`
+}
+
+// storeOf returns the node's store as the setting store.kind names it, or "" for a follower, which has none.
+func storeOf(st cluster.Status) string {
+	switch {
+	case st.Follows != nil:
+		return ""
+	case st.InMemory:
+		return "memory"
+	case st.Store.SQL:
+		return "sql"
+	case st.Store.DiskBytes > 0: // Even a new data directory has files.
+		return "disk"
+	}
+	return "jetstream"
 }
 
 func problemsOf(found []diagnosis.Problem) []problemJSON {

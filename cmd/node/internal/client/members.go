@@ -102,7 +102,8 @@ func MembersCommand() *cobra.Command {
 	return cmd
 }
 
-func membersTable(w io.Writer, v admin.ClusterStatus) {
+func membersTable(w io.Writer, status nodeStatus) {
+	v := status.ClusterStatus
 	if f := v.Follows; f != nil {
 		fmt.Fprintf(w, "NAME\n%s\n\nA follower knows only the members' names. Ask a member for details.\n",
 			strings.Join(f.Members, "\n"))

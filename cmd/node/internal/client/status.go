@@ -76,7 +76,7 @@ and 3 if the status could not be fetched.`}
 		if exit := (*ExitError)(nil); err != nil && !errors.As(err, &exit) {
 			return &ExitError{ExitUnreachable, err} // Exit code 1 would mean a warning.
 		}
-		return cmp.Or(err, health(v))
+		return cmp.Or(err, health(v.ClusterStatus))
 	})
 	return cmd
 }
@@ -101,7 +101,22 @@ func health(v admin.ClusterStatus) error {
 	return &ExitError{Code: code} // The problems are already printed.
 }
 
-func statusTable(w io.Writer, v admin.ClusterStatus) {
+// nodeStatus is the response of GET /v1/cluster.
+type nodeStatus struct {
+	admin.ClusterStatus
+	Store string `json:"store"` // Store is empty for a follower, and for a node of an earlier release.
+}
+
+// stores explains the values of nodeStatus.Store.
+var stores = map[string]string{
+	"disk":      "disk (this node's own data directory)",
+	"sql":       "sql (a shared database)",
+	"jetstream": "jetstream (a shared stream)",
+	"memory":    "memory (only the running nodes)",
+}
+
+func statusTable(w io.Writer, status nodeStatus) {
+	v := status.ClusterStatus
 	row := func(name, format string, args ...any) { fmt.Fprintf(w, name+"\t"+format+"\n", args...) }
 	row("node", "%s of cluster %s", v.Name, v.Cluster)
 	if v.Identity != "" {
@@ -109,6 +124,9 @@ func statusTable(w io.Writer, v admin.ClusterStatus) {
 	}
 	row("version", "%s, up %s", v.Version, millis(&v.UptimeMS))
 	row("ready", "%v", v.Ready)
+	if status.Store != "" {
+		row("store", "%s", cmp.Or(stores[status.Store], status.Store))
+	}
 	row("staleness", "%s", millis(v.StalenessMS))
 	if limit := v.Revocations.Max; limit > 0 {
 		row("revocations", "%d of %d", v.Revocations.Total, limit)
@@ -208,8 +226,8 @@ func showCluster(
 	ctx context.Context,
 	e Env,
 	flags clientFlags,
-	table func(io.Writer, admin.ClusterStatus),
-) (v admin.ClusterStatus, err error) {
+	table func(io.Writer, nodeStatus),
+) (v nodeStatus, err error) {
 	c, err := flags.newClient()
 	if err != nil {
 		return v, err

@@ -68,7 +68,7 @@ func TestStatusShowsTheStartOfAListInMemory(t *testing.T) {
 		"in memory; the node is not ready":        {InMemory: true},
 	} {
 		var out strings.Builder
-		if statusTable(&out, status); !strings.Contains(out.String(), want) {
+		if statusTable(&out, nodeStatus{ClusterStatus: status}); !strings.Contains(out.String(), want) {
 			t.Errorf("the status lacks %q:\n%s", want, &out)
 		}
 	}
