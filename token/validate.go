@@ -152,7 +152,7 @@ func (c TrustedIssuer) validate() error {
 		return fmt.Errorf("issued-at-precision: %v; use 1s, or leave it out", c.IssuedAtPrecision)
 	}
 	if how := []string{"", BoundRefuse, BoundCheck, BoundIgnore}; !slices.Contains(how, c.SenderConstrained) {
-		return fmt.Errorf("sender-constrained: %.20q; use refuse, check or ignore", c.SenderConstrained)
+		return errors.New("sender-constrained: use refuse, check or ignore")
 	}
 	return c.validateSource()
 }

@@ -31,7 +31,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	return client.Execute(ctx, root)
+	return client.Execute(ctx, root, args...)
 }
 
 // buildVersion returns the stamped version, or what the Go toolchain recorded.

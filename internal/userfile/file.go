@@ -18,7 +18,8 @@ const MaxBytes = 1 << 20
 var errDirectory = errors.New("the path is a directory, not a file")
 
 // Read returns the bytes of the file at path, unchanged. It refuses a directory, a pipe that nobody writes to, and
-// more than limit bytes, also from a device that never ends. Its errors are a *fs.PathError with the absolute path.
+// more than limit bytes, also from a device that never ends. Its errors are a *fs.PathError with the absolute path,
+// or with [Hidden] if the path may be a secret.
 func Read(path string, limit int) ([]byte, error) {
 	path = Locate(path, "")
 	content, err := read(path, limit)
@@ -88,6 +89,9 @@ func ReadPrivate(path string, limit int) ([]byte, error) {
 func pathError(path string, err error) error {
 	if inner, ok := errors.AsType[*fs.PathError](err); ok {
 		err = inner.Err
+	}
+	if MayBeSecret(path) {
+		return &fs.PathError{Op: "open", Path: Hidden, Err: err}
 	}
 	return &fs.PathError{Op: "open", Path: Absolute(path), Err: err}
 }

@@ -137,7 +137,14 @@ func checkCreds(file string) error {
 	return err
 }
 
-func readFile(path string) ([]byte, error) { return userfile.Read(path, userfile.MaxBytes) }
+// readFile reads a file with a secret.
+func readFile(path string) ([]byte, error) {
+	content, err := userfile.Read(path, userfile.MaxBytes)
+	if !strings.Contains(path, "/") { // Even a short word may be the password itself.
+		err = userfile.Redact(err)
+	}
+	return content, err
+}
 
 // Secret returns the one line that a file holds.
 func Secret(path string) (string, error) {

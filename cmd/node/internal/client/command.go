@@ -61,8 +61,9 @@ func Usage(format string, args ...any) error {
 	return &ExitError{ExitUsage, fmt.Errorf(format, args...)}
 }
 
-// Execute runs the command that the arguments of root select, prints its error, and returns the exit code.
-func Execute(ctx context.Context, root *cobra.Command) int {
+// Execute runs the command that the arguments of root select, prints its error, and returns the exit code. The
+// error repeats none of args that may be a secret.
+func Execute(ctx context.Context, root *cobra.Command, args ...string) int {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	err := root.ExecuteContext(ctx)
 	if err == nil {
@@ -71,7 +72,7 @@ func Execute(ctx context.Context, root *cobra.Command) int {
 	exit := &ExitError{ExitUsage, err} // An error without a code is from cobra, which rejected the command line.
 	errors.As(err, &exit)
 	if exit.Err != nil {
-		fmt.Fprintln(root.ErrOrStderr(), "rescind:", SanitizeLines(exit.Err.Error()))
+		fmt.Fprintln(root.ErrOrStderr(), "rescind:", SanitizeLines(hideSecretArguments(exit.Err.Error(), args)))
 	}
 	return exit.Code
 }
