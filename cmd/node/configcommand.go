@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,7 +21,8 @@ import (
 func configCommand() *cobra.Command {
 	check := &cobra.Command{Use: "check [--section.key VALUE ...]", Short: "Validate the settings for 'rescind serve'"}
 	embedded := check.Flags().Bool("embedded", false, "check the variables of a Go program that calls auto.Open; "+
-		"this is the default if they describe such a replica and name no issuer")
+		"this is the default if they describe such a replica and name no issuer; if the program sets guard.Config.DB, "+
+		"add RESCIND_STORE_KIND=sql")
 	print := &cobra.Command{
 		Use:   "print [--section.key VALUE ...]",
 		Short: "Print the effective settings and the source of each",
@@ -49,7 +51,7 @@ func checkConfig(e client.Env, embedded bool) error {
 	if !embedded && !describesReplica(e) {
 		return checkServe(e)
 	}
-	cfg, err := config.Loader{Args: e.Args, Environ: os.Environ(), Auto: true}.Load()
+	cfg, hint, err := loadReplica(e)
 	if err == nil {
 		err = launch.Validate(cfg, launch.Options{Capacity: launch.Capacity{Records: cfg.Revocations.Max}})
 	}
@@ -60,13 +62,21 @@ func checkConfig(e client.Env, embedded bool) error {
 		return err
 	}
 	if err != nil {
-		return client.Usage("%s", config.InVariables(err.Error()))
+		return client.Usage("%s", strings.TrimSpace(config.InVariables(err.Error())+"\n"+hint))
 	}
 	for _, warning := range append(config.IgnoredVariables(os.Environ()), cfg.Warnings()...) {
 		fmt.Fprintln(e.Stderr, "rescind: warning: "+client.Sanitize(config.InVariables(warning)))
 	}
+	if cfg.InDatabase() {
+		fmt.Fprintln(e.Stderr, "rescind: the settings are good for a program that calls auto.Open with guard.Config.DB; "+
+			"'rescind serve' would need store.url and tokens.issuers too")
+		return nil
+	}
 	fmt.Fprintln(e.Stderr, "rescind: the settings are good for a program that calls auto.Open; 'rescind serve' would "+
 		"need tokens.issuers too")
+	if hint != "" {
+		fmt.Fprintln(e.Stderr, "rescind: "+hint)
+	}
 	if cfg.StoresOnDisk() { // This command cannot see how that program was built.
 		fmt.Fprintln(e.Stderr, "rescind: the settings need a data directory, so build that program without the tag "+
 			"rescind_nodisk")
@@ -74,13 +84,38 @@ func checkConfig(e client.Env, embedded bool) error {
 	return nil
 }
 
+const databaseHint = "this command cannot see guard.Config.DB; if the program sets that field, check again with " +
+	"RESCIND_STORE_KIND=sql"
+
+// loadReplica reads the settings as auto.Open does. Only the program knows whether it passes a database. gossip.off
+// reveals that it does. If the settings would merely suit a database better, hint says how to state that.
+func loadReplica(e client.Env) (_ *config.Config, hint string, _ error) {
+	loader := config.Loader{Args: e.Args, Environ: os.Environ(), Auto: true}
+	cfg, err := loader.Load()
+	if err == nil && (cfg.InDatabase() || cfg.SeeksPeers() || cfg.Cluster.Alone) {
+		return cfg, "", nil
+	}
+
+	loader.HasDB = true
+	withDatabase, databaseErr := loader.Load()
+	switch {
+	case databaseErr != nil:
+		return cfg, "", err
+	case withDatabase.Gossip.Off:
+		return withDatabase, "", nil
+	}
+	return cfg, databaseHint, err
+}
+
 // describesReplica reports whether the variables alone set up a node, and auto.Open accepts them. They then name no
 // issuer, so 'rescind serve' would refuse every token.
 func describesReplica(e client.Env) bool {
-	if len(e.Args) > 0 || os.Getenv("RESCIND_CONFIG") != "" {
+	_, namesURL := os.LookupEnv("RESCIND_STORE_URL") // Only 'rescind serve' has these two, and minds an empty one.
+	_, namesURLFile := os.LookupEnv("RESCIND_STORE_URL_FILE")
+	if len(e.Args) > 0 || os.Getenv("RESCIND_CONFIG") != "" || namesURL || namesURLFile {
 		return false
 	}
-	c, err := config.Loader{Environ: os.Environ(), Auto: true}.Load()
+	c, _, err := loadReplica(e)
 	return err == nil && (c.SeeksPeers() || c.Cluster.Alone || c.Given("admin.addr") || c.Given("store.empty-until") ||
 		c.InDatabase())
 }

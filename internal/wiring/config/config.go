@@ -15,14 +15,15 @@
 // An empty environment variable counts as not set, because compose files and
 // charts can't leave a variable out conditionally; its name is checked all the
 // same. To empty a setting, use an empty flag (--nats.url=) or "" in the file.
-// A key of the file without a value counts as not set, too.
+// A key of the file without a value counts as not set, too. The one exception is the URL of a database, which may be
+// empty only if the settings name another store.
 //
 // A relative path starts at the working directory. If nothing is there, a path
 // that stands in a file starts at that file's directory.
 //
 // Secrets are read from files, except that [KeyVariable] may hold the cluster key.
-// No message repeats a secret, a password in a URL, or the value of a key that
-// is unknown.
+// No message repeats a password in a URL, the value of a key that is unknown, or any
+// other value that may be a secret: see [userfile.MayBeSecret].
 //
 // # Adding a setting
 //

@@ -3,11 +3,15 @@ package config
 import (
 	"errors"
 	"fmt"
-	"net/url"
-	"strings"
 
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/userfile"
+	"rescind/internal/wiring/dburl"
+)
+
+const (
+	urlKey     = "store.url"
+	urlFileKey = "store.url-file"
 )
 
 // InDatabase reports whether the node is a member that keeps its revocations in a database.
@@ -15,48 +19,59 @@ func (c *Config) InDatabase() bool { return c.Store.Kind == "sql" && len(c.Follo
 
 // databaseURL checks the form of a database's URL. Its error repeats no part of the URL.
 func databaseURL(s string) (string, error) {
-	if scheme, _, _ := strings.Cut(s, ":"); strings.HasPrefix(scheme, "sqlite") {
-		return "", errors.New("PostgreSQL, MySQL or MariaDB; in place of SQLite, set store.kind to disk and " +
-			envName(dataDirKey) + " to a directory")
-	}
-	// With a slash, ? or # in the password, the user and a part of the password would be taken for the host and port.
-	u, err := url.Parse(s)
-	if err != nil || u.Opaque != "" || u.Scheme == "" || u.Fragment != "" || strings.ContainsAny(u.Path, "@=") {
-		return "", errors.New("a URL such as postgres://user:password@host/name or mysql://user:password@host/name; " +
-			"percent-encode special characters in the password, and give a socket as ?host=DIRECTORY")
-	}
-	return s, nil
+	_, err := dburl.Parse(s)
+	return s, err
 }
 
-// showDatabaseURL hides the password, which may also be a parameter.
-func showDatabaseURL(s string) string {
-	u, err := url.Parse(s)
-	if err != nil || strings.Contains(u.RawQuery, "@") {
-		return "..."
-	}
-	if query := strings.ToLower(u.RawQuery); strings.Contains(query, "pass") || strings.Contains(query, "pwd") {
-		u.RawQuery = "..."
-	}
-	return u.Redacted()
-}
-
-// DatabaseURL returns store.url, or the content of store.url-file. Errors never repeat the URL.
+// DatabaseURL returns store.url, or the present content of store.url-file. Errors never repeat the URL.
 func (c *Config) DatabaseURL() (string, error) {
-	b, err := c.secret("store.url-file", c.Store.URLFile)
+	b, err := c.secret(urlFileKey, c.Store.URLFile)
 	if b == nil || err != nil {
 		return c.Store.URL, err
 	}
-	text, err := databaseURL(userfile.Value(string(b)))
-	if err != nil {
-		return "", fmt.Errorf("store.url-file: use %w", err)
+	text := userfile.Value(string(b))
+	if text == "" {
+		return "", errors.New(urlFileKey + ": the file is empty; write the URL of the database into it")
+	}
+	if _, err := dburl.Parse(text); err != nil {
+		return "", fmt.Errorf("%s: use %w", urlFileKey, err)
 	}
 	return text, nil
 }
 
+// noteEmpty records that source names the setting key, but gives it no value.
+func (r *reading) noteEmpty(key, source string) { r.emptySources[key] = source }
+
 // databaseDefault selects the database as the store of 'rescind serve' if the settings have its URL and name no store.
+//
+// An empty URL is then a problem. It usually comes from a variable that is not set, and the default store would give
+// each node a list of its own. data.dir does not count as naming a store, because the container image sets it.
 func (r *reading) databaseDefault() {
-	if !r.given("store.kind") && r.values["store.url"].text+r.values["store.url-file"].text != "" {
+	hasURL := false
+	for _, key := range []string{urlKey, urlFileKey} {
+		switch v := r.values[key]; {
+		case userfile.Value(v.text) != "":
+			hasURL = true
+		case r.given(key):
+			r.noteEmpty(key, v.source)
+			r.values[key] = value{source: v.source}
+		}
+	}
+
+	switch {
+	case r.given("store.kind"):
+	case hasURL:
 		r.values["store.kind"] = value{text: "sql", source: "from store.url"}
+	case r.values["cluster.follow"].text == "":
+		r.refuseEmptyURL(urlKey)
+		r.refuseEmptyURL(urlFileKey)
+	}
+}
+
+func (r *reading) refuseEmptyURL(key string) {
+	if source, isEmpty := r.emptySources[key]; isEmpty {
+		r.bad(key, value{source: source}, "the value is empty, perhaps because it comes from a variable that is not "+
+			"set; give it a value, or set store.kind to disk if this node should keep a list of its own")
 	}
 }
 

@@ -16,28 +16,36 @@ import (
 	"rescind/internal/userfile"
 )
 
-// document reads the file at path and returns the root of its one YAML
-// document, or nil if it is empty. A problem carries the line where it can.
-func document(path, key string, read func(string) ([]byte, error)) (*yaml.Node, *Problem) {
+// document reads the file that v, the value of the setting key, names. It returns the root of the file's one YAML
+// document, or nil if the file is empty. A problem carries the line where it can.
+func document(key string, v value, read func(string) ([]byte, error)) (*yaml.Node, *Problem) {
+	path := v.text
+	problem := func(want string) *Problem {
+		return &Problem{Key: key, Value: repeatable(path), Source: v.source, Want: want}
+	}
+
 	b, err := read(path)
 	if err == nil && len(b) > maxFile {
-		return nil, &Problem{key, path, path, "use a file of at most 1 MiB"}
+		return nil, problem("use a file of at most 1 MiB")
 	}
 	if err == nil {
 		b, err = userfile.Text(b)
 	}
-	if err != nil {
-		return nil, &Problem{key, path, path, "use a file that can be read: " + cause(path, err)}
+	if err != nil && userfile.MayBeSecret(path) {
+		return nil, problem("use the path of a file that can be read, not the file's content: " + cause(path, err))
 	}
+	if err != nil {
+		return nil, problem("use a file that can be read: " + cause(path, err))
+	}
+
 	root, line, err := parse(b)
-	if err != nil {
-		p := &Problem{Key: key, Source: at(path, line), Want: "use " + err.Error()}
-		if line == 0 {
-			p.Value = path // or nothing would name it
-		}
-		return nil, p
+	switch {
+	case err == nil:
+		return root, nil
+	case line == 0:
+		return nil, problem("use " + err.Error())
 	}
-	return root, nil
+	return nil, &Problem{Key: key, Source: at(path, line), Want: "use " + err.Error()}
 }
 
 // cause returns why the file at path cannot be read, with the absolute path if path is relative.
@@ -46,7 +54,7 @@ func cause(path string, err error) string {
 	switch {
 	case !ok:
 		return err.Error()
-	case failed.Path == path:
+	case failed.Path == path, failed.Path == userfile.Hidden:
 		return failed.Err.Error()
 	}
 	return fmt.Sprintf("%v (tried %s)", failed.Err, failed.Path)
@@ -63,6 +71,8 @@ func items(b []byte) (n int) {
 	}
 	return n
 }
+
+var errFancy = errors.New("plain YAML, without anchors, aliases and tags")
 
 func parse(b []byte) (root *yaml.Node, line int, err error) {
 	switch {
@@ -85,6 +95,9 @@ func parse(b []byte) (root *yaml.Node, line int, err error) {
 		if line, want := pastingMistake(b); want != "" {
 			return nil, line, errors.New(want)
 		}
+		if strings.Contains(err.Error(), "unknown anchor") { // The parser quotes the text after a *, perhaps a secret.
+			return nil, lineOf(err), errFancy
+		}
 		return nil, lineOf(err), fmt.Errorf("valid YAML: %s", strings.TrimPrefix(err.Error(), "yaml: "))
 	}
 	if err := dec.Decode(&more); !errors.Is(err, io.EOF) {
@@ -94,7 +107,7 @@ func parse(b []byte) (root *yaml.Node, line int, err error) {
 		return nil, 0, nil
 	}
 	if n := fancy(doc.Content[0]); n != nil {
-		return nil, n.Line, errors.New("plain YAML, without anchors, aliases and tags")
+		return nil, n.Line, errFancy
 	}
 	return doc.Content[0], 0, nil
 }

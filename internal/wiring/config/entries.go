@@ -67,7 +67,7 @@ func (r *entryReader) bad(key, text string, n *yaml.Node, want string) {
 	if r.secret {
 		text = ""
 	}
-	r.problems = append(r.problems, Problem{key, withoutPassword(text), at(r.file, n.Line), want})
+	r.problems = append(r.problems, Problem{Key: key, Value: repeatable(text), Source: at(r.file, n.Line), Want: want})
 }
 
 // badField is bad for the field name of the entry n, which has the given key.
@@ -90,7 +90,7 @@ func fieldOf(n *yaml.Node, name string) *yaml.Node {
 func readEntries[T any](r *entryReader, key string, root *yaml.Node, fields []field[T],
 	check func(key string, entry *T, n *yaml.Node)) []T {
 	if root.Kind != yaml.SequenceNode {
-		r.bad(key, root.Value, root, "use a list whose entries have "+strings.Join(names(fields), ", "))
+		r.bad(key, "", root, "use a list whose entries have "+strings.Join(names(fields), ", "))
 		return nil
 	}
 	var all []T
@@ -112,7 +112,7 @@ func readEntries[T any](r *entryReader, key string, root *yaml.Node, fields []fi
 func readEntry[T any](r *entryReader, key string, n *yaml.Node, fields []field[T], entry *T) bool {
 	known := names(fields)
 	if n.Kind != yaml.MappingNode {
-		r.bad(key, n.Value, n, "use an entry with "+strings.Join(known, ", "))
+		r.bad(key, "", n, "use an entry with "+strings.Join(known, ", "))
 		return false
 	}
 	before := len(r.problems)
@@ -122,9 +122,9 @@ func readEntry[T any](r *entryReader, key string, n *yaml.Node, fields []field[T
 		row := slices.Index(known, name.Value)
 		switch {
 		case seen[name.Value]:
-			r.bad(key+"."+name.Value, "", name, "use each key once")
+			r.bad(key+"."+repeatableName(name.Value), "", name, "use each key once")
 		case row < 0:
-			where, want := key+"."+name.Value, "there is no such field; use "+strings.Join(known, ", ")
+			where, want := key+"."+repeatableName(name.Value), "there is no such field; use "+strings.Join(known, ", ")
 			if near := Nearest(name.Value, known); near != "" {
 				want = "there is no such field; did you mean " + near + "?"
 			} else if r.secret {

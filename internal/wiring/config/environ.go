@@ -68,7 +68,9 @@ func (r *reading) environ(environ []string) map[string]value {
 		key, known := keys[name]
 		blank := text == "" || key != dataDirKey && userfile.Value(text) == ""
 		switch {
-		case !ours || known && blank || slices.Contains(ofOtherPrograms, name):
+		case !ours || slices.Contains(ofOtherPrograms, name):
+		case known && blank:
+			r.noteEmpty(key, name)
 		case known:
 			values[key] = value{text: text, source: name}
 		case !byKubernetes(name, text) && !linked.MatchString(pair):

@@ -9,11 +9,8 @@ import (
 
 // file reads the settings file that v names.
 func (r *reading) file(v value) {
-	root, p := document(v.text, configKey, r.readSettings)
+	root, p := document(configKey, v, r.readSettings)
 	if p != nil {
-		if p.Source == v.text {
-			p.Source = v.source // which asked for the file
-		}
 		r.problems = append(r.problems, *p)
 		return
 	}
@@ -38,14 +35,14 @@ func (r *reading) mapping(path, prefix string, n *yaml.Node, each func(name, con
 		if where == "" {
 			where = configKey
 		}
-		r.bad(where, value{text: n.Value, source: at(path, n.Line)}, "use keys with values, each on a line of its own")
+		r.bad(where, value{source: at(path, n.Line)}, "use keys with values, each on a line of its own")
 		return
 	}
 	first := map[string]int{}
 	for i := 0; i+1 < len(n.Content) && !tooMany(r.problems); i += 2 {
 		name, content := n.Content[i], n.Content[i+1]
 		if line, again := first[name.Value]; again {
-			r.bad(prefix+name.Value, value{source: at(path, name.Line)},
+			r.bad(prefix+repeatableName(name.Value), value{source: at(path, name.Line)},
 				fmt.Sprintf("use each key once; it is already on line %d", line))
 			continue
 		}
@@ -60,7 +57,9 @@ func (r *reading) section(path, section string, n *yaml.Node) {
 		switch {
 		case !r.knows(key):
 			r.unknown(key, at(path, name.Line), key, func(k string) string { return k })
-		case !isNull(content):
+		case isNull(content):
+			r.noteEmpty(key, at(path, name.Line))
+		default:
 			r.setting(key, path, content)
 		}
 	})

@@ -87,7 +87,7 @@ func readFileOf[T any](c *Config, key, path string, fields []field[T]) ([]T, err
 	if path == "" {
 		return nil, nil
 	}
-	root, p := document(path, key, c.readFile)
+	root, p := document(key, value{text: path, source: c.sources[key]}, c.readFile)
 	if p != nil {
 		if strings.HasPrefix(p.Want, "use valid YAML") {
 			p.Want = "use valid YAML" // and not what the parser found in its place

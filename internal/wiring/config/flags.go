@@ -1,11 +1,14 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"rescind/internal/userfile"
 )
 
 // flags reads --key value and --key=value, with one dash or two. The last of
@@ -17,11 +20,12 @@ func (r *reading) flags(args []string) (values map[string]value, help bool) {
 		arg := args[0]
 		args = args[1:]
 		if !isFlag(arg) {
+			shown := cmp.Or(repeatable(arg), userfile.Hidden)
 			want := "use flags only, as in --http.addr 127.0.0.1:8080"
 			if slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(arg)) {
-				want = "name a settings file with --config " + withoutPassword(arg)
+				want = "name a settings file with --config " + shown
 			}
-			r.bad(withoutPassword(arg), value{source: "argument"}, want)
+			r.bad(shown, value{source: "argument"}, want)
 			continue
 		}
 		key, text, joined := strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")
@@ -66,8 +70,8 @@ nested as in
   http:
     addr: 127.0.0.1:8080
 Flags override environment variables, which override the file. An empty
-environment variable counts as unset. 'rescind config print' shows the effective
-settings and the source of each.
+environment variable counts as unset, but an empty store.url needs a store.kind.
+'rescind config print' shows the effective settings and the source of each.
 
   --config (RESCIND_CONFIG)
       settings file, YAML

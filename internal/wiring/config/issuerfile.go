@@ -18,8 +18,12 @@ func issuersIn(root *yaml.Node, file string) (*yaml.Node, *Problem) {
 		}
 		for k := 0; k < len(root.Content); k += 2 {
 			if name := root.Content[k]; root.Content[k+1] != below { // It would silently have no effect.
-				return nil, &Problem{Key: name.Value, Source: at(file, name.Line), Want: "remove it: a file for " +
-					"tokens.issuers holds only issuers; give a whole settings file to 'rescind serve --config'"}
+				return nil, &Problem{
+					Key:    repeatableName(name.Value),
+					Source: at(file, name.Line),
+					Want: "remove it: a file for tokens.issuers holds only issuers; give a whole settings file to " +
+						"'rescind serve --config'",
+				}
 			}
 		}
 		root = below

@@ -169,10 +169,7 @@ func issuerList(c *Config) codec {
 			root, file := v.list, v.file
 			if root == nil && v.text != "" {
 				var p *Problem
-				if root, p = document(v.text, "tokens.issuers", v.read); p != nil {
-					if p.Source == v.text {
-						p.Source = v.source // which asked for the file
-					}
+				if root, p = document("tokens.issuers", v, v.read); p != nil {
 					return &Error{[]Problem{*p}}
 				}
 				file = v.text

@@ -91,11 +91,15 @@ type reading struct {
 	read     func(string) ([]byte, error)
 	used     []string // the files that hold settings
 	empty    []string // the files of settings or issuers that held only white space
+
+	// emptySources has, by key, a place that names the setting without a value.
+	emptySources map[string]string
 }
 
 func newReading(l Loader) *reading {
 	r := &reading{config: new(Config), known: map[string]setting{}, values: map[string]value{}, read: l.ReadFile}
 	r.auto, r.hasDB, r.settings = l.Auto, l.HasDB, r.config.settings()
+	r.emptySources = map[string]string{}
 	if r.read == nil {
 		r.read = readFile
 	}
@@ -171,8 +175,8 @@ func (r *reading) bad(key string, v value, want string) {
 	if r.auto && v.source == envName(key) { // Package guard/auto names a setting by its variable.
 		v.source = "environment"
 	}
-	if key == "store.url" { // A malformed value does not show where its password is.
+	if key == urlKey { // A malformed value does not show where its password is.
 		v.text = ""
 	}
-	r.problems = append(r.problems, Problem{key, withoutPassword(v.text), v.source, want})
+	r.problems = append(r.problems, Problem{Key: key, Value: repeatable(v.text), Source: v.source, Want: want})
 }

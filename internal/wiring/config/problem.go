@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"rescind/internal/userfile"
 )
 
 // Problem is one thing that is wrong with the settings.
 type Problem struct {
 	Key    string // the setting, or what was taken for one, such as "http.addr" or "RESCIND_HTP_ADDR"
-	Value  string // as given, without passwords; empty for unknown keys, which may hold a secret
+	Value  string // as given, without passwords; empty if it may be a secret, as the value of an unknown key may
 	Source string // "node.yaml:3", "RESCIND_HTTP_ADDR", "--http.addr" or "default"
 	Want   string // what would be right
 }
@@ -52,5 +54,23 @@ func (e *Error) Error() string {
 // port is not a number.
 var credentials = regexp.MustCompile(`(?s)^.*@|//[^/@,\[]*:[^/@,]*[^0-9/@,][^/@,]*`)
 
-// withoutPassword hides user and password of the URLs in s.
-func withoutPassword(s string) string { return credentials.ReplaceAllString(s, "...") }
+var urlStart = regexp.MustCompile(`^\W*[a-z][\w+.-]*://`)
+
+// repeatable returns what a problem may repeat of a value: a URL without its login, and nothing of a possible secret.
+func repeatable(value string) string {
+	if urlStart.MatchString(value) {
+		value = credentials.ReplaceAllString(value, userfile.Hidden)
+	}
+	if userfile.MayBeSecret(value) {
+		return ""
+	}
+	return value
+}
+
+// repeatableName is repeatable for a name that is not a setting or a field.
+func repeatableName(name string) string {
+	if userfile.NameMayBeSecret(name) {
+		return userfile.Hidden
+	}
+	return name
+}

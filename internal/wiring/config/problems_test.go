@@ -106,7 +106,7 @@ func TestProblems(t *testing.T) {
 			file: "log:\n  level: info\n---\n", want: "config (node.yaml:3): use one YAML document, not several",
 		},
 		"no mapping": {
-			file: "hello", want: `config is "hello" (node.yaml:1): use keys with values, each on a line of its own`,
+			file: "hello", want: `config (node.yaml:1): use keys with values, each on a line of its own`,
 		},
 		"large": {
 			file: "#" + strings.Repeat("x", maxFile), want: `config is "node.yaml" (--config): use a file of at most 1 MiB`,
@@ -247,7 +247,7 @@ func TestIssuerProblems(t *testing.T) {
 	for name, c := range map[string]struct{ list, want string }{
 		"scalar": {" x",
 			"tokens.issuers is \"x\" (node.yaml:2): use a file that can be read: file does not exist"},
-		"entry": {"\n    - x", `tokens.issuers[0] is "x" (node.yaml:3): use an entry with ` + fields},
+		"entry": {"\n    - x", `tokens.issuers[0] (node.yaml:3): use an entry with ` + fields},
 		"no issuer": {"\n    - {jwks-file: f}",
 			"tokens.issuers[0] (node.yaml:3): set issuer to the iss claim of the issuer's tokens"},
 		"no source": {

@@ -36,7 +36,8 @@ Each setting is a key in the YAML file, nested below its section, an environment
 		"`http.addr`" + ` is
 ` + "`--http.addr`" + ` and ` + "`RESCIND_HTTP_ADDR`" +
 		`. Flags override environment variables, which override the file.
-` + "`--config`" + ` or ` + "`RESCIND_CONFIG`" + ` names the file. An empty environment variable counts as not set.
+` + "`--config`" + ` or ` + "`RESCIND_CONFIG`" + ` names the file. An empty environment variable counts as not set,
+except that an empty ` + "`store.url`" + ` or ` + "`store.url-file`" + ` is an error unless another store is named.
 ` + "`rescind config check`" + ` lists every mistake. There is a commented [example file](node.yaml).
 
 A duration has a unit: ms, s, m, h, or d for a day of 24 hours. Examples are 500ms, 30d and 1d12h.

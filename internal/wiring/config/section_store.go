@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/rules"
+	"rescind/internal/wiring/dburl"
 )
 
 // Data holds the settings of the section data.
@@ -41,11 +42,13 @@ func storeRows(c *Config) []setting {
 				"(in one shared stream on the servers in nats.url) or memory (only in the running nodes; if all of them "+
 				"stop, users must log in again); for auto.Open the default is sql with guard.Config.DB, and otherwise "+
 				"memory unless data.dir is set"),
-		row("store.url", "", single(&c.Store.URL, showDatabaseURL, optional(databaseURL)),
+		row("store.url", "", single(&c.Store.URL, dburl.Redact, optional(databaseURL)),
 			"URL of the database, such as postgres://user:password@host/name or mysql://...; it makes sql the default "+
-				"store.kind; the password is never printed", perNode, notAuto),
+				"store.kind; an empty value is an error unless store.kind is set; the password is never printed",
+			perNode, notAuto),
 		row("store.url-file", "", text(&c.Store.URLFile, anyText),
-			"file with the URL of the database, instead of store.url", perNode, notAuto),
+			"file with the URL of the database, instead of store.url; each new connection reads the file, so the login "+
+				"can change without a restart", perNode, notAuto),
 		row("store.empty-until", "", emptyUntil(&c.Store.EmptyUntil),
 			"for the first deployment with store.kind memory: a time in RFC 3339 form, minutes after the rollout and at "+
 				"most seven days ahead; until then a new list accepts the tokens that already exist, so a restart of all "+

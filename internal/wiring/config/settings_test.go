@@ -212,6 +212,9 @@ func checkPrecedence(t *testing.T, s Setting, values [3]string, hasFile bool, en
 			"-key value":  {"-" + s.Key, want},
 		}[form]
 	}
+	if strings.HasPrefix(s.Key, urlKey) && want == "" {
+		return // An empty URL is not the same as none: see TestEmptyDatabaseURL.
+	}
 	got, err := load(args, append(environ, needs[s.Key]...), file)
 	if err != nil {
 		t.Fatal(err)

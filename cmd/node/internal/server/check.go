@@ -42,7 +42,7 @@ func checkNode(cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
-	db, err := openDatabase(cfg)
+	db, err := openDatabase(cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}

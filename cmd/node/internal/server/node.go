@@ -1,11 +1,8 @@
 package server
 
 import (
-	"database/sql"
-	"fmt"
 	"log/slog"
 
-	"rescind/cmd/node/internal/database"
 	"rescind/gossip/transport/embedded"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/launch"
@@ -21,27 +18,4 @@ func launchOptions(cfg *config.Config, budget memoryBudget, l limits, log *slog.
 		opts.NATSServer = embedded.At(cfg.NATS.Embedded)
 	}
 	return opts
-}
-
-// openDatabase returns the pool of store.kind sql without connecting, or nil for any other store.
-func openDatabase(cfg *config.Config) (*sql.DB, error) {
-	if !cfg.InDatabase() {
-		return nil, nil
-	}
-	url, err := cfg.DatabaseURL()
-	if err != nil {
-		return nil, err
-	}
-	db, err := database.Open(url)
-	if err != nil {
-		return nil, fmt.Errorf("store.url: %w", err)
-	}
-	return db, nil
-}
-
-func closeDatabase(db *sql.DB) error {
-	if db == nil {
-		return nil
-	}
-	return db.Close()
 }

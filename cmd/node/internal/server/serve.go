@@ -103,7 +103,7 @@ func assemble(
 		return nil, err
 	}
 	options := launchOptions(cfg, budget, l.limits, log)
-	if s.db, err = openDatabase(cfg); err != nil {
+	if s.db, err = openDatabase(cfg, log); err != nil {
 		return nil, err
 	}
 	options.DB = s.db

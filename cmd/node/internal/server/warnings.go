@@ -17,7 +17,7 @@ import (
 
 // inputWarnings returns a warning for each value that the node uses as given although it looks like a mistake.
 func inputWarnings(cfg *config.Config) []string {
-	return slices.Concat(config.IgnoredVariables(os.Environ()), cfg.Warnings())
+	return slices.Concat(config.IgnoredVariables(os.Environ()), cfg.Warnings(), databaseWarnings(cfg))
 }
 
 // logInputs logs the input warnings and the data directory. Call it before the node creates that directory.

@@ -1,0 +1,142 @@
+package database
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+
+	"github.com/go-sql-driver/mysql"
+
+	"rescind/internal/wiring/dburl"
+)
+
+func mysqlConnector(u dburl.URL, params *parameters, request tlsRequest) (driver.Connector, error) {
+	cfg := mysql.NewConfig()
+	cfg.Timeout = connectTimeout
+	cfg.Logger = &mysql.NopLogger{}
+	cfg.DBName = u.Database
+	cfg.User = u.User.Username()
+	cfg.Passwd, _ = u.User.Password()
+	if u.User == nil { // JDBC gives the login as parameters.
+		cfg.User = params.take("user").value
+		cfg.Passwd = params.take("password").value
+	}
+	host := setMySQLAddress(cfg, u, params)
+
+	params.takeAll("connect_timeout", "timezone") // Rescind has its own timeout, and stores no dates.
+	if err := params.refuseRest("remove it"); err != nil {
+		return nil, err
+	}
+	switch {
+	case cfg.DBName == "":
+		return nil, errors.New("the URL names no database; add its name, as in mysql://user:password@host/name")
+	case strings.Contains(u.Host, ","):
+		return nil, errors.New("the URL names several MySQL servers; name only the primary, or a proxy in front of it")
+	}
+
+	var err error
+	if cfg.TLS, err = mysqlTLS(request, host); err != nil {
+		return nil, err
+	}
+	cfg.AllowFallbackToPlaintext = request.mode < tlsRequire && request.ca.value == "" && request.cert.value == ""
+	connector, err := mysql.NewConnector(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("the URL is invalid: %w", err)
+	}
+	return connector, nil
+}
+
+// setMySQLAddress sets the server's address, and returns the host that the server's certificate should name.
+func setMySQLAddress(cfg *mysql.Config, u dburl.URL, params *parameters) (host string) {
+	written := url.URL{Host: u.Host}
+	host = written.Hostname()
+	port := cmp.Or(params.take("port").value, written.Port(), "3306")
+	socket := cmp.Or(params.takeSocket(), u.Socket)
+	if given := params.take("host").value; strings.HasPrefix(given, "/") {
+		socket = given
+	} else if given != "" {
+		host = given
+	}
+
+	if socket != "" {
+		cfg.Net = "unix"
+		cfg.Addr = socket
+		return cmp.Or(host, "localhost")
+	}
+	host = cmp.Or(host, "127.0.0.1")
+	cfg.Net = "tcp"
+	cfg.Addr = net.JoinHostPort(host, port)
+	return host
+}
+
+// mysqlTLS returns the TLS settings, or nil if TLS is off. A CA makes every other mode verify the server.
+func mysqlTLS(request tlsRequest, host string) (*tls.Config, error) {
+	if request.mode == tlsDisable {
+		return nil, nil
+	}
+	cfg := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
+	if request.cert.value != "" || request.key.value != "" {
+		pair, err := clientCertificate(request.cert, request.key)
+		if err != nil {
+			return nil, err
+		}
+		cfg.Certificates = []tls.Certificate{pair}
+	}
+
+	switch request.ca.value {
+	case "":
+		// Anybody can get a certificate from a public CA, so tlsVerifyCA checks the host too.
+		cfg.InsecureSkipVerify = request.mode < tlsVerifyCA // #nosec G402 -- the URL asks for no verification
+		return cfg, nil
+	case "system":
+		return cfg, nil
+	}
+	pem, err := request.ca.readFile()
+	if err != nil {
+		return nil, err
+	}
+	cfg.RootCAs = x509.NewCertPool()
+	if !cfg.RootCAs.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("the URL's %s must name a file with certificates in PEM", request.ca.name)
+	}
+	if request.mode == tlsVerifyCA || (request.allowsAnyHost && request.mode != tlsVerifyFull) {
+		cfg.InsecureSkipVerify = true // #nosec G402 -- VerifyConnection verifies the chain
+		cfg.VerifyConnection = func(state tls.ConnectionState) error { return verifyChain(state, cfg.RootCAs) }
+	}
+	return cfg, nil
+}
+
+func clientCertificate(cert, key parameter) (tls.Certificate, error) {
+	if cert.value == "" || key.value == "" {
+		return tls.Certificate{}, errors.New("the URL must have both ssl-cert and ssl-key, or neither")
+	}
+	certPEM, err := cert.readFile()
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	keyPEM, err := key.readFile()
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	pair, err := tls.X509KeyPair(certPEM, keyPEM)
+	if err != nil {
+		return pair, fmt.Errorf("the URL's %s and %s must name a certificate and its key: %w", cert.name, key.name, err)
+	}
+	return pair, nil
+}
+
+// verifyChain verifies the server's certificate, whichever host it names. Those of Cloud SQL name no host.
+func verifyChain(state tls.ConnectionState, roots *x509.CertPool) error {
+	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, intermediate := range state.PeerCertificates[1:] { // A handshake without a certificate has already failed.
+		options.Intermediates.AddCert(intermediate)
+	}
+	_, err := state.PeerCertificates[0].Verify(options)
+	return err
+}

@@ -1,0 +1,145 @@
+//go:build unix
+
+package database_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/proc"
+	"rescind/internal/testing/sqltest"
+)
+
+// tlsCases gives the outcome of each query at a server without TLS, at one with TLS, and at the latter under a name
+// that its certificate lacks. An outcome that is left out is a refusal. The file CA verifies the server, but OTHER does
+// not.
+var tlsCases = []struct {
+	kind                        sqltest.Kind // The zero value means both kinds.
+	query                       string
+	withoutTLS, right, misnamed string
+}{
+	{query: "", withoutTLS: plain, right: encrypted, misnamed: encrypted},
+	{query: "ssl=false", withoutTLS: plain, right: plain, misnamed: plain},
+	{query: "useSSL=false", withoutTLS: plain, right: plain, misnamed: plain},
+	{query: "ssl=require", right: encrypted, misnamed: encrypted},
+	{query: "useSSL=true", right: encrypted, misnamed: encrypted},
+	{query: "sslmode=require&uselibpqcompat=true", right: encrypted, misnamed: encrypted},
+	{query: `ssl={"rejectUnauthorized":false}`, right: encrypted, misnamed: encrypted},
+	{query: `ssl={"rejectUnauthorized":true}`},
+	{query: `ssl={}`},
+	{query: `ssl={"rejectUnauthorized":true}&ssl-ca=CA`, right: encrypted},
+	{query: "sslaccept=strict"},
+	{query: "sslmode=require&sslaccept=strict"},
+	{query: "sslmode=require&uselibpqcompat=false"},
+	{query: "sslaccept=strict&sslcert=CA", right: encrypted},
+	{query: "sslaccept=strict&sslcert=OTHER"},
+	{query: "useSSL=true&verifyServerCertificate=true"},
+	{query: "sslMode=VERIFY_IDENTITY&ssl-ca=CA", right: encrypted},
+	{query: "ssl-mode=VERIFY_CA&ssl-ca=CA", right: encrypted, misnamed: encrypted},
+	{query: "ssl-mode=VERIFY_CA&ssl-ca=OTHER"},
+	{query: "sslmode=require&sslrootcert=OTHER"},
+	{query: "sslrootcert=OTHER"},
+	{query: "sslmode=verify-full&sslrootcert=CA&sslcert=CERT&sslkey=KEY", right: encrypted},
+	{kind: sqltest.Postgres, query: "ssl=true", right: encrypted, misnamed: encrypted},
+	{kind: sqltest.MariaDB, query: "ssl=true"},
+	{kind: sqltest.MariaDB, query: "tls=skip-verify&ssl-mode=VERIFY_IDENTITY"},
+	{kind: sqltest.MariaDB, query: "sslaccept=accept_invalid_certs", right: encrypted, misnamed: encrypted},
+}
+
+func TestNoURLWeakensTLS(t *testing.T) {
+	eachServer(t, func(t *testing.T, d *sqltest.Database) {
+		kind := d.Server.Kind
+		certificates, others := t.TempDir(), t.TempDir()
+		fixtures.WriteServerCertificate(t, certificates, 1)
+		fixtures.WriteClientCertificate(t, certificates, "client")
+		fixtures.WriteServerCertificate(t, others, 2)
+		files := strings.NewReplacer(
+			"=CA", "="+filepath.Join(certificates, "cert.pem"), "=OTHER", "="+filepath.Join(others, "cert.pem"),
+			"=CERT", "="+filepath.Join(certificates, "client.pem"), "=KEY", "="+filepath.Join(certificates, "client.key"),
+		)
+		secure := startWithTLS(t, kind, certificates)
+
+		for _, c := range tlsCases {
+			if c.kind != "" && c.kind != kind {
+				continue
+			}
+			expect := func(want string, d *sqltest.Database, host string) {
+				base, _, _ := strings.Cut(d.URL(), "?")
+				url := strings.Replace(base, "127.0.0.1", host, 1) + "?" + files.Replace(c.query)
+				if got, err := outcomeOf(t, kind, url); got != cmp.Or(want, refused) {
+					t.Errorf("%q at %s is %s, want %s: %v", c.query, host, got, cmp.Or(want, refused), err)
+				}
+			}
+			expect(c.withoutTLS, d, "127.0.0.1")
+			expect(c.right, secure, "127.0.0.1")
+			expect(c.misnamed, secure, "localhost")
+		}
+	})
+}
+
+// startWithTLS starts a server that offers TLS with cert.pem and key.pem of dir, and returns a database on it.
+func startWithTLS(t *testing.T, kind sqltest.Kind, dir string) *sqltest.Database {
+	server := must(sqltest.Start(kind))(t)
+	t.Cleanup(server.Stop)
+	d := must(server.NewDatabase())(t)
+
+	query := "SHOW data_directory"
+	if kind == sqltest.MariaDB {
+		query = "SELECT @@datadir"
+	}
+	data := admin(t, d, query)
+	owner := must(os.Stat(data))(t).Sys().(*syscall.Stat_t)
+	for from, to := range map[string]string{"cert.pem": "server.crt", "key.pem": "server.key"} {
+		path := filepath.Join(data, to)
+		content := fixtures.ReadText(t, filepath.Join(dir, from))
+		err := os.WriteFile(path, []byte(content), 0o600)
+		if err := errors.Join(err, os.Chown(path, int(owner.Uid), int(owner.Gid))); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if kind == sqltest.MariaDB {
+		restartMariaDBWithTLS(t, d, data, owner)
+		return d
+	}
+	admin(t, d, "ALTER SYSTEM SET ssl = on; SELECT pg_reload_conf()")
+	fixtures.Eventually(t, "TLS is on", func() bool { return admin(t, d, "SHOW ssl") == "on" })
+	return d
+}
+
+// restartMariaDBWithTLS replaces the server's process, because MariaDB takes a certificate only at its start.
+func restartMariaDBWithTLS(t *testing.T, d *sqltest.Database, data string, owner *syscall.Stat_t) {
+	program, err := exec.LookPath("mariadbd")
+	if err != nil {
+		program = "/usr/sbin/mariadbd"
+	}
+	host, port, _ := net.SplitHostPort(d.Server.Addr)
+	cmd := exec.Command(program, "--no-defaults", "--datadir="+data, "--innodb-log-file-size=16M", "--skip-name-resolve",
+		"--bind-address="+host, "--port="+port, "--socket="+admin(t, d, "SELECT @@socket"),
+		"--tmpdir="+admin(t, d, "SELECT @@tmpdir"), "--ssl-ca="+filepath.Join(data, "server.crt"),
+		"--ssl-cert="+filepath.Join(data, "server.crt"), "--ssl-key="+filepath.Join(data, "server.key"))
+	cmd.Dir = data
+	if os.Geteuid() == 0 {
+		proc.RunAs(cmd, owner.Uid, owner.Gid)
+	}
+
+	d.Server.Crash()
+	process := must(proc.Start("mariadb with TLS", cmd))(t)
+	t.Cleanup(func() { process.Kill() })
+	err = process.Await(t.Context(), fixtures.Patience, func(context.Context) bool {
+		_, err := d.Admin("SELECT 1")
+		return err == nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
