@@ -117,7 +117,7 @@ func TestOneUserCannotFillTheListWithLinksOrLogouts(t *testing.T) {
 
 func TestLogoutOfTokenForOwnParserIsNot401(t *testing.T) {
 	withNode(t, guard.Config{OwnParser: true, Secret: secret}, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
-		want(t, call(g.Logout, "/", mint(claims{"sub": "ada", "exp": "2000-01-01T01:00:00Z"})), 400, "LogoutClaims")
+		want(t, call(g.Logout, "/", mint(claims{"sub": "ada", "exp": "2000-01-01T01:00:00Z"})), 400, "was not logged out")
 		want(t, call(g.Logout, "/", mint(claims{"sub": "ada"})), 200, "")
 	})
 }

@@ -35,6 +35,7 @@ import (
 	"rescind/internal/network/admission"
 	"rescind/internal/problem"
 	"rescind/internal/rotation"
+	"rescind/internal/tokenplaces"
 	"rescind/token"
 )
 
@@ -109,12 +110,14 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{err})
 	}
 	sharePlaces(verifier, cfg.TokenFrom)
+	tokenplaces.Of(verifier).WriteError = mismatches.writeError
 	rotation.Of(verifier).Repeats = rotation.Options{Grace: rotationGrace, RetryUntilUsed: cfg.RetryUntilUsed}
 	service := logout.New(node, verifier, log)
 	service.AwaitNextLogin, service.Quota = true, &logout.Quota{Lifetime: cfg.Lifetime}
 	service.Warnings = &logout.Warnings{
 		OfIssuer: warningsInFields(verifier.Warnings), OfSubject: warningsInFields(verifier.SubjectWarnings),
 	}
+	logout.AnswerEndUsers(service, mismatches.noteWarnings)
 	rotations := *service
 	rotations.Quota = &logout.Quota{Lifetime: cfg.Lifetime}
 	var watching sync.WaitGroup
@@ -191,7 +194,7 @@ func (g *Guard) Ready(w http.ResponseWriter, _ *http.Request) {
 	keys := g.status().Keys
 	lacksKeys := keys.URL != "" && keys.Keys == 0
 	if g.closed.Load() || lacksKeys || g.node.Check(rescind.Token{}) == rescind.Unknown {
-		token.WriteError(w, problem.ErrNotReady, realm)
+		problem.WriteToUser(w, problem.ErrNotReady, realm)
 		return
 	}
 	problem.WriteJSON(w, http.StatusOK, map[string]bool{"ready": true})

@@ -300,7 +300,7 @@ func TestErrorsNameTheCure(t *testing.T) {
 func TestCallsThatEndNothingFail(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
 		raw := mint(claims{"user_id": 7})
-		want(t, call(g.LogoutEverywhere, "/", raw), token.Status(&rescind.InvalidError{}), "UserClaim")
+		want(t, call(g.LogoutEverywhere, "/", raw), token.Status(&rescind.InvalidError{}), "no claim sub")
 		for user, cause := range map[string]string{"7": "UserClaim", "": "empty", raw: "LogoutToken"} {
 			for _, end := range []func(context.Context, string) error{g.LogoutUser, g.Suspend, g.Reinstate} {
 				if err := end(t.Context(), user); err == nil || !strings.Contains(err.Error(), cause) {

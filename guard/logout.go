@@ -27,6 +27,8 @@ const endpoint = "guard"
 // the cookies of a cross-site request and answers 403, unless Config.TrustedOrigins lists the site. It answers 429 to
 // a user whose logouts at this replica hold more than 1/32 of the list's free capacity.
 //
+// The answer is for an end user. It names no replica and no setting, and advice for developers goes to the log.
+//
 // Do not wrap Logout in Protect. Logout verifies the token itself, and also accepts one that is expired or revoked.
 func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
 	g.serve(w, r, false)
@@ -42,8 +44,7 @@ func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
 func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 	w.Header().Set("Cache-Control", "no-store")
 	if g.keyless {
-		g.mismatches.warn(errNoKey.Error())
-		token.WriteError(w, errNoKey, realm)
+		g.mismatches.writeError(w, errNoKey, realm)
 		return
 	}
 	asked := logout.Request{Remote: r.RemoteAddr, Endpoint: r.Pattern}
@@ -58,7 +59,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 		err = g.explainLogout(tokens[0], err)
 	}
 	if err != nil {
-		token.WriteError(w, err, realm)
+		g.mismatches.writeError(w, err, realm)
 	}
 }
 
@@ -169,11 +170,7 @@ var errUnconfirmed = fmt.Errorf("%w: %w", problem.ErrNotConfirmed, rescind.ErrUn
 
 // result returns the error of a logout that the program has asked for, and logs its warnings.
 func (g *Guard) result(ctx context.Context, out logout.Outcome, err error) error {
-	for _, warning := range out.Warnings {
-		if g.mismatches.isNew(warning) { // The audit log has the warnings of every logout.
-			g.log.WarnContext(ctx, "a logout may not have the intended effect", "warning", warning)
-		}
-	}
+	g.mismatches.noteWarnings(ctx, out.Warnings)
 	if out.HasReceipt && !out.Confirmed { // This matters more than an interrupted wait for the next login.
 		return errUnconfirmed
 	}

@@ -112,8 +112,8 @@ func TestLogoutOfATokenThatPassesLater(t *testing.T) {
 			mint(claims{"sub": "ada", "iat": in(10 * time.Minute)}),
 			mint(claims{"sub": "ada", "iat": nil, "exp": in(lifetime + 10*time.Minute)}),
 		}
-		want(t, call(g.LogoutEverywhere, "/", early[1]), 503, "iat is in the future")
-		want(t, call(g.LogoutEverywhere, "/", early[2]), 400, "guard.Config.Lifetime")
+		want(t, call(g.LogoutEverywhere, "/", early[1]), 503, "try again later")
+		want(t, call(g.LogoutEverywhere, "/", early[2]), 400, "would outlive its revocation")
 		for _, raw := range early {
 			want(t, call(g.Logout, "/", raw), 200, "")
 		}
@@ -128,7 +128,7 @@ func TestLogoutOfATokenThatPassesLater(t *testing.T) {
 		}
 
 		tooLong := mint(claims{"sub": "ada", "iat": nil, "exp": in(node.MaxLifetime() + time.Hour)})
-		want(t, call(g.Logout, "/", tooLong), 400, "guard.Config.Lifetime")
+		want(t, call(g.Logout, "/", tooLong), 400, "would outlive its revocation")
 		if err := g.LogoutToken(t.Context(), tooLong); token.Status(err) != 400 {
 			t.Errorf("got the error %v", err)
 		}
@@ -148,7 +148,7 @@ func TestTokenOfARevokedKeyEndsNothing(t *testing.T) {
 		signed.Header["kid"] = "k"
 		raw, other := must(signed.SignedString(secret)), mint(claims{"sub": "ada"})
 		block(t, node, rescind.ScopeKID, "k", 10*time.Minute)
-		want(t, call(g.LogoutEverywhere, "/", raw), 503, "retry once the block has ended")
+		want(t, call(g.LogoutEverywhere, "/", raw), 503, "try again later")
 		block(t, node, rescind.ScopeKID, "k", 0)
 		node.SetTrouble(rescindtest.Trouble{Unconfirmed: true})
 		want(t, call(g.LogoutEverywhere, "/", raw), 503, "")
@@ -240,8 +240,8 @@ func TestReceiptSaysThatOnlyTheTokenHasEnded(t *testing.T) {
 		}
 		raw, renewal := access(claims{"sub": "ada"}), refresh(claims{"sub": "ada"})
 		wantRefresh(t, g, renewal, nil)
-		want(t, call(g.Logout, "/", mint(claims{"sub": "ada"})), 200, "Its refresh token stays valid")
-		want(t, call(g.Logout, "/", raw), 200, "Its refresh token stays valid")
+		want(t, call(g.Logout, "/", mint(claims{"sub": "ada"})), 200, "Its refresh token, if it has one, may stay valid")
+		want(t, call(g.Logout, "/", raw), 200, "Its refresh token, if it has one, may stay valid")
 		want(t, call(g.Logout, "/", refresh(claims{"sub": "bob"})), 200, "Its access tokens stay valid")
 
 		time.Sleep(2 * time.Hour)
@@ -296,7 +296,7 @@ func TestRefreshTokenAsClientsSendIt(t *testing.T) {
 			}
 		}
 		for _, body := range []string{"", "{}", "null", `{"refresh_token": null}`, `{"refresh": true}`, "<logout/>"} {
-			want(t, post(g.Logout, access(claims{"sub": "ada"}), "application/json", body), 200, "stays valid")
+			want(t, post(g.Logout, access(claims{"sub": "ada"}), "application/json", body), 200, "may stay valid")
 		}
 	})
 }

@@ -137,10 +137,15 @@ func TestLogoutWarnsOfUserWhoLooksPrefixed(t *testing.T) {
 		for _, user := range []string{"acme:2", "acme:3"} {
 			want(t, call(me(g), "/", mint(claims{"sub": user, "tenant": "globex"})), 200, "")
 		}
-		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "2", "tenant": "acme"})), 200, "contain a colon")
-		got := call(g.LogoutEverywhere, "/", mint(claims{"sub": "2", "tenant": "globex"}))
-		if strings.Contains(got.Body.String(), "warnings") || strings.Count(log.String(), "contains a colon") != 1 {
-			t.Errorf("another tenant's user gets %s, and the log has:\n%s", got.Body, log)
+		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "2", "tenant": "acme"})), 200, "")
+		if got := log.String(); !strings.Contains(got, "contain a colon") || strings.Count(got, "contains a colon") != 1 {
+			t.Errorf("the log has:\n%s", got)
+		}
+
+		log.Reset()
+		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "2", "tenant": "globex"})), 200, "")
+		if strings.Contains(log.String(), "colon") {
+			t.Errorf("after the logout of another tenant's user, the log has:\n%s", log)
 		}
 	})
 }

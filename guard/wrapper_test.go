@@ -42,7 +42,7 @@ func TestLogoutThroughAWrapperOutlastsItsTokenOrFails(t *testing.T) {
 			}
 			post := func(handler http.HandlerFunc, raw string) error {
 				if w := call(handler, "/logout", raw); w.Code != http.StatusOK {
-					return errors.New(w.Body.String())
+					return errors.New(log.String()) // Only the log has the cure.
 				}
 				return nil
 			}
@@ -95,7 +95,10 @@ func TestLogoutFailsAfterAWrappedLifetimeHasFallen(t *testing.T) {
 	node := &changingLifetime{Node: openMember(t, cluster.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})}
 	g := newGuard(t, node, guard.Config{})
 	node.isLowered.Store(true)
-	want(t, call(g.Logout, "/logout", access(claims{"sub": "ada", "sid": "phone"})), 500, "max-lifetime")
+	want(t, call(g.Logout, "/logout", access(claims{"sub": "ada", "sid": "phone"})), 500, "could not be handled")
+	if text := log.String(); !strings.Contains(text, "max-lifetime") {
+		t.Errorf("the log does not name the cure:\n%s", text)
+	}
 	if text := log.String(); !strings.Contains(text, "digest") {
 		t.Errorf("the audit log does not show the stored record:\n%s", text)
 	}

@@ -67,8 +67,8 @@ func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 var (
 	errOutlivesLogout = &problem.Error{
 		Kind: problem.Malformed,
-		Detail: "the token was not logged out: it would outlive its revocation, because its exp is further ahead " +
-			"than tokens.max-lifetime (guard.Config.Lifetime in Go); raise that setting or issue shorter-lived tokens",
+		Detail: "the token was not logged out: it would outlive its revocation; its exp is further ahead " +
+			"than tokens.max-lifetime (guard.Config.Lifetime in Go), so raise that setting or issue shorter-lived tokens",
 	}
 	errTooEarlyForSubject = &problem.Error{
 		Kind: problem.CannotKnow,

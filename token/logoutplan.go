@@ -60,17 +60,6 @@ type LogoutStep struct {
 	limited bool // an ended token has asked for it, so the cutoff is in the past
 }
 
-const (
-	warnRefreshTokenLifetime = "Only this token has ended, because it has no session (sid). Its refresh token stays " +
-		"valid. Send that token as refresh_token in the body of the logout, or have the issuer add sid to both."
-	warnRefreshLacksSession = "Refresh tokens of this issuer have no session (sid), so they do not end with it. Send " +
-		"the refresh token as refresh_token in the body of the logout, or have the issuer add sid to it."
-	warnAccessTokensLive = "Only this refresh token has ended, because it has no session (sid). Its access tokens " +
-		"stay valid until they expire. Send the access token too, or have the issuer add sid to both."
-	warnLaterLoginsLive = "This token had already ended, so logins after issued_before stay valid. To end those " +
-		"too, log in again and repeat the request."
-)
-
 // PlanLogout decides what the holder of tokens may end. It accepts the same tokens as [Verifier.VerifyToEndSession] and
 // [Verifier.VerifyToEndSubject], and also an expired token without a session. It stores nothing, and is safe for
 // concurrent use. For each [LogoutStep] of the plan:
@@ -318,29 +307,38 @@ func later(a, b time.Time) time.Time {
 
 func (p *logoutPlanner) addWarnings() {
 	if slices.ContainsFunc(p.Steps, func(s LogoutStep) bool { return s.limited }) {
-		p.Warnings = append(p.Warnings, warnLaterLoginsLive)
+		p.Warnings = append(p.Warnings, problem.LaterLoginsLive)
 	}
-	if p.Ends == rescind.ScopeSub {
-		return
+	if warning := p.otherKindWarning(); warning != "" {
+		p.Warnings = append(p.Warnings, warning)
 	}
-	var access, refresh string // the warning for a logout that has only tokens of this kind
+}
+
+// otherKindWarning returns the warning for a logout that presents only access tokens or only refresh tokens, and may
+// leave the login's tokens of the other kind valid. It returns "" for all other logouts.
+func (p *logoutPlanner) otherKindWarning() string {
+	isRefresh := func(t *Verified) bool { return t.Type == TypeRefresh || t.Type == typeIncomplete }
+	isAccess := func(t *Verified) bool { return !isRefresh(t) }
+	hasRefresh := p.EndsRefreshToken || slices.ContainsFunc(p.holders, isRefresh)
+	hasAccess := slices.ContainsFunc(p.holders, isAccess)
+	if p.Ends == rescind.ScopeSub || (hasAccess && hasRefresh) {
+		return ""
+	}
+
+	warning := ""
 	for _, t := range p.holders {
+		seen := t.issuer.seen
+		noRefreshHadSession := seen.sessionlessRefresh.Load() && !seen.refreshWithSession.Load()
 		switch {
-		case t.Token.Session == "" && t.Type == TypeRefresh:
-			refresh = warnAccessTokensLive
+		case t.Token.Session == "" && hasRefresh:
+			return problem.AccessTokensLive
 		case t.Token.Session == "" && t.issuer.hasRefreshTokens():
-			access = warnRefreshTokenLifetime
-		case t.Type != TypeRefresh && t.issuer.seen.sessionlessRefresh.Load() && !t.issuer.seen.refreshWithSession.Load():
-			access = cmp.Or(access, warnRefreshLacksSession)
+			return problem.RefreshTokenMayLive
+		case hasAccess && noRefreshHadSession:
+			warning = problem.RefreshTokensLackSession
 		}
 	}
-	hasAccessToken := slices.ContainsFunc(p.holders, func(t *Verified) bool { return t.Type != TypeRefresh })
-	switch {
-	case access != "" && refresh == "" && !p.EndsRefreshToken:
-		p.Warnings = append(p.Warnings, access)
-	case refresh != "" && !hasAccessToken:
-		p.Warnings = append(p.Warnings, refresh)
-	}
+	return warning
 }
 
 // hasRefreshTokens reports whether the issuer is likely to have refresh tokens. A node may never see one, but an issuer

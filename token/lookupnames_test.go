@@ -385,7 +385,7 @@ func TestLogoutWarnsOfRefreshTokensThatItCannotReach(t *testing.T) {
 		want    string
 	}{
 		{refresh: jwt.MapClaims{"sid": "s"}, want: "name no user"},
-		{refresh: jwt.MapClaims{"sub": "ada"}, want: "have no session"},
+		{refresh: jwt.MapClaims{"sub": "ada"}, want: "has a session (sid)"},
 		{
 			token.TrustedIssuer{SubjectClaim: "uid", SubjectPrefixClaim: "tenant"},
 			jwt.MapClaims{"sub": "ada", "sid": "s"}, "does not end them",

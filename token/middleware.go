@@ -36,7 +36,8 @@ func MaxStaleness(max time.Duration) Option {
 	return func(m *middleware) { m.fresh.MaxStaleness = max }
 }
 
-// ErrorHandler sets the function that responds to rejected requests. The default calls [WriteError].
+// ErrorHandler sets the function that responds to rejected requests. The default calls [WriteError]. With a guard's
+// verifier, the default leaves advice for developers out of the response, and logs it.
 func ErrorHandler(h func(http.ResponseWriter, *http.Request, error)) Option {
 	return func(m *middleware) { m.onError = h }
 }
@@ -145,7 +146,11 @@ func Middleware(v *Verifier, opts ...Option) func(http.Handler) http.Handler {
 	}
 	v.ExpectMaxStaleness(m.fresh.MaxStaleness)
 	if m.onError == nil {
-		m.onError = func(w http.ResponseWriter, _ *http.Request, err error) { WriteError(w, err, m.realm) }
+		write := tokenplaces.Of(v).WriteError
+		if write == nil {
+			write = WriteError
+		}
+		m.onError = func(w http.ResponseWriter, _ *http.Request, err error) { write(w, err, m.realm) }
 	}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { m.serve(w, r, next) })

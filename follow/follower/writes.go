@@ -258,7 +258,7 @@ func (w *writes) answered(r *follow.Receipt, now time.Duration) {
 
 var errShortened = &rescind.InvalidError{
 	Field:   "expires_at",
-	Problem: "lies further ahead than the members' tokens.max-lifetime; the revocation lasts only for that lifetime",
+	Problem: "lies further ahead than is allowed; the revocation lasts only for the members' tokens.max-lifetime",
 }
 
 // lost handles the end of the connection. Writes whose callers still wait are sent again.

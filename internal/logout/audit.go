@@ -55,6 +55,12 @@ func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receip
 		slog.Int("missing", len(receipt.Missing)),
 		slog.Float64("window_ms", millis(receipt.Window())),
 	)
+	if err != nil && len(receipt.Missing) > 0 {
+		attrs = append(attrs, slog.Any("missing_nodes", receipt.Missing))
+	}
+	if receipt.Reason != "" {
+		attrs = append(attrs, slog.String("cause", receipt.Reason))
+	}
 	if len(receipt.Warnings) > 0 {
 		attrs = append(attrs, slog.Any("warnings", receipt.Warnings))
 	}

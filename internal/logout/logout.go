@@ -8,7 +8,8 @@
 //     token (request_body.go).
 //  2. Plan which records end those tokens (plan.go).
 //  3. Store each step of the plan with [Service.Revoke] (service.go), within the user's quota (quota.go).
-//  4. Answer with a status (protocol.go) and a receipt (receipt.go), and clear the cookies. The caller writes errors.
+//  4. Answer with a status (protocol.go) and a receipt (receipt.go, enduser.go), and clear the cookies. The caller
+//     writes errors.
 //
 // Administrators and identity providers name what to end, so their logouts enter at step 3.
 //
@@ -127,6 +128,10 @@ func (s *Service) End(
 	}
 	receipt := NewReceipt(out.Receipt, out.Confirmed)
 	receipt.Ended, receipt.RefreshTokenEnded = endedNames[plan.Ends], plan.EndsRefreshToken
+	if s.reportWarnings != nil {
+		s.reportWarnings(r.Context(), receipt.Warnings)
+		receipt = receipt.forEndUser()
+	}
 	return out.Status, receipt, nil
 }
 

@@ -70,6 +70,8 @@ type Service struct {
 
 	verifier  *token.Verifier
 	ownIssuer string // see SetOwnIssuer
+
+	reportWarnings func(context.Context, []string) // nil unless receipts are for end users; see AnswerEndUsers
 }
 
 // New returns a Service for the tokens that verifier accepts. The caller may set further fields before the first use.

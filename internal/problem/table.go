@@ -120,6 +120,10 @@ type denial interface {
 // Describe returns the message for a client about err, and the field that is at fault, if any. The message never comes
 // from an error that may quote the request.
 func Describe(err error) (field, detail string) {
+	if public, ok := err.(reworded); ok {
+		field, _ = Describe(public.error)
+		return field, public.detail
+	}
 	if described, ok := errors.AsType[*Error](err); ok {
 		return described.Field, described.Detail
 	}

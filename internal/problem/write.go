@@ -146,6 +146,9 @@ func challenge(err error, realm, metadata string) string {
 	add("error", code)
 	if denied, ok := errors.AsType[denial](err); ok {
 		reason, scope := denied.ProblemDetail()
+		if public, ok := err.(reworded); ok {
+			reason = strings.Map(quotable, public.detail)
+		}
 		add("error_description", reason)
 		if scope = strings.Map(quotable, scope); scope != "" {
 			add("scope", scope)

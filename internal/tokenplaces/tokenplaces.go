@@ -19,6 +19,10 @@ type Defaults struct {
 	// ClearDead deletes each cookie of r whose token can never pass again. It adds the Set-Cookie values to h, the
 	// headers of the 401 response. places must be a token.Places.
 	ClearDead func(h http.Header, r *http.Request, places any, optional bool)
+
+	// WriteError answers a request that token.Middleware refuses, unless the route has an ErrorHandler. nil means
+	// token.WriteError.
+	WriteError func(w http.ResponseWriter, err error, realm string)
 }
 
 // Holder is embedded in token.Verifier. It adds no exported name to that type.

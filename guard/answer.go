@@ -1,0 +1,31 @@
+package guard
+
+import (
+	"context"
+	"net/http"
+
+	"rescind/internal/problem"
+)
+
+// writeError answers an end user's request that failed with err. The answer names no setting and no server, and has no
+// advice for the developer. The log gets what the answer leaves out. Clients can repeat a cause at will, so each cause
+// is logged once.
+func (m *mismatchLog) writeError(w http.ResponseWriter, err error, realm string) {
+	if _, withheld := problem.DescribeToUser(err); withheld {
+		kind := problem.Of(err)
+		if m.isNew(kind.Name + ": " + problem.Advice(err)) {
+			_, detail := problem.Describe(err)
+			m.log.Warn("refused a request", "status", kind.Status, "detail", detail, "error", err)
+		}
+	}
+	problem.WriteToUser(w, err, realm)
+}
+
+// noteWarnings logs each warning of a logout once. The audit log has the warnings of every logout.
+func (m *mismatchLog) noteWarnings(ctx context.Context, warnings []string) {
+	for _, warning := range warnings {
+		if m.isNew(warning) {
+			m.log.WarnContext(ctx, "a logout may not have the intended effect", "warning", warning)
+		}
+	}
+}
