@@ -9,11 +9,6 @@ import (
 	"rescind/gossip/internal/survey"
 )
 
-// Whole reports whether UDP and TCP both work in both directions.
-//
-// Deprecated: Use [Path.Works].
-func (p Path) Whole() bool { return p.Works() }
-
 // Census returns nil if every other member's messages would reach this node through NATS.
 //
 // Deprecated: Use [NATS.Survey].

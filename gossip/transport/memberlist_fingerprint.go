@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"errors"
 	"slices"
+
+	"rescind/internal/network/seal"
 )
 
 // A node that cannot decrypt a path check replies with its fingerprint:
@@ -15,7 +17,7 @@ import (
 // wrong setting. The reply is not authenticated, so it is no stronger evidence than a refused connection at a fixed
 // seed. It discloses little: memberlist sends the name in the clear, and sends ciphertext to anyone who knows the name.
 const (
-	fingerprintMark = 'F' // An encrypted message starts with sealMagic.
+	fingerprintMark = 'F' // An encrypted message starts with 'R'.
 	fingerprintPart = 16
 )
 
@@ -25,10 +27,11 @@ var (
 )
 
 func fingerprint(r *Ring) []byte {
-	name := sha256.Sum256([]byte(r.cluster))
+	cluster, secrets := seal.SecretsOf(r)
+	name := sha256.Sum256([]byte(cluster))
 	b := append([]byte{fingerprintMark}, name[:fingerprintPart]...)
-	for _, s := range *r.sealers.Load() {
-		key := DeriveKey(s.key[:], "fingerprint of a key")
+	for _, secret := range secrets {
+		key := DeriveKey(secret[:], "fingerprint of a key")
 		b = append(b, key[:fingerprintPart]...)
 	}
 	return b

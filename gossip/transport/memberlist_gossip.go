@@ -85,9 +85,6 @@ func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.m.epidemic.queue.GetBroadcasts(overhead, limit)
 }
 
-// ViaEpidemic is the name that a [Handler] receives for a message that [Memberlist.Gossip] has spread.
-const ViaEpidemic = "epidemic"
-
 // receiveGossip delivers a gossiped message and passes it on, unless it has arrived before.
 func (m *Memberlist) receiveGossip(msg []byte) {
 	if m.epidemic.add(msg) {

@@ -44,38 +44,6 @@ const (
 	maxPathBytes    = 1024
 )
 
-// Path reports which traffic gets through between this node and another member. The TCP and UDP fields are valid only
-// if Known is set.
-type Path struct {
-	Node    Node
-	Name    string
-	Address string // the member's advertised address
-	Known   bool
-
-	TCPOut, TCPIn, UDPOut, UDPIn bool
-	Why                          string // the error text of a failed connection attempt
-	Family                       bool   // This host has no address in the member's IP family.
-
-	closed bool // The address refused the TCP connection.
-}
-
-// Works reports whether UDP and TCP both work in both directions.
-func (p Path) Works() bool { return p.TCPOut && p.TCPIn && p.UDPOut && p.UDPIn }
-
-// Missing describes each blocked path, for display.
-func (p Path) Missing() []string {
-	var missing []string
-	for _, m := range []struct {
-		through bool
-		what    string
-	}{{p.UDPOut, "UDP to it"}, {p.UDPIn, "UDP from it"}, {p.TCPOut, "TCP to it"}, {p.TCPIn, "TCP from it"}} {
-		if !m.through {
-			missing = append(missing, m.what)
-		}
-	}
-	return missing
-}
-
 const (
 	pathPing   = 'p' // a datagram from the node that starts the connectivity test (the initiator)
 	pathEcho   = 'e' // a datagram from the node that is tested (the responder)
@@ -322,7 +290,7 @@ func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 		path.UDPOut = report.SawUDP
 		path.Why = report.Dial
 	case refused && !errors.Is(err, io.EOF): // The connection could not be established.
-		path.Why, path.closed = err.Error(), isConnectionRefused(err)
+		path.Why = err.Error()
 		_, path.Family = errors.AsType[*familyError](err)
 	default:
 		return Path{}, err

@@ -22,11 +22,22 @@ var allowedNames = map[string]string{
 	"gossip/transport.Memberlist.Contact": "Package cluster joins the replicas that are registered in the database.",
 }
 
-// renamed maps the released name of an internal package or type, which programs cannot spell, to its current name.
+// renamed maps the released name of a package or type to its current name. Programs either cannot spell the released
+// name, or that name remains as an alias.
 var renamed = map[string]string{
 	"internal/logout/nodeapi": "internal/nodeapi",
 	"internal/logout.Repeats": "internal/logout.AnnouncedLogouts",
 	"internal/logout.Singles": "internal/logout.TokenLimiter",
+
+	"gossip/transport.Handler":   "internal/network/delivery.Handler",
+	"gossip/transport.Node":      "internal/network/delivery.Node",
+	"gossip/transport.Path":      "internal/network/delivery.Path",
+	"gossip/transport.Peer":      "internal/network/delivery.Peer",
+	"gossip/transport.PeerState": "internal/network/delivery.PeerState",
+	"gossip/transport.Status":    "internal/network/delivery.Status",
+	"gossip/transport.Guard":     "internal/network/seal.Guard",
+	"gossip/transport.Ring":      "internal/network/seal.Ring",
+	"gossip/transport.Sealer":    "internal/network/seal.Sealer",
 }
 
 const (
@@ -72,11 +83,10 @@ func boundaryProblems(released []string, current map[string]bool, allowed, renam
 	added, unusedRenames := maps.Clone(current), maps.Clone(renamed)
 	for _, name := range released {
 		for from, to := range renamed {
-			if rest, ok := strings.CutPrefix(name+".", from+"."); ok && !current[name] {
-				if name = strings.TrimSuffix(to+"."+rest, "."); current[name] {
-					delete(unusedRenames, from)
-				}
-				break
+			rest, isRenamed := strings.CutPrefix(name+".", from+".")
+			if newName := strings.TrimSuffix(to+"."+rest, "."); isRenamed && current[newName] {
+				delete(unusedRenames, from)
+				delete(added, newName)
 			}
 		}
 		delete(added, name)

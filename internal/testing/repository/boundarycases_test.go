@@ -129,7 +129,8 @@ func TestBoundaryExceptions(t *testing.T) {
 		{"renamed type", "a.New a.New.F a.Older", nil, list{"a.Old": "a.New"}, ""},
 		{"moved package", "b.Old b.Old.F", nil, list{"a": "b"}, ""},
 		{"renamed and grown", "a.New a.New.G", nil, list{"a.Old": "a.New"}, "a.New.G"},
-		{"copied, not renamed", "a.Old a.New", nil, list{"a.Old": "a.New"}, "a.New a.Old"},
+		{"moved behind an alias", "a.Old b.Old b.Old.F", nil, list{"a.Old": "b.Old"}, ""},
+		{"not renamed", "a.Old a.Old.F", nil, list{"a.Old": "a.New"}, "a.Old"},
 	} {
 		current := map[string]bool{}
 		for name := range strings.FieldsSeq(c.current) {

@@ -1,4 +1,4 @@
-package transport
+package seal
 
 import (
 	"bytes"
@@ -9,7 +9,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"rescind/internal/network/delivery"
 )
+
+func big(n int) []byte { return bytes.Repeat([]byte("large "), n/6+1)[:n] }
 
 func newSealer(t testing.TB, key byte, cluster string) *Sealer {
 	t.Helper()
@@ -41,9 +45,9 @@ func TestSealRefusesLargeContent(t *testing.T) {
 	if s.Seal(make([]byte, MaxContent+1)) != nil {
 		t.Error("sealed more than MaxContent")
 	}
-	sealed := append(s.Seal(nil), make([]byte, MaxMessage)...)
+	sealed := append(s.Seal(nil), make([]byte, delivery.MaxMessage)...)
 	if _, err := s.Open(sealed); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("open more than MaxMessage: %v", err)
+		t.Errorf("open more than delivery.MaxMessage: %v", err)
 	}
 }
 
@@ -190,7 +194,7 @@ func TestDeriveKey(t *testing.T) {
 }
 
 func TestNewSealerRefusesNames(t *testing.T) {
-	for _, name := range []string{"", string(big(maxCluster + 1))} {
+	for _, name := range []string{"", string(big(delivery.MaxCluster + 1))} {
 		if _, err := NewSealer([32]byte{}, name); err == nil {
 			t.Errorf("accepted a name of %d bytes", len(name))
 		}

@@ -1,4 +1,4 @@
-package transport
+package seal
 
 import (
 	"crypto/aes"
@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"rescind/internal/keys"
+	"rescind/internal/network/delivery"
 )
 
 // An encrypted message has this layout, with sizes in bytes:
@@ -32,8 +33,8 @@ const (
 	// Overhead is the number of bytes that Seal adds to a message.
 	Overhead = headerSize + 16
 
-	// MaxContent is the size in bytes of the largest plaintext. Its encrypted form has MaxMessage bytes.
-	MaxContent = MaxMessage - Overhead
+	// MaxContent is the size in bytes of the largest plaintext. Its encrypted form has delivery.MaxMessage bytes.
+	MaxContent = delivery.MaxMessage - Overhead
 )
 
 // Open returns one of these errors, possibly wrapped.
@@ -44,8 +45,8 @@ var (
 	// ErrTruncated means that the input is too short to be an encrypted message.
 	ErrTruncated = errors.New("encrypted message is too short")
 
-	// ErrTooLarge means that the input is longer than MaxMessage.
-	ErrTooLarge = fmt.Errorf("encrypted message is longer than %d bytes", MaxMessage)
+	// ErrTooLarge means that the input is longer than delivery.MaxMessage.
+	ErrTooLarge = fmt.Errorf("encrypted message is longer than %d bytes", delivery.MaxMessage)
 
 	// ErrForged means that authentication failed. The message was encrypted with another key or for another
 	// cluster, or was altered in transit. These causes cannot be distinguished.
@@ -70,8 +71,8 @@ type Sealer struct {
 // NewSealer returns a Sealer for the named cluster. Sealers with the same key and cluster can decrypt each other's
 // messages. NewSealer fails if cluster is empty or longer than 64 bytes.
 func NewSealer(key [32]byte, cluster string) (*Sealer, error) {
-	if cluster == "" || len(cluster) > maxCluster {
-		return nil, fmt.Errorf("encrypt for cluster %.64q: its name must have 1 to %d bytes", cluster, maxCluster)
+	if cluster == "" || len(cluster) > delivery.MaxCluster {
+		return nil, fmt.Errorf("encrypt for cluster %.64q: its name must have 1 to %d bytes", cluster, delivery.MaxCluster)
 	}
 	s := &Sealer{key: key, cluster: cluster, known: newKnownSalts()}
 	rand.Read(s.salt[:]) // Read never returns an error. It crashes the process instead.
@@ -122,7 +123,7 @@ func (s *Sealer) appendOpen(b, sealed []byte) ([]byte, error) {
 		return nil, ErrForeignVersion
 	case len(sealed) < Overhead:
 		return nil, ErrTruncated
-	case len(sealed) > MaxMessage:
+	case len(sealed) > delivery.MaxMessage:
 		return nil, ErrTooLarge
 	}
 	salt := [saltSize]byte(sealed[2:counterAt])

@@ -1,4 +1,4 @@
-package transport
+package seal
 
 import (
 	"bytes"
@@ -63,6 +63,14 @@ func find(sealers []*Sealer, key [32]byte) *Sealer {
 		}
 	}
 	return nil
+}
+
+// SecretsOf returns the cluster's name and the keys of r. It is not a method, because programs can reach those.
+func SecretsOf(r *Ring) (cluster string, keys [][32]byte) {
+	for _, s := range *r.sealers.Load() {
+		keys = append(keys, s.key)
+	}
+	return r.cluster, keys
 }
 
 // Seal is like [Sealer.Seal], using the first key.
