@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind"
-	"rescind/internal/network/natsconn"
+	"rescind/internal/engine"
 )
 
 // Config configures a node. The only required setting is the storage: set SQL and Key, or Memory, or DataDir, or both
@@ -32,7 +32,7 @@ type Config struct {
 	Key []byte
 
 	// TransportKeys encrypt gossip and NATS traffic, and have 32 bytes each. The node encrypts with the first key and
-	// decrypts with any of them. [Node.SetTransportKeys] changes them at run time. If the list is empty, the node uses
+	// decrypts with any of them. Node.SetTransportKeys changes them at run time. If the list is empty, the node uses
 	// Config.Key.
 	TransportKeys [][]byte
 
@@ -106,10 +106,10 @@ type Config struct {
 
 	// MaxLifetime is the longest lifetime of any token, and therefore the lifetime of a revocation that has no
 	// explicit expiry. 0 means 30 days; the maximum is rescind.MaxLifetimeLimit. An Issuer or Verifier that allows
-	// longer-lived tokens is rejected; see [Node.MaxLifetime].
+	// longer-lived tokens is rejected; see Node.MaxLifetime.
 	MaxLifetime time.Duration
 
-	// RememberLifetime keeps MaxLifetime in the list, as one record, so that [Node.Retention] covers it even if all nodes
+	// RememberLifetime keeps MaxLifetime in the list, as one record, so that Node.Retention covers it even if all nodes
 	// restart at once with a shorter one. Without it, that record is stored only when running nodes differ.
 	RememberLifetime bool
 
@@ -156,7 +156,7 @@ type Config struct {
 	// MaxStaleness is the largest staleness bound that RejectStale tolerates. 0 means 10 s.
 	MaxStaleness time.Duration
 
-	// VersionWait limits how long [Node.WaitFor] waits for a revocation to arrive. 0 means 1 s; the maximum is one
+	// VersionWait limits how long Node.WaitFor waits for a revocation to arrive. 0 means 1 s; the maximum is one
 	// minute.
 	VersionWait time.Duration
 
@@ -182,43 +182,6 @@ type Config struct {
 	// the wall clock jumps by more than rescind.MaxClockSkew, the node accepts no revocations for up to a second. For
 	// tests that move time, package rescindtest or testing/synctest is simpler.
 	Now func() time.Time
-}
-
-// OneTime configures strict one-time tokens, which the whole cluster accepts at most once. The NATS servers of
-// Config.NATS decide which use of a token is the first, and must have JetStream enabled. The node enables JetStream on
-// its embedded server (NATS.Embed). Every node must use the same servers and the same number of buckets.
-type OneTime struct {
-	// Buckets is the number of key-value buckets that the tokens are spread over. 0 means 4; the maximum is 64.
-	Buckets int
-	// Replicas is the number of servers that store each bucket: 1, 3 or 5. 0 means 1.
-	Replicas int
-
-	// DangerouslyAssumeSync allows NATS servers that are not embedded in a node. Each server must be configured
-	// with sync_interval: always, which the node cannot verify. Without that setting, a token can be used a second
-	// time after a power failure.
-	DangerouslyAssumeSync bool
-
-	// Domain is the JetStream domain of the buckets. Empty means SharedLog.Domain or, if that is not set either, the
-	// domain of the servers that the node connects to. If the buckets already exist in those servers' domain, the node
-	// keeps using them.
-	Domain string
-}
-
-// Gossip configures the memberlist transport.
-type Gossip struct {
-	Bind      string // host:port to listen on, UDP and TCP; port 0 picks one
-	Advertise string // host:port at which peers reach this node; empty derives it from Bind
-	// Join lists nodes to contact when joining (seeds). Each is host:port, dns+name:port or dnssrv+name. The node
-	// retries them indefinitely.
-	Join []string
-
-	// Regional declares that members in other regions are reachable only through NATS. The node then does not warn when
-	// gossip cannot reach those members.
-	Regional bool
-
-	// MaxStreamBytes limits the total memory that incoming connections may use before they have authenticated with the
-	// cluster key. 0 means 64 MiB.
-	MaxStreamBytes int64
 }
 
 // NATS configures the NATS transport.
@@ -251,36 +214,81 @@ type NATS struct {
 	// Embed, if not nil, is a NATS server that runs inside this node, such as embedded.At("127.0.0.1:4222") from
 	// package gossip/transport/embedded. If URL is empty, the node connects to that server.
 	Embed NATSServer
-
-	maxPending int // sets transport.NATSConfig.MaxPending, for tests
 }
 
-// NATSServer is an embedded NATS server that starts and stops with its node.
-type NATSServer interface {
-	// Addr returns the host:port on which the server will listen.
-	Addr() string
+// Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.
+func (c Config) Validate() error { return c.forEngine().Validate() }
 
-	// Start starts the server and returns once clients can connect at url. If storeDir is set, the server enables
-	// JetStream and syncs every write. Unless allowRemote is true, it refuses to listen on a non-loopback address.
-	Start(storeDir string, allowRemote bool, log *slog.Logger) (url string, stop func(), err error)
+// With returns a copy of c whose policy fields are taken from p.
+func (c Config) With(p Policy) Config {
+	c.MaxRevocations = p.MaxRevocations
+	c.MaxBytes = p.MaxBytes
+	c.IssuerShare = p.IssuerShare
+	c.Ack = p.Ack
+	c.ForgetAfter = p.ForgetAfter
+	c.RefuseIsolated = p.RefuseIsolated
+	c.RejectStale = p.RejectStale
+	c.MaxStaleness = p.MaxStaleness
+	c.VersionWait = p.VersionWait
+	return c
 }
 
-func (n *NATS) login() natsconn.Login {
-	return natsconn.Login{
-		CredsFile: n.CredsFile, NKeyFile: n.NKeyFile, TokenFile: n.TokenFile, User: n.User, PasswordFile: n.PasswordFile,
-		CAFile: n.CAFile, CertFile: n.CertFile, KeyFile: n.KeyFile, TLS: n.TLS, Like: n.Conn,
+// forEngine returns the same settings in the engine's type. That type is separate so that the engine need not link the
+// NATS client for the field NATS.Conn.
+func (c Config) forEngine() engine.Config {
+	return engine.Config{
+		Cluster:          c.Cluster,
+		Name:             c.Name,
+		Key:              c.Key,
+		TransportKeys:    c.TransportKeys,
+		DataDir:          c.DataDir,
+		Gossip:           c.Gossip,
+		NATS:             c.NATS.forEngine(),
+		SharedLog:        c.SharedLog,
+		SQL:              c.SQL,
+		Memory:           c.Memory,
+		Members:          c.Members,
+		MaxMembers:       c.MaxMembers,
+		JoinTimeout:      c.JoinTimeout,
+		Bootstrap:        c.Bootstrap,
+		ForgetAfter:      c.ForgetAfter,
+		MaxLifetime:      c.MaxLifetime,
+		RememberLifetime: c.RememberLifetime,
+		TokenSecrets:     c.TokenSecrets,
+		Issuers:          c.Issuers,
+		MaxRevocations:   c.MaxRevocations,
+		IssuerShare:      c.IssuerShare,
+		MaxBytes:         c.MaxBytes,
+		Ack:              c.Ack,
+		RefuseIsolated:   c.RefuseIsolated,
+		RejectStale:      c.RejectStale,
+		MaxStaleness:     c.MaxStaleness,
+		VersionWait:      c.VersionWait,
+		OneTime:          c.OneTime,
+		RevokeDoubleUsed: c.RevokeDoubleUsed,
+		OnDoubleUse:      c.OnDoubleUse,
+		Followers:        c.Followers,
+		Logger:           c.Logger,
+		Now:              c.Now,
 	}
 }
 
-// isStandalone reports whether the node is configured without a transport, and therefore without peers.
-func (c Config) isStandalone() bool { return c.Gossip == nil && c.NATS == nil }
-
-// expectsPeers reports whether the configuration names somewhere to find peers: a NATS server or gossip seeds.
-func (c Config) expectsPeers() bool {
-	return c.NATS != nil || c.Gossip != nil && len(c.Gossip.Join) > 0
-}
-
-// needsDataDir reports whether the node, or its embedded NATS server, stores anything on the local disk.
-func (c Config) needsDataDir() bool {
-	return c.Memory == nil && c.SQL == nil && (c.SharedLog == nil || c.NATS != nil && c.NATS.Embed != nil)
+func (n *NATS) forEngine() *engine.NATS {
+	if n == nil {
+		return nil
+	}
+	return &engine.NATS{
+		URL:          n.URL,
+		CredsFile:    n.CredsFile,
+		NKeyFile:     n.NKeyFile,
+		TokenFile:    n.TokenFile,
+		User:         n.User,
+		PasswordFile: n.PasswordFile,
+		CAFile:       n.CAFile,
+		CertFile:     n.CertFile,
+		KeyFile:      n.KeyFile,
+		TLS:          n.TLS,
+		Conn:         n.Conn,
+		Embed:        n.Embed,
+	}
 }

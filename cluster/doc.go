@@ -1,37 +1,18 @@
 // Package cluster runs one member of a Rescind cluster. A member keeps the revocations in memory, stores them
 // durably, and replicates them to the other members.
 //
-// [Open] returns a node that has loaded its storage and synchronised with a peer. [Node.Check] then answers from
-// local memory, without I/O, waiting or allocation. [Node.Revoke] returns once the revocation is in this node's
-// storage and on as many other nodes as the caller asked for. [Node.Consume] accepts a one-time token once.
+// [Open] returns a node that has loaded its storage and synchronised with a peer. Node.Check then answers from
+// local memory, without I/O, waiting or allocation. Node.Revoke returns once the revocation is in this node's
+// storage and on as many other nodes as the caller asked for. Node.Consume accepts a one-time token once.
 //
 // Most programs do not import this package, because [rescind/guard/auto] opens a member for them.
 //
-// # Design
+// # Methods and fields
 //
-// A [Node] consists of the components below. Each component is a type that owns its fields, and the type's comment
-// states its guarantees.
+// Most types here are aliases, and each links to its full documentation in [rescind/internal/engine]. They are covered
+// by the compatibility promise like any other name. To read about a method or a field, run for example:
 //
-//	part           file          job
-//	lifecycle      state.go      loading, ready, closed or failed
-//	nodeState      state.go      the latest view of the cluster, for any goroutine to read
-//	mode           mode.go       standalone, open cluster, static members, shared log or database; chosen by Start
-//	storage        storage.go    a data directory, a JetStream stream (sharedlog.go) or a database (database.go)
-//	network        network.go    encrypted messages over memberlist and NATS
-//	recordSet      recordset.go  adds records to the in-memory set that answers checks
-//	writer         revoke.go     makes a record durable and waits for acknowledgements
-//	oneTimeTokens  onetime.go    Consume, with strict.go and doubleuse.go
-//	followerFeed   followers.go  serves followers
-//	monitor        monitor.go    measurements and warnings for Status
-//	loop           loop.go       the one goroutine that drives the protocol, a gossip.Core
-//
-// A revocation takes this path:
-//
-//	Revoke ──► recordSet ──► loop ──► network ──► other nodes
-//	                         │  ▲
-//	                         ▼  │ durable
-//	                        storage (one goroutine, group commit)
-//
-// The loop never waits for the storage or the network. A revocation from another node therefore takes effect as soon
-// as its message arrives, and this node acknowledges the revocation once it is stored.
+//	go doc rescind/internal/engine.Node
+//	go doc rescind/internal/engine.Node.Revoke
+//	go doc rescind/internal/engine.Status
 package cluster

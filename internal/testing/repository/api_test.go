@@ -29,7 +29,7 @@ Run 'go doc PACKAGE.NAME' for the meaning of a name.
 'go test ./internal/testing/repository -update-api' generates this file.
 
 Part 1 has the three packages that most programs need: %s.
-Part 2 has the other packages for programs that embed Rescind.
+Part 2 has the other packages for programs that embed Rescind, and the types behind the aliases of rescind/cluster.
 Part 3 has the components of a node.
 Part 4 has the types that those packages expose from internal packages, for example through an alias.
 
@@ -47,6 +47,10 @@ var (
 		"rescind/token/signing", "rescind/token/statuslist", "rescind/token/tokengrpc", "rescind/token/tokenmetrics",
 	}
 )
+
+// behindCluster declares the types that package cluster has aliases for. They are for applications, so the listing has
+// them in part 2.
+const behindCluster = "rescind/internal/engine"
 
 // notPromised matches the packages whose API may change. The command in .ci/api applies the same rule.
 var notPromised = regexp.MustCompile(`^rescind/(bench|cmd)(/|$)|/internal(/|$)`)
@@ -67,6 +71,9 @@ func TestAPI(t *testing.T) {
 		got += fmt.Sprintf("\n##### Part %d\n", i+1)
 		for _, path := range part {
 			got += l.publicPackage(path)
+			if path == "rescind/cluster" {
+				got += l.exposedTypesOf(behindCluster)
+			}
 		}
 	}
 	got += "\n##### Part 4\n" + l.exposedTypes()
@@ -131,13 +138,21 @@ func (l *apiListing) publicPackage(importPath string) string {
 	return "\n=== " + importPath + "\n" + text
 }
 
-// exposedTypes formats the internal types that the declarations formatted so far expose.
+// exposedTypes formats the internal types of part 4 that the declarations formatted so far expose.
 func (l *apiListing) exposedTypes() (text string) {
 	for _, importPath := range slices.Sorted(maps.Keys(l.exposed)) {
-		text += "\n=== " + importPath + "\n"
-		for _, name := range slices.Sorted(maps.Keys(l.exposed[importPath])) {
-			text += l.exposed[importPath][name]
+		if importPath != behindCluster {
+			text += l.exposedTypesOf(importPath)
 		}
+	}
+	return text
+}
+
+// exposedTypesOf formats the exposed types of one internal package.
+func (l *apiListing) exposedTypesOf(importPath string) string {
+	text := "\n=== " + importPath + "\n"
+	for _, name := range slices.Sorted(maps.Keys(l.exposed[importPath])) {
+		text += l.exposed[importPath][name]
 	}
 	return text
 }

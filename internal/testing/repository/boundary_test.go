@@ -19,7 +19,7 @@ import (
 // allowedNames holds the exceptions, each with the reason why the name must be reachable. An entry covers one name,
 // such as "gossip.Config.Name", and not the members of that name.
 var allowedNames = map[string]string{
-	"gossip/transport.Memberlist.Contact": "Package cluster joins the replicas that are registered in the database.",
+	"gossip/transport.Memberlist.Contact": "The engine joins the replicas that are registered in the database.",
 }
 
 // renamed maps the released name of a package or type to its current name. Programs either cannot spell the released

@@ -22,8 +22,8 @@ import (
 // isClosed reports whether importPath is a package of the library that is not for applications: a component of a node,
 // or an internal package.
 func isClosed(importPath string) bool {
-	return within(importPath, "rescind") &&
-		!slices.Contains(mostProgramsImport, importPath) && !slices.Contains(embeddersImport, importPath)
+	forApplications := slices.Concat(mostProgramsImport, embeddersImport, []string{behindCluster})
+	return within(importPath, "rescind") && !slices.Contains(forApplications, importPath)
 }
 
 // closedNames returns the names that a program can reach in the closed packages of the module in dir. They have the

@@ -16,6 +16,7 @@ var layers = map[string][]string{
 	"gossip":           {},
 	"token":            {},
 	"internal":         {},
+	"internal/engine":  {"filter", "gossip", "follow"},
 	"internal/logout":  {"token"},
 	"internal/replica": {"filter"},
 	"internal/wiring":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},

@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"context"
+
+	"rescind/internal/engine"
+)
+
+// Node is one member of the cluster. All its methods are safe for concurrent use. [engine.Node] documents them:
+//
+//   - To check tokens: Check, CheckWithin, FreshWithin, Explain, WatchToken and WaitFor.
+//   - To change the list: Revoke, Consume, Suspend and Reinstate.
+//   - To observe the node: Ready, Failed, Err, Alive, Status, Staleness and Watch.
+//   - To operate it: SetPolicy, SetTransportKeys, SetMembers, Forget, AcceptLoss, Backup, Restore, Shutdown and Close.
+type Node = engine.Node
+
+// Open starts a node and returns when the node is ready. A node is ready when it has loaded its storage and one of
+// the following is true:
+//
+//   - It has synchronised with a peer.
+//   - It is configured to have no peers, or it is the first node of its cluster.
+//   - It has Config.SQL, and neither seeds nor NATS.
+//   - It has reached no peer within Config.JoinTimeout, but may answer checks from its own data directory, which was
+//     fully synchronised in an earlier run.
+//
+// Replicas that come and go should use Config.SQL, or Config.Memory, for which [Memory] describes readiness. With a
+// data directory, they have four things to consider:
+//
+//   - Config.DataDir must survive a restart of all members, or their revocations are lost.
+//   - The DNS name in Gossip.Join must list replicas that are not ready yet. Otherwise no replica finds another at a
+//     cold start, and Open does not return. In Kubernetes, set publishNotReadyAddresses on the headless Service.
+//   - Without Config.Members, a killed replica stays in the member list for Config.ForgetAfter. Until then, the ack
+//     levels "all" and "majority" may wait for it, and RejectStale refuses checks.
+//   - Without Config.Members, Revoke by default succeeds once this node alone has stored the record; see Config.Ack.
+//
+// ctx applies only to the wait. If ctx ends first, Open closes the node, and the error says what the node was
+// waiting for.
+func Open(ctx context.Context, cfg Config) (*Node, error) { return engine.Open(ctx, cfg.forEngine()) }
+
+// Start is like [Open], but returns without waiting for the node to be ready. Use it to serve something in the
+// meantime, such as a readiness probe. Until the node is ready, Check returns rescind.Unknown for every token that
+// the node does not know to be revoked.
+func Start(cfg Config) (*Node, error) { return engine.Start(cfg.forEngine()) }
+
+// LoadKey reads the value for Config.Key from a file, such as the cluster.key that 'rescind keys generate' writes.
+// Its errors never include the file's contents.
+func LoadKey(path string) ([]byte, error) { return engine.LoadKey(path) }
+
+// CheckTransportKeys returns an error if the given keys are not valid as Config.TransportKeys. The parameter clusterKey
+// is the cluster's Config.Key.
+func CheckTransportKeys(clusterKey []byte, keys [][]byte) error {
+	return engine.CheckTransportKeys(clusterKey, keys)
+}

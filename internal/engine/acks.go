@@ -1,0 +1,342 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/internal/rules"
+	"rescind/internal/telemetry"
+)
+
+// ackWaiter tracks one call of Revoke until its record is durable on enough nodes.
+type ackWaiter struct {
+	start time.Time
+	need  func(*ackWaiter) bool // need reports whether enough peers have acknowledged. Call it with mu held.
+
+	needsSeveral bool // The call may need the acknowledgements of more than one peer.
+	isUrgent     bool // A user waits for the record to take effect everywhere.
+
+	stored chan struct{} // This channel is closed when this node has stored the record.
+	// This channel is closed when enough peers have the record. ackTracker.Durable assigns the field, so do not read it
+	// until ackWaiter.stored has been closed.
+	confirmed chan struct{}
+
+	mu       sync.Mutex               // This mutex guards the fields below.
+	seq      uint64                   // The sequence number that this node gave the record, or 0 until it has one.
+	done     bool                     // The wait is over: the record is confirmed, or the caller gave up.
+	by       []rescind.NodeAck        // The peers' acknowledgements that have arrived so far.
+	origins  []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
+	inMemory int                      // How many of those peers have no storage.
+	missing  map[gossip.Origin]string // The names of the members that have not acknowledged yet.
+	awaited  []gossip.Origin          // The call also waits for these replicas, for a limited time; see everywhere.go.
+	// static is true if Config.Members is set. A configured member that has never been reached has no known ID, so the
+	// map ackWaiter.missing lists it under a placeholder ID.
+	static bool
+}
+
+// newAckWaiter returns a waiter for one call. The parameter start is the time at which the call began, and ack says
+// which acknowledgements the call requires. The parameter listed maps the other current members to their names.
+func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]string) *ackWaiter {
+	w := &ackWaiter{start: start, stored: make(chan struct{}), missing: listed}
+	w.needsSeveral = dependsOnMembers(ack) || ack > rules.AckInMemory
+	others := len(listed)
+	switch ack {
+	case rescind.AckAll:
+		w.need = func(w *ackWaiter) bool { return len(w.missing) == 0 }
+	case rescind.AckMajority:
+		// Only members that were listed when the call began count towards the majority.
+		w.need = func(w *ackWaiter) bool { return others-len(w.missing) >= (others+1)/2 }
+	case rescind.AckLocal:
+		w.need = func(*ackWaiter) bool { return true }
+	default:
+		w.need = func(w *ackWaiter) bool { return len(w.by) >= int(ack) }
+	}
+	return w
+}
+
+// settle closes the channel w.confirmed once enough peers have acknowledged the record. The caller holds w.mu.
+func (w *ackWaiter) settle() {
+	if !w.done && w.isComplete() {
+		w.done = true
+		close(w.confirmed)
+	}
+}
+
+// Number returns the sequence number that this node has given the record, or 0 if the record has none yet.
+func (w *ackWaiter) Number() uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.seq
+}
+
+// Receipt lists the peers that have acknowledged the record so far, and those that have not.
+func (w *ackWaiter) Receipt() rescind.Receipt {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := rescind.Receipt{Acknowledged: slices.Clone(w.by)}
+	for _, name := range w.missing {
+		r.Missing = append(r.Missing, name)
+	}
+	slices.Sort(r.Missing)
+	return r
+}
+
+// ackTracker wakes the callers of Revoke as their records become durable on this node and on peers. It also
+// measures the propagation delay, using only this node's clock.
+//
+// A call of Revoke is never confirmed before its record is on this node's disk. When a member is removed, the tracker
+// drops that member's delay measurements, so memory stays bounded as members come and go.
+type ackTracker struct {
+	mu      sync.Mutex
+	unsaved []*ackWaiter // waiters whose records are not on this node's disk yet, by sequence number
+	waiting map[*ackWaiter]bool
+	late    lateReplicas
+	latest  map[gossip.Origin]gossip.PeerAck // each peer's latest acknowledgement
+
+	// started holds the start times of recent calls of Revoke. It is a ring buffer, indexed by the record's sequence
+	// number.
+	started  [1 << 14]time.Time
+	last     uint64                                 // the latest sequence number
+	measured map[gossip.Origin]uint64               // for each peer, the last record whose delay was sampled
+	windows  map[gossip.Origin]*telemetry.Histogram // propagation delays by peer; at most maxAckWindows entries
+}
+
+// ackWindowBounds are the histogram buckets for the propagation delay. They range from well below a LAN round trip
+// to delays that indicate a fault.
+var ackWindowBounds = []time.Duration{
+	100 * time.Microsecond, 250 * time.Microsecond, 500 * time.Microsecond,
+	time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond,
+	10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond,
+	100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
+	time.Second, 2500 * time.Millisecond, 10 * time.Second,
+}
+
+// maxAckWindows limits the number of per-peer histograms, which take 200 bytes each.
+const maxAckWindows = 256
+
+// Enter registers a waiter for the record with sequence number seq.
+func (t *ackTracker) Enter(w *ackWaiter, seq uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	w.mu.Lock()
+	w.seq = seq
+	w.mu.Unlock()
+	t.unsaved = append(t.unsaved, w)
+	t.started[seq%uint64(len(t.started))] = w.start
+	t.last = seq
+}
+
+// Rejoin registers a waiter for a record that this node has stored earlier, under the sequence number seq.
+func (t *ackTracker) Rejoin(w *ackWaiter, seq uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	w.seq = seq // No other goroutine knows w yet.
+	now := time.Now()
+	for _, a := range t.latest {
+		w.acked(a, now)
+	}
+	t.markStoredLocked(w)
+}
+
+// Durable records that all sequence numbers up to seq are on this node's disk, and wakes their waiters.
+func (t *ackTracker) Durable(seq uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	i := 0
+	for ; i < len(t.unsaved) && t.unsaved[i].seq <= seq; i++ {
+		t.markStoredLocked(t.unsaved[i])
+	}
+	t.unsaved = slices.Delete(t.unsaved, 0, i)
+}
+
+// markStoredLocked wakes w, whose record is on this node's disk, and keeps tracking w if it still needs peers.
+func (t *ackTracker) markStoredLocked(w *ackWaiter) {
+	w.mu.Lock()
+	if w.done = w.done || w.isComplete(); w.done {
+		w.confirmed = w.stored
+	} else {
+		if t.waiting == nil {
+			t.waiting = map[*ackWaiter]bool{}
+		}
+		t.waiting[w], w.confirmed = true, make(chan struct{})
+	}
+	w.mu.Unlock()
+	close(w.stored)
+}
+
+// Again checks once more whether each waiting call of Revoke has enough acknowledgements. Call it when the number or
+// the set of required acknowledgements may have changed.
+func (t *ackTracker) Again() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.settleLocked()
+}
+
+// settleLocked completes the calls that need no further acknowledgement. No call waits for a late replica.
+func (t *ackTracker) settleLocked() {
+	for w := range t.waiting {
+		w.mu.Lock()
+		w.awaited = slices.DeleteFunc(w.awaited, func(o gossip.Origin) bool { return t.late[o] })
+		if w.settle(); w.done {
+			delete(t.waiting, w)
+		}
+		w.mu.Unlock()
+	}
+}
+
+// Acked records that a peer has stored this node's records up to sequence number a.Seq. It adds the propagation delay
+// of each newly acknowledged record to the given histogram.
+func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.latest == nil {
+		t.latest = map[gossip.Origin]gossip.PeerAck{}
+	}
+	t.latest[a.Origin] = a
+	now := time.Now()
+	t.noteCatchUpLocked(a, now)
+	for _, w := range t.unsaved {
+		w.acked(a, now) // the peer may have stored the record before this node has
+	}
+	for w := range t.waiting {
+		if w.acked(a, now) {
+			delete(t.waiting, w)
+		}
+	}
+	t.measure(a, now, window)
+}
+
+// HeldByAll returns the sequence number up to which every live member has acknowledged this node's records.
+func (t *ackTracker) HeldByAll(members []gossip.Member) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	held := t.last
+	for _, m := range members {
+		if m.Alive {
+			held = min(held, t.latest[m.Origin].Seq)
+		}
+	}
+	return held
+}
+
+// Meet starts measuring the propagation delay to each member that is new in the list. Records from before a member
+// joined are not measured, because their delay would reflect the member's initial catch-up rather than normal
+// replication.
+func (t *ackTracker) Meet(members []gossip.Member) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.measured == nil {
+		t.measured = map[gossip.Origin]uint64{}
+	}
+	for _, m := range members {
+		if m.Left {
+			t.late.add(m.Origin) // No acknowledgement will come.
+		}
+		if _, met := t.measured[m.Origin]; !met {
+			t.measured[m.Origin] = t.last
+			t.windowOf(m.Origin) // create the histogram now, so that Status shows it before the first sample
+		}
+	}
+	if max(len(t.windows), len(t.measured), len(t.latest)) > len(members) {
+		t.forget(members)
+	}
+}
+
+// forget drops the measurements of removed members, which would otherwise accumulate as pods come and go. The
+// caller holds t.mu.
+func (t *ackTracker) forget(members []gossip.Member) {
+	listed := make(map[gossip.Origin]bool, len(members))
+	for _, m := range members {
+		listed[m.Origin] = true
+	}
+	gone := func(o gossip.Origin) bool { return !listed[o] }
+	maps.DeleteFunc(t.windows, func(o gossip.Origin, _ *telemetry.Histogram) bool { return gone(o) })
+	maps.DeleteFunc(t.late, func(o gossip.Origin, _ bool) bool { return gone(o) })
+	maps.DeleteFunc(t.latest, func(o gossip.Origin, _ gossip.PeerAck) bool { return gone(o) })
+	maps.DeleteFunc(t.measured, func(o gossip.Origin, _ uint64) bool { return gone(o) })
+}
+
+// measure records one delay sample for each revocation that the peer has newly acknowledged.
+func (t *ackTracker) measure(a gossip.PeerAck, now time.Time, window *telemetry.Histogram) {
+	from, met := t.measured[a.Origin]
+	if !met {
+		return // the peer is not a listed member, so its delay is not measured
+	}
+	t.measured[a.Origin] = max(from, a.Seq)
+	if oldest := t.last - min(t.last, uint64(len(t.started))); from < oldest {
+		from = oldest
+	}
+	if from >= a.Seq || a.Unasked {
+		return
+	}
+	own := t.windowOf(a.Origin)
+	for seq := from + 1; seq <= a.Seq; seq++ {
+		d := now.Sub(t.started[seq%uint64(len(t.started))])
+		window.Observe(d)
+		if own != nil {
+			own.Observe(d)
+		}
+	}
+}
+
+// windowOf returns the histogram for a peer, creating it if necessary. It returns nil if the limit on histograms
+// has been reached. The caller holds t.mu.
+func (t *ackTracker) windowOf(o gossip.Origin) *telemetry.Histogram {
+	if h := t.windows[o]; h != nil || len(t.windows) >= maxAckWindows {
+		return h
+	}
+	if t.windows == nil {
+		t.windows = map[gossip.Origin]*telemetry.Histogram{}
+	}
+	h := telemetry.NewHistogram(ackWindowBounds)
+	t.windows[o] = h
+	return h
+}
+
+// WindowsOf returns a snapshot of each peer's propagation delays.
+func (t *ackTracker) WindowsOf() map[gossip.Origin]rescind.Histogram {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	windows := make(map[gossip.Origin]rescind.Histogram, len(t.windows))
+	for o, h := range t.windows {
+		windows[o] = h.Snapshot()
+	}
+	return windows
+}
+
+func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if a.Seq < w.seq || slices.Contains(w.origins, a.Origin) {
+		return w.done
+	}
+	w.origins = append(w.origins, a.Origin)
+	if a.InMemory {
+		w.inMemory++
+	}
+	w.by = append(w.by, rescind.NodeAck{Node: a.Name, After: now.Sub(w.start)})
+	delete(w.missing, a.Origin)
+	if w.static {
+		maps.DeleteFunc(w.missing, func(_ gossip.Origin, name string) bool { return name == a.Name })
+	}
+	select {
+	case <-w.stored:
+		w.settle()
+	default: // This node has not stored the record yet. ackTracker.Durable confirms w later.
+	}
+	return w.done
+}
+
+// Leave stops tracking w, because its call of Revoke has stopped waiting for the record to become durable.
+func (t *ackTracker) Leave(w *ackWaiter) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.waiting, w)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.done = true // Without this, a later call of Durable would add w to t.waiting again.
+}

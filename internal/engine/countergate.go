@@ -1,0 +1,53 @@
+package engine
+
+import (
+	"time"
+
+	"rescind/filter"
+)
+
+// KeepsCounters reports whether every member and follower is known to read a [rescind.Counter]. Only then does an
+// issuer start to record the refreshes of a session in one counter, because earlier releases refuse the refresh tokens
+// of such a session. It does no I/O.
+func (n *Node) KeepsCounters() bool { return n.feed.keepsCounters(n.set) }
+
+// keepsCounters implements Node.KeepsCounters. The feed passes the result on to the followers.
+func (f *followerFeed) keepsCounters(set *filter.Set) bool {
+	v := f.state.latest()
+	return v != nil && v.synced && !f.hasOldFollowers() && membersReadCounters(v, set, f.state.traits)
+}
+
+// hasOldFollowers reports whether a follower below this node may be too old to read counters.
+func (f *followerFeed) hasOldFollowers() bool {
+	return f.enabled() && f.feed.HasOldFollowers(time.Now())
+}
+
+// awaitFollowers gives the followers of a restarted node time to reconnect and to state their protocol version. The
+// wait is unnecessary if the list holds a counter, which proves that all nodes have been upgraded. Only the loop calls
+// awaitFollowers, before the node becomes ready.
+func (f *followerFeed) awaitFollowers() {
+	if f.awaited {
+		return
+	}
+	f.awaited = true
+	if (f.restarted || f.set.Len() > 0) && !f.set.HoldsCounters() {
+		f.feed.ExpectOldFollowers(time.Now())
+	}
+}
+
+// membersReadCounters reports whether all other members in v, and their followers, read counters.
+func membersReadCounters(v *view, set *filter.Set, traits modeTraits) bool {
+	unheard := false
+	for _, m := range v.members {
+		switch {
+		case m.Left && v.quorum == nil: // Only a named member is expected to return.
+		case m.Protocol == 0:
+			unheard = true
+		case !m.ReadsCounters:
+			return false
+		}
+	}
+	// A member that has been down since this node started may run any release. It counts as upgraded if the list holds
+	// a counter, because it was upgraded when that counter began. Every release with a store in memory reads counters.
+	return !unheard || traits.inMemory || set.HoldsCounters()
+}

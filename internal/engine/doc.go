@@ -1,0 +1,31 @@
+// Package engine implements a member of a cluster. Programs reach it through [rescind/cluster], which has an alias for
+// each type that they may use. The exported fields and methods of those types are therefore part of the released API.
+//
+// # Design
+//
+// A [Node] consists of the components below. Each component is a type that owns its fields, and the type's comment
+// states its guarantees.
+//
+//	part           file          job
+//	lifecycle      state.go      loading, ready, closed or failed
+//	nodeState      state.go      the latest view of the cluster, for any goroutine to read
+//	mode           mode.go       standalone, open cluster, static members, shared log or database; chosen by Start
+//	storage        storage.go    a data directory, a JetStream stream (sharedlog.go) or a database (database.go)
+//	network        network.go    encrypted messages over memberlist and NATS
+//	recordSet      recordset.go  adds records to the in-memory set that answers checks
+//	writer         revoke.go     makes a record durable and waits for acknowledgements
+//	oneTimeTokens  onetime.go    Consume, with strict.go and doubleuse.go
+//	followerFeed   followers.go  serves followers
+//	monitor        monitor.go    measurements and warnings for Status
+//	loop           loop.go       the one goroutine that drives the protocol, a gossip.Core
+//
+// A revocation takes this path:
+//
+//	Revoke ──► recordSet ──► loop ──► network ──► other nodes
+//	                         │  ▲
+//	                         ▼  │ durable
+//	                        storage (one goroutine, group commit)
+//
+// The loop never waits for the storage or the network. A revocation from another node therefore takes effect as soon
+// as its message arrives, and this node acknowledges the revocation once it is stored.
+package engine

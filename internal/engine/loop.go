@@ -1,0 +1,554 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/gossip/transport"
+	"rescind/internal/identity"
+	"rescind/internal/telemetry"
+)
+
+const (
+	// maxPerTurn limits how many messages or proposals the loop takes before it handles other events.
+	maxPerTurn = 256
+
+	// publishWithin is the longest that the published view lags behind an event. It exceeds gossip.TickWithin because
+	// waking a process only to tick is expensive. Under steady load, the next event triggers the tick sooner.
+	publishWithin = 4 * gossip.TickWithin
+
+	// limitsEvery is how often the loop asks the transports for their message size limits.
+	limitsEvery = 250 * time.Millisecond
+)
+
+// loop drives the protocol. It feeds proposals, messages and the time to a gossip.Core, and carries out the work that
+// the core returns.
+//
+// It guarantees that one goroutine at a time touches the core, and that this goroutine never waits for the storage or
+// the network. That is the loop's own goroutine, except in stepNow. Other goroutines read the views that the loop
+// publishes, or send it a command with do.
+type loop struct {
+	cfg      Config
+	life     *lifecycle
+	state    *nodeState
+	mode     mode
+	store    storage
+	network  *network
+	records  *recordSet
+	writer   *writer
+	feed     *followerFeed
+	monitor  *monitor
+	counters *counters
+
+	committer *committer
+	readers   *readers
+	publisher *publisher
+	commands  chan command
+
+	// turn guards the remaining fields, and all state in other types that "only the loop uses". Node.assemble locks turn,
+	// and handleEvents unlocks it only while waiting for an event. So stepNow cannot run before the loop has started, or
+	// after the loop has stopped.
+	turn sync.Mutex
+
+	core        *gossip.Core
+	commitTimer *time.Timer   // This timer fires when a delayed write to the storage is due.
+	tickTimer   *time.Timer   // This timer fires when the next tick is due.
+	tickAt      time.Duration // The time at which tickTimer fires.
+	lastTick    time.Duration // The time of the last tick.
+	lastLimits  time.Duration // The last time at which the core was given the message size limits.
+	batch       []proposal    // New records to pass to the core. It is empty between loop iterations.
+
+	// wallAhead is the wall clock minus the monotonic clock, read just before the core last got the time. A view with a
+	// later reading would hide a jump of the clock that the core has not yet compared with the peers' clocks.
+	wallAhead time.Duration
+
+	proposed []rescind.Record // Records that the core has taken, and that processReady has not yet given to the feed.
+
+	lastProposed uint64 // This is the sequence number of this node's latest record.
+
+	hasExpedited  bool // The core has taken urgent records, and processReady has not yet sent them.
+	natsIsStandby bool // The result of network.natsCanStandBy at lastLimits.
+}
+
+// command is a function that another goroutine wants the loop to run on the core.
+type command struct {
+	run  func(*gossip.Core) error
+	done chan error
+}
+
+// do runs f on the loop's goroutine and returns its result. It is safe for concurrent use.
+func (l *loop) do(ctx context.Context, f func(*gossip.Core) error) error {
+	c := command{run: f, done: make(chan error, 1)}
+	select {
+	case l.commands <- c:
+		return <-c.done
+	case <-l.life.stopped:
+		return rescind.ErrClosed
+	case <-l.life.failed:
+		return l.life.err()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// hasUnstored reports whether a record that this node has accepted still waits for its storage.
+func (l *loop) hasUnstored(ctx context.Context) (has bool) {
+	_ = l.do(context.WithoutCancel(ctx), func(core *gossip.Core) error {
+		has = len(l.writer.proposals)+len(l.batch) > 0 || core.Durable() < l.lastProposed
+		return nil
+	})
+	return has
+}
+
+// signal wakes the receiver of ch, which must have a capacity of 1. It never blocks: if a signal is already pending,
+// the two count as one.
+func signal(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}
+
+// start creates the core from the stored state, and publishes the first view.
+func (l *loop) start(stored storedState, set *filter.Set, log *slog.Logger) (err error) {
+	l.wallAhead = l.state.wallAhead()
+	id := l.store.Identity()
+	if !l.state.traits.hasPeers {
+		// Do not sign heartbeats. No peer checks the signatures, and signing would dominate an idle node's CPU use.
+		id.Key = identity.Key{}
+	}
+	watermarks := make(map[gossip.Origin]gossip.Position, len(stored.watermarks))
+	for _, w := range stored.watermarks {
+		watermarks[gossip.Origin(w.Origin)] = w.Position
+	}
+	peers := make(map[gossip.Origin]gossip.StoredPeer, len(stored.peers))
+	for _, p := range stored.peers {
+		peers[gossip.Origin(p.Origin)] = gossip.StoredPeer{
+			Name: p.Name, Fate: gossip.PeerStatus(p.Fate), Epoch: p.Epoch, Heard: p.Heard, Leave: p.Leave,
+		}
+	}
+	trials, err := gossip.DecodeClockTrials([]byte(stored.clock.Trials))
+	if err != nil {
+		log.Warn("could not read the stored clock trials; expired revocations may be kept an hour longer", "error", err)
+	}
+	l.core, err = l.mode.newCore(gossip.Config{
+		Origin: gossip.Origin(id.Origin), Key: id.Key, Epoch: id.Epoch, Name: l.cfg.Name,
+		Previous: id.Previous, Watermarks: watermarks, Notes: peers, Complete: id.Complete,
+		Founder: gossip.Origin(id.Founder), Former: gossip.Origin(id.Former),
+		HoldsLegacy:     func() bool { return set.LegacyUntil() != 0 },
+		FeedsOutdated:   func() bool { return len(l.feed.outdatedReaders()) > 0 },
+		HasOldFollowers: l.feed.hasOldFollowers,
+		ForgetAfter:     l.state.currentPolicy().ForgetAfter, MaxMembers: l.cfg.MaxMembers,
+		Confirmed: stored.clock.Confirmed, ClockTrials: trials, Tokens: l.cfg.tokenSettings(),
+		Store: l.publisher.takeover.configure(!id.Complete && !stored.logIsUsed),
+	}, set)
+	if err != nil {
+		return err
+	}
+	l.publish()
+	return nil
+}
+
+// run handles events until ctx ends. After a fatal error it marks the node as failed and only waits for ctx.
+func (l *loop) run(ctx context.Context) {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	workers.Go(func() { l.committer.run(ctx) })
+	defer l.committer.finish()
+	workers.Go(func() { l.readers.run(ctx) })
+
+	if err := l.handleEvents(ctx); err != nil {
+		l.life.fail(err)
+		<-ctx.Done()
+	}
+}
+
+func (l *loop) handleEvents(ctx context.Context) error {
+	l.commitTimer, l.tickTimer = time.NewTimer(time.Hour), time.NewTimer(0)
+	defer l.commitTimer.Stop()
+	defer l.tickTimer.Stop()
+	var logProgress <-chan struct{} // This channel stays nil, and never fires, without a shared log.
+	shared, ok := l.mode.(logReader)
+	if ok {
+		logProgress = shared.progressed()
+	}
+	for {
+		proposals := l.writer.proposals
+		if l.core.Full() {
+			proposals = nil // Apply backpressure until the storage has caught up.
+		}
+		var (
+			handle      = func() {} // This function processes the event, once the loop has its turn again.
+			onlyRecords bool        // The event has only added or acknowledged records.
+			commitErr   error
+		)
+		l.turn.Unlock()
+		select {
+		case <-ctx.Done():
+			l.turn.Lock()
+			l.core.Leave()
+			l.processReady()
+			return nil
+		case p := <-proposals:
+			handle = func() {
+				l.batch = append(l.batch, p)
+				l.takeProposals()
+				l.proposeBatch()
+				onlyRecords = true
+			}
+		case <-l.writer.wantsAcks:
+			handle = l.core.RequestAcks
+		case m := <-l.network.inbox.messages:
+			handle = func() {
+				l.stepDeferred() // They arrived earlier.
+				onlyRecords = l.step(m)
+			}
+		case r := <-l.readers.done:
+			handle = r.deliver
+		case commitErr = <-l.committer.results:
+			handle = l.advance
+		case c := <-l.commands:
+			handle = func() { l.execute(c) }
+		case <-l.network.changed:
+			handle = l.core.Connected
+		case <-logProgress:
+			handle = func() { shared.reportProgress(l.core) }
+		case <-l.network.inbox.wake:
+			handle = func() { l.stepDeferred() }
+		case <-l.commitTimer.C:
+		case <-l.tickTimer.C:
+		}
+		l.turn.Lock()
+		if commitErr != nil {
+			return fmt.Errorf("write revocations to disk: %w", commitErr)
+		}
+		handle()
+		l.processReady()
+		if onlyRecords && l.postponeTick() {
+			continue
+		}
+		if err := l.tick(); err != nil {
+			return err
+		}
+	}
+}
+
+// postponeTick lets a replica in memory leave its next tick to the core's own deadline, and reports whether it did.
+// Every replica acknowledges every logout, and a tick would cost more than the acknowledgement.
+func (l *loop) postponeTick() bool {
+	if !l.state.traits.inMemory || !l.life.isReady() || l.life.isClosing() {
+		return false
+	}
+	if next := l.core.Next(); next < l.tickAt {
+		l.setTickTimer(next)
+	}
+	return true
+}
+
+// stepNow processes a batch or an acknowledgement on the goroutine that has received it, and reports whether it did.
+// It does so only in a replica in memory whose loop is idle. Every replica handles every logout, and waking the loop's
+// goroutine would cost as much as the work.
+func (l *loop) stepNow(m gossip.Message) bool {
+	if !l.state.traits.inMemory || !isAboutRecords(m) || len(l.network.inbox.messages) > 0 || !l.turn.TryLock() {
+		return false
+	}
+	defer l.turn.Unlock()
+	l.stepDeferred()
+	l.core.Step(steady(), m)
+	l.processReady()
+	if !l.postponeTick() {
+		signal(l.network.inbox.wake)
+	}
+	return true
+}
+
+func (l *loop) setTickTimer(at time.Duration) {
+	l.tickAt = at
+	l.tickTimer.Reset(at - steady())
+}
+
+// tick advances the core's time and publishes a new view. The loop calls it after every event unless postponeTick
+// applies, but tick does its work at most once per gossip.TickWithin, and otherwise sets a timer. A ready node lets
+// that timer wait for up to publishWithin. An idle node wakes only at the core's next deadline.
+func (l *loop) tick() error {
+	now := steady()
+	if next := l.lastTick + gossip.TickWithin; l.lastTick != 0 && now < next {
+		if l.life.isReady() {
+			next = max(next, min(l.core.Next(), l.lastTick+publishWithin))
+		}
+		l.setTickTimer(next)
+		return nil
+	}
+	if l.stepDeferred() {
+		l.processReady() // The view must not promise records that are not merged yet.
+		now = steady()
+	}
+	l.lastTick = now
+	l.core.SetForgetAfter(l.state.currentPolicy().ForgetAfter)
+	if m, ok := l.mode.(*memoryMode); ok {
+		m.inform(l.core, now)
+	}
+	l.wallAhead = l.state.wallAhead()
+	l.core.Tick(now, l.state.nowMillis())
+	l.publish()
+	switch {
+	case l.core.Superseded():
+		if copied, known := l.core.Copied(now); known {
+			l.processReady() // Send the core's last messages to the peers.
+			return l.recordSuperseded(copied)
+		}
+	case l.core.Replaced():
+		return fmt.Errorf("a node with another data directory has taken the name %s, and a majority of the members "+
+			"counts that node; start this node with a new data directory, or give it another name", l.cfg.Name)
+	}
+	l.processReady()
+	next := l.core.Next()
+	if !l.life.isReady() {
+		next = now + gossip.TickWithin // Readiness also depends on transports and timeouts, which the core cannot see.
+	} else if !l.state.traits.hasPeers && !l.feed.enabled() {
+		next = now + time.Second // No peer or follower waits for this node's heartbeats.
+	}
+	l.setTickTimer(next)
+	return nil
+}
+
+// publish makes a new snapshot of the protocol's state (a view) visible to other goroutines. It also periodically
+// updates the core's message size limits, so that the core builds no message that the transports cannot carry.
+func (l *loop) publish() {
+	v := l.publisher.publish(l.core, l.wallAhead)
+	if v.at < l.lastLimits+limitsEvery {
+		return
+	}
+	l.lastLimits, l.natsIsStandby = v.at, l.network.natsCanStandBy(v.members)
+	l.core.SetLimit(0, l.network.maxRecordsTo(0))
+	for _, m := range v.members {
+		l.core.SetLimit(m.Origin, l.network.maxRecordsTo(transport.Node(m.Origin)))
+	}
+}
+
+// recordSuperseded is called when the peers have seen an epoch (process run number) for this data directory that is
+// higher than the epoch of this process. It returns the error with which the node fails.
+//
+// The parameter copied is true if another process runs from a copy of the data directory. recordSuperseded then marks
+// this node's directory as superseded. Without the mark, this node would take a higher epoch at its next start, and the
+// other process would fail in turn. If copied is false, this node's directory was restored from an old copy. The next
+// start then uses an epoch above the one that the peers have seen.
+func (l *loop) recordSuperseded(copied bool) error {
+	const prefix = "the cluster knows a later epoch of this data directory: "
+	disk, keepsEpochs := l.store.(epochStorage)
+	var err error
+	if copied {
+		if keepsEpochs {
+			err = disk.Supersede()
+		}
+		return errors.Join(errors.New(prefix+"another process runs from a copy of it; give each node a data "+
+			"directory of its own"), err)
+	}
+	if keepsEpochs {
+		err = disk.BeginAbove(l.core.Reached())
+	}
+	return errors.Join(errors.New(prefix+"it was restored from an old copy while the clock was behind; restart "+
+		"this node, and it will continue with a higher epoch"), err)
+}
+
+// advance handles a finished write to the storage, and wakes the callers of Revoke whose records are now durable.
+func (l *loop) advance() {
+	before := l.core.Durable()
+	l.finishCommit()
+	if released := int(l.core.Durable() - before); released > 1 && !l.core.Full() {
+		l.gatherProposals(released)
+	}
+}
+
+func (l *loop) finishCommit() {
+	l.counters.Commits.Add(1)
+	l.core.Advance()
+	l.writer.acks.Durable(l.core.Durable())
+}
+
+// gatherProposals waits briefly, so that the callers of Revoke whose records were just stored can submit their next
+// records. A busy caller submits its next record at once. Without the wait, each group commit would include only half
+// of the busy callers. The function yields instead of sleeping, because the shortest sleep takes about a millisecond.
+func (l *loop) gatherProposals(released int) {
+	const (
+		perCaller     = 5 * time.Microsecond // This is about twice the time that a call of Revoke takes.
+		maxIdleYields = 64                   // The wait ends after this many yields in a row without a proposal.
+	)
+	until, want := steady()+perCaller*time.Duration(released), min(released, maxPerTurn)
+	for idle := 0; len(l.batch) < want && idle < maxIdleYields && steady() < until; idle++ {
+		runtime.Gosched()
+		if l.takeProposals() {
+			idle = 0
+		}
+	}
+	l.proposeBatch()
+}
+
+// takeProposals moves waiting proposals into the batch, and reports whether there were any.
+func (l *loop) takeProposals() (some bool) {
+	for ; len(l.batch) < maxPerTurn; some = true {
+		select {
+		case p := <-l.writer.proposals:
+			l.batch = append(l.batch, p)
+		default:
+			return some
+		}
+	}
+	return some
+}
+
+// proposeBatch gives the batch to the core, and registers each proposal's waiter under its sequence number.
+func (l *loop) proposeBatch() {
+	if len(l.batch) == 0 {
+		return
+	}
+	telemetry.MarkStage(l.cfg.Name, telemetry.Taken)
+	records := make([]rescind.Record, len(l.batch))
+	for i, p := range l.batch {
+		records[i] = p.record
+		l.counters.accepted[p.record.Digest.Scope()].Add(1)
+	}
+	l.proposed = append(l.proposed, records...)
+	var last uint64
+	isUrgent := slices.ContainsFunc(l.batch, func(p proposal) bool { return p.waiter.isUrgent })
+	if isUrgent || slices.ContainsFunc(l.batch, func(p proposal) bool { return p.waiter.needsSeveral }) {
+		last = l.core.Propose(records)
+	} else {
+		last = l.core.ProposeSampled(steady(), records)
+	}
+	if l.lastProposed = last; isUrgent {
+		l.core.Expedite(steady())
+		l.hasExpedited = true
+	}
+	for i, p := range l.batch {
+		l.writer.acks.Enter(p.waiter, last-uint64(len(records)-1-i))
+	}
+	l.counters.Revoked.Add(uint64(len(records)))
+	l.batch = slices.Delete(l.batch, 0, len(l.batch))
+}
+
+// step passes the message m to the core, followed by up to maxPerTurn more messages that are waiting in the inbox. It
+// reports whether all of them were batches or acknowledgements.
+func (l *loop) step(m arrival) (onlyRecords bool) {
+	onlyRecords = true
+	now, inbox := steady(), l.network.inbox
+	for i := 0; ; i++ {
+		inbox.release(m)
+		l.core.Step(now, m.Message)
+		onlyRecords = onlyRecords && isAboutRecords(m.Message)
+		if i == maxPerTurn {
+			return onlyRecords
+		}
+		select {
+		case m = <-inbox.messages:
+		default:
+			return onlyRecords
+		}
+	}
+}
+
+// isAboutRecords reports whether m is a batch or an acknowledgement.
+func isAboutRecords(m gossip.Message) bool {
+	switch m.Body.(type) {
+	case *gossip.Batch, *gossip.Ack:
+		return true
+	}
+	return false
+}
+
+// stepDeferred passes the deferred messages to the core, and reports whether there were any. Each counts from its
+// arrival. With a later time, a stopped member would look more recently alive after every heartbeat that reports on it,
+// and might never be found gone.
+func (l *loop) stepDeferred() (some bool) {
+	inbox := l.network.inbox
+	waiting := len(inbox.deferred)
+	for range waiting {
+		m := <-inbox.deferred
+		inbox.release(m)
+		l.core.Step(max(m.at, l.lastTick), m.Message)
+	}
+	return waiting > 0
+}
+
+// processReady carries out the core's pending work, in the order that gossip.Ready requires.
+func (l *loop) processReady() {
+	now := steady()
+	r := l.core.Ready(now)
+	r.Send = slices.DeleteFunc(r.Send, l.sendIfSnapshotRequest)
+	l.records.mergeAll(r.Apply)
+	l.records.mergeRepairs(r.Heal, l.feed)
+	for _, a := range r.Acks {
+		l.writer.acks.Acked(a, l.monitor.propagation)
+	}
+	if static, ok := l.mode.(quorumTracker); ok && static.trackStored(l.core) {
+		l.writer.acks.Again()
+	}
+	// Go's scheduler runs the most recently woken goroutine first. Wake the transports last, so that the peers get a
+	// record before the followers do.
+	l.announce(r.Apply)
+	for _, out := range r.Send {
+		l.network.send(out, l.gossipSuffices(out))
+	}
+	l.hasExpedited = false
+	if l.state.traits.inMemory && len(r.Send) > 0 && r.Send[0].To == 0 {
+		runtime.Gosched() // Let the transports broadcast before the loop does its bookkeeping.
+	}
+	if r.Commit != nil && !l.state.traits.inMemory {
+		// If only one caller of Revoke is waiting, yield so that the transports send before the disk write starts. Sending
+		// takes microseconds, while the write occupies this processor for longer. If several callers are waiting, the write
+		// is more urgent.
+		if r.Commit.Own <= l.core.Durable()+1 {
+			runtime.Gosched()
+		}
+		l.committer.submit(r.Commit)
+	}
+	if r.Due != 0 {
+		l.commitTimer.Reset(r.Due - now)
+	}
+	l.readers.submit(l.core, r)
+	if r.Commit != nil && l.state.traits.inMemory { // There is nothing to write, so the commit has finished.
+		l.finishCommit()
+		l.processReady()
+	}
+}
+
+// announce appends this node's new records, and those from peers, to the followers' feed. It publishes the new stream
+// positions without waiting for the next tick, so that a follower usually gets records and positions in one write.
+func (l *loop) announce(received []rescind.Record) {
+	if len(l.proposed)+len(received) == 0 {
+		return
+	}
+	l.feed.append(l.proposed...)
+	l.feed.append(received...)
+	l.proposed = l.proposed[:0]
+	l.publisher.publishPositions(l.core, l.state.latest())
+}
+
+// sendIfSnapshotRequest sends the message out immediately if it requests the next chunk of a snapshot, and reports
+// whether it sent it. The peer can then prepare that chunk while this node merges the previous one.
+func (l *loop) sendIfSnapshotRequest(out gossip.Outgoing) bool {
+	_, isRequest := out.Message.Body.(*gossip.StateRequest)
+	if isRequest {
+		l.network.send(out, false)
+		runtime.Gosched() // Let the transport's goroutine run.
+	}
+	return isRequest
+}
+
+// execute runs a command and publishes a new view before it answers, so that the caller's next call sees the effect.
+// A Revoke right after Forget, for example, must not wait for the removed member.
+func (l *loop) execute(c command) {
+	err := c.run(l.core)
+	l.processReady()
+	l.publish()
+	c.done <- err
+}

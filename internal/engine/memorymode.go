@@ -1,0 +1,123 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+)
+
+// memoryMode is the mode of an open cluster whose nodes have Config.Memory.
+//
+// The protocol core counts the running replicas, and makes all decisions that depend on them (gossip.Decisions).
+// memoryMode gives the core the facts for that count, and makes the node ready once the list's start time has come.
+type memoryMode struct {
+	*openMode
+	surveyor *surveyor
+	problems replicaProblems
+
+	listStart rescind.Millis // The start time that was logged last.
+}
+
+func newMemoryMode(open *openMode) *memoryMode {
+	return &memoryMode{
+		openMode: open, surveyor: &surveyor{network: open.network, wake: make(chan struct{}, 1)},
+		problems: replicaProblems{log: open.log},
+	}
+}
+
+func (m *memoryMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
+	cfg.Memory = &gossip.Memory{EmptyUntil: rescind.MillisOf(m.cfg.Memory.EmptyUntil)}
+	core, err := m.openMode.newCore(cfg, set)
+	if err == nil && m.cfg.isStandalone() {
+		core.MarkFirstNode()
+	}
+	return core, err
+}
+
+func (m *memoryMode) boundKind() BoundKind {
+	if v := m.state.latest(); v != nil && v.count.AcksByMajority {
+		return BoundMajority
+	}
+	return BoundListed
+}
+
+func (m *memoryMode) requireAcks(w *ackWaiter, ack rescind.Ack) {
+	w.need = func(w *ackWaiter) bool { return m.state.latest().count.Confirms(ack, w.origins) }
+}
+
+// inform gives the core the facts for its next count.
+func (m *memoryMode) inform(core *gossip.Core, now time.Duration) {
+	policy, n := m.state.currentPolicy(), m.network
+	conditions := gossip.Conditions{
+		RejectStale: policy.RejectStale, Ack: policy.Ack,
+		Foreign: n.hearsOtherVersion() || n.hearsOtherKey() || n.seedHasOtherKey(),
+	}
+	if n.nats != nil {
+		conditions.NATSDown, conditions.NATSServer = !n.nats.Status().Connected, n.nats.Server()
+	}
+	core.SetHurry(m.state.needsTightBound())
+	core.SetConditions(conditions)
+	m.surveyor.exchange(core, now)
+}
+
+func (m *memoryMode) decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool) {
+	if v.listStart = core.ListStart(); v.listStart == 0 {
+		reason := m.whyNoList(core, v)
+		isBlockedOnNATS := reason.Kind == ReasonForeignKey && m.network.hearsOtherKey() ||
+			reason.Kind == ReasonOtherVersion && m.network.nats != nil
+		if err := m.problems.withoutList(v.at, reason, isBlockedOnNATS); err != nil {
+			m.state.life.fail(err)
+		}
+		return []Reason{reason}, false
+	}
+	m.logListStart(v)
+	now := m.state.now()
+	if !m.state.isReady() && rescind.MillisOf(now) < v.listStart {
+		return []Reason{{ReasonLoading, "waiting for the start time of the revocation list"}}, false
+	}
+	reasons = m.problems.withList(v.at, v.count)
+	if until := m.cfg.Memory.EmptyUntil; now.Before(until) {
+		reasons = append(reasons, because(ReasonEmptyUntil, "store.empty-until is set: until %s, a restart of all "+
+			"replicas undoes logouts", until.UTC().Format(time.RFC3339)))
+	}
+	return reasons, true
+}
+
+// whyNoList explains why this node holds no list yet.
+func (m *memoryMode) whyNoList(core *gossip.Core, v *view) Reason {
+	switch evidence := v.count.Evidence(); {
+	case core.Standing(v.at, gossip.ReadinessInput{}) == gossip.StateFull:
+		return because(ReasonNoRoom, "the cluster has reached cluster.max-members and ignores this replica: start fewer "+
+			"replicas, or raise cluster.max-members")
+	case v.count.ReachesHolder:
+		return m.reasonFor(gossip.StateSynchronising)
+	case v.count.Blocked && (m.network.hearsOtherKey() || m.network.seedHasOtherKey()):
+		return because(ReasonForeignKey, "a node with a different cluster key, or with this key and another cluster name, "+
+			"is running, and may hold the revocation list")
+	case v.count.Blocked && m.network.hearsOtherVersion():
+		return because(ReasonOtherVersion, "a node with another protocol version may hold the revocation list")
+	case evidence != "":
+		return because(ReasonNoList, "no replica with a revocation list was found, but one may exist: %s", evidence)
+	}
+	return m.reasonFor(gossip.StateLooking)
+}
+
+func (m *memoryMode) logListStart(v *view) {
+	start := v.listStart
+	switch {
+	case start == m.listStart:
+	case start == gossip.Always && m.listStart == 0 && !slices.ContainsFunc(v.members, isHolder): // No peer supplied it.
+		m.log.Warn("started an empty revocation list that accepts tokens of any age, because store.empty-until has not "+
+			"passed: unless this is the first deployment, all earlier logouts are undone", "cure", "after a restart of all "+
+			"replicas, restore a backup or change the signing secret; keep one replica running until store.empty-until, "+
+			"and set that time only minutes ahead")
+	case start == gossip.Always:
+		m.log.Info("holding a revocation list without a start time: no token is refused because of its age")
+	default:
+		m.log.Info("holding a revocation list: tokens issued before its start are refused", "start", start.Time())
+	}
+	m.listStart = start
+}

@@ -1,0 +1,107 @@
+package engine
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"rescind/gossip"
+)
+
+const (
+	// unreadyEvery is how often a replica logs why it holds no list. A healthy start takes less time.
+	unreadyEvery = 10 * time.Second
+
+	// lastingAfter is how long a problem that a platform may cause briefly must last before it is an error. It is also
+	// how often the log repeats a lasting problem.
+	lastingAfter = time.Minute
+)
+
+const (
+	cureSeeds = "RESCIND_GOSSIP_JOIN must list every running replica, this one included (on Kubernetes, name a headless " +
+		"Service), and every replica must reach the others by TCP and UDP at the addresses that they advertise " +
+		"(RESCIND_GOSSIP_ADVERTISE); if RESCIND_NATS_URL is set, that server must be reachable"
+	cureKey = "give all replicas of one application the same RESCIND_CLUSTER_NAME and RESCIND_CLUSTER_KEY, and give " +
+		"each application and environment its own name and key"
+)
+
+// cures holds the advice that the log adds to each kind of Reason.
+var cures = map[ReasonKind]string{
+	ReasonNoList:       cureSeeds,
+	ReasonProvisional:  cureSeeds,
+	ReasonForeignKey:   cureKey,
+	ReasonOtherVersion: "upgrade the older nodes; " + cureKey,
+	ReasonNoRoom:       "raise RESCIND_CLUSTER_MAX_MEMBERS",
+	ReasonMinority: "repair the network; if those replicas have stopped for good, remove their addresses from the name " +
+		"in RESCIND_GOSSIP_JOIN, or run 'rescind members forget' at each remaining replica, which needs RESCIND_ADMIN_ADDR",
+}
+
+// replicaProblems reports the lasting problems of a replica in memory. Most embedded replicas have no admin port, so
+// each problem goes to the log, together with the variable that cures it. Only the loop uses a replicaProblems.
+type replicaProblems struct {
+	log *slog.Logger
+
+	unready, blocked, provisional, minority, unconfirmed episode
+}
+
+// withoutList logs why the replica holds no list. It returns an error if a foreign node on NATS has blocked the start
+// for so long that the node is probably part of another application.
+func (p *replicaProblems) withoutList(now time.Duration, why Reason, isBlockedOnNATS bool) error {
+	cure := cures[why.Kind]
+	if p.unready.lasted(now, cure != "") >= unreadyEvery && p.unready.isDue(now, unreadyEvery) {
+		p.log.Warn("not ready: "+why.Text, "cure", cure)
+	}
+	if p.blocked.lasted(now, isBlockedOnNATS) >= lastingAfter {
+		return fmt.Errorf("this replica shares NATS and its cluster name with nodes that it cannot join: %s; %s",
+			why.Text, cure)
+	}
+	return nil
+}
+
+// withList logs and returns the problems of a replica that holds a list.
+func (p *replicaProblems) withList(now time.Duration, d *gossip.Decisions) (reasons []Reason) {
+	report := func(e *episode, r Reason) {
+		if reasons = append(reasons, r); e.isDue(now, lastingAfter) {
+			p.log.Error(r.Text, "cure", cures[r.Kind])
+		}
+	}
+	if p.provisional.lasted(now, d.Provisional) >= lastingAfter {
+		report(&p.provisional, because(ReasonProvisional, "the revocation list is provisional, so logouts are not "+
+			"confirmed, and may not reach the other replicas: %s", d.Evidence()))
+	}
+	if p.minority.lasted(now, d.Minority); d.Minority {
+		report(&p.minority, because(ReasonMinority, "this replica is in a minority, and misses the logouts of the "+
+			"replicas that it cannot reach: %.400s", strings.Join(d.MissingMembers, ", ")))
+	}
+	obstacle := d.Obstacle(1)
+	isOtherObstacle := obstacle != "" && !d.Provisional && !d.Minority
+	if p.unconfirmed.lasted(now, isOtherObstacle) >= unreadyEvery && p.unconfirmed.isDue(now, lastingAfter) {
+		p.log.Warn("logouts cannot be confirmed: "+obstacle, "seen", d.Evidence(), "cure", cureSeeds)
+	}
+	return reasons
+}
+
+// episode is an unbroken period in which a problem exists. The zero value means that there is no problem.
+type episode struct{ began, loggedAt time.Duration }
+
+// lasted notes whether the problem exists now, and returns how long it has existed.
+func (e *episode) lasted(now time.Duration, exists bool) time.Duration {
+	if !exists {
+		*e = episode{}
+		return 0
+	}
+	if e.began == 0 {
+		e.began = now
+	}
+	return now - e.began
+}
+
+// isDue reports whether to log the problem now. It is true once in each interval.
+func (e *episode) isDue(now, interval time.Duration) bool {
+	if e.loggedAt != 0 && now-e.loggedAt < interval {
+		return false
+	}
+	e.loggedAt = now
+	return true
+}

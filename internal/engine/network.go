@@ -1,0 +1,452 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/gossip/transport"
+	"rescind/internal/recordfmt"
+	"rescind/internal/telemetry"
+)
+
+// messageTransport carries opaque messages between nodes. It may lose, duplicate or reorder them. Sending never
+// blocks.
+type messageTransport interface {
+	Name() string
+	Broadcast(msg []byte)
+	Send(to transport.Node, msg []byte) bool
+
+	// Limit returns the maximum size in bytes of a message to the given node. If the parameter to is 0, Limit returns
+	// the maximum size of a broadcast. The result is 0 if the transport currently has no route.
+	Limit(to transport.Node) int
+
+	Status() transport.Status
+	Close(ctx context.Context) error
+}
+
+// network sends and receives the core's messages over memberlist and NATS.
+//
+// It guarantees that every outgoing message is encrypted, and that an incoming message reaches the inbox only if it is
+// authentic and has not arrived before. Sending and receiving never block. A message that does not fit into the inbox
+// is dropped, and the protocol repairs the loss. After network.open has returned, all methods are safe for concurrent
+// use.
+type network struct {
+	cfg      Config
+	apply    func([]rescind.Record) (changed int) // apply merges received records into the set.
+	stepNow  func(gossip.Message) bool            // stepNow offers a message to the loop, bypassing the inbox.
+	counters *counters
+	log      *slog.Logger
+
+	self gossip.Origin
+
+	keysMu sync.Mutex // This mutex serialises changes of the transport keys.
+	sealer *transport.Ring
+	guard  transport.Guard // The guard rejects duplicates and replays.
+
+	transports []messageTransport
+	// These two transports are also in the slice above. Each is nil if it is off.
+	memberlist *transport.Memberlist
+	nats       *transport.NATS
+	rotation   atomic.Uint64 // A round-robin counter that picks the transport for large messages.
+	ackRoutes  ackRoutes
+
+	inbox   *inbox
+	changed chan struct{} // This channel tells the event loop that a transport has gained or lost a connection.
+
+	lastOtherVersion atomic.Int64 // Monotonic time of the last message in an unknown protocol version, or 0.
+	lastForeignKey   atomic.Int64 // Unix nanoseconds of the last message encrypted with another key, or 0.
+	outdated         outdatedNodes
+}
+
+func newNetwork(cfg Config, apply func([]rescind.Record) int, c *counters, log *slog.Logger) *network {
+	return &network{
+		cfg: cfg, apply: apply, counters: c, log: log,
+		inbox: newInbox(), changed: make(chan struct{}, 1),
+	}
+}
+
+// open starts the configured transports. After an error, the caller must call close.
+func (n *network) open(self transport.Node, natsURL string) (err error) {
+	n.self = gossip.Origin(self)
+	if n.sealer, err = transport.NewRing(n.cfg.Cluster, sealKeys(n.cfg.transportKeys())); err != nil {
+		return fmt.Errorf("prepare the encryption of cluster messages: %w", err)
+	}
+	onChange := func() { signal(n.changed) }
+	if g := n.cfg.Gossip; g != nil {
+		isReplica := n.cfg.Memory != nil || n.cfg.SQL != nil
+		cfg := transport.MemberlistConfig{
+			Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
+			Bind: g.Bind, Advertise: g.Advertise, Join: g.Join, Regional: g.Regional, MaxStreamBytes: g.MaxStreamBytes,
+			SparseChecks: isReplica, Handler: n.receive, OnChange: onChange, Logger: n.log,
+		}
+		if isReplica {
+			cfg.JoinGrace = lastingAfter
+		}
+		if len(n.cfg.Key) > 0 {
+			cfg.Keys = memberlistKeys(n.cfg.transportKeys())
+		}
+		binds := []string{g.Bind}
+		if g.Bind == "" && n.cfg.SQL != nil {
+			binds = g.defaultBinds()
+		}
+		for _, cfg.Bind = range binds {
+			if n.memberlist, err = transport.NewMemberlist(cfg); err == nil {
+				break
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("start gossip: %w", err)
+		}
+		n.transports = append(n.transports, n.memberlist)
+	}
+	if c := n.cfg.NATS; c != nil {
+		n.nats, err = transport.NewNATS(transport.NATSConfig{
+			Cluster: n.cfg.Cluster, URL: natsURL, Login: c.login(), Name: n.cfg.Name, Node: self,
+			MaxPending: c.maxPending, Handler: n.receive, OnChange: onChange, Logger: n.log,
+		})
+		if err != nil {
+			return fmt.Errorf("start NATS: %w", err)
+		}
+		n.transports = append(n.transports, n.nats)
+	}
+	return nil
+}
+
+func (n *network) close(ctx context.Context) error {
+	var errs []error
+	for _, t := range n.transports {
+		if err := t.Close(ctx); err != nil {
+			errs = append(errs, fmt.Errorf("close %s: %w", t.Name(), err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// setKeys replaces the transport keys. The first key encrypts, and all keys decrypt.
+func (n *network) setKeys(keys [][]byte) error {
+	n.keysMu.Lock()
+	defer n.keysMu.Unlock()
+	if n.memberlist != nil {
+		if err := n.memberlist.SetKeys(memberlistKeys(keys)); err != nil {
+			return err
+		}
+	}
+	return n.sealer.Set(sealKeys(keys))
+}
+
+func (n *network) gossipAddr() string {
+	if n.memberlist == nil {
+		return ""
+	}
+	return n.memberlist.Addr()
+}
+
+// plaintexts is a pool of empty buffers for unencrypted messages.
+var plaintexts = sync.Pool{New: func() any { return new([]byte) }}
+
+// smallMessage is the largest message, in bytes, that fits into one datagram.
+const smallMessage = 1200
+
+// send encrypts a message and gives it to the transports. Broadcasts and small messages go over all transports, and the
+// receiver uses the first copy that arrives. A large message, which is always the answer to a request, goes over only
+// one transport. The transports take turns with large messages, so that a retry uses another route.
+//
+// Some small messages skip NATS; standby.go describes which. If gossipSuffices is true, a broadcast that fits into a
+// datagram goes over gossip alone.
+func (n *network) send(out gossip.Outgoing, gossipSuffices bool) {
+	buffer := plaintexts.Get().(*[]byte)
+	defer plaintexts.Put(buffer)
+	plain := out.Message.Append(*buffer)
+	*buffer = plain[:0]
+	n.counters.countSent(out.Message.Body, len(plain))
+	if len(n.transports) == 0 {
+		return
+	}
+	sealed := n.sealer.Seal(plain)
+	if _, ok := out.Message.Body.(*gossip.Batch); ok {
+		telemetry.MarkStage(n.cfg.Name, telemetry.Encrypted)
+	}
+	_, isAck := out.Message.Body.(*gossip.Ack)
+	switch to := transport.Node(out.To); {
+	case out.Gossip:
+		if n.memberlist != nil {
+			n.memberlist.Gossip(sealed, to)
+		}
+	case gossipSuffices && len(sealed) <= smallMessage:
+		n.memberlist.Broadcast(sealed)
+	case to == 0:
+		for _, t := range n.transports {
+			t.Broadcast(sealed)
+		}
+	case isAck && n.hasBoth():
+		if !n.memberlist.Send(to, sealed) || !n.ackRoutes.withhold(out.To, sealed) {
+			n.nats.Send(to, sealed)
+		}
+	case len(sealed) <= smallMessage:
+		for _, t := range n.transports {
+			t.Send(to, sealed)
+		}
+	default:
+		first := int(n.rotation.Add(1))
+		for i := range n.transports {
+			if n.transports[(first+i)%len(n.transports)].Send(to, sealed) {
+				return
+			}
+		}
+	}
+}
+
+// sendWithheld sends an acknowledgement from ackRoutes over NATS, unless it is nil.
+func (n *network) sendWithheld(to gossip.Origin, ack []byte) {
+	if ack != nil {
+		n.nats.Send(transport.Node(to), ack)
+	}
+}
+
+// receive handles an encrypted message. The parameter via is the name of the transport that delivered the message.
+// receive does not retain the message's bytes after it returns.
+func (n *network) receive(via string, sealed []byte) {
+	telemetry.MarkStage(n.cfg.Name, telemetry.Arrived)
+	path := pathOf(via)
+	if err := n.guard.Seen(path, sealed); err != nil {
+		n.countDuplicate(err) // Rejecting a duplicate this early saves decrypting it.
+		if path == natsPath {
+			n.sendWithheld(n.ackRoutes.noteCopy(sealed))
+		}
+		return
+	}
+	buffer := plaintexts.Get().(*[]byte)
+	defer plaintexts.Put(buffer)
+	*buffer = slices.Grow(*buffer, len(sealed))
+	plain, err := n.sealer.AppendOpen(*buffer, sealed)
+	if err != nil && via == transport.ViaEpidemic {
+		return // Gossip can outlast the rotation of its key. Memberlist has authenticated the member that passed it on.
+	}
+	if err != nil {
+		if errors.Is(err, transport.ErrForged) {
+			n.lastForeignKey.Store(time.Now().UnixNano())
+		}
+		n.countRefused("a message that is not encrypted with this cluster's key; "+cureKey, err)
+		return
+	}
+	m, err := gossip.Decode(plain)
+	if err != nil {
+		n.handleUndecodable(path, sealed, plain, err)
+		return
+	}
+	b, isBatch := m.Body.(*gossip.Batch)
+	if isBatch { // This precedes Admit, so that a copy which Seen rejects always finds the batch.
+		n.sendWithheld(m.From, n.ackRoutes.noteBatch(m.From, sealed, via == "gossip"))
+	}
+	apart := time.Duration(rescind.MillisOf(n.cfg.Now())-m.Clock) * time.Millisecond
+	if err := n.guard.Admit(path, sealed, apart.Abs() <= rescind.MaxClockSkew); err != nil {
+		n.countDuplicate(err)
+		return
+	}
+	// Merge new records into the set now, without waiting for the loop. The loop later merges the same records again,
+	// which is harmless because merging is idempotent.
+	if isBatch {
+		telemetry.MarkStage(n.cfg.Name, telemetry.Opened)
+		n.counters.countFirstDelivery(via, n.apply(b.Records))
+		telemetry.MarkStage(n.cfg.Name, telemetry.Applied)
+	}
+	canWait := gossip.CanWait(m, n.self)
+	if !canWait && n.stepNow(m) {
+		return
+	}
+	if !n.inbox.put(arrival{Message: m, bytes: int64(len(plain))}, canWait) {
+		n.counters.Dropped.Add(1)
+	}
+}
+
+// The replay guard identifies the transports by these numbers.
+const (
+	gossipPath = iota
+	natsPath
+)
+
+func pathOf(via string) int {
+	if via == "gossip" || via == transport.ViaEpidemic {
+		return gossipPath
+	}
+	return natsPath
+}
+
+// handleUndecodable counts and logs a message that decrypted correctly but could not be decoded. err is the error from
+// gossip.Decode.
+func (n *network) handleUndecodable(path int, sealed, plain []byte, err error) {
+	switch {
+	case errors.Is(err, gossip.ErrNextVersion):
+		if c := n.counters.nextVersion.Add(1); telemetry.ShouldLog(c) {
+			n.log.Info("ignored a message from an upgraded node; that node will switch to this node's protocol version "+
+				"once it hears from this node", "so_far", c)
+		}
+	case errors.Is(err, gossip.ErrVersion):
+		n.counters.OtherVersion.Add(1)
+		n.noteOtherVersion(path, sealed, plain)
+		n.countRefused("a node with another protocol version; upgrade the older nodes", err)
+	case errors.Is(err, gossip.ErrUnsigned):
+		if c := n.counters.Unsigned.Add(1); telemetry.ShouldLog(c) {
+			n.log.Warn("ignored a message that its claimed sender did not sign: a holder of the cluster key is "+
+				"impersonating a member", "so_far", c)
+		}
+	default:
+		n.counters.Malformed.Add(1)
+		n.log.Debug("ignored a malformed message", "error", err)
+	}
+}
+
+// noteOtherVersion records that a node with an unsupported protocol version is running.
+func (n *network) noteOtherVersion(path int, sealed, plain []byte) {
+	if len(plain) == 0 || plain[0] != outdatedProtocol {
+		n.lastOtherVersion.Store(int64(steady()))
+		return
+	}
+	name, clock, ok := parseOutdatedHeartbeat(plain)
+	current := ok && n.cfg.Now().Sub(clock.Time()).Abs() <= rescind.MaxClockSkew
+	if current && n.guard.Admit(path, sealed, true) == nil {
+		n.outdated.note(name, steady())
+	}
+}
+
+// countDuplicate counts a message that this node has already received. It is normal for a message to arrive once over
+// each transport. If it arrives twice over the same transport, then someone is replaying messages, or the network is
+// duplicating datagrams.
+func (n *network) countDuplicate(err error) {
+	if errors.Is(err, transport.ErrDuplicate) {
+		n.counters.Duplicates.Add(1)
+		return
+	}
+	if c := n.counters.Replayed.Add(1); telemetry.ShouldLog(c) {
+		n.log.Warn("ignored a duplicate message: it was replayed, or the network duplicated it", "so_far", c)
+	}
+}
+
+func (n *network) countRefused(what string, err error) {
+	if c := n.counters.Refused.Add(1); telemetry.ShouldLog(c) {
+		n.log.Warn("ignored "+what, "error", err, "so_far", c)
+	}
+}
+
+// messageOverhead is the space in a message that records cannot use: the encryption overhead, the header, and a few
+// version vector entries, each of which says how far the sender has received one node's records.
+const messageOverhead = transport.Overhead + 128
+
+// maxRecordsTo returns how many records fit into one message to a member, or 0 if no transport knows a limit.
+func (n *network) maxRecordsTo(to transport.Node) int {
+	limit := 0
+	for _, t := range n.transports {
+		limit = max(limit, t.Limit(to))
+	}
+	if limit == 0 {
+		return 0
+	}
+	return max(1, (limit-messageOverhead)/recordfmt.Size)
+}
+
+// seedsTried reports whether the gossip transport has tried to contact the addresses in Gossip.Join (the seeds). It is
+// true if gossip is off.
+func (n *network) seedsTried() bool { return n.memberlist == nil || n.memberlist.SeedsTried() }
+
+// foreignKeyFor is how long this node assumes that a peer with a different cluster key is still running, after that
+// peer's last message. A running peer makes contact every few seconds.
+const foreignKeyFor = time.Minute
+
+// survey reports what the transports know about other nodes. The first result is true if they found no other node, not
+// even one with another protocol version. The second result is true if a node with a different cluster key has made
+// contact recently.
+func (n *network) survey() (alone, foreignKey bool) {
+	alone = n.lastOtherVersion.Load() == 0
+	lastForeign := time.Unix(0, n.lastForeignKey.Load())
+	for _, t := range n.transports {
+		s := t.Status()
+		alone = alone && s.Alone
+		if s.ForeignAt.After(lastForeign) {
+			lastForeign = s.ForeignAt
+		}
+	}
+	return alone, time.Since(lastForeign) < foreignKeyFor
+}
+
+// warnings returns the problems that keep this node from communicating with other nodes.
+func (n *network) warnings(now time.Duration) (reasons []Reason) {
+	if last := time.Duration(n.lastOtherVersion.Load()); last > 0 && now-last < time.Minute {
+		reasons = append(reasons, because(ReasonOtherVersion, "another node's protocol is two or more versions apart "+
+			"from this node's; the two ignore each other until the older node is upgraded"))
+	}
+	var down []string
+	for _, t := range n.transports {
+		s := t.Status()
+		if s.Unreached != "" {
+			reasons = append(reasons, Reason{ReasonUnreachable, s.Unreached})
+		}
+		if why := cmp.Or(s.Refusal, s.LastError); !s.Connected && why != "" {
+			down = append(down, s.Name+": "+why)
+		}
+	}
+	if len(down) > 0 && len(down) == len(n.transports) {
+		reasons = append(reasons, because(ReasonNoTransport, "no transport is connected (%s)", strings.Join(down, "; ")))
+	}
+	return reasons
+}
+
+// statuses returns the status of each transport.
+func (n *network) statuses() (all []TransportStatus) {
+	for _, t := range n.transports {
+		s := t.Status()
+		if m, ok := t.(*transport.Memberlist); ok {
+			s.Paths = m.Paths()
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// embeddedNATS is the NATS server that runs inside the node's process. The zero value means that there is none.
+type embeddedNATS struct {
+	url  string
+	stop func()
+}
+
+// startEmbeddedNATS starts the server that Config.NATS.Embed describes, if there is one.
+func startEmbeddedNATS(cfg Config, log *slog.Logger) (embeddedNATS, error) {
+	if cfg.NATS == nil || cfg.NATS.Embed == nil {
+		return embeddedNATS{}, nil
+	}
+	var storeDir string
+	if cfg.OneTime != nil || cfg.SharedLog != nil {
+		// JetStream keeps all its data here, including the stream of Config.SharedLog. The name "one-time" is too
+		// narrow, but must stay because existing installations have their data under it.
+		storeDir = filepath.Join(cfg.DataDir, "one-time")
+	}
+	url, stop, err := cfg.NATS.Embed.Start(storeDir, len(cfg.Key) > 0, log)
+	if err != nil {
+		return embeddedNATS{}, fmt.Errorf("start the embedded NATS server: %w", err)
+	}
+	return embeddedNATS{url: url, stop: stop}, nil
+}
+
+// clientURL returns the URL that the node's NATS clients connect to: the configured URL, or else the embedded server's.
+func (e embeddedNATS) clientURL(cfg Config) string {
+	if cfg.NATS == nil {
+		return ""
+	}
+	return cmp.Or(cfg.NATS.URL, e.url)
+}
+
+func (e embeddedNATS) close() {
+	if e.stop != nil {
+		e.stop()
+	}
+}

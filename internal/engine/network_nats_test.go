@@ -1,0 +1,249 @@
+package engine
+
+import (
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"rescind"
+	"rescind/gossip/transport"
+	"rescind/gossip/transport/embedded"
+	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/natstest"
+	"rescind/internal/testing/netfault"
+)
+
+// natsOf returns what node i says of its NATS transport.
+func (r *rig) natsOf(i int) transport.Status {
+	for _, c := range r.nodes[i].Status().Transports {
+		if c.Name == "nats" {
+			return c
+		}
+	}
+	r.t.Fatal("no NATS transport")
+	return transport.Status{}
+}
+
+// burst revokes n tokens on node i at once and returns their names.
+func (r *rig) burst(i, n int, prefix string) (ids []string) {
+	r.t.Helper()
+	var calls sync.WaitGroup
+	for k := range n {
+		id := fmt.Sprint(prefix, k)
+		ids = append(ids, id)
+		calls.Go(func() {
+			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}
+			if _, err := r.nodes[i].Revoke(r.t.Context(), rescind.Revocation{Key: key}, rescind.AckLocal); err != nil {
+				r.t.Errorf("revoke %s: %v", id, err)
+			}
+		})
+	}
+	calls.Wait()
+	return ids
+}
+
+// newWiredRig is a rig over NATS alone in which node 1 reaches the server by a
+// wire.
+func newWiredRig(t testing.TB, n int, url string, change func(*Config)) (*rig, *netfault.Link) {
+	t.Helper()
+	wire := natstest.NewLink(t, strings.TrimPrefix(url, "nats://"))
+	return newRigWith(t, n, false, false, func(c *Config) {
+		c.NATS = &NATS{URL: url}
+		if c.Name == "n1" {
+			c.NATS.URL = "nats://" + wire.Addr()
+		}
+		change(c)
+	}), wire
+}
+
+// TestNATSPendingLimitOfOne: a subscriber that may let one message wait drops
+// most of a burst. That is counted and repaired.
+func TestNATSPendingLimitOfOne(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, 2, false, true, func(c *Config) {
+		if c.Name == "n1" {
+			c.NATS.maxPending = 1
+		}
+	})
+	dropped := func() bool { return r.natsOf(1).Overrun > 0 }
+	var ids []string
+	for round := 0; !dropped(); round++ {
+		if round == 100 {
+			t.Fatal("nothing was dropped")
+		}
+		ids = append(ids, r.burst(0, 500, fmt.Sprint("b", round, "-"))...)
+	}
+	for _, id := range ids {
+		r.refused(id)
+	}
+	if s := r.natsOf(1); !s.Connected {
+		t.Errorf("after the drops: %+v", s)
+	}
+}
+
+// TestNATSWriteDeadline: the server cuts a subscriber that does not read. What it
+// was not sent is repaired.
+func TestNATSWriteDeadline(t *testing.T) {
+	t.Parallel()
+	s, err := server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true, WriteDeadline: 100 * time.Millisecond,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	if !s.ReadyForConnections(deadline) {
+		t.Fatal("the server did not start")
+	}
+	r, wire := newWiredRig(t, 3, s.ClientURL(), func(*Config) {})
+	noise, err := nats.Connect(s.ClientURL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer noise.Close()
+
+	wire.Back.Set(netfault.Hold)
+	subject, block := "rescind.rescind.all", make([]byte, 256<<10)
+	fixtures.Eventually(t, "the server cuts it", func() bool {
+		if err := noise.Publish(subject, block); err != nil {
+			t.Fatal(err)
+		}
+		return s.NumSlowConsumers() > 0
+	})
+	ids := r.burst(0, 100, "after-the-cut-")
+	if r.nodes[1].Check(tokenOf(ids[99])) == rescind.Revoked {
+		t.Error("the clogged node has heard of it: nothing was lost")
+	}
+	wire.Restore()
+	for _, id := range ids {
+		r.refused(id)
+	}
+	if s := r.natsOf(1); s.Reconnects == 0 {
+		t.Errorf("it was not cut: %+v", s)
+	}
+}
+
+// Pings detect within seconds a link that drops everything without a reset. The node's staleness is correct throughout,
+// and the node catches up once it is routed elsewhere.
+func TestNATSBlackHole(t *testing.T) {
+	t.Parallel()
+	embedded, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { embedded.Shutdown() })
+	r, wire := newWiredRig(t, 3, embedded.ClientURL(), func(*Config) {})
+	wire.There.Set(netfault.Drop)
+	wire.Back.Set(netfault.Drop)
+	began := time.Now()
+	ids := r.burst(0, 20, "unheard-")
+	acked := time.Now()
+	fixtures.Eventually(t, "the node notices", func() bool {
+		ago := time.Since(acked) // before the claim, and the check after it: neither helps the other
+		if s := r.nodes[1].Staleness(); s.Known && s.Bound < ago && r.nodes[1].Check(tokenOf(ids[0])) != rescind.Revoked {
+			t.Errorf("it claims to be at most %v behind and lacks what was acknowledged %v before", s.Bound, ago)
+		}
+		return !r.natsOf(1).Connected
+	})
+	t.Logf("noticed after %v", time.Since(began))
+	wire.Break() // bytes are missing from its connections
+	wire.Restore()
+	for _, id := range ids {
+		r.refused(id)
+	}
+}
+
+// realServer starts a NATS server that ends with the test.
+func realServer(t *testing.T, o *server.Options) *server.Server {
+	t.Helper()
+	o.Host, o.Port, o.NoLog, o.NoSigs = "127.0.0.1", server.RANDOM_PORT, true, true
+	s, err := server.NewServer(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	if !s.ReadyForConnections(deadline) {
+		t.Fatal("the NATS server does not start")
+	}
+	return s
+}
+
+// Two nodes are connected to two NATS servers, one a leaf node of the other, and the link between the servers flaps.
+// Both nodes stay connected throughout, so only their staleness shows the fault. The staleness is correct, and
+// afterwards no record is missing.
+func TestLeafNodeFlaps(t *testing.T) {
+	t.Parallel()
+	o := &server.Options{LeafNode: server.LeafNodeOpts{
+		Host: "127.0.0.1", Port: server.RANDOM_PORT,
+		NoAdvertise: true, Advertise: "127.0.0.1:1", // only the link leads there
+	}}
+	hub := realServer(t, o)
+	wire := natstest.NewLink(t, fmt.Sprint("127.0.0.1:", o.LeafNode.Port))
+	leaf := realServer(t, &server.Options{LeafNode: server.LeafNodeOpts{
+		ReconnectInterval: 50 * time.Millisecond,
+		Remotes:           []*server.RemoteLeafOpts{{URLs: []*url.URL{{Scheme: "nats-leaf", Host: wire.Addr()}}}},
+	}})
+	fixtures.Eventually(t, "the leaf node is connected", func() bool { return leaf.NumLeafNodes() == 1 })
+	r := newRigWith(t, 2, false, false, func(c *Config) {
+		c.NATS = &NATS{URL: map[string]string{"n0": hub.ClientURL(), "n1": leaf.ClientURL()}[c.Name]}
+	})
+	for round := range 5 {
+		wire.Break()
+		ids := r.burst(0, 20, fmt.Sprint("flap-", round, "-"))
+		acked := time.Now()
+		fixtures.Eventually(t, "the node behind the leaf says that it is behind", func() bool {
+			ago := time.Since(acked)
+			s := r.nodes[1].Staleness()
+			if s.Known && s.Bound < ago && r.nodes[1].Check(tokenOf(ids[0])) != rescind.Revoked {
+				t.Errorf("it claims to be at most %v behind and lacks what was acknowledged %v before", s.Bound, ago)
+			}
+			return !s.Known || s.Bound > time.Second
+		})
+		wire.Restore()
+		for _, id := range ids {
+			r.refused(id)
+		}
+	}
+	for i := range r.nodes {
+		if s := r.natsOf(i); s.Reconnects != 0 {
+			t.Errorf("node %d was not connected all the while: %+v", i, s)
+		}
+	}
+}
+
+// The server accepts messages of at most 64 KB. A joining node still gets 20,000 revocations, and is not ready before
+// it has them all.
+func TestSmallMaxPayload(t *testing.T) {
+	t.Parallel()
+	const live = 20_000
+	s := realServer(t, &server.Options{MaxPayload: 64 << 10})
+	r := &rig{t: t, dir: t.TempDir(), nodes: make([]*Node, 2)}
+	for i := range r.nodes {
+		r.cfgs = append(r.cfgs, Config{
+			Name: fmt.Sprint("n", i), DataDir: filepath.Join(r.dir, fmt.Sprint(i)), Logger: quiet,
+			NATS: &NATS{URL: s.ClientURL()}, Bootstrap: i == 0, JoinTimeout: time.Second,
+		})
+	}
+	first := r.start(0)
+	fixtures.Eventually(t, "the first is ready", func() bool { return first.Status().Ready })
+	for part := range 10 {
+		r.burst(0, live/10, fmt.Sprint("narrow-", part, "-"))
+	}
+	if most := r.natsOf(0).Largest; most != 64<<10 {
+		t.Errorf("the server takes %d bytes, says the transport", most)
+	}
+	second := r.start(1)
+	fixtures.Eventually(t, "the newcomer is ready", func() bool { return second.Status().Ready })
+	if n := second.Status().Total; n != live {
+		t.Errorf("it is ready with %d of %d", n, live)
+	}
+}

@@ -1,0 +1,383 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/gossip/transport"
+	"rescind/internal/keys"
+	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
+)
+
+// Node is one member of the cluster. All its methods are safe for concurrent use.
+type Node struct {
+	// The configuration at start. SetPolicy does not update it; state.currentPolicy has the current settings.
+	cfg      Config
+	log      *slog.Logger
+	started  time.Duration // When the node started, on the monotonic clock.
+	counters *counters
+
+	life    *lifecycle
+	state   *nodeState
+	mode    mode
+	set     *filter.Set
+	replica *replica.Replica // The token checks and other logic that members have in common with followers.
+	pauses  replica.Pauses
+	records *recordSet
+	events  hub
+
+	natsServer  embeddedNATS
+	store       storage
+	network     *network
+	writer      *writer
+	suspensions *suspender
+	oneTime     *oneTimeTokens
+	feed        *followerFeed
+	monitor     *monitor
+	loop        *loop
+
+	shutdown sync.Once
+	stop     context.CancelFunc // stop cancels the node's goroutines. Use running.Wait to wait for them.
+	running  sync.WaitGroup
+}
+
+// Open starts a node and returns when the node is ready; see [rescind/cluster.Open].
+func Open(ctx context.Context, cfg Config) (*Node, error) {
+	n, err := Start(cfg)
+	if err != nil {
+		return nil, inGoTerms{err}
+	}
+	select {
+	case <-n.Ready():
+		return n, nil
+	case <-n.Failed():
+		return nil, errors.Join(inGoTerms{n.Err()}, n.Close())
+	case <-ctx.Done():
+		why := strings.Join(Words(n.Status().Reasons), "; ")
+		err := fmt.Errorf("wait until node %s is ready: %w: %s", n.cfg.Name, context.Cause(ctx), why)
+		return nil, errors.Join(inGoTerms{err}, n.Close())
+	}
+}
+
+// Start is like [Open], but returns without waiting for the node to be ready.
+func Start(cfg Config) (*Node, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	isAckConfigured := cfg.Ack != rescind.AckDefault
+	cfg, err := cfg.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{
+		cfg: cfg, log: cfg.Logger.With("component", "rescind", "node", cfg.Name), started: steady(),
+		counters: new(counters),
+	}
+	cfg.logKeyRotation(n.log)
+	if n.natsServer, err = startEmbeddedNATS(cfg, n.log); err != nil {
+		return nil, err
+	}
+	if n.store, err = openStorage(cfg, n.natsServer.clientURL(cfg), n.log); err != nil {
+		n.natsServer.close()
+		return nil, err
+	}
+	n.assemble()
+	n.writer.isAckConfigured.Store(isAckConfigured)
+	if err := n.connect(); err != nil {
+		return nil, errors.Join(err, n.release(context.Background()))
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	n.stop = stop
+	n.running.Go(func() { n.run(ctx) })
+	n.running.Go(func() { n.replica.Watches.Run(ctx) })
+	n.running.Go(func() { n.oneTime.reporter.run(ctx) })
+	return n, nil
+}
+
+// assemble creates the node's components and wires them together. The storage must be open. assemble does no I/O.
+func (n *Node) assemble() {
+	cfg, origin := n.cfg, n.store.Identity().Origin
+	n.life = newLifecycle(n.log)
+	n.state = newNodeState(cfg, n.life)
+	n.set = filter.New(filter.Options{
+		Key: keys.OfDigests(cfg.Key, cfg.Cluster), Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes, Loading: true,
+	})
+	n.set.SetLegacyKey(keys.OfLegacyDigests(cfg.Key, cfg.Cluster))
+	checks := replica.Config{
+		Set: n.set, Alive: n.life.alive, Ready: n.state.answersChecks, Staleness: n.state.staleness,
+		Changed: n.events.recordChanged, MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),
+		Hurry: n.hurryForVersion, KeepsFormer: !n.state.traits.sharedStorage,
+	}
+	if n.state.database, _ = n.store.(*databaseStorage); n.state.database != nil {
+		checks.Ready = func() bool { return n.state.awaitRead().answersChecks() }
+		checks.Staleness = func() (time.Duration, bool) { return n.state.awaitRead().staleness() }
+	}
+	n.replica = replica.New(checks)
+	uses := newUseLog(recordfmt.NodeOf(origin), n.set, n.counters, n.log)
+	n.records = &recordSet{set: n.set, replica: n.replica, state: n.state, uses: uses, counters: n.counters, log: n.log}
+	n.network = newNetwork(cfg, n.records.mergeAll, n.counters, n.log)
+	n.mode = chooseMode(cfg, n.state, n.store, n.network, n.log)
+	n.writer = &writer{
+		name: cfg.Name, state: n.state, life: n.life, mode: n.mode, store: n.store, records: n.records,
+		replica: n.replica, gate: newAckGate(cfg, n.state), proposals: make(chan proposal, maxProposals),
+		wantsAcks: make(chan struct{}, 1), counters: n.counters,
+	}
+	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, mode: n.mode}
+	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}
+	n.oneTime = &oneTimeTokens{
+		state: n.state, set: n.set, replica: n.replica, records: n.records, writer: n.writer, counters: n.counters,
+		log: n.log, node: recordfmt.NodeOf(origin), revokeDoubleUsed: cfg.RevokeDoubleUsed,
+		reporter: &doubleUseReporter{
+			name: cfg.Name, onDoubleUse: cfg.OnDoubleUse, uses: uses, state: n.state, writer: n.writer, log: n.log,
+		},
+	}
+	n.monitor = newMonitor(n.state, n.store, n.network, n.oneTime, &n.events, n.log)
+	n.loop = &loop{
+		cfg: cfg, life: n.life, state: n.state, mode: n.mode, store: n.store, network: n.network,
+		records: n.records, writer: n.writer, feed: n.feed, monitor: n.monitor, counters: n.counters,
+		committer: newCommitter(n.store, n.set, n.life), readers: newReaders(n.set, cfg.Now, n.counters),
+		commands: make(chan command),
+		publisher: &publisher{
+			life: n.life, state: n.state, mode: n.mode, set: n.set, replica: n.replica, acks: &n.writer.acks,
+			feed: n.feed, monitor: n.monitor, log: n.log,
+			tokens: &tokenComparer{
+				own: cfg.tokenSettings(), remember: cfg.RememberLifetime, state: n.state, replica: n.replica,
+				writer: n.writer, log: n.log, due: make(chan struct{}, 1), warnAt: map[ReasonKind]time.Duration{},
+			},
+			takeover: &takeover{cfg: cfg, state: n.state, network: n.network, log: n.log, store: gossip.Store{
+				IsReady: n.life.hasBeenReady, StartRecords: n.startRecords, StoredStart: n.replica.StoredStart,
+			}},
+			upgrade: upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},
+		},
+	}
+	n.loop.turn.Lock()
+	n.network.stepNow = n.loop.stepNow
+}
+
+// connect starts the transports and, if configured, the JetStream buckets for one-time tokens and the listener for
+// followers. After an error, the caller must call release.
+func (n *Node) connect() error {
+	natsURL := n.natsServer.clientURL(n.cfg)
+	if err := n.network.open(transport.Node(n.store.Identity().Origin), natsURL); err != nil {
+		return err
+	}
+	if database := n.state.database; database != nil {
+		database.network, n.oneTime.strict = n.network, databaseClaims{database.Log, n.writer, n.log}
+		if !n.cfg.expectsPeers() { // There are no seeds to search.
+			n.loop.publisher.takeover.obstacle.Store(new(""))
+		}
+	}
+	if n.cfg.OneTime != nil {
+		buckets, err := openStrictClaims(n.cfg, natsURL, n.set, n.records, n.writer, n.log)
+		if err != nil {
+			return err
+		}
+		n.oneTime.strict = buckets
+	}
+	if n.cfg.Followers == nil {
+		return nil
+	}
+	return n.feed.listen(n.set, n.store, n.followerRequests(), n.log)
+}
+
+// release closes the node's connections and its storage.
+func (n *Node) release(ctx context.Context) error {
+	err := n.network.close(ctx)
+	n.oneTime.close()
+	n.natsServer.close()
+	return errors.Join(err, n.store.Close())
+}
+
+// run loads the storage, and then runs the loop and its workers until ctx ends.
+func (n *Node) run(ctx context.Context) {
+	defer n.life.markStopped()
+	stored, err := n.store.load(ctx, n.set, n.replica.Watches.Fire)
+	if err != nil {
+		if ctx.Err() == nil {
+			n.life.fail(err)
+		}
+		return
+	}
+	if err := n.loop.start(stored, n.set, n.log); err != nil {
+		n.life.fail(err)
+		return
+	}
+	id := n.store.Identity()
+	n.log.Info("loaded", "revocations", n.set.Len(), "origin", gossip.Origin(id.Origin), "epoch", id.Epoch)
+
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	workers.Go(func() {
+		if err := n.store.maintain(ctx, storageHost{state: n.state, records: n.records, feed: n.feed}); err != nil {
+			n.life.fail(err)
+		}
+	})
+	if m, ok := n.mode.(*memoryMode); ok && n.state.traits.hasPeers {
+		workers.Go(func() { m.surveyor.run(ctx) })
+	}
+	if database := n.state.database; database != nil && n.network.memberlist != nil {
+		workers.Go(func() { n.network.joinRegistered(ctx, database) })
+	}
+	workers.Go(func() { n.loop.publisher.takeover.search(ctx) })
+	workers.Go(func() { n.records.sweep(ctx) })
+	workers.Go(func() { n.loop.publisher.tokens.run(ctx, n.Ready()) })
+	workers.Go(func() { n.pauses.Run(ctx) })
+	workers.Go(func() { (&liftKeeper{state: n.state, set: n.set, writer: n.writer}).run(ctx) })
+	workers.Go(func() { n.oneTime.monitorStrictMode(ctx, n.Ready()) })
+	n.loop.run(ctx)
+}
+
+// Check returns the verdict on a token whose signature and times the caller has verified. A token that is known to
+// be revoked is Revoked even while the node is not ready or is stale. No token is Valid while most members disagree
+// with this machine's clock, because the token's times were verified against that clock. With Config.Memory, a token
+// that was issued before the list's start time is Predated, or Unknown while the holder of an older list may appear.
+//
+// Check does not read the clock, so a suspension covers the tokens that are dated up to its end. For a token that is
+// dated in the future, also ask [Node.SuspendedUntil], as token.Verifier does.
+//
+// Check does no I/O and never waits. It allocates only to add a cache entry, when the same client and signing key
+// appear in many tokens. Check does not retain the strings in t, so they may point into a buffer that the caller
+// reuses.
+//
+// With Config.SQL there is one exception. If the node has not read the database for 400 ms, as after a freeze, Check
+// and FreshWithin wait for one read, for at most 500 ms.
+func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
+
+// CheckWithin is like [Node.Check], but also applies the caller's own staleness limit, the parameter max. If this
+// node's staleness may exceed that limit, CheckWithin returns Stale instead of Valid. A node's staleness is usually
+// below 500 ms; but see [Node.ExpectMaxStaleness].
+func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
+	n.keepFresh(max, keepFreshFor)
+	v, fresh := n.replica.CheckWithin(&t, max)
+	if !fresh {
+		n.counters.TooStale.Add(1)
+	}
+	return v
+}
+
+// FreshWithin reports whether this node's staleness is known to be within the limit given by the parameter max. Call
+// FreshWithin before Check. In the other order, the node could catch up between the two calls, and an outdated verdict
+// would appear fresh. FreshWithin does no I/O and never waits.
+func (n *Node) FreshWithin(max time.Duration) bool {
+	n.keepFresh(max, keepFreshFor)
+	if n.replica.FreshWithin(max) {
+		return true
+	}
+	n.counters.TooStale.Add(1)
+	return false
+}
+
+// Staleness returns an upper bound on how far this node is behind the members in its member list.
+func (n *Node) Staleness() Staleness {
+	bound, known := n.state.staleness()
+	return Staleness{Known: known, Bound: bound}
+}
+
+// Explain looks up each claim of a verified token and returns the results in the order of rescind.Scopes. Like
+// Check, it reads only memory, but it is meant for diagnosis rather than for the request path.
+func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.replica.Explain(t) }
+
+// Digest returns the keyed digest that identifies k in receipts, events and the audit log. It is the same on every
+// node of the cluster.
+func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k) }
+
+// GossipAddr returns the address that other nodes can use to join this node, or "" if gossip is off.
+func (n *Node) GossipAddr() string { return n.network.gossipAddr() }
+
+// NATSURL returns the URL of the embedded NATS server, or "" if there is none.
+func (n *Node) NATSURL() string { return n.natsServer.url }
+
+// MaxLifetime returns Config.MaxLifetime. A token that lives longer could outlive its revocation, so the
+// constructors in package token check their settings against this value.
+func (n *Node) MaxLifetime() time.Duration { return n.cfg.MaxLifetime }
+
+// Alive returns a context that ends when the node is closed or fails. From then on the node learns of no more
+// revocations: Check returns rescind.Unknown unless the token is known to be revoked, and every Watch ends.
+// context.Cause returns rescind.ErrClosed or the error from [Node.Err].
+func (n *Node) Alive() context.Context { return n.life.alive }
+
+// Ready returns a channel that is closed when the node first becomes ready to answer checks. The channel stays closed
+// if the node becomes unready again, as it does when it detects a peer that still runs Rescind's first release.
+func (n *Node) Ready() <-chan struct{} { return n.life.firstReady }
+
+// Failed returns a channel that is closed when the node can no longer store revocations, for example because its
+// disk has failed or another process runs from a copy of its data directory. [Node.Err] returns the cause. A failed
+// node is not ready and accepts no revocations, so the process should exit.
+func (n *Node) Failed() <-chan struct{} { return n.life.failed }
+
+// Err returns the error that made the node fail, or nil if the node has not failed.
+func (n *Node) Err() error { return n.life.err() }
+
+// handOver limits how long a closing node waits for its peers to acknowledge its remaining revocations.
+const handOver = 2 * time.Second
+
+// Close calls [Node.Shutdown] with a timeout that leaves three seconds for releasing the node's resources.
+func (n *Node) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), handOver+successorWithin+3*time.Second)
+	defer cancel()
+	return n.Shutdown(ctx)
+}
+
+// Shutdown stops the node. It refuses new revocations, waits up to two seconds for the peers to acknowledge the
+// revocations that it has already accepted, notifies the peers that this node is leaving, and releases all resources.
+// Later calls do nothing. A node with Config.Memory also listens, for up to 1.5 seconds, for a peer that keeps the
+// list, and logs a warning if there is none.
+//
+// The node is closed even if Shutdown returns an error. No acknowledged revocation is lost, except that a node with
+// Config.Memory loses those that no other replica holds. On a closed node, Check returns rescind.Unknown unless the
+// token is known to be revoked.
+func (n *Node) Shutdown(ctx context.Context) (err error) {
+	n.shutdown.Do(func() {
+		n.loop.publisher.tokens.store(ctx)
+		n.life.beginClosing()
+		err = n.feed.close()
+		n.awaitHandOver(ctx)
+		n.life.terminate(rescind.ErrClosed)
+		n.stop()
+		n.running.Wait()
+		n.warnIfLastHolder(ctx)
+		err = errors.Join(err, n.release(ctx))
+	})
+	return err
+}
+
+// awaitHandOver waits until every reachable member has acknowledged this node's revocations, and a shared store holds
+// them all. The constant handOver limits the wait.
+func (n *Node) awaitHandOver(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, handOver)
+	defer cancel()
+	poll := time.NewTicker(5 * time.Millisecond)
+	defer poll.Stop()
+	began := steady()
+	// The command also makes the loop publish an up-to-date view of the cluster.
+	if n.loop.do(ctx, func(core *gossip.Core) error { core.RequestAcks(); return nil }) != nil {
+		return
+	}
+	for !n.state.handedOver(began) || n.state.traits.sharedStorage && n.loop.hasUnstored(ctx) {
+		select {
+		case <-poll.C:
+		case <-n.Failed():
+			return
+		case <-ctx.Done():
+			fate := "they are on disk and will replicate when the node returns"
+			if n.InMemory() {
+				fate = "those that no other replica holds are lost"
+			} else if n.state.traits.sharedStorage && n.loop.hasUnstored(ctx) {
+				fate = "some are not stored, and are lost unless gossip has delivered them"
+			} else if n.state.traits.sharedStorage {
+				fate = "the peers read them from the shared store"
+			}
+			n.log.Warn("leaving before every peer has acknowledged this node's revocations; " + fate)
+			return
+		}
+	}
+}

@@ -1,0 +1,119 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	natsserver "github.com/nats-io/nats-server/v2/test"
+	"github.com/nats-io/nats.go"
+
+	"rescind"
+)
+
+func TestKeyFromAFile(t *testing.T) {
+	want := bytes.Repeat([]byte{0xfb}, 32)
+	text, path := []byte(base64.StdEncoding.EncodeToString(want)+"\n"), filepath.Join(t.TempDir(), "key")
+	os.WriteFile(path, text, 0o600)
+	if got, err := LoadKey(path); !bytes.Equal(got, want) {
+		t.Errorf("LoadKey: %v", err)
+	}
+	if err := (Config{DataDir: "x", Key: text[:44]}).Validate(); !strings.Contains(fmt.Sprint(err), "base64") {
+		t.Errorf("the text of a key is answered by %v", err)
+	}
+}
+
+// TestOpenSaysWhatItWaitedFor, in the words of Config.
+func TestOpenSaysWhatItWaitedFor(t *testing.T) {
+	t.Parallel()
+	for wait := time.Second; ; wait *= 2 { // a busy machine may still be loading
+		ctx, cancel := context.WithTimeout(t.Context(), wait)
+		_, err := Open(ctx, Config{
+			DataDir: t.TempDir(), NATS: &NATS{URL: "nats://127.0.0.1:1"}, JoinTimeout: 1, Logger: quiet,
+		})
+		cancel()
+		says := func(words string) bool { return strings.Contains(err.Error(), words) }
+		if errors.Is(err, context.DeadlineExceeded) && says("Config.Bootstrap") && says("no transport is connected") {
+			return
+		}
+		if wait > 10*time.Second {
+			t.Fatalf("it names neither the reason nor the way on: %v", err)
+		}
+	}
+}
+
+// One node logs in with the program's connection, and another with the program's TLS settings.
+func TestNATSOfTheProgram(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewTLSServer(nil) // for its certificate
+	web.Close()
+	trust := web.Client().Transport.(*http.Transport).TLSClientConfig
+	s := natsserver.RunServer(&server.Options{
+		Host: "127.0.0.1", Port: -1, NoLog: true, NoSigs: true, Authorization: "secret", AuthTimeout: 30,
+		TLSConfig: web.TLS, TLSTimeout: 30,
+	})
+	defer s.Shutdown()
+	conn, err := nats.Connect(s.ClientURL(), nats.Token("secret"), nats.Secure(trust), nats.Timeout(time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	var nodes []*Node
+	for name, c := range map[string]*NATS{"a": {Conn: conn}, "b": {URL: "tls://secret@" + s.Addr().String(), TLS: trust}} {
+		n, err := Start(Config{Name: name, DataDir: t.TempDir(), NATS: c, Logger: quiet})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer n.Close()
+		nodes = append(nodes, n)
+	}
+	for tick, end := time.Tick(10*time.Millisecond),
+		time.Now().Add(time.Minute); len(nodes[0].Status().Members) == 0; <-tick {
+		if time.Now().After(end) {
+			t.Fatalf("they do not meet: %v, %v", nodes[0].Status().Reasons, nodes[1].Status().Reasons)
+		}
+	}
+}
+
+// TestVirtualTime: under testing/synctest a node keeps up with the clock, wakes seldom, and
+// dates by Config.Now.
+func TestVirtualTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var looks atomic.Int64
+		now := func() time.Time { looks.Add(1); return time.Now().AddDate(20, 0, 0) }
+		n, err := Open(t.Context(), Config{DataDir: t.TempDir(), Now: now, Logger: quiet})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer n.Close()
+		<-time.After(16 * time.Minute)
+		if perSecond := looks.Load() / (16 * 60); perSecond > 20 || n.Status().Uptime < 16*time.Minute {
+			t.Errorf("%d looks at the clock a second, in %v", perSecond, n.Status().Uptime)
+		}
+		ada := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: "i", ID: "ada"}}
+		if r, err := n.Revoke(t.Context(), ada, rescind.AckLocal); err != nil ||
+			r.IssuedBefore.UnixMilli() != now().UnixMilli() {
+			t.Errorf("revoked up to %v: %v", r.IssuedBefore, err)
+		}
+	})
+}
+
+func TestFieldNamesLeaveTheUsersWordsAlone(t *testing.T) {
+	const users = "nats.users.svc, nats://nats.url:4222 and /srv/data.dir"
+	if got := withFieldNames("nats.url: " + users + "; set nats.user."); got != "Config.NATS.URL: "+users+
+		"; set Config.NATS.User." {
+		t.Error(got)
+	}
+}

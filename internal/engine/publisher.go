@@ -1,0 +1,141 @@
+package engine
+
+import (
+	"log/slog"
+	"time"
+
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/internal/replica"
+)
+
+// publisher copies the protocol core's state into immutable snapshots (views) for other goroutines, and decides when
+// the node is ready. Only the loop uses it.
+//
+// The publisher keeps a fixed order, so that the node never claims to have records that it lacks. First, records enter
+// the revocation set and the feed to the followers. Next, the view that accounts for those records is published. Only
+// then does the node become ready.
+type publisher struct {
+	life     *lifecycle
+	state    *nodeState
+	mode     mode
+	set      *filter.Set
+	replica  *replica.Replica
+	acks     *ackTracker
+	feed     *followerFeed
+	monitor  *monitor
+	tokens   *tokenComparer
+	log      *slog.Logger
+	upgrade  upgradeGate
+	takeover *takeover
+
+	// lastEcho is when a peer last confirmed a heartbeat of this node. Until the first confirmation, lastEcho is the
+	// time at which the first view was published.
+	lastEcho time.Duration
+}
+
+// publish takes a snapshot (view) of the protocol core, makes it visible to other goroutines, and returns it. The
+// snapshot claims that this node has every record that the core has delivered, so the caller must first merge those
+// records into the revocation set.
+func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
+	now, standalone := steady(), !p.state.traits.hasPeers
+	p.monitor.sampleStaleness(now)
+	v := &view{
+		at: now, wallAhead: wallAhead, members: core.Members(now), durable: core.Durable(),
+		synced: standalone || core.Synced(), metPeer: core.Met(), counted: core.Counted(), clusterID: core.Identity(),
+		count: core.Decisions(),
+	}
+	v.lastEcho = p.trackEchoes(now, v.members)
+	p.acks.Meet(v.members)
+	if static, ok := p.mode.(quorumTracker); ok {
+		v.quorum = static.currentQuorum(core, now)
+	}
+	p.monitor.observe(core, v)
+
+	reasons, ready := p.decideReady(core, v)
+	asOf, known := p.mode.completeAsOf(core, v)
+	v.asOf, v.asOfKnown = asOf, known && v.synced
+	expiryTime, trusted := core.ExpiryTime(now)
+	v.expiryTime, v.expiryTrusted = expiryTime, trusted || standalone
+	v.clockTrials = core.ClockTrials(now)
+	skew, clockOff := core.ClockOff(now)
+	v.clockOff = clockOff
+	v.reasons = append(reasons, p.monitor.warnings(core, v, skew)...)
+	v.reasons = append(v.reasons, p.tokens.compare(v)...)
+
+	if ready && !p.life.isReady() {
+		// set.Loaded builds the Bloom filter, which takes milliseconds. Call it before publishing v, so that there is
+		// no delay between publishing v and marking the node ready.
+		p.set.Loaded()
+		p.takeover.warnIfEmpty(p.set.Len())
+	}
+	stored := p.replica.StoredStart()
+	if v.listStart = max(v.listStart, stored); v.listStart != 0 {
+		p.replica.SetListStart(v.listStart, v.listStart > stored && v.count.AwaitsOlderList, p.state.now())
+	}
+	p.feed.describe(v)
+	p.publishPositions(core, v)
+	previous := p.state.publish(v)
+	p.replica.Versions.BoundMoved()
+	if previous != nil && !v.confirmsLike(previous) {
+		p.acks.Again() // Waiting calls of Revoke may now be confirmable, so check them again.
+	}
+	if ready && p.life.markReady() {
+		p.acks.Again()
+		p.log.Info("ready", "revocations", p.set.Len())
+	}
+	return v
+}
+
+// publishPositions reports to the callers of WaitFor and the followers up to which sequence number this node holds each
+// member's records. Those records must already be in the set and in the followers' feed.
+func (p *publisher) publishPositions(core *gossip.Core, v *view) {
+	held := core.Held()
+	if m, ok := p.mode.(*databaseMode); ok {
+		held = m.withLogged(held)
+	}
+	p.replica.Versions.Publish(held)
+	p.feed.publish(held, core.Gapless(), v)
+}
+
+// trackEchoes returns the last time at which a peer is known to have received this node's heartbeat. Only the peer's
+// confirmation of a heartbeat proves that. Any other message from the peer does not, because the link may work in one
+// direction only.
+func (p *publisher) trackEchoes(now time.Duration, members []gossip.Member) time.Duration {
+	if p.lastEcho == 0 {
+		p.lastEcho = now
+	}
+	for _, m := range members {
+		if m.Known && !m.Left {
+			p.lastEcho = max(p.lastEcho, now-m.Staleness)
+		}
+	}
+	return p.lastEcho
+}
+
+// decideReady reports whether the node may be ready, and returns the reasons to show in Status. Normally p.mode makes
+// the decision. The exceptions are upgradeGate, which keeps the node unready while peers still run Rescind's first
+// release, and takeover. Only upgradeGate can make a ready node unready.
+func (p *publisher) decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool) {
+	wasReady := p.life.hasBeenReady()
+	if reasons := p.upgrade.blockedBy(v, wasReady); reasons != nil {
+		if p.life.markUnready() {
+			p.log.Warn("no longer ready: " + reasons[0].Text)
+		}
+		v.synced = false
+		return reasons, false
+	}
+	listening := !wasReady && p.upgrade.isListening(v)
+	otherStore, blocks := p.takeover.reasons(core, v.at)
+	if blocks {
+		v.synced = false
+		return otherStore, false
+	}
+	reasons, ready = p.mode.decideReady(core, v)
+	reasons = append(otherStore, reasons...)
+	if ready && listening {
+		v.synced = false
+		return []Reason{because(ReasonLooking, "listening for further peers")}, false
+	}
+	return reasons, ready
+}

@@ -1,0 +1,119 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/gossip/transport"
+	"rescind/internal/retry"
+	"rescind/internal/rules"
+	"rescind/internal/storage/sqllog"
+)
+
+// With Config.SQL, every replica registers in the database, and the replicas join each other at the registered
+// addresses. A logout returns when all registered replicas have acknowledged it, or sqllog.FreshFor after its commit.
+// By then every replica has read the logout, or delays its checks until it has. The exception is a replica that has
+// stopped delaying checks because its reads are slow or fail. A replica that registers later reads the logout before it
+// answers a check.
+
+// registeredWait is one call's wait for the registered replicas. The mutex of the call's ackWaiter guards it.
+type registeredWait struct {
+	database *databaseStorage
+	isKnown  bool            // The replicas have been read, or the call has stopped waiting for them.
+	lacking  []gossip.Origin // These replicas have not acknowledged the record.
+}
+
+// waitForRegistered extends waiter, so that its call waits for the registered replicas as well as for its ack level. It
+// changes nothing and returns nil in three cases: the node has no database, the call is an import, or the call or the
+// policy explicitly asks for rescind.AckLocal.
+func (w *writer) waitForRegistered(ctx context.Context, waiter *ackWaiter, ack rescind.Ack) *registeredWait {
+	database, ok := w.store.(*databaseStorage)
+	isNamed := ack != rescind.AckDefault || w.isAckConfigured.Load()
+	if !ok || rules.IsImport(ctx) || isNamed && w.replica.Ack(ack) == rescind.AckLocal {
+		return nil
+	}
+	r, hasEnough := &registeredWait{database: database}, waiter.need
+	waiter.need = func(w *ackWaiter) bool {
+		r.lacking = slices.DeleteFunc(r.lacking, func(o gossip.Origin) bool { return slices.Contains(w.origins, o) })
+		return r.isKnown && len(r.lacking) == 0 && hasEnough(w)
+	}
+	return r
+}
+
+// await blocks until the registered replicas have acknowledged the record, or for sqllog.FreshFor. The record must
+// already be stored. The end of ctx does not shorten the wait, because the call would then report success before every
+// replica enforces the record.
+func (r *registeredWait) await(ctx context.Context, waiter *ackWaiter, acks *ackTracker) {
+	waiting, cancel := context.WithTimeout(context.WithoutCancel(ctx), sqllog.FreshFor)
+	defer cancel()
+	waitFor := func(peers []sqllog.Peer) (isDone bool) {
+		waiter.mu.Lock()
+		defer waiter.mu.Unlock()
+		r.isKnown, r.lacking = true, nil
+		for _, p := range peers {
+			r.lacking = append(r.lacking, gossip.Origin(p.Origin))
+		}
+		waiter.settle()
+		return waiter.done
+	}
+	if peers, isComplete := r.database.CurrentPeers(waiting); isComplete {
+		waitFor(peers)
+	}
+	select {
+	case <-waiter.confirmed:
+	case <-waiting.Done():
+	}
+	if waitFor(nil) {
+		acks.Leave(waiter)
+	}
+}
+
+// maxContacts is how many replicas one round of joining contacts. One answer introduces all members of that replica.
+const maxContacts = 3
+
+// joinRegistered joins the registered replicas that gossip does not reach, until ctx ends. It slows down while that
+// fails, and logs the failure once.
+func (n *network) joinRegistered(ctx context.Context, database *databaseStorage) {
+	pauses, failures := retry.Backoff(gossip.HeartbeatEvery, sqllog.Lease), 0
+	for pause := time.Duration(0); retry.Pause(ctx, pause); {
+		members := n.memberlist.Peers()
+		unreached := slices.DeleteFunc(slices.Clone(database.Peers()), func(p sqllog.Peer) bool {
+			return p.Address == "" || slices.ContainsFunc(members, func(m transport.Peer) bool {
+				return uint64(m.Node) == p.Origin && m.State != transport.PeerDead
+			})
+		})
+		if len(unreached) == 0 {
+			pause, failures = time.Second, 0
+			pauses.Reset()
+			continue
+		}
+		rand.Shuffle(len(unreached), func(i, j int) { unreached[i], unreached[j] = unreached[j], unreached[i] })
+		errs := make([]error, min(len(unreached), maxContacts))
+		var contacts sync.WaitGroup
+		for i := range errs {
+			contacts.Go(func() { errs[i] = n.memberlist.Contact(ctx, unreached[i].Address) })
+		}
+		contacts.Wait()
+		if failures++; failures == 4 && ctx.Err() == nil {
+			n.log.Info("gossip does not reach some registered replicas, so a logout takes 400 ms unless NATS reaches "+
+				"them; if there is no network between replicas, set RESCIND_GOSSIP_OFF=true",
+				"replicas", len(unreached), "error", errors.Join(errs...))
+		}
+		pause = pauses.NextBackOff()
+	}
+}
+
+// defaultBinds returns the addresses on which gossip tries to listen, in order, if Config.SQL is set and Gossip.Bind is
+// empty. Loopback is for a host that has no address to advertise.
+func (g *Gossip) defaultBinds() []string {
+	if g.Advertise != "" {
+		return []string{":7946"}
+	}
+	return []string{":7946", ":0", "127.0.0.1:0"}
+}

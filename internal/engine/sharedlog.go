@@ -1,0 +1,185 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/internal/network/natsconn"
+	"rescind/internal/replica"
+	"rescind/internal/storage/durable"
+	"rescind/internal/storage/sharedlog"
+	"rescind/internal/storage/sqllog"
+)
+
+// SharedLog configures a node without a disk. The revocations are stored in one JetStream stream on the servers of
+// Config.NATS, and all nodes of the cluster share that stream. The node joins as a new member at every start, and
+// stores no revocations in Config.DataDir. No revocation is lost if all nodes stop at the same time.
+//
+// A revocation is durable as soon as the stream has stored it. The ack level then only says how many nodes must
+// already enforce the revocation.
+type SharedLog struct {
+	Stream   string // The stream's name. Empty means "rescind-log-" followed by the cluster's name.
+	Domain   string // The stream's JetStream domain. Empty means the servers' own domain.
+	Replicas int    // The number of servers that hold a newly created stream: 1, 3 or 5. 0 means 1.
+	MaxBytes int64  // The size at which a newly created stream refuses more records. 0 means 1 GiB.
+
+	// DangerouslyAssumeSync allows NATS servers that are not embedded in a node. Each server must be configured with
+	// sync_interval: always, which the node cannot verify. Without that setting, a power failure can lose acknowledged
+	// revocations.
+	DangerouslyAssumeSync bool
+}
+
+// logStorage writes this node's records to the shared log, a JetStream stream that all nodes use. It also reads the
+// other nodes' records from that log.
+//
+// With a shared log, a node gets a new ID at every start. Unlike a data directory, the log therefore keeps no restart
+// counter and no list of peers for the node.
+type logStorage struct {
+	*sharedlog.Log
+	now func() time.Time
+	log *slog.Logger
+
+	progress chan struct{} // This channel signals to the event loop that more of the log has been read.
+}
+
+var _ remoteStorage = (*logStorage)(nil)
+
+func openLogStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) {
+	sealers, err := cfg.sealers("shared log")
+	if err != nil {
+		return nil, err
+	}
+	c, ring := cfg.SharedLog, cfg.ring()
+	shared, err := sharedlog.Open(sharedlog.Config{
+		Cluster: cfg.Cluster, URL: natsURL, Login: cfg.NATS.login(),
+		Stream: c.Stream, Domain: c.Domain, Replicas: c.Replicas, MaxBytes: c.MaxBytes,
+		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
+		KeyCheck: cfg.keyCheck(), LegacyKeyCheck: cfg.legacyKeyCheck(),
+		Keys: sealers, Current: ring.Current, Retired: ring.Retired, Steady: steady, Logger: log,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("open %w", err)
+	}
+	return &logStorage{Log: shared, now: cfg.Now, log: log, progress: make(chan struct{}, 1)}, nil
+}
+
+func (l *logStorage) load(
+	ctx context.Context, set *filter.Set, changed func(rescind.Record),
+) (s storedState, err error) {
+	loader := set.NewLoader(changed)
+	defer loader.Flush()
+	if s.clock, err = l.Clock(); err == nil {
+		s.watermarks, err = l.Load(ctx, loadCutoff(s.clock, l.now()), func(r rescind.Record) {
+			s.logIsUsed = true
+			loader.Add(r)
+		})
+	}
+	if err == nil {
+		s.clock, err = l.Clock() // Ask again: Load may have read another node's record of the time from the log.
+	}
+	if err != nil {
+		return s, fmt.Errorf("load the revocations: %w", err)
+	}
+	return s, nil
+}
+
+func (l *logStorage) loadingReason() Reason {
+	if _, outage := l.Trouble(); outage != nil {
+		return because(outageKind(outage), "waiting for the stream of revocations: %v", outage)
+	}
+	return Reason{ReasonLoading, "reading the stream of revocations"}
+}
+
+func (l *logStorage) commit(ctx context.Context, b durable.Batch) error { return l.Commit(ctx, b) }
+
+func (l *logStorage) progressed() <-chan struct{} { return l.progress }
+
+// maintain does three jobs on the shared log: it reads the other nodes' records, stores the expiry clock, and deletes
+// expired records. The expiry clock is the time that decides which records have expired. A failed deletion is not
+// fatal, because any node can repeat it later.
+func (l *logStorage) maintain(ctx context.Context, host storageHost) error {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	workers.Go(func() {
+		l.Follow(ctx, func(r rescind.Record) {
+			host.records.mergeFromLog(r)
+			host.feed.append(r)
+		}, host.records.all, func() { signal(l.progress) })
+	})
+	workers.Go(func() { l.shareClock(ctx, host.state) })
+	return dropPeriodically(ctx, func(time.Duration) error {
+		if cutoff, trusted := host.state.expiryTime(); trusted {
+			if err := l.Drop(ctx, cutoff); err != nil && ctx.Err() == nil {
+				l.log.Warn("could not delete expired revocations; retrying in a minute", "error", err)
+			}
+		}
+		return nil
+	})
+}
+
+// shareClock periodically writes this node's expiry clock to the shared log, until ctx ends. The expiry clock is the
+// time that decides which records have expired. Starting nodes rely on the stored time, so shareClock stores nothing
+// while this node's clock is not trusted.
+func (l *logStorage) shareClock(ctx context.Context, state *nodeState) {
+	ticker := time.NewTicker(replica.SweepEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		c, _ := state.expiryClock()
+		_ = l.KeepClock(c) // KeepClock does no I/O and never fails.
+	}
+}
+
+func (l *logStorage) readWarnings(outageReported bool) (reasons []Reason) {
+	if err := l.ReadTrouble(); err != nil && !outageReported {
+		reasons = append(reasons, because(ReasonStoreUnread, "it cannot read the stream of revocations: %v", err))
+	}
+	s := l.Stats()
+	if n := s.Skipped + s.Duplicates; n > 0 {
+		reasons = append(reasons, because(ReasonStrangers,
+			"%d messages in the stream of revocations are unreadable: they are damaged, or this cluster did not write "+
+				"them", n))
+	}
+	if s.AllowsRollup {
+		reasons = append(reasons, because(ReasonStoreRollup,
+			"the stream of revocations allows roll-up headers, so anyone who may publish to it can erase it"))
+	}
+	return reasons
+}
+
+// outageError returns the error for a revocation that is in effect but cannot be stored during an outage of the
+// shared log. The revocation is stored when the outage ends, unless all nodes that know it stop first.
+func outageError(outage error) error {
+	if errors.Is(outage, sharedlog.ErrFull) {
+		return fmt.Errorf("%w: %w: %w", rescind.ErrFull, rescind.ErrStoreFull, outage)
+	}
+	return fmt.Errorf("%w: %w", rescind.ErrUnavailable, outage)
+}
+
+// outageKind classifies an outage of the shared log for Status.
+func outageKind(outage error) ReasonKind {
+	is := func(errs ...error) bool {
+		return slices.ContainsFunc(errs, func(err error) bool { return errors.Is(outage, err) })
+	}
+	switch {
+	case is(sharedlog.ErrFull):
+		return ReasonStoreFull
+	case is(sharedlog.ErrReplaced, sharedlog.ErrLost):
+		return ReasonStoreLost
+	case sqllog.NeedsOperator(outage), is(sharedlog.ErrDenied, sharedlog.ErrRefused, sharedlog.ErrTooOld,
+		sharedlog.ErrOff, sharedlog.ErrQuota, sharedlog.ErrWrongStream, sharedlog.ErrMayNotSync):
+		return ReasonStoreUnfit
+	}
+	return ReasonStoreAway
+}

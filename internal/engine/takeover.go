@@ -1,0 +1,155 @@
+package engine
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"rescind/gossip"
+	"rescind/internal/retry"
+)
+
+// takeover keeps a starting member with a store unready while replicas in memory may hold revocations that it lacks.
+// The protocol core copies their list; see gossip.Store. On the core's behalf, takeover surveys the seeds and explains
+// the wait.
+//
+// Only the loop calls its methods, except for search.
+type takeover struct {
+	cfg     Config
+	state   *nodeState
+	network *network
+	log     *slog.Logger
+	store   gossip.Store
+
+	// obstacle says why this node must not become ready without a running peer, and is empty if it may. It is nil
+	// before the first survey, and while seedSearch expects a heartbeat.
+	obstacle atomic.Pointer[string]
+
+	logAt time.Duration // When a lasting reason is logged next, or 0 if there is no reason.
+}
+
+const (
+	// listenOnNATS is how long a starting member listens for the heartbeats of replicas on NATS.
+	listenOnNATS = 4 * gossip.HeartbeatEvery
+
+	logTakeoverEvery = 10 * time.Second
+)
+
+// configure returns the core's Config.Store, or nil if this node has no store or no transport.
+func (t *takeover) configure(isNew bool) *gossip.Store {
+	if t.store.New = isNew && t.cfg.Memory == nil; t.cfg.Memory != nil || t.cfg.isStandalone() {
+		return nil
+	}
+	t.store.MayStartEmpty = func() bool {
+		obstacle := t.obstacle.Load()
+		return obstacle != nil && (*obstacle == "" || t.cfg.Bootstrap)
+	}
+	return &t.store
+}
+
+// search surveys the seeds until the node is ready or ctx ends. Named members never share a list with replicas, so they
+// search only before their first start.
+func (t *takeover) search(ctx context.Context) {
+	nats := t.network.nats
+	if t.store.MayStartEmpty == nil || !t.store.New && len(t.cfg.Members) > 0 ||
+		nats != nil && !retry.Pause(ctx, min(listenOnNATS, t.cfg.JoinTimeout)) {
+		return
+	}
+	search := seedSearch{joinTimeout: t.cfg.JoinTimeout, isNew: t.store.New, isFromMemory: t.store.StoredStart() != 0}
+	var natsErr error
+	hasWarned := false
+	for pauses := retry.Backoff(gossip.HeartbeatEvery/4, gossip.SurveyEvery); !t.state.isReady(); {
+		var survey gossip.Survey
+		reached := []gossip.Origin{t.network.self}
+		for _, m := range t.state.members() {
+			if m.Alive {
+				reached = append(reached, m.Origin)
+			}
+		}
+		if t.network.memberlist != nil {
+			survey = t.network.memberlist.Survey(ctx, reached[1:], nil)
+		}
+		if nats != nil && len(survey.Seeds) == 0 && (natsErr != nil || !nats.Status().Connected) {
+			natsErr = nats.Survey(ctx) // After an outage, this waits until the replicas have reconnected too.
+			survey.NATSError = natsErr
+		}
+		obstacle, isOverdue := search.observe(steady(), &survey, reached)
+		if isOverdue {
+			if !hasWarned {
+				t.log.Warn("stopped waiting for the seeds: if replicas in memory are running, this node lacks their "+
+					"logouts until it reaches them", "cause", obstacle)
+			}
+			obstacle, hasWarned = "", true
+		}
+		if search.expectsHeartbeat() {
+			t.obstacle.Store(nil)
+		} else {
+			t.obstacle.Store(&obstacle)
+		}
+		if !retry.Pause(ctx, pauses.NextBackOff()) {
+			return
+		}
+	}
+}
+
+// reasons returns what Status shows about the other kind of store, and whether this node must stay unready.
+func (t *takeover) reasons(core *gossip.Core, now time.Duration) (reasons []Reason, blocks bool) {
+	wait := gossip.WaitsForNothing
+	if !t.state.life.hasBeenReady() {
+		wait = core.StoreWait(now)
+	}
+	reason := t.explain(core, now, wait)
+	switch {
+	case reason.Kind == "":
+		t.logAt = 0
+		return nil, false
+	case t.logAt == 0 && reason.Kind != ReasonOtherStore:
+		t.logAt = now + logTakeoverEvery
+	case now >= t.logAt && wait != gossip.WaitsForCopy:
+		t.logAt = now + logTakeoverEvery
+		t.log.Warn(reason.Text)
+	}
+	return []Reason{reason}, wait != gossip.WaitsForNothing
+}
+
+func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.StoreWait) Reason {
+	name, isRefused := core.OtherStore(now)
+	switch obstacle := t.obstacle.Load(); {
+	case isRefused && core.OtherStoreIsNamed():
+		return because(ReasonOtherStore, "this node and %.80q ignore each other, because named members cannot share a "+
+			"list with replicas in memory: first run the members without cluster.members, then replace the replicas, and "+
+			"set cluster.members only when no replica in memory is left", name)
+	case isRefused:
+		return because(ReasonOtherStore, "this node and %.80q ignore each other, because that node has another kind of "+
+			"store and runs an earlier release: upgrade first, and change the store in a second rollout", name)
+	case wait == gossip.WaitsForCopy:
+		return because(ReasonSynchronising, "taking over the revocation list and its start time from a peer")
+	case wait == gossip.WaitsForSettledList:
+		return because(ReasonSynchronising, "waiting to take over the list of the replicas in memory: they have no list "+
+			"yet, or it is provisional, or an older list may still appear; see their logs")
+	case wait == gossip.WaitsForLostList:
+		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list, so it would accept "+
+			"logged-out tokens: start one replica in memory, and stop it only when this node is ready")
+	case wait == gossip.WaitsForSearch && obstacle != nil && !t.store.New:
+		return because(ReasonLooking, "looking for replicas in memory, whose logouts this node's store would lack: %s. "+
+			"Fix that, or set cluster.bootstrap for this start only if no replica in memory is running", *obstacle)
+	case wait == gossip.WaitsForSearch && obstacle != nil && (t.cfg.Gossip == nil || len(t.cfg.Gossip.Join) == 0):
+		return because(ReasonEmpty, "no peer reached, and this node's data directory is empty or incomplete: %s. Fix "+
+			"nats.url, or set cluster.bootstrap for this start only if the cluster is new", *obstacle)
+	case wait == gossip.WaitsForSearch && obstacle != nil:
+		return because(ReasonEmpty, "no peer reached that holds a list, and this node's store is empty; one may be "+
+			"running: %s. Fix gossip.join, or set cluster.bootstrap for this start only if the cluster is new", *obstacle)
+	case wait == gossip.WaitsForSearch:
+		return because(ReasonLooking, "looking for a peer")
+	}
+	return Reason{}
+}
+
+// warnIfEmpty logs a warning if a new store holds no records. The loop calls it just before the node becomes ready.
+func (t *takeover) warnIfEmpty(records int) {
+	if t.store.New && records == 0 && !t.state.life.hasBeenReady() {
+		t.log.Warn("the store is empty, and no replica in memory was found: this node knows no earlier logout, " +
+			"which is normal only at the first deployment")
+	}
+}

@@ -1,0 +1,240 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/internal/keys"
+	"rescind/internal/network/netpolicy"
+	"rescind/internal/replica"
+	"rescind/internal/rules"
+	"rescind/internal/storage/sqllog"
+)
+
+// Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.
+func (c Config) Validate() error {
+	c, err := c.withDefaults()
+	if err != nil {
+		return err
+	}
+	if err := c.checkLoopback(); err != nil || c.NATS == nil {
+		return err
+	}
+	if err := c.NATS.login().Check(c.NATS.URL); err != nil {
+		return fmt.Errorf("cluster: Config.NATS: %w", err)
+	}
+	return nil
+}
+
+// withDefaults returns c with defaults in place of zero values, or an error if c is invalid.
+func (c Config) withDefaults() (Config, error) {
+	if c.NATS != nil && c.NATS.Conn != nil && c.NATS.URL == "" {
+		own := *c.NATS
+		own.URL, c.NATS = cmp.Or(strings.Join(own.Conn.Opts.Servers, ","), own.Conn.Opts.Url, nats.DefaultURL), &own
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if err := c.checkMemory(); err != nil {
+		return c, err
+	}
+	if c.DataDir == "" && c.needsDataDir() {
+		return c, errors.New("cluster: Config.DataDir is empty; set a data directory for the node's revocations. It must " +
+			"survive restarts, or revoked tokens pass again; without a disk, set Config.SQL, Config.Memory or " +
+			"Config.SharedLog, or use package follower")
+	}
+	if _, encoded := keys.Decode(string(c.Key)); encoded {
+		return c, errors.New("cluster: Config.Key is still in base64; read the key file with LoadKey")
+	}
+	if len(c.ring().Secrets[0]) != 32 {
+		return c, fmt.Errorf("cluster: Config.Key has %d bytes; use 32 random bytes, or LoadKey", len(c.Key))
+	}
+	if len(c.TransportKeys) > 0 && len(c.Key) == 0 {
+		return c, errors.New("cluster: Config.TransportKeys is set without Config.Key; the digests need a key, too")
+	}
+	if err := CheckTransportKeys(c.Key, c.TransportKeys); err != nil {
+		return c, err
+	}
+	if c.Name == "" {
+		host, err := os.Hostname()
+		if err != nil {
+			return c, fmt.Errorf("cluster: Config.Name is empty and the host has no name: %w", err)
+		}
+		c.Name = host
+	}
+	if err := c.checkMembers(); err != nil {
+		return c, err
+	}
+	c.Members = sorted(c.Members)
+	if len(c.Members) > 0 || c.Memory != nil && c.RejectStale {
+		setDefault(&c.Ack, rescind.AckMajority)
+	}
+	if c.Memory != nil {
+		setDefault(&c.Ack, rules.AckInMemory)
+		setDefault(&c.ForgetAfter, rules.ForgetAfterInMemory)
+	}
+	if c.SQL != nil {
+		setDefault(&c.ForgetAfter, sqllog.Lease)
+	}
+	setDefault(&c.Cluster, rules.DefaultCluster)
+	setDefault(&c.JoinTimeout, rules.DefaultJoinTimeout)
+	setDefault(&c.ForgetAfter, rules.DefaultForgetAfter)
+	setDefault(&c.MaxLifetime, rules.DefaultMaxLifetime)
+	setDefault(&c.MaxRevocations, rules.DefaultMaxRevocations)
+	setDefault(&c.MaxMembers, rules.DefaultMaxMembers)
+	setDefault(&c.Ack, rescind.AckLocal)
+	setDefault(&c.MaxStaleness, replica.DefaultMaxStaleness)
+	setDefault(&c.VersionWait, replica.DefaultVersionWait)
+	if err := c.checkNumbers(); err != nil {
+		return c, err
+	}
+	if err := c.checkFollowers(); err != nil {
+		return c, err
+	}
+	if err := c.Ack.Validate(); err != nil {
+		return c, fmt.Errorf("cluster: Config.Ack: %w", err)
+	}
+	if c.Logger == nil {
+		c.Logger = slog.Default()
+	}
+	return c, nil
+}
+
+// checkNumbers returns an error if a number or a duration in c is negative or above its maximum.
+func (c Config) checkNumbers() error {
+	type bound struct {
+		field       string
+		value, most int64
+		shown       any
+	}
+	length := func(field string, d, most time.Duration) bound {
+		return bound{field, int64(d), int64(most), fmt.Sprintf("%v; use at most %v", d, most)}
+	}
+	number := func(field string, n, most int64) bound {
+		return bound{field, n, most, fmt.Sprintf("%d; use at most %d", n, most)}
+	}
+	bounds := []bound{
+		length("JoinTimeout", c.JoinTimeout, time.Hour),
+		length("ForgetAfter", c.ForgetAfter, rescind.MaxLifetimeLimit),
+		length("MaxLifetime", c.MaxLifetime, rescind.MaxLifetimeLimit),
+		length("MaxStaleness", c.MaxStaleness, rescind.MaxLifetimeLimit),
+		length("VersionWait", c.VersionWait, rules.MaxVersionWait),
+		number("MaxRevocations", int64(c.MaxRevocations), math.MaxInt64),
+		number("MaxBytes", int64(c.MaxBytes), math.MaxInt64),
+		number("IssuerShare", int64(c.IssuerShare), 100),
+		number("MaxMembers", int64(c.MaxMembers), rules.MaxOpenMembers),
+	}
+	if c.OneTime != nil {
+		bounds = append(bounds, number("OneTime.Buckets", int64(c.OneTime.Buckets), rules.MaxBuckets),
+			number("OneTime.Replicas", int64(c.OneTime.Replicas), 5))
+	}
+	if c.SharedLog != nil {
+		bounds = append(bounds, number("SharedLog.Replicas", int64(c.SharedLog.Replicas), 5),
+			number("SharedLog.MaxBytes", c.SharedLog.MaxBytes, math.MaxInt64))
+	}
+	if c.Gossip != nil {
+		bounds = append(bounds, number("Gossip.MaxStreamBytes", c.Gossip.MaxStreamBytes, math.MaxInt64))
+	}
+	for _, b := range bounds {
+		if b.value < 0 || b.value > b.most {
+			return fmt.Errorf("cluster: Config.%s is %v, and not a negative value", b.field, b.shown)
+		}
+	}
+	return nil
+}
+
+func setDefault[T comparable](field *T, value T) {
+	var zero T
+	if *field == zero {
+		*field = value
+	}
+}
+
+// checkLoopback refuses addresses other than loopback if there is no cluster key.
+func (c Config) checkLoopback() error {
+	if len(c.Key) > 0 {
+		return nil
+	}
+	var addresses []string
+	if c.Gossip != nil {
+		addresses = append(addresses, c.Gossip.Bind, c.Gossip.Advertise)
+		addresses = append(addresses, c.Gossip.Join...)
+	}
+	if c.Followers != nil {
+		addresses = append(addresses, c.Followers.Listen)
+	}
+	if c.NATS != nil {
+		if c.NATS.Embed != nil {
+			addresses = append(addresses, c.NATS.Embed.Addr())
+		}
+		for u := range strings.SplitSeq(c.NATS.URL, ",") {
+			addresses = append(addresses, hostOfURL(strings.TrimSpace(u)))
+		}
+	}
+	if a := netpolicy.FirstRemote(addresses...); a != "" {
+		return fmt.Errorf("cluster: without Config.Key only loopback addresses are allowed, and %s is not one; create "+
+			"a key with 'rescind keys generate'", a)
+	}
+	return nil
+}
+
+func hostOfURL(s string) string {
+	if u, err := url.Parse(s); err == nil && u.Host != "" {
+		return u.Host
+	}
+	return s
+}
+
+// checkMembers returns an error if Config.Members is invalid, or if the member's features cannot be combined.
+func (c Config) checkMembers() error {
+	if err := gossip.CheckMembers(sorted(c.Members)); len(c.Members) > 0 && err != nil {
+		return fmt.Errorf("cluster: Config.Members: %w", err)
+	}
+	conflicts := rules.Member{
+		Name: c.Name, Members: c.Members, Memory: c.Memory != nil, DataDir: c.DataDir != "", SharedLog: c.SharedLog != nil,
+		SQL: c.SQL != nil, HasKey: len(c.Key) > 0,
+		Bootstrap: c.Bootstrap, Followers: c.Followers != nil, RefuseIsolated: c.RefuseIsolated,
+		StrictOneTime: c.OneTime != nil, Gossip: c.Gossip != nil, NATS: c.NATS != nil,
+		NATSURL: c.NATS != nil && c.NATS.URL != "", EmbeddedNATS: c.NATS != nil && c.NATS.Embed != nil,
+	}.Conflicts()
+	switch {
+	case len(conflicts) > 0:
+		return errors.New("cluster: " + conflicts[0].InGo)
+	case c.Bootstrap && c.SharedLog != nil:
+		return errors.New("cluster: Config.Bootstrap cannot be combined with SharedLog, where the stream shows whether " +
+			"the cluster is new; remove Bootstrap")
+	}
+	return nil
+}
+
+func sorted(names []string) []string {
+	names = slices.Clone(names)
+	slices.Sort(names)
+	return names
+}
+
+func (c Config) checkFollowers() error {
+	f := c.Followers
+	switch {
+	case f == nil:
+		return nil
+	case f.Listen == "":
+		return errors.New("cluster: Config.Followers.Listen is empty; name the host:port that followers connect to")
+	}
+	if _, err := f.Resolved(); err != nil {
+		return fmt.Errorf("cluster: Config.Followers: %w", err)
+	}
+	return nil
+}
