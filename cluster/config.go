@@ -1,15 +1,18 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/tls"
 	"database/sql"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"rescind"
 	"rescind/internal/engine"
+	"rescind/internal/engine/drivers"
 )
 
 // Config configures a node. The only required setting is the storage: set SQL and Key, or Memory, or DataDir, or both
@@ -217,7 +220,7 @@ type NATS struct {
 }
 
 // Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.
-func (c Config) Validate() error { return c.forEngine().Validate() }
+func (c Config) Validate() error { return drivers.All.Validate(c.forEngine()) }
 
 // With returns a copy of c whose policy fields are taken from p.
 func (c Config) With(p Policy) Config {
@@ -277,8 +280,12 @@ func (n *NATS) forEngine() *engine.NATS {
 	if n == nil {
 		return nil
 	}
+	url := n.URL
+	if n.Conn != nil {
+		url = cmp.Or(url, strings.Join(n.Conn.Opts.Servers, ","), n.Conn.Opts.Url, nats.DefaultURL)
+	}
 	return &engine.NATS{
-		URL:          n.URL,
+		URL:          url,
 		CredsFile:    n.CredsFile,
 		NKeyFile:     n.NKeyFile,
 		TokenFile:    n.TokenFile,

@@ -15,8 +15,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/transport"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/seal"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 	"rescind/internal/testing/proc"
@@ -423,7 +423,7 @@ func TestKeylessNodeStaysOnLoopback(t *testing.T) {
 func TestForeignMessagesAreIgnored(t *testing.T) {
 	t.Parallel()
 	n := alone(t, nil)
-	other, err := transport.NewSealer([32]byte{1}, "rescind")
+	other, err := seal.NewSealer([32]byte{1}, "rescind")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,10 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"rescind"
-	"rescind/internal/network/natsconn"
 )
 
 // Config configures a node. [rescind/cluster.Config] has a field of the same name for each field without a comment, and
@@ -108,11 +105,11 @@ type NATS struct {
 	CertFile string
 	KeyFile  string
 	TLS      *tls.Config
-	Conn     *nats.Conn
+	Conn     any // The value is a *nats.Conn, or nil. URL must name its servers.
 
 	Embed NATSServer
 
-	maxPending int // sets transport.NATSConfig.MaxPending, for tests
+	MaxPending int // Tests set this field of transport.NATSConfig.
 }
 
 // NATSServer is an embedded NATS server that starts and stops with its node.
@@ -123,13 +120,6 @@ type NATSServer interface {
 	// Start starts the server and returns once clients can connect at url. If storeDir is set, the server enables
 	// JetStream and syncs every write. Unless allowRemote is true, it refuses to listen on a non-loopback address.
 	Start(storeDir string, allowRemote bool, log *slog.Logger) (url string, stop func(), err error)
-}
-
-func (n *NATS) login() natsconn.Login {
-	return natsconn.Login{
-		CredsFile: n.CredsFile, NKeyFile: n.NKeyFile, TokenFile: n.TokenFile, User: n.User, PasswordFile: n.PasswordFile,
-		CAFile: n.CAFile, CertFile: n.CertFile, KeyFile: n.KeyFile, TLS: n.TLS, Like: n.Conn,
-	}
 }
 
 // isStandalone reports whether the node is configured without a transport, and therefore without peers.

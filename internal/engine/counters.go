@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 	"rescind/internal/recordfmt"
 )
 
@@ -36,7 +36,7 @@ func (c *counters) countRevokeError(err error) {
 // the name of that transport.
 func (c *counters) countFirstDelivery(via string, records int) {
 	switch via {
-	case transport.ViaEpidemic:
+	case delivery.ViaEpidemic:
 		c.FirstByEpidemic.Add(uint64(records))
 		fallthrough
 	case "gossip":

@@ -17,6 +17,7 @@ import (
 // that all nodes share, and reads the other nodes' records from there. The node gets a new ID at every start.
 type databaseStorage struct {
 	*sqllog.Log
+	newIDAtStart
 	now func() time.Time
 
 	// network supplies the gossip address that the node registers. The node sets it before it calls load.
@@ -26,9 +27,7 @@ type databaseStorage struct {
 	progress chan struct{} // This channel signals to the event loop that more of the log has been read.
 }
 
-var _ remoteStorage = (*databaseStorage)(nil)
-
-func openDatabaseStorage(cfg Config, log *slog.Logger) (storage, error) {
+func openDatabaseStorage(cfg Config, log *slog.Logger) (*databaseStorage, error) {
 	sealers, err := cfg.sealers("database")
 	if err != nil {
 		return nil, err
@@ -43,6 +42,10 @@ func openDatabaseStorage(cfg Config, log *slog.Logger) (storage, error) {
 	}
 	d.Log = sqllog.Open(c)
 	return d, nil
+}
+
+func (d *databaseStorage) mode(open *openMode) mode {
+	return &databaseMode{sharedLogMode: &sharedLogMode{openMode: open, stream: d}, database: d}
 }
 
 func (d *databaseStorage) gossipAddress() string {
@@ -69,7 +72,7 @@ func (d *databaseStorage) load(
 
 func (d *databaseStorage) loadingReason() Reason {
 	if err := d.ReadTrouble(); err != nil {
-		return because(outageKind(err), "waiting for the database: %v", err)
+		return because(d.OutageKind(err), "waiting for the database: %v", err)
 	}
 	return Reason{ReasonLoading, "reading the revocations from the database"}
 }
@@ -86,9 +89,16 @@ func (d *databaseStorage) Blank() bool { return d.isBlank }
 
 func (d *databaseStorage) progressed() <-chan struct{} { return d.progress }
 
+func (*databaseStorage) OutageKind(outage error) ReasonKind {
+	if sqllog.NeedsOperator(outage) {
+		return ReasonStoreUnfit
+	}
+	return ReasonStoreAway
+}
+
 func (d *databaseStorage) readWarnings(outageReported bool) (reasons []Reason) {
 	if err := d.ReadTrouble(); err != nil && !outageReported {
-		reasons = append(reasons, because(outageKind(err), "it cannot use the database: %v", err))
+		reasons = append(reasons, because(d.OutageKind(err), "it cannot use the database: %v", err))
 	}
 	if !d.Intact() {
 		reasons = append(reasons, because(ReasonStoreLost, "the database has lost rows, and this node is writing them back"))

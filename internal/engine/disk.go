@@ -1,5 +1,3 @@
-//go:build !rescind_nodisk
-
 package engine
 
 import (
@@ -10,31 +8,34 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/storage/diskstore"
 	"rescind/internal/storage/durable"
 )
 
 // diskStorage stores records in the node's data directory. Its reads and writes ignore contexts, because a write that
 // has begun cannot be cancelled.
 type diskStorage struct {
-	*diskstore.Store
+	Disk
+	local
 	now   func() time.Time
 	clock diskClock // The method load initialises this field. Afterwards only the method maintain uses it.
 }
 
-var (
-	_ epochStorage  = (*diskStorage)(nil)
-	_ memberStorage = (*diskStorage)(nil)
-)
-
-func openDiskStorage(cfg Config, log *slog.Logger) (storage, error) {
-	s, err := diskstore.Open(cfg.DataDir, diskstore.Options{
-		KeyCheck: cfg.keyCheck(), LegacyKeyCheck: cfg.legacyKeyCheck(), Logger: log,
-	})
+func (d Drivers) openDiskStorage(cfg Config, log *slog.Logger) (*diskStorage, error) {
+	disk, err := d.OpenDisk(cfg, StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck()}, log)
 	if err != nil {
 		return nil, fmt.Errorf("open the revocations in %s: %w", cfg.DataDir, err)
 	}
-	return &diskStorage{Store: s, now: cfg.Now}, nil
+	return &diskStorage{Disk: disk, now: cfg.Now}, nil
+}
+
+func (d *diskStorage) mode(open *openMode) mode {
+	switch {
+	case len(open.cfg.Members) > 0:
+		return &staticMode{cfg: open.cfg, state: open.state, disk: d.Disk}
+	case open.cfg.isStandalone():
+		return standaloneMode{open}
+	}
+	return open
 }
 
 func (d *diskStorage) load(

@@ -1,6 +1,9 @@
 // Package engine implements a member of a cluster. Programs reach it through [rescind/cluster], which has an alias for
 // each type that they may use. The exported fields and methods of those types are therefore part of the released API.
 //
+// The engine links no Pebble, memberlist or NATS. It reaches them through [Drivers], so a node that has only a database
+// runs the same code as any other, in a much smaller program.
+//
 // # Design
 //
 // A [Node] consists of the components below. Each component is a type that owns its fields, and the type's comment
@@ -9,7 +12,7 @@
 //	part           file          job
 //	lifecycle      state.go      loading, ready, closed or failed
 //	nodeState      state.go      the latest view of the cluster, for any goroutine to read
-//	mode           mode.go       standalone, open cluster, static members, shared log or database; chosen by Start
+//	mode           mode.go       standalone, open cluster, static members, shared log or database; chosen by the storage
 //	storage        storage.go    a data directory, a JetStream stream (sharedlog.go) or a database (database.go)
 //	network        network.go    encrypted messages over memberlist and NATS
 //	recordSet      recordset.go  adds records to the in-memory set that answers checks

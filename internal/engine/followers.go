@@ -64,8 +64,8 @@ func (f *followerFeed) listen(set *filter.Set, store storage, requests followerR
 		return fmt.Errorf("listen for followers: %w", err)
 	}
 	f.set, f.restarted = set, store.Identity().Previous.Epoch != 0
-	if remote, ok := store.(remoteStorage); ok {
-		f.streamID = remote.StreamID
+	if f.state.traits.sharedStorage {
+		f.streamID = store.StreamID
 	}
 	f.feed = follow.NewFeed(follow.FeedConfig{
 		Name: f.cfg.Name, Tell: f.heartbeat, Set: set, LegacyKey: set.LegacyKey, Snapshots: limits.Snapshots,

@@ -6,9 +6,8 @@ import (
 	"log/slog"
 	"slices"
 
-	"rescind/gossip/transport"
 	"rescind/internal/keys"
-	"rescind/internal/storage/sharedlog"
+	"rescind/internal/network/seal"
 	"rescind/internal/userfile"
 )
 
@@ -31,9 +30,9 @@ func (c Config) ring() keys.Ring { return keys.RingOf(c.Key) }
 
 // sealers returns one cipher for each key that the cluster has had, oldest first. Each cipher's key is derived from the
 // cluster key and the label purpose, such as "backup", so different purposes never share a key.
-func (c Config) sealers(purpose string) (all []sharedlog.Sealer, err error) {
+func (c Config) sealers(purpose string) (all []Sealer, err error) {
 	for _, secret := range c.ring().Secrets {
-		s, err := transport.NewSealer(keys.Derive(secret, purpose), c.Cluster)
+		s, err := seal.NewSealer(keys.Derive(secret, purpose), c.Cluster)
 		if err != nil {
 			return nil, fmt.Errorf("prepare the encryption of the %s: %w", purpose, err)
 		}
@@ -86,8 +85,8 @@ func CheckTransportKeys(clusterKey []byte, keys [][]byte) error {
 	if slices.ContainsFunc(keys, Config{Key: clusterKey}.ring().IsRetired) {
 		return errors.New("cluster: a transport key is a retired key of the cluster; rotate the transport keys first")
 	}
-	if len(keys) > transport.MaxKeys {
-		return fmt.Errorf("cluster: there are %d transport keys; use at most %d", len(keys), transport.MaxKeys)
+	if len(keys) > seal.MaxKeys {
+		return fmt.Errorf("cluster: there are %d transport keys; use at most %d", len(keys), seal.MaxKeys)
 	}
 	seen := map[string]bool{}
 	for _, k := range keys {
@@ -112,14 +111,14 @@ func (c Config) transportKeys() [][]byte {
 
 func sealKeys(keys [][]byte) (derived [][32]byte) {
 	for _, k := range keys {
-		derived = append(derived, transport.DeriveKey(k, "seal"))
+		derived = append(derived, seal.DeriveKey(k, "seal"))
 	}
 	return derived
 }
 
 func memberlistKeys(keys [][]byte) (derived [][]byte) {
 	for _, k := range keys {
-		key := transport.DeriveKey(k, "memberlist")
+		key := seal.DeriveKey(k, "memberlist")
 		derived = append(derived, key[:])
 	}
 	return derived

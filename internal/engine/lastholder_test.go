@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -138,7 +138,7 @@ func TestAKilledPeerIsNoHolder(t *testing.T) {
 // broadcastsOnly loses every message to a single peer, so no peer gets a snapshot.
 type broadcastsOnly struct{ messageTransport }
 
-func (broadcastsOnly) Send(transport.Node, []byte) bool { return true }
+func (broadcastsOnly) Send(delivery.Node, []byte) bool { return true }
 
 // muted loses every outgoing message.
 type muted struct{ broadcastsOnly }

@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/seal"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -25,7 +25,7 @@ func heartbeatOfFirstRelease(name string, clock time.Time) []byte {
 func runOutdated(t *testing.T, name string, to ...*Node) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var sender sync.WaitGroup
-	sealer := must(transport.NewRing(to[0].cfg.Cluster, sealKeys(to[0].cfg.transportKeys())))
+	sealer := must(seal.NewRing(to[0].cfg.Cluster, sealKeys(to[0].cfg.transportKeys())))
 	sender.Go(func() {
 		for tick := time.Tick(gossip.HeartbeatEvery); ctx.Err() == nil; {
 			<-tick
@@ -100,7 +100,7 @@ func TestOutdatedHeartbeatsMustBeAuthenticAndNew(t *testing.T) {
 	}
 	current := heartbeatOfFirstRelease("old", time.Now())
 	n.network.receive("gossip", current)
-	n.network.receive("gossip", must(transport.NewSealer([32]byte{1}, "rescind")).Seal(current))
+	n.network.receive("gossip", must(seal.NewSealer([32]byte{1}, "rescind")).Seal(current))
 	replayed := heartbeatOfFirstRelease("old", time.Now().Add(-2*rescind.MaxClockSkew))
 	n.network.receive("gossip", n.network.sealer.Seal(replayed))
 	for cut := range len(current) - 17 {

@@ -13,8 +13,8 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/gossip/transport"
 	"rescind/internal/identity"
+	"rescind/internal/network/delivery"
 	"rescind/internal/telemetry"
 )
 
@@ -331,7 +331,7 @@ func (l *loop) publish() {
 	l.lastLimits, l.natsIsStandby = v.at, l.network.natsCanStandBy(v.members)
 	l.core.SetLimit(0, l.network.maxRecordsTo(0))
 	for _, m := range v.members {
-		l.core.SetLimit(m.Origin, l.network.maxRecordsTo(transport.Node(m.Origin)))
+		l.core.SetLimit(m.Origin, l.network.maxRecordsTo(delivery.Node(m.Origin)))
 	}
 }
 
@@ -344,18 +344,12 @@ func (l *loop) publish() {
 // start then uses an epoch above the one that the peers have seen.
 func (l *loop) recordSuperseded(copied bool) error {
 	const prefix = "the cluster knows a later epoch of this data directory: "
-	disk, keepsEpochs := l.store.(epochStorage)
-	var err error
 	if copied {
-		if keepsEpochs {
-			err = disk.Supersede()
-		}
+		err := l.store.Supersede()
 		return errors.Join(errors.New(prefix+"another process runs from a copy of it; give each node a data "+
 			"directory of its own"), err)
 	}
-	if keepsEpochs {
-		err = disk.BeginAbove(l.core.Reached())
-	}
+	err := l.store.BeginAbove(l.core.Reached())
 	return errors.Join(errors.New(prefix+"it was restored from an old copy while the clock was behind; restart "+
 		"this node, and it will continue with a higher epoch"), err)
 }

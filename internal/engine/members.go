@@ -20,7 +20,7 @@ import (
 type staticMode struct {
 	cfg   Config
 	state *nodeState
-	disk  memberStorage
+	disk  Disk
 
 	// This node numbers its own records in sequence. A majority of the members has stored every record up to
 	// storedByMajority, and all members have stored every record up to storedByAll. Only the event loop writes them.

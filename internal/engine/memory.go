@@ -84,6 +84,8 @@ func (c Config) forgottenAtRestart(what string) []string {
 
 // memoryStorage is the storage of a node with Config.Memory. It keeps nothing, so the node has a new ID at every start.
 type memoryStorage struct {
+	local
+	newIDAtStart
 	id  durable.Identity
 	now func() time.Time
 }
@@ -92,6 +94,8 @@ func newMemoryStorage(cfg Config) *memoryStorage {
 	key := identity.New()
 	return &memoryStorage{id: durable.Identity{Origin: key.Origin(), Key: key, Epoch: 1}, now: cfg.Now}
 }
+
+func (*memoryStorage) mode(open *openMode) mode { return newMemoryMode(open) }
 
 func (s *memoryStorage) Identity() durable.Identity { return s.id }
 

@@ -9,12 +9,12 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
+	"rescind/internal/rules"
 	"rescind/internal/storage/durable"
-	"rescind/internal/storage/sharedlog"
 )
 
-// mode is the behaviour that depends on how the cluster is organised. Start chooses one of six implementations, and
-// the choice never changes:
+// mode is the behaviour that depends on how the cluster is organised. The storage chooses one of six
+// implementations, and the choice never changes:
 //
 //   - standaloneMode: the node has no transport, and therefore no peers.
 //   - openMode: every node that has the cluster key and can be reached is a member.
@@ -63,26 +63,6 @@ func traitsOf(cfg Config) modeTraits {
 	return modeTraits{
 		hasPeers: hasPeers, sharedStorage: shared, acksNeedEcho: hasPeers && !shared, inMemory: cfg.Memory != nil,
 	}
-}
-
-// chooseMode returns the mode for a valid configuration and the storage that was opened for it.
-func chooseMode(cfg Config, state *nodeState, store storage, network *network, log *slog.Logger) mode {
-	open := &openMode{cfg: cfg, state: state, gate: newAckGate(cfg, state), network: network, log: log}
-	switch shared := store.(type) {
-	case *logStorage:
-		return &sharedLogMode{openMode: open, stream: shared}
-	case *databaseStorage:
-		return &databaseMode{sharedLogMode: &sharedLogMode{openMode: open, stream: shared}, database: shared}
-	}
-	switch {
-	case cfg.Memory != nil:
-		return newMemoryMode(open)
-	case len(cfg.Members) > 0:
-		return &staticMode{cfg: cfg, state: state, disk: store.(memberStorage)}
-	case cfg.isStandalone():
-		return standaloneMode{open}
-	}
-	return open
 }
 
 // standaloneMode is the mode of a node without peers. The node is ready as soon as its storage is loaded.
@@ -251,7 +231,7 @@ func (m *sharedLogMode) progressed() <-chan struct{} { return m.stream.progresse
 // logSettleTime is how long a node without peers keeps reading the shared log before it becomes ready. Within this time
 // every running node writes a progress marker to the log. A marker says how many records its node has written, so the
 // reader can tell whether the log has lost any.
-const logSettleTime = 3 * sharedlog.DefaultMarkEvery
+const logSettleTime = 3 * rules.MarkEvery
 
 func (m *sharedLogMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
 	cfg.Complete = true

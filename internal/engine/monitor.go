@@ -10,7 +10,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 	"rescind/internal/telemetry"
@@ -193,8 +193,8 @@ func (m *monitor) warnings(core *gossip.Core, v *view, skew time.Duration) []Rea
 	if !hasDatabase || m.network.cfg.expectsPeers() {
 		reasons = append(reasons, m.recentMerge(core, v.at)...)
 	}
-	if _, outage := outageOf(m.store); outage != nil {
-		reasons = append(reasons, because(outageKind(outage),
+	if _, outage := m.store.Trouble(); outage != nil {
+		reasons = append(reasons, because(m.store.OutageKind(outage),
 			"revocations are not acknowledged, because they can't be made durable: %v", outage))
 	}
 	if v.quorum != nil {
@@ -203,10 +203,7 @@ func (m *monitor) warnings(core *gossip.Core, v *view, skew time.Duration) []Rea
 		}
 	}
 	reasons = append(reasons, m.oneTime.warnings()...)
-	if remote, ok := m.store.(remoteStorage); ok {
-		reasons = append(reasons, remote.readWarnings(Has(reasons, ReasonStoreAway))...)
-	}
-	return reasons
+	return append(reasons, m.store.readWarnings(Has(reasons, ReasonStoreAway))...)
 }
 
 // stalledTransfer returns a warning if this node is fetching a snapshot of a peer's revocations and the peer has
@@ -221,7 +218,7 @@ func (m *monitor) stalledTransfer(core *gossip.Core) []Reason {
 		"that allows UDP but blocks TCP",
 		cmp.Or(t.DonorName, t.Donor.String()), t.Unanswered, t.Portion, t.Portion*recordfmt.Size)
 	for _, s := range m.network.statuses() {
-		if s.Largest > 0 && s.Largest < transport.MaxMessage {
+		if s.Largest > 0 && s.Largest < delivery.MaxMessage {
 			text += fmt.Sprintf("; %s accepts messages of at most %d bytes (max_payload of the NATS "+
 				"server)", s.Name, s.Largest)
 		}

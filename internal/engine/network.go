@@ -15,7 +15,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
+	"rescind/internal/network/seal"
 	"rescind/internal/recordfmt"
 	"rescind/internal/telemetry"
 )
@@ -25,13 +26,13 @@ import (
 type messageTransport interface {
 	Name() string
 	Broadcast(msg []byte)
-	Send(to transport.Node, msg []byte) bool
+	Send(to delivery.Node, msg []byte) bool
 
 	// Limit returns the maximum size in bytes of a message to the given node. If the parameter to is 0, Limit returns
 	// the maximum size of a broadcast. The result is 0 if the transport currently has no route.
-	Limit(to transport.Node) int
+	Limit(to delivery.Node) int
 
-	Status() transport.Status
+	Status() delivery.Status
 	Close(ctx context.Context) error
 }
 
@@ -51,13 +52,13 @@ type network struct {
 	self gossip.Origin
 
 	keysMu sync.Mutex // This mutex serialises changes of the transport keys.
-	sealer *transport.Ring
-	guard  transport.Guard // The guard rejects duplicates and replays.
+	sealer *seal.Ring
+	guard  seal.Guard // The guard rejects duplicates and replays.
 
 	transports []messageTransport
 	// These two transports are also in the slice above. Each is nil if it is off.
-	memberlist *transport.Memberlist
-	nats       *transport.NATS
+	memberlist Memberlist
+	nats       NATSClient
 	rotation   atomic.Uint64 // A round-robin counter that picks the transport for large messages.
 	ackRoutes  ackRoutes
 
@@ -77,31 +78,30 @@ func newNetwork(cfg Config, apply func([]rescind.Record) int, c *counters, log *
 }
 
 // open starts the configured transports. After an error, the caller must call close.
-func (n *network) open(self transport.Node, natsURL string) (err error) {
+func (n *network) open(d Drivers, self delivery.Node, natsURL string) (err error) {
 	n.self = gossip.Origin(self)
-	if n.sealer, err = transport.NewRing(n.cfg.Cluster, sealKeys(n.cfg.transportKeys())); err != nil {
+	if n.sealer, err = seal.NewRing(n.cfg.Cluster, sealKeys(n.cfg.transportKeys())); err != nil {
 		return fmt.Errorf("prepare the encryption of cluster messages: %w", err)
 	}
-	onChange := func() { signal(n.changed) }
+	endpoint := Endpoint{
+		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
+		Handler: n.receive, OnChange: func() { signal(n.changed) }, Logger: n.log,
+	}
 	if g := n.cfg.Gossip; g != nil {
 		isReplica := n.cfg.Memory != nil || n.cfg.SQL != nil
-		cfg := transport.MemberlistConfig{
-			Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
-			Bind: g.Bind, Advertise: g.Advertise, Join: g.Join, Regional: g.Regional, MaxStreamBytes: g.MaxStreamBytes,
-			SparseChecks: isReplica, Handler: n.receive, OnChange: onChange, Logger: n.log,
-		}
+		options := MemberlistOptions{Gossip: *g, SparseChecks: isReplica}
 		if isReplica {
-			cfg.JoinGrace = lastingAfter
+			options.JoinGrace = lastingAfter
 		}
 		if len(n.cfg.Key) > 0 {
-			cfg.Keys = memberlistKeys(n.cfg.transportKeys())
+			options.Keys = memberlistKeys(n.cfg.transportKeys())
 		}
 		binds := []string{g.Bind}
 		if g.Bind == "" && n.cfg.SQL != nil {
 			binds = g.defaultBinds()
 		}
-		for _, cfg.Bind = range binds {
-			if n.memberlist, err = transport.NewMemberlist(cfg); err == nil {
+		for _, options.Bind = range binds {
+			if n.memberlist, err = d.OpenMemberlist(endpoint, options); err == nil {
 				break
 			}
 		}
@@ -111,11 +111,7 @@ func (n *network) open(self transport.Node, natsURL string) (err error) {
 		n.transports = append(n.transports, n.memberlist)
 	}
 	if c := n.cfg.NATS; c != nil {
-		n.nats, err = transport.NewNATS(transport.NATSConfig{
-			Cluster: n.cfg.Cluster, URL: natsURL, Login: c.login(), Name: n.cfg.Name, Node: self,
-			MaxPending: c.maxPending, Handler: n.receive, OnChange: onChange, Logger: n.log,
-		})
-		if err != nil {
+		if n.nats, err = d.OpenNATS(endpoint, natsURL, c); err != nil {
 			return fmt.Errorf("start NATS: %w", err)
 		}
 		n.transports = append(n.transports, n.nats)
@@ -178,7 +174,7 @@ func (n *network) send(out gossip.Outgoing, gossipSuffices bool) {
 		telemetry.MarkStage(n.cfg.Name, telemetry.Encrypted)
 	}
 	_, isAck := out.Message.Body.(*gossip.Ack)
-	switch to := transport.Node(out.To); {
+	switch to := delivery.Node(out.To); {
 	case out.Gossip:
 		if n.memberlist != nil {
 			n.memberlist.Gossip(sealed, to)
@@ -210,7 +206,7 @@ func (n *network) send(out gossip.Outgoing, gossipSuffices bool) {
 // sendWithheld sends an acknowledgement from ackRoutes over NATS, unless it is nil.
 func (n *network) sendWithheld(to gossip.Origin, ack []byte) {
 	if ack != nil {
-		n.nats.Send(transport.Node(to), ack)
+		n.nats.Send(delivery.Node(to), ack)
 	}
 }
 
@@ -230,11 +226,11 @@ func (n *network) receive(via string, sealed []byte) {
 	defer plaintexts.Put(buffer)
 	*buffer = slices.Grow(*buffer, len(sealed))
 	plain, err := n.sealer.AppendOpen(*buffer, sealed)
-	if err != nil && via == transport.ViaEpidemic {
+	if err != nil && via == delivery.ViaEpidemic {
 		return // Gossip can outlast the rotation of its key. Memberlist has authenticated the member that passed it on.
 	}
 	if err != nil {
-		if errors.Is(err, transport.ErrForged) {
+		if errors.Is(err, seal.ErrForged) {
 			n.lastForeignKey.Store(time.Now().UnixNano())
 		}
 		n.countRefused("a message that is not encrypted with this cluster's key; "+cureKey, err)
@@ -277,7 +273,7 @@ const (
 )
 
 func pathOf(via string) int {
-	if via == "gossip" || via == transport.ViaEpidemic {
+	if via == "gossip" || via == delivery.ViaEpidemic {
 		return gossipPath
 	}
 	return natsPath
@@ -324,7 +320,7 @@ func (n *network) noteOtherVersion(path int, sealed, plain []byte) {
 // each transport. If it arrives twice over the same transport, then someone is replaying messages, or the network is
 // duplicating datagrams.
 func (n *network) countDuplicate(err error) {
-	if errors.Is(err, transport.ErrDuplicate) {
+	if errors.Is(err, seal.ErrDuplicate) {
 		n.counters.Duplicates.Add(1)
 		return
 	}
@@ -341,10 +337,10 @@ func (n *network) countRefused(what string, err error) {
 
 // messageOverhead is the space in a message that records cannot use: the encryption overhead, the header, and a few
 // version vector entries, each of which says how far the sender has received one node's records.
-const messageOverhead = transport.Overhead + 128
+const messageOverhead = seal.Overhead + 128
 
 // maxRecordsTo returns how many records fit into one message to a member, or 0 if no transport knows a limit.
-func (n *network) maxRecordsTo(to transport.Node) int {
+func (n *network) maxRecordsTo(to delivery.Node) int {
 	limit := 0
 	for _, t := range n.transports {
 		limit = max(limit, t.Limit(to))
@@ -405,8 +401,8 @@ func (n *network) warnings(now time.Duration) (reasons []Reason) {
 func (n *network) statuses() (all []TransportStatus) {
 	for _, t := range n.transports {
 		s := t.Status()
-		if m, ok := t.(*transport.Memberlist); ok {
-			s.Paths = m.Paths()
+		if t == n.memberlist {
+			s.Paths = n.memberlist.Paths()
 		}
 		all = append(all, s)
 	}

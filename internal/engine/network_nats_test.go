@@ -13,22 +13,22 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind"
-	"rescind/gossip/transport"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 	"rescind/internal/testing/netfault"
 )
 
 // natsOf returns what node i says of its NATS transport.
-func (r *rig) natsOf(i int) transport.Status {
+func (r *rig) natsOf(i int) delivery.Status {
 	for _, c := range r.nodes[i].Status().Transports {
 		if c.Name == "nats" {
 			return c
 		}
 	}
 	r.t.Fatal("no NATS transport")
-	return transport.Status{}
+	return delivery.Status{}
 }
 
 // burst revokes n tokens on node i at once and returns their names.
@@ -69,7 +69,7 @@ func TestNATSPendingLimitOfOne(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 2, false, true, func(c *Config) {
 		if c.Name == "n1" {
-			c.NATS.maxPending = 1
+			c.NATS.MaxPending = 1
 		}
 	})
 	dropped := func() bool { return r.natsOf(1).Overrun > 0 }

@@ -12,8 +12,8 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/gossip/transport"
 	"rescind/internal/keys"
+	"rescind/internal/network/delivery"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 )
@@ -37,6 +37,7 @@ type Node struct {
 
 	natsServer  embeddedNATS
 	store       storage
+	database    *databaseStorage // This is the same as store with Config.SQL, and otherwise nil.
 	network     *network
 	writer      *writer
 	suspensions *suspender
@@ -51,8 +52,8 @@ type Node struct {
 }
 
 // Open starts a node and returns when the node is ready; see [rescind/cluster.Open].
-func Open(ctx context.Context, cfg Config) (*Node, error) {
-	n, err := Start(cfg)
+func (d Drivers) Open(ctx context.Context, cfg Config) (*Node, error) {
+	n, err := d.Start(cfg)
 	if err != nil {
 		return nil, inGoTerms{err}
 	}
@@ -68,9 +69,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 }
 
-// Start is like [Open], but returns without waiting for the node to be ready.
-func Start(cfg Config) (*Node, error) {
-	if err := cfg.Validate(); err != nil {
+// Start is like [Drivers.Open], but returns without waiting for the node to be ready.
+func (d Drivers) Start(cfg Config) (*Node, error) {
+	if err := d.Validate(cfg); err != nil {
 		return nil, err
 	}
 	isAckConfigured := cfg.Ack != rescind.AckDefault
@@ -86,13 +87,13 @@ func Start(cfg Config) (*Node, error) {
 	if n.natsServer, err = startEmbeddedNATS(cfg, n.log); err != nil {
 		return nil, err
 	}
-	if n.store, err = openStorage(cfg, n.natsServer.clientURL(cfg), n.log); err != nil {
+	if err := n.openStorage(d); err != nil {
 		n.natsServer.close()
 		return nil, err
 	}
 	n.assemble()
 	n.writer.isAckConfigured.Store(isAckConfigured)
-	if err := n.connect(); err != nil {
+	if err := n.connect(d); err != nil {
 		return nil, errors.Join(err, n.release(context.Background()))
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -117,7 +118,8 @@ func (n *Node) assemble() {
 		Changed: n.events.recordChanged, MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),
 		Hurry: n.hurryForVersion, KeepsFormer: !n.state.traits.sharedStorage,
 	}
-	if n.state.database, _ = n.store.(*databaseStorage); n.state.database != nil {
+	if n.database != nil {
+		n.state.database = n.database
 		checks.Ready = func() bool { return n.state.awaitRead().answersChecks() }
 		checks.Staleness = func() (time.Duration, bool) { return n.state.awaitRead().staleness() }
 	}
@@ -125,7 +127,9 @@ func (n *Node) assemble() {
 	uses := newUseLog(recordfmt.NodeOf(origin), n.set, n.counters, n.log)
 	n.records = &recordSet{set: n.set, replica: n.replica, state: n.state, uses: uses, counters: n.counters, log: n.log}
 	n.network = newNetwork(cfg, n.records.mergeAll, n.counters, n.log)
-	n.mode = chooseMode(cfg, n.state, n.store, n.network, n.log)
+	n.mode = n.store.mode(&openMode{
+		cfg: cfg, state: n.state, gate: newAckGate(cfg, n.state), network: n.network, log: n.log,
+	})
 	n.writer = &writer{
 		name: cfg.Name, state: n.state, life: n.life, mode: n.mode, store: n.store, records: n.records,
 		replica: n.replica, gate: newAckGate(cfg, n.state), proposals: make(chan proposal, maxProposals),
@@ -165,9 +169,9 @@ func (n *Node) assemble() {
 
 // connect starts the transports and, if configured, the JetStream buckets for one-time tokens and the listener for
 // followers. After an error, the caller must call release.
-func (n *Node) connect() error {
+func (n *Node) connect(d Drivers) error {
 	natsURL := n.natsServer.clientURL(n.cfg)
-	if err := n.network.open(transport.Node(n.store.Identity().Origin), natsURL); err != nil {
+	if err := n.network.open(d, delivery.Node(n.store.Identity().Origin), natsURL); err != nil {
 		return err
 	}
 	if database := n.state.database; database != nil {
@@ -177,7 +181,7 @@ func (n *Node) connect() error {
 		}
 	}
 	if n.cfg.OneTime != nil {
-		buckets, err := openStrictClaims(n.cfg, natsURL, n.set, n.records, n.writer, n.log)
+		buckets, err := d.openStrictClaims(n.cfg, natsURL, n.set, n.records, n.writer, n.log)
 		if err != nil {
 			return err
 		}

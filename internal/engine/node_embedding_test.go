@@ -6,8 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,10 +13,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/nats-io/nats-server/v2/server"
-	natsserver "github.com/nats-io/nats-server/v2/test"
-	"github.com/nats-io/nats.go"
 
 	"rescind"
 )
@@ -50,39 +44,6 @@ func TestOpenSaysWhatItWaitedFor(t *testing.T) {
 		}
 		if wait > 10*time.Second {
 			t.Fatalf("it names neither the reason nor the way on: %v", err)
-		}
-	}
-}
-
-// One node logs in with the program's connection, and another with the program's TLS settings.
-func TestNATSOfTheProgram(t *testing.T) {
-	t.Parallel()
-	web := httptest.NewTLSServer(nil) // for its certificate
-	web.Close()
-	trust := web.Client().Transport.(*http.Transport).TLSClientConfig
-	s := natsserver.RunServer(&server.Options{
-		Host: "127.0.0.1", Port: -1, NoLog: true, NoSigs: true, Authorization: "secret", AuthTimeout: 30,
-		TLSConfig: web.TLS, TLSTimeout: 30,
-	})
-	defer s.Shutdown()
-	conn, err := nats.Connect(s.ClientURL(), nats.Token("secret"), nats.Secure(trust), nats.Timeout(time.Minute))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	var nodes []*Node
-	for name, c := range map[string]*NATS{"a": {Conn: conn}, "b": {URL: "tls://secret@" + s.Addr().String(), TLS: trust}} {
-		n, err := Start(Config{Name: name, DataDir: t.TempDir(), NATS: c, Logger: quiet})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer n.Close()
-		nodes = append(nodes, n)
-	}
-	for tick, end := time.Tick(10*time.Millisecond),
-		time.Now().Add(time.Minute); len(nodes[0].Status().Members) == 0; <-tick {
-		if time.Now().After(end) {
-			t.Fatalf("they do not meet: %v, %v", nodes[0].Status().Reasons, nodes[1].Status().Reasons)
 		}
 	}
 }

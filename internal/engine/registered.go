@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 	"rescind/internal/retry"
 	"rescind/internal/rules"
 	"rescind/internal/storage/sqllog"
@@ -33,9 +33,9 @@ type registeredWait struct {
 // changes nothing and returns nil in three cases: the node has no database, the call is an import, or the call or the
 // policy explicitly asks for rescind.AckLocal.
 func (w *writer) waitForRegistered(ctx context.Context, waiter *ackWaiter, ack rescind.Ack) *registeredWait {
-	database, ok := w.store.(*databaseStorage)
+	database := w.state.database
 	isNamed := ack != rescind.AckDefault || w.isAckConfigured.Load()
-	if !ok || rules.IsImport(ctx) || isNamed && w.replica.Ack(ack) == rescind.AckLocal {
+	if database == nil || rules.IsImport(ctx) || isNamed && w.replica.Ack(ack) == rescind.AckLocal {
 		return nil
 	}
 	r, hasEnough := &registeredWait{database: database}, waiter.need
@@ -84,8 +84,8 @@ func (n *network) joinRegistered(ctx context.Context, database *databaseStorage)
 	for pause := time.Duration(0); retry.Pause(ctx, pause); {
 		members := n.memberlist.Peers()
 		unreached := slices.DeleteFunc(slices.Clone(database.Peers()), func(p sqllog.Peer) bool {
-			return p.Address == "" || slices.ContainsFunc(members, func(m transport.Peer) bool {
-				return uint64(m.Node) == p.Origin && m.State != transport.PeerDead
+			return p.Address == "" || slices.ContainsFunc(members, func(m delivery.Peer) bool {
+				return uint64(m.Node) == p.Origin && m.State != delivery.PeerDead
 			})
 		})
 		if len(unreached) == 0 {

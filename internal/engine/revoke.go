@@ -216,9 +216,9 @@ func (w *writer) propose(ctx context.Context, record rescind.Record, waiter *ack
 			return nil
 		default:
 		}
-		changed, outage := outageOf(w.store)
+		changed, outage := w.store.Trouble()
 		if outage != nil {
-			return outageError(outage)
+			return outageError(w.store, outage)
 		}
 		select {
 		case w.proposals <- p:
@@ -276,14 +276,14 @@ func (w *writer) awaitStored(ctx context.Context, waiter *ackWaiter) error {
 		defer cancel()
 	}
 	for {
-		changed, outage := outageOf(w.store)
+		changed, outage := w.store.Trouble()
 		if outage != nil {
 			select {
 			case <-waiter.stored:
 				return nil
 			default:
 				w.acks.Leave(waiter)
-				return outageError(outage)
+				return outageError(w.store, outage)
 			}
 		}
 		select {

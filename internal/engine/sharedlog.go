@@ -2,20 +2,15 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/network/natsconn"
 	"rescind/internal/replica"
 	"rescind/internal/storage/durable"
-	"rescind/internal/storage/sharedlog"
-	"rescind/internal/storage/sqllog"
 )
 
 // SharedLog configures a node without a disk. The revocations are stored in one JetStream stream on the servers of
@@ -42,33 +37,28 @@ type SharedLog struct {
 // With a shared log, a node gets a new ID at every start. Unlike a data directory, the log therefore keeps no restart
 // counter and no list of peers for the node.
 type logStorage struct {
-	*sharedlog.Log
+	Stream
+	newIDAtStart
 	now func() time.Time
 	log *slog.Logger
 
 	progress chan struct{} // This channel signals to the event loop that more of the log has been read.
 }
 
-var _ remoteStorage = (*logStorage)(nil)
-
-func openLogStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) {
+func (d Drivers) openLogStorage(cfg Config, natsURL string, log *slog.Logger) (*logStorage, error) {
 	sealers, err := cfg.sealers("shared log")
 	if err != nil {
 		return nil, err
 	}
-	c, ring := cfg.SharedLog, cfg.ring()
-	shared, err := sharedlog.Open(sharedlog.Config{
-		Cluster: cfg.Cluster, URL: natsURL, Login: cfg.NATS.login(),
-		Stream: c.Stream, Domain: c.Domain, Replicas: c.Replicas, MaxBytes: c.MaxBytes,
-		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
-		KeyCheck: cfg.keyCheck(), LegacyKeyCheck: cfg.legacyKeyCheck(),
-		Keys: sealers, Current: ring.Current, Retired: ring.Retired, Steady: steady, Logger: log,
-	})
+	k := StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck(), Sealers: sealers, Ring: cfg.ring()}
+	stream, err := d.OpenStream(cfg, natsURL, k, log)
 	if err != nil {
 		return nil, fmt.Errorf("open %w", err)
 	}
-	return &logStorage{Log: shared, now: cfg.Now, log: log, progress: make(chan struct{}, 1)}, nil
+	return &logStorage{Stream: stream, now: cfg.Now, log: log, progress: make(chan struct{}, 1)}, nil
 }
+
+func (l *logStorage) mode(open *openMode) mode { return &sharedLogMode{openMode: open, stream: l} }
 
 func (l *logStorage) load(
 	ctx context.Context, set *filter.Set, changed func(rescind.Record),
@@ -92,7 +82,7 @@ func (l *logStorage) load(
 
 func (l *logStorage) loadingReason() Reason {
 	if _, outage := l.Trouble(); outage != nil {
-		return because(outageKind(outage), "waiting for the stream of revocations: %v", outage)
+		return because(l.OutageKind(outage), "waiting for the stream of revocations: %v", outage)
 	}
 	return Reason{ReasonLoading, "reading the stream of revocations"}
 }
@@ -156,30 +146,4 @@ func (l *logStorage) readWarnings(outageReported bool) (reasons []Reason) {
 			"the stream of revocations allows roll-up headers, so anyone who may publish to it can erase it"))
 	}
 	return reasons
-}
-
-// outageError returns the error for a revocation that is in effect but cannot be stored during an outage of the
-// shared log. The revocation is stored when the outage ends, unless all nodes that know it stop first.
-func outageError(outage error) error {
-	if errors.Is(outage, sharedlog.ErrFull) {
-		return fmt.Errorf("%w: %w: %w", rescind.ErrFull, rescind.ErrStoreFull, outage)
-	}
-	return fmt.Errorf("%w: %w", rescind.ErrUnavailable, outage)
-}
-
-// outageKind classifies an outage of the shared log for Status.
-func outageKind(outage error) ReasonKind {
-	is := func(errs ...error) bool {
-		return slices.ContainsFunc(errs, func(err error) bool { return errors.Is(outage, err) })
-	}
-	switch {
-	case is(sharedlog.ErrFull):
-		return ReasonStoreFull
-	case is(sharedlog.ErrReplaced, sharedlog.ErrLost):
-		return ReasonStoreLost
-	case sqllog.NeedsOperator(outage), is(sharedlog.ErrDenied, sharedlog.ErrRefused, sharedlog.ErrTooOld,
-		sharedlog.ErrOff, sharedlog.ErrQuota, sharedlog.ErrWrongStream, sharedlog.ErrMayNotSync):
-		return ReasonStoreUnfit
-	}
-	return ReasonStoreAway
 }

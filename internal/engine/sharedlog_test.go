@@ -174,7 +174,7 @@ func (r *logRig) ghost() *Node {
 		r.t.Fatal(err)
 	}
 	n := &Node{cfg: cfg, log: quiet, set: filter.New(filter.Options{Key: keys.OfDigests(cfg.Key, "rescind"), Max: 1000})}
-	if n.store, err = openStorage(cfg, cfg.NATS.URL, quiet); err != nil {
+	if n.store, err = allDrivers.openLogStorage(cfg, cfg.NATS.URL, quiet); err != nil {
 		r.t.Fatal(err)
 	}
 	r.t.Cleanup(func() { n.store.Close() })
@@ -236,7 +236,7 @@ func TestStreamGoneForAWhile(t *testing.T) {
 		}
 	}
 	fixtures.Eventually(t, "a reason", func() bool {
-		_, outage := outageOf(r.nodes[1].store)
+		_, outage := r.nodes[1].store.Trouble()
 		return Has(r.nodes[0].Status().Reasons, ReasonStoreAway) && outage != nil
 	})
 	if err := revoke("retried elsewhere"); !errors.Is(err, rescind.ErrUnavailable) {

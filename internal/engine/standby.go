@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 	"rescind/internal/rules"
 )
 
@@ -39,7 +39,7 @@ func (n *network) hasBoth() bool { return n.memberlist != nil && n.nats != nil }
 // repeat a record to each of them.
 func (n *network) natsCanStandBy(members []gossip.Member) bool {
 	return n.hasBoth() && !slices.ContainsFunc(members, func(m gossip.Member) bool {
-		return m.Alive && !(m.Synced && m.Echoes && n.memberlist.Limit(transport.Node(m.Origin)) > 0)
+		return m.Alive && !(m.Synced && m.Echoes && n.memberlist.Limit(delivery.Node(m.Origin)) > 0)
 	})
 }
 

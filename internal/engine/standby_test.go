@@ -14,7 +14,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 	"rescind/internal/rules"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
@@ -95,7 +95,7 @@ func newStandbyRig(t testing.TB, store func(*Config), natsDelay time.Duration) *
 	t.Cleanup(tap.Close)
 	_, err = tap.Subscribe("rescind.>", func(m *nats.Msg) {
 		switch {
-		case strings.HasSuffix(m.Subject, transport.Node(s.nodes[0].network.self).String()):
+		case strings.HasSuffix(m.Subject, delivery.Node(s.nodes[0].network.self).String()):
 			s.toOrigin.Add(1)
 		case strings.HasSuffix(m.Subject, ".all"):
 			s.toAll.Add(1)

@@ -7,7 +7,7 @@ import (
 	"rescind/filter"
 	"rescind/follow/stream"
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 )
 
 // Status is a snapshot of a node's state and of its view of the cluster.
@@ -91,7 +91,7 @@ type FilterStats = filter.Stats
 type CompareStats = gossip.CompareStats
 
 // TransportStatus is the state of one transport, either memberlist or NATS.
-type TransportStatus = transport.Status
+type TransportStatus = delivery.Status
 
 // FollowStats is a snapshot of the feed that a node serves to its followers.
 type FollowStats = stream.Stats

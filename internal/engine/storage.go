@@ -2,7 +2,7 @@ package engine
 
 import (
 	"context"
-	"log/slog"
+	"fmt"
 	"time"
 
 	"rescind"
@@ -36,29 +36,23 @@ type storage interface {
 	// maintain does the storage's background work, such as deleting expired records, until ctx ends. Call it after
 	// load. An error means that the storage has failed for good.
 	maintain(ctx context.Context, host storageHost) error
+
+	// mode returns the mode of a node with this storage. The parameter open is the mode that the others build on.
+	mode(open *openMode) mode
+
+	remoteState
+	epochKeeper
 }
 
-// epochStorage is a storage that keeps the node's ID across restarts. If the storage is copied, two processes can
-// therefore run with the same ID.
-type epochStorage interface {
-	// Supersede records durably that another process is running from a copy of this storage.
-	Supersede() error
-
-	// BeginAbove makes the next start of the node use an epoch (process run number) above the given one.
-	BeginAbove(epoch uint64) error
-}
-
-// memberStorage is a storage that keeps the member configuration of a cluster with Config.Members.
-type memberStorage interface {
-	// Roll returns the encoded member configuration that was committed last, or nil.
-	Roll() ([]byte, error)
-}
-
-// remoteStorage is a storage on other machines. Unlike a disk, it can be unavailable for a while and then recover.
-type remoteStorage interface {
-	// Trouble returns an error that explains why writes are currently stalled, or nil. The returned channel is closed
+// remoteState is the state of a storage on other machines, which can be unavailable for a while and then recover. Any
+// other storage embeds local.
+type remoteState interface {
+	// Trouble returns an error that explains why commits are currently stalled, or nil. The returned channel is closed
 	// when that answer may have changed.
 	Trouble() (changed <-chan struct{}, err error)
+
+	// OutageKind classifies an error from Trouble for Status.
+	OutageKind(outage error) ReasonKind
 
 	// StreamID identifies the stream that all nodes of the cluster share.
 	StreamID() uint64
@@ -69,14 +63,37 @@ type remoteStorage interface {
 	readWarnings(outageReported bool) []Reason
 }
 
-// outageOf returns an error that explains why commits to s are currently stalled, or nil if they are not stalled. The
-// returned channel is closed when that answer may have changed. If s is a disk, both results are nil, because a disk
-// has no temporary outages.
-func outageOf(s storage) (changed <-chan struct{}, err error) {
-	if remote, ok := s.(remoteStorage); ok {
-		return remote.Trouble()
+// local is the remoteState of a storage on this machine, which has no temporary outages and shares no stream.
+type local struct{}
+
+func (local) Trouble() (<-chan struct{}, error) { return nil, nil }
+func (local) OutageKind(error) ReasonKind       { return ReasonStoreAway }
+func (local) StreamID() uint64                  { return 0 }
+func (local) readWarnings(bool) []Reason        { return nil }
+
+// epochKeeper is the part of a storage that keeps the node's ID across restarts. If the storage is copied, two
+// processes can run with the same ID. A storage that keeps no ID embeds newIDAtStart.
+type epochKeeper interface {
+	// Supersede records durably that another process is running from a copy of this storage.
+	Supersede() error
+
+	// BeginAbove makes the next start of the node use an epoch (process run number) above the given one.
+	BeginAbove(epoch uint64) error
+}
+
+// newIDAtStart is the epochKeeper of a node that gets a new ID at every start, and so has nothing to record.
+type newIDAtStart struct{}
+
+func (newIDAtStart) Supersede() error        { return nil }
+func (newIDAtStart) BeginAbove(uint64) error { return nil }
+
+// outageError returns the error for a revocation that is in effect but cannot be stored during an outage of s. The
+// revocation is stored when the outage ends, unless all nodes that know it stop first.
+func outageError(s storage, outage error) error {
+	if s.OutageKind(outage) == ReasonStoreFull {
+		return fmt.Errorf("%w: %w: %w", rescind.ErrFull, rescind.ErrStoreFull, outage)
 	}
-	return nil, nil
+	return fmt.Errorf("%w: %w", rescind.ErrUnavailable, outage)
 }
 
 // storedState is what a storage holds besides the records.
@@ -99,17 +116,20 @@ type storageHost struct {
 // cluster key or name refuses to open them.
 func (c Config) keyCheck() [16]byte { return keys.Check(keys.OfDigests(c.Key, c.Cluster)) }
 
-// openStorage opens the storage that cfg selects. Only the shared log uses natsURL.
-func openStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) {
-	switch {
+// openStorage opens the storage that the node's settings select.
+func (n *Node) openStorage(d Drivers) (err error) {
+	switch cfg := n.cfg; {
 	case cfg.Memory != nil:
-		return newMemoryStorage(cfg), nil
+		n.store = newMemoryStorage(cfg)
 	case cfg.SQL != nil:
-		return openDatabaseStorage(cfg, log)
+		n.database, err = openDatabaseStorage(cfg, n.log)
+		n.store = n.database
 	case cfg.SharedLog != nil:
-		return openLogStorage(cfg, natsURL, log)
+		n.store, err = d.openLogStorage(cfg, n.natsServer.clientURL(cfg), n.log)
+	default:
+		n.store, err = d.openDiskStorage(cfg, n.log)
 	}
-	return openDiskStorage(cfg, log)
+	return err
 }
 
 // loadCutoff returns the cutoff time for loading: a starting node skips the stored records that expired before it. The

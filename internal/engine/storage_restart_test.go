@@ -91,7 +91,7 @@ func TestDiskIsPrunedAcrossRestarts(t *testing.T) {
 		for run := 1; run <= 16; run++ {
 			cfg.DataDir = runFor(t, cfg, 50*time.Minute, true, func(n *Node) {
 				stored := 0
-				if _, err := n.store.(recordLoader).Load(0, func(rescind.Record) { stored++ }); err != nil {
+				if _, err := n.store.(*diskStorage).Disk.(recordLoader).Load(0, func(rescind.Record) { stored++ }); err != nil {
 					t.Fatal(err)
 				}
 				if run <= 7 && stored != 10 || run == 16 && stored != 0 {
@@ -166,7 +166,7 @@ func storeInLog(t *testing.T, cfg Config, trial gossip.ClockTrial) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := must(openStorage(cfg, cfg.NATS.URL, quiet)).(*logStorage)
+	log := must(allDrivers.openLogStorage(cfg, cfg.NATS.URL, quiet))
 	defer log.Close()
 	if err := log.KeepClock(durable.Clock{Trials: string(gossip.ClockTrials{trial}.Encode())}); err != nil {
 		t.Fatal(err)

@@ -11,10 +11,8 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/network/natsconn"
 	"rescind/internal/recordfmt"
 	"rescind/internal/retry"
-	"rescind/internal/storage/onetime"
 )
 
 // strictClaims enforces one-time tokens in strict mode. Before a node accepts such a token, it claims the token (marks
@@ -30,7 +28,7 @@ import (
 // buckets. All nodes share the buckets, so if nodes became unready instead, one NATS fault would stop every check in
 // the cluster.
 type strictClaims struct {
-	buckets      *onetime.Store
+	buckets      Buckets
 	set          *filter.Set
 	records      *recordSet
 	writer       *writer
@@ -47,21 +45,15 @@ type strictClaims struct {
 	probeNow chan struct{}          // A signal on probeNow cuts the pause between two probes short.
 }
 
-func openStrictClaims(
+func (d Drivers) openStrictClaims(
 	cfg Config, natsURL string, set *filter.Set, records *recordSet, w *writer, log *slog.Logger,
 ) (*strictClaims, error) {
-	c := cfg.OneTime
-	domain := c.Domain
-	if domain == "" && cfg.SharedLog != nil {
-		domain = cfg.SharedLog.Domain
+	knows := func(digest rescind.Digest) bool {
+		_, found := set.Lookup(digest)
+		return found
 	}
-	buckets, err := onetime.Open(onetime.Config{
-		Cluster: cfg.Cluster, URL: natsURL, Login: cfg.NATS.login(),
-		Domain: domain, Buckets: c.Buckets, Replicas: c.Replicas,
-		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
-		KeyCheck: cfg.keyCheck(), Now: cfg.Now, Logger: log,
-		Knows: func(d rescind.Digest) bool { _, found := set.Lookup(d); return found },
-	})
+	options := BucketOptions{NATSURL: natsURL, KeyCheck: cfg.keyCheck(), Knows: knows, Logger: log}
+	buckets, err := d.OpenBuckets(cfg, options)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
@@ -78,13 +70,13 @@ func (s *strictClaims) claim(ctx context.Context, p pendingUse) error {
 	if err := s.confirmSameBuckets(ctx); err != nil {
 		return err
 	}
-	out, err := s.claimDigests(ctx, p)
-	if err != nil || out.Won {
+	hasWon, firstUse, err := s.claimDigests(ctx, p)
+	if err != nil || hasWon {
 		return err
 	}
-	if out.Use != (rescind.Use{}) {
+	if firstUse != (rescind.Use{}) {
 		winner := p.record
-		winner.IssuedBefore = out.Use.IssuedBefore()
+		winner.IssuedBefore = firstUse.IssuedBefore()
 		s.writer.keepFirstUse(ctx, winner, s.log)
 	}
 	return rescind.ErrConsumed
@@ -105,32 +97,32 @@ func (s *strictClaims) close() { s.buckets.Close() }
 // claimDigests marks a one-time token as used in the JetStream buckets, under the token's digest. Rescind's first
 // release computed digests differently. While the buckets may hold entries from that release, claimDigests also marks
 // the token under the old digest.
-func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (onetime.Outcome, error) {
+func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (hasWon bool, winner rescind.Use, err error) {
 	bounded, cancel := context.WithTimeout(ctx, ackTimeout)
 	defer cancel()
 	both, err := s.hasLegacyClaims(bounded)
 	if err != nil {
-		return onetime.Outcome{}, notConsumed(err)
+		return false, rescind.Use{}, notConsumed(err)
 	}
 	if both && p.legacyDigest == (rescind.Digest{}) {
-		return onetime.Outcome{}, fmt.Errorf("%w: the buckets hold tokens that the first release consumed, and the "+
+		return false, rescind.Use{}, fmt.Errorf("%w: the buckets hold tokens that the first release consumed, and the "+
 			"follower has not sent the digest of that release; try again, and upgrade the follower if this goes on",
 			rescind.ErrNotConsumed)
 	}
-	out, err := s.buckets.Claim(ctx, p.record.Digest, p.use, p.record.ExpiresAt)
-	if err != nil || !out.Won || !both {
-		return out, err
+	hasWon, winner, err = s.buckets.ClaimUse(ctx, p.record.Digest, p.use, p.record.ExpiresAt)
+	if err != nil || !hasWon || !both {
+		return hasWon, winner, err
 	}
 	// Also claim the token under the digest that Rescind's first release used. It would be unsafe merely to look that
 	// digest up, because a lagging JetStream replica may answer the lookup and miss an earlier use.
-	out, err = s.buckets.Claim(ctx, p.legacyDigest, p.use, p.record.ExpiresAt)
+	hasWon, winner, err = s.buckets.ClaimUse(ctx, p.legacyDigest, p.use, p.record.ExpiresAt)
 	if errors.Is(err, rescind.ErrNotConsumed) {
 		// The first claim has already consumed the token under its current digest, so the error must not be
 		// ErrNotConsumed.
 		cause := strings.TrimPrefix(err.Error(), rescind.ErrNotConsumed.Error()+": ")
 		err = fmt.Errorf("%w: %s", rescind.ErrUndecided, cause)
 	}
-	return out, err
+	return hasWon, winner, err
 }
 
 // notConsumed wraps an error that occurred before the token was claimed.
@@ -277,7 +269,7 @@ func (s *strictClaims) probeContinuously(ctx context.Context) {
 			if s.problem.Swap(nil) != nil {
 				s.log.Info("strict one-time tokens work again")
 			}
-		case onetime.NeedsOperator(err) || steady()-lastWorked >= probePatience:
+		case s.buckets.NeedsOperator(err) || steady()-lastWorked >= probePatience:
 			reason := because(ReasonStrictUnusable, "strict one-time tokens cannot be used: %v", err)
 			if s.problem.Swap(&reason) == nil {
 				s.log.Warn("strict one-time tokens cannot be used; the node keeps trying", "error", err)

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,8 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/nats-io/nats.go"
 
 	"rescind"
 	"rescind/gossip"
@@ -24,7 +21,7 @@ import (
 )
 
 // Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.
-func (c Config) Validate() error {
+func (d Drivers) Validate(c Config) error {
 	c, err := c.withDefaults()
 	if err != nil {
 		return err
@@ -32,7 +29,7 @@ func (c Config) Validate() error {
 	if err := c.checkLoopback(); err != nil || c.NATS == nil {
 		return err
 	}
-	if err := c.NATS.login().Check(c.NATS.URL); err != nil {
+	if err := d.CheckNATS(c.NATS); err != nil {
 		return fmt.Errorf("cluster: Config.NATS: %w", err)
 	}
 	return nil
@@ -40,10 +37,6 @@ func (c Config) Validate() error {
 
 // withDefaults returns c with defaults in place of zero values, or an error if c is invalid.
 func (c Config) withDefaults() (Config, error) {
-	if c.NATS != nil && c.NATS.Conn != nil && c.NATS.URL == "" {
-		own := *c.NATS
-		own.URL, c.NATS = cmp.Or(strings.Join(own.Conn.Opts.Servers, ","), own.Conn.Opts.Url, nats.DefaultURL), &own
-	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -146,6 +139,9 @@ func (c Config) checkNumbers() error {
 	}
 	if c.Gossip != nil {
 		bounds = append(bounds, number("Gossip.MaxStreamBytes", c.Gossip.MaxStreamBytes, math.MaxInt64))
+	}
+	if c.NATS != nil {
+		bounds = append(bounds, number("NATS.MaxPending", int64(c.NATS.MaxPending), math.MaxInt64))
 	}
 	for _, b := range bounds {
 		if b.value < 0 || b.value > b.most {

@@ -62,3 +62,6 @@ func ValidCertificateName(s string) bool {
 	kind, name, _ := strings.Cut(s, ":")
 	return name != "" && (kind == "uri" || kind == "dns" || kind == "cn")
 }
+
+// MarkEvery is how often a node writes a progress marker to a shared log in JetStream.
+const MarkEvery = time.Second

@@ -95,7 +95,7 @@ type Config struct {
 
 // DefaultMarkEvery is the default for Config.MarkEvery. A node's staleness bound grows to this interval plus a round
 // trip to the servers before it is renewed.
-const DefaultMarkEvery = time.Second
+const DefaultMarkEvery = rules.MarkEvery
 
 var names = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
 

@@ -47,6 +47,9 @@ var forbidden = map[string][]string{
 	"rescind/guard/auto": {
 		"google.golang.org/grpc", "github.com/nats-io/nats-server", "github.com/spf13/cobra", "go.opentelemetry.io/otel/sdk",
 	},
+	"rescind/internal/engine": {
+		"github.com/cockroachdb", "github.com/hashicorp", "github.com/nats-io", "github.com/prometheus", "go.yaml.in",
+	},
 	"rescind/follow": {"rescind/filter", "rescind/follow/stream"},
 }
 

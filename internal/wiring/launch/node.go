@@ -16,6 +16,8 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi"
 	"rescind/httpapi/ssf"
+	"rescind/internal/engine"
+	"rescind/internal/engine/drivers"
 	"rescind/internal/storage/durable"
 	"rescind/internal/wiring/config"
 )
@@ -75,7 +77,7 @@ func Start(cfg *config.Config, opts Options) (Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cluster.Start(c)
+	return drivers.All.Start(c)
 }
 
 // Validate returns the error that Start would return before it uses the data directory or the network.
@@ -95,7 +97,7 @@ func Validate(cfg *config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
-	return c.Validate()
+	return drivers.All.Validate(c)
 }
 
 // checkDiskStore refuses the settings that need the storage engine, if the program was built without the engine.
@@ -112,12 +114,12 @@ func checkDiskStore(cfg *config.Config) error {
 }
 
 // clusterConfig returns the member that cfg describes, and reads its keys.
-func clusterConfig(cfg *config.Config, opts Options) (cluster.Config, error) {
+func clusterConfig(cfg *config.Config, opts Options) (engine.Config, error) {
 	key, err := cfg.ClusterKey()
 	if err != nil {
-		return cluster.Config{}, err
+		return engine.Config{}, err
 	}
-	c := cluster.Config{
+	c := engine.Config{
 		Cluster: cfg.Cluster.Name, Name: cfg.Node.Name, Key: key, DataDir: cfg.Data.Dir,
 		JoinTimeout: cfg.Cluster.JoinTimeout,
 		Members:     cfg.Cluster.Members, MaxMembers: cfg.Cluster.MaxMembers, Bootstrap: cfg.Cluster.Bootstrap,
@@ -126,19 +128,19 @@ func clusterConfig(cfg *config.Config, opts Options) (cluster.Config, error) {
 	}.With(Policy(cfg, opts.Capacity))
 	c.RevokeDoubleUsed = cfg.OneTime.OnDoubleUse == "end-session"
 	if cfg.OneTime.Strict && !cfg.InDatabase() {
-		c.OneTime = &cluster.OneTime{
+		c.OneTime = &engine.OneTime{
 			Buckets: cfg.OneTime.Buckets, Replicas: cfg.OneTime.Replicas, Domain: cfg.Store.Domain,
 			DangerouslyAssumeSync: cfg.OneTime.DangerouslyAssumeSync,
 		}
 	}
 	if cfg.Store.Kind == "jetstream" {
-		c.SharedLog = &cluster.SharedLog{
+		c.SharedLog = &engine.SharedLog{
 			Stream: cfg.Store.Stream, Domain: cfg.Store.Domain, Replicas: cfg.Store.Replicas,
 			MaxBytes: cfg.Store.MaxBytes, DangerouslyAssumeSync: cfg.Store.DangerouslyAssumeSync,
 		}
 	}
 	if cfg.InMemory() {
-		c.Memory = &cluster.Memory{EmptyUntil: cfg.Store.EmptyUntil}
+		c.Memory = &engine.Memory{EmptyUntil: cfg.Store.EmptyUntil}
 	}
 	if cfg.InDatabase() {
 		if opts.DB == nil {
@@ -148,7 +150,7 @@ func clusterConfig(cfg *config.Config, opts Options) (cluster.Config, error) {
 		c.RememberLifetime = true // Replicas that gossip does not connect cannot compare their lifetimes.
 	}
 	if cfg.Gossip.Bind != "" || cfg.InDatabase() && !cfg.Gossip.Off {
-		c.Gossip = &cluster.Gossip{
+		c.Gossip = &engine.Gossip{
 			Bind: cfg.Gossip.Bind, Advertise: cfg.Gossip.Advertise, Join: cfg.Gossip.Join, Regional: cfg.Gossip.Regional,
 			MaxStreamBytes: opts.GossipBytes,
 		}
@@ -157,7 +159,7 @@ func clusterConfig(cfg *config.Config, opts Options) (cluster.Config, error) {
 		c.NATS = natsOf(cfg.NATS, opts.NATSServer)
 	}
 	if f := cfg.Follow; f.Listen != "" {
-		c.Followers = &cluster.Followers{Listen: f.Listen, Limits: followLimits(f)}
+		c.Followers = &engine.Followers{Listen: f.Listen, Limits: followLimits(f)}
 	}
 	c.TransportKeys, err = cfg.TransportKeys()
 	return c, err
@@ -203,8 +205,8 @@ func issuerShare(c *config.Config) int {
 	return c.Revocations.IssuerShare
 }
 
-func natsOf(n config.NATS, server cluster.NATSServer) *cluster.NATS {
-	return &cluster.NATS{
+func natsOf(n config.NATS, server cluster.NATSServer) *engine.NATS {
+	return &engine.NATS{
 		URL: n.URL, Embed: server,
 		CredsFile: n.CredsFile, NKeyFile: n.NKeyFile, TokenFile: n.TokenFile, User: n.User, PasswordFile: n.PasswordFile,
 		CAFile: n.CAFile, CertFile: n.CertFile, KeyFile: n.KeyFile,

@@ -1,0 +1,8 @@
+package engine_test
+
+import (
+	"rescind/internal/engine"
+	"rescind/internal/engine/drivers"
+)
+
+func init() { engine.UseDrivers(drivers.All) }
