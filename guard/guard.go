@@ -1,18 +1,3 @@
-// Package guard adds logout to a Go API that already mints its own JWTs.
-//
-//	g, err := guard.New(ctx, node, guard.Config{Secret: secret, Lifetime: 24 * time.Hour})
-//	if err != nil {
-//		log.Fatal(err)
-//	}
-//	defer g.Close()
-//	mux.Handle("GET /me", g.Protect(me))
-//	mux.HandleFunc("POST /logout", g.Logout)
-//
-// Most programs need three packages: [rescind/guard/auto] opens the node and the guard in one call, this package
-// protects routes and logs out, and [rescind/token] has the claims and anything else that a Guard does not offer.
-//
-// For [New], the node comes from cluster.Open or follower.Open. This package links neither, so a program that only
-// follows a cluster links no storage engine.
 package guard
 
 import (

@@ -1,0 +1,54 @@
+// Package guard adds logout to a Go API that mints its own JWTs. [rescind/guard/auto.Open] returns a [Guard]:
+//
+//	g, err := auto.Open(ctx, guard.Config{Secret: secret, Lifetime: 24 * time.Hour, DB: db})
+//	if err != nil {
+//		log.Fatal(err)
+//	}
+//	defer g.Close()
+//	mux.Handle("GET /me", g.Protect(me))
+//	mux.HandleFunc("POST /logout", g.Logout)
+//
+// Secret is the secret that signs your tokens, and Lifetime is the life of your longest token. DB is your PostgreSQL or
+// MySQL database, which keeps the logouts and lets the replicas find each other. No environment variable is needed.
+// Each replica checks tokens against a copy of the list in its memory.
+//
+// # Which method to call
+//
+//	to                                               call
+//
+//	protect a route                                  Protect
+//	protect a route, with options                    Middleware
+//	check a token in another router                  Check
+//	replace jwt.ParseWithClaims                      ParseWithClaims
+//	close a WebSocket or a stream at logout          UntilLogout
+//	protect gRPC methods, with package tokengrpc     Verifier
+//
+//	accept a refresh token once                      Rotate
+//	accept a refresh token any number of times       CheckRefresh
+//
+//	serve the route "log out"                        Logout
+//	serve the route "log out everywhere"             LogoutEverywhere
+//	end a session from your code, by its token       LogoutToken
+//	end a session from your code, by its sid         LogoutSession
+//	end a user's sessions, as after a new password   LogoutUser
+//	ban a user                                       Suspend
+//	lift a ban                                       Reinstate
+//
+//	check a token that your own parser has verified  CheckClaims
+//	log such a token out                             LogoutClaims
+//	accept such a token once, as for a reset link    UseOnce
+//
+//	serve a readiness probe                          Ready
+//	reach the list of revocations                    Node
+//	shut down, before you close the database         Close
+//
+// # Related packages
+//
+//   - [rescind/token] gives a protected handler the token's claims, and has the options of [Guard.Middleware].
+//   - [rescind/guard/sqlguard] has the same Open for replicas that share only the database, and is a much lighter
+//     import.
+//   - [rescind/guard/sessions] mints the tokens for you, and handles logins, refreshes and each user's list of devices.
+//
+// A node is the part of a replica that holds the list. auto.Open starts one. A program that opens its own node, with
+// cluster.Open or follower.Open, passes it to [New] instead. This package links neither of those packages.
+package guard
