@@ -3,6 +3,7 @@ package guard_test
 import (
 	"bytes"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,5 +80,20 @@ func TestBadSecretsNameTheirField(t *testing.T) {
 		cfg.Lifetime = lifetime
 		_, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)
 		wantText(t, err, text)
+	}
+}
+
+func TestAllowShortSecretAcceptsSixteenBytes(t *testing.T) {
+	log := captureLog(t)
+	cfg := guard.Config{Secret: secret[:16], Lifetime: lifetime}
+	_, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)
+	wantText(t, err, "Config.Secret")
+
+	cfg.Issuer.AllowShortSecret = true
+	g := must(guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg))
+	defer g.Close()
+	want(t, call(me(g), "/", mintWith(jwt.SigningMethodHS256, cfg.Secret, claims{"sub": "ada", "sid": "phone"})), 200, "")
+	if !strings.Contains(log.String(), "WARN") {
+		t.Errorf("the log has no warning: %s", log)
 	}
 }

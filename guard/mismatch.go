@@ -61,7 +61,8 @@ func (m *mismatchLog) noteRefusal(refusal *token.Error) {
 func (m *mismatchLog) noteToken(t *token.Inspected, hasIat bool) {
 	const undated = " has no iat, so it is dated as exp minus guard.Config.Lifetime; lowering that can revive " +
 		"logged-out tokens, and raising it can lock users out; if such tokens live for less, " +
-		`new logins are refused after a total restart or "log out everywhere"; add iat, or state their lifetime in `
+		`new logins are refused after a total restart or "log out everywhere"; add iat, or, ` +
+		"if they all have the same lifetime, state it in "
 	isRefresh := t.Type == token.TypeRefresh
 	switch {
 	case hasIat:
