@@ -72,7 +72,7 @@ func (g *Guard) verifyToParse(raw string) (*token.Verified, error) {
 		return verified, err
 	}
 	_, again := g.verifier.ParseWithClaims(raw, jwt.MapClaims{})
-	if refusal, ok := errors.AsType[*token.Error](again); ok && !isUntimely(refusal) {
+	if refusal, ok := errors.AsType[*token.Error](again); ok && !leewayMayExcuse(refusal) {
 		return nil, refusal
 	}
 	if isUntimely(again) && len(g.parserOptions) > 0 {
@@ -108,6 +108,12 @@ func (g *Guard) withinLeeway(raw string) *token.Verified {
 		return nil
 	}
 	return t
+}
+
+// leewayMayExcuse reports whether only exp or nbf refuses a token. After a forced refresh, the list refuses a token as
+// expired, and no leeway excuses that.
+func leewayMayExcuse(refusal *token.Error) bool {
+	return isUntimely(refusal) && refusal.Check != "revocation"
 }
 
 func isUntimely(err error) bool {

@@ -16,6 +16,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
+	"rescind/guard/internal/host"
 	"rescind/internal/logout"
 	"rescind/internal/network/admission"
 	"rescind/internal/problem"
@@ -41,6 +42,9 @@ type Node interface {
 
 // Guard checks and ends the tokens of one issuer. It is safe for concurrent use.
 type Guard struct {
+	//lint:ignore U1000 host.Of reaches this field.
+	sessionHost
+
 	node      Node
 	issuer    token.TrustedIssuer
 	userClaim string
@@ -108,7 +112,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	var watching sync.WaitGroup
 	background, stop := context.WithCancel(context.Background())
 	watching.Go(func() { verifier.WatchNames(background) })
-	return &Guard{
+	g := &Guard{
 		stopWatching: func() { stop(); watching.Wait() }, parserOptions: slices.Clone(cfg.ParserOptions),
 
 		mismatches: mismatches, keyless: cfg.isKeyless(), ownParser: cfg.OwnParser,
@@ -116,7 +120,9 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		places:  slices.Clone(cfg.TokenFrom),
 		origins: slices.Clone(cfg.TrustedOrigins),
 		logouts: service, rotations: &rotations,
-	}, nil
+	}
+	g.hostSessions(cfg.Lifetime)
+	return g, nil
 }
 
 // checkLifetime returns an error if a token with the given lifetime could outlive its logout at node.
@@ -133,6 +139,7 @@ func checkLifetime(lifetime time.Duration, node Node) error {
 // leaves open a node that was passed to New. It is safe to call twice.
 func (g *Guard) Close() error {
 	g.closed.Store(true)
+	host.Of(g).Close()
 	g.stopWatching()
 	defer g.verifier.Close()
 	if g.backend == nil {

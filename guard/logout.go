@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"strings"
 
 	"rescind"
+	"rescind/guard/internal/host"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/internal/sessiontoken"
 	"rescind/internal/userfile"
 	"rescind/token"
 )
@@ -28,6 +31,8 @@ const endpoint = "guard"
 // a user whose logouts at this replica hold more than 1/32 of the list's free capacity.
 //
 // The answer is for an end user. It names no replica and no setting, and advice for developers goes to the log.
+//
+// Logout also takes the refresh token of package sessions, from the body or from that package's cookie.
 //
 // Do not wrap Logout in Protect. Logout verifies the token itself, and also accepts one that is expired or revoked.
 func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
@@ -52,7 +57,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 		asked.Remote = peer.Addr().Unmap().String()
 	}
 	tokens, err := g.logouts.Serve(w, r, logout.Route{
-		Places: g.places, TrustedOrigins: g.origins, Everywhere: everywhere,
+		Places: host.Of(g).LogoutPlaces(), TrustedOrigins: g.origins, Everywhere: everywhere,
 		Ignores: func(name string) bool { return name != "ack" && name != "timeout" }, // the application's parameters
 	}, asked)
 	if len(tokens) > 0 {
@@ -150,6 +155,9 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 
 // isWholeToken reports whether the application has passed one of its tokens in place of an identifier.
 func (g *Guard) isWholeToken(id string) bool {
+	if len(id) == sessiontoken.RefreshLength && strings.HasPrefix(id, sessiontoken.RefreshPrefix) {
+		return true
+	}
 	_, err := g.verifier.VerifyToRevoke(userfile.Token(id), token.Inspection{
 		AllowExpired: true, Types: []string{token.TypeRefresh, token.TypeOneTime}, AnyAudience: true,
 	})

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
+	"time"
 
 	"rescind"
+	"rescind/guard/internal/host"
 	"rescind/internal/logout"
 	"rescind/token"
 )
@@ -44,4 +47,19 @@ func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 			cmp.Or(g.issuer.SessionClaim, "sid"))}
 	}
 	return nil
+}
+
+// sessionHost is the unexported name under which a Guard embeds what package sessions needs.
+type sessionHost = host.Holder
+
+func (g *Guard) hostSessions(lifetime time.Duration) {
+	h := host.Of(g)
+	h.Issuer = g.issuer
+	h.IsKeyless = g.keyless
+	h.Lifetime = lifetime
+	h.Places = g.places
+	h.TrustedOrigins = g.origins
+	h.Logouts = g.logouts
+	h.Log = g.log
+	h.WriteError = func(w http.ResponseWriter, err error) { g.mismatches.writeError(w, err, realm) }
 }

@@ -14,6 +14,7 @@ import (
 	"rescind/filter"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
+	"rescind/internal/sessionstore"
 	"rescind/token"
 )
 
@@ -27,7 +28,12 @@ type Trouble struct {
 
 // Node is an in-memory fake of *cluster.Node and *follower.Node, for use with packages token and issuer. Its
 // methods behave like those of a real node and are safe for concurrent use. It never deletes a record.
+//
+// A guard on a Node can run package sessions, whose rows the Node then keeps in memory.
 type Node struct {
+	//lint:ignore U1000 sessionstore.Of reaches this field.
+	sessionRows
+
 	now     func() time.Time
 	replica *replica.Replica
 	trouble atomic.Pointer[Trouble] // never nil
@@ -37,6 +43,9 @@ type Node struct {
 	mu      sync.Mutex // guards version, and is held while the set changes
 	version uint64
 }
+
+// sessionRows is the unexported name under which a Node embeds its table of sessions.
+type sessionRows = sessionstore.Holder
 
 var _ interface {
 	token.FreshChecker
@@ -55,6 +64,7 @@ func NewNode(now func() time.Time) *Node {
 	n := &Node{now: now}
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.SetTrouble(Trouble{})
+	sessionstore.Set(n, sessionstore.NewMemory())
 	n.replica = replica.New(replica.Config{
 		Set: filter.New(filter.Options{}), Alive: n.alive, Ready: n.KnowsTime,
 		Staleness:   func() (time.Duration, bool) { return 0, n.KnowsTime() && !n.trouble.Load().Stale },

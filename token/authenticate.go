@@ -178,6 +178,7 @@ func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verifie
 		v.Token.IssuedAt = min(cl.issued, begun)
 	}
 	v.Token.IssuedAt = t.latest(v.Token.IssuedAt)
+	v.dateByLogin(&cl)
 	v.status = cl.status.StatusReference
 	if slices.Contains(t.PublishedLists, v.status.URI) {
 		v.published = v.status.Key()

@@ -215,6 +215,7 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 		for _, issuer := range t.issuerNames {
 			claim(issuer.name)
 			claim(issuer.standIn)
+			claim(issuer.forced)
 			for _, s := range namingSettings {
 				stored := claim(names.Beside(issuer.name, s.name))
 				if v.hadOtherValue(trust, t, issuer.name, s, stored) {
@@ -234,6 +235,7 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 			found = append(found, lostIssuer(issuer))
 		}
 		claim(names.Beside(issuer, standIn))
+		claim(names.Beside(issuer, forcedRefresh))
 		for _, s := range namingSettings {
 			claim(names.Beside(issuer, s.name))
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/sessiontoken"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 )
@@ -23,6 +24,8 @@ type claims struct {
 	// Only package issuer sets these claims; see package names.
 	sessionIssued rescind.Millis
 	clientSession bool
+
+	login rescind.Millis // Only package sessions sets this claim; see sessiontoken.LoginClaim.
 
 	confirmation *confirmation
 
@@ -118,6 +121,8 @@ func (c *claims) read(name string, dec *jsontext.Decoder) (err error) {
 		c.sessionAud, err = c.readAudience(name, dec)
 	case names.ClientSession:
 		c.clientSession, err = strict.ReadBool(dec)
+	case sessiontoken.LoginClaim:
+		c.login, err = readLogin(dec)
 	default:
 		return c.marks.read(name, dec)
 	}

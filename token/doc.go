@@ -81,6 +81,7 @@
 //	spelling.go           gives all spellings of such a token one name
 //	refresh.go            verifies tokens for a refresh route
 //	rotation.go           retires a refresh token that has been used
+//	sessions.go           dates and logs out the tokens of package sessions
 //	consume.go            consumes one-time tokens
 //	watch.go              ends a stream when its token stops being valid
 //	streams.go            finds the open streams that need another check

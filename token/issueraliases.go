@@ -17,8 +17,9 @@ import (
 type issuerName struct {
 	name    string
 	standIn string // the issuer name of the revocations for tokens that lack a configured claim; see nameSet
+	forced  string // the issuer name of forced refreshes; see sessions.go
 
-	mayHold, mayHoldStandIn func() bool // see HoldingsChecker
+	mayHold, mayHoldStandIn, mayHoldForced func() bool // see HoldingsChecker
 }
 
 const standIn = "stand-in"
@@ -32,6 +33,8 @@ func (t *trusted) newIssuerName(name string) issuerName {
 	}
 	n := issuerName{name: unique.Make(name).Value(), standIn: names.Beside(name, standIn)}
 	n.mayHold, n.mayHoldStandIn = mayHold(n.name), mayHold(n.standIn)
+	n.forced = names.Beside(name, forcedRefresh)
+	n.mayHoldForced = mayHold(n.forced)
 	return n
 }
 

@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"rescind"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
+	"rescind/internal/sessiontoken"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 )
@@ -91,6 +93,9 @@ func notLoggedOut(refusal error) error {
 // verifyToLogOut verifies the token of a logout, and also relaxes the checks that i lists. If the token's signing key
 // or issuer is revoked for good, verifyToLogOut returns the token together with errSignerRevoked.
 func (v *Verifier) verifyToLogOut(raw string, i Inspection) (*Verified, error) {
+	if find := sessiontoken.Of(v).Finder.Load(); find != nil && strings.HasPrefix(raw, sessiontoken.RefreshPrefix) {
+		return v.admitToLogOut(i, v.vouchForSession(*find, raw).verify)
+	}
 	return v.admitToLogOut(i, func(r verifyOptions) (*Verified, error) { return v.verify(raw, r) })
 }
 
@@ -215,7 +220,7 @@ func (v *Verifier) endingOf(raw string, t *Verified) (e ending) {
 		_, err := v.verify(raw, r)
 		e.alone = e.alone || errors.Is(err, ErrRevoked) || errors.Is(err, ErrStatus)
 	}
-	e.alone = e.alone || t.usedAtOwnIssuer()
+	e.alone = e.alone || t.usedAtOwnIssuer() || t.isRetiredOpaque
 	return e
 }
 
@@ -247,6 +252,9 @@ func (v *Verifier) loginsEndedUpTo(t *Verified) rescind.Millis {
 
 // mintedAt returns when the token itself was issued. With AuthTime, Token.IssuedAt is the earlier time of the login.
 func (v *Verified) mintedAt() rescind.Millis {
+	if v.refreshedAt != 0 && !v.refreshedAt.Time().After(v.at) {
+		return max(v.refreshedAt, v.Token.IssuedAt)
+	}
 	if iat := v.Claim("iat"); v.issuer.AuthTime && iat != nil {
 		if at, _ := strict.ClaimTime(iat); !at.Time().After(v.at) {
 			return max(at, v.Token.IssuedAt)

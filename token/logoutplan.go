@@ -11,6 +11,7 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
+	"rescind/internal/sessiontoken"
 )
 
 // OwnLogout is what the holder of tokens sends to log out.
@@ -218,6 +219,8 @@ func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
 	switch {
 	case err == errSignerRevoked:
 		p.confirmSigner(t)
+		p.note(err)
+	case err == sessiontoken.ErrEnded:
 		p.note(err)
 	case Status(err) == http.StatusUnauthorized:
 		p.Err = cmp.Or(p.Err, errRefreshToken(Reason(err)))

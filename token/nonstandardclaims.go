@@ -69,6 +69,7 @@ func (t *trusted) date(c *claims, payload jsontext.Value) error {
 	}
 	isAccess := slices.Contains(t.types, c.typ)
 	switch c.issued = c.iat; {
+	case c.iat != 0 && c.login != 0: // Package sessions does not backdate its tokens.
 	case c.iat != 0 && (isAccess || c.typ == TypeRefresh):
 		c.issued = c.iat.Add(t.IssuedAtOffset)
 	case c.iat == 0 && c.exp != 0 && isAccess && t.AccessLifetime != 0:

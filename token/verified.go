@@ -20,7 +20,8 @@ type Verified struct {
 	//
 	// IssuedAt is normally iat. If the issuer has AuthTime, it is auth_time when that is earlier, or the time of
 	// Issuer.LogoutOthers for the session that the call kept. A one-time token that has survived a login under
-	// issuer.OnePerSubject counts as issued after that login.
+	// issuer.OnePerSubject counts as issued after that login. For a token of package sessions, it is the time of the
+	// login.
 	Token rescind.Token
 
 	// Type is the header's typ in lower case and without "application/", or "" if there is none. If typ is absent
@@ -48,6 +49,12 @@ type Verified struct {
 	rotation *rotation.Token // nil if no refresh route accepts the token
 
 	hasIat bool // the token states its time of issue, in iat or in the issuer's IssuedAtClaim
+
+	// isRetiredOpaque is set if this stands for a refresh token of package sessions that can never refresh again.
+	isRetiredOpaque bool
+
+	// refreshedAt is iat if the token is one of package sessions, else 0.
+	refreshedAt rescind.Millis
 
 	// lifetimeFrom is iat if the token has no exp and expires by the maximum lifetime, else 0.
 	lifetimeFrom rescind.Millis

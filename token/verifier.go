@@ -24,6 +24,8 @@ type Verifier struct {
 	defaultPlaces
 	//lint:ignore U1000 rotation.Of reaches this field.
 	sharedRotations
+	//lint:ignore U1000 sessiontoken.Of reaches this field.
+	sharedSessions
 
 	config     VerifierConfig
 	node       nodeapi.Abilities // of config.Checker
@@ -77,6 +79,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	v.signatures, v.node, v.statedLifetime = signatures, node, statedLifetime
 	tokenplaces.Of(v).WarnOfUnread = v.warnOfUnreadToken
 	v.shareRotations()
+	v.shareSessions()
 	v.trust.Store(&trust{})
 	if err := v.SetIssuers(issuers); err != nil {
 		return nil, err
@@ -421,6 +424,9 @@ func (v *Verifier) checkRevocation(t *Verified, r verifyOptions, now rescind.Mil
 	// beside an access token: it grants nothing there, and the refresh route checks it again.
 	if err == nil && !r.allowRetired && (!r.asOther || t.Type != TypeRefresh) && t.isRetired() {
 		return errRetired
+	}
+	if err == nil && t.mustRefresh(v.config.Checker) {
+		return errRefreshForced
 	}
 	if err == nil && !fresh {
 		return errStale

@@ -153,6 +153,7 @@ func (s *stream) watchNames() {
 		watches = append(watches, v.watchAsOther(w, exception, revoked))
 	}
 	watches = append(watches, s.watchRotation(revoked)...)
+	watches = append(watches, s.watchForcedRefresh()...)
 	s.stopWatches()
 	s.watches = watches
 }

@@ -16,10 +16,14 @@ import (
 	"rescind/internal/network/delivery"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
+	"rescind/internal/sessionstore"
 )
 
 // Node is one member of the cluster. All its methods are safe for concurrent use.
 type Node struct {
+	//lint:ignore U1000 sessionstore.Of reaches this field.
+	sessionRows
+
 	// The configuration at start. SetPolicy does not update it; state.currentPolicy has the current settings.
 	cfg      Config
 	log      *slog.Logger
@@ -50,6 +54,9 @@ type Node struct {
 	stop     context.CancelFunc // stop cancels the node's goroutines. Use running.Wait to wait for them.
 	running  sync.WaitGroup
 }
+
+// sessionRows is the unexported name under which a Node embeds its table of sessions.
+type sessionRows = sessionstore.Holder
 
 // Open starts a node and returns when the node is ready; see [rescind/cluster.Open].
 func (d Drivers) Open(ctx context.Context, cfg Config) (*Node, error) {
@@ -82,6 +89,9 @@ func (d Drivers) Start(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: cfg.Logger.With("component", "rescind", "node", cfg.Name), started: steady(),
 		counters: new(counters),
+	}
+	if cfg.SQL != nil {
+		sessionstore.Set(n, sessionstore.NewSQL(cfg.SQL, cfg.Cluster))
 	}
 	cfg.logKeyRotation(n.log)
 	if n.natsServer, err = startEmbeddedNATS(cfg, n.log); err != nil {

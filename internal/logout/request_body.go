@@ -22,13 +22,26 @@ import (
 // that of Simple JWT.
 var refreshTokenNames = []string{"refresh_token", "refreshToken", "refresh"}
 
-// refreshTokenOf returns the refresh token in the body of a logout, or "" if there is none. The body is optional and
-// may belong to the application, so other fields are ignored. An unreadable, oversized or compressed body is an error.
+// ErrBodyTooLarge is the error of RefreshTokenOf for a body of more than rules.MaxBody bytes.
+var ErrBodyTooLarge = errors.New("the body is too large")
+
+// refreshTokenOf is RefreshTokenOf with the errors of a logout.
 func refreshTokenOf(r *http.Request) (string, error) {
+	raw, err := RefreshTokenOf(r)
+	if err != nil && !errors.Is(err, problem.ErrNoToken) {
+		return "", &rescind.InvalidError{Field: "refresh_token", Problem: "was not revoked: " + err.Error()}
+	}
+	return raw, err
+}
+
+// RefreshTokenOf returns the refresh token in the body of a request, or "" if there is none. The body is optional and
+// may belong to the application, so other fields are ignored. An unreadable, oversized or compressed body is an error,
+// whose text quotes nothing from the request.
+func RefreshTokenOf(r *http.Request) (string, error) {
 	var body bytes.Buffer
 	fields, err := bodyFields(r, &body)
 	if err != nil {
-		return "", &rescind.InvalidError{Field: "refresh_token", Problem: "was not revoked: " + err.Error()}
+		return "", err
 	}
 	var found []string
 	for _, name := range refreshTokenNames {
@@ -49,7 +62,7 @@ func refreshTokenOf(r *http.Request) (string, error) {
 	case 1:
 		return found[0], nil
 	}
-	return "", &rescind.InvalidError{Field: "refresh_token", Problem: "was not revoked: it is given more than once"}
+	return "", errors.New("it is given more than once")
 }
 
 // bodyFields parses a body in JSON or as a form. It recognises JSON by the first character, because curl, fetch and
@@ -67,7 +80,7 @@ func bodyFields(r *http.Request, seen io.Writer) (url.Values, error) {
 	case err != nil:
 		return nil, errors.New("the body could not be read completely")
 	case len(body) > rules.MaxBody:
-		return nil, errors.New("the body is too large")
+		return nil, ErrBodyTooLarge
 	case len(body) > 0 && encoding != "" && encoding != "identity":
 		return nil, errors.New("compressed bodies are not supported; omit Content-Encoding")
 	case !bytes.Contains(body, []byte("refresh")):

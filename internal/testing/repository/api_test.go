@@ -28,7 +28,7 @@ This file lists the exported names of every package that the compatibility promi
 Run 'go doc PACKAGE.NAME' for the meaning of a name.
 'go test ./internal/testing/repository -update-api' generates this file.
 
-Part 1 has the three packages that most programs need: %s.
+Part 1 has the packages that most programs need: %s.
 Part 2 has the other packages for programs that embed Rescind, and the types behind the aliases of rescind/cluster.
 Part 3 has the components of a node.
 Part 4 has the types that those packages expose from internal packages, for example through an alias.
@@ -38,7 +38,7 @@ Parts 3 and 4 are not for applications. Their names keep working, but a test ref
 
 // mostProgramsImport is part 1 of the listing, and embeddersImport is part 2. Every other public package is in part 3.
 var (
-	mostProgramsImport = []string{"rescind/guard/auto", "rescind/guard", "rescind/token"}
+	mostProgramsImport = []string{"rescind/guard/auto", "rescind/guard", "rescind/guard/sessions", "rescind/token"}
 
 	embeddersImport = []string{
 		"rescind", "rescind/cluster", "rescind/follow/follower", "rescind/follow/followermetrics",

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/sessiontoken"
 )
 
 // The token types of the JOSE header's typ, as NormalType spells them.
@@ -51,7 +52,7 @@ const (
 // Claims lists the claims that a verifier checks. The issuer sets them itself, and applications must not.
 var Claims = []string{
 	"iss", "sub", "aud", "exp", "nbf", "iat", "jti", "sid", "client_id", "azp", "auth_time",
-	SessionIssued, ClientSession, SessionAudience, Generation,
+	SessionIssued, ClientSession, SessionAudience, Generation, sessiontoken.LoginClaim,
 }
 
 // ClientSessionID returns the ID that revokes a subject's OnePerClient sessions at a client, whatever their sid. It has

@@ -1,0 +1,92 @@
+// Package host gives package sessions the parts of a guard that applications do not need.
+package host
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind/internal/logout"
+	"rescind/token"
+)
+
+// Host is a guard as package sessions sees it. The guard sets the exported fields before it is shared. The methods are
+// safe for concurrent use.
+type Host struct {
+	Issuer         token.TrustedIssuer // The guard's other settings have completed it.
+	IsKeyless      bool                // The secret in Issuer is random, and no application knows it.
+	Lifetime       time.Duration
+	Places         token.Places // Requests carry access tokens in these places.
+	TrustedOrigins []string
+	Logouts        *logout.Service
+	Log            *slog.Logger
+
+	// WriteError answers an end user as the guard's handlers do.
+	WriteError func(http.ResponseWriter, error)
+
+	mu       sync.Mutex // mu guards the fields below, and orders Go before Close.
+	cookies  []string   // These cookies hold refresh tokens.
+	stops    []context.CancelFunc
+	isClosed bool
+
+	running sync.WaitGroup
+}
+
+// Holder is embedded in guard.Guard. It adds no exported name to that type.
+type Holder struct{ held Host }
+
+func (h *Holder) host() *Host { return &h.held }
+
+// Of returns the Host of a *guard.Guard.
+func Of(guard interface{ host() *Host }) *Host { return guard.host() }
+
+// AddCookie makes the guard's logouts read and clear a cookie that holds a refresh token.
+func (h *Host) AddCookie(name string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !slices.Contains(h.cookies, name) {
+		h.cookies = append(h.cookies, name)
+	}
+}
+
+// LogoutPlaces returns the places in which a logout looks for tokens.
+func (h *Host) LogoutPlaces() token.Places {
+	places := slices.Clone(h.Places)
+	if len(places) == 0 {
+		places = token.Places{token.Bearer}
+	}
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, name := range h.cookies {
+		places = append(places, token.FromCookie(name))
+	}
+	return places
+}
+
+// Go runs work in a goroutine, with a context that Close ends. After Close, it runs nothing and returns false.
+func (h *Host) Go(work func(context.Context)) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.isClosed {
+		return false
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	h.stops = append(h.stops, stop)
+	h.running.Go(func() { work(ctx) })
+	return true
+}
+
+// Close ends the work that Go has started, and waits for it. It is safe to call twice.
+func (h *Host) Close() {
+	h.mu.Lock()
+	h.isClosed = true
+	for _, stop := range h.stops {
+		stop()
+	}
+	h.mu.Unlock()
+	h.running.Wait()
+}

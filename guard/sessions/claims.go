@@ -1,0 +1,132 @@
+package sessions
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind"
+	"rescind/internal/preset"
+	"rescind/internal/problem"
+	"rescind/internal/sessionstore"
+	"rescind/internal/sessiontoken"
+)
+
+// ErrNoUser is the error with which Config.Claims reports that the user does not exist. It ends the session, and has
+// the status 401.
+var ErrNoUser error = &problem.Error{Kind: problem.Token, Detail: "the user does not exist"}
+
+// errNoClaims gives every other error of Config.Claims the status 503, so that the client keeps its session.
+var errNoClaims = &problem.Error{Kind: problem.CannotKnow, Detail: "the user's claims could not be read; retry shortly"}
+
+// standardClaims are the session's own claims, besides those that the guard's settings name.
+var standardClaims = []string{
+	"iss", "sub", "aud", "exp", "nbf", "iat", "jti", "sid", "auth_time", sessiontoken.LoginClaim,
+}
+
+// claimsOf returns all claims of an access token.
+func (m *Manager) claimsOf(ctx context.Context, row sessionstore.Row, access accessToken) (jwt.MapClaims, error) {
+	var ofLogin map[string]any
+	decoder := json.NewDecoder(strings.NewReader(row.Claims))
+	decoder.UseNumber() // A float64 would round a large ID.
+	if err := decoder.Decode(&ofLogin); err != nil {
+		return nil, fmt.Errorf("the column claims of a session is not a JSON object: %w", err)
+	}
+	present, err := m.presentClaims(ctx, row.User)
+	if err != nil {
+		return nil, err
+	}
+
+	claims := m.ownClaims(row, access)
+	maps.Copy(claims, ofLogin)
+	for name, value := range present {
+		_, isOfLogin := ofLogin[name]
+		if isOfLogin || m.overrides(row.User, name, value) {
+			return nil, fmt.Errorf("remove the claim %.40q from the result of Config.Claims; the session sets it", name)
+		}
+		claims[name] = value
+	}
+	return claims, nil
+}
+
+// presentClaims calls Config.Claims.
+func (m *Manager) presentClaims(ctx context.Context, user string) (map[string]any, error) {
+	if m.config.Claims == nil {
+		return nil, nil
+	}
+	claims, err := m.config.Claims(ctx, user)
+	if err != nil && !errors.Is(err, ErrNoUser) {
+		return nil, fmt.Errorf("%w: Config.Claims: %w", errNoClaims, err)
+	}
+	return claims, err
+}
+
+// ownClaims returns the claims that the session sets itself.
+func (m *Manager) ownClaims(row sessionstore.Row, access accessToken) jwt.MapClaims {
+	issuer := &m.host.Issuer
+	claims := jwt.MapClaims{
+		"iss":       issuer.Issuer,
+		"jti":       rand.Text(),
+		"iat":       access.mintedAt.Time().Unix(),
+		"exp":       access.expiresAt.Time().Unix(),
+		"auth_time": row.LoggedInAt.Time().Unix(),
+
+		sessiontoken.LoginClaim: int64(row.LoggedInAt),
+	}
+	claims[m.userClaim()] = row.User
+	claims[firstName(cmp.Or(issuer.SessionClaim, "sid"))] = row.ID
+	if len(issuer.Audience) > 0 {
+		claims["aud"] = issuer.Audience[0]
+	}
+	return claims
+}
+
+// encodeLoginClaims checks Options.Claims, and returns them as a row stores them.
+func (m *Manager) encodeLoginClaims(user string, claims map[string]any) (string, error) {
+	if len(claims) == 0 {
+		return "{}", nil
+	}
+	for name, value := range claims {
+		if m.overrides(user, name, value) {
+			flaw := fmt.Sprintf("must not have the claim %.40q, because the session sets it", name)
+			return "", &rescind.InvalidError{Field: "Claims", Problem: flaw}
+		}
+	}
+	encoded, err := json.Marshal(claims)
+	if err != nil {
+		return "", &rescind.InvalidError{Field: "Claims", Problem: "cannot be written as JSON: " + err.Error()}
+	}
+	return string(encoded), nil
+}
+
+// overrides reports whether an application's claim would replace one of the session's own. Letter case does not count,
+// because package encoding/json ignores it. An application whose handlers expect a numeric user may state that number.
+func (m *Manager) overrides(user, name string, value any) bool {
+	if name == m.userClaim() && fmt.Sprint(value) == user {
+		return false
+	}
+	own := slices.Clone(standardClaims)
+	issuer := &m.host.Issuer
+	for _, setting := range []string{issuer.SubjectClaim, issuer.SessionClaim, issuer.IssuedAtClaim} {
+		own = slices.AppendSeq(own, preset.Alternatives(setting))
+	}
+	return slices.ContainsFunc(own, func(claim string) bool { return claim != "" && strings.EqualFold(claim, name) })
+}
+
+func (m *Manager) userClaim() string { return firstName(cmp.Or(m.host.Issuer.SubjectClaim, "sub")) }
+
+// firstName returns the claim that a setting prefers, if it names several, as "id or userId" does.
+func firstName(setting string) string {
+	for name := range preset.Alternatives(setting) {
+		return name
+	}
+	return setting
+}

@@ -1,0 +1,49 @@
+// Package sessions logs users in, refreshes their tokens, lists their devices and applies role changes at once.
+//
+// # Guarantees
+//
+//   - A check never touches the database. An access token is an ordinary JWT, which the guard checks in memory.
+//   - A session that has ended yields no token that passes. That holds for every way to log out or to suspend a user,
+//     at every replica, and also for a refresh or a login that races the logout.
+//   - An honest client keeps its session through parallel tabs, lost answers, restarts, an outage of the database and
+//     a change of the guard's Secret. It gets 401 from a refresh only if it must log in again.
+//   - A stolen refresh token ends its session once it is two refreshes old. A thief who always stays within one
+//     refresh of the owner goes unnoticed.
+//   - A dump of the database mints nothing, because it holds only hashes of the refresh tokens.
+//   - A live session is one row of the table rescind_sessions. It takes no memory and no record in the list of
+//     revocations. The package creates the table, and deletes the rows that it does not need.
+//
+// # Use
+//
+// The guard needs a database, or in tests a node of [rescind/rescindtest].
+//
+//	s, err := sessions.New(ctx, g, sessions.Config{MaxPerUser: 5, Claims: currentRoles})
+//	mux.Handle("/auth/", http.StripPrefix("/auth", s.Handler()))
+//	mux.Handle("GET /me", g.Protect(me))
+//
+// The application's login route checks the password, and then calls:
+//
+//	tokens, err := s.Login(ctx, user, sessions.From(r))
+//	s.Respond(w, tokens, err)
+//
+// [rescind/token.Status] gives the HTTP status of every error. Tokens that the application mints itself keep working
+// beside these sessions.
+//
+// # How it works
+//
+// The list says what has ended, and the table says what may be refreshed. A refresh needs the consent of both. Every
+// token of a session is dated by its login, so the logout of a user also covers the tokens that are minted later.
+//
+//	manager.go       the settings, and New
+//	login.go         starts a session
+//	refresh.go       rotates its refresh token
+//	refreshtoken.go  the format of that token
+//	access.go        mints an access token, and forces a refresh
+//	claims.go        joins the application's claims with the session's own
+//	list.go          decides whether a session is live, and lists those that are
+//	end.go           ends sessions
+//	limit.go         enforces MaxPerUser
+//	sweep.go         deletes the rows that are not needed
+//	tokens.go        the result of a login or a refresh
+//	handler.go       the HTTP routes
+package sessions

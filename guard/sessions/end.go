@@ -1,0 +1,172 @@
+package sessions
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/internal/logout"
+	"rescind/internal/problem"
+	"rescind/internal/sessionstore"
+	"rescind/internal/sessiontoken"
+)
+
+// endpoint marks this package's logouts in the audit log.
+const endpoint = "sessions"
+
+// ErrNoSession is the error of [Manager.End] for a session that the user does not have. It has the status 404.
+var ErrNoSession error = &problem.Error{Kind: problem.NotFound, Detail: "the user has no such session"}
+
+// End ends one session of a user, as for "sign out that device". If the session is not that user's, End ends nothing,
+// and returns ErrNoSession.
+//
+// Like the methods below, End completes its work even if ctx ends. After an error with the status 503, the session may
+// have ended at some replicas, and repeating the call finishes the work. The status is 429 for a user whose logouts
+// have taken their share of the list.
+func (m *Manager) End(ctx context.Context, user, id string) error {
+	if err := checkUser(user); err != nil {
+		return err
+	}
+	if !isSessionID(id) {
+		return ErrNoSession
+	}
+
+	ctx = context.WithoutCancel(ctx)
+	row, err := m.rowOf(ctx, id)
+	switch {
+	case err == sessiontoken.ErrEnded, err == nil && row.User != user:
+		return ErrNoSession
+	case err != nil:
+		return err
+	}
+	return m.end(ctx, []sessionstore.Row{row}, "")
+}
+
+// EndOthers ends all sessions of a user except keepID, which keeps its tokens. It does not end the tokens that the
+// application has minted itself.
+func (m *Manager) EndOthers(ctx context.Context, user, keepID string) error {
+	if err := checkUser(user); err != nil {
+		return err
+	}
+
+	ctx = context.WithoutCancel(ctx)
+	rows, err := m.rowsOf(ctx, user)
+	if err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(rows, func(row sessionstore.Row) bool { return row.ID == keepID })
+	return m.end(ctx, others, "")
+}
+
+// Forget is for a deleted account. It calls the guard's LogoutUser, and deletes the user's rows with their devices and
+// addresses.
+func (m *Manager) Forget(ctx context.Context, user string) error {
+	if err := checkUser(user); err != nil {
+		return err
+	}
+
+	// LogoutUser has stored its record if it only reports that the application's own tokens lack the user.
+	ctx = context.WithoutCancel(ctx)
+	logoutErr := m.guard.LogoutUser(ctx, user)
+	if _, isStored := errors.AsType[*rescind.InvalidError](logoutErr); logoutErr != nil && !isStored {
+		return logoutErr
+	}
+
+	rows, err := m.rowsOf(ctx, user)
+	if err != nil {
+		return err
+	}
+	laterLogins, _, err := m.separate(rows)
+	if err != nil {
+		return err
+	}
+	if err := m.end(ctx, laterLogins, ""); err != nil {
+		return err
+	}
+	return cmp.Or(m.store.Delete(ctx, idsOf(rows)), logoutErr)
+}
+
+// end revokes the sessions of rows, and then deletes the rows. It also revokes those that the list already refuses,
+// because their records may be unconfirmed. A row stays until its record is confirmed, so that a retry finds it.
+func (m *Manager) end(ctx context.Context, rows []sessionstore.Row, reason string) error {
+	var revocations []rescind.Revocation
+	for _, row := range rows {
+		if m.isSpent(row) {
+			continue
+		}
+		revocation := m.revocationOf(row)
+		if err := m.host.Logouts.Charge(row.User, revocation); err != nil {
+			return err
+		}
+		revocations = append(revocations, revocation)
+	}
+	return m.revokeAndDelete(ctx, revocations, rows, reason)
+}
+
+// endBecause ends a session that a refresh has found unfit, and returns refusal once that is confirmed. If the list
+// takes no record, it closes the row, so that the session ends with its present access tokens.
+func (m *Manager) endBecause(ctx context.Context, row sessionstore.Row, reason string, refusal error) error {
+	ctx = context.WithoutCancel(ctx)
+	if err := m.end(ctx, []sessionstore.Row{row}, reason); err != nil {
+		return errors.Join(err, m.store.Close(ctx, []string{row.ID}))
+	}
+	return refusal
+}
+
+// revokeAndDelete stores the revocations, waits once for all of them, and then deletes the rows.
+func (m *Manager) revokeAndDelete(
+	ctx context.Context, revocations []rescind.Revocation, rows []sessionstore.Row, reason string,
+) error {
+	var requests []logout.Request
+	for _, revocation := range revocations {
+		requests = append(requests, logout.Request{Revocation: revocation, Reason: reason, Endpoint: endpoint})
+	}
+	if _, err := m.host.Logouts.RevokeAll(ctx, requests); err != nil {
+		return err
+	}
+
+	if err := m.store.Delete(ctx, idsOf(rows)); err != nil { // The sessions have ended, so the caller need not retry.
+		m.logFailure("could not delete the rows of ended sessions; a later sweep deletes them", err)
+	}
+	return nil
+}
+
+// revocationOf returns the revocation of a session. It has no expiry, and so lasts for the longest Lifetime.
+func (m *Manager) revocationOf(row sessionstore.Row) rescind.Revocation {
+	return rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: m.host.Issuer.Issuer, ID: row.ID}}
+}
+
+// recordExpiry returns the expiry of a record that must outlast the access tokens that expire until then. A node takes
+// no expiry in the past or beyond its lifetime, and the guard accepts no token that lives longer.
+func (m *Manager) recordExpiry(until rescind.Millis) time.Time {
+	now := rescind.MillisOf(time.Now())
+	return min(max(until, now), now.Add(m.host.Lifetime)).Time()
+}
+
+// findForLogout lets the guard's logouts take a refresh token. It has no context, because a logout goes on after its
+// client has disconnected. The store limits the wait.
+func (m *Manager) findForLogout(raw string) (sessiontoken.Session, error) {
+	presented, row, err := m.find(context.Background(), raw)
+	if err != nil {
+		return sessiontoken.Session{}, err
+	}
+	return sessiontoken.Session{
+		Issuer:     row.Issuer,
+		ID:         row.ID,
+		User:       row.User,
+		LoggedInAt: row.LoggedInAt,
+		ExpiresAt:  m.timeoutOf(row),
+		IsRetired:  !presented.mayRefresh(row),
+	}, nil
+}
+
+func idsOf(rows []sessionstore.Row) []string {
+	var ids []string
+	for _, row := range rows {
+		ids = append(ids, row.ID)
+	}
+	return ids
+}

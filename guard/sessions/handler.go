@@ -1,0 +1,180 @@
+package sessions
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+
+	"rescind"
+	"rescind/internal/logout"
+	"rescind/internal/problem"
+	"rescind/token"
+)
+
+var (
+	errNoRefreshToken = problem.Refuse(token.ErrNoToken, "request", "the request has no refresh token")
+
+	errCrossSite = &problem.Error{
+		Kind:   problem.CrossSite,
+		Detail: "the request comes from another site; if that site is yours, add it to guard.Config.TrustedOrigins",
+	}
+)
+
+// Handler returns the routes that clients need. Mount it with http.StripPrefix, and not behind the guard's Protect.
+//
+//	POST /refresh            answers as Respond does
+//	POST /logout             is the guard's Logout
+//	POST /logout-everywhere  is the guard's LogoutEverywhere
+//	POST /logout-others      ends the user's other sessions, and answers 204
+//	GET /sessions            lists the user's sessions as a JSON array, in which the caller's has "current": true
+//	DELETE /sessions/{id}    ends one of them, and answers 204, or 404
+//
+// The first three routes take a refresh token from the field refresh_token of JSON or a form, or from Config.Cookie.
+// The two logouts also take an access token, and the other routes need one. A request that relies on a cookie gets 403
+// if it would change something and comes from another site than the guard's TrustedOrigins.
+func (m *Manager) Handler() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /refresh", m.serveRefresh)
+	mux.HandleFunc("POST /logout", m.guard.Logout)
+	mux.HandleFunc("POST /logout-everywhere", m.guard.LogoutEverywhere)
+	mux.Handle("POST /logout-others", m.protectChange(m.serveEndOthers))
+	mux.Handle("GET /sessions", m.guard.Protect(http.HandlerFunc(m.serveList)))
+	mux.Handle("DELETE /sessions/{id}", m.protectChange(m.serveEnd))
+	return mux
+}
+
+// Respond answers with the results of Login or Refresh. Without an error, it writes the tokens as JSON, and moves the
+// refresh token to Config.Cookie if that is set. Otherwise it writes the error as the guard's handlers do, and logs
+// a fault of the server.
+func (m *Manager) Respond(w http.ResponseWriter, tokens Tokens, err error) {
+	if err != nil {
+		m.writeError(w, err)
+		return
+	}
+	if m.config.Cookie != "" {
+		http.SetCookie(w, m.cookieOf(tokens.RefreshToken))
+		tokens.RefreshToken = ""
+	}
+	writeJSON(w, tokens)
+}
+
+func (m *Manager) cookieOf(refreshToken string) *http.Cookie {
+	cookie := &http.Cookie{ // #nosec G124 -- SameSite is None only for TrustedOrigins, and other sites get 403
+		Name:     m.config.Cookie,
+		Value:    refreshToken,
+		Path:     "/",
+		MaxAge:   int(m.host.Lifetime.Seconds()),
+		HttpOnly: true,
+		Secure:   true,
+		SameSite: http.SameSiteLaxMode,
+	}
+	if len(m.host.TrustedOrigins) > 0 {
+		cookie.SameSite = http.SameSiteNoneMode // A browser sends no other cookie with a request from those sites.
+	}
+	return cookie
+}
+
+func (m *Manager) serveRefresh(w http.ResponseWriter, r *http.Request) {
+	raw, err := m.refreshTokenOf(w, r)
+	if err != nil {
+		m.writeError(w, err)
+		return
+	}
+	tokens, err := m.Refresh(r.Context(), raw)
+	m.Respond(w, tokens, err)
+}
+
+// refreshTokenOf returns the refresh token in the body of r, or else the one in the cookie.
+func (m *Manager) refreshTokenOf(w http.ResponseWriter, r *http.Request) (string, error) {
+	// Another site is refused even with a token in the body. It could otherwise put its own session into the cookie.
+	cookie := token.Places{token.FromCookie(m.config.Cookie)}
+	if m.config.Cookie != "" && m.isFromOtherSite(w, r, cookie) {
+		return "", errCrossSite
+	}
+
+	raw, err := logout.RefreshTokenOf(r)
+	switch {
+	case raw != "":
+		return raw, nil
+	case errors.Is(err, logout.ErrBodyTooLarge):
+		return "", errMalformed
+	case err != nil && !errors.Is(err, token.ErrNoToken):
+		return "", &rescind.InvalidError{Field: "refresh_token", Problem: "cannot be read: " + err.Error()}
+	case m.config.Cookie == "":
+		return "", cmp.Or(err, errNoRefreshToken)
+	}
+
+	raw, err = cookie[0](r)
+	if errors.Is(err, token.ErrNoToken) {
+		return "", errNoRefreshToken
+	}
+	return raw, err
+}
+
+// isFromOtherSite reports whether r comes from an untrusted site, and has no token in places that the site has chosen.
+func (m *Manager) isFromOtherSite(w http.ResponseWriter, r *http.Request, places token.Places) bool {
+	_, err := places.ReadLogoutFrom(w, r, m.host.TrustedOrigins)
+	return problem.Of(err) == problem.CrossSite
+}
+
+// protectChange is the guard's Protect for a route that ends sessions. The access token may be in a cookie.
+func (m *Manager) protectChange(change func(r *http.Request, caller rescind.Token) error) http.Handler {
+	return m.guard.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if m.isFromOtherSite(w, r, m.host.Places) {
+			m.writeError(w, errCrossSite)
+			return
+		}
+		if err := change(r, callerOf(r)); err != nil {
+			m.writeError(w, err)
+			return
+		}
+		w.WriteHeader(http.StatusNoContent)
+	}))
+}
+
+func (m *Manager) serveEndOthers(r *http.Request, caller rescind.Token) error {
+	return m.EndOthers(r.Context(), caller.Subject, caller.Session)
+}
+
+func (m *Manager) serveEnd(r *http.Request, caller rescind.Token) error {
+	return m.End(r.Context(), caller.Subject, r.PathValue("id"))
+}
+
+func (m *Manager) serveList(w http.ResponseWriter, r *http.Request) {
+	caller := callerOf(r)
+	sessions, err := m.List(r.Context(), caller.Subject)
+	if err != nil {
+		m.writeError(w, err)
+		return
+	}
+
+	type entry struct {
+		Session
+		Current bool `json:"current"`
+	}
+	entries := make([]entry, 0, len(sessions))
+	for _, session := range sessions {
+		entries = append(entries, entry{Session: session, Current: session.ID == caller.Session})
+	}
+	writeJSON(w, entries)
+}
+
+// callerOf returns the access token of a request that has passed the guard's Protect.
+func callerOf(r *http.Request) rescind.Token {
+	verified, _ := token.FromContext(r.Context())
+	return verified.Token
+}
+
+func writeJSON(w http.ResponseWriter, body any) {
+	w.Header().Set("Cache-Control", "no-store")
+	problem.WriteJSON(w, http.StatusOK, body)
+}
+
+// writeError answers with err. The answer does not show the cause of a server's fault, so the log does.
+func (m *Manager) writeError(w http.ResponseWriter, err error) {
+	if token.Status(err) >= http.StatusInternalServerError && !errors.Is(err, context.Canceled) {
+		m.logFailure("a request about a session has failed", err)
+	}
+	m.host.WriteError(w, err)
+}

@@ -1,0 +1,142 @@
+package sessions
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/internal/problem"
+	"rescind/internal/sessionstore"
+	"rescind/internal/sessiontoken"
+	"rescind/token"
+)
+
+var (
+	errTimedOut  = problem.Refuse(token.ErrExpired, "time", "the session has timed out; log in again")
+	errSuspended = problem.Refuse(problem.ErrSubjectSuspended, "revocation", "the user is suspended")
+)
+
+// Session is one login of a user. Device and IP come from the client, so escape them like any input.
+type Session struct {
+	ID          string    `json:"id"` // The access tokens have it in the claim sid. It is not a secret.
+	Device      string    `json:"device"`
+	IP          string    `json:"ip"`
+	LoggedInAt  time.Time `json:"logged_in_at"`
+	RefreshedAt time.Time `json:"refreshed_at"` // It is the time of the login until the first refresh.
+}
+
+// List returns the live sessions of a user, the newest first.
+func (m *Manager) List(ctx context.Context, user string) ([]Session, error) {
+	if err := checkUser(user); err != nil {
+		return nil, err
+	}
+	rows, err := m.rowsOf(ctx, user)
+	if err != nil {
+		return nil, err
+	}
+	live, _, err := m.separate(rows)
+	if err != nil {
+		return nil, err
+	}
+
+	sessions := make([]Session, 0, len(live))
+	for _, row := range live {
+		sessions = append(sessions, Session{
+			ID:          row.ID,
+			Device:      row.Device,
+			IP:          row.IP,
+			LoggedInAt:  row.LoggedInAt.Time(),
+			RefreshedAt: row.RefreshedAt.Time(),
+		})
+	}
+	return sessions, nil
+}
+
+// rowOf returns the row of a session, or sessiontoken.ErrEnded.
+func (m *Manager) rowOf(ctx context.Context, id string) (sessionstore.Row, error) {
+	row, found, err := m.store.Get(ctx, id)
+	if err == nil && (!found || m.isForeign(row)) {
+		return sessionstore.Row{}, sessiontoken.ErrEnded
+	}
+	return row, err
+}
+
+// rowsOf returns the rows of a user, the newest first.
+func (m *Manager) rowsOf(ctx context.Context, user string) ([]sessionstore.Row, error) {
+	rows, err := m.store.OfUser(ctx, user)
+	return slices.DeleteFunc(rows, m.isForeign), err
+}
+
+// isForeign reports whether row belongs to another guard of the same list.
+func (m *Manager) isForeign(row sessionstore.Row) bool {
+	return !slices.Contains(m.issuerNames, row.Issuer)
+}
+
+// separate divides rows into those of live sessions and the others, and keeps their order.
+func (m *Manager) separate(rows []sessionstore.Row) (live, ended []sessionstore.Row, _ error) {
+	for _, row := range rows {
+		switch err := m.checkLive(row); token.Status(err) {
+		case http.StatusOK:
+			live = append(live, row)
+		case http.StatusUnauthorized:
+			ended = append(ended, row)
+		default:
+			return nil, nil, err
+		}
+	}
+	return live, ended, nil
+}
+
+// checkLive returns nil for a live session. The error has the status 401 if the session has ended, and 503 if this
+// replica cannot know. The list is asked first, because it also reports a clock that cannot be trusted.
+func (m *Manager) checkLive(row sessionstore.Row) error {
+	if err := m.askList(row); err != nil {
+		return err
+	}
+	if row.IsClosed() {
+		return sessiontoken.ErrEnded
+	}
+	if m.timeoutOf(row) <= rescind.MillisOf(time.Now()) {
+		return errTimedOut
+	}
+	return nil
+}
+
+// askList returns the error with which the list refuses a session, or its user as of the login.
+func (m *Manager) askList(row sessionstore.Row) (err error) {
+	for _, issuer := range m.issuerNames {
+		lookup := rescind.Token{Issuer: issuer, Session: row.ID, Subject: row.User, IssuedAt: row.LoggedInAt}
+		verdict := m.guard.Node().Check(lookup)
+		if verdict != rescind.Revoked {
+			err = cmp.Or(err, token.VerdictError(verdict))
+			continue
+		}
+		if _, isSuspended := m.host.Logouts.Abilities.SuspendedUntil(issuer, row.User); isSuspended {
+			return errSuspended
+		}
+		return token.VerdictError(verdict)
+	}
+	return err
+}
+
+// timeoutOf returns when a session times out unless it is refreshed. A longer Lifetime does not extend a session,
+// because the records that end it might expire first. A shorter one applies at once.
+func (m *Manager) timeoutOf(row sessionstore.Row) rescind.Millis {
+	return min(m.ownTimeoutOf(row), m.hardTimeout(row.LoggedInAt))
+}
+
+// ownTimeoutOf is timeoutOf without the guard's present Lifetime.
+func (m *Manager) ownTimeoutOf(row sessionstore.Row) rescind.Millis {
+	if m.config.IdleLifetime == 0 {
+		return row.ExpiresAt
+	}
+	return min(row.ExpiresAt, row.RefreshedAt.Add(m.config.IdleLifetime))
+}
+
+// hardTimeout returns the end of a session with this login. Any later logout has a record that lasts at least as long.
+func (m *Manager) hardTimeout(login rescind.Millis) rescind.Millis {
+	return wholeSeconds(login.Add(m.host.Lifetime))
+}

@@ -1,0 +1,187 @@
+package sessions
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind"
+	"rescind/guard"
+	"rescind/guard/internal/host"
+	"rescind/internal/keys"
+	"rescind/internal/sessionstore"
+	"rescind/internal/sessiontoken"
+	"rescind/internal/telemetry"
+)
+
+const (
+	defaultAccessLifetime = 15 * time.Minute
+
+	// maxRowsPerUser bounds the rows of one user, live or not.
+	maxRowsPerUser = 1000
+)
+
+// Config describes the sessions. The zero value is usable. Give all replicas the same Config.
+type Config struct {
+	// AccessLifetime is how long an access token is valid. 0 means 15 minutes, or the guard's Lifetime if that is
+	// shorter.
+	AccessLifetime time.Duration
+
+	// IdleLifetime ends a session that has not refreshed for this long. It must exceed AccessLifetime. 0 means that only
+	// the guard's Lifetime applies, which ends every session that long after its login.
+	IdleLifetime time.Duration
+
+	// Claims returns the user's present claims, such as roles. It is called at each login and refresh, and its result
+	// replaces the previous one entirely. An error fails that call with the status 503, and the client can retry.
+	// [ErrNoUser] ends the session instead. nil means no further claims.
+	//
+	// A claim that the session sets itself, or that [Options] has set, is an error. The exception is the guard's
+	// UserClaim, which may repeat the user as a number.
+	Claims func(ctx context.Context, user string) (map[string]any, error)
+
+	// Sign signs an access token with a key that the guard trusts. Set it for public keys. nil means HS256 with the
+	// guard's Secret.
+	Sign func(claims jwt.MapClaims) (string, error)
+
+	// MaxPerUser is how many sessions a user may have. A further login ends the oldest. 0 means 1,000, which is also the
+	// maximum.
+	MaxPerUser int
+
+	// Cookie names the cookie in which the refresh token travels, out of the reach of scripts. The cookie is HttpOnly,
+	// Secure and SameSite=Lax, with the path "/". If the guard has TrustedOrigins, it is SameSite=None, so that those
+	// sites can use it. Any other site gets 403. Empty means that the refresh token travels in JSON.
+	Cookie string
+}
+
+// Manager keeps the sessions of a guard's users. It is safe for concurrent use.
+type Manager struct {
+	config Config // All defaults are filled in.
+	guard  *guard.Guard
+	host   *host.Host
+	store  sessionstore.Store
+
+	// issuerNames are the name of the guard's issuer and its aliases. Rows and revocations under any of them count.
+	issuerNames []string
+
+	failures telemetry.LogLimiter
+}
+
+// New returns the Manager of a guard that has a database, or a node of package rescindtest. It creates the table
+// rescind_sessions, and returns the DDL in its error if the database's role may not do that. It also mints and checks
+// one token, so that a mismatch between c and the guard fails here.
+//
+// ctx governs construction only. Closing the guard ends the manager's work.
+func New(ctx context.Context, g *guard.Guard, c Config) (*Manager, error) {
+	if g == nil {
+		return nil, errors.New("sessions: the guard is nil; check the error of the call that opens it")
+	}
+	m := &Manager{
+		guard:    g,
+		host:     host.Of(g),
+		store:    sessionstore.Of(g.Node()),
+		failures: telemetry.LogLimiter{Period: time.Minute},
+	}
+	for _, name := range g.Verifier().Names(rescind.Key{Scope: rescind.ScopeIss, Issuer: m.host.Issuer.Issuer}) {
+		m.issuerNames = append(m.issuerNames, name.Issuer)
+	}
+
+	if err := m.start(ctx, c); err != nil {
+		return nil, fmt.Errorf("sessions: %w", err)
+	}
+	return m, nil
+}
+
+func (m *Manager) start(ctx context.Context, c Config) (err error) {
+	if err := m.checkGuard(); err != nil {
+		return err
+	}
+	if m.config, err = c.withDefaults(m.host); err != nil {
+		return err
+	}
+	if err := m.config.validate(m.host); err != nil {
+		return err
+	}
+	if err := m.mintTrial(); err != nil {
+		return err
+	}
+	if _, err := m.store.After(ctx, "", 1); err != nil { // The first statement creates the table.
+		return err
+	}
+
+	if !m.host.Go(m.sweepUntilClosed) {
+		return errors.New("the guard is closed")
+	}
+	sessiontoken.Of(m.guard.Verifier()).Finder.Store(new(sessiontoken.Finder(m.findForLogout)))
+	if c.Cookie != "" {
+		m.host.AddCookie(c.Cookie)
+	}
+	return nil
+}
+
+func (m *Manager) checkGuard() error {
+	switch {
+	case m.store == nil:
+		return errors.New("the guard has no database; set guard.Config.DB or cluster.Config.SQL, or in a test use " +
+			"rescindtest.NewNode; a wrapper must embed the node's own type, and not an interface")
+	case m.host.IsKeyless:
+		return errors.New("the guard has OwnParser and no key, so it cannot check access tokens; set guard.Config.Secret")
+	case m.host.Issuer.SubjectPrefixClaim != "":
+		return errors.New("the guard has Issuer.SubjectPrefixClaim, but a session has only one name for its user; " +
+			"remove that setting, and make the tenant a part of the user's ID")
+	}
+	return nil
+}
+
+func (c Config) withDefaults(h *host.Host) (Config, error) {
+	c.AccessLifetime = cmp.Or(c.AccessLifetime, min(defaultAccessLifetime, h.Lifetime))
+	c.MaxPerUser = cmp.Or(c.MaxPerUser, maxRowsPerUser)
+	if c.Sign != nil {
+		return c, nil
+	}
+
+	if len(h.Issuer.HS256Secret) == 0 {
+		return c, errors.New("set Config.Sign, because the guard has no Secret to sign with")
+	}
+	secret, err := keys.DecodeHMACSecret(bytes.Clone(h.Issuer.HS256Secret), h.Issuer.HS256SecretEncoding)
+	c.Sign = func(claims jwt.MapClaims) (string, error) {
+		return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+	}
+	return c, err
+}
+
+func (c Config) validate(h *host.Host) error {
+	switch {
+	case c.AccessLifetime < time.Second || c.AccessLifetime > h.Lifetime:
+		return fmt.Errorf("set Config.AccessLifetime to between 1s and the guard's Lifetime of %v; it is %v",
+			h.Lifetime, c.AccessLifetime)
+	case c.IdleLifetime != 0 && c.IdleLifetime <= c.AccessLifetime:
+		return fmt.Errorf("set Config.IdleLifetime to more than the AccessLifetime of %v, because an active client "+
+			"refreshes only that often; it is %v", c.AccessLifetime, c.IdleLifetime)
+	case c.MaxPerUser < 0 || c.MaxPerUser > maxRowsPerUser:
+		return fmt.Errorf("set Config.MaxPerUser to between 0 and %d; it is %d", maxRowsPerUser, c.MaxPerUser)
+	case c.Cookie == "":
+		return nil
+	}
+
+	if err := (&http.Cookie{Name: c.Cookie}).Valid(); err != nil { // #nosec G124 -- this cookie is never sent
+		return fmt.Errorf("set Config.Cookie to the name of a cookie: %w", err)
+	}
+	request := &http.Request{URL: new(url.URL), Header: http.Header{"Cookie": {c.Cookie + "=value"}}}
+	if _, err := h.Places.Read(request); err == nil {
+		return errors.New("the guard's TokenFrom reads access tokens from Config.Cookie; give the refresh token a " +
+			"cookie of its own")
+	}
+	return nil
+}
+
+// logFailure logs an error that the application does not see. Clients can repeat such errors, so it limits the rate.
+func (m *Manager) logFailure(message string, err error) {
+	m.failures.Do(time.Now(), message, func(muted int) { m.host.Log.Error(message, "error", err, "muted", muted) })
+}

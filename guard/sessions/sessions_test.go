@@ -1,0 +1,490 @@
+package sessions_test
+
+import (
+	"context"
+	"crypto"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind"
+	"rescind/guard"
+	"rescind/guard/sessions"
+	"rescind/rescindtest"
+	"rescind/token"
+)
+
+func TestAccessTokenIsAnOrdinaryJWT(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		numericUser := func(context.Context, string) (map[string]any, error) { return map[string]any{"uid": 42}, nil }
+		a := newApp(t, sessions.Config{Claims: numericUser}, func(c *guard.Config) {
+			c.UserClaim = "uid"
+			c.Issuer = token.TrustedIssuer{Issuer: "https://app.example", Audience: []string{"api"}, SessionClaim: "login"}
+		})
+		const tenant = 1<<53 + 1
+		tokens := must(a.Login(t.Context(), "42", sessions.Options{Claims: map[string]any{"tenant": tenant}}))
+		tokens = a.refresh(tokens)
+
+		var claims struct {
+			jwt.RegisteredClaims
+			User    int    `json:"uid"`
+			Session string `json:"login"`
+			Tenant  int64  `json:"tenant"`
+		}
+		_, err := jwt.ParseWithClaims(tokens.AccessToken, &claims, func(*jwt.Token) (any, error) { return secret, nil },
+			jwt.WithIssuer("https://app.example"), jwt.WithAudience("api"), jwt.WithIssuedAt(), jwt.WithExpirationRequired())
+		wantNil(t, err)
+		if claims.User != 42 || claims.Session != tokens.SessionID || claims.Tenant != tenant || tokens.ExpiresIn != 900 {
+			t.Errorf("got the claims %+v, which expire in %d s", claims, tokens.ExpiresIn)
+		}
+
+		wantNil(t, a.guard.LogoutUser(t.Context(), "42"))
+		a.wantEnded(tokens)
+	})
+}
+
+func TestPublicKeys(t *testing.T) {
+	public, private, _ := ed25519.GenerateKey(nil)
+	sign := func(claims jwt.MapClaims) (string, error) {
+		unsigned := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims)
+		unsigned.Header["kid"] = "first"
+		return unsigned.SignedString(private)
+	}
+	a := newApp(t, sessions.Config{Sign: sign}, func(c *guard.Config) {
+		c.Secret = nil
+		c.Issuer = token.TrustedIssuer{Issuer: "app", Algorithms: []string{"EdDSA"}, PublicKeys: []crypto.PublicKey{public}}
+	})
+	tokens := a.login("ada")
+	a.wantLive(tokens)
+
+	key := rescind.Key{Scope: rescind.ScopeKID, Issuer: "app", ID: "first"}
+	must(a.node.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckDefault))
+	wantStatus(t, a.tryRefresh(tokens), http.StatusInternalServerError) // The session waits for the next key.
+	a.wantListed("ada", tokens)
+}
+
+func TestRetryGetsTheSameSuccessor(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		first := a.login("ada")
+		lost := a.refresh(first)
+		time.Sleep(10 * time.Hour)
+		again := a.refresh(first)
+		if again.RefreshToken != lost.RefreshToken || again.RefreshToken == first.RefreshToken {
+			t.Error("the retry has not got the same successor")
+		}
+		a.wantLive(again)
+		if record := a.recordOf(first); record != (rescind.Record{}) {
+			t.Errorf("a live session has the record %v", record)
+		}
+	})
+}
+
+func TestOlderRefreshTokenEndsTheSession(t *testing.T) {
+	a := newApp(t, sessions.Config{})
+	stolen, other := a.login("ada"), a.login("ada")
+	newest := a.refresh(a.refresh(stolen))
+
+	wantIs(t, a.tryRefresh(stolen), token.ErrReused)
+	a.wantEnded(newest)
+	a.wantListed("ada", other)
+}
+
+func TestReuseEndsTheSessionOnAFullList(t *testing.T) {
+	node := rescindtest.NewNode(time.Now)
+	a := appOn(t, node, sessions.Config{})
+	stolen := a.login("ada")
+	newest := a.refresh(a.refresh(stolen))
+
+	node.SetTrouble(rescindtest.Trouble{Refusal: rescind.ErrFull})
+	wantStatus(t, a.tryRefresh(stolen), http.StatusServiceUnavailable)
+	wantStatus(t, a.tryRefresh(newest), http.StatusUnauthorized)
+}
+
+func TestParallelTabs(t *testing.T) {
+	var during interruption
+	a := newApp(t, sessions.Config{Claims: during.claims})
+	first := a.login("ada")
+
+	var faster sessions.Tokens
+	during.next = func() { faster = a.refresh(first) }
+	if slower := a.refresh(first); slower.RefreshToken != faster.RefreshToken {
+		t.Error("the tabs have got different refresh tokens")
+	}
+
+	var newest sessions.Tokens
+	during.next = func() { newest = a.refresh(a.refresh(faster)) }
+	wantStatus(t, a.tryRefresh(faster), http.StatusServiceUnavailable)
+	a.wantLive(newest)
+}
+
+func TestRefreshCannotEscapeALogoutOfItsUser(t *testing.T) {
+	for _, authTime := range []bool{false, true} {
+		inVirtualTime(t, func(t *testing.T) {
+			withAuthTime := func(c *guard.Config) { c.Issuer.AuthTime = authTime }
+			behind := newApp(t, sessions.Config{}, withAuthTime)
+			knowing := newApp(t, sessions.Config{}, withAuthTime)
+			tokens := behind.login("ada")
+
+			wantNil(t, knowing.guard.LogoutUser(t.Context(), "ada"))
+			time.Sleep(time.Minute)
+			wantIs(t, knowing.check(behind.refresh(tokens)), token.ErrRevoked)
+
+			own := must(jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
+				"sub": "ada", "iat": time.Now().Unix(), "exp": time.Now().Unix() + 60, "auth_time": time.Now().Unix() - 600,
+			}).SignedString(secret))
+			if _, err := knowing.guard.Check(t.Context(), own); (err != nil) != authTime {
+				t.Errorf("with AuthTime %t, the application's own token gets %v", authTime, err)
+			}
+		})
+	}
+}
+
+func TestLoginAndLogoutOfTheUser(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var during interruption
+		a := newApp(t, sessions.Config{Claims: during.claims})
+		ctx := t.Context()
+
+		passwordRead := time.Now()
+		wantNil(t, a.guard.LogoutUser(ctx, "ada"))
+		_, err := a.Login(ctx, "ada", sessions.Options{AuthenticatedAt: passwordRead})
+		wantIs(t, err, token.ErrSuperseded)
+
+		during.next = func() { wantNil(t, a.guard.LogoutUser(ctx, "ada")) }
+		_, err = a.Login(ctx, "ada", sessions.Options{})
+		wantIs(t, err, token.ErrSuperseded)
+
+		// A security event does not wait for the next second, and its cutoff may be ahead.
+		user := rescind.Key{Scope: rescind.ScopeSub, Issuer: guard.DefaultIssuer, ID: "ada"}
+		must(a.node.Revoke(ctx, rescind.Revocation{Key: user, IssuedBefore: time.Now().Add(time.Second)}, 0))
+		tokens := a.login("ada")
+		a.wantLive(tokens)
+
+		wantNil(t, a.guard.Suspend(ctx, "ada"))
+		_, err = a.Login(ctx, "ada", sessions.Options{})
+		wantIs(t, err, token.ErrSuspended)
+		wantIs(t, a.tryRefresh(tokens), token.ErrSuspended)
+		wantNil(t, a.guard.Reinstate(ctx, "ada"))
+		a.wantEnded(tokens)
+		a.wantListed("ada", a.login("ada"))
+	})
+}
+
+func TestForceRefresh(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		roles := interruption{role: "admin"}
+		a := newApp(t, sessions.Config{Claims: roles.claims}, func(c *guard.Config) {
+			c.ParserOptions = []jwt.ParserOption{jwt.WithLeeway(time.Minute)}
+		})
+		ctx := t.Context()
+		old, other := a.login("ada"), a.login("bob")
+		stream, stop := a.guard.UntilLogout(ctx, must(a.guard.Check(ctx, old.AccessToken)))
+		defer stop()
+
+		// The role changes after the refresh has read it.
+		roles.next = func() {
+			roles.role = "reader"
+			wantNil(t, a.ForceRefresh(ctx, "ada"))
+		}
+		renewed := a.refresh(old)
+		if role := string(must(a.guard.Check(ctx, renewed.AccessToken)).Claim("role")); role != `"reader"` {
+			t.Errorf("the role is %s", role)
+		}
+
+		wantIs(t, a.check(old), token.ErrExpired)
+		_, err := a.guard.ParseWithClaims(ctx, old.AccessToken, jwt.MapClaims{})
+		wantIs(t, err, jwt.ErrTokenExpired)
+		synctest.Wait()
+		wantIs(t, context.Cause(stream), token.ErrExpired)
+		a.wantLive(other)
+		if problems := a.guard.Verifier().NamingProblems(); len(problems) > 0 {
+			t.Errorf("the record is reported as %v", problems)
+		}
+
+		// A client that gets its 401 refreshes while ForceRefresh is still waiting.
+		go a.ForceRefresh(ctx, "ada")
+		synctest.Wait()
+		wantIs(t, a.check(renewed), token.ErrExpired)
+		wantNil(t, a.check(a.refresh(renewed)))
+	})
+}
+
+func TestClaimsThatFail(t *testing.T) {
+	var failure error
+	a := newApp(t, sessions.Config{Claims: func(context.Context, string) (map[string]any, error) { return nil, failure }})
+	tokens := a.login("ada")
+
+	failure = fmt.Errorf("ask the directory: %w", token.ErrExpired)
+	for range 3 {
+		wantStatus(t, a.tryRefresh(tokens), http.StatusServiceUnavailable)
+	}
+	failure = nil
+	a.wantLive(tokens)
+
+	failure = fmt.Errorf("ask the directory: %w", sessions.ErrNoUser)
+	wantIs(t, a.tryRefresh(tokens), sessions.ErrNoUser)
+	failure = nil
+	a.wantEnded(tokens)
+}
+
+func TestEndingSessions(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		ctx := t.Context()
+		phone, tablet, laptop, bob := a.login("ada"), a.login("ada"), a.login("ada"), a.login("bob")
+
+		for _, id := range []string{bob.SessionID, "", "\x00", strings.Repeat("A", 26)} {
+			wantIs(t, a.End(ctx, "ada", id), sessions.ErrNoSession)
+		}
+		gone, cancel := context.WithCancel(ctx)
+		cancel()
+		wantNil(t, a.End(gone, "ada", phone.SessionID))
+		a.wantListed("ada", laptop, tablet)
+
+		wantNil(t, a.EndOthers(gone, "ada", laptop.SessionID))
+		a.wantEnded(phone, tablet)
+		a.wantLive(laptop, bob)
+
+		wantNil(t, a.Forget(gone, "ada"))
+		a.wantEnded(laptop)
+		if rows := a.rows(); len(rows) != 1 {
+			t.Errorf("%d rows are left, want only bob's", len(rows))
+		}
+	})
+}
+
+func TestUnconfirmedEndCanBeRepeated(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		node := rescindtest.NewNode(time.Now)
+		a := appOn(t, node, sessions.Config{AccessLifetime: 3 * time.Hour})
+		tokens := a.login("ada")
+
+		node.SetTrouble(rescindtest.Trouble{Unconfirmed: true})
+		for range 2 {
+			wantStatus(t, a.End(t.Context(), "ada", tokens.SessionID), http.StatusServiceUnavailable)
+			wantStatus(t, a.EndOthers(t.Context(), "ada", ""), http.StatusServiceUnavailable)
+			time.Sleep(80 * time.Minute) // The sweep must leave the row.
+		}
+		node.SetTrouble(rescindtest.Trouble{})
+		wantNil(t, a.End(t.Context(), "ada", tokens.SessionID))
+	})
+}
+
+func TestNodeThatCannotKnow(t *testing.T) {
+	node := rescindtest.NewNode(time.Now)
+	a := appOn(t, node, sessions.Config{})
+	tokens := a.login("ada")
+
+	for _, trouble := range []rescindtest.Trouble{{NotReady: true}, {Stale: true}} {
+		node.SetTrouble(trouble)
+		_, loginErr := a.Login(t.Context(), "ada", sessions.Options{})
+		_, listErr := a.List(t.Context(), "ada")
+		for _, err := range []error{loginErr, listErr, a.tryRefresh(tokens)} {
+			wantStatus(t, err, http.StatusServiceUnavailable)
+		}
+	}
+	node.SetTrouble(rescindtest.Trouble{})
+	a.wantListed("ada", tokens)
+}
+
+func TestMaxPerUser(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var during interruption
+		a := newApp(t, sessions.Config{MaxPerUser: 2, Claims: during.claims})
+		first, second, loggedOut := a.login("ada"), a.login("ada"), a.login("ada")
+		a.wantEnded(first)
+		if lasts := time.Until(a.recordOf(first).ExpiresAt.Time()); lasts <= 0 || lasts > 15*time.Minute {
+			t.Errorf("the record lasts for %v", lasts)
+		}
+
+		wantNil(t, a.guard.LogoutToken(t.Context(), loggedOut.AccessToken))
+		third := a.login("ada")
+		a.wantListed("ada", third, second)
+
+		// The session has no access token that a record would have to end, and a refresh is about to mint one.
+		time.Sleep(time.Hour)
+		var fourth sessions.Tokens
+		during.next = func() { fourth = a.login("ada") }
+		wantStatus(t, a.tryRefresh(second), http.StatusUnauthorized)
+		a.wantListed("ada", fourth, third)
+	})
+}
+
+func TestAUserHasAtMostAThousandRows(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		oldest := a.login("ada")
+		for range 1010 {
+			wantNil(t, a.guard.LogoutToken(t.Context(), a.login("ada").AccessToken))
+		}
+		if rows := len(a.rows()); rows > 1000 {
+			t.Errorf("the user has %d rows", rows)
+		}
+		a.wantListed("ada", oldest)
+	})
+}
+
+// smallNode has so little capacity that each user's quota is one or two records.
+type smallNode struct{ *rescindtest.Node }
+
+func (smallNode) FreeCapacity() int { return 32 }
+
+func TestLoginsCannotFillTheList(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := appOn(t, smallNode{rescindtest.NewNode(time.Now)}, sessions.Config{MaxPerUser: 1})
+		a.login("ada")
+		a.login("ada")
+		last := a.login("ada")
+
+		_, err := a.Login(t.Context(), "ada", sessions.Options{})
+		wantStatus(t, err, http.StatusTooManyRequests)
+		wantStatus(t, a.End(t.Context(), "ada", last.SessionID), http.StatusTooManyRequests)
+		a.wantListed("ada", last)
+
+		time.Sleep(25 * time.Minute)
+		a.wantListed("ada", a.login("ada"))
+	})
+}
+
+func TestTimeouts(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{IdleLifetime: time.Hour})
+		idle, active := a.login("ada"), a.login("ada")
+		for range 24 {
+			time.Sleep(time.Hour - time.Second)
+			active = a.refresh(active)
+		}
+		a.wantEnded(idle)
+		a.wantListed("ada", active)
+		if active.ExpiresIn != 24 {
+			t.Errorf("the last token expires in %d s, want at the session's end in 24 s", active.ExpiresIn)
+		}
+
+		time.Sleep(24 * time.Second)
+		wantIs(t, a.tryRefresh(active), token.ErrExpired)
+		time.Sleep(3 * time.Hour)
+		if rows := a.rows(); len(rows) > 0 {
+			t.Errorf("%d rows are left", len(rows))
+		}
+	})
+}
+
+func TestChangedSettings(t *testing.T) {
+	withLifetime := func(d time.Duration) func(*guard.Config) { return func(c *guard.Config) { c.Lifetime = d } }
+	for name, test := range map[string]func(*testing.T, app, sessions.Tokens){
+		"a new secret logs nobody out": func(t *testing.T, old app, tokens sessions.Tokens) {
+			a := appOn(t, old.node, sessions.Config{}, func(c *guard.Config) { c.Secret = otherSecret })
+			wantStatus(t, a.check(tokens), http.StatusUnauthorized)
+			a.wantLive(a.refresh(tokens))
+		},
+		"a longer lifetime extends no session": func(t *testing.T, old app, tokens sessions.Tokens) {
+			a := appOn(t, old.node, sessions.Config{}, withLifetime(2*lifetime))
+			time.Sleep(lifetime)
+			a.wantEnded(tokens)
+		},
+		"a shorter lifetime applies, and deletes nothing": func(t *testing.T, old app, tokens sessions.Tokens) {
+			a := appOn(t, old.node, sessions.Config{}, withLifetime(time.Hour))
+			time.Sleep(4 * time.Hour)
+			a.wantEnded(tokens)
+			old.wantLive(old.refresh(tokens))
+		},
+		"records outlast longer access tokens": func(t *testing.T, old app, tokens sessions.Tokens) {
+			a := appOn(t, old.node, sessions.Config{AccessLifetime: time.Minute, MaxPerUser: 1})
+			a.refresh(tokens)
+			a.login("ada")
+			if lasts := time.Until(a.recordOf(tokens).ExpiresAt.Time()); lasts < 14*time.Minute {
+				t.Errorf("the record lasts for %v", lasts)
+			}
+		},
+		"a renamed issuer keeps sessions and logouts": func(t *testing.T, old app, tokens sessions.Tokens) {
+			a := appOn(t, old.node, sessions.Config{}, func(c *guard.Config) {
+				c.Issuer = token.TrustedIssuer{Issuer: "https://app.example", IssuerAliases: []string{guard.DefaultIssuer}}
+			})
+			tokens = a.refresh(tokens)
+			wantNil(t, old.ForceRefresh(t.Context(), "ada"))
+			wantIs(t, a.check(tokens), token.ErrExpired)
+			wantNil(t, old.guard.LogoutUser(t.Context(), "ada"))
+			a.wantListed("ada")
+		},
+		"another issuer has other users": func(t *testing.T, old app, tokens sessions.Tokens) {
+			a := appOn(t, old.node, sessions.Config{MaxPerUser: 1}, func(c *guard.Config) { c.Issuer.Issuer = "admins" })
+			a.wantEnded(tokens)
+			wantIs(t, a.End(t.Context(), "ada", tokens.SessionID), sessions.ErrNoSession)
+			a.wantListed("ada", a.login("ada"))
+			wantNil(t, a.Forget(t.Context(), "ada"))
+			time.Sleep(3 * time.Hour)
+			old.wantLive(old.refresh(tokens))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				old := newApp(t, sessions.Config{})
+				test(t, old, old.login("ada"))
+			})
+		})
+	}
+}
+
+func TestNewNamesTheMistake(t *testing.T) {
+	signWith := func(key []byte, omit string) func(jwt.MapClaims) (string, error) {
+		return func(claims jwt.MapClaims) (string, error) {
+			delete(claims, omit)
+			return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(key)
+		}
+	}
+	public, _, _ := ed25519.GenerateKey(nil)
+	for _, c := range []struct {
+		want   string
+		config sessions.Config
+		guard  func(*guard.Config)
+	}{
+		{want: "AccessLifetime", config: sessions.Config{AccessLifetime: 15}},
+		{want: "AccessLifetime", config: sessions.Config{AccessLifetime: 2 * lifetime}},
+		{want: "IdleLifetime", config: sessions.Config{IdleLifetime: 10 * time.Minute}},
+		{want: "MaxPerUser", config: sessions.Config{MaxPerUser: -1}},
+		{want: "MaxPerUser", config: sessions.Config{MaxPerUser: 1001}},
+		{want: "name of a cookie", config: sessions.Config{Cookie: "my cookie"}},
+		{want: "signature", config: sessions.Config{Sign: signWith(otherSecret, "")}},
+		{want: "must sign all", config: sessions.Config{Sign: signWith(secret, "sid")}},
+		{want: "no key", config: sessions.Config{Sign: func(jwt.MapClaims) (string, error) { return "", errors.New("no key") }}},
+		{want: "cookie of its own", config: sessions.Config{Cookie: "auth"}, guard: func(c *guard.Config) {
+			c.TokenFrom = []token.Extractor{token.FromCookie("auth")}
+		}},
+		{want: "SubjectPrefixClaim", guard: func(c *guard.Config) { c.Issuer.SubjectPrefixClaim = "tenant" }},
+		{want: "OwnParser", guard: func(c *guard.Config) { *c = guard.Config{OwnParser: true, Lifetime: lifetime} }},
+		{want: "set Config.Sign", guard: func(c *guard.Config) {
+			c.Secret = nil
+			c.Issuer = token.TrustedIssuer{Issuer: "app", Algorithms: []string{"EdDSA"}, PublicKeys: []crypto.PublicKey{public}}
+		}},
+	} {
+		if c.guard == nil {
+			c.guard = func(*guard.Config) {}
+		}
+		_, err := sessions.New(t.Context(), openGuard(t, rescindtest.NewNode(time.Now), c.guard), c.config)
+		wantText(t, err, c.want)
+	}
+
+	withoutDatabase := openGuard(t, struct{ guard.Node }{rescindtest.NewNode(time.Now)})
+	_, err := sessions.New(t.Context(), withoutDatabase, sessions.Config{})
+	wantText(t, err, "no database")
+
+	closed := openGuard(t, rescindtest.NewNode(time.Now))
+	closed.Close()
+	_, err = sessions.New(t.Context(), closed, sessions.Config{})
+	wantText(t, err, "closed")
+}
+
+func wantText(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got the error %v, want one with %q", err, want)
+	}
+}

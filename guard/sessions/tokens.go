@@ -1,0 +1,34 @@
+package sessions
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+)
+
+// Tokens is the result of a login or a refresh. Its JSON is an OAuth token response (RFC 6749 section 5.1). The
+// packages fmt and log/slog print a placeholder instead of it.
+type Tokens struct {
+	AccessToken  string `json:"access_token"`
+	RefreshToken string `json:"refresh_token,omitempty"`
+	ExpiresIn    int    `json:"expires_in"` // The access token is valid for this many seconds.
+	SessionID    string `json:"session_id"`
+}
+
+const redacted = "[tokens]"
+
+// MarshalJSON adds the member token_type to the fields.
+func (t Tokens) MarshalJSON() ([]byte, error) {
+	type fields Tokens
+	return json.Marshal(struct {
+		fields
+		TokenType string `json:"token_type"`
+	}{fields: fields(t), TokenType: "Bearer"})
+}
+
+// Format hides the tokens from package fmt.
+func (Tokens) Format(f fmt.State, _ rune) { io.WriteString(f, redacted) }
+
+// LogValue hides the tokens from package log/slog.
+func (Tokens) LogValue() slog.Value { return slog.StringValue(redacted) }

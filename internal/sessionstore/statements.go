@@ -1,0 +1,116 @@
+package sessionstore
+
+import (
+	"strconv"
+	"strings"
+
+	"rescind/internal/storage/sqldb"
+)
+
+// Table is the table of sessions. No index has a column that a refresh changes, so a refresh writes only its row.
+//
+// MySQL's identifiers are binary, because its collations ignore letter case or trailing spaces. Its times are in UTC.
+var Table = sqldb.Tables{
+	Names: "rescind_sessions",
+	Create: sqldb.SQL{
+		Postgres: `CREATE TABLE IF NOT EXISTS rescind_sessions (cluster text COLLATE "C", id text COLLATE "C",
+  seq bigint GENERATED ALWAYS AS IDENTITY, issuer text NOT NULL, user_id text COLLATE "C" NOT NULL,
+  device text NOT NULL, ip text NOT NULL, claims text NOT NULL, token_hash bytea NOT NULL, salt bytea NOT NULL,
+  logged_in_at timestamptz NOT NULL, refreshed_at timestamptz NOT NULL, expires_at timestamptz NOT NULL,
+  access_until timestamptz NOT NULL, PRIMARY KEY (cluster, id));
+CREATE INDEX IF NOT EXISTS rescind_sessions_user ON rescind_sessions (user_id, cluster);
+`,
+		MySQL: `CREATE TABLE IF NOT EXISTS rescind_sessions (cluster varbinary(64), id varbinary(32),
+  seq bigint NOT NULL AUTO_INCREMENT, issuer varbinary(1024) NOT NULL, user_id varbinary(1024) NOT NULL,
+  device varchar(256) NOT NULL, ip varchar(64) NOT NULL, claims text NOT NULL, token_hash varbinary(32) NOT NULL,
+  salt varbinary(32) NOT NULL, logged_in_at datetime(3) NOT NULL, refreshed_at datetime(3) NOT NULL,
+  expires_at datetime(3) NOT NULL, access_until datetime(3) NOT NULL, PRIMARY KEY (cluster, id),
+  INDEX rescind_sessions_seq (seq), INDEX rescind_sessions_user (user_id, cluster))
+  ENGINE=InnoDB DEFAULT CHARSET=utf8mb4;
+`,
+	},
+}
+
+// In every statement, $1 is the name of the list, and times are in Unix milliseconds.
+var (
+	insertRow = sqldb.SQL{
+		Postgres: `INSERT INTO rescind_sessions (` + insertedColumns + `)
+			VALUES (` + insertedValues(postgresTime) + `) ON CONFLICT DO NOTHING` + sqldb.PostgresDurably,
+		MySQL: `INSERT INTO rescind_sessions (` + insertedColumns + `)
+			SELECT ` + insertedValues(mysqlTime) + ` FROM DUAL WHERE ` + sqldb.MySQLCommits + `
+			ON DUPLICATE KEY UPDATE id = id`,
+	}
+
+	selectByID   = selectRows(`id = $2`, ``)
+	selectOfUser = selectRows(`user_id = $2`, `ORDER BY seq DESC`)
+	selectAfter  = selectRows(`id > $2`, `ORDER BY id LIMIT $3`)
+
+	rotateRow = sqldb.SQL{
+		Postgres: rotation(postgresTime) + sqldb.PostgresDurably,
+		MySQL:    rotation(mysqlTime) + ` AND ` + sqldb.MySQLCommits,
+	}
+
+	closeRows  = changeRows(`UPDATE rescind_sessions SET token_hash = ''`)
+	deleteRows = changeRows(`DELETE FROM rescind_sessions`)
+)
+
+const insertedColumns = `cluster, id, issuer, user_id, device, ip, claims, token_hash, salt,
+	logged_in_at, refreshed_at, expires_at, access_until`
+
+func insertedValues(time func(string) string) string {
+	return `$1, $2, $3, $4, $5, $6, $7, $8, $9, ` + apply(time, "$10", "$11", "$12", "$13")
+}
+
+func rotation(time func(string) string) string {
+	return `UPDATE rescind_sessions SET token_hash = $4, salt = $5, refreshed_at = ` + time("$6") + `,
+		access_until = GREATEST(access_until, ` + time("$7") + `) WHERE cluster = $1 AND id = $2 AND token_hash = $3`
+}
+
+// selectRows returns a query for the fields of Row. MySQL sends text as bytes, whatever the connection's character set.
+func selectRows(condition, order string) sqldb.SQL {
+	times := []string{"logged_in_at", "refreshed_at", "expires_at", "access_until"}
+	from := ` FROM rescind_sessions WHERE cluster = $1 AND ` + condition + ` AND `
+	return sqldb.SQL{
+		Postgres: `SELECT id, issuer, user_id, device, ip, claims, token_hash, salt, ` +
+			apply(postgresMillis, times...) + from + sqldb.PostgresIsPrimary + ` ` + order,
+		MySQL: `SELECT id, issuer, user_id, ` + apply(mysqlBytes, "device", "ip", "claims") + `, token_hash, salt, ` +
+			apply(mysqlMillis, times...) + from + sqldb.MySQLIsPrimary + ` ` + order,
+	}
+}
+
+// idsPerStatement is how many IDs a statement of changeRows takes. The number is fixed, so that the text is too.
+const idsPerStatement = 32
+
+// changeRows completes an UPDATE or a DELETE of the rows whose IDs are $2 and the following arguments.
+func changeRows(change string) sqldb.SQL {
+	var ids []string
+	for i := range idsPerStatement {
+		ids = append(ids, "$"+strconv.Itoa(2+i))
+	}
+	text := change + ` WHERE cluster = $1 AND id IN (` + strings.Join(ids, ", ") + `)`
+	return sqldb.SQL{Postgres: text + sqldb.PostgresDurably, MySQL: text + ` AND ` + sqldb.MySQLCommits}
+}
+
+// apply converts each expression, and returns the results as a list.
+func apply(convert func(string) string, expressions ...string) string {
+	var converted []string
+	for _, expression := range expressions {
+		converted = append(converted, convert(expression))
+	}
+	return strings.Join(converted, ", ")
+}
+
+// No conversion depends on the connection's time zone.
+
+func postgresTime(millis string) string { return `to_timestamp(` + millis + `::bigint / 1000.0)` }
+func postgresMillis(time string) string { return `(extract(epoch FROM ` + time + `) * 1000)::bigint` }
+
+func mysqlTime(millis string) string {
+	return `TIMESTAMPADD(MICROSECOND, ` + millis + ` * 1000, TIMESTAMP '1970-01-01 00:00:00')`
+}
+
+func mysqlMillis(time string) string {
+	return `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', ` + time + `) DIV 1000`
+}
+
+func mysqlBytes(text string) string { return `CAST(` + text + ` AS BINARY)` }

@@ -1,0 +1,86 @@
+// Package sessionstore keeps the rows of package sessions, in the table rescind_sessions or in memory. It stores what
+// it is given, and decides nothing: package sessions has the rules.
+//
+// A node owns its store, because the node knows the database and the name of the list. [Of] finds that store.
+package sessionstore
+
+import (
+	"context"
+
+	"rescind"
+)
+
+// Row is one session. Its strings are valid UTF-8 without NUL. Nobody changes the contents of its byte slices.
+type Row struct {
+	ID string
+
+	// Issuer is the name that the guard's issuer had at the login. Guards with different issuers may share a list, and
+	// their users are different people.
+	Issuer string
+
+	User, Device, IP string
+
+	// Claims is a JSON object with the claims that stay for the session.
+	Claims string
+
+	// TokenHash is the hash of the session's newest refresh token. It is empty once the row is closed.
+	TokenHash []byte
+
+	// Salt is the random value with which the newest refresh token was derived from its predecessor.
+	Salt []byte
+
+	// ExpiresAt is the hard timeout, which never changes.
+	LoggedInAt, RefreshedAt, ExpiresAt rescind.Millis
+
+	// AccessUntil is the latest exp among the session's access tokens. It never decreases.
+	AccessUntil rescind.Millis
+}
+
+// IsClosed reports whether [Store.Close] has closed the row.
+func (r Row) IsClosed() bool { return len(r.TokenHash) == 0 }
+
+// Store holds the sessions of one list. Its methods are safe for concurrent use.
+//
+// A write is durable once it has returned nil, and every later read sees it, at any replica. After an error, a write
+// may or may not have taken effect, and is safe to repeat.
+type Store interface {
+	// Insert adds a row, unless its ID exists.
+	Insert(ctx context.Context, row Row) error
+
+	// Get returns the row with this ID.
+	Get(ctx context.Context, id string) (_ Row, found bool, _ error)
+
+	// OfUser returns the rows of a user, the last inserted first. All replicas see the same order.
+	OfUser(ctx context.Context, user string) ([]Row, error)
+
+	// After returns the first rows whose IDs are greater than id, in the order of their IDs.
+	After(ctx context.Context, id string, limit int) ([]Row, error)
+
+	// Rotate stores TokenHash, Salt, RefreshedAt and AccessUntil of next, if the row's TokenHash is still from. A result
+	// of false does not prove that the row lacks these values, because the store may have repeated its statement.
+	Rotate(ctx context.Context, from []byte, next Row) (changed bool, _ error)
+
+	// Close empties the TokenHash of these rows, so that no later Rotate changes them.
+	Close(ctx context.Context, ids []string) error
+
+	// Delete removes these rows.
+	Delete(ctx context.Context, ids []string) error
+}
+
+// Holder is embedded in a node. It adds no exported name to that type.
+type Holder struct{ held Store }
+
+func (h *Holder) sessionStore() *Store { return &h.held }
+
+type holding interface{ sessionStore() *Store }
+
+// Set gives a node its store. Call it before the node is shared.
+func Set(node holding, store Store) { *node.sessionStore() = store }
+
+// Of returns the store of a node, or nil if the node has none.
+func Of(node any) Store {
+	if holder, ok := node.(holding); ok {
+		return *holder.sessionStore()
+	}
+	return nil
+}

@@ -1,0 +1,153 @@
+package token
+
+// This file holds the verifier's rules for the tokens of package sessions.
+//
+// An access token is dated by its login, which sessiontoken.LoginClaim states. Its iat matters only to a forced
+// refresh, which is the revocation of the user under an issuer name of its own. A refresh token is opaque, and no check
+// accepts it. Only a logout does, which asks package sessions for the token's session.
+
+import (
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"rescind"
+	"rescind/internal/sessiontoken"
+	"rescind/token/internal/strict"
+	"rescind/token/jwks"
+)
+
+// sharedSessions is the unexported name under which a Verifier embeds what package sessions needs.
+type sharedSessions = sessiontoken.Holder
+
+// forcedRefresh is the kind of the issuer name under which forced refreshes are stored; see names.Beside.
+const forcedRefresh = "forced-refresh"
+
+var (
+	// errRefreshForced matches ErrExpired, because clients answer that error with a refresh.
+	errRefreshForced = refuseClaim(ErrExpired, "revocation", "iat", "the token has expired",
+		"the application has called ForceRefresh for the user, whose sessions live on")
+
+	errNewSignerRevoked = errors.New("its signing key is revoked")
+)
+
+func (v *Verifier) shareSessions() {
+	shared := sessiontoken.Of(v)
+	shared.VerifyNew = v.verifyNew
+	shared.ForcedRefresh = v.forcedRefreshOf
+}
+
+// readLogin reads sessiontoken.LoginClaim.
+func readLogin(dec *jsontext.Decoder) (rescind.Millis, error) {
+	value, err := dec.ReadValue()
+	if err != nil {
+		return 0, strict.ErrJSON
+	}
+	at, err := strconv.ParseInt(string(value), 10, 64)
+	if err != nil || at <= 0 {
+		flaw := &strict.Flaw{Problem: "is malformed", Want: "a whole number of milliseconds since 1970"}
+		return 0, refuseValue(sessiontoken.LoginClaim, "the claim with the time of the login", flaw)
+	}
+	return rescind.Millis(at), nil
+}
+
+// dateByLogin dates the access token of a session. The login counts as no later than the second of iat, so that the
+// claim cannot move a token past a logout.
+func (v *Verified) dateByLogin(c *claims) {
+	if c.login == 0 || c.iat == 0 {
+		return
+	}
+	v.Token.IssuedAt = min(c.login, c.iat.Add(time.Second-time.Millisecond))
+	v.refreshedAt = c.iat
+}
+
+// forcedLookup returns the lookup that finds a forced refresh of v under one name of its issuer.
+func (v *Verified) forcedLookup(issuer *issuerName) rescind.Token {
+	return rescind.Token{Issuer: issuer.forced, Subject: v.Token.Subject, IssuedAt: v.refreshedAt}
+}
+
+// mustRefresh reports whether a forced refresh covers v. It costs no lookup while the list holds no forced refresh.
+func (v *Verified) mustRefresh(c Checker) bool {
+	if v.refreshedAt == 0 {
+		return false
+	}
+	for i := range v.issuer.issuerNames {
+		issuer := &v.issuer.issuerNames[i]
+		if issuer.mayHoldForced() && c.Check(v.forcedLookup(issuer)) == rescind.Revoked {
+			return true
+		}
+	}
+	return false
+}
+
+// watchForcedRefresh ends the stream when a forced refresh covers s.token. It returns the functions that stop those
+// watches.
+func (s *stream) watchForcedRefresh() (watches []func()) {
+	v := s.token
+	if v.refreshedAt == 0 {
+		return nil
+	}
+	for i := range v.issuer.issuerNames {
+		lookup := v.forcedLookup(&v.issuer.issuerNames[i])
+		watches = append(watches, s.watcher.WatchToken(lookup, func() { s.end(errRefreshForced) }))
+	}
+	return watches
+}
+
+// forcedRefreshOf implements sessiontoken.Shared.ForcedRefresh.
+func (v *Verifier) forcedRefreshOf(issuer, user string) rescind.Revocation {
+	t := v.trust.Load().names.exact[issuer]
+	return rescind.Revocation{
+		Key:          rescind.Key{Scope: rescind.ScopeSub, Issuer: t.issuerNames[0].forced, ID: user},
+		IssuedBefore: v.cutoff(t, v.config.Now()).Truncate(time.Millisecond),
+	}
+}
+
+// verifyNew implements sessiontoken.Shared.VerifyNew.
+func (v *Verifier) verifyNew(raw string, isTrial bool) (rescind.Token, error) {
+	a, err := v.authenticate(raw)
+	if err != nil {
+		return rescind.Token{}, err
+	}
+
+	var options verifyOptions
+	if isTrial {
+		options = verifyOptions{ignoreRevocation: true, types: []string{typeIncomplete}}
+	}
+	_, err = v.accept(new(Verified), a, options)
+	if errors.Is(err, ErrRevoked) && errors.Is(v.checkSigner(&a.Verified), ErrRevoked) {
+		err = errNewSignerRevoked // The fault is the application's, and the session lives on.
+	}
+	return a.Token, err
+}
+
+// vouchForSession returns a token that stands for an opaque refresh token in a logout.
+func (v *Verifier) vouchForSession(find sessiontoken.Finder, refreshToken string) Vouched {
+	session, err := find(refreshToken)
+	if err != nil {
+		return Vouched{err: err}
+	}
+	t := v.trust.Load().names.exact[session.Issuer]
+	if t == nil {
+		return Vouched{err: ErrUnknownIssuer}
+	}
+
+	c := claims{sid: session.ID}
+	c.typ = TypeRefresh
+	c.jti = session.ID
+	c.sub = session.User
+	c.exp = session.ExpiresAt
+	c.iat = session.LoggedInAt
+	c.issued = session.LoggedInAt
+	c.login = session.LoggedInAt
+
+	key := new(jwks.Key)
+	described := describe(compact{payload: []byte("{}")}, header{}, c, key, t)
+	a := &signedToken{Verified: described, key: key, claims: c.keptClaims}
+	a.verifier = v
+	a.issuer = t
+	a.isRetiredOpaque = session.IsRetired
+	return Vouched{token: a, err: t.assignNames(&a.Verified, &c, "")}
+}
