@@ -30,20 +30,35 @@ type registeredWait struct {
 }
 
 // waitForRegistered extends waiter, so that its call waits for the registered replicas as well as for its ack level. It
-// changes nothing and returns nil in three cases: the node has no database, the call is an import, or the call or the
+// changes nothing and returns nil in three cases: the node has no database, the write is no logout, or the call or the
 // policy explicitly asks for rescind.AckLocal.
-func (w *writer) waitForRegistered(ctx context.Context, waiter *ackWaiter, ack rescind.Ack) *registeredWait {
+func (w *writer) waitForRegistered(
+	ctx context.Context, record rescind.Record, waiter *ackWaiter, ack rescind.Ack,
+) *registeredWait {
 	database := w.state.database
 	isNamed := ack != rescind.AckDefault || w.isAckConfigured.Load()
-	if database == nil || rules.IsImport(ctx) || isNamed && w.replica.Ack(ack) == rescind.AckLocal {
+	asksForLocal := isNamed && w.replica.Ack(ack) == rescind.AckLocal
+	if database == nil || !isLogout(ctx, record) || asksForLocal {
 		return nil
 	}
+
 	r, hasEnough := &registeredWait{database: database}, waiter.need
 	waiter.need = func(w *ackWaiter) bool {
 		r.lacking = slices.DeleteFunc(r.lacking, func(o gossip.Origin) bool { return slices.Contains(w.origins, o) })
 		return r.isKnown && len(r.lacking) == 0 && hasEnough(w)
 	}
 	return r
+}
+
+// isLogout reports whether a write ends something that its caller expects every replica to refuse at once. That is not
+// so for the rows of an import, or for the records of a refresh. A follower's context does not reach this node, so a
+// counter counts as a refresh by itself. The exception is rescind.MaxCounter, by which an issuer ends a session when
+// the list is full.
+func isLogout(ctx context.Context, record rescind.Record) bool {
+	if value, isCounter := record.Counter(); isCounter {
+		return value == rescind.MaxCounter
+	}
+	return !rules.IsImport(ctx) && !rules.IsRefresh(ctx)
 }
 
 // await blocks until the registered replicas have acknowledged the record, or for sqllog.FreshFor. The record must

@@ -23,7 +23,8 @@ import (
 // replica enforces the revocation. Receipt.Missing names those that have not acknowledged it.
 //
 // With Config.SQL, Revoke also waits up to 400 ms until every replica enforces the revocation, unless ack or Config.Ack
-// names rescind.AckLocal. A replica that neither gossip nor the database reaches in time enforces it later.
+// names rescind.AckLocal. A replica that neither gossip nor the database reaches in time enforces it later. Revoke does
+// not wait like that to advance a rescind.Counter, or to record a refresh for a guard or an issuer.
 //
 // Revoke waits for the other nodes until ctx ends, or for five seconds if ctx has no deadline. If too few nodes have
 // acknowledged by then, the error is rescind.ErrUnconfirmed and the receipt lists those that have. The revocation then
@@ -147,7 +148,7 @@ func (w *writer) replicate(
 		if !changed {
 			waiter = w.newWaiter(ctx, start, ack) // Use a fresh waiter: dedup.satisfies may have modified the old one.
 		}
-		registered := w.waitForRegistered(ctx, waiter, ack)
+		registered := w.waitForRegistered(ctx, record, waiter, ack)
 		if seq, ok := w.dedup.writtenEnough(record); ok && !changed {
 			w.acks.Rejoin(waiter, seq)
 			signal(w.wantsAcks) // The earlier writes may have asked only a sample of the peers.

@@ -9,6 +9,7 @@ const MaxResent, MaxResentMembers = 16, 64
 type (
 	importKey    struct{}
 	urgentUseKey struct{}
+	refreshKey   struct{}
 	rotationKey  struct{}
 )
 
@@ -28,10 +29,19 @@ func AsUrgentUse(ctx context.Context) context.Context {
 // IsUrgentUse reports whether ctx comes from AsUrgentUse.
 func IsUrgentUse(ctx context.Context) bool { return ctx.Value(urgentUseKey{}) != nil }
 
-// AsRotation marks revocations as those that retire a refresh token. A node keeps them out of the last quarter of its
-// list, which logouts need.
+// AsRefresh marks revocations as those that record the use of a refresh token. They end no session, and a repeat of the
+// token passes for some seconds anyway, so a replica with a database does not wait until every replica enforces them.
+func AsRefresh(ctx context.Context) context.Context {
+	return context.WithValue(ctx, refreshKey{}, true)
+}
+
+// IsRefresh reports whether ctx comes from AsRefresh or AsRotation.
+func IsRefresh(ctx context.Context) bool { return ctx.Value(refreshKey{}) != nil }
+
+// AsRotation is AsRefresh for a guard's Rotate, which succeeds without its records if it must. A node therefore keeps
+// those records out of the last quarter of its list, which logouts need.
 func AsRotation(ctx context.Context) context.Context {
-	return context.WithValue(ctx, rotationKey{}, true)
+	return context.WithValue(AsRefresh(ctx), rotationKey{}, true)
 }
 
 // IsRotation reports whether ctx comes from AsRotation.

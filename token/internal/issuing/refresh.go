@@ -16,6 +16,7 @@ import (
 	"rescind"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
+	"rescind/internal/rules"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 )
@@ -117,7 +118,7 @@ func (i *Issuer) consume(ctx context.Context, v *Verified, s session) error {
 	if err := i.claim(ctx, v, &s); err != nil {
 		return err
 	}
-	if err := i.revoke(ctx, i.useRecord(v, &s)); err != nil {
+	if err := i.revoke(rules.AsRefresh(ctx), i.useRecord(v, &s)); err != nil {
 		return fmt.Errorf("issuer: consuming the refresh token: %w", err)
 	}
 	i.unclaim(v)
