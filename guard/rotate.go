@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"rescind"
@@ -30,13 +31,17 @@ const (
 // suggests a stolen token, and so does a token that is over half a minute older than the session's newest used one.
 // Both end the session, and fail with an error that matches token.ErrReused and token.ErrRevoked.
 //
-// A session takes two records, however often it refreshes. A token takes one more, until it expires, if it lacks sid or
-// iat, has its predecessor's iat, or is used within a minute of being issued. Rotations never take the last quarter of
-// the list, and each user's rotations have a quota. At either limit, Rotate succeeds without retiring the token, and
-// logs an error.
+// A session takes two records if its tokens are at least 41 seconds old when they are used, and up to twelve at any
+// faster pace. After eight quicker refreshes, Rotate retires such a young token only when the session has gone on for
+// about another minute. Until then, a replay of that token passes.
+//
+// A token takes a record of its own, until it expires, if it lacks sid or iat, or has its predecessor's iat. Rotations
+// never take the last quarter of the list, and each user's rotations have a quota. At either limit, Rotate succeeds
+// without retiring the token, and logs an error.
 //
 // A call that fails for any other reason than a refused token has retired nothing, so the client can retry at any time.
-// Once the token is retired at this replica, Rotate succeeds, even if the store or the other replicas are unreachable.
+// Once the use is in effect at this replica, Rotate succeeds, even if the store or the other replicas are unreachable.
+// With a database, it waits for the commit, and waits for the other replicas only when it ends a session.
 func (g *Guard) Rotate(ctx context.Context, raw string) (*token.Verified, error) {
 	g.mismatches.noteRotate(raw)
 	var r plannedRotation
@@ -105,7 +110,7 @@ func (g *Guard) endReplayed(ctx context.Context, replayed *token.Verified) error
 	return g.result(ctx, out, err)
 }
 
-// retire stores the records of a token's first use. It returns an error only if the token is not retired.
+// retire stores the records of a token's first use. It returns an error only if the use is not in effect.
 func (g *Guard) retire(ctx context.Context, r plannedRotation) error {
 	if r.verified.Claim("jti") == nil {
 		g.mismatches.warn("rotated a token that has no jti; a successor from the same second may be the same token, " +
@@ -115,7 +120,7 @@ func (g *Guard) retire(ctx context.Context, r plannedRotation) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if g.rotations.Charge(r.verified.Token.Subject, *r.Retire, r.Before...) != nil {
+	if g.rotations.Charge(r.verified.Token.Subject, *r.Retire, g.newCounters(r.Before)...) != nil {
 		g.noteSkipped(ctx, "one user's rotations have taken their quota")
 		return nil
 	}
@@ -126,13 +131,28 @@ func (g *Guard) retire(ctx context.Context, r plannedRotation) error {
 	_ = nodeapi.StoreBefore(storing, g.node, r.Before)
 	_, err := g.node.Revoke(storing, *r.Retire, rescind.AckDefault)
 	switch {
-	case nodeapi.Stored(err) || r.token.IsRetired(g.node):
+	case nodeapi.Stored(err) || g.isInEffect(r):
 		return nil
 	case errors.Is(err, rescind.ErrFull):
 		g.noteSkipped(ctx, "rotations have taken their share of the list")
 		return nil
 	}
 	return err
+}
+
+// newCounters returns those of the counters that the list lacks. Advancing the others takes no capacity.
+func (g *Guard) newCounters(counters []rescind.Revocation) []rescind.Revocation {
+	return slices.DeleteFunc(slices.Clone(counters), func(r rescind.Revocation) bool {
+		return nodeapi.CounterReached(g.node, r.Key, 1)
+	})
+}
+
+// isInEffect reports whether this replica holds the main record of r, whether or not the record is stored.
+func (g *Guard) isInEffect(r plannedRotation) bool {
+	if r.Retire.Counter != 0 {
+		return nodeapi.CounterReached(g.node, r.Retire.Key, r.Retire.Counter)
+	}
+	return r.token.IsRetired(g.node)
 }
 
 // noteSkipped reports a rotation that succeeds without retiring its token. Refusing it would log the user out.

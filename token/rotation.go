@@ -107,7 +107,7 @@ func (v *Verifier) shareRotations() {
 // error matches ErrReused, and retire ends the token's session, if any.
 //
 // Deprecated: Each of these revocations takes a record until its token expires, so frequent refreshes fill the list.
-// Use guard.Guard.Rotate, which takes two records for a whole session.
+// Use guard.Guard.Rotate, which takes a few records for a whole session.
 func (r RefreshVerifier) PlanRotation(
 	raw string, grace time.Duration,
 ) (_ *Verified, retire *rescind.Revocation, _ error) {

@@ -17,6 +17,14 @@ func TestLayoutOfTheCounters(t *testing.T) {
 	if got := times.encode(); got != 0x1a31_85c5_0050_0017 || decodeUses(got) != times {
 		t.Errorf("uses is stored as %#x, and read as %+v", got, decodeUses(got))
 	}
+	for stored, q := range map[rescind.Counter]quick{
+		3:                     {records: 3},
+		0x1ad2_7481_4000_0005: {records: 8, sample: sample{used: 0x6b49d205 * 1000, iat: 0x6b49d200 * time.Second}},
+	} {
+		if got := q.encode(); got != stored || decodeQuick(got) != q {
+			t.Errorf("quick is stored as %#x, and read as %+v", got, decodeQuick(got))
+		}
+	}
 }
 
 // A rotation's two records travel separately. The first must already retire the token before.
@@ -85,5 +93,30 @@ func TestReplayAfterASuccessorWasUsedAtALaggingReplica(t *testing.T) {
 	w.wait(10 * time.Minute)
 	if !w.plan(here, first).IsReplay || w.plan(here, second).IsReplay || w.plan(here, third).IsReplay {
 		t.Error("the first token must be the only replay")
+	}
+}
+
+func TestASlowTabPassesWhenTheIssuersClockIsBehind(t *testing.T) {
+	w := newPunctualWorld(t, freshIat, true)
+	r := w.replicas[0]
+	issuer := &replica{ahead: -rescind.MaxClockSkew}
+	first := w.mint(issuer)
+	w.wait(time.Hour)
+	w.honestRefresh(r, first, "a first use")
+	second := w.mint(issuer)
+	w.wait(grace / 2)
+	w.honestRefresh(r, second, "the next refresh")
+	w.wait(grace / 2)
+	w.honestRefresh(r, first, "a slow tab")
+}
+
+func TestASessionStartsNoCountersBesideOldNodes(t *testing.T) {
+	w := newPunctualWorld(t, freshIat, false)
+	r := w.replicas[0]
+	held := w.mint(r)
+	w.wait(time.Hour)
+	plan := held.Plan(r.list, Options{Now: w.clock(r), Grace: grace})
+	if plan.Retire.Counter != 0 || len(plan.Before) != 0 || plan.Advice != adviceOldNodes {
+		t.Errorf("the plan is %+v", plan)
 	}
 }

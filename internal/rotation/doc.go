@@ -3,13 +3,30 @@
 //
 // # Cost
 //
-// A session has two counters, however often it refreshes. One holds the iat and a fingerprint of the newest token that
-// has been used, and so retires that token and all clearly older ones. The other holds the time of that token's first
-// use. counters.go has their layout.
+// A session takes at most three counters and nine other records, at any pace. counters.go has the layout, and
+// firstuse.go chooses among these ways to store a use:
 //
-// The counters need an order among a session's tokens, and only iat gives one. A token that iat cannot order gets a
-// record of its own, until that token expires. Plan prefers such a record whenever it is in doubt, because a wrong
-// order would take an honest client for a thief.
+//   - A token that is at least 41 seconds old becomes the session's newest. The counter "newest" holds its iat and a
+//     fingerprint, and so retires that token and all clearly older ones. The counter "uses" holds the time of its use.
+//   - The use of a younger token is quick. It cannot advance "newest", because a parallel tab may still repeat the
+//     token's predecessor. The first eight quick uses, and sometimes the ninth, each get a record of their own. The
+//     counter "quick" counts them.
+//   - Of the further quick uses, one in each grace period becomes the sample in "quick", and the others store nothing.
+//     Each sample moves the iat of the one before into "newest". These tokens are thus retired about a minute after
+//     their use, if the session goes on. Until then, a replay of them passes.
+//
+// Replicas that have not heard of each other's quick uses each count for themselves, so each may add as many records.
+// A token that looks older than it is can cause a further one now and then. That takes an issuer that backdates iat
+// without declaring it, or clocks that are more than ten seconds apart.
+//
+// The counters need an order among a session's tokens, and only iat gives one. A token that has no iat, or a copied
+// one, gets a record of its own until that token expires. Whenever Plan is in doubt, it lets a token pass, because a
+// wrong order would take an honest client for a thief.
+//
+// # Earlier releases
+//
+// Release 915036f3 reads only the tokens' own records. Release 3b45b4b3 also reads "newest" and "uses", so no value of
+// those two may make that release refuse an honest token. The tests run the rules of both beside the present ones.
 //
 // # Difference from package issuer
 //

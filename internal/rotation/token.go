@@ -33,9 +33,12 @@ type Token struct {
 // has whole seconds. The counters therefore order only tokens that are further apart.
 const sameAge = rescind.MaxClockSkew + time.Second
 
+// iat returns the token's iat as the counters hold it: since 1970, in whole seconds.
+func (t *Token) iat() time.Duration { return time.Duration(t.Stated/1000) * time.Second }
+
 // asNewest returns the value that makes t the newest used token.
 func (t *Token) asNewest(g generation) newest {
-	return newest{time.Duration(t.Stated/1000) * time.Second, t.Fingerprint & (1<<fingerprintBits - 1), g}
+	return newest{iat: t.iat(), fingerprint: t.Fingerprint & (1<<fingerprintBits - 1), generation: g}
 }
 
 // thresholds returns three values of the session's "newest" counter. The counter identifies t while its value is in the
@@ -62,7 +65,14 @@ func usesKey(newest rescind.Key) rescind.Key {
 	return newest
 }
 
-// IsRetired reports whether t has been used, or a clearly newer token of its session has. It does not allocate.
+// quickKey returns the key of a session's "quick" counter, given the key of its "newest" counter.
+func quickKey(newest rescind.Key) rescind.Key {
+	newest.ID += " quick"
+	return newest
+}
+
+// IsRetired reports whether a record names t as used, or the counter "newest" is clearly newer than t. It does not
+// allocate.
 func (t *Token) IsRetired(c nodeapi.Checker) bool {
 	if t.hasOwnUseSince(c, 0) {
 		return true

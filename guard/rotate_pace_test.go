@@ -1,0 +1,120 @@
+package guard_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/guard"
+	"rescind/rescindtest"
+	"rescind/token"
+)
+
+// maxSessionRecords is what docs/go.md says that a session takes at any pace.
+const maxSessionRecords = 12
+
+// withAndWithoutRetries runs test on a virtual clock, once for each value of Config.RetryUntilUsed.
+func withAndWithoutRetries(t *testing.T, test func(*testing.T, guard.Config)) {
+	for _, retry := range []bool{false, true} {
+		t.Run(fmt.Sprint("RetryUntilUsed ", retry), func(t *testing.T) {
+			log := captureLog(t)
+			synctest.Test(t, func(t *testing.T) { test(t, guard.Config{RetryUntilUsed: retry}) })
+			wantLogged(t, log, 0, "level=ERROR")
+			wantLogged(t, log, 0, "costs a record")
+		})
+	}
+}
+
+func TestClientsThatRefreshAfter50SecondsDoNotFillTheList(t *testing.T) {
+	const devices = 25
+	withAndWithoutRetries(t, func(t *testing.T, cfg guard.Config) {
+		node := must(cluster.Open(t.Context(), cluster.Config{
+			Memory: &cluster.Memory{}, MaxRevocations: 400, Logger: slog.Default(),
+		}))
+		defer node.Close()
+		g := newGuard(t, node, cfg)
+		issue := func(device int) string { return refreshToken(fmt.Sprint("s", device), claims{"sub": device}) }
+
+		var held, used, usedBefore [devices]string
+		for device := range devices {
+			held[device] = issue(device)
+		}
+		for range 40 {
+			time.Sleep(50 * time.Second)
+			usedBefore = used
+			used = held
+			for device := range devices {
+				wantErr(t, errOf(g.Rotate(t.Context(), held[device])), nil)
+				held[device] = issue(device)
+			}
+		}
+
+		if n := records(g); n != 2*devices {
+			t.Errorf("%d sessions take %d records", devices, n)
+		}
+		for device := range devices {
+			wantErr(t, errOf(g.CheckRefresh(t.Context(), used[device])), token.ErrReused)
+			wantErr(t, errOf(g.Rotate(t.Context(), usedBefore[device])), token.ErrReused)
+		}
+	})
+}
+
+// Each restart gives the user a new quota, so only the list itself can bound the loop.
+func TestALoopAcrossRestartsTakesFewRecords(t *testing.T) {
+	const pace = 200 * time.Millisecond
+	withAndWithoutRetries(t, func(t *testing.T, cfg guard.Config) {
+		dir := t.TempDir()
+		tokens := []string{refreshToken("phone")}
+		var g *guard.Guard
+		var node *cluster.Node
+		for run := range 4 {
+			if run > 0 {
+				wantErr(t, g.Close(), nil)
+				wantErr(t, node.Close(), nil)
+			}
+			node = openMember(t, cluster.Config{DataDir: dir, MaxRevocations: 400})
+			g = newGuard(t, node, cfg)
+			for range 200 {
+				time.Sleep(pace)
+				wantErr(t, errOf(g.Rotate(t.Context(), tokens[len(tokens)-1])), nil)
+				tokens = append(tokens, refreshToken("phone"))
+			}
+		}
+
+		usedBefore := func(ago time.Duration) []string { return tokens[:len(tokens)-int(ago/pace)-1] }
+		for _, raw := range usedBefore(90 * time.Second) {
+			wantErr(t, errOf(g.CheckRefresh(t.Context(), raw)), token.ErrReused)
+		}
+		if n := records(g); n > maxSessionRecords {
+			t.Errorf("the session takes %d records", n)
+		}
+		stolen := usedBefore(71 * time.Second)
+		wantErr(t, errOf(g.Rotate(t.Context(), stolen[len(stolen)-1])), token.ErrReused)
+		wantErr(t, errOf(g.Rotate(t.Context(), tokens[len(tokens)-1])), token.ErrRevoked)
+	})
+}
+
+// unstoredNode enforces each record, and reports that its store is unreachable.
+type unstoredNode struct{ *rescindtest.Node }
+
+func (n unstoredNode) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	if _, err := n.Node.Revoke(ctx, r, ack); err != nil {
+		return rescind.Receipt{}, err
+	}
+	return rescind.Receipt{}, rescind.ErrUnavailable
+}
+
+func TestQuickRefreshesPassWhileTheStoreIsUnreachable(t *testing.T) {
+	withAndWithoutRetries(t, func(t *testing.T, cfg guard.Config) {
+		g := newGuard(t, unstoredNode{rescindtest.NewNode(time.Now)}, cfg)
+		for range 60 {
+			wantErr(t, errOf(g.Rotate(t.Context(), refreshToken("phone"))), nil)
+			time.Sleep(time.Second)
+		}
+	})
+}
