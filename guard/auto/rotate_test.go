@@ -104,7 +104,7 @@ func TestSkippedRotationsAreACriticalFinding(t *testing.T) {
 		return strings.Contains(status, `"name":"rotations-skipped","severity":"critical"`)
 	}
 	for i := range 40 {
-		if i == 20 && isFound() {
+		if i == 10 && isFound() { // Each of these sessions takes two records.
 			t.Error("the finding appears on a list that is half full")
 		}
 		rotate(t, r.Guard, refreshOf(fmt.Sprint("s", i), 0), nil)
