@@ -9,12 +9,15 @@ import (
 
 // Table is the table of sessions. No index has a column that a refresh changes, so a refresh writes only its row.
 //
+// The column seq orders the rows of a user, and the ID orders simultaneous ones. PostgreSQL's seq has no sequence,
+// because pg_dump fails for a role that may read all tables but not that sequence.
+//
 // MySQL's identifiers are binary, because its collations ignore letter case or trailing spaces. Its times are in UTC.
 var Table = sqldb.Tables{
 	Names: "rescind_sessions",
 	Create: sqldb.SQL{
 		Postgres: `CREATE TABLE IF NOT EXISTS rescind_sessions (cluster text COLLATE "C", id text COLLATE "C",
-  seq bigint GENERATED ALWAYS AS IDENTITY, issuer text NOT NULL, user_id text COLLATE "C" NOT NULL,
+  seq bigint NOT NULL, issuer text NOT NULL, user_id text COLLATE "C" NOT NULL,
   device text NOT NULL, ip text NOT NULL, claims text NOT NULL, token_hash bytea NOT NULL, salt bytea NOT NULL,
   logged_in_at timestamptz NOT NULL, refreshed_at timestamptz NOT NULL, expires_at timestamptz NOT NULL,
   access_until timestamptz NOT NULL, PRIMARY KEY (cluster, id));
@@ -34,15 +37,16 @@ CREATE INDEX IF NOT EXISTS rescind_sessions_user ON rescind_sessions (user_id, c
 // In every statement, $1 is the name of the list, and times are in Unix milliseconds.
 var (
 	insertRow = sqldb.SQL{
-		Postgres: `INSERT INTO rescind_sessions (` + insertedColumns + `)
-			VALUES (` + insertedValues(postgresTime) + `) ON CONFLICT DO NOTHING` + sqldb.PostgresDurably,
+		Postgres: `INSERT INTO rescind_sessions (seq, ` + insertedColumns + `)
+			VALUES ((SELECT COALESCE(MAX(seq), 0) + 1 FROM rescind_sessions WHERE cluster = $1 AND user_id = $4),
+				` + insertedValues(postgresTime) + `) ON CONFLICT DO NOTHING` + sqldb.PostgresDurably,
 		MySQL: `INSERT INTO rescind_sessions (` + insertedColumns + `)
 			SELECT ` + insertedValues(mysqlTime) + ` FROM DUAL WHERE ` + sqldb.MySQLCommits + `
 			ON DUPLICATE KEY UPDATE id = id`,
 	}
 
 	selectByID   = selectRows(`id = $2`, ``)
-	selectOfUser = selectRows(`user_id = $2`, `ORDER BY seq DESC`)
+	selectOfUser = selectRows(`user_id = $2`, `ORDER BY seq DESC, id`)
 	selectAfter  = selectRows(`id > $2`, `ORDER BY id LIMIT $3`)
 
 	rotateRow = sqldb.SQL{

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"rescind/guard/sessions"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/sqltest"
 )
@@ -74,6 +75,7 @@ func TestOtherRoles(t *testing.T) {
 	t.Parallel()
 	server := ownDatabase(t, sqltest.Postgres)
 	admin(t, server, `CREATE ROLE backup LOGIN IN ROLE pg_read_all_data;
+		CREATE ROLE reader LOGIN;
 		CREATE ROLE second LOGIN PASSWORD '`+sqltest.Password+`';
 		CREATE ROLE anon; CREATE ROLE authenticated; CREATE ROLE "Web User";
 		CREATE ROLE authenticator NOINHERIT IN ROLE "Web User"`)
@@ -86,6 +88,12 @@ func TestOtherRoles(t *testing.T) {
 		"new tables": func(s site) {
 			s.logOut()
 			s.wantUsable()
+		},
+		"a backup role with default privileges on tables": func(s site) {
+			admin(s.t, s.Database, "ALTER DEFAULT PRIVILEGES FOR ROLE app GRANT SELECT ON TABLES TO reader")
+			g, _, err := openGuard(s.t, poolOf(s.t, s.URL()), "RESCIND_GOSSIP_OFF=true")
+			must(sessions.New(s.t.Context(), must(g, err)(s.t), sessions.Config{}))(s.t)
+			must(s.DumpAs("reader"))(s.t)
 		},
 		"tables with row-level security": func(s site) {
 			s.logOut()
