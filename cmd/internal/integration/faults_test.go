@@ -427,19 +427,29 @@ func (r *run) restore() {
 	logouts, since := r.oracle.awaitLogouts(), time.Now()
 	for _, running := range r.replicas {
 		r.eventually(fmt.Sprint(running, " reads the restored log"), func() bool {
-			elapsed := time.Since(since)
-			staleness := r.oracle.checkGood(running, r.oracle.oldLogin).Staleness
-			return staleness.Known && staleness.Bound < elapsed
+			return r.hasReadSince(running, since)
 		})
 	}
 	witness := r.startWitness()
-	for _, at := range append(r.servingNow(), witness) {
-		for _, l := range logouts {
-			r.eventually(fmt.Sprint(at, " gets the logout of ", l.user), func() bool { return r.oracle.checkEnded(at, l) })
-		}
+	for _, l := range logouts {
+		r.awaitRefusal(l, append(r.servingNow(), witness)...)
 	}
 	witness.stop()
 	r.oracle.noteRepair()
+}
+
+// hasReadSince reports whether the staleness that a replica states is less than the time since a moment.
+func (r *run) hasReadSince(at *replica, since time.Time) bool {
+	elapsed := time.Since(since)
+	staleness := r.oracle.checkGood(at, r.oracle.oldLogin).Staleness
+	return staleness.Known && staleness.Bound < elapsed
+}
+
+// awaitRefusal waits until the replicas refuse a token. The oracle judges each answer until then.
+func (r *run) awaitRefusal(l *logout, replicas ...*replica) {
+	for _, at := range replicas {
+		r.eventually(fmt.Sprint(at, " gets the logout of ", l.user), func() bool { return r.oracle.checkEnded(at, l) })
+	}
 }
 
 // restoreAndKillAll leaves the replicas no time to write back. The store then promises only what the dump holds.
