@@ -15,6 +15,7 @@ import (
 
 	"rescind/internal/network/natsconn"
 	"rescind/internal/userfile"
+	"rescind/internal/wiring/settingtext"
 )
 
 const dataDirKey = "data.dir"
@@ -50,13 +51,10 @@ func directoryOf(file string) string {
 
 // storeTolerantly stores v as given if that is valid, and otherwise without outer blanks and quotes.
 func storeTolerantly(s setting, v value) error {
-	err := s.store(v)
-	clean := v
-	clean.text = userfile.Value(v.text)
-	if err == nil || clean.text == v.text || clean.text == "" {
-		return err
-	}
-	return s.store(clean)
+	return settingtext.Tolerantly(v.text, func(text string) error {
+		v.text = text
+		return s.store(v)
+	})
 }
 
 // checkDataDir refuses to create a data directory whose name looks like an accident. The node would start without
@@ -161,7 +159,7 @@ func (c *Config) settingWarnings() (warnings []string) {
 // entryWarnings finds values of entries that have an accident, and lists that were written as one value.
 // Such a value is not split, because an audience may contain a comma or a space.
 func entryWarnings[T any](key string, entries []T, fields []field[T]) (warnings []string) {
-	for k := 0; k < len(entries) && len(warnings) < maxProblems; k++ {
+	for k := 0; k < len(entries) && len(warnings) < settingtext.MaxProblems; k++ {
 		for _, f := range fields {
 			var values []string
 			switch at := f.at(&entries[k]).(type) {

@@ -3,10 +3,11 @@ package config
 // This file holds what differs when package guard/auto reads the settings; see Loader.Auto.
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"rescind/internal/wiring/settingtext"
 )
 
 // describesNode reports whether key is in a section that package launch applies.
@@ -101,16 +102,5 @@ func (c *Config) SetMaxLifetime(lifetime time.Duration) {
 	c.Tokens.MaxLifetime, c.sources["tokens.max-lifetime"] = lifetime, "guard.Config.Lifetime"
 }
 
-// word matches one word, which may be the key of a setting, a host name or a path.
-var word = regexp.MustCompile(`[\w./-]*\w`)
-
 // InVariables returns text with the key of each setting replaced by its environment variable.
-func InVariables(text string) string {
-	r := newReading(Loader{})
-	return word.ReplaceAllStringFunc(text, func(w string) string {
-		if r.knows(w) {
-			return envName(w)
-		}
-		return w
-	})
-}
+func InVariables(text string) string { return settingtext.InVariables(text) }

@@ -1,20 +1,17 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 
-	userduration "rescind/internal/duration"
 	"rescind/internal/rules"
+	"rescind/internal/wiring/settingtext"
 )
 
 // value is a setting as given.
@@ -58,11 +55,13 @@ func single[T any](field *T, show func(T) string, parse func(string) (T, error))
 
 // text is a string that check accepts, perhaps completed.
 func text(field *string, check func(string) (string, error)) codec {
-	return single(field, func(s string) string { return s }, check)
+	return single(field, verbatim, check)
 }
 
+func verbatim(s string) string { return s }
+
 // choice is one of the given words.
-func choice(field *string, words ...string) codec { return text(field, oneOf(words...)) }
+func choice(field *string, words ...string) codec { return text(field, settingtext.OneOf(words...)) }
 
 func anyText(s string) (string, error) { return s, nil }
 
@@ -73,22 +72,6 @@ func optional(check func(string) (string, error)) func(string) (string, error) {
 		}
 		return check(s)
 	}
-}
-
-func oneOf(words ...string) func(string) (string, error) {
-	return func(s string) (string, error) {
-		if !slices.Contains(words, s) {
-			return "", errors.New(strings.Join(words, " or "))
-		}
-		return s, nil
-	}
-}
-
-func clusterName(s string) (string, error) {
-	if !rules.ClusterName.MatchString(s) {
-		return "", errors.New("1 to 64 letters, digits, - and _")
-	}
-	return s, nil
 }
 
 var tokenNames = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
@@ -119,75 +102,23 @@ func parseBool(text string) (on, ok bool) {
 }
 
 const (
-	positive  = 1 // the least duration of a setting that takes anything above 0
-	unbounded = 0 // the most of a duration or a number that has no maximum
+	positive  = settingtext.Positive
+	unbounded = settingtext.Unbounded
 )
 
 // duration is a time from least to most, both allowed.
 func duration(field *time.Duration, least, most time.Duration) codec {
-	want := "a duration of at least " + short(least)
-	switch {
-	case most != unbounded:
-		want = fmt.Sprintf("a duration from %s to %s", short(least), inDays(most))
-	case least == positive:
-		want = "a duration of more than 0s"
-	}
-	return single(field, short, func(s string) (time.Duration, error) {
-		d, err := userduration.Parse(s)
-		if err != nil {
-			return 0, errors.New(userduration.Form)
-		}
-		if d < least || most != unbounded && d > most {
-			return 0, errors.New(want)
-		}
-		return d, nil
-	})
-}
-
-// short writes d as people do: 1h and not 1h0m0s.
-func short(d time.Duration) string {
-	s := d.String()
-	if strings.HasSuffix(s, "m0s") {
-		s = strings.TrimSuffix(s, "0s")
-	}
-	if strings.HasSuffix(s, "h0m") {
-		s = strings.TrimSuffix(s, "0m")
-	}
-	return s
-}
-
-// inDays is like short, but writes several whole days as such.
-func inDays(d time.Duration) string {
-	if d > userduration.Day && d%userduration.Day == 0 {
-		return fmt.Sprintf("%dd", d/userduration.Day)
-	}
-	return short(d)
+	return single(field, settingtext.Short, settingtext.Duration(least, most))
 }
 
 // number is a whole number from least to most, both allowed.
 func number(field *int, least, most int) codec {
-	most = cmp.Or(most, math.MaxInt32)
-	return numberWhere(field, fmt.Sprintf("a number from %d to %d", least, most), func(n int) bool {
-		return n >= least && n <= most
-	})
+	return single(field, strconv.Itoa, settingtext.Number(least, most))
 }
 
-// asFloat matches how Helm and JSON tools write whole numbers: 1e+06 or 1000.0. It does not match 1.000, in which the
-// dot may separate thousands.
-var asFloat = regexp.MustCompile(`^\d+(\.0|(\.\d+)?[eE]\+?\d+)$`)
-
-// numberWhere is a whole number that ok accepts. Underscores may separate its digits.
+// numberWhere is a whole number that ok accepts.
 func numberWhere(field *int, want string, ok func(int) bool) codec {
-	return single(field, strconv.Itoa, func(s string) (int, error) {
-		if f, err := strconv.ParseFloat(s, 64); err == nil && asFloat.MatchString(s) {
-			s = strconv.FormatFloat(f, 'f', -1, 64)
-		}
-		n, err := strconv.Atoi(strings.ReplaceAll(s, "_", ""))
-		if err != nil || !ok(n) {
-			return 0, errors.New(want)
-		}
-		return n, nil
-	})
+	return single(field, strconv.Itoa, settingtext.NumberWhere(want, ok))
 }
 
 // replicas is a number of servers on which JetStream can store something.

@@ -49,8 +49,9 @@
 // Third, test its effect next to its use, as TestDeprecatedMetricsHaveASetting in cmd/node/internal/server/api_test.go
 // does: load flags with config.Loader{Args: args}.Load(), and check the result.
 //
-// Last, run this package's tests with -update-reference. That rewrites docs/reference/configuration.md, and tests your
-// setting as a flag, as a variable and in a file. If a test there needs a decision from you, its message says which.
+// Last, run this package's tests with -update-reference. That rewrites docs/reference/configuration.md and the keys in
+// package settingtext, and tests your setting as a flag, as a variable and in a file. If a test there needs a decision
+// from you, its message says which.
 //
 // If the package that uses the value has a default or a bound for it, write that once, in package rules, and name the
 // constant in the row, as cluster.max-members does. A rule that involves several settings goes into derive.go, or into

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"rescind/internal/userfile"
+	"rescind/internal/wiring/settingtext"
 )
 
 // document reads the file that v, the value of the setting key, names. It returns the root of the file's one YAML
@@ -21,7 +22,7 @@ import (
 func document(key string, v value, read func(string) ([]byte, error)) (*yaml.Node, *Problem) {
 	path := v.text
 	problem := func(want string) *Problem {
-		return &Problem{Key: key, Value: repeatable(path), Source: v.source, Want: want}
+		return &Problem{Key: key, Value: settingtext.Repeatable(path), Source: v.source, Want: want}
 	}
 
 	b, err := read(path)

@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	userduration "rescind/internal/duration"
+	"rescind/internal/wiring/settingtext"
 )
 
 // Field describes one field of the entries of a list, such as tokens.issuers.
@@ -61,13 +62,15 @@ type entryReader struct {
 }
 
 func (r *entryReader) bad(key, text string, n *yaml.Node, want string) {
-	if tooMany(r.problems) {
+	if settingtext.TooMany(r.problems) {
 		return
 	}
 	if r.secret {
 		text = ""
 	}
-	r.problems = append(r.problems, Problem{Key: key, Value: repeatable(text), Source: at(r.file, n.Line), Want: want})
+	r.problems = append(r.problems, Problem{
+		Key: key, Value: settingtext.Repeatable(text), Source: at(r.file, n.Line), Want: want,
+	})
 }
 
 // badField is bad for the field name of the entry n, which has the given key.
@@ -95,7 +98,7 @@ func readEntries[T any](r *entryReader, key string, root *yaml.Node, fields []fi
 	}
 	var all []T
 	for k, n := range root.Content {
-		if tooMany(r.problems) {
+		if settingtext.TooMany(r.problems) {
 			break
 		}
 		var entry T
@@ -117,14 +120,15 @@ func readEntry[T any](r *entryReader, key string, n *yaml.Node, fields []field[T
 	}
 	before := len(r.problems)
 	seen := map[string]bool{}
-	for k := 0; k+1 < len(n.Content) && !tooMany(r.problems); k += 2 {
+	for k := 0; k+1 < len(n.Content) && !settingtext.TooMany(r.problems); k += 2 {
 		name, v := n.Content[k], n.Content[k+1]
 		row := slices.Index(known, name.Value)
 		switch {
 		case seen[name.Value]:
-			r.bad(key+"."+repeatableName(name.Value), "", name, "use each key once")
+			r.bad(key+"."+settingtext.RepeatableName(name.Value), "", name, "use each key once")
 		case row < 0:
-			where, want := key+"."+repeatableName(name.Value), "there is no such field; use "+strings.Join(known, ", ")
+			where := key + "." + settingtext.RepeatableName(name.Value)
+			want := "there is no such field; use " + strings.Join(known, ", ")
 			if near := Nearest(name.Value, known); near != "" {
 				want = "there is no such field; did you mean " + near + "?"
 			} else if r.secret {
@@ -235,7 +239,7 @@ func (f field[T]) show(entry *T) *yaml.Node {
 		}
 	case *time.Duration:
 		if *from != 0 {
-			text = short(*from)
+			text = settingtext.Short(*from)
 		}
 	case encoding.TextMarshaler:
 		b, _ := from.MarshalText()

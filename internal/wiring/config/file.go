@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"rescind/internal/wiring/settingtext"
 )
 
 // file reads the settings file that v names.
@@ -39,10 +41,10 @@ func (r *reading) mapping(path, prefix string, n *yaml.Node, each func(name, con
 		return
 	}
 	first := map[string]int{}
-	for i := 0; i+1 < len(n.Content) && !tooMany(r.problems); i += 2 {
+	for i := 0; i+1 < len(n.Content) && !settingtext.TooMany(r.problems); i += 2 {
 		name, content := n.Content[i], n.Content[i+1]
 		if line, again := first[name.Value]; again {
-			r.bad(prefix+repeatableName(name.Value), value{source: at(path, name.Line)},
+			r.bad(prefix+settingtext.RepeatableName(name.Value), value{source: at(path, name.Line)},
 				fmt.Sprintf("use each key once; it is already on line %d", line))
 			continue
 		}

@@ -92,7 +92,7 @@ func readFileOf[T any](c *Config, key, path string, fields []field[T]) ([]T, err
 		if strings.HasPrefix(p.Want, "use valid YAML") {
 			p.Want = "use valid YAML" // and not what the parser found in its place
 		}
-		return nil, &Error{[]Problem{*p}}
+		return nil, &Error{Problems: []Problem{*p}}
 	}
 	if root == nil {
 		return nil, nil
@@ -100,7 +100,7 @@ func readFileOf[T any](c *Config, key, path string, fields []field[T]) ([]T, err
 	r := entryReader{file: path, secret: true}
 	all := readEntries(&r, key, root, fields, func(string, *T, *yaml.Node) {})
 	if len(r.problems) > 0 {
-		return nil, &Error{r.problems}
+		return nil, &Error{Problems: r.problems}
 	}
 	return all, nil
 }

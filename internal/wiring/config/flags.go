@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"rescind/internal/userfile"
+	"rescind/internal/wiring/settingtext"
 )
 
 // flags reads --key value and --key=value, with one dash or two. The last of
@@ -20,7 +21,7 @@ func (r *reading) flags(args []string) (values map[string]value, help bool) {
 		arg := args[0]
 		args = args[1:]
 		if !isFlag(arg) {
-			shown := cmp.Or(repeatable(arg), userfile.Hidden)
+			shown := cmp.Or(settingtext.Repeatable(arg), userfile.Hidden)
 			want := "use flags only, as in --http.addr 127.0.0.1:8080"
 			if slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(arg)) {
 				want = "name a settings file with --config " + shown

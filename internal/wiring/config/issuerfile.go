@@ -1,6 +1,10 @@
 package config
 
-import "go.yaml.in/yaml/v3"
+import (
+	"go.yaml.in/yaml/v3"
+
+	"rescind/internal/wiring/settingtext"
+)
 
 // issuersIn returns the list in root, the document of a file of issuers. People paste that list as it stands in a
 // settings file, so it may be below "issuers:" or below "tokens:" and "issuers:". One entry may also stand alone.
@@ -19,7 +23,7 @@ func issuersIn(root *yaml.Node, file string) (*yaml.Node, *Problem) {
 		for k := 0; k < len(root.Content); k += 2 {
 			if name := root.Content[k]; root.Content[k+1] != below { // It would silently have no effect.
 				return nil, &Problem{
-					Key:    repeatableName(name.Value),
+					Key:    settingtext.RepeatableName(name.Value),
 					Source: at(file, name.Line),
 					Want: "remove it: a file for tokens.issuers holds only issuers; give a whole settings file to " +
 						"'rescind serve --config'",

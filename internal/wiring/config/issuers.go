@@ -170,11 +170,11 @@ func issuerList(c *Config) codec {
 			if root == nil && v.text != "" {
 				var p *Problem
 				if root, p = document("tokens.issuers", v, v.read); p != nil {
-					return &Error{[]Problem{*p}}
+					return &Error{Problems: []Problem{*p}}
 				}
 				file = v.text
 				if root, p = issuersIn(root, file); p != nil {
-					return &Error{[]Problem{*p}}
+					return &Error{Problems: []Problem{*p}}
 				}
 				c.files = append(c.files, file)
 			}
@@ -187,7 +187,7 @@ func issuerList(c *Config) codec {
 			r := issuerReader{entryReader: entryReader{file: file}, lines: map[string]int{}, published: map[string]string{}}
 			issuers := readEntries(&r.entryReader, "tokens.issuers", root, issuerFields, r.check)
 			if len(r.problems) > 0 {
-				return &Error{r.problems}
+				return &Error{Problems: r.problems}
 			}
 			c.Tokens.Issuers = issuers
 			return nil

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"flag"
 	"slices"
-	"unicode/utf8"
 
 	"rescind/internal/userfile"
+	"rescind/internal/wiring/settingtext"
 )
 
 // Loader says where settings come from.
@@ -70,14 +70,18 @@ func (l Loader) Load() (*Config, error) {
 	r.deriveMemory(c, l)
 	r.checkAlone(c, l.Environ)
 	if len(r.problems) > 0 {
-		return nil, &Error{r.problems}
+		return nil, &Error{Problems: r.problems}
 	}
 	return c, nil
 }
 
-// configKey names the settings file, as --config and RESCIND_CONFIG. It is not a setting, because one file cannot name
-// another.
-const configKey = "config"
+// Error lists what is wrong with the settings.
+type Error = settingtext.Error
+
+// Problem is one thing that is wrong with the settings.
+type Problem = settingtext.Problem
+
+const configKey = settingtext.ConfigKey
 
 // reading collects values and problems.
 type reading struct {
@@ -124,9 +128,6 @@ func (r *reading) merge(layer map[string]value) {
 	}
 }
 
-// errNotUTF8 keeps out what neither the log nor Print could show as it is.
-var errNotUTF8 = errors.New("valid UTF-8")
-
 // store parses every value.
 func (r *reading) store() *Config {
 	c := r.config
@@ -135,10 +136,7 @@ func (r *reading) store() *Config {
 		v := located(s.Key, r.values[s.Key])
 		v.read = r.readSettings
 		c.sources[s.Key] = v.source
-		err := errNotUTF8
-		if utf8.ValidString(v.text) {
-			err = storeTolerantly(s, v)
-		}
+		err := storeTolerantly(s, v)
 		var several *Error
 		switch {
 		case errors.As(err, &several):
@@ -178,5 +176,5 @@ func (r *reading) bad(key string, v value, want string) {
 	if key == urlKey { // A malformed value does not show where its password is.
 		v.text = ""
 	}
-	r.problems = append(r.problems, Problem{Key: key, Value: repeatable(v.text), Source: v.source, Want: want})
+	r.problems = append(r.problems, Problem{Key: key, Value: settingtext.Repeatable(v.text), Source: v.source, Want: want})
 }

@@ -9,12 +9,24 @@ import (
 	"testing"
 )
 
-var updateReference = flag.Bool("update-reference", false, "write docs/reference/configuration.md anew")
+var updateReference = flag.Bool("update-reference", false, "write the page of settings and the list of keys anew")
 
 // TestReferencePage: the page of settings is made from their tables.
 func TestReferencePage(t *testing.T) {
-	const path = "../../../docs/reference/configuration.md"
-	want := referencePage()
+	expectGenerated(t, "../../../docs/reference/configuration.md", referencePage())
+}
+
+// Package settingtext cannot import the settings, so it has a list of their keys.
+func TestReferenceListOfKeys(t *testing.T) {
+	var keys strings.Builder
+	for _, s := range Settings() {
+		fmt.Fprintln(&keys, s.Key)
+	}
+	expectGenerated(t, "../settingtext/keys.txt", keys.String())
+}
+
+func expectGenerated(t *testing.T, path, want string) {
+	t.Helper()
 	if *updateReference {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -22,7 +34,7 @@ func TestReferencePage(t *testing.T) {
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != want {
 		t.Errorf("%s is not what the settings are (%v); run: "+
-			"go test ./internal/wiring/config -run TestReferencePage -update-reference", path, err)
+			"go test ./internal/wiring/config -run TestReference -update-reference", path, err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"rescind/internal/keys"
 	"rescind/internal/userfile"
+	"rescind/internal/wiring/settingtext"
 )
 
 // maxFile bounds every file that is read here, in bytes.
@@ -22,9 +23,8 @@ func (c *Config) readFile(path string) ([]byte, error) {
 	return c.read(path)
 }
 
-// KeyVariable holds the cluster key itself, for platforms without secret files. It is not a [Setting], so it is never
-// a flag or a key of the settings file, and is never printed.
-const KeyVariable = "RESCIND_CLUSTER_KEY"
+// KeyVariable holds the cluster key itself; see settingtext.KeyVariable.
+const KeyVariable = settingtext.KeyVariable
 
 // keyName stands for KeyVariable among the keys of the settings.
 const keyName = "cluster.key"
@@ -38,16 +38,13 @@ func (r *reading) keyFromVariable(c *Config, v value) {
 	if v.text == "" {
 		return
 	}
-	key, err := keys.FromFile([]byte(userfile.Value(v.text)))
-	c.key = &key // Even a wrong key counts as given, so that no other problem asks for a key.
-	bad := func(want string) { r.bad(KeyVariable, value{source: "environment"}, want) }
-	switch {
-	case c.Cluster.KeyFile != "":
-		bad("set either this or cluster.key-file (" + c.sources["cluster.key-file"] + ")")
-	case err != nil:
-		bad("use 32 random bytes in base64 or hex, as `openssl rand -base64 32` prints them, or the content of a key " +
-			"file; the path of a file belongs in " + envName("cluster.key-file"))
+	keyFileSource := ""
+	if c.Cluster.KeyFile != "" {
+		keyFileSource = c.sources[settingtext.KeyFile.Key]
 	}
+	key, problems := settingtext.KeyFromVariable(v.text, keyFileSource)
+	c.key = &key // Even a wrong key counts as given, so that no other problem asks for a key.
+	r.problems = append(r.problems, problems...)
 }
 
 // HasClusterKey reports whether cluster.key-file or KeyVariable is set.
@@ -59,15 +56,7 @@ func (c *Config) ClusterKey() ([]byte, error) {
 	if c.key != nil {
 		return bytes.Clone(*c.key), nil
 	}
-	b, err := c.secret("cluster.key-file", c.Cluster.KeyFile)
-	if b == nil || err != nil {
-		return nil, err
-	}
-	key, err := keys.FromFile([]byte(userfile.Value(string(b))))
-	if err != nil {
-		return nil, fmt.Errorf("cluster.key-file: %s does not hold a key; %w", c.Cluster.KeyFile, err)
-	}
-	return key, nil
+	return settingtext.KeyFromFile(c.Cluster.KeyFile, c.readFile)
 }
 
 // TransportKeys reads cluster.transport-keys-file. It returns nil if none is
@@ -150,18 +139,7 @@ func (c *Config) bearer(key, path string) (string, error) {
 
 func unprintable(r rune) bool { return r <= ' ' || r > '~' }
 
-// secret reads the file of the setting key without the white space around its
-// content. It returns nil if path is empty, and never nil otherwise.
+// secret reads the file of the setting key; see settingtext.Secret.
 func (c *Config) secret(key, path string) ([]byte, error) {
-	if path == "" {
-		return nil, nil
-	}
-	b, err := c.readFile(path)
-	if err == nil {
-		b, err = userfile.Text(b)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: use the path of a file that can be read: %w", key, userfile.Redact(err))
-	}
-	return append([]byte{}, bytes.TrimSpace(b)...), nil
+	return settingtext.Secret(key, path, c.readFile)
 }

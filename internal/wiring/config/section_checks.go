@@ -9,6 +9,7 @@ import (
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
+	"rescind/internal/wiring/settingtext"
 )
 
 // Checks holds the settings of the section checks.
@@ -26,10 +27,10 @@ type Checks struct {
 
 func checkRows(c *Config) []setting {
 	return []setting{
-		row("checks.on-stale", "serve", choice(&c.Checks.OnStale, "serve", "reject"),
+		sharedRow(settingtext.OnStale, &c.Checks.OnStale, verbatim,
 			"what checks do while the node's staleness exceeds checks.max-staleness: serve (answer from local data, which "+
 				"may accept a revoked token) or reject (answer 503)", live, auto),
-		row("checks.max-staleness", replica.DefaultMaxStaleness, duration(&c.Checks.MaxStaleness, positive, unbounded),
+		sharedRow(settingtext.MaxStaleness, &c.Checks.MaxStaleness, settingtext.Short,
 			"how far the node may lag behind the cluster before it counts as stale; see checks.on-stale", live, auto),
 		row("checks.version-wait", replica.DefaultVersionWait,
 			duration(&c.Checks.VersionWait, time.Millisecond, rules.MaxVersionWait),

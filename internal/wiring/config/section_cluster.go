@@ -7,6 +7,7 @@ import (
 
 	"rescind/gossip"
 	"rescind/internal/rules"
+	"rescind/internal/wiring/settingtext"
 )
 
 // Node holds the settings of the section node.
@@ -30,9 +31,9 @@ func clusterRows(c *Config) []setting {
 	return []setting{
 		row("node.name", "", text(&c.Node.Name, anyText),
 			"name of this node, unique in the cluster; the default is the host name", perNode),
-		row("cluster.name", rules.DefaultCluster, text(&c.Cluster.Name, clusterName),
+		sharedRow(settingtext.ClusterName, &c.Cluster.Name, verbatim,
 			"name of the cluster, the same on all nodes: 1 to 64 letters, digits, - and _"),
-		row("cluster.key-file", "", text(&c.Cluster.KeyFile, anyText),
+		sharedRow(settingtext.KeyFile, &c.Cluster.KeyFile, verbatim,
 			"file with the cluster key (32 bytes in base64); rotate it with 'rescind keys cluster'; the variable "+
 				KeyVariable+" can hold the key instead; without a key, only loopback addresses are allowed", perNode),
 		row("cluster.transport-keys-file", "", text(&c.Cluster.TransportKeysFile, anyText),

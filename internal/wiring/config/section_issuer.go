@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind/httpapi/sessions"
+	"rescind/internal/wiring/settingtext"
 	"rescind/token/issuer"
 )
 
@@ -48,7 +49,7 @@ func issuerRows(c *Config) []setting {
 		row("issuer.rotate-every", "0s", duration(&c.Issuer.RotateEvery, 0, unbounded),
 			"how often this node adds a new key to issuer.keys-file; set it on one node only, and copy the file to all "+
 				"other nodes within 15 minutes of each change; 0s turns automatic rotation off", perNode),
-		row("issuer.algorithm", "", text(&c.Issuer.Algorithm, optional(oneOf("ES256", "RS256", "EdDSA"))),
+		row("issuer.algorithm", "", text(&c.Issuer.Algorithm, optional(settingtext.OneOf("ES256", "RS256", "EdDSA"))),
 			"signature algorithm: ES256, RS256 or EdDSA; the node does not start if its newest key has another algorithm "+
 				"(add a key with 'rescind keys rotate --algorithm'); the default is the newest key's algorithm"),
 		row("issuer.audience", "", listOf(&c.Issuer.Audience, "names", each(anyText)),

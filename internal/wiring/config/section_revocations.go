@@ -3,9 +3,10 @@ package config
 import (
 	"errors"
 	"fmt"
+	"strconv"
 
 	"rescind"
-	"rescind/internal/rules"
+	"rescind/internal/wiring/settingtext"
 )
 
 // Revocations holds the settings of the section revocations.
@@ -19,7 +20,7 @@ type Revocations struct {
 
 func revocationRows(c *Config) []setting {
 	return []setting{
-		row("revocations.max", rules.DefaultMaxRevocations, number(&c.Revocations.Max, 1, unbounded),
+		sharedRow(settingtext.MaxRevocations, &c.Revocations.Max, strconv.Itoa,
 			"maximum number of unexpired revocations; at this limit new ones are refused; with a memory limit (see "+
 				"memory.limit), the default is the number that fits; with guard/auto, it is the number that fits into a "+
 				"sixteenth of the container's limit or of GOMEMLIMIT", live, auto).membersOnly(followerHoldsAll),

@@ -8,6 +8,7 @@ import (
 	"rescind"
 	"rescind/internal/rules"
 	"rescind/internal/wiring/dburl"
+	"rescind/internal/wiring/settingtext"
 )
 
 // Data holds the settings of the section data.
@@ -53,9 +54,9 @@ func storeRows(c *Config) []setting {
 			"for the first deployment with store.kind memory: a time in RFC 3339 form, minutes after the rollout and at "+
 				"most seven days ahead; until then a new list accepts the tokens that already exist, so a restart of all "+
 				"nodes undoes logouts"),
-		row("store.stream", "", text(&c.Store.Stream, optional(clusterName)),
+		row("store.stream", "", text(&c.Store.Stream, optional(settingtext.Name)),
 			"name of the JetStream stream; the default is rescind-log- followed by cluster.name", ofStream),
-		row("store.domain", "", text(&c.Store.Domain, optional(clusterName)),
+		row("store.domain", "", text(&c.Store.Domain, optional(settingtext.Name)),
 			"JetStream domain of the stream and of the buckets of strict one-time tokens, needed if nats.url points to leaf "+
 				"nodes; if unset, the servers' own domain is used"),
 		row("store.replicas", 1, replicas(&c.Store.Replicas),

@@ -3,8 +3,9 @@ package config
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
+
+	"rescind/internal/wiring/settingtext"
 )
 
 // Setting describes one setting.
@@ -71,7 +72,7 @@ func (c *Config) settings() []setting {
 // names the field and its bounds; see codec.go. The help is one line.
 func row(key string, byDefault any, c codec, help string, marks ...mark) setting {
 	if d, ok := byDefault.(time.Duration); ok {
-		byDefault = short(d)
+		byDefault = settingtext.Short(d)
 	}
 	s := setting{codec: c, marks: marks}
 	s.Setting = Setting{
@@ -79,6 +80,11 @@ func row(key string, byDefault any, c codec, help string, marks ...mark) setting
 		Auto: s.is(auto) || s.is(autoAdmin) || describesNode(key) && !s.is(notAuto),
 	}
 	return s
+}
+
+// sharedRow declares a setting that package guard/sqlguard reads too.
+func sharedRow[T any](s settingtext.Shared[T], field *T, show func(T) string, help string, marks ...mark) setting {
+	return row(s.Key, show(s.Default), single(field, show, s.Parse), help, marks...)
 }
 
 func (s setting) is(m mark) bool { return slices.Contains(s.marks, m) }
@@ -95,9 +101,5 @@ func (s setting) entries(fields []Field) setting {
 	return s
 }
 
-const envPrefix = "RESCIND_"
-
 // envName returns the environment variable of key.
-func envName(key string) string {
-	return envPrefix + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(key))
-}
+func envName(key string) string { return settingtext.Variable(key) }

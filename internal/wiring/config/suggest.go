@@ -3,6 +3,8 @@ package config
 import (
 	"cmp"
 	"strings"
+
+	"rescind/internal/wiring/settingtext"
 )
 
 // usualNames maps the flags of other programs to the settings that do the same here.
@@ -29,7 +31,7 @@ func (r *reading) unknown(given, source, key string, spell func(string) string) 
 	} else if near := cmp.Or(usualNames[key], Nearest(key, candidates)); near != "" {
 		want = "there is no such setting; did you mean " + spell(near) + "?"
 	}
-	r.problems = append(r.problems, Problem{Key: repeatableName(given), Source: source, Want: want})
+	r.problems = append(r.problems, Problem{Key: settingtext.RepeatableName(given), Source: source, Want: want})
 }
 
 // Nearest returns the candidate that was probably meant, or "". It is the one

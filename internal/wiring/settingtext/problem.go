@@ -1,4 +1,4 @@
-package config
+package settingtext
 
 import (
 	"fmt"
@@ -24,12 +24,12 @@ func (p Problem) String() string {
 	return fmt.Sprintf("%.200s is %.100q (%s): %s", p.Key, p.Value, p.Source, p.Want)
 }
 
-// maxProblems is how many problems an Error prints. Reading a file stops soon after that many, so that the wrong
+// MaxProblems is how many problems an Error prints. Reading a file stops soon after that many, so that the wrong
 // file costs little time and memory.
-const maxProblems = 100
+const MaxProblems = 100
 
-// tooMany reports whether further problems would not be printed.
-func tooMany(problems []Problem) bool { return len(problems) > maxProblems }
+// TooMany reports whether further problems would not be printed.
+func TooMany(problems []Problem) bool { return len(problems) > MaxProblems }
 
 // Error lists what is wrong with the settings.
 type Error struct{ Problems []Problem }
@@ -40,10 +40,10 @@ func (e *Error) Error() string {
 	if len(e.Problems) == 1 {
 		lines[0] = "1 problem with the settings:"
 	}
-	if tooMany(e.Problems) {
-		lines[0] = fmt.Sprintf("more than %d problems with the settings; these are the first:", maxProblems)
+	if TooMany(e.Problems) {
+		lines[0] = fmt.Sprintf("more than %d problems with the settings; these are the first:", MaxProblems)
 	}
-	for _, p := range e.Problems[:min(len(e.Problems), maxProblems)] {
+	for _, p := range e.Problems[:min(len(e.Problems), MaxProblems)] {
 		lines = append(lines, "  "+p.String())
 	}
 	return strings.Join(lines, "\n")
@@ -56,8 +56,8 @@ var credentials = regexp.MustCompile(`(?s)^.*@|//[^/@,\[]*:[^/@,]*[^0-9/@,][^/@,
 
 var urlStart = regexp.MustCompile(`^\W*[a-z][\w+.-]*://`)
 
-// repeatable returns what a problem may repeat of a value: a URL without its login, and nothing of a possible secret.
-func repeatable(value string) string {
+// Repeatable returns what a problem may repeat of a value: a URL without its login, and nothing of a possible secret.
+func Repeatable(value string) string {
 	if urlStart.MatchString(value) {
 		value = credentials.ReplaceAllString(value, userfile.Hidden)
 	}
@@ -67,8 +67,8 @@ func repeatable(value string) string {
 	return value
 }
 
-// repeatableName is repeatable for a name that is not a setting or a field.
-func repeatableName(name string) string {
+// RepeatableName is Repeatable for a name that is not a setting or a field.
+func RepeatableName(name string) string {
 	if userfile.NameMayBeSecret(name) {
 		return userfile.Hidden
 	}

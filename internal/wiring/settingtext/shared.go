@@ -1,0 +1,38 @@
+// Package settingtext says how settings are written: the names of their variables, the forms of their values, and the
+// problems with them.
+//
+// It holds what [rescind/internal/wiring/config] has in common with [rescind/guard/sqlguard], which reads a few
+// variables and must link neither YAML nor the packages that the other settings describe.
+package settingtext
+
+import (
+	"time"
+
+	"rescind/internal/replica"
+	"rescind/internal/rules"
+)
+
+// Shared declares a setting that both of those packages read.
+type Shared[T any] struct {
+	Key     string
+	Default T
+	Parse   Parser[T]
+}
+
+// These are the shared settings. Package config has their help texts.
+var (
+	ClusterName = Shared[string]{Key: "cluster.name", Default: rules.DefaultCluster, Parse: Name}
+	KeyFile     = Shared[string]{Key: "cluster.key-file", Parse: func(path string) (string, error) { return path, nil }}
+
+	MaxRevocations = Shared[int]{
+		Key: "revocations.max", Default: rules.DefaultMaxRevocations, Parse: Number(1, Unbounded),
+	}
+
+	OnStale      = Shared[string]{Key: "checks.on-stale", Default: "serve", Parse: OneOf("serve", RejectStale)}
+	MaxStaleness = Shared[time.Duration]{
+		Key: "checks.max-staleness", Default: replica.DefaultMaxStaleness, Parse: Duration(Positive, Unbounded),
+	}
+)
+
+// RejectStale is the value of OnStale with which a stale node answers no checks.
+const RejectStale = "reject"
