@@ -102,8 +102,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("set Config.Lifetime to the longest life of any token, such as 24 * time.Hour; it is %v, and "+
 			"must be between 1s and %v", c.Lifetime, rescind.MaxLifetimeLimit)
 	case c.DB != nil:
-		return errors.New("only auto.Open uses Config.DB, because any other node has its store already; call auto.Open, " +
-			"or move the database to cluster.Config.SQL")
+		return errors.New("only auto.Open and sqlguard.Open use Config.DB, because any other node has its store already; " +
+			"call one of them, or move the database to cluster.Config.SQL")
 	case len(c.Secret) == 0 && reflect.ValueOf(c.Issuer).IsZero() && !c.OwnParser:
 		return errors.New("set Config.Secret to the secret that signs your tokens, or Config.Issuer for public keys; " +
 			"both are empty; if you verify tokens yourself, set Config.OwnParser")

@@ -39,7 +39,7 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 	if err != nil {
 		return nil, err
 	}
-	log := r.log.With("component", "rescind")
+	log := r.app.Logger.With("component", "rescind")
 	c.Node, c.Verifier, c.Issuer, c.Logger = r.node, verifier, issuer, log
 	now := time.Now()
 	settings := httpapi.SettingsStatus{Digest: r.settings.Digest(), LoadedAt: now, ReadAt: now}
@@ -53,7 +53,7 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 		return nil, fmt.Errorf("admin.addr: %w; each replica on a host needs its own port", err)
 	}
 	if c.AdminToken == nil && len(c.Admins) == 0 && c.AdminScope == "" {
-		r.warn("admin.addr serves only metrics and health; for 'rescind status', 'rescind suspend' and the dashboard, " +
+		r.app.Warn("admin.addr serves only metrics and health; for 'rescind status', 'rescind suspend' and the dashboard, " +
 			"set admin.token-file too")
 	}
 	var hosts launch.HostCheck

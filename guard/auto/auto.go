@@ -26,22 +26,13 @@
 package auto
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
-	"database/sql"
 	"errors"
 	"fmt"
-	"log/slog"
-	"os"
-	"slices"
-	"strings"
 	"sync"
-	"time"
 
-	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/network/admission"
+	"rescind/guard/internal/opening"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/launch"
 	"rescind/token"
@@ -53,27 +44,15 @@ import (
 // cfg.Lifetime is the node's maximum token lifetime. Close the guard before the program exits, so that the node hands
 // its latest logouts to a peer.
 func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
-	log := cmp.Or(cfg.Logger, slog.Default())
-	issuer := cmp.Or(cfg.Issuer.Issuer, guard.DefaultIssuer)
-	r := &replica{environ: environ(cfg.Getenv), issuer: issuer, lifetime: cfg.Lifetime, secrets: secretsOf(cfg), log: log}
-	r.db, cfg.DB = cfg.DB, nil
+	app, cfg := opening.Split(cfg)
+	r := &replica{app: app, environ: opening.Environ(cfg.Getenv, config.Variables())}
 	return guard.Open(ctx, r, cfg)
-}
-
-// secretsOf returns the secrets that verify access tokens.
-func secretsOf(cfg guard.Config) [][]byte {
-	all := slices.Concat([][]byte{cfg.Secret, cfg.Issuer.HS256Secret}, cfg.OtherSecrets, cfg.Issuer.HS256MoreSecrets)
-	return slices.DeleteFunc(all, func(secret []byte) bool { return len(secret) == 0 })
 }
 
 // replica is the guard's backend: a node, and the admin server in front of it.
 type replica struct {
-	environ  []string
-	issuer   string
-	lifetime time.Duration
-	secrets  [][]byte
-	db       *sql.DB
-	log      *slog.Logger
+	app     opening.Application
+	environ []string
 
 	settings *config.Config // set by Start
 	node     launch.Node    // set by Start
@@ -84,48 +63,40 @@ type replica struct {
 // Start reads the settings and starts the node.
 func (r *replica) Start() (_ guard.Node, err error) {
 	if r.settings, err = r.load(); err != nil {
-		return nil, fmt.Errorf("auto: %w", err)
+		return nil, opening.Error("auto", err)
 	}
 	capacity := launch.Capacity{Records: r.settings.Revocations.Max}
-	options := launch.Options{Capacity: capacity, Issuer: r.issuer, TokenSecrets: r.secrets, DB: r.db, Logger: r.log}
+	options := launch.Options{
+		Capacity: capacity, Issuer: r.app.Issuer, TokenSecrets: r.app.Secrets, DB: r.app.DB, Logger: r.app.Logger,
+	}
 	options.RememberLifetime = !r.settings.InMemory() // In memory, only a running peer can hand the list on.
 	if r.node, err = launch.Start(r.settings, options); err != nil {
-		return nil, fmt.Errorf("auto: %w", inVariables{err})
+		return nil, opening.Error("auto", err)
 	}
 	return r.node, nil
 }
 
 // load returns the node's settings, and logs what is doubtful about them.
 func (r *replica) load() (*config.Config, error) {
-	c, err := config.Loader{Environ: r.environ, Auto: true, HasDB: r.db != nil}.Load()
+	c, err := config.Loader{Environ: r.environ, Auto: true, HasDB: r.app.DB != nil}.Load()
 	if err != nil {
-		return nil, inVariables{err}
+		return nil, err
 	}
-	if c.Given("tokens.max-lifetime") && c.Tokens.MaxLifetime != r.lifetime {
+	if c.Given("tokens.max-lifetime") && c.Tokens.MaxLifetime != r.app.Lifetime {
 		return nil, fmt.Errorf("RESCIND_TOKENS_MAX_LIFETIME is %v, but guard.Config.Lifetime is %v; remove the variable, "+
-			"because Lifetime is the maximum token lifetime", c.Tokens.MaxLifetime, r.lifetime)
+			"because Lifetime is the maximum token lifetime", c.Tokens.MaxLifetime, r.app.Lifetime)
 	}
-	c.SetMaxLifetime(r.lifetime)
+	c.SetMaxLifetime(r.app.Lifetime)
 	if !c.Given("revocations.max") {
-		c.Revocations.Max = admission.ProcessMemoryLimit().Records(c.Revocations.Max)
+		c.Revocations.Max = opening.DefaultCapacity()
 	}
+	// A node with a data directory keeps the host's plain name, by which cluster.members knows it.
 	if c.Node.Name == "" && !c.StoresOnDisk() {
-		c.Node.Name = uniqueName()
+		c.Node.Name = opening.UniqueName()
 	}
-	for _, warning := range append(config.IgnoredVariables(r.environ), c.Warnings()...) {
-		r.warn(warning)
-	}
+	r.app.Warn(config.IgnoredVariables(r.environ)...)
+	r.app.Warn(c.Warnings()...)
 	return c, nil
-}
-
-// uniqueName returns the host's name with a random suffix, because several replicas may run on one host. A node with a
-// data directory keeps the plain name, by which cluster.members knows it.
-func uniqueName() string {
-	host, err := os.Hostname()
-	if err != nil {
-		host = "replica"
-	}
-	return fmt.Sprintf("%.57s-%s", host, strings.ToLower(rand.Text()[:6])) // A name has at most 64 bytes.
 }
 
 // Serve starts the admin server, and then waits for the node. In that order, 'rescind status' can show why a replica
@@ -133,18 +104,10 @@ func uniqueName() string {
 func (r *replica) Serve(ctx context.Context, verifier *token.Verifier, issuer string) (err error) {
 	if r.settings.Admin.Addr != "" {
 		if r.admin, err = r.serveAdmin(verifier, issuer); err != nil {
-			return fmt.Errorf("auto: %w", inVariables{err})
+			return opening.Error("auto", err)
 		}
 	}
-	select {
-	case <-r.node.Ready():
-		return nil
-	case <-r.node.Failed():
-		return fmt.Errorf("auto: %w", inVariables{r.node.Err()})
-	case <-ctx.Done():
-		why := strings.Join(cluster.Words(r.node.Status().Reasons), "; ")
-		return inVariables{fmt.Errorf("auto: wait until the node is ready: %w: %s", context.Cause(ctx), why)}
-	}
+	return opening.Error("auto", opening.AwaitReady(ctx, r.node))
 }
 
 // Close stops the node first, which hands its unconfirmed revocations to a peer and ends the admin requests that wait
@@ -158,11 +121,3 @@ func (r *replica) Close() (err error) {
 	})
 	return err
 }
-
-func (r *replica) warn(text string) { r.log.Warn(config.InVariables(text), "component", "rescind") }
-
-// inVariables is an error that names each setting by its environment variable.
-type inVariables struct{ error }
-
-func (e inVariables) Error() string { return config.InVariables(e.error.Error()) }
-func (e inVariables) Unwrap() error { return e.error }

@@ -21,6 +21,7 @@ import (
 	"rescind"
 	"rescind/gossip/transport/embedded"
 	"rescind/guard"
+	"rescind/guard/internal/opening"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
@@ -94,7 +95,9 @@ func start(t *testing.T, environ ...string) *running {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	r := new(running)
-	r.replica = &replica{environ: environ, lifetime: app.Lifetime, log: slog.New(slog.NewTextHandler(r, nil))}
+	r.replica = &replica{
+		environ: environ, app: opening.Application{Lifetime: app.Lifetime, Logger: slog.New(slog.NewTextHandler(r, nil))},
+	}
 	var err error
 	if r.Guard, err = guard.Open(ctx, r.replica, app); err != nil {
 		t.Fatal(err)
@@ -128,7 +131,8 @@ func (r *running) logOut(t *testing.T) (ended, good string) {
 }
 
 func openWith(ctx context.Context, cfg guard.Config, environ ...string) error {
-	g, err := guard.Open(ctx, &replica{environ: environ, lifetime: cfg.Lifetime, log: quiet}, cfg)
+	backend := &replica{environ: environ, app: opening.Application{Lifetime: cfg.Lifetime, Logger: quiet}}
+	g, err := guard.Open(ctx, backend, cfg)
 	if err == nil {
 		g.Close()
 	}

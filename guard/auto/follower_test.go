@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"rescind/guard"
+	"rescind/guard/internal/opening"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -32,8 +33,8 @@ func TestAFollowerSaysWhyItsParentKeepsItWaiting(t *testing.T) {
 
 	r := new(running)
 	r.replica = &replica{
-		environ: []string{withKey, "RESCIND_CLUSTER_FOLLOW=" + addr}, lifetime: app.Lifetime,
-		log: slog.New(slog.NewTextHandler(r, nil)),
+		environ: []string{withKey, "RESCIND_CLUSTER_FOLLOW=" + addr},
+		app:     opening.Application{Lifetime: app.Lifetime, Logger: slog.New(slog.NewTextHandler(r, nil))},
 	}
 	ctx, giveUp := context.WithCancel(t.Context())
 	defer giveUp()

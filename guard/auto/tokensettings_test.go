@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/guard"
+	"rescind/guard/internal/opening"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
@@ -21,10 +22,9 @@ import (
 func startWith(t *testing.T, cfg guard.Config, environ ...string) *running {
 	t.Helper()
 	r := new(running)
-	r.replica = &replica{
-		environ: environ, lifetime: cfg.Lifetime, secrets: secretsOf(cfg), issuer: guard.DefaultIssuer,
-		log: slog.New(slog.NewTextHandler(r, nil)),
-	}
+	r.replica = &replica{environ: environ}
+	r.app, cfg = opening.Split(cfg)
+	r.app.Logger = slog.New(slog.NewTextHandler(r, nil))
 	r.Guard = must(guard.Open(t.Context(), r.replica, cfg))
 	t.Cleanup(func() { r.stop(t) })
 	return r
