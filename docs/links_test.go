@@ -67,6 +67,7 @@ func TestNamedSettingsAndMetricsExist(t *testing.T) {
 	fileName := regexp.MustCompile(`\.(key|token|jwks|yaml|conf|log|go)$`)
 	metric := regexp.MustCompile("`(rescind_\\w+)[`{ ]")
 	helm := helmValues(t)
+	ddl := read(t, "docs/database.md") + read(t, "docs/devices.md")
 	for _, page := range append(files(t, "docs", ".md"), "README.md", "CONTRIBUTING.md", "SECURITY.md") {
 		text := read(t, page)
 		for _, m := range setting.FindAllStringSubmatch(text, -1) {
@@ -76,7 +77,8 @@ func TestNamedSettingsAndMetricsExist(t *testing.T) {
 			}
 		}
 		for _, m := range metric.FindAllStringSubmatch(text, -1) {
-			if page != "docs/reference/metrics.md" && !strings.Contains(metrics, "`"+m[1]+"`") {
+			isTable := strings.Contains(ddl, "CREATE TABLE IF NOT EXISTS "+m[1]+" ")
+			if page != "docs/reference/metrics.md" && !isTable && !strings.Contains(metrics, "`"+m[1]+"`") {
 				t.Errorf("%s names %s, which is not a metric", page, m[1])
 			}
 		}

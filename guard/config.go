@@ -84,7 +84,7 @@ type Config struct {
 	TrustedOrigins []string
 
 	// DB is the application's PostgreSQL, MySQL or MariaDB database. auto.Open keeps the logouts there, so that they
-	// outlive all replicas, and finds the other replicas there. Checks stay in memory. DB needs RESCIND_CLUSTER_KEY; see
+	// outlive all replicas, and finds the other replicas there. Checks stay in memory. DB needs no variable; see
 	// docs/database.md. The guard never closes or reconfigures the pool, so close the guard first.
 	DB *sql.DB
 

@@ -23,6 +23,11 @@ type Backend interface {
 	Close() error
 }
 
+// settingsRecorder is a Backend whose node may keep the guard's settings in a database.
+type settingsRecorder interface {
+	RecordSettings(context.Context, token.TrustedIssuer)
+}
+
 // Open returns a Guard that owns the node of b: Guard.Close closes b. Open checks cfg first, so that a mistake in cfg
 // starts no node. ctx governs only the wait in b.Serve.
 func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
@@ -38,6 +43,9 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 		return nil, errors.Join(err, b.Close())
 	}
 	g.backend = b
+	if recorder, ok := b.(settingsRecorder); ok {
+		recorder.RecordSettings(ctx, g.issuer)
+	}
 	if err := b.Serve(ctx, g.verifier, g.issuer.Issuer); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}

@@ -32,6 +32,8 @@ attackers:
       TestEpochByIndirectReport,
       TestRogueMessageStopsNobody, TestCompromisedMemberOnce, TestSaidToBeGone, TestInventedMembers,
       TestRogueNamesAStore, TestToldByAThirdMember]
+  - attacker: Stolen dump of the database
+    tests: [TestMoveToAGivenKey, TestCopyOfTheDatabaseIsAnotherCluster, TestUnregisteredNodeIsIgnored]
   - attacker: Stolen follower key
     tests: [TestOnlyTheKeysOfTheClusterCount, TestFollowerCannotPoseAsParent, TestStrangersAreBounded,
       TestFollowersWriteWithinBounds, TestReadersAreRefused]

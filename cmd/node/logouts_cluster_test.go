@@ -259,7 +259,8 @@ func (n *logoutNode) start() error {
 	for _, parent := range n.parents {
 		args = append(args, "--cluster.follow", parent.feedAddr)
 	}
-	s, err := server.Start(n.logged, server.Options{Load: config.Loader{Args: args}.Load, Version: buildVersion()})
+	options := server.Options{Load: config.Loader{Args: args}.Load, Version: buildVersion()}
+	s, err := server.Start(context.Background(), n.logged, options)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,6 @@
 // Package auto opens a guard whose node is described by the environment.
 //
-//	g, err := auto.Open(ctx, guard.Config{Secret: secret, Lifetime: 24 * time.Hour})
+//	g, err := auto.Open(ctx, guard.Config{Secret: secret, Lifetime: 24 * time.Hour, DB: db})
 //	if err != nil {
 //		log.Fatal(err)
 //	}
@@ -12,8 +12,8 @@
 //
 // The RESCIND_* variables are those of 'rescind serve'. They decide what the replica is:
 //
-//   - With guard.Config.DB and RESCIND_CLUSTER_KEY, it is a member that keeps the list in that database, and finds the
-//     other replicas there. No restart logs anybody out. The remaining cases apply without that field.
+//   - With guard.Config.DB, it is a member that keeps the list in that database, and finds the other replicas there. It
+//     needs no variable, and no restart logs anybody out. The remaining cases apply without that field.
 //   - With RESCIND_GOSSIP_JOIN or RESCIND_NATS_URL, and RESCIND_CLUSTER_KEY, it is a member that keeps the list in
 //     memory. A logout holds while one replica that has it lives. If all replicas stop, users must log in again.
 //   - With RESCIND_STORE_KIND=jetstream or RESCIND_DATA_DIR as well, it is a member with that store.
@@ -33,6 +33,8 @@ import (
 
 	"rescind/guard"
 	"rescind/guard/internal/opening"
+	"rescind/internal/engine"
+	"rescind/internal/recorded"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/launch"
 	"rescind/token"
@@ -45,14 +47,15 @@ import (
 // its latest logouts to a peer.
 func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 	app, cfg := opening.Split(cfg)
-	r := &replica{app: app, environ: opening.Environ(cfg.Getenv, config.Variables())}
+	r := &replica{starting: ctx, app: app, environ: opening.Environ(cfg.Getenv, config.Variables())}
 	return guard.Open(ctx, r, cfg)
 }
 
 // replica is the guard's backend: a node, and the admin server in front of it.
 type replica struct {
-	app     opening.Application
-	environ []string
+	starting context.Context // This is the context of Open.
+	app      opening.Application
+	environ  []string
 
 	settings *config.Config // set by Start
 	node     launch.Node    // set by Start
@@ -70,7 +73,7 @@ func (r *replica) Start() (_ guard.Node, err error) {
 		Capacity: capacity, Issuer: r.app.Issuer, TokenSecrets: r.app.Secrets, DB: r.app.DB, Logger: r.app.Logger,
 	}
 	options.RememberLifetime = !r.settings.InMemory() // In memory, only a running peer can hand the list on.
-	if r.node, err = launch.Start(r.settings, options); err != nil {
+	if r.node, err = launch.Start(r.starting, r.settings, options); err != nil {
 		return nil, opening.Error("auto", err)
 	}
 	return r.node, nil
@@ -97,6 +100,11 @@ func (r *replica) load() (*config.Config, error) {
 	r.app.Warn(config.IgnoredVariables(r.environ)...)
 	r.app.Warn(c.Warnings()...)
 	return c, nil
+}
+
+// RecordSettings keeps the guard's settings in the database, if the node has one.
+func (r *replica) RecordSettings(ctx context.Context, issuer token.TrustedIssuer) {
+	engine.RecordSettings(ctx, r.node, recorded.Texts(issuer))
 }
 
 // Serve starts the admin server, and then waits for the node. In that order, 'rescind status' can show why a replica

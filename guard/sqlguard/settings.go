@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"rescind/guard/internal/opening"
-	"rescind/internal/rules"
 	"rescind/internal/userfile"
 	"rescind/internal/wiring/settingtext"
 )
@@ -15,6 +14,7 @@ import (
 // settings are what the environment says about the node.
 type settings struct {
 	cluster        string
+	isUnnamed      bool
 	key            []byte
 	maxRevocations int
 	rejectStale    bool
@@ -29,6 +29,7 @@ func readSettings(environ []string) (s settings, err error) {
 	capacity.Default = opening.DefaultCapacity()
 
 	r := newReading(environ)
+	s.isUnnamed = r.unread[settingtext.Variable(settingtext.ClusterName.Key)] == ""
 	s.cluster = take(r, settingtext.ClusterName)
 	keyFile := take(r, settingtext.KeyFile)
 	s.maxRevocations = take(r, capacity)
@@ -94,16 +95,9 @@ func take[T any](r *reading, setting settingtext.Shared[T]) (value T) {
 	return value
 }
 
-// takeKey returns the key in settingtext.KeyVariable, or nil. It notes a problem if the database needs a key and there
-// is none.
+// takeKey returns the key in settingtext.KeyVariable, or nil.
 func (r *reading) takeKey(hasKeyFile bool) []byte {
 	text := r.takeText(settingtext.KeyVariable)
-	member := rules.Member{SQL: true, HasKey: hasKeyFile || text != ""}
-	for _, conflict := range member.Conflicts() {
-		r.problems = append(r.problems, settingtext.Problem{
-			Key: conflict.Key, Value: "sql", Source: "guard.Config.DB", Want: conflict.Advice,
-		})
-	}
 	if text == "" {
 		return nil
 	}

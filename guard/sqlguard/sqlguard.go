@@ -13,9 +13,9 @@
 // the other replicas read a logout from the database, and a logout takes 400 ms unless the replica is alone. Replicas
 // of both packages share one list, so changing the import is a rolling update.
 //
-// Open reads these variables once. They mean what docs/reference/configuration.md says:
+// Open needs no variable, and reads these once. They mean what docs/reference/configuration.md says:
 //
-//   - RESCIND_CLUSTER_KEY or RESCIND_CLUSTER_KEY_FILE, one of which is required
+//   - RESCIND_CLUSTER_KEY or RESCIND_CLUSTER_KEY_FILE, if the database is not to store the key
 //   - RESCIND_CLUSTER_NAME
 //   - RESCIND_REVOCATIONS_MAX
 //   - RESCIND_CHECKS_ON_STALE and RESCIND_CHECKS_MAX_STALENESS
@@ -30,6 +30,8 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/opening"
 	"rescind/internal/engine"
+	"rescind/internal/recorded"
+	"rescind/internal/storage/sqllog"
 	"rescind/internal/wiring/settingtext"
 	"rescind/token"
 )
@@ -44,15 +46,16 @@ func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 			"guard/auto, which also works without a database")
 	}
 	app, cfg := opening.Split(cfg)
-	r := &replica{app: app, environ: opening.Environ(cfg.Getenv, settingtext.Variables())}
+	r := &replica{starting: ctx, app: app, environ: opening.Environ(cfg.Getenv, settingtext.Variables())}
 	return guard.Open(ctx, r, cfg)
 }
 
 // replica is the guard's backend.
 type replica struct {
-	app     opening.Application
-	environ []string
-	node    *engine.Node // Start sets this field.
+	starting context.Context // This is the context of Open.
+	app      opening.Application
+	environ  []string
+	node     *engine.Node // Start sets this field.
 }
 
 // Start reads the settings and starts the node.
@@ -63,12 +66,12 @@ func (r *replica) Start() (guard.Node, error) {
 	}
 	r.app.Warn(s.warnings...)
 
-	var noDrivers engine.Drivers
-	r.node, err = noDrivers.Start(engine.Config{
+	cfg, err := engine.Config{
 		Cluster:          s.cluster,
 		Name:             opening.UniqueName(),
 		Key:              s.key,
 		SQL:              r.app.DB,
+		SQLSetup:         sqllog.Setup{IsUnnamed: s.isUnnamed},
 		MaxLifetime:      r.app.Lifetime,
 		RememberLifetime: true, // Without gossip, replicas cannot compare their lifetimes.
 		TokenSecrets:     r.app.Secrets,
@@ -77,11 +80,21 @@ func (r *replica) Start() (guard.Node, error) {
 		RejectStale:      s.rejectStale,
 		MaxStaleness:     s.maxStaleness,
 		Logger:           r.app.Logger,
-	})
+	}.WithStoredKey(r.starting)
 	if err != nil {
 		return nil, opening.Error("sqlguard", err)
 	}
+
+	var noDrivers engine.Drivers
+	if r.node, err = noDrivers.Start(cfg); err != nil {
+		return nil, opening.Error("sqlguard", err)
+	}
 	return r.node, nil
+}
+
+// RecordSettings keeps the guard's settings in the database.
+func (r *replica) RecordSettings(ctx context.Context, issuer token.TrustedIssuer) {
+	engine.RecordSettings(ctx, r.node, recorded.Texts(issuer))
 }
 
 // Serve waits for the node.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/storage/sqllog"
 )
 
 // Config configures a node. [rescind/cluster.Config] has a field of the same name for each field without a comment, and
@@ -23,6 +24,9 @@ type Config struct {
 	SharedLog *SharedLog
 	SQL       *sql.DB
 	Memory    *Memory
+
+	// SQLSetup says how a node with SQL came by its name and key.
+	SQLSetup sqllog.Setup
 
 	Members     []string
 	MaxMembers  int

@@ -34,7 +34,7 @@ func openDatabaseStorage(cfg Config, log *slog.Logger) (*databaseStorage, error)
 	}
 	d := &databaseStorage{now: cfg.Now, isBlank: true, progress: make(chan struct{}, 1)}
 	c := sqllog.Config{
-		DB: cfg.SQL, Cluster: cfg.Cluster, KeyCheck: cfg.keyCheck(), Current: cfg.ring().Current,
+		DB: cfg.SQL, Cluster: cfg.Cluster, Setup: cfg.SQLSetup, KeyCheck: cfg.keyCheck(), Current: cfg.ring().Current,
 		Address: d.gossipAddress, Now: cfg.Now, Steady: steady, Logger: log,
 	}
 	for _, s := range sealers {

@@ -50,6 +50,7 @@ type network struct {
 	log      *slog.Logger
 
 	self gossip.Origin
+	only *registeredOnly // The pointer is nil if every holder of the key is a peer.
 
 	keysMu sync.Mutex // This mutex serialises changes of the transport keys.
 	sealer *seal.Ring
@@ -239,6 +240,9 @@ func (n *network) receive(via string, sealed []byte) {
 	m, err := gossip.Decode(plain)
 	if err != nil {
 		n.handleUndecodable(path, sealed, plain, err)
+		return
+	}
+	if n.only != nil && !n.only.admits(m.From) {
 		return
 	}
 	b, isBatch := m.Body.(*gossip.Batch)

@@ -137,6 +137,9 @@ func (n *Node) assemble() {
 	uses := newUseLog(recordfmt.NodeOf(origin), n.set, n.counters, n.log)
 	n.records = &recordSet{set: n.set, replica: n.replica, state: n.state, uses: uses, counters: n.counters, log: n.log}
 	n.network = newNetwork(cfg, n.records.mergeAll, n.counters, n.log)
+	if n.state.database != nil && !cfg.expectsPeers() {
+		n.network.only = &registeredOnly{database: n.state.database, state: n.state, log: n.log}
+	}
 	n.mode = n.store.mode(&openMode{
 		cfg: cfg, state: n.state, gate: newAckGate(cfg, n.state), network: n.network, log: n.log,
 	})

@@ -160,7 +160,11 @@ func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 	if err := o.accept(ctx, p); err != nil {
 		return err
 	}
-	return o.writer.persist(ctx, p.start, p.record)
+	err := o.writer.persist(ctx, p.start, p.record)
+	if p.mode == rescind.Strict && o.state.database != nil {
+		return nil // The claim's row has stored the use, and the record follows. An error would only waste the token.
+	}
+	return err
 }
 
 var errTooManyUses = fmt.Errorf("%w for one-time tokens, DPoP proofs and client assertions, because any remaining "+

@@ -93,13 +93,13 @@ func (r *registeredWait) await(ctx context.Context, waiter *ackWaiter, acks *ack
 const maxContacts = 3
 
 // joinRegistered joins the registered replicas that gossip does not reach, until ctx ends. It slows down while that
-// fails, and logs the failure once.
+// fails, and logs the failure once. It dials no registration that may have come with a copy of the database.
 func (n *network) joinRegistered(ctx context.Context, database *databaseStorage) {
 	pauses, failures := retry.Backoff(gossip.HeartbeatEvery, sqllog.Lease), 0
-	for pause := time.Duration(0); retry.Pause(ctx, pause); {
+	for pause := time.Duration(0); retry.PauseUnless(ctx, pause, database.PeerRenewed()); {
 		members := n.memberlist.Peers()
 		unreached := slices.DeleteFunc(slices.Clone(database.Peers()), func(p sqllog.Peer) bool {
-			return p.Address == "" || slices.ContainsFunc(members, func(m delivery.Peer) bool {
+			return !p.HasRenewed || slices.ContainsFunc(members, func(m delivery.Peer) bool {
 				return uint64(m.Node) == p.Origin && m.State != delivery.PeerDead
 			})
 		})

@@ -2,9 +2,6 @@ package engine
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/binary"
 	"log/slog"
 	"slices"
 	"sync"
@@ -16,36 +13,9 @@ import (
 	"rescind/internal/replica"
 )
 
-// maxFingerprints is how many fingerprints of 16 bits fit into a heartbeat.
-const maxFingerprints = 4
-
-// tokenSettings returns what the node tells its peers about its tokens. A secret's fingerprint is 16 bits of a MAC
-// under the cluster key, and is never shown. A node with too many secrets announces none, and so causes no false
-// finding.
+// tokenSettings returns what the node tells its peers about its tokens.
 func (c Config) tokenSettings() gossip.TokenSettings {
-	s := gossip.TokenSettings{Lifetime: c.MaxLifetime.Truncate(time.Millisecond)}
-	if len(c.TokenSecrets) > maxFingerprints {
-		return s
-	}
-	key := keys.Derive(keys.RingOf(c.Key).Secrets[0], "token secrets of "+c.Cluster) // Key rotations keep Secrets[0].
-	for _, secret := range c.TokenSecrets {
-		mac := hmac.New(sha256.New, key[:])
-		mac.Write(secret)
-		s.Secrets = s.Secrets<<16 | uint64(max(1, binary.BigEndian.Uint16(mac.Sum(nil))))
-	}
-	return s
-}
-
-// shareNoSecret reports whether two nodes have both announced fingerprints, and have none in common.
-func shareNoSecret(ours, theirs uint64) bool {
-	for a := ours; a != 0; a >>= 16 {
-		for b := theirs; b != 0; b >>= 16 {
-			if uint16(a) == uint16(b) {
-				return false
-			}
-		}
-	}
-	return ours != 0 && theirs != 0
+	return gossip.TokenSettings{Lifetime: c.MaxLifetime.Truncate(time.Millisecond), Secrets: uint64(c.fingerprints())}
 }
 
 // usualRollout is how long lifetimes may differ before the log warns of it.
@@ -81,10 +51,11 @@ func (c *tokenComparer) compare(v *view) (reasons []Reason) {
 				"%.80q: give all nodes the same guard.Config.Lifetime or tokens.max-lifetime",
 				c.own.Lifetime, m.Tokens.Lifetime, m.Name))
 		}
-		if shareNoSecret(c.own.Secrets, m.Tokens.Secrets) && !Has(reasons, ReasonSecretsDiffer) {
+		sharesNoSecret := keys.Fingerprints(c.own.Secrets).ShareNothing(keys.Fingerprints(m.Tokens.Secrets))
+		if sharesNoSecret && !Has(reasons, ReasonSecretsDiffer) {
 			reasons = append(reasons, because(ReasonSecretsDiffer, "this replica and %.80q share no secret, so each "+
-				"refuses the other's tokens: give both the same guard.Config.Secret, or list the other one in "+
-				"OtherSecrets", m.Name))
+				"refuses the other's tokens: if they are two applications, give each its own RESCIND_CLUSTER_NAME; "+
+				"otherwise give both the same guard.Config.Secret, or list the other one in OtherSecrets", m.Name))
 		}
 	}
 	now := rescind.MillisOf(c.state.now())
@@ -130,10 +101,17 @@ func (c *tokenComparer) run(ctx context.Context, ready <-chan struct{}) {
 func (c *tokenComparer) store(ctx context.Context) {
 	c.storing.Lock()
 	defer c.storing.Unlock()
-	record, isDue := c.replica.DueLifetime(rescind.MillisOf(c.state.now()))
+	now := rescind.MillisOf(c.state.now())
+	record, isDue := c.replica.DueLifetime(now)
 	if !isDue || !c.state.isReady() || c.state.checkAccepting() != nil {
 		return
 	}
+	if before := c.replica.StoredLifetime(now); before > 0 && before+time.Second < c.own.Lifetime {
+		c.log.Warn("this node raises the list's token lifetime, so all nodes keep later logouts that long; give scripts "+
+			"the application's own guard.Config.Lifetime or tokens.max-lifetime", "from", before.Round(time.Second),
+			"to", c.own.Lifetime)
+	}
+
 	ctx, cancel := context.WithTimeout(rescind.AsAdministrator(ctx), storageGrace)
 	defer cancel()
 	if _, err := c.writer.submit(ctx, time.Now(), "", record, rescind.AckLocal); err != nil {

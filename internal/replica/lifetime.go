@@ -29,6 +29,15 @@ func (r *Replica) Retention(now rescind.Millis) time.Duration {
 	return longest
 }
 
+// StoredLifetime returns the lifetime that the list's own record covers at now, or 0 if there is none.
+func (r *Replica) StoredLifetime(now rescind.Millis) time.Duration {
+	held, _ := r.set.Lookup(r.Digest(lifetimeKey))
+	if held.ExpiresAt <= now {
+		return 0
+	}
+	return lifetimeOf(held)
+}
+
 func lifetimeOf(r rescind.Record) time.Duration {
 	span := r.ExpiresAt - r.IssuedBefore
 	return time.Duration(min(int64(span-span/9), rescind.MaxLifetimeLimit.Milliseconds())) * time.Millisecond

@@ -104,7 +104,8 @@ func startNode(ctx context.Context, f *fixture.Fixture, environ []string) (*clus
 		return nil, err
 	}
 	capacity := launch.Capacity{Records: settings.Revocations.Max}
-	started, err := launch.Start(settings, launch.Options{Capacity: capacity, DB: db, Logger: fixture.Quiet})
+	options := launch.Options{Capacity: capacity, DB: db, Logger: fixture.Quiet}
+	started, err := launch.Start(context.Background(), settings, options)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,8 @@ func (t Tables) DDL() SQL {
 	revoke := `DO $$ DECLARE web regrole; BEGIN
   FOR web IN ` + webRoles + `
   LOOP
-    EXECUTE 'REVOKE ALL ON ` + t.Names + ` FROM ' || web;
+    EXECUTE 'REVOKE ALL ON ` + t.Names + `
+      FROM ' || web;
   END LOOP;
 END $$;
 `

@@ -69,14 +69,16 @@ type maintenance struct {
 
 	trimmed   *trim          // This deletion is done.
 	tidyAt    time.Duration  // The expired rows are deleted next at this time.
+	recordAt  time.Duration  // The settings are recorded next at this time.
 	expiredAt rescind.Millis // The list may lack the records that had expired by this time.
 }
 
-// maintain repairs, compacts and tidies the tables until ctx ends. An idle replica sends three statements a minute for
-// that.
+// maintain repairs, compacts and tidies the tables until ctx ends. An idle replica sends up to five statements a minute
+// for that.
 func (l *Log) maintain(ctx context.Context, list List) {
 	m := maintenance{
 		Log: l, list: list, tidyAt: l.cfg.Steady() + 5*time.Second,
+		recordAt:  l.cfg.Steady() + recordSettingsEvery,
 		expiredAt: min(l.Clock().Confirmed, rescind.MillisOf(l.cfg.Now())),
 	}
 	pauses, failures := retry.Backoff(time.Second, time.Minute), 0
@@ -92,6 +94,7 @@ func (l *Log) maintain(ctx context.Context, list List) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		_, _ = l.write(ctx, saveClock, l.sealClock(clock)) // With an older clock, records are only kept for longer.
+		l.keepKey(ctx)
 	}
 }
 
@@ -99,6 +102,7 @@ func (m *maintenance) work(ctx context.Context) error {
 	clock, isTrusted := m.list.Clock()
 	m.expiredAt = max(m.expiredAt, clock.Confirmed)
 	if rec := m.recovery.Load(); rec != nil {
+		m.recordAt = m.cfg.Steady() + recreateAfter // A restore may still be filling that table.
 		if err := m.writeBack(ctx, rec, m.list); err != nil || m.recovery.Load() != nil {
 			return err
 		}
@@ -113,6 +117,13 @@ func (m *maintenance) work(ctx context.Context) error {
 			return err
 		}
 		if err := m.deleteExpired(ctx, clock.Confirmed); err != nil {
+			return err
+		}
+		m.keepKey(ctx)
+	}
+	if now >= m.recordAt {
+		m.recordAt = now + retry.Jitter(recordSettingsEvery)
+		if err := m.keepSettings(ctx); err != nil {
 			return err
 		}
 	}

@@ -27,6 +27,8 @@
 //	rescind_claims    one row for each unexpired one-time token, and for each session with strict refreshes
 //	rescind_peers     one row for each replica that ran in the last two minutes
 //	rescind_clusters  one row for each cluster name
+//	rescind_keys      the same, unless the operator gives the key
+//	rescind_settings  one row for each issuer that a cluster has had
 //
 // # Map of the source
 //
@@ -34,6 +36,10 @@
 //	postgres.go, mysql.go  the SQL
 //	pool.go                runs statements, with package sqldb
 //	prepare.go             creates the tables, and checks their format and key
+//	setup.go, founding.go  keeps a replica from founding a second list by accident
+//	key.go                 stores the cluster key, unless the operator gives one
+//	settings.go            records the settings of the tokens
+//	inspect.go             finds an existing list for a command
 //	entry.go               the content of a row
 //	append.go, read.go     writes the log, and follows it
 //	positions.go           how far the log holds each replica's records

@@ -12,7 +12,8 @@ const (
 		"primary, and give the role the rights listed in docs/database.md")
 
 	errOtherKey = sqldb.Unfit("the database holds the revocations of a cluster with this name and another key; use " +
-		"that key. Another application, or one whose key is lost, needs its own RESCIND_CLUSTER_NAME. " + newNameCosts)
+		"the key of its other replicas, or none if they have none. Another application, or one whose key is lost, needs " +
+		"its own RESCIND_CLUSTER_NAME. " + newNameCosts)
 
 	errNewerKey = sqldb.Unfit("another replica uses a newer cluster key; restart this replica with the latest key file")
 

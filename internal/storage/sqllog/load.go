@@ -30,6 +30,8 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 	for pauses, failures := retry.Backoff(readEvery/4, maxPause), 0; err == nil; {
 		if err = l.start(ctx, failures > 0); err == nil {
 			l.warnOfUnsafeSetting(ctx)
+			l.introduce(ctx)
+			l.logStart(ctx)
 			l.freshness.enable()
 			return nil
 		}
@@ -45,6 +47,26 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 		return context.Cause(ctx)
 	}
 	return err
+}
+
+// logStart names the list that this replica has joined, so that an operator can see two lists for what they are.
+func (l *Log) logStart(ctx context.Context) {
+	server, err := l.db.Server(ctx)
+	if err != nil {
+		return
+	}
+	key := "given"
+	if l.cfg.StoredKey != nil {
+		key = "stored"
+	}
+	var addresses []string
+	for _, peer := range l.Peers() {
+		if peer.Address != "" && len(addresses) < 3 {
+			addresses = append(addresses, peer.Address)
+		}
+	}
+	l.cfg.Logger.Info("the list is in the database", "database", server.Name, "cluster", l.cfg.Cluster, "key", key,
+		"peers", len(l.Peers()), "some_peers", addresses)
 }
 
 // start reads the log, appends a row and reads that row back. If the log may have lost rows, start then gives the

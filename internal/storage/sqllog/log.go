@@ -25,10 +25,11 @@ type Sealer interface {
 	Open(sealed []byte) ([]byte, error)
 }
 
-// Config describes a replica and its database. All fields but EmptyWait are required.
+// Config describes a replica and its database. All fields but Setup and EmptyWait are required.
 type Config struct {
 	DB      *sql.DB
 	Cluster string
+	Setup
 
 	KeyCheck [16]byte // KeyCheck is the fingerprint of the key of the digests.
 	Keys     []Sealer // Keys holds every key that the cluster has had, oldest first. All of them decrypt.
@@ -42,6 +43,8 @@ type Config struct {
 	// EmptyWait is how long Load waits for running replicas to write lost rows back. 0 means 3 s.
 	EmptyWait time.Duration
 }
+
+const defaultEmptyWait = 3 * time.Second
 
 // List is the replica's list in memory.
 type List interface {
@@ -78,6 +81,7 @@ type Log struct {
 	failure   atomic.Pointer[failure]  // The pointer is nil while the latest read is complete.
 	freshness freshness
 	registry  registry
+	settings  ownSettings
 	recovery  atomic.Pointer[recovery] // The pointer is nil unless the replica is comparing its list with the log.
 	needsCopy atomic.Bool
 	wake      chan struct{} // A signal makes the maintenance run at once.
@@ -92,10 +96,13 @@ type Log struct {
 }
 
 // Open returns a Log without using the database. The caller must close the Log.
-func Open(cfg Config) *Log { return open(cfg, pool{Pool: sqldb.New(cfg.DB), cluster: cfg.Cluster}) }
+func Open(cfg Config) *Log { return open(cfg, newPool(cfg.DB, cfg.Cluster)) }
 
 func open(cfg Config, db database) *Log {
-	cfg.EmptyWait = cmp.Or(cfg.EmptyWait, 3*time.Second)
+	cfg.EmptyWait = cmp.Or(cfg.EmptyWait, defaultEmptyWait)
+	if cfg.IsFounder {
+		cfg.EmptyWait = time.Millisecond
+	}
 	key := identity.New()
 	l := &Log{
 		cfg: cfg, identity: durable.Identity{Origin: key.Origin(), Key: key, Epoch: epoch},

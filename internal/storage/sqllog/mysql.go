@@ -19,6 +19,8 @@ var mysql = map[statement]string{
 		WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
 	insertCluster: `INSERT INTO rescind_clusters (cluster, format, id, key_check, clock) VALUES ($1, $2, $3, $4, $5)`,
 	saveClock:     `UPDATE rescind_clusters SET clock = $2 WHERE cluster = $1`,
+	readOtherNames: `SELECT cluster FROM rescind_clusters WHERE cluster <> $1 AND ` + sqldb.MySQLIsPrimary + `
+		ORDER BY cluster LIMIT 5`,
 
 	// An insert that looked for the highest number itself would lock the gap at the table's end, and two such inserts
 	// deadlock. So a query finds that number first, and appendRow takes it as its last argument.
@@ -51,4 +53,13 @@ var mysql = map[statement]string{
 		WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
 	deleteClaims: `DELETE FROM rescind_claims WHERE cluster = $1 AND expires < LEAST($2, UNIX_TIMESTAMP())
 		ORDER BY expires, digest LIMIT ` + stepText,
+
+	readKey:    `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
+	insertKey:  `INSERT INTO rescind_keys (cluster, secret) SELECT $1, $2 FROM DUAL WHERE ` + sqldb.MySQLCommits,
+	replaceKey: `INSERT INTO rescind_keys (cluster, secret) VALUES ($1, $2) ON DUPLICATE KEY UPDATE secret = $2`,
+
+	readSettings: `SELECT issuer, lifetime_ms, fingerprints, claims FROM rescind_settings
+		WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary + ` ORDER BY issuer`,
+	saveSettings: `INSERT INTO rescind_settings (cluster, issuer, lifetime_ms, fingerprints, claims)
+		VALUES ($1, $2, $3, $4, $5) ON DUPLICATE KEY UPDATE lifetime_ms = $3, fingerprints = $4, claims = $5`,
 }

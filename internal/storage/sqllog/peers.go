@@ -3,6 +3,7 @@ package sqllog
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -14,31 +15,45 @@ const (
 	renewEvery = Lease / 3
 
 	// listEvery is how often an idle replica reads who is registered.
-	listEvery = 2500 * time.Millisecond
+	listEvery = 3 * time.Second
+
+	// meetFor is how long after its start a replica reads that more often, while it waits for a peer's renewal.
+	meetFor = 5 * time.Second
 )
+
+// A copy of the database holds the registrations of the original's replicas, which must not be dialled. So a replica
+// dials only a peer whose row it has seen change. A replica renews its row as soon as it sees a new peer, which gives
+// that peer the proof within a few reads.
 
 // Peer is another registered replica.
 type Peer struct {
 	Origin  uint64
 	Address string // This is the replica's gossip address. It is empty if the replica has none.
+
+	// HasRenewed says that the replica has rewritten its row since this one first saw it, and so uses this database.
+	HasRenewed bool
+
+	row string // This is the encrypted row, which differs after each renewal.
 }
 
 // registry is this replica's part in rescind_peers.
 type registry struct {
 	wanted  chan struct{}           // A signal makes the next read of the table begin at once.
+	renewed chan struct{}           // A signal says that some peer's HasRenewed has become true.
 	begun   atomic.Uint64           // This many reads of the table have begun.
 	latest  atomic.Pointer[listing] // The pointer is never nil.
 	failure atomic.Pointer[failure] // The pointer is nil unless the latest attempt to register or to list has failed.
 
 	// The lane Log.reading guards these fields.
 	renewedAt, listedAt, failedAt moment
+	firstListedAt                 moment
 	clock                         clockLead
 }
 
 // listing is the result of one read of rescind_peers. It is immutable.
 type listing struct {
 	number   uint64
-	peers    []Peer
+	peers    []Peer // The peers are sorted by their origins.
 	hasSelf  bool
 	ahead    time.Duration // The fastest clock of the peers is this far ahead of this replica's, or 0.
 	replaced chan struct{} // This channel is closed when there is a later listing.
@@ -46,11 +61,31 @@ type listing struct {
 
 func (r *registry) init() {
 	r.wanted = make(chan struct{}, 1)
+	r.renewed = make(chan struct{}, 1)
 	r.latest.Store(&listing{replaced: make(chan struct{})})
 }
 
 // Peers returns the other replicas that were registered a few seconds ago. The caller must not change the result.
 func (l *Log) Peers() []Peer { return l.registry.latest.Load().peers }
+
+// PeerRenewed returns a channel that gets a value when a peer's HasRenewed has become true. It has one receiver.
+func (l *Log) PeerRenewed() <-chan struct{} { return l.registry.renewed }
+
+// IsRegistered reports whether Peers holds that replica.
+func (l *Log) IsRegistered(origin uint64) bool {
+	_, isFound := l.registry.latest.Load().find(origin)
+	return isFound
+}
+
+func (l *listing) find(origin uint64) (_ Peer, isFound bool) {
+	i, isFound := slices.BinarySearchFunc(l.peers, Peer{Origin: origin}, byOrigin)
+	if !isFound {
+		return Peer{}, false
+	}
+	return l.peers[i], true
+}
+
+func byOrigin(a, b Peer) int { return cmp.Compare(a.Origin, b.Origin) }
 
 // CurrentPeers is like Peers, but waits for a read that begins after the call. Concurrent calls share that read. It
 // returns false if ctx ends first. It also returns false if this replica's own row is missing, because the table may
@@ -79,7 +114,7 @@ func (l *Log) keepRegistered(ctx context.Context) {
 		return
 	}
 	err := l.renewIfDue(ctx)
-	if err == nil && !r.listedAt.isAfter(now-listEvery) {
+	if err == nil && (l.awaitsRenewal(now) || !r.listedAt.isAfter(now-listEvery)) {
 		err = l.readRegistry(ctx)
 		if err == nil {
 			err = l.renewIfDue(ctx) // The listing may have shown that the row is missing or outdated.
@@ -90,6 +125,13 @@ func (l *Log) keepRegistered(ctx context.Context) {
 	} else {
 		r.failure.Store(nil)
 	}
+}
+
+// awaitsRenewal reports whether this replica is new, and has a peer that it may not dial yet.
+func (l *Log) awaitsRenewal(now time.Duration) bool {
+	isUnproven := func(p Peer) bool { return p.Address != "" && !p.HasRenewed }
+	return l.registry.firstListedAt.isAfter(now-meetFor) && l.cfg.Address() != "" &&
+		slices.ContainsFunc(l.Peers(), isUnproven)
 }
 
 // renewIfDue writes this replica's row, unless it is recent and correct. The caller holds the lane for reading.
@@ -139,7 +181,7 @@ func (l *Log) readRegistry(ctx context.Context) error {
 		}
 		plain, _ := l.unseal(data) // A replica with an unreadable row still answers checks.
 		peer := decodeRegistration(plain)
-		next.peers = append(next.peers, Peer{Origin: uint64(node), Address: peer.address})
+		next.peers = append(next.peers, Peer{Origin: uint64(node), Address: peer.address, row: string(data)})
 		leads = append(leads, peer.lead)
 		return nil
 	})
@@ -153,9 +195,34 @@ func (l *Log) readRegistry(ctx context.Context) error {
 	}
 	next.ahead = r.clock.behind(leads)
 	r.listedAt = momentOf(began)
-	if !next.hasSelf {
+	r.firstListedAt = cmp.Or(r.firstListedAt, r.listedAt)
+	slices.SortFunc(next.peers, byOrigin)
+	hasNewPeer, hasNewRenewal := next.compareWith(r.latest.Load())
+	if !next.hasSelf || (hasNewPeer && l.cfg.Address() != "") {
 		r.renewedAt = moment{}
 	}
+
 	close(r.latest.Swap(next).replaced)
+	if hasNewRenewal {
+		signal(r.renewed)
+	}
 	return nil
+}
+
+// compareWith sets HasRenewed for each peer with an address, and reports what has changed since the previous listing.
+func (l *listing) compareWith(previous *listing) (hasNewPeer, hasNewRenewal bool) {
+	for i, peer := range l.peers {
+		before, wasListed := previous.find(peer.Origin)
+		switch {
+		case peer.Address == "":
+		case !wasListed:
+			hasNewPeer = true
+		case before.HasRenewed:
+			l.peers[i].HasRenewed = true
+		case before.row != peer.row:
+			l.peers[i].HasRenewed = true
+			hasNewRenewal = true
+		}
+	}
+	return hasNewPeer, hasNewRenewal
 }

@@ -2,6 +2,7 @@ package sqllog
 
 import (
 	"context"
+	"database/sql"
 	"slices"
 
 	"rescind/internal/storage/sqldb"
@@ -15,7 +16,11 @@ type database interface {
 	// query scans each row of the result into columns, and then calls each, which may be nil.
 	query(ctx context.Context, s statement, args, columns []any, each func() error) (rows int, err error)
 
+	listsElsewhere(ctx context.Context) []string
+
 	// These are the methods of sqldb.Pool.
+	Server(ctx context.Context) (*sqldb.Server, error)
+	Using(ctx context.Context, t sqldb.Tables, use func() error) error
 	RepairAccess(ctx context.Context) (remaining string, err error)
 	UnsafeSetting(ctx context.Context) (string, error)
 	ExplainDelay() error
@@ -26,6 +31,8 @@ type pool struct {
 	*sqldb.Pool
 	cluster string
 }
+
+func newPool(db *sql.DB, cluster string) pool { return pool{Pool: sqldb.New(db), cluster: cluster} }
 
 func (p pool) exec(ctx context.Context, s statement, args ...any) (int64, error) {
 	if s == createTables {

@@ -21,6 +21,8 @@ var postgres = map[statement]string{
 	insertCluster: `INSERT INTO rescind_clusters (cluster, format, id, key_check, clock) VALUES ($1, $2, $3, $4, $5)
 		ON CONFLICT (cluster) DO NOTHING`,
 	saveClock: `UPDATE rescind_clusters SET clock = $2 WHERE cluster = $1`,
+	readOtherNames: `SELECT cluster FROM rescind_clusters WHERE cluster <> $1 AND ` + sqldb.PostgresIsPrimary + `
+		ORDER BY cluster LIMIT 5`,
 
 	appendRow: `INSERT INTO rescind_log (cluster, seq, id, data)
 		SELECT $1::text, COALESCE(MAX(seq), 0) + 1, $2::bigint, $3::bytea FROM rescind_log WHERE cluster = $1::text
@@ -53,4 +55,16 @@ var postgres = map[statement]string{
 	deleteClaims: `DELETE FROM rescind_claims WHERE cluster = $1 AND expires < $2 AND digest IN (
 		SELECT digest FROM rescind_claims WHERE cluster = $1 AND expires < LEAST($2, ` + sqldb.PostgresNow + `)
 		LIMIT ` + stepText + `)`,
+
+	readKey: `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.PostgresIsPrimary,
+	insertKey: `INSERT INTO rescind_keys (cluster, secret) VALUES ($1, $2)
+		ON CONFLICT (cluster) DO NOTHING` + sqldb.PostgresDurably,
+	replaceKey: `INSERT INTO rescind_keys (cluster, secret) VALUES ($1, $2)
+		ON CONFLICT (cluster) DO UPDATE SET secret = excluded.secret` + sqldb.PostgresDurably,
+
+	readSettings: `SELECT issuer, lifetime_ms, fingerprints, claims FROM rescind_settings
+		WHERE cluster = $1 AND ` + sqldb.PostgresIsPrimary + ` ORDER BY issuer`,
+	saveSettings: `INSERT INTO rescind_settings (cluster, issuer, lifetime_ms, fingerprints, claims)
+		VALUES ($1, $2, $3, $4, $5) ON CONFLICT (cluster, issuer)
+		DO UPDATE SET lifetime_ms = $3, fingerprints = $4, claims = $5`,
 }

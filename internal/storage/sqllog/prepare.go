@@ -40,19 +40,28 @@ func (l *Log) sealClock(c durable.Clock) []byte {
 func (l *Log) prepare(ctx context.Context) error {
 	err := l.checkTables(ctx)
 	if errors.Is(err, sqldb.ErrNoTable) {
-		if _, err = l.write(ctx, createTables); err == nil {
+		if err = l.createTables(ctx); err == nil {
 			err = l.checkTables(ctx)
 		}
 	}
 	switch {
 	case err == nil:
 		l.missingAt.Store(0)
+		l.keepKey(ctx)
 		l.repairAccess(ctx)
 	case errors.Is(err, sqldb.ErrRights), errors.Is(err, errNotReadBack):
 		if remaining, _ := l.db.RepairAccess(ctx); remaining != "" {
 			return fmt.Errorf("%w; the tables' owner must also run: %s", err, remaining)
 		}
 	}
+	return err
+}
+
+func (l *Log) createTables(ctx context.Context) error {
+	if l.cluster.Load() == nil {
+		return createFirstTables(ctx, l.db, l.cfg.Logger)
+	}
+	_, err := l.write(ctx, createTables)
 	return err
 }
 
@@ -79,11 +88,7 @@ func (l *Log) warnOfUnsafeSetting(ctx context.Context) {
 func (l *Log) checkTables(ctx context.Context) error {
 	err := l.readCluster(ctx)
 	if errors.Is(err, errNotReadBack) {
-		c := clusterRow{id: rand.Int64() | 1, clock: durable.Clock{Confirmed: rescind.MillisOf(l.cfg.Now())}}
-		if known := l.cluster.Load(); known != nil {
-			c = *known
-		}
-		if _, err = l.write(ctx, insertCluster, int64(format), c.id, l.cfg.KeyCheck[:], l.sealClock(c.clock)); err == nil {
+		if err = l.insertCluster(ctx); err == nil {
 			err = l.readCluster(ctx)
 		}
 	}
@@ -96,6 +101,21 @@ func (l *Log) checkTables(ctx context.Context) error {
 	if err == nil {
 		err = l.deleteExpired(ctx, 0)
 	}
+	return err
+}
+
+// insertCluster writes the cluster's row back, or founds the list if this replica has never seen that row.
+func (l *Log) insertCluster(ctx context.Context) error {
+	c := l.cluster.Load()
+	if c == nil && l.cfg.IsUnnamed {
+		if err := checkFounding(ctx, l.db); err != nil {
+			return err
+		}
+	}
+	if c == nil {
+		c = &clusterRow{id: rand.Int64() | 1, clock: durable.Clock{Confirmed: rescind.MillisOf(l.cfg.Now())}}
+	}
+	_, err := l.write(ctx, insertCluster, int64(format), c.id, l.cfg.KeyCheck[:], l.sealClock(c.clock))
 	return err
 }
 
@@ -130,7 +150,7 @@ func (l *Log) readCluster(ctx context.Context) error {
 // creates them, and would fail if a replica were faster.
 const recreateAfter = 2 * time.Second
 
-// tableWatcher is a database that notes in Log.missingAt when any statement misses a table.
+// tableWatcher is a database that notes in Log.missingAt when a statement misses one of LogTables.
 type tableWatcher struct {
 	database
 	log *Log
@@ -138,16 +158,16 @@ type tableWatcher struct {
 
 func (w tableWatcher) exec(ctx context.Context, s statement, args ...any) (int64, error) {
 	changed, err := w.database.exec(ctx, s, args...)
-	return changed, w.note(err)
+	return changed, w.note(s, err)
 }
 
 func (w tableWatcher) query(ctx context.Context, s statement, args, columns []any, each func() error) (int, error) {
 	rows, err := w.database.query(ctx, s, args, columns, each)
-	return rows, w.note(err)
+	return rows, w.note(s, err)
 }
 
-func (w tableWatcher) note(err error) error {
-	if errors.Is(err, sqldb.ErrNoTable) {
+func (w tableWatcher) note(s statement, err error) error {
+	if s.usesLogTables() && errors.Is(err, sqldb.ErrNoTable) {
 		w.log.missingAt.CompareAndSwap(0, int64(w.log.cfg.Steady()))
 	}
 	return err

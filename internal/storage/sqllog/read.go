@@ -228,8 +228,8 @@ func (l *Log) take(row place, data []byte) error {
 	switch e.kind {
 	case kindHello, kindRepairRequest:
 		r.hasHello = r.hasHello || isOwn
-		if r.isFollowing {
-			signal(l.registry.wanted) // The new replica's clock matters from its first login on.
+		if !isOwn { // A new replica's clock and address matter at once.
+			signal(l.registry.wanted)
 		}
 		if e.kind == kindRepairRequest && r.isFollowing && rec == nil {
 			return errLost // Read the log again to find the fault that the author saw, and then append a copy.

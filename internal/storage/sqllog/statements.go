@@ -16,10 +16,11 @@ var LogTables = sqldb.Tables{
 type statement int
 
 const (
-	createTables  statement = iota
-	readCluster             // -> format, id, key check, clock, now
-	insertCluster           // format, id, key check, clock; conflicts with an existing row
-	saveClock               // clock
+	createTables   statement = iota
+	readCluster              // -> format, id, key check, clock, now
+	insertCluster            // format, id, key check, clock; conflicts with an existing row
+	saveClock                // clock
+	readOtherNames           // -> name; a few of the other clusters
 
 	appendRow  // id, data; inserts at the highest number plus one, or conflicts
 	readRows   // from -> number, id, data; at most one step, in order; the row numbered from has no data
@@ -37,9 +38,19 @@ const (
 	releaseClaim // digest, nonce; deletes only the row with that nonce
 	lowerClaim   // digest, nonce; lowers the value of the row with that nonce by one, and clears the nonce
 	deleteClaims // before; deletes at most one step of the rows that have expired both then and now
+
+	// A replica with a given key works without the tables of the remaining statements.
+
+	readKey      // -> key
+	insertKey    // key; conflicts with an existing row
+	replaceKey   // key
+	readSettings // -> issuer, lifetime in milliseconds, fingerprints, claims
+	saveSettings // issuer, lifetime in milliseconds, fingerprints, claims
 )
 
 // step limits the rows that one statement reads or deletes.
 const step, stepText = 512, "512"
 
 func (s statement) sql() sqldb.SQL { return sqldb.SQL{Postgres: postgres[s], MySQL: mysql[s]} }
+
+func (s statement) usesLogTables() bool { return s < readKey }

@@ -50,7 +50,16 @@ func platformOf(environ []string) (platform, variable string) {
 	return "", ""
 }
 
-const findPeers = "set " + KeyVariable + ", and RESCIND_GOSSIP_JOIN or RESCIND_NATS_URL"
+// findPeers says how replicas can share their logouts, the recommended way first.
+func (c *Config) findPeers() string {
+	database := "set store.url"
+	if c.auto {
+		database = "set guard.Config.DB"
+	}
+	return database + " to keep the logouts in your PostgreSQL or MySQL database, which needs no other setting; " +
+		"without one, and if the replicas can reach each other and never all stop, set " + KeyVariable + ", and " +
+		"RESCIND_GOSSIP_JOIN or RESCIND_NATS_URL"
+}
 
 // SeeksPeers reports whether the settings name a place where the node finds other nodes.
 func (c *Config) SeeksPeers() bool {
@@ -75,13 +84,13 @@ func (r *reading) checkAlone(c *Config, environ []string) {
 	case !c.isLoneReplica() || len(r.problems) > 0:
 	case isPreforked(environ):
 		r.refuse("nats.url", "this program runs as several processes (the prefork of Fiber or fasthttp) that cannot find "+
-			"each other, so a logout would hold in only one of them; turn prefork off, or set "+KeyVariable+" and either "+
-			"guard.Config.DB or RESCIND_NATS_URL; the processes cannot share a data directory or a gossip port, so leave "+
+			"each other, so a logout would hold in only one of them; set guard.Config.DB, or turn prefork off, or set "+
+			KeyVariable+" and RESCIND_NATS_URL; the processes cannot share a data directory or a gossip port, so leave "+
 			"RESCIND_DATA_DIR, RESCIND_GOSSIP_JOIN and RESCIND_CLUSTER_ALONE unset")
 	case platform != "" && !c.Cluster.Alone:
 		r.refuse("gossip.join", fmt.Sprintf("this program runs on %s (%s is set), but cannot find its other replicas, "+
 			"so a logout would hold at only one of them; %s; if there is never more than one replica, set "+
-			"RESCIND_CLUSTER_ALONE=true", platform, variable, findPeers))
+			"RESCIND_CLUSTER_ALONE=true", platform, variable, c.findPeers()))
 	}
 }
 
@@ -91,7 +100,7 @@ func (c *Config) aloneWarnings() []string {
 		return nil
 	}
 	warning := "this replica is alone: it looks for no other replica to share logouts with; to run several replicas, " +
-		findPeers
+		c.findPeers()
 	if c.InMemory() {
 		warning += "; users must log in again when it restarts, unless you keep the list on disk with RESCIND_DATA_DIR"
 	}

@@ -17,6 +17,11 @@ const (
 // InDatabase reports whether the node is a member that keeps its revocations in a database.
 func (c *Config) InDatabase() bool { return c.Store.Kind == "sql" && len(c.Follow.Parents) == 0 }
 
+// canStoreKey reports whether the node's only peers are those in its database, so that the database may hold the key.
+func (c *Config) canStoreKey() bool {
+	return c.InDatabase() && !c.SeeksPeers() && c.NATS.Embedded == "" && c.Follow.Listen == ""
+}
+
 // databaseURL checks the form of a database's URL. Its error repeats no part of the URL.
 func databaseURL(s string) (string, error) {
 	_, err := dburl.Parse(s)

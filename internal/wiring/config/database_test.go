@@ -10,20 +10,20 @@ import (
 func TestDatabaseMistakes(t *testing.T) {
 	const url = "--store.url=postgres://app:hunter2@db/app"
 	for args, want := range map[string]string{
-		"--store.kind=sql":                                "set it or store.url-file",
-		"--store.url=sqlite:///app.db":                    "RESCIND_DATA_DIR",
-		"--store.url=postgres://app:hunter2/x@db/app":     "percent-encode",
-		"--store.url=postgres://app:hunter2#x@db/app":     "percent-encode",
-		"--store.url=postgres://db/app&password=hunter2":  "a URL such as",
-		"--store.url=postgres://app:hunter2@p:r:i/app":    "?host=/cloudsql/",
-		"--store.url=host=db,password=hunter2":            "a URL such as",
-		url + " --store.kind=disk":                        "set it to sql",
-		url + " --store.url-file=url":                     "either this or store.url",
-		url + " --cluster.key-file=":                      "RESCIND_CLUSTER_KEY",
-		url + " --cluster.members=a":                      "the members register there",
-		url + " --store.replicas=3":                       "a database has no stream",
-		url + " --cluster.follow=127.0.0.1:1":             "a follower holds revocations in memory only",
-		url + " --gossip.off=true --gossip.join=api:7946": "remove gossip.join",
+		"--store.kind=sql":                                   "set it or store.url-file",
+		"--store.url=sqlite:///app.db":                       "RESCIND_DATA_DIR",
+		"--store.url=postgres://app:hunter2/x@db/app":        "percent-encode",
+		"--store.url=postgres://app:hunter2#x@db/app":        "percent-encode",
+		"--store.url=postgres://db/app&password=hunter2":     "a URL such as",
+		"--store.url=postgres://app:hunter2@p:r:i/app":       "?host=/cloudsql/",
+		"--store.url=host=db,password=hunter2":               "a URL such as",
+		url + " --store.kind=disk":                           "set it to sql",
+		url + " --store.url-file=url":                        "either this or store.url",
+		url + " --cluster.key-file= --gossip.join=127.0.0.1": "RESCIND_CLUSTER_KEY",
+		url + " --cluster.members=a":                         "the members register there",
+		url + " --store.replicas=3":                          "a database has no stream",
+		url + " --cluster.follow=127.0.0.1:1":                "a follower holds revocations in memory only",
+		url + " --gossip.off=true --gossip.join=api:7946":    "remove gossip.join",
 	} {
 		_, err := load(strings.Fields(args), []string{"RESCIND_CLUSTER_KEY_FILE=k"}, "")
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {

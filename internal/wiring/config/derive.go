@@ -38,7 +38,7 @@ func (r *reading) derive(c *Config) {
 	r.followerAck(c)
 	r.oneLogin(c)
 	r.issuing(c)
-	if !c.HasClusterKey() && c.Follow.KeyFile == "" {
+	if !c.HasClusterKey() && c.Follow.KeyFile == "" && !c.InDatabase() {
 		r.onlyLoopback(c)
 	}
 }
@@ -47,7 +47,8 @@ func (r *reading) derive(c *Config) {
 func (r *reading) conflicts(c *Config) {
 	for _, conflict := range (rules.Member{
 		Name: c.Node.Name, Members: c.Cluster.Members, Memory: c.InMemory(), SharedLog: c.Store.Kind == "jetstream",
-		SQL: c.InDatabase(), HasKey: c.HasClusterKey(), Bootstrap: c.Cluster.Bootstrap, Followers: c.Follow.Listen != "",
+		SQL: c.InDatabase(), HasKey: c.HasClusterKey() || c.canStoreKey(),
+		Bootstrap: c.Cluster.Bootstrap, Followers: c.Follow.Listen != "",
 		DataDir: c.Given(dataDirKey) && c.Data.Dir != "" && !c.InDatabase(), // Other parts may use that directory.
 		Gossip:  c.Gossip.Bind != "", NATS: c.NATS.URL != "" || c.NATS.Embedded != "", NATSURL: c.NATS.URL != "",
 		EmbeddedNATS: c.NATS.Embedded != "", RefuseIsolated: c.Revocations.Isolated == "refuse",

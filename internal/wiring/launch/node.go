@@ -68,13 +68,17 @@ type Capacity struct {
 	Bytes   int // the memory for their tables and filter; 0 means no bound
 }
 
-// Start starts the member or the follower that cfg describes, and does not wait until it is ready.
-func Start(cfg *config.Config, opts Options) (Node, error) {
+// Start starts the member or the follower that cfg describes, and does not wait until it is ready. A member
+// with a database and without a key first fetches the stored key. ctx governs only that wait.
+func Start(ctx context.Context, cfg *config.Config, opts Options) (Node, error) {
 	if len(cfg.Follow.Parents) > 0 {
 		return startFollower(cfg, cmp.Or(opts.Logger, slog.Default()))
 	}
 	c, err := clusterConfig(cfg, opts)
 	if err != nil {
+		return nil, err
+	}
+	if c, err = c.WithStoredKey(ctx); err != nil {
 		return nil, err
 	}
 	return drivers.All.Start(c)
@@ -96,6 +100,9 @@ func Validate(cfg *config.Config, opts Options) error {
 	c, err := clusterConfig(cfg, opts)
 	if err != nil {
 		return err
+	}
+	if c.SQL != nil && c.Key == nil {
+		c.Key = make([]byte, 32) // This stands for the stored key.
 	}
 	return drivers.All.Validate(c)
 }
@@ -147,6 +154,7 @@ func clusterConfig(cfg *config.Config, opts Options) (engine.Config, error) {
 			return c, errors.New("store.kind is sql, but guard.Config.DB is nil; set that field to the application's *sql.DB")
 		}
 		c.SQL, c.DataDir = opts.DB, ""
+		c.SQLSetup.IsUnnamed = !cfg.Given("cluster.name")
 		c.RememberLifetime = true // Replicas that gossip does not connect cannot compare their lifetimes.
 	}
 	if cfg.Gossip.Bind != "" || cfg.InDatabase() && !cfg.Gossip.Off {

@@ -305,7 +305,7 @@ func TestRolloutsBetweenStores(t *testing.T) {
 				running.revoke(t, ids[len(ids)-1])
 				if step%2 == 0 { // The database alone must have everything now, and a restart forgets who wrote it.
 					running.Close()
-					running = open(t, d, withGossip())
+					running = open(t, d, withGossip(next.GossipAddr()), impatient) // Only seeds admit another store.
 					running.wantRevoked(t, ids...)
 				}
 				if got := running.ListStart(); !got.Equal(start) {

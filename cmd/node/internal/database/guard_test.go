@@ -148,7 +148,7 @@ func TestServeWithAFollower(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "url")
 		must(file, os.WriteFile(file, []byte(url+"?pool=5&encoding=utf8&reconnect=true\n"), 0o600))(t)
 		log := new(logbook)
-		s := must(server.Start(log, server.Options{Load: config.Loader{
+		s := must(server.Start(t.Context(), log, server.Options{Load: config.Loader{
 			Args: []string{
 				"--store.kind=sql", "--store.url-file=" + file, "--gossip.off=true", "--http.addr=127.0.0.1:0",
 				"--follow.listen=127.0.0.1:0", "--shutdown.delay=0s",

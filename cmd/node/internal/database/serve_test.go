@@ -95,7 +95,7 @@ func serve(t *testing.T, urlFile string) *server.Service {
 		Environ: []string{"RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(clusterKey)},
 	}
 	log := new(logbook)
-	s := must(server.Start(log, server.Options{Load: loader.Load}))(t)
+	s := must(server.Start(t.Context(), log, server.Options{Load: loader.Load}))(t)
 
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error)

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"rescind/cluster"
+	"rescind/internal/engine"
+	"rescind/internal/recorded"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/launch"
 )
@@ -50,10 +52,35 @@ func (s *Service) prepareIssuers(c *config.Config) (func(), error) {
 	if err != nil {
 		return nil, err
 	}
+
+	var commit func()
 	if s.issuer == nil {
-		return s.verifier.PrepareIssuers(trusted)
+		commit, err = s.verifier.PrepareIssuers(trusted)
+	} else {
+		commit, err = s.issuer.prepare(s.verifier, trusted, encryption)
 	}
-	return s.issuer.prepare(s.verifier, trusted, encryption)
+	if err != nil {
+		return nil, err
+	}
+	return func() {
+		commit()
+		s.recordSettings(context.Background(), c)
+	}, nil
+}
+
+// recordSettings makes a node with a database record its issuers there, for the commands that use only the database.
+func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
+	if !c.InDatabase() {
+		return
+	}
+	trusted, err := TrustedIssuers(c)
+	if err != nil { // The verifier has accepted these settings, so a file has changed, and a reload follows.
+		return
+	}
+	if s.issuer != nil {
+		trusted = append(trusted, s.issuer.sessions.Trust())
+	}
+	engine.RecordSettings(ctx, s.node, recorded.Texts(trusted...))
 }
 
 func apiFiles(c *config.Config) []string {

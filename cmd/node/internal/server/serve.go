@@ -39,16 +39,19 @@ func Serve(ctx context.Context, logOutput io.Writer, opts Options) error {
 	defer signal.Stop(hangup)
 	replica.TuneForStart()
 	defer replica.TuneForServing() // The process may outlive a node that never became ready.
-	s, err := Start(logOutput, opts)
-	if err != nil {
+	s, err := Start(ctx, logOutput, opts)
+	switch {
+	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)): // The node was stopped while it waited for its key.
+		return nil
+	case err != nil:
 		return err
 	}
 	return s.Run(ctx, hangup)
 }
 
 // Start loads the settings, opens the listeners and starts the node. The caller must call [Service.Run], which
-// answers requests and releases everything when it returns.
-func Start(logOutput io.Writer, opts Options) (*Service, error) {
+// answers requests and releases everything when it returns. ctx governs only the wait for a key that a database stores.
+func Start(ctx context.Context, logOutput io.Writer, opts Options) (*Service, error) {
 	cfg, err := opts.Load()
 	if err != nil {
 		return nil, err
@@ -66,7 +69,7 @@ func Start(logOutput io.Writer, opts Options) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := assemble(cfg, opts, budget, l, log, level)
+	s, err := assemble(ctx, cfg, opts, budget, l, log, level)
 	if err != nil {
 		return nil, errors.Join(err, l.close())
 	}
@@ -85,7 +88,8 @@ func newLogger(w io.Writer, format string, level slog.Leveler) *slog.Logger {
 // assemble starts the node that cfg describes and connects it to the listeners. If it fails, it stops the node, but
 // leaves the listeners to the caller.
 func assemble(
-	cfg *config.Config, opts Options, budget memoryBudget, l listeners, log *slog.Logger, level *slog.LevelVar,
+	ctx context.Context, cfg *config.Config, opts Options, budget memoryBudget, l listeners, log *slog.Logger,
+	level *slog.LevelVar,
 ) (_ *Service, err error) {
 	s := &Service{limits: l.limits, expiry: certExpiry{log: log}, log: log}
 	api, err := APIConfig(cfg)
@@ -107,7 +111,7 @@ func assemble(
 		return nil, err
 	}
 	options.DB = s.db
-	if s.node, err = launch.Start(cfg, options); err != nil {
+	if s.node, err = launch.Start(ctx, cfg, options); err != nil {
 		return nil, errors.Join(err, closeDatabase(s.db))
 	}
 	defer func() {
@@ -118,6 +122,7 @@ func assemble(
 	if err := s.startTokenParts(cfg, &api); err != nil {
 		return nil, err
 	}
+	s.recordSettings(ctx, cfg)
 	api.Rooms = s.limits.stats
 	api.Certificates = s.expiry.list
 	api.Settings = func() httpapi.SettingsStatus { return s.reloader.status() }

@@ -1,0 +1,65 @@
+package engine
+
+import (
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind/gossip"
+	"rescind/internal/telemetry"
+)
+
+// registeredOnly admits the messages of the replicas that use this node's own database. A copy of the database holds
+// the key, or runs with the same given one, so the encryption does not keep the copy's replicas out. A node with seeds
+// or NATS admits everybody with the key, because its operator has said where its peers are.
+type registeredOnly struct {
+	database *databaseStorage
+	state    *nodeState
+	log      *slog.Logger
+
+	mu         sync.Mutex    // mu guards the fields below.
+	refused    gossip.Origin // The log will report this sender if it is still refused after usualRegistration.
+	refusedAt  time.Duration
+	isReported bool
+	reports    int
+}
+
+// usualRegistration is far longer than this node needs to see the registration of a new replica.
+const usualRegistration = 5 * time.Second
+
+// admits reports whether the node may use a message of this sender. A member stays admitted after its registration has
+// expired, because gossip matters most to a replica that cannot reach the database.
+func (r *registeredOnly) admits(sender gossip.Origin) bool {
+	if r.database.IsRegistered(uint64(sender)) {
+		return true
+	}
+	if slices.ContainsFunc(r.state.members(), func(m gossip.Member) bool { return m.Origin == sender }) {
+		return true
+	}
+	if r.state.isReady() {
+		r.noteRefusal(sender)
+	}
+	return false
+}
+
+func (r *registeredOnly) noteRefusal(sender gossip.Origin) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := steady()
+	age := now - r.refusedAt
+	switch {
+	case sender != r.refused && age > 2*usualRegistration:
+		r.refused = sender
+		r.refusedAt = now
+		r.isReported = false
+	case sender == r.refused && age > usualRegistration && !r.isReported:
+		r.isReported = true
+		r.reports++
+		if telemetry.ShouldLog(r.reports) {
+			r.log.Warn("ignoring a node that has the cluster key, but is not registered in this database; it may use a "+
+				"copy of the database; if it has another store and belongs here, set RESCIND_GOSSIP_JOIN on this replica",
+				"origin", sender, "so_far", r.reports)
+		}
+	}
+}

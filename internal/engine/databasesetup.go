@@ -1,0 +1,44 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+
+	"rescind/internal/keys"
+	"rescind/internal/rules"
+	"rescind/internal/storage/sqllog"
+)
+
+// WithStoredKey returns c with the key that its database stores, if c has a database and no key. It waits while the
+// database is unavailable, and founds the list if there is none; see sqllog.FetchKey.
+func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
+	if c.SQL == nil || len(c.Key) > 0 {
+		return c, nil
+	}
+	log := cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
+	c.SQLSetup, err = sqllog.FetchKey(ctx, c.SQL, cmp.Or(c.Cluster, rules.DefaultCluster), c.SQLSetup.IsUnnamed, log)
+	c.Key = c.SQLSetup.StoredKey
+	return c, err
+}
+
+// RecordSettings makes a node with a database record how it names and dates tokens, for the commands that use only the
+// database. claims holds the text of sqllog.Settings.Claims for each issuer. RecordSettings ignores any other node. It
+// is a function, because a method of Node would be part of the API of package cluster.
+func RecordSettings(ctx context.Context, node any, claims map[string]string) {
+	n, ok := node.(*Node)
+	if !ok || n.state.database == nil {
+		return
+	}
+	var all []sqllog.Settings
+	for issuer, text := range claims {
+		all = append(all, sqllog.Settings{
+			Issuer: issuer, Lifetime: n.cfg.tokenSettings().Lifetime, Fingerprints: n.cfg.fingerprints(), Claims: text,
+		})
+	}
+	n.state.database.SetSettings(ctx, all)
+}
+
+func (c Config) fingerprints() keys.Fingerprints {
+	return keys.FingerprintsOf(c.TokenSecrets, c.Key, c.Cluster)
+}

@@ -1,0 +1,83 @@
+package sqllog
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"rescind/internal/storage/sqldb"
+)
+
+// A program that founds a list by accident logs users out of a list that nobody reads. That happens if it lacks the
+// cluster's name, or if its connection has another default schema.
+
+const errSecondList = sqldb.Unfit("RESCIND_CLUSTER_NAME is not set, so this start would found a second list, whose " +
+	"logouts would not reach the first")
+
+// checkFounding returns an error if the tables hold a list with another name.
+func checkFounding(ctx context.Context, db database) error {
+	others, err := otherLists(ctx, db)
+	if err != nil || len(others) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w; the database holds %q, so set the variable to that name, or to a new one if this is another "+
+		"application", errSecondList, others)
+}
+
+func otherLists(ctx context.Context, db database) (names []string, err error) {
+	var name string
+	_, err = db.query(ctx, readOtherNames, nil, []any{&name}, func() error {
+		names = append(names, name)
+		return nil
+	})
+	return names, err
+}
+
+// createFirstTables creates the tables for a replica that has never seen them. It warns if another schema has them.
+func createFirstTables(ctx context.Context, db database, log *slog.Logger) error {
+	elsewhere := db.listsElsewhere(ctx)
+	if _, err := db.exec(ctx, createTables); err != nil {
+		return err
+	}
+	if len(elsewhere) > 0 {
+		log.Warn("created the tables rescind_*, although another schema has them; logouts do not pass between the two, "+
+			"so if this program belongs to that list, connect with that schema as the default",
+			"other", strings.Join(elsewhere, "; "))
+	}
+	return nil
+}
+
+// askForSchemas returns the other schemas that have the table $1, quoted.
+var askForSchemas = sqldb.SQL{
+	Postgres: `SELECT relnamespace::regnamespace::text FROM pg_class
+		WHERE relname = $1 AND oid IS DISTINCT FROM to_regclass('rescind_clusters') ORDER BY 1 LIMIT 3`,
+	MySQL: "SELECT CONCAT('`', REPLACE(table_schema, '`', '``'), '`') FROM information_schema.tables " +
+		"WHERE table_name = $1 AND table_schema <> DATABASE() ORDER BY 1 LIMIT 3",
+}
+
+// listsElsewhere describes a few of the other schemas that have the tables, as far as this role can see them.
+func (p pool) listsElsewhere(ctx context.Context) (found []string) {
+	for _, schema := range p.texts(ctx, askForSchemas, "rescind_clusters") {
+		ask := "SELECT cluster FROM " + schema + ".rescind_clusters ORDER BY cluster LIMIT 3"
+		description := "the schema " + schema
+		if names := p.texts(ctx, sqldb.SQL{Postgres: ask, MySQL: ask}); len(names) > 0 {
+			description += fmt.Sprintf(" with the list %q", names)
+		}
+		found = append(found, description)
+	}
+	return found
+}
+
+// texts returns the one column of a query, or nothing after an error.
+func (p pool) texts(ctx context.Context, query sqldb.SQL, args ...any) (all []string) {
+	var text string
+	_, err := p.Query(ctx, query, args, []any{&text}, func() error {
+		all = append(all, text)
+		return nil
+	})
+	if err != nil {
+		return nil
+	}
+	return all
+}

@@ -1,0 +1,190 @@
+package sqllog
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"rescind/internal/keys"
+	"rescind/internal/retry"
+	"rescind/internal/storage/sqldb"
+	"rescind/internal/telemetry"
+)
+
+// KeyTable holds the key of each list whose operator has given none. The key has the form of RESCIND_CLUSTER_KEY.
+var KeyTable = sqldb.Tables{
+	Names: "rescind_keys",
+	Create: sqldb.SQL{
+		Postgres: "CREATE TABLE IF NOT EXISTS rescind_keys (cluster text PRIMARY KEY, secret text NOT NULL);\n",
+		MySQL: "CREATE TABLE IF NOT EXISTS rescind_keys (cluster varbinary(64) PRIMARY KEY,\n" +
+			"  secret varchar(64) CHARACTER SET ascii NOT NULL) ENGINE=InnoDB;\n",
+	},
+}
+
+const errNeedsKey = sqldb.Unfit("the list in the database has a key that the database does not hold; set " +
+	"RESCIND_CLUSTER_KEY to the key of the other replicas. If they have none and the table rescind_keys has lost its " +
+	"row, keep them running: they write it back within a minute. Another application, or one whose key is lost, needs " +
+	"its own RESCIND_CLUSTER_NAME. " + newNameCosts)
+
+// FetchKey returns the Setup of a replica that was given no key. If the database has no list of this name, FetchKey
+// draws a key and stores it. Of replicas that do so at once, one wins, and all return its key.
+//
+// FetchKey waits while the database is unavailable. It also gives running replicas 3 s to write back what the database
+// may have lost, before it draws a key or concludes that the list needs a given one.
+func FetchKey(ctx context.Context, db *sql.DB, cluster string, isUnnamed bool, log *slog.Logger) (Setup, error) {
+	s := keySearch{db: newPool(db, cluster), log: log, setup: Setup{IsUnnamed: isUnnamed}}
+	pauses := retry.Backoff(readEvery/4, maxPause)
+	for failures := 0; ; {
+		err := s.step(ctx)
+		pause := readEvery
+		switch {
+		case s.setup.StoredKey != nil:
+			return s.setup, nil
+		case NeedsOperator(err):
+			return Setup{}, err
+		case err != nil:
+			s.looks = 0
+			pause = pauses.NextBackOff()
+			failures++
+			if telemetry.ShouldLog(failures - 2) { // Replicas that start together conflict.
+				log.Warn("waiting for the database", "error", err, "attempts", failures)
+			}
+		}
+		if !retry.Pause(ctx, pause) {
+			return Setup{}, fmt.Errorf("wait for the database: %w", errors.Join(context.Cause(ctx), err))
+		}
+	}
+}
+
+// keySearch is the state of FetchKey.
+type keySearch struct {
+	db    pool
+	log   *slog.Logger
+	setup Setup
+
+	hasList bool // The latest look has found a list.
+	looks   int  // This many looks in a row have agreed on that. Counting them ignores a freeze.
+}
+
+// step looks at the database once, and sets the key if it is settled.
+func (s *keySearch) step(ctx context.Context) error {
+	found, err := s.db.look(ctx)
+	if errors.Is(err, sqldb.ErrNoTable) { // Running replicas notice empty tables sooner than missing ones.
+		if err = createFirstTables(ctx, s.db, s.log); err == nil {
+			found, err = s.db.look(ctx)
+		}
+	}
+	if errors.Is(err, sqldb.ErrRights) {
+		return s.db.Lacks(KeyTable, err)
+	}
+	if err != nil {
+		return err
+	}
+
+	if found.hasList != s.hasList {
+		s.hasList = found.hasList
+		s.looks = 0
+	}
+	s.looks++
+	switch {
+	case found.key != nil:
+		s.setup.StoredKey = found.key
+	case time.Duration(s.looks)*readEvery <= defaultEmptyWait:
+	case found.hasList:
+		return errNeedsKey
+	default:
+		return s.draw(ctx)
+	}
+	return nil
+}
+
+// draw stores a new key, unless another replica is faster. The next look then finds that replica's key.
+func (s *keySearch) draw(ctx context.Context) error {
+	if s.setup.IsUnnamed {
+		if err := checkFounding(ctx, s.db); err != nil {
+			return err
+		}
+	}
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // This never fails.
+
+	var changed int64
+	err := s.db.Using(ctx, KeyTable, func() (err error) {
+		changed, err = s.db.exec(ctx, insertKey, base64.StdEncoding.EncodeToString(key))
+		return err
+	})
+	if err == nil && changed > 0 {
+		s.setup.StoredKey = key
+		s.setup.IsFounder = true
+	}
+	if errors.Is(err, sqldb.ErrConflict) {
+		return nil
+	}
+	return err
+}
+
+// sighting is what the database holds under one name.
+type sighting struct {
+	hasList  bool
+	keyCheck []byte // This is nil if the cluster's row is missing.
+	key      []byte // This is the stored key. It is nil if there is none, or if it belongs to another list.
+}
+
+// look reads the database, and changes nothing.
+func (p pool) look(ctx context.Context) (found sighting, err error) {
+	columns := []any{new(int64), new(int64), &found.keyCheck, new([]byte), new(int64)}
+	if _, err := p.query(ctx, readCluster, nil, columns, nil); err != nil {
+		return sighting{}, err
+	}
+	var first int64
+	if _, err := p.query(ctx, firstRow, nil, []any{&first}, nil); err != nil {
+		return sighting{}, err
+	}
+	found.hasList = found.keyCheck != nil || first > 0
+
+	var text string
+	if _, err := p.query(ctx, readKey, nil, []any{&text}, nil); err != nil && !errors.Is(err, sqldb.ErrNoTable) {
+		return found, err
+	}
+	key, isKey := keys.Decode(text)
+	switch {
+	case text != "" && !isKey && !found.hasList:
+		return found, sqldb.Unfit("the row in rescind_keys holds no key; delete it")
+	case isKey && (found.keyCheck == nil || found.fits(key, p.cluster)):
+		found.key = key
+	}
+	return found, nil
+}
+
+func (s sighting) fits(key []byte, cluster string) bool {
+	check := keys.Check(keys.OfDigests(key, cluster))
+	return bytes.Equal(s.keyCheck, check[:])
+}
+
+// keepKey writes the stored key back if the database has lost it. A key that the operator has given is never stored.
+func (l *Log) keepKey(ctx context.Context) {
+	if l.cfg.StoredKey == nil || l.hasOtherKeyOrFormat.Load() {
+		return
+	}
+	text := base64.StdEncoding.EncodeToString(l.cfg.StoredKey)
+	err := l.writing.do(ctx, func() error {
+		return l.db.Using(ctx, KeyTable, func() error {
+			var stored string
+			if _, err := l.db.query(ctx, readKey, nil, []any{&stored}, nil); err != nil || stored == text {
+				return err
+			}
+			_, err := l.db.exec(ctx, replaceKey, text)
+			return err
+		})
+	})
+	if NeedsOperator(err) { // Other errors are reported by the reads and the commits.
+		l.cfg.Logger.Error("cannot make sure that the database holds the cluster key; the list is lost if the key is "+
+			"missing when all replicas have stopped", "error", err)
+	}
+}
