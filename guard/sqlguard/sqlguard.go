@@ -85,8 +85,7 @@ func (r *replica) Start() (guard.Node, error) {
 		return nil, opening.Error("sqlguard", err)
 	}
 
-	var noDrivers engine.Drivers
-	if r.node, err = noDrivers.Start(cfg); err != nil {
+	if r.node, err = engine.StartOnDatabase(cfg); err != nil {
 		return nil, opening.Error("sqlguard", err)
 	}
 	return r.node, nil

@@ -3,9 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
 
@@ -13,7 +11,6 @@ import (
 	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/keys"
-	"rescind/internal/network/delivery"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 	"rescind/internal/sessionstore"
@@ -58,29 +55,8 @@ type Node struct {
 // sessionRows is the unexported name under which a Node embeds its table of sessions.
 type sessionRows = sessionstore.Holder
 
-// Open starts a node and returns when the node is ready; see [rescind/cluster.Open].
-func (d Drivers) Open(ctx context.Context, cfg Config) (*Node, error) {
-	n, err := d.Start(cfg)
-	if err != nil {
-		return nil, inGoTerms{err}
-	}
-	select {
-	case <-n.Ready():
-		return n, nil
-	case <-n.Failed():
-		return nil, errors.Join(inGoTerms{n.Err()}, n.Close())
-	case <-ctx.Done():
-		why := strings.Join(Words(n.Status().Reasons), "; ")
-		err := fmt.Errorf("wait until node %s is ready: %w: %s", n.cfg.Name, context.Cause(ctx), why)
-		return nil, errors.Join(inGoTerms{err}, n.Close())
-	}
-}
-
-// Start is like [Drivers.Open], but returns without waiting for the node to be ready.
-func (d Drivers) Start(cfg Config) (*Node, error) {
-	if err := d.Validate(cfg); err != nil {
-		return nil, err
-	}
+// start starts a node with the given parts, and does not wait until it is ready.
+func start(cfg Config, p parts) (*Node, error) {
 	isAckConfigured := cfg.Ack != rescind.AckDefault
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -94,16 +70,13 @@ func (d Drivers) Start(cfg Config) (*Node, error) {
 		sessionstore.Set(n, sessionstore.NewSQL(cfg.SQL, cfg.Cluster))
 	}
 	cfg.logKeyRotation(n.log)
-	if n.natsServer, err = startEmbeddedNATS(cfg, n.log); err != nil {
-		return nil, err
-	}
-	if err := n.openStorage(d); err != nil {
+	if err := p.openStorage(n); err != nil {
 		n.natsServer.close()
 		return nil, err
 	}
 	n.assemble()
 	n.writer.isAckConfigured.Store(isAckConfigured)
-	if err := n.connect(d); err != nil {
+	if err := n.connect(p); err != nil {
 		return nil, errors.Join(err, n.release(context.Background()))
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -180,30 +153,19 @@ func (n *Node) assemble() {
 	n.network.stepNow = n.loop.stepNow
 }
 
-// connect starts the transports and, if configured, the JetStream buckets for one-time tokens and the listener for
-// followers. After an error, the caller must call release.
-func (n *Node) connect(d Drivers) error {
-	natsURL := n.natsServer.clientURL(n.cfg)
-	if err := n.network.open(d, delivery.Node(n.store.Identity().Origin), natsURL); err != nil {
+// connect prepares the network, and starts the parts that use it. After an error, the caller must call release.
+func (n *Node) connect(p parts) error {
+	if err := n.network.prepare(gossip.Origin(n.store.Identity().Origin)); err != nil {
 		return err
 	}
-	if database := n.state.database; database != nil {
-		database.network, n.oneTime.strict = n.network, databaseClaims{database.Log, n.writer, n.log}
+	if n.database != nil {
+		n.database.network = n.network
+		n.oneTime.strict = databaseClaims{log: n.database.Log, writer: n.writer, logger: n.log}
 		if !n.cfg.expectsPeers() { // There are no seeds to search.
 			n.loop.publisher.takeover.obstacle.Store(new(""))
 		}
 	}
-	if n.cfg.OneTime != nil {
-		buckets, err := d.openStrictClaims(n.cfg, natsURL, n.set, n.records, n.writer, n.log)
-		if err != nil {
-			return err
-		}
-		n.oneTime.strict = buckets
-	}
-	if n.cfg.Followers == nil {
-		return nil
-	}
-	return n.feed.listen(n.set, n.store, n.followerRequests(), n.log)
+	return p.connect(n)
 }
 
 // release closes the node's connections and its storage.

@@ -116,22 +116,6 @@ type storageHost struct {
 // cluster key or name refuses to open them.
 func (c Config) keyCheck() [16]byte { return keys.Check(keys.OfDigests(c.Key, c.Cluster)) }
 
-// openStorage opens the storage that the node's settings select.
-func (n *Node) openStorage(d Drivers) (err error) {
-	switch cfg := n.cfg; {
-	case cfg.Memory != nil:
-		n.store = newMemoryStorage(cfg)
-	case cfg.SQL != nil:
-		n.database, err = openDatabaseStorage(cfg, n.log)
-		n.store = n.database
-	case cfg.SharedLog != nil:
-		n.store, err = d.openLogStorage(cfg, n.natsServer.clientURL(cfg), n.log)
-	default:
-		n.store, err = d.openDiskStorage(cfg, n.log)
-	}
-	return err
-}
-
 // loadCutoff returns the cutoff time for loading: a starting node skips the stored records that expired before it. The
 // node cannot tell yet whether its wall clock is right, so the cutoff is the earlier of the wall clock and the last
 // trusted time that the node stored. If the wall clock has been set back, the node thus reloads any records that it
