@@ -68,6 +68,8 @@ func commands() []command {
 			"delay, CPU time and losses of a logout among API replicas, in memory or with PostgreSQL, compared with Redis"},
 		{"contention", compare.Contention, inFull,
 			"logouts a second and deadlocks of replicas that share MariaDB or PostgreSQL, compared with a table"},
+		{"imports", compare.Imports, inFull,
+			"cost of a check and time until ready on PostgreSQL, with package sqlguard and with package auto"},
 		{"propagation", propagation.RunPropagation, always,
 			"delay from a revocation on one member until all other members refuse the token"},
 		{"fleet", compare.Fleet, inFull,

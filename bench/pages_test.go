@@ -243,6 +243,23 @@ func TestReplicasWithADatabase(t *testing.T) {
 	}
 }
 
+func TestImports(t *testing.T) {
+	if _, err := exec.LookPath("initdb"); err != nil {
+		t.Skip("PostgreSQL's initdb is not installed")
+	}
+	t.Parallel()
+	c, _ := find([]string{"imports"})
+	r := report.New(c.name)
+	if err := c.run(t.Context(), strings.Fields("--records 20 --tokens 10 --rounds 1 --slice 1ms"), r); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"imports.sqlguard.ratio.check_ns", "imports.sqlguard.ratio.ready_ms"} {
+		if r.Figures[name] <= 0 {
+			t.Errorf("%s is missing from %v", name, r.Figures)
+		}
+	}
+}
+
 func TestContention(t *testing.T) {
 	t.Parallel()
 	c, _ := find([]string{"contention"})

@@ -4,6 +4,7 @@ package compare
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"io"
 	"net/http"
@@ -59,16 +60,20 @@ func openGuard(
 	if err != nil {
 		return nil, err
 	}
+	g, err := auto.Open(ctx, guardConfig(db, signer, environ))
+	if err == nil {
+		f.DeferErr(g.Close)
+	}
+	return g, err
+}
+
+func guardConfig(db *sql.DB, signer *fixture.Signer, environ []string) guard.Config {
 	cfg := guard.Config{Lifetime: fixture.TokenLifetime, DB: db, Logger: fixture.Quiet}
 	cfg.Getenv = func(name string) string { return lookUpVariable(environ, name) }
 	if cfg.Secret, _ = signer.Public.([]byte); cfg.Secret == nil {
 		cfg.Issuer = signer.Trust
 	}
-	g, err := auto.Open(ctx, cfg)
-	if err == nil {
-		f.DeferErr(g.Close)
-	}
-	return g, err
+	return cfg
 }
 
 func appOf(g *guard.Guard) app {

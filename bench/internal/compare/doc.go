@@ -10,6 +10,7 @@
 //     blacklist table.
 //   - bench contention ([Contention]) lets replicas log out at a high rate into one MariaDB or PostgreSQL, beside
 //     plain inserts into a blacklist table. It fails on a deadlock or a failed logout.
+//   - bench imports ([Imports]) compares packages sqlguard and auto on one PostgreSQL: a check and a start.
 //   - bench fleet ([Fleet]) follows a logout from one API node through the servers to all other API nodes, for Rescind,
 //     Redis and NATS. It also counts what each system loses when a server or a connection fails.
 //   - bench sessions ([Sessions]) compares logins, refreshes and logouts with sessions in PostgreSQL and Redis.
