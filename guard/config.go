@@ -86,10 +86,12 @@ type Config struct {
 	// DB is the application's PostgreSQL, MySQL or MariaDB database. auto.Open keeps the logouts there, so that they
 	// outlive all replicas, and finds the other replicas there. Checks stay in memory. DB needs no variable; see
 	// docs/database.md. The guard never closes or reconfigures the pool, so close the guard first.
+	// sqlguard.Open requires DB, and uses nothing else.
 	DB *sql.DB
 
 	// Getenv returns a setting by the name of its variable, such as RESCIND_GOSSIP_JOIN, or "" if it is not set.
-	// auto.Open then ignores the RESCIND_* variables of the process. nil means the process's environment.
+	// auto.Open and sqlguard.Open then ignore the RESCIND_* variables of the process. nil means the process's
+	// environment.
 	Getenv func(string) string
 
 	// Logger receives the log of the guard, and of a node that auto.Open starts. nil means slog.Default().
