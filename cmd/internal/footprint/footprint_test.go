@@ -7,9 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+
+	"rescind/guard/sqlguard"
 )
 
 type program struct {
@@ -43,6 +46,8 @@ func build(t *testing.T, name, ldflags string) program {
 }
 
 func TestSQLGuardAddsLittle(t *testing.T) {
+	runtime.KeepAlive(sqlguard.Open) // Otherwise 'go test' would reuse this test's result after the package has grown.
+
 	t.Run("stripped", func(t *testing.T) { expectSmallAddition(t, "-s -w", 7) })
 	t.Run("with debug information", func(t *testing.T) { expectSmallAddition(t, "", 8) })
 }

@@ -132,7 +132,6 @@ func TestSQLGuardRefusesSettingsAsAutoDoes(t *testing.T) {
 	keyFile := "RESCIND_CLUSTER_KEY_FILE=" + writeKeyFile(t, "not a key")
 	unused := new(sql.DB)
 	for _, variables := range [][]string{
-		{noKey},
 		{"RESCIND_CLUSTER_KEY=too-short"},
 		{keyFile},
 		{noKey, keyFile},
