@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,8 +15,8 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"rescind/guard"
-	"rescind/guard/auto"
 	"rescind/guard/sessions"
+	"rescind/guard/sqlguard"
 	"rescind/internal/testing/sqltest"
 	"rescind/token"
 )
@@ -99,12 +98,10 @@ func open(t *testing.T) App {
 		(hash bytea PRIMARY KEY, user_id text, created_at timestamptz, expires_at timestamptz)`)
 	check(t, err)
 
-	environment := map[string]string{"RESCIND_GOSSIP_OFF": "true", "RESCIND_CLUSTER_KEY": strings.Repeat("5a", 32)}
-	g, err := auto.Open(t.Context(), guard.Config{
+	g, err := sqlguard.Open(t.Context(), guard.Config{
 		Secret:   secret,
 		Lifetime: lifetime,
 		DB:       db,
-		Getenv:   func(name string) string { return environment[name] },
 		Logger:   slog.New(slog.DiscardHandler),
 	})
 	check(t, err)

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"errors"
+	"log"
+	"net/http"
+	"time"
+
+	"rescind/guard"
+	"rescind/guard/sessions"
+	"rescind/token"
+)
+
+//go:embed static
+var static embed.FS
+
+// app has the routes that the application writes itself. Package sessions serves the others, under /auth/.
+type app struct {
+	sessions *sessions.Manager
+	users    *userTable
+}
+
+func newApp(ctx context.Context, g *guard.Guard, users *userTable) (http.Handler, error) {
+	s, err := sessions.New(ctx, g, sessions.Config{MaxPerUser: 5, Claims: users.claims, Cookie: "refresh"})
+	if err != nil {
+		return nil, err
+	}
+	a := app{sessions: s, users: users}
+	adminsOnly := g.Middleware(token.RequireClaim("role", "admin"))
+
+	// Without this protection, a form on another site could log a visitor in to an account of its choice.
+	ownSiteOnly := http.NewCrossOriginProtection().Handler
+
+	mux := http.NewServeMux()
+	mux.Handle("/auth/", http.StripPrefix("/auth", s.Handler()))
+	mux.Handle("POST /login", ownSiteOnly(http.HandlerFunc(a.login)))
+	mux.Handle("GET /me", g.Protect(http.HandlerFunc(a.me)))
+	mux.Handle("GET /users", adminsOnly(http.HandlerFunc(a.listUsers)))
+	mux.Handle("PUT /users/{name}/role", adminsOnly(http.HandlerFunc(a.setRole)))
+	mux.HandleFunc("GET /ready", g.Ready)
+	mux.HandleFunc("GET /{$}", servePage)
+	mux.Handle("GET /static/", http.FileServerFS(static))
+	return mux, nil
+}
+
+func servePage(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'")
+	http.ServeFileFS(w, r, static, "static/index.html")
+}
+
+func (a app) login(w http.ResponseWriter, r *http.Request) {
+	options := sessions.From(r)          // Behind a proxy, the IP is the proxy's.
+	options.AuthenticatedAt = time.Now() // A login then cannot outlive a logout that arrives during the check.
+
+	name := r.PostFormValue("user")
+	if !a.users.hasPassword(name, r.PostFormValue("password")) {
+		http.Error(w, "wrong user or password", http.StatusUnauthorized)
+		return
+	}
+	tokens, err := a.sessions.Login(r.Context(), name, options)
+	a.sessions.Respond(w, tokens, err)
+}
+
+// me answers from the access token alone, without the database.
+func (a app) me(w http.ResponseWriter, r *http.Request) {
+	claims, err := token.ClaimsFrom[struct {
+		Subject string `json:"sub"`
+		Role    string `json:"role"`
+	}](r.Context())
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	writeJSON(w, user{Name: claims.Subject, Role: claims.Role})
+}
+
+func (a app) listUsers(w http.ResponseWriter, r *http.Request) {
+	users, err := a.users.list(r.Context())
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	writeJSON(w, users)
+}
+
+// setRole changes the role of another user. The last admin therefore stays one.
+func (a app) setRole(w http.ResponseWriter, r *http.Request) {
+	name := r.PathValue("name")
+	if caller, _ := token.FromContext(r.Context()); caller.Token.Subject == name {
+		http.Error(w, "ask another admin to change your role", http.StatusForbidden)
+		return
+	}
+
+	ctx := context.WithoutCancel(r.Context()) // Both steps must happen, even if the admin closes the page.
+	err := a.users.setRole(ctx, name, r.PostFormValue("role"))
+	if errors.Is(err, errUnknown) {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	if err != nil {
+		fail(w, err)
+		return
+	}
+
+	// The user's access tokens still have the old role. They get 401 now, and a refresh brings the new one.
+	if err := a.sessions.ForceRefresh(ctx, name); err != nil {
+		fail(w, err)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
+func writeJSON(w http.ResponseWriter, body any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	json.NewEncoder(w).Encode(body)
+}
+
+// fail logs the cause of a server's fault, and keeps it from the client.
+func fail(w http.ResponseWriter, err error) {
+	log.Print(err)
+	status := token.Status(err)
+	http.Error(w, http.StatusText(status), status)
+}
