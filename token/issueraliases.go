@@ -33,7 +33,7 @@ func (t *trusted) newIssuerName(name string) issuerName {
 	}
 	n := issuerName{name: unique.Make(name).Value(), standIn: names.Beside(name, standIn)}
 	n.mayHold, n.mayHoldStandIn = mayHold(n.name), mayHold(n.standIn)
-	n.forced = names.Beside(name, forcedRefresh)
+	n.forced = unique.Make(names.Beside(name, forcedRefresh)).Value()
 	n.mayHoldForced = mayHold(n.forced)
 	return n
 }

@@ -31,6 +31,16 @@ var readers = sync.Pool{New: func() any { return new(reader) }}
 // trailing data and of names that differ from a known one only in case. member
 // must consume the value.
 func ReadObject(raw []byte, maxDepth int, known []string, member func(name string, dec *jsontext.Decoder) error) error {
+	return readMembers(raw, maxDepth, known, func(name string, dec *jsontext.Decoder) error {
+		if CaseVariant(name, known) {
+			return ErrJSON
+		}
+		return member(name, dec)
+	})
+}
+
+// readMembers is ReadObject without the check of letter case. It allocates nothing for the names in usual.
+func readMembers(raw []byte, maxDepth int, usual []string, member func(string, *jsontext.Decoder) error) error {
 	if tooDeep(raw, maxDepth) {
 		return ErrJSON
 	}
@@ -42,26 +52,33 @@ func ReadObject(raw []byte, maxDepth int, known []string, member func(name strin
 	if t, err := dec.ReadToken(); err != nil || t.Kind() != '{' {
 		return ErrJSON
 	}
-	for {
-		t, err := dec.ReadToken()
+	for dec.PeekKind() == '"' {
+		quoted, err := dec.ReadValue()
 		if err != nil {
 			return ErrJSON
 		}
-		if t.Kind() == '}' {
-			break
-		}
-		name := t.String()
-		if CaseVariant(name, known) {
-			return ErrJSON
-		}
-		if err := member(name, dec); err != nil {
+		if err := member(unquoteName(quoted, usual), dec); err != nil {
 			return err
 		}
+	}
+	if t, err := dec.ReadToken(); err != nil || t.Kind() != '}' {
+		return ErrJSON
 	}
 	if _, err := dec.ReadToken(); err != io.EOF {
 		return ErrJSON
 	}
 	return nil
+}
+
+// unquoteName returns the content of a valid JSON string, which is an entry of usual if possible.
+func unquoteName(quoted jsontext.Value, usual []string) string {
+	written := quoted[1 : len(quoted)-1]
+	for _, name := range usual {
+		if name == string(written) {
+			return name
+		}
+	}
+	return ClaimText(quoted)
 }
 
 // CaseVariant reports whether name differs from a known name only by case folding, such as JTI or is\u017f. Other
