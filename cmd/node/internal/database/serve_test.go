@@ -85,7 +85,7 @@ func (l login) hasSessions(t *testing.T) bool {
 const adminToken = "an-admin-token-for-tests"
 
 // serve runs 'rescind serve' in this process, and waits until it is ready.
-func serve(t *testing.T, urlFile string) *server.Service {
+func serve(t *testing.T, urlFile string, args ...string) *server.Service {
 	tokenFile := filepath.Join(t.TempDir(), "admin.token")
 	fixtures.ReplaceFile(t, tokenFile, adminToken)
 	loader := config.Loader{
@@ -94,6 +94,7 @@ func serve(t *testing.T, urlFile string) *server.Service {
 		},
 		Environ: []string{"RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(clusterKey)},
 	}
+	loader.Args = append(loader.Args, args...)
 	log := new(logbook)
 	s := must(server.Start(t.Context(), log, server.Options{Load: loader.Load}))(t)
 
