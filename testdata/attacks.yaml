@@ -568,6 +568,39 @@ attacks:
     outcome: nodes that hear of different buckets decide no strict use
     tests: [TestTwoServersThatAreNoCluster]
 
+  # Package sessions.
+  - attack: a stolen refresh token of a session that is two refreshes old
+    outcome: the session ends, also on a full list; a thief who stays within one refresh goes unnoticed
+    tests: [TestOlderRefreshTokenEndsTheSession, TestReuseEndsTheSessionOnAFullList, TestModel]
+  - attack: a stolen refresh token that has been replaced asks to log out everywhere
+    outcome: no later login ends
+    tests: [TestEndedRefreshTokenCannotEndLaterLogins]
+  - attack: a session's ID, or a damaged or foreign token, as a refresh token
+    outcome: "refused: 401, and nothing ends"
+    tests: [TestBadRefreshTokensEndNothing, FuzzRefreshToken, TestChangedSettings]
+  - attack: a refresh or a login with the old password that races a logout, a suspension or the limit of sessions
+    outcome: no token survives
+    tests: [TestRefreshCannotEscapeALogoutOfItsUser, TestLoginAndLogoutOfTheUser, TestRefreshDuringADisplacement,
+      TestRefreshesRaceLogouts, TestSimultaneousLoginsAtTheLimit, TestLoginClaimCannotPostdateAToken]
+  - attack: a refresh that races a change of the user's roles
+    outcome: the token with the old roles counts as expired
+    tests: [TestForceRefresh]
+  - attack: another user's session ID, or a user ID that a database's collation takes for another
+    outcome: nothing is listed or ended
+    tests: [TestEndingSessions, TestSessionsOfSimilarUsers]
+  - attack: claims that override those of a session, and control characters in its device
+    outcome: the claims are refused, and the characters are replaced
+    tests: [TestClaimsCannotOverrideTheSessions, TestDeviceStaysText]
+  - attack: another site refreshes or ends sessions by cookie, or puts its own session into the cookie
+    outcome: "refused: 403"
+    tests: [TestOtherSitesCannotUseTheCookies]
+  - attack: a flood of logins by one user
+    outcome: at most 1,000 rows, and 429 once the user's records have taken their quota
+    tests: [TestAUserHasAtMostAThousandRows, TestLoginsCannotFillTheList]
+  - attack: a dump of rescind_sessions, or the application's log
+    outcome: neither has a token
+    tests: [TestSessionsAcrossReplicas, TestLogsAndRowsShowNoToken]
+
   # A time server that lies.
   - attack: the clocks of all nodes jump together
     outcome: no record is dropped within an hour of running time, and dropped records stay on disk for six more hours
@@ -597,6 +630,12 @@ records:
   - who: token holder
     does: sends a DPoP proof, also in a check over HTTP or gRPC
     at-most: one for each request, for about three minutes; auxiliary
+  - who: user of package sessions
+    does: logs in beyond MaxPerUser
+    at-most: one for each displaced session, until its access tokens expire; within the user's quota
+  - who: user of package sessions
+    does: ends sessions, or presents a refresh token that has been replaced
+    at-most: one for each session; within the user's quota
   - who: OAuth client
     does: signs an assertion with a jti
     at-most: one for each request, for up to an hour; auxiliary

@@ -57,7 +57,8 @@ func TestBadUsersAndTimes(t *testing.T) {
 		_, loginErr := a.Login(ctx, user, sessions.Options{})
 		_, listErr := a.List(ctx, user)
 		for _, err := range []error{
-			loginErr, listErr, a.End(ctx, user, ""), a.EndOthers(ctx, user, ""), a.ForceRefresh(ctx, user), a.Forget(ctx, user),
+			loginErr, listErr,
+			a.End(ctx, user, ""), a.EndOthers(ctx, user, ""), a.ForceRefresh(ctx, user), a.Forget(ctx, user),
 		} {
 			wantText(t, err, "user must")
 		}
@@ -74,7 +75,7 @@ func TestClaimsCannotOverrideTheSessions(t *testing.T) {
 	a := newApp(t, config, func(c *guard.Config) { c.UserClaim = "uid" })
 	tokens := must(a.Login(t.Context(), "42", sessions.Options{Claims: map[string]any{"tenant": "acme"}}))
 
-	own := []string{"iss", "sub", "aud", "exp", "nbf", "iat", "jti", "sid", "auth_time", "urn:rescind:login", "uid", "UID"}
+	own := strings.Fields("iss sub aud exp nbf iat jti sid auth_time urn:rescind:login uid UID")
 	for _, name := range own {
 		present = nil
 		_, err := a.Login(t.Context(), "42", sessions.Options{Claims: map[string]any{name: 7}})

@@ -323,13 +323,14 @@ func (g *game) lostAnswer(s *modelSession) {
 	wantStatus(g.t, err, http.StatusServiceUnavailable)
 }
 
-// theft copies the owner's token, or uses the copy.
+// theft copies the owner's token, unless a thief has one. Then the thief and the owner refresh in any order.
 func (g *game) theft(s *modelSession) {
 	if s.thief < 0 {
 		s.thief = s.owner
-		return
 	}
-	g.refresh(s, &s.thief)
+	for range g.random.IntN(5) {
+		g.refresh(s, pick(g, []*int{&s.owner, &s.thief}))
+	}
 }
 
 // race runs a change in the middle of a refresh, or a refresh in the middle of the change. The refresh may succeed
@@ -459,6 +460,6 @@ func (g *game) changeSecret(*modelSession) {
 
 // pause lets whole seconds pass, as the claims count them.
 func (g *game) pause(*modelSession) {
-	longest := pick(g, []time.Duration{2 * time.Second, time.Minute, 20 * time.Minute, 20 * time.Minute, 150 * time.Minute})
+	longest := pick(g, []time.Duration{2 * time.Second, time.Minute, modelAccess, 2 * modelAccess, modelIdle * 5 / 4})
 	time.Sleep(time.Duration(g.random.Int64N(int64(longest))).Truncate(time.Second))
 }

@@ -17,6 +17,7 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/sessions"
+	"rescind/internal/sessionstore"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -50,6 +51,10 @@ func TestAccessTokenIsAnOrdinaryJWT(t *testing.T) {
 	})
 }
 
+func issuerWith(key ed25519.PublicKey) token.TrustedIssuer {
+	return token.TrustedIssuer{Issuer: "app", Algorithms: []string{"EdDSA"}, PublicKeys: []crypto.PublicKey{key}}
+}
+
 func TestPublicKeys(t *testing.T) {
 	public, private, _ := ed25519.GenerateKey(nil)
 	sign := func(claims jwt.MapClaims) (string, error) {
@@ -59,7 +64,7 @@ func TestPublicKeys(t *testing.T) {
 	}
 	a := newApp(t, sessions.Config{Sign: sign}, func(c *guard.Config) {
 		c.Secret = nil
-		c.Issuer = token.TrustedIssuer{Issuer: "app", Algorithms: []string{"EdDSA"}, PublicKeys: []crypto.PublicKey{public}}
+		c.Issuer = issuerWith(public)
 	})
 	tokens := a.login("ada")
 	a.wantLive(tokens)
@@ -145,6 +150,19 @@ func TestRefreshCannotEscapeALogoutOfItsUser(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLoginClaimCannotPostdateAToken(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		claims := claimsIn(a.login("ada").AccessToken)
+		claims["urn:rescind:login"] = time.Now().Add(10 * time.Second).UnixMilli()
+		postdated := must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret))
+
+		time.Sleep(time.Second)
+		wantNil(t, a.guard.LogoutUser(t.Context(), "ada"))
+		wantIs(t, a.check(sessions.Tokens{AccessToken: postdated}), token.ErrRevoked)
+	})
 }
 
 func TestLoginAndLogoutOfTheUser(t *testing.T) {
@@ -318,6 +336,45 @@ func TestMaxPerUser(t *testing.T) {
 	})
 }
 
+// interruptedStore runs a function once, before the next write that ends sessions.
+type interruptedStore struct {
+	sessionstore.Store
+	before func()
+}
+
+func (s *interruptedStore) interrupt() {
+	if before := s.before; before != nil {
+		s.before = nil
+		before()
+	}
+}
+
+func (s *interruptedStore) Close(ctx context.Context, ids []string) error {
+	s.interrupt()
+	return s.Store.Close(ctx, ids)
+}
+
+func (s *interruptedStore) Delete(ctx context.Context, ids []string) error {
+	s.interrupt()
+	return s.Store.Delete(ctx, ids)
+}
+
+// The login finds a session whose access tokens have expired, and that session refreshes before it is displaced.
+func TestRefreshDuringADisplacement(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		node := rescindtest.NewNode(time.Now)
+		store := &interruptedStore{Store: sessionstore.NewMemory()}
+		sessionstore.Set(node, store)
+		a := appOn(t, node, sessions.Config{MaxPerUser: 1})
+		displaced := a.login("ada")
+		time.Sleep(30 * time.Minute)
+
+		store.before = func() { displaced = a.refresh(displaced) }
+		a.login("ada")
+		a.wantEnded(displaced)
+	})
+}
+
 func TestAUserHasAtMostAThousandRows(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		a := newApp(t, sessions.Config{})
@@ -374,6 +431,24 @@ func TestTimeouts(t *testing.T) {
 		if rows := a.rows(); len(rows) > 0 {
 			t.Errorf("%d rows are left", len(rows))
 		}
+	})
+}
+
+func TestSweepDeletesEndedRowsInSteps(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		for i := range 1200 {
+			a.login(fmt.Sprint("user", i))
+		}
+		everybody := rescind.Key{Scope: rescind.ScopeIss, Issuer: guard.DefaultIssuer}
+		must(a.node.Revoke(t.Context(), rescind.Revocation{Key: everybody}, rescind.AckDefault))
+		later := a.login("ada")
+
+		time.Sleep(90 * time.Minute)
+		if rows := a.rows(); len(rows) != 1 {
+			t.Errorf("%d rows are left, want one", len(rows))
+		}
+		a.wantLive(a.refresh(later))
 	})
 }
 
@@ -440,6 +515,7 @@ func TestNewNamesTheMistake(t *testing.T) {
 			return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(key)
 		}
 	}
+	failToSign := func(jwt.MapClaims) (string, error) { return "", errors.New("no key") }
 	public, _, _ := ed25519.GenerateKey(nil)
 	for _, c := range []struct {
 		want   string
@@ -454,7 +530,7 @@ func TestNewNamesTheMistake(t *testing.T) {
 		{want: "name of a cookie", config: sessions.Config{Cookie: "my cookie"}},
 		{want: "signature", config: sessions.Config{Sign: signWith(otherSecret, "")}},
 		{want: "must sign all", config: sessions.Config{Sign: signWith(secret, "sid")}},
-		{want: "no key", config: sessions.Config{Sign: func(jwt.MapClaims) (string, error) { return "", errors.New("no key") }}},
+		{want: "no key", config: sessions.Config{Sign: failToSign}},
 		{want: "cookie of its own", config: sessions.Config{Cookie: "auth"}, guard: func(c *guard.Config) {
 			c.TokenFrom = []token.Extractor{token.FromCookie("auth")}
 		}},
@@ -462,7 +538,7 @@ func TestNewNamesTheMistake(t *testing.T) {
 		{want: "OwnParser", guard: func(c *guard.Config) { *c = guard.Config{OwnParser: true, Lifetime: lifetime} }},
 		{want: "set Config.Sign", guard: func(c *guard.Config) {
 			c.Secret = nil
-			c.Issuer = token.TrustedIssuer{Issuer: "app", Algorithms: []string{"EdDSA"}, PublicKeys: []crypto.PublicKey{public}}
+			c.Issuer = issuerWith(public)
 		}},
 	} {
 		if c.guard == nil {

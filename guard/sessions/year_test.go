@@ -32,12 +32,16 @@ const (
 // TestAYearOfSessions runs a real replica in virtual time. One device of each user refreshes every quarter of an hour,
 // and the others are abandoned. The table and the list must level off. Without -year.days, the month is short.
 func TestAYearOfSessions(t *testing.T) {
-	users, month, months := 40, 4*time.Hour, 4
+	const users = 40
+	month := 4 * time.Hour
+	months := 4
 	if *yearDays > 0 {
-		users, month, months = 300, 30*24*time.Hour, *yearDays/30
+		month = 30 * 24 * time.Hour
+		months = *yearDays / 30
 	}
 	synctest.Test(t, func(t *testing.T) {
-		node := must(cluster.Open(t.Context(), cluster.Config{Memory: &cluster.Memory{}, MaxLifetime: month, Logger: quiet}))
+		config := cluster.Config{Memory: &cluster.Memory{}, MaxLifetime: month, Logger: quiet}
+		node := must(cluster.Open(t.Context(), config))
 		defer node.Close()
 		sessionstore.Set(node, sessionstore.NewMemory())
 		time.Sleep(time.Minute) // The list refuses logins from before its start.

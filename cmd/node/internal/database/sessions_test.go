@@ -1,6 +1,7 @@
 package database_test
 
 import (
+	"encoding/base64"
 	"errors"
 	"flag"
 	"fmt"
@@ -10,8 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
 	"rescind/guard/sessions"
+	"rescind/guard/sqlguard"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 	"rescind/token"
@@ -35,6 +39,21 @@ func openSessions(t *testing.T, d *sqltest.Database, c sessions.Config, variable
 	t.Helper()
 	g, _, err := openGuard(t, poolOf(t, d.URL()), variables...)
 	return sessionsOf(t, must(g, err)(t), c)
+}
+
+// openLightSessions starts a replica with sqlguard.Open and a pool of its own.
+func openLightSessions(t *testing.T, d *sqltest.Database, c sessions.Config) sessionApp {
+	t.Helper()
+	environ := map[string]string{"RESCIND_CLUSTER_KEY": base64.StdEncoding.EncodeToString(clusterKey)}
+	g := must(sqlguard.Open(t.Context(), guard.Config{
+		Secret:   secret,
+		Lifetime: time.Hour,
+		DB:       poolOf(t, d.URL()),
+		Getenv:   func(name string) string { return environ[name] },
+		Logger:   new(logbook).logger(),
+	}))(t)
+	t.Cleanup(func() { g.Close() })
+	return sessionsOf(t, g, c)
 }
 
 // retrying repeats a call after a 503, as a client does. A busy machine can delay a statement for seconds.
@@ -104,7 +123,8 @@ func TestSessionsAcrossReplicas(t *testing.T) {
 		if s := listed[1]; s.LoggedInAt.Before(before) || s.RefreshedAt.Before(listed[0].LoggedInAt) {
 			t.Errorf("got the times %+v after %v", listed, before)
 		}
-		if readable := admin(t, d, "SELECT user_id, logged_in_at FROM rescind_sessions"); !strings.Contains(readable, "ada") {
+		readable := admin(t, d, "SELECT user_id, logged_in_at FROM rescind_sessions")
+		if !strings.Contains(readable, "ada") {
 			t.Errorf("the table shows %q", readable)
 		}
 		if dump := must(d.Dump())(t); strings.Contains(dump, phone.RefreshToken[30:60]) {
@@ -120,11 +140,28 @@ func TestSessionsAcrossReplicas(t *testing.T) {
 		})
 		phone = must(b.tryRefresh(t, phone))(t)
 
-		if err := errors.Join(a.guard.LogoutToken(ctx, laptop.RefreshToken), b.End(ctx, "ada", phone.SessionID)); err != nil {
-			t.Fatal(err)
-		}
+		must(a, a.guard.LogoutToken(ctx, laptop.RefreshToken))(t)
+		must(b, b.End(ctx, "ada", phone.SessionID))(t)
 		a.wantEnded(t, phone)
 		b.wantEnded(t, laptop)
+	})
+}
+
+// Without gossip, a record waits 400 ms for the other replicas. A call that ends nothing stores none.
+func TestLiveSessionsStoreNoRecord(t *testing.T) {
+	eachServer(t, func(t *testing.T, d *sqltest.Database) {
+		a := openLightSessions(t, d, sessions.Config{MaxPerUser: 2})
+		loggedOut := a.login(t, "ada", sessions.Options{})
+		must(a, a.guard.LogoutToken(t.Context(), loggedOut.RefreshToken))(t)
+		status := a.guard.Node().(*cluster.Node).Status
+
+		before := status().Revocations[rescind.ScopeSID]
+		for range 2 {
+			must(a.tryRefresh(t, a.login(t, "ada", sessions.Options{})))(t)
+		}
+		if after := status().Revocations[rescind.ScopeSID]; before != 1 || after != 1 {
+			t.Errorf("the list had %d records of sessions, and now has %d", before, after)
+		}
 	})
 }
 
@@ -214,8 +251,8 @@ func TestRefreshesRaceLogouts(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		ctx := t.Context()
 		config := sessions.Config{MaxPerUser: 1}
-		a := openSessions(t, d, config, "RESCIND_GOSSIP_OFF=true")
-		b := openSessions(t, d, config, "RESCIND_GOSSIP_OFF=true")
+		a := openLightSessions(t, d, config)
+		b := openLightSessions(t, d, config)
 
 		for name, end := range map[string]func(user string, tokens sessions.Tokens) error{
 			"End":         func(user string, s sessions.Tokens) error { return a.End(ctx, user, s.SessionID) },
