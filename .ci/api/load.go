@@ -140,12 +140,38 @@ func merge(packages map[string]*types.Package) *types.Package {
 			if !object.Exported() || notImportable.MatchString(path) {
 				prefix = hidden
 			}
+			if generic := forwardedGeneric(object.Type()); generic != nil {
+				set(object, "typ", generic)
+			}
 			set(object, "name", prefix+strings.TrimPrefix(path, "rescind/")+"."+name)
 			set(object, "pkg", merged)
 			merged.Scope().Insert(object)
 		}
 	}
 	return merged
+}
+
+// forwardedGeneric returns G if t is declared as "type A[T any] = G[T]", with the parameters and constraints of G, and
+// otherwise nil. Programs cannot tell such an alias from G, but apidiff would compare the instance G[T] with a generic
+// type, and report a change.
+func forwardedGeneric(t types.Type) *types.Named {
+	alias, isAlias := t.(*types.Alias)
+	instance, isNamed := types.Unalias(t).(*types.Named)
+	if !isAlias || !isNamed {
+		return nil
+	}
+	parameters := alias.TypeParams()
+	if parameters.Len() == 0 || parameters.Len() != instance.TypeArgs().Len() {
+		return nil
+	}
+	for i := range parameters.Len() {
+		isForwarded := instance.TypeArgs().At(i) == parameters.At(i)
+		hasSameConstraint := types.Identical(instance.TypeParams().At(i).Constraint(), parameters.At(i).Constraint())
+		if !isForwarded || !hasSameConstraint {
+			return nil
+		}
+	}
+	return instance.Origin()
 }
 
 // set changes an unexported field, since go/types cannot rename an object. It panics if the field does not exist.
