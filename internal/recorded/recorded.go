@@ -17,6 +17,7 @@ type claims struct {
 	AllowAnyIss bool     `json:"allow_any_iss,omitempty"`
 	AllowNoExp  bool     `json:"allow_no_exp,omitempty"`
 	AuthTime    bool     `json:"auth_time,omitempty"`
+	EventsOnly  bool     `json:"events_only,omitempty"`
 
 	Subject       string `json:"subject_claim,omitempty"`
 	SubjectPrefix string `json:"subject_prefix_claim,omitempty"`
@@ -44,6 +45,7 @@ func Texts(issuers ...token.TrustedIssuer) map[string]string {
 			AllowAnyIss: i.AllowAnyIss,
 			AllowNoExp:  i.AllowNoExp,
 			AuthTime:    i.AuthTime,
+			EventsOnly:  i.EventsOnly,
 
 			Subject:       i.SubjectClaim,
 			SubjectPrefix: i.SubjectPrefixClaim,
@@ -75,6 +77,7 @@ func Issuer(name, text string) (token.TrustedIssuer, error) {
 		AllowAnyIss:   c.AllowAnyIss,
 		AllowNoExp:    c.AllowNoExp,
 		AuthTime:      c.AuthTime,
+		EventsOnly:    c.EventsOnly,
 
 		SubjectClaim:       c.Subject,
 		SubjectPrefixClaim: c.SubjectPrefix,

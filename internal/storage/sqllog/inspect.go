@@ -6,14 +6,31 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
+	"rescind"
 	"rescind/internal/storage/sqldb"
 )
 
 // Inspect returns what a command needs to use an existing list: the cluster key and the recorded settings. givenKey may
-// be nil. Inspect changes nothing and does not wait, and its errors name what is missing.
-func Inspect(ctx context.Context, db *sql.DB, cluster string, givenKey []byte) (key []byte, _ []Settings, _ error) {
+// be nil. now reads this machine's clock, by which the command will date its records.
+//
+// Inspect changes nothing. It waits a few seconds for a silent database, which may be waking up, but not for one that
+// refuses. Its errors name what is missing, and satisfy NeedsOperator unless the database is unavailable.
+func Inspect(
+	ctx context.Context, db *sql.DB, cluster string, givenKey []byte, now func() time.Time,
+) ([]byte, []Settings, error) {
 	p := newPool(db, cluster)
+	for retries := 0; ; retries++ {
+		key, settings, err := p.inspect(ctx, givenKey, now)
+		if !errors.Is(err, sqldb.ErrNoAnswer) || retries == visitorRetries {
+			return key, settings, err
+		}
+	}
+}
+
+func (p pool) inspect(ctx context.Context, givenKey []byte, now func() time.Time) (key []byte, _ []Settings, _ error) {
+	began := now()
 	found, err := p.look(ctx)
 	needsNoKeyTable := givenKey != nil && found.hasList && errors.Is(err, sqldb.ErrRights)
 	switch {
@@ -23,14 +40,20 @@ func Inspect(ctx context.Context, db *sql.DB, cluster string, givenKey []byte) (
 		return nil, nil, err
 	case found.keyCheck == nil:
 		return nil, nil, p.noList(ctx)
-	case givenKey != nil && !found.fits(givenKey, cluster):
-		return nil, nil, errors.New("the list in the database has another key; use the key of the application's replicas")
+	case givenKey != nil && !found.fits(givenKey, p.cluster):
+		return nil, nil, sqldb.Unfit("the list in the database has another key; use the key of its replicas")
 	case givenKey != nil:
 		key = givenKey
 	case found.key == nil:
-		return nil, nil, errors.New("the list in the database has a given key; set RESCIND_CLUSTER_KEY to that key")
+		return nil, nil, sqldb.Unfit("the list in the database has a given key; set RESCIND_CLUSTER_KEY to that key")
 	default:
 		key = found.key
+	}
+
+	var lead clockLead
+	lead.measure(began, time.Unix(found.unixTime, 0), now())
+	if lead.measured.Abs() > rescind.MaxClockSkew {
+		return nil, nil, fmt.Errorf("%w (by %v)", errWrongClock, lead.measured.Abs().Round(time.Second))
 	}
 
 	settings, err := readAllSettings(ctx, p)
@@ -43,7 +66,12 @@ func Inspect(ctx context.Context, db *sql.DB, cluster string, givenKey []byte) (
 	return key, settings, err
 }
 
-var errNoSettings = errors.New("no replica has recorded its settings in rescind_settings; start one of this release")
+const (
+	errNoSettings = sqldb.Unfit("no replica has recorded its settings in rescind_settings; start one of this release")
+
+	errWrongClock = sqldb.Unfit("synchronise the clocks, or a logout would miss recent tokens or refuse new ones: " +
+		"this machine's clock differs from the database's")
+)
 
 // noList returns the error for a list that does not exist, with the lists that the user may have meant.
 func (p pool) noList(ctx context.Context) error {
@@ -51,12 +79,12 @@ func (p pool) noList(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	missing := fmt.Sprintf("the database %s has no list with the name %q", server.Name, p.cluster)
+	missing := sqldb.Unfit(fmt.Sprintf("the database %s has no list with the name %q", server.Name, p.cluster))
 	if others, _ := otherLists(ctx, p); len(others) > 0 {
-		return fmt.Errorf("%s; it has %q, so set RESCIND_CLUSTER_NAME", missing, others)
+		return fmt.Errorf("%w; it has %q, so set RESCIND_CLUSTER_NAME", missing, others)
 	}
 	if elsewhere := p.listsElsewhere(ctx); len(elsewhere) > 0 {
-		return fmt.Errorf("%s; the tables are in %s", missing, strings.Join(elsewhere, "; "))
+		return fmt.Errorf("%w; the tables are in %s", missing, strings.Join(elsewhere, "; "))
 	}
-	return fmt.Errorf("%s; use the URL of the application's database", missing)
+	return fmt.Errorf("%w; use the URL of the application's database", missing)
 }

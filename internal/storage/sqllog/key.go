@@ -134,11 +134,12 @@ type sighting struct {
 	hasList  bool
 	keyCheck []byte // This is nil if the cluster's row is missing.
 	key      []byte // This is the stored key. It is nil if there is none, or if it belongs to another list.
+	unixTime int64  // This is the database's time. It is set together with keyCheck.
 }
 
 // look reads the database, and changes nothing.
 func (p pool) look(ctx context.Context) (found sighting, err error) {
-	columns := []any{new(int64), new(int64), &found.keyCheck, new([]byte), new(int64)}
+	columns := []any{new(int64), new(int64), &found.keyCheck, new([]byte), &found.unixTime}
 	if _, err := p.query(ctx, readCluster, nil, columns, nil); err != nil {
 		return sighting{}, err
 	}

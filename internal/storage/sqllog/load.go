@@ -10,6 +10,9 @@ import (
 	"rescind/internal/telemetry"
 )
 
+// visitorRetries is how often a visitor tries again after the database has failed.
+const visitorRetries = 2
+
 // Load registers this replica, and yields every record in the log that has not expired. It judges expiry by the earlier
 // of now and the stored clock. Load waits while the database is unavailable, and ReadTrouble then says why. It fails on
 // an error that needs an operator.
@@ -35,7 +38,8 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 			l.freshness.enable()
 			return nil
 		}
-		if !NeedsOperator(err) && retry.Pause(ctx, pauses.NextBackOff()) {
+		givesUp := NeedsOperator(err) || (l.cfg.IsVisitor && failures == visitorRetries)
+		if !givesUp && retry.Pause(ctx, pauses.NextBackOff()) {
 			if failures++; failures > 2 && telemetry.ShouldLog(failures-2) { // Replicas that start together conflict.
 				l.cfg.Logger.Warn("waiting for the database", "error", err, "attempts", failures)
 			}

@@ -134,7 +134,9 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	}
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	workers.Go(func() { l.maintain(ctx, list) })
+	if !l.cfg.IsVisitor {
+		workers.Go(func() { l.maintain(ctx, list) })
+	}
 	workers.Go(func() { l.decideClaims(ctx) })
 
 	due, pauses := time.NewTimer(0), retry.Backoff(readEvery, maxPause)
@@ -167,7 +169,7 @@ func (l *Log) Close() error {
 	l.closing.Do(func() {
 		l.close(durable.ErrClosed)
 		l.freshness.disable()
-		if l.cluster.Load() != nil {
+		if l.cluster.Load() != nil && !l.cfg.IsVisitor {
 			l.unregister()
 		}
 	})

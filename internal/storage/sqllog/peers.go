@@ -138,7 +138,8 @@ func (l *Log) awaitsRenewal(now time.Duration) bool {
 func (l *Log) renewIfDue(ctx context.Context) error {
 	r := &l.registry
 	now := l.cfg.Steady()
-	if r.renewedAt.isAfter(now-renewEvery) && !r.clock.hasMoved() {
+	isCurrent := r.renewedAt.isAfter(now-renewEvery) && !r.clock.hasMoved()
+	if isCurrent || l.cfg.IsVisitor {
 		return nil
 	}
 	own := registration{address: l.cfg.Address(), lead: r.clock.measured}

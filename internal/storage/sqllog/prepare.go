@@ -38,6 +38,9 @@ func (l *Log) sealClock(c durable.Clock) []byte {
 
 // prepare creates the tables and the cluster's row if they are missing. It fails unless this replica may use them.
 func (l *Log) prepare(ctx context.Context) error {
+	if l.cfg.IsVisitor {
+		return l.readCluster(ctx)
+	}
 	err := l.checkTables(ctx)
 	if errors.Is(err, sqldb.ErrNoTable) {
 		if err = l.createTables(ctx); err == nil {

@@ -11,4 +11,9 @@ type Setup struct {
 
 	// IsFounder says that FetchKey has just drawn the key, and so has already waited for running replicas.
 	IsFounder bool
+
+	// IsVisitor marks a command that joins an existing list for a moment; see Inspect. A visitor only reads the log and
+	// appends to it. It creates, repairs and compacts nothing, and its Load does not wait out an outage. It does not
+	// register, because it answers no checks. CurrentPeers is therefore never complete, and a logout waits for FreshFor.
+	IsVisitor bool
 }

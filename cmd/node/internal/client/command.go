@@ -1,5 +1,6 @@
 // Package client has the commands that talk to a running node, such as status, revoke, check, watch and backup, and
-// 'issuers suggest', which examines a token offline.
+// 'issuers suggest', which examines a token offline. revoke, suspend and reinstate can use a database in place of a
+// node, through package visit.
 //
 // It also has what every command of the program shares: [Env], the exit codes, and the reading of tokens and secrets.
 // Text from a node is sanitized before a command prints it, so that no claim or name can control the terminal.
@@ -24,7 +25,7 @@ const (
 	ExitRefused = 1
 	// The command line or the settings are wrong, or a file that they name cannot be read.
 	ExitUsage = 2
-	// The node cannot be reached, or its response was cut off.
+	// The node or the database cannot be reached, or the response was cut off.
 	ExitUnreachable = 3
 	// For `check`, the node cannot decide, because it is stale or not ready. For `status --check`, its state is critical.
 	ExitStale = 4

@@ -2,7 +2,6 @@ package client
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -54,15 +53,11 @@ func noteEnforcement(to io.Writer, r revoke.Receipt) {
 		r.ExpiresAt.Add(rescind.RetentionMargin).Format(time.RFC3339), rescind.RetentionMargin.Seconds())
 }
 
-// postForReceipt sends body to path, and prints the receipt under the heading done.
-func (c *apiClient) postForReceipt(ctx context.Context, e Env, path string, body map[string]any, done string) error {
-	answer, err := c.do(ctx, http.MethodPost, path, c.admin, body)
-	if err != nil {
-		return err
-	}
+// report prints the receipt in the answer to c, or returns the refusal.
+func (c change) report(e Env, answer response, asJSON bool) (err error) {
 	if answer.status != http.StatusCreated && answer.status != http.StatusAccepted {
 		var p struct{ Type string }
-		if answer.decode(&p) == nil && p.Type == problem.Pending.Type() && c.json {
+		if answer.decode(&p) == nil && p.Type == problem.Pending.Type() && asJSON {
 			_ = answer.printJSON(e.Stdout) // The refusal below is the more important error.
 		}
 		return answer.problem()
@@ -71,11 +66,11 @@ func (c *apiClient) postForReceipt(ctx context.Context, e Env, path string, body
 	if err := answer.decode(&receipt); err != nil {
 		return err
 	}
-	if c.json {
+	if asJSON {
 		err = answer.printJSON(e.Stdout)
 	} else {
-		err = printReceipt(e.Stdout, receipt, done)
-		if body["expires_at"] != nil {
+		err = printReceipt(e.Stdout, receipt, c.done)
+		if c.body["expires_at"] != nil {
 			noteEnforcement(e.Stderr, receipt)
 		}
 	}

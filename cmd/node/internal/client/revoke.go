@@ -51,6 +51,9 @@ A revocation does not end exactly at its expiry. To allow for clock skew, each n
 90 seconds longer, until a background sweep removes it. So --expires-in 5s blocks tokens for 95 seconds or more.
 A member that started within the last hour may enforce it for much longer, until it trusts its clock.
 
+` + databaseHelp + `
+A database takes --scope and --id, but not --token or --file.
+
 Exit code: 0 revoked, 1 refused, 2 usage, 3 unreachable, 5 not confirmed. Code 5 means that fewer nodes than --ack
 requires confirmed the revocation within --timeout; it is in effect and continues to replicate. A follower that
 cannot reach a member also causes code 5, and holds the revocation only in memory: repeat the command until it
@@ -75,23 +78,27 @@ prints a warning on standard error.`}
 		ackFlags: addAckFlags(fs, "revocation"),
 	}
 	addFileFlags(fs)
-	flags := addClientFlags(fs, adminAddr)
+	to := addDestinationFlags(fs)
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		if err := what.validate(); err != nil {
 			return err
 		}
-		c, err := flags.newClient()
-		if err != nil {
+		if err := to.database.check("revoke"); err != nil {
 			return err
 		}
 		if *what.file != "" {
+			c, err := to.node.newClient()
+			if err != nil {
+				return err
+			}
 			return c.revokeFile(ctx, e, what)
 		}
 		body, err := what.body(e)
 		if err != nil {
 			return err
 		}
-		return c.postForReceipt(ctx, e, "/v1/revocations?"+what.query().Encode(), body, "revoked")
+		path := "/v1/revocations?" + what.query().Encode()
+		return to.apply(ctx, e, change{path: path, body: body, done: "revoked"})
 	})
 	return cmd
 }

@@ -25,7 +25,7 @@ the user logs in again. A later suspension replaces an earlier one, and can shor
 
 The node refuses to suspend while a member runs a release that does not enforce suspensions.
 
-` + decisionExitCodes}
+` + databaseHelp + "\n\n" + decisionExitCodes}
 	until := Flags(cmd).String("until", "", "when the suspension ends: a time (RFC 3339), or a duration from now "+
 		"such as 3d; the default and the maximum is 1,830 days")
 	return decisionCommand(cmd, "suspended", func(body map[string]any) error {
@@ -54,7 +54,7 @@ func ReinstateCommand() *cobra.Command {
 rejected, so the user logs in again. If the subject is not suspended, its tokens stay valid and the command prints
 a warning.
 
-` + decisionExitCodes}
+` + databaseHelp + "\n\n" + decisionExitCodes}
 	return decisionCommand(cmd, "reinstated", func(map[string]any) error { return nil })
 }
 
@@ -65,13 +65,16 @@ func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]
 	fs.String("iss", "", "issuer of the subject's tokens; optional if the node trusts only one issuer")
 	fs.String("reason", "", "reason to record in the audit log")
 	ack := addAckFlags(fs, "decision")
-	flags := addClientFlags(fs, adminAddr)
+	to := addDestinationFlags(fs)
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		if len(e.Args) != 1 || e.Args[0] == "" {
 			return Usage("%[1]s: name one subject, as in 'rescind %[1]s alice'", cmd.Name())
 		}
 		if err := ack.check(cmd.Name()); err != nil {
+			return err
+		}
+		if err := to.database.check(cmd.Name()); err != nil {
 			return err
 		}
 		body := map[string]any{}
@@ -83,12 +86,8 @@ func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]
 		if err := fill(body); err != nil {
 			return err
 		}
-		c, err := flags.newClient()
-		if err != nil {
-			return err
-		}
 		path := "/v1/subjects/" + url.PathEscape(e.Args[0]) + "/" + cmd.Name() + "?" + ack.query().Encode()
-		return c.postForReceipt(ctx, e, path, body, done)
+		return to.apply(ctx, e, change{path: path, body: body, done: done})
 	})
 	return cmd
 }

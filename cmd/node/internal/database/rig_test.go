@@ -24,6 +24,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if os.Getenv(commandVariable) != "" {
+		os.Exit(runAsCommand())
+	}
 	// The tests mostly wait, and each of the model's runs takes hundreds of statements. Arguments override both values.
 	if err := errors.Join(flag.Set("test.parallel", "24"), flag.Set("rapid.checks", "8")); err != nil {
 		panic(err)

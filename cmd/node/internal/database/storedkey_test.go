@@ -151,19 +151,27 @@ func (a app) wantLogged(t *testing.T, pattern string, isWanted bool) {
 
 const storedKey = "SELECT secret FROM rescind_keys WHERE cluster = 'rescind'"
 
-// The test runs itself again in a network namespace with only loopback, because the replicas listen on every address.
+// isInOwnNamespace reports whether the test runs in a network namespace with only loopback. If not, it runs the test
+// again in one. Replicas without any variable listen on every address.
+func isInOwnNamespace(t *testing.T) bool {
+	if os.Getenv("IN_NAMESPACE") != "" {
+		return true
+	}
+	t.Parallel()
+	if out, err := exec.Command("unshare", "-n", "ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
+		t.Skipf("network namespaces are unavailable: %v: %s", err, out)
+	}
+	cmd := exec.Command("unshare", "-n", "sh", "-c", `ip link set lo up && exec "$@"`, "sh",
+		os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), "IN_NAMESPACE=1")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return false
+}
+
 func TestTenReplicasStartAtOnceWithoutAVariable(t *testing.T) {
-	if os.Getenv("IN_NAMESPACE") == "" {
-		t.Parallel()
-		if out, err := exec.Command("unshare", "-n", "ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
-			t.Skipf("network namespaces are unavailable: %v: %s", err, out)
-		}
-		cmd := exec.Command("unshare", "-n", "sh", "-c", `ip link set lo up && exec "$@"`, "sh",
-			os.Args[0], "-test.run=^"+t.Name()+"$")
-		cmd.Env = append(os.Environ(), "IN_NAMESPACE=1")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+	if !isInOwnNamespace(t) {
 		return
 	}
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {

@@ -1,0 +1,72 @@
+package visit
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+
+	"rescind"
+	"rescind/internal/offline"
+	"rescind/internal/recorded"
+	"rescind/internal/storage/sqldb"
+	"rescind/internal/storage/sqllog"
+	"rescind/token"
+)
+
+// chooseIssuer returns the row of the issuer that has this name or alias, or the only row if name is empty.
+//
+// The table also has the rows of former issuers, whose names may now be aliases. So each row is judged alone, and a
+// name takes precedence over an alias.
+func chooseIssuer(ctx context.Context, rows []sqllog.Settings, name string) (sqllog.Settings, error) {
+	var names []string
+	for _, row := range rows {
+		isImplied := name == "" && len(rows) == 1
+		if isImplied || row.Issuer == name {
+			return row, nil
+		}
+		names = append(names, row.Issuer)
+	}
+	if name == "" {
+		return sqllog.Settings{}, sqldb.Unfit(fmt.Sprintf("the list has the issuers %q; name one with --iss", names))
+	}
+
+	for _, row := range rows {
+		if isAlias, err := hasAlias(ctx, row, name); isAlias || err != nil {
+			return row, err
+		}
+	}
+	unknown := fmt.Sprintf("no replica has recorded the issuer %q; the list has %q", name, names)
+	return sqllog.Settings{}, sqldb.Unfit(unknown)
+}
+
+func hasAlias(ctx context.Context, row sqllog.Settings, alias string) (bool, error) {
+	verifier, err := newVerifier(ctx, row, offline.Node{Lifetime: row.Lifetime})
+	if err != nil {
+		return false, err
+	}
+	defer verifier.Close()
+	return verifier.Resolve(rescind.Revocation{Key: rescind.Key{Issuer: alias}}).Issuer == row.Issuer, nil
+}
+
+// newVerifier returns a verifier that names and dates tokens as the row says, and accepts none.
+func newVerifier(ctx context.Context, row sqllog.Settings, node token.Checker) (*token.Verifier, error) {
+	issuer, err := recorded.Issuer(row.Issuer, row.Claims)
+	if err != nil {
+		return nil, sqldb.Unfit(err.Error())
+	}
+	issuer.AllowAnyIss = false // Otherwise every misspelt name would be an alias.
+	issuer.Algorithms = []string{"HS256"}
+	issuer.HS256Secret = []byte(rand.Text() + rand.Text()) // A verifier needs a key. This one has signed nothing.
+
+	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
+		Issuers:     []token.TrustedIssuer{issuer},
+		Checker:     node,
+		MaxLifetime: row.Lifetime,
+		Logger:      slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return nil, sqldb.Unfit("the settings in rescind_settings are invalid: " + err.Error())
+	}
+	return verifier, nil
+}
