@@ -30,6 +30,8 @@ import (
 	"rescind/cluster"
 	"rescind/guard"
 	"rescind/guard/auto"
+	"rescind/guard/sqlguard"
+	"rescind/internal/keys"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 	"rescind/token"
@@ -57,6 +59,9 @@ type apiSettings struct {
 	Lifetime    time.Duration
 	Driver, DSN string // Without a driver, the API has no database.
 	PoolSize    int    // The pool opens and keeps at most this many connections. The default is defaultPoolSize.
+
+	IsLight   bool          // The API uses sqlguard.Open, and not auto.Open.
+	ClockLead time.Duration // The node's clock is this far ahead. Such a node has a database, and gossips on loopback.
 }
 
 // answer is a response of the API, together with what the API has measured.
@@ -104,7 +109,7 @@ func serveAPI(settings string) (err error) {
 		}
 		defer closePool() // With pgxpool, this waits for every connection that the guard has not returned.
 	}
-	a.guard, err = auto.Open(ctx, guard.Config{
+	a.guard, err = s.open(ctx, guard.Config{
 		Secret: s.Secrets[0], OtherSecrets: s.Secrets[1:], Lifetime: s.Lifetime, DB: a.db,
 		Logger: slog.New(slog.NewTextHandler(a, nil)),
 	})
@@ -122,6 +127,41 @@ func serveAPI(settings string) (err error) {
 	}
 	return errors.Join(server.Close(), a.guard.Close())
 }
+
+func (s apiSettings) open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
+	switch {
+	case s.IsLight:
+		return sqlguard.Open(ctx, cfg)
+	case s.ClockLead == 0:
+		return auto.Open(ctx, cfg)
+	}
+
+	key, _ := keys.Decode(os.Getenv("RESCIND_CLUSTER_KEY")) // The node refuses an empty key.
+	node := &ownNode{config: cluster.Config{
+		Name:        os.Getenv("RESCIND_NODE_NAME"),
+		Key:         key,
+		SQL:         cfg.DB,
+		Gossip:      &cluster.Gossip{Bind: "127.0.0.1:0"},
+		MaxLifetime: cfg.Lifetime,
+		Logger:      cfg.Logger,
+		Now:         func() time.Time { return time.Now().Add(s.ClockLead) },
+	}}
+	cfg.DB = nil
+	return guard.Open(ctx, node, cfg)
+}
+
+// ownNode is a guard.Backend with settings that no variable offers.
+type ownNode struct {
+	*cluster.Node
+	config cluster.Config
+}
+
+func (n *ownNode) Start() (_ guard.Node, err error) {
+	n.Node, err = cluster.Open(context.Background(), n.config)
+	return n.Node, err
+}
+
+func (*ownNode) Serve(context.Context, *token.Verifier, string) error { return nil }
 
 var auditLine = regexp.MustCompile(` msg=(revoked|suspended) `)
 

@@ -1,7 +1,8 @@
 // Package integration tests replicas that need a database driver. Each replica is a process: the test binary, started
 // again as a small API with a guard.
 //
-// TestRandomRollouts changes the replicas' store, lifetime and secret, on loopback.
+// TestRandomRollouts changes the replicas' store, lifetime and secret, on loopback. TestRolloutBesidePreviousRelease
+// runs replicas of two releases on one database, and rolls back; .ci/nightly builds the previous release for it.
 //
 // TestDatabaseFaults gives the replicas and their database a network namespace each, without a route out. It kills and
 // freezes replicas, cuts gossip, crashes the database, restores dumps, exhausts pools and locks the log, while the log

@@ -99,9 +99,7 @@ func (u *users) round(f *fleet, random *rand.Rand) {
 	}
 	switch at := f.serving[random.IntN(len(f.serving))]; {
 	case n%5 == 0:
-		if got := sendPatiently(at, "/suspend?user="+l.user, ""); got.Status != http.StatusOK {
-			u.t.Errorf("a suspension at %v got %d %s", at, got.Status, got.Body)
-		}
+		u.suspend(at, l)
 		l.fate = suspended
 	case n%2 == 0:
 		u.logOut(at, l)
@@ -131,6 +129,12 @@ func (u *users) logOut(m *member, l login) {
 		u.t.Errorf("a logout at %v got %d %s", m, got.Status, got.Body)
 	} else if receipt.ExpiresAt.Before(l.expires) {
 		u.t.Errorf("%v keeps a logout until %v, but its token is valid until %v", m, receipt.ExpiresAt, l.expires)
+	}
+}
+
+func (u *users) suspend(m *member, l login) {
+	if got := sendPatiently(m, "/suspend?user="+l.user, ""); got.Status != http.StatusOK {
+		u.t.Errorf("a suspension at %v got %d %s", m, got.Status, got.Body)
 	}
 }
 
