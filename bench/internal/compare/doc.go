@@ -13,6 +13,7 @@
 //   - bench imports ([Imports]) compares packages sqlguard and auto on one PostgreSQL: a check and a start.
 //   - bench fleet ([Fleet]) follows a logout from one API node through the servers to all other API nodes, for Rescind,
 //     Redis and NATS. It also counts what each system loses when a server or a connection fails.
-//   - bench sessions ([Sessions]) compares logins, refreshes and logouts with sessions in PostgreSQL and Redis.
+//   - bench issuer ([Issuer]) compares the logins, refreshes and logouts of package token/issuer with sessions in
+//     PostgreSQL and Redis.
 //   - bench front ([Front]) compares /v1/check over HTTP with nginx, and with golang-jwt and Redis.
 package compare

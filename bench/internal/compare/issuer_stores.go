@@ -31,7 +31,7 @@ type issuers struct {
 }
 
 // startIssuers starts one node, and three.
-func (b *sessionBench) startIssuers(ctx context.Context) error {
+func (b *issuerBench) startIssuers(ctx context.Context) error {
 	keys, err := signing.Generate()
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ CREATE TABLE refresh_tokens (hash bytea PRIMARY KEY, session text NOT NULL REFER
 	used_at timestamptz);
 CREATE INDEX ON refresh_tokens (session)`
 
-func (b *sessionBench) startSessionTable(ctx context.Context) error {
+func (b *issuerBench) startSessionTable(ctx context.Context) error {
 	s, err := newPostgres(ctx, b.f)
 	if err != nil {
 		return err
@@ -190,7 +190,7 @@ type sessionKeys struct {
 	sign *fixture.Signer
 }
 
-func (b *sessionBench) startSessionKeys(ctx context.Context) error {
+func (b *issuerBench) startSessionKeys(ctx context.Context) error {
 	s, err := newRedis(ctx, b.f)
 	if err != nil {
 		return err

@@ -40,16 +40,16 @@ type sessionContender struct {
 	perSession       float64            // bytes
 }
 
-type sessionBench struct {
+type issuerBench struct {
 	comparison
 	contenders []*sessionContender
 }
 
-// Sessions is bench sessions: logins, refreshes and logouts by Rescind, and by the same
+// Issuer is bench issuer: logins, refreshes and logouts by package token/issuer, and by the same
 // three operations on PostgreSQL and on Redis.
-func Sessions(ctx context.Context, args []string, r *report.Result) error {
-	fs := flag.NewFlagSet("sessions", flag.ContinueOnError)
-	b := sessionBench{comparison: comparison{r: r}}
+func Issuer(ctx context.Context, args []string, r *report.Result) error {
+	fs := flag.NewFlagSet("issuer", flag.ContinueOnError)
+	b := issuerBench{comparison: comparison{r: r}}
 	fs.IntVar(&b.rounds, "rounds", 5, "rounds; the table shows the median of each figure")
 	fs.DurationVar(&b.slice, "slice", 2*time.Second, "how long each operation is measured in each round")
 	fs.IntVar(&b.callers, "callers", 64, "users that do something at once")
@@ -61,11 +61,11 @@ func Sessions(ctx context.Context, args []string, r *report.Result) error {
 	if b.rounds < 1 || b.slice <= 0 || b.callers < 1 {
 		return errors.New("use at least 1 round, 1 caller and a slice")
 	}
-	r.Title = "Sessions: logins, refreshes and logouts"
+	r.Title = "The issuer: logins, refreshes and logouts"
 	return b.run(ctx, *dir, b.startIssuers, b.startSessionTable, b.startSessionKeys, b.measureSessions)
 }
 
-func (b *sessionBench) measureSessions(ctx context.Context) error {
+func (b *issuerBench) measureSessions(ctx context.Context) error {
 	b.contenders = append(b.contenders, &sessionContender{
 		key: "signatures", name: "signatures alone", store: signatures{b.pool},
 		setup: "golang-jwt signs and verifies what Rescind does, and stores nothing: the most that signed tokens allow",
@@ -80,12 +80,12 @@ func (b *sessionBench) measureSessions(ctx context.Context) error {
 	g := report.Grid{Title: fmt.Sprint(b.callers, " users at once; all share the processors"), Prefix: "*"}
 	g.Columns = append(measure.ThroughputColumns, report.Label{"one node makes times as many per core", "ratio.n1"})
 	for _, alt := range b.contenders {
-		bytes := b.r.Set("sessions."+alt.key+".bytes_per_session", alt.perSession)
+		bytes := b.r.Set("issuer."+alt.key+".bytes_per_session", alt.perSession)
 		b.r.Notef("%s: %s. A live session takes %.0f bytes.", alt.name, alt.setup, bytes)
 		for _, operation := range []string{"login", "refresh", "logout"} {
-			prefix := "sessions." + alt.key + "." + operation + "."
+			prefix := "issuer." + alt.key + "." + operation + "."
 			g.Row(alt.name+", "+operation, prefix)
-			b.r.Ratio(prefix+"ratio.n1", "sessions.n1."+operation+".per_core", prefix+"per_core", report.Higher)
+			b.r.Ratio(prefix+"ratio.n1", "issuer.n1."+operation+".per_core", prefix+"per_core", report.Higher)
 		}
 	}
 	b.r.Grid(g)
@@ -93,9 +93,9 @@ func (b *sessionBench) measureSessions(ctx context.Context) error {
 }
 
 // round measures each operation once.
-func (b *sessionBench) round(ctx context.Context, r *sessionContender) error {
+func (b *issuerBench) round(ctx context.Context, r *sessionContender) error {
 	runtime.GC() // nobody pays for another's garbage
-	loop, prefix, open := b.loop(r.services...), "sessions."+r.key, make([][]*userSession, b.callers)
+	loop, prefix, open := b.loop(r.services...), "issuer."+r.key, make([][]*userSession, b.callers)
 	before, err1 := r.store.bytes(ctx)
 	err2 := loop.Sample(ctx, b.r, prefix+".login.", func(caller, _ int) error {
 		s, err := r.store.login(ctx, fmt.Sprint("user", caller))
