@@ -70,6 +70,8 @@ func commands() []command {
 			"logouts a second and deadlocks of replicas that share MariaDB or PostgreSQL, compared with a table"},
 		{"imports", compare.Imports, inFull,
 			"cost of a check and time until ready on PostgreSQL, with package sqlguard and with package auto"},
+		{"sessions", compare.Sessions, inFull,
+			"requests, logins, refreshes and lists of guard/sessions, compared with a hand-written table"},
 		{"propagation", propagation.RunPropagation, always,
 			"delay from a revocation on one member until all other members refuse the token"},
 		{"fleet", compare.Fleet, inFull,

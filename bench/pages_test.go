@@ -282,6 +282,38 @@ func TestContention(t *testing.T) {
 	}
 }
 
+func TestSessions(t *testing.T) {
+	t.Parallel()
+	for _, server := range []string{"postgres", "mariadb"} {
+		t.Run(server, func(t *testing.T) {
+			t.Parallel()
+			c, _ := find([]string{"sessions"})
+			r := report.New(c.name)
+			args := strings.Fields("--rounds 1 --calls 10 --small 100 --large 1000 --idle 10 --server " + server)
+			err := c.run(t.Context(), args, r)
+			if missing, ok := errors.AsType[*proc.Missing](err); ok {
+				t.Skip(missing)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			prefix := "sessions." + server + "."
+			for _, name := range []string{
+				"request.ratio.own", "request.ratio.table", "login.ratio.table", "refresh.ratio.table",
+				"list.ratio.small", "refresh.ratio.small", "login.rescind.allocations",
+			} {
+				if r.Figures[prefix+name] <= 0 {
+					t.Errorf("%s is missing from %v", name, r.Figures)
+				}
+			}
+			if _, isMeasured := r.Figures[prefix+"idle.bytes"]; !isMeasured {
+				t.Errorf("the memory of idle sessions is missing from %v", r.Figures)
+			}
+		})
+	}
+}
+
 func TestReplicasUnderPacketLoss(t *testing.T) {
 	t.Parallel()
 	c, _ := find([]string{"replicas"})

@@ -4,9 +4,7 @@ package compare
 
 import (
 	"context"
-	"crypto/rand"
 	"database/sql"
-	"encoding/base64"
 	"errors"
 	"strconv"
 	"strings"
@@ -86,15 +84,10 @@ func newContestedDatabase(server *sqltest.Server) (*contestedDatabase, error) {
 	if err != nil {
 		return nil, err
 	}
-	key := make([]byte, 32)
-	rand.Read(key)
 	db := &contestedDatabase{
 		Database: empty,
 		dialect:  dialects[server.Kind],
-		environ: []string{
-			databaseVariable + "=" + empty.DSN(),
-			"RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key),
-		},
+		environ:  sharedVariables(empty.DSN()),
 	}
 	_, err = db.Admin(db.dialect.createTable)
 	return db, err

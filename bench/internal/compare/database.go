@@ -41,11 +41,7 @@ func newDatabase(ctx context.Context, f *fixture.Fixture, r *report.Result) (*da
 	if err != nil {
 		return nil, err
 	}
-	key := make([]byte, 32)
-	rand.Read(key)
-	db := &database{server: server, environ: []string{
-		databaseVariable + "=" + postgresURL(server.Addr), "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key),
-	}}
+	db := &database{server: server, environ: sharedVariables(postgresURL(server.Addr))}
 	if db.admin, err = pgxpool.New(ctx, postgresURL(server.Addr)); err != nil {
 		return nil, err
 	}
@@ -61,6 +57,13 @@ func newDatabase(ctx context.Context, f *fixture.Fixture, r *report.Result) (*da
 func (db *database) number(ctx context.Context, query string) (n float64, err error) {
 	err = db.admin.QueryRow(ctx, query).Scan(&n)
 	return n, err
+}
+
+// sharedVariables returns the variables that all replicas of a new cluster with this database have.
+func sharedVariables(dsn string) []string {
+	key := make([]byte, 32)
+	rand.Read(key)
+	return []string{databaseVariable + "=" + dsn, "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key)}
 }
 
 // replicaVariables adds the variables of one more replica of Rescind to the shared ones. Its gossip stays on loopback.
