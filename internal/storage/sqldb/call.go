@@ -90,6 +90,7 @@ func (c *call) hasCalledBack() bool {
 
 // serve is the driver's goroutine.
 func (c *call) serve(work func(*call) error) (err error) {
+	growStack()
 	if c.conn, err = c.connect(c.wanted, c.patience); err != nil {
 		return err
 	}
@@ -104,6 +105,20 @@ func (c *call) serve(work func(*call) error) (err error) {
 	}
 	return err
 }
+
+// growStack gives a new goroutine a stack that is large enough for a driver. The stack would otherwise double several
+// times deep inside the driver, and copying all those frames takes about a tenth of a statement's CPU time.
+//
+//go:noinline
+func growStack() {
+	var frame [12 << 10]byte
+	keep(frame[:])
+}
+
+// keep prevents the compiler from removing a variable.
+//
+//go:noinline
+func keep([]byte) {}
 
 func (c *call) exec(text string, parameters []any) (changed int64, err error) {
 	result, err := c.conn.ExecContext(c.running, text, parameters...)
