@@ -44,6 +44,7 @@ func (b *sessionsBench) operations(ctx context.Context) []operation {
 
 		inDatabase("login.table", "login, the table", logins(ctx, b.table, b.smallRows)),
 		inDatabase("login.rescind", "login, Rescind", logins(ctx, b.small, b.smallRows)),
+		inDatabase("login.counting", "login, the table, counting devices", countingLogins(ctx, b.table, b.smallRows)),
 
 		inDatabase("refresh.table", "refresh, the table", refreshes(ctx, b.table, b.table.clients)),
 		inDatabase("refresh.rescind", "refresh, Rescind", refreshes(ctx, b.small, b.small.clients)),
@@ -79,6 +80,18 @@ func requests(a app, clients []userSession) func() error {
 func logins(ctx context.Context, keeper sessionKeeper, rows int) func() error {
 	return func() error {
 		_, err := keeper.login(ctx, randomUser(rows))
+		return err
+	}
+}
+
+// countingLogins is like logins, but then reads the user's sessions. A limit on devices needs at least that.
+func countingLogins(ctx context.Context, keeper sessionKeeper, rows int) func() error {
+	return func() error {
+		user := randomUser(rows)
+		if _, err := keeper.login(ctx, user); err != nil {
+			return err
+		}
+		_, err := keeper.list(ctx, user)
 		return err
 	}
 }

@@ -66,6 +66,11 @@ func (b *sessionsBench) showGoals() {
 	idle := b.r.Figures[b.figure("idle.bytes")]
 	table.Row("bytes of heap for each idle session", idle, "none", verdictOf(idle < maxIdleBytes), "")
 	b.r.Table(table)
+
+	counting := b.figure("login.ratio.counting")
+	b.r.Ratio(counting, b.figure("login.rescind.ns"), b.figure("login.counting.ns"), report.Lower)
+	b.r.Notef("A login takes %s times as long as one in the table that also reads the user's sessions, as a limit on "+
+		"devices must.", b.r.Number(counting))
 }
 
 // judge records the ratios of a goal, and returns the cells of its row.
