@@ -115,6 +115,11 @@ func (b *sessionsBench) measureRounds(ctx context.Context, operations []operatio
 
 // sample records one round of one operation. The time is a median, which other work on the machine moves least.
 func (b *sessionsBench) sample(op operation) error {
+	for range op.untimedCalls {
+		if err := op.call(); err != nil {
+			return err
+		}
+	}
 	runtime.GC() // Otherwise one operation would pay for another's garbage.
 	times := make([]float64, op.batches)
 

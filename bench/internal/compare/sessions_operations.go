@@ -24,12 +24,19 @@ type operation struct {
 	key, name          string // These name the operation in figures and in tables.
 	batches, batchSize int
 	call               func() error
+
+	// untimedCalls precede each round. Without them, the first operation of a round would pay for the page faults of a
+	// heap that the runtime has returned to the system, and the next one would look faster.
+	untimedCalls int
 }
 
 // operations returns all operations. Those that a goal compares are neighbours, so that the same noise affects them.
 func (b *sessionsBench) operations(ctx context.Context) []operation {
 	inMemory := func(key, name string, call func() error) operation {
-		return operation{key: key, name: name, batches: b.calls, batchSize: requestBatch, call: call}
+		return operation{
+			key: key, name: name, call: call,
+			batches: b.calls, batchSize: requestBatch, untimedCalls: b.calls * requestBatch,
+		}
 	}
 	inDatabase := func(key, name string, call func() error) operation {
 		return operation{key: key, name: name, batches: b.calls, batchSize: 1, call: call}
