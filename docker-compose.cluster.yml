@@ -44,6 +44,11 @@
 #   docker compose -f docker-compose.cluster.yml --profile replicas-sql up -d replica-sql
 #   docker compose -f docker-compose.cluster.yml run --rm replica-load
 #
+# That profile also has two replicas of examples/sessions, with a login form and the page "Your devices". Open
+# http://localhost:8001 in Chrome or Firefox, and log in as ada or bob, with the password "public":
+#
+#   docker compose -f docker-compose.cluster.yml --profile replicas-sql up --build -d balancer-devices
+#
 # Set NODE1_PORT, API1_PORT and so on where a port is taken.
 
 x-node: &node
@@ -323,7 +328,7 @@ services:
       DATABASE_URL: postgres://postgres:${REPLICA_DB_PASSWORD:-public}@postgres/postgres?sslmode=disable
     secrets: []
 
-  postgres:
+  postgres: &postgres
     image: postgres:17-alpine
     profiles: [replicas-sql]
     restart: unless-stopped
@@ -349,6 +354,35 @@ services:
     environment: {SERVICE: replica-sql}
     # The service replica-load calls this name.
     networks: {default: {aliases: [balancer]}}
+
+  # These replicas have no variable of Rescind's, because the database is their only setting.
+  devices:
+    <<: *replica
+    image: ${DEVICES_IMAGE:-rescind-devices:local}
+    build: {context: ., dockerfile: deploy/Dockerfile, target: devices, args: {VERSION: "${VERSION:-}"}}
+    profiles: [replicas-sql]
+    deploy: {replicas: 2}
+    depends_on:
+      postgres-devices: {condition: service_healthy}
+    environment:
+      LISTEN_ADDR: 0.0.0.0:8000
+      DATABASE_URL: postgres://postgres:${REPLICA_DB_PASSWORD:-public}@postgres-devices/postgres?sslmode=disable
+      # These two defaults are public.
+      JWT_SECRET: ${DEVICES_JWT_SECRET:-another public secret, for this demo only}
+      PASSWORD: ${DEVICES_PASSWORD:-public}
+    secrets: []
+
+  # Two applications in one database would each need RESCIND_CLUSTER_NAME.
+  postgres-devices:
+    <<: *postgres
+    volumes: ["postgres-devices:/var/lib/postgresql/data"]
+
+  balancer-devices:
+    <<: *balancer
+    profiles: [replicas-sql]
+    depends_on: [devices]
+    environment: {SERVICE: devices}
+    ports: ["127.0.0.1:${DEVICES_PORT:-8001}:8000"]
 
   # The load waits for the balancer by itself. With depends_on, Compose could undo --scale.
   replica-load:
@@ -409,5 +443,6 @@ volumes:
   nats2:
   nats3:
   postgres:
+  postgres-devices:
   prometheus:
   grafana:

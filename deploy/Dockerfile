@@ -50,6 +50,16 @@ USER 65532:65532
 HEALTHCHECK --interval=5s --timeout=4s --start-period=150s --retries=3 CMD ["/replica", "healthcheck"]
 ENTRYPOINT ["/replica"]
 
+# The example with a login form and the page "Your devices", for the profile "replicas-sql": --target devices.
+FROM build AS devices-build
+RUN CGO_ENABLED=0 go build -trimpath -tags rescind_nodisk -ldflags "-s -w" -o /out/devices examples/sessions/*.go
+
+FROM scratch AS devices
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
+COPY --from=devices-build /out/devices /devices
+USER 65532:65532
+ENTRYPOINT ["/devices"]
+
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY LICENSE NOTICE /
