@@ -8,7 +8,8 @@
 //   - An honest client keeps its session through parallel tabs, lost answers, restarts, an outage of the database and
 //     a change of the guard's Secret. It gets 401 from a refresh only if it must log in again.
 //   - A stolen refresh token ends its session once it is two refreshes old. A thief who always stays within one
-//     refresh of the owner goes unnoticed.
+//     refresh of the owner goes unnoticed. An honest request that two later refreshes overtake counts as a theft, so
+//     a client with many tabs should let them take turns.
 //   - A dump of the database mints nothing, because it holds only hashes of the refresh tokens.
 //   - A live session is one row of the table rescind_sessions. It takes no memory and no record in the list of
 //     revocations. The package creates the table, and deletes the rows that it does not need.
