@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/internal/engine"
 	"rescind/internal/engine/drivers"
+	"rescind/internal/storage/sqllog"
 )
 
 // Config configures a node. The only required setting is the storage: set SQL and Key, or Memory, or DataDir, or both
@@ -58,6 +59,9 @@ type Config struct {
 	// docs/database.md. It needs Key, and cannot be combined with another store, Members or OneTime. The database decides
 	// strict one-time tokens, and the members find each other through it if Gossip is set. An empty Gossip.Bind then
 	// means port 7946, or any free port if that one is taken. The node never closes or reconfigures the pool.
+	//
+	// Without seeds or NATS, the node ignores nodes that are not registered in this database. If Cluster is empty, it
+	// founds no list beside another one. Unlike auto.Open, it records no settings for the commands with --database.
 	SQL *sql.DB
 
 	// Memory keeps the revocations only in the memory of the running nodes, for replicas without disks. It cannot be
@@ -245,6 +249,7 @@ func (c Config) forEngine() engine.Config {
 		Key:              c.Key,
 		TransportKeys:    c.TransportKeys,
 		DataDir:          c.DataDir,
+		SQLSetup:         sqllog.Setup{IsUnnamed: c.Cluster == ""},
 		Gossip:           c.Gossip,
 		NATS:             c.NATS.forEngine(),
 		SharedLog:        c.SharedLog,

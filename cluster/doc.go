@@ -2,8 +2,9 @@
 // durably, and replicates them to the other members.
 //
 // [Open] returns a node that has loaded its storage and synchronised with a peer. Node.Check then answers from
-// local memory, without I/O, waiting or allocation. Node.Revoke returns once the revocation is in this node's
-// storage and on as many other nodes as the caller asked for. Node.Consume accepts a one-time token once.
+// local memory, without I/O or allocation. It waits only with Config.SQL, for one overdue read. Node.Revoke returns
+// once the revocation is in this node's storage and on as many other nodes as the caller asked for. Node.Consume
+// accepts a one-time token once.
 //
 // Most programs do not import this package, because [rescind/guard/auto] opens a member for them.
 //

@@ -29,7 +29,7 @@ type settingsRecorder interface {
 }
 
 // Open returns a Guard that owns the node of b: Guard.Close closes b. Open checks cfg first, so that a mistake in cfg
-// starts no node. ctx governs only the wait in b.Serve.
+// starts no node. ctx governs only the start.
 func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	if err := cfg.checkKeys(); err != nil {
 		return nil, fmt.Errorf("guard: %w", err)

@@ -11,7 +11,8 @@
 // The guard is the one that [rescind/guard/auto] opens with RESCIND_GOSSIP_OFF=true, in a much smaller program. It is
 // for small APIs, serverless platforms, workers and scripts. Checks stay in memory. The guard listens on no port, so
 // the other replicas read a logout from the database, and a logout takes 400 ms unless the replica is alone. Replicas
-// of both packages share one list, so changing the import is a rolling update.
+// of both packages share one list, so changing the import is a rolling update. While a replica of this package runs,
+// logouts take 400 ms at all replicas.
 //
 // Open needs no variable, and reads these once. They mean what docs/reference/configuration.md says:
 //

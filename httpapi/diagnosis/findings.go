@@ -281,7 +281,7 @@ var findings = map[string]advice{
 		when: "A guard's Rotate has lately accepted refresh tokens without retiring them, because the list is three " +
 			"quarters full, or one user's rotations have taken their quota.",
 		meaning: "A replay of those tokens goes unnoticed. Logouts still work.",
-		do: "Give each refresh token a sid and a new iat, so that a session takes only two records. Raise " +
+		do: "Give each refresh token a sid and a new iat, so that a session takes two to twelve records. Raise " +
 			"revocations.max and the memory limit on every node. The log shows which limit was reached.",
 	},
 	"stale": {

@@ -19,7 +19,7 @@ type registeredOnly struct {
 	log      *slog.Logger
 
 	mu         sync.Mutex    // mu guards the fields below.
-	refused    gossip.Origin // The log will report this sender if it is still refused after usualRegistration.
+	refused    gossip.Origin // This sender is logged if it is still refused usualRegistration after refusedAt.
 	refusedAt  time.Duration
 	isReported bool
 	reports    int
@@ -58,7 +58,8 @@ func (r *registeredOnly) noteRefusal(sender gossip.Origin) {
 		r.reports++
 		if telemetry.ShouldLog(r.reports) {
 			r.log.Warn("ignoring a node that has the cluster key, but is not registered in this database; it may use a "+
-				"copy of the database; if it has another store and belongs here, set RESCIND_GOSSIP_JOIN on this replica",
+				"copy of the database; if it has another store and belongs here, give this replica RESCIND_CLUSTER_KEY and "+
+				"RESCIND_GOSSIP_JOIN",
 				"origin", sender, "so_far", r.reports)
 		}
 	}

@@ -15,8 +15,9 @@ import (
 )
 
 // Consume accepts a one-time token whose signature and times the caller has verified. For the first use, it returns nil
-// once this node has stored the use. The use then replicates, and each node refuses the token as soon as the use
-// arrives there. Consume identifies a token that has no jti claim in the same way as Revoke does.
+// once this node has stored the use, or in strict mode with Config.SQL, once the database has. The use then replicates,
+// and each node refuses the token as soon as the use arrives there. Consume identifies a token that has no jti claim in
+// the same way as Revoke does.
 //
 // In the mode rescind.Available, this node accepts the token if it knows of no earlier use. Two nodes can therefore
 // each accept the token before they learn of each other's use. They detect that afterwards; see [DoubleUse]. In the
@@ -41,7 +42,7 @@ func (n *Node) HasStrictMode() bool { return n.oneTime.strict != nil }
 
 // oneTimeTokens decides whether a use of a one-time token is the first.
 //
-// It guarantees that this node accepts each token at most once, and reports success only after it has stored the use.
+// It guarantees that this node accepts each token at most once, and reports success only after the use is stored.
 // In strict mode, a claimStore extends the guarantee to the whole cluster. All methods are safe for concurrent use.
 type oneTimeTokens struct {
 	state    *nodeState
@@ -162,7 +163,7 @@ func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 	}
 	err := o.writer.persist(ctx, p.start, p.record)
 	if p.mode == rescind.Strict && o.state.database != nil {
-		return nil // The claim's row has stored the use, and the record follows. An error would only waste the token.
+		return nil // The claim's row has stored the use, so an error would only waste the token.
 	}
 	return err
 }
@@ -170,8 +171,8 @@ func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 var errTooManyUses = fmt.Errorf("%w for one-time tokens, DPoP proofs and client assertions, because any remaining "+
 	"capacity is kept for logouts; the token has not been consumed", rescind.ErrFull)
 
-// accept adds the use to the set. In strict mode, it first claims the token in JetStream, where only one claim in the
-// cluster can succeed. A claim cannot be undone, so accept checks the set's capacity before it.
+// accept adds the use to the set. In strict mode, it first claims the token in the claimStore, where only one claim in
+// the cluster can succeed. A claim cannot be undone, so accept checks the set's capacity before it.
 func (o *oneTimeTokens) accept(ctx context.Context, p pendingUse) error {
 	others := int(o.pending.Add(1)) - 1
 	defer o.pending.Add(-1)

@@ -51,9 +51,9 @@ func (w *writer) waitForRegistered(
 }
 
 // isLogout reports whether a write ends something that its caller expects every replica to refuse at once. That is not
-// so for the rows of an import, or for the records of a refresh. A follower's context does not reach this node, so a
-// counter counts as a refresh by itself. The exception is rescind.MaxCounter, by which an issuer ends a session when
-// the list is full.
+// so for the rows of an import, or for the records of a refresh. A write that a follower forwards loses the mark of a
+// refresh, so every counter is treated as a refresh. The exception is rescind.MaxCounter, by which an issuer ends a
+// session when the list is full.
 func isLogout(ctx context.Context, record rescind.Record) bool {
 	if value, isCounter := record.Counter(); isCounter {
 		return value == rescind.MaxCounter

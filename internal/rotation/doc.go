@@ -12,8 +12,9 @@
 //     token's predecessor. The first eight quick uses, and sometimes the ninth, each get a record of their own. The
 //     counter "quick" counts them.
 //   - Of the further quick uses, one in each grace period becomes the sample in "quick", and the others store nothing.
-//     Each sample moves the iat of the one before into "newest". These tokens are thus retired about a minute after
-//     their use, if the session goes on. Until then, a replay of them passes.
+//     Storing a sample copies the previous sample's iat into "newest", which retires the tokens that are clearly older.
+//     These tokens are thus retired about a minute after their use, if the session goes on. Until then, a replay of
+//     them passes.
 //
 // Replicas that have not heard of each other's quick uses each count for themselves, so each may add as many records.
 // A token that looks older than it is can cause a further one now and then. That takes an issuer that backdates iat

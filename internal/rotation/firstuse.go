@@ -117,8 +117,8 @@ func (f firstUse) advanceNewest(n newest, at rescind.Millis) Plan {
 	return Plan{Retire: new(f.counter(f.key(), n.encode())), Before: f.usesRecord(times)}
 }
 
-// withOwnRecord retires the token by a record of its own, and counts that record. Once the count is full, the use
-// becomes the sample. Its time keeps a backdated successor from looking old, which could lead to another such record.
+// withOwnRecord retires the token by a record of its own, and counts that record. Once the count is full, the use is
+// also stored as the sample. A backdated successor would otherwise look old, and could take another record.
 func (f firstUse) withOwnRecord(advice string) Plan {
 	at := f.options.Now
 	if f.options.RetryUntilUsed {
@@ -154,7 +154,8 @@ func (f firstUse) asSample() Plan {
 		next.iat = min(next.iat, f.successorIat()-sameAge-f.options.Grace)
 	}
 
-	// The counter "newest" tells a copied iat from a second chain, so it must not get an earlier iat than a copied one.
+	// The counter "newest" must not fall behind an iat that this token has copied. The next copy would otherwise look like
+	// a second chain.
 	hidesCopiedIat := f.token.iat() == previous.iat && next.iat < previous.iat
 
 	switch {

@@ -60,8 +60,8 @@ func (s session) hasLeftBehind(t *Token, o Options) bool {
 
 	// If the session has slowed down since the sample, t may precede the newest token by less than sameAge. The successor
 	// of the newest token was minted after that token's use, and the sample tells what iat the issuer sets at a given
-	// time, even if it backdates. That estimate compares two pairs of clocks. A token with the same iat as the newest one
-	// may have copied it, and is exempt.
+	// time, even if it backdates. That estimate compares the clocks of two replicas, and those of two issuers, so it
+	// allows for both differences. A token with the same iat as the newest one may have copied it, and is exempt.
 	sinceSample := s.uses.first.Time().Sub(sample.used.Time())
 	earliestSuccessor := sample.iat + sinceSample - sameAge - rescind.MaxClockSkew
 	return s.knowsNewestUse() && t.iat() < min(earliestSuccessor, s.newest.iat)

@@ -8,7 +8,8 @@ import (
 
 // Supabase and other servers built on PostgREST give each new table to the roles in which they run requests from the
 // web. Those roles must not reach our tables. Every other role must be able to use the rights that it was granted.
-// Row-level security is the last resort for that, because it makes pg_dump fail for the whole database.
+// We hide a table with row-level security only as a last resort, because that makes pg_dump fail for the whole
+// database.
 
 // webRoles finds the usual roles of the web by name. It finds the others as those into which PostgREST's own
 // role can switch, except for trusted ones such as Supabase's service_role.
@@ -38,8 +39,8 @@ type tableAccess struct {
 	inheriting string // These roles of the web get a right through another role or PUBLIC. They are quoted as strings.
 }
 
-// repairs returns the statements that give the table the access that it should have. Tables that a release created with
-// row-level security and without a policy lose that security. A policy is somebody's decision, and is left alone.
+// repairs returns the statements that give the table the access that it should have. They turn off row-level security
+// that has no policy, as release 3b45b4b3 creates it. A policy is somebody's decision, and is left alone.
 func (t tableAccess) repairs() (statements []string) {
 	if t.hasRowSecurity && t.hasPolicy {
 		return nil
@@ -59,23 +60,29 @@ func (t tableAccess) repairs() (statements []string) {
 	return statements
 }
 
-// RepairAccess corrects who may use the tables, as far as this role may. It returns the statements that remain for the
-// tables' owner, or "".
-func (p *Pool) RepairAccess(ctx context.Context) (remaining string, err error) {
+// Repair is the result of RepairAccess. Each field holds SQL statements, or "".
+type Repair struct {
+	Needed    string // The tables needed these corrections.
+	Remaining string // The tables' owner must still make these.
+}
+
+// RepairAccess corrects who may use the tables, as far as this role may.
+func (p *Pool) RepairAccess(ctx context.Context) (Repair, error) {
 	server, err := p.Server(ctx)
 	if err != nil || !server.IsPostgres {
-		return "", err
+		return Repair{}, err
 	}
 	needed, err := p.findRepairs(ctx)
 	if err != nil || needed == "" {
-		return "", err
+		return Repair{}, err
 	}
 
 	// The block is atomic. While it waits for a backup's lock, all reads of the table queue behind it, so it gives up
 	// soon. It also fails for a role that does not own the tables. The second look shows what remains in any case.
 	block := "DO $repair$ BEGIN SET LOCAL lock_timeout = '100ms'; " + needed + " END $repair$"
 	_, _ = p.Exec(ctx, SQL{Postgres: block})
-	return p.findRepairs(ctx)
+	remaining, err := p.findRepairs(ctx)
+	return Repair{Needed: needed, Remaining: remaining}, err
 }
 
 func (p *Pool) findRepairs(ctx context.Context) (string, error) {

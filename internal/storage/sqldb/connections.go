@@ -17,7 +17,7 @@ import (
 // one, so the replica reaches the new primary only after it has removed them all.
 
 const (
-	// maxSpoiled is how many broken or read-only connections are skipped at once, from one successful write to the next.
+	// maxSpoiled limits how many broken or read-only connections are skipped between two successful writes.
 	// Beyond that, new connections are probably no better, and each statement tries only one.
 	maxSpoiled = 64
 
@@ -90,9 +90,8 @@ func (p *connections) use(ctx context.Context, patience *patience, work func(*ca
 // noteWrite notes that a statement has reached the primary.
 func (p *connections) noteWrite() { p.spoiled.Store(0) }
 
-// sweep removes the silent connections from the pool. Each costs a timeout, so sweep takes one after the other without
-// waiting, until one answers. That is the first one if the database was merely slow. While the database stays silent,
-// there is no second sweep.
+// sweep removes the silent connections from the pool. It starts a probe every 100 ms, each on another connection, until
+// one is answered. If the database was merely slow, that is the first probe. There is one sweep for each outage.
 func (p *connections) sweep(ctx context.Context) {
 	if p.isExhausted() || !p.hasSwept.CompareAndSwap(false, true) {
 		return
@@ -141,7 +140,7 @@ func (p *connections) connect(ctx context.Context, limit time.Duration) (*sql.Co
 		}
 		return nil, p.noConnection()
 	case err != nil:
-		return nil, classify(err)
+		return nil, classifyLogin(err)
 	}
 	return conn, nil
 }
@@ -154,7 +153,7 @@ func (p *connections) isExhausted() bool {
 
 // noConnection returns the error for a call that has got no connection in time.
 func (p *connections) noConnection() error {
-	const cure = "give Rescind a small pool of its own, as docs/database.md shows"
+	const cure = "give Rescind a small pool of its own, as docs/operate-database.md shows"
 	if p.isExhausted() {
 		return fmt.Errorf("%w: all %d connections of the pool are in use; %s",
 			ErrNoAnswer, p.db.Stats().MaxOpenConnections, cure)

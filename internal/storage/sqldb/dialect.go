@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// SQL is one statement in both dialects. In both, its parameters are $1, $2 and so on, and it has no other dollar sign
-// unless it has no parameters. An argument is an int64, a []byte or a string.
+// SQL is one statement in both dialects. In both, its parameters are $1, $2 and so on. A statement with parameters must
+// contain no other dollar sign. An argument is an int64, a []byte or a string.
 type SQL struct{ Postgres, MySQL string }
 
 // These are parts of statements.

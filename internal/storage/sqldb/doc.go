@@ -4,8 +4,9 @@
 // # Guarantees
 //
 // A call returns even if the driver does not. It gives the server 2 s for each answer, and up to 8 s after a timeout.
-// Time in which the process is frozen does not count. A call whose context has ended sends nothing, but a statement
-// that has been sent gets another second, because cancelling it would cost the application a connection.
+// Time in which the process is frozen counts only towards the wait for a connection. A call whose context has ended
+// sends nothing, but a statement that has been sent gets another second, because cancelling it would cost the
+// application a connection.
 //
 // Connections that a failover has left broken, read-only or silent are removed from the pool. No error holds a
 // password.

@@ -94,6 +94,15 @@ func classify(err error) error {
 	return fmt.Errorf("the database is unavailable: %.300s", text)
 }
 
+// classifyLogin is classify for the attempt to connect. A right that is missing then is the right to connect.
+func classifyLogin(err error) error {
+	cause := classify(err)
+	if errors.Is(cause, ErrRights) {
+		return fmt.Errorf("%w (the role may not connect to this database)", errLogin)
+	}
+	return cause
+}
+
 // classifyAnswer is classify for the result of a statement. An error that the server has not sent means that the
 // connection is broken.
 func classifyAnswer(err error) error {

@@ -43,7 +43,7 @@ func (p *Pool) Create(ctx context.Context, t Tables) error {
 	}
 	ddl := server.choose(t.DDL())
 	statements := strings.Split(strings.TrimSuffix(ddl, ";\n"), ";\n")
-	if server.IsPostgres { // One block is atomic, so the web never gets a table.
+	if server.IsPostgres { // One block is atomic, so a grant to a role of the web is never in effect.
 		statements = []string{"DO $create$ BEGIN\n" + ddl + "END $create$"}
 	}
 	for _, text := range statements {
@@ -71,9 +71,13 @@ func (p *Pool) Using(ctx context.Context, t Tables, use func() error) error {
 	return err
 }
 
-// Lacks returns an error that holds the DDL of tables which are missing, or which the role may not use. The cause must
-// come from a statement.
+// Lacks returns an error that holds the DDL of tables which are missing, or which the role may not use. It returns
+// cause alone if the server has never answered.
 func (p *Pool) Lacks(t Tables, cause error) error {
-	ddl := strings.Join(strings.Fields(p.server.Load().choose(t.DDL())), " ")
+	server := p.server.Load()
+	if server == nil {
+		return cause
+	}
+	ddl := strings.Join(strings.Fields(server.choose(t.DDL())), " ")
 	return fmt.Errorf("%w; the DDL of %s is: %s", cause, t.Names, ddl)
 }

@@ -37,8 +37,8 @@ type decision struct {
 // Claim tries to store r, which records a one-time token's use or a counter's value. A use wins if it is the token's
 // first. A value wins if it exceeds all earlier values. winner is the IssuedBefore of the winning claim.
 //
-// An error matches rescind.ErrUndecided. The Log then withdraws the claim, so that a retry can win. If that fails too,
-// the claim may stay stored, unless the error also matches rescind.ErrNotConsumed.
+// An error matches rescind.ErrUndecided. Unless the token has expired, the Log then withdraws the claim, so that a
+// retry can win. If that fails too, the claim may stay stored, unless the error also matches rescind.ErrNotConsumed.
 func (l *Log) Claim(ctx context.Context, r rescind.Record) (hasWon bool, winner rescind.Millis, err error) {
 	_, outage := l.Trouble()
 	if err := cmp.Or(outage, l.failure.Load().lasting(l.cfg.Steady())); err != nil {

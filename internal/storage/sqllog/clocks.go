@@ -61,7 +61,7 @@ func (c *clockLead) warnIfFar(log *slog.Logger) {
 //
 //	address [ "\x00" | lead in milliseconds, as decimal text ]
 //
-// A replica that knows only the address cannot dial a replica with a lead, and is dialled by that replica instead.
+// Release 3b45b4b3 reads the lead as a part of the address, and cannot dial it. The newer replica then dials instead.
 type registration struct {
 	address string
 	lead    time.Duration

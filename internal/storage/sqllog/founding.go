@@ -12,8 +12,8 @@ import (
 // A program that founds a list by accident logs users out of a list that nobody reads. That happens if it lacks the
 // cluster's name, or if its connection has another default schema.
 
-const errSecondList = sqldb.Unfit("RESCIND_CLUSTER_NAME is not set, so this start would found a second list, whose " +
-	"logouts would not reach the first")
+const errSecondList = sqldb.Unfit("RESCIND_CLUSTER_NAME is not set, nor is cluster.Config.Cluster, so this start " +
+	"would found a second list, whose logouts would not reach the first")
 
 // checkFounding returns an error if the tables hold a list with another name.
 func checkFounding(ctx context.Context, db database) error {
@@ -21,7 +21,7 @@ func checkFounding(ctx context.Context, db database) error {
 	if err != nil || len(others) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w; the database holds %q, so set the variable to that name, or to a new one if this is another "+
+	return fmt.Errorf("%w; the database holds %q, so set that name, or a new one if this is another "+
 		"application", errSecondList, others)
 }
 

@@ -18,8 +18,8 @@ import (
 // fails, when a check has waited for maxCheckWait, or when a read is slow soon after other trouble. It is late until a
 // read is punctual.
 //
-// Frozen time says nothing about the database. So these durations count only the time in which the process runs, and a
-// freeze cancels all earlier verdicts, including that on the read which it interrupts.
+// Frozen time says nothing about the database. So these durations count only the time in which the process runs. After
+// a freeze, the database does not count as late, and the interrupted read counts as neither slow nor failed.
 
 const (
 	// FreshFor is how long a complete read stays fresh, counted from its beginning.
@@ -69,7 +69,7 @@ type freshness struct {
 
 	lateness   error  // This is why the database is late, or nil.
 	troubleAt  moment // The database was last slow or late at this time.
-	isReported bool   // The log has the present lateness.
+	isReported bool   // The present lateness has been logged.
 	reports    int
 }
 
@@ -192,9 +192,9 @@ func (f *freshness) tick() {
 	})
 }
 
-// advanceLocked notes that the process is running now, and notices whether it was frozen. A freeze that is too short to
-// be noticed adds little to the running time. A time without ticks looks like a freeze too, but there is then
-// no verdict to cancel.
+// advanceLocked notes that the process is running now, and notices whether it was frozen. A gap between two calls adds
+// at most one tick to the running time, or 100 ms while a check waits. A gap of over frozenAfter counts as a freeze.
+// The ticker is off only while a freeze would change nothing.
 func (f *freshness) advanceLocked() {
 	now := f.steady()
 	unseen := now - f.seenAt

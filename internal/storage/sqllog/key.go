@@ -27,10 +27,9 @@ var KeyTable = sqldb.Tables{
 	},
 }
 
-const errNeedsKey = sqldb.Unfit("the list in the database has a key that the database does not hold; set " +
-	"RESCIND_CLUSTER_KEY to the key of the other replicas. If they have none and the table rescind_keys has lost its " +
-	"row, keep them running: they write it back within a minute. Another application, or one whose key is lost, needs " +
-	"its own RESCIND_CLUSTER_NAME. " + newNameCosts)
+const errNeedsKey = sqldb.Unfit("the database does not hold this list's key, so set RESCIND_CLUSTER_KEY as on the " +
+	"other replicas. If those have no such variable, keep them running: they write the key back within a minute. " +
+	"Another application, or one whose key is lost, needs its own RESCIND_CLUSTER_NAME. " + newNameCosts)
 
 // FetchKey returns the Setup of a replica that was given no key. If the database has no list of this name, FetchKey
 // draws a key and stores it. Of replicas that do so at once, one wins, and all return its key.
@@ -69,19 +68,17 @@ type keySearch struct {
 	setup Setup
 
 	hasList bool // The latest look has found a list.
-	looks   int  // This many looks in a row have agreed on that. Counting them ignores a freeze.
+	looks   int  // This many looks in a row have had that result. Unlike a timer, a count stands still in a freeze.
 }
 
 // step looks at the database once, and sets the key if it is settled.
 func (s *keySearch) step(ctx context.Context) error {
 	found, err := s.db.look(ctx)
-	if errors.Is(err, sqldb.ErrNoTable) { // Running replicas notice empty tables sooner than missing ones.
+	if errors.Is(err, sqldb.ErrNoTable) {
+		// Create the tables now, because running replicas refill empty tables at once, but leave missing ones alone for 2 s.
 		if err = createFirstTables(ctx, s.db, s.log); err == nil {
 			found, err = s.db.look(ctx)
 		}
-	}
-	if errors.Is(err, sqldb.ErrRights) {
-		return s.db.Lacks(KeyTable, err)
 	}
 	if err != nil {
 		return err
@@ -151,6 +148,9 @@ func (p pool) look(ctx context.Context) (found sighting, err error) {
 
 	var text string
 	if _, err := p.query(ctx, readKey, nil, []any{&text}, nil); err != nil && !errors.Is(err, sqldb.ErrNoTable) {
+		if errors.Is(err, sqldb.ErrRights) {
+			err = p.Lacks(KeyTable, fmt.Errorf("without RESCIND_CLUSTER_KEY, the key must be in the database, but %w", err))
+		}
 		return found, err
 	}
 	key, isKey := keys.Decode(text)
@@ -168,9 +168,10 @@ func (s sighting) fits(key []byte, cluster string) bool {
 	return bytes.Equal(s.keyCheck, check[:])
 }
 
-// keepKey writes the stored key back if the database has lost it. A key that the operator has given is never stored.
+// keepKey writes the stored key back if the database has lost it. It never replaces the key of another list that has
+// taken this one's place. A key that the operator has given is never stored.
 func (l *Log) keepKey(ctx context.Context) {
-	if l.cfg.StoredKey == nil || l.hasOtherKeyOrFormat.Load() {
+	if l.cfg.StoredKey == nil {
 		return
 	}
 	text := base64.StdEncoding.EncodeToString(l.cfg.StoredKey)
@@ -180,7 +181,7 @@ func (l *Log) keepKey(ctx context.Context) {
 			if _, err := l.db.query(ctx, readKey, nil, []any{&stored}, nil); err != nil || stored == text {
 				return err
 			}
-			_, err := l.db.exec(ctx, replaceKey, text)
+			_, err := l.db.exec(ctx, replaceKey, text, l.cfg.KeyCheck[:])
 			return err
 		})
 	})

@@ -53,7 +53,7 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 	return err
 }
 
-// logStart names the list that this replica has joined, so that an operator can see two lists for what they are.
+// logStart logs the database and the list's name, so that an operator notices replicas on different lists.
 func (l *Log) logStart(ctx context.Context) {
 	server, err := l.db.Server(ctx)
 	if err != nil {

@@ -254,9 +254,11 @@ func (n *node) query(ctx context.Context, s statement, args, columns []any, each
 func (*node) listsElsewhere(context.Context) []string                         { return nil }
 func (*node) Server(context.Context) (*sqldb.Server, error)                   { return new(sqldb.Server), nil }
 func (*node) Using(_ context.Context, _ sqldb.Tables, use func() error) error { return use() }
-func (*node) RepairAccess(context.Context) (string, error)                    { return "", nil }
-func (*node) UnsafeSetting(context.Context) (string, error)                   { return "", nil }
-func (*node) ExplainDelay() error                                             { return sqldb.ErrNoAnswer }
+func (*node) RepairAccess(context.Context) (sqldb.Repair, error) {
+	return sqldb.Repair{}, nil
+}
+func (*node) UnsafeSetting(context.Context) (string, error) { return "", nil }
+func (*node) ExplainDelay() error                           { return sqldb.ErrNoAnswer }
 
 func (n *node) Merge(records []rescind.Record, _ bool) {
 	n.world.change(func() {

@@ -54,9 +54,11 @@ var mysql = map[statement]string{
 	deleteClaims: `DELETE FROM rescind_claims WHERE cluster = $1 AND expires < LEAST($2, UNIX_TIMESTAMP())
 		ORDER BY expires, digest LIMIT ` + stepText,
 
-	readKey:    `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
-	insertKey:  `INSERT INTO rescind_keys (cluster, secret) SELECT $1, $2 FROM DUAL WHERE ` + sqldb.MySQLCommits,
-	replaceKey: `INSERT INTO rescind_keys (cluster, secret) VALUES ($1, $2) ON DUPLICATE KEY UPDATE secret = $2`,
+	readKey:   `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
+	insertKey: `INSERT INTO rescind_keys (cluster, secret) SELECT $1, $2 FROM DUAL WHERE ` + sqldb.MySQLCommits,
+	replaceKey: `INSERT INTO rescind_keys (cluster, secret)
+		SELECT $1, $2 FROM rescind_clusters WHERE cluster = $1 AND key_check = $3 AND ` + sqldb.MySQLCommits + `
+		ON DUPLICATE KEY UPDATE secret = $2`,
 
 	readSettings: `SELECT issuer, lifetime_ms, fingerprints, claims FROM rescind_settings
 		WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary + ` ORDER BY issuer`,

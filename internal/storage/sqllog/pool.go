@@ -21,7 +21,7 @@ type database interface {
 	// These are the methods of sqldb.Pool.
 	Server(ctx context.Context) (*sqldb.Server, error)
 	Using(ctx context.Context, t sqldb.Tables, use func() error) error
-	RepairAccess(ctx context.Context) (remaining string, err error)
+	RepairAccess(ctx context.Context) (sqldb.Repair, error)
 	UnsafeSetting(ctx context.Context) (string, error)
 	ExplainDelay() error
 }

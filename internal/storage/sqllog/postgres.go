@@ -59,7 +59,8 @@ var postgres = map[statement]string{
 	readKey: `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.PostgresIsPrimary,
 	insertKey: `INSERT INTO rescind_keys (cluster, secret) VALUES ($1, $2)
 		ON CONFLICT (cluster) DO NOTHING` + sqldb.PostgresDurably,
-	replaceKey: `INSERT INTO rescind_keys (cluster, secret) VALUES ($1, $2)
+	replaceKey: `INSERT INTO rescind_keys (cluster, secret)
+		SELECT cluster, $2::text FROM rescind_clusters WHERE cluster = $1 AND key_check = $3
 		ON CONFLICT (cluster) DO UPDATE SET secret = excluded.secret` + sqldb.PostgresDurably,
 
 	readSettings: `SELECT issuer, lifetime_ms, fingerprints, claims FROM rescind_settings

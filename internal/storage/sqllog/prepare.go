@@ -53,8 +53,8 @@ func (l *Log) prepare(ctx context.Context) error {
 		l.keepKey(ctx)
 		l.repairAccess(ctx)
 	case errors.Is(err, sqldb.ErrRights), errors.Is(err, errNotReadBack):
-		if remaining, _ := l.db.RepairAccess(ctx); remaining != "" {
-			return fmt.Errorf("%w; the tables' owner must also run: %s", err, remaining)
+		if repair, _ := l.db.RepairAccess(ctx); repair.Remaining != "" {
+			return fmt.Errorf("%w; the tables' owner must also run: %s", err, repair.Remaining)
 		}
 	}
 	return err
@@ -70,13 +70,16 @@ func (l *Log) createTables(ctx context.Context) error {
 
 // repairAccess corrects who may use the tables, or logs what their owner must do. The replica works either way.
 func (l *Log) repairAccess(ctx context.Context) {
-	remaining, err := l.db.RepairAccess(ctx)
+	repair, err := l.db.RepairAccess(ctx)
 	switch {
 	case err != nil && ctx.Err() == nil:
 		l.cfg.Logger.Warn("could not find out which roles may use the tables rescind_*", "error", err)
-	case remaining != "":
+	case repair.Remaining != "":
 		l.cfg.Logger.Warn("the tables rescind_* are hidden from backups by other roles, or open to the web's roles; "+
-			"this replica could not correct that, so run this SQL as their owner", "sql", remaining)
+			"this replica could not correct that, so run this SQL as their owner", "sql", repair.Remaining)
+	case err == nil && repair.Needed != "":
+		l.cfg.Logger.Warn("changed who may use the tables rescind_*; if a role that runs requests from the web has "+
+			"rights on them, and is not revoked here, revoke those rights", "ran", repair.Needed)
 	}
 }
 

@@ -23,8 +23,8 @@ var SettingsTable = sqldb.Tables{
 	},
 }
 
-// Settings is one row of SettingsTable. Running replicas write their rows again every few minutes, so a script or a
-// rollback leaves no lasting trace.
+// Settings is one row of SettingsTable. Running replicas write their rows again every few minutes, so the values of a
+// script with the same issuer last only that long.
 type Settings struct {
 	Issuer       string
 	Lifetime     time.Duration
@@ -49,10 +49,11 @@ func readAllSettings(ctx context.Context, db database) (all []Settings, err erro
 
 // ownSettings is what a replica records.
 type ownSettings struct {
-	mu       sync.Mutex // mu guards these fields, and is held while they are written to the table.
-	rows     []Settings
-	isLoaded bool // The replica has joined its list, so it may write.
-	isDenied bool // The role may not create or use the table.
+	mu         sync.Mutex // mu guards these fields, and is held while they are written to the table.
+	rows       []Settings
+	isLoaded   bool // The replica has joined its list, so it may write.
+	isDenied   bool // The role may not create or use the table.
+	isCompared bool // The rows have been compared with those that the table held before.
 }
 
 // SetSettings sets what this replica records. After Load, it also records that at once.
@@ -62,17 +63,16 @@ func (l *Log) SetSettings(ctx context.Context, rows []Settings) {
 	l.settings.mu.Lock()
 	defer l.settings.mu.Unlock()
 	l.settings.rows = rows
-	if l.settings.isLoaded {
-		l.introduceLocked(ctx)
-	}
+	l.settings.isCompared = false
+	_ = l.recordLocked(ctx) // keepSettings tries again.
 }
 
-// introduce is the last step of Load.
+// introduce records the settings of a replica that has just joined its list.
 func (l *Log) introduce(ctx context.Context) {
 	l.settings.mu.Lock()
 	defer l.settings.mu.Unlock()
 	l.settings.isLoaded = true
-	l.introduceLocked(ctx)
+	_ = l.recordLocked(ctx) // keepSettings tries again.
 }
 
 // keepSettings writes the rows again if the table has lost or changed them.
@@ -81,54 +81,56 @@ func (l *Log) keepSettings(ctx context.Context) error {
 		return nil
 	}
 	defer l.settings.mu.Unlock()
-	if l.settings.isDenied {
-		return nil
-	}
-	_, err := l.recordLocked(ctx)
-	return err
+	return l.recordLocked(ctx)
 }
 
-// recordLocked writes those of this replica's settings that the table lacks, and returns the rows that it found.
-func (l *Log) recordLocked(ctx context.Context) (found []Settings, err error) {
-	if len(l.settings.rows) == 0 {
-		return nil, nil
+// recordLocked writes this replica's settings, if it may. A replica works without the table.
+func (l *Log) recordLocked(ctx context.Context) error {
+	own := &l.settings
+	if !own.isLoaded || own.isDenied || len(own.rows) == 0 {
+		return nil
 	}
-	err = l.writing.do(ctx, func() error {
-		return l.db.Using(ctx, SettingsTable, func() (err error) {
-			found, err = readAllSettings(ctx, l.db)
-			return err
-		})
+	err := l.writing.do(ctx, func() error {
+		return l.db.Using(ctx, SettingsTable, func() error { return l.writeMissingLocked(ctx) })
 	})
+	if !errors.Is(err, sqldb.ErrRights) {
+		return err
+	}
+	own.isDenied = true
+	l.cfg.Logger.Warn("could not record this replica's settings; logouts work, but commands with --database do not",
+		"error", err)
+	return nil
+}
+
+// writeMissingLocked writes the rows that the table lacks. The caller also holds the lane for writing.
+func (l *Log) writeMissingLocked(ctx context.Context) error {
+	found, err := readAllSettings(ctx, l.db)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	if !l.settings.isCompared {
+		l.settings.isCompared = true
+		l.warnOfOtherSecretsLocked(found)
 	}
 	for _, own := range l.settings.rows {
 		if slices.Contains(found, own) {
 			continue
 		}
-		_, err := l.write(ctx, saveSettings, own.Issuer, own.Lifetime.Milliseconds(), int64(own.Fingerprints), own.Claims)
+		_, err := l.db.exec(ctx, saveSettings, own.Issuer, own.Lifetime.Milliseconds(), int64(own.Fingerprints), own.Claims)
 		if err != nil {
-			return found, err
+			return err
 		}
 	}
-	return found, nil
+	return nil
 }
 
-// introduceLocked records new settings, and warns if they suggest another application. The replica
-// works without the table.
-func (l *Log) introduceLocked(ctx context.Context) {
-	found, err := l.recordLocked(ctx)
-	l.settings.isDenied = errors.Is(err, sqldb.ErrRights)
-	if l.settings.isDenied {
-		l.cfg.Logger.Warn("could not record this replica's settings; logouts work, but commands with --database do not",
-			"error", err)
-	}
+func (l *Log) warnOfOtherSecretsLocked(found []Settings) {
 	for _, own := range l.settings.rows {
 		for _, row := range found {
 			if row.Issuer == own.Issuer && row.Fingerprints.ShareNothing(own.Fingerprints) {
-				l.cfg.Logger.Warn("this replica shares no secret with those that used this list before; if it is another "+
-					"application, give it its own RESCIND_CLUSTER_NAME, or a logout of a user here also ends the user with "+
-					"that ID there; otherwise give all replicas the same secret, unless you have just replaced it",
+				l.cfg.Logger.Warn("this replica shares no secret with those that last used this list. If it is another "+
+					"application, give it its own RESCIND_CLUSTER_NAME, or a logout of user 42 here also ends user 42 "+
+					"there. Otherwise give all replicas the same secret. Ignore this if you have just replaced the secret",
 					"cluster", l.cfg.Cluster, "issuer", own.Issuer)
 			}
 		}

@@ -3,7 +3,7 @@ package sqllog
 // Setup is what a replica knows about its list besides the name and the key. The zero value suits a replica whose
 // operator has given both.
 type Setup struct {
-	// IsUnnamed says that the cluster has the default name. Such a replica founds no list beside another one.
+	// IsUnnamed says that the operator has set no name. Such a replica founds no list beside another one.
 	IsUnnamed bool
 
 	// StoredKey is the cluster key if it comes from FetchKey. The replica writes it back if the database loses it.

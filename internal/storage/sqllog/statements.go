@@ -43,7 +43,7 @@ const (
 
 	readKey      // -> key
 	insertKey    // key; conflicts with an existing row
-	replaceKey   // key
+	replaceKey   // key, key check; changes nothing unless the cluster's row has that check
 	readSettings // -> issuer, lifetime in milliseconds, fingerprints, claims
 	saveSettings // issuer, lifetime in milliseconds, fingerprints, claims
 )

@@ -35,7 +35,8 @@ func clusterRows(c *Config) []setting {
 			"name of the cluster, the same on all nodes: 1 to 64 letters, digits, - and _"),
 		sharedRow(settingtext.KeyFile, &c.Cluster.KeyFile, verbatim,
 			"file with the cluster key (32 bytes in base64); rotate it with 'rescind keys cluster'; the variable "+
-				KeyVariable+" can hold the key instead; without a key, only loopback addresses are allowed", perNode),
+				KeyVariable+" can hold the key instead; without a key, a database stores one, and with any other "+
+				"store only loopback addresses are allowed", perNode),
 		row("cluster.transport-keys-file", "", text(&c.Cluster.TransportKeysFile, anyText),
 			"file with the keys that encrypt messages between nodes, one per line, each 32 bytes in base64; the first key "+
 				"encrypts and all keys decrypt; reloaded when it changes; if unset, the cluster key is used",

@@ -384,6 +384,25 @@ func TestRoleThatMayNotCreateTheNewTables(t *testing.T) {
 	})
 }
 
+func TestRoleThatMayNotConnect(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	admin(t, d, "REVOKE CONNECT ON DATABASE "+d.Name+" FROM PUBLIC, app")
+	light.fails(t, d, "may not connect")
+}
+
+// The running replica has not noticed that another list has taken the place of its own.
+func TestStoredKeyOfAnotherListIsLeftAlone(t *testing.T) {
+	eachServer(t, func(t *testing.T, d *sqltest.Database) {
+		outdated := light.start(t, d)
+		admin(t, d, "UPDATE rescind_clusters SET key_check = 'other'; UPDATE rescind_keys SET secret = 'theirs'")
+		outdated.Close()
+		if key := admin(t, d, storedKey); key != "theirs" {
+			t.Error("the other list's key is replaced")
+		}
+	})
+}
+
 func TestServeNeedsOnlyTheURLAndItsIssuer(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		dir := t.TempDir()
