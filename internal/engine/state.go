@@ -210,8 +210,12 @@ func (s *nodeState) members() []gossip.Member {
 	return nil
 }
 
-// answersChecks reports whether the node is ready and its clock is not known to be wrong.
-func (s *nodeState) answersChecks() bool { return s.life.isReady() && !s.clockOff.Load() }
+// answersChecks reports whether the node is ready, its clock is not known to be wrong, and its list is still the one in
+// its database.
+func (s *nodeState) answersChecks() bool {
+	isReplaced := s.database != nil && s.database.IsReplaced()
+	return s.life.isReady() && !s.clockOff.Load() && !isReplaced
+}
 
 // awaitRead lets a ready node with a database catch up if its latest read is too old, and returns s.
 func (s *nodeState) awaitRead() *nodeState {

@@ -97,7 +97,9 @@ func (c *call) serve(work func(*call) error) (err error) {
 	defer c.conn.Close()
 	c.hasProgressed.Store(true)
 
-	stop := interruptWhenDone(c.running, c.conn)
+	stubborn, isOfPgxpool := identify(c.conn)
+	c.isPgxpool.Store(isOfPgxpool)
+	stop := interruptWhenDone(c.running, c.conn, stubborn)
 	defer stop()
 	err = work(c)
 	if errors.Is(err, ErrReadOnly) {

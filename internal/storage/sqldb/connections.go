@@ -57,8 +57,10 @@ func (p *patience) adapt(took time.Duration, err error) {
 type connections struct {
 	db *sql.DB
 
+	isPgxpool atomic.Bool // The connections come from a pgxpool behind db.
+
 	spoiled  atomic.Int32 // This many connections were broken or read-only since the latest successful write.
-	hasSwept atomic.Bool  // A sweep has begun, and the database has not answered since.
+	hasSwept atomic.Bool  // A sweep is running, or has found a pgxpool silent, which has not answered since.
 
 	connecting      atomic.Int32 // This many calls are waiting for a connection.
 	connectedSlowly atomic.Bool  // The latest call has waited long for its connection.
@@ -90,10 +92,14 @@ func (p *connections) use(ctx context.Context, patience *patience, work func(*ca
 // noteWrite notes that a statement has reached the primary.
 func (p *connections) noteWrite() { p.spoiled.Store(0) }
 
-// sweep removes the silent connections from the pool. It starts a probe every 100 ms, each on another connection, until
-// one is answered. If the database was merely slow, that is the first probe. There is one sweep for each outage.
+// sweep removes the silent connections from the pool. It starts a probe every 100 ms, each on another idle connection,
+// until one is answered. If the database was merely slow, that is the first probe.
+//
+// Probes must not pile up new connections at a server or a pooler that is stalled. So a sweep ends when the pool has no
+// idle connection left. pgxpool does not show its idle connections, but has a size of its own, and is swept once for
+// each outage.
 func (p *connections) sweep(ctx context.Context) {
-	if p.isExhausted() || !p.hasSwept.CompareAndSwap(false, true) {
+	if !p.hasSwept.CompareAndSwap(false, true) {
 		return
 	}
 	ctx, stop := context.WithCancel(ctx)
@@ -101,6 +107,9 @@ func (p *connections) sweep(ctx context.Context) {
 
 	var probes sync.WaitGroup
 	for range maxProbes {
+		if !p.isPgxpool.Load() && p.db.Stats().Idle == 0 {
+			break
+		}
 		probes.Go(func() {
 			probe := &call{connections: p, patience: firstPatience}
 			err := probe.run(ctx, func(c *call) error {
@@ -117,9 +126,8 @@ func (p *connections) sweep(ctx context.Context) {
 	}
 	probes.Wait()
 
-	if ctx.Err() != nil { // A probe was answered, or the caller has cut the sweep short.
-		p.hasSwept.Store(false)
-	}
+	isStillSilent := ctx.Err() == nil
+	p.hasSwept.Store(isStillSilent && p.isPgxpool.Load())
 }
 
 // connect waits for a connection, for at most the given time. The limit is a deadline of the context, because pgxpool

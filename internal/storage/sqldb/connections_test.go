@@ -115,6 +115,18 @@ func TestSlowStatementGetsThrough(t *testing.T) {
 	})
 }
 
+// A paused pooler accepts connections, and answers none of them.
+func TestStalledServerGetsNoFloodOfConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const idle = 3
+		server := &primary{answerAsFormer: after(time.Hour), answer: after(time.Hour)}
+		write(t, afterFailover(t, server, idle), 15*time.Second)
+		if dials := server.dials.Load() - idle; dials > 3 {
+			t.Errorf("the server gets %d new connections", dials)
+		}
+	})
+}
+
 func TestLastingFaultOpensFewConnections(t *testing.T) {
 	for name, answer := range map[string]func(context.Context) error{"read-only": readOnly, "silent": after(time.Hour)} {
 		synctest.Test(t, func(t *testing.T) {

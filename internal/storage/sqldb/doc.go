@@ -29,5 +29,6 @@
 //	drivers.go      makes up for what drivers do with a cancelled context and a bad connection
 //	errors.go       classifies the drivers' errors
 //	tables.go       creates a table
+//	restore.go      leaves a missing table to a restore that is running
 //	access.go       decides which of PostgreSQL's roles may use the tables
 package sqldb

@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"reflect"
 	"strings"
+	"time"
 )
 
 // discard makes sure that no pool hands the connection out again.
@@ -17,29 +18,33 @@ func discard(ctx context.Context, conn *sql.Conn) {
 	_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 }
 
-// interruptWhenDone closes a connection of lib/pq when ctx ends. Call stop before the connection returns to its pool.
+// cancelFor is how long lib/pq gets to cancel its statement at the server. Closing the connection at once would
+// forestall that, and statements that wait for a lock would pile up there.
+const cancelFor = 500 * time.Millisecond
+
+// interruptWhenDone closes conn after ctx has ended, unless stubborn is nil. stubborn is the driver's side of conn.
+// Call stop before the connection returns to its pool.
 //
 // pgx and go-sql-driver interrupt a statement by themselves, and must not be closed while they work. lib/pq only sends
 // the server a request to cancel, and goes on waiting. On a silent connection, it would keep its place in the pool
 // until the kernel gives up. Its Close may be called while it waits.
-func interruptWhenDone(ctx context.Context, conn *sql.Conn) (stop func()) {
-	var stubborn driver.Conn
-	_ = conn.Raw(func(raw any) error {
-		if isOfLibPQ(reflect.ValueOf(raw), maxWrappers) {
-			stubborn, _ = raw.(driver.Conn)
-		}
-		return nil
-	})
+func interruptWhenDone(ctx context.Context, conn *sql.Conn, stubborn driver.Conn) (stop func()) {
 	if stubborn == nil {
 		return func() {}
 	}
 
+	returned := make(chan struct{})
 	closed := make(chan struct{})
 	keepOpen := context.AfterFunc(ctx, func() {
 		defer close(closed)
-		_ = stubborn.Close() // The socket is closed even after an error.
+		select {
+		case <-returned:
+		case <-time.After(cancelFor):
+			_ = stubborn.Close() // The socket is closed even after an error.
+		}
 	})
 	return func() {
+		close(returned)
 		if !keepOpen() {
 			<-closed
 			discard(ctx, conn)
@@ -47,27 +52,44 @@ func interruptWhenDone(ctx context.Context, conn *sql.Conn) (stop func()) {
 	}
 }
 
-// maxWrappers is how many wrappers, as for tracing or metrics, isOfLibPQ looks through.
+// identify returns the driver's side of conn if that is of lib/pq, and reports whether conn is borrowed from a pgxpool.
+// This package imports no driver, so it goes by the name of the type's package.
+func identify(conn *sql.Conn) (ofLibPQ driver.Conn, isOfPgxpool bool) {
+	_ = conn.Raw(func(raw any) error {
+		if findConn(reflect.ValueOf(raw), "github.com/lib/pq", maxWrappers).IsValid() {
+			ofLibPQ, _ = raw.(driver.Conn)
+		}
+		if pgx := findConn(reflect.ValueOf(raw), "github.com/jackc/pgx/v5/stdlib", maxWrappers); pgx.IsValid() {
+			settings := pgx.FieldByName("connConfig") // Package stdlib has settings only for a connection that it dials.
+			isOfPgxpool = !settings.IsValid() || settings.IsZero()
+		}
+		return nil
+	})
+	return ofLibPQ, isOfPgxpool
+}
+
+// maxWrappers is how many wrappers, as for tracing or metrics, findConn looks through.
 const maxWrappers = 4
 
-// isOfLibPQ reports whether conn is a connection of lib/pq, or wraps one. This package imports no driver, so it goes by
-// the name of the type's package.
-func isOfLibPQ(conn reflect.Value, wrappers int) bool {
+// findConn returns the struct of the named package that conn is or wraps, or the zero Value.
+func findConn(conn reflect.Value, pkg string, wrappers int) reflect.Value {
 	for conn.Kind() == reflect.Pointer || conn.Kind() == reflect.Interface {
 		conn = conn.Elem()
 	}
-	if conn.Kind() != reflect.Struct {
-		return false
+	if conn.Kind() != reflect.Struct || wrappers < 0 {
+		return reflect.Value{}
 	}
-	if strings.HasSuffix(conn.Type().PkgPath(), "github.com/lib/pq") {
-		return true
+	if strings.HasSuffix(conn.Type().PkgPath(), pkg) {
+		return conn
 	}
 	for i := range conn.NumField() {
 		field := conn.Field(i)
-		isConn := field.Type().Implements(reflect.TypeFor[driver.Conn]())
-		if isConn && wrappers > 0 && isOfLibPQ(field, wrappers-1) {
-			return true
+		if !field.Type().Implements(reflect.TypeFor[driver.Conn]()) {
+			continue
+		}
+		if found := findConn(field, pkg, wrappers-1); found.IsValid() {
+			return found
 		}
 	}
-	return false
+	return reflect.Value{}
 }

@@ -30,7 +30,8 @@ const (
 	ErrReadOnly Unfit = "the database connection is read-only, or has autocommit off; connect to the primary"
 	ErrRights   Unfit = "the database role may not create or use the tables rescind_*; run the DDL in docs/database.md, " +
 		"and give the role the rights listed there"
-	errTables Unfit = "the tables rescind_* differ from the DDL in docs/database.md; restore their columns and keys"
+	errTables Unfit = "the tables rescind_* differ from the DDL in docs/database.md; unless a restore is running, " +
+		"correct their columns and keys"
 	errClosed Unfit = "the application has closed the database's pool; close the guard or the node first"
 	errPacket Unfit = "a row exceeds the server's max_allowed_packet; raise that setting to at least 1 MiB"
 )

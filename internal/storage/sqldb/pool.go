@@ -13,6 +13,7 @@ type Pool struct {
 	server       atomic.Pointer[Server] // The pointer is nil until the server has answered.
 	firstContact patience
 	statements   sync.Map // This maps an SQL to its *statement.
+	usedTables   sync.Map // This holds Tables.Names for the tables that Using has found.
 }
 
 // statement is an SQL that has been adapted to the server.

@@ -19,6 +19,9 @@ type Tables struct {
 
 	// Create holds the statements that create the tables unless they exist. Each ends with a semicolon and a newline.
 	Create SQL
+
+	// IsUrgent makes Using create lost tables at once, without watching for a restore first.
+	IsUrgent bool
 }
 
 // DDL returns the statements that an administrator runs to create the tables. In PostgreSQL, the last one takes the
@@ -35,12 +38,17 @@ END $$;
 	return SQL{Postgres: t.Create.Postgres + revoke, MySQL: t.Create.MySQL}
 }
 
-// Create creates the tables unless they exist. It may return ErrConflict if another replica is creating them too.
+// Create creates the tables unless they exist. It may return ErrConflict if another replica is creating them too, and
+// ErrNoTable while pg_restore is connected.
 func (p *Pool) Create(ctx context.Context, t Tables) error {
 	server, err := p.Server(ctx)
 	if err != nil {
 		return err
 	}
+	if _, err := p.schemaState(ctx); errors.Is(err, errRestoring) {
+		return err
+	}
+
 	ddl := server.choose(t.DDL())
 	statements := strings.Split(strings.TrimSuffix(ddl, ";\n"), ";\n")
 	if server.IsPostgres { // One block is atomic, so a grant to a role of the web is never in effect.
@@ -59,11 +67,18 @@ func (p *Pool) Create(ctx context.Context, t Tables) error {
 func (p *Pool) Using(ctx context.Context, t Tables, use func() error) error {
 	err := use()
 	if errors.Is(err, ErrNoTable) {
-		err = p.Create(ctx, t)
+		create := p.Create
+		if _, wasUsed := p.usedTables.Load(t.Names); wasUsed && !t.IsUrgent {
+			create = p.Recreate
+		}
+		err = create(ctx, t)
 		if err == nil || errors.Is(err, ErrConflict) {
 			_, _ = p.RepairAccess(ctx) // The log's start reports what remains.
 			err = use()
 		}
+	}
+	if err == nil {
+		p.usedTables.LoadOrStore(t.Names, true)
 	}
 	if errors.Is(err, ErrRights) {
 		return p.Lacks(t, err)

@@ -102,7 +102,7 @@ func (m *maintenance) work(ctx context.Context) error {
 	clock, isTrusted := m.list.Clock()
 	m.expiredAt = max(m.expiredAt, clock.Confirmed)
 	if rec := m.recovery.Load(); rec != nil {
-		m.recordAt = m.cfg.Steady() + recreateAfter // A restore may still be filling that table.
+		m.recordAt = m.cfg.Steady() + 2*time.Second // A restore may still be filling that table.
 		if err := m.writeBack(ctx, rec, m.list); err != nil || m.recovery.Load() != nil {
 			return err
 		}
@@ -123,8 +123,8 @@ func (m *maintenance) work(ctx context.Context) error {
 	}
 	if now >= m.recordAt {
 		m.recordAt = now + retry.Jitter(recordSettingsEvery)
-		if err := m.keepSettings(ctx); err != nil {
-			return err
+		if m.keepSettings(ctx) != nil { // Nothing else depends on that table.
+			m.recordAt = now + recordSettingsEvery/10
 		}
 	}
 	isLarge := p.bytes > max(2*int64(m.list.Len())*recordfmt.Size, minCompacted)

@@ -11,8 +11,8 @@
 // while the database is late, as freshness.go defines that.
 //
 // Every statement stands alone, without a transaction, a lock or session state. A frozen replica therefore blocks
-// nobody, and connection poolers work. A replica has at most two statements under way, except while it tests the pool's
-// connections after a timeout.
+// nobody, and connection poolers work. A replica has at most two statements under way, except while it records its
+// settings, or tests the pool's connections after a timeout.
 //
 // # The log
 //
@@ -45,6 +45,7 @@
 //	positions.go           how far the log holds each replica's records
 //	load.go                the start of a replica
 //	freshness.go           decides when a check waits
+//	renewal.go             keeps this replica registered
 //	peers.go, clocks.go    the registered replicas, and how far their clocks differ
 //	recovery.go            writes back what the database has lost
 //	compact.go             replaces old rows with a copy of the list

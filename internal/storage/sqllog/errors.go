@@ -15,6 +15,10 @@ const (
 		"the key of its other replicas, or none if they have none. Another application, or one whose key is lost, needs " +
 		"its own RESCIND_CLUSTER_NAME. " + newNameCosts)
 
+	errReplaced = sqldb.Unfit("the database holds another list under this name, as after the restore of another " +
+		"database's dump, so this replica answers no check. Restart it to join that list. That gives up the logouts of " +
+		"the former list, so if those matter, restore the former list instead")
+
 	errNewerKey = sqldb.Unfit("another replica uses a newer cluster key; restart this replica with the latest key file")
 
 	errDamaged = sqldb.Unfit("a row cannot be decrypted, and no running replica holds its logouts; restore the table, " +

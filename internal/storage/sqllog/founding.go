@@ -25,6 +25,15 @@ func checkFounding(ctx context.Context, db database) error {
 		"application", errSecondList, others)
 }
 
+// warnOfOtherLists is for a replica that has founded a list. Its name may be misspelled, or new to a running
+// application.
+func warnOfOtherLists(ctx context.Context, db database, log *slog.Logger) {
+	if others, _ := otherLists(ctx, db); len(others) > 0 {
+		log.Warn("founded an empty list beside others; logouts do not pass between lists, so unless this is another "+
+			"application, correct RESCIND_CLUSTER_NAME", "others", others)
+	}
+}
+
 func otherLists(ctx context.Context, db database) (names []string, err error) {
 	var name string
 	_, err = db.query(ctx, readOtherNames, nil, []any{&name}, func() error {
@@ -34,15 +43,15 @@ func otherLists(ctx context.Context, db database) (names []string, err error) {
 	return names, err
 }
 
-// createFirstTables creates the tables for a replica that has never seen them. It warns if another schema has them.
-func createFirstTables(ctx context.Context, db database, log *slog.Logger) error {
-	elsewhere := db.listsElsewhere(ctx)
-	if _, err := db.exec(ctx, createTables); err != nil {
+// createAndWarn runs createTables or recreateTables, and warns if another schema has the tables.
+func createAndWarn(ctx context.Context, db database, create statement, log *slog.Logger) error {
+	if _, err := db.exec(ctx, create); err != nil {
 		return err
 	}
-	if len(elsewhere) > 0 {
+	if elsewhere := db.listsElsewhere(ctx); len(elsewhere) > 0 {
 		log.Warn("created the tables rescind_*, although another schema has them; logouts do not pass between the two, "+
-			"so if this program belongs to that list, connect with that schema as the default",
+			"so if this program belongs to that list, give its role access to that schema, make the schema its default, "+
+			"drop the new tables, and restart it",
 			"other", strings.Join(elsewhere, "; "))
 	}
 	return nil

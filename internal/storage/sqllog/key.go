@@ -19,7 +19,8 @@ import (
 
 // KeyTable holds the key of each list whose operator has given none. The key has the form of RESCIND_CLUSTER_KEY.
 var KeyTable = sqldb.Tables{
-	Names: "rescind_keys",
+	Names:    "rescind_keys",
+	IsUrgent: true, // A starting replica waits only 3 s for a lost key.
 	Create: sqldb.SQL{
 		Postgres: "CREATE TABLE IF NOT EXISTS rescind_keys (cluster text PRIMARY KEY, secret text NOT NULL);\n",
 		MySQL: "CREATE TABLE IF NOT EXISTS rescind_keys (cluster varbinary(64) PRIMARY KEY,\n" +
@@ -76,7 +77,7 @@ func (s *keySearch) step(ctx context.Context) error {
 	found, err := s.db.look(ctx)
 	if errors.Is(err, sqldb.ErrNoTable) {
 		// Create the tables now, because running replicas refill empty tables at once, but leave missing ones alone for 2 s.
-		if err = createFirstTables(ctx, s.db, s.log); err == nil {
+		if err = createAndWarn(ctx, s.db, createTables, s.log); err == nil {
 			found, err = s.db.look(ctx)
 		}
 	}

@@ -1,6 +1,7 @@
 package sqllog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -101,7 +102,7 @@ func (l *Log) start(ctx context.Context, isAfterOutage bool) error {
 		retry.Pause(ctx, min(readEvery, l.cfg.EmptyWait))
 		r, err = l.pollAndSnapshot(ctx)
 	}
-	switch unregistered := l.registry.failure.Load(); {
+	switch unregistered := cmp.Or(l.ownRow.failure.Load(), l.registry.failure.Load()); {
 	case err != nil:
 		return err
 	case unregistered != nil:

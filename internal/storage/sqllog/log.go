@@ -75,12 +75,14 @@ type Log struct {
 	outage              outage
 	cluster             atomic.Pointer[clusterRow] // The pointer is nil until Load has read the row.
 	hasOtherKeyOrFormat atomic.Bool                // The cluster's row has changed, as after a restore.
-	missingAt           atomic.Int64               // This is when a statement first found a table missing, or 0.
+	isReplaced          atomic.Bool
+	missesTable         atomic.Bool // A statement has found one of LogTables missing.
 
 	progress  atomic.Pointer[progress] // The pointer is never nil.
 	failure   atomic.Pointer[failure]  // The pointer is nil while the latest read is complete.
 	freshness freshness
 	registry  registry
+	ownRow    ownRow
 	settings  ownSettings
 	recovery  atomic.Pointer[recovery] // The pointer is nil unless the replica is comparing its list with the log.
 	needsCopy atomic.Bool
@@ -115,6 +117,7 @@ func open(cfg Config, db database) *Log {
 	l.progress.Store(&progress{})
 	l.freshness.init(cfg, db.ExplainDelay)
 	l.registry.init()
+	l.ownRow.wake = make(chan struct{}, 1)
 	return l
 }
 
@@ -138,6 +141,7 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 		workers.Go(func() { l.maintain(ctx, list) })
 	}
 	workers.Go(func() { l.decideClaims(ctx) })
+	workers.Go(func() { l.keepRenewing(ctx) })
 
 	due, pauses := time.NewTimer(0), retry.Backoff(readEvery, maxPause)
 	defer due.Stop()

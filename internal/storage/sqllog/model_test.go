@@ -78,7 +78,7 @@ func (t tables) size() (bytes int) {
 
 func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err error) {
 	now, number := time.Now().Unix(), func(i int) int64 { return args[i].(int64) }
-	if s == createTables && !t.exist {
+	if (s == createTables || s == recreateTables) && !t.exist {
 		*t = tables{exist: true, peers: map[int64]storedRow{}, claims: map[string][3]int64{}}
 	}
 	if !t.exist {
@@ -163,6 +163,8 @@ type node struct {
 	set   storetest.Set
 	ahead time.Duration // The expiry clock is this far ahead.
 
+	blocksRenewals bool // Each renewal times out, as behind a lock.
+
 	skipped  atomic.Int64 // The steady clock has jumped this far, as it does over a freeze.
 	wallLead atomic.Int64 // The wall clock is this far ahead.
 
@@ -200,6 +202,10 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 		if (s == insertClaim || s == raiseClaim) && changed > 0 && n.claimLatency > 0 {
 			wait = n.claimLatency
 			n.claimLatency = 0
+		}
+		if s == registerPeer && n.blocksRenewals {
+			wait = 8 * time.Second
+			err = errDown
 		}
 		if s == n.lose && s != createTables {
 			n.lose, err = createTables, errDown

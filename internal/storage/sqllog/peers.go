@@ -9,11 +9,6 @@ import (
 )
 
 const (
-	// Lease is how long a registration lasts, by the database's clock.
-	Lease = 30 * time.Second
-
-	renewEvery = Lease / 3
-
 	// listEvery is how often an idle replica reads who is registered.
 	listEvery = 3 * time.Second
 
@@ -36,18 +31,16 @@ type Peer struct {
 	row string // This is the encrypted row, which differs after each renewal.
 }
 
-// registry is this replica's part in rescind_peers.
+// registry is what this replica knows of rescind_peers.
 type registry struct {
 	wanted  chan struct{}           // A signal makes the next read of the table begin at once.
 	renewed chan struct{}           // A signal says that some peer's HasRenewed has become true.
 	begun   atomic.Uint64           // This many reads of the table have begun.
 	latest  atomic.Pointer[listing] // The pointer is never nil.
-	failure atomic.Pointer[failure] // The pointer is nil unless the latest attempt to register or to list has failed.
+	failure atomic.Pointer[failure] // The pointer is nil unless listing has failed since it last succeeded.
 
 	// The lane Log.reading guards these fields.
-	renewedAt, listedAt, failedAt moment
-	firstListedAt                 moment
-	clock                         clockLead
+	firstListedAt, listedAt, failedAt moment
 }
 
 // listing is the result of one read of rescind_peers. It is immutable.
@@ -106,25 +99,24 @@ func (l *Log) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
 	}
 }
 
-// keepRegistered renews this replica's row and lists the others, if either is due. The caller holds the lane for
-// reading. A failure does not keep the replica from reading the log.
+// keepRegistered makes sure that this replica is registered, and lists the others if that is due. The caller holds the
+// lane for reading. A failure does not keep the replica from reading the log.
 func (l *Log) keepRegistered(ctx context.Context) {
-	r, now := &l.registry, l.cfg.Steady()
-	if r.failedAt.isAfter(now - maxPause) {
+	l.renewBeforeRead(ctx)
+
+	r := &l.registry
+	now := l.cfg.Steady()
+	isDue := l.awaitsRenewal(now) || !r.listedAt.isAfter(now-listEvery)
+	if !isDue || r.failedAt.isAfter(now-maxPause) {
 		return
 	}
-	err := l.renewIfDue(ctx)
-	if err == nil && (l.awaitsRenewal(now) || !r.listedAt.isAfter(now-listEvery)) {
-		err = l.readRegistry(ctx)
-		if err == nil {
-			err = l.renewIfDue(ctx) // The listing may have shown that the row is missing or outdated.
-		}
+	if err := l.readRegistry(ctx); err != nil {
+		first := cmp.Or(r.failure.Load(), &failure{since: now})
+		r.failure.Store(&failure{since: first.since, cause: err})
+		r.failedAt = momentOf(l.cfg.Steady())
+		return
 	}
-	if r.failedAt = (moment{now, err != nil}); err != nil {
-		r.failure.Store(&failure{cmp.Or(r.failure.Load(), &failure{since: now}).since, err})
-	} else {
-		r.failure.Store(nil)
-	}
+	l.renewBeforeRead(ctx) // The listing may have shown that the row is missing.
 }
 
 // awaitsRenewal reports whether this replica is new, and has a peer that it may not dial yet.
@@ -132,37 +124,6 @@ func (l *Log) awaitsRenewal(now time.Duration) bool {
 	isUnproven := func(p Peer) bool { return p.Address != "" && !p.HasRenewed }
 	return l.registry.firstListedAt.isAfter(now-meetFor) && l.cfg.Address() != "" &&
 		slices.ContainsFunc(l.Peers(), isUnproven)
-}
-
-// renewIfDue writes this replica's row, unless it is recent and correct. The caller holds the lane for reading.
-func (l *Log) renewIfDue(ctx context.Context) error {
-	r := &l.registry
-	now := l.cfg.Steady()
-	isCurrent := r.renewedAt.isAfter(now-renewEvery) && !r.clock.hasMoved()
-	if isCurrent || l.cfg.IsVisitor {
-		return nil
-	}
-	own := registration{address: l.cfg.Address(), lead: r.clock.measured}
-	_, err := l.db.exec(ctx, registerPeer, int64(l.identity.Origin), l.seal(own.encode()), int64(Lease.Seconds()))
-	if err == nil {
-		r.renewedAt = momentOf(now)
-		r.clock.registered = own.lead
-	}
-	return err
-}
-
-// unregister deletes this replica's row, so that logouts stop waiting for this replica.
-func (l *Log) unregister() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	err := l.reading.do(ctx, func() error {
-		_, err := l.db.exec(ctx, deletePeers, int64(l.identity.Origin))
-		return err
-	})
-	if err != nil {
-		l.cfg.Logger.Warn("this replica could not delete its registration, so logouts at the other replicas take "+
-			"400 ms for up to 30 s", "error", err)
-	}
 }
 
 // readRegistry publishes a new listing. The caller holds the lane for reading.
@@ -190,17 +151,27 @@ func (l *Log) readRegistry(ctx context.Context) error {
 		return err
 	}
 
-	if rows > 0 {
-		r.clock.measure(before, time.UnixMilli(databaseTime), l.cfg.Now())
-		r.clock.warnIfFar(l.cfg.Logger)
-	}
-	next.ahead = r.clock.behind(leads)
+	after := l.cfg.Now()
+	r.failure.Store(nil)
 	r.listedAt = momentOf(began)
 	r.firstListedAt = cmp.Or(r.firstListedAt, r.listedAt)
 	slices.SortFunc(next.peers, byOrigin)
 	hasNewPeer, hasNewRenewal := next.compareWith(r.latest.Load())
-	if !next.hasSelf || (hasNewPeer && l.cfg.Address() != "") {
-		r.renewedAt = moment{}
+
+	own := &l.ownRow
+	own.change(func() {
+		if rows > 0 {
+			own.clock.measure(before, time.UnixMilli(databaseTime), after)
+			own.clock.warnIfFar(l.cfg.Logger)
+		}
+		next.ahead = own.clock.behind(leads)
+		if hasNewPeer && l.cfg.Address() != "" {
+			own.isAsked = true
+			signal(own.wake)
+		}
+	})
+	if !next.hasSelf {
+		own.markMissing()
 	}
 
 	close(r.latest.Swap(next).replaced)

@@ -53,3 +53,17 @@ func TestReplicasCompareTheirClocks(t *testing.T) {
 		})
 	}
 }
+
+// By default, mariadb-dump locks every table against writes for as long as it runs.
+func TestBlockedRenewalsDoNotStopTheReads(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		w.change(func() { n.blocksRenewals = true })
+		for range 120 {
+			time.Sleep(time.Second)
+			if _, readAt := n.Held(); n.cfg.Steady()-readAt > FreshFor {
+				t.Fatalf("the latest read is %v old", n.cfg.Steady()-readAt)
+			}
+		}
+	})
+}

@@ -35,8 +35,11 @@ type pool struct {
 func newPool(db *sql.DB, cluster string) pool { return pool{Pool: sqldb.New(db), cluster: cluster} }
 
 func (p pool) exec(ctx context.Context, s statement, args ...any) (int64, error) {
-	if s == createTables {
+	switch s {
+	case createTables:
 		return 0, p.Create(ctx, LogTables)
+	case recreateTables:
+		return 0, p.Recreate(ctx, LogTables)
 	}
 	server, err := p.Server(ctx)
 	if err != nil {

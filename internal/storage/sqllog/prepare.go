@@ -32,6 +32,10 @@ func (l *Log) StreamID() uint64 {
 // Clock returns the expiry clock that a replica has stored last. Call it after Load.
 func (l *Log) Clock() durable.Clock { return l.cluster.Load().clock }
 
+// IsReplaced reports whether a list with another stored key has taken the place of this replica's. The application's
+// logouts then go to that list, which this replica cannot read, so this replica must not answer checks.
+func (l *Log) IsReplaced() bool { return l.isReplaced.Load() }
+
 func (l *Log) sealClock(c durable.Clock) []byte {
 	return l.seal(append(appendNumbers(nil, uint64(c.Confirmed)), c.Trials...))
 }
@@ -49,7 +53,7 @@ func (l *Log) prepare(ctx context.Context) error {
 	}
 	switch {
 	case err == nil:
-		l.missingAt.Store(0)
+		l.missesTable.Store(false)
 		l.keepKey(ctx)
 		l.repairAccess(ctx)
 	case errors.Is(err, sqldb.ErrRights), errors.Is(err, errNotReadBack):
@@ -61,11 +65,11 @@ func (l *Log) prepare(ctx context.Context) error {
 }
 
 func (l *Log) createTables(ctx context.Context) error {
+	create := recreateTables
 	if l.cluster.Load() == nil {
-		return createFirstTables(ctx, l.db, l.cfg.Logger)
+		create = createTables
 	}
-	_, err := l.write(ctx, createTables)
-	return err
+	return l.writing.do(ctx, func() error { return createAndWarn(ctx, l.db, create, l.cfg.Logger) })
 }
 
 // repairAccess corrects who may use the tables, or logs what their owner must do. The replica works either way.
@@ -121,7 +125,10 @@ func (l *Log) insertCluster(ctx context.Context) error {
 	if c == nil {
 		c = &clusterRow{id: rand.Int64() | 1, clock: durable.Clock{Confirmed: rescind.MillisOf(l.cfg.Now())}}
 	}
-	_, err := l.write(ctx, insertCluster, int64(format), c.id, l.cfg.KeyCheck[:], l.sealClock(c.clock))
+	changed, err := l.write(ctx, insertCluster, int64(format), c.id, l.cfg.KeyCheck[:], l.sealClock(c.clock))
+	if changed > 0 && l.cluster.Load() == nil {
+		warnOfOtherLists(ctx, l.db, l.cfg.Logger)
+	}
 	return err
 }
 
@@ -140,6 +147,13 @@ func (l *Log) readCluster(ctx context.Context) error {
 		err = fmt.Errorf("%w (they have format %d, and this release reads format %d)", errNewerFormat, stored, format)
 	case !bytes.Equal(keyCheck, l.cfg.KeyCheck[:]):
 		err = errOtherKey
+		if l.cfg.StoredKey != nil {
+			err = errReplaced
+		}
+	}
+	isReplaced := errors.Is(err, errReplaced)
+	if wasReplaced := l.isReplaced.Swap(isReplaced); isReplaced && !wasReplaced {
+		l.cfg.Logger.Error(err.Error())
 	}
 	if l.hasOtherKeyOrFormat.Store(err != nil); err != nil {
 		return err
@@ -152,11 +166,7 @@ func (l *Log) readCluster(ctx context.Context) error {
 	return nil
 }
 
-// recreateAfter is how long a running replica leaves a missing table alone. A restore drops the tables just before it
-// creates them, and would fail if a replica were faster.
-const recreateAfter = 2 * time.Second
-
-// tableWatcher is a database that notes in Log.missingAt when a statement misses one of LogTables.
+// tableWatcher is a database that notes in Log.missesTable when a statement misses one of LogTables.
 type tableWatcher struct {
 	database
 	log *Log
@@ -174,7 +184,7 @@ func (w tableWatcher) query(ctx context.Context, s statement, args, columns []an
 
 func (w tableWatcher) note(s statement, err error) error {
 	if s.usesLogTables() && errors.Is(err, sqldb.ErrNoTable) {
-		w.log.missingAt.CompareAndSwap(0, int64(w.log.cfg.Steady()))
+		w.log.missesTable.Store(true)
 	}
 	return err
 }

@@ -96,7 +96,9 @@ func (f *failure) lasting(now time.Duration) error {
 
 // ReadTrouble returns the error that has kept the replica from reading the log or from registering, or nil.
 func (l *Log) ReadTrouble() error {
-	return cmp.Or(l.failure.Load().lasting(l.cfg.Steady()), l.registry.failure.Load().lasting(l.cfg.Steady()))
+	now := l.cfg.Steady()
+	return cmp.Or(
+		l.failure.Load().lasting(now), l.ownRow.failure.Load().lasting(now), l.registry.failure.Load().lasting(now))
 }
 
 // poll reads the log to its end.
@@ -126,12 +128,12 @@ var (
 func (l *Log) readToEnd(ctx context.Context) error {
 	r := &l.reader
 	for expected := l.unread.committed(); ; {
-		missingAt := time.Duration(l.missingAt.Load())
-		if r.mustPrepare || missingAt != 0 && l.cfg.Steady()-missingAt >= recreateAfter {
+		if r.mustPrepare || l.missesTable.Load() {
 			if err := l.prepare(ctx); err != nil {
 				return err
 			}
-			r.mustPrepare, l.registry.renewedAt = false, moment{}
+			r.mustPrepare = false
+			l.ownRow.markMissing()
 		}
 		// Register before reading. If a logout did not see this registration, and so does not wait for this replica,
 		// then that logout was committed before the read below, which finds it.

@@ -90,9 +90,8 @@ func (l *Log) recordLocked(ctx context.Context) error {
 	if !own.isLoaded || own.isDenied || len(own.rows) == 0 {
 		return nil
 	}
-	err := l.writing.do(ctx, func() error {
-		return l.db.Using(ctx, SettingsTable, func() error { return l.writeMissingLocked(ctx) })
-	})
+	// This takes no lane, because recreating the table takes seconds, and logouts must not wait for that.
+	err := l.db.Using(ctx, SettingsTable, func() error { return l.writeMissingLocked(ctx) })
 	if !errors.Is(err, sqldb.ErrRights) {
 		return err
 	}
@@ -102,7 +101,7 @@ func (l *Log) recordLocked(ctx context.Context) error {
 	return nil
 }
 
-// writeMissingLocked writes the rows that the table lacks. The caller also holds the lane for writing.
+// writeMissingLocked writes the rows that the table lacks.
 func (l *Log) writeMissingLocked(ctx context.Context) error {
 	found, err := readAllSettings(ctx, l.db)
 	if err != nil {

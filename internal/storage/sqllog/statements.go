@@ -17,6 +17,7 @@ type statement int
 
 const (
 	createTables   statement = iota
+	recreateTables           // This is createTables for a replica that has used them.
 	readCluster              // -> format, id, key check, clock, now
 	insertCluster            // format, id, key check, clock; conflicts with an existing row
 	saveClock                // clock

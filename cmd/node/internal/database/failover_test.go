@@ -4,7 +4,9 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/internal/storage/sqldb"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 	"rescind/internal/testing/sqltest"
@@ -169,6 +172,36 @@ func TestSilentConnectionsAreReplaced(t *testing.T) {
 		r.revoke(t, "token")
 		open(t, d).wantRevoked(t, "token")
 	})
+}
+
+func TestStatementsDoNotPileUpBehindALock(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"pgx", "postgres"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := sqltest.New(t, sqltest.Postgres)
+			admin(t, d, "CREATE TABLE locked (n bigint); GRANT ALL ON locked TO app")
+			lock := must(poolOf(t, d.URL()).Begin())(t)
+			defer lock.Rollback()
+			must(lock.Exec("LOCK locked"))(t)
+
+			db := openByName(name)(t, d.DSN(), 8)
+			var writes sync.WaitGroup
+			for range 8 {
+				writes.Go(func() {
+					_, err := sqldb.New(db).Exec(t.Context(), sqldb.SQL{Postgres: "INSERT INTO locked VALUES ($1)"}, int64(1))
+					if !errors.Is(err, sqldb.ErrNoAnswer) {
+						t.Errorf("the write ends with %v", err)
+					}
+				})
+			}
+			writes.Wait()
+			fixtures.Eventually(t, "no statement waits", func() bool {
+				return admin(t, d, "SELECT count(*) FROM pg_locks WHERE relation = 'locked'::regclass AND NOT granted AND "+
+					"database = (SELECT oid FROM pg_database WHERE datname = current_database())") == "0"
+			})
+		})
+	}
 }
 
 // New connections are accepted, and are silent too.

@@ -301,6 +301,7 @@ func TestTwoApplications(t *testing.T) {
 		blog.secret = []byte("another secret of at least 32 bytes")
 		blog.start(t, d).wantLogged(t, "shares no secret.* RESCIND_CLUSTER_NAME", true)
 		blog.with("RESCIND_CLUSTER_NAME=blog").start(t, d).wantLogged(t, "shares no secret", false)
+		light.with("RESCIND_CLUSTER_NAME=Shop").start(t, d).wantLogged(t, `founded an empty list.*blog shop`, true)
 
 		script := shop
 		script.lifetime = 24 * time.Hour
@@ -401,6 +402,60 @@ func TestStoredKeyOfAnotherListIsLeftAlone(t *testing.T) {
 			t.Error("the other list's key is replaced")
 		}
 	})
+}
+
+// The application has come up on an empty database, and then the backup is restored.
+func TestReplicaOfAReplacedListAnswersNoCheck(t *testing.T) {
+	eachServer(t, func(t *testing.T, d *sqltest.Database) {
+		former := sqltest.New(t, d.Server.Kind)
+		ended := mint(t, "ended")
+		before := light.start(t, former)
+		before.logOut(t, ended)
+		before.Close()
+		dump := must(former.Dump())(t)
+
+		running := light.start(t, d)
+		fixtures.Eventually(t, "the restore", func() bool { // A replica's row can collide with a dump's row.
+			_, err := d.Admin(dump)
+			return err == nil
+		})
+		fixtures.Eventually(t, "503 and advice", func() bool {
+			_, err := running.Check(t.Context(), ended)
+			return token.Status(err) == http.StatusServiceUnavailable && strings.Contains(running.log.String(), "Restart it")
+		})
+		running.Close()
+		light.start(t, d).wantRefused(t, ended)
+	})
+}
+
+// pg_restore drops all tables of a large database before it creates the first one.
+func TestSlowRestoreFindsNoTableInItsWay(t *testing.T) {
+	t.Parallel()
+	const drop = "DROP TABLE rescind_clusters, rescind_log, rescind_peers, rescind_claims;"
+	otherTables := ""
+	for i := range 20 {
+		otherTables += fmt.Sprintf("CREATE TABLE other%d (); SELECT pg_sleep(0.2);", i)
+	}
+	for name, gap := range map[string]string{
+		"pg_restore": "SET application_name = pg_restore;" + drop + "SELECT pg_sleep(4);",
+		"psql":       drop + otherTables,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := sqltest.New(t, sqltest.Postgres)
+			running := light.start(t, d)
+			dump := must(d.Dump())(t)
+			ended := mint(t, "ended")
+			running.logOut(t, ended)
+
+			found := admin(t, d, gap+"SELECT count(*) FROM pg_class WHERE relname = 'rescind_log';\n"+dump)
+			if !strings.HasPrefix(found, "0") {
+				t.Errorf("after the gap, the count of our log's table is %.1s", found)
+			}
+			starter := light.start(t, d)
+			fixtures.Eventually(t, "the logout is back", func() bool { return starter.refuses(t, ended) })
+		})
+	}
 }
 
 func TestServeNeedsOnlyTheURLAndItsIssuer(t *testing.T) {
