@@ -40,6 +40,20 @@ func chooseIssuer(ctx context.Context, rows []sqllog.Settings, name string) (sql
 	return sqllog.Settings{}, sqldb.Unfit(unknown)
 }
 
+// renameWarnings returns a warning for each other issuer that shares a secret with the chosen one. One of the two may
+// be the application's former name, under which a logout ends nothing.
+func renameWarnings(rows []sqllog.Settings, chosen sqllog.Settings) (warnings []string) {
+	for _, row := range rows {
+		haveSecrets := row.Fingerprints != 0 && chosen.Fingerprints != 0
+		if row.Issuer != chosen.Issuer && haveSecrets && !row.Fingerprints.ShareNothing(chosen.Fingerprints) {
+			warnings = append(warnings, fmt.Sprintf("The issuer %q has the same secret as %q. If the application has "+
+				"been renamed, repeat the command with its present name, and delete the former row in rescind_settings.",
+				row.Issuer, chosen.Issuer))
+		}
+	}
+	return warnings
+}
+
 func hasAlias(ctx context.Context, row sqllog.Settings, alias string) (bool, error) {
 	verifier, err := newVerifier(ctx, row, offline.Node{Lifetime: row.Lifetime})
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 )
 
 func newEndpoints(
-	node *engine.Node, verifier *token.Verifier, row sqllog.Settings, audit *slog.Logger,
+	node *engine.Node, verifier *token.Verifier, row sqllog.Settings, warnings []string, audit *slog.Logger,
 ) *admin.Endpoints {
 	service := logout.New(node, verifier, audit)
 	service.AwaitNextLogin = true
@@ -30,7 +30,7 @@ func newEndpoints(
 		OfIssuer: func(issuer string, scope rescind.Scope) []string {
 			// A command never sees a token, so that warning would only be noise.
 			isNoise := func(warning string) bool { return warning == problem.NoTokenSeen }
-			return slices.DeleteFunc(verifier.Warnings(issuer, scope), isNoise)
+			return slices.Concat(warnings, slices.DeleteFunc(verifier.Warnings(issuer, scope), isNoise))
 		},
 	}
 	return &admin.Endpoints{

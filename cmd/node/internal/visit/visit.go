@@ -71,7 +71,8 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 	if err != nil {
 		return nil, errors.Join(err, node.Close())
 	}
-	return &List{node: node, endpoints: newEndpoints(node, verifier, row, cfg.Audit)}, nil
+	endpoints := newEndpoints(node, verifier, row, renameWarnings(rows, row), cfg.Audit)
+	return &List{node: node, endpoints: endpoints}, nil
 }
 
 // Close stops the node.
