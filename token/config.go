@@ -54,8 +54,8 @@ const (
 // none is set, Issuer must be a URL, and the verifier discovers the keys from the issuer's metadata (OpenID Connect
 // Discovery 1.0, RFC 8414).
 type TrustedIssuer struct {
-	// Issuer is compared with the iss claim byte for byte. It is required, and must be unique among the trusted
-	// issuers.
+	// Issuer is compared with the iss claim byte for byte. It must be unique among the trusted issuers. A guard with
+	// Config.Secret fills it in, and otherwise it is required.
 	Issuer string `json:"issuer" yaml:"issuer"`
 
 	// Preset names the library or provider that mints the tokens, such as "laravel" or "cognito". It fills in
@@ -82,8 +82,8 @@ type TrustedIssuer struct {
 	Audience []string `json:"audience" yaml:"audience"`
 
 	// Algorithms lists the algorithms that the issuer signs with: RS, PS, ES or HS with 256, 384 or 512, or EdDSA.
-	// It is required, except as described at AllowUnsignedJWE. The HS algorithms require a secret, and a secret
-	// allows no other algorithms.
+	// A Preset or a guard with Config.Secret fills it in. Otherwise it is required, except as described at
+	// AllowUnsignedJWE. The HS algorithms require a secret, and a secret allows no other algorithms.
 	Algorithms []string `json:"algorithms" yaml:"algorithms"`
 
 	// JWKSURL is the URL of the issuer's JWK Set. It must use https, or http on a loopback address. The verifier
@@ -192,7 +192,7 @@ type TrustedIssuer struct {
 	// issuer's longest lifetime. A token whose exp lies further ahead is refused, and would look new near its end.
 	AccessLifetime time.Duration `json:"access-lifetime" yaml:"access-lifetime"`
 
-	// RefreshLifetime is AccessLifetime for refresh tokens. Package guard sets it.
+	// RefreshLifetime is AccessLifetime for refresh tokens. If it is 0, a guard derives it from its Lifetime.
 	RefreshLifetime time.Duration `json:"-" yaml:"-"`
 
 	// RefreshWindow is how long after exp the application still refreshes a token. Revocations of the token last that

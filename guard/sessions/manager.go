@@ -31,7 +31,7 @@ const (
 // Config describes the sessions. The zero value is usable. Give all replicas the same Config.
 type Config struct {
 	// AccessLifetime is how long an access token is valid. 0 means 15 minutes, or the guard's Lifetime if that is
-	// shorter.
+	// shorter. The guard's Issuer.AccessLifetime is unrelated: it dates the application's own tokens without iat.
 	AccessLifetime time.Duration
 
 	// IdleLifetime ends a session that has not refreshed for this long. It must exceed AccessLifetime. 0 means that only
