@@ -18,11 +18,14 @@ func TestDevicesPageHasTheCodesDDL(t *testing.T) {
 	}
 }
 
-// The recipe's own test runs it against PostgreSQL.
-func TestDevicesPageShowsTheTestedExchange(t *testing.T) {
-	const file = "examples/sessions/exchange/exchange.go"
-	_, recipe, _ := strings.Cut(read(t, file), "\n") // without the package comment
-	if !slices.Contains(goBlocks(read(t, "docs/devices.md")), recipe) {
-		t.Errorf("the recipe in docs/devices.md differs from %s", file)
+// The recipe's own tests run these files, and the page's DDL, against PostgreSQL and MariaDB.
+func TestExistingLoginsPageShowsTheTestedCode(t *testing.T) {
+	var want []string
+	for _, name := range []string{"config.go", "exchange.go", "old.go", "others.go"} {
+		source := read(t, "examples/sessions/exchange/"+name)
+		want = append(want, source[strings.Index(source, "package exchange\n"):])
+	}
+	if !slices.Equal(goBlocks(read(t, "docs/existing-logins.md")), want) {
+		t.Error("the code in docs/existing-logins.md differs from the files in examples/sessions/exchange")
 	}
 }

@@ -1,13 +1,14 @@
-// Package exchange is the recipe of docs/devices.md that turns an application's old refresh tokens into sessions.
+// Package exchange is the recipe of docs/existing-logins.md, which turns old refresh tokens into sessions.
 package exchange
 
 import (
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/sha256"
 	"database/sql"
 	"errors"
-	"net/http"
-	"strings"
+	"regexp"
 	"time"
 
 	"rescind/guard"
@@ -17,53 +18,117 @@ import (
 
 type App struct {
 	DB       *sql.DB
+	IsMySQL  bool
 	Guard    *guard.Guard
 	Sessions *sessions.Manager
+	CheckOld func(ctx context.Context, raw string) (Old, error) // CheckJWT or CheckRow
 }
 
-// Refresh takes a new or an old refresh token. Pass its results to Sessions.Respond.
-func (a App) Refresh(r *http.Request, raw string) (sessions.Tokens, error) {
-	tokens, err := a.Sessions.Refresh(r.Context(), raw)
+// Old is an old refresh token that is still valid.
+type Old struct {
+	ID       [sha256.Size]byte
+	User     string
+	IssuedAt time.Time
+}
+
+// Refresh takes a new or an old refresh token. Pass it sessions.From(r), and pass its results to Sessions.Respond.
+func (a *App) Refresh(ctx context.Context, raw string, options sessions.Options) (sessions.Tokens, error) {
+	tokens, err := a.Sessions.Refresh(ctx, raw)
 	if !errors.Is(err, token.ErrMalformed) {
 		return tokens, err
 	}
 
-	retire := a.retireRow
-	if strings.Count(raw, ".") == 2 {
-		retire = a.retireJWT
-	}
-	user, issued, err := retire(r.Context(), raw)
+	first, err := a.firstToken(ctx, raw, options)
 	if err != nil {
 		return sessions.Tokens{}, err
 	}
+	return a.Sessions.Refresh(ctx, first)
+}
 
-	options := sessions.From(r)
-	options.AuthenticatedAt = issued // Any later LogoutUser then refuses the exchange.
-	tokens, err = a.Sessions.Login(r.Context(), user, options)
+// firstToken returns the first refresh token of the one session that an old token gets.
+func (a *App) firstToken(ctx context.Context, raw string, options sessions.Options) (string, error) {
+	key := sha256.Sum256([]byte("exchange key:" + raw))
+	block, _ := aes.NewCipher(key[:]) // Neither call fails with a key of 32 bytes.
+	aead, _ := cipher.NewGCMWithRandomNonce(block)
+
+	for {
+		// The session is dated early, so that it also ends with a logout that has yet to reach this replica.
+		options.AuthenticatedAt = time.Now().Add(-10 * time.Second)
+		old, err := a.CheckOld(ctx, raw)
+		if err != nil {
+			return "", err
+		}
+		if old.IssuedAt.After(options.AuthenticatedAt) {
+			options.AuthenticatedAt = old.IssuedAt
+		}
+
+		var encrypted []byte
+		err = a.DB.QueryRowContext(ctx, a.sql("SELECT token FROM exchanges WHERE id = $1"), old.ID[:]).Scan(&encrypted)
+		if encrypted != nil {
+			first, err := aead.Open(nil, nil, encrypted, nil)
+			if err != nil {
+				return "", token.ErrMalformed // The JWT has another signature than at its exchange.
+			}
+			return string(first), nil
+		}
+		if err != nil && !errors.Is(err, sql.ErrNoRows) {
+			return "", err
+		}
+		if err := a.tryLogin(ctx, old, options, aead); err != nil {
+			return "", err
+		}
+	}
+}
+
+// tryLogin logs in and stores the session's token, unless another request has claimed that work. Only one request may
+// log in, because each login can displace a device. The claim expires, in case its replica crashes.
+func (a *App) tryLogin(ctx context.Context, old Old, options sessions.Options, aead cipher.AEAD) error {
+	insert := "INSERT INTO exchanges (id) VALUES ($1) ON CONFLICT DO NOTHING"
+	if a.IsMySQL {
+		insert = "INSERT IGNORE INTO exchanges (id) VALUES ($1)"
+	}
+	if _, err := a.exec(ctx, insert, old.ID[:]); err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	const claim = "UPDATE exchanges SET claimed_at = $1 WHERE id = $2 AND claimed_at < $3 AND token IS NULL"
+	now := time.Now().Unix()
+	claimed, err := a.exec(ctx, claim, now, old.ID[:], now-15)
+	if !claimed {
+		time.Sleep(50 * time.Millisecond)
+		return err
+	}
+	defer a.exec(ctx, "UPDATE exchanges SET claimed_at = 0 WHERE id = $1 AND claimed_at = $2", old.ID[:], now)
+
+	tokens, err := a.Sessions.Login(ctx, old.User, options)
 	if errors.Is(err, token.ErrSuperseded) {
-		err = token.ErrRevoked
+		return token.ErrRevoked
 	}
-	return tokens, err
-}
-
-func (a App) retireJWT(ctx context.Context, raw string) (user string, issued time.Time, err error) {
-	if err := a.DB.PingContext(ctx); err != nil { // An outage must not consume the token.
-		return "", issued, err
-	}
-	old, err := a.Guard.Rotate(ctx, raw)
 	if err != nil {
-		return "", issued, err
+		return err
 	}
-	return old.Token.Subject, old.Token.IssuedAt.Time(), nil
+	encrypted := aead.Seal(nil, nil, []byte(tokens.RefreshToken), nil)
+	_, err = a.exec(ctx, "UPDATE exchanges SET token = $1 WHERE id = $2 AND token IS NULL", encrypted, old.ID[:])
+	return err
 }
 
-func (a App) retireRow(ctx context.Context, raw string) (user string, issued time.Time, err error) {
-	const retire = `UPDATE refresh_tokens SET expires_at = LEAST(expires_at, now() + interval '1 minute')
-		WHERE hash = $1 AND expires_at > now() RETURNING user_id, created_at`
-	hash := sha256.Sum256([]byte(raw))
-	err = a.DB.QueryRowContext(ctx, retire, hash[:]).Scan(&user, &issued)
-	if errors.Is(err, sql.ErrNoRows) {
-		err = token.ErrRevoked
+// exec reports whether a statement has changed a row.
+func (a *App) exec(ctx context.Context, statement string, args ...any) (bool, error) {
+	result, err := a.DB.ExecContext(ctx, a.sql(statement), args...)
+	if err != nil {
+		return false, err
 	}
-	return user, issued, err
+	rows, err := result.RowsAffected()
+	return rows > 0, err
+}
+
+var placeholder = regexp.MustCompile(`\$\d`)
+
+func (a *App) sql(statement string) string {
+	if a.IsMySQL {
+		return placeholder.ReplaceAllString(statement, "?")
+	}
+	return statement
 }

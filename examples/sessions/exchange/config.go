@@ -1,0 +1,32 @@
+package exchange
+
+import (
+	"database/sql"
+	"time"
+
+	"rescind/guard"
+	"rescind/guard/sessions"
+	"rescind/token"
+)
+
+const day = 24 * time.Hour
+
+func GuardConfig(db *sql.DB, accessSecret, refreshSecret []byte) guard.Config {
+	return guard.Config{
+		DB:            db,
+		Secret:        accessSecret,
+		RefreshSecret: refreshSecret, // It marks the old refresh tokens as such.
+		UserClaim:     "id",
+		Lifetime:      365 * day, // No session lives longer, however active it is.
+		Issuer: token.TrustedIssuer{
+			AccessLifetime:  2 * time.Hour, // the life of the old access tokens
+			RefreshLifetime: 7 * day,       // the life of the old refresh tokens
+		},
+	}
+}
+
+var SessionsConfig = sessions.Config{
+	AccessLifetime: 15 * time.Minute, // the life of the new access tokens
+	IdleLifetime:   7 * day,          // Each refresh gives another 7 days.
+	MaxPerUser:     3,
+}
