@@ -27,6 +27,9 @@ var ErrNoUser error = &problem.Error{Kind: problem.Token, Detail: "the user does
 // errNoClaims gives every other error of Config.Claims the status 503, so that the client keeps its session.
 var errNoClaims = &problem.Error{Kind: problem.CannotKnow, Detail: "the user's claims could not be read; retry shortly"}
 
+// noLoginClaims is what a row stores for a login without Options.Claims.
+const noLoginClaims = "{}"
+
 // standardClaims are the session's own claims, besides those that the guard's settings name.
 var standardClaims = []string{
 	"iss", "sub", "aud", "exp", "nbf", "iat", "jti", "sid", "auth_time", sessiontoken.LoginClaim,
@@ -34,11 +37,9 @@ var standardClaims = []string{
 
 // claimsOf returns all claims of an access token.
 func (m *Manager) claimsOf(ctx context.Context, row sessionstore.Row, access accessToken) (jwt.MapClaims, error) {
-	var ofLogin map[string]any
-	decoder := json.NewDecoder(strings.NewReader(row.Claims))
-	decoder.UseNumber() // A float64 would round a large ID.
-	if err := decoder.Decode(&ofLogin); err != nil {
-		return nil, fmt.Errorf("the column claims of a session is not a JSON object: %w", err)
+	ofLogin, err := decodeLoginClaims(row)
+	if err != nil {
+		return nil, err
 	}
 	present, err := m.presentClaims(ctx, row.User)
 	if err != nil {
@@ -92,7 +93,7 @@ func (m *Manager) ownClaims(row sessionstore.Row, access accessToken) jwt.MapCla
 // encodeLoginClaims checks Options.Claims, and returns them as a row stores them.
 func (m *Manager) encodeLoginClaims(user string, claims map[string]any) (string, error) {
 	if len(claims) == 0 {
-		return "{}", nil
+		return noLoginClaims, nil
 	}
 	for name, value := range claims {
 		if m.overrides(user, name, value) {
@@ -105,6 +106,41 @@ func (m *Manager) encodeLoginClaims(user string, claims map[string]any) (string,
 		return "", &rescind.InvalidError{Field: "Claims", Problem: "cannot be written as JSON: " + err.Error()}
 	}
 	return string(encoded), nil
+}
+
+// decodeLoginClaims returns the Options.Claims that a row stores.
+func decodeLoginClaims(row sessionstore.Row) (map[string]any, error) {
+	var claims map[string]any
+	decoder := json.NewDecoder(strings.NewReader(row.Claims))
+	decoder.UseNumber() // A float64 would round a large ID.
+	if err := decoder.Decode(&claims); err != nil {
+		return nil, fmt.Errorf("the column claims of a session is not a JSON object: %w", err)
+	}
+	return claims, nil
+}
+
+// clientsOf returns the clients that the claims of a login name, in the guard's ClientClaim and in the standard claims.
+// It misses a client in a nested claim or in the result of Config.Claims. A refresh still notices the revocation of
+// such a client, because the guard checks each new token.
+func (m *Manager) clientsOf(row sessionstore.Row) []string {
+	if row.Claims == noLoginClaims {
+		return nil
+	}
+	claims, err := decodeLoginClaims(row)
+	if err != nil {
+		return nil // A refresh reports the damaged row.
+	}
+
+	var clients []string
+	for _, setting := range []string{m.host.Issuer.ClientClaim, "client_id or azp"} {
+		for name := range preset.Alternatives(setting) {
+			if value := claims[name]; name != "" && value != nil {
+				clients = append(clients, fmt.Sprint(value))
+				break
+			}
+		}
+	}
+	return clients
 }
 
 // overrides reports whether an application's claim would replace one of the session's own. Letter case does not count,

@@ -159,7 +159,7 @@ func (m *Manager) findForLogout(raw string) (sessiontoken.Session, error) {
 		User:       row.User,
 		LoggedInAt: row.LoggedInAt,
 		ExpiresAt:  m.timeoutOf(row),
-		IsRetired:  !presented.mayRefresh(row),
+		IsRetired:  !presented.mayRefresh(row) || m.isClientRevoked(row),
 	}, nil
 }
 

@@ -96,7 +96,7 @@ func (m *Manager) checkLive(row sessionstore.Row) error {
 	if err := m.askList(row); err != nil {
 		return err
 	}
-	if row.IsClosed() {
+	if row.IsClosed() || m.isClientRevoked(row) {
 		return sessiontoken.ErrEnded
 	}
 	if m.timeoutOf(row) <= rescind.MillisOf(time.Now()) {
@@ -120,6 +120,19 @@ func (m *Manager) askList(row sessionstore.Row) (err error) {
 		return token.VerdictError(verdict)
 	}
 	return err
+}
+
+// isClientRevoked reports whether the list refuses a client that the claims of the session's login name.
+func (m *Manager) isClientRevoked(row sessionstore.Row) bool {
+	for _, client := range m.clientsOf(row) {
+		for _, issuer := range m.issuerNames {
+			lookup := rescind.Token{Issuer: issuer, ClientID: client, IssuedAt: row.LoggedInAt}
+			if m.guard.Node().Check(lookup) == rescind.Revoked {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // timeoutOf returns when a session times out unless it is refreshed. A longer Lifetime does not extend a session,

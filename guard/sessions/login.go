@@ -41,7 +41,7 @@ type Options struct {
 	AuthenticatedAt time.Time
 
 	// Claims stay in all access tokens of the session, as a tenant does. They are stored in the session's row. A claim
-	// that the session sets itself is an error.
+	// that the session sets itself is an error. If they have client_id, a revocation of that client ends the session.
 	Claims map[string]any
 }
 

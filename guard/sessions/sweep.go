@@ -78,7 +78,7 @@ func (m *Manager) isSpent(row sessionstore.Row) bool {
 	case m.isForeign(row):
 		return false
 	}
-	return isLongPast(m.ownTimeoutOf(row)) || errors.Is(m.askList(row), token.ErrRevoked)
+	return isLongPast(m.ownTimeoutOf(row)) || errors.Is(m.askList(row), token.ErrRevoked) || m.isClientRevoked(row)
 }
 
 // isLongPast reports whether a time has passed at every replica, whatever its clock and its leeway.

@@ -1,0 +1,52 @@
+package sessions_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/guard"
+	"rescind/guard/sessions"
+)
+
+func TestRevokedClientEndsItsSessions(t *testing.T) {
+	for claim, client := range map[string]any{"client_id": "7", "azp": "7", "app": 7} {
+		inVirtualTime(t, func(t *testing.T) {
+			a := newApp(t, sessions.Config{MaxPerUser: 2}, func(c *guard.Config) { c.Issuer.ClientClaim = "app" })
+			loginAt := func(client any) sessions.Tokens {
+				return must(a.Login(t.Context(), "ada", sessions.Options{Claims: map[string]any{claim: client}}))
+			}
+			other := loginAt("web")
+			revoked := loginAt(client)
+
+			key := rescind.Key{Scope: rescind.ScopeClientID, Issuer: guard.DefaultIssuer, ID: "7"}
+			must(a.node.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckDefault))
+			a.wantEnded(revoked)
+			a.wantListed("ada", other)
+
+			// The ended session does not count towards the limit.
+			time.Sleep(time.Minute)
+			later := loginAt(client)
+			a.wantListed("ada", later, other)
+
+			// Its refresh token cannot end a later login.
+			a.request("POST /logout-everywhere", form(revoked)).wantStatus(http.StatusOK)
+			a.wantLive(later)
+		})
+	}
+}
+
+func TestSweepDeletesTheSessionsOfARevokedClient(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		must(a.Login(t.Context(), "ada", sessions.Options{Claims: map[string]any{"client_id": "tv"}}))
+		key := rescind.Key{Scope: rescind.ScopeClientID, Issuer: guard.DefaultIssuer, ID: "tv"}
+		must(a.node.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckDefault))
+
+		time.Sleep(lifetime / 4)
+		if rows := a.rows(); len(rows) > 0 {
+			t.Errorf("the table still has %d rows", len(rows))
+		}
+	})
+}
