@@ -38,6 +38,9 @@ func (m *Manager) enforceLimit(ctx context.Context, user string) error {
 	if err != nil || len(surplus) == 0 {
 		return err
 	}
+	if m.lacksCapacityFor(surplus) {
+		return rescind.ErrFull
+	}
 	for _, revocation := range m.briefRevocationsOf(surplus) {
 		if err := m.host.Logouts.Charge(user, revocation); err != nil {
 			return err
@@ -54,6 +57,17 @@ func (m *Manager) enforceLimit(ctx context.Context, user string) error {
 	}
 	closed := slices.DeleteFunc(rows, isOpen)
 	return m.revokeAndDelete(ctx, m.briefRevocationsOf(closed), closed, "too many sessions")
+}
+
+// lacksCapacityFor reports whether the list is full, although an open one of rows needs a record. The login fails
+// in that case, so it must not close the row of a session that still works.
+func (m *Manager) lacksCapacityFor(rows []sessionstore.Row) bool {
+	node := m.host.Logouts.Abilities.Capacity
+	if node == nil || node.FreeCapacity() > 0 {
+		return false
+	}
+	needsRecord := func(row sessionstore.Row) bool { return isOpen(row) && !isLongPast(row.AccessUntil) }
+	return slices.ContainsFunc(rows, needsRecord)
 }
 
 // surplusOf returns the rows that a login must remove. They include the rows that a failed call has left closed. The

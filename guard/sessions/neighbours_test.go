@@ -8,6 +8,7 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/sessions"
+	"rescind/rescindtest"
 )
 
 func TestRevokedClientEndsItsSessions(t *testing.T) {
@@ -48,5 +49,28 @@ func TestSweepDeletesTheSessionsOfARevokedClient(t *testing.T) {
 		if rows := a.rows(); len(rows) > 0 {
 			t.Errorf("the table still has %d rows", len(rows))
 		}
+	})
+}
+
+// fullNode has no free capacity.
+type fullNode struct{ *rescindtest.Node }
+
+func (fullNode) FreeCapacity() int { return 0 }
+
+func TestLoginThatAFullListRefusesEndsNoSession(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		node := fullNode{rescindtest.NewNode(time.Now)}
+		a := appOn(t, node, sessions.Config{MaxPerUser: 1})
+		node.SetTrouble(rescindtest.Trouble{Refusal: rescind.ErrFull})
+		first := a.login("ada")
+
+		_, err := a.Login(t.Context(), "ada", sessions.Options{})
+		wantIs(t, err, rescind.ErrFull)
+		a.wantLive(first)
+		a.wantListed("ada", first)
+
+		// A session whose access tokens have expired needs no record.
+		time.Sleep(lifetime / 4)
+		a.wantListed("ada", a.login("ada"))
 	})
 }
