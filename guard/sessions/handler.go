@@ -109,7 +109,28 @@ func (m *Manager) refreshTokenOf(w http.ResponseWriter, r *http.Request) (string
 	if errors.Is(err, token.ErrNoToken) {
 		return "", errNoRefreshToken
 	}
-	return raw, err
+	if err != nil {
+		return m.ownCookieOf(r, err)
+	}
+	return raw, nil
+}
+
+// ownCookieOf chooses among several cookies with the name Config.Cookie. It returns refusal unless exactly one holds a
+// refresh token of this package.
+//
+// A browser repeats the name if the application once set that cookie with another path or domain. No login replaces
+// the old cookie, so refusing the request would lock the browser out until that cookie expires.
+func (m *Manager) ownCookieOf(r *http.Request, refusal error) (string, error) {
+	var own []string
+	for _, cookie := range r.CookiesNamed(m.config.Cookie) {
+		if _, err := parseRefreshToken(cookie.Value); err == nil {
+			own = append(own, cookie.Value)
+		}
+	}
+	if len(own) != 1 {
+		return "", refusal
+	}
+	return own[0], nil
 }
 
 // isFromOtherSite reports whether r comes from an untrusted site, and has no token in places that the site has chosen.

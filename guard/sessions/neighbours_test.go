@@ -74,3 +74,16 @@ func TestLoginThatAFullListRefusesEndsNoSession(t *testing.T) {
 		a.wantListed("ada", a.login("ada"))
 	})
 }
+
+func TestFormerCookieOfTheSameName(t *testing.T) {
+	a := newApp(t, sessions.Config{Cookie: "refresh"})
+	tokens := a.login("ada")
+	withFormer := "Cookie: refresh=former; refresh=" + tokens.RefreshToken
+
+	a.request("POST /refresh", "", withFormer).wantStatus(http.StatusOK)
+	a.request("POST /refresh", "", withFormer, crossSite).wantStatus(http.StatusForbidden)
+	a.request("POST /refresh", "", withFormer, cookie(a.login("eve"))).wantStatus(http.StatusBadRequest)
+
+	a.request("POST /logout", "", withFormer).wantStatus(http.StatusOK)
+	a.wantEnded(tokens)
+}
