@@ -105,7 +105,8 @@ func (m *Manager) encodeLoginClaims(user string, claims map[string]any) (string,
 	if err != nil {
 		return "", &rescind.InvalidError{Field: "Claims", Problem: "cannot be written as JSON: " + err.Error()}
 	}
-	return string(encoded), nil
+	// json.Marshal copies the invalid UTF-8 of a json.RawMessage, which a database refuses.
+	return strings.ToValidUTF8(string(encoded), "\ufffd"), nil
 }
 
 // decodeLoginClaims returns the Options.Claims that a row stores.

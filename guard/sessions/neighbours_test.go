@@ -1,9 +1,11 @@
 package sessions_test
 
 import (
+	"encoding/json"
 	"net/http"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"rescind"
 	"rescind/guard"
@@ -86,4 +88,13 @@ func TestFormerCookieOfTheSameName(t *testing.T) {
 
 	a.request("POST /logout", "", withFormer).wantStatus(http.StatusOK)
 	a.wantEnded(tokens)
+}
+
+func TestRawClaimsAreStoredAsUTF8(t *testing.T) {
+	a := newApp(t, sessions.Config{})
+	claims := map[string]any{"name": json.RawMessage("\"Ren\xe9\"")}
+	a.wantLive(must(a.Login(t.Context(), "ada", sessions.Options{Claims: claims})))
+	if stored := a.rows()[0].Claims; !utf8.ValidString(stored) {
+		t.Errorf("the row has the claims %q", stored)
+	}
 }
