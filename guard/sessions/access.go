@@ -18,7 +18,7 @@ import (
 	"rescind/token"
 )
 
-// maxMints is in how many consecutive seconds a login or a refresh tries to mint a token that passes.
+// maxMints limits how often a login or a refresh tries to mint a token that passes. It tries once in each second.
 const maxMints = 4
 
 var (
@@ -54,7 +54,8 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 		return err
 	}
 
-	// The rows show whether tokens from before a change of AccessLifetime live longer.
+	// The record must outlast every access token. A token from before a change of AccessLifetime may live longer than a
+	// new one, and only its row shows that. If the rows cannot be read, the record is stored and the error is returned.
 	rows, unread := m.rowsOf(context.WithoutCancel(ctx), user)
 	forced := sessiontoken.Of(m.guard.Verifier()).ForcedRefresh(m.host.Issuer.Issuer, user)
 	until := rescind.MillisOf(forced.IssuedBefore.Add(m.config.AccessLifetime))

@@ -68,7 +68,8 @@ func (m *Manager) Forget(ctx context.Context, user string) error {
 		return err
 	}
 
-	// LogoutUser has stored its record if it only reports that the application's own tokens lack the user.
+	// LogoutUser returns an InvalidError if the application's own tokens lack the user claim. It has stored its record
+	// in that case, so the rows are still deleted.
 	ctx = context.WithoutCancel(ctx)
 	logoutErr := m.guard.LogoutUser(ctx, user)
 	if _, isStored := errors.AsType[*rescind.InvalidError](logoutErr); logoutErr != nil && !isStored {
@@ -106,8 +107,8 @@ func (m *Manager) end(ctx context.Context, rows []sessionstore.Row, reason strin
 	return m.revokeAndDelete(ctx, revocations, rows, reason)
 }
 
-// endBecause ends a session that a refresh has found unfit, and returns refusal once that is confirmed. If the list
-// takes no record, it closes the row, so that the session ends with its present access tokens.
+// endBecause ends a session during a refresh, and returns refusal once the record is confirmed. If that fails,
+// endBecause closes the row. The session then cannot refresh, but its access tokens may pass until they expire.
 func (m *Manager) endBecause(ctx context.Context, row sessionstore.Row, reason string, refusal error) error {
 	ctx = context.WithoutCancel(ctx)
 	if err := m.end(ctx, []sessionstore.Row{row}, reason); err != nil {
@@ -139,8 +140,8 @@ func (m *Manager) revocationOf(row sessionstore.Row) rescind.Revocation {
 	return rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: m.host.Issuer.Issuer, ID: row.ID}}
 }
 
-// recordExpiry returns the expiry of a record that must outlast the access tokens that expire until then. A node takes
-// no expiry in the past or beyond its lifetime, and the guard accepts no token that lives longer.
+// recordExpiry returns the expiry of a record for access tokens, the last of which expires at until. The result lies
+// between now and one Lifetime from now, because a node may refuse any other. No accepted token lives longer.
 func (m *Manager) recordExpiry(until rescind.Millis) time.Time {
 	now := rescind.MillisOf(time.Now())
 	return min(max(until, now), now.Add(m.host.Lifetime)).Time()

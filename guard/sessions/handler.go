@@ -133,7 +133,8 @@ func (m *Manager) ownCookieOf(r *http.Request, refusal error) (string, error) {
 	return own[0], nil
 }
 
-// isFromOtherSite reports whether r comes from an untrusted site, and has no token in places that the site has chosen.
+// isFromOtherSite reports whether r comes from an untrusted site and relies on cookies. The result is false if one of
+// places has a token that the sender must have known, such as a token in the Authorization header.
 func (m *Manager) isFromOtherSite(w http.ResponseWriter, r *http.Request, places token.Places) bool {
 	_, err := places.ReadLogoutFrom(w, r, m.host.TrustedOrigins)
 	return problem.Of(err) == problem.CrossSite

@@ -59,7 +59,7 @@ func (m *Manager) enforceLimit(ctx context.Context, user string) error {
 	return m.revokeAndDelete(ctx, m.briefRevocationsOf(closed), closed, "too many sessions")
 }
 
-// lacksCapacityFor reports whether the list is full, although an open one of rows needs a record. The login fails
+// lacksCapacityFor reports whether the list is full, although ending an open row needs a record. The login fails
 // in that case, so it must not close the row of a session that still works.
 func (m *Manager) lacksCapacityFor(rows []sessionstore.Row) bool {
 	node := m.host.Logouts.Abilities.Capacity

@@ -105,7 +105,7 @@ func (m *Manager) checkLive(row sessionstore.Row) error {
 	return nil
 }
 
-// askList returns the error with which the list refuses a session, or its user as of the login.
+// askList returns an error if the list refuses the session, or refuses the tokens that its user got at the login.
 func (m *Manager) askList(row sessionstore.Row) (err error) {
 	for _, issuer := range m.issuerNames {
 		lookup := rescind.Token{Issuer: issuer, Session: row.ID, Subject: row.User, IssuedAt: row.LoggedInAt}
@@ -149,7 +149,8 @@ func (m *Manager) ownTimeoutOf(row sessionstore.Row) rescind.Millis {
 	return min(row.ExpiresAt, row.RefreshedAt.Add(m.config.IdleLifetime))
 }
 
-// hardTimeout returns the end of a session with this login. Any later logout has a record that lasts at least as long.
+// hardTimeout returns when a session that began at login ends, however often it refreshes. The record of any later
+// logout lasts at least until then.
 func (m *Manager) hardTimeout(login rescind.Millis) rescind.Millis {
 	return wholeSeconds(login.Add(m.host.Lifetime))
 }

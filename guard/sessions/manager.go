@@ -29,6 +29,9 @@ const (
 )
 
 // Config describes the sessions. The zero value is usable. Give all replicas the same Config.
+//
+// All managers of one issuer and list share their sessions, so two Configs cannot separate browsers from phones. For
+// example, a manager with an IdleLifetime also ends the idle sessions that another manager has started.
 type Config struct {
 	// AccessLifetime is how long an access token is valid. 0 means 15 minutes, or the guard's Lifetime if that is
 	// shorter. The guard's Issuer.AccessLifetime is unrelated: it dates the application's own tokens without iat.

@@ -16,7 +16,7 @@ const maxRotations = 3
 
 var (
 	errReused = problem.Refuse(fmt.Errorf("%w: %w", token.ErrReused, token.ErrRevoked), "revocation",
-		"the refresh token was replaced long ago and may be stolen, so the session has ended; log in again")
+		"the refresh token has been replaced twice and may be stolen, so the session has ended; log in again")
 
 	errOvertaken = &problem.Error{
 		Kind:   problem.CannotKnow,

@@ -68,7 +68,8 @@ func (m *Manager) sweep(ctx context.Context, cursor string) (next string, delete
 // isSpent reports whether a session has ended and all its access tokens have expired. Deleting its row then needs no
 // record. Until then, a logout whose record is unconfirmed needs the row for its retry.
 //
-// The guard's present Lifetime does not count, so a script with a short one deletes no session of the application.
+// isSpent ignores the guard's present Lifetime. Otherwise a script that opens the list with a short Lifetime would
+// delete the application's sessions.
 func (m *Manager) isSpent(row sessionstore.Row) bool {
 	switch {
 	case !m.host.Logouts.Abilities.KnowsTime(), !isLongPast(row.AccessUntil):

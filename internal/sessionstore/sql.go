@@ -79,7 +79,7 @@ func (d *database) Delete(ctx context.Context, ids []string) error {
 	return d.change(ctx, deleteRows, ids)
 }
 
-// change runs a statement of changeRows until it has had all the IDs.
+// change runs a statement of changeRows for all ids, in chunks. Repeated IDs fill the last chunk.
 func (d *database) change(ctx context.Context, statement sqldb.SQL, ids []string) error {
 	for chunk := range slices.Chunk(ids, idsPerStatement) {
 		args := []any{d.list}

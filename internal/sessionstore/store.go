@@ -29,8 +29,10 @@ type Row struct {
 	// Salt is the random value with which the newest refresh token was derived from its predecessor.
 	Salt []byte
 
+	LoggedInAt, RefreshedAt rescind.Millis
+
 	// ExpiresAt is the hard timeout, which never changes.
-	LoggedInAt, RefreshedAt, ExpiresAt rescind.Millis
+	ExpiresAt rescind.Millis
 
 	// AccessUntil is the latest exp among the session's access tokens. It never decreases.
 	AccessUntil rescind.Millis

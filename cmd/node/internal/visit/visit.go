@@ -43,7 +43,8 @@ type List struct {
 }
 
 // Open loads the list. It checks the list, the key and the issuer before it writes anything, and it does not wait for a
-// database that is unavailable. sqllog.NeedsOperator tells all other errors from that one. The caller closes the List.
+// database that is unavailable. sqllog.NeedsOperator is false for such an outage, and true for every other error. The
+// caller closes the List.
 func Open(ctx context.Context, cfg Config) (*List, error) {
 	key, rows, err := sqllog.Inspect(ctx, cfg.DB, cfg.Cluster, cfg.Key, time.Now)
 	if err != nil {
