@@ -154,13 +154,16 @@ func (m *Manager) findForLogout(raw string) (sessiontoken.Session, error) {
 	if err != nil {
 		return sessiontoken.Session{}, err
 	}
+
+	// A revocation without a cutoff blocks the whole client. As with a JWT, that does not limit the holder's logout.
+	isClientCutOff := m.isClientRevoked(row) && !m.refusesClient(row, rescind.Ever)
 	return sessiontoken.Session{
 		Issuer:     row.Issuer,
 		ID:         row.ID,
 		User:       row.User,
 		LoggedInAt: row.LoggedInAt,
 		ExpiresAt:  m.timeoutOf(row),
-		IsRetired:  !presented.mayRefresh(row) || m.isClientRevoked(row),
+		IsRetired:  !presented.mayRefresh(row) || isClientCutOff,
 	}, nil
 }
 

@@ -122,11 +122,16 @@ func (m *Manager) askList(row sessionstore.Row) (err error) {
 	return err
 }
 
-// isClientRevoked reports whether the list refuses a client that the claims of the session's login name.
+// isClientRevoked reports whether the list refuses a session because of the client that its Options.Claims name.
 func (m *Manager) isClientRevoked(row sessionstore.Row) bool {
+	return m.refusesClient(row, row.LoggedInAt)
+}
+
+// refusesClient reports whether the list refuses a token of the session's client that was issued at the given time.
+func (m *Manager) refusesClient(row sessionstore.Row, issuedAt rescind.Millis) bool {
 	for _, client := range m.clientsOf(row) {
 		for _, issuer := range m.issuerNames {
-			lookup := rescind.Token{Issuer: issuer, ClientID: client, IssuedAt: row.LoggedInAt}
+			lookup := rescind.Token{Issuer: issuer, ClientID: client, IssuedAt: issuedAt}
 			if m.guard.Node().Check(lookup) == rescind.Revoked {
 				return true
 			}

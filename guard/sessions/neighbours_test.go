@@ -24,7 +24,7 @@ func TestRevokedClientEndsItsSessions(t *testing.T) {
 			revoked := loginAt(client)
 
 			key := rescind.Key{Scope: rescind.ScopeClientID, Issuer: guard.DefaultIssuer, ID: "7"}
-			must(a.node.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckDefault))
+			must(a.node.Revoke(t.Context(), rescind.Revocation{Key: key, IssuedBefore: time.Now()}, rescind.AckDefault))
 			a.wantEnded(revoked)
 			a.wantListed("ada", other)
 
@@ -38,6 +38,21 @@ func TestRevokedClientEndsItsSessions(t *testing.T) {
 			a.wantLive(later)
 		})
 	}
+}
+
+func TestUserOfABlockedClientCanLogOutEverywhere(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		blocked := must(a.Login(t.Context(), "ada", sessions.Options{Claims: map[string]any{"client_id": "tv"}}))
+		key := rescind.Key{Scope: rescind.ScopeClientID, Issuer: guard.DefaultIssuer, ID: "tv"}
+		must(a.node.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckDefault))
+
+		time.Sleep(time.Minute)
+		later := a.login("ada")
+		a.wantListed("ada", later)
+		a.request("POST /logout-everywhere", form(blocked)).wantStatus(http.StatusOK)
+		a.wantEnded(later)
+	})
 }
 
 func TestSweepDeletesTheSessionsOfARevokedClient(t *testing.T) {
