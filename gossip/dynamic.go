@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/sorting"
 )
 
 // After a peer has left, this node keeps that peer's recent records available for the duration lingerFor, so that other
@@ -447,7 +448,7 @@ func (d *dynamicMembership) members(now time.Duration) []Member {
 			})
 		}
 	}
-	slices.SortFunc(members, func(a, b Member) int {
+	sorting.Func(members, func(a, b Member) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Origin, b.Origin))
 	})
 	return members

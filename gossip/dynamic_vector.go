@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"rescind/internal/sorting"
 )
 
 const (
@@ -98,7 +100,7 @@ func (a *vectorAdvertiser) entries(now time.Duration) []VectorEntry {
 	for _, d := range departed {
 		entries = append(entries, d.vectorEntry(now))
 	}
-	slices.SortFunc(entries, func(v, w VectorEntry) int { return cmp.Compare(v.Origin, w.Origin) })
+	sorting.Func(entries, func(v, w VectorEntry) int { return cmp.Compare(v.Origin, w.Origin) })
 	return entries
 }
 

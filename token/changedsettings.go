@@ -17,6 +17,7 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
+	"rescind/internal/sorting"
 	"rescind/token/internal/names"
 )
 
@@ -243,7 +244,7 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 	if len(unclaimed) > 0 {
 		found = append(found, lostIssuer(""))
 	}
-	slices.SortFunc(found, func(a, b NamingProblem) int { return cmp.Compare(a.What, b.What) })
+	sorting.Func(found, func(a, b NamingProblem) int { return cmp.Compare(a.What, b.What) })
 	return slices.Compact(found)
 }
 
