@@ -54,6 +54,11 @@ type loop struct {
 	publisher *publisher
 	commands  chan command
 
+	// stepCore and submitReads do the work that only a peer can cause. Drivers.connect sets them before it opens a
+	// transport. They stay nil in a node without Drivers, which receives no message, so its program does not link them.
+	stepCore    func(*gossip.Core, time.Duration, gossip.Message)
+	submitReads func(*gossip.Core, gossip.Ready)
+
 	// turn guards the remaining fields, and all state in other types that "only the loop uses". Node.assemble locks turn,
 	// and handleEvents unlocks it only while waiting for an event. So stepNow cannot run before the loop has started, or
 	// after the loop has stopped.
@@ -263,7 +268,7 @@ func (l *loop) stepNow(m gossip.Message) bool {
 	}
 	defer l.turn.Unlock()
 	l.stepDeferred()
-	l.core.Step(steady(), m)
+	l.stepCore(l.core, steady(), m)
 	l.processReady()
 	if !l.postponeTick() {
 		signal(l.network.inbox.wake)
@@ -294,7 +299,7 @@ func (l *loop) tick() error {
 	}
 	l.lastTick = now
 	l.core.SetForgetAfter(l.state.currentPolicy().ForgetAfter)
-	if m, ok := l.mode.(*memoryMode); ok {
+	if m, ok := l.mode.(countingMode); ok {
 		m.inform(l.core, now)
 	}
 	l.wallAhead = l.state.wallAhead()
@@ -437,7 +442,7 @@ func (l *loop) step(m arrival) (onlyRecords bool) {
 	now, inbox := steady(), l.network.inbox
 	for i := 0; ; i++ {
 		inbox.release(m)
-		l.core.Step(now, m.Message)
+		l.stepCore(l.core, now, m.Message)
 		onlyRecords = onlyRecords && isAboutRecords(m.Message)
 		if i == maxPerTurn {
 			return onlyRecords
@@ -468,7 +473,7 @@ func (l *loop) stepDeferred() (some bool) {
 	for range waiting {
 		m := <-inbox.deferred
 		inbox.release(m)
-		l.core.Step(max(m.at, l.lastTick), m.Message)
+		l.stepCore(l.core, max(m.at, l.lastTick), m.Message)
 	}
 	return waiting > 0
 }
@@ -508,7 +513,9 @@ func (l *loop) processReady() {
 	if r.Due != 0 {
 		l.commitTimer.Reset(r.Due - now)
 	}
-	l.readers.submit(l.core, r)
+	if l.submitReads != nil {
+		l.submitReads(l.core, r)
+	}
 	if r.Commit != nil && l.state.traits.inMemory { // There is nothing to write, so the commit has finished.
 		l.finishCommit()
 		l.processReady()

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
+	"rescind/internal/opencore"
 	"rescind/internal/rules"
 	"rescind/internal/storage/durable"
 )
@@ -104,7 +105,8 @@ func (m *openMode) memberList() (names []string, listID uint64) {
 }
 
 func (m *openMode) newCore(cfg gossip.Config, _ *filter.Set) (*gossip.Core, error) {
-	core := gossip.New(cfg, steady(), m.state.nowMillis())
+	newOpenCore := opencore.New.(func(gossip.Config, time.Duration, rescind.Millis) *gossip.Core)
+	core := newOpenCore(cfg, steady(), m.state.nowMillis())
 	m.loadedAt = steady()
 	return core, nil
 }

@@ -200,8 +200,8 @@ func (n *Node) run(ctx context.Context) {
 			n.life.fail(err)
 		}
 	})
-	if m, ok := n.mode.(*memoryMode); ok && n.state.traits.hasPeers {
-		workers.Go(func() { m.surveyor.run(ctx) })
+	if m, ok := n.mode.(countingMode); ok && n.state.traits.hasPeers {
+		workers.Go(func() { m.runSurveys(ctx) })
 	}
 	if database := n.state.database; database != nil && n.network.memberlist != nil {
 		workers.Go(func() { n.network.joinRegistered(ctx, database) })

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"rescind/gossip"
 )
 
 // parts opens what differs between the two ways to start a node. It is an interface so that the linker drops the code
@@ -83,6 +85,9 @@ func (d Drivers) openStorage(n *Node) (err error) {
 // connect starts the transports and, if configured, the JetStream buckets for one-time tokens and the listener for
 // followers.
 func (d Drivers) connect(n *Node) error {
+	n.loop.stepCore = (*gossip.Core).Step
+	n.loop.submitReads = n.loop.readers.submit
+
 	natsURL := n.natsServer.clientURL(n.cfg)
 	if err := n.network.open(d, natsURL); err != nil {
 		return err
