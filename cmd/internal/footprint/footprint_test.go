@@ -49,7 +49,7 @@ func TestSQLGuardAddsLittle(t *testing.T) {
 	runtime.KeepAlive(sqlguard.Open) // Otherwise 'go test' would reuse this test's result after the package has grown.
 
 	t.Run("stripped", func(t *testing.T) { expectSmallAddition(t, "-s -w", 7) })
-	t.Run("with debug information", func(t *testing.T) { expectSmallAddition(t, "", 8) })
+	t.Run("with debug information", func(t *testing.T) { expectSmallAddition(t, "", 7) })
 }
 
 func expectSmallAddition(t *testing.T, ldflags string, maxMegabytes float64) {
