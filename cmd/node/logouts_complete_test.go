@@ -143,6 +143,8 @@ var revokingPackages = []string{
 	"httpapi", "httpapi/admin", "httpapi/dashboard", "httpapi/oauth", "httpapi/provider", "httpapi/revoke",
 	"httpapi/sessions", "guard", "internal/logout", "internal/nodeapi", "token/internal/issuing",
 
+	"guard/sessions", // Its model plays every entrance, and all of them use internal/logout.
+
 	"httpapi/ssf", // It keeps the settings of streams in records.
 	"token",       // It keeps the markers of issuers' settings in records.
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"rescind/internal/sorting"
 )
 
 const (
@@ -155,7 +157,7 @@ func (l *Log) readRegistry(ctx context.Context) error {
 	r.failure.Store(nil)
 	r.listedAt = momentOf(began)
 	r.firstListedAt = cmp.Or(r.firstListedAt, r.listedAt)
-	slices.SortFunc(next.peers, byOrigin)
+	sorting.Func(next.peers, byOrigin)
 	hasNewPeer, hasNewRenewal := next.compareWith(r.latest.Load())
 
 	own := &l.ownRow

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+	"testing"
 	"time"
 
 	"rescind/internal/testing/proc"
@@ -76,7 +77,7 @@ func start(kind Kind, backend *Server) (_ *Server, err error) {
 	if s.Addr, err = proc.FreeAddr(); err != nil {
 		return nil, err
 	}
-	if s.dir, err = os.MkdirTemp("", "rescind-"+string(kind)); err != nil {
+	if s.dir, err = os.MkdirTemp(parentDir(), "rescind-"+string(kind)); err != nil {
 		return nil, err
 	}
 	if os.Geteuid() == 0 {
@@ -96,6 +97,17 @@ func start(kind Kind, backend *Server) (_ *Server, err error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// parentDir returns where a server keeps its data, or "" for the temporary directory. Tests create hundreds of
+// databases and crash only processes, so they use memory if there is plenty. Benchmarks need a real disk.
+func parentDir() string {
+	const memory, plenty = "/dev/shm", 6 << 30
+	var space syscall.Statfs_t
+	if testing.Testing() && syscall.Statfs(memory, &space) == nil && space.Bavail*uint64(space.Bsize) >= plenty {
+		return memory
+	}
+	return ""
 }
 
 var createUser = map[Kind]string{
@@ -143,7 +155,7 @@ func (s *Server) initialise() (err error) {
 	switch s.Kind {
 	case Postgres:
 		s.command = s.asServer("postgres", "-D", data, "-h", "127.0.0.1", "-p", s.port(), "-k", s.dir,
-			"-c", "max_connections=300")
+			"-c", "max_connections=500")
 		_, err = run("", s.asServer("initdb", "-D", data, "-U", "postgres", "--no-sync", "--no-locale", "-E", "UTF8",
 			"--auth-local=trust", "--auth-host=scram-sha-256")...)
 	case MariaDB:
@@ -153,7 +165,7 @@ func (s *Server) initialise() (err error) {
 			"--innodb-log-file-size=16M", "--skip-name-resolve",
 		}
 		s.command = s.asServer("mariadbd", append(common, "--bind-address=127.0.0.1", "--port="+s.port(),
-			"--socket="+filepath.Join(s.dir, "socket"), "--max-connections=300")...)
+			"--socket="+filepath.Join(s.dir, "socket"), "--max-connections=500")...)
 		_, err = run("", s.asServer("mariadb-install-db", append(common, "--skip-test-db",
 			"--auth-root-authentication-method=normal", "--innodb-flush-method=nosync")...)...)
 	case PgBouncer:
