@@ -59,6 +59,9 @@ type modeTraits struct {
 	inMemory      bool // The nodes store nothing, so only live members count for acknowledgements.
 }
 
+// isLoneDisk reports whether the node has no peers, and keeps its list and its ID on its own disk.
+func (t modeTraits) isLoneDisk() bool { return !t.hasPeers && !t.sharedStorage && !t.inMemory }
+
 func traitsOf(cfg Config) modeTraits {
 	hasPeers, shared := !cfg.isStandalone(), cfg.SharedLog != nil || cfg.SQL != nil
 	return modeTraits{

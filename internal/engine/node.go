@@ -100,6 +100,7 @@ func (n *Node) assemble() {
 		Set: n.set, Alive: n.life.alive, Ready: n.state.answersChecks, Staleness: n.state.staleness,
 		Changed: n.events.recordChanged, MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),
 		Hurry: n.hurryForVersion, KeepsFormer: !n.state.traits.sharedStorage,
+		KnowsAllOrigins: n.state.traits.isLoneDisk(),
 	}
 	if n.database != nil {
 		n.state.database = n.database

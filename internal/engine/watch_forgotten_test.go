@@ -42,7 +42,6 @@ func TestVersionOfAForgottenOrigin(t *testing.T) {
 		c.Members = threeNames
 	}
 	for name, start := range map[string]func(*testing.T) *Node{
-		"alone":         func(t *testing.T) *Node { return alone(t, followed) },
 		"disks":         func(t *testing.T) *Node { return newRigWith(t, 2, true, false, followed).nodes[0] },
 		"named members": func(t *testing.T) *Node { return newRigWith(t, 3, false, true, withNames).nodes[0] },
 		"shared log":    func(t *testing.T) *Node { return newLogRig(t, 2, followed).nodes[0] },

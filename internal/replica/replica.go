@@ -22,7 +22,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Config connects a Replica to its node. The fields Hurry, KeepsFormer and Changed are optional.
+// Config connects a Replica to its node. The fields Hurry, KeepsFormer, KnowsAllOrigins and Changed are optional.
 type Config struct {
 	// Set holds the records. The node calls [Replica.Notify] for each record that changes it.
 	Set *filter.Set
@@ -42,6 +42,10 @@ type Config struct {
 	// KeepsFormer makes WaitFor remember the origins that the node stops publishing, and go on waiting for their later
 	// versions. Set it if the node's staleness bound leaves out the members that the node has forgotten.
 	KeepsFormer bool
+
+	// KnowsAllOrigins says that the list has never had an origin that the node does not publish. A version of another
+	// origin then comes from another list, and WaitFor never succeeds for it.
+	KnowsAllOrigins bool
 
 	// Changed receives every record passed to Notify. It must not block.
 	Changed func(r rescind.Record, here bool)
@@ -76,9 +80,12 @@ type Replica struct {
 // New returns the Replica of cfg.Set.
 func New(cfg Config) *Replica {
 	r := &Replica{
-		Versions: Versions{alive: cfg.Alive, staleness: cfg.Staleness, hurry: cfg.Hurry, keepsFormer: cfg.KeepsFormer},
-		Watches:  NewTokens(),
-		set:      cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
+		Versions: Versions{
+			alive: cfg.Alive, staleness: cfg.Staleness, hurry: cfg.Hurry,
+			keepsFormer: cfg.KeepsFormer, knowsAll: cfg.KnowsAllOrigins,
+		},
+		Watches: NewTokens(),
+		set:     cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
 	}
 	r.SetPolicy(cfg.Policy)
 	r.SetMaxLifetime(cfg.MaxLifetime)

@@ -100,6 +100,7 @@ type Versions struct {
 	staleness   func() (time.Duration, bool)
 	hurry       func()
 	keepsFormer bool
+	knowsAll    bool
 
 	reach     atomic.Pointer[reach]
 	waiting   waiters
@@ -193,7 +194,7 @@ func (v *Versions) await(ctx context.Context, versions []Version, presentedAt ti
 
 // holds reports whether the node holds the revocations of versions that existed at the time presentedAt.
 func (v *Versions) holds(versions []Version, presentedAt time.Duration) bool {
-	if found := v.reach.Load().judge(versions); found != isUnknown {
+	if found := v.reach.Load().judge(versions); found != isUnknown || v.knowsAll {
 		return found == isHeld
 	}
 	now := SteadyClock() // Read the clock before the bound, so that their difference errs towards the past.
