@@ -23,6 +23,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/opening"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/proc"
 	"rescind/token"
 )
 
@@ -55,11 +56,7 @@ func mint(user string) string {
 }
 
 // freeAddr returns a loopback address on which nothing listens.
-func freeAddr() string {
-	l := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer l.Close()
-	return l.Addr().String()
-}
+func freeAddr() string { return must(proc.FreeAddr()) }
 
 // natsURL starts a NATS server, with JetStream if storeDir is set, and returns the variable that names it.
 func natsURL(t *testing.T, storeDir string) string {
