@@ -56,13 +56,14 @@ type freshness struct {
 	deadline atomic.Int64
 
 	mu      sync.Mutex  // mu guards the fields below.
-	changed sync.Cond   // Each tick and the end of each read wake the waiting checks.
+	changed sync.Cond   // The waiting checks wait for this.
 	ticker  *time.Timer // The ticker runs during a read, while a check waits, and during a probation.
 
 	isEnabled  bool
 	freshUntil time.Duration
-	waiting    int          // This many checks are waiting.
-	read       *currentRead // The pointer is nil between reads.
+	waiting    int           // This many checks are waiting.
+	wakeAt     time.Duration // The first of them gives up at this time on the clock ran.
+	read       *currentRead  // The pointer is nil between reads.
 
 	seenAt time.Duration // The process was running at this time.
 	ran    time.Duration // This clock advances only while the process runs and the ticker runs.
@@ -121,6 +122,7 @@ func (f *freshness) wait(arrived time.Duration) {
 		if f.read == nil {
 			signal(f.wanted)
 		}
+		f.wakeAt = min(f.wakeAt, giveUpAt)
 		f.changed.Wait()
 	}
 	f.waiting--
@@ -168,6 +170,8 @@ func (f *freshness) endRead(err error) {
 		f.read = nil
 		if err == nil {
 			f.freshUntil = read.began + FreshFor
+		} else {
+			f.wakeLocked() // The checks may want another read.
 		}
 
 		switch {
@@ -241,8 +245,10 @@ func (f *freshness) publishLocked() {
 	case isLate:
 		deadline = max(deadline, f.seenAt+frozenAfter)
 	}
-	f.deadline.Store(int64(deadline))
-	f.changed.Broadcast()
+	hasMoved := f.deadline.Swap(int64(deadline)) != int64(deadline)
+	if hasMoved || f.ran >= f.wakeAt {
+		f.wakeLocked()
+	}
 
 	needsTicks := f.isEnabled && (f.read != nil || f.waiting > 0 || f.isOnProbationLocked())
 	switch {
@@ -255,6 +261,13 @@ func (f *freshness) publishLocked() {
 	if isLate && !f.isReported && f.seenAt+tickEvery > f.freshUntil {
 		f.reportLocked()
 	}
+}
+
+// wakeLocked wakes the waiting checks. Thousands may have queued up during a freeze, so waking them more often than
+// necessary would starve the read for which they wait.
+func (f *freshness) wakeLocked() {
+	f.wakeAt = math.MaxInt64
+	f.changed.Broadcast()
 }
 
 // reportLocked logs that checks are answered without a fresh read.
