@@ -47,10 +47,6 @@ func (a *App) Refresh(ctx context.Context, raw string, options sessions.Options)
 
 // firstToken returns the first refresh token of the one session that an old token gets.
 func (a *App) firstToken(ctx context.Context, raw string, options sessions.Options) (string, error) {
-	key := sha256.Sum256([]byte("exchange key:" + raw))
-	block, _ := aes.NewCipher(key[:]) // Neither call fails with a key of 32 bytes.
-	aead, _ := cipher.NewGCMWithRandomNonce(block)
-
 	for {
 		// The session is dated early, so that it also ends with a logout that has yet to reach this replica.
 		options.AuthenticatedAt = time.Now().Add(-10 * time.Second)
@@ -62,32 +58,38 @@ func (a *App) firstToken(ctx context.Context, raw string, options sessions.Optio
 			options.AuthenticatedAt = old.IssuedAt
 		}
 
-		var encrypted []byte
-		err = a.DB.QueryRowContext(ctx, a.sql("SELECT token FROM exchanges WHERE id = $1"), old.ID[:]).Scan(&encrypted)
-		if encrypted != nil {
-			first, err := aead.Open(nil, nil, encrypted, nil)
-			if err != nil {
-				return "", token.ErrMalformed // The JWT has another signature than at its exchange.
-			}
-			return string(first), nil
+		first, err := a.storedToken(ctx, old, raw)
+		if first != "" || err != nil {
+			return first, err
 		}
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
-			return "", err
-		}
-		if err := a.tryLogin(ctx, old, options, aead); err != nil {
+		if err := a.tryLogin(ctx, old, raw, options); err != nil {
 			return "", err
 		}
 	}
 }
 
+// storedToken returns "" if the old token has no session yet.
+func (a *App) storedToken(ctx context.Context, old Old, raw string) (string, error) {
+	var encrypted []byte
+	err := a.DB.QueryRowContext(ctx, a.sql("SELECT token FROM exchanges WHERE id = $1"), old.ID[:]).Scan(&encrypted)
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return "", err
+	}
+	if encrypted == nil {
+		return "", nil
+	}
+
+	first, err := cipherOf(raw).Open(nil, nil, encrypted, nil)
+	if err != nil {
+		return "", token.ErrRevoked // Logout has filled the row, or the JWT has another signature than at its exchange.
+	}
+	return string(first), nil
+}
+
 // tryLogin logs in and stores the session's token, unless another request has claimed that work. Only one request may
 // log in, because each login can displace a device. The claim expires, in case its replica crashes.
-func (a *App) tryLogin(ctx context.Context, old Old, options sessions.Options, aead cipher.AEAD) error {
-	insert := "INSERT INTO exchanges (id) VALUES ($1) ON CONFLICT DO NOTHING"
-	if a.IsMySQL {
-		insert = "INSERT IGNORE INTO exchanges (id) VALUES ($1)"
-	}
-	if _, err := a.exec(ctx, insert, old.ID[:]); err != nil {
+func (a *App) tryLogin(ctx context.Context, old Old, raw string, options sessions.Options) error {
+	if err := a.addRow(ctx, old); err != nil {
 		return err
 	}
 
@@ -109,8 +111,28 @@ func (a *App) tryLogin(ctx context.Context, old Old, options sessions.Options, a
 	if err != nil {
 		return err
 	}
-	encrypted := aead.Seal(nil, nil, []byte(tokens.RefreshToken), nil)
-	_, err = a.exec(ctx, "UPDATE exchanges SET token = $1 WHERE id = $2 AND token IS NULL", encrypted, old.ID[:])
+	return a.fillRow(ctx, old, cipherOf(raw).Seal(nil, nil, []byte(tokens.RefreshToken), nil))
+}
+
+func cipherOf(raw string) cipher.AEAD {
+	key := sha256.Sum256([]byte("exchange key:" + raw))
+	block, _ := aes.NewCipher(key[:]) // Neither call fails with a key of 32 bytes.
+	aead, _ := cipher.NewGCMWithRandomNonce(block)
+	return aead
+}
+
+func (a *App) addRow(ctx context.Context, old Old) error {
+	insert := "INSERT INTO exchanges (id) VALUES ($1) ON CONFLICT DO NOTHING"
+	if a.IsMySQL {
+		insert = "INSERT IGNORE INTO exchanges (id) VALUES ($1)"
+	}
+	_, err := a.exec(ctx, insert, old.ID[:])
+	return err
+}
+
+// fillRow stores a value, unless the row has one.
+func (a *App) fillRow(ctx context.Context, old Old, value []byte) error {
+	_, err := a.exec(ctx, "UPDATE exchanges SET token = $1 WHERE id = $2 AND token IS NULL", value, old.ID[:])
 	return err
 }
 

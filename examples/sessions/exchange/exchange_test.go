@@ -85,6 +85,34 @@ var scenarios = map[string]func(r *rig){
 		r.wantSessions(0)
 	},
 
+	"a stale tab logs out with the old token": func(r *rig) {
+		old := r.oldToken(day)
+		tokens := r.refresh(r.a, old, http.StatusOK)
+		for range 2 {
+			tokens = r.refresh(r.a, tokens.RefreshToken, http.StatusOK)
+		}
+		check(r, r.a.Logout(r.Context(), old))
+		r.refresh(r.b, tokens.RefreshToken, http.StatusUnauthorized)
+		r.refresh(r.b, old, http.StatusUnauthorized)
+		r.wantSessions(0)
+	},
+
+	"a device logs out before its exchange": func(r *rig) {
+		other := r.refresh(r.a, r.oldToken(2*day), http.StatusOK)
+		old := r.oldToken(day)
+		check(r, r.a.Logout(r.Context(), old))
+		check(r, r.b.Logout(r.Context(), old))
+		r.refresh(r.b, old, http.StatusUnauthorized)
+		r.refresh(r.b, other.RefreshToken, http.StatusOK)
+		r.wantSessions(1)
+	},
+
+	"a device logs out with a new token": func(r *rig) {
+		tokens := r.refresh(r.a, r.oldToken(day), http.StatusOK)
+		check(r, r.a.Logout(r.Context(), tokens.RefreshToken))
+		r.refresh(r.b, tokens.RefreshToken, http.StatusUnauthorized)
+	},
+
 	"the old token dies with a displaced session": func(r *rig) {
 		old := r.oldToken(day)
 		r.refresh(r.a, old, http.StatusOK)
