@@ -89,7 +89,7 @@ func (a *App) storedToken(ctx context.Context, old Old, raw string) (string, err
 // tryLogin logs in and stores the session's token, unless another request has claimed that work. Only one request may
 // log in, because each login can displace a device. The claim expires, in case its replica crashes.
 func (a *App) tryLogin(ctx context.Context, old Old, raw string, options sessions.Options) error {
-	if err := a.addRow(ctx, old); err != nil {
+	if err := a.addRow(ctx, old.ID[:]); err != nil {
 		return err
 	}
 
@@ -104,6 +104,9 @@ func (a *App) tryLogin(ctx context.Context, old Old, raw string, options session
 	}
 	defer a.exec(ctx, "UPDATE exchanges SET claimed_at = 0 WHERE id = $1 AND claimed_at = $2", old.ID[:], now)
 
+	if err := a.checkCutoff(ctx, old); err != nil {
+		return err
+	}
 	tokens, err := a.Sessions.Login(ctx, old.User, options)
 	if errors.Is(err, token.ErrSuperseded) {
 		return token.ErrRevoked
@@ -111,7 +114,29 @@ func (a *App) tryLogin(ctx context.Context, old Old, raw string, options session
 	if err != nil {
 		return err
 	}
+	if err := a.checkCutoff(ctx, old); err != nil { // EndOthers may have run during the login.
+		return errors.Join(err, a.Guard.LogoutToken(ctx, tokens.RefreshToken))
+	}
 	return a.fillRow(ctx, old, cipherOf(raw).Seal(nil, nil, []byte(tokens.RefreshToken), nil))
+}
+
+// cutoffID names the row whose claimed_at is the time of a user's last EndOthers.
+func cutoffID(user string) []byte {
+	id := sha256.Sum256([]byte("cutoff:" + user))
+	return id[:]
+}
+
+// checkCutoff refuses an old token that was issued before the user's last EndOthers.
+func (a *App) checkCutoff(ctx context.Context, old Old) error {
+	const find = "SELECT count(*) FROM exchanges WHERE id = $1 AND claimed_at >= $2"
+	var count int
+	if err := a.DB.QueryRowContext(ctx, a.sql(find), cutoffID(old.User), old.IssuedAt.Unix()).Scan(&count); err != nil {
+		return err
+	}
+	if count > 0 {
+		return token.ErrRevoked
+	}
+	return nil
 }
 
 func cipherOf(raw string) cipher.AEAD {
@@ -121,12 +146,12 @@ func cipherOf(raw string) cipher.AEAD {
 	return aead
 }
 
-func (a *App) addRow(ctx context.Context, old Old) error {
+func (a *App) addRow(ctx context.Context, id []byte) error {
 	insert := "INSERT INTO exchanges (id) VALUES ($1) ON CONFLICT DO NOTHING"
 	if a.IsMySQL {
 		insert = "INSERT IGNORE INTO exchanges (id) VALUES ($1)"
 	}
-	_, err := a.exec(ctx, insert, old.ID[:])
+	_, err := a.exec(ctx, insert, id)
 	return err
 }
 

@@ -224,6 +224,15 @@ var scenarios = map[string]func(r *rig){
 		r.refresh(r.b, own.RefreshToken, http.StatusOK)
 	},
 
+	"signing out others ends a device that logged in after the caller": func(r *rig) {
+		own := r.refresh(r.a, r.oldToken(day), http.StatusOK)
+		later := r.oldToken(0)
+		check(r, r.a.EndOthers(r.Context(), r.verify(own.AccessToken)))
+		r.refresh(r.b, later, http.StatusUnauthorized)
+		r.refresh(r.b, own.RefreshToken, http.StatusOK)
+		r.wantSessions(1)
+	},
+
 	"expired and unknown tokens": func(r *rig) {
 		access := r.sign(accessSecret, time.Now().Add(time.Hour))
 		for _, raw := range []string{r.oldToken(oldLifetime + time.Hour), access, "", "unknown", "a.b.c", "\x00\xff"} {

@@ -19,7 +19,7 @@ func (a *App) Logout(ctx context.Context, raw string) error {
 	}
 
 	// A row that holds no token prevents a later exchange.
-	if err := a.addRow(ctx, old); err != nil {
+	if err := a.addRow(ctx, old.ID[:]); err != nil {
 		return err
 	}
 	if err := a.fillRow(ctx, old, []byte("logged out")); err != nil {

@@ -10,7 +10,7 @@ import (
 	"rescind/token"
 )
 
-// EndOthers ends the caller's other sessions, and the old tokens from before the caller's login.
+// EndOthers ends the caller's other sessions, and the old tokens of other devices.
 func (a *App) EndOthers(ctx context.Context, caller rescind.Token) error {
 	list, err := a.Sessions.List(ctx, caller.Subject)
 	if err != nil {
@@ -21,6 +21,16 @@ func (a *App) EndOthers(ctx context.Context, caller rescind.Token) error {
 		return token.ErrExpired // The caller has an old access token. After this 401, it refreshes and tries again.
 	}
 
+	// The cutoff stops every old refresh token that has no session yet.
+	id := cutoffID(caller.Subject)
+	if err := a.addRow(ctx, id); err != nil {
+		return err
+	}
+	if _, err := a.exec(ctx, "UPDATE exchanges SET claimed_at = $1 WHERE id = $2", time.Now().Unix(), id); err != nil {
+		return err
+	}
+
+	// The revocation stops old access tokens too, if they are from before the caller's login.
 	earlier := rescind.Revocation{
 		Key:          rescind.Key{Scope: rescind.ScopeSub, Issuer: caller.Issuer, ID: caller.Subject},
 		IssuedBefore: list[i].LoggedInAt.Add(-time.Millisecond),
