@@ -18,13 +18,17 @@ const (
 	emptyStartWarning = "started an empty revocation list"
 )
 
-// warningLog collects the warnings and errors of several nodes.
+// warningLog collects the warnings and errors of several nodes. It drops failed joins, because a test may stop a seed
+// while another node is still joining it.
 type warningLog struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
 func (w *warningLog) Write(p []byte) (int, error) {
+	if strings.Contains(string(p), "could not join a seed") {
+		return len(p), nil
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.text.Write(p)
