@@ -62,8 +62,8 @@ func (c *IssuerClock) Ahead(now time.Time) time.Duration {
 // cutoff returns the IssuedBefore that covers the tokens that t has issued so far. It is at most
 // rescind.MaxClockSkew after now.
 //
-// The machines of other nodes may issue in the name of t, each by its own clock. That is so with AuthTime, and with keys
-// that do not come from a URL, because such an issuer is usually the application itself.
+// The machines of other nodes may issue in the name of t, each by its own clock. That is so with AuthTime, and with
+// keys that do not come from a URL, because such an issuer is usually the application itself.
 func (v *Verifier) cutoff(t *trusted, now time.Time) time.Time {
 	ahead := t.Clock.Ahead(now)
 	if t.AuthTime || t.remote == nil {

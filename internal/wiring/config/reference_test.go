@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var updateReference = flag.Bool("update-reference", false, "write the page of settings and the list of keys anew")
+var updateReference = flag.Bool("update-reference", false, "regenerate the page of settings and the list of keys")
 
 // TestReferencePage: the page of settings is made from their tables.
 func TestReferencePage(t *testing.T) {
