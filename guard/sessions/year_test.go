@@ -66,7 +66,12 @@ func TestAYearOfSessions(t *testing.T) {
 		if most, limit := slices.Max(records), int(2*logouts*float64(users)); most > limit {
 			t.Errorf("the list has grown to %d records, want at most %d", most, limit)
 		}
-		if most, limit := slices.Max(rows), 3*users+users/2; most > limit {
+
+		// The row of an ended session stays until its access token has expired and the hourly sweep has come. The
+		// sweep's pause is random, and in a short month those rows are many.
+		const lingers = 2 * time.Hour
+		lingering := int(loginsPerUser * users * lingers.Hours() / month.Hours())
+		if most, limit := slices.Max(rows), 3*users+max(lingering, users/2); most > limit {
 			t.Errorf("the table has grown to %d rows, want at most %d", most, limit)
 		}
 	})
