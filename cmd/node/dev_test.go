@@ -118,8 +118,11 @@ func TestDevLogKeepsOtherWarnings(t *testing.T) {
 	var logged strings.Builder
 	log := slog.New(devLog{slog.NewTextHandler(&logged, nil)}).With("node", "a")
 	log.Warn("the store is empty")
+	log.Warn("gossip: could not join a seed; trying again")
 	log.Warn("the disk is slow")
-	for _, want := range []string{`INFO msg="the store is empty"`, `WARN msg="the disk is slow" node=a`} {
+	for _, want := range []string{
+		`INFO msg="the store is empty"`, `INFO msg="gossip: could not join`, `WARN msg="the disk is slow" node=a`,
+	} {
 		if !strings.Contains(logged.String(), want) {
 			t.Errorf("the log lacks %s:\n%s", want, &logged)
 		}

@@ -3,19 +3,27 @@ package main
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 )
 
-// devLog logs the warning about an empty store at the level info. A deployment with an empty store may have lost its
-// logouts, but 'rescind dev' is meant to start without any.
+// harmlessInDev holds the beginnings of the warnings that mean trouble in a deployment, but not in 'rescind dev'.
+var harmlessInDev = []string{
+	"the store is empty",            // The demo is meant to start without logouts.
+	"gossip: could not join a seed", // All nodes stop at once, and one of them may be joining another just then.
+}
+
+// devLog logs the warnings of harmlessInDev at the level info.
 type devLog struct{ slog.Handler }
 
 func (l devLog) WithAttrs(attrs []slog.Attr) slog.Handler { return devLog{l.Handler.WithAttrs(attrs)} }
 func (l devLog) WithGroup(name string) slog.Handler       { return devLog{l.Handler.WithGroup(name)} }
 
 func (l devLog) Handle(ctx context.Context, r slog.Record) error {
-	if strings.HasPrefix(r.Message, "the store is empty") {
-		if r.Level = slog.LevelInfo; !l.Enabled(ctx, r.Level) {
+	begins := func(prefix string) bool { return strings.HasPrefix(r.Message, prefix) }
+	if slices.ContainsFunc(harmlessInDev, begins) {
+		r.Level = slog.LevelInfo
+		if !l.Enabled(ctx, r.Level) {
 			return nil
 		}
 	}
