@@ -1,3 +1,0 @@
-// Package recipes_test runs each recipe of this directory in its proxy, in front of a backend and beside a cluster of
-// two nodes. A proxy that is not on the PATH is skipped; `.ci/step proxies` installs them.
-package recipes_test

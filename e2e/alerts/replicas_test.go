@@ -1,0 +1,106 @@
+//go:build linux
+
+package alerts_test
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/url"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+)
+
+var inMemory = object{"store.kind": "memory", "data.dir": ""}
+
+func totalRestart(f *fixture) (fault, fix func()) { return restartAndRestore(f.alone(inMemory)) }
+
+func restartBeforeEmptyUntil(f *fixture) (fault, fix func()) {
+	return restartAndRestore(f.add("a", inMemory).set(object{"store.empty-until": inAnHour()}).start())
+}
+
+func inAnHour() string { return time.Now().Add(time.Hour).Format(time.RFC3339) }
+
+func restartAndRestore(a *node) (fault, fix func()) {
+	return func() {
+		a.revoke()
+		a.command("backup", "list.backup")
+		a.restart()
+	}, func() { a.command("restore", "list.backup") }
+}
+
+func wrongSeed(f *fixture) (fault, fix func()) {
+	a, _, c := f.trio(inMemory)
+	return func() { c.stop().set(object{"gossip.bind": f.freeAddr(), "gossip.join": f.freeAddr()}).start() },
+		func() { c.stop().set(object{"gossip.join": a.settings["gossip.join"]}).start() }
+}
+
+func frozenMajority(f *fixture) (fault, fix func()) {
+	_, b, c := f.trio(inMemory)
+	return func() { f.must(b.Pause()); f.must(c.Pause()) }, func() { f.must(b.Continue()); f.must(c.Continue()) }
+}
+
+func otherLifetime(f *fixture) (fault, fix func()) {
+	a, b, c := f.trio(inMemory)
+	lower := func(n *node) { n.stop().set(object{"tokens.max-lifetime": "1h"}).start().awaitReady() }
+	return func() { lower(a) }, func() { lower(b); lower(c) }
+}
+
+// embeddedTrio runs examples/replicas three times. roll replaces one replica by one with the given secret.
+func (f *fixture) embeddedTrio(secret, emptyUntil string) (roll func(i int, secret string)) {
+	build := exec.Command("go", "build", "-C", "../../examples", "-ldflags=-s -w", "-o", f.path("api"), "./replicas")
+	if out, err := build.CombinedOutput(); err != nil {
+		f.Fatalf("go build: %v\n%s", err, out)
+	}
+	seeds := []string{f.freeAddr(), f.freeAddr(), f.freeAddr()}
+	start := func(n *node, bind, secret string) {
+		n.Process = f.spawn(n.name, "env", "JWT_SECRET="+secret, "LISTEN_ADDR="+f.freeAddr(), "RESCIND_ADMIN_ADDR="+n.addr,
+			"RESCIND_CLUSTER_KEY_FILE=cluster.key", "RESCIND_GOSSIP_BIND="+bind, "RESCIND_STORE_EMPTY_UNTIL="+emptyUntil,
+			"RESCIND_GOSSIP_JOIN="+strings.Join(seeds, ","), "./api")
+	}
+	for i, name := range []string{"a", "b", "c"} {
+		start(f.add(name, nil), seeds[i], secret)
+	}
+	return func(i int, secret string) {
+		start(f.nodes[i].stop(), seeds[i], secret)
+		f.nodes[i].awaitReady()
+	}
+}
+
+func otherSecret(f *fixture) (fault, fix func()) {
+	secret := rand.Text() + rand.Text()
+	roll := f.embeddedTrio(secret, "")
+	return func() { roll(0, rand.Text()+rand.Text()) }, func() { roll(0, secret) }
+}
+
+func TestAHealthyRolloutFiresNoAlert(t *testing.T) {
+	if !*alerts {
+		t.Skip("it runs with -alerts, as in .ci/step alerts")
+	}
+	program := build(t, "v1.0.0")
+	for name, emptyUntil := range map[string]string{"with a start time": "", "before empty-until": inAnHour()} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			rollQuietly(newFixture(t, program), emptyUntil)
+		})
+	}
+}
+
+func rollQuietly(f *fixture, emptyUntil string) {
+	secret := rand.Text() + rand.Text()
+	roll := f.embeddedTrio(secret, emptyUntil)
+	f.awaitReady()
+	f.startPrometheus()
+	f.awaitQuiet()
+	began := time.Now().Unix()
+	for i := range f.nodes {
+		roll(i, secret)
+	}
+	f.awaitQuiet()
+	var fired struct{ Result []any }
+	query := fmt.Sprintf(`last_over_time(ALERTS{alertstate="firing"}[%ds])`, time.Now().Unix()-began)
+	if !f.api("query?query="+url.QueryEscape(query), &fired) || len(fired.Result) > 0 {
+		f.Errorf("alerts during the rollout: %v", fired.Result)
+	}
+}

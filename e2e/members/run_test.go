@@ -1,0 +1,221 @@
+package members
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/internal/testing/netfault"
+)
+
+var (
+	runFor    = flag.Duration("faults.for", 0, "how long to make faults, each at least once; 0: not at all")
+	seed      = flag.Uint64("faults.seed", 0, "decides the order of faults; 0: a random one")
+	kindNames = flag.String("faults.kinds", "open", "the sites to run at the same time, out of open,named,shared")
+	gentle    = flag.Bool("faults.gentle", false, "a light load, for long runs beside other work")
+	lifetime  = flag.Duration("faults.lifetime", 10*time.Minute, "of tokens; at least twice a fault with its recovery")
+)
+
+// kind is a way to run a cluster, with the promise that it makes.
+type kind struct {
+	flags     []string      // of its members
+	fresh     time.Duration // the staleness below which a node has recovered
+	majority  bool          // its bound covers only what a majority has acknowledged
+	sharedLog bool          // NATS has the only disk
+}
+
+var kinds = map[string]kind{
+	"open":  {fresh: time.Second},
+	"named": {fresh: time.Second, majority: true, flags: []string{"--cluster.members", "n0,n1,n2,n3,n4"}},
+	"shared": {fresh: 3 * time.Second, sharedLog: true, flags: []string{
+		"--store.kind", "jetstream", "--store.dangerously-assume-sync=true", "--cluster.forget-after", "2m",
+	}},
+}
+
+// covers reports whether the staleness bound covers a revocation that was acknowledged in this way.
+func (k kind) covers(ack string, result outcome) bool {
+	return !k.majority || ack == "majority" && result == confirmed
+}
+
+// diskOf returns the host on whose disk a member keeps its records.
+func (k kind) diskOf(member int) int {
+	if k.sharedLog {
+		return natsHost
+	}
+	return member
+}
+
+// run is one run of the test, on one site.
+type run struct {
+	t      *testing.T
+	site   *site
+	client *client
+	rand   *rand.Rand
+	how    string // of the last fault, where there are several ways
+
+	faults  int            // how many were made
+	lasted  time.Duration  // until the site had recovered from the last one
+	samples map[int]series // of the spared nodes
+}
+
+// TestFaults injects one fault after another into each kind of site, and checks the history that a client saw.
+func TestFaults(t *testing.T) {
+	if *runFor == 0 {
+		t.Skip("takes minutes: say how many, -faults.for 3m")
+	}
+	if why := netfault.Missing(); why != "" {
+		t.Skip(why)
+	}
+	if end, bounded := t.Deadline(); bounded && time.Until(end) < *runFor+5*time.Minute {
+		t.Fatalf("use -timeout %v: a time-out would leave processes and namespaces behind", *runFor+10*time.Minute)
+	}
+	*seed = cmp.Or(*seed, rand.Uint64())
+	t.Logf("-faults.seed %d", *seed)
+	bin := build(t)
+	var sites sync.WaitGroup // t.Parallel would run only as many as there are processors
+	for name := range strings.SplitSeq(*kindNames, ",") {
+		sites.Go(func() { t.Run(name, func(t *testing.T) { runSite(t, name, bin) }) })
+	}
+	sites.Wait()
+}
+
+func runSite(t *testing.T, name, bin string) {
+	k, ok := kinds[name]
+	if !ok {
+		t.Fatalf("-faults.kinds: unknown kind %q; use open, named or shared", name)
+	}
+	l := fullLoad
+	if *gentle {
+		l = gentleLoad
+	}
+	r := &run{t: t, rand: rand.New(rand.NewPCG(*seed, 0)), samples: map[int]series{}}
+	var row string
+	t.Cleanup(func() { r.report(row) }) // the first cleanup runs last, when the processes have ended
+	r.site = newSite(t, k, bin)
+	r.client = newClient(t, r.site, l)
+	r.site.healed(r.client)
+	defer func() { row = r.judge(name) }() // hours of history are worth judging even if the run breaks off
+	r.makeFaults()
+	r.wait(10 * time.Second) // the last revocations must spread, also those that no bound covers
+	r.site.healed(r.client)
+	r.client.audit(r.client.remaining())
+}
+
+// makeFaults injects each fault once under load, and then random ones until the time is up.
+func (r *run) makeFaults() {
+	ctx, stop := context.WithCancel(r.t.Context())
+	var loading sync.WaitGroup
+	defer loading.Wait()
+	defer stop()
+	loading.Go(func() { r.client.run(ctx) })
+	r.wait(3 * time.Second) // so that there is something to lose
+	r.inflict(blackout)
+	for _, f := range all {
+		r.inflict(f)
+		r.sample()
+	}
+	for r.client.now() < *runFor {
+		r.inflict(all[r.rand.IntN(len(all))])
+		r.wait(r.client.load.rest)
+		r.sample()
+	}
+	r.inflict(blackout)
+}
+
+// inflict injects a fault, lets the site recover, and audits the tokens that are due.
+func (r *run) inflict(f fault) {
+	began := r.client.now()
+	r.how = ""
+	r.faults++
+	r.t.Logf("%4.0f s  %s", began.Seconds(), f.name)
+	f.do(r)
+	ended := r.client.now()
+	r.site.net.heal()
+	r.site.healed(r.client)
+	r.lasted = r.client.now()
+	r.t.Logf("        %.1f s, recovered after %.1f s %s",
+		(ended - began).Seconds(), (r.lasted - ended).Seconds(), r.how)
+	r.client.audit(r.client.due())
+}
+
+// judge fails the test for each violation, and returns the row of the run without its last cell.
+func (r *run) judge(name string) string {
+	h := &r.client.history
+	r.t.Log(h)
+	counts, unproven := h.entrances()
+	r.t.Log("acknowledged by entrance:", counts)
+	v := h.judge()
+	for _, found := range [][]string{v.lost, v.understated, v.wrong, h.gaps(), unproven} {
+		for _, one := range found[:min(len(found), 30)] {
+			r.t.Error(one)
+		}
+	}
+	_, acked := h.times()
+	return fmt.Sprintf("| %s | %d | %.2f | %d | %d | %d | %d | %d | %d | %s | %s |",
+		name, *seed, r.lasted.Hours(), r.faults, len(acked), len(h.checks),
+		len(v.lost), len(v.understated), len(v.wrong), r.judgeResources(sparedMember), r.judgeResources(sparedRelay))
+}
+
+// warmUp is the first half of the run, in which bounded buffers fill, and at least the time until records expire
+// as fast as they come. A node without a disk forgets nothing in its first hour.
+func (r *run) warmUp() time.Duration {
+	piling := *lifetime + rescind.RetentionMargin
+	if r.site.kind.sharedLog {
+		piling = max(piling, time.Hour)
+	}
+	return max(r.lasted/2, piling+5*time.Minute) // for the first blackout, the sweep and the collector
+}
+
+// judgeResources fails the test if node i leaks, and returns its slopes.
+func (r *run) judgeResources(i int) string {
+	s, note := r.samples[i].since(r.warmUp()), ""
+	if len(s) < fewestSamples {
+		s, note = r.samples[i], " (warming up)"
+	}
+	if len(s) < fewestSamples {
+		return "too few samples"
+	}
+	r.t.Logf("n%d in %d samples: %s", i, len(s), s.ranges())
+	for _, leak := range r.samples[i].leaks() { // these need no warm-up
+		r.t.Errorf("n%d: %s", i, leak)
+	}
+	return s.slopes() + note
+}
+
+const rowHead = "| kind | seed | hours | faults | revocations acknowledged | checks | lost | understated | wrong " +
+	"| member, per hour | follower, per hour | result |"
+
+// report logs the row. It ends with the result, since a run that broke off may have counted three zeros.
+func (r *run) report(row string) {
+	if row == "" {
+		return
+	}
+	result := "passed"
+	if r.t.Failed() {
+		result = "failed"
+	}
+	r.t.Logf("the nodes and NATS used %.1f %% of a core\n%s\n%s %s |",
+		100*float64(r.site.cpu.Load())/float64(r.client.now()), rowHead, row, result)
+}
+
+// build builds the commands under test and returns their directory.
+func build(t *testing.T) string {
+	dir := t.TempDir()
+	for out, pkg := range map[string]string{
+		"rescind": "rescind/cmd/node", "nats-server": "github.com/nats-io/nats-server/v2",
+	} {
+		if text, err := exec.Command("go", "build", "-o", filepath.Join(dir, out), pkg).CombinedOutput(); err != nil {
+			t.Fatal(fmt.Errorf("build %s: %w\n%s", pkg, err, text))
+		}
+	}
+	return dir
+}

@@ -1,0 +1,199 @@
+package proxies_test
+
+import (
+	"bytes"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"rescind/internal/testing/fixtures"
+)
+
+// proxy is a program that runs a recipe.
+type proxy struct {
+	name  string
+	files []string                       // recipes; the first is the configuration
+	args  func(dir string) []string      // how to run it on the recipes in dir
+	wrap  func(dir string) (n, c string) // one more file: its name and content
+
+	edit *strings.Replacer // what a user changes in the recipes; may be nil
+
+	title, version string // for people
+	silent         bool   // it can't write a body of its own
+
+	standIn func(t testing.TB, nodes [2]string) asks // instead of a program: see envoys
+
+	// imitate replaces the whole proxy, and returns its URL.
+	imitate func(t testing.TB, backend string, nodes [2]string) string
+}
+
+var proxies = []proxy{
+	{
+		name: "nginx", title: "nginx", version: "1.22", files: []string{"nginx.conf"},
+		args: func(dir string) []string { return []string{"-p", dir, "-c", filepath.Join(dir, "main.conf")} },
+		wrap: func(dir string) (string, string) {
+			return "main.conf", "daemon off; pid " + dir +
+				"/pid; error_log stderr;\nevents {}\nhttp { access_log off; include " + dir + "/nginx.conf; }\n"
+		},
+	},
+	{
+		name: "haproxy", title: "HAProxy", version: "2.6", files: []string{"haproxy.cfg", "rescind.lua"},
+		args: func(dir string) []string { return []string{"-db", "-C", dir, "-f", filepath.Join(dir, "haproxy.cfg")} },
+	},
+	{
+		name: "caddy", title: "Caddy", version: "2.11.9", files: []string{"Caddyfile"},
+		args: func(dir string) []string {
+			return []string{"run", "--adapter", "caddyfile", "--config", filepath.Join(dir, "main")}
+		},
+		wrap: func(dir string) (string, string) {
+			// One process among others on this machine: no admin port.
+			recipe, _ := os.ReadFile(filepath.Join(dir, "Caddyfile")) // Without it, Caddy does not start.
+			return "main", strings.Replace(string(recipe), "\n{\n", "\n{\n\tadmin off\n\tstorage file_system "+dir+"\n", 1)
+		},
+	},
+	{
+		name: "traefik", title: "Traefik", version: "3.7.13", silent: true,
+		files: []string{"traefik-static.yaml", "traefik.yaml"},
+		args: func(dir string) []string {
+			return []string{"--configFile=" + filepath.Join(dir, "traefik-static.yaml")}
+		},
+	},
+}
+
+// start runs the proxy in front of a backend and beside two nodes, and returns its URL.
+func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
+	t.Helper()
+	if p.standIn != nil {
+		return serveAsEnvoy(t, backend, p.standIn(t, nodes))
+	}
+	if p.imitate != nil {
+		return p.imitate(t, backend, nodes)
+	}
+	path, err := exec.LookPath(p.name)
+	if err != nil {
+		t.Skipf("%s is not on the PATH", p.name)
+	}
+	dir, front := t.TempDir(), freePort(t)
+	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // nginx's workers are another user
+		t.Fatal(err)
+	}
+	_, port, _ := net.SplitHostPort(front)
+	replace := strings.NewReplacer(
+		"require_aud=api", "require_aud=api&require_claim=sub:alice", // so that a token can be good and not enough
+		"127.0.0.1:8080", nodes[0], "127.0.0.1:8081", nodes[1],
+		"127.0.0.1:9000", strings.TrimPrefix(backend, "http://"),
+		"rescind-checks", filepath.Base(dir)+front, // a name for each process
+		"127.0.0.1:8001", freePort(t), "/etc/traefik/dynamic", dir,
+		"127.0.0.1:8000", front, ":8000", ":"+port)
+	for _, name := range p.files {
+		content := readRecipe(t, name)
+		if p.edit != nil {
+			content = []byte(p.edit.Replace(string(content)))
+		}
+		write(t, filepath.Join(dir, name), replace.Replace(string(content)))
+	}
+	if p.wrap != nil {
+		name, content := p.wrap(dir)
+		write(t, filepath.Join(dir, name), content)
+	}
+	cmd := exec.Command(path, p.args(dir)...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+dir) // Caddy keeps its configuration, elsewhere than at home
+	run(t, cmd)
+	awaitProxy(t, p.name, front)
+	return "http://" + front
+}
+
+func awaitProxy(t testing.TB, name, front string) {
+	t.Helper()
+	fixtures.Eventually(t, name+" serves", func() bool { // Traefik listens before it knows what to do
+		req, err := http.NewRequestWithContext(t.Context(), "OPTIONS", "http://"+front, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Header.Set("Origin", page)
+		req.Header.Set("Access-Control-Request-Method", "GET") // no node is asked
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			return false
+		}
+		resp.Body.Close()
+		return resp.StatusCode != http.StatusNotFound
+	})
+}
+
+func write(t testing.TB, path, content string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// run starts cmd and ends it with the test.
+func run(t testing.TB, cmd *exec.Cmd) {
+	t.Helper()
+	var out locked
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan struct{})
+	go func() { cmd.Wait(); close(ended) }()
+	t.Cleanup(func() {
+		cmd.Process.Signal(syscall.SIGTERM) // nginx's master takes its workers with it
+		select {
+		case <-ended:
+		case <-time.After(10 * time.Second):
+			cmd.Process.Kill()
+			<-ended
+		}
+		if t.Failed() {
+			t.Logf("%s:\n%s", cmd.Path, out.String())
+		}
+	})
+}
+
+type locked struct {
+	mu sync.Mutex
+	b  bytes.Buffer
+}
+
+func (l *locked) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.b.Write(p)
+}
+
+func (l *locked) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.b.String()
+}
+
+// ask sends one request through a proxy.
+func ask(t *testing.T, method, url, raw, body string, headers ...string) *http.Response {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if raw != "" {
+		req.Header.Set("Authorization", "Bearer "+raw)
+	}
+	for i := 0; i < len(headers); i += 2 {
+		req.Header.Set(headers[i], headers[i+1])
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { resp.Body.Close() })
+	return resp
+}
