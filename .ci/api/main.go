@@ -2,7 +2,7 @@
 //
 //	api TREE COMMIT RELEASED-TREE
 //
-// It fails on each incompatible change that docs/upgrade.md does not list for the commit, and on each listed
+// It fails on each incompatible change that changed-types.md does not list for the commit, and on each listed
 // name that has not changed. A removal fails even if it is listed.
 package main
 
@@ -19,7 +19,8 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-const upgradePage = "docs/upgrade.md"
+// exceptionsPage lists the names that may differ from each release. The path is relative to the tree.
+const exceptionsPage = ".ci/api/changed-types.md"
 
 func main() {
 	log.SetFlags(0)
@@ -27,7 +28,7 @@ func main() {
 		log.Fatal("usage: api TREE COMMIT RELEASED-TREE")
 	}
 	tree, commit, releasedTree := os.Args[1], os.Args[2], os.Args[3]
-	page, err := os.ReadFile(filepath.Join(tree, upgradePage))
+	page, err := os.ReadFile(filepath.Join(tree, exceptionsPage))
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -73,9 +74,9 @@ func incompatible(released, current *module) (changes []change) {
 	return changes
 }
 
-// listed returns the names in the first column of the table below the heading "### From `commit`".
+// listed returns the names in the first column of the table below the heading "## From `commit`".
 func listed(page, commit string) map[string]bool {
-	_, section, _ := strings.Cut(page, "\n### From `"+commit+"`\n")
+	_, section, _ := strings.Cut(page, "\n## From `"+commit+"`\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	names := make(map[string]bool)
 	for _, cell := range regexp.MustCompile(`(?m)^\|[^|]*`).FindAllString(section, -1) {
@@ -95,7 +96,7 @@ func judge(changes []change, listed map[string]bool) (problems []string) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(unneeded)) {
-		problems = append(problems, name+": has not changed; remove it from "+upgradePage)
+		problems = append(problems, name+": has not changed; remove it from "+exceptionsPage)
 	}
 	return problems
 }
