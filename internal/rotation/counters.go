@@ -67,14 +67,16 @@ type uses struct {
 }
 
 func (u uses) encode() rescind.Counter {
-	times := u.last<<sinceFirstBits | min(u.last-u.first, 1<<sinceFirstBits-1)
+	sinceFirst := min(u.last-u.first, 1<<sinceFirstBits-1)
+	times := u.last<<sinceFirstBits | sinceFirst
 	return rescind.Counter(times)<<generationBits | rescind.Counter(u.generation)
 }
 
 func decodeUses(c rescind.Counter) uses {
 	times := rescind.Millis(c >> generationBits)
 	last := times >> sinceFirstBits
-	return uses{first: last - times&(1<<sinceFirstBits-1), last: last, generation: generation(c & generationMask)}
+	sinceFirst := times & (1<<sinceFirstBits - 1)
+	return uses{first: last - sinceFirst, last: last, generation: generation(c & generationMask)}
 }
 
 // quick describes the quick uses of a session: those of tokens that were too young to become the newest. The zero
@@ -95,6 +97,7 @@ func (q quick) encode() rescind.Counter {
 	if q.sample.used == 0 {
 		return rescind.Counter(q.records)
 	}
+
 	used := rescind.Counter(q.sample.used+999) / 1000
 	sinceIat := max(used-rescind.Counter(q.sample.iat/time.Second), 0)
 	return used<<sinceIatBits | sinceIat
@@ -105,6 +108,7 @@ func decodeQuick(c rescind.Counter) quick {
 	if used == 0 {
 		return quick{records: int(c)}
 	}
+
 	sinceIat := c & (1<<sinceIatBits - 1)
 	return quick{
 		records: maxQuickRecords,

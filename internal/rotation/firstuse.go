@@ -19,7 +19,8 @@ type firstUse struct {
 
 // plan chooses the cheapest records that are safe. The package comment describes the choices.
 func (f firstUse) plan() Plan {
-	t, s := f.token, f.session
+	t := f.token
+	s := f.session
 	next := t.asNewest(s.newest.generation.next())
 
 	switch {
@@ -98,7 +99,8 @@ func (f firstUse) isOld() bool {
 // hasCopiedIat reports whether the token has the iat of the session's newest token, and not merely because the session
 // has refreshed twice in one second.
 func (f firstUse) hasCopiedIat() bool {
-	if f.token.iat() != f.session.newest.iat || !f.hasAged(f.token.Minted) {
+	hasSameIat := f.token.iat() == f.session.newest.iat
+	if !hasSameIat || !f.hasAged(f.token.Minted) {
 		return false
 	}
 
@@ -124,9 +126,14 @@ func (f firstUse) withOwnRecord(advice string) Plan {
 	if f.options.RetryUntilUsed {
 		at = f.usedAt()
 	}
-	plan := Plan{Retire: new(f.token.OwnRecord(at, f.options.ExpiresAt)), Before: f.noteLastUse(at), Advice: advice}
+	plan := Plan{
+		Retire: new(f.token.OwnRecord(at, f.options.ExpiresAt)),
+		Before: f.noteLastUse(at),
+		Advice: advice,
+	}
 
-	switch records := f.session.quick.records; {
+	records := f.session.quick.records
+	switch {
 	case f.token.Stated == 0: // The count serves only tokens that a counter can retire.
 	case records < maxQuickRecords:
 		plan.Before = append(plan.Before, f.quickRecord(quick{records: records + 1}))
@@ -179,6 +186,7 @@ func (f firstUse) noteLastUse(at rescind.Millis) []rescind.Revocation {
 	if !f.options.RetryUntilUsed {
 		return nil
 	}
+
 	times := f.session.uses
 	times.first = min(cmp.Or(times.first, at), at)
 	times.last = at

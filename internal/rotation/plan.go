@@ -42,48 +42,174 @@ type Plan struct {
 }
 
 // Plan looks t up in the list of c, and decides whether this is the token's first use, a repeat or a replay.
+//
+// The first case that applies decides. The comment of each case says what it needs of the cases before it, and why its
+// result is safe. Safe means that no honest client loses its session. plan_test.go has a table for each case.
 func (t *Token) Plan(c nodeapi.Checker, o Options) Plan {
-	s := t.readSession(c)
-	isNewest := s.hasAsNewest(t)
-	usedSince := func(at rescind.Millis) bool {
-		isCountedSince := isNewest && s.isSettled() && s.uses.first >= at
-		return isCountedSince || t.hasOwnUseSince(c, at)
-	}
-	newerBy := t.iat() - s.newest.iat
-	predatesLastUse := t.Minted.Add(chainGap) < s.uses.last
+	p := presentation{token: t, session: t.readSession(c), options: o, list: c}
 
 	switch {
-	case usedSince(o.graceBegan()):
+	case p.isRepeatInGrace():
 		return Plan{}
 
-	case t.Stated != 0 && newerBy < -sameAge:
+	case p.isClearlyOlderThanNewest():
 		return Plan{IsReplay: true}
 
-	case isNewest && s.uses.generation == s.newest.generation.next():
-		// The first record of a successor's use has arrived.
+	case p.isBeingReplacedAsNewest():
 		return Plan{IsReplay: true}
 
-	case usedSince(0):
-		// A token that is clearly newer than the last used one was used after it. Its record can still have an earlier
-		// time, from a replica that has a slow clock and had not yet learned of the other use.
-		followsLastUsed := s.knowsNewestUse() && s.uses.first == s.uses.last && newerBy > sameAge
-		isLastUsed := (usedSince(s.uses.last) || followsLastUsed) && !usedSince(s.uses.last+1)
-		return Plan{IsReplay: !o.RetryUntilUsed || !isLastUsed}
+	case p.isLateRepeat():
+		return Plan{IsReplay: !p.mayRetryLate()}
 
-	case o.RetryUntilUsed && isNewest && predatesLastUse:
-		// The session's last use is too late to be that of t's predecessor, even if t has copied its iat. It must be a
-		// successor's use, accepted by a replica that had not yet learned of t's use.
-		return Plan{IsReplay: s.uses.last < o.graceBegan()}
+	case p.hasSuccessorAtLaggingReplica():
+		return Plan{IsReplay: !p.isLastUseInGrace()}
 
-	case s.hasLeftBehind(t, o):
+	case p.isLeftBehindBySample():
 		return Plan{IsReplay: true}
 
-	case o.RetryUntilUsed && t.Stated != 0 && s.isSettled() && newerBy != 0 && predatesLastUse:
-		// The token existed before the last use, so it belongs to a second chain. A thief can start such a chain at any
-		// time under RetryUntilUsed. A copied iat says nothing about the token's age, and is exempt.
+	case p.isOfSecondChain():
 		return Plan{IsReplay: true, Advice: adviceBackdated}
 	}
-	return firstUse{token: t, session: s, options: o}.plan()
+	return firstUse{token: t, session: p.session, options: o}.plan()
+}
+
+// presentation is one request with a refresh token, together with what the list says about the token's session.
+type presentation struct {
+	token   *Token
+	session session
+	options Options
+	list    nodeapi.Checker // The list holds the token's own record, if there is one.
+}
+
+// isRepeatInGrace reports whether a record names the token as used within the grace period. Such a repeat comes from a
+// parallel tab or follows a lost answer, and passes. It stores nothing, so repeats cannot extend the period.
+//
+// This case must be the first, because a slow tab may arrive after the token's successor has been used.
+func (p presentation) isRepeatInGrace() bool {
+	return p.isUsedSince(p.options.graceBegan())
+}
+
+// isClearlyOlderThanNewest reports whether the token's iat precedes the counter "newest" by more than clocks can
+// differ. Such a token is a replay, unless isRepeatInGrace has applied.
+//
+// That is safe because firstUse advances the counter only when the grace periods of all clearly older tokens are over.
+// A token without iat has no place in that order, and is exempt.
+func (p presentation) isClearlyOlderThanNewest() bool {
+	return p.token.Stated != 0 && p.newerBy() < -sameAge
+}
+
+// isBeingReplacedAsNewest reports whether the counter "newest" names the token, while the counter "uses" is already one
+// generation ahead. The use of a later token has advanced both counters, and only the first record has arrived. The
+// token is a replay, unless isRepeatInGrace has applied.
+//
+// That is safe because isClearlyOlderThanNewest gives the same result once the second record has arrived.
+func (p presentation) isBeingReplacedAsNewest() bool {
+	s := p.session
+	isUsesAhead := s.uses.generation == s.newest.generation.next()
+	return p.isNewest() && isUsesAhead
+}
+
+// isLateRepeat reports whether a record names the token as used. Unless isRepeatInGrace has applied, that use precedes
+// the grace period, and the token is a replay. mayRetryLate is the one exception.
+//
+// That is safe because the record identifies this very token, and needs no order among the session's tokens.
+func (p presentation) isLateRepeat() bool {
+	return p.isUsedSince(0)
+}
+
+// mayRetryLate reports whether Options.RetryUntilUsed excuses a late repeat, because the token's use is the session's
+// last one.
+func (p presentation) mayRetryLate() bool {
+	if !p.options.RetryUntilUsed {
+		return false
+	}
+	s := p.session
+
+	// A token that is clearly newer than the last used one was used after it. Its record can still have an earlier
+	// time, from a replica that has a slow clock and had not yet learned of the other use.
+	isNewestUsedLast := s.knowsNewestUse() && s.uses.first == s.uses.last
+	followsLastUsed := isNewestUsedLast && p.newerBy() > sameAge
+	hasNoLaterUse := p.isUsedSince(s.uses.last) || followsLastUsed
+
+	// If the counter "uses" has missed the token's own use, it may have missed a successor's use too.
+	isMissedByCounter := p.isUsedSince(s.uses.last + 1)
+	return hasNoLaterUse && !isMissedByCounter
+}
+
+// hasSuccessorAtLaggingReplica reports whether the counter "newest" names the token, and the counter "uses" holds a
+// successor's use. A replica accepted that successor before it had learned of the token's own use, so the generations
+// of the counters differ, and isLateRepeat has not applied. Only Options.RetryUntilUsed records such uses.
+//
+// The session's last use is too late to be that of the token's predecessor, even if the token has copied its iat. The
+// token's own use is therefore no later than that last use. It is safe to call the token a replay once the grace period
+// of the last use is over.
+func (p presentation) hasSuccessorAtLaggingReplica() bool {
+	return p.options.RetryUntilUsed && p.isNewest() && p.predatesLastUse()
+}
+
+func (p presentation) isLastUseInGrace() bool {
+	return p.session.uses.last >= p.options.graceBegan()
+}
+
+// isLeftBehindBySample reports whether the session's sample proves that the token was used before the grace period,
+// although no record names the token. The token is then a replay. A token that has a record must not get here, because
+// isRepeatInGrace and isLateRepeat know the exact time of its use.
+//
+// isClearlyOlderThanNewest gives the same proof for older tokens, and this case covers the time since. It is safe
+// because a token was used before any later token of its chain. A token without iat is exempt.
+func (p presentation) isLeftBehindBySample() bool {
+	s := p.session
+	sample := s.quick.sample
+	if sample.used == 0 || p.token.Stated == 0 {
+		return false
+	}
+
+	iat := p.token.iat()
+	if iat < sample.iat-sameAge {
+		return sample.used < p.options.graceBegan()
+	}
+
+	// If the session has slowed down since the sample, the token may precede the newest one by less than sameAge. The
+	// successor of the newest token was minted after that token's use, and the sample tells what iat the issuer sets at a
+	// given time, even if it backdates. That estimate compares the clocks of two replicas, and those of two issuers, so
+	// it allows for both differences. A token with the same iat as the newest one may have copied it, and is exempt.
+	sinceSample := s.uses.first.Time().Sub(sample.used.Time())
+	earliestSuccessor := sample.iat + sinceSample - sameAge - rescind.MaxClockSkew
+	return s.knowsNewestUse() && iat < min(earliestSuccessor, s.newest.iat)
+}
+
+// isOfSecondChain reports whether an unused token already existed well before the session's last use. Such a token
+// does not descend from that use, so two parties hold tokens of the session. Under Options.RetryUntilUsed, a thief can
+// start such a second chain at any time. A used token must not get here, because its retry would look the same.
+//
+// That is safe because an honest client holds the token from its last refresh, and chainGap exceeds the difference
+// between clocks. The application must declare any backdating. A missing or copied iat says nothing about the token's
+// age, and is exempt. So is a session of whose latest rotation only one record has arrived.
+func (p presentation) isOfSecondChain() bool {
+	if !p.options.RetryUntilUsed || !p.session.isSettled() {
+		return false
+	}
+	hasOwnIat := p.token.Stated != 0 && p.newerBy() != 0
+	return hasOwnIat && p.predatesLastUse()
+}
+
+// isUsedSince reports whether the counters or the token's own record state a use of the token at the given time or
+// later.
+func (p presentation) isUsedSince(at rescind.Millis) bool {
+	s := p.session
+	isCountedSince := p.isNewest() && s.isSettled() && s.uses.first >= at
+	return isCountedSince || p.token.hasOwnUseSince(p.list, at)
+}
+
+// isNewest reports whether the counter "newest" names the token.
+func (p presentation) isNewest() bool { return p.session.hasAsNewest(p.token) }
+
+// newerBy returns how far the token's iat lies after that of the counter "newest". It is negative for an older token.
+func (p presentation) newerBy() time.Duration { return p.token.iat() - p.session.newest.iat }
+
+// predatesLastUse reports whether the token was minted more than chainGap before the session's last use.
+func (p presentation) predatesLastUse() bool {
+	return p.token.Minted.Add(chainGap) < p.session.uses.last
 }
 
 const (

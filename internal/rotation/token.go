@@ -45,7 +45,10 @@ func (t *Token) asNewest(g generation) newest {
 // range [used, other). At superseded or above, it identifies a token whose iat is more than sameAge after that of t.
 func (t *Token) thresholds() (used, other, superseded rescind.Counter) {
 	own := t.asNewest(0)
-	return own.encode(), own.encode() + 1<<generationBits, newest{iat: own.iat + sameAge + time.Second}.encode()
+	used = own.encode()
+	other = used + 1<<generationBits
+	superseded = newest{iat: own.iat + sameAge + time.Second}.encode()
+	return used, other, superseded
 }
 
 // newestKeys yields each key under which the session's "newest" counter may be stored.
@@ -77,10 +80,17 @@ func (t *Token) IsRetired(c nodeapi.Checker) bool {
 	if t.hasOwnUseSince(c, 0) {
 		return true
 	}
+	if t.Stated == 0 {
+		return false
+	}
+
 	used, other, superseded := t.thresholds()
 	for key := range t.newestKeys {
-		reached := func(value rescind.Counter) bool { return nodeapi.CounterReached(c, key, value) }
-		if t.Stated != 0 && reached(used) && (!reached(other) || reached(superseded)) {
+		if !nodeapi.CounterReached(c, key, used) {
+			continue
+		}
+		namesToken := !nodeapi.CounterReached(c, key, other)
+		if namesToken || nodeapi.CounterReached(c, key, superseded) {
 			return true
 		}
 	}
@@ -113,6 +123,7 @@ func (t *Token) Watches(c nodeapi.Checker) (lookups []rescind.Token) {
 	if t.Stated == 0 {
 		return lookups
 	}
+
 	used, other, superseded := t.thresholds()
 	for key := range t.newestKeys {
 		if nodeapi.CounterReached(c, key, other) {

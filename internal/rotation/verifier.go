@@ -39,7 +39,8 @@ const skipsLastFor = 15 * time.Minute
 func (s *Shared) NoteSkip(now time.Time) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.skipped, s.skippedAt = s.skipsLocked(now)+1, now
+	s.skipped = s.skipsLocked(now) + 1
+	s.skippedAt = now
 	return s.skipped
 }
 
