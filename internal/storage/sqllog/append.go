@@ -72,15 +72,15 @@ func (l *Log) appendOnce(ctx context.Context, e entry) error {
 	}
 	e.origin, e.own, e.at = l.identity.Origin, max(e.own, l.own.Load()), rescind.MillisOf(l.cfg.Now())
 	began, id, data := l.cfg.Steady(), rand.Int64(), l.seal(e.encode())
-	l.unread.add(id)
+	l.recovery.expectRow(id)
 	for conflicts := 0; ; conflicts++ {
 		changed, err := l.write(ctx, appendRow, id, data)
 		if err != nil {
-			l.unread.remove(id)
+			l.recovery.forgetRows(id)
 			return err
 		}
 		if changed > 0 {
-			l.unread.markCommitted(id)
+			l.recovery.confirmRow(id)
 			l.appends.Observe(l.cfg.Steady() - began)
 			return nil
 		}
@@ -90,52 +90,6 @@ func (l *Log) appendOnce(ctx context.Context, e entry) error {
 			retry.Pause(ctx, rand.N(time.Duration(min(conflicts, 8))*time.Millisecond))
 		}
 	}
-}
-
-// unreadRows holds the IDs of this replica's rows that it has not read back yet. If the database loses only such a row,
-// the reader's last row is unchanged, and nothing else would reveal the loss.
-type unreadRows struct {
-	mu          sync.Mutex
-	isCommitted map[int64]bool
-}
-
-func (u *unreadRows) add(id int64) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.isCommitted[id] = false
-}
-
-// markCommitted notes that the database has confirmed the insert. It has no effect if the reader has already read the
-// row.
-func (u *unreadRows) markCommitted(id int64) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if _, isUnread := u.isCommitted[id]; isUnread {
-		u.isCommitted[id] = true
-	}
-}
-
-// remove forgets the rows, and reports whether any of them was unread.
-func (u *unreadRows) remove(ids ...int64) (wasUnread bool) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	before := len(u.isCommitted)
-	for _, id := range ids {
-		delete(u.isCommitted, id)
-	}
-	return len(u.isCommitted) < before
-}
-
-// committed returns the rows that a read which begins now must find.
-func (u *unreadRows) committed() (ids []int64) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	for id, isCommitted := range u.isCommitted {
-		if isCommitted {
-			ids = append(ids, id)
-		}
-	}
-	return ids
 }
 
 // outage holds the error that currently keeps rows from being appended.

@@ -47,20 +47,21 @@ func (l *Log) takeCopyEnd(row place, e entry) error {
 	if r.missing <= end.covers {
 		r.missing = 0
 	}
-	wait := trimAfter - max(0, l.cfg.Now().Sub(e.at.Time()))
-	if e.origin != l.identity.Origin { // Step in only if the author has stopped.
+	r.bytes = end.bytes
+
+	isOwn := e.origin == l.identity.Origin
+	wait := trimAfter - l.ageOf(e)
+	if !isOwn { // Step in only if the author has stopped.
 		wait += trimAfter/12 + rand.N(trimAfter/2)
 	}
-	r.bytes, r.copyAt, r.trim = end.bytes, moment{}, &trim{end.covers, end.anchor, l.cfg.Steady() + wait}
-	if l.recovery.Load().hasReachedEnd() && l.needsCopy.Swap(false) && e.origin != l.identity.Origin {
+	r.trim = &trim{covers: end.covers, anchor: end.anchor, due: l.cfg.Steady() + wait}
+
+	hasEndedRequest := l.recovery.noteCopyEnd()
+	if hasEndedRequest && !isOwn {
 		return errCompacted // The author's list may lack the records for which this replica wanted a copy.
 	}
 	return nil
 }
-
-// RequestCopy makes some replica append a copy of its list soon. Call it if the list holds records that will not reach
-// the log otherwise.
-func (l *Log) RequestCopy() { l.needsCopy.Store(true) }
 
 // maintenance is the state of the background work on the tables. One goroutine owns it.
 type maintenance struct {
@@ -101,9 +102,9 @@ func (l *Log) maintain(ctx context.Context, list List) {
 func (m *maintenance) work(ctx context.Context) error {
 	clock, isTrusted := m.list.Clock()
 	m.expiredAt = max(m.expiredAt, clock.Confirmed)
-	if rec := m.recovery.Load(); rec != nil {
+	if m.recovery.isInProgress() {
 		m.recordAt = m.cfg.Steady() + 2*time.Second // A restore may still be filling that table.
-		if err := m.writeBack(ctx, rec, m.list); err != nil || m.recovery.Load() != nil {
+		if err := m.continueRecovery(ctx, m.list); err != nil || m.recovery.isInProgress() {
 			return err
 		}
 	}
@@ -129,7 +130,7 @@ func (m *maintenance) work(ctx context.Context) error {
 	}
 	isLarge := p.bytes > max(2*int64(m.list.Len())*recordfmt.Size, minCompacted)
 	switch isTrimmed := p.trim == nil || p.trim == m.trimmed; {
-	case m.needsCopy.Load() || p.isFaulty || isLarge && isTrimmed:
+	case m.recovery.needsCopy() || p.isFaulty || isLarge && isTrimmed:
 		// The copy omits expired records for all replicas, so the database's clock must agree that they have expired.
 		if err := m.readCluster(ctx); err != nil {
 			return err
@@ -167,29 +168,56 @@ func (l *Log) Compact(ctx context.Context, list List, now rescind.Millis) error 
 func (l *Log) copyList(ctx context.Context, list List, now rescind.Millis, previous *trim) error {
 	began := l.cfg.Steady()
 	before, err := l.pollAndSnapshot(ctx) // The list now holds all records up to before.last.
-	if err != nil || before.trim != previous || before.copyAt.isAfter(began-giveWayFor) {
+	if err != nil {
 		return err
 	}
-	var r reader
+	hasLaterCopy := before.trim != previous
+	isOtherCopying := before.copyAt.isAfter(began - otherWriterTimeout)
+	if hasLaterCopy || isOtherCopying {
+		return nil
+	}
+
+	var after snapshot
 	for part := range partsOf(list, now) {
 		if err := l.append(ctx, entry{kind: kindCopy, records: part}); err != nil {
 			return err
 		}
-		if r, err = l.pollAndSnapshot(ctx); err != nil || r.history != before.history || r.trim != previous ||
-			r.seniorAt.isAfter(began) {
+		after, err = l.pollAndSnapshot(ctx)
+		if err != nil {
 			return err
+		}
+
+		mayLackParts := after.rescans != before.rescans
+		hasLaterCopy := after.trim != previous
+		isOthersTurn := after.lowerOriginWroteAt.isAfter(began)
+		if mayLackParts || hasLaterCopy || isOthersTurn {
+			return nil
 		}
 		retry.Pause(ctx, stepPause)
 	}
-	end := copyEnd{covers: before.last.seq, anchor: r.last, bytes: r.bytes - before.bytes}
-	err = l.reading.do(ctx, func() error { end.positions = l.reader.positions.latest(maxFormer); return nil })
-	if err == nil {
-		err = l.append(ctx, entry{kind: kindCopyEnd, end: end})
+	return l.completeCopy(ctx, before, after)
+}
+
+// completeCopy appends the row that ends a copy, and reads that row back. The snapshots are from before the copy's
+// first part and after its last.
+func (l *Log) completeCopy(ctx context.Context, before, after snapshot) error {
+	end := copyEnd{
+		covers: before.last.seq,
+		anchor: after.last,
+		bytes:  after.bytes - before.bytes,
 	}
-	if err == nil {
-		err = l.poll(ctx)
+	err := l.reading.do(ctx, func() error {
+		end.positions = l.reader.positions.latest(maxFormer)
+		return nil
+	})
+	if err != nil {
+		return err
 	}
-	return err
+
+	if err := l.append(ctx, entry{kind: kindCopyEnd, end: end}); err != nil {
+		return err
+	}
+	return l.poll(ctx)
 }
 
 // partsOf yields the records of list that have not expired at now, one row at a time. It yields at least one part,

@@ -47,7 +47,7 @@
 //	freshness.go           decides when a check waits
 //	renewal.go             keeps this replica registered
 //	peers.go, clocks.go    the registered replicas, and how far their clocks differ
-//	recovery.go            writes back what the database has lost
+//	recovery.go            notices what the database has lost, and writes it back
 //	compact.go             replaces old rows with a copy of the list
 //	claims.go              decides the first use of a one-time token
 package sqllog

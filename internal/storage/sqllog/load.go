@@ -29,6 +29,7 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 				}
 			}
 		}}
+		l.recovery.clearHistory()
 		return nil
 	})
 	for pauses, failures := retry.Backoff(readEvery/4, maxPause), 0; err == nil; {
@@ -121,18 +122,8 @@ func (l *Log) start(ctx context.Context, isAfterOutage bool) error {
 // mustAwaitWriteBack reports whether a starting replica must keep waiting for running replicas to write lost rows back.
 // began is when the wait began, and since is Config.EmptyWait before now. After an outage, or with a faulty or unused
 // log, the wait lasts at least EmptyWait. Each row of another replica's repair extends the wait.
-func (r *reader) mustAwaitWriteBack(isAfterOutage bool, began, since time.Duration) bool {
+func (r snapshot) mustAwaitWriteBack(isAfterOutage bool, began, since time.Duration) bool {
 	isFaulty := r.fault() != 0
 	return (isAfterOutage || isFaulty || !r.isUsed) && began > since ||
 		isFaulty && r.copyAt.isAfter(since) || r.writeBackAt.isAfter(since)
-}
-
-// pollAndSnapshot reads the log to its end, and returns a copy of the reader's state. The copy's positions must not be
-// used.
-func (l *Log) pollAndSnapshot(ctx context.Context) (r reader, err error) {
-	if err := l.poll(ctx); err != nil {
-		return r, err
-	}
-	err = l.reading.do(ctx, func() error { r = l.reader; return nil })
-	return r, err
 }

@@ -71,7 +71,6 @@ type Log struct {
 	reader           reader
 
 	own                 atomic.Uint64 // The log holds this many of the records that this replica has accepted.
-	unread              unreadRows
 	outage              outage
 	cluster             atomic.Pointer[clusterRow] // The pointer is nil until Load has read the row.
 	hasOtherKeyOrFormat atomic.Bool                // The cluster's row has changed, as after a restore.
@@ -84,8 +83,7 @@ type Log struct {
 	registry  registry
 	ownRow    ownRow
 	settings  ownSettings
-	recovery  atomic.Pointer[recovery] // The pointer is nil unless the replica is comparing its list with the log.
-	needsCopy atomic.Bool
+	recovery  recovery
 	wake      chan struct{} // A signal makes the maintenance run at once.
 	claims    chan claim
 
@@ -93,7 +91,7 @@ type Log struct {
 	close   context.CancelCauseFunc
 	closing sync.Once
 
-	counters struct{ commits, skipped, losses, rewritten atomic.Uint64 }
+	counters struct{ commits, skipped atomic.Uint64 }
 	appends  *telemetry.Histogram
 }
 
@@ -113,7 +111,8 @@ func open(cfg Config, db database) *Log {
 	}
 	l.db = tableWatcher{db, l}
 	l.closed, l.close = context.WithCancelCause(context.Background())
-	l.unread.isCommitted, l.outage.changed = map[int64]bool{}, make(chan struct{})
+	l.outage.changed = make(chan struct{})
+	l.recovery.init()
 	l.progress.Store(&progress{})
 	l.freshness.init(cfg, db.ExplainDelay)
 	l.registry.init()
@@ -193,10 +192,15 @@ func (l *Log) whileOpen(ctx context.Context) (context.Context, context.CancelFun
 // Stats returns the counters since Open. Stats.Syncs measures each append, including its conflicts.
 func (l *Log) Stats() durable.Stats {
 	_, err := l.Trouble()
+	losses, rewritten := l.recovery.counts()
 	return durable.Stats{
-		Commits: l.counters.commits.Load(), Syncs: l.appends.Snapshot(), Skipped: l.counters.skipped.Load(),
-		Losses: l.counters.losses.Load(), Rewritten: l.counters.rewritten.Load(),
-		SharedBytes: uint64(l.progress.Load().bytes), Failed: err,
+		Commits:     l.counters.commits.Load(),
+		Syncs:       l.appends.Snapshot(),
+		Skipped:     l.counters.skipped.Load(),
+		Losses:      losses,
+		Rewritten:   rewritten,
+		SharedBytes: uint64(l.progress.Load().bytes),
+		Failed:      err,
 	}
 }
 

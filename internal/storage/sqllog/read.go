@@ -24,19 +24,19 @@ type reader struct {
 	merge       func(records []rescind.Record, isCopy bool)
 	isFollowing bool // Load has ended, so the list holds everything that this replica writes.
 
-	history     int // The number grows whenever reading starts again at the first row.
-	mustPrepare bool
+	mustPrepare bool // The next read must first check the tables.
 	positions   positions
-
-	// writeBackAt and copyAt are the times of the latest rows of kindWriteBack and kindCopy from other replicas.
-	// seniorAt is the time of the latest such row that holds records and comes from a replica with a lower origin. If
-	// several replicas write the list at once, the one with the lowest origin continues, and the others give way.
-	writeBackAt, copyAt, seniorAt moment
 
 	pass
 }
 
-// pass is what the reader has learned since it last started at the first row. readAgain resets it.
+// rewind makes the next read start at the first row.
+func (r *reader) rewind() {
+	r.pass = pass{}
+	r.mustPrepare = true
+}
+
+// pass is what the reader has learned since it last started at the first row.
 type pass struct {
 	last  place // The reader has taken every row up to this one. The number is 0 before the first row.
 	bytes int64 // This is the size of the rows that no copy replaces.
@@ -119,15 +119,29 @@ func (l *Log) poll(ctx context.Context) error {
 	})
 }
 
-// These errors say why the reader's last row no longer leads to the end of the log.
-var (
-	errLost      = errors.New("the database has lost or changed rows")
-	errCompacted = errors.New("the rows have been replaced by a copy")
-)
+// snapshot is a copy of what the reader knew after a complete read. It needs no lane.
+type snapshot struct {
+	pass
+	recoveryHistory
+}
 
+// pollAndSnapshot reads the log to its end, and returns what the reader then knows.
+func (l *Log) pollAndSnapshot(ctx context.Context) (s snapshot, err error) {
+	if err := l.poll(ctx); err != nil {
+		return snapshot{}, err
+	}
+	err = l.reading.do(ctx, func() error {
+		s = snapshot{pass: l.reader.pass, recoveryHistory: l.recovery.copyOfHistory()}
+		return nil
+	})
+	return s, err
+}
+
+// readToEnd reads pages until one reaches the end of the log. The caller holds the lane for reading.
 func (l *Log) readToEnd(ctx context.Context) error {
 	r := &l.reader
-	for expected := l.unread.committed(); ; {
+	expected := l.recovery.confirmedRows()
+	for {
 		if r.mustPrepare || l.missesTable.Load() {
 			if err := l.prepare(ctx); err != nil {
 				return err
@@ -135,26 +149,31 @@ func (l *Log) readToEnd(ctx context.Context) error {
 			r.mustPrepare = false
 			l.ownRow.markMissing()
 		}
+
 		// Register before reading. If a logout did not see this registration, and so does not wait for this replica,
 		// then that logout was committed before the read below, which finds it.
 		l.keepRegistered(ctx)
+
 		isComplete, err := l.readPage(ctx)
-		if isComplete && l.unread.remove(expected...) {
-			err = errLost
+		if isComplete {
+			lacksOwnRow := l.recovery.forgetRows(expected...)
+			if lacksOwnRow {
+				err = errLost
+			}
 		}
+
 		switch {
 		case errors.Is(err, errLost), errors.Is(err, errCompacted):
-			l.unread.remove(l.unread.committed()...) // The recovery writes their records back if necessary.
-			l.readAgain(errors.Is(err, errLost))
+			l.beginRecovery(errors.Is(err, errLost))
 		case err != nil:
 			return err
 		case isComplete:
-			if rec := l.recovery.Load(); rec != nil && rec.finishReading() {
+			if canWriteBack := l.recovery.noteEndOfLog(); canWriteBack {
 				signal(l.wake)
 			}
 			return nil
-		default:
-			l.failure.Store(&failure{l.cfg.Steady(), sqldb.ErrNoAnswer})
+		default: // A page is progress, so the time without an answer starts again.
+			l.failure.Store(&failure{since: l.cfg.Steady(), cause: sqldb.ErrNoAnswer})
 		}
 	}
 }
@@ -185,84 +204,98 @@ func (l *Log) readPage(ctx context.Context) (isComplete bool, err error) {
 
 // take processes the row after the reader's last one.
 func (l *Log) take(row place, data []byte) error {
-	r, rec := &l.reader, l.recovery.Load()
-	plain, err := l.unseal(data)
-	var e entry
-	if err == nil {
-		e, err = decodeEntry(plain)
+	e, unreadable := l.decodeRow(data)
+	if NeedsOperator(unreadable) {
+		return fmt.Errorf("row %d of rescind_log: %w", row.seq, unreadable)
 	}
-	if NeedsOperator(err) {
-		return fmt.Errorf("row %d of rescind_log: %w", row.seq, err)
-	}
+
+	r := &l.reader
 	if row.seq > r.last.seq+1 {
-		// A gap in the numbers can mean that replicas appended the rows below it to an empty table, and that a restore
-		// then added the rows above it. A restored copy of the list lacks the records of the lower rows, but its
-		// compaction deletes those rows. A recovery must therefore treat their records as lost, and append them again.
-		if r.isFollowing && r.last.seq != 0 {
-			if rec.hasReachedEnd() {
-				return errLost
+		isBetweenRows := r.last.seq != 0
+		if r.isFollowing && isBetweenRows {
+			if err := l.recovery.noteGap(); err != nil {
+				return err
 			}
-			rec.first = nil
 		}
 		r.missing = row.seq - 1
 	}
-	r.last, r.bytes = row, r.bytes+int64(len(data))+rowOverhead
-	if err != nil {
+	r.last = row
+	r.bytes += int64(len(data)) + rowOverhead
+
+	if unreadable != nil {
 		r.damaged = row.seq
 		if n := l.counters.skipped.Add(1); telemetry.ShouldLog(n) {
-			l.cfg.Logger.Error("cannot decrypt a row of rescind_log", "seq", row.seq, "error", err, "so_far", n)
+			l.cfg.Logger.Error("cannot decrypt a row of rescind_log", "seq", row.seq, "error", unreadable, "so_far", n)
 		}
 		return nil
 	}
+	return l.takeEntry(row, e)
+}
+
+func (l *Log) decodeRow(data []byte) (entry, error) {
+	plain, err := l.unseal(data)
+	if err != nil {
+		return entry{}, err
+	}
+	return decodeEntry(plain)
+}
+
+// takeEntry processes the content of a readable row.
+func (l *Log) takeEntry(row place, e entry) error {
+	r := &l.reader
+	isRecovering := l.recovery.isInProgress()
 	isOwn := e.origin == l.identity.Origin
 	if isOwn {
-		l.unread.remove(row.id)
+		l.recovery.forgetRows(row.id)
 	} else {
 		r.positions.advance(e.position)
-		l.noteWriter(e)
-	}
-	if len(e.records) > 0 && !(isOwn && r.isFollowing) {
-		r.merge(e.records, e.kind == kindCopy || rec != nil)
-	}
-	if rec != nil {
-		rec.note(e.records)
-	}
-	switch e.kind {
-	case kindHello, kindRepairRequest:
-		r.hasHello = r.hasHello || isOwn
-		if !isOwn { // A new replica's clock and address matter at once.
-			signal(l.registry.wanted)
+		if e.kind == kindWriteBack || e.kind == kindCopy {
+			l.recovery.noteOtherWriter(e, l.writtenAt(e), l.identity.Origin)
 		}
-		if e.kind == kindRepairRequest && r.isFollowing && rec == nil {
+	}
+
+	isInList := isOwn && r.isFollowing
+	if len(e.records) > 0 && !isInList {
+		isCopy := e.kind == kindCopy || isRecovering
+		r.merge(e.records, isCopy)
+	}
+	l.recovery.noteRecords(e.records)
+
+	if e.kind == kindHello || e.kind == kindRepairRequest {
+		if isOwn {
+			r.hasHello = true
+		} else {
+			signal(l.registry.wanted) // A new replica's clock and address matter at once.
+		}
+		canRepair := r.isFollowing && !isRecovering
+		if e.kind == kindRepairRequest && canRepair {
 			return errLost // Read the log again to find the fault that the author saw, and then append a copy.
 		}
 		return nil
-	case kindCopyEnd:
-		err = l.takeCopyEnd(row, e)
 	}
+
 	r.isUsed = true
-	return err
+	if e.kind == kindCopyEnd {
+		return l.takeCopyEnd(row, e)
+	}
+	return nil
 }
 
-// noteWriter notes when another replica has written the list or a part of it.
-func (l *Log) noteWriter(e entry) {
-	if e.kind != kindWriteBack && e.kind != kindCopy {
-		return
+// writtenAt estimates when another replica wrote the row that the reader is taking.
+func (l *Log) writtenAt(e entry) moment {
+	now := l.cfg.Steady()
+	isNew := l.reader.hasHello
+	if l.reader.isFollowing {
+		isNew = !l.recovery.isRereading()
 	}
-	r, at := &l.reader, moment{l.cfg.Steady(), true}
-	isNew := r.hasHello && !r.isFollowing || r.isFollowing && l.recovery.Load().hasReachedEnd()
-	if !isNew { // Only the author's clock says how old the row is.
-		at.at -= max(0, l.cfg.Now().Sub(e.at.Time()))
+	if isNew {
+		return momentOf(now)
 	}
-	if e.kind == kindWriteBack {
-		r.writeBackAt = at
-	} else {
-		r.copyAt = at
-	}
-	if e.origin < l.identity.Origin && len(e.records) > 0 {
-		r.seniorAt = at
-	}
+	return momentOf(now - l.ageOf(e)) // Only the author's clock says how old the row is.
 }
+
+// ageOf returns how long ago e was written, if its author's clock agrees with this replica's.
+func (l *Log) ageOf(e entry) time.Duration { return max(0, l.cfg.Now().Sub(e.at.Time())) }
 
 // fault returns the number of a damaged or missing row that no copy replaces, or 0.
 func (p *pass) fault() int64 { return cmp.Or(p.damaged, p.missing) }
