@@ -43,8 +43,9 @@ func (m *memory) Insert(ctx context.Context, row Row) error {
 
 func (m *memory) Get(ctx context.Context, id string) (row Row, found bool, err error) {
 	err = m.do(ctx, func() {
-		if found = m.byID[id] != nil; found {
-			row = *m.byID[id]
+		if stored := m.byID[id]; stored != nil {
+			row = *stored
+			found = true
 		}
 	})
 	return row, found, err
@@ -78,7 +79,8 @@ func (m *memory) After(ctx context.Context, after string, limit int) (rows []Row
 func (m *memory) Rotate(ctx context.Context, from []byte, next Row) (changed bool, err error) {
 	err = m.do(ctx, func() {
 		row := m.byID[next.ID]
-		if changed = row != nil && bytes.Equal(row.TokenHash, from); changed {
+		changed = row != nil && bytes.Equal(row.TokenHash, from)
+		if changed {
 			row.TokenHash = next.TokenHash
 			row.Salt = next.Salt
 			row.RefreshedAt = next.RefreshedAt

@@ -44,9 +44,15 @@ func (l *Log) Claim(ctx context.Context, r rescind.Record) (hasWon bool, winner 
 	if err := cmp.Or(outage, l.failure.Load().lasting(l.cfg.Steady())); err != nil {
 		return false, 0, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
-	c := claim{record: r, caller: ctx, nonce: rand.Int64() | 1, decided: make(chan decision)}
+	c := claim{
+		record:  r,
+		caller:  ctx,
+		nonce:   rand.Int64() | 1, // The nonce 0 marks a counter whose claim was withdrawn.
+		decided: make(chan decision),
+	}
 	select {
 	case l.claims <- c:
 	case <-ctx.Done():
@@ -59,6 +65,7 @@ func (l *Log) Claim(ctx context.Context, r rescind.Record) (hasWon bool, winner 
 	case <-ctx.Done():
 		d.err = l.db.ExplainDelay()
 	}
+
 	hasExpired := l.cfg.Now().After(r.ExpiresAt.Time().Add(rescind.MaxLeeway))
 	switch {
 	case d.err != nil:
@@ -103,9 +110,13 @@ func (l *Log) answer(ctx context.Context, c claim) {
 
 // decide repeats tryClaim until it has an outcome or ctx ends.
 func (l *Log) decide(ctx context.Context, c claim) decision {
-	for pauses := retry.Backoff(50*time.Millisecond, maxPause); ; {
+	pauses := retry.Backoff(50*time.Millisecond, maxPause)
+	for {
 		d := l.tryClaim(ctx, c)
-		if d.err == nil || NeedsOperator(d.err) || !retry.Pause(ctx, pauses.NextBackOff()) {
+		if d.err == nil || NeedsOperator(d.err) {
+			return d
+		}
+		if !retry.Pause(ctx, pauses.NextBackOff()) {
 			return d
 		}
 	}
@@ -116,6 +127,7 @@ func (l *Log) tryClaim(ctx context.Context, c claim) decision {
 	digest := r.Digest.Append(nil)
 	value := int64(r.IssuedBefore)
 	expires := r.ExpiresAt.Add(rescind.RetentionMargin).Time().Unix() + 1
+
 	writes := []statement{insertClaim}
 	_, isCounter := r.Counter()
 	if isCounter {
@@ -151,9 +163,14 @@ func (l *Log) withdraw(ctx context.Context, c claim) {
 	if _, isCounter := c.record.Counter(); isCounter {
 		undo = lowerClaim
 	}
-	for pauses := retry.Backoff(50*time.Millisecond, maxPause); ; {
+
+	pauses := retry.Backoff(50*time.Millisecond, maxPause)
+	for {
 		_, err := l.write(ctx, undo, c.record.Digest.Append(nil), c.nonce)
-		if err == nil || NeedsOperator(err) || !retry.Pause(ctx, pauses.NextBackOff()) {
+		if err == nil || NeedsOperator(err) {
+			return
+		}
+		if !retry.Pause(ctx, pauses.NextBackOff()) {
 			return
 		}
 	}

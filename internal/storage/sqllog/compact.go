@@ -2,15 +2,12 @@ package sqllog
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"math/rand/v2"
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
 	"rescind/internal/retry"
-	"rescind/internal/telemetry"
 )
 
 const (
@@ -27,17 +24,20 @@ const (
 
 // trim is the pending deletion of the rows that a copy replaces. It is immutable.
 type trim struct {
-	covers int64
-	anchor place
-	due    time.Duration
+	covers int64         // The copy replaces the rows up to this number.
+	anchor place         // A table that contains this row contains the whole copy.
+	due    time.Duration // This replica deletes the rows at this time on the steady clock.
 }
 
 // takeCopyEnd processes the row that completes a copy. The caller holds the lane for reading.
 func (l *Log) takeCopyEnd(row place, e entry) error {
-	r, end := &l.reader, e.end
-	if end.covers >= end.anchor.seq || end.anchor.seq >= row.seq {
+	end := e.end
+	isInOrder := end.covers < end.anchor.seq && end.anchor.seq < row.seq
+	if !isInOrder {
 		return nil // The table was restored just before this row was written.
 	}
+
+	r := &l.reader
 	for _, p := range end.positions {
 		r.positions.advance(p)
 	}
@@ -63,97 +63,14 @@ func (l *Log) takeCopyEnd(row place, e entry) error {
 	return nil
 }
 
-// maintenance is the state of the background work on the tables. One goroutine owns it.
-type maintenance struct {
-	*Log
-	list List
-
-	trimmed   *trim          // This deletion is done.
-	tidyAt    time.Duration  // The expired rows are deleted next at this time.
-	recordAt  time.Duration  // The settings are recorded next at this time.
-	expiredAt rescind.Millis // The list may lack the records that had expired by this time.
-}
-
-// maintain repairs, compacts and tidies the tables until ctx ends. An idle replica sends up to five statements a minute
-// for that.
-func (l *Log) maintain(ctx context.Context, list List) {
-	m := maintenance{
-		Log: l, list: list, tidyAt: l.cfg.Steady() + 5*time.Second,
-		recordAt:  l.cfg.Steady() + recordSettingsEvery,
-		expiredAt: min(l.Clock().Confirmed, rescind.MillisOf(l.cfg.Now())),
-	}
-	pauses, failures := retry.Backoff(time.Second, time.Minute), 0
-	for pause := time.Duration(0); retry.PauseUnless(ctx, pause, l.wake); {
-		if err := m.work(ctx); err == nil || ctx.Err() != nil || !l.Intact() {
-			pause = retry.Jitter(time.Second)
-			pauses.Reset()
-		} else if pause, failures = pauses.NextBackOff(), failures+1; telemetry.ShouldLog(failures) {
-			l.cfg.Logger.Warn("could not compact the tables in the database; trying again", "error", err, "so_far", failures)
-		}
-	}
-	if clock, isTrusted := list.Clock(); isTrusted && l.ReadTrouble() == nil && !l.hasOtherKeyOrFormat.Load() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		_, _ = l.write(ctx, saveClock, l.sealClock(clock)) // With an older clock, records are only kept for longer.
-		l.keepKey(ctx)
-	}
-}
-
-func (m *maintenance) work(ctx context.Context) error {
-	clock, isTrusted := m.list.Clock()
-	m.expiredAt = max(m.expiredAt, clock.Confirmed)
-	if m.recovery.isInProgress() {
-		m.recordAt = m.cfg.Steady() + 2*time.Second // A restore may still be filling that table.
-		if err := m.continueRecovery(ctx, m.list); err != nil || m.recovery.isInProgress() {
-			return err
-		}
-	}
-	if !isTrusted || m.ReadTrouble() != nil {
-		return nil
-	}
-	p, now := m.progress.Load(), m.cfg.Steady()
-	if now >= m.tidyAt {
-		m.tidyAt = now + retry.Jitter(time.Minute)
-		if _, err := m.write(ctx, saveClock, m.sealClock(clock)); err != nil {
-			return err
-		}
-		if err := m.deleteExpired(ctx, clock.Confirmed); err != nil {
-			return err
-		}
-		m.keepKey(ctx)
-	}
-	if now >= m.recordAt {
-		m.recordAt = now + retry.Jitter(recordSettingsEvery)
-		if m.keepSettings(ctx) != nil { // Nothing else depends on that table.
-			m.recordAt = now + recordSettingsEvery/10
-		}
-	}
-	isLarge := p.bytes > max(2*int64(m.list.Len())*recordfmt.Size, minCompacted)
-	switch isTrimmed := p.trim == nil || p.trim == m.trimmed; {
-	case m.recovery.needsCopy() || p.isFaulty || isLarge && isTrimmed:
-		// The copy omits expired records for all replicas, so the database's clock must agree that they have expired.
-		if err := m.readCluster(ctx); err != nil {
-			return err
-		}
-		if now := m.cluster.Load().now; m.expiredAt > now.Add(rescind.MaxClockSkew) {
-			return fmt.Errorf("this replica's clock is, or was, %v ahead of the database's", m.expiredAt.Time().Sub(now.Time()))
-		}
-		return m.copyList(ctx, m.list, clock.Confirmed, p.trim)
-	case !isTrimmed && now >= p.trim.due:
-		if err := m.deleteReplaced(ctx, p.trim); err != nil {
-			return err
-		}
-		m.trimmed = p.trim
-	}
-	return nil
-}
-
 // Compact replaces the log with the records of list that have not expired at now. Unlike the compaction in the
 // background, it does not wait for slow readers.
 func (l *Log) Compact(ctx context.Context, list List, now rescind.Millis) error {
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()
-	if err := l.copyList(ctx, list, max(now, 0), l.progress.Load().trim); err != nil {
+
+	previous := l.progress.Load().trim
+	if err := l.copyList(ctx, list, max(now, 0), previous); err != nil {
 		return err
 	}
 	if t := l.progress.Load().trim; t != nil {
@@ -245,22 +162,18 @@ func partsOf(list List, now rescind.Millis) iter.Seq[[]rescind.Record] {
 func (l *Log) deleteReplaced(ctx context.Context, t *trim) error {
 	for {
 		var first int64
-		if _, err := l.lookUp(ctx, firstRow, nil, &first); err != nil || first > t.covers {
+		if _, err := l.lookUp(ctx, firstRow, nil, &first); err != nil {
 			return err
 		}
-		deleted, err := l.write(ctx, deleteRows, min(first+step-1, t.covers), t.anchor.seq, t.anchor.id)
+		if first > t.covers {
+			return nil
+		}
+
+		upTo := min(first+step-1, t.covers)
+		deleted, err := l.write(ctx, deleteRows, upTo, t.anchor.seq, t.anchor.id)
 		if err != nil || deleted == 0 {
 			return err
 		}
 		retry.Pause(ctx, stepPause)
 	}
-}
-
-// deleteExpired deletes the expired registrations, and the claims that have expired at now.
-func (l *Log) deleteExpired(ctx context.Context, now rescind.Millis) error {
-	_, err := l.write(ctx, deletePeers, int64(0))
-	for deleted := int64(step); err == nil && deleted == step; {
-		deleted, err = l.write(ctx, deleteClaims, now.Time().Unix())
-	}
-	return err
 }

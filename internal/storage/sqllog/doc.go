@@ -42,11 +42,13 @@
 //	inspect.go             finds an existing list for a command
 //	entry.go               the content of a row
 //	append.go, read.go     writes the log, and follows it
+//	outage.go              reports that appends do not succeed
 //	positions.go           how far the log holds each replica's records
 //	load.go                the start of a replica
 //	freshness.go           decides when a check waits
 //	renewal.go             keeps this replica registered
 //	peers.go, clocks.go    the registered replicas, and how far their clocks differ
+//	maintenance.go         schedules recovery, compaction and the deletion of expired rows
 //	recovery.go            notices what the database has lost, and writes it back
 //	compact.go             replaces old rows with a copy of the list
 //	claims.go              decides the first use of a one-time token

@@ -21,20 +21,25 @@ const magic = "rsl"
 var errUnreadable = errors.New("the value is damaged, or this cluster did not write it")
 
 func (l *Log) seal(plain []byte) []byte {
-	return append(append([]byte(magic), format, byte(l.cfg.Current)), l.cfg.Keys[l.cfg.Current].Seal(plain)...)
+	header := append([]byte(magic), format, byte(l.cfg.Current))
+	ciphertext := l.cfg.Keys[l.cfg.Current].Seal(plain)
+	return append(header, ciphertext...)
 }
 
 func (l *Log) unseal(data []byte) ([]byte, error) {
 	rest, ok := bytes.CutPrefix(data, []byte(magic))
-	switch {
-	case !ok || len(rest) < 2:
+	if !ok || len(rest) < 2 {
 		return nil, errUnreadable
-	case rest[0] > format:
+	}
+	if rest[0] > format {
 		return nil, errNewerFormat
-	case int(rest[1]) >= len(l.cfg.Keys):
+	}
+	keyIndex := int(rest[1])
+	if keyIndex >= len(l.cfg.Keys) {
 		return nil, errNewerKey
 	}
-	plain, err := l.cfg.Keys[rest[1]].Open(rest[2:])
+
+	plain, err := l.cfg.Keys[keyIndex].Open(rest[2:])
 	if err != nil {
 		return nil, errUnreadable
 	}
@@ -87,7 +92,10 @@ type copyEnd struct {
 }
 
 const (
-	entryHeader = 1 + 3*8
+	// These are sizes in bytes.
+	entryHeader   = 1 + 3*8
+	copyEndHeader = 4 * 8
+	positionSize  = 2 * 8
 
 	// maxRecords limits a row to 128 KiB, which fits MySQL's smallest usual packet even as a literal.
 	maxRecords = 4096
@@ -102,11 +110,13 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 
 func (e entry) encode() []byte {
 	b := make([]byte, 0, entryHeader+len(e.records)*recordfmt.Size)
-	b = appendNumbers(append(b, byte(e.kind)), e.origin, e.own, uint64(e.at))
+	b = append(b, byte(e.kind))
+	b = appendNumbers(b, e.origin, e.own, uint64(e.at))
 	for _, r := range e.records {
 		b = r.Append(b)
 	}
-	if end := e.end; e.kind == kindCopyEnd {
+	if e.kind == kindCopyEnd {
+		end := e.end
 		b = appendNumbers(b, uint64(end.covers), uint64(end.anchor.seq), uint64(end.anchor.id), uint64(end.bytes))
 		for _, p := range end.positions {
 			b = appendNumbers(b, p.origin, p.own)
@@ -117,26 +127,60 @@ func (e entry) encode() []byte {
 
 // decodeEntry returns errUnreadable for anything that encode cannot have written.
 func decodeEntry(b []byte) (e entry, err error) {
-	if len(b) < entryHeader || kind(b[0]) < kindRecords || kind(b[0]) > kindCopyEnd {
+	if len(b) < entryHeader {
 		return entry{}, errUnreadable
 	}
-	e.kind, b = kind(b[0]), b[1:]
-	next := func() (n uint64) {
-		n, b = binary.BigEndian.Uint64(b), b[8:]
-		return n
-	}
-	e.origin, e.own, e.at = next(), next(), rescind.Millis(next())
-	if e.kind != kindCopyEnd && len(b)%recordfmt.Size == 0 {
-		if e.records, err = recordfmt.DecodeAll(b); err == nil {
-			return e, nil
-		}
-	}
-	if e.kind != kindCopyEnd || len(b) < 4*8 || len(b)%16 != 0 {
+	e.kind = kind(b[0])
+	if e.kind < kindRecords || e.kind > kindCopyEnd {
 		return entry{}, errUnreadable
 	}
-	e.end = copyEnd{covers: int64(next()), anchor: place{int64(next()), int64(next())}, bytes: int64(next())}
-	for len(b) > 0 {
-		e.end.positions = append(e.end.positions, position{next(), next()})
+
+	header := numberReader(b[1:entryHeader])
+	e.origin = header.next()
+	e.own = header.next()
+	e.at = rescind.Millis(header.next())
+
+	body := b[entryHeader:]
+	switch {
+	case e.kind == kindCopyEnd:
+		e.end, err = decodeCopyEnd(body)
+	case len(body)%recordfmt.Size == 0:
+		e.records, err = recordfmt.DecodeAll(body)
+	default:
+		err = errUnreadable
+	}
+	if err != nil {
+		return entry{}, errUnreadable
 	}
 	return e, nil
+}
+
+func decodeCopyEnd(b []byte) (end copyEnd, err error) {
+	positionBytes := len(b) - copyEndHeader
+	if positionBytes < 0 || positionBytes%positionSize != 0 {
+		return copyEnd{}, errUnreadable
+	}
+
+	numbers := numberReader(b)
+	end.covers = int64(numbers.next())
+	end.anchor.seq = int64(numbers.next())
+	end.anchor.id = int64(numbers.next())
+	end.bytes = int64(numbers.next())
+	for len(numbers) > 0 {
+		var p position
+		p.origin = numbers.next()
+		p.own = numbers.next()
+		end.positions = append(end.positions, p)
+	}
+	return end, nil
+}
+
+// numberReader reads what appendNumbers has written.
+type numberReader []byte
+
+// next consumes one number. The caller has checked the length.
+func (r *numberReader) next() uint64 {
+	n := binary.BigEndian.Uint64(*r)
+	*r = (*r)[8:]
+	return n
 }

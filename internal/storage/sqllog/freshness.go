@@ -245,20 +245,25 @@ func (f *freshness) publishLocked() {
 	case isLate:
 		deadline = max(deadline, f.seenAt+frozenAfter)
 	}
-	hasMoved := f.deadline.Swap(int64(deadline)) != int64(deadline)
+	previous := f.deadline.Swap(int64(deadline))
+	hasMoved := previous != int64(deadline)
 	if hasMoved || f.ran >= f.wakeAt {
 		f.wakeLocked()
 	}
 
-	needsTicks := f.isEnabled && (f.read != nil || f.waiting > 0 || f.isOnProbationLocked())
+	isBusy := f.read != nil || f.waiting > 0
+	needsTicks := f.isEnabled && (isBusy || f.isOnProbationLocked())
 	switch {
 	case needsTicks && f.ticker == nil:
 		f.ticker = time.AfterFunc(tickEvery, f.tick)
-	case !needsTicks && f.ticker != nil && f.ticker.Stop():
-		f.ticker = nil
+	case !needsTicks && f.ticker != nil:
+		if f.ticker.Stop() { // Otherwise the tick has begun, and clears the field itself.
+			f.ticker = nil
+		}
 	}
 
-	if isLate && !f.isReported && f.seenAt+tickEvery > f.freshUntil {
+	isStaleByNextTick := f.seenAt+tickEvery > f.freshUntil
+	if isLate && isStaleByNextTick && !f.isReported {
 		f.reportLocked()
 	}
 }

@@ -40,7 +40,8 @@ const errNeedsKey = sqldb.Unfit("the database does not hold this list's key, so 
 func FetchKey(ctx context.Context, db *sql.DB, cluster string, isUnnamed bool, log *slog.Logger) (Setup, error) {
 	s := keySearch{db: newPool(db, cluster), log: log, setup: Setup{IsUnnamed: isUnnamed}}
 	pauses := retry.Backoff(readEvery/4, maxPause)
-	for failures := 0; ; {
+	failures := 0
+	for {
 		err := s.step(ctx)
 		pause := readEvery
 		switch {
@@ -77,9 +78,10 @@ func (s *keySearch) step(ctx context.Context) error {
 	found, err := s.db.look(ctx)
 	if errors.Is(err, sqldb.ErrNoTable) {
 		// Create the tables now, because running replicas refill empty tables at once, but leave missing ones alone for 2 s.
-		if err = createAndWarn(ctx, s.db, createTables, s.log); err == nil {
-			found, err = s.db.look(ctx)
+		if err := createAndWarn(ctx, s.db, createTables, s.log); err != nil {
+			return err
 		}
+		found, err = s.db.look(ctx)
 	}
 	if err != nil {
 		return err
@@ -90,10 +92,12 @@ func (s *keySearch) step(ctx context.Context) error {
 		s.looks = 0
 	}
 	s.looks++
+	waited := time.Duration(s.looks) * readEvery
+
 	switch {
 	case found.key != nil:
 		s.setup.StoredKey = found.key
-	case time.Duration(s.looks)*readEvery <= defaultEmptyWait:
+	case waited <= defaultEmptyWait: // Running replicas may still write the key back.
 	case found.hasList:
 		return errNeedsKey
 	default:
@@ -148,15 +152,18 @@ func (p pool) look(ctx context.Context) (found sighting, err error) {
 	found.hasList = found.keyCheck != nil || first > 0
 
 	var text string
-	if _, err := p.query(ctx, readKey, nil, []any{&text}, nil); err != nil && !errors.Is(err, sqldb.ErrNoTable) {
+	_, err = p.query(ctx, readKey, nil, []any{&text}, nil)
+	if err != nil && !errors.Is(err, sqldb.ErrNoTable) {
 		if errors.Is(err, sqldb.ErrRights) {
 			err = p.Lacks(KeyTable, fmt.Errorf("without RESCIND_CLUSTER_KEY, the key must be in the database, but %w", err))
 		}
 		return found, err
 	}
+
 	key, isKey := keys.Decode(text)
+	isMalformed := text != "" && !isKey
 	switch {
-	case text != "" && !isKey && !found.hasList:
+	case isMalformed && !found.hasList:
 		return found, sqldb.Unfit("the row in rescind_keys holds no key; delete it")
 	case isKey && (found.keyCheck == nil || found.fits(key, p.cluster)):
 		found.key = key
@@ -179,8 +186,11 @@ func (l *Log) keepKey(ctx context.Context) {
 	err := l.writing.do(ctx, func() error {
 		return l.db.Using(ctx, KeyTable, func() error {
 			var stored string
-			if _, err := l.db.query(ctx, readKey, nil, []any{&stored}, nil); err != nil || stored == text {
+			if _, err := l.db.query(ctx, readKey, nil, []any{&stored}, nil); err != nil {
 				return err
+			}
+			if stored == text {
+				return nil
 			}
 			_, err := l.db.exec(ctx, replaceKey, text, l.cfg.KeyCheck[:])
 			return err

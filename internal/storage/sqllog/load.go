@@ -14,45 +14,71 @@ import (
 // visitorRetries is how often a visitor tries again after the database has failed.
 const visitorRetries = 2
 
+// maxHellos is how many hellos a start appends before it gives up. One hello can be lost in a failover.
+const maxHellos = 3
+
 // Load registers this replica, and yields every record in the log that has not expired. It judges expiry by the earlier
 // of now and the stored clock. Load waits while the database is unavailable, and ReadTrouble then says why. It fails on
 // an error that needs an operator.
 func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) error {
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()
-	err := l.reading.do(ctx, func() error {
-		l.reader = reader{mustPrepare: true, merge: func(records []rescind.Record, _ bool) {
-			cutoff := min(now, l.Clock().Confirmed)
-			for _, r := range records {
-				if !r.Lapsed(cutoff) {
-					yield(r)
-				}
+
+	yieldUnexpired := func(records []rescind.Record, _ bool) {
+		cutoff := min(now, l.Clock().Confirmed)
+		for _, r := range records {
+			if !r.Lapsed(cutoff) {
+				yield(r)
 			}
-		}}
+		}
+	}
+	err := l.reading.do(ctx, func() error {
+		l.reader = reader{mustPrepare: true, merge: yieldUnexpired}
 		l.recovery.clearHistory()
 		return nil
 	})
-	for pauses, failures := retry.Backoff(readEvery/4, maxPause), 0; err == nil; {
-		if err = l.start(ctx, failures > 0); err == nil {
-			l.warnOfUnsafeSetting(ctx)
-			l.introduce(ctx)
-			l.logStart(ctx)
-			l.freshness.enable()
+	if err != nil {
+		return err
+	}
+
+	if err := l.startWithRetries(ctx); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+
+	l.warnOfUnsafeSetting(ctx)
+	l.introduce(ctx)
+	l.logStart(ctx)
+	l.freshness.enable()
+	return nil
+}
+
+// startWithRetries repeats start until it succeeds, its error needs an operator, or ctx ends. A visitor gives up
+// sooner.
+func (l *Log) startWithRetries(ctx context.Context) error {
+	pauses := retry.Backoff(readEvery/4, maxPause)
+	failures := 0
+	for {
+		isAfterOutage := failures > 0
+		err := l.start(ctx, isAfterOutage)
+		if err == nil {
 			return nil
 		}
-		givesUp := NeedsOperator(err) || (l.cfg.IsVisitor && failures == visitorRetries)
-		if !givesUp && retry.Pause(ctx, pauses.NextBackOff()) {
-			if failures++; failures > 2 && telemetry.ShouldLog(failures-2) { // Replicas that start together conflict.
-				l.cfg.Logger.Warn("waiting for the database", "error", err, "attempts", failures)
-			}
-			l.failure.Store(&failure{l.cfg.Steady() - reportOutageAfter, err})
-			err = nil
+
+		isOutOfRetries := l.cfg.IsVisitor && failures == visitorRetries
+		if NeedsOperator(err) || isOutOfRetries {
+			return err
 		}
+		if !retry.Pause(ctx, pauses.NextBackOff()) {
+			return err
+		}
+
+		failures++
+		if telemetry.ShouldLog(failures - 2) { // Replicas that start together conflict.
+			l.cfg.Logger.Warn("waiting for the database", "error", err, "attempts", failures)
+		}
+		// The failure is backdated, so that ReadTrouble reports it at once.
+		l.failure.Store(&failure{since: l.cfg.Steady() - reportOutageAfter, cause: err})
 	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
 }
 
 // logStart logs the database and the list's name, so that an operator notices replicas on different lists.
@@ -61,6 +87,7 @@ func (l *Log) logStart(ctx context.Context) {
 	if err != nil {
 		return
 	}
+
 	key := "given"
 	if l.cfg.StoredKey != nil {
 		key = "stored"
@@ -85,45 +112,67 @@ func (l *Log) start(ctx context.Context, isAfterOutage bool) error {
 		}
 	})
 	defer slow.Stop()
-	r, err := l.pollAndSnapshot(ctx)
-	for hellos := 0; err == nil && !r.hasHello; hellos++ {
-		if hellos == 3 { // One hello can be lost in a failover.
-			return errNotReadBack
-		}
-		hello := entry{kind: kindHello}
-		if r.fault() != 0 {
-			hello.kind = kindRepairRequest
-		}
-		if err = l.appendOnce(ctx, hello); err == nil {
-			r, err = l.pollAndSnapshot(ctx)
-		}
-	}
-	began := l.cfg.Steady()
-	for err == nil && r.mustAwaitWriteBack(isAfterOutage, began, l.cfg.Steady()-l.cfg.EmptyWait) {
-		retry.Pause(ctx, min(readEvery, l.cfg.EmptyWait))
-		r, err = l.pollAndSnapshot(ctx)
-	}
-	switch unregistered := cmp.Or(l.ownRow.failure.Load(), l.registry.failure.Load()); {
-	case err != nil:
+
+	seen, err := l.sayHello(ctx)
+	if err != nil {
 		return err
+	}
+
+	began := l.cfg.Steady()
+	for l.mustAwaitWriteBack(seen, isAfterOutage, began) {
+		retry.Pause(ctx, min(readEvery, l.cfg.EmptyWait))
+		seen, err = l.pollAndSnapshot(ctx)
+		if err != nil {
+			return err
+		}
+	}
+
+	unregistered := cmp.Or(l.ownRow.failure.Load(), l.registry.failure.Load())
+	switch {
 	case unregistered != nil:
 		return unregistered.cause
-	case r.damaged != 0:
-		return fmt.Errorf("%w: DELETE FROM rescind_log WHERE cluster = '%s' AND seq = %d", errDamaged, l.cfg.Cluster,
-			r.damaged)
-	case r.missing != 0:
-		l.cfg.Logger.Warn("rows were deleted from rescind_log, and no running replica holds their logouts", "seq", r.missing)
-	case !r.isUsed: // Mark the log as used, so that the next replica to start need not wait.
+	case seen.damaged != 0:
+		return fmt.Errorf("%w: DELETE FROM rescind_log WHERE cluster = '%s' AND seq = %d",
+			errDamaged, l.cfg.Cluster, seen.damaged)
+	case seen.missing != 0:
+		l.cfg.Logger.Warn("rows were deleted from rescind_log, and no running replica holds their logouts",
+			"seq", seen.missing)
+	case !seen.isUsed: // Mark the log as used, so that the next replica to start need not wait.
 		return l.appendOnce(ctx, entry{kind: kindRecords})
 	}
 	return nil
 }
 
+// sayHello reads the log, and appends hellos until it has read one of them back.
+func (l *Log) sayHello(ctx context.Context) (snapshot, error) {
+	for hellos := 0; ; hellos++ {
+		seen, err := l.pollAndSnapshot(ctx)
+		if err != nil || seen.hasHello {
+			return seen, err
+		}
+		if hellos == maxHellos {
+			return snapshot{}, errNotReadBack
+		}
+
+		hello := entry{kind: kindHello}
+		if seen.isFaulty() {
+			hello.kind = kindRepairRequest
+		}
+		if err := l.appendOnce(ctx, hello); err != nil {
+			return snapshot{}, err
+		}
+	}
+}
+
 // mustAwaitWriteBack reports whether a starting replica must keep waiting for running replicas to write lost rows back.
-// began is when the wait began, and since is Config.EmptyWait before now. After an outage, or with a faulty or unused
-// log, the wait lasts at least EmptyWait. Each row of another replica's repair extends the wait.
-func (r snapshot) mustAwaitWriteBack(isAfterOutage bool, began, since time.Duration) bool {
-	isFaulty := r.fault() != 0
-	return (isAfterOutage || isFaulty || !r.isUsed) && began > since ||
-		isFaulty && r.copyAt.isAfter(since) || r.writeBackAt.isAfter(since)
+// began is when the wait began. After an outage, or with a faulty or unused log, the wait lasts at least
+// Config.EmptyWait. Each row of another replica's repair extends the wait.
+func (l *Log) mustAwaitWriteBack(seen snapshot, isAfterOutage bool, began time.Duration) bool {
+	recently := l.cfg.Steady() - l.cfg.EmptyWait
+
+	mayLackRows := isAfterOutage || seen.isFaulty() || !seen.isUsed
+	hasJustBegun := began > recently
+	isOtherRepairing := seen.isFaulty() && seen.copyAt.isAfter(recently)
+	isOtherWritingBack := seen.writeBackAt.isAfter(recently)
+	return (mayLackRows && hasJustBegun) || isOtherRepairing || isOtherWritingBack
 }

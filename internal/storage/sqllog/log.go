@@ -103,20 +103,25 @@ func open(cfg Config, db database) *Log {
 	if cfg.IsFounder {
 		cfg.EmptyWait = time.Millisecond
 	}
+
 	key := identity.New()
 	l := &Log{
-		cfg: cfg, identity: durable.Identity{Origin: key.Origin(), Key: key, Epoch: epoch},
-		reading: make(lane, 1), writing: make(lane, 1), wake: make(chan struct{}, 1), claims: make(chan claim),
-		appends: telemetry.NewHistogram(durable.SyncBounds),
+		cfg:      cfg,
+		identity: durable.Identity{Origin: key.Origin(), Key: key, Epoch: epoch},
+		reading:  make(lane, 1),
+		writing:  make(lane, 1),
+		wake:     make(chan struct{}, 1),
+		claims:   make(chan claim),
+		appends:  telemetry.NewHistogram(durable.SyncBounds),
 	}
-	l.db = tableWatcher{db, l}
+	l.db = tableWatcher{database: db, log: l}
 	l.closed, l.close = context.WithCancelCause(context.Background())
 	l.outage.changed = make(chan struct{})
-	l.recovery.init()
+	l.ownRow.wake = make(chan struct{}, 1)
 	l.progress.Store(&progress{})
 	l.freshness.init(cfg, db.ExplainDelay)
 	l.registry.init()
-	l.ownRow.wake = make(chan struct{}, 1)
+	l.recovery.init()
 	return l
 }
 
@@ -131,9 +136,16 @@ func (l *Log) Identity() durable.Identity { return l.identity }
 func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()
-	if l.reading.do(ctx, func() error { l.reader.merge, l.reader.isFollowing = list.Merge, true; return nil }) != nil {
+
+	err := l.reading.do(ctx, func() error {
+		l.reader.merge = list.Merge
+		l.reader.isFollowing = true
+		return nil
+	})
+	if err != nil {
 		return
 	}
+
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	if !l.cfg.IsVisitor {
@@ -141,8 +153,13 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	}
 	workers.Go(func() { l.decideClaims(ctx) })
 	workers.Go(func() { l.keepRenewing(ctx) })
+	l.keepReading(ctx, progressed)
+}
 
-	due, pauses := time.NewTimer(0), retry.Backoff(readEvery, maxPause)
+// keepReading reads the log whenever that is due or wanted, and the registrations when they are wanted, until ctx ends.
+func (l *Log) keepReading(ctx context.Context, progressed func()) {
+	pauses := retry.Backoff(readEvery, maxPause)
+	due := time.NewTimer(0)
 	defer due.Stop()
 	for {
 		select {
@@ -154,7 +171,9 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 		case <-l.freshness.wanted:
 		case <-due.C:
 		}
-		if began := l.cfg.Steady(); l.poll(ctx) == nil {
+
+		began := l.cfg.Steady()
+		if err := l.poll(ctx); err == nil {
 			pauses.Reset()
 			due.Reset(began + readEvery - l.cfg.Steady())
 		} else {
@@ -186,7 +205,10 @@ func (l *Log) whileOpen(ctx context.Context) (context.Context, context.CancelFun
 	if l.closed.Err() != nil {
 		cancel(durable.ErrClosed)
 	}
-	return ctx, func() { stop(); cancel(nil) }
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
 }
 
 // Stats returns the counters since Open. Stats.Syncs measures each append, including its conflicts.
@@ -209,15 +231,16 @@ type lane chan struct{}
 
 // do calls f while it holds the lane.
 func (l lane) do(ctx context.Context, f func() error) error {
-	if ctx.Err() == nil {
-		select {
-		case l <- struct{}{}:
-			defer func() { <-l }()
-			return f()
-		case <-ctx.Done():
-		}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
-	return context.Cause(ctx)
+	select {
+	case l <- struct{}{}:
+		defer func() { <-l }()
+		return f()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 // write runs a statement on the lane for writing. A conflict changes no row, and is no error.

@@ -109,9 +109,11 @@ func (l *Log) keepRegistered(ctx context.Context) {
 	r := &l.registry
 	now := l.cfg.Steady()
 	isDue := l.awaitsRenewal(now) || !r.listedAt.isAfter(now-listEvery)
-	if !isDue || r.failedAt.isAfter(now-maxPause) {
+	hasJustFailed := r.failedAt.isAfter(now - maxPause)
+	if !isDue || hasJustFailed {
 		return
 	}
+
 	if err := l.readRegistry(ctx); err != nil {
 		first := cmp.Or(r.failure.Load(), &failure{since: now})
 		r.failure.Store(&failure{since: first.since, cause: err})
@@ -124,8 +126,11 @@ func (l *Log) keepRegistered(ctx context.Context) {
 // awaitsRenewal reports whether this replica is new, and has a peer that it may not dial yet.
 func (l *Log) awaitsRenewal(now time.Duration) bool {
 	isUnproven := func(p Peer) bool { return p.Address != "" && !p.HasRenewed }
-	return l.registry.firstListedAt.isAfter(now-meetFor) && l.cfg.Address() != "" &&
-		slices.ContainsFunc(l.Peers(), isUnproven)
+	isNew := l.registry.firstListedAt.isAfter(now - meetFor)
+	if !isNew || l.cfg.Address() == "" {
+		return false
+	}
+	return slices.ContainsFunc(l.Peers(), isUnproven)
 }
 
 // readRegistry publishes a new listing. The caller holds the lane for reading.
@@ -176,7 +181,8 @@ func (l *Log) readRegistry(ctx context.Context) error {
 		own.markMissing()
 	}
 
-	close(r.latest.Swap(next).replaced)
+	previous := r.latest.Swap(next)
+	close(previous.replaced)
 	if hasNewRenewal {
 		signal(r.renewed)
 	}

@@ -28,7 +28,8 @@ func (p *positions) advance(to position) {
 		p.byOrigin = map[uint64]trackedPosition{}
 	}
 	p.turn++
-	p.byOrigin[to.origin] = trackedPosition{max(to.own, p.byOrigin[to.origin].own), p.turn}
+	own := max(to.own, p.byOrigin[to.origin].own)
+	p.byOrigin[to.origin] = trackedPosition{own: own, turn: p.turn}
 }
 
 // latest returns the positions of the n replicas that were seen last, the most recent one last.
@@ -36,8 +37,9 @@ func (p *positions) latest(n int) (latest []position) {
 	origins := slices.SortedFunc(maps.Keys(p.byOrigin), func(a, b uint64) int {
 		return cmp.Compare(p.byOrigin[a].turn, p.byOrigin[b].turn)
 	})
-	for _, o := range origins[max(0, len(origins)-n):] {
-		latest = append(latest, position{o, p.byOrigin[o].own})
+	first := max(0, len(origins)-n)
+	for _, origin := range origins[first:] {
+		latest = append(latest, position{origin: origin, own: p.byOrigin[origin].own})
 	}
 	return latest
 }
@@ -47,10 +49,15 @@ func (p *positions) snapshot(registered []Peer) map[uint64]durable.Position {
 	for _, peer := range registered {
 		p.advance(position{origin: peer.Origin})
 	}
+
 	held := map[uint64]durable.Position{}
 	for _, at := range p.latest(len(registered) + maxFormer) {
 		held[at.origin] = durable.Position{Epoch: epoch, Seq: at.own}
 	}
-	maps.DeleteFunc(p.byOrigin, func(o uint64, _ trackedPosition) bool { return held[o].Epoch == 0 })
+
+	maps.DeleteFunc(p.byOrigin, func(origin uint64, _ trackedPosition) bool {
+		_, isHeld := held[origin]
+		return !isHeld
+	})
 	return held
 }

@@ -37,7 +37,21 @@ func (l *Log) Clock() durable.Clock { return l.cluster.Load().clock }
 func (l *Log) IsReplaced() bool { return l.isReplaced.Load() }
 
 func (l *Log) sealClock(c durable.Clock) []byte {
-	return l.seal(append(appendNumbers(nil, uint64(c.Confirmed)), c.Trials...))
+	plain := appendNumbers(nil, uint64(c.Confirmed))
+	plain = append(plain, c.Trials...)
+	return l.seal(plain)
+}
+
+// unsealClock returns the zero clock if data is unreadable. A replica then merely keeps records for longer.
+func (l *Log) unsealClock(data []byte) durable.Clock {
+	plain, _ := l.unseal(data)
+	if len(plain) < 8 {
+		return durable.Clock{}
+	}
+	return durable.Clock{
+		Confirmed: rescind.Millis(binary.BigEndian.Uint64(plain)),
+		Trials:    string(plain[8:]),
+	}
 }
 
 // prepare creates the tables and the cluster's row if they are missing. It fails unless this replica may use them.
@@ -45,12 +59,15 @@ func (l *Log) prepare(ctx context.Context) error {
 	if l.cfg.IsVisitor {
 		return l.readCluster(ctx)
 	}
+
 	err := l.checkTables(ctx)
 	if errors.Is(err, sqldb.ErrNoTable) {
-		if err = l.createTables(ctx); err == nil {
+		err = l.createTables(ctx)
+		if err == nil {
 			err = l.checkTables(ctx)
 		}
 	}
+
 	switch {
 	case err == nil:
 		l.missesTable.Store(false)
@@ -98,20 +115,22 @@ func (l *Log) warnOfUnsafeSetting(ctx context.Context) {
 func (l *Log) checkTables(ctx context.Context) error {
 	err := l.readCluster(ctx)
 	if errors.Is(err, errNotReadBack) {
-		if err = l.insertCluster(ctx); err == nil {
-			err = l.readCluster(ctx)
+		if err := l.insertCluster(ctx); err != nil {
+			return err
 		}
+		err = l.readCluster(ctx)
 	}
+	if err != nil {
+		return err
+	}
+
 	// These deletions remove only expired registrations. They reveal a missing table or a missing privilege at the
 	// start, rather than at the first compaction.
 	const none = int64(0)
-	if err == nil {
-		_, err = l.write(ctx, deleteRows, none, none, none)
+	if _, err := l.write(ctx, deleteRows, none, none, none); err != nil {
+		return err
 	}
-	if err == nil {
-		err = l.deleteExpired(ctx, 0)
-	}
-	return err
+	return l.deleteExpired(ctx, 0)
 }
 
 // insertCluster writes the cluster's row back, or founds the list if this replica has never seen that row.
@@ -123,8 +142,12 @@ func (l *Log) insertCluster(ctx context.Context) error {
 		}
 	}
 	if c == nil {
-		c = &clusterRow{id: rand.Int64() | 1, clock: durable.Clock{Confirmed: rescind.MillisOf(l.cfg.Now())}}
+		c = &clusterRow{
+			id:    rand.Int64() | 1, // A StreamID of 0 means that the row is unknown.
+			clock: durable.Clock{Confirmed: rescind.MillisOf(l.cfg.Now())},
+		}
 	}
+
 	changed, err := l.write(ctx, insertCluster, int64(format), c.id, l.cfg.KeyCheck[:], l.sealClock(c.clock))
 	if changed > 0 && l.cluster.Load() == nil {
 		warnOfOtherLists(ctx, l.db, l.cfg.Logger)
@@ -135,35 +158,45 @@ func (l *Log) insertCluster(ctx context.Context) error {
 // readCluster reads the cluster's row into l.cluster, and checks its format and key.
 func (l *Log) readCluster(ctx context.Context) error {
 	var c clusterRow
-	var stored, now int64
+	var storedFormat, now int64
 	var keyCheck, clock []byte
-	exists, err := l.lookUp(ctx, readCluster, nil, &stored, &c.id, &keyCheck, &clock, &now)
-	switch {
-	case err != nil:
+	exists, err := l.lookUp(ctx, readCluster, nil, &storedFormat, &c.id, &keyCheck, &clock, &now)
+	if err != nil {
 		return err
-	case !exists:
+	}
+	if !exists {
 		return errNotReadBack
-	case stored != format:
-		err = fmt.Errorf("%w (they have format %d, and this release reads format %d)", errNewerFormat, stored, format)
-	case !bytes.Equal(keyCheck, l.cfg.KeyCheck[:]):
-		err = errOtherKey
-		if l.cfg.StoredKey != nil {
-			err = errReplaced
-		}
 	}
-	isReplaced := errors.Is(err, errReplaced)
-	if wasReplaced := l.isReplaced.Swap(isReplaced); isReplaced && !wasReplaced {
-		l.cfg.Logger.Error(err.Error())
+
+	mismatch := l.checkFormatAndKey(storedFormat, keyCheck)
+	isReplaced := errors.Is(mismatch, errReplaced)
+	wasReplaced := l.isReplaced.Swap(isReplaced)
+	if isReplaced && !wasReplaced {
+		l.cfg.Logger.Error(mismatch.Error())
 	}
-	if l.hasOtherKeyOrFormat.Store(err != nil); err != nil {
-		return err
+	l.hasOtherKeyOrFormat.Store(mismatch != nil)
+	if mismatch != nil {
+		return mismatch
 	}
-	if plain, _ := l.unseal(clock); len(plain) >= 8 { // Without a clock, a replica merely keeps records for longer.
-		c.clock = durable.Clock{Confirmed: rescind.Millis(binary.BigEndian.Uint64(plain)), Trials: string(plain[8:])}
-	}
+
+	c.clock = l.unsealClock(clock)
 	c.now = rescind.MillisOf(time.Unix(now, 0))
 	l.cluster.Store(&c)
 	return nil
+}
+
+// checkFormatAndKey returns an error unless a cluster's row with these values suits this replica.
+func (l *Log) checkFormatAndKey(storedFormat int64, keyCheck []byte) error {
+	switch {
+	case storedFormat != format:
+		return fmt.Errorf("%w (they have format %d, and this release reads format %d)",
+			errNewerFormat, storedFormat, format)
+	case bytes.Equal(keyCheck, l.cfg.KeyCheck[:]):
+		return nil
+	case l.cfg.StoredKey != nil:
+		return errReplaced
+	}
+	return errOtherKey
 }
 
 // tableWatcher is a database that notes in Log.missesTable when a statement misses one of LogTables.

@@ -45,9 +45,9 @@ type pass struct {
 	// if there is no such row, or if a copy replaces it.
 	damaged, missing int64
 
-	isUsed   bool // The log has a row other than a hello, so some replica has completed Load.
-	hasHello bool // This replica has read its own hello.
-	trim     *trim
+	isUsed   bool  // The log has a row other than a hello, so some replica has completed Load.
+	hasHello bool  // This replica has read its own hello.
+	trim     *trim // This belongs to the latest complete copy. It is nil if the reader has found none.
 }
 
 // moment is a time on the steady clock. The zero value means never.
@@ -88,7 +88,11 @@ type failure struct {
 
 // lasting returns the cause if it is worth a report. f may be nil.
 func (f *failure) lasting(now time.Duration) error {
-	if f != nil && (NeedsOperator(f.cause) || now-f.since >= reportOutageAfter) {
+	if f == nil {
+		return nil
+	}
+	isLong := now-f.since >= reportOutageAfter
+	if isLong || NeedsOperator(f.cause) {
 		return f.cause
 	}
 	return nil
@@ -98,24 +102,42 @@ func (f *failure) lasting(now time.Duration) error {
 func (l *Log) ReadTrouble() error {
 	now := l.cfg.Steady()
 	return cmp.Or(
-		l.failure.Load().lasting(now), l.ownRow.failure.Load().lasting(now), l.registry.failure.Load().lasting(now))
+		l.failure.Load().lasting(now),
+		l.ownRow.failure.Load().lasting(now),
+		l.registry.failure.Load().lasting(now),
+	)
 }
 
 // poll reads the log to its end.
 func (l *Log) poll(ctx context.Context) error {
 	return l.reading.do(ctx, func() error {
 		began := l.freshness.beginRead()
-		l.failure.CompareAndSwap(nil, &failure{began, sqldb.ErrNoAnswer})
+		l.failure.CompareAndSwap(nil, &failure{since: began, cause: sqldb.ErrNoAnswer})
+
 		err := l.readToEnd(ctx)
 		if err == nil {
-			r := &l.reader
-			l.progress.Store(&progress{began, r.positions.snapshot(l.Peers()), r.bytes, r.trim, r.damaged, r.fault() != 0})
+			l.publishProgress(began)
 			l.failure.Store(nil)
 		} else {
-			l.failure.Store(&failure{l.failure.Load().since, err})
+			since := l.failure.Load().since
+			l.failure.Store(&failure{since: since, cause: err})
 		}
+
 		l.freshness.endRead(err)
 		return err
+	})
+}
+
+// publishProgress publishes the result of a complete read. The caller holds the lane for reading.
+func (l *Log) publishProgress(began time.Duration) {
+	r := &l.reader
+	l.progress.Store(&progress{
+		began:     began,
+		positions: r.positions.snapshot(l.Peers()),
+		bytes:     r.bytes,
+		trim:      r.trim,
+		damaged:   r.damaged,
+		isFaulty:  r.isFaulty(),
 	})
 }
 
@@ -183,6 +205,8 @@ func (l *Log) readPage(ctx context.Context) (isComplete bool, err error) {
 	r := &l.reader
 	var row place
 	var data []byte
+
+	// The page must begin with the reader's last row, if there is one. That links the page to the rows before it.
 	isLinked := r.last.seq == 0
 	rows, err := l.db.query(ctx, readRows, []any{r.last.seq}, []any{&row.seq, &row.id, &data}, func() error {
 		switch {
@@ -196,10 +220,13 @@ func (l *Log) readPage(ctx context.Context) (isComplete bool, err error) {
 		isLinked = true
 		return nil
 	})
-	if err == nil && !isLinked {
-		err = errLost
+	if err != nil {
+		return false, err
 	}
-	return err == nil && rows < step, err
+	if !isLinked {
+		return false, errLost
+	}
+	return rows < step, nil
 }
 
 // take processes the row after the reader's last one.
@@ -297,5 +324,5 @@ func (l *Log) writtenAt(e entry) moment {
 // ageOf returns how long ago e was written, if its author's clock agrees with this replica's.
 func (l *Log) ageOf(e entry) time.Duration { return max(0, l.cfg.Now().Sub(e.at.Time())) }
 
-// fault returns the number of a damaged or missing row that no copy replaces, or 0.
-func (p *pass) fault() int64 { return cmp.Or(p.damaged, p.missing) }
+// isFaulty reports whether a row is damaged or missing, and no copy replaces it.
+func (p *pass) isFaulty() bool { return p.damaged != 0 || p.missing != 0 }

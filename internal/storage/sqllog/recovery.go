@@ -36,7 +36,8 @@ const otherWriterTimeout = time.Second
 // methods, and never its fields.
 type recovery struct {
 	// current is nil unless a recovery is in progress. Only the reader stores a rescan, while it holds the lane
-	// Log.reading. Only the maintenance clears the pointer, and only if it still holds the rescan that was written back.
+	// Log.reading. Only the maintenance clears the pointer, and only if it still holds the rescan that was written
+	// back.
 	current atomic.Pointer[rescan]
 
 	// isCopyRequested is set from RequestCopy until the reader finds the end of a copy. A copy that the reader finds
@@ -54,8 +55,8 @@ type recovery struct {
 	// unread has the ID of each row that this replica is appending or has appended, and has not read back yet. If the
 	// database loses only such a row, the reader's last row is unchanged, and nothing else would reveal the loss.
 	//
-	// The value is true once the database has confirmed the insert. An ID is added before the insert is sent, because the
-	// reader may find the row before the confirmation arrives.
+	// The value is true once the database has confirmed the insert. An ID is added before the insert is sent, because
+	// the reader may find the row before the confirmation arrives.
 	unread map[int64]bool
 }
 
@@ -72,8 +73,8 @@ type recoveryHistory struct {
 	copyAt moment
 
 	// lowerOriginWroteAt is the time of the latest row of either kind that holds records, and whose author has a lower
-	// origin than this replica. If several replicas write the list at once, the one with the lowest origin continues. The
-	// others pause their write-back, or abandon their copy.
+	// origin than this replica. If several replicas write the list at once, the one with the lowest origin continues.
+	// The others pause their write-back, or abandon their copy.
 	lowerOriginWroteAt moment
 }
 

@@ -44,7 +44,8 @@ func (o *ownRow) markMissing() { o.change(func() { o.renewedAt = moment{} }) }
 func (o *ownRow) isDue(now time.Duration) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return !o.renewedAt.isAfter(now-renewEvery) || o.isAsked || o.clock.hasMoved()
+	isOld := !o.renewedAt.isAfter(now - renewEvery)
+	return isOld || o.isAsked || o.clock.hasMoved()
 }
 
 // mustPrecedeRead reports whether the row may be gone, and a renewal is likely to succeed.
@@ -92,11 +93,13 @@ func (l *Log) renew(ctx context.Context) {
 		o.isAsked = false
 	})
 
-	_, err := l.db.exec(ctx, registerPeer, int64(l.identity.Origin), l.seal(row.encode()), int64(Lease.Seconds()))
+	data := l.seal(row.encode())
+	_, err := l.db.exec(ctx, registerPeer, int64(l.identity.Origin), data, int64(Lease.Seconds()))
 	o.change(func() {
 		if err != nil {
 			// After a freeze, the first renewal may fail although the next one would work.
-			o.isBlocked = o.failure.Load() != nil || !o.mayBeGoneLocked(l.cfg.Steady())
+			hasFailedBefore := o.failure.Load() != nil
+			o.isBlocked = hasFailedBefore || !o.mayBeGoneLocked(l.cfg.Steady())
 			first := cmp.Or(o.failure.Load(), &failure{since: began})
 			o.failure.Store(&failure{since: first.since, cause: err})
 			return

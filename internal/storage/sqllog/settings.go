@@ -87,9 +87,11 @@ func (l *Log) keepSettings(ctx context.Context) error {
 // recordLocked writes this replica's settings, if it may. A replica works without the table.
 func (l *Log) recordLocked(ctx context.Context) error {
 	own := &l.settings
-	if !own.isLoaded || own.isDenied || len(own.rows) == 0 {
+	mayWrite := own.isLoaded && !own.isDenied
+	if !mayWrite || len(own.rows) == 0 {
 		return nil
 	}
+
 	// This takes no lane, because recreating the table takes seconds, and logouts must not wait for that.
 	err := l.db.Using(ctx, SettingsTable, func() error { return l.writeMissingLocked(ctx) })
 	if !errors.Is(err, sqldb.ErrRights) {

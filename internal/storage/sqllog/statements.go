@@ -50,7 +50,10 @@ const (
 )
 
 // step limits the rows that one statement reads or deletes.
-const step, stepText = 512, "512"
+const (
+	step     = 512
+	stepText = "512"
+)
 
 func (s statement) sql() sqldb.SQL { return sqldb.SQL{Postgres: postgres[s], MySQL: mysql[s]} }
 
