@@ -13,7 +13,8 @@ import (
 
 func TestClaimSurvivesALostAnswer(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		first, second := w.start(), w.start()
+		first := w.start()
+		second := w.start()
 		use := storetest.Record(1, rescind.MillisOf(time.Now().Add(time.Hour)))
 		use.IssuedBefore = rescind.Use{At: rescind.MillisOf(time.Now())}.IssuedBefore()
 		w.change(func() { first.lose = insertClaim })
@@ -22,10 +23,12 @@ func TestClaimSurvivesALostAnswer(t *testing.T) {
 				t.Errorf("claim %d: %v, %v, %v", i, hasWon, winner, err)
 			}
 		}
-		if time.Sleep(time.Hour); len(w.dump().claims) != 1 {
+		time.Sleep(time.Hour)
+		if len(w.dump().claims) != 1 {
 			t.Error("the claim does not outlast its token")
 		}
-		if time.Sleep(5 * time.Minute); len(w.dump().claims) != 0 {
+		time.Sleep(5 * time.Minute)
+		if len(w.dump().claims) != 0 {
 			t.Error("the claim stays")
 		}
 	})

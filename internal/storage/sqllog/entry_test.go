@@ -13,13 +13,13 @@ import (
 var storedEntries = map[string]entry{
 	"01" + "0000000000000002" + "0000000000000003" + "0000000000000004" +
 		"0000000000000005" + "0000000000000009" + "0000000000000006" + "0000000000000007": {
-		kind: kindRecords, position: position{2, 3}, at: 4,
+		kind: kindRecords, position: position{origin: 2, own: 3}, at: 4,
 		records: []rescind.Record{{Digest: rescind.Digest{Hi: 5, Lo: 9}, IssuedBefore: 6, ExpiresAt: 7}},
 	},
 	"06" + "0000000000000002" + "0000000000000003" + "0000000000000004" + "0000000000000005" + "0000000000000006" +
 		"ffffffffffffffff" + "0000000000000008" + "0000000000000009" + "000000000000000a": {
-		kind: kindCopyEnd, position: position{2, 3}, at: 4,
-		end: copyEnd{covers: 5, anchor: place{6, -1}, bytes: 8, positions: []position{{9, 10}}},
+		kind: kindCopyEnd, position: position{origin: 2, own: 3}, at: 4,
+		end: copyEnd{covers: 5, anchor: place{seq: 6, id: -1}, bytes: 8, positions: []position{{origin: 9, own: 10}}},
 	},
 }
 

@@ -15,7 +15,8 @@ import (
 func TestCheckAfterAFreezeWaitsForOneRead(t *testing.T) {
 	for _, length := range []time.Duration{time.Second, 5 * time.Minute} {
 		inWorld(t, func(t *testing.T, w *world) {
-			writer, frozen := w.start(), w.start()
+			writer := w.start()
+			frozen := w.start()
 			thaw := frozen.freeze()
 			time.Sleep(length)
 			logout := writer.commit(records(0, 1))

@@ -61,7 +61,10 @@ func TestIdleReplica(t *testing.T) {
 func TestOutageIsReportedAndTheCommitFollows(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
-		w.change(func() { n.failure, n.statements = errDown, 0 })
+		w.change(func() {
+			n.failure = errDown
+			n.statements = 0
+		})
 		changed, _ := n.Trouble()
 		done := make(chan []rescind.Record)
 		go func() { done <- n.commit(records(0, 1)) }()
@@ -71,7 +74,8 @@ func TestOutageIsReportedAndTheCommitFollows(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		w.change(func() {
-			if n.failure = nil; n.statements > 4*60 {
+			n.failure = nil
+			if n.statements > 4*60 {
 				t.Errorf("%d statements in a minute of outage", n.statements)
 			}
 		})
@@ -102,11 +106,13 @@ func TestReplicasWriteBackWhatIsMissing(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				nodes := []*node{w.start(), w.start(), w.start(), w.start()}
 				all := nodes[0].commit(records(0, 4*maxRecords))
-				dump, lost := w.dump(), 4*maxRecords
+				dump := w.dump()
+				lost := 4 * maxRecords
 				all = append(all, nodes[1].commit(records(len(all), lost))...)
 				time.Sleep(time.Second)
 				if isDropped {
-					dump, lost = tables{}, len(all)
+					dump = tables{}
+					lost = len(all)
 				}
 				for _, n := range nodes {
 					w.change(func() { n.latency = 50 * time.Millisecond })
@@ -119,7 +125,8 @@ func TestReplicasWriteBackWhatIsMissing(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				written := 0
 				for _, n := range nodes {
-					if written += int(n.Stats().Rewritten); n.Stats().Losses != 1 || !n.Intact() {
+					written += int(n.Stats().Rewritten)
+					if n.Stats().Losses != 1 || !n.Intact() {
 						t.Errorf("stats %+v, intact: %v", n.Stats(), n.Intact())
 					}
 				}
@@ -139,7 +146,8 @@ func TestStartDuringAFailover(t *testing.T) {
 			dump := w.dump()
 			logout := running.commit(records(0, 1))
 			w.change(func() {
-				w.tables, w.downUntil = dump, time.Now().Add(5*time.Second+time.Duration(extra)*100*time.Millisecond)
+				w.tables = dump
+				w.downUntil = time.Now().Add(5*time.Second + time.Duration(extra)*100*time.Millisecond)
 			})
 			w.start().wantAll(logout)
 		})
@@ -158,7 +166,8 @@ func (n *node) refresh(count int) []rescind.Record {
 func TestCompaction(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		const sessions = 2000
-		nodes, frozen := []*node{w.start(), w.start(), w.start()}, w.start()
+		nodes := []*node{w.start(), w.start(), w.start()}
+		frozen := w.start()
 		thaw := frozen.freeze()
 		expiring := nodes[0].commit([]rescind.Record{storetest.Record(sessions, rescind.MillisOf(time.Now()))})
 		var latest []rescind.Record
@@ -216,7 +225,8 @@ func TestRestoreDuringACompaction(t *testing.T) {
 			w.change(func() {
 				n.after = func(s statement) {
 					if s == appendRow || s == firstRow {
-						if writes++; writes == at+1 {
+						writes++
+						if writes == at+1 {
 							w.tables = dump.clone()
 						}
 					}
@@ -280,7 +290,8 @@ func TestAppendInTheMiddleOfARestore(t *testing.T) {
 // A replica asks for a copy because it holds records that the log lacks. Another replica's copy must not satisfy it.
 func TestRequestedRecordsOutlastAnotherReplicasCopy(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		holder, other := w.start(), w.start()
+		holder := w.start()
+		other := w.start()
 		all := other.commit(records(0, 1))
 		thaw := holder.freeze()
 		other.RequestCopy()
@@ -297,7 +308,10 @@ func TestClockThatWasAheadCompactsNothing(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
 		logout := n.commit([]rescind.Record{storetest.Record(9999, rescind.MillisOf(time.Now().Add(time.Hour)))})
-		w.change(func() { n.ahead, n.set = 24*time.Hour, storetest.Set{} })
+		w.change(func() {
+			n.ahead = 24 * time.Hour
+			n.set = storetest.Set{}
+		})
 		time.Sleep(2 * time.Second)
 		w.change(func() { n.ahead = 0 })
 		for range 5 {
@@ -359,7 +373,8 @@ func TestTablesOfAnotherKeyAreLeftAlone(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
 		foreign := w.dump()
-		foreign.cluster[2], foreign.log = []byte("another key"), []storedRow{{place{1, 1}, []byte("theirs")}}
+		foreign.cluster[2] = []byte("another key")
+		foreign.log = []storedRow{{place: place{seq: 1, id: 1}, data: []byte("theirs")}}
 		w.restore(foreign)
 		time.Sleep(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*trimAfter)
@@ -377,7 +392,8 @@ func TestRandomFaults(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				random := rand.New(rand.NewPCG(seed, 1))
-				nodes, dumps := []*node{w.start(), w.start(), w.start()}, []tables{{}}
+				nodes := []*node{w.start(), w.start(), w.start()}
+				dumps := []tables{{}}
 				var all []rescind.Record
 				for range 40 {
 					i := random.IntN(len(nodes))

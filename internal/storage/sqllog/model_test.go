@@ -29,13 +29,15 @@ type storedRow struct {
 	data []byte
 }
 
+type storedClaim struct{ value, nonce, expires int64 }
+
 // tables is the content of the model's database.
 type tables struct {
 	exist   bool
 	cluster []any
 	log     []storedRow
 	peers   map[int64]storedRow // The field seq holds the expiry.
-	claims  map[string][3]int64 // value, nonce, expiry
+	claims  map[string]storedClaim
 }
 
 // world is a database with its replicas.
@@ -57,7 +59,13 @@ func (w *world) dump() tables {
 }
 
 func (t tables) clone() tables {
-	return tables{t.exist, slices.Clone(t.cluster), slices.Clone(t.log), maps.Clone(t.peers), maps.Clone(t.claims)}
+	return tables{
+		exist:   t.exist,
+		cluster: slices.Clone(t.cluster),
+		log:     slices.Clone(t.log),
+		peers:   maps.Clone(t.peers),
+		claims:  maps.Clone(t.claims),
+	}
 }
 
 func (w *world) restore(dump tables) { w.change(func() { w.tables = dump.clone() }) }
@@ -77,9 +85,10 @@ func (t tables) size() (bytes int) {
 }
 
 func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err error) {
-	now, number := time.Now().Unix(), func(i int) int64 { return args[i].(int64) }
+	now := time.Now().Unix()
+	number := func(i int) int64 { return args[i].(int64) }
 	if (s == createTables || s == recreateTables) && !t.exist {
-		*t = tables{exist: true, peers: map[int64]storedRow{}, claims: map[string][3]int64{}}
+		*t = tables{exist: true, peers: map[int64]storedRow{}, claims: map[string]storedClaim{}}
 	}
 	if !t.exist {
 		return 0, nil, sqldb.ErrNoTable
@@ -91,18 +100,20 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 		}
 	case insertCluster:
 		if t.cluster == nil {
-			t.cluster, changed = slices.Clone(args), 1
+			t.cluster = slices.Clone(args)
+			changed = 1
 		}
 	case saveClock:
 		if t.cluster != nil {
 			t.cluster[3] = args[0]
 		}
 	case appendRow:
-		row := storedRow{place{1, number(0)}, args[1].([]byte)}
+		row := storedRow{place: place{seq: 1, id: number(0)}, data: args[1].([]byte)}
 		if len(t.log) > 0 {
 			row.seq = t.log[len(t.log)-1].seq + 1
 		}
-		t.log, changed = append(t.log, row), 1
+		t.log = append(t.log, row)
+		changed = 1
 	case readRows:
 		for _, row := range t.log {
 			if row.seq >= number(0) && len(rows) < step {
@@ -110,17 +121,19 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 			}
 		}
 	case firstRow:
-		if rows = [][]any{{int64(0)}}; len(t.log) > 0 {
+		rows = [][]any{{int64(0)}}
+		if len(t.log) > 0 {
 			rows[0][0] = t.log[0].seq
 		}
 	case deleteRows:
-		if slices.ContainsFunc(t.log, func(row storedRow) bool { return row.place == place{number(1), number(2)} }) {
+		anchor := place{seq: number(1), id: number(2)}
+		if slices.ContainsFunc(t.log, func(row storedRow) bool { return row.place == anchor }) {
 			before := len(t.log)
 			t.log = slices.DeleteFunc(t.log, func(row storedRow) bool { return row.seq <= number(0) })
 			changed = int64(before - len(t.log))
 		}
 	case registerPeer:
-		t.peers[number(0)] = storedRow{place{seq: now + number(2)}, args[1].([]byte)}
+		t.peers[number(0)] = storedRow{place: place{seq: now + number(2)}, data: args[1].([]byte)}
 	case readPeers:
 		for node, row := range t.peers {
 			if row.seq > now {
@@ -131,25 +144,29 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 		maps.DeleteFunc(t.peers, func(node int64, row storedRow) bool { return node == number(0) || row.seq < now })
 	case insertClaim, raiseClaim:
 		key := string(args[0].([]byte))
-		if held, exists := t.claims[key]; s == insertClaim && !exists || s == raiseClaim && exists && held[0] < number(1) {
-			t.claims[key], changed = [3]int64{number(1), number(2), max(held[2], number(3))}, 1
+		held, exists := t.claims[key]
+		isInserted := s == insertClaim && !exists
+		isRaised := s == raiseClaim && exists && held.value < number(1)
+		if isInserted || isRaised {
+			t.claims[key] = storedClaim{value: number(1), nonce: number(2), expires: max(held.expires, number(3))}
+			changed = 1
 		}
 	case readClaim:
 		if held, exists := t.claims[string(args[0].([]byte))]; exists {
-			rows = append(rows, []any{held[0], held[1]})
+			rows = append(rows, []any{held.value, held.nonce})
 		}
 	case releaseClaim, lowerClaim:
 		key := string(args[0].([]byte))
 		held, exists := t.claims[key]
 		switch {
-		case !exists || held[1] != number(1):
+		case !exists || held.nonce != number(1):
 		case s == releaseClaim:
 			delete(t.claims, key)
 		default:
-			t.claims[key] = [3]int64{held[0] - 1, 0, held[2]}
+			t.claims[key] = storedClaim{value: held.value - 1, expires: held.expires}
 		}
 	case deleteClaims:
-		maps.DeleteFunc(t.claims, func(_ string, held [3]int64) bool { return held[2] < min(now, number(0)) })
+		maps.DeleteFunc(t.claims, func(_ string, held storedClaim) bool { return held.expires < min(now, number(0)) })
 	}
 	return changed, rows, nil
 }
@@ -191,10 +208,15 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 	var thaw chan struct{}
 	n.world.change(func() {
 		n.statements++
-		if n.underWay++; n.underWay > 2 {
+		n.underWay++
+		if n.underWay > 2 {
 			n.world.t.Errorf("%d statements are under way", n.underWay)
 		}
-		if wait, thaw, err = n.latency, n.thaw, n.failure; time.Now().Before(n.world.downUntil) {
+
+		wait = n.latency
+		thaw = n.thaw
+		err = n.failure
+		if time.Now().Before(n.world.downUntil) {
 			err = errDown
 		} else if err == nil {
 			changed, rows, err = n.world.run(s, args)
@@ -208,7 +230,8 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 			err = errDown
 		}
 		if s == n.lose && s != createTables {
-			n.lose, err = createTables, errDown
+			n.lose = createTables
+			err = errDown
 		}
 		if n.after != nil {
 			n.after(s)
@@ -297,9 +320,11 @@ func (n *node) Clock() (c durable.Clock, _ bool) {
 func (w *world) tryStart(keys int) (*node, error) {
 	n := &node{world: w, set: storetest.Set{}, latency: time.Millisecond}
 	cfg := Config{
-		Current: keys - 1, Address: func() string { return "10.0.0.1:7946" }, Logger: slog.New(slog.DiscardHandler),
-		Now:    func() time.Time { return time.Now().Add(time.Duration(n.wallLead.Load())) },
-		Steady: func() time.Duration { return time.Hour + time.Since(w.began) + time.Duration(n.skipped.Load()) },
+		Current: keys - 1,
+		Address: func() string { return "10.0.0.1:7946" },
+		Logger:  slog.New(slog.DiscardHandler),
+		Now:     func() time.Time { return time.Now().Add(time.Duration(n.wallLead.Load())) },
+		Steady:  func() time.Duration { return time.Hour + time.Since(w.began) + time.Duration(n.skipped.Load()) },
 	}
 	for i := range keys {
 		sealer, _ := transport.NewSealer([32]byte{byte(i)}, "test")
@@ -307,7 +332,10 @@ func (w *world) tryStart(keys int) (*node, error) {
 	}
 	n.Log = open(cfg, n)
 	var following sync.WaitGroup
-	n.stop = func() { n.Close(); following.Wait() }
+	n.stop = func() {
+		n.Close()
+		following.Wait()
+	}
 	w.t.Cleanup(n.stop)
 	err := n.Load(w.t.Context(), rescind.MillisOf(time.Now()), n.set.Join)
 	if err == nil {
@@ -332,7 +360,10 @@ func (n *node) skip(d time.Duration) { n.skipped.Add(int64(d)) }
 func (n *node) freeze() (thaw func()) {
 	frozen := make(chan struct{})
 	n.world.change(func() { n.thaw = frozen })
-	return func() { n.world.change(func() { n.thaw = nil }); close(frozen) }
+	return func() {
+		n.world.change(func() { n.thaw = nil })
+		close(frozen)
+	}
 }
 
 // records returns count records that never expire, beginning with number first.
