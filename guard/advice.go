@@ -16,11 +16,15 @@ import (
 var inFields = func() *strings.Replacer {
 	pairs := []string{
 		"the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or guard.Config.UserClaim)", "guard.Config.UserClaim",
-		" in tokens.issuers", "", "tokens.issuers", "guard.Config.Issuer",
-		"tokens.max-lifetime", "guard.Config.Lifetime", "subject-claim", "guard.Config.UserClaim",
+		" in tokens.issuers", "",
+		"tokens.issuers", "guard.Config.Issuer",
+		"tokens.max-lifetime", "guard.Config.Lifetime",
+		"subject-claim", "guard.Config.UserClaim",
 	}
 	for field := range reflect.TypeFor[token.TrustedIssuer]().Fields() {
-		if setting := field.Tag.Get("yaml"); strings.Index(setting, "-") > 0 { // Names of one word are ordinary words too.
+		setting := field.Tag.Get("yaml")
+		hasSeveralWords := strings.Index(setting, "-") > 0 // Names of one word are ordinary words too.
+		if hasSeveralWords {
 			pairs = append(pairs, setting, "guard.Config.Issuer."+field.Name)
 		}
 	}
@@ -48,7 +52,7 @@ func (h logInFields) Handle(ctx context.Context, r slog.Record) error {
 }
 
 func (h logInFields) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return logInFields{h.Handler.WithAttrs(attrs)}
+	return logInFields{Handler: h.Handler.WithAttrs(attrs)}
 }
 
 // warningsInFields applies inFields to the results of a verifier's method.
@@ -66,7 +70,9 @@ func adviceFor(refusal *token.Error) string {
 	const ownParser = "verify such tokens yourself, and call CheckClaims (guard.Config.OwnParser)"
 	const oldRefreshSecret = "list an old RefreshSecret in guard.Config.Issuer.RefreshSecrets, because OtherSecrets " +
 		"would make its tokens access tokens"
-	switch is := func(target error) bool { return errors.Is(refusal, target) }; {
+	is := func(target error) bool { return errors.Is(refusal, target) }
+
+	switch {
 	case is(token.ErrLifetime) && strings.Contains(refusal.Advice, "access-lifetime"):
 		return "a token without iat must fit guard.Config.Issuer.AccessLifetime, which defaults to " +
 			"guard.Config.Lifetime; if such tokens have several lifetimes, leave guard.Config.Issuer.AccessLifetime " +

@@ -58,11 +58,13 @@ func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
 	if node.Consumer == nil {
 		return errors.New("guard: UseOnce needs a node that implements token.Consumer, such as a member or a follower")
 	}
+
 	charge := func(t *token.Verified) error {
 		step := t.ByHolder(t.This())
 		return g.logouts.Charge(step.User, step.Revocation, step.Before...)
 	}
-	return advise(g.vouch(c).Consume(rules.AsUrgentUse(ctx), strictIfOn{node}, rescind.Strict, charge))
+	err := g.vouch(c).Consume(rules.AsUrgentUse(ctx), strictIfOn{Abilities: node}, rescind.Strict, charge)
+	return advise(err)
 }
 
 func (g *Guard) vouch(c Claims) token.Vouched {

@@ -99,6 +99,12 @@ type Config struct {
 }
 
 func (c Config) validate() error {
+	hasKeys := len(c.Secret) > 0 || !reflect.ValueOf(c.Issuer).IsZero()
+	hasRefreshSecret := len(c.RefreshSecret) > 0
+	hasOtherSecrets := len(withSecrets(c.OtherSecrets)) > 0
+	accessSecret := slices.Concat(c.Secret, c.Issuer.HS256Secret) // A valid Config has at most one of the two.
+	namesUserTwice := c.UserClaim != "" && c.Issuer.SubjectClaim != ""
+
 	switch {
 	case c.Lifetime < time.Second || c.Lifetime > rescind.MaxLifetimeLimit:
 		return fmt.Errorf("set Config.Lifetime to the longest life of any token, such as 24 * time.Hour; it is %v, and "+
@@ -106,21 +112,22 @@ func (c Config) validate() error {
 	case c.DB != nil:
 		return errors.New("only auto.Open and sqlguard.Open use Config.DB, because any other node has its store already; " +
 			"call one of them, or move the database to cluster.Config.SQL")
-	case len(c.Secret) == 0 && reflect.ValueOf(c.Issuer).IsZero() && !c.OwnParser:
+	case !hasKeys && !c.OwnParser:
 		return errors.New("set Config.Secret to the secret that signs your tokens, or Config.Issuer for public keys; " +
 			"both are empty; if you verify tokens yourself, set Config.OwnParser")
-	case len(c.RefreshSecret)+len(slices.Concat(c.OtherSecrets...)) > 0 && !c.hasSecret():
+	case (hasRefreshSecret || hasOtherSecrets) && !c.hasSecret():
 		return errors.New("set Config.Secret too; Config.OtherSecrets and Config.RefreshSecret work only beside it")
-	case len(c.RefreshSecret) > 0 && bytes.Equal(c.RefreshSecret, slices.Concat(c.Secret, c.Issuer.HS256Secret)):
+	case hasRefreshSecret && bytes.Equal(c.RefreshSecret, accessSecret):
 		return errors.New(`remove Config.RefreshSecret, which equals Config.Secret, and mark refresh tokens with ` +
 			`"token_type": "refresh"`)
 	case len(c.Secret) > 0 && len(c.Issuer.HS256Secret) > 0:
 		return errors.New("both Config.Secret and Config.Issuer.HS256Secret are set; remove one")
-	case c.UserClaim != "" && c.Issuer.SubjectClaim != "" && c.UserClaim != c.Issuer.SubjectClaim:
+	case namesUserTwice && c.UserClaim != c.Issuer.SubjectClaim:
 		return errors.New("the fields Config.UserClaim and Config.Issuer.SubjectClaim differ; remove one")
 	case slices.ContainsFunc(c.ParserOptions, func(option jwt.ParserOption) bool { return option == nil }):
 		return errors.New("an entry of Config.ParserOptions is nil; remove it")
 	}
+
 	for i, origin := range c.TrustedOrigins {
 		if !netpolicy.IsExactOrigin(origin) {
 			return fmt.Errorf("entry %d of Config.TrustedOrigins is not an origin as browsers send it; write it like "+
@@ -136,14 +143,15 @@ func (c Config) validate() error {
 }
 
 func (c Config) hasSecret() bool {
-	return len(c.Secret)+len(c.Issuer.HS256Secret)+len(c.Issuer.HS256SecretFile) > 0
+	return len(c.Secret) > 0 || len(c.Issuer.HS256Secret) > 0 || c.Issuer.HS256SecretFile != ""
 }
 
 // isKeyless reports whether only the application can verify its tokens. An issuer with public keys has Algorithms or a
 // Preset, even if those keys are discovered.
 func (c Config) isKeyless() bool {
-	return c.OwnParser && !c.hasSecret() &&
-		len(c.Issuer.Algorithms)+len(c.Issuer.Preset)+len(c.Issuer.DecryptionKeys) == 0
+	hasPublicKeys := len(c.Issuer.Algorithms) > 0 || c.Issuer.Preset != ""
+	hasAnyKey := c.hasSecret() || hasPublicKeys || len(c.Issuer.DecryptionKeys) > 0
+	return c.OwnParser && !hasAnyKey
 }
 
 // trustedIssuer returns c.Issuer, completed by the other fields of c.
@@ -152,6 +160,7 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 	if err := c.validate(); err != nil {
 		return issuer, err
 	}
+
 	issuer.SubjectClaim = cmp.Or(c.UserClaim, issuer.SubjectClaim)
 	issuer.OtherSecrets = withSecrets(issuer.OtherSecrets, c.OtherSecrets...)
 	issuer.RefreshSecrets = withSecrets(issuer.RefreshSecrets, c.RefreshSecret)
@@ -159,11 +168,15 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 		c.Secret = []byte(rand.Text() + rand.Text())
 	}
 	if len(c.Secret) > 0 {
-		issuer.HS256Secret, issuer.LenientClaims = c.Secret, true
+		issuer.HS256Secret = c.Secret
+		issuer.LenientClaims = true
 		if issuer.Issuer == "" {
-			issuer.Issuer, issuer.AllowNoIss, issuer.AllowAnyIss = DefaultIssuer, true, len(issuer.IssuerAliases) == 0
+			issuer.Issuer = DefaultIssuer
+			issuer.AllowNoIss = true
+			issuer.AllowAnyIss = len(issuer.IssuerAliases) == 0
 		}
 	}
+
 	issuer, err := issuer.WithPreset()
 	if err != nil {
 		return issuer, fmt.Errorf("check Config.Issuer.Preset: %w", err)
@@ -172,10 +185,13 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 		return issuer, fmt.Errorf("raise Config.Lifetime: it must cover a token's life and the refresh window of %v",
 			issuer.RefreshWindow)
 	}
+
 	if len(c.Secret) > 0 && len(issuer.Algorithms) == 0 {
 		all := slices.Concat([][]byte{c.Secret}, issuer.OtherSecrets, issuer.RefreshSecrets)
-		issuer.Algorithms = algorithmsFor(slices.MaxFunc(all, func(a, b []byte) int { return len(a) - len(b) }))
+		longest := slices.MaxFunc(all, func(a, b []byte) int { return len(a) - len(b) })
+		issuer.Algorithms = algorithmsFor(longest)
 	}
+
 	// A preset knows only its library's default lifetime, so Config.Lifetime takes precedence.
 	issuer.AccessLifetime = cmp.Or(c.Issuer.AccessLifetime, c.Lifetime-issuer.RefreshWindow)
 	issuer.RefreshLifetime = cmp.Or(c.Issuer.RefreshLifetime, c.Lifetime-issuer.RefreshWindow)
@@ -209,6 +225,7 @@ func (c Config) keyField(err error) string {
 			return "Config." + field
 		}
 	}
+
 	needsMore := func(algorithm string) bool { return len(c.Secret) < secretBytes[algorithm] }
 	isShort := needsMore("HS256") || slices.ContainsFunc(c.Issuer.Algorithms, needsMore)
 	if len(c.Secret) > 0 && (isShort || reflect.ValueOf(c.Issuer).IsZero()) {

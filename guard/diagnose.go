@@ -12,13 +12,16 @@ var errNoKey = errors.New("guard: this guard has Config.OwnParser and no key, so
 	"CheckClaims and LogoutClaims, or set Config.Secret")
 
 var errHasScheme = &token.Error{
-	Check: "form", Err: token.ErrMalformed, Reason: "the token starts with the word Bearer",
+	Check:  "form",
+	Err:    token.ErrMalformed,
+	Reason: "the token starts with the word Bearer",
 	Advice: "pass only the token; token.Bearer takes it from a request's Authorization header",
 }
 
 // explain returns err, or an equivalent error whose advice suits a program with a guard.
 func (g *Guard) explain(raw string, err error) error {
-	switch scheme, _, _ := strings.Cut(raw, " "); {
+	scheme, _, _ := strings.Cut(raw, " ")
+	switch {
 	case g.keyless && raw != "":
 		g.mismatches.warn(errNoKey.Error())
 		return errNoKey
@@ -29,27 +32,37 @@ func (g *Guard) explain(raw string, err error) error {
 }
 
 var errUndated = &token.Error{
-	Check: "revocation", Err: token.ErrRevoked, Claim: "iat", Advice: "add iat to the tokens that you mint",
+	Check:  "revocation",
+	Err:    token.ErrRevoked,
+	Claim:  "iat",
 	Reason: "the token has no iat, so it counts as older than the last logout of its user",
+	Advice: "add iat to the tokens that you mint",
 }
 
 // explainUndated replaces err by errUndated if the refused token has no time of issue and would pass if it had been
 // issued after every logout. Such a token may come from a new login.
 func (g *Guard) explainUndated(raw string, err error) error {
-	if !errors.Is(err, token.ErrRevoked) || errors.Is(err, rescind.ErrSuspended) || errors.Is(err, token.ErrReused) {
+	hasOtherCause := errors.Is(err, rescind.ErrSuspended) || errors.Is(err, token.ErrReused)
+	if !errors.Is(err, token.ErrRevoked) || hasOtherCause {
 		return err
 	}
+
 	inspected, invalid := g.verifier.VerifyIgnoringRevocation(raw, token.Inspection{Types: []string{token.TypeRefresh}})
 	if invalid != nil {
 		return err
 	}
 	refused := (*token.Verified)(inspected)
-	dated := refused.Claim("iat") != nil || g.issuer.IssuedAtClaim != "" && refused.Claim(g.issuer.IssuedAtClaim) != nil
-	newest := refused.Token
-	newest.IssuedAt = rescind.Ever
-	if dated || g.node.Check(newest) == rescind.Revoked {
+	hasIssuedAtClaim := g.issuer.IssuedAtClaim != "" && refused.Claim(g.issuer.IssuedAtClaim) != nil
+	if refused.Claim("iat") != nil || hasIssuedAtClaim {
 		return err
 	}
+
+	newest := refused.Token
+	newest.IssuedAt = rescind.Ever
+	if g.node.Check(newest) == rescind.Revoked {
+		return err
+	}
+
 	g.mismatches.warn("refused a token without iat that may be newer than the logout of its user; " + errUndated.Advice)
 	return errUndated
 }

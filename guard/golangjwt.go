@@ -34,29 +34,37 @@ func (g *Guard) ParseWithClaims(ctx context.Context, raw string, claims jwt.Clai
 	if errors.Is(refusal, token.ErrTooLarge) {
 		return &jwt.Token{Raw: raw, Claims: claims}, fmt.Errorf("%w: %w", jwt.ErrTokenMalformed, refusal)
 	}
+
 	var method jwt.SigningMethod // nil if golang-jwt refuses the token's form or algorithm
 	var kind error
 	var validate bool
 	parsed, err := jwt.ParseWithClaims(raw, claims, func(t *jwt.Token) (any, error) {
 		method = t.Method
-		if kind, validate = jwtKind(refusal, method); !validate {
+		kind, validate = jwtKind(refusal, method)
+		if !validate {
 			return nil, refusal
 		}
-		t.Method = alreadyVerified{method}
+		t.Method = alreadyVerified{SigningMethod: method}
 		return nil, nil
 	}, g.parserOptions...)
+
+	isValid := err == nil && refusal == nil
 	if method != nil {
-		parsed.Method, parsed.Valid = method, err == nil && refusal == nil
+		parsed.Method = method
+		parsed.Valid = isValid
 	}
+
+	// If both golang-jwt and the guard refuse the claims, the application normally gets golang-jwt's error.
+	isRefusedOnlyByGuard := !validate || err == nil
 	switch {
-	case err == nil && refusal == nil:
+	case isValid:
 		return parsed, nil
-	case method != nil && (!validate || err == nil || invitesRenewal(err, refusal)):
+	case method != nil && (isRefusedOnlyByGuard || invitesRenewal(err, refusal)):
 		return parsed, fmt.Errorf("%w: %w", kind, refusal)
 	case refusal == nil && errors.Is(err, jwt.ErrTokenExpired): // Check has a leeway, and golang-jwt may have none.
 		refusal = &token.Error{Check: "time", Err: token.ErrExpired, Reason: "the token has expired"}
 	}
-	return parsed, jwtError{err, cmp.Or(refusal, errApplication)}
+	return parsed, jwtError{error: err, refusal: cmp.Or(refusal, errApplication)}
 }
 
 // alreadyVerified lets golang-jwt go on to the claims of a token whose signature the guard has verified.
@@ -71,6 +79,7 @@ func (g *Guard) verifyToParse(raw string) (*token.Verified, error) {
 	if !isUntimely(err) {
 		return verified, err
 	}
+
 	_, again := g.verifier.ParseWithClaims(raw, jwt.MapClaims{})
 	if refusal, ok := errors.AsType[*token.Error](again); ok && !leewayMayExcuse(refusal) {
 		return nil, refusal
@@ -88,18 +97,28 @@ func (g *Guard) verifyToParse(raw string) (*token.Verified, error) {
 // just found no revocation, which proves nothing once the token has been expired for rescind.MaxLeeway.
 func (g *Guard) withinLeeway(raw string) *token.Verified {
 	inspected, err := g.verifier.VerifyIgnoringRevocation(raw, token.Inspection{
-		AllowExpired: true, Early: rescind.MaxLeeway - token.DefaultLeeway,
+		AllowExpired: true,
+		Early:        rescind.MaxLeeway - token.DefaultLeeway,
 	})
-	// A token that is dated further ahead would escape a logout of its user.
-	if err != nil || time.Until(inspected.Token.IssuedAt.Time()) > rescind.MaxClockSkew {
+	if err != nil {
 		return nil
 	}
+
+	// A token that is dated further ahead would escape a logout of its user.
+	if time.Until(inspected.Token.IssuedAt.Time()) > rescind.MaxClockSkew {
+		return nil
+	}
+
 	t := (*token.Verified)(inspected)
 	times := jwt.RegisteredClaims{ExpiresAt: &jwt.NumericDate{Time: t.Token.ExpiresAt.Time()}}
-	if nbf := t.Claim("nbf"); nbf != nil && json.Unmarshal(nbf, &times.NotBefore) != nil {
-		return nil
+	if nbf := t.Claim("nbf"); nbf != nil {
+		if err := json.Unmarshal(nbf, &times.NotBefore); err != nil {
+			return nil
+		}
 	}
-	switch err := jwt.NewValidator(g.parserOptions...).Validate(times); {
+
+	err = jwt.NewValidator(g.parserOptions...).Validate(times)
+	switch {
 	case errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, jwt.ErrTokenNotValidYet):
 		return nil
 	case time.Since(times.ExpiresAt.Time) >= rescind.MaxLeeway:
@@ -127,7 +146,9 @@ func invitesRenewal(err, refusal error) bool {
 }
 
 var errApplication error = &token.Error{
-	Check: "claims", Err: token.ErrClaims, Reason: "the application does not accept the token's claims",
+	Check:  "claims",
+	Err:    token.ErrClaims,
+	Reason: "the application does not accept the token's claims",
 }
 
 // jwtKind returns golang-jwt's error for a result of Check. validate reports whether the application's Validate may see
@@ -146,6 +167,7 @@ func jwtKind(err error, method jwt.SigningMethod) (kind error, validate bool) {
 	case refusal.Check == "header", refusal.Check == "claims":
 		return jwt.ErrTokenMalformed, false
 	}
+
 	kind = jwt.ErrTokenInvalidClaims
 	if detail := jwtDetails[refusal.Err]; detail != nil {
 		kind = fmt.Errorf("%w: %w", kind, detail)

@@ -70,7 +70,7 @@ type Guard struct {
 // New returns a Guard that keeps its revocations in node. ctx governs construction only. The caller closes the
 // guard, and then the node.
 func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
-	if v := reflect.ValueOf(node); node == nil || v.Kind() == reflect.Pointer && v.IsNil() {
+	if isNil(node) {
 		return nil, errors.New("guard: the node is nil; pass the result of cluster.Open or follower.Open, and check " +
 			"their error first")
 	}
@@ -81,48 +81,83 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	if err := checkLifetime(cfg.Lifetime, node); err != nil {
 		return nil, err
 	}
-	log := cmp.Or(cfg.Logger, slog.Default()).With("component", "rescind")
+
+	logger := cmp.Or(cfg.Logger, slog.Default())
+	log := logger.With("component", "rescind")
 	mismatches := &mismatchLog{
-		log: log, namesUser: issuer.SubjectClaim != "",
-		datesAccess: cfg.Issuer.AccessLifetime != 0, datesRefresh: cfg.Issuer.RefreshLifetime != 0,
+		log:          log,
+		namesUser:    issuer.SubjectClaim != "",
+		datesAccess:  cfg.Issuer.AccessLifetime != 0,
+		datesRefresh: cfg.Issuer.RefreshLifetime != 0,
 	}
+
 	memory := admission.ProcessMemoryLimit()
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
+		Checker:         node,
+		Issuers:         []token.TrustedIssuer{issuer},
+		MaxLifetime:     cfg.Lifetime,
 		CacheBytes:      memory.CacheBytes(token.DefaultCacheBytes),
 		CacheSignatures: memory.Signatures(token.DefaultCacheSignatures),
-
-		Checker: node, Issuers: []token.TrustedIssuer{issuer}, MaxLifetime: cfg.Lifetime,
-		Logger: slog.New(logInFields{cmp.Or(cfg.Logger, slog.Default()).Handler()}),
-		Review: &token.Review{Token: mismatches.noteToken, Refusal: mismatches.noteRefusal},
+		Logger:          slog.New(logInFields{Handler: logger.Handler()}),
+		Review:          &token.Review{Token: mismatches.noteToken, Refusal: mismatches.noteRefusal},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{err})
+		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{error: err})
 	}
 	sharePlaces(verifier, cfg.TokenFrom)
 	tokenplaces.Of(verifier).WriteError = mismatches.writeError
 	rotation.Of(verifier).Repeats = rotation.Options{Grace: rotationGrace, RetryUntilUsed: cfg.RetryUntilUsed}
-	service := logout.New(node, verifier, log)
-	service.AwaitNextLogin, service.Quota = true, &logout.Quota{Lifetime: cfg.Lifetime}
-	service.Warnings = &logout.Warnings{
-		OfIssuer: warningsInFields(verifier.Warnings), OfSubject: warningsInFields(verifier.SubjectWarnings),
-	}
-	logout.AnswerEndUsers(service, mismatches.noteWarnings)
-	rotations := *service
-	rotations.Quota = &logout.Quota{Lifetime: cfg.Lifetime}
-	var watching sync.WaitGroup
-	background, stop := context.WithCancel(context.Background())
-	watching.Go(func() { verifier.WatchNames(background) })
-	g := &Guard{
-		stopWatching: func() { stop(); watching.Wait() }, parserOptions: slices.Clone(cfg.ParserOptions),
 
-		mismatches: mismatches, keyless: cfg.isKeyless(), ownParser: cfg.OwnParser,
-		node: node, issuer: issuer, userClaim: cfg.UserClaim, verifier: verifier, log: log,
-		places:  slices.Clone(cfg.TokenFrom),
-		origins: slices.Clone(cfg.TrustedOrigins),
-		logouts: service, rotations: &rotations,
+	logouts := logout.New(node, verifier, log)
+	logouts.AwaitNextLogin = true
+	logouts.Quota = &logout.Quota{Lifetime: cfg.Lifetime}
+	logouts.Warnings = &logout.Warnings{
+		OfIssuer:  warningsInFields(verifier.Warnings),
+		OfSubject: warningsInFields(verifier.SubjectWarnings),
+	}
+	logout.AnswerEndUsers(logouts, mismatches.noteWarnings)
+
+	rotations := *logouts
+	rotations.Quota = &logout.Quota{Lifetime: cfg.Lifetime}
+
+	g := &Guard{
+		node:          node,
+		issuer:        issuer,
+		userClaim:     cfg.UserClaim,
+		verifier:      verifier,
+		places:        slices.Clone(cfg.TokenFrom),
+		origins:       slices.Clone(cfg.TrustedOrigins),
+		logouts:       logouts,
+		rotations:     &rotations,
+		log:           log,
+		parserOptions: slices.Clone(cfg.ParserOptions),
+		stopWatching:  watchNames(verifier),
+		mismatches:    mismatches,
+		keyless:       cfg.isKeyless(),
+		ownParser:     cfg.OwnParser,
 	}
 	g.hostSessions(cfg.Lifetime)
 	return g, nil
+}
+
+// isNil reports whether node is nil or holds a nil pointer, as the result of a failed Open does.
+func isNil(node Node) bool {
+	if node == nil {
+		return true
+	}
+	v := reflect.ValueOf(node)
+	return v.Kind() == reflect.Pointer && v.IsNil()
+}
+
+// watchNames runs Verifier.WatchNames in a goroutine. The function stop ends that goroutine, and waits for it.
+func watchNames(verifier *token.Verifier) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var watching sync.WaitGroup
+	watching.Go(func() { verifier.WatchNames(ctx) })
+	return func() {
+		cancel()
+		watching.Wait()
+	}
 }
 
 // checkLifetime returns an error if a token with the given lifetime could outlive its logout at node.

@@ -52,14 +52,20 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 		g.mismatches.writeError(w, errNoKey, realm)
 		return
 	}
+
 	asked := logout.Request{Remote: r.RemoteAddr, Endpoint: r.Pattern}
 	if peer, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		asked.Remote = peer.Addr().Unmap().String()
 	}
-	tokens, err := g.logouts.Serve(w, r, logout.Route{
-		Places: host.Of(g).LogoutPlaces(), TrustedOrigins: g.origins, Everywhere: everywhere,
+	route := logout.Route{
+		Places:         host.Of(g).LogoutPlaces(),
+		TrustedOrigins: g.origins,
+		Everywhere:     everywhere,
+
 		Ignores: func(name string) bool { return name != "ack" && name != "timeout" }, // the application's parameters
-	}, asked)
+	}
+
+	tokens, err := g.logouts.Serve(w, r, route, asked)
 	if len(tokens) > 0 {
 		err = g.explainLogout(tokens[0], err)
 	}
@@ -76,7 +82,8 @@ func (g *Guard) explainLogout(raw string, err error) error {
 		return g.errNoUser("this token has")
 	case token.Status(err) == http.StatusUnauthorized:
 		ended := errors.Is(err, token.ErrRevoked) || errors.Is(err, token.ErrExpired) || errors.Is(err, token.ErrPredated)
-		if g.ownParser && !g.keyless && !ended { // CheckClaims may still accept the token.
+		hasTwoParsers := g.ownParser && !g.keyless
+		if hasTwoParsers && !ended { // CheckClaims may still accept the token.
 			return &rescind.InvalidError{Field: "token", Problem: "was not logged out: " + token.Reason(err) +
 				"; call LogoutClaims for a token that your own parser verifies"}
 		}
@@ -131,18 +138,25 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	if g.isWholeToken(user) {
 		return &rescind.InvalidError{Field: "user", Problem: "is a whole token; pass the user's ID, or call LogoutToken"}
 	}
+
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: g.issuer.Issuer, ID: user}
 	before, complete := g.verifier.UserCompanions(key)
 	out, err := g.logouts.Revoke(rescind.AsAdministrator(ctx), logout.Request{
-		Revocation: rescind.Revocation{Key: key}, Before: before, Action: action,
-		Protocol: logout.Session, Endpoint: endpoint,
+		Revocation: rescind.Revocation{Key: key},
+		Before:     before,
+		Action:     action,
+		Protocol:   logout.Session,
+		Endpoint:   endpoint,
 	})
 	if err := g.result(ctx, out, err); err != nil {
 		return err
 	}
+
 	// Tokens that have only sub are no error if the user claim came from a preset, which merely guesses that claim.
 	// They are an error if the application has named another claim in Config.UserClaim.
-	if seen := g.status(); seen.LacksUsers && (g.userClaim != "" || !seen.WithSubject) {
+	seen := g.status()
+	isSubEnough := g.userClaim == "" && seen.WithSubject
+	if seen.LacksUsers && !isSubEnough {
 		return g.errNoUser("the tokens seen so far have")
 	}
 	if !complete && action != logout.Reinstate {
@@ -158,8 +172,11 @@ func (g *Guard) isWholeToken(id string) bool {
 	if len(id) == sessiontoken.RefreshLength && strings.HasPrefix(id, sessiontoken.RefreshPrefix) {
 		return true
 	}
+
 	_, err := g.verifier.VerifyToRevoke(userfile.Token(id), token.Inspection{
-		AllowExpired: true, Types: []string{token.TypeRefresh, token.TypeOneTime}, AnyAudience: true,
+		AllowExpired: true,
+		Types:        []string{token.TypeRefresh, token.TypeOneTime},
+		AnyAudience:  true,
 	})
 	return err == nil
 }

@@ -32,7 +32,8 @@ func sharePlaces(v *token.Verifier, places []token.Extractor) {
 	for _, extract := range places {
 		shared = append(shared, func(r *http.Request) (string, error) {
 			raw, err := extract(r)
-			if bearer, unread := token.Bearer(r); unread == nil && raw == r.Header.Get("Authorization") {
+			bearer, bearerErr := token.Bearer(r)
+			if bearerErr == nil && raw == r.Header.Get("Authorization") {
 				return bearer, nil // A place for bare tokens has taken the scheme for a part of the token.
 			}
 			return raw, err
@@ -55,9 +56,10 @@ func (g *Guard) UntilLogout(ctx context.Context, verified *token.Verified) (cont
 		cancel(token.ErrNoToken)
 		return ctx, func() {}
 	}
+
 	watcher := g.logouts.Abilities.Watcher
 	if watcher == nil {
-		watcher = poller{g.node}
+		watcher = poller{Checker: g.node}
 	}
 	return token.UntilRevoked(ctx, watcher, verified)
 }

@@ -63,6 +63,7 @@ func (m *mismatchLog) noteToken(t *token.Inspected, hasIat bool) {
 		"logged-out tokens, and raising it can lock users out; if such tokens live for less, " +
 		`new logins are refused after a total restart or "log out everywhere"; add iat, or, ` +
 		"if they all have the same lifetime, state it in "
+
 	isRefresh := t.Type == token.TypeRefresh
 	switch {
 	case hasIat:
@@ -71,15 +72,20 @@ func (m *mismatchLog) noteToken(t *token.Inspected, hasIat bool) {
 	case !isRefresh && !m.datesAccess:
 		m.warn("a token" + undated + "guard.Config.Issuer.AccessLifetime")
 	}
+
 	if t.Token.Session == "" {
 		m.warn("a token has no session, so its logout leaves the earlier, renewed and refresh tokens of its login " +
 			"valid; give all tokens of a login the same random sid, or set guard.Config.Issuer.SessionClaim " +
 			"(Claims.Session with your own parser)")
 	}
-	if !isRefresh && t.Token.Session != "" && t.Token.Subject != "" {
-		m.noteLogin(login{t.Token.Session, t.Token.Subject})
+
+	if isRefresh || t.Token.Subject == "" {
+		return
 	}
-	if !isRefresh && !m.namesUser && t.Token.Subject != "" && !m.subJudged.Load() {
+	if t.Token.Session != "" {
+		m.noteLogin(login{session: t.Token.Session, user: t.Token.Subject})
+	}
+	if !m.namesUser && !m.subJudged.Load() {
 		m.noteSub((*token.Verified)(t))
 	}
 }
@@ -90,7 +96,11 @@ func (m *mismatchLog) noteLogin(l login) {
 		m.firstLogin.Store(new(l))
 	}
 	first := m.firstLogin.Load()
-	if l.session == l.user || strings.Trim(l.session, "0-") == "" || l.session == first.session && l.user != first.user {
+
+	isUser := l.session == l.user
+	isZero := strings.Trim(l.session, "0-") == ""
+	isShared := l.session == first.session && l.user != first.user
+	if isUser || isZero || isShared {
 		m.warn("a token's session is zero, is its user, or is another user's too; a logout ends all tokens with that " +
 			"session, including later logins; give each login a random sid, or set guard.Config.Issuer.SessionClaim " +
 			"(Claims.Session with your own parser)")
@@ -118,12 +128,17 @@ const manyTokens = 20
 func (m *mismatchLog) noteSub(t *token.Verified) {
 	text := func(claim string) string { return string(bytes.Trim(t.Claim(claim), `"`)) }
 	sub := t.Token.Subject
-	if m.firstSub.CompareAndSwap(nil, &sub); *m.firstSub.Load() != sub || text("sub") != sub {
+	m.firstSub.CompareAndSwap(nil, &sub)
+
+	hasVaried := *m.firstSub.Load() != sub
+	if hasVaried || text("sub") != sub {
 		m.subJudged.Store(true)
 		return
 	}
+
 	user := cmp.Or(text("UserId"), text("UserID"), text("userId"), text("userID"), text("user_id"), text("uid"), sub)
-	if m.withFirstSub.Add(1) >= manyTokens || user != sub {
+	count := m.withFirstSub.Add(1)
+	if count >= manyTokens || user != sub {
 		m.subJudged.Store(true)
 		m.warn(`all tokens so far have the same sub, which may not name the user; if it is a constant, "log out ` +
 			`everywhere" logs all users out; set guard.Config.UserClaim to the claim that names the user, ` +

@@ -34,6 +34,7 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	if err := cfg.checkKeys(); err != nil {
 		return nil, fmt.Errorf("guard: %w", err)
 	}
+
 	node, err := b.Start()
 	if err != nil {
 		return nil, err
@@ -43,12 +44,14 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 		return nil, errors.Join(err, b.Close())
 	}
 	g.backend = b
+
 	if recorder, ok := b.(settingsRecorder); ok {
 		recorder.RecordSettings(ctx, g.issuer)
 	}
 	if err := b.Serve(ctx, g.verifier, g.issuer.Issuer); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
+
 	// A follower may have learned its cluster's maximum token lifetime only after New checked it.
 	if err := checkLifetime(cfg.Lifetime, node); err != nil {
 		return nil, errors.Join(err, g.Close())
@@ -62,15 +65,19 @@ func (c Config) checkKeys() error {
 	if err != nil {
 		return err
 	}
+
 	verifier, err := token.NewVerifier(context.Background(), token.VerifierConfig{
-		Checker: offline.Node{Lifetime: c.Lifetime}, MaxLifetime: c.Lifetime, Logger: slog.New(slog.DiscardHandler),
+		Checker:     offline.Node{Lifetime: c.Lifetime},
+		MaxLifetime: c.Lifetime,
+		Logger:      slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		return err
 	}
 	defer verifier.Close()
+
 	if _, err := verifier.PrepareIssuers([]token.TrustedIssuer{issuer}); err != nil {
-		return fmt.Errorf("%s: %w", c.keyField(err), errorInFields{err})
+		return fmt.Errorf("%s: %w", c.keyField(err), errorInFields{error: err})
 	}
 	return nil
 }

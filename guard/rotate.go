@@ -44,6 +44,7 @@ const (
 // With a database, it waits for the commit, and waits for the other replicas only when it ends a session.
 func (g *Guard) Rotate(ctx context.Context, raw string) (*token.Verified, error) {
 	g.mismatches.noteRotate(raw)
+
 	var r plannedRotation
 	_, err := g.check(ctx, raw, func(raw string) (_ *token.Verified, err error) {
 		r, err = g.planRotation(raw)
@@ -52,6 +53,7 @@ func (g *Guard) Rotate(ctx context.Context, raw string) (*token.Verified, error)
 	if r.Advice != "" {
 		g.mismatches.warn(r.Advice)
 	}
+
 	switch {
 	case r.IsReplay:
 		err = cmp.Or(g.endReplayed(ctx, r.verified), err)
@@ -78,14 +80,19 @@ func (g *Guard) planRotation(raw string) (r plannedRotation, err error) {
 	if err != nil {
 		return r, err
 	}
-	r.verified, r.token = verified.(*token.Verified), presented
+	r.verified = verified.(*token.Verified)
+	r.token = presented
+
 	options := shared.Repeats
-	options.Now, options.ExpiresAt = rescind.MillisOf(time.Now()), r.verified.This().ExpiresAt
+	options.Now = rescind.MillisOf(time.Now())
+	options.ExpiresAt = r.verified.This().ExpiresAt
 	options.StartsCounters = g.nodesReadCounters()
-	if r.Plan = presented.Plan(g.node, options); r.IsReplay {
-		err = shared.ErrRetired
+
+	r.Plan = presented.Plan(g.node, options)
+	if r.IsReplay {
+		return r, shared.ErrRetired
 	}
-	return r, err
+	return r, nil
 }
 
 // nodesReadCounters reports whether all nodes understand counters, so that a session may get them. A node with the
@@ -105,7 +112,10 @@ func (g *Guard) endReplayed(ctx context.Context, replayed *token.Verified) error
 		return nil
 	}
 	out, err := g.logouts.Revoke(ctx, logout.Request{
-		Revocation: replayed.Session(), Protocol: logout.Session, Endpoint: endpoint, Reason: "refresh token reused",
+		Revocation: replayed.Session(),
+		Protocol:   logout.Session,
+		Endpoint:   endpoint,
+		Reason:     "refresh token reused",
 	})
 	return g.result(ctx, out, err)
 }
@@ -116,16 +126,21 @@ func (g *Guard) retire(ctx context.Context, r plannedRotation) error {
 		g.mismatches.warn("rotated a token that has no jti; a successor from the same second may be the same token, " +
 			"and is then retired too; give each refresh token a random jti")
 	}
+
 	// Do not retire the token if the client has disconnected, because that client would never get the successor.
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if g.rotations.Charge(r.verified.Token.Subject, *r.Retire, g.newCounters(r.Before)...) != nil {
+
+	user := r.verified.Token.Subject
+	if err := g.rotations.Charge(user, *r.Retire, g.newCounters(r.Before)...); err != nil {
 		g.noteSkipped(ctx, "one user's rotations have taken their quota")
 		return nil
 	}
+
 	storing, cancel := context.WithTimeout(rules.AsRotation(context.WithoutCancel(ctx)), rotationWait)
 	defer cancel()
+
 	// The record that retires the token is stored last, and only its result matters. An error from storing Before may
 	// mean only that the store is slow, and rotation.Token.Plan tolerates a missing record of Before.
 	_ = nodeapi.StoreBefore(storing, g.node, r.Before)
@@ -157,7 +172,8 @@ func (g *Guard) isInEffect(r plannedRotation) bool {
 
 // noteSkipped reports a rotation that succeeds without retiring its token. Refusing it would log the user out.
 func (g *Guard) noteSkipped(ctx context.Context, cause string) {
-	if skipped := rotation.Of(g.verifier).NoteSkip(time.Now()); telemetry.ShouldLog(skipped) {
+	skipped := rotation.Of(g.verifier).NoteSkip(time.Now())
+	if telemetry.ShouldLog(skipped) {
 		g.log.ErrorContext(ctx, "a refresh token was not retired, so its replay will go unnoticed; give each refresh token "+
 			"a sid and a new iat, and raise RESCIND_REVOCATIONS_MAX and the memory limit",
 			"cause", cause, "tokens", skipped)

@@ -31,16 +31,19 @@ func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 	case g.isWholeToken(sid):
 		return &rescind.InvalidError{Field: "sid", Problem: "is a whole token; pass its sid, or call LogoutToken"}
 	}
+
 	session := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: g.issuer.Issuer, ID: sid}}
 	if caller, ok := token.FromContext(ctx); ok {
 		if err := g.logouts.Charge(caller.Token.Subject, session); err != nil {
 			return err
 		}
 	}
+
 	out, err := g.logouts.Revoke(ctx, logout.Request{Revocation: session, Protocol: logout.Session, Endpoint: endpoint})
 	if err := g.result(ctx, out, err); err != nil {
 		return err
 	}
+
 	if seen := g.status(); seen.Seen && !seen.WithSession {
 		return &rescind.InvalidError{Field: "sid", Problem: fmt.Sprintf("is revoked, but may match no token: the access "+
 			"tokens seen so far have no claim %s; if new tokens lack it too, add it, or set guard.Config.Issuer.SessionClaim",

@@ -39,11 +39,17 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 	if err != nil {
 		return nil, err
 	}
+
 	log := r.app.Logger.With("component", "rescind")
-	c.Node, c.Verifier, c.Issuer, c.Logger = r.node, verifier, issuer, log
+	c.Node = r.node
+	c.Verifier = verifier
+	c.Issuer = issuer
+	c.Logger = log
+
 	now := time.Now()
 	settings := httpapi.SettingsStatus{Digest: r.settings.Digest(), LoadedAt: now, ReadAt: now}
 	c.Settings = func() httpapi.SettingsStatus { return settings }
+
 	api, err := httpapi.New(c)
 	if err != nil {
 		return nil, err
@@ -52,16 +58,20 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 	if err != nil {
 		return nil, fmt.Errorf("admin.addr: %w; each replica on a host needs its own port", err)
 	}
-	if c.AdminToken == nil && len(c.Admins) == 0 && c.AdminScope == "" {
+
+	hasAdministrators := c.AdminToken != nil || len(c.Admins) > 0 || c.AdminScope != ""
+	if !hasAdministrators {
 		r.app.Warn("admin.addr serves only metrics and health; for 'rescind status', 'rescind suspend' and the dashboard, " +
 			"set admin.token-file too")
 	}
+
 	var hosts launch.HostCheck
 	hosts.Update(r.settings)
 	limited := admission.NewLimiter("connections to admin.addr", adminConnections, log).Listener(listener)
+	handler := hosts.Handler(listener, adminAndChecks(api))
 
 	ctx, stop := context.WithCancel(context.Background())
-	s := &adminServer{api: api, server: api.NewServer("", hosts.Handler(listener, adminAndChecks(api))), stop: stop}
+	s := &adminServer{api: api, server: api.NewServer("", handler), stop: stop}
 	s.running.Go(func() { api.Run(ctx) })
 	s.running.Go(func() {
 		if err := s.server.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
@@ -74,7 +84,8 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 
 // adminAndChecks adds /v1/check to the admin endpoints, because a replica has no other listener for 'rescind check'.
 func adminAndChecks(api *httpapi.API) http.Handler {
-	admin, public := api.AdminHandler(), api.PublicHandler()
+	admin := api.AdminHandler()
+	public := api.PublicHandler()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == forwardauth.Path {
 			public.ServeHTTP(w, r)
@@ -87,10 +98,11 @@ func adminAndChecks(api *httpapi.API) http.Handler {
 func (s *adminServer) close() error {
 	defer s.running.Wait()
 	defer s.stop()
+
 	s.api.Drain() // Open event streams would otherwise last for all of adminGrace.
 	ctx, cancel := context.WithTimeout(context.Background(), adminGrace)
 	defer cancel()
-	if s.server.Shutdown(ctx) != nil {
+	if err := s.server.Shutdown(ctx); err != nil {
 		return s.server.Close()
 	}
 	return nil

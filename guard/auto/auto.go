@@ -68,11 +68,15 @@ func (r *replica) Start() (_ guard.Node, err error) {
 	if r.settings, err = r.load(); err != nil {
 		return nil, opening.Error("auto", err)
 	}
-	capacity := launch.Capacity{Records: r.settings.Revocations.Max}
+
 	options := launch.Options{
-		Capacity: capacity, Issuer: r.app.Issuer, TokenSecrets: r.app.Secrets, DB: r.app.DB, Logger: r.app.Logger,
+		Capacity:         launch.Capacity{Records: r.settings.Revocations.Max},
+		Issuer:           r.app.Issuer,
+		TokenSecrets:     r.app.Secrets,
+		DB:               r.app.DB,
+		Logger:           r.app.Logger,
+		RememberLifetime: !r.settings.InMemory(), // In memory, only a running peer can hand the list on.
 	}
-	options.RememberLifetime = !r.settings.InMemory() // In memory, only a running peer can hand the list on.
 	if r.node, err = launch.Start(r.starting, r.settings, options); err != nil {
 		return nil, opening.Error("auto", err)
 	}
@@ -89,6 +93,7 @@ func (r *replica) load() (*config.Config, error) {
 		return nil, fmt.Errorf("RESCIND_TOKENS_MAX_LIFETIME is %v, but guard.Config.Lifetime is %v; remove the variable, "+
 			"because Lifetime is the maximum token lifetime", c.Tokens.MaxLifetime, r.app.Lifetime)
 	}
+
 	c.SetMaxLifetime(r.app.Lifetime)
 	if !c.Given("revocations.max") {
 		c.Revocations.Max = opening.DefaultCapacity()
@@ -97,6 +102,7 @@ func (r *replica) load() (*config.Config, error) {
 	if c.Node.Name == "" && !c.StoresOnDisk() {
 		c.Node.Name = opening.UniqueName()
 	}
+
 	r.app.Warn(config.IgnoredVariables(r.environ)...)
 	r.app.Warn(c.Warnings()...)
 	return c, nil

@@ -37,10 +37,12 @@ func (m *Manager) End(ctx context.Context, user, id string) error {
 	ctx = context.WithoutCancel(ctx)
 	row, err := m.rowOf(ctx, id)
 	switch {
-	case err == sessiontoken.ErrEnded, err == nil && row.User != user:
+	case err == sessiontoken.ErrEnded:
 		return ErrNoSession
 	case err != nil:
 		return err
+	case row.User != user:
+		return ErrNoSession
 	}
 	return m.end(ctx, []sessionstore.Row{row}, "")
 }
@@ -72,7 +74,8 @@ func (m *Manager) Forget(ctx context.Context, user string) error {
 	// in that case, so the rows are still deleted.
 	ctx = context.WithoutCancel(ctx)
 	logoutErr := m.guard.LogoutUser(ctx, user)
-	if _, isStored := errors.AsType[*rescind.InvalidError](logoutErr); logoutErr != nil && !isStored {
+	_, isStored := errors.AsType[*rescind.InvalidError](logoutErr)
+	if logoutErr != nil && !isStored {
 		return logoutErr
 	}
 

@@ -78,7 +78,8 @@ func (m *Manager) isForeign(row sessionstore.Row) bool {
 // separate divides rows into those of live sessions and the others, and keeps their order.
 func (m *Manager) separate(rows []sessionstore.Row) (live, ended []sessionstore.Row, _ error) {
 	for _, row := range rows {
-		switch err := m.checkLive(row); token.Status(err) {
+		err := m.checkLive(row)
+		switch token.Status(err) {
 		case http.StatusOK:
 			live = append(live, row)
 		case http.StatusUnauthorized:

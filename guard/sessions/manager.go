@@ -121,7 +121,9 @@ func (m *Manager) start(ctx context.Context, c Config) (err error) {
 	if !m.host.Go(m.sweepUntilClosed) {
 		return errors.New("the guard is closed")
 	}
-	sessiontoken.Of(m.guard.Verifier()).Finder.Store(new(sessiontoken.Finder(m.findForLogout)))
+
+	finder := sessiontoken.Finder(m.findForLogout)
+	sessiontoken.Of(m.guard.Verifier()).Finder.Store(&finder)
 	if c.Cookie != "" {
 		m.host.AddCookie(c.Cookie)
 	}

@@ -83,13 +83,17 @@ func take[T any](r *reading, setting settingtext.Shared[T]) (value T) {
 	if text == "" {
 		return setting.Default
 	}
+
 	err := settingtext.Tolerantly(text, func(text string) (err error) {
 		value, err = setting.Parse(text)
 		return err
 	})
 	if err != nil {
 		r.problems = append(r.problems, settingtext.Problem{
-			Key: setting.Key, Value: settingtext.Repeatable(text), Source: "environment", Want: "use " + err.Error(),
+			Key:    setting.Key,
+			Value:  settingtext.Repeatable(text),
+			Source: "environment",
+			Want:   "use " + err.Error(),
 		})
 	}
 	return value

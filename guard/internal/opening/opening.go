@@ -96,7 +96,7 @@ func Error(pkg string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s: %w", pkg, inVariables{err})
+	return fmt.Errorf("%s: %w", pkg, inVariables{error: err})
 }
 
 type inVariables struct{ error }
