@@ -1,9 +1,28 @@
 // Package token verifies JWTs. One call checks a token's signature, its claims and whether it has been revoked.
-// Create a [Verifier] with [NewVerifier], then call [Verifier.Verify] or wrap a net/http handler with [Middleware].
-// To issue tokens, see the subpackage issuer. The subpackage signing holds the signing keys.
 //
-// Most programs get their verifier from [rescind/guard/auto] and [rescind/guard], and use this package only for
-// [FromContext] and [TrustedIssuer].
+// # What an application should use
+//
+// Most applications open a guard, which sets up this package's verifier and a list of revocations for them:
+//
+//   - [rescind/guard/auto] adds logout to an API that mints its own JWTs or accepts those of one provider. Start there.
+//     Its Open returns a [rescind/guard.Guard], which protects routes and serves the logouts.
+//   - [rescind/guard/sqlguard] opens the same guard in a much smaller program. Its replicas share only a SQL database,
+//     so a logout takes longer. It suits small APIs, serverless platforms, workers and scripts.
+//   - [rescind/guard/sessions] mints the tokens too. It adds logins, refreshes and each user's list of devices to
+//     either guard, and needs a database.
+//
+// Beside a guard, an application needs only a few names of this package:
+//
+//   - [FromContext] and [ClaimsFrom] give a protected handler its token and that token's claims.
+//   - [Status] and [WriteError] turn an error into an HTTP answer, and errors such as [ErrRevoked] tell its cause.
+//   - [Optional], [RequireScope] and the other values of [Option] configure the guard's Middleware.
+//   - [FromCookie] says where requests carry a token, and [TrustedIssuer] describes public keys or a provider. Both
+//     go into the guard's Config.
+//
+// Use this package on its own if one program must accept the tokens of several issuers, because a guard has only one.
+// Create a [Verifier] with [NewVerifier], and give it a node of [rescind/cluster] or [rescind/follow/follower] as its
+// [Checker]. Then call [Verifier.Verify], or wrap a net/http handler with [Middleware]. [rescind/token/issuer] issues
+// tokens without a database, and [rescind/token/signing] holds its keys.
 //
 // # What it guarantees
 //
