@@ -30,10 +30,21 @@ func (v *Verified) allowNarrowing() {
 	if v.issuer.holdings == nil { // A Checker from outside this module need not know rescind.Narrowed.
 		return
 	}
-	tiedByID := v.Type == TypeRefresh && v.Token.Subject == "" && !v.hasPlaceholderID() && v.likelyUser() == ""
-	if !strings.HasPrefix(v.Token.ID, rescind.DerivedIDPrefix) && v.issuer.Keys == nil && !tiedByID {
-		v.narrow = new(narrowCache)
+
+	hasDerivedID := strings.HasPrefix(v.Token.ID, rescind.DerivedIDPrefix)
+	isFromOwnIssuer := v.issuer.Keys != nil
+	if hasDerivedID || isFromOwnIssuer || v.isTiedOnlyByID() {
+		return
 	}
+	v.narrow = new(narrowCache)
+}
+
+// isTiedOnlyByID reports whether v is a refresh token that has a real jti and names no user.
+func (v *Verified) isTiedOnlyByID() bool {
+	if v.Type != TypeRefresh || v.hasPlaceholderID() {
+		return false
+	}
+	return v.Token.Subject == "" && v.likelyUser() == ""
 }
 
 // hasPlaceholderID reports whether the jti visibly does not identify a login.
@@ -56,14 +67,18 @@ var usualUserClaims = strings.Fields(`user_id userId userID UserId UserID userid
 
 // likelyUser returns what tells users apart besides ownSubject, or "". It matters only among tokens with one jti.
 func (v *Verified) likelyUser() string {
-	sub, paths := v.ownSubject(), usualUserClaims
+	sub := v.ownSubject()
+	paths := usualUserClaims
 	if sub == "" {
 		paths = slices.Concat(paths, []string{"email", "Email"})
 	} else if v.issuer.SubjectClaim != "" {
 		paths = nil
 	}
+
 	for _, path := range paths {
-		if id, err := v.issuer.identifierAt(v.claims, path); err == nil && id != "" && id != "0" {
+		id, err := v.issuer.identifierAt(v.claims, path)
+		isUnset := id == "" || id == "0"
+		if err == nil && !isUnset {
 			return unless(sub, id)
 		}
 	}
@@ -88,32 +103,74 @@ func (v *Verified) siblingsID(user string, refresh bool) string {
 	return names.Derived(text)
 }
 
-// siblingUsers returns the users for siblingsID, to store a logout of v or to check v. A token that has the issuer's
-// SubjectClaim and one that lacks it are matched by sub. Two tokens that have the claim are not, because many
-// applications give all users the same sub. Likewise, two tokens that have a subject and a likelyUser must agree in
-// both, and each matches a token that has only one of the two.
-func (v *Verified) siblingUsers(toStore bool) (users []string) {
-	const ofPair = "\x00of a pair"
-	sub, likely := v.ownSubject(), v.likelyUser()
-	switch one, both := cmp.Or(sub, likely), sub != "" && likely != ""; {
-	case one == "":
-	case both && toStore:
-		users = []string{sub + "\x00and\x00" + likely, sub + ofPair, likely + ofPair}
-	case both:
-		users = []string{sub + "\x00and\x00" + likely, sub, likely}
-	case toStore:
-		users = []string{one}
-	default:
-		users = []string{one, one + ofPair}
-	}
+// A token can name its user twice: by ownSubject and by likelyUser. The logout of a token ends a sibling if one of the
+// token's usersToStore equals one of the sibling's usersToCheck:
+//
+//	the token names its user      its logout stores             its check looks up
+//	once, as a                    a                             a, a+halfOfPair
+//	twice, as a and b             a+pairSeparator+b,            a+pairSeparator+b,
+//	                              a+halfOfPair, b+halfOfPair    a, b
+//
+// Two tokens with two names must therefore agree in both, and each matches a token that has only one of the two.
+//
+// If the issuer has a SubjectClaim, a token that has this claim and one that lacks it are also matched by sub. Two
+// tokens that have the claim are not, because many applications give all users the same sub. So a logout stores sub
+// with the suffix of its own kind of token, and a check looks up sub with the suffix of the other kind.
+//
+// These strings are part of the digests in stored records, and must not change.
+const (
+	pairSeparator = "\x00and\x00"
+	halfOfPair    = "\x00of a pair"
+
+	storedWithSubjectClaim    = "\x00true"
+	storedWithoutSubjectClaim = "\x00false"
+)
+
+// usersToStore returns the users for siblingsID under which the logout of v is stored.
+func (v *Verified) usersToStore() (users []string) {
+	sub := v.ownSubject()
+	likely := v.likelyUser()
 	switch {
-	case v.names == nil:
-	case v.names.replaced.Subject != "":
-		users = append(users, fmt.Sprintf("%s\x00%t", v.names.replaced.Subject, toStore))
-	case v.lacksSubjectClaim():
-		users = append(users, fmt.Sprintf("%s\x00%t", sub, !toStore))
+	case sub != "" && likely != "":
+		users = []string{sub + pairSeparator + likely, sub + halfOfPair, likely + halfOfPair}
+	case sub != "" || likely != "":
+		users = []string{cmp.Or(sub, likely)}
+	}
+
+	if replaced := v.replacedSubject(); replaced != "" {
+		users = append(users, replaced+storedWithSubjectClaim)
+	} else if v.lacksSubjectClaim() {
+		users = append(users, sub+storedWithoutSubjectClaim)
 	}
 	return users
+}
+
+// usersToCheck returns the users for siblingsID under which a check of v finds the logout of a sibling.
+func (v *Verified) usersToCheck() (users []string) {
+	sub := v.ownSubject()
+	likely := v.likelyUser()
+	switch {
+	case sub != "" && likely != "":
+		users = []string{sub + pairSeparator + likely, sub, likely}
+	case sub != "" || likely != "":
+		only := cmp.Or(sub, likely)
+		users = []string{only, only + halfOfPair}
+	}
+
+	if replaced := v.replacedSubject(); replaced != "" {
+		users = append(users, replaced+storedWithoutSubjectClaim)
+	} else if v.lacksSubjectClaim() {
+		users = append(users, sub+storedWithSubjectClaim)
+	}
+	return users
+}
+
+// replacedSubject returns the token's sub if the issuer's SubjectClaim overrides it, and otherwise "".
+func (v *Verified) replacedSubject() string {
+	if v.names == nil {
+		return ""
+	}
+	return v.names.replaced.Subject
 }
 
 // datedCopy returns r, the revocation of a jti up to a cutoff, under a narrow name. The copy keeps r in effect after
@@ -129,25 +186,31 @@ func (v *Verified) narrowNames() []name {
 	if cached := v.narrow.Load(); cached != nil {
 		return *cached
 	}
+
 	var all []name
 	add := func(label, id string) {
-		all = append(all, name{rescind.Token{ID: id, IssuedAt: v.Token.IssuedAt}, label, true})
+		lookup := rescind.Token{ID: id, IssuedAt: v.Token.IssuedAt}
+		all = append(all, name{Token: lookup, label: label, derived: true})
 	}
 	add("jti", v.ContentID())
 	add("jti (up to a cutoff)", datedID(v.Token.ID))
-	for _, user := range v.siblingUsers(false) {
+	for _, user := range v.usersToCheck() {
 		add("jti (same user)", v.siblingsID(user, v.Type == TypeRefresh))
 	}
+
 	v.narrow.Store(&all)
 	return all
 }
 
 // isNarrowed reports whether n has the token's jti, and c holds a record for it with the cutoff rescind.Narrowed.
 func (v *Verified) isNarrowed(c Checker, n name) bool {
+	if v.narrow == nil || c == nil || n.ID != v.Token.ID {
+		return false
+	}
 	covers := func(at rescind.Millis) bool {
 		return c.Check(rescind.Token{Issuer: n.Issuer, ID: n.ID, IssuedAt: at}) == rescind.Revoked
 	}
-	return v.narrow != nil && c != nil && n.ID == v.Token.ID && covers(rescind.Narrowed) && !covers(rescind.Narrowed+1)
+	return covers(rescind.Narrowed) && !covers(rescind.Narrowed+1)
 }
 
 // expand visits n. If the jti of n is narrowed, it visits the narrow names and the rest of n instead.
@@ -157,8 +220,10 @@ func (v *Verified) expand(c Checker, n name, visit func(name)) {
 			narrow.Issuer = n.Issuer
 			visit(narrow)
 		}
+
 		// This lookup finds only an ordinary revocation of the jti.
-		visit(name{rescind.Token{Issuer: n.Issuer, ID: n.ID, IssuedAt: rescind.Narrowed + 1}, "jti (all users)", true})
+		ordinary := rescind.Token{Issuer: n.Issuer, ID: n.ID, IssuedAt: rescind.Narrowed + 1}
+		visit(name{Token: ordinary, label: "jti (all users)", derived: true})
 		n.ID = ""
 	}
 	visit(n)
@@ -178,14 +243,22 @@ func (v *Verified) verdictOf(c Checker, t *rescind.Token) rescind.Verdict {
 // [Verified.This], the result ends no token of another user, even if the issuer repeats a jti. It includes the
 // [Verified.Companions].
 func (v *Verified) ByHolder(r rescind.Revocation) LogoutStep {
-	step := LogoutStep{Revocation: r, Before: v.Companions(r), User: v.Token.Subject, TokenLasts: v.lastExpiry().Sub(v.at)}
+	step := LogoutStep{
+		Revocation: r,
+		Before:     v.Companions(r),
+		User:       v.Token.Subject,
+		TokenLasts: v.lastExpiry().Sub(v.at),
+	}
 	if v.narrow == nil || r.Key != v.This().Key {
 		return step
 	}
+
 	// The content's record is the main one. The others may repeat an earlier logout's, and would get its receipt.
-	step.ID, step.Before = v.ContentID(), append(step.Before, v.narrowing(r)...)
+	step.ID = v.ContentID()
+	step.Before = append(step.Before, v.narrowing(r)...)
+
 	r.IssuedBefore = v.siblingsCutoff()
-	for _, user := range v.siblingUsers(true) {
+	for _, user := range v.usersToStore() {
 		r.ID = v.siblingsID(user, v.Type != TypeRefresh)
 		step.Before = append(step.Before, r)
 	}
@@ -195,14 +268,21 @@ func (v *Verified) ByHolder(r rescind.Revocation) LogoutStep {
 // narrowing returns the revocations that make checks look up the narrow names, for as long as r lasts.
 func (v *Verified) narrowing(r rescind.Revocation) (all []rescind.Revocation) {
 	for _, f := range v.verifier.lookUps(v) {
-		held := rescind.Revocation{
-			Key: f.key, IssuedBefore: f.Record.IssuedBefore.Time(),
-			ExpiresAt: min(f.Record.ExpiresAt, rescind.MillisOf(v.at.Add(v.verifier.clusterLifetime()))).Time(),
+		if f.key != r.Key || !f.Held {
+			continue
 		}
-		if f.key == r.Key && f.Held && !held.IssuedBefore.IsZero() && held.ExpiresAt.After(v.at) {
+		latestExpiry := rescind.MillisOf(v.at.Add(v.verifier.clusterLifetime()))
+		held := rescind.Revocation{
+			Key:          f.key,
+			IssuedBefore: f.Record.IssuedBefore.Time(),
+			ExpiresAt:    min(f.Record.ExpiresAt, latestExpiry).Time(),
+		}
+		hasCutoff := !held.IssuedBefore.IsZero()
+		if hasCutoff && held.ExpiresAt.After(v.at) {
 			all = append(all, datedCopy(held))
 		}
 	}
+
 	r.Narrowed = true
 	return append(all, r)
 }
@@ -211,11 +291,15 @@ func (v *Verified) narrowing(r rescind.Revocation) (all []rescind.Revocation) {
 // next login may have that jti too, and iat has whole seconds, so the cutoff spares the current second if it can. A
 // token that has already ended cannot end later logins.
 func (v *Verified) siblingsCutoff() time.Time {
-	cutoff := max(earliestCutoff, min(v.mintedAt(), rescind.MillisOf(v.at.Add(rescind.MaxClockSkew)))).Time()
+	latestIssue := rescind.MillisOf(v.at.Add(rescind.MaxClockSkew))
+	minted := min(v.mintedAt(), latestIssue)
+	cutoff := max(earliestCutoff, minted).Time()
 	if c := v.verifier.config.Checker; c != nil {
 		if verdict := check(c, v); verdict == rescind.Revoked || verdict == rescind.Predated {
 			return cutoff
 		}
 	}
-	return later(cutoff, v.verifier.cutoff(v.issuer, v.at).Truncate(time.Second).Add(-time.Millisecond))
+
+	currentSecond := v.verifier.cutoff(v.issuer, v.at).Truncate(time.Second)
+	return later(cutoff, currentSecond.Add(-time.Millisecond))
 }

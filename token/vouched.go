@@ -24,13 +24,19 @@ func (c OwnClaims) validate() error {
 	invalid := func(field, problem string) error {
 		return &rescind.InvalidError{Field: "Claims." + field, Problem: problem}
 	}
-	for i, id := range []string{c.ID, c.User, c.Session} {
-		if len(id) > rescind.MaxIDLen {
-			return invalid([]string{"ID", "User", "Session"}[i], fmt.Sprint("must not exceed ", rescind.MaxIDLen, " bytes"))
-		}
+	tooLong := func(field string) error {
+		return invalid(field, fmt.Sprint("must not exceed ", rescind.MaxIDLen, " bytes"))
 	}
+
 	trimmed := strings.TrimSpace(c.Raw)
-	switch scheme, _, _ := strings.Cut(c.Raw, " "); {
+	scheme, _, _ := strings.Cut(c.Raw, " ")
+	switch {
+	case len(c.ID) > rescind.MaxIDLen:
+		return tooLong("ID")
+	case len(c.User) > rescind.MaxIDLen:
+		return tooLong("User")
+	case len(c.Session) > rescind.MaxIDLen:
+		return tooLong("Session")
 	case c.Raw == "":
 		return invalid("Raw", "is empty; pass the token that you have verified")
 	case strings.EqualFold(scheme, "Bearer"):
@@ -70,9 +76,14 @@ func (v *Verifier) Vouch(issuer string, c OwnClaims) Vouched {
 
 func (v *Verifier) vouchSpellings(issuer string, c OwnClaims) Vouched {
 	written := v.vouch(issuer, c)
-	if c.Raw = usualSpelling(c.Raw); written.err != nil || splitVouched(c.Raw).signingInput == written.signingInput {
+	if written.err != nil {
 		return written
 	}
+	c.Raw = usualSpelling(c.Raw)
+	if splitVouched(c.Raw).signingInput == written.signingInput {
+		return written
+	}
+
 	usual := v.vouch(issuer, c)
 	if usual.err == nil && usual.token.ContentID() != written.token.ContentID() {
 		usual.written = new(written)
@@ -81,27 +92,36 @@ func (v *Verifier) vouchSpellings(issuer string, c OwnClaims) Vouched {
 }
 
 func (v *Verifier) vouch(issuer string, c OwnClaims) Vouched {
-	t := v.trust.Load().names.exact[issuer]
-	if err := c.validate(); err != nil || t == nil {
-		return Vouched{err: cmp.Or(err, ErrUnknownIssuer)}
+	if err := c.validate(); err != nil {
+		return Vouched{err: err}
 	}
+	t := v.trust.Load().names.exact[issuer]
+	if t == nil {
+		return Vouched{err: ErrUnknownIssuer}
+	}
+
 	// A part that this package cannot read contributes no names.
 	parts := splitVouched(c.Raw)
 	h, _ := parseHeader(parts.header, v.config.MaxDepth)
 	cl, _ := parseClaims(parts.payload, v.config.MaxDepth)
-	cl.iat, cl.exp, cl.nbf = rescind.MillisOf(c.IssuedAt), rescind.MillisOf(c.ExpiresAt), 0
+	cl.iat = rescind.MillisOf(c.IssuedAt)
+	cl.exp = rescind.MillisOf(c.ExpiresAt)
+	cl.nbf = 0
 	if err := t.canonicalize(&cl, h.typ, parts.payload); err != nil {
 		return Vouched{err: err}
 	}
+
 	key := new(jwks.Key)
 	a := &signedToken{Verified: describe(parts, h, cl, key, t), key: key, claims: cl.keptClaims}
-	a.verifier, a.issuer = v, t
+	a.verifier = v
+	a.issuer = t
 	err := t.assignNames(&a.Verified, &cl, h.typ)
 	if a.Type == TypeRefresh {
 		a.rotation = a.sessionRotation(parts, &cl)
 	} else { // A link or an access token stays valid beside newer refresh tokens of its session.
 		a.rotation = a.ownRotation(parts)
 	}
+
 	vouched := Vouched{token: a, signingInput: parts.signingInput, ownSession: a.Token.Session, err: err}
 	a.addNames(c)
 	return vouched
@@ -114,24 +134,39 @@ func splitVouched(raw string) compact {
 		decoded, _ := base64.RawURLEncoding.DecodeString(strings.TrimRight(part, "="))
 		return decoded
 	}
+
 	raw = strings.TrimSpace(raw)
-	if parts := strings.SplitN(raw, ".", 4); len(parts) == 3 && strict.FindClaim(decode(parts[0]), "alg") != nil {
-		return compact{signingInput: parts[0] + "." + parts[1], header: decode(parts[0]), payload: decode(parts[1])}
+	parts := strings.SplitN(raw, ".", 4)
+	isJWT := len(parts) == 3 && strict.FindClaim(decode(parts[0]), "alg") != nil
+	if !isJWT {
+		return compact{signingInput: raw, header: []byte("{}"), payload: []byte("{}")}
 	}
-	return compact{signingInput: raw, header: []byte("{}"), payload: []byte("{}")}
+	return compact{signingInput: parts[0] + "." + parts[1], header: decode(parts[0]), payload: decode(parts[1])}
 }
 
 // addNames makes the user and session of c the token's main ones. The token's own names still count.
 func (v *Verified) addNames(c OwnClaims) {
 	own := v.Token
-	v.Token.Subject, v.Token.Session = cmp.Or(c.User, own.Subject), cmp.Or(c.Session, own.Session)
-	set := cmp.Or(v.names, &nameSet{issuers: v.issuer.issuerNames, ids: make([]name, 1)})
-	v.names, set.ids[0].Token, set.ownSubject = set, v.Token, new(own.Subject)
-	set.add(&set.ids, "standard", rescind.Token{
-		Subject: unless(v.Token.Subject, own.Subject), Session: unless(v.Token.Session, own.Session),
-	})
-	if id := unless(own.ID, c.ID); id != "" { // This finds an administrator's revocation, and no other holder's logout.
-		set.ids = append(set.ids, name{Token: rescind.Token{ID: id, IssuedAt: rescind.Narrowed + 1}, label: "standard"})
+	v.Token.Subject = cmp.Or(c.User, own.Subject)
+	v.Token.Session = cmp.Or(c.Session, own.Session)
+
+	if v.names == nil {
+		v.names = &nameSet{issuers: v.issuer.issuerNames, ids: make([]name, 1)}
+	}
+	set := v.names
+	set.ids[0].Token = v.Token
+	set.ownSubject = new(own.Subject)
+
+	displaced := rescind.Token{
+		Subject: unless(v.Token.Subject, own.Subject),
+		Session: unless(v.Token.Session, own.Session),
+	}
+	set.add(&set.ids, "standard", displaced)
+
+	if id := unless(own.ID, c.ID); id != "" {
+		// This lookup finds an administrator's revocation, and no other holder's logout.
+		ordinary := rescind.Token{ID: id, IssuedAt: rescind.Narrowed + 1}
+		set.ids = append(set.ids, name{Token: ordinary, label: "standard"})
 	}
 	v.allowNarrowing()
 }
@@ -141,7 +176,10 @@ func (v Vouched) verify(r verifyOptions) (*Verified, error) {
 	if v.err != nil {
 		return nil, v.err
 	}
-	r.types, r.anyAudience, r.anyHolder = []string{v.token.Type}, true, true
+
+	r.types = []string{v.token.Type}
+	r.anyAudience = true
+	r.anyHolder = true
 	verified, err := v.token.verifier.accept(new(Verified), v.token, r)
 	if err == nil {
 		verified.signed = nil // UntilRevoked cannot repeat this check.
@@ -151,15 +189,10 @@ func (v Vouched) verify(r verifyOptions) (*Verified, error) {
 
 // Verify is [Verifier.Verify] for this token.
 func (v Vouched) Verify() (*Verified, error) {
-	if a := v.token; v.err == nil {
-		a.issuer.seen.note(a)
-		a.verifier.reviewToken(a)
-		if a.Token.Subject == "" {
-			a.issuer.seen.noteUser(a, a.verifier.config.Logger)
-		} else if !a.issuer.seen.namedUser.Load() {
-			a.issuer.seen.namedUser.Store(true)
-		}
+	if v.err == nil {
+		v.noteSeen()
 	}
+
 	if v.written != nil {
 		if _, err := v.written.verify(verifyOptions{}); err != nil {
 			return nil, err
@@ -168,31 +201,55 @@ func (v Vouched) Verify() (*Verified, error) {
 	return v.verify(verifyOptions{})
 }
 
+// noteSeen adds the token to what the verifier knows of its issuer's tokens, for the warnings and the issuer's status.
+func (v Vouched) noteSeen() {
+	a := v.token
+	a.issuer.seen.note(a)
+	a.verifier.reviewToken(a)
+
+	if a.Token.Subject == "" {
+		a.issuer.seen.noteUser(a, a.verifier.config.Logger)
+	} else if !a.issuer.seen.namedUser.Load() {
+		a.issuer.seen.namedUser.Store(true)
+	}
+}
+
 // PlanLogout is [Verifier.PlanLogout] for this token.
 func (v Vouched) PlanLogout() LogoutPlan {
 	if v.err != nil {
 		return LogoutPlan{Err: v.err}
 	}
+
 	p := logoutPlanner{verifier: v.token.verifier}
 	t, err := p.verifier.admitToLogOut(Inspection{}, v.verify)
 	if err == errSignerRevoked {
 		p.confirmSigner(t)
 	}
-	if p.Err = err; err != nil {
+	if err != nil {
+		p.Err = err
 		return p.LogoutPlan
 	}
-	p.Ends, p.Err = t.Session().Scope, p.endSession(t)
+
+	p.Ends = t.Session().Scope
+	p.Err = p.endSession(t)
 	if t.Token.Session != v.ownSession { // A check without the caller's claims must see the logout too.
 		t.Token.Session = v.ownSession
 		p.Err = cmp.Or(p.Err, p.endSession(t))
 	}
+
 	// Skip the written name if the token is already revoked. Its holder could otherwise add a record for each spelling.
-	if c := p.verifier.config.Checker; v.written != nil && (c == nil || check(c, &v.token.Verified) != rescind.Revoked) {
+	if v.written != nil && !v.isRevoked() {
 		for _, step := range v.written.PlanLogout().Steps {
 			p.add(step)
 		}
 	}
 	return p.LogoutPlan
+}
+
+// isRevoked reports whether the verifier has a Checker, and that Checker finds a revocation of the token.
+func (v Vouched) isRevoked() bool {
+	c := v.token.verifier.config.Checker
+	return c != nil && check(c, &v.token.Verified) == rescind.Revoked
 }
 
 // Consume is [Verifier.Consume] for this token. It consumes no other token that has the same jti. Before it stores
@@ -209,6 +266,7 @@ func (v Vouched) Consume(ctx context.Context, c Consumer, mode rescind.Mode, adm
 		}
 		spellings = append(spellings, t)
 	}
+
 	for _, t := range spellings {
 		if err := t.verifier.consumeByContent(ctx, c, t, mode); err != nil {
 			return ConsumeError(err)
