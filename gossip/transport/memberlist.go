@@ -113,7 +113,9 @@ type Memberlist struct {
 
 	sawOtherCluster atomic.Bool // A survey has found another cluster, and has logged that.
 
-	nobody    atomic.Bool // There are no seeds, or the latest attempt to join had no error and found no member.
+	// foundNoMember is true if there are no seeds, or if the latest attempt to join had no error and found no member.
+	foundNoMember atomic.Bool
+
 	paths     paths
 	unreached atomic.Pointer[string] // why other members cannot reach this node, or nil
 
@@ -123,8 +125,10 @@ type Memberlist struct {
 	err     error // the result of Close
 	stop    context.CancelFunc
 	running sync.WaitGroup
-	settle  context.CancelFunc // stops watchAddress
-	moving  sync.WaitGroup     // waits for watchAddress
+
+	// The goroutine watchAddress is stopped and awaited apart from the others; see stopWatchingAddress.
+	cancelAddressWatch context.CancelFunc
+	addressWatch       sync.WaitGroup
 }
 
 // maxDatagrams is the capacity of the queue of outgoing datagrams, which thus holds a few megabytes at most.
@@ -144,9 +148,11 @@ func NewMemberlist(cfg MemberlistConfig) (*Memberlist, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
+
 	ctx, stop := context.WithCancel(context.Background())
 	m := &Memberlist{
-		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()),
+		cfg:       cfg,
+		log:       cmp.Or(cfg.Logger, slog.Default()),
 		roster:    newRoster(),
 		datagrams: make(chan datagram, maxDatagrams),
 		changed:   make(chan struct{}, 1),
@@ -157,18 +163,22 @@ func NewMemberlist(cfg MemberlistConfig) (*Memberlist, error) {
 	m.epidemic = newEpidemic(m.roster)
 	m.gate = gate{handler: cfg.Handler, counters: &m.counters}
 	m.streams = streams{ctx: ctx, send: m.sendStream, counters: &m.counters, slots: make(chan struct{}, maxStreams)}
+
 	if err := m.listen(ctx); err != nil {
 		stop()
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
+
 	m.running.Go(func() { m.sendDatagrams(ctx) })
 	m.running.Go(func() { m.keepJoined(ctx) })
 	m.running.Go(func() { m.joinFound(ctx) })
 	m.running.Go(func() { m.notify(ctx) })
 	m.running.Go(func() { m.watchPaths(ctx) })
-	moving, settle := context.WithCancel(ctx)
-	m.settle = settle
-	m.moving.Go(func() { m.watchAddress(moving) })
+
+	watching, cancel := context.WithCancel(ctx)
+	m.cancelAddressWatch = cancel
+	m.addressWatch.Go(func() { m.watchAddress(watching) })
+
 	m.log.Info("gossip: listening", "address", m.Addr(), "advertised", m.Advertised())
 	return m, nil
 }
@@ -190,7 +200,8 @@ func (m *Memberlist) Peers() []Peer { return m.roster.peers(time.Now()) }
 // Limit returns the current size limit in bytes for a message to the given member. Node 0 stands for a broadcast. The
 // result is 0 if the message would have no live recipient.
 func (m *Memberlist) Limit(to Node) int {
-	if to != 0 && m.roster.find(to) == nil || len(m.roster.reachable()) == 0 {
+	isUnknownMember := to != 0 && m.roster.find(to) == nil
+	if isUnknownMember || len(m.roster.reachable()) == 0 {
 		return 0
 	}
 	if member := m.roster.find(to); member != nil && member.datagramsOnly() {
@@ -204,9 +215,15 @@ func (m *Memberlist) Limit(to Node) int {
 func (m *Memberlist) Status() Status {
 	members := len(m.roster.reachable())
 	s := Status{
-		Name: m.Name(), Connected: members > 0, Alone: members == 0 && m.nobody.Load(), Address: m.Addr(),
-		Members: members, Regional: m.cfg.Regional, Largest: m.Limit(0),
+		Name:      m.Name(),
+		Connected: members > 0,
+		Alone:     members == 0 && m.foundNoMember.Load(),
+		Address:   m.Addr(),
+		Members:   members,
+		Regional:  m.cfg.Regional,
+		Largest:   m.Limit(0),
 	}
+
 	m.counters.fill(&s)
 	s.Advertised = m.Advertised()
 	if why := m.unreached.Load(); why != nil && members == 0 {

@@ -59,7 +59,7 @@ func checkSeed(seed string) error {
 // this exchange, a member that missed the gossip would not learn of the new member for up to 30 seconds.
 func (m *Memberlist) keepJoined(ctx context.Context) {
 	if len(m.cfg.Join) == 0 {
-		m.nobody.Store(true) // Without seeds, other members must join this one.
+		m.foundNoMember.Store(true) // Without seeds, other members must join this one.
 		return
 	}
 	alone, withPeers := retry.Backoff(firstRetry, maxRetry), retry.Backoff(firstSettle, rejoinEvery)
@@ -142,7 +142,7 @@ func (m *Memberlist) join(ctx context.Context, anyway bool) error {
 			err = errors.Join(err, m.contact(ctx, addr))
 		}
 	}
-	m.nobody.Store(err == nil && len(m.roster.reachable()) == 0)
+	m.foundNoMember.Store(err == nil && len(m.roster.reachable()) == 0)
 	return err
 }
 

@@ -100,8 +100,8 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 // stopWatchingAddress stops the goroutine watchAddress and waits for it. If that goroutine kept running during
 // shutdown, it could create a memberlist instance that is never shut down.
 func (m *Memberlist) stopWatchingAddress() {
-	m.settle()
-	m.moving.Wait()
+	m.cancelAddressWatch()
+	m.addressWatch.Wait()
 }
 
 // addressNow returns the address to advertise. It keeps the previous address as long as that address is valid: the
