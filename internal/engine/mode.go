@@ -55,7 +55,7 @@ type mode interface {
 type modeTraits struct {
 	hasPeers      bool // The node has a transport.
 	sharedStorage bool // The storage holds the records of all nodes, including nodes that have stopped.
-	acksNeedEcho  bool // Revoke cannot succeed until a peer has answered this node's heartbeat; see ackGate.
+	acksNeedEcho  bool // Revoke cannot succeed until a peer has answered this node's heartbeat; see confirmGate.
 	inMemory      bool // The nodes store nothing, so only live members count for acknowledgements.
 }
 
@@ -85,7 +85,7 @@ func (standaloneMode) decideReady(core *gossip.Core, _ *view) ([]Reason, bool) {
 type openMode struct {
 	cfg     Config
 	state   *nodeState
-	gate    ackGate
+	gate    confirmGate
 	network *network
 	log     *slog.Logger
 

@@ -115,11 +115,11 @@ func (n *Node) assemble() {
 		n.network.only = &registeredOnly{database: n.state.database, state: n.state, log: n.log}
 	}
 	n.mode = n.store.mode(&openMode{
-		cfg: cfg, state: n.state, gate: newAckGate(cfg, n.state), network: n.network, log: n.log,
+		cfg: cfg, state: n.state, gate: newConfirmGate(cfg, n.state), network: n.network, log: n.log,
 	})
 	n.writer = &writer{
 		name: cfg.Name, state: n.state, life: n.life, mode: n.mode, store: n.store, records: n.records,
-		replica: n.replica, gate: newAckGate(cfg, n.state), proposals: make(chan proposal, maxProposals),
+		replica: n.replica, gate: newConfirmGate(cfg, n.state), proposals: make(chan proposal, maxProposals),
 		wantsAcks: make(chan struct{}, 1), counters: n.counters,
 	}
 	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, mode: n.mode}

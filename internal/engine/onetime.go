@@ -24,8 +24,8 @@ import (
 // mode rescind.Strict, at most one use succeeds in the whole cluster, and none succeeds while JetStream, or the
 // database of Config.SQL, is unavailable.
 //
-// Use the same mode for all tokens of one kind. An Available use is not recorded in JetStream, so a later Strict use on
-// another node succeeds unless the earlier use has already replicated.
+// Use the same mode for all tokens of one kind. An Available use makes no claim in JetStream or in the database, so a
+// later Strict use on another node succeeds unless the earlier use has already replicated.
 //
 // In the mode rescind.Strict, t may also name the value of a [rescind.Counter].
 //
@@ -69,6 +69,7 @@ type claimStore interface {
 	claim(ctx context.Context, p pendingUse) error
 	claimCounter(ctx context.Context, counter rescind.Record) error
 
+	// The remaining methods watch and release the store. Only strictClaims has work to do in them.
 	probeContinuously(ctx context.Context)
 	probeSoon()
 	warnings() []Reason
@@ -143,19 +144,6 @@ func claimedCounter(
 	return counter, ok && mode == rescind.Strict
 }
 
-// claimCounter claims the value of a counter in JetStream, and stores no record. It returns rescind.ErrConsumed if that
-// value or a greater one has been claimed before.
-func (s *strictClaims) claimCounter(ctx context.Context, counter rescind.Record) error {
-	if err := s.confirmSameBuckets(ctx); err != nil {
-		return err
-	}
-	won, err := s.buckets.ClaimCounter(ctx, counter)
-	if err == nil && !won {
-		return rescind.ErrConsumed
-	}
-	return err
-}
-
 // commit records p as the token's first use in the set and in the storage, or fails if the token is already used.
 func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 	if err := o.accept(ctx, p); err != nil {
@@ -214,8 +202,8 @@ func (o *oneTimeTokens) countResult(err error) error {
 	return err
 }
 
-// monitorStrictMode checks the health of the JetStream buckets until ctx ends. It starts once the given channel is
-// closed, and returns at once if strict mode is off.
+// monitorStrictMode checks the health of the claimStore until ctx ends. It starts once the given channel is closed. It
+// returns early if strict mode is off, or if the claims are in a database, which the storage already watches.
 func (o *oneTimeTokens) monitorStrictMode(ctx context.Context, ready <-chan struct{}) {
 	if o.strict == nil {
 		return

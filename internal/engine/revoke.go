@@ -89,7 +89,7 @@ type writer struct {
 	life     *lifecycle
 	state    *nodeState
 	mode     mode
-	gate     ackGate
+	gate     confirmGate
 	store    storage
 	records  *recordSet
 	replica  *replica.Replica

@@ -82,6 +82,19 @@ func (s *strictClaims) claim(ctx context.Context, p pendingUse) error {
 	return rescind.ErrConsumed
 }
 
+// claimCounter claims the value of a counter in JetStream, and stores no record. It returns rescind.ErrConsumed if that
+// value or a greater one has been claimed before.
+func (s *strictClaims) claimCounter(ctx context.Context, counter rescind.Record) error {
+	if err := s.confirmSameBuckets(ctx); err != nil {
+		return err
+	}
+	won, err := s.buckets.ClaimCounter(ctx, counter)
+	if err == nil && !won {
+		return rescind.ErrConsumed
+	}
+	return err
+}
+
 // keepFirstUse stores the use that has won a claim at another node, unless this node knows that use.
 func (w *writer) keepFirstUse(ctx context.Context, use rescind.Record, log *slog.Logger) {
 	if _, changed := w.records.merge(use); changed {

@@ -6,8 +6,8 @@ import (
 	"rescind"
 )
 
-// ackGate delays the confirmation of a revocation in two cases: this node may not know all members yet, or the members
-// may not know this node yet.
+// confirmGate delays the confirmation of a revocation in two cases: this node may not know all members yet, or the
+// members may not know this node yet. The protocol decides the second case, and gossip.Core.Counted reports the result.
 //
 // In an open cluster (one without Config.Members), a node knows only the members whose messages have reached it. The
 // gate therefore guarantees two things:
@@ -19,16 +19,16 @@ import (
 //     ready and has met a member. For ack=majority, the number of acknowledging peers must also be at least half the
 //     number of configured seed addresses.
 //
-// An ackGate is immutable and safe for concurrent use.
-type ackGate struct {
+// A confirmGate is immutable and safe for concurrent use.
+type confirmGate struct {
 	state        *nodeState
 	expectsPeers bool // The configuration names seeds or a NATS server, so other members probably exist.
 	bootstrap    bool // Config.Bootstrap is set: this node may be the first of its cluster.
 	seedMajority int  // The minimum number of peers that must acknowledge for ack=majority.
 }
 
-func newAckGate(cfg Config, state *nodeState) ackGate {
-	g := ackGate{state: state, expectsPeers: cfg.expectsPeers(), bootstrap: cfg.Bootstrap}
+func newConfirmGate(cfg Config, state *nodeState) confirmGate {
+	g := confirmGate{state: state, expectsPeers: cfg.expectsPeers(), bootstrap: cfg.Bootstrap}
 	if state.traits.acksNeedEcho && !cfg.Bootstrap {
 		g.seedMajority = cfg.majorityOfSeeds()
 	}
@@ -43,13 +43,16 @@ func dependsOnMembers(ack rescind.Ack) bool {
 // guard adds the gate's conditions to w, which tracks one call of Revoke. Besides collecting its usual
 // acknowledgements, the call must then wait until g.blockedBy reports no obstacle. For ack=all and ack=majority, the
 // call also waits until this node knows enough peers.
-func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
+func (g confirmGate) guard(w *ackWaiter, ack rescind.Ack) {
 	if dependsOnMembers(ack) && !g.state.isReady() && g.expectsPeers {
 		w.need = g.countOnceReady(ack)
 	}
-	if enough := w.need; ack != rescind.AckLocal && !g.state.traits.sharedStorage {
+
+	if ack != rescind.AckLocal && !g.state.traits.sharedStorage {
+		enough := w.need
 		w.need = func(w *ackWaiter) bool { return enough(w) && (w.inMemory == 0 || g.hasEnoughDisks(w, ack)) }
 	}
+
 	minPeers := 0
 	if ack == rescind.AckMajority {
 		minPeers = g.seedMajority
@@ -62,12 +65,14 @@ func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 }
 
 // hasEnoughDisks reports whether the level ack is also met without the replicas in memory.
-func (g ackGate) hasEnoughDisks(w *ackWaiter, ack rescind.Ack) bool {
+func (g confirmGate) hasEnoughDisks(w *ackWaiter, ack rescind.Ack) bool {
 	disks := len(w.by) - w.inMemory
 	if !dependsOnMembers(ack) {
 		return disks >= int(ack)
 	}
-	v, others := g.state.latest(), 0
+
+	v := g.state.latest()
+	others := 0
 	for _, m := range v.members {
 		if v.counts(m) && !m.InMemory {
 			others++
@@ -79,7 +84,7 @@ func (g ackGate) hasEnoughDisks(w *ackWaiter, ack rescind.Ack) bool {
 // countOnceReady returns a function that reports whether enough peers have acknowledged a record for ack=all or
 // ack=majority. It is meant for a node that is still looking for its peers, whose member list may be incomplete. The
 // function returns false until the node is ready, and then compares the acknowledgements with the current member list.
-func (g ackGate) countOnceReady(ack rescind.Ack) func(*ackWaiter) bool {
+func (g confirmGate) countOnceReady(ack rescind.Ack) func(*ackWaiter) bool {
 	return func(w *ackWaiter) bool {
 		if !g.state.isReady() {
 			return false
@@ -98,7 +103,7 @@ func (g ackGate) countOnceReady(ack rescind.Ack) func(*ackWaiter) bool {
 
 // blockedBy explains why the node cannot yet confirm a revocation at the acknowledgement level in the parameter ack.
 // The text is meant for a receipt. It is empty if nothing prevents the confirmation.
-func (g ackGate) blockedBy(ack rescind.Ack) string {
+func (g confirmGate) blockedBy(ack rescind.Ack) string {
 	v := g.state.latest()
 	mustMeetPeer := g.expectsPeers && !g.bootstrap
 	switch {
@@ -125,7 +130,8 @@ func (c Config) majorityOfSeeds() int {
 	}
 	seeds := map[string]bool{}
 	for _, s := range c.Gossip.Join {
-		if !strings.HasPrefix(s, "dns") || !strings.Contains(s, "+") {
+		isDNS := strings.HasPrefix(s, "dns") && strings.Contains(s, "+")
+		if !isDNS {
 			seeds[s] = true
 		}
 	}
