@@ -1,21 +1,16 @@
-// Package database tests replicas that need a database driver. Each replica is a process: the test binary, started
-// again as a small API with a guard.
-//
-// TestRandomRollouts changes the replicas' store, lifetime and secret, on loopback. TestRolloutBesidePreviousRelease
-// runs replicas of two releases on one database, and rolls back; .ci/nightly builds the previous release for it.
+// Package database tests replicas that keep their logouts in PostgreSQL or MariaDB. Each replica runs site.API.
 //
 // TestDatabaseFaults gives the replicas and their database a network namespace each, without a route out. It kills and
 // freezes replicas, cuts gossip, crashes the database, restores dumps, exhausts pools and locks the log, while the log
-// is being compacted. The type oracle judges every answer. TestDatabaseFaultsCatchAutoIncrement shows that the oracle
-// finds a broken log. Both tests need root, and run only with -faults short or long:
+// is being compacted and users log out. TestDatabaseFaultsCatchAutoIncrement shows that the judge finds a broken log.
+// Both tests need root, and run only with -faults short or long:
 //
 //	go test -C e2e ./database -v -timeout 1h -run DatabaseFaults -faults long -faults.seed 7 -faults.for 10m
 //
 // A seed fixes the faults, but not their timing. A replica states its own staleness with each answer, and measures a
-// wait in ticks of its own, which stop while the process does not run. So the oracle does not depend on the machine's
-// speed.
+// wait in ticks of its own, which stop while the process does not run. So no verdict depends on the machine's speed.
 //
-// With -faults long, the same oracle judges what a database's other users do. Each scenario has a site of its own:
+// With -faults long, the tests also play what a database's other users do. Each scenario has a site of its own:
 //
 //	TestDatabaseFaultsBackup                 a role that can only read dumps the database
 //	TestDatabaseFaultsRotatedLogins          the replicas move to another login, and the first one is dropped
@@ -23,5 +18,6 @@
 //	TestDatabaseFaultsFailover               pooled connections stay at a former primary, with each driver
 //	TestDatabaseFaultsFrozenBetweenRequests  replicas run only during requests, with each driver
 //
-// The last two need a machine that is not overloaded: a recovery may take 20 s, and most reads must take under 500 ms.
+// These run one after another, and before the random faults. The last two need a machine that is not overloaded: a
+// recovery may take 20 s, and most reads must take under 500 ms.
 package database

@@ -1,5 +1,3 @@
-//go:build unix
-
 package database
 
 import (
@@ -7,6 +5,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -15,45 +14,28 @@ import (
 	"testing"
 	"time"
 
+	"rescind/e2e/internal/api"
+	"rescind/e2e/internal/judge"
+	"rescind/e2e/internal/site"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )
 
 var (
-	faultsLength = flag.String("faults", "", "short: each fault once, with PostgreSQL; long: all scenarios")
-	faultsSeed   = flag.Uint64("faults.seed", 1, "the seed of TestDatabaseFaults")
-	faultsFor    = flag.Duration("faults.for", 10*time.Minute, "how long -faults long goes on")
+	faultsSeed = flag.Uint64("faults.seed", 1, "the seed of TestDatabaseFaults")
+	faultsFor  = flag.Duration("faults.for", 10*time.Minute, "how long -faults long goes on")
 )
 
-func needFaults(t *testing.T) (isLong bool) {
-	if *faultsLength == "" {
-		t.Skip("set -faults to short or long")
-	}
-	if *faultsLength != "short" && *faultsLength != "long" {
-		t.Fatalf("-faults is %q; set it to short or long", *faultsLength)
-	}
-	t.Parallel()
-	return *faultsLength == "long"
-}
-
-// needLongFaults is for the scenarios that only -faults long runs. Their tests run one after another, and before the
-// random faults, because some of them measure a recovery.
-func needLongFaults(t *testing.T) {
-	if *faultsLength != "long" {
-		t.Skip("set -faults to long")
-	}
-}
-
+// TestDatabaseFaults injects each fault once with PostgreSQL. The long run adds MariaDB, and repeats the faults.
 func TestDatabaseFaults(t *testing.T) {
-	kinds, isLong := []sqltest.Kind{sqltest.Postgres}, needFaults(t)
-	if isLong {
+	t.Parallel()
+	kinds := []sqltest.Kind{sqltest.Postgres}
+	if site.IsLong() {
 		kinds = append(kinds, sqltest.MariaDB)
 	}
 	for i, kind := range kinds {
-		t.Run(string(kind), func(t *testing.T) {
-			t.Parallel()
-			s := newSite(t, kind)
-			r := &run{site: s, oracle: newOracle(s), random: rand.New(rand.NewPCG(*faultsSeed, uint64(i))), isLong: isLong}
+		scenario(t, string(kind), kind, func(r *run) {
+			r.random = rand.New(rand.NewPCG(*faultsSeed, uint64(i)))
 			r.all()
 		})
 	}
@@ -62,11 +44,11 @@ func TestDatabaseFaults(t *testing.T) {
 // TestDatabaseFaultsCatchAutoIncrement lets a sequence number the log's rows, as an auto-increment column does. A delay
 // before each commit makes rows overtake each other often, so that a few users stand in for a busy application.
 func TestDatabaseFaultsCatchAutoIncrement(t *testing.T) {
-	needFaults(t)
-	s := newSite(t, sqltest.Postgres)
-	s.startAll(false)
-	s.admit(s.replicas[:]...)
-	_, err := s.db.Exec(`
+	t.Parallel()
+	f := newFleet(t, sqltest.Postgres)
+	f.startAll(false)
+	f.admit(f.replicas[:]...)
+	_, err := f.db.Exec(`
 		CREATE SEQUENCE numbers;
 		SELECT setval('numbers', (SELECT MAX(seq) FROM rescind_log));
 		CREATE FUNCTION auto_increment() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -75,27 +57,28 @@ func TestDatabaseFaultsCatchAutoIncrement(t *testing.T) {
 			RETURN NEW;
 		END $$;
 		CREATE TRIGGER auto_increment BEFORE INSERT ON rescind_log FOR EACH ROW EXECUTE FUNCTION auto_increment()`)
-	must(t, err)
-	o := newOracle(s)
-	defer o.browse()()
-	fixtures.Eventually(t, "the oracle finds a missed row", func() bool {
-		logouts := o.confirmed() // The store repairs a gap within seconds, so only the latest logouts show one.
-		for _, l := range logouts[max(0, len(logouts)-2*browsers):] {
-			for _, r := range s.replicas {
-				o.checkEnded(r, l)
+	f.Must(err)
+
+	u := newUsers(f)
+	defer f.Judge.Take() // These violations are wanted.
+	defer u.browse()()
+	fixtures.Eventually(t, "the judge finds a missed row", func() bool {
+		// The store repairs a gap within seconds, so only the latest logouts show one.
+		for _, token := range u.latest(2 * browsers) {
+			for _, n := range f.replicas {
+				u.check(n, token)
 			}
 		}
-		return slices.ContainsFunc(o.found(), func(v string) bool { return strings.Contains(v, passesAfterLogout) })
+		return f.Judge.Tally().Violations[judge.Passes] > 0
 	})
-	t.Logf("after %d logouts: %s", len(o.confirmed()), o.found()[0])
+	t.Logf("after %d logouts: %v", len(f.Ended()), f.Judge.Take()[0])
 }
 
-// run injects one fault after another into a site, while users browse.
+// run injects one fault after another into a fleet, while users browse.
 type run struct {
-	*site
-	oracle *oracle
+	*fleet
+	users  *users
 	random *rand.Rand
-	isLong bool
 	dumps  []dump
 }
 
@@ -104,13 +87,15 @@ type run struct {
 func scenario(t *testing.T, name string, kind sqltest.Kind, play func(*run)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		s := newSite(t, kind)
-		r := &run{site: s, oracle: newOracle(s), random: rand.New(rand.NewPCG(*faultsSeed, 0))}
-		stopBrowsing := r.oracle.browse()
+		f := newFleet(t, kind)
+		r := &run{fleet: f, users: newUsers(f), random: rand.New(rand.NewPCG(*faultsSeed, 0))}
+		stopBrowsing := r.users.browse()
 		defer func() {
+			for _, n := range f.Running() {
+				n.Thaw() // After a failure, a browser may be waiting for a frozen replica.
+			}
 			stopBrowsing()
-			t.Logf("%d confirmed logouts in effect, %+v", len(r.oracle.logouts), r.oracle.tally)
-			r.reportViolations()
+			f.ReportViolations()
 		}()
 		play(r)
 	})
@@ -142,25 +127,22 @@ var faults = []fault{
 const leaveCompactionFor = 2 * time.Minute
 
 func (r *run) all() {
+	r.Note("-faults.seed %d", *faultsSeed)
 	r.startAll(true)
 	r.admit(r.replicas[:]...)
 	r.eventually("gossip connects the replicas", func() bool { return r.status(r.replicas[0]).Members >= fleetSize-1 })
-	stopBrowsing := r.oracle.browse()
-	defer func() {
-		for _, p := range r.replicas {
-			_ = p.Continue() // After a failure, a browser may be waiting for a frozen replica.
-		}
-		stopBrowsing()
-		r.t.Logf("seed %d: %d replicas, %d confirmed logouts in effect, %+v", *faultsSeed, r.started,
-			len(r.oracle.logouts), r.oracle.tally)
-	}()
 	r.logOutSome()
 	r.takeDump()
 	end := time.Now().Add(*faultsFor)
-	for isDone := false; !isDone; isDone = !r.isLong || time.Now().After(end) {
+	goesOn := func() bool { return site.IsLong() && time.Now().Before(end) }
+	for {
 		r.eachFaultWhileCompacting()
-		for until := time.Now().Add(leaveCompactionFor); r.isLong && time.Now().Before(until) && time.Now().Before(end); {
+		until := time.Now().Add(leaveCompactionFor)
+		for goesOn() && time.Now().Before(until) {
 			r.inject(faults[r.random.IntN(len(faults))])
+		}
+		if !goesOn() {
+			break
 		}
 	}
 	r.inject(faults[0]) // Only the database can give the logouts to the last replicas.
@@ -183,51 +165,40 @@ func (r *run) duringCompaction(do func()) {
 }
 
 func (r *run) inject(f fault) {
-	r.t.Logf("%s the log begins at row %d; %s", time.Now().Format("15:04:05.000"), r.firstRow(), f.name)
+	r.Note("the log begins at row %d; %s", r.firstRow(), f.name)
 	f.inject(r)
-	if r.stopAtViolation(); r.random.IntN(3) == 0 {
+	r.StopAtViolation()
+	if r.random.IntN(3) == 0 {
 		r.takeDump()
 	}
 }
 
-func (r *run) reportViolations() {
-	r.t.Helper()
-	if found := r.oracle.takeFound(); len(found) > 0 {
-		r.t.Errorf("%d wrong answers:\n%s", len(found), strings.Join(found[:min(len(found), 10)], "\n"))
-	}
-}
-
-func (r *run) stopAtViolation() {
-	r.t.Helper()
-	r.reportViolations()
-	if r.t.Failed() {
-		r.t.FailNow()
-	}
-}
-
 func (r *run) eventually(what string, holds func() bool) {
-	r.t.Helper()
-	fixtures.Eventually(r.t, what, func() bool { r.stopAtViolation(); return holds() })
+	r.T.Helper()
+	fixtures.Eventually(r.T, what, func() bool {
+		r.StopAtViolation()
+		return holds()
+	})
 }
 
-func (r *run) status(of *replica) (s nodeStatus) {
-	must(r.t, json.Unmarshal([]byte(of.send("/status", "").Body), &s))
+func (r *run) status(of *site.Node) (s api.Status) {
+	r.Must(json.Unmarshal([]byte(of.Send("POST /status", "").Body), &s))
 	return s
 }
 
 // logOutSome returns when a few more logouts are confirmed. It does not rely on the browsers, which may all be waiting
 // for a frozen replica.
-func (r *run) logOutSome() []*logout {
-	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), fixtures.Patience)
+func (r *run) logOutSome() []*judge.Token {
+	r.T.Helper()
+	ctx, cancel := context.WithTimeout(r.T.Context(), fixtures.Patience)
 	defer cancel()
-	logouts := make([]*logout, 6)
+	logouts := make([]*judge.Token, 6)
 	var visits sync.WaitGroup
 	for i := range logouts {
-		visits.Go(func() { logouts[i] = r.oracle.visit(ctx) })
+		visits.Go(func() { logouts[i] = r.users.visit(ctx) })
 	}
 	if visits.Wait(); slices.Contains(logouts, nil) {
-		r.t.Fatal("the replicas do not confirm logouts")
+		r.T.Fatal("the replicas do not confirm logouts")
 	}
 	return logouts
 }
@@ -236,26 +207,26 @@ func (r *run) logOutSome() []*logout {
 // lasts.
 func (r *run) prolong(do func()) {
 	until := time.Now()
-	if r.isLong && r.random.IntN(6) == 0 {
+	if site.IsLong() && r.random.IntN(6) == 0 {
 		until = until.Add(35 * time.Second)
 	}
 	for do(); time.Now().Before(until); do() {
-		r.stopAtViolation()
+		r.StopAtViolation()
 	}
 }
 
 // admitChecked demands the right answers from replicas as soon as they are ready. The first replica is asked about all
 // logouts, and the others about the latest 50.
-func (r *run) admitChecked(replicas ...*replica) {
+func (r *run) admitChecked(replicas ...*site.Node) {
 	for i, started := range replicas {
 		r.admit(started)
-		r.oracle.checkGood(started, r.oracle.oldLogin)
-		logouts := r.oracle.confirmed()
-		if i > 0 {
-			logouts = logouts[max(0, len(logouts)-50):]
+		r.users.check(started, r.users.oldLogin)
+		count := 50
+		if i == 0 {
+			count = math.MaxInt
 		}
-		for _, l := range slices.Backward(logouts) {
-			r.oracle.checkEnded(started, l)
+		for _, token := range slices.Backward(r.users.latest(count)) {
+			r.users.check(started, token)
 		}
 	}
 }
@@ -268,30 +239,29 @@ func (r *run) killAll() {
 }
 
 // freeze stops a replica that gossip does not reach either, so that only a read can tell it of the logouts. The
-// replica is new, because the oracle is strictest with one that has never stopped waiting for the database.
+// replica is new, because the judge is strictest with one that has never stopped waiting for the database.
 func (r *run) freeze() {
 	host := r.random.IntN(fleetSize)
-	r.withdraw(r.replicas[host])
-	r.replicas[host].stop()
+	r.drain(r.replicas[host])
+	r.replicas[host].Stop()
 	frozen := r.start(host, true)
 	r.admit(frozen)
 	defer r.cutGossip(host)()
 	r.pause(frozen)
-	var missed []*logout
+	var missed []*judge.Token
 	r.prolong(func() { missed = r.logOutSome() })
 	var requests sync.WaitGroup
-	for _, l := range missed { // As on Cloud Run, the requests arrive before the process runs again.
-		requests.Go(func() { r.oracle.checkEnded(frozen, l) })
+	for _, token := range missed { // As on Cloud Run, the requests arrive before the process runs again.
+		requests.Go(func() { r.users.check(frozen, token) })
 	}
-	err := frozen.Continue()
+	frozen.Thaw()
 	requests.Wait()
-	must(r.t, err)
 	r.admitChecked(frozen)
 }
 
-func (r *run) pause(frozen *replica) {
-	r.withdraw(frozen)
-	must(r.t, frozen.Pause())
+func (r *run) pause(frozen *site.Node) {
+	r.drain(frozen)
+	frozen.Freeze()
 }
 
 func (r *run) withoutGossip() {
@@ -301,8 +271,8 @@ func (r *run) withoutGossip() {
 }
 
 func (r *run) crashDatabase() {
-	r.database.Server.Crash()
-	r.outageOfAll(func() { r.atDatabase(r.database.Server.Restart) })
+	r.Database.Crash()
+	r.outageOfAll(r.Database.Restart)
 }
 
 func (r *run) lock() { r.outageOfAll(r.lockLog()) }
@@ -310,11 +280,11 @@ func (r *run) lock() { r.outageOfAll(r.lockLog()) }
 func (r *run) exhaustPool() {
 	starved := r.replicas[r.random.IntN(fleetSize)]
 	r.eventually("the pool is exhausted", func() bool {
-		return starved.send("/exhaust-pool", "").Status == http.StatusOK
+		return starved.Send("POST /exhaust-pool", "").Status == http.StatusOK
 	})
 	unstored := r.duringOutage(starved)
 	r.logOutSome()
-	starved.send("/release-pool", "")
+	starved.Send("POST /release-pool", "")
 	r.awaitStored(unstored)
 }
 
@@ -327,8 +297,8 @@ func (r *run) outageOfAll(end func()) {
 	r.kill(r.replicas[hosts[0]])
 	starting := r.start(hosts[0], true)
 	unstored := r.duringOutage(r.replicas[hosts[1]])
-	if starting.isReady() {
-		r.oracle.violate("%v is ready without the database", starting)
+	if starting.IsServing() {
+		r.Judge.Violate("%v is ready without the database", starting)
 	}
 	if r.random.IntN(2) == 0 {
 		r.kill(r.replicas[:]...)
@@ -343,51 +313,49 @@ func (r *run) outageOfAll(end func()) {
 }
 
 // duringOutage checks a replica that cannot use the database, and returns a logout that it has yet to store.
-func (r *run) duringOutage(at *replica) (unstored login) {
+func (r *run) duringOutage(at *site.Node) (unstored *judge.Token) {
 	r.prolong(func() {
-		unstored = r.oracle.newLogin()
-		if _, got := r.oracle.logOut(at, unstored); got.Status != http.StatusServiceUnavailable {
-			r.oracle.violate("without the database, %v answers a logout with %d %s", at, got.Status, got.Body)
+		unstored = r.NewToken()
+		if got := r.users.logOut(at, unstored); got.Status != http.StatusServiceUnavailable {
+			r.Judge.Violate("without the database, %v answers a logout with %d %s", at, got.Status, got.Body)
 		}
-		if got := r.oracle.check(at, unstored); got.Status != http.StatusUnauthorized {
-			r.oracle.violate("%v does not enforce a logout that it could not store: %d %s", at, got.Status, got.Body)
+		if got := r.users.check(at, unstored); got.Status != http.StatusUnauthorized {
+			r.Judge.Violate("%v does not enforce a logout that it could not store: %d %s", at, got.Status, got.Body)
 		}
 		r.eventually("the replica stops waiting", func() bool {
-			got := r.oracle.checkGood(at, r.oracle.oldLogin)
+			got := r.users.check(at, r.users.oldLogin)
 			return got.HasStoppedWaiting && (!got.Staleness.Known || got.Staleness.Bound > time.Second)
 		})
 		// The replica's own counter shows whether checks still wait. Each browser may have one that began earlier.
 		before := r.status(at).CheckWaits
 		for range 4 * browsers {
-			r.oracle.checkGood(at, r.oracle.oldLogin)
+			r.users.check(at, r.users.oldLogin)
 		}
 		if waits := r.status(at).CheckWaits - before; waits > browsers {
-			r.oracle.violate("%d more checks at %v waited for a database that had failed", waits, at)
+			r.Judge.Violate("%d more checks at %v waited for a database that had failed", waits, at)
 		}
 	})
 	return unstored
 }
 
 // awaitStored waits until the database holds a logout, although nobody has repeated it.
-func (r *run) awaitStored(l login) {
+func (r *run) awaitStored(token *judge.Token) {
 	witness := r.startWitness()
-	r.eventually("the logout of "+l.user+" is stored", func() bool {
-		return r.oracle.check(witness, l).Status == http.StatusUnauthorized
-	})
-	witness.stop()
+	r.eventually(fmt.Sprint("the logout of ", token, " is stored"), func() bool { return r.users.isRefused(witness, token) })
+	witness.Stop()
 }
 
 // startWitness starts a replica without gossip, which knows only what the database holds.
-func (r *run) startWitness() *replica {
+func (r *run) startWitness() *site.Node {
 	witness := r.start(spareHost, false)
-	must(r.t, witness.awaitReady())
+	awaitReady(witness)
 	return witness
 }
 
 func (r *run) takeDump() {
 	d := dump{began: time.Now()}
 	r.retry("take a dump", func() (err error) {
-		d.text, err = r.database.Dump()
+		d.text, err = r.Database.Dump()
 		return err
 	})
 	r.dumps = append(r.dumps[max(0, len(r.dumps)-3):], d)
@@ -395,17 +363,17 @@ func (r *run) takeDump() {
 
 // restoreDump restores one of the latest dumps. MariaDB's dump creates each table before it locks the table. In half of
 // the first attempts, the replicas get time to append rows in between.
-func (r *run) restoreDump() dump {
-	d := r.dumps[r.random.IntN(len(r.dumps))]
+func (r *run) restoreDump() (d dump, repaired func()) {
+	d = r.dumps[r.random.IntN(len(r.dumps))]
 	const lock = "LOCK TABLES `rescind_log` WRITE;"
 	text := strings.Replace(d.text, lock, "DO SLEEP(1); "+lock, r.random.IntN(2))
-	r.oracle.noteRestore()
+	repaired = r.Judge.Restoring()
 	r.retry("restore a dump", func() error {
-		_, err := r.database.Admin(text)
+		_, err := r.Database.Admin(text)
 		text = d.text
 		return err
 	})
-	return d
+	return d, repaired
 }
 
 // restore expects the running replicas to write back all that the dump lacks. One of them may sleep through the
@@ -419,46 +387,47 @@ func (r *run) restore() {
 	if r.random.IntN(2) == 0 {
 		r.pause(sleeper)
 	}
-	r.restoreDump()
-	must(r.t, sleeper.Continue())
+	_, repaired := r.restoreDump()
+	sleeper.Thaw()
 	r.admit(sleeper)
 
 	// A replica that has not noticed the restore yet may be missing from the restored rescind_peers.
-	logouts, since := r.oracle.awaitLogouts(), time.Now()
+	logouts := r.users.awaitLogouts()
+	since := time.Now()
 	for _, running := range r.replicas {
 		r.eventually(fmt.Sprint(running, " reads the restored log"), func() bool {
 			return r.hasReadSince(running, since)
 		})
 	}
 	witness := r.startWitness()
-	for _, l := range logouts {
-		r.awaitRefusal(l, append(r.servingNow(), witness)...)
+	for _, token := range logouts {
+		r.awaitRefusal(token, append(r.servingNow(), witness)...)
 	}
-	witness.stop()
-	r.oracle.noteRepair()
+	witness.Stop()
+	repaired()
 }
 
 // hasReadSince reports whether the staleness that a replica states is less than the time since a moment.
-func (r *run) hasReadSince(at *replica, since time.Time) bool {
+func (r *run) hasReadSince(at *site.Node, since time.Time) bool {
 	elapsed := time.Since(since)
-	staleness := r.oracle.checkGood(at, r.oracle.oldLogin).Staleness
+	staleness := r.users.check(at, r.users.oldLogin).Staleness
 	return staleness.Known && staleness.Bound < elapsed
 }
 
-// awaitRefusal waits until the replicas refuse a token. The oracle judges each answer until then.
-func (r *run) awaitRefusal(l *logout, replicas ...*replica) {
+// awaitRefusal waits until the replicas refuse a token. The judge hears each answer until then.
+func (r *run) awaitRefusal(token *judge.Token, replicas ...*site.Node) {
 	for _, at := range replicas {
-		r.eventually(fmt.Sprint(at, " gets the logout of ", l.user), func() bool { return r.oracle.checkEnded(at, l) })
+		r.eventually(fmt.Sprint(at, " gets the logout of ", token), func() bool { return r.users.isRefused(at, token) })
 	}
 }
 
 // restoreAndKillAll leaves the replicas no time to write back. The store then promises only what the dump holds.
 func (r *run) restoreAndKillAll() {
 	r.logOutSome()
-	d := r.restoreDump()
+	d, repaired := r.restoreDump()
 	r.kill(r.replicas[:]...)
-	r.oracle.giveUpSince(d.began)
-	r.oracle.noteRepair()
+	r.users.giveUpSince(d.began)
+	repaired()
 	r.startAll(true)
 	r.admitChecked(r.replicas[:]...)
 }

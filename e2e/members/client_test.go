@@ -6,24 +6,20 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/e2e/internal/judge"
+	"rescind/e2e/internal/site"
 )
 
 const (
-	tokenSecret = "a secret of tokens that is long enough for HS256"
-
-	messageAudience = "faults" // of the provider's logout tokens and security events
-
 	keepLive = 50 // tokens that nobody ever revokes
 
 	// One token in so many outlives the run, to show that old records survive while those around them expire.
@@ -43,7 +39,8 @@ var (
 
 // token is an access token with a user and a session of its own.
 type token struct {
-	id, raw string
+	*judge.Token
+	id      string
 	session string
 	refresh string // empty unless the site has issued the token
 	expires time.Time
@@ -53,50 +50,40 @@ func (t token) subject() string { return "user-" + t.id }
 
 // request returns the line that revokes it.
 func (t token) request() []byte {
-	return fmt.Appendf(nil, `{"scope":"jti","iss":%q,"id":%q,"expires_at":%d}`+"\n", issuer, t.id, t.expires.Unix())
+	return fmt.Appendf(nil, `{"scope":"jti","iss":%q,"id":%q,"expires_at":%d}`+"\n", site.Issuer, t.id, t.expires.Unix())
 }
 
-// client revokes and checks, and keeps a history. Its requests enter each node
-// by the loopback of the node's own namespace.
+// client revokes and checks, and tells the judge.
 type client struct {
-	site  *site
+	*deployment
 	load  load
-	start time.Time
+	began time.Time
 	never time.Time // an expiry that the run does not reach
-	http  [nodes]*http.Client
+
+	coverage *coverage
 
 	logins atomic.Int64
 
 	revoking sync.RWMutex // each revocation holds it shared, so the exclusive holder has none in flight
 
 	mu      sync.Mutex // guards the fields below
-	history history
 	minted  int
 	revoked []token // whose revocation was called and that await their audit, oldest first
 	lasting []token // the same, for those that outlive the run
 	live    []token
 }
 
-func newClient(t *testing.T, s *site, l load) *client {
-	c := &client{site: s, load: l, start: time.Now(), never: time.Now().Add(*runFor + 24*time.Hour)}
-	for i := range nodes {
-		transport := &http.Transport{
-			MaxIdleConnsPerHost: 64,
-			DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-				return s.net.Dial(ctx, i, addr)
-			},
-		}
-		// Longer than a pause of 10 s: an answer that comes late counts too.
-		c.http[i] = &http.Client{Transport: transport, Timeout: 15 * time.Second}
-		t.Cleanup(transport.CloseIdleConnections)
-	}
+func newClient(s *deployment, l load) *client {
+	c := &client{deployment: s, load: l, coverage: newCoverage()}
+	c.began = time.Now()
+	c.never = c.began.Add(*runFor + 24*time.Hour)
 	for i := range keepLive {
-		c.live = append(c.live, tokenOf(fmt.Sprint("live", i), c.never))
+		c.live = append(c.live, c.tokenOf(fmt.Sprint("live", i), c.never))
 	}
 	return c
 }
 
-func (c *client) now() time.Duration { return time.Since(c.start) }
+func (c *client) now() time.Duration { return time.Since(c.began) }
 
 // mint makes a token that is about to be revoked.
 func (c *client) mint() token {
@@ -107,7 +94,7 @@ func (c *client) mint() token {
 	if c.minted%lastingEvery == 0 {
 		expires, list = c.never, &c.lasting
 	}
-	t := tokenOf(id, expires)
+	t := c.tokenOf(id, expires)
 	*list = append(*list, t)
 	return t
 }
@@ -119,7 +106,9 @@ func (c *client) issue(i int) (token, bool) {
 	if result == failed {
 		return t, false
 	}
-	t.raw, t.refresh, t.session = p.Access, p.Refresh, p.SessionID
+	t.Token = c.Judge.NewToken(t.id, p.Access, t.expires)
+	t.refresh = p.Refresh
+	t.session = p.SessionID
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.revoked = append(c.revoked, t)
@@ -127,19 +116,21 @@ func (c *client) issue(i int) (token, bool) {
 }
 
 // tokenOf returns a token of the provider that the site trusts.
-func tokenOf(id string, expires time.Time) token {
+func (c *client) tokenOf(id string, expires time.Time) token {
 	t := token{id: id, session: "session-" + id, expires: expires.Truncate(time.Second)}
-	t.raw = sign("JWT", jwt.MapClaims{
-		"iss": issuer, "sub": t.subject(), "sid": t.session, "jti": id, "iat": time.Now().Unix(), "exp": expires.Unix(),
+	raw := c.sign("JWT", jwt.MapClaims{
+		"iss": site.Issuer, "sub": t.subject(), "sid": t.session, "jti": id,
+		"iat": time.Now().Unix(), "exp": expires.Unix(),
 	})
+	t.Token = c.Judge.NewToken(id, raw, t.expires)
 	return t
 }
 
 // sign signs claims as the provider.
-func sign(typ string, claims jwt.MapClaims) string {
+func (c *client) sign(typ string, claims jwt.MapClaims) string {
 	unsigned := jwt.NewWithClaims(jwt.SigningMethodHS256, claims)
 	unsigned.Header["typ"] = typ
-	raw, err := unsigned.SignedString([]byte(tokenSecret))
+	raw, err := unsigned.SignedString([]byte(c.Secret))
 	if err != nil {
 		panic(err) // only for a key of the wrong type
 	}
@@ -148,29 +139,11 @@ func sign(typ string, claims jwt.MapClaims) string {
 
 // do asks node i and returns the status, or 0 if there was no answer.
 func (c *client) do(i int, method, path, bearer string, body []byte, headers ...string) (int, []byte) {
-	req, err := http.NewRequest(method, "http://"+httpAddr+path, bytes.NewReader(body))
-	if err != nil {
-		panic(err) // the request is ours
-	}
-	if bearer != "" {
-		req.Header.Set("Authorization", "Bearer "+bearer)
-	}
 	if body != nil {
-		req.Header.Set("Content-Type", "application/json")
+		headers = append([]string{"Content-Type", "application/json"}, headers...)
 	}
-	for k := 0; k < len(headers); k += 2 {
-		req.Header.Set(headers[k], headers[k+1])
-	}
-	resp, err := c.http[i].Do(req)
-	if err != nil {
-		return 0, []byte(err.Error())
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return 0, []byte(err.Error())
-	}
-	return resp.StatusCode, answer
+	got := c.nodes[i].SendBody(method+" "+path, bearer, body, headers...)
+	return got.Status, []byte(got.Body)
 }
 
 // run revokes and checks at a fixed rate, whatever the answers take, until ctx
@@ -209,11 +182,20 @@ func (c *client) revoke() {
 	} else {
 		return
 	}
-	r := revocation{id: l.token.id, entrance: e.name, node: l.node, called: c.now()}
-	if result := e.logOut(l); result != failed {
-		r.acked, r.unbounded = c.now(), !c.site.kind.covers(l.ack, result)
+	l.token.Begin()
+	c.note(l.token, e.name, l.ack, e.logOut(l))
+}
+
+// note tells the judge what a revocation promises.
+func (c *client) note(t token, entrance, ack string, result outcome) {
+	isBounded := c.kind.covers(ack, result)
+	switch {
+	case isBounded:
+		t.Confirm()
+	case result != failed:
+		t.Acknowledge()
 	}
-	c.note(r)
+	c.coverage.noteRevocation(entrance, result, isBounded)
 }
 
 // fillLog revokes through node i until that fails, because the open log file may still have space on a full disk.
@@ -230,34 +212,29 @@ func (c *client) fillLog(i int) error {
 // revokeInBulk revokes new tokens in one request, and returns how many were acknowledged.
 func (c *client) revokeInBulk(i, lines int) (accepted int) {
 	var body []byte
-	calls := make([]revocation, lines)
-	for line := range calls {
-		t := c.mint()
-		body = append(body, t.request()...)
-		calls[line] = revocation{id: t.id, entrance: "the bulk that fills a disk", node: i, called: c.now()}
+	tokens := make([]token, lines)
+	for line := range tokens {
+		tokens[line] = c.mint()
+		tokens[line].Begin()
+		body = append(body, tokens[line].request()...)
 	}
-	_, answer := c.do(i, http.MethodPost, "/v1/revocations/bulk?ack=local&timeout=2s", adminToken, body,
+	outcomes := make([]outcome, lines)
+	_, answer := c.do(i, http.MethodPost, "/v1/revocations/bulk?ack=local&timeout=2s", site.AdminToken, body,
 		"Content-Type", "application/x-ndjson")
 	for results := json.NewDecoder(bytes.NewReader(answer)); ; {
 		var r struct{ Line, Status int }
 		if results.Decode(&r) != nil { // it may break off
 			break
 		}
-		if result := outcomeOfReceipt(r.Status); result != failed {
-			calls[r.Line-1].acked, calls[r.Line-1].unbounded = c.now(), !c.site.kind.covers("local", result)
+		outcomes[r.Line-1] = outcomeOfReceipt(r.Status)
+	}
+	for line, result := range outcomes {
+		c.note(tokens[line], "the bulk that fills a disk", "local", result)
+		if result != failed {
 			accepted++
 		}
 	}
-	for _, r := range calls {
-		c.note(r)
-	}
 	return accepted
-}
-
-func (c *client) note(r revocation) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.history.revocations = append(c.history.revocations, r)
 }
 
 // pick returns a token to check. It is usually a recently revoked one, because bugs show there, and sometimes an old or
@@ -278,21 +255,15 @@ func (c *client) pick() token {
 	}
 }
 
-// check asks node i about a token, and for at most so much staleness.
-func (c *client) check(i int, t token, atMost time.Duration, afterwards bool) {
-	life := c.site.life(i)
-	asked := c.now()
-	status, _ := c.do(i, http.MethodGet, "/v1/check", t.raw, nil, "Rescind-Max-Staleness", atMost.String())
-	answer := check{
-		id: t.id, node: i, life: life, asked: asked, answered: c.now(), status: status, atMost: atMost,
-		afterwards: afterwards, expired: !time.Now().Before(t.expires),
+// check asks node i about a token, and for at most so much staleness. With 200, the node vouches for that bound.
+func (c *client) check(i int, t token, atMost time.Duration, isAudit bool) {
+	answer, _ := c.nodes[i].Ask(t.Token, t.Raw, "Rescind-Max-Staleness", atMost.String())
+	answer.Lag = atMost
+	answer.IsAudit = isAudit
+	c.Judge.Hear(answer)
+	if answer.Status == http.StatusOK && !isAudit {
+		c.coverage.noteVouched(i)
 	}
-	if c.site.life(i) != life {
-		answer.life = 0
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.history.checks = append(c.history.checks, answer)
 }
 
 // due hands over the tokens that are past half of their lifetime. Their audit can't wait for the end of the run:

@@ -4,7 +4,7 @@
 // a NATS server. Each runs in its own network namespace. A client revokes and checks tokens at all eight nodes over
 // HTTP. It connects through each node's loopback interface, which no fault affects. Meanwhile the test kills and pauses
 // members and followers, cuts links, adds packet loss and delay, fills a disk, and kills or silences the NATS server.
-// Afterwards a checker verifies these properties of the recorded history:
+// The judge hears every answer, and so verifies these properties:
 //
 //   - No acknowledged revocation is lost.
 //   - Every node kept its staleness bound: it never accepted a token whose revocation was acknowledged longer ago than
@@ -22,7 +22,7 @@
 // Three out of four revocations name a token by its ID. The rest are spread over the other logout routes, the dashboard
 // and the revoke command. A revocation counts as acknowledged only if the route reports success, or if a receipt says
 // that a member has stored it. The client cannot revoke through polled events, restored backups or the Go methods;
-// TestLogouts in cmd/node covers those.
+// TestLogouts covers those.
 //
 // # Kinds of site
 //
@@ -50,11 +50,12 @@
 //
 // # Running it
 //
-// The test needs root, iproute2 and iptables, and is skipped without them. It is also skipped unless -faults.for sets
-// its duration. It injects each fault once, which takes two to three minutes, and then injects random faults:
+// The test needs root, iproute2, iptables and nftables, and is skipped without them. It is also skipped unless
+// -faults.for sets its duration. It injects each fault once, which takes two to three minutes, and then injects
+// random faults:
 //
-//	go test -C e2e ./members -v -run '^TestFaults$' -faults.for 3m
-//	go test -C e2e ./members -v -run '^TestFaults$' -faults.for 4h -timeout 5h \
+//	go test -C e2e ./members -v -run '^TestFaults$' -faults long -faults.for 3m
+//	go test -C e2e ./members -v -run '^TestFaults$' -faults long -faults.for 4h -timeout 5h \
 //		-faults.kinds open,named,shared -faults.gentle
 //
 // Several runs may share a machine. The log of each site ends with a row for a

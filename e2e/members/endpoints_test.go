@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/testing/netfault"
+	"rescind/e2e/internal/launch"
+	"rescind/e2e/internal/site"
 )
 
 // The service in front of the nodes is a virtual address. The kernel routes each new connection from it to one of the
@@ -23,7 +23,6 @@ import (
 const (
 	serviceAddr = "10.77.0.200:8080"
 	served      = 3
-	clientHost  = served
 
 	// lag is how long the service's rules take to reflect a node's readiness.
 	lag = 2 * time.Second
@@ -31,32 +30,33 @@ const (
 
 // service is three nodes and their endpoints.
 type service struct {
-	*site
+	*site.Site
+	nodes     []*site.Node
+	client    *site.Machine
 	endpoints [served]bool
 }
 
-// newService has no node yet.
+// newService starts no node.
 func newService(t *testing.T) *service {
-	t.Helper()
-	if why := netfault.Missing(); why != "" {
-		t.Skip(why)
-	}
-	if !*paths {
-		t.Skip("takes a minute: -faults.paths")
-	}
-	s := &service{site: &site{t: t, net: newNetwork(t, served+1), dir: t.TempDir(), bin: build(t)}}
-	s.writeKeys()
-	t.Cleanup(s.stop)
+	site.OnlyLong(t)
+	s := &service{Site: site.New(t, site.Config{
+		Program:    site.Server,
+		Namespaces: true,
+		Gossip:     true,
+		Env:        []string{"RESCIND_LOG_LEVEL=warn"},
+	})}
+	s.nodes = s.AddNodes(served)
+	s.client = s.AddMachine()
 	return s
 }
 
-// lead makes the rules anew, at once for all.
+// lead replaces all rules at once.
 func (s *service) lead() {
-	s.t.Helper()
+	s.T.Helper()
 	var to []string
 	for i, is := range s.endpoints {
 		if is {
-			to = append(to, s.net.Address(i)+":8080")
+			to = append(to, s.nodes[i].Addr())
 		}
 	}
 	rules := "*nat\n:OUTPUT ACCEPT\n"
@@ -65,43 +65,14 @@ func (s *service) lead() {
 		rules += fmt.Sprintf("-A OUTPUT -p tcp -d %s --dport %s -m statistic --mode random --probability %.6f "+
 			"-j DNAT --to-destination %s\n", host, port, 1/float64(len(to)-i), addr)
 	}
-	cmd := s.net.Command(clientHost, "iptables-restore", "-w")
+	cmd := s.client.Command("iptables-restore", "-w")
 	cmd.Stdin = strings.NewReader(rules + "COMMIT\n")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		s.t.Fatalf("lead to %v: %v: %s", to, err, out)
-	}
-}
-
-func (s *service) start(i int) {
-	seeds := fmt.Sprintf("%s:7946,%s:7946,%s:7946", s.net.Address(0), s.net.Address(1), s.net.Address(2))
-	s.launch(&s.nodes[i], s.net.Command(i, filepath.Join(s.bin, "rescind"), "serve",
-		"--node.name", fmt.Sprint("n", i), "--http.addr", s.net.Address(i)+":8080", "--data.dir", s.data(i),
-		"--cluster.key-file", filepath.Join(s.dir, "cluster.key"),
-		"--admin.token-file", filepath.Join(s.dir, "admin.token"),
-		"--tokens.issuers", filepath.Join(s.dir, "issuers.yaml"), "--log.level", "warn",
-		"--gossip.bind", s.net.Address(i)+":7946", "--gossip.join", seeds))
-}
-
-// isReady asks a node as a kubelet does.
-func (s *service) isReady(i int) bool {
-	ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
-	defer cancel()
-	conn, err := s.net.Dial(ctx, clientHost, s.net.Address(i)+":8080")
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(time.Second))
-	fmt.Fprint(conn, "GET /readyz HTTP/1.0\r\n\r\n")
-	line := make([]byte, len("HTTP/1.0 200"))
-	_, err = io.ReadFull(conn, line)
-	return err == nil && strings.HasSuffix(string(line), "200")
+	launch.Run(s.T, cmd)
 }
 
 // ask sends requests one after the other until ctx ends, and returns how many.
 func (s *service) ask(ctx context.Context, token, method, path, body string, keep bool) (asked int64) {
-	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return s.net.Dial(ctx, clientHost, addr) }
-	transport := &http.Transport{DisableKeepAlives: !keep, DialContext: dial}
+	transport := &http.Transport{DisableKeepAlives: !keep, DialContext: s.client.Dial}
 	defer transport.CloseIdleConnections()
 	client := &http.Client{Transport: transport, Timeout: 10 * time.Second}
 	pause := time.NewTicker(10 * time.Millisecond)
@@ -109,19 +80,19 @@ func (s *service) ask(ctx context.Context, token, method, path, body string, kee
 	for ; ctx.Err() == nil; asked++ {
 		req, err := http.NewRequest(method, "http://"+serviceAddr+path, strings.NewReader(fmt.Sprintf(body, asked)))
 		if err != nil {
-			s.t.Error(err)
+			s.T.Error(err)
 			return asked
 		}
 		req.Header.Set("Authorization", "Bearer "+token)
 		req.Header.Set("Content-Type", "application/json")
 		resp, err := client.Do(req)
 		if err != nil {
-			s.t.Errorf("%s %s, connections kept: %v: %v", method, path, keep, err)
+			s.T.Errorf("%s %s, connections kept: %v: %v", method, path, keep, err)
 		} else {
 			answer, _ := io.ReadAll(resp.Body)
 			resp.Body.Close()
 			if resp.StatusCode/100 != 2 {
-				s.t.Errorf("%s %s, connections kept: %v: %d %s", method, path, keep, resp.StatusCode, answer)
+				s.T.Errorf("%s %s, connections kept: %v: %d %s", method, path, keep, resp.StatusCode, answer)
 			}
 		}
 		<-pause.C
@@ -133,37 +104,27 @@ func (s *service) ask(ctx context.Context, token, method, path, body string, kee
 // The rules of the service follow two seconds late. No request fails.
 func TestEndpoints(t *testing.T) {
 	s := newService(t)
-	for i := range served {
-		s.start(i)
-	}
-	for i := range served {
-		patient(t, "a node is ready", func() bool { return s.isReady(i) })
-		s.endpoints[i] = true
-	}
+	s.Run(s.nodes...)
+	s.endpoints = [served]bool{true, true, true}
 	s.lead()
-	token := tokenOf("checked", time.Now().Add(time.Hour)).raw
+	token := s.NewToken().Raw
 	ctx, stop := context.WithCancel(t.Context())
 	var asking sync.WaitGroup
 	var asked atomic.Int64
 	for _, keep := range []bool{true, false} {
 		asking.Go(func() { asked.Add(s.ask(ctx, token, http.MethodGet, "/v1/check", "%.0d", keep)) })
 		asking.Go(func() {
-			body := fmt.Sprintf(`{"scope":"jti","iss":%q,"id":"%v-%%d"}`, issuer, keep)
-			asked.Add(s.ask(ctx, adminToken, http.MethodPost, "/v1/revocations", body, keep))
+			body := fmt.Sprintf(`{"scope":"jti","iss":%q,"id":"%v-%%d"}`, site.Issuer, keep)
+			asked.Add(s.ask(ctx, site.AdminToken, http.MethodPost, "/v1/revocations", body, keep))
 		})
 	}
-	for i := range served {
-		s.nodes[i].signal(t, syscall.SIGTERM)
+	for i, n := range s.nodes {
+		n.Process().End(syscall.SIGTERM)
 		<-time.After(lag)
 		s.endpoints[i] = false
 		s.lead()
-		select {
-		case <-s.nodes[i].ended:
-		case <-time.After(time.Minute):
-			t.Fatalf("n%d does not end", i)
-		}
-		s.start(i)
-		patient(t, "a node is ready again", func() bool { return s.isReady(i) })
+		n.Process().ExpectSuccess()
+		s.Run(n)
 		s.endpoints[i] = true
 		s.lead()
 	}
@@ -176,16 +137,12 @@ func TestEndpoints(t *testing.T) {
 // drops what comes on them later. A client that keeps its connection for longer without a request is answered on it.
 func TestIdleConnections(t *testing.T) {
 	s := newService(t)
-	s.net.forgetIdle(0, 20*time.Second)
-	s.start(0)
-	patient(t, "the node answers", func() bool {
-		conn, err := s.net.Dial(t.Context(), clientHost, s.net.Address(0)+":8080")
-		return err == nil && conn.Close() == nil
-	})
-	conn, err := s.net.Dial(t.Context(), clientHost, s.net.Address(0)+":8080")
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := s.nodes[0]
+	forgetIdle(n.Machine, 20*time.Second)
+	n.Start()
+	s.Await("the node listens", func() bool { return s.client.Listens(n.Addr()) })
+	conn, err := s.client.Dial(t.Context(), "tcp", n.Addr())
+	s.Must(err)
 	defer conn.Close()
 	answers := bufio.NewReader(conn)
 	for _, idle := range []time.Duration{0, 30 * time.Second} {

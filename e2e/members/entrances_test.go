@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/e2e/internal/launch"
+	"rescind/e2e/internal/site"
 )
 
 // outcome is what an answer means in the protocol of its entrance.
@@ -42,41 +45,41 @@ type entrance struct {
 
 // byID is the most frequent entrance, because its record expires with the token.
 var byID = entrance{name: "POST /v1/revocations by id", logOut: func(l logout) outcome {
-	return l.withReceipt(http.MethodPost, "/v1/revocations", adminToken, l.token.request())
+	return l.withReceipt(http.MethodPost, "/v1/revocations", site.AdminToken, l.token.request())
 }}
 
 // otherEntrances are the other ways to log out that the client can reach. An entrance without a receipt uses the
 // default of the members, which is a majority wherever the staleness bound depends on one.
 var otherEntrances = []entrance{
 	{name: "POST /v1/revocations by token", logOut: func(l logout) outcome {
-		return l.withReceipt(http.MethodPost, "/v1/revocations", adminToken, encode(object{"token": l.token.raw}))
+		return l.withReceipt(http.MethodPost, "/v1/revocations", site.AdminToken, encode(object{"token": l.token.Raw}))
 	}},
 	{name: "POST /v1/revocations/bulk", logOut: logout.inBulk},
 	{name: "rescind revoke", logOut: logout.byCommand},
 	{name: "the dashboard", logOut: logout.inDashboard},
 	{name: "DELETE /v1/session", logOut: func(l logout) outcome {
-		return l.withReceipt(http.MethodDelete, "/v1/session", l.token.raw, nil)
+		return l.withReceipt(http.MethodDelete, "/v1/session", l.token.Raw, nil)
 	}},
 	{name: "DELETE /v1/sessions", logOut: func(l logout) outcome {
-		return l.withReceipt(http.MethodDelete, "/v1/sessions", l.token.raw, nil)
+		return l.withReceipt(http.MethodDelete, "/v1/sessions", l.token.Raw, nil)
 	}},
 	{name: "POST /oauth2/revoke", ack: "majority", logOut: func(l logout) outcome {
-		status, _ := l.postForm("/oauth2/revoke", url.Values{"token": {l.token.raw}})
+		status, _ := l.postForm("/oauth2/revoke", url.Values{"token": {l.token.Raw}})
 		return confirmedIf(status == http.StatusOK)
 	}},
 	{name: "POST /oauth2/global-token-revocation", ack: "majority", logOut: func(l logout) outcome {
-		status, _ := l.client.do(l.node, http.MethodPost, "/oauth2/global-token-revocation", adminToken,
+		status, _ := l.client.do(l.node, http.MethodPost, "/oauth2/global-token-revocation", site.AdminToken,
 			encode(object{"sub_id": l.subjectID()}))
 		return confirmedIf(status == http.StatusNoContent)
 	}},
 	{name: "POST /v1/backchannel-logout", ack: "majority", logOut: logout.byBackChannel},
 	{name: "POST /v1/security-events", ack: "majority", logOut: logout.byEvent},
 	{name: "DELETE /v1/sessions/{session}", issued: true, logOut: func(l logout) outcome {
-		return l.withReceipt(http.MethodDelete, "/v1/sessions/"+l.token.session, adminToken, nil)
+		return l.withReceipt(http.MethodDelete, "/v1/sessions/"+l.token.session, site.AdminToken, nil)
 	}},
 	{name: "POST /v1/subjects/{sub}/password-changed", issued: true, logOut: func(l logout) outcome {
 		path := "/v1/subjects/" + l.token.subject() + "/password-changed"
-		return l.withReceipt(http.MethodPost, path, adminToken, []byte("{}"))
+		return l.withReceipt(http.MethodPost, path, site.AdminToken, []byte("{}"))
 	}},
 	{name: "POST /v1/session/end-others", issued: true, logOut: logout.fromAnotherDevice},
 	{name: "a login under single-session", ack: "majority", issued: true, logOut: func(l logout) outcome {
@@ -132,7 +135,7 @@ func (l logout) postForm(path string, form url.Values) (int, []byte) {
 }
 
 func (l logout) inBulk() outcome {
-	_, answer := l.client.do(l.node, http.MethodPost, "/v1/revocations/bulk"+l.query(), adminToken, l.token.request(),
+	_, answer := l.client.do(l.node, http.MethodPost, "/v1/revocations/bulk"+l.query(), site.AdminToken, l.token.request(),
 		"Content-Type", "application/x-ndjson")
 	var first struct{ Status int }
 	if json.NewDecoder(bytes.NewReader(answer)).Decode(&first) != nil {
@@ -143,13 +146,14 @@ func (l logout) inBulk() outcome {
 
 // byCommand counts only exit code 0. Code 5 can also mean that no member has the record.
 func (l logout) byCommand() outcome {
-	s := l.client.site
-	cmd := s.net.Command(l.node, filepath.Join(s.bin, "rescind"), "revoke", "--token", "-", "--ack", l.ack,
-		"--addr", httpAddr, "--admin-token-file", filepath.Join(s.dir, "admin.token"))
-	cmd.Stdin = strings.NewReader(l.token.raw)
+	t := l.client.T
+	n := l.client.nodes[l.node]
+	cmd := n.Command(launch.Rescind(t), "revoke", "--token", "-", "--ack", l.ack,
+		"--addr", n.Addr(), "--admin-token-file", filepath.Join(n.Dir, site.AdminTokenFile))
+	cmd.Stdin = strings.NewReader(l.token.Raw)
 	err := cmd.Run()
 	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
-		s.t.Errorf("run rescind revoke: %v", err)
+		t.Errorf("run rescind revoke: %v", err)
 	}
 	return confirmedIf(err == nil)
 }
@@ -158,10 +162,11 @@ var planField = regexp.MustCompile(`name="plan" value="([^"]+)"`)
 
 // inDashboard signs in, fills in the form, and confirms the summary.
 func (l logout) inDashboard() outcome {
-	browser := *l.client.http[l.node]
+	n := l.client.nodes[l.node]
+	browser := *n.Client
 	browser.Jar, _ = cookiejar.New(nil) // it never fails
 	submit := func(path string, form url.Values) string {
-		resp, err := browser.PostForm("http://"+httpAddr+path, form)
+		resp, err := browser.PostForm("http://"+n.Addr()+path, form)
 		if err != nil {
 			return ""
 		}
@@ -169,9 +174,9 @@ func (l logout) inDashboard() outcome {
 		page, _ := io.ReadAll(resp.Body) // a page that breaks off confirms nothing
 		return string(page)
 	}
-	submit("/dashboard/sign-in", url.Values{"token": {adminToken}})
+	submit("/dashboard/sign-in", url.Values{"token": {site.AdminToken}})
 	plan := planField.FindStringSubmatch(
-		submit("/dashboard/revoke", url.Values{"scope": {"jti"}, "token": {l.token.raw}, "ack": {l.ack}}))
+		submit("/dashboard/revoke", url.Values{"scope": {"jti"}, "token": {l.token.Raw}, "ack": {l.ack}}))
 	if plan == nil {
 		return failed
 	}
@@ -180,14 +185,14 @@ func (l logout) inDashboard() outcome {
 }
 
 func (l logout) subjectID() object {
-	return object{"format": "iss_sub", "iss": issuer, "sub": l.token.subject()}
+	return object{"format": "iss_sub", "iss": site.Issuer, "sub": l.token.subject()}
 }
 
 // message returns a message of the provider with these further claims.
 func (l logout) message(typ string, claims jwt.MapClaims) string {
-	claims["iss"], claims["aud"] = issuer, messageAudience
+	claims["iss"], claims["aud"] = site.Issuer, site.Audience
 	claims["jti"], claims["iat"] = "about-"+l.token.id, time.Now().Unix()
-	return sign(typ, claims)
+	return l.client.sign(typ, claims)
 }
 
 func (l logout) byBackChannel() outcome {
@@ -248,7 +253,7 @@ type pair struct {
 
 // login begins a session at node i. The outcome is that of ending the user's other session at the same client.
 func (c *client) login(i int, subject, clientID string) (p pair, _ outcome) {
-	status, answer := c.do(i, http.MethodPost, "/v1/sessions", adminToken,
+	status, answer := c.do(i, http.MethodPost, "/v1/sessions", site.AdminToken,
 		encode(object{"sub": subject, "client_id": clientID}))
 	if json.Unmarshal(answer, &p) != nil {
 		return p, failed

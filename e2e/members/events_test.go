@@ -2,18 +2,15 @@ package members
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"rescind"
+	"rescind/e2e/internal/site"
 )
 
 // eventCase is something that happens to a running cluster.
@@ -37,7 +34,7 @@ var eventCases = []eventCase{
 		hosts: 15, nodes: 15, run: func(s *scene) {
 			seeds := []string{s.gossipAt(0), s.gossipAt(1), s.gossipAt(2)}
 			for host := range 15 {
-				s.thin(host, 0.2)
+				s.Must(s.Network.Thin(host, 0.2))
 				s.startNode(host, nodeConfig{Bind: s.gossipAt(host), Join: seeds})
 			}
 		}},
@@ -53,13 +50,13 @@ var eventCases = []eventCase{
 					all := s.states(4)
 					for host, one := range all[:3] {
 						if !one.Ready || !one.Known || one.Bound > 10*time.Second || one.Alive != 2 {
-							s.t.Errorf("host %d suffers from it: %+v", host, one)
+							s.T.Errorf("host %d suffers from it: %+v", host, one)
 						}
 					}
 					if all[3].Ready {
-						s.t.Errorf("it is ready: %+v", all[3])
+						s.T.Errorf("it is ready: %+v", all[3])
 					}
-					return s.t.Failed()
+					return s.T.Failed()
 				})
 			})
 		}, told: "can't reach this node at 10.77.0.99:7946"},
@@ -88,13 +85,13 @@ var eventCases = []eventCase{
 				)
 				stranger := pathClient(s.network, 2)
 				patient(
-					s.t,
+					s.T,
 					"the stranger is a member of its own cluster",
 					func() bool { return stranger.state().Ready },
 				)
 				s.converge(2)
 				if state := stranger.state(); state.Alive != 1 || state.Total != 0 {
-					s.t.Errorf("the stranger has learned of the cluster: %+v", state)
+					s.T.Errorf("the stranger has learned of the cluster: %+v", state)
 				}
 			})
 		}, told: "member-silent: n2"},
@@ -102,14 +99,14 @@ var eventCases = []eventCase{
 		hosts: 3, nodes: 3, run: func(s *scene) {
 			s.startNode(0, nodeConfig{Bind: s.gossipAt(0)})
 			for _, host := range []int{1, 2} {
-				s.startNode(host, nodeConfig{Bind: ":" + gossipTestPort, Join: []string{s.gossipAt(0)}})
+				s.startNode(host, nodeConfig{Bind: ":" + site.GossipPort, Join: []string{s.gossipAt(0)}})
 			}
 			s.converge(3)
 			s.watch([]int{1, 2}, func() {
-				s.in(2, "ip", "addr", "del", s.Address(2)+"/24", "dev", "eth0")
-				s.in(2, "ip", "addr", "add", "10.77.0.99/24", "dev", "eth0")
+				s.hosts[2].Exec("ip", "addr", "del", s.hosts[2].IP+"/24", "dev", "eth0")
+				s.hosts[2].Exec("ip", "addr", "add", "10.77.0.99/24", "dev", "eth0")
 				patient(
-					s.t,
+					s.T,
 					"the others reach it there",
 					func() bool { return s.states(1)[0].Alive == 2 && s.reaches(2) },
 				)
@@ -120,11 +117,11 @@ var eventCases = []eventCase{
 			s.behindFirewall(time.Hour)
 			before := s.states(2)[1].Reconnects
 			s.watch([]int{1}, func() {
-				if err := s.Forget(2); err != nil {
-					s.t.Fatal(err)
+				if err := s.Network.Forget(2); err != nil {
+					s.T.Fatal(err)
 				}
 				again := func() bool { return s.states(2)[1].Reconnects > before }
-				patient(s.t, "the nodes notice, and connect again", again)
+				patient(s.T, "the nodes notice, and connect again", again)
 			})
 		}},
 	{name: "a load balancer before NATS forgets connections that are idle for 5 s",
@@ -133,7 +130,7 @@ var eventCases = []eventCase{
 			before := s.states(2)[1].Reconnects
 			within(15*time.Second, func() bool { return s.states(2)[1].Reconnects != before }) // nothing is revoked
 			if again := s.states(2)[1].Reconnects; again != before {
-				s.t.Errorf("a connection was idle for too long: %d were made anew", again-before)
+				s.T.Errorf("a connection was idle for too long: %d were made again", again-before)
 			}
 		}},
 	{name: "two clusters that were founded apart, with one name and key, meet",
@@ -142,7 +139,7 @@ var eventCases = []eventCase{
 				s.startNode(first, nodeConfig{Bind: s.gossipAt(first)})
 				s.startNode(first+1, nodeConfig{Bind: s.gossipAt(first + 1), Join: []string{s.gossipAt(first)}})
 			}
-			patient(s.t, "each has an identity", func() bool {
+			patient(s.T, "each has an identity", func() bool {
 				all := s.states(4)
 				return all[1].Identity != "" && all[3].Identity != "" && all[0].Alive == 1 && all[2].Alive == 1
 			})
@@ -201,7 +198,7 @@ func (s *scene) reaches(host int) bool {
 // converge waits until the nodes of the first hosts are ready, know each other and refuse
 // what the first one revokes.
 func (s *scene) converge(hosts int) {
-	s.t.Helper()
+	s.T.Helper()
 	var all []state
 	if !within(2*time.Minute, func() bool {
 		all = s.states(hosts)
@@ -212,75 +209,42 @@ func (s *scene) converge(hosts int) {
 		}
 		return true
 	}) {
-		s.t.Fatalf("not within two minutes: %d nodes that know each other; %+v", hosts, all)
+		s.T.Fatalf("not within two minutes: %d nodes that know each other; %+v", hosts, all)
 	}
 	for host := 1; host < hosts; host++ {
-		patient(s.t, fmt.Sprintf("a revocation arrives at host %d", host), func() bool { return s.reaches(host) })
+		patient(s.T, fmt.Sprintf("a revocation arrives at host %d", host), func() bool { return s.reaches(host) })
 	}
 }
 
 // watch revokes tokens at the first node while during runs, and compares the given hosts' answers with the staleness
 // that they report.
 func (s *scene) watch(hosts []int, during func()) {
-	s.t.Helper()
-	ctx, cancel := context.WithCancel(s.t.Context())
+	s.T.Helper()
+	ctx, cancel := context.WithCancel(s.T.Context())
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer cancel()
 	watching.Go(func() {
 		writer := pathClient(s.network, 0)
 		for i := 0; ctx.Err() == nil; i++ {
-			id := fmt.Sprint("watched-", i)
-			writer.get("/revoke?id=" + id)
-			revoked := time.Now()
+			token := writer.revoke(fmt.Sprint("watched-", i))
 			for _, host := range hosts {
 				node := pathClient(s.network, host)
-				within(time.Minute, func() bool { return node.truthful(s.t, id, revoked) || ctx.Err() != nil })
+				within(time.Minute, func() bool { return node.refuses(token) || ctx.Err() != nil })
 			}
 		}
 	})
 	during()
 }
 
-// truthful asks a node about a token that was revoked at a given time, and reports whether the node refuses it. If it
-// does not, its staleness must reach back to that time.
-func (p pathNode) truthful(t *testing.T, id string, revoked time.Time) (known bool) {
-	asked := time.Now()
-	s := p.state()
-	verdict := p.get("/check?id=" + id)
-	if s.Known && verdict == rescind.Valid.String() && asked.Add(-s.Bound).After(revoked) {
-		t.Errorf("it claims to be %v behind, and accepts what was revoked %v before", s.Bound, asked.Sub(revoked))
-	}
-	return verdict == rescind.Revoked.String()
-}
-
 // behindFirewall starts two nodes with NATS alone, whose server is in the third host behind a stateful firewall. The
 // firewall forgets a connection that is idle for the given time.
 func (s *scene) behindFirewall(idle time.Duration) {
-	s.forgetIdle(2, idle)
-	at := net.JoinHostPort(s.Address(2), "4222")
-	s.startSelf(2, "FAULTS_NATS="+at)
+	forgetIdle(s.hosts[2], idle)
+	nats := s.NewNATS(s.hosts[2])
+	nats.Start()
 	for host := range 2 {
-		s.startNode(host, nodeConfig{NATS: "nats://" + at})
+		s.startNode(host, nodeConfig{NATS: "nats://" + nats.Addr()})
 	}
 	s.converge(2)
-}
-
-// runNATS runs a NATS server.
-func runNATS(addr string) error {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return err
-	}
-	number, err := net.LookupPort("tcp", port)
-	if err != nil {
-		return err
-	}
-	s, err := server.NewServer(&server.Options{Host: host, Port: number, NoLog: true})
-	if err != nil {
-		return err
-	}
-	s.Start()
-	s.WaitForShutdown()
-	return errors.New("the NATS server has ended")
 }

@@ -17,21 +17,21 @@ var all = []fault{
 	{"kill -9 of one member", func(r *run) { r.restart(2*time.Second, r.oneOf(upTo(members, sparedMember)...)) }},
 	{"one-way partition: one member hears nobody", func(r *run) {
 		i := r.member()
-		r.site.net.deafen(i, r.others(i)...)
+		r.deafen(i, r.others(i)...)
 		r.wait(5 * time.Second)
 	}},
 	{"disk full", (*run).diskFull},
 	{"a third of all packets lost", func(r *run) {
 		for i := range nodes + 1 {
-			r.site.net.thin(i, 0.3)
+			r.Must(r.Network.Thin(i, 0.3))
 		}
 		r.wait(6 * time.Second)
 	}},
 	{"SIGSTOP of a member for 10 s", func(r *run) { r.pause(r.member()) }},
 	{"NATS killed, and back after 3 s", func(r *run) {
-		r.site.nats.kill()
+		r.nats.Kill()
 		r.wait(3 * time.Second)
-		r.site.startNATS()
+		r.startNATS()
 	}},
 	{"two members, a relay and NATS parted from the rest", func(r *run) {
 		few := append(r.rand.Perm(members)[:2], r.oneOf(relay, sparedRelay), natsHost)
@@ -40,15 +40,17 @@ var all = []fault{
 	}},
 	{"slow links", func(r *run) {
 		for i := range nodes + 1 {
-			r.how = r.site.net.slow(i)
+			how, err := r.Network.Slow(i)
+			r.Must(err)
+			r.how = how
 		}
 		r.wait(6 * time.Second)
 	}},
 	{"NATS black-holed: no packet, no reset", func(r *run) {
 		for i := range members {
-			r.site.net.deafen(i, natsHost)
+			r.deafen(i, natsHost)
 		}
-		r.site.net.deafen(natsHost, upTo(members)...)
+		r.deafen(natsHost, upTo(members)...)
 		r.wait(6 * time.Second)
 	}},
 	{"kill -9 of all but the spared nodes", func(r *run) { r.restart(0, upTo(nodes, sparedMember, sparedRelay)...) }},
@@ -56,7 +58,7 @@ var all = []fault{
 	{"SIGSTOP of a follower for 10 s", func(r *run) { r.pause(r.follower()) }},
 	{"one-way partition: one follower hears nobody", func(r *run) {
 		i := r.follower()
-		r.site.net.deafen(i, r.others(i)...)
+		r.deafen(i, r.others(i)...)
 		r.wait(5 * time.Second)
 	}},
 	{"all followers parted from the members", func(r *run) {
@@ -66,74 +68,72 @@ var all = []fault{
 	{"one-way partition: NATS hears nobody and one member is not heard", func(r *run) {
 		i := r.member()
 		for _, k := range r.others(i) {
-			r.site.net.deafen(k, i)
+			r.deafen(k, i)
 		}
-		r.site.net.deafen(natsHost, upTo(members)...)
+		r.deafen(natsHost, upTo(members)...)
 		r.wait(5 * time.Second)
 	}},
 }
 
 // blackout leaves only what is on disks. It ends the spared nodes too, so it is not among the faults that repeat.
 var blackout = fault{"kill -9 of all nodes and NATS at once", func(r *run) {
-	_ = r.site.nats.cmd.Process.Kill()
+	r.nats.End(syscall.SIGKILL)
 	r.restart(0, upTo(nodes)...)
-	r.site.nats.kill()
-	r.site.startNATS()
+	r.startNATS()
 }}
 
 // restart kills nodes at once, and starts them after a while.
 func (r *run) restart(after time.Duration, hosts ...int) {
 	for _, i := range hosts {
-		_ = r.site.nodes[i].cmd.Process.Kill() // all first, then wait
+		r.nodes[i].Process().End(syscall.SIGKILL)
 	}
 	r.wait(after)
 	for _, i := range hosts {
-		r.site.nodes[i].kill()
-		r.site.start(i)
+		r.start(i)
 	}
 }
 
 func (r *run) pause(i int) {
-	r.site.nodes[i].signal(r.t, syscall.SIGSTOP)
+	r.nodes[i].Freeze()
 	r.wait(10 * time.Second)
-	r.site.nodes[i].signal(r.t, syscall.SIGCONT)
+	r.nodes[i].Thaw()
 }
 
 func (r *run) diskFull() {
-	if r.site.kind.sharedLog {
+	if r.kind.sharedLog {
 		r.natsDiskFull()
 		return
 	}
 	i := small
-	free := r.site.fillDisk()
-	r.must(r.client.fillLog(i))
+	free := r.fillDisk()
+	r.Must(r.client.fillLog(i))
 	select {
-	case <-r.site.nodes[i].ended:
+	case <-r.nodes[i].Process().Done():
 	case <-time.After(30 * time.Second):
-		r.t.Error("a node that can't write has not ended")
+		r.T.Error("a node that can't write has not ended")
 	}
-	r.site.nodes[i].kill()
+	r.nodes[i].Kill()
 	// A supervisor starts it again while the disk is full. What the node left
 	// without writing is taken too.
-	r.site.fillDisk()
-	r.site.start(i)
+	r.fillDisk()
+	r.start(i)
 	select {
-	case <-r.site.nodes[i].ended:
+	case <-r.nodes[i].Process().Done():
 	case <-time.After(30 * time.Second):
-		r.t.Error("a node that can't write has started")
-		r.site.nodes[i].kill()
+		r.T.Error("a node that can't write has started")
+		r.nodes[i].Kill()
 	}
 	free()
-	r.site.start(i)
+	r.start(i)
 }
 
 // natsDiskFull ends with a restart of the server, because JetStream stops writing after a failed write.
 func (r *run) natsDiskFull() {
-	free := r.site.fillDisk()
-	r.must(r.client.fillLog(small))
-	r.site.nats.kill()
+	free := r.fillDisk()
+	r.Must(r.client.fillLog(small))
+	r.nats.Kill()
 	free()
-	r.site.startNATS()
+	r.startNATS()
 }
 
 // oneOf chooses a node, and notes it for the log.
@@ -152,20 +152,15 @@ func (r *run) others(i int) []int { return upTo(nodes+1, i) }
 // part cuts every link between two groups, both ways.
 func (r *run) part(a, b []int) {
 	for _, i := range a {
-		r.site.net.deafen(i, b...)
+		r.deafen(i, b...)
 	}
 	for _, i := range b {
-		r.site.net.deafen(i, a...)
+		r.deafen(i, a...)
 	}
 }
 
-// must ends the test if a fault could not be made.
-func (r *run) must(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-}
+// deafen drops what comes to a host from others: half of a partition.
+func (r *run) deafen(host int, from ...int) { r.Must(r.Network.Deafen(host, from...)) }
 
 // wait lets a fault last.
 func (r *run) wait(d time.Duration) { <-time.After(d) }

@@ -1,68 +1,125 @@
 package members
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
-	"rescind/internal/testing/netfault"
+	"rescind"
+	"rescind/e2e/internal/judge"
+	"rescind/e2e/internal/launch"
+	"rescind/e2e/internal/site"
 )
 
-// network fails the test where a fault can't be made.
+// network is a site with numbered hosts, on which tests start the node of runNode.
 type network struct {
-	t *testing.T
-	*netfault.Network
+	*site.Site
+	hosts []*site.Machine
 }
 
 func newNetwork(t *testing.T, hosts int) *network {
-	t.Helper()
-	n, err := netfault.NewNetwork(hosts)
-	if err != nil {
-		t.Fatal(err)
+	n := &network{Site: site.New(t, site.Config{Namespaces: true})}
+	for range hosts {
+		n.hosts = append(n.hosts, n.AddMachine())
 	}
-	t.Cleanup(func() { _ = n.Close() }) // what runs in it is ended afterwards, at the latest with the test
-	return &network{t, n}
+	return n
 }
 
-func (n *network) must(err error) {
-	n.t.Helper()
-	if err != nil {
-		n.t.Fatal(err)
-	}
+// gossipAt is where a node listens by default.
+func (n *network) gossipAt(host int) string { return n.hosts[host].GossipAddr() }
+
+// startNode starts a node in a host. Unless c sets them, the node gets a new data directory and the host's name. end
+// kills the node.
+func (n *network) startNode(host int, c nodeConfig) (end func()) {
+	n.T.Helper()
+	c.Name = cmp.Or(c.Name, fmt.Sprint("n", host))
+	c.Dir = cmp.Or(c.Dir, filepath.Join(n.T.TempDir(), "data"))
+	config, err := json.Marshal(c)
+	n.Must(err)
+	cmd := n.hosts[host].Command(os.Args[0])
+	cmd.Env = []string{nodeVariable + "=" + string(config)}
+	return launch.Start(n.T, c.Name, cmd).Kill
 }
 
-func (n *network) deafen(host int, from ...int) { n.must(n.Deafen(host, from...)) }
-
-func (n *network) thin(host int, share float64) { n.must(n.Thin(host, share)) }
-
-func (n *network) slow(host int) string {
-	how, err := n.Slow(host)
-	n.must(err)
-	return how
-}
-
-func (n *network) heal() { n.must(n.Heal()) }
-
-// in runs a command inside a host.
-func (n *network) in(host int, args ...string) {
-	n.t.Helper()
-	if out, err := n.Command(host, args...).CombinedOutput(); err != nil {
-		n.t.Fatalf("%v: %v: %s", args, err, out)
-	}
-}
-
-// forgetIdle puts a stateful firewall in front of a host. The firewall forgets a connection that is idle for the given
-// time.
-func (n *network) forgetIdle(host int, idle time.Duration) {
-	n.t.Helper()
+// forgetIdle puts a stateful firewall in front of a machine. The firewall forgets a connection that is idle for the
+// given time.
+func forgetIdle(m *site.Machine, idle time.Duration) {
 	const settings = "/proc/sys/net/netfilter/nf_conntrack_tcp_"
-	n.in(
-		host,
-		"sh",
-		"-c",
-		fmt.Sprintf("echo 0 > %sloose && echo %.0f > %stimeout_established", settings, idle.Seconds(), settings),
-	)
+	m.Exec("sh", "-c", fmt.Sprintf("echo 0 > %sloose && echo %.0f > %[1]stimeout_established", settings, idle.Seconds()))
 	for _, chain := range []string{"INPUT", "OUTPUT"} {
-		n.in(host, "iptables", "-w", "-A", chain, "-p", "tcp", "-m", "conntrack", "--ctstate", "INVALID", "-j", "DROP")
+		m.Exec("iptables", "-w", "-A", chain, "-p", "tcp", "-m", "conntrack", "--ctstate", "INVALID", "-j", "DROP")
 	}
+}
+
+func patient(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	if !within(30*time.Second, ok) {
+		t.Fatalf("not within 30 s: %s", what)
+	}
+}
+
+// within polls until done, and reports whether that was within d.
+func within(d time.Duration, done func() bool) bool {
+	end := time.After(d)
+	poll := time.NewTicker(20 * time.Millisecond)
+	defer poll.Stop()
+	for !done() {
+		select {
+		case <-poll.C:
+		case <-end:
+			return false
+		}
+	}
+	return true
+}
+
+// pathNode asks the node of runNode from inside its host.
+type pathNode struct{ *site.Machine }
+
+func pathClient(n *network, host int) pathNode { return pathNode{n.hosts[host]} }
+
+// get returns the body of the response, or "" if the request fails.
+func (p pathNode) get(path string) string {
+	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: p.Dial}}
+	defer client.CloseIdleConnections()
+	response, err := client.Get("http://" + nodeAddr + path)
+	if err != nil {
+		return ""
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	return string(body)
+}
+
+func (p pathNode) state() (s state) {
+	_ = json.Unmarshal([]byte(p.get("/state")), &s)
+	return s
+}
+
+// revoke revokes the token with an ID.
+func (p pathNode) revoke(id string) *judge.Token {
+	token := p.Site.Judge.NewToken(id, id, time.Time{})
+	p.get("/revoke?id=" + id)
+	token.Confirm()
+	return token
+}
+
+// refuses reports whether the node refuses a token. If it does not, the staleness that it states must reach back to
+// the revocation.
+func (p pathNode) refuses(token *judge.Token) bool {
+	answer := judge.Answer{Token: token, Node: p.IP, Asked: time.Now(), Lag: judge.AnyLag}
+	if s := p.state(); s.Known {
+		answer.Lag = s.Bound
+	}
+	statuses := map[string]int{rescind.Valid.String(): http.StatusOK, rescind.Revoked.String(): http.StatusUnauthorized}
+	answer.Status = statuses[p.get("/check?id="+token.Raw)]
+	answer.Answered = time.Now()
+	p.Site.Judge.Hear(answer)
+	return answer.Status == http.StatusUnauthorized
 }

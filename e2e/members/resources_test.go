@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/e2e/internal/site"
 )
 
 const (
@@ -57,16 +59,16 @@ func (r *run) sample() {
 	defer r.client.revoking.Unlock()
 	for _, i := range []int{sparedMember, sparedRelay} {
 		// The client's connections pile up during a pause, and would pass for a leak of the node.
-		r.client.http[i].CloseIdleConnections()
+		r.nodes[i].Client.CloseIdleConnections()
 		r.wait(100 * time.Millisecond)
-		status, page := r.client.do(i, http.MethodGet, "/metrics", adminToken, nil)
-		uses, err := usesOf(string(page), r.site.bytesOnDisk(i))
+		status, page := r.client.do(i, http.MethodGet, "/metrics", site.AdminToken, nil)
+		uses, err := usesOf(string(page), r.bytesOnDisk(i))
 		if err != nil {
-			r.t.Errorf("sample n%d: status %d: %v", i, status, err)
+			r.T.Errorf("sample n%d: status %d: %v", i, status, err)
 			continue
 		}
 		r.samples[i] = append(r.samples[i], sample{r.client.now(), uses})
-		r.t.Logf("        n%d: %s", i, describe(func(name string) string { return fmt.Sprintf("%.5g", uses[name]) }))
+		r.T.Logf("        n%d: %s", i, describe(func(name string) string { return fmt.Sprintf("%.5g", uses[name]) }))
 	}
 }
 
@@ -91,7 +93,7 @@ func usesOf(page string, disk float64) (map[string]float64, error) {
 }
 
 // bytesOnDisk returns the size of the files in which node i keeps its records.
-func (s *site) bytesOnDisk(i int) (size float64) {
+func (s *deployment) bytesOnDisk(i int) (size float64) {
 	if i >= members {
 		return 0
 	}

@@ -6,15 +6,14 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"rescind"
-	"rescind/internal/testing/netfault"
+	"rescind/e2e/internal/judge"
+	"rescind/e2e/internal/site"
 )
 
 var (
@@ -41,9 +40,12 @@ var kinds = map[string]kind{
 	}},
 }
 
-// covers reports whether the staleness bound covers a revocation that was acknowledged in this way.
+// covers reports whether the staleness bound covers a revocation with this outcome.
 func (k kind) covers(ack string, result outcome) bool {
-	return !k.majority || ack == "majority" && result == confirmed
+	if k.majority {
+		return ack == "majority" && result == confirmed
+	}
+	return result != failed
 }
 
 // diskOf returns the host on whose disk a member keeps its records.
@@ -56,8 +58,7 @@ func (k kind) diskOf(member int) int {
 
 // run is one run of the test, on one site.
 type run struct {
-	t      *testing.T
-	site   *site
+	*deployment
 	client *client
 	rand   *rand.Rand
 	how    string // of the last fault, where there are several ways
@@ -67,28 +68,25 @@ type run struct {
 	samples map[int]series // of the spared nodes
 }
 
-// TestFaults injects one fault after another into each kind of site, and checks the history that a client saw.
+// TestFaults injects one fault after another into each kind of site, and judges all that a client sees.
 func TestFaults(t *testing.T) {
 	if *runFor == 0 {
-		t.Skip("takes minutes: say how many, -faults.for 3m")
+		t.Skip("takes minutes: say how many, -faults long -faults.for 3m")
 	}
-	if why := netfault.Missing(); why != "" {
-		t.Skip(why)
-	}
+	site.NeedFaults(t)
 	if end, bounded := t.Deadline(); bounded && time.Until(end) < *runFor+5*time.Minute {
 		t.Fatalf("use -timeout %v: a time-out would leave processes and namespaces behind", *runFor+10*time.Minute)
 	}
 	*seed = cmp.Or(*seed, rand.Uint64())
 	t.Logf("-faults.seed %d", *seed)
-	bin := build(t)
 	var sites sync.WaitGroup // t.Parallel would run only as many as there are processors
 	for name := range strings.SplitSeq(*kindNames, ",") {
-		sites.Go(func() { t.Run(name, func(t *testing.T) { runSite(t, name, bin) }) })
+		sites.Go(func() { t.Run(name, func(t *testing.T) { runSite(t, name) }) })
 	}
 	sites.Wait()
 }
 
-func runSite(t *testing.T, name, bin string) {
+func runSite(t *testing.T, name string) {
 	k, ok := kinds[name]
 	if !ok {
 		t.Fatalf("-faults.kinds: unknown kind %q; use open, named or shared", name)
@@ -97,22 +95,22 @@ func runSite(t *testing.T, name, bin string) {
 	if *gentle {
 		l = gentleLoad
 	}
-	r := &run{t: t, rand: rand.New(rand.NewPCG(*seed, 0)), samples: map[int]series{}}
+	r := &run{rand: rand.New(rand.NewPCG(*seed, 0)), samples: map[int]series{}}
 	var row string
 	t.Cleanup(func() { r.report(row) }) // the first cleanup runs last, when the processes have ended
-	r.site = newSite(t, k, bin)
-	r.client = newClient(t, r.site, l)
-	r.site.healed(r.client)
-	defer func() { row = r.judge(name) }() // hours of history are worth judging even if the run breaks off
+	r.deployment = newDeployment(t, k)
+	r.client = newClient(r.deployment, l)
+	r.healed(r.client)
+	defer func() { row = r.summarize(name) }() // hours of answers are worth a report even if the run breaks off
 	r.makeFaults()
 	r.wait(10 * time.Second) // the last revocations must spread, also those that no bound covers
-	r.site.healed(r.client)
+	r.healed(r.client)
 	r.client.audit(r.client.remaining())
 }
 
 // makeFaults injects each fault once under load, and then random ones until the time is up.
 func (r *run) makeFaults() {
-	ctx, stop := context.WithCancel(r.t.Context())
+	ctx, stop := context.WithCancel(r.T.Context())
 	var loading sync.WaitGroup
 	defer loading.Wait()
 	defer stop()
@@ -136,40 +134,38 @@ func (r *run) inflict(f fault) {
 	began := r.client.now()
 	r.how = ""
 	r.faults++
-	r.t.Logf("%4.0f s  %s", began.Seconds(), f.name)
+	r.T.Logf("%4.0f s  %s", began.Seconds(), f.name)
 	f.do(r)
 	ended := r.client.now()
-	r.site.net.heal()
-	r.site.healed(r.client)
+	r.Must(r.Network.Heal())
+	r.healed(r.client)
 	r.lasted = r.client.now()
-	r.t.Logf("        %.1f s, recovered after %.1f s %s",
+	r.T.Logf("        %.1f s, recovered after %.1f s %s",
 		(ended - began).Seconds(), (r.lasted - ended).Seconds(), r.how)
 	r.client.audit(r.client.due())
 }
 
-// judge fails the test for each violation, and returns the row of the run without its last cell.
-func (r *run) judge(name string) string {
-	h := &r.client.history
-	r.t.Log(h)
-	counts, unproven := h.entrances()
-	r.t.Log("acknowledged by entrance:", counts)
-	v := h.judge()
-	for _, found := range [][]string{v.lost, v.understated, v.wrong, h.gaps(), unproven} {
-		for _, one := range found[:min(len(found), 30)] {
-			r.t.Error(one)
-		}
+// summarize fails the test for each violation and gap, and returns the row of the run without its last cell.
+func (r *run) summarize(name string) string {
+	tally := r.Judge.Tally()
+	coverage := r.client.coverage
+	r.T.Logf("%+v", tally)
+	r.T.Log("acknowledged by entrance:", coverage)
+	r.ReportViolations()
+	for _, gap := range coverage.gaps() {
+		r.T.Error(gap)
 	}
-	_, acked := h.times()
 	return fmt.Sprintf("| %s | %d | %.2f | %d | %d | %d | %d | %d | %d | %s | %s |",
-		name, *seed, r.lasted.Hours(), r.faults, len(acked), len(h.checks),
-		len(v.lost), len(v.understated), len(v.wrong), r.judgeResources(sparedMember), r.judgeResources(sparedRelay))
+		name, *seed, r.lasted.Hours(), r.faults, sum(coverage.acked), tally.Answers,
+		tally.Violations[judge.Lost], tally.Violations[judge.Passes], tally.Violations[judge.Wrong],
+		r.judgeResources(sparedMember), r.judgeResources(sparedRelay))
 }
 
 // warmUp is the first half of the run, in which bounded buffers fill, and at least the time until records expire
 // as fast as they come. A node without a disk forgets nothing in its first hour.
 func (r *run) warmUp() time.Duration {
 	piling := *lifetime + rescind.RetentionMargin
-	if r.site.kind.sharedLog {
+	if r.kind.sharedLog {
 		piling = max(piling, time.Hour)
 	}
 	return max(r.lasted/2, piling+5*time.Minute) // for the first blackout, the sweep and the collector
@@ -184,9 +180,9 @@ func (r *run) judgeResources(i int) string {
 	if len(s) < fewestSamples {
 		return "too few samples"
 	}
-	r.t.Logf("n%d in %d samples: %s", i, len(s), s.ranges())
+	r.T.Logf("n%d in %d samples: %s", i, len(s), s.ranges())
 	for _, leak := range r.samples[i].leaks() { // these need no warm-up
-		r.t.Errorf("n%d: %s", i, leak)
+		r.T.Errorf("n%d: %s", i, leak)
 	}
 	return s.slopes() + note
 }
@@ -200,22 +196,9 @@ func (r *run) report(row string) {
 		return
 	}
 	result := "passed"
-	if r.t.Failed() {
+	if r.T.Failed() {
 		result = "failed"
 	}
-	r.t.Logf("the nodes and NATS used %.1f %% of a core\n%s\n%s %s |",
-		100*float64(r.site.cpu.Load())/float64(r.client.now()), rowHead, row, result)
-}
-
-// build builds the commands under test and returns their directory.
-func build(t *testing.T) string {
-	dir := t.TempDir()
-	for out, pkg := range map[string]string{
-		"rescind": "rescind/cmd/node", "nats-server": "github.com/nats-io/nats-server/v2",
-	} {
-		if text, err := exec.Command("go", "build", "-o", filepath.Join(dir, out), pkg).CombinedOutput(); err != nil {
-			t.Fatal(fmt.Errorf("build %s: %w\n%s", pkg, err, text))
-		}
-	}
-	return dir
+	r.T.Logf("the nodes and NATS used %.1f %% of a core\n%s\n%s %s |",
+		100*float64(r.cpuTime())/float64(r.client.now()), rowHead, row, result)
 }

@@ -1,10 +1,9 @@
-// Package replicas tests replicas without disks as real processes, with a DNS server and a NATS server.
+// Package replicas tests the README's program as replicas in memory, with a real DNS server and real NATS servers.
 //
-// Each replica is the README's program. The tests assert no durations, but log them: run "go test -v" to see
-// how long a cold start or a logout took.
+// The tests assert no durations, but log them: run "go test -v" to see how long a cold start or a logout took.
 //
 // On loopback, a dead peer refuses connections at once. The tests named TestPlatform therefore give each process a
-// network namespace, in which packets can be dropped. They need root, and run only with -platform short or long:
+// network namespace, in which packets can be dropped. They need root, and run only with -faults short or long:
 //
-//	go test -C e2e ./replicas -v -timeout 1h -run MixedFaults -platform long -platform.seed 7 -platform.rounds 20
+//	go test -C e2e ./replicas -v -timeout 1h -run MixedFaults -faults long -platform.seed 7 -platform.rounds 20
 package replicas

@@ -1,9 +1,6 @@
-//go:build unix
-
 package replicas
 
 import (
-	"context"
 	"encoding/json"
 	"flag"
 	"log/slog"
@@ -20,9 +17,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"rescind/e2e/internal/launch"
+	"rescind/e2e/internal/site"
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/testing/fixtures"
-	"rescind/internal/testing/proc"
 )
 
 var loadFor = flag.Duration("rollouts.load", 0, "run TestAddJetStreamUnderLoad, with load for this long")
@@ -35,12 +32,12 @@ type balancer struct {
 
 	mu       sync.Mutex // mu guards the fields below.
 	turn     int
-	replicas []*replica
+	replicas []*site.Node
 	inFlight *sync.WaitGroup // The requests since the last call of route.
 }
 
 // route sends new requests to the given replicas, and waits until the earlier requests have ended.
-func (b *balancer) route(replicas []*replica) {
+func (b *balancer) route(replicas []*site.Node) {
 	b.mu.Lock()
 	earlier := b.inFlight
 	b.replicas, b.inFlight = slices.Clone(replicas), new(sync.WaitGroup)
@@ -64,7 +61,7 @@ func (b *balancer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b.inFlight.Add(1)
 	defer b.inFlight.Done()
 	b.mu.Unlock()
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: to.addr})
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: to.Addr()})
 	proxy.Transport = b.transport
 	proxy.ServeHTTP(w, r)
 }
@@ -75,10 +72,7 @@ func TestAddJetStreamUnderLoad(t *testing.T) {
 	if *loadFor == 0 {
 		t.Skip("set -rollouts.load")
 	}
-	bench, result := filepath.Join(t.TempDir(), "bench"), filepath.Join(t.TempDir(), "load.json")
-	if err := proc.Build(t.Context(), "rescind/bench", bench); err != nil {
-		t.Fatal(err)
-	}
+	bench := launch.Build(t, "bench", "rescind/bench")
 	jetStream, err := embedded.Start(embedded.Config{
 		Listen: "127.0.0.1:0", StoreDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 	})
@@ -87,55 +81,48 @@ func TestAddJetStreamUnderLoad(t *testing.T) {
 	}
 	t.Cleanup(jetStream.Shutdown)
 	d := deploy(t, gossipAlone)
-	d.dns.listOnlyReady()
-	d.scaleUp(1)
-	forgotten := d.ready[0].logIn("alan")
-	d.ready[0].logOut(forgotten)
-	d.kill(1)
+	d.DNS.SetFaults(site.DNSFaults{OnlyServing: true})
+	first := d.scaleUp(1)[0]
+	forgotten := first.LogInAndOut()
+	first.Kill()
 	d.scaleUp(1)
 	d.scaleUp(2)
-	logOutAndChangePassword(d, "ada")
+	d.logOutAndChangePassword("ada", d.Running())
 
 	b := &balancer{transport: &http.Transport{MaxIdleConnsPerHost: 100}}
-	b.route(d.ready)
+	b.route(d.Running())
 	front := httptest.NewServer(b)
 	defer front.Close()
-	cmd := exec.Command(bench, "load", "--api", front.URL, "--rate", "200", "--duration", loadFor.String(),
-		"--json", result)
-	load, err := proc.Start("bench load", cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	result := filepath.Join(t.TempDir(), "load.json")
+	load := launch.Start(t, "bench load",
+		exec.Command(bench, "load", "--api", front.URL, "--rate", "200", "--duration", loadFor.String(), "--json", result))
 	defer load.Kill()
-	serve := func(replicas []*replica) {
-		b.route(replicas)
+	serve := func() {
+		b.route(d.Running())
 		enough := b.checks.Load() + 400
-		hasServed := func(context.Context) bool { return b.checks.Load() >= enough }
-		if err := load.Await(t.Context(), fixtures.Patience, hasServed); err != nil {
-			t.Fatalf("the load must last for the whole rollout: %v", err)
-		}
+		load.Await("the load has made 400 more checks", func() bool { return b.checks.Load() >= enough })
 	}
-	serve(d.ready)
-	d.env = append(d.env, "RESCIND_STORE_KIND=jetstream", "RESCIND_NATS_URL="+jetStream.ClientURL())
+
+	serve()
+	d.Env = append(d.Env, "RESCIND_STORE_KIND=jetstream", "RESCIND_NATS_URL="+jetStream.ClientURL())
 	for _, atOnce := range []int{2, 1} {
 		d.timed("new replicas take the list over", func() { d.scaleUp(atOnce) })
-		serve(d.ready)
-		logOutAndChangePassword(d, strings.Repeat("grace", atOnce))
-		b.route(d.ready[atOnce:])
-		for range atOnce {
-			d.terminate()
+		serve()
+		nodes := d.Running()
+		d.logOutAndChangePassword(strings.Repeat("grace", atOnce), nodes)
+		b.route(nodes[atOnce:])
+		for _, old := range nodes[:atOnce] {
+			old.Terminate()
 		}
-		serve(d.ready)
+		serve()
 	}
 	<-load.Done()
-	t.Log(load.Output())
-	if !cmd.ProcessState.Success() {
-		t.Fatalf("bench load ended with %v", cmd.ProcessState)
-	}
+	t.Log(load.Log())
+	load.ExpectSuccess()
 	wantNoDowntime(t, result)
 
-	d.expect("a token that an earlier list had logged out", forgotten, revoked)
-	d.kill(len(d.ready))
+	d.awaitRefusal(forgotten, revoked, d.Running()...) // An earlier list had logged this token out.
+	d.Kill(d.Running()...)
 	d.scaleUp(3) // This demands all earlier answers again, those for good tokens included.
 }
 

@@ -1,5 +1,3 @@
-//go:build unix
-
 package replicas
 
 import (
@@ -7,6 +5,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"rescind/e2e/internal/site"
 )
 
 func TestPlatformIPv6(t *testing.T) {
@@ -22,27 +22,28 @@ func TestPlatformIPv6(t *testing.T) {
 		"useless IPv4 that DNS lists": {prefix: "fd77::", hasIPv4: true, hasA: true},
 	}, func(t *testing.T, n network) {
 		if n.hasA { // Half of the seed's addresses are silent.
-			onlyLong(t)
+			site.OnlyLong(t)
 		}
 		p := newPlatform(t, gossipAlone)
-		p.prefix6 = n.prefix
-		p.zone.addIPv6()
-		pods := p.addPods(2)
+		p.Prefix6 = n.prefix
+		p.DNS.AddIPv6()
+		pods := p.AddNodes(2)
 		for _, r := range pods {
-			r.filter(from(pods...) + "drop")
+			r.Filter(site.From(pods...) + "drop")
 			if !n.hasA {
-				p.zone.unlist(r.ip)
+				p.DNS.Unlist(r.IP)
 			}
 		}
-		p.zone.setFaults(zoneFaults{lag: n.lag})
+		p.DNS.SetFaults(site.DNSFaults{Lag: n.lag})
 		for _, r := range pods {
 			if !n.hasIPv4 {
-				r.configure("addr del " + r.ip + "/24 dev eth0")
-				r.ip, r.env = r.ip6, []string{"TEST_DNS_SERVER=" + net.JoinHostPort(p.zone.ip6, "53")}
+				r.Configure("addr del " + r.IP + "/24 dev eth0")
+				r.IP = r.IP6
+				r.Env = []string{"TEST_DNS_SERVER=" + net.JoinHostPort(p.DNS.IP6, p.DNS.Port)}
 			}
-			p.zone.list(r.ip6)
+			p.DNS.List(r.IP6)
 		}
-		p.proveOneList(p.run(pods...)...)
+		p.ProveOneList(p.Run(pods...)...)
 	})
 }
 
@@ -50,24 +51,24 @@ func TestPlatformIPv6(t *testing.T) {
 func TestPlatformDualStack(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, gossipAlone)
-	p.prefix6 = "fd77::"
-	pods := p.addPods(2)
+	p.Prefix6 = "fd77::"
+	pods := p.AddNodes(2)
 	for _, r := range pods {
-		p.zone.list(r.ip6)
+		p.DNS.List(r.IP6)
 	}
-	p.proveOneList(p.run(pods...)...)
-	pods[0].terminate()
-	p.zone.unlist(pods[0].ip6)
-	pods[1].logOut()
-	p.expectNoWarnings()
+	p.ProveOneList(p.Run(pods...)...)
+	pods[0].Terminate()
+	p.DNS.Unlist(pods[0].IP6)
+	pods[1].LogInAndOut()
+	expectNoWarnings(p)
 }
 
 func TestPlatformSeedsOnAnotherPort(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, gossipAlone)
-	pods := p.addPods(2)
-	p.env = append(p.env, fixedSeeds("7000", pods))
-	p.proveOneList(p.run(pods...)...)
+	pods := p.AddNodes(2)
+	p.Env = append(p.Env, site.Seeds("7000", pods...))
+	p.ProveOneList(p.Run(pods...)...)
 }
 
 // The seed is a virtual address that each machine translates to one of the pods, as kube-proxy does.
@@ -75,26 +76,27 @@ func TestPlatformVirtualIP(t *testing.T) {
 	t.Parallel()
 	const virtual = "10.77.0.250"
 	p := newPlatform(t, gossipAlone)
-	pods := p.addPods(3)
-	p.zone.list(virtual)
+	pods := p.AddNodes(3)
+	p.DNS.List(virtual)
 	for _, r := range pods {
-		p.zone.unlist(r.ip)
-		p.must(p.network.SetTable(r.host, "service", fmt.Sprintf("chain out {\ntype nat hook output priority -100\n"+
-			"ip daddr %s dnat ip to numgen random mod 2 map {0: %s, 1: %s}\n}", virtual, pods[0].ip, pods[1].ip)))
+		p.DNS.Unlist(r.IP)
+		r.SetTable("service", fmt.Sprintf("chain out {\ntype nat hook output priority -100\n"+
+			"ip daddr %s dnat ip to numgen random mod 2 map {0: %s, 1: %s}\n}", virtual, pods[0].IP, pods[1].IP))
 	}
-	p.proveOneList(p.run(pods[:2]...)...)
-	p.run(pods[2])
-	p.proveOneList(pods...)
+	p.ProveOneList(p.Run(pods[:2]...)...)
+	p.Run(pods[2])
+	p.ProveOneList(pods...)
 }
 
 // Some DNS services answer with only eight addresses, so a missing address does not mean that a replica is gone.
 func TestPlatformEightAddresses(t *testing.T) {
-	onlyLong(t)
+	site.OnlyLong(t)
 	t.Parallel()
 	p := newPlatform(t, gossipAlone, rejectMode)
-	p.zone.setFaults(zoneFaults{limit: 8})
-	p.coldStart(11)
-	p.run(p.addPod())
-	p.proveOneList(p.pods...)
-	p.expectMinorityToRefuse(p.pods[:3], p.pods[3:], func() { p.separate("drop", p.pods[:3]...) })
+	p.DNS.SetFaults(site.DNSFaults{Limit: 8})
+	p.ColdStart(11)
+	p.Run(p.AddNode())
+	p.ProveOneList(p.Running()...)
+	pods := p.Running()
+	expectMinorityToRefuse(p, pods[:3], pods[3:], func() { p.Separate(site.Drop, pods[:3]...) })
 }

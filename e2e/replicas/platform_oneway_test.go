@@ -1,5 +1,3 @@
-//go:build unix
-
 package replicas
 
 import (
@@ -9,63 +7,65 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"rescind/e2e/internal/site"
 )
 
 // addSecondNetwork attaches the pods to a network that the other pods lack, as "docker service update --network-add"
 // does. DNS then shows the pods only each other, on that network.
-func (p *platform) addSecondNetwork(pods []*pod) {
+func addSecondNetwork(p *site.Site, pods []*site.Node) {
 	var addresses []net.IP
 	for _, r := range pods {
-		ip := fmt.Sprint("10.78.0.", r.host+1)
-		r.configure("addr add " + ip + "/24 dev eth0")
+		ip := fmt.Sprint("10.78.0.", r.Host+1)
+		r.Configure("addr add " + ip + "/24 dev eth0")
 		addresses = append(addresses, net.ParseIP(ip))
 	}
 	views := map[string][]net.IP{}
 	for _, r := range pods {
-		views[r.ip] = addresses
+		views[r.IP] = addresses
 	}
-	p.zone.setFaults(zoneFaults{views: views})
+	p.DNS.SetFaults(site.DNSFaults{Views: views})
 }
 
 // expectStall starts the pods. None may serve for the duration d, and each must log a line with all parts.
-func (p *platform) expectStall(d time.Duration, pods []*pod, parts ...string) {
-	p.t.Helper()
+func expectStall(p *site.Site, d time.Duration, pods []*site.Node, parts ...string) {
+	p.T.Helper()
 	for _, r := range pods {
-		r.start()
+		r.Start()
 	}
 	staysUnready := func() {
-		if slices.ContainsFunc(pods, (*pod).isServing) {
-			p.t.Fatal("a new pod serves without the list")
+		if slices.ContainsFunc(pods, (*site.Node).IsServing) {
+			p.T.Fatal("a new pod serves without the list")
 		}
 	}
-	p.observe(d, staysUnready)
-	p.await(fmt.Sprint("the new pods log ", parts), func() bool {
+	p.Observe(d, staysUnready)
+	p.Await(fmt.Sprint("the new pods log ", parts), func() bool {
 		staysUnready()
-		return !slices.ContainsFunc(pods, func(r *pod) bool { return r.logged(parts...) == nil })
+		return !slices.ContainsFunc(pods, func(r *site.Node) bool { return r.Logged(parts...) == nil })
 	})
 }
 
 // New pods that an old one cannot send to start no second list, although they outnumber it.
 func TestPlatformOneWayRolloutStalls(t *testing.T) {
-	inParallel(t, map[string]func(p *platform, old *pod, added []*pod){
-		"second network": func(p *platform, _ *pod, added []*pod) { p.addSecondNetwork(added) },
-		"one-way firewall": func(p *platform, old *pod, added []*pod) {
-			onlyLong(p.t)
+	inParallel(t, map[string]func(p *site.Site, old *site.Node, added []*site.Node){
+		"second network": func(p *site.Site, _ *site.Node, added []*site.Node) { addSecondNetwork(p, added) },
+		"one-way firewall": func(p *site.Site, old *site.Node, added []*site.Node) {
+			site.OnlyLong(p.T)
 			for _, r := range added {
-				r.filter(from(old)+"udp dport "+gossipPort+" drop", from(old)+"tcp dport "+gossipPort+" drop")
+				r.Filter(site.From(old)+"udp dport "+site.GossipPort+" drop", site.From(old)+"tcp dport "+site.GossipPort+" drop")
 			}
 		},
-	}, func(t *testing.T, fault func(*platform, *pod, []*pod)) {
+	}, func(t *testing.T, fault func(*site.Site, *site.Node, []*site.Node)) {
 		p := newPlatform(t, gossipAlone)
-		old, added := p.coldStart(1)[0], p.addPods(2)
+		old, added := p.ColdStart(1)[0], p.AddNodes(2)
 		fault(p, old, added)
-		p.expectStall(20*time.Second, added, "not ready", old.ip, "RESCIND_GOSSIP_ADVERTISE")
+		expectStall(p, 20*time.Second, added, "not ready", old.IP, "RESCIND_GOSSIP_ADVERTISE")
 
 		// The platform goes on with the rollout, which makes it a total restart.
-		old.terminate()
-		p.good = nil
-		p.awaitServing(added...)
-		p.proveOneList(added...)
+		site.Release(p.Good()...)
+		old.Terminate()
+		p.AwaitServing(added...)
+		p.ProveOneList(added...)
 	})
 }
 
@@ -73,26 +73,27 @@ func TestPlatformOneWayRolloutStalls(t *testing.T) {
 func TestPlatformSecondNetworkIsFoundLate(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, gossipAlone)
-	old := p.coldStart(3)
-	before, added := p.good[0], p.addPods(2)
-	p.good = nil
-	p.addSecondNetwork(added)
+	old := p.ColdStart(3)
+	before := p.Good()[0]
+	before.Release()
+	added := p.AddNodes(2)
+	addSecondNetwork(p, added)
 	for _, r := range added {
-		p.zone.unlist(r.ip)
+		p.DNS.Unlist(r.IP)
 	}
-	p.run(added...)
+	p.Run(added...)
 	for _, r := range added {
-		p.zone.list(r.ip)
+		p.DNS.List(r.IP)
 	}
-	old[2].terminate() // The others now look at DNS without delay.
+	old[2].Terminate() // The others now look at DNS without delay.
 	for _, r := range old[:2] {
-		p.await("a logout is unconfirmed", func() bool {
-			return r.post("/logout", r.logIn()).status == http.StatusAccepted
+		p.Await("a logout is unconfirmed", func() bool {
+			return r.TryLogOut(r.LogIn(), "").Status == http.StatusAccepted
 		})
 	}
-	p.awaitStatus(before, http.StatusServiceUnavailable, added...)
-	p.observe(10*time.Second, func() {
-		old[0].expect("a logout that the new pods miss", old[0].post("/logout", old[0].logIn()), http.StatusAccepted)
+	p.AwaitStatus(before, http.StatusServiceUnavailable, added...)
+	p.Observe(10*time.Second, func() {
+		old[0].Expect("a logout that the new pods miss", old[0].TryLogOut(old[0].LogIn(), ""), http.StatusAccepted)
 	})
-	p.awaitStatus(added[0].logOut(), http.StatusUnauthorized, p.pods...)
+	p.AwaitStatus(added[0].LogInAndOut(), http.StatusUnauthorized, p.Running()...)
 }

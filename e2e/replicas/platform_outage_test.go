@@ -1,5 +1,3 @@
-//go:build unix
-
 package replicas
 
 import (
@@ -8,58 +6,60 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"rescind/e2e/internal/site"
 )
 
 // pastForgetting is longer than cluster.forget-after, after which a majority stops counting a silent member.
 const pastForgetting = 35 * time.Second
 
 // expectMinorityToRefuse checks that only the majority goes on after split, and that a repair reunites the sides.
-func (p *platform) expectMinorityToRefuse(minority, majority []*pod, split func()) {
-	p.t.Helper()
-	token := majority[0].logIn()
+func expectMinorityToRefuse(p *site.Site, minority, majority []*site.Node, split func()) {
+	p.T.Helper()
+	token := majority[0].LogIn()
 	split()
-	p.awaitStatus(token, http.StatusServiceUnavailable, minority...)
-	majority[0].expect("a logout", majority[0].post("/logout"+patiently, token), http.StatusOK)
+	p.AwaitStatus(token, http.StatusServiceUnavailable, minority...)
+	majority[0].LogOut(token)
 	lasts := pastForgetting
-	if isLong() {
+	if site.IsLong() {
 		lasts *= 3
 	}
-	p.observe(lasts, func() {
+	p.Observe(lasts, func() {
 		for _, r := range minority {
-			r.expect("a token that the majority has logged out", r.check(token), http.StatusServiceUnavailable)
+			r.Expect("a token that the majority has logged out", r.Check(token), http.StatusServiceUnavailable)
 		}
 	})
-	if r := minority[0]; r.post("/logout", r.logIn()).status == http.StatusOK {
-		r.fail("the minority confirms a logout")
+	if r := minority[0]; r.TryLogOut(r.LogIn(), "").Status == http.StatusOK {
+		r.Failf("the minority confirms a logout")
 	}
-	p.awaitStatus(p.good[0], http.StatusOK, majority...)
-	p.ended = []string{token}
-	if isLong() {
-		p.repair()
-		p.proveOneList(p.pods...)
+	p.AwaitStatus(p.Good()[0], http.StatusOK, majority...)
+	token.Confirm()
+	if site.IsLong() {
+		p.Repair()
+		p.ProveOneList(p.Running()...)
 	}
 }
 
 func TestPlatformMinorityUnderReject(t *testing.T) {
 	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
 		if choice != gossipAlone {
-			onlyLong(t)
+			site.OnlyLong(t)
 		}
 		p := newPlatform(t, choice, rejectMode)
-		pods := p.coldStart(5)
-		p.expectMinorityToRefuse(pods[:2], pods[2:], func() { p.separate("drop", pods[:2]...) })
+		pods := p.ColdStart(5)
+		expectMinorityToRefuse(p, pods[:2], pods[2:], func() { p.Separate(site.Drop, pods[:2]...) })
 	})
 }
 
 func TestPlatformSplitNATSUnderReject(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, natsAlone, rejectMode)
-	a, b := p.nats[0], p.addNATS()
-	pods := p.run(append(p.addPods(2, a.variable()), p.addPods(3, b.variable())...)...)
-	p.proveOneList(pods...)
-	p.expectMinorityToRefuse(pods[:2], pods[2:], func() {
-		a.filter("ip saddr " + b.ip + " drop")
-		b.filter("ip saddr " + a.ip + " drop")
+	a, b := p.NATS[0], p.AddNATS()
+	pods := p.Run(append(p.AddNodes(2, a.Variable()), p.AddNodes(3, b.Variable())...)...)
+	p.ProveOneList(pods...)
+	expectMinorityToRefuse(p, pods[:2], pods[2:], func() {
+		a.Filter("ip saddr " + b.IP + " drop")
+		b.Filter("ip saddr " + a.IP + " drop")
 	})
 }
 
@@ -67,24 +67,24 @@ func TestPlatformSplitNATSUnderReject(t *testing.T) {
 func TestPlatformLosesAMachineUnderReject(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, gossipAlone, rejectMode)
-	pods := p.coldStart(4)
-	p.steady = true
-	pods[0].vanish()
-	p.observe(pastForgetting, func() { pods[1].logOut() })
-	p.proveOneList(p.pods...)
+	pods := p.ColdStart(4)
+	p.Steady = true
+	pods[0].Vanish()
+	p.Observe(pastForgetting, func() { pods[1].LogInAndOut() })
+	p.ProveOneList(p.Running()...)
 }
 
 // Six of eight machines stop answering ARP under 100 logouts a second. The test needs an otherwise quiet machine.
 func TestPlatformLosesASubnet(t *testing.T) {
-	onlyLong(t)
+	site.OnlyLong(t)
 	p := newPlatform(t, gossipAlone)
-	pods := p.coldStart(8)
+	pods := p.ColdStart(8)
 	for _, r := range pods[2:] {
-		r.configure("link set eth0 down")
-		r.kill()
+		r.Configure("link set eth0 down")
+		r.Kill()
 	}
 	for _, r := range pods[:2] {
-		r.configure("neigh flush all") // The entries would expire at a random time within the next minute.
+		r.Configure("neigh flush all") // The entries would expire at a random time within the next minute.
 	}
 	const logouts = 1000
 	var requests sync.WaitGroup
@@ -93,9 +93,9 @@ func TestPlatformLosesASubnet(t *testing.T) {
 	defer tick.Stop()
 	for range logouts {
 		<-tick.C
-		token := pods[0].logIn()
+		token := pods[0].LogIn()
 		requests.Go(func() {
-			if pods[0].post("/logout", token).status != http.StatusOK {
+			if pods[0].TryLogOut(token, "").Status != http.StatusOK {
 				unconfirmed.Add(1)
 			}
 		})

@@ -1,30 +1,27 @@
-//go:build unix
-
 package replicas
 
 import (
-	"cmp"
 	"context"
-	"flag"
 	"net/http"
 	"slices"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"rescind/e2e/internal/site"
 	"rescind/internal/retry"
 )
 
-var previousProgram = flag.String("platform.previous", "", "the README's program as an earlier release builds it")
-
-func (p *platform) expectNoWarnings() {
-	p.t.Helper()
-	for _, r := range p.all {
-		for _, line := range slices.Concat(r.logged(" WARN "), r.logged(" ERROR ")) {
-			p.t.Errorf("%s has logged: %s", r.ip, line)
+func expectNoWarnings(p *site.Site) {
+	p.T.Helper()
+	for _, r := range p.Nodes() {
+		if r.Process() == nil {
+			continue
+		}
+		for _, line := range slices.Concat(r.Logged(" WARN "), r.Logged(" ERROR ")) {
+			p.T.Errorf("%s has logged: %s", r.IP, line)
 		}
 	}
 }
@@ -33,21 +30,21 @@ func (p *platform) expectNoWarnings() {
 func TestPlatformHealthyLife(t *testing.T) {
 	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
 		p := newPlatform(t, choice)
-		p.zone.setFaults(zoneFaults{lag: time.Second})
-		p.coldStart(3)
-		p.steady = true
-		p.roll()
-		for len(p.pods) > 1 {
-			p.pods[0].terminate()
-			p.pods[0].logOut()
+		p.DNS.SetFaults(site.DNSFaults{Lag: time.Second})
+		p.ColdStart(3)
+		p.Steady = true
+		p.Roll()
+		for len(p.Running()) > 1 {
+			p.Running()[0].Terminate()
+			p.Running()[0].LogInAndOut()
 		}
-		p.observe(5 * time.Second)
-		if isLong() {
-			p.observe(time.Minute)
+		p.Observe(5 * time.Second)
+		if site.IsLong() {
+			p.Observe(time.Minute)
 		}
-		p.expectNoWarnings()
-		last := p.pods[0]
-		if last.terminate(); len(last.logged("the list is lost")) != 1 {
+		expectNoWarnings(p)
+		last := p.Running()[0]
+		if last.Terminate(); len(last.Logged("the list is lost")) != 1 {
 			t.Error("the last replica stops without a warning")
 		}
 	})
@@ -57,32 +54,31 @@ func TestPlatformHealthyLife(t *testing.T) {
 func TestPlatformReplacementWhileDNSLags(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, gossipAlone)
-	p.coldStart(1)
-	p.zone.setFaults(zoneFaults{lag: 30 * time.Second})
-	p.steady = true
-	p.roll()
-	r := p.pods[0]
-	p.observe(35*time.Second, func() {
-		r.logOut()
-		r.expect("logging out everywhere", r.post("/logout-everywhere?timeout=10s", r.logIn()), http.StatusOK)
+	p.ColdStart(1)
+	p.DNS.SetFaults(site.DNSFaults{Lag: 30 * time.Second})
+	p.Steady = true
+	p.Roll()
+	r := p.Running()[0]
+	p.Observe(35*time.Second, func() {
+		r.LogInAndOut()
+		token := r.LogIn()
+		token.Begin()
+		r.Expect("logging out everywhere", r.Send("POST /logout-everywhere?timeout=10s", token.Raw), http.StatusOK)
 	})
 }
 
 // The old pods have no Rescind, so they refuse connections to the gossip port. Their tokens stay valid.
 func TestPlatformFirstDeployment(t *testing.T) {
 	t.Parallel()
-	secret, now := randomKey(), time.Now()
-	p := newPlatform(t, gossipAlone, "JWT_SECRET="+secret,
-		"RESCIND_STORE_EMPTY_UNTIL="+now.Add(time.Hour).Format(time.RFC3339))
-	claims := jwt.MapClaims{"sub": "ada", "sid": "1", "iat": now.Unix() - 60, "exp": now.Unix() + 1800}
-	existing, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
-	p.must(err)
-	p.good, p.steady = []string{existing}, true
-	for _, old := range p.addPods(3) {
-		p.run(p.addPod())[0].logOut()
-		p.proveOneList(p.pods...)
-		old.disconnect()
-		p.zone.unlist(old.ip)
+	now := time.Now()
+	p := newPlatform(t, gossipAlone, "RESCIND_STORE_EMPTY_UNTIL="+now.Add(time.Hour).Format(time.RFC3339))
+	p.Track(p.Sign(jwt.MapClaims{"sub": "ada", "sid": "1", "iat": now.Unix() - 60, "exp": now.Unix() + 1800}))
+	p.Steady = true
+	for _, old := range p.AddNodes(3) {
+		p.Run(p.AddNode())[0].LogInAndOut()
+		p.ProveOneList(p.Running()...)
+		old.Disconnect()
+		p.DNS.Unlist(old.IP)
 	}
 }
 
@@ -90,67 +86,68 @@ func TestPlatformFirstDeployment(t *testing.T) {
 func TestPlatformScalesUpUnderReject(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, gossipAlone, rejectMode)
-	old := p.coldStart(2)
-	p.steady = true
-	added := p.addPods(6)
+	old := p.ColdStart(2)
+	p.Steady = true
+	added := p.AddNodes(6)
 	for _, r := range added[:3] {
-		r.filter("drop")
+		r.Filter("drop")
 	}
-	logOut := func() { old[0].logOut() }
-	p.observe(10*time.Second, logOut)
-	p.steady = false // The replicas cannot know at once whether a crashed peer had accepted a logout.
-	for _, r := range p.run(added[3:]...) {
-		r.kill()
+	logOut := func() { old[0].LogInAndOut() }
+	p.Observe(10*time.Second, logOut)
+	p.Steady = false // The replicas cannot know at once whether a crashed peer had accepted a logout.
+	for _, r := range p.Run(added[3:]...) {
+		r.Kill()
 	}
-	p.note("three new pods have crashed")
-	p.proveOneList(old...)
-	p.observe(5 * time.Second)
-	p.proveOneList(old...)
+	p.Note("three new pods have crashed")
+	p.ProveOneList(old...)
+	p.Observe(5 * time.Second)
+	p.ProveOneList(old...)
 	for _, r := range added[:3] {
-		r.filter()
+		r.Filter()
 	}
-	p.run(added...)
-	p.proveOneList(p.pods...)
+	p.Run(added...)
+	p.ProveOneList(p.Running()...)
 }
 
 // keepChecking demands that r accepts a good token about every millisecond, until stop is called. Spot checks would
 // miss a short 503.
-func (r *pod) keepChecking() (stop func()) {
-	good := r.p.good[0]
-	ctx, cancel := context.WithCancel(r.p.t.Context())
+func keepChecking(r *site.Node) (stop func()) {
+	good := r.Site.Good()[0]
+	ctx, cancel := context.WithCancel(r.Site.T.Context())
 	var load sync.WaitGroup
 	load.Go(func() {
 		for retry.Pause(ctx, time.Millisecond) {
-			if got := r.check(good); got.status != http.StatusOK {
-				r.p.note("FAILED at %s: a good token gets %v", r.ip, got)
-				r.p.t.Fail()
-				return
-			}
+			answer, _ := r.Ask(good, good.Raw)
+			answer.MustKnow = true
+			r.Site.Judge.Hear(answer)
 		}
 	})
-	return func() { cancel(); load.Wait() }
+	return func() {
+		cancel()
+		load.Wait()
+	}
 }
 
 // A replica under constant load answers every request while others join and leave.
 func TestPlatformJoinsUnderReject(t *testing.T) {
-	onlyLong(t)
+	site.OnlyLong(t)
 	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
 		p := newPlatform(t, choice, rejectMode)
-		r := p.coldStart(3)[0]
-		current := p.program
-		defer r.keepChecking()()
-		p.observe(12 * time.Second) // The replicas are now older than checks.max-staleness.
-		for _, p.program = range []string{current, cmp.Or(*previousProgram, current)} {
-			p.note("pods of %s join", p.program)
+		r := p.ColdStart(3)[0]
+		defer keepChecking(r)()
+		p.Observe(12 * time.Second) // The replicas are now older than checks.max-staleness.
+		for _, path := range []string{*programOverride, *previousProgram} {
+			p.Program.Path = path
+			p.Note("pods of the program %q join", path)
 			for i := range 4 {
-				added := p.addPod()
-				added.start()
+				added := p.AddNode()
+				added.Start()
 				// While r gets no processor time, the other replicas admit a pod that has never answered r.
-				p.must(r.cmd.Process.Signal(syscall.SIGSTOP))
+				r.Freeze()
 				retry.Pause(t.Context(), time.Duration(i)*time.Second)
-				p.must(r.cmd.Process.Signal(syscall.SIGCONT))
-				p.awaitServing(added)
-				added.terminate()
+				r.Thaw()
+				p.AwaitServing(added)
+				added.Terminate()
 			}
 		}
 	})
@@ -160,18 +157,18 @@ func TestPlatformJoinsUnderReject(t *testing.T) {
 func TestPlatformWrongKey(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, gossipAlone)
-	old := p.coldStart(1)[0]
-	p.steady = true
-	wrong := p.addPods(2, "RESCIND_CLUSTER_KEY="+randomKey())
+	old := p.ColdStart(1)[0]
+	p.Steady = true
+	wrong := p.AddNodes(2, "RESCIND_CLUSTER_KEY="+site.RandomKey())
 	for _, r := range wrong {
-		r.start()
+		r.Start()
 	}
 	wait := 25 * time.Second
-	if isLong() {
+	if site.IsLong() {
 		wait += time.Minute
 	}
-	p.observe(wait, func() {
-		if old.logOut(); slices.ContainsFunc(wrong, (*pod).isServing) {
+	p.Observe(wait, func() {
+		if old.LogInAndOut(); slices.ContainsFunc(wrong, (*site.Node).IsServing) {
 			t.Fatal("a pod with the wrong key serves")
 		}
 	})
@@ -185,19 +182,18 @@ func TestPlatformUpgradeAndRollback(t *testing.T) {
 		for _, onStale := range []string{"serve", "reject"} {
 			t.Run(onStale, func(t *testing.T) {
 				p := newPlatform(t, choice, "RESCIND_CHECKS_ON_STALE="+onStale)
-				current := p.program
-				p.program = *previousProgram
-				p.coldStart(3)
-				p.steady = true
-				p.program = current
-				p.roll()
-				stop := p.pods[0].keepChecking()
+				p.Program.Path = *previousProgram
+				p.ColdStart(3)
+				p.Steady = true
+				p.Program.Path = *programOverride
+				p.Roll()
+				stop := keepChecking(p.Running()[0])
 				defer stop()
-				p.observe(pastForgetting)
-				p.program = *previousProgram
-				p.run(p.addPod())
+				p.Observe(pastForgetting)
+				p.Program.Path = *previousProgram
+				p.Run(p.AddNode())
 				stop()
-				p.roll()
+				p.Roll()
 			})
 		}
 	})

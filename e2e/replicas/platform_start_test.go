@@ -1,5 +1,3 @@
-//go:build unix
-
 package replicas
 
 import (
@@ -10,6 +8,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/e2e/internal/judge"
+	"rescind/e2e/internal/site"
 )
 
 // Replicas whose seed leads to no replica serve logins, confirm no logout, and name the seed.
@@ -17,68 +18,71 @@ func TestPlatformSeedLeadsNowhere(t *testing.T) {
 	cases := map[string]string{"misspelled": "", "Service that rejects": "reject", "Service that drops": "drop"}
 	inParallel(t, cases, func(t *testing.T, verdict string) {
 		if verdict == "drop" {
-			onlyLong(t)
+			site.OnlyLong(t)
 		}
 		adminToken, tokenFile := rand.Text(), filepath.Join(t.TempDir(), "token")
 		p := newPlatform(t, gossipAlone, "RESCIND_ADMIN_ADDR=0.0.0.0:81", "RESCIND_ADMIN_TOKEN_FILE="+tokenFile)
-		p.must(os.WriteFile(tokenFile, []byte(adminToken), 0o600))
-		pods := p.addPods(2)
+		p.Must(os.WriteFile(tokenFile, []byte(adminToken), 0o600))
+		pods := p.AddNodes(2)
 		for _, r := range pods {
-			p.zone.unlist(r.ip)
+			p.DNS.Unlist(r.IP)
 		}
 		if verdict != "" {
-			service := p.addMachine()
-			service.filter("tcp dport 80 accept", verdict)
-			p.zone.list(service.ip)
+			service := p.AddMachine()
+			service.Filter("tcp dport 80 accept", verdict)
+			p.DNS.List(service.IP)
 		}
-		var tokens []string
-		for _, r := range p.run(pods...) {
-			token := r.logIn()
-			r.expect("a new token", r.check(token), http.StatusOK)
-			r.expect("a logout", r.post("/logout", token), http.StatusAccepted)
-			r.expect("the logged-out token", r.check(token), http.StatusUnauthorized)
+		var tokens []*judge.Token
+		for _, r := range p.Run(pods...) {
+			token := r.LogIn()
+			r.Expect("a new token", r.Check(token), http.StatusOK)
+			r.Expect("a logout", r.TryLogOut(token, ""), http.StatusAccepted)
+			r.Expect("the logged-out token", r.Check(token), http.StatusUnauthorized)
 			tokens = append(tokens, token)
 		}
-		if isLong() {
-			p.await("an error names the seed", func() bool { return len(pods[0].logged(" ERROR ", apiName)) > 0 })
-			p.await("the status has a critical finding", func() bool {
-				status := pods[0].request(http.MethodGet, "81", "/v1/cluster", adminToken).body
+		if site.IsLong() {
+			p.Await("an error names the seed", func() bool { return len(pods[0].Logged(" ERROR ", site.APIName)) > 0 })
+			p.Await("the status has a critical finding", func() bool {
+				request, err := http.NewRequest(http.MethodGet, "http://"+pods[0].IP+":81/v1/cluster", nil)
+				p.Must(err)
+				request.Header.Set("Authorization", "Bearer "+adminToken)
+				status := pods[0].Do(request).Body
 				return strings.Contains(status, `"list-provisional"`) && strings.Contains(status, `"critical"`)
 			})
 		}
 		for _, r := range pods {
-			p.zone.list(r.ip)
+			p.DNS.List(r.IP)
 		}
-		p.proveOneList(pods...)
+		p.ProveOneList(pods...)
 		for _, token := range tokens {
-			p.awaitStatus(token, http.StatusUnauthorized, pods...)
+			p.AwaitStatus(token, http.StatusUnauthorized, pods...)
 		}
 	})
 }
 
 // A new pod that cannot find the others for a while gives no good token 401.
 func TestPlatformAdmitsAPodLate(t *testing.T) {
-	inParallel(t, map[string]func(*platform, *pod){
-		"policy drops":   func(p *platform, r *pod) { p.separate("drop", r) },
-		"policy rejects": func(p *platform, r *pod) { p.separate("reject", r) },
-		"NXDOMAIN":       func(p *platform, r *pod) { p.zone.setFaults(zoneFaults{nxdomain: r.ip}) },
-	}, func(t *testing.T, hide func(*platform, *pod)) {
+	inParallel(t, map[string]func(*site.Site, *site.Node){
+		"policy drops":   func(p *site.Site, r *site.Node) { p.Separate(site.Drop, r) },
+		"policy rejects": func(p *site.Site, r *site.Node) { p.Separate(site.Reject, r) },
+		"NXDOMAIN":       func(p *site.Site, r *site.Node) { p.DNS.SetFaults(failDNS(r.IP, site.NXDomain)) },
+	}, func(t *testing.T, hide func(*site.Site, *site.Node)) {
 		p := newPlatform(t, gossipAlone)
-		p.coldStart(2)
+		p.ColdStart(2)
 		delays := []time.Duration{10 * time.Second}
-		if isLong() {
+		if site.IsLong() {
 			delays = append(delays, 40*time.Second)
 		}
 		for _, delay := range delays {
-			p.zone.setFaults(zoneFaults{lag: delay / 2})
-			late := p.addPod()
+			p.DNS.SetFaults(site.DNSFaults{Lag: delay / 2})
+			late := p.AddNode()
 			hide(p, late)
-			late.start()
-			p.observe(delay)
-			p.repair()
-			p.zone.setFaults(zoneFaults{})
-			p.awaitServing(late)
-			p.proveOneList(p.pods...)
+			late.Start()
+			p.Observe(delay)
+			p.Repair()
+			p.DNS.SetFaults(site.DNSFaults{})
+			p.AwaitServing(late)
+			p.ProveOneList(p.Running()...)
 		}
 	})
 }
@@ -88,41 +92,44 @@ func TestPlatformAdmitsAPodLate(t *testing.T) {
 func TestPlatformSearchDomainTimesOut(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, gossipAlone)
-	short, domain, _ := strings.Cut(apiName, ".")
-	r := p.addPod("RESCIND_GOSSIP_JOIN=dns+" + short)
-	r.resolvConf = filepath.Join(t.TempDir(), "resolv.conf")
-	settings := "nameserver " + p.zone.ip + "\nsearch " + domain + " other.test\noptions ndots:5 timeout:1 attempts:1\n"
-	p.must(os.WriteFile(r.resolvConf, []byte(settings), 0o600))
-	p.zone.setFaults(zoneFaults{timeout: true})
-	r.start()
-	p.observe(20*time.Second, func() {
-		if r.isServing() {
-			r.fail("the pod has started a list")
+	short, domain, _ := strings.Cut(site.APIName, ".")
+	r := p.AddNode("RESCIND_GOSSIP_JOIN=dns+" + short)
+	resolvConf := filepath.Join(t.TempDir(), "resolv.conf")
+	settings := "nameserver " + p.DNS.IP + "\nsearch " + domain + " other.test\noptions ndots:5 timeout:1 attempts:1\n"
+	p.Must(os.WriteFile(resolvConf, []byte(settings), 0o600))
+	r.Wrapper = []string{
+		"/usr/bin/unshare", "--mount", "/bin/sh", "-c", `mount --bind "$0" /etc/resolv.conf && exec "$1"`, resolvConf,
+	}
+	p.DNS.SetFaults(failDNS(site.AllClients, site.NoAnswer))
+	r.Start()
+	p.Observe(20*time.Second, func() {
+		if r.IsServing() {
+			r.Failf("the pod has started a list")
 		}
 	})
-	p.zone.setFaults(zoneFaults{})
-	p.awaitServing(r)
-	r.logOut()
+	p.DNS.SetFaults(site.DNSFaults{})
+	p.AwaitServing(r)
+	r.LogInAndOut()
 }
 
 func TestPlatformColdStartDespiteAFault(t *testing.T) {
-	inParallel(t, map[string]func(*platform, []*pod){
-		"dead machine in DNS": func(p *platform, _ []*pod) { p.addPod().disconnect() },
-		"dead fixed seed": func(p *platform, pods []*pod) {
-			dead := p.addPod()
-			dead.configure("link set eth0 down")
-			p.env = append(p.env, fixedSeeds(gossipPort, append(pods, dead)))
+	inParallel(t, map[string]func(*site.Site, []*site.Node){
+		"dead machine in DNS": func(p *site.Site, _ []*site.Node) { p.AddNode().Disconnect() },
+		"dead fixed seed": func(p *site.Site, pods []*site.Node) {
+			dead := p.AddNode()
+			dead.Configure("link set eth0 down")
+			p.Env = append(p.Env, site.Seeds(site.GossipPort, append(pods, dead)...))
 		},
-		"NATS is down": func(p *platform, _ []*pod) {
-			nats := p.addNATS()
+		"NATS is down": func(p *site.Site, _ []*site.Node) {
+			nats := p.AddNATS()
 			nats.Kill()
-			p.env = append(p.env, nats.variable())
+			p.Env = append(p.Env, nats.Variable())
 		},
-	}, func(t *testing.T, fault func(*platform, []*pod)) {
+	}, func(t *testing.T, fault func(*site.Site, []*site.Node)) {
 		p := newPlatform(t, gossipAlone)
-		pods := p.addPods(2)
+		pods := p.AddNodes(2)
 		fault(p, pods)
-		p.proveOneList(p.run(pods...)...)
+		p.ProveOneList(p.Run(pods...)...)
 	})
 }
 
@@ -130,27 +137,28 @@ func TestPlatformColdStartDespiteAFault(t *testing.T) {
 func TestPlatformSharedNATS(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t, natsAlone)
-	first := p.coldStart(1)[0]
-	other := p.addPod("RESCIND_CLUSTER_KEY=" + randomKey())
-	other.start()
-	p.observe(10*time.Second, func() {
-		if first.logOut(); other.isServing() {
-			other.fail("the second application serves")
+	first := p.ColdStart(1)[0]
+	other := p.AddNode("RESCIND_CLUSTER_KEY=" + site.RandomKey())
+	other.Start()
+	p.Observe(10*time.Second, func() {
+		if first.LogInAndOut(); other.IsServing() {
+			other.Failf("the second application serves")
 		}
 	})
-	second := p.run(p.addPod())[0]
-	p.proveOneList(first, second)
-	first.terminate()
-	second.logOut()
-	if isLong() {
-		p.await("the second application gives up", other.hasExited)
-		if other.cmd.ProcessState.Success() || other.logged("auto: ", "RESCIND_CLUSTER_NAME", "key") == nil {
-			other.fail("the error does not name the key and RESCIND_CLUSTER_NAME")
+	second := p.Run(p.AddNode())[0]
+	p.ProveOneList(first, second)
+	first.Terminate()
+	second.LogInAndOut()
+	if site.IsLong() {
+		p.Await("the second application gives up", other.Process().HasExited)
+		if other.Process().Wait().Success() || other.Logged("auto: ", "RESCIND_CLUSTER_NAME", "key") == nil {
+			other.Failf("the error does not name the key and RESCIND_CLUSTER_NAME")
 		}
 	}
-	other.kill()
-	p.good, other.env = nil, append(other.env, "RESCIND_CLUSTER_NAME=other")
-	p.run(other)
-	other.logOut()
-	second.logOut()
+	other.Kill()
+	site.Release(p.Good()...)
+	other.Env = append(other.Env, "RESCIND_CLUSTER_NAME=other")
+	p.Run(other)
+	other.LogInAndOut()
+	second.LogInAndOut()
 }

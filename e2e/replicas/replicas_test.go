@@ -1,126 +1,137 @@
-//go:build unix
-
 package replicas
 
 import (
 	"net/http"
-	"strings"
+	"slices"
 	"testing"
+
+	"rescind/e2e/internal/site"
 )
 
-// TestReplicasComeAndGo takes one API from its cold start, through scaling, crashes and a rolling replacement, to a total
-// restart.
+// TestReplicasComeAndGo takes one API from its cold start, through scaling, crashes and a rolling replacement, to a
+// total restart.
 func TestReplicasComeAndGo(t *testing.T) {
-	forEach(t, allTransports, func(_ *testing.T, d *deployment) {
+	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
+		d := deploy(t, choice)
 		d.timed("cold start while DNS lists all replicas", func() { d.scaleUp(3) })
-		logOutAndChangePassword(d, "ada")
+		d.logOutAndChangePassword("ada", d.Running())
 
 		d.timed("scaling from 3 to 8", func() { d.scaleUp(5) })
-		logOutAfterKilling(d, 6) // The two survivors know the earlier logouts only from other replicas.
+		d.logOutAfterKilling(6) // The two survivors know the earlier logouts only from other replicas.
 
-		d.dns.listOnlyReady()
-		d.timed("rolling replacement of 2", func() { replaceAll(d) })
+		d.DNS.SetFaults(site.DNSFaults{OnlyServing: true})
+		d.timed("rolling replacement of 2", d.replaceAll)
 
-		d.kill(len(d.ready))
-		older := d.answers
-		d.answers = nil
-		d.timed("cold start while DNS lists only ready replicas", func() { d.scaleUp(3) })
-		for _, a := range older {
-			for _, r := range d.ready { // The token gets 503 while a list is provisional.
-				if r.check(a.token) == accepted {
-					d.t.Fatalf("%s passes at %s after a total restart", a.what, r.ip)
-				}
-			}
-			d.expect(a.what, a.token, predated)
-		}
-		logOutAndChangePassword(d, "alan")
+		d.restartAll()
+		d.logOutAndChangePassword("alan", d.Running())
 	})
 }
 
-// logOutAndChangePassword ends one session of a user, and then all. It needs three ready replicas.
-func logOutAndChangePassword(d *deployment, user string) {
-	a, b, c := d.ready[0], d.ready[1], d.ready[2]
-	bystander, phone, laptop := a.logIn("bystander"), a.logIn(user), b.logIn(user)
-	d.expect("the token of another user", bystander, accepted)
-	d.checkAnswers(d.ready...)
+// logOutAndChangePassword ends one session of a user, and then all. It needs three replicas.
+func (d deployment) logOutAndChangePassword(user string, nodes []*site.Node) {
+	a, b, c := nodes[0], nodes[1], nodes[2]
+	a.LogInAs("bystander")
+	phone := a.LogInAs(user)
+	laptop := b.LogInAs(user)
+	d.CheckAll(nodes...)
 
 	d.timed("logout, until all replicas refuse the token", func() {
-		b.logOut(phone)
-		d.expect("a token that was logged out", phone, revoked)
+		b.LogOut(phone)
+		d.awaitRefusal(phone, revoked, nodes...)
 	})
-	for _, r := range d.ready {
-		r.demand(answer{"the user's other session", laptop, accepted})
-	}
+	d.CheckAll(nodes...)
 
 	// The README's program has no passwords. A change of password is a logout everywhere, and a login right after it.
-	c.post("/logout-everywhere"+patiently, laptop, http.StatusOK)
-	renewed := c.logIn(user)
-	d.expect("a token from before the change of password", laptop, revoked)
-	d.expect("the token from the change of password", renewed, accepted)
-	d.checkAnswers(d.ready...)
+	laptop.Begin()
+	c.Expect("logging out everywhere", c.Send("POST /logout-everywhere"+site.Patiently, laptop.Raw), http.StatusOK)
+	c.LogInAs(user)
+	d.awaitRefusal(laptop, revoked, nodes...)
+	d.CheckAll(nodes...)
 }
 
-func logOutAfterKilling(d *deployment, n int) {
-	survivor := d.ready[n]
-	token := survivor.logIn("grace")
-	d.kill(n)
-	d.timed("first logout after the kill", func() { survivor.logOut(token) })
-	d.expect("a token that was logged out after the kill", token, revoked)
-	d.checkAnswers(d.ready...)
+// logOutAfterKilling kills the oldest replicas.
+func (d deployment) logOutAfterKilling(count int) {
+	nodes := d.Running()
+	survivors := nodes[count:]
+	token := survivors[0].LogIn()
+	d.Kill(nodes[:count]...)
+	d.timed("first logout after the kill", func() { survivors[0].LogOut(token) })
+	d.awaitRefusal(token, revoked, survivors...)
+	d.CheckAll(survivors...)
 }
 
 // replaceAll replaces one replica after another. Each old replica takes a logout just before it gets SIGTERM.
-func replaceAll(d *deployment) {
-	for range len(d.ready) {
+func (d deployment) replaceAll() {
+	for _, old := range d.Running() {
 		d.scaleUp(1)
-		old := d.ready[0]
-		token := old.logIn("edsger")
-		old.logOut(token)
-		d.terminate()
-		d.expect("a token that was logged out just before SIGTERM", token, revoked)
-		d.checkAnswers(d.ready...)
+		token := old.LogIn()
+		old.LogOut(token)
+		old.Terminate()
+		d.awaitRefusal(token, revoked, d.Running()...)
+		d.CheckAll(d.Running()...)
 	}
+}
+
+// restartAll demands that no older token passes after a total restart, and that the replicas then say why.
+func (d deployment) restartAll() {
+	d.Kill(d.Running()...)
+	older := slices.Concat(d.Good(), d.Ended())
+	for _, token := range older {
+		token.Confirm()
+		token.DemandReason("")
+	}
+
+	d.Steady = false // An older token gets 503 while a list is provisional.
+	d.timed("cold start while DNS lists only ready replicas", func() { d.scaleUp(3) })
+	for _, token := range older {
+		d.awaitRefusal(token, predated, d.Running()...)
+	}
+	d.Steady = true
 }
 
 // TestFailingDNSGivesNoVerdict starts replicas that can resolve neither their seed nor the NATS server.
 func TestFailingDNSGivesNoVerdict(t *testing.T) {
-	forEach(t, allTransports, func(t *testing.T, d *deployment) {
-		d.dns.listOnlyReady() // Otherwise the other replicas would find the two that cannot find them.
-		cutOff := []*replica{d.start(servfail), d.start(noAnswer)}
-		for _, r := range cutOff {
-			r.await("the replica logs why it is not ready", func() bool {
-				return r.isReady() || strings.Contains(r.Output(), "not ready")
+	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
+		d := deploy(t, choice)
+		cutOff := []*site.Node{d.add(), d.add()}
+		d.DNS.SetFaults(site.DNSFaults{
+			OnlyServing: true, // Otherwise the other replicas would find the two that cannot find them.
+			Failures:    map[string]site.DNSFailure{cutOff[0].IP: site.ServFail, cutOff[1].IP: site.NoAnswer},
+		})
+		for _, n := range cutOff {
+			n.Start()
+		}
+		for _, n := range cutOff {
+			d.Await("the replica logs why it is not ready", func() bool {
+				return n.IsServing() || n.Logged("not ready") != nil
 			})
 		}
 
 		// These replicas start a list, so the first two have had more than enough time to do the same.
-		d.scaleUp(3)
-		logOutAndChangePassword(d, "ada")
-		for _, r := range cutOff {
-			if r.isReady() {
-				t.Fatalf("%s is ready although its DNS fails", r.ip)
-			}
+		d.logOutAndChangePassword("ada", d.scaleUp(3))
+		if slices.ContainsFunc(cutOff, (*site.Node).IsServing) {
+			t.Fatal("a replica is ready although its DNS fails")
 		}
 
-		d.dns.repair()
-		d.timed("joining once DNS is back", func() { d.admit(cutOff...) })
+		d.DNS.SetFaults(site.DNSFaults{OnlyServing: true})
+		d.timed("joining once DNS is back", func() { d.AwaitServing(cutOff...) })
 	})
 }
 
 // TestNATSOutage checks that a logout is confirmed only if another transport carries it, and is not lost otherwise.
 func TestNATSOutage(t *testing.T) {
-	forEach(t, []transports{natsAlone, both}, func(_ *testing.T, d *deployment) {
-		d.scaleUp(3)
-		r := d.ready[0]
-		token := r.logIn("ada")
-		d.stopNATS()
-		if !d.gossip {
-			r.post("/logout", token, http.StatusAccepted)
-			r.demand(answer{"a token whose logout is unconfirmed", token, revoked})
-			d.startNATS()
+	inParallel(t, map[string]transports{"nats": natsAlone, "both": both}, func(t *testing.T, choice transports) {
+		d := deploy(t, choice)
+		n := d.scaleUp(3)[0]
+		token := n.LogIn()
+		d.NATS[0].Kill()
+		if !choice.gossip {
+			n.Expect("a logout without a transport", n.TryLogOut(token, ""), http.StatusAccepted)
+			n.Expect("a token whose logout is unconfirmed", n.Check(token), http.StatusUnauthorized)
+			d.NATS[0].Start()
 		}
-		d.timed("confirmed logout", func() { r.logOut(token) })
-		d.kill(1)
-		d.expect("a token that was logged out during the outage", token, revoked)
+		d.timed("confirmed logout", func() { n.LogOut(token) })
+		n.Kill()
+		d.awaitRefusal(token, revoked, d.Running()...)
 	})
 }

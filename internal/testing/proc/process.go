@@ -22,10 +22,13 @@ type Process struct {
 	done chan struct{} // closed when it has ended
 }
 
-// Start starts cmd. What it prints is kept, for errors, to its last 4 KB.
+// Start starts cmd. Unless cmd has a Stdout, the last 4 KB of what it prints are kept for errors.
 func Start(name string, cmd *exec.Cmd) (*Process, error) {
 	p := &Process{name: name, cmd: cmd, out: new(tail), done: make(chan struct{})}
-	cmd.Stdout, cmd.Stderr = p.out, p.out
+	if cmd.Stdout == nil {
+		cmd.Stdout = p.out
+		cmd.Stderr = p.out
+	}
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
