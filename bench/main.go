@@ -5,23 +5,7 @@
 //	go run ./bench all --quick   runs most of them in short
 //
 // Every command takes --out report.html for a page and --json FILE for figures.
-//
-// The commands live in the packages check, compare, faults, node and propagation below internal. They share fixture,
-// which starts clusters and servers, measure, which generates load and times it, and report, which writes the results.
-//
-// # Method
-//
-//   - The systems that are compared take turns within each round, so that noise affects them all. Ratios are taken
-//     within a round, and a figure is the median of the rounds. If a round has too few samples for a percentile, all
-//     rounds are pooled.
-//   - Calls are made on schedule, whether or not earlier calls have returned. A revocation that does not arrive in
-//     time counts at the timeout's value.
-//   - The propagation delay ("window") is measured to the last node, unless the figure's name contains "each".
-//   - Against a running cluster, the delay is measured twice. The acknowledgement needs no common clock, but includes
-//     the other node's fsync and the return trip. The first refused check includes the latency from bench to the nodes.
-//   - A run is marked noisy if other processes took more than 15 % of the processors' time, if the hypervisor took
-//     more than 2 %, or if the quartiles of the rounds are more than 25 % apart.
-//   - diff compares medians with the Mann-Whitney U test at 5 %. It compares counts that must be 0 exactly.
+// README.md, beside this file, explains the method and maps the packages.
 package main
 
 import (
@@ -102,11 +86,13 @@ func commands() []command {
 			"logins, refreshes and logouts of token/issuer, compared with sessions in PostgreSQL and Redis"},
 		{"refresh", node.RunRefresh, never,
 			"records, disk space and throughput of many refreshes, compared with another release"},
+		{"size", compare.Size, never, "megabytes and modules that packages sqlguard and auto add to a program"},
 		{"front", compare.Front, never, "/v1/check over HTTP, compared with nginx alone and golang-jwt with Redis"},
 		{"all", runAll, never,
-			"run every benchmark except front and refresh; --quick runs the main ones within five minutes"},
+			"run every benchmark except front, refresh and size; --quick runs the main ones within five minutes"},
 		{"page", runPage, never, "combine the --json files of several runs into one HTML page"},
 		{"diff", runDiff, never, "list the significant changes between two --json files"},
+		{"publish", runPublish, never, "save a --json file for the manual, unless its machine was busy with other work"},
 		{"followers", propagation.RunFollow, never, "an alias of follow"},
 		{"follow-other", propagation.RunFollowHelper, never, ""},
 		{"start-node", node.RunStartNode, never, ""},

@@ -12,7 +12,7 @@ import (
 // not a flag goes unnoticed.
 func TestEveryCommandHasTheCommonFlags(t *testing.T) {
 	for _, c := range commands() {
-		if c.about == "" || c.name == "diff" || c.name == "page" {
+		if c.about == "" || c.name == "diff" || c.name == "page" || c.name == "publish" {
 			continue
 		}
 		err := c.run(t.Context(), []string{"--json", "x", "--out", "y", "stray"}, report.New(c.name))

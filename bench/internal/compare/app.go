@@ -17,6 +17,7 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/guard"
 	"rescind/guard/auto"
+	"rescind/guard/sqlguard"
 	"rescind/token"
 )
 
@@ -49,6 +50,20 @@ func guardedApp(ctx context.Context, f *fixture.Fixture, signer *fixture.Signer,
 	if err != nil {
 		return app{}, err
 	}
+	return appOf(g), nil
+}
+
+// sqlguardApp returns the application with a guard from sqlguard.Open. The guard closes with f.
+func sqlguardApp(ctx context.Context, f *fixture.Fixture, signer *fixture.Signer, environ []string) (app, error) {
+	db, err := openPool(f, environ)
+	if err != nil {
+		return app{}, err
+	}
+	g, err := sqlguard.Open(ctx, guardConfig(db, signer, environ))
+	if err != nil {
+		return app{}, err
+	}
+	f.DeferErr(g.Close)
 	return appOf(g), nil
 }
 

@@ -11,10 +11,11 @@
 //   - bench contention ([Contention]) lets replicas log out at a high rate into one MariaDB or PostgreSQL, beside
 //     plain inserts into a blacklist table. It fails on a deadlock or a failed logout.
 //   - bench imports ([Imports]) compares packages sqlguard and auto on one PostgreSQL: a check and a start.
+//   - bench size ([Size]) compares what those two packages add to a program.
 //   - bench fleet ([Fleet]) follows a logout from one API node through the servers to all other API nodes, for Rescind,
 //     Redis and NATS. It also counts what each system loses when a server or a connection fails.
 //   - bench sessions ([Sessions]) compares the requests, logins, refreshes and lists of package guard/sessions with
-//     a hand-written table in PostgreSQL or MariaDB, and prints each ratio with its goal.
+//     a hand-written table in PostgreSQL or MariaDB.
 //   - bench issuer ([Issuer]) compares the logins, refreshes and logouts of package token/issuer with sessions in
 //     PostgreSQL and Redis.
 //   - bench front ([Front]) compares /v1/check over HTTP with nginx, and with golang-jwt and Redis.

@@ -24,26 +24,34 @@ const (
 	smallLog                    = 1000 // records
 )
 
-// databaseSystems returns Rescind with a database, the same without gossip, and the blacklist table.
-func (b *replicasBench) databaseSystems() (withGossip, withoutGossip, table replicaSystem) {
-	start := func(list string, gossip bool) startSystem {
-		return func(ctx context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
-			db, err := newDatabase(ctx, f, b.r)
-			return &deployment{f: f, database: db, nextArgs: func() ([]string, error) {
-				environ, err := replicaVariables(db.environ, gossip)
-				return append([]string{list}, environ...), err
-			}}, err
-		}
+// clientsWithoutGossip is how many users log out at once where each logout waits for the other replicas' next read of
+// the database. One user at a time would take minutes.
+const clientsWithoutGossip = 20
+
+// onPostgres returns the start of replicas that have the given kind of list, and share a new database.
+func (b *replicasBench) onPostgres(list string, gossip bool) startSystem {
+	return func(ctx context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
+		db, err := newDatabase(ctx, f, b.r)
+		return &deployment{f: f, database: db, nextArgs: func() ([]string, error) {
+			environ, err := replicaVariables(db.environ, gossip)
+			return append([]string{list}, environ...), err
+		}}, err
 	}
-	return replicaSystem{key: "sql", name: "Rescind, PostgreSQL", start: start(rescindList, true)},
-		replicaSystem{key: "sql_off", name: "the same with gossip.off", start: start(rescindList, false), clients: 20},
-		replicaSystem{key: "blacklist", name: "blacklist table", start: start(tableList, false)}
 }
 
 // addDatabaseTrials adds the trials of --database to steps. Each trial ends with a step that adds its table, so that
 // an interrupted run keeps what it has measured.
 func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Steps) {
-	ours, withoutGossip, table := b.databaseSystems()
+	ours := replicaSystem{key: "sql", name: "Rescind, PostgreSQL", start: b.onPostgres(rescindList, true)}
+	withoutGossip := replicaSystem{
+		key: "sql_off", name: "the same with gossip.off",
+		start: b.onPostgres(rescindList, false), clients: clientsWithoutGossip,
+	}
+	light := replicaSystem{
+		key: "sqlguard", name: "the same with sqlguard",
+		start: b.onPostgres(sqlguardList, false), clients: clientsWithoutGossip,
+	}
+	table := replicaSystem{key: "blacklist", name: "blacklist table", start: b.onPostgres(tableList, false)}
 	memory := replicaSystem{key: "memory", name: "Rescind, in memory", start: inMemory(rescindList, true, false)}
 	atMost := func(n int) int { return min(n, slices.Max(b.sizes)) }
 	for _, trial := range b.databaseTrials {
@@ -71,7 +79,7 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 		switch trial {
 		case "next":
 			grid = b.nextGrid(grid.Prefix)
-			for _, s := range []replicaSystem{ours, withoutGossip, table} {
+			for _, s := range []replicaSystem{ours, withoutGossip, light, table} {
 				add(s.name, s.key, func(f *fixture.Fixture, prefix string) error { return b.measureNext(ctx, f, prefix, s) })
 			}
 		case "logout":

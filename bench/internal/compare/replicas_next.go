@@ -26,6 +26,7 @@ import (
 
 const (
 	appReplicas = 5
+	nextRounds  = 5 // The logouts of --next are divided among this many rounds.
 	busyClients = 8
 	busyWork    = 2 * time.Millisecond // for each request of a busy client
 )
@@ -77,6 +78,8 @@ func openApp(ctx context.Context, f *fixture.Fixture, signer *fixture.Signer, ki
 	switch kind {
 	case lookUpList:
 		return denylistApp(signer, redisKeys{newRedisClient(f, args[0])}), nil
+	case sqlguardList:
+		return sqlguardApp(ctx, f, signer, args)
 	case tableList:
 		list, err := openBlacklist(ctx, f, args)
 		return denylistApp(signer, list), err
@@ -108,11 +111,20 @@ func (b *replicasBench) measureNext(ctx context.Context, f *fixture.Fixture, pre
 		return err
 	}
 	measure.Sleep(ctx, b.idle)
-	if err := c.measure(ctx, b.r, prefix+"idle.", b.next); err != nil {
-		return err
+
+	rounds := min(nextRounds, b.next)
+	for round := range rounds {
+		logouts := (b.next + round) / rounds // These shares add up to b.next.
+		if err := c.measure(ctx, b.r, prefix+"idle.", logouts); err != nil {
+			return err
+		}
+		stop := c.keepBusy(ctx)
+		err := c.measure(ctx, b.r, prefix+"busy.", logouts)
+		if err := errors.Join(err, stop()); err != nil {
+			return err
+		}
 	}
-	stop := c.keepBusy(ctx)
-	return errors.Join(c.measure(ctx, b.r, prefix+"busy.", b.next), stop())
+	return nil
 }
 
 // appClient logs users in and out at the replicas of the application.
@@ -143,8 +155,8 @@ func (c *appClient) keepBusy(ctx context.Context) (stop func() error) {
 	}
 }
 
-// measure logs n users out, and asks the other replicas as soon as each logout has its 200. No logout enters at the
-// first replica, so that the busy replica is always among those that are asked.
+// measure adds one round. It logs n users out, and asks the other replicas as soon as each logout has its 200. No
+// logout enters at the first replica, so that the busy replica is always among those that are asked.
 func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string, n int) error {
 	var passed atomic.Int64
 	answers, clients := make([]float64, n), max(1, c.clients)
@@ -173,10 +185,14 @@ func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string
 		return err
 	}
 	c.users += n
-	requests := r.Set(prefix+"requests", float64(n*(len(c.addrs)-1)))
-	r.Set(prefix+"passed_percent", 100*float64(passed.Load())/requests)
+	r.Sample(prefix+"acknowledged_ms", report.Median(answers))
+
+	// The share pools all rounds, because a median would hide the requests that passed in only one or two of them.
+	r.Figures[prefix+"requests"] += float64(n * (len(c.addrs) - 1))
+	r.Figures[prefix+"passed"] += float64(passed.Load())
+	r.Set(prefix+"passed_percent", 100*r.Figures[prefix+"passed"]/r.Figures[prefix+"requests"])
+	r.Better[prefix+"passed"] = report.Lower
 	r.Better[prefix+"passed_percent"] = report.Lower
-	r.Set(prefix+"acknowledged_ms", report.Median(answers))
 	return nil
 }
 

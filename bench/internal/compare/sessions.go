@@ -37,7 +37,7 @@ type sessionsBench struct {
 }
 
 // Sessions measures requests, logins, refreshes and lists of package guard/sessions, beside a hand-written table of
-// sessions in the same server. It prints each ratio with its goal. A missed goal is not an error.
+// sessions in the same server.
 func Sessions(ctx context.Context, args []string, r *report.Result) error {
 	b := &sessionsBench{r: r}
 	if err := b.parse(args); err != nil {
@@ -57,7 +57,7 @@ func Sessions(ctx context.Context, args []string, r *report.Result) error {
 			return err
 		}
 
-		b.showGoals()
+		b.showRatios()
 		b.showOperations(operations)
 		return nil
 	})

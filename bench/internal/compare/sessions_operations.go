@@ -30,7 +30,7 @@ type operation struct {
 	untimedCalls int
 }
 
-// operations returns all operations. Those that a goal compares are neighbours, so that the same noise affects them.
+// operations returns all operations. Those that a ratio compares are neighbours, so that the same noise affects them.
 func (b *sessionsBench) operations(ctx context.Context) []operation {
 	inMemory := func(key, name string, call func() error) operation {
 		return operation{

@@ -1,6 +1,6 @@
 package compare
 
-// This file has the goals and the tables of bench sessions.
+// This file has the tables of bench sessions.
 
 import (
 	"fmt"
@@ -8,97 +8,63 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// maxIdleBytes is the growth of the heap for each idle session that still counts as none. Whatever a replica kept for
-// a session would hold at least its ID, which has 16 bytes.
-const maxIdleBytes = 8
-
-// sessionsGoal bounds the ratio of the times of two operations.
-type sessionsGoal struct {
-	name     string
-	figure   string // The ratio has this name, and that of the CPU times has the suffix "_cpu".
-	of, to   string // These are the keys of the dividend and the divisor.
-	bound    float64
-	isLowest bool // The bound is a minimum, and not a maximum.
+// sessionsRatio divides the times of two operations.
+type sessionsRatio struct {
+	name   string
+	figure string // The ratio has this name, and that of the CPU times has the suffix "_cpu".
+	of, to string // These are the keys of the dividend and the divisor.
+	better report.Better
 }
 
-var sessionsGoals = []sessionsGoal{
+var sessionsRatios = []sessionsRatio{
 	{
 		name: "request, times one with the application's token", figure: "request.ratio.own",
-		of: "request.rescind", to: "request.own", bound: 1.1,
+		of: "request.rescind", to: "request.own", better: report.Lower,
 	},
 	{
 		name: "request, times as fast as a look-up in the table", figure: "request.ratio.table",
-		of: "request.table", to: "request.rescind", bound: 25, isLowest: true,
+		of: "request.table", to: "request.rescind", better: report.Higher,
 	},
 	{
 		name: "login, times the table's", figure: "login.ratio.table",
-		of: "login.rescind", to: "login.table", bound: 1.5,
+		of: "login.rescind", to: "login.table", better: report.Lower,
+	},
+	{
+		name: "login, times the table's if that also reads the user's sessions", figure: "login.ratio.counting",
+		of: "login.rescind", to: "login.counting", better: report.Lower,
 	},
 	{
 		name: "refresh, times the table's", figure: "refresh.ratio.table",
-		of: "refresh.rescind", to: "refresh.table", bound: 1.5,
+		of: "refresh.rescind", to: "refresh.table", better: report.Lower,
 	},
 	{
 		name: "list in the large table, times in the small one", figure: "list.ratio.small",
-		of: "list.large", to: "list.rescind", bound: 1.3,
+		of: "list.large", to: "list.rescind", better: report.Lower,
 	},
 	{
 		name: "refresh in the large table, times in the small one", figure: "refresh.ratio.small",
-		of: "refresh.large", to: "refresh.rescind", bound: 1.3,
+		of: "refresh.large", to: "refresh.rescind", better: report.Lower,
 	},
 }
 
-func (b *sessionsBench) showGoals() {
-	table := report.Table{
-		Title:   "Goals, with " + dialects[b.kind].name,
-		Columns: []string{"", "measured", "goal", "result", "in CPU time"},
+func (b *sessionsBench) showRatios() {
+	grid := report.Grid{
+		Title:   "Ratios, with " + dialects[b.kind].name,
+		Prefix:  b.figure("*"),
+		Columns: []report.Label{{"in time", ""}, {"in CPU time", "_cpu"}},
 		Caption: fmt.Sprintf("The small tables have %d sessions, and the large one has %d. The CPU time is that of "+
-			"the replica and the server. The heap is measured across %d logins, and less than %d bytes for each "+
-			"count as none.", b.smallRows, b.largeRows, b.idleLogins, maxIdleBytes),
+			"the replica and the server. A limit on devices must read the user's sessions.", b.smallRows, b.largeRows),
 	}
-	for _, goal := range sessionsGoals {
-		table.Row(b.judge(goal)...)
+	for _, ratio := range sessionsRatios {
+		figure := b.figure(ratio.figure)
+		b.r.Ratio(figure, b.figure(ratio.of+".ns"), b.figure(ratio.to+".ns"), ratio.better)
+		b.r.Ratio(figure+"_cpu", b.figure(ratio.of+".cpu_ns"), b.figure(ratio.to+".cpu_ns"), ratio.better)
+		grid.Row(ratio.name, ratio.figure)
 	}
+	b.r.Grid(grid)
 
-	further := b.r.Figures[b.figure("request.rescind.allocations")] - b.r.Figures[b.figure("request.own.allocations")]
-	table.Row("request, allocations beyond the application's token", further, "none", verdictOf(further <= 0), "")
-
-	idle := b.r.Figures[b.figure("idle.bytes")]
-	table.Row("bytes of heap for each idle session", idle, "none", verdictOf(idle < maxIdleBytes), "")
-	b.r.Table(table)
-
-	counting := b.figure("login.ratio.counting")
-	b.r.Ratio(counting, b.figure("login.rescind.ns"), b.figure("login.counting.ns"), report.Lower)
-	b.r.Notef("A login takes %s times as long as one in the table that also reads the user's sessions, as a limit on "+
-		"devices must.", b.r.Number(counting))
-}
-
-// judge records the ratios of a goal, and returns the cells of its row.
-func (b *sessionsBench) judge(goal sessionsGoal) []any {
-	better := report.Lower
-	relation := "at most"
-	if goal.isLowest {
-		better = report.Higher
-		relation = "at least"
-	}
-
-	figure := b.figure(goal.figure)
-	b.r.Ratio(figure, b.figure(goal.of+".ns"), b.figure(goal.to+".ns"), better)
-	b.r.Ratio(figure+"_cpu", b.figure(goal.of+".cpu_ns"), b.figure(goal.to+".cpu_ns"), better)
-
-	ratio := b.r.Figures[figure]
-	isMet := ratio <= goal.bound
-	if goal.isLowest {
-		isMet = ratio >= goal.bound
-	}
-	return []any{goal.name, ratio, fmt.Sprint(relation, " ", goal.bound), verdictOf(isMet), b.r.Number(figure + "_cpu")}
-}
-
-func verdictOf(isMet bool) string {
-	if isMet {
-		return "met"
-	}
-	return "missed"
+	b.r.Notef("Across %d logins, the replica's heap changed by %s bytes for each idle session.",
+		b.idleLogins, b.r.Number(b.figure("idle.bytes")))
 }
 
 func (b *sessionsBench) showOperations(operations []operation) {

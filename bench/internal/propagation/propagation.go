@@ -16,7 +16,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// The cluster without a broker that the goals speak of.
+// These constants describe the large cluster without a broker.
 const (
 	largeNodes = 20
 	largeRate  = 1000

@@ -10,18 +10,28 @@ import (
 	"strings"
 )
 
-// When a run is called noisy.
+// busyPercent is how much of the processors' time other work may take before a run counts as busy. The limit leaves
+// a margin for the kernel's threads, which count as other work even if they write the benchmark's own files.
+const busyPercent = 15
+
+// A run that exceeds one of these shares gets a note, but may still be published.
 const (
-	noisyOthers = 0.15 // of the processors' time taken by other processes; the kernel's threads are among them
 	noisySteal  = 0.02 // of the processors' time taken by the hypervisor
 	noisySpread = 0.25 // between the quartiles of the rounds, as a share of the median
 )
 
-// pressure is what else happened on the machine.
+// pressure is a reading of the machine's counters. The times are ticks of all processors since boot.
 type pressure struct {
-	load         float64 // -1: unknown
-	steal, total float64 // time of all processors since boot, in ticks
-	others       float64 // of total, what neither this process nor its children that have ended have used
+	// load is the load average, or -1 if it is unknown. It cannot tell whether the machine is busy: it counts the
+	// benchmark's own replicas, and remembers those of the previous run for minutes.
+	load float64
+
+	total float64
+	steal float64 // The hypervisor gave this time to other machines.
+
+	// others is the time of all processes, less that of this process and of its descendants that have ended. A command
+	// stops its servers and replicas before it returns, so the reading in Finish leaves them all out.
+	others float64
 }
 
 func readPressure() pressure {
@@ -51,17 +61,22 @@ func sumOfFields(text string, first, last int) (sum float64) {
 	return sum
 }
 
-// disturbances returns, in sentences, why the figures are to be doubted.
+// disturbances records whether the machine was busy, and returns the reasons to doubt the figures as sentences.
 func (r *Result) disturbances(after pressure) (why []string) {
 	if total := after.total - r.before.total; total > 0 {
-		// The load average would blame each part of bench all for the one before it.
-		if share := (after.others - r.before.others) / total; share > noisyOthers {
-			why = append(why, fmt.Sprintf("The machine was busy: other processes took %.0f %% of the processors' "+
-				"time meanwhile.", 100*share))
+		stolen := (after.steal - r.before.steal) / total
+		used := max(0, after.others-r.before.others) / total // The two counters are sampled differently.
+		percent := 100 * (used + stolen)
+		r.OthersPercent = &percent
+
+		if percent > busyPercent {
+			r.Busy = true
+			why = append(why, fmt.Sprintf("The machine was busy: other work took %.0f %% of the processors' time, "+
+				"so the times are unreliable and bench publish refuses this run.", percent))
 		}
-		if share := (after.steal - r.before.steal) / total; share > noisySteal {
+		if stolen > noisySteal {
 			why = append(why, fmt.Sprintf("The hypervisor gave %.0f %% of the processors' time to others meanwhile "+
-				"(steal).", 100*share))
+				"(steal).", 100*stolen))
 		}
 	}
 	if noisy := r.noisy(); len(noisy) > 0 && len(r.Parts) == 0 { // the parts have already reported it

@@ -22,6 +22,13 @@ type Result struct {
 	Setting map[string]any `json:"settings"`
 	Noise   []string       `json:"noise"` // why the figures are to be doubted; empty on a calm machine
 
+	// OthersPercent is the share of the processors' time that went to work outside the benchmark's process tree,
+	// including other virtual machines. It is nil before Finish, and on a system without /proc.
+	OthersPercent *float64 `json:"others_percent_cpu,omitempty"`
+
+	// Busy is set if that share was too high during the run or one of its parts. [Publish] refuses such a run.
+	Busy bool `json:"busy"`
+
 	// Figures are the results by dotted names. Names are a contract: scripts
 	// read them. The last part is the unit (p50_ms, ns, bytes, per_second),
 	// or ratio.RIVAL, or a count.
@@ -38,7 +45,7 @@ type Result struct {
 	Highlights []Highlight `json:"highlights,omitempty"`
 
 	// Blocks are the page, from top to bottom.
-	Blocks []Block `json:"blocks"`
+	Blocks []Block `json:"blocks,omitempty"`
 
 	// Parts are the results of several commands, which the page shows one after
 	// the other. Figures, samples and settings hold theirs as well.
@@ -135,6 +142,7 @@ func (r *Result) HighlightZero(count int, label string) {
 // Include adds the result of another command.
 func (r *Result) Include(part *Result) {
 	r.Parts = append(r.Parts, part)
+	r.Busy = r.Busy || part.Busy
 	maps.Copy(r.Figures, part.Figures)
 	maps.Copy(r.Samples, part.Samples)
 	for name := range part.Figures {
