@@ -1,102 +1,228 @@
 package docs_test
 
+// This file reads the runs that "bench publish" has saved in docs/figures, and fills templates from them.
+
 import (
+	"cmp"
 	"encoding/json"
-	"os"
-	"path/filepath"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math"
+	"path"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
+	"time"
 )
 
-// maxFigureLines bounds the runs in docs/figures together. The plot data of a single run can have 100,000 lines.
-const maxFigureLines = 7000
+const (
+	// tailCalls is how many calls a p99 must rest on.
+	tailCalls = 2000
 
-// keptRun is what docs/figures keeps of a --json file of bench: how the run was made, its figures, and the rounds that
-// bench diff compares. It omits the tables and the plot data, so make all.html.gz with bench page from the full files.
-type keptRun struct {
-	keptSetup
-	Figures json.RawMessage `json:"figures"`
-	Samples json.RawMessage `json:"samples,omitempty"`
-	Better  json.RawMessage `json:"better,omitempty"`
-	Parts   []keptSetup     `json:"parts,omitempty"` // The figures of the parts are among those of the whole run.
+	// widestSpread is how far apart a figure's rounds may lie, as a share of the figure, before their range is shown.
+	widestSpread = 0.25
+)
+
+// A template has these placeholders:
+//
+//	{NAME}          the figure of bench with that name, from the newest run that has it
+//	{NAME/DIVISOR}  the same in a larger unit
+//	{NAME@RATE}     a p99 whose run does not count its calls, and made RATE of them a second
+//	{runs}          links to the runs that have supplied figures since the last {runs}
+//	{given TEXT}    TEXT, which must be an input of the measurement, such as a rate, and not a result
+var (
+	placeholder = regexp.MustCompile(`\{([\w.]+)(?:/(\d+))?(?:@(\d+))?\}`)
+	givenInput  = regexp.MustCompile(`\{given ([^{}]+)\}`)
+)
+
+// savedRun is a JSON file in docs/figures.
+type savedRun struct {
+	file string
+
+	Started  time.Time
+	Busy     bool
+	Settings map[string]any
+	Figures  map[string]float64
+	Samples  map[string][]float64 // These are the rounds of the figures that have any.
+	Blocks   json.RawMessage      // "bench publish" leaves them out.
 }
 
-// keptSetup says how a run was made.
-type keptSetup struct {
-	Bench    json.RawMessage `json:"bench,omitempty"`
-	Title    json.RawMessage `json:"title,omitempty"`
-	Command  json.RawMessage `json:"command,omitempty"`
-	Started  json.RawMessage `json:"started,omitempty"`
-	Seconds  json.RawMessage `json:"took_seconds,omitempty"`
-	Machine  json.RawMessage `json:"machine,omitempty"`
-	Version  json.RawMessage `json:"version,omitempty"`
-	Versions json.RawMessage `json:"versions,omitempty"`
-	Settings json.RawMessage `json:"settings,omitempty"`
-	Noise    json.RawMessage `json:"noise,omitempty"`
-}
+// savedRuns is sorted from the newest run to the oldest.
+type savedRuns []savedRun
 
-// deepBreak matches the line breaks within a value at the third level, such as the rounds of one figure.
-var deepBreak = regexp.MustCompile(`\n {3,}|\n  ([\]}])`)
-
-// trimRun returns the kept part of a --json file, with one line for each figure and one for its rounds.
-func trimRun(file string) (string, error) {
-	var run keptRun
-	if err := json.Unmarshal([]byte(file), &run); err != nil {
-		return "", err
+// loadRuns reads the runs in docs/figures. It fails if any of them must not be published.
+func loadRuns(root fs.FS) (savedRuns, error) {
+	files, err := fs.Glob(root, "docs/figures/*.json")
+	if err != nil {
+		return nil, err
 	}
-	indented, err := json.MarshalIndent(run, "", " ")
-	return deepBreak.ReplaceAllString(string(indented), "$1") + "\n", err
-}
 
-// readRuns returns the runs in docs/figures. With -update-reference it trims their files first.
-func readRuns(t *testing.T) []benchRun {
-	files, _ := filepath.Glob("figures/*.json")
-	runs := make([]benchRun, len(files))
-	lines := 0
-	for i, file := range files {
-		runs[i].file = filepath.Base(file)
-		stored := read(t, "docs/figures/"+runs[i].file)
-		trimmed, err := trimRun(stored)
-		if err == nil {
-			err = json.Unmarshal([]byte(trimmed), &runs[i])
-		}
-		if err == nil && *update {
-			err = os.WriteFile(file, []byte(trimmed), 0o644)
-		}
+	var runs savedRuns
+	for _, file := range files {
+		text, err := fs.ReadFile(root, file)
 		if err != nil {
-			t.Fatalf("%s: %v", file, err)
+			return nil, err
 		}
-		if stored != trimmed && !*update {
-			t.Errorf("docs/%s is not trimmed; run: %s", file, renewPerformance)
+		run := savedRun{file: path.Base(file)}
+		if err := json.Unmarshal(text, &run); err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		lines += strings.Count(trimmed, "\n")
+		if run.Busy {
+			return nil, fmt.Errorf("%s was measured on a busy machine; repeat the run on a quiet one", file)
+		}
+		if run.Blocks != nil {
+			return nil, fmt.Errorf("%s is the raw file of a run; save it with 'go run ./bench publish'", file)
+		}
+		runs = append(runs, run)
 	}
-	if lines > maxFigureLines {
-		t.Errorf("the runs in docs/figures have %d lines, and the limit is %d; delete older runs", lines, maxFigureLines)
-	}
-	return runs
+
+	slices.SortFunc(runs, func(a, b savedRun) int { return b.Started.Compare(a.Started) })
+	return runs, nil
 }
 
-func TestTrimRun(t *testing.T) {
-	const file = `{"bench": "all", "figures": {"a.ns": 1.50}, "samples": {"a.ns": [1, 2]}, "blocks": [{"note": "n"}],
-		"parts": [{"bench": "check", "figures": {"a.ns": 1.50}, "blocks": [{"note": "n"}]}]}`
-	const want = `{
- "bench": "all",
- "figures": {
-  "a.ns": 1.50
- },
- "samples": {
-  "a.ns": [1,2]
- },
- "parts": [
-  {"bench": "check"}
- ]
+// newestWith returns the run that supplies a figure.
+func (runs savedRuns) newestWith(figure string) (savedRun, error) {
+	for _, run := range runs {
+		if _, ok := run.Figures[figure]; ok {
+			return run, nil
+		}
+	}
+	return savedRun{}, fmt.Errorf("no run in docs/figures has the figure %s", figure)
 }
-`
-	for _, input := range []string{file, want} {
-		if got, err := trimRun(input); got != want || err != nil {
-			t.Errorf("trimRun returns %v and\n%s\nwant\n%s", err, got, want)
+
+// fill replaces the placeholders of a template.
+func (runs savedRuns) fill(template string) (string, error) {
+	var failures []error
+	links := map[string]bool{}
+	page := placeholder.ReplaceAllStringFunc(template, func(match string) string {
+		if match == "{runs}" {
+			defer clear(links)
+			return strings.Join(slices.Sorted(maps.Keys(links)), ",\n")
+		}
+
+		parts := placeholder.FindStringSubmatch(match)
+		name := parts[1]
+		divisor, _ := strconv.ParseFloat(cmp.Or(parts[2], "1"), 64)
+		rate, _ := strconv.ParseFloat(parts[3], 64)
+		run, err := runs.newestWith(name)
+		if err == nil {
+			err = run.checkTail(name, rate)
+		}
+		failures = append(failures, err)
+		links[fmt.Sprintf("[%s](figures/%[1]s)", run.file)] = true
+		return run.format(name, divisor)
+	})
+	return givenInput.ReplaceAllString(page, "$1"), errors.Join(failures...)
+}
+
+// checkTail fails if the figure is a p99 of too few calls.
+func (r savedRun) checkTail(figure string, rate float64) error {
+	prefix, isTail := strings.CutSuffix(figure, "p99_ms")
+	if !isTail || strings.HasPrefix(figure, "replicas.join.") { // A join lasts as long as it takes.
+		return nil
+	}
+
+	calls, isCounted := r.Figures[prefix+"calls"]
+	if !isCounted {
+		round, _ := time.ParseDuration(fmt.Sprint(cmp.Or(r.Settings["duration"], r.Settings["slice"])))
+		rounds, _ := r.Settings["rounds"].(float64)
+		calls = cmp.Or(rate, r.Figures[prefix+"per_second"]) * round.Seconds() * rounds
+	}
+	if calls < tailCalls {
+		return fmt.Errorf("%s in %s rests on %.0f calls, and needs %d", figure, r.file, calls, tailCalls)
+	}
+	return nil
+}
+
+// format returns a figure, followed by the range of its rounds if they lie far apart.
+func (r savedRun) format(figure string, divisor float64) string {
+	value := r.Figures[figure]
+	text := roundFigure(value / divisor)
+	rounds := r.Samples[figure]
+	if len(rounds) == 0 {
+		return text
+	}
+
+	lowest := slices.Min(rounds)
+	highest := slices.Max(rounds)
+	if highest-lowest <= widestSpread*math.Abs(value) {
+		return text
+	}
+	return fmt.Sprintf("%s (%s–%s)", text, roundFigure(lowest/divisor), roundFigure(highest/divisor))
+}
+
+// roundFigure keeps two digits below 10, and otherwise three. It keeps at most three decimals.
+func roundFigure(v float64) string {
+	digits := 3
+	if v < 10 {
+		digits = 2
+	}
+	v, _ = strconv.ParseFloat(strconv.FormatFloat(math.Round(v*1000)/1000, 'g', digits, 64), 64)
+	text := strconv.FormatFloat(v, 'f', -1, 64)
+	for i := len(text) - 3; v >= 1000 && i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+// runsOf loads runs whose files have the given contents.
+func runsOf(files map[string]string) (savedRuns, error) {
+	root := fstest.MapFS{}
+	for name, text := range files {
+		root["docs/figures/"+name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	return loadRuns(root)
+}
+
+func TestBusyAndRawRunsAreRefused(t *testing.T) {
+	const quiet = `{"busy": false, "machine": {"load": 58}, "figures": {"a.ns": 1}}`
+	if _, err := runsOf(map[string]string{"a.json": quiet}); err != nil {
+		t.Errorf("a quiet run is refused: %v", err)
+	}
+
+	for run, want := range map[string]string{
+		`{"busy": true, "figures": {"b.ns": 1}}`:              "b.json was measured on a busy machine",
+		`{"figures": {"b.ns": 1}, "blocks": [{"note": "n"}]}`: "b.json is the raw file",
+	} {
+		_, err := runsOf(map[string]string{"a.json": quiet, "b.json": run})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s gives the error %v, want %q", run, err, want)
+		}
+	}
+}
+
+func TestFillFigures(t *testing.T) {
+	runs, err := runsOf(map[string]string{
+		"old.json": `{"started": "2020-01-01T00:00:00Z", "settings": {"duration": "2s", "rounds": 3},
+			"figures": {"a.ns": 1, "a.p99_ms": 5, "a.calls": 2000, "fleet.p99_ms": 7}}`,
+		"recent.json": `{"started": "2021-01-01T00:00:00Z",
+			"figures": {"a.ns": 12345, "a.p99_ms": 6, "a.calls": 1999, "b.p99_ms": 0.456, "b.calls": 2000,
+				"wide": 860, "narrow": 100, "rare": 0},
+			"samples": {"wide": [1930, 640, 860], "narrow": [90, 100, 115], "rare": [0, 0, 3]}}`,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for template, want := range map[string]string{
+		"{a.ns} {a.ns/1000} {runs}":          "12,300 12.3 [recent.json](figures/recent.json)",
+		"{b.p99_ms} at {given 200 a second}": "0.46 at 200 a second",
+		"{wide/1000} {narrow} {rare}":        "0.86 (0.64–1.9) 100 0 (0–3)",
+		"{fleet.p99_ms@1000} {runs}{runs}":   "7 [old.json](figures/old.json)",
+	} {
+		if got, err := runs.fill(template); got != want || err != nil {
+			t.Errorf("%s gives %q and %v, want %q", template, got, err, want)
+		}
+	}
+
+	for _, template := range []string{"{unknown}", "{a.p99_ms}", "{fleet.p99_ms}", "{fleet.p99_ms@200}"} {
+		if got, err := runs.fill(template); err == nil {
+			t.Errorf("%s gives %q, want an error", template, got)
 		}
 	}
 }

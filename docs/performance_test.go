@@ -1,129 +1,143 @@
 package docs_test
 
+// This file writes the pages that show figures, and checks that nobody has typed one.
+
 import (
-	"cmp"
-	"fmt"
-	"maps"
-	"math"
 	"os"
+	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 )
 
-// renewPerformance is the command that trims the runs and writes the page.
-const renewPerformance = "go test ./docs -run PerformancePage -update-reference"
+const renewFigures = "go test ./docs -run PerformancePage -update-reference"
 
-// tailLogouts is how many logouts a p99 needs to be printed.
-const tailLogouts = 2000
+// performancePages are the pages in docs that have a template of the same name in docs/figures.
+var performancePages = []string{"performance", "performance-checks", "performance-database", "performance-servers"}
 
-// placeholder matches {NAME}, {NAME/DIVISOR} and {NAME@RATE} in figures/performance.tmpl. NAME is a figure of bench.
-// RATE is the logouts a second behind a p99 whose run does not count them. {runs} links to the files that have supplied
-// figures since the last {runs}.
-var placeholder = regexp.MustCompile(`\{([\w.]+)(?:/(\d+))?(?:@(\d+))?\}`)
+func templateOf(page string) string { return "docs/figures/" + page + ".tmpl" }
 
-// benchRun is a --json file of bench.
-type benchRun struct {
-	file     string
-	Started  time.Time
-	Settings map[string]any
-	Figures  map[string]float64
-}
-
-// logoutsBehind returns how many calls the figures below prefix rest on.
-func (r benchRun) logoutsBehind(prefix string, rate float64) float64 {
-	if calls, ok := r.Figures[prefix+"calls"]; ok {
-		return calls
+func readRuns(t *testing.T) savedRuns {
+	t.Helper()
+	runs, err := loadRuns(repository)
+	if err != nil {
+		t.Fatal(err)
 	}
-	command, _, _ := strings.Cut(prefix, ".")
-	command = cmp.Or(map[string]string{"window": "propagation", "followers": "follow"}[command], command)
-	setting := func(name string) any { return cmp.Or(r.Settings[name], r.Settings[command+"."+name]) }
-	round, _ := time.ParseDuration(fmt.Sprint(cmp.Or(setting("duration"), setting("slice"))))
-	rounds, _ := setting("rounds").(float64)
-	return cmp.Or(rate, r.Figures[prefix+"per_second"]) * round.Seconds() * rounds
+	return runs
 }
 
-// fillFigures replaces each placeholder from the newest run that has its figure. It also returns the figures that it
-// has replaced by a dash.
-func fillFigures(template string, runs []benchRun) (page string, dashes []string) {
-	slices.SortFunc(runs, func(a, b benchRun) int { return b.Started.Compare(a.Started) })
-	used := map[string]bool{}
-	page = placeholder.ReplaceAllStringFunc(template, func(match string) string {
-		parts := placeholder.FindStringSubmatch(match)
-		name := parts[1]
-		if name == "runs" {
-			defer clear(used)
-			return cmp.Or(strings.Join(slices.Sorted(maps.Keys(used)), ",\n"), "none")
-		}
-		divisor, _ := strconv.ParseFloat(cmp.Or(parts[2], "1"), 64)
-		rate, _ := strconv.ParseFloat(parts[3], 64)
-		prefix, isTail := strings.CutSuffix(name, "p99_ms")
-		isTail = isTail && !strings.HasPrefix(name, "replicas.join.") // Those figures time checks, not logouts.
-		i := slices.IndexFunc(runs, func(r benchRun) bool { _, ok := r.Figures[name]; return ok })
-		if i < 0 || isTail && runs[i].logoutsBehind(prefix, rate) < tailLogouts {
-			dashes = append(dashes, name)
-			return "–"
-		}
-		used[fmt.Sprintf("[%s](figures/%[1]s)", runs[i].file)] = true
-		return roundFigure(runs[i].Figures[name] / divisor)
-	})
-	return page, dashes
-}
-
-// roundFigure keeps two digits below 10, and otherwise three. It keeps at most three decimals.
-func roundFigure(v float64) string {
-	digits := 3
-	if v < 10 {
-		digits = 2
+// expectPage compares a file with the template filled from the runs. With -update-reference, it writes the file first.
+func expectPage(t *testing.T, runs savedRuns, file, template string) {
+	t.Helper()
+	want, err := runs.fill(template)
+	if err != nil {
+		t.Fatalf("%s: %v", file, err)
 	}
-	v, _ = strconv.ParseFloat(strconv.FormatFloat(math.Round(v*1000)/1000, 'g', digits, 64), 64)
-	text := strconv.FormatFloat(v, 'f', -1, 64)
-	for i := len(text) - 3; v >= 1000 && i > 0; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
+	expectFile(t, file, want)
 }
 
-func TestPerformancePage(t *testing.T) {
-	runs := readRuns(t)
-	want, dashes := fillFigures(read(t, "docs/figures/performance.tmpl"), runs)
-	t.Log("printed as a dash:", dashes)
+func expectFile(t *testing.T, file, want string) {
+	t.Helper()
 	if *update {
-		if err := os.WriteFile("performance.md", []byte(want), 0o644); err != nil {
+		if err := os.WriteFile(path.Join("..", file), []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if read(t, "docs/performance.md") != want {
-		t.Error("docs/performance.md differs from docs/figures; edit performance.tmpl there, and run: " + renewPerformance)
+	if read(t, file) != want {
+		t.Errorf("%s differs from the templates and runs in docs/figures; edit those, and run: %s", file, renewFigures)
 	}
+}
+
+func TestPerformancePages(t *testing.T) {
+	runs := readRuns(t)
+	var pages string
+	for _, page := range performancePages {
+		file := "docs/" + page + ".md"
+		expectPage(t, runs, file, read(t, templateOf(page)))
+		pages += read(t, file)
+	}
+
 	for _, run := range runs {
-		if !strings.Contains(want, "(figures/"+run.file+")") {
-			t.Errorf("the page takes no figure from docs/figures/%s; delete that file", run.file)
+		if !strings.Contains(pages, "(figures/"+run.file+")") {
+			t.Errorf("no page takes a figure from docs/figures/%s; delete that file", run.file)
 		}
 	}
 }
 
-func TestFillFigures(t *testing.T) {
-	runs := []benchRun{
-		{
-			file: "old.json", Settings: map[string]any{"fleet.duration": "2s", "fleet.rounds": 3.0},
-			Figures: map[string]float64{"a.ns": 1, "a.p99_ms": 5, "a.calls": 2000, "fleet.p99_ms": 7},
-		},
-		{
-			file: "new.json", Started: time.Unix(1, 0),
-			Figures: map[string]float64{"a.ns": 12345, "a.p99_ms": 6, "a.calls": 1999, "b.p99_ms": 0.456, "b.calls": 2000},
-		},
-	}
-	for template, want := range map[string]string{
-		"{a.ns} {a.ns/1000} {runs} {runs}":                      "12,300 12.3 [new.json](figures/new.json) none",
-		"{a.p99_ms} {b.p99_ms} {unknown}":                       "– 0.46 –",
-		"{fleet.p99_ms} {fleet.p99_ms@200} {fleet.p99_ms@1000}": "– – 7",
-	} {
-		if got, _ := fillFigures(template, runs); got != want {
-			t.Errorf("%s gives %q, want %q", template, got, want)
+// figuresIn returns the names of the figures in a template.
+func figuresIn(template string) (names []string) {
+	for _, m := range placeholder.FindAllStringSubmatch(template, -1) {
+		if m[1] != "runs" {
+			names = append(names, m[1])
 		}
+	}
+	return names
+}
+
+func TestEachFigureStandsOnce(t *testing.T) {
+	var shown []string
+	for _, page := range performancePages {
+		for _, name := range figuresIn(read(t, templateOf(page))) {
+			if slices.Contains(shown, name) {
+				t.Errorf("%s repeats the figure %s", templateOf(page), name)
+			}
+			shown = append(shown, name)
+		}
+	}
+}
+
+func TestNoFigureIsTyped(t *testing.T) {
+	for _, page := range performancePages {
+		for _, typed := range typedInTemplate(read(t, templateOf(page))) {
+			t.Errorf("%s has the typed figure %q; use a placeholder of figures_test.go", templateOf(page), typed)
+		}
+	}
+}
+
+const (
+	typedNumber = `\b\d[\d,.]*\** ?`
+	typedTime   = `[nµum]?s|sec|(nano|micro|milli)?seconds?|minutes?`
+	typedUnit   = `(%|×|(` + typedTime + `|[kKMG]i?B|(mega)?bytes|modules|allocations|x|times)\b)`
+	typedRate   = `(\w+ )?((a|per|each) second|/s)\b`
+)
+
+var (
+	numberWithUnit = regexp.MustCompile(typedNumber + "(" + typedUnit + "|" + typedRate + ")")
+
+	// A table's heading has the unit of its cells, and a sentence may leave the unit out when it repeats.
+	numberInCell  = regexp.MustCompile(`\| [\d*(][\d,.*/()– ]* \|`)
+	decimalNumber = regexp.MustCompile(`\b\d+\.\d+\b`)
+
+	firstCell = regexp.MustCompile(`(?m)^\|[^|]*`)
+)
+
+// typedInProse returns the numbers with a unit in a text.
+func typedInProse(text string) []string {
+	return numberWithUnit.FindAllString(strings.Join(strings.Fields(text), " "), -1)
+}
+
+// typedInTemplate returns whatever looks like a figure, but is not a placeholder.
+func typedInTemplate(template string) []string {
+	text := givenInput.ReplaceAllString(template, "given")
+	text = placeholder.ReplaceAllString(text, "figure")
+	inCells := numberInCell.FindAllString(firstCell.ReplaceAllString(text, ""), -1)
+	return slices.Concat(typedInProse(text), inCells, decimalNumber.FindAllString(text, -1))
+}
+
+func TestTypedFiguresAreFound(t *testing.T) {
+	for _, text := range []string{
+		"A logout takes 400 ms.", "It takes **16** ms.", "It takes 5\nµs.", "It adds 36MB.", "It uses 1 % of a core.",
+		"It is 34 times as fast.", "It made 5,380 refreshes a second.", "It adds 9 modules.", "{a.ms} ms, against 9.9",
+		"| a row | {a.ms} | 12 |", "| a row | **1,350** |", "| a row | 0 / 0 |",
+	} {
+		if len(typedInTemplate(text)) == 0 {
+			t.Errorf("%q passes", text)
+		}
+	}
+
+	const clean = "With HS256, 20 nodes at {given 200 a second} answer 503 in {a.p50_ms} ms.\n| 1,000 | {a.n5.ns/1000} |"
+	if typed := typedInTemplate(clean); len(typed) > 0 {
+		t.Errorf("%q count as figures", typed)
 	}
 }
