@@ -118,6 +118,11 @@ func TestReadThatFailsOverAFreezeIsNotJudged(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		writer := w.start()
 		n := w.start()
+
+		// A failed listing of the peers does not fail the read, so no listing may be due when the freeze begins.
+		time.Sleep(meetFor + readEvery/2) // The freeze begins halfway between two reads.
+		n.CurrentPeers(t.Context())
+
 		thaw := n.freeze()
 		w.change(func() { n.failure = errDown })
 		time.Sleep(readEvery)
