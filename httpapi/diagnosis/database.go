@@ -26,7 +26,9 @@ func ofDatabaseReplica(v View) []Problem {
 
 const (
 	slowerLogouts = "Logouts still take effect everywhere through the database, but may take 400 ms."
-	checkDatabase = "Check that the database is reachable and that its pool has a free connection; the log has the cause."
+
+	fixDatabase = "Restart nothing, and fix the database: it must be reachable and take writes, and the pool needs a " +
+		"free connection. The log has the cause. See docs/database-outage.md."
 )
 
 // databaseAdvice replaces parts of the problems with these names. An empty part stays as it is.
@@ -35,6 +37,21 @@ var databaseAdvice = map[string]advice{
 	"nats-login":        {severity: Warning, meaning: slowerLogouts},
 	"turned-away":       {severity: Warning, meaning: slowerLogouts, do: "Set gossip.off on a fleet of this size."},
 	"members-same-name": replicaAdvice["members-same-name"],
-	"stale":             {do: checkDatabase},
-	"undecided":         {do: checkDatabase},
+	"stale":             {do: fixDatabase},
+	"undecided":         {do: fixDatabase},
+	"foreign-messages": {
+		do: "If a rotation of the cluster key is in progress, finish it. Otherwise another host is sending to this " +
+			"port: restrict it with a firewall. Do not change cluster.name, because that gives up the logouts.",
+	},
+	string(cluster.ReasonStoreAway): {do: fixDatabase},
+	string(cluster.ReasonStoreLost): {
+		meaning: "The running replicas still hold what the database lost.",
+		do: "Restart nothing until this finding has cleared: the running replicas write the missing records back. " +
+			"See docs/restore-database.md.",
+	},
+	string(cluster.ReasonStrangers): {
+		meaning: "The replicas skip those rows, and write back the logouts that the database then lacks.",
+		do: "Keep the replicas running. The log names the rows. Find out who else writes to rescind_log, and revoke " +
+			"that right.",
+	},
 }

@@ -273,8 +273,8 @@ var findings = map[string]advice{
 		meaning: "The forged messages were rejected, but the sender can still read this cluster's traffic and revoke " +
 			"tokens.",
 		do: "Look for an unknown node in 'rescind members', and stop it. Then change the cluster key, starting with " +
-			"'rescind keys cluster add'. If you use cluster.transport-keys-file, replace those keys first. See " +
-			"docs/keys.md.",
+			"'rescind keys cluster add'. If you use cluster.transport-keys-file, replace those keys first. If " +
+			"the database stores the key, read it from there first. See docs/leaks.md.",
 	},
 	"rotations-skipped": {
 		severity: Critical,

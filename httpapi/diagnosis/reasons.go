@@ -24,7 +24,8 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		severity: Notice,
 		when:     "The node is loading its stored revocations, or is waiting for the start time of the list.",
 		meaning:  "The node has not loaded its revocations yet.",
-		do:       "Wait.",
+		do: "Wait. If this persists with a database or JetStream, the log says what fails. Fix that store, and keep " +
+			"the ready nodes running.",
 	},
 	cluster.ReasonLooking: {
 		severity: Warning,
@@ -105,8 +106,8 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		when:     "The database or the JetStream stream is unreachable.",
 		meaning: notAcknowledged +
 			"The logouts are stored once the store is available again.",
-		do: "Check that the database is up and that its pool has a free connection. With JetStream, check that the " +
-			"servers in nats.url are up and that the stream has a leader (nats stream report).",
+		do: "Restart nothing, and fix the store. With a database, see docs/database-outage.md. With JetStream, check " +
+			"that the servers in nats.url are up and that the stream has a leader (nats stream report).",
 	},
 	cluster.ReasonStoreFull: {
 		severity: Critical,
@@ -130,8 +131,8 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		severity: Critical,
 		when:     "The database or the JetStream stream is unusable because of its permissions, version or settings.",
 		meaning:  notAcknowledged,
-		do: "Fix the reported cause at the database or the NATS servers. The node retries by itself; restart it if it " +
-			"has exited.",
+		do: "Fix the reported cause at the database or the NATS servers. A running node retries by itself, so restart " +
+			"it only if it has exited or the cause says so.",
 	},
 	cluster.ReasonStoreUnread: {
 		severity: Critical,
@@ -221,7 +222,8 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		severity: Critical,
 		when:     "A live member has none of this node's token secrets.",
 		meaning:  "A user who has logged in at one of these replicas gets 401 at the other.",
-		do:       "Roll back, and rotate the secret with guard.Config.OtherSecrets. See docs/operate-replicas.md.",
+		do: "If you are replacing a leaked secret, finish the rollout; see docs/leaks.md. Otherwise roll back, and " +
+			"rotate the secret with guard.Config.OtherSecrets; see docs/operate-replicas.md.",
 	},
 	cluster.ReasonWritesPending: {
 		severity: Critical,

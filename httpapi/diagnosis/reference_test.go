@@ -139,6 +139,10 @@ func section(name string, a advice) string {
 		replica.when = silentReplicas.when
 		cases = append(slices.Clip(cases), replica)
 	}
+	if database, differs := databaseAdvice[name]; differs {
+		database.when = "With a database:"
+		cases = append(slices.Clip(cases), database)
+	}
 	if len(cases) > 0 {
 		text += "\n"
 	}
