@@ -62,7 +62,7 @@ var matrix = []drill{
 		"RescindTransportDown":    "Bring the NATS servers back",
 		"RescindOneTimeUndecided": "Bring back a majority of the NATS servers",
 	}, natsDown},
-	{"NATS token changed", advice{"RescindTransportRefused": "Replace the [credentials file]"}, natsTokenChanged},
+	{"NATS token changed", advice{"RescindTransportRefused": "Replace the credentials file"}, natsTokenChanged},
 	{"flapping balancer", advice{"RescindReconnects": "name the servers in `nats.url` directly"}, flappingBalancer},
 	{"use in a partition", advice{"RescindDoubleUse": "mode `strict`"}, useInAPartition},
 	{"checks in a partition", advice{"RescindQueueFilling": "repair the network"}, checksInAPartition},

@@ -1,21 +1,35 @@
-# Alerts for a Rescind cluster. The annotation "description" explains an alert, and "do" says what to do first.
-# Run the unit tests in deploy/observe:
-#
-#   promtool test rules rules_test.yml
+# Alerts for a Rescind cluster. The annotation "description" explains an alert, and "do" says how to fix its cause.
 #
 # runbook_url is a path in the repository. Prefix it with the URL of your copy. The Helm chart adds
 # prometheusRule.runbookBase as that prefix.
+#
+# This file is the source of docs/runbooks.md. A comment "Section:" gives that page a heading, and the path of a page
+# becomes a link. After a change, run:
+#
+#   go test ./docs -update-reference
+#   promtool test rules deploy/observe/rules_test.yml
 groups:
   - name: rescind
     rules:
+      # Section: Availability
       - alert: RescindDown
         expr: 'up == 0 and on (job) count by (job) (last_over_time(rescind_build_info[1d]))'
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Rescind on {{ $labels.instance }} is down"
-          description: "Prometheus cannot scrape the node. Either the process has stopped or its metrics endpoint is unreachable."
-          do: "Check the process and its log. Revocations acknowledged with an ack above local are safe on other nodes."
+          description: >-
+            Prometheus cannot scrape a node. Either the process has stopped, or its metrics are unreachable. `rescind
+            status --addr NODE` shows which. If `admin.addr` is set, only that address serves `/metrics`.
+          do: >-
+            Read the last log line, and start the process if it has stopped.
+
+            - With a database: a starting replica serves nothing until it has read the database. If that is down, keep
+            the other replicas running, and fix the database. See docs/database-outage.md.
+
+            - In memory: the replica copies the list from the others, so keep those running.
+
+            - With disks: start the node with its data directory. If the directory is damaged, rebuild the node.
           runbook_url: docs/runbooks.md#rescinddown
       - alert: RescindRestarts
         expr: |
@@ -25,36 +39,123 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Rescind on {{ $labels.instance }} restarted {{ $value }} times in 15 minutes"
-          description: "The process keeps exiting or being killed. After each start it must catch up before it answers checks."
-          do: "Read the previous process's log. Common causes are a full or failing disk, too little memory, and a cloned data directory."
+          description: >-
+            A node restarted three times in 15 minutes. Read the previous process's log, and check whether the
+            supervisor killed it for its memory use or a failed probe.
+          do: >-
+            Raise the memory limit, or correct the probe.
+
+            - With a database: check it first, because a start waits for it until the startup probe gives up. The
+            liveness probe must not depend on the database. See docs/database-outage.md.
+
+            - With disks: a node exits when its disk is full. Free disk space, and give each server its own data
+            directory.
           runbook_url: docs/runbooks.md#rescindrestarts
-      - alert: RescindIdentityConflict
-        expr: 'increase(rescind_identity_conflicts_total[15m]) > 0'
-        for: 0m
-        labels: {severity: critical}
-        annotations:
-          summary: "Two Rescind processes ran from copies of one data directory"
-          description: "One of them has stopped, as reported to {{ $labels.instance }}. Revocations that only the stopped node had accepted may be missing elsewhere."
-          do: "Run 'rescind status': the finding identity-conflict names the stopped node. Start that node with an empty data directory."
-          runbook_url: docs/runbooks.md#rescindidentityconflict
       - alert: RescindNotReady
         expr: 'rescind_ready == 0'
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "Rescind on {{ $labels.instance }} is not ready"
-          description: "The node answers checks with 503. It is still loading or catching up, its disk has failed, or its clock is wrong."
-          do: "Read the reason at GET /readyz."
+          description: >-
+            A node answers 503 for every token that it does not know to be revoked. `rescind status` and `GET /readyz`
+            give the reason. See docs/reference/findings.md#reasons.
+          do: >-
+            If the reason is the clock, correct it with NTP.
+
+            - With a database: fix the database, and keep the ready replicas running. See docs/database-outage.md. If
+            the log says that the database holds another list, see docs/restore-database.md#if-something-goes-wrong.
+
+            - In memory or with disks: the node needs its peers. Bring back the peers that it waits for, or open the
+            firewall to peers and issuers. Do not set `cluster.bootstrap` while other nodes hold revocations, because
+            the node would accept revoked tokens.
           runbook_url: docs/runbooks.md#rescindnotready
+      - alert: RescindRefuses
+        expr: 'sum by (job, instance, reason) (increase(rescind_revocations_refused_total{reason=~"failed|not_ready|isolated|timeout"}[5m])) > 0'
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} refuses logouts: {{ $labels.reason }}"
+          description: >-
+            A node answers logouts with 503, so those users may stay logged in. The label `reason` gives the cause.
+            `failed` and `timeout` mean that the database, the stream or the disk takes no writes. `isolated` means that
+            no peer is reachable, and `not_ready` that the node is loading or its clock is wrong.
+          do: >-
+            Remove the cause. Callers must then repeat the refused logouts.
+
+            - With a database: restart nothing, and fix the database. The running replicas hold logouts that it lacks,
+            and a new replica would stay unready. See docs/database-outage.md.
+
+            - With JetStream: restart nothing, and fix the NATS servers. See docs/nats.md#when-the-stream-fails.
+
+            - With disks: take the node out of the load balancer, and repair its disk.
+
+            - In memory: for `failed` or `timeout`, replace that one replica while the others are ready.
+
+            - For `isolated`, restore its peers or the network. For `not_ready`, let the node finish loading, or correct
+            its clock.
+          runbook_url: docs/runbooks.md#rescindrefuses
       - alert: RescindStale
         expr: 'rescind_staleness_bound_seconds > 10'
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Rescind on {{ $labels.instance }} may be {{ $value | humanizeDuration }} behind"
-          description: "The node may be missing revocations that other members have acknowledged. +Inf means that it cannot tell how far behind it is. It may accept revoked tokens, or answers 503 if checks.on-stale is reject."
-          do: "Run 'rescind members' to find the unreachable members, then check them and the network. Without cluster.members, a dead member keeps the others stale until cluster.forget-after has passed."
+          description: >-
+            A node may be more than ten seconds behind; `+Inf` means that it cannot tell how far. It may accept revoked
+            tokens, or answers 503 if `checks.on-stale` is `reject`. With a database, this is the alert for an outage:
+            the replica cannot read the database, or the server refuses writes.
+          do: >-
+            Run `rescind status`, which names the store.
+
+            - With a database: restart nothing, and fix the database. See docs/database-outage.md.
+
+            - With JetStream: restart nothing, and fix the NATS servers.
+
+            - In memory or with disks: compare `rescind members` on two nodes, to tell a dead member from a partition.
+            Bring back a majority of the members, or repair the network. Without `cluster.members`, remove a dead member
+            by running `rescind members forget NAME` against every other member.
+
+            - For a follower, restore its connection to a parent.
           runbook_url: docs/runbooks.md#rescindstale
+      - alert: RescindStoreSlow
+        expr: 'histogram_quantile(0.99, sum by (job, instance, le) (rate(rescind_store_sync_seconds_bucket[10m]))) > 0.5 or increase(rescind_store_slow_operations_total[10m]) > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store of Rescind on {{ $labels.instance }} is slow"
+          description: >-
+            More than 1% of the store's writes take over half a second, or one disk operation took over five seconds.
+            Logouts are slow. Checks do not write.
+          do: >-
+            A restart does not help.
+
+            - With a database: check its load, and whether the application exhausts the pool. See
+            docs/operate-database.md#a-pool-for-rescind-alone.
+
+            - With JetStream: check the disks of the NATS servers, and the network to them.
+
+            - With disks: a cloud volume may have run out of burst credits. Move `data.dir` to a faster disk, or move
+            other writers away.
+          runbook_url: docs/runbooks.md#rescindstoreslow
+
+      # Section: Replication
+      - alert: RescindMemberUnreachable
+        expr: 'rescind_members{state="unreachable"} > 0'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} cannot reach {{ $value }} members"
+          description: >-
+            A member has been unreachable for ten minutes; `rescind members` names it. Named members work while a
+            majority remains. In an open cluster with disks, the member counts towards staleness and acknowledgements
+            until `cluster.forget-after` has passed. Replicas forget a dead peer after 30 s by default, in memory only
+            if they are the majority.
+          do: >-
+            Start it again, rebuild it, or repair the network. Restart no other member meanwhile.
+
+            - With a database: logouts still reach every running replica through the database, so no action is urgent.
+          runbook_url: docs/runbooks.md#rescindmemberunreachable
       - alert: RescindMembersInconsistent
         # Replicas with a database need not reach each other. Only they export the metric of checks that waited.
         expr: |
@@ -64,18 +165,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Rescind on {{ $labels.instance }} sees {{ $value }} peers, which does not match the scraped nodes"
-          description: "The cluster has split, a node has the wrong cluster name or key, or Prometheus does not scrape every member."
-          do: "Compare 'rescind members' on two nodes. Check gossip.join, nats.url and cluster.name on the node that differs."
+          description: >-
+            A node sees a different number of members than Prometheus scrapes. If the cluster has split, each part
+            accepts tokens that the other has revoked. Compare `rescind members` on two nodes with the job's targets.
+            The alert ignores replicas with a database, which need not reach each other.
+          do: >-
+            Correct `gossip.join`, `nats.url`, `cluster.name` or the key. Give each cluster, and its followers, a
+            separate job. Rebuild a node that ran with the wrong `cluster.key`, and repeat the logouts that it accepted.
           runbook_url: docs/runbooks.md#rescindmembersinconsistent
-      - alert: RescindMemberUnreachable
-        expr: 'rescind_members{state="unreachable"} > 0'
+      - alert: RescindPropagationSlow
+        expr: 'histogram_quantile(0.99, sum by (job, le) (rate(rescind_propagation_seconds_bucket[10m]))) > 1'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Rescind on {{ $labels.instance }} cannot reach {{ $value }} members"
-          description: "With cluster.members, the cluster works while a majority remains. Without it, an unreachable member counts towards staleness and acknowledgements until cluster.forget-after has passed."
-          do: "Run 'rescind members' to find the member, then start or replace it. Restart no other member meanwhile."
-          runbook_url: docs/runbooks.md#rescindmemberunreachable
+          summary: "Logouts take {{ $value | humanizeDuration }} to reach other nodes (p99)"
+          description: >-
+            More than 1% of acknowledgements take over a second. `rescind_peer_propagation_seconds` names the slow peer.
+            On that peer, `rescind_repairs_total` reveals packet loss, and `rescind_store_sync_seconds` a slow disk or
+            database.
+          do: >-
+            Give that node more CPU, or repair the network. A server may need a faster disk.
+          runbook_url: docs/runbooks.md#rescindpropagationslow
       - alert: RescindDigestsDiverge
         expr: |
           increase(rescind_records_reconciled_total[15m]) > 0
@@ -89,8 +199,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Rescind on {{ $labels.instance }} keeps finding differences between revocation lists"
-          description: "For half an hour, anti-entropy has found records that replication missed, or two idle nodes have never matched. A few differences after a crash are normal."
-          do: "Check rescind_memory_corruptions_total, and look for failing memory or a failing disk. Start the affected node on other hardware with an empty data directory."
+          description: >-
+            Anti-entropy keeps finding differences between nodes, so a node may accept a revoked token until each
+            repair. A few differences after a crash are normal. Find the node where `rescind_records_reconciled_total`
+            or `rescind_memory_corruptions_total` grows.
+          do: >-
+            Rebuild that node on other hardware. With a database, do that only while the database is up.
           runbook_url: docs/runbooks.md#rescinddigestsdiverge
       - alert: RescindMemoryCorrupted
         expr: 'increase(rescind_memory_corruptions_total[1h]) > 0'
@@ -98,81 +212,39 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The in-memory revocation list of Rescind on {{ $labels.instance }} was corrupted"
-          description: "Part of the list fails its checksum, because of faulty memory or a bug. The node may accept revoked tokens until anti-entropy or a restart repairs the list."
-          do: "Restart the node and test the machine's memory. If several machines are affected, report a bug."
+          description: >-
+            Part of the in-memory revocation list fails its checksum. The node may accept revoked tokens until
+            anti-entropy or a restart repairs the list.
+          do: >-
+            Restart the node while its database is up or, without a database, while the other nodes are ready. If one
+            machine is affected, replace its memory. If several are, report a bug.
           runbook_url: docs/runbooks.md#rescindmemorycorrupted
-      - alert: RescindDoubleUse
-        expr: 'increase(rescind_tokens_double_uses_total[5m]) > 0'
-        for: 0m
-        labels: {severity: warning}
-        annotations:
-          summary: "Rescind on {{ $labels.instance }} accepted a one-time token that another node also accepted"
-          description: "Two nodes accepted the token before they heard from each other, which mode available allows."
-          do: "Find the token's digest in the logs of both nodes. Use mode strict for such tokens, or set one-time.on-double-use to end-session."
-          runbook_url: docs/runbooks.md#rescinddoubleuse
-      - alert: RescindNearLimit
-        expr: 'rescind_revocations_used_ratio > 0.8'
+      - alert: RescindClockSkew
+        expr: 'abs(rescind_clock_skew_seconds) > 10'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Rescind on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
-          description: "When the list reaches its limit of entries or memory, the node refuses new revocations. It evicts nothing."
-          do: "Raise revocations.max or memory.limit on every node. Check the audit log for a caller that revokes too much."
-          runbook_url: docs/runbooks.md#rescindnearlimit
-      - alert: RescindCallersNearLimit
-        expr: 'increase(rescind_rate_near_limit_total[10m]) > 0'
-        for: 10m
-        labels: {severity: info}
-        annotations:
-          summary: "Callers of Rescind on {{ $labels.instance }} are near the rate limit {{ $labels.limit }}"
-          description: "Callers use more than 80% of their rate limit. Requests above the limit get 429, which rescind_rate_limited_total counts."
-          do: "Check the audit log for abuse. Add your proxy to http.trusted-proxies, or raise http.client-rate or admin.rate."
-          runbook_url: docs/runbooks.md#rescindcallersnearlimit
-      - alert: RescindFull
-        expr: 'increase(rescind_revocations_refused_total{reason="full"}[5m]) > 0'
-        for: 0m
-        labels: {severity: critical}
-        annotations:
-          summary: "Rescind on {{ $labels.instance }} is full and refuses records"
-          description: "The limit on revocations, memory or stream size is reached, and logouts get 503. Or the list is three quarters full, and Rotate leaves refresh tokens valid."
-          do: "Run 'rescind status' to see which limit is reached, and raise it. Callers must repeat the refused logouts."
-          runbook_url: docs/runbooks.md#rescindfull
-      - alert: RescindRefuses
-        expr: 'sum by (job, instance, reason) (increase(rescind_revocations_refused_total{reason=~"failed|not_ready|isolated|timeout"}[5m])) > 0'
-        for: 2m
-        labels: {severity: critical}
-        annotations:
-          summary: "Rescind on {{ $labels.instance }} refuses logouts: {{ $labels.reason }}"
-          description: "Logouts at this node get 503. The reasons failed and timeout mean that the disk, the database or JetStream does not accept writes, isolated that no peer is reachable, and not_ready that the node is loading or its clock is wrong."
-          do: "Send logouts to another node. Read the log, and check the disk, the network, the database or the NATS servers."
-          runbook_url: docs/runbooks.md#rescindrefuses
-      - alert: RescindConfigInconsistent
-        expr: 'count by (job) (count_values by (job) ("hash", rescind_config_hash)) > 1'
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "The nodes of {{ $labels.job }} run with {{ $value }} different configurations"
-          description: "Nodes differ in settings that must match, so one node may accept a token that another refuses."
-          do: "Compare 'rescind config print' on the nodes, and deploy the same settings to all. During a rollout, wait for it to finish."
-          runbook_url: docs/runbooks.md#rescindconfiginconsistent
-      - alert: RescindConfigReloadFailed
-        expr: 'rescind_config_last_reload_successful == 0'
+          summary: "The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ by {{ $value | humanizeDuration }}"
+          description: >-
+            Two clocks differ by more than ten seconds. A node that differs from most peers by more than 30 seconds
+            refuses revocations. `rescind_clock_skew_seconds` shows which node differs from the rest.
+          do: >-
+            Correct its clock with NTP. No restart is needed.
+          runbook_url: docs/runbooks.md#rescindclockskew
+      - alert: RescindOtherProtocol
+        expr: 'increase(rescind_messages_other_version_total[5m]) > 0'
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
-          summary: "Rescind on {{ $labels.instance }} cannot load its changed settings"
-          description: "The settings file, or a file that it names, is invalid or unreadable. The previous settings stay in effect."
-          do: "Run 'rescind config check' and correct the file. Do not restart the node first, because it would not start."
-          runbook_url: docs/runbooks.md#rescindconfigreloadfailed
-      - alert: RescindRestartRequired
-        expr: 'rescind_config_restart_required > 0'
-        for: 1d
-        labels: {severity: info}
-        annotations:
-          summary: "Rescind on {{ $labels.instance }} needs a restart to apply {{ $value }} settings"
-          description: "The settings file has changes that take effect only after a restart."
-          do: "Run 'rescind status' to see the settings. Restart one node at a time."
-          runbook_url: docs/runbooks.md#rescindrestartrequired
+          summary: "Rescind on {{ $labels.instance }} receives messages in an incompatible protocol version"
+          description: >-
+            Some nodes have no protocol version in common, so logouts do not travel between them by gossip or NATS.
+            `rescind_build_info` shows the versions.
+          do: >-
+            Bring all nodes to one version. See docs/upgrade.md.
+          runbook_url: docs/runbooks.md#rescindotherprotocol
+
+      # Section: Transports
       - alert: RescindTransportDown
         # A replica in memory may be the only one, and then has no peer to gossip with. A database replaces gossip.
         expr: |
@@ -187,8 +259,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Rescind on {{ $labels.instance }} reaches no peer over {{ $labels.transport }}"
-          description: "One transport is down. If the node has a second transport, that one works with no redundancy. Otherwise, logouts stay on this node."
-          do: "Run 'rescind status' to see the last error. Check the NATS servers, or UDP and TCP on the gossip port."
+          description: >-
+            Gossip or NATS reaches no peer. If the node has both, the other transport works without redundancy. With a
+            database, logouts still arrive, but take 400 ms. Otherwise, logouts stay on this node. The alert ignores
+            gossip on replicas with a database, and on the only replica in memory of a job.
+          do: >-
+            `rescind status` shows the last error. Bring the NATS servers back, or open the port of `gossip.bind` for
+            both UDP and TCP.
           runbook_url: docs/runbooks.md#rescindtransportdown
       - alert: RescindTransportRefused
         expr: 'increase(rescind_transport_logins_refused_total[15m]) > 2'
@@ -196,53 +273,112 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Rescind on {{ $labels.instance }} cannot log in to its {{ $labels.transport }} server"
-          description: "A credential or certificate has expired, has changed or is not trusted. The node keeps retrying. Logouts travel only by gossip, if that is configured."
-          do: "Run 'rescind status' to see the error. Replace the credentials or certificate file, which the node reads at the next attempt."
+          description: >-
+            The NATS login or TLS handshake fails, usually because a credential or certificate has expired or changed.
+            Logouts travel only by gossip or the database, if the node has one of them.
+          do: >-
+            `rescind status` shows the error. Replace the credentials file or the certificate, which the node reads at
+            the next attempt. See docs/nats.md#log-in.
           runbook_url: docs/runbooks.md#rescindtransportrefused
-      - alert: RescindPropagationSlow
-        expr: 'histogram_quantile(0.99, sum by (job, le) (rate(rescind_propagation_seconds_bucket[10m]))) > 1'
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Logouts take {{ $value | humanizeDuration }} to reach other nodes (p99)"
-          description: "More than 1% of acknowledgements from other nodes took longer than a second."
-          do: "Find the slow peer in rescind_peer_propagation_seconds. On that peer, check rescind_store_sync_seconds for a slow disk, rescind_repairs_total for packet loss, and CPU use."
-          runbook_url: docs/runbooks.md#rescindpropagationslow
-      - alert: RescindClockSkew
-        expr: 'abs(rescind_clock_skew_seconds) > 10'
+      - alert: RescindReconnects
+        expr: 'increase(rescind_transport_reconnects_total[15m]) > 5'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ by {{ $value | humanizeDuration }}"
-          description: "A node refuses revocations when its clock differs from most of its peers by more than 30 seconds."
-          do: "Find the node that differs from all others, and correct its clock with NTP."
-          runbook_url: docs/runbooks.md#rescindclockskew
+          summary: "Rescind on {{ $labels.instance }} keeps reconnecting to {{ $labels.transport }}"
+          description: >-
+            A transport reconnected more than five times in 15 minutes, which delays logouts. Look in the NATS logs for
+            restarts and slow consumers, then at any load balancer in between.
+          do: >-
+            Repair the server, or name the servers in `nats.url` directly.
+          runbook_url: docs/runbooks.md#rescindreconnects
       - alert: RescindForeignMessages
         expr: 'increase(rescind_messages_refused_total{reason="foreign"}[10m]) > 0'
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Rescind on {{ $labels.instance }} receives messages that it cannot decrypt"
-          description: "The sender has a different key or cluster name, or is not a Rescind node. The messages are ignored."
-          do: "Read the log. Correct the sender's key and cluster name, finish the key rotation, or firewall the port."
+          description: >-
+            A node receives messages that it cannot decrypt, and ignores them. If the sender should be a member, it
+            misses the cluster's logouts.
+          do: >-
+            Correct the sender's key and cluster name, finish the key rotation, or firewall the port. See docs/keys.md.
+
+            - With a database: never change `RESCIND_CLUSTER_NAME` of a running application, because that gives up its
+            logouts.
+
+            - In memory or with disks: a node with another key has a list of its own. Rebuild a node that ran with the
+            wrong `cluster.key`, and repeat the logouts that it accepted.
           runbook_url: docs/runbooks.md#rescindforeignmessages
-      - alert: RescindStoreSlow
-        expr: 'histogram_quantile(0.99, sum by (job, instance, le) (rate(rescind_store_sync_seconds_bucket[10m]))) > 0.5 or increase(rescind_store_slow_operations_total[10m]) > 0'
+      - alert: RescindRogueMember
+        expr: 'increase(rescind_messages_refused_total{reason!="foreign"}[10m]) > 0'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} keeps rejecting forged messages: {{ $labels.reason }}"
+          description: >-
+            A holder of the cluster key is sending forged messages, which the node rejects. Look for an unknown name in
+            `rescind members`.
+          do: >-
+            Stop that node, let only your nodes reach the gossip port, and change the cluster key. If the database
+            stores the key, whoever can read the database or a dump has it. See
+            docs/leaks.md#the-cluster-key-has-leaked.
+          runbook_url: docs/runbooks.md#rescindroguemember
+
+      # Section: Capacity
+      - alert: RescindNearLimit
+        expr: 'rescind_revocations_used_ratio > 0.8'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The store of Rescind on {{ $labels.instance }} is slow"
-          description: "More than 1% of disk syncs take over half a second, or one operation took over five seconds. Logouts wait for the disk; checks do not."
-          do: "Move data.dir to a faster disk, or move other writers away from it. With a database, check its load and its pool."
-          runbook_url: docs/runbooks.md#rescindstoreslow
+          summary: "Rescind on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          description: >-
+            The revocation list is more than 80% full. At the limit, new revocations are refused, and none is evicted.
+            The audit log shows who revokes. One-time tokens are refused earlier. See docs/limits.md#auxiliary-records.
+          do: >-
+            Stop an abusive caller, or raise `revocations.max` or `memory.limit` on every node. A Go replica derives its
+            default from the container's memory limit. Otherwise, capacity returns only as revocations expire. Never
+            delete rows from `rescind_log`, because they are the logouts. See docs/scale.md.
+          runbook_url: docs/runbooks.md#rescindnearlimit
+      - alert: RescindFull
+        expr: 'increase(rescind_revocations_refused_total{reason="full"}[5m]) > 0'
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} is full and refuses records"
+          description: >-
+            Logouts get 503 because a limit is reached. `rescind status` shows whether it is the number of revocations,
+            the memory or the size of the stream. With the finding `rotations-skipped`, only `Rotate` has reached its
+            share so far.
+          do: >-
+            Raise that limit on every node, or on the stream. Callers must repeat the refused logouts. Never delete rows
+            or messages to free capacity, because they are the logouts.
+          runbook_url: docs/runbooks.md#rescindfull
+      - alert: RescindCallersNearLimit
+        expr: 'increase(rescind_rate_near_limit_total[10m]) > 0'
+        for: 10m
+        labels: {severity: info}
+        annotations:
+          summary: "Callers of Rescind on {{ $labels.instance }} are near the rate limit {{ $labels.limit }}"
+          description: >-
+            Callers use more than 80% of their rate limit, and get 429 above it. If the audit log shows a single
+            address, the node may be counting your proxy as one client.
+          do: >-
+            Add the proxy to `http.trusted-proxies`, stop the abuse, or raise `http.client-rate` or `admin.rate`.
+          runbook_url: docs/runbooks.md#rescindcallersnearlimit
       - alert: RescindQueueFilling
         expr: 'rescind_queue_length / rescind_queue_limit > 0.8'
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The queue {{ $labels.queue }} of Rescind on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
-          description: "Work arrives faster than the node completes it. When the queue fills, revocations wait, and peers' messages are dropped and fetched again later."
-          do: "Check the node's CPU and disk, and look for a bulk revocation. If the queue is version_waits, repair the network to the unreachable members."
+          description: >-
+            A queue is more than 80% full. When it fills, revocations wait, and peers' messages are dropped and fetched
+            again later.
+          do: >-
+            Give the node more CPU, or slow down a bulk revocation. A server may need a faster disk. If the queue is
+            `version_waits`, checks are waiting for revocations that have not arrived: repair the network to the
+            unreachable members.
           runbook_url: docs/runbooks.md#rescindqueuefilling
       - alert: RescindMessagesDropped
         expr: 'increase(rescind_messages_dropped_total[5m]) > 0'
@@ -250,116 +386,189 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Rescind on {{ $labels.instance }} keeps dropping messages from its peers"
-          description: "Messages arrive faster than the node can process them. It fetches the dropped revocations later, so they are delayed but not lost."
-          do: "Give the node more CPU, or slow down the node that sends the most."
+          description: >-
+            A node receives messages faster than it can process them. It fetches the dropped revocations later, so none
+            is lost. `rescind_transport_sent_messages_total` on the other nodes identifies the sender.
+          do: >-
+            Give this node more CPU, or slow down or stop the node that sends so much.
           runbook_url: docs/runbooks.md#rescindmessagesdropped
-      - alert: RescindKeysOld
-        expr: 'rescind_jwks_age_seconds > 3600'
+
+      # Section: Configuration
+      - alert: RescindSecretsDiffer
+        expr: 'rescind_token_settings_differ{setting="secret"} == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} shares no secret with another replica"
+          description: >-
+            Two replicas share no secret, so each answers the other's tokens with 401. The finding `secrets-differ`
+            names the peer.
+          do: >-
+            If you are replacing a leaked secret, finish the rollout, and do not roll back. See
+            docs/leaks.md#the-signing-secret-has-leaked.
+
+            Roll back in any other case, and rotate the secret with `guard.Config.OtherSecrets`. See
+            docs/operate-replicas.md#rotate-the-secret. If two applications share one database, give each its own list.
+            See docs/operate-database.md#one-list-for-each-application.
+          runbook_url: docs/runbooks.md#rescindsecretsdiffer
+      - alert: RescindLifetimesDiffer
+        expr: 'rescind_token_settings_differ{setting="lifetime"} == 1'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} has another maximum token lifetime than a peer"
+          description: >-
+            Members have differed in `Lifetime` or `tokens.max-lifetime` for 15 minutes, so some refuse tokens that
+            others accept. The finding `lifetimes-differ` has both values.
+          do: >-
+            Finish the rollout, or roll it back. See docs/operate-replicas.md#change-lifetime.
+          runbook_url: docs/runbooks.md#rescindlifetimesdiffer
+      - alert: RescindConfigInconsistent
+        expr: 'count by (job) (count_values by (job) ("hash", rescind_config_hash)) > 1'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} run with {{ $value }} different configurations"
+          description: >-
+            Nodes differ in settings that must match, so one may accept a token that another refuses.
+            `rescind_config_hash` shows which node differs. Compare the output of `rescind config print`.
+          do: >-
+            Deploy the same settings to all nodes, and restart those that require it. During a rollout, wait for it to
+            finish.
+          runbook_url: docs/runbooks.md#rescindconfiginconsistent
+      - alert: RescindConfigReloadFailed
+        expr: 'rescind_config_last_reload_successful == 0'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Rescind on {{ $labels.instance }} cannot fetch the keys of {{ $labels.issuer }}"
-          description: "The node uses the last keys that it fetched. If it has never fetched any, it answers this issuer's tokens with 503."
-          do: "Read the error in the log. Fix the JWKS URL, CA trust or egress rules."
-          runbook_url: docs/runbooks.md#rescindkeysold
-      - alert: RescindCertificateExpires
-        expr: 'rescind_certificate_expiry_timestamp_seconds - time() < 3 * 86400'
-        for: 10m
-        labels: {severity: warning}
+          summary: "Rescind on {{ $labels.instance }} cannot load its changed settings"
+          description: >-
+            A node cannot load its changed settings, or a file that they name, and keeps the previous ones. `rescind
+            config check` shows the error.
+          do: >-
+            Correct the file. Do not restart the node first, because it would not start.
+
+            A reload also refuses a settings or issuers file that has become empty, although a node can start with one.
+            To clear the file on purpose, write `{}` for settings or `[]` for issuers.
+          runbook_url: docs/runbooks.md#rescindconfigreloadfailed
+      - alert: RescindRestartRequired
+        expr: 'rescind_config_restart_required > 0'
+        for: 1d
+        labels: {severity: info}
         annotations:
-          summary: "The file in {{ $labels.file }} of Rescind on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "When http.tls-cert-file expires, clients cannot connect. When admin.client-ca-file or admin.client-crl-file expires, administrators cannot sign in with certificates."
-          do: "Replace the file, which the node reloads without a restart. For short-lived certificates, lower this alert's threshold."
-          runbook_url: docs/runbooks.md#rescindcertificateexpires
-      - alert: RescindRefreshReuse
-        expr: 'increase(rescind_refresh_reuses_total[10m]) > 0'
-        for: 0m
-        labels: {severity: warning}
-        annotations:
-          summary: "A refresh token was reused on {{ $labels.instance }}"
-          description: "The token was stolen, or a client kept an old token. Rescind has ended the session."
-          do: "After a theft, revoke the subject. If many clients are affected, check that they store each new refresh token."
-          runbook_url: docs/runbooks.md#rescindrefreshreuse
-      - alert: RescindOneTimeUndecided
-        expr: 'increase(rescind_tokens_consume_refused_total{reason="undecided"}[10m]) > 0'
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Rescind on {{ $labels.instance }} cannot consume strict one-time tokens"
-          description: "These requests get 503. The database or JetStream is unreachable, or JetStream has no quorum or is not known to sync its writes."
-          do: "Read the cause in the log, and check the servers in nats.url."
-          runbook_url: docs/runbooks.md#rescindonetimeundecided
+          summary: "Rescind on {{ $labels.instance }} needs a restart to apply {{ $value }} settings"
+          description: >-
+            A changed setting takes effect only after a restart. `rescind status` names it.
+          do: >-
+            Restart one node at a time, and wait until each is ready. With a database, do that only while the database
+            is up.
+          runbook_url: docs/runbooks.md#rescindrestartrequired
       - alert: RescindVersionsMixed
         expr: 'count by (job) (count by (job, version) (rescind_build_info)) > 1'
         for: 1h
         labels: {severity: info}
         annotations:
           summary: "The nodes of {{ $labels.job }} run {{ $value }} versions"
-          description: "An upgrade has been in progress for more than an hour."
-          do: "Find the older nodes in rescind_build_info, and finish the upgrade."
+          description: >-
+            Nodes have run different versions for an hour. That is harmless while they share a protocol version.
+          do: >-
+            Finish the upgrade. `rescind_build_info` shows the older nodes. See docs/upgrade.md.
           runbook_url: docs/runbooks.md#rescindversionsmixed
-      - alert: RescindDiskFilling
-        expr: 'rescind_store_free_bytes < rescind_store_bytes + 128 * 1024 * 1024'
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The disk of Rescind on {{ $labels.instance }} has {{ $value | humanize1024 }}B left"
-          description: "Compaction can need as much free space as the data directory occupies. The node exits when its disk is full."
-          do: "Enlarge the volume of data.dir, or remove other data from it. Never delete individual files from the data directory."
-          runbook_url: docs/runbooks.md#rescinddiskfilling
-      - alert: RescindStoreErrors
-        expr: 'increase(rescind_store_background_errors_total[15m]) > 0'
-        for: 0m
-        labels: {severity: warning}
-        annotations:
-          summary: "Rescind on {{ $labels.instance }} cannot read or compact its data files"
-          description: "The disk may be failing. Checks continue from memory, but the node exits when a write fails and may not start again."
-          do: "Read the error in the log. Replace the disk, and start the node with an empty data directory."
-          runbook_url: docs/runbooks.md#rescindstoreerrors
-      - alert: RescindOtherProtocol
-        expr: 'increase(rescind_messages_other_version_total[5m]) > 0'
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: "Rescind on {{ $labels.instance }} receives messages in an incompatible protocol version"
-          description: "Nodes with no protocol version in common ignore each other, so logouts do not travel between them."
-          do: "Finish the upgrade or roll it back."
-          runbook_url: docs/runbooks.md#rescindotherprotocol
-      - alert: RescindRogueMember
-        expr: 'increase(rescind_messages_refused_total{reason!="foreign"}[10m]) > 0'
+      - alert: RescindCertificateExpires
+        expr: 'rescind_certificate_expiry_timestamp_seconds - time() < 3 * 86400'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Rescind on {{ $labels.instance }} keeps rejecting forged messages: {{ $labels.reason }}"
-          description: "A holder of the cluster key is sending forged messages. The node rejects them."
-          do: "Look for an unknown name in 'rescind members' and stop that node. Then change the cluster key with 'rescind keys cluster'."
-          runbook_url: docs/runbooks.md#rescindroguemember
-      - alert: RescindReconnects
-        expr: 'increase(rescind_transport_reconnects_total[15m]) > 5'
+          summary: "The file in {{ $labels.file }} of Rescind on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: >-
+            A certificate or CRL expires within three days; the label `file` names the setting. After that, clients
+            cannot connect, or administrators cannot sign in with certificates.
+          do: >-
+            Replace the file, which the node reloads. For short-lived certificates, lower the alert's threshold.
+          runbook_url: docs/runbooks.md#rescindcertificateexpires
+
+      # Section: Tokens and issuers
+      - alert: RescindKeysOld
+        expr: 'rescind_jwks_age_seconds > 3600'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Rescind on {{ $labels.instance }} keeps reconnecting to {{ $labels.transport }}"
-          description: "The transport reconnected more than five times in 15 minutes. Logouts arrive later while it is disconnected."
-          do: "Check the servers' logs, and any load balancer or firewall between the servers and the node."
-          runbook_url: docs/runbooks.md#rescindreconnects
+          summary: "Rescind on {{ $labels.instance }} cannot fetch the keys of {{ $labels.issuer }}"
+          description: >-
+            An issuer's keys have not been fetched for an hour. The node uses the last good keys, so tokens signed with
+            a new key fail. `+Inf` means that it has no keys, and answers that issuer's tokens with 503.
+          do: >-
+            Fetch the JWKS from the node's machine, and correct the URL, CA trust or egress rules.
+          runbook_url: docs/runbooks.md#rescindkeysold
       - alert: RescindStatusListsMissing
         expr: 'rescind_status_lists_missing > 0'
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Rescind on {{ $labels.instance }} cannot fetch status lists of {{ $labels.issuer }}"
-          description: "Tokens that refer to these lists get 503, or pass unchecked if accept-unknown-status is set."
-          do: "Read the error in the log, and fetch the list's URL from the node's machine."
+          description: >-
+            A status list is unavailable. Tokens that refer to it get 503, or pass unchecked with
+            `accept-unknown-status`.
+          do: >-
+            Make the list reachable from the node, or have the issuer publish a valid one.
           runbook_url: docs/runbooks.md#rescindstatuslistsmissing
+      - alert: RescindRefreshReuse
+        expr: 'increase(rescind_refresh_reuses_total[10m]) > 0'
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "A refresh token was reused on {{ $labels.instance }}"
+          description: >-
+            An old refresh token of Rescind's issuer was used again, and its session has been ended. A single case
+            suggests theft. Many cases suggest a client that does not store its new token. The alert does not cover
+            `Rotate` or package `sessions`.
+          do: >-
+            After a theft, end the user's other sessions with `rescind revoke --scope sub --id SUBJECT`. Add `--iss` if
+            you trust several issuers.
+          runbook_url: docs/runbooks.md#rescindrefreshreuse
+      - alert: RescindDoubleUse
+        expr: 'increase(rescind_tokens_double_uses_total[5m]) > 0'
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} accepted a one-time token that another node also accepted"
+          description: >-
+            Two nodes accepted the same one-time token, which mode `available` permits until one's record reaches the
+            other. Both nodes log the token's digest.
+          do: >-
+            Undo the second use in your application. Use mode `strict` for such tokens, or set `one-time.on-double-use`
+            to `end-session`. See docs/one-time-tokens.md.
+          runbook_url: docs/runbooks.md#rescinddoubleuse
+      - alert: RescindOneTimeUndecided
+        expr: 'increase(rescind_tokens_consume_refused_total{reason="undecided"}[10m]) > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} cannot consume strict one-time tokens"
+          description: >-
+            Strict one-time tokens get 503, because the database or JetStream cannot decide which use is the first.
+            `rescind status` and the log show why.
+          do: >-
+            Do not switch to mode `available`, which allows double use.
+
+            - With a database: restart nothing, and fix the database. See docs/database-outage.md.
+
+            - With JetStream: a claim needs a quorum. Bring back a majority of the NATS servers, or raise the limit that
+            the status names.
+          runbook_url: docs/runbooks.md#rescindonetimeundecided
+
+      # Section: Security events
       - alert: RescindEventPollsFail
         expr: 'rescind_event_poll_age_seconds > 600'
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.transmitter }} does not answer the polls of Rescind on {{ $labels.instance }}"
-          description: "Sessions that this transmitter's security events would end stay valid."
-          do: "Read the error in the log. Check events-poll-url and events-poll-token-file."
+          description: >-
+            A transmitter has answered no poll for ten minutes, so sessions that its events would end stay valid. A 401
+            in the log usually means that the poll token has expired.
+          do: >-
+            Correct `events-poll-url`, or replace the file in `events-poll-token-file`.
           runbook_url: docs/runbooks.md#rescindeventpollsfail
       - alert: RescindEventsNotTaken
         expr: 'increase(rescind_events_polled_total{result!="taken"}[10m]) > 0'
@@ -367,8 +576,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Rescind on {{ $labels.instance }} did not apply events from {{ $labels.transmitter }}: {{ $labels.result }}"
-          description: "The sessions that these events name are still valid. If the result is kept, the transmitter sends the events again. Otherwise it does not."
-          do: "Read the cause in the log: the node is full or not ready, it lacks the keys, or the audience is wrong."
+          description: >-
+            Polled events were not applied. If the label `result` is `kept`, the transmitter sends them again. Any other
+            value is an RFC 8935 error code, and those events are not sent again.
+          do: >-
+            For `kept`, fix the node, which may be full or unready. Otherwise, correct `events-audience` or the keys,
+            and revoke the affected sessions yourself.
           runbook_url: docs/runbooks.md#rescindeventsnottaken
       - alert: RescindEventsWaiting
         expr: 'min_over_time(rescind_events_waiting[15m]) > 0 unless on (job, instance, receiver) increase(rescind_event_deliveries_total{result="delivered"}[15m]) > 0'
@@ -376,8 +589,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.receiver }} is not taking security events from Rescind on {{ $labels.instance }}"
-          description: "The receiver is not learning of logouts. When its queue exceeds events.queue-bytes, the oldest events are dropped."
-          do: "Read the receiver's response in the log. A receiver that polls must poll every node."
+          description: >-
+            A receiver has taken none of its queued events for 15 minutes. Above `events.queue-bytes`, the oldest are
+            dropped.
+          do: >-
+            Bring the receiver back, or correct its token. A receiver that polls must poll every node.
           runbook_url: docs/runbooks.md#rescindeventswaiting
       - alert: RescindEventsLost
         expr: 'increase(rescind_event_deliveries_total{result!="delivered"}[10m]) > 0'
@@ -385,9 +601,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Security events for {{ $labels.receiver }} were lost on {{ $labels.instance }}: {{ $labels.result }}"
-          description: "The receiver will never learn of these logouts."
-          do: "End the affected sessions at the receiver. Raise events.queue-bytes, or fix what the receiver rejects."
+          description: >-
+            Events were dropped, expired or rejected, as the label `result` shows. The receiver will never learn of
+            those logouts.
+          do: >-
+            End the affected sessions at the receiver. Raise `events.queue-bytes`, or correct its audience and its copy
+            of the cluster's public keys.
           runbook_url: docs/runbooks.md#rescindeventslost
+
+      # Section: Replicas in memory
       - alert: RescindTotalRestart
         # A rollout copies the start time. A replica that has no list yet reports 0, so only ready ones count.
         expr: 'time() - min by (job) (rescind_list_start_timestamp_seconds and on (job, instance) rescind_ready == 1) < 1800'
@@ -395,8 +617,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The replicas of {{ $labels.job }} started a new list {{ $value | humanizeDuration }} ago"
-          description: "No replica with the earlier list was running. All older tokens get 401, and suspensions are forgotten."
-          do: "Restore a backup or repeat the suspensions. Then find out why all replicas stopped at once."
+          description: >-
+            The oldest list is less than 30 minutes old, so no replica with the earlier list survived. Older tokens get
+            401, and suspensions are forgotten. A first deployment without `store.empty-until` fires this alert too.
+          do: >-
+            Restore a backup or repeat the suspensions. Users log in again. Then find out why all replicas stopped at
+            once. See docs/operate-replicas.md#recover-from-a-total-restart.
           runbook_url: docs/runbooks.md#rescindtotalrestart
       - alert: RescindLogoutsUndone
         # A replica that is ready without having asked for a snapshot has started its list itself.
@@ -411,8 +637,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The replicas of {{ $labels.job }} started an empty list that accepts tokens of any age"
-          description: "No replica with a list was running, and store.empty-until had not passed. Unless this is the first deployment, earlier logouts and suspensions are undone."
-          do: "Unless this is the first deployment, restore a backup or change the signing secret. Then find out why all replicas stopped at once."
+          description: >-
+            A replica started an empty list before `store.empty-until`. Unless this is the first deployment, logged-out
+            tokens pass again, and suspensions are forgotten.
+          do: >-
+            Restore a backup. If it lacks logouts, change the signing secret, and repeat the suspensions. Then find out
+            why all replicas stopped at once.
           runbook_url: docs/runbooks.md#rescindlogoutsundone
       - alert: RescindStartTimesDiffer
         expr: 'count by (job) (count_values by (job) ("start", rescind_list_start_timestamp_seconds and on (job, instance) rescind_ready == 1)) > 1'
@@ -420,8 +650,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The replicas of {{ $labels.job }} hold {{ $value }} separate lists"
-          description: "Replicas that reach each other agree on one start time. These do not, so a logout at one may not hold at another."
-          do: "Compare 'rescind members' on two replicas. Give all the same seeds, cluster name and key, and open the gossip port."
+          description: >-
+            Ready replicas hold separate lists, so a logout at one does not hold at another. Compare `rescind members`
+            on both.
+          do: >-
+            Give all replicas the same seeds, cluster name and key, and open the gossip port. The lists then merge. Keep
+            a replica of each list running until they have. Separate applications need separate Prometheus jobs.
           runbook_url: docs/runbooks.md#rescindstarttimesdiffer
       - alert: RescindListProvisional
         expr: 'rescind_list_provisional == 1'
@@ -429,8 +663,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Rescind on {{ $labels.instance }} cannot tell whether other replicas run"
-          description: "Its seeds lead to no replica, or most addresses do not answer. It enforces its own logouts, but confirms none."
-          do: "Read the log, which names the seed. Correct gossip.join, or open the gossip port for UDP and TCP."
+          description: >-
+            A replica has started a list without knowing whether others run. It answers logouts with 202. Its log names
+            the seed.
+          do: >-
+            Correct `gossip.join`, which must lead to the replicas' own addresses, or open the gossip port for UDP and
+            TCP.
           runbook_url: docs/runbooks.md#rescindlistprovisional
       - alert: RescindMinority
         expr: 'rescind_minority == 1'
@@ -438,24 +676,49 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Rescind on {{ $labels.instance }} is cut off from most replicas"
-          description: "It may accept tokens that the others have logged out, or answers 503 if checks.on-stale is reject."
-          do: "Repair the network. If the other replicas are gone for good, run 'rescind members forget' for each."
+          description: >-
+            A replica reaches too few of the members. It may miss logouts, or answers 503 if `checks.on-stale` is
+            `reject`.
+          do: >-
+            Restore contact with the other replicas. If they are gone for good, remove them from DNS, or run `rescind
+            members forget NAME` for each of them, against every remaining replica.
           runbook_url: docs/runbooks.md#rescindminority
-      - alert: RescindSecretsDiffer
-        expr: 'rescind_token_settings_differ{setting="secret"} == 1'
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "Rescind on {{ $labels.instance }} shares no secret with another replica"
-          description: "Each replica answers the other's tokens with 401."
-          do: "Roll back, or list the other secret in guard.Config.OtherSecrets."
-          runbook_url: docs/runbooks.md#rescindsecretsdiffer
-      - alert: RescindLifetimesDiffer
-        expr: 'rescind_token_settings_differ{setting="lifetime"} == 1'
-        for: 15m
+
+      # Section: Servers with disks
+      - alert: RescindDiskFilling
+        expr: 'rescind_store_free_bytes < rescind_store_bytes + 128 * 1024 * 1024'
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Rescind on {{ $labels.instance }} has another maximum token lifetime than a peer"
-          description: "The node with the shorter lifetime refuses long-lived tokens. Logouts last for the longer one."
-          do: "Finish the rollout, or give all nodes the same guard.Config.Lifetime or tokens.max-lifetime."
-          runbook_url: docs/runbooks.md#rescindlifetimesdiffer
+          summary: "The disk of Rescind on {{ $labels.instance }} has {{ $value | humanize1024 }}B left"
+          description: >-
+            Free space is below the size of the data directory plus 128 MiB, which compaction may need. A node exits
+            when its disk is full.
+          do: >-
+            Enlarge the volume, or remove other data from it. Never delete individual files from the data directory.
+          runbook_url: docs/runbooks.md#rescinddiskfilling
+      - alert: RescindStoreErrors
+        expr: 'increase(rescind_store_background_errors_total[15m]) > 0'
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} cannot read or compact its data files"
+          description: >-
+            The store cannot read or compact its files. Checks continue from memory, but the node may fail to restart. A
+            failed write stops the node at once. The kernel log names the device.
+          do: >-
+            Replace the disk, and rebuild the node.
+          runbook_url: docs/runbooks.md#rescindstoreerrors
+      - alert: RescindIdentityConflict
+        expr: 'increase(rescind_identity_conflicts_total[15m]) > 0'
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "Two Rescind processes ran from copies of one data directory"
+          description: >-
+            Two processes ran from copies of one data directory. The process that started first, usually the original,
+            has stopped. The finding `identity-conflict` names it. Look for a cloned volume or machine image.
+          do: >-
+            Rebuild the stopped node, and give each node its own name. Repeat the revocations that only the stopped node
+            had accepted.
+          runbook_url: docs/runbooks.md#rescindidentityconflict
