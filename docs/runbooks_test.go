@@ -66,7 +66,7 @@ func TestRunbooksFollowTheAlertRules(t *testing.T) {
 		}
 	}
 	if read(t, "docs/runbooks.md") != page {
-		t.Errorf("docs/runbooks.md differs from %s; edit the rules, and run: go test ./docs -update-reference", alertRules)
+		t.Errorf("docs/runbooks.md differs from %s; edit that, and run: go test ./docs -update-reference", alertRules)
 	}
 }
 

@@ -44,6 +44,10 @@ var databaseAdvice = map[string]advice{
 			"port: restrict it with a firewall. Do not change cluster.name, because that gives up the logouts.",
 	},
 	string(cluster.ReasonStoreAway): {do: fixDatabase},
+	string(cluster.ReasonStoreUnfit): {
+		do: "Fix the reported cause at the database. A running replica retries by itself, so restart it only if the " +
+			"cause says so. See docs/database-outage.md.",
+	},
 	string(cluster.ReasonStoreLost): {
 		meaning: "The running replicas still hold what the database lost.",
 		do: "Restart nothing until this finding has cleared: the running replicas write the missing records back. " +

@@ -131,8 +131,8 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		severity: Critical,
 		when:     "The database or the JetStream stream is unusable because of its permissions, version or settings.",
 		meaning:  notAcknowledged,
-		do: "Fix the reported cause at the database or the NATS servers. A running node retries by itself, so restart " +
-			"it only if it has exited or the cause says so.",
+		do: "Fix the reported cause at the database or the NATS servers. A running node retries by itself, so " +
+			"restart it only if it has exited or the cause says so.",
 	},
 	cluster.ReasonStoreUnread: {
 		severity: Critical,
