@@ -57,13 +57,32 @@ func Start(t testing.TB, name string, cmd *exec.Cmd) *Process {
 // Run runs cmd to its end, and returns its standard output. The test stops unless cmd succeeds.
 func Run(t testing.TB, cmd *exec.Cmd) string {
 	t.Helper()
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%v: %v\n%s%s", cmd, err, out, &stderr)
+	result := Try(t, cmd)
+	if result.Code != 0 {
+		t.Fatalf("%v: %v\n%s", cmd, cmd.ProcessState, result.Output())
 	}
-	return strings.TrimSpace(string(out))
+	return strings.TrimSpace(result.Stdout)
+}
+
+// Result is how a program has ended, and what it has printed.
+type Result struct {
+	Code           int
+	Stdout, Stderr string
+}
+
+// Output returns the standard output, followed by the standard error.
+func (r Result) Output() string { return r.Stdout + r.Stderr }
+
+// Try is like Run, for a program that may fail. The test stops only if cmd cannot start.
+func Try(t testing.TB, cmd *exec.Cmd) Result {
+	t.Helper()
+	var stdout, stderr strings.Builder
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		t.Fatalf("%v: %v", cmd, err)
+	}
+	return Result{Code: cmd.ProcessState.ExitCode(), Stdout: stdout.String(), Stderr: stderr.String()}
 }
 
 // Must stops the test if err is not nil.
