@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/sqltest"
 )
 
 var runTutorials = flag.Bool("tutorials", false, "run the tutorials, which need their tools and their fixed ports")
@@ -28,12 +30,17 @@ var (
 type step struct{ commands, want string }
 
 // TestTutorials pastes each tutorial into a shell, unchanged. A block of "sh" is run, and a block of "text" is the
-// output of the block before it, where "..." stands for any part of a line. Every other block is a file to be saved.
-// The last block cleans up, so it runs after a failure as well.
+// output of the block before it, where "..." stands for any part of a line. A block of "bash" is an optional way to get
+// a prerequisite, and is not run. Every other block is a file to be saved. The last block cleans up, so it runs after a
+// failure as well.
 func TestTutorials(t *testing.T) {
+	t.Cleanup(sqltest.StopShared)
 	for _, page := range files(t, "docs/tutorials", ".md") {
 		t.Run(strings.TrimSuffix(path.Base(page), ".md"), func(t *testing.T) {
 			text := read(t, page)
+			if *runTutorials && strings.Contains(text, "Set `DATABASE_URL`") {
+				t.Setenv("DATABASE_URL", sqltest.New(t, sqltest.Postgres).URL())
+			}
 			tryOut(t, tutorialPort.FindAllString(text, -1), stepsOf(t, text))
 		})
 	}
@@ -68,6 +75,7 @@ func stepsOf(t *testing.T, text string) (steps []step) {
 			steps = append(steps, step{commands: fmt.Sprintf("cat >%s <<'SAVED'\n%sSAVED\n", file[1], content)})
 		case language == "sh":
 			steps = append(steps, step{commands: content})
+		case language == "bash":
 		case language == "text" && len(steps) > 0:
 			steps[len(steps)-1].want = content
 		default:
