@@ -25,18 +25,8 @@
 # mount a folder that user 65532 may write, as -v "$PWD/pages:/pages", and add
 # --out /pages/load.html.
 #
-# The profile "replicas" needs no nodes. It runs examples/replicas, an API whose replicas keep the
-# logouts in memory, behind a load balancer on port 8000. Name the balancer, or the nodes start too:
-#
-#   docker compose -f docker-compose.cluster.yml --profile replicas up --build -d balancer
-#   docker compose -f docker-compose.cluster.yml --profile replicas up -d --scale replica=8 replica
-#   docker compose -f docker-compose.cluster.yml run --rm replica-load
-#
-# To watch the replicas, add the profile "observe", and choose the cluster "replicas" in Grafana:
-#
-#   docker compose -f docker-compose.cluster.yml --profile observe up -d prometheus grafana
-#
-# The profile "replicas-sql" runs the same API with its logouts in PostgreSQL. Users stay logged in, and
+# The profile "replicas-sql" needs no nodes. It runs examples/replicas, an API whose replicas keep the logouts in
+# PostgreSQL, behind a load balancer on port 8000. Name the balancer, or the nodes start too. Users stay logged in, and
 # logouts stay in effect, when a new image replaces all replicas at once and when they scale to zero:
 #
 #   docker compose -f docker-compose.cluster.yml --profile replicas-sql up --build -d balancer-sql
@@ -48,6 +38,17 @@
 # http://localhost:8001 in Chrome or Firefox, and log in as ada or bob, with the password "public":
 #
 #   docker compose -f docker-compose.cluster.yml --profile replicas-sql up --build -d balancer-devices
+#
+# The profile "replicas" runs examples/replicas without a database. Its replicas keep the logouts in memory, so users
+# must log in again if all of them stop:
+#
+#   docker compose -f docker-compose.cluster.yml --profile replicas up --build -d balancer
+#   docker compose -f docker-compose.cluster.yml --profile replicas up -d --scale replica=8 replica
+#   docker compose -f docker-compose.cluster.yml run --rm replica-load
+#
+# To watch those replicas, add the profile "observe", and choose the cluster "replicas" in Grafana:
+#
+#   docker compose -f docker-compose.cluster.yml --profile observe up -d prometheus grafana
 #
 # Set NODE1_PORT, API1_PORT and so on where a port is taken.
 
@@ -317,7 +318,8 @@ services:
     ports: ["127.0.0.1:${BALANCER_PORT:-8000}:8000"]
     volumes: ["./deploy/replicas-haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
 
-  # These replicas find each other in the database. Their image has the health check.
+  # These replicas find each other in the database. Their image has the health check. RESCIND_CLUSTER_KEY is optional
+  # for a new list, because the database can store a key. A list that was founded with the variable goes on needing it.
   replica-sql:
     <<: *replica
     profiles: [replicas-sql]
