@@ -90,6 +90,7 @@ func TestChartIsClean(t *testing.T) {
 	t.Parallel()
 	for name, values := range map[string]string{
 		"disk":      needed,
+		"sql":       inDatabase,
 		"jetstream": needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n",
 		"followers": needed +
 			"followers: {enabled: true, secret: f, autoscaling: {enabled: true}, clients: [{podSelector: {}}]}\n",
@@ -139,11 +140,13 @@ func TestProbesSpeakTLS(t *testing.T) {
 func TestWrongValuesAreRefused(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
-		"":                                                    "secret.name",
-		"secret: {name: keys}":                                "issuers and issuer.url are empty",
-		needed + "followers: {enabled: true}":                 "followers.secret",
-		needed + "gossip: {enabled: false}":                   "neither gossip.enabled nor nats.url",
-		needed + "store: {kind: jetstream}":                   "nats.url is empty",
+		"":                                    "secret.name",
+		"secret: {name: keys}":                "issuers and issuer.url are empty",
+		needed + "followers: {enabled: true}": "followers.secret",
+		needed + "gossip: {enabled: false}":   "neither gossip.enabled nor nats.url",
+		needed + "store: {kind: jetstream}":   "nats.url is empty",
+		inDatabase + "followers: {enabled: true, secret: f}":  "settings.cluster.key-file",
+		inDatabase + "nats: {url: \"nats://nats:4222\"}":      "settings.cluster.key-file",
 		needed + "replicaCount: 5":                            "replicaCount",
 		needed + "grpc: {enabled: true, port: 7946}":          "are the same",
 		needed + "followers: {settings: {admin: {addr: x}}}":  "followers.settings.admin.addr",
@@ -331,12 +334,15 @@ func TestNodeTakesTheSettings(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "hs256.secret"), []byte(rand.Text()+rand.Text()), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	write(t, filepath.Join(dir, "database.url"), "postgres://user:password@127.0.0.1/shop")
 	const issuing = `
 secret: {name: keys}
 issuer: {url: "https://auth.example", audience: [shop], dpop-nonce: true}
 followers: {enabled: true, secret: f}
 ` + shared
 	const fleet = needed + listeners + "followers: {enabled: true, secret: f, settings: {checks: {on-stale: reject}}}\n"
+	const databaseFleet = inDatabase + givenKey + "followers: {enabled: true, secret: f}\n"
+	const databaseWithNATS = inDatabase + givenKey + "gossip: {enabled: false}\nnats: {url: \"nats://nats:4222\"}\n"
 	for name, c := range map[string]struct{ values, object string }{
 		"disk": {needed + "settings: {checks: {on-stale: reject, max-staleness: 5s}}\n", "r-rescind"},
 		"jetstream": {needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n",
@@ -345,6 +351,11 @@ followers: {enabled: true, secret: f}
 		"followers": {fleet, "r-rescind-follower"},
 		"issuer":    {issuing, "r-rescind"},
 		"its fleet": {issuing, "r-rescind-follower"},
+
+		"sql":                {inDatabase, "r-rescind"},
+		"sql with NATS":      {databaseWithNATS, "r-rescind"},
+		"sql with followers": {databaseFleet, "r-rescind"},
+		"followers of sql":   {databaseFleet, "r-rescind-follower"},
 	} {
 		config := at(t, render(t, c.values)["ConfigMap/"+c.object], "data", "node.yaml").(string)
 		if c.values == issuing && !strings.Contains(config, "https://auth.example") {
@@ -413,6 +424,7 @@ func TestChartFitsTheSchemas(t *testing.T) {
 	}
 	for name, values := range map[string]string{
 		"disk":      needed,
+		"sql":       inDatabase,
 		"jetstream": needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n",
 		"all": needed + listeners + `
 followers: {enabled: true, secret: f, autoscaling: {enabled: true}, clients: [{podSelector: {}}]}
@@ -440,18 +452,16 @@ extraVolumeMounts: [{name: tls, mountPath: /tls}]
 	}
 }
 
-// TestReplicasFitTheSchemas validates the plain manifest in the same way as the chart.
+// TestReplicasFitTheSchemas validates the plain manifests in the same way as the chart.
 func TestReplicasFitTheSchemas(t *testing.T) {
 	t.Parallel()
 	if *schemas == "" {
 		t.Skip("it runs with -schemas, as in .ci/step schemas")
 	}
-	objects, err := os.ReadFile("../../deploy/kubernetes/replicas.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, version := range kubeVersions {
-		validate(t, "replicas.yaml", version, string(objects))
+	for _, name := range []string{"database.yaml", "replicas.yaml"} {
+		for _, version := range kubeVersions {
+			validate(t, name, version, manifest(t, name))
+		}
 	}
 }
 

@@ -184,9 +184,15 @@ func (s *statefulSet) await(p *pod, path string, ok func(status int, body string
 	}
 }
 
+// newToken returns a token of a new user.
+func (s *statefulSet) newToken() string {
+	s.t.Helper()
+	return s.command("keys", "token", "--dir", s.dir, "--user", rand.Text(), "--device", rand.Text())
+}
+
 func (s *statefulSet) logOut(p *pod) {
 	s.t.Helper()
-	token := s.command("keys", "token", "--dir", s.dir, "--user", rand.Text(), "--device", rand.Text())
+	token := s.newToken()
 	if status, body := s.request("DELETE", p, "/v1/session?ack=majority", token); status != http.StatusOK {
 		s.t.Fatalf("logout at %s: %d %s", p.name, status, body)
 	}

@@ -6,6 +6,8 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# The kind "sql" creates a Deployment without volumes, and stores revocations in your PostgreSQL, MySQL or MariaDB
+# database. Put its URL into the Secret below, as database.url. Use this kind if you have such a database.
 # The kind "disk" creates a StatefulSet with one volume for each pod.
 # The kind "jetstream" creates a Deployment without volumes, and stores revocations in one stream on the servers in
 # nats.url. Those servers must run JetStream with sync_interval: always.
@@ -16,7 +18,7 @@ store:
   replicas: 3 # replicas of the JetStream stream
   assumeSync: false # confirms that every NATS server sets sync_interval: always, which Rescind cannot check
 
-# The number of members. A single member tolerates no failure. To change the number, see docs/kubernetes.md.
+# The number of members. A single member tolerates no failure. To change the number with disks, see docs/kubernetes.md.
 replicas: 3
 
 # Lists the pods in cluster.members, if store.kind is disk and replicas is 1, or 3 to 9. A majority of the pods then
@@ -26,11 +28,15 @@ replicas: 3
 #   kubectl delete pod -l app.kubernetes.io/instance=RELEASE
 members: true
 
-# The Secret that holds cluster.key, admin.token and any other file that your settings name. The chart mounts it at
-# /etc/rescind/secrets. To create it:
+# The Secret that holds admin.token, cluster.key or database.url, and any other file that your settings name. The chart
+# mounts it at /etc/rescind/secrets. To create it:
 #
 #   rescind keys generate --dir keys
 #   kubectl create secret generic rescind-keys --from-file=cluster.key=keys/cluster.key --from-file=admin.token=keys/admin.token
+#
+# With store.kind sql, the database stores the cluster key, so replace cluster.key with
+# --from-literal=database.url="$DATABASE_URL". Followers and NATS need a key that you give. For them, put both into the
+# Secret, and set settings.cluster.key-file to /etc/rescind/secrets/cluster.key.
 secret:
   name: ""
 
@@ -52,7 +58,7 @@ nats:
   # For TLS or another login method, use settings.nats, such as {nkey-file: /etc/rescind/secrets/nats.nk}
 
 gossip:
-  enabled: true # required unless nats.url is set
+  enabled: true # required unless nats.url is set or store.kind is sql; with the database alone, a logout takes 400 ms
   port: 7946
 
 # Any other node setting, in the format of node.yaml (docs/reference/configuration.md). If you set http.tls-cert-file
@@ -60,7 +66,7 @@ gossip:
 settings: {}
 #  checks: {on-stale: reject, max-staleness: 5s}
 # With on-stale: reject and no member list, a pod that dies without shutting down makes the others answer 503 until
-# cluster.forget-after has passed (1h with disks, 2m with jetstream).
+# cluster.forget-after has passed (1h with disks, 2m with jetstream, 30s with sql).
 
 # Makes the readiness probe use /readyz/fresh, so that a member leaves the Services while it is more than
 # checks.max-staleness behind. Use it with checks.on-stale: reject. If all members are stale, for example because the

@@ -20,9 +20,12 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 
 {{/* Rejects invalid values before anything reaches Kubernetes. */}}
 {{- define "rescind.check" -}}
-{{- if not .Values.secret.name }}{{ fail "secret.name is empty: set it to a Secret that holds cluster.key and admin.token; values.yaml shows how to create one" }}{{ end }}
+{{- if not .Values.secret.name }}{{ fail "secret.name is empty: set it to a Secret that holds admin.token, and cluster.key or database.url; values.yaml shows how to create one" }}{{ end }}
 {{- if not (or .Values.issuers .Values.issuer.url) }}{{ fail "issuers and issuer.url are empty: list the issuers whose tokens you accept, or set issuer.url to issue your own" }}{{ end }}
-{{- if not (or .Values.gossip.enabled .Values.nats.url) }}{{ fail "neither gossip.enabled nor nats.url is set: set at least one, so that the nodes can reach each other" }}{{ end }}
+{{- $inDatabase := eq .Values.store.kind "sql" }}
+{{- $needsGivenKey := and $inDatabase (or .Values.followers.enabled .Values.nats.url) }}
+{{- if and $needsGivenKey (not (dig "cluster" "key-file" "" .Values.settings)) }}{{ fail "followers and NATS cannot use the cluster key that the database stores: add cluster.key to the Secret, and set settings.cluster.key-file to /etc/rescind/secrets/cluster.key; docs/kubernetes.md says which key a running release needs" }}{{ end }}
+{{- if not (or .Values.gossip.enabled .Values.nats.url $inDatabase) }}{{ fail "neither gossip.enabled nor nats.url is set: set at least one, so that the nodes can reach each other" }}{{ end }}
 {{- range $path := list "http.addr" "grpc.addr" "admin.addr" "node.name" "gossip.bind" "gossip.advertise" "data.dir" }}
 {{- $keys := splitList "." $path }}
 {{- range $where, $settings := dict "settings" $.Values.settings "followers.settings" $.Values.followers.settings }}
@@ -69,6 +72,16 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 {{- if .Values.gossip.enabled }}
 {{- $_ := set $c "gossip" (dict "bind" (printf "0.0.0.0:%v" .Values.gossip.port) "join" (list (printf "dns+%s-gossip.%s.svc:%v" (include "rescind.name" .) .Release.Namespace .Values.gossip.port))) }}
+{{- end }}
+{{- if eq .Values.store.kind "sql" }}
+{{- /* The database stores the cluster key, and the members find each other there. */}}
+{{- $_ := set $c.store "url-file" "/etc/rescind/secrets/database.url" }}
+{{- $_ := unset $c.cluster "key-file" }}
+{{- if .Values.gossip.enabled }}
+{{- $_ := unset $c.gossip "join" }}
+{{- else }}
+{{- $_ := set $c "gossip" (dict "off" true) }}
+{{- end }}
 {{- end }}
 {{- mergeOverwrite $c (include "rescind.addresses" . | fromYaml) (deepCopy .Values.settings) | toYaml }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{/* The pod, which both kinds of store share. */}}
+{{/* The pod, which all kinds of store share. */}}
 {{- define "rescind.pod" -}}
 metadata:
   labels:
@@ -80,7 +80,7 @@ spec:
       configMap: {name: {{ include "rescind.name" . }}}
     - name: secrets
       secret: {secretName: {{ .Values.secret.name }}, defaultMode: 0440}
-    {{- if eq .Values.store.kind "jetstream" }}
+    {{- if ne .Values.store.kind "disk" }}
     - name: data
       emptyDir: {sizeLimit: 64Mi}
     {{- end }}

@@ -1,4 +1,5 @@
 {{- include "rescind.check" . }}
+{{- include "rescind.checkStore" . }}
 {{- include "rescind.checkResize" . }}
 apiVersion: v1
 kind: ConfigMap
