@@ -55,11 +55,12 @@ func clusterRows(c *Config) []setting {
 			"set to true to declare that this node has no peers on purpose; without it, auto.Open and a node in memory "+
 				"refuse to run alone on a platform that runs replicas", perNode),
 		row("cluster.max-members", rules.DefaultMaxMembers, number(&c.Cluster.MaxMembers, 2, rules.MaxOpenMembers),
-			"maximum number of members if cluster.members is unset; further nodes are refused; run nodes that only check "+
-				"tokens as followers (cluster.follow), which cost far less").membersOnly(betweenMembers),
+			"maximum number of members if cluster.members is unset and there is no database; further nodes are refused; "+
+				"run nodes that only check tokens as followers (cluster.follow), which cost far less",
+		).membersOnly(betweenMembers),
 		row("cluster.forget-after", rules.DefaultForgetAfter, duration(&c.Cluster.ForgetAfter, positive, unbounded),
 			"how long an unreachable member still counts toward staleness and acknowledgements; with store.kind memory only "+
-				"toward staleness, and the default is 30s", live).membersOnly(betweenMembers),
+				"toward staleness; the default is 30s in memory and with a database", live).membersOnly(betweenMembers),
 	}
 }
 

@@ -70,14 +70,14 @@ func issuerRows(c *Config) []setting {
 		row("issuer.dpop-nonce", false, onOff(&c.Issuer.DPoPNonce),
 			"if true, DPoP proofs for issued tokens must carry a nonce from this cluster, in refreshes and in checks"),
 		row("issuer.refresh-mode", "available", choice(&c.Issuer.RefreshMode, "available", "strict"),
-			"available (nodes that cannot reach each other may both accept the same refresh token) or strict (JetStream "+
-				"picks one winner; requires one-time.strict)"),
+			"available (nodes that cannot reach each other may both accept the same refresh token) or strict (the "+
+				"database picks one winner, or else JetStream, which requires one-time.strict)"),
 		row("issuer.single-session", "off", choice(&c.Issuer.SingleSession, "off", "subject", "client"),
 			"which sessions a new login ends: off (none), subject (all other sessions of the subject) or client (the "+
 				"subject's other sessions with the same client)"),
 		row("issuer.single-session-mode", "available", choice(&c.Issuer.SingleMode, "available", "strict"),
 			"available (if two nodes handle logins of one subject in the same millisecond, both sessions survive 1 time in "+
-				"64) or strict (JetStream picks one winner; requires one-time.strict)"),
+				"64) or strict (the database picks one winner, or else JetStream, which requires one-time.strict)"),
 		row("issuer.claims-max-bytes", showSize(sessions.DefaultMaxClaims), size(&c.Issuer.MaxClaims, 1),
 			"maximum size of the claims that a backend may add to a token; at most 6KiB, because proxies often limit a "+
 				"header to 8 KiB"),
