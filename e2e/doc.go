@@ -4,7 +4,8 @@
 //	go test -C e2e -count=1 ./...                    # all that needs neither root nor a flag
 //	go test -C e2e -count=1 ./replicas -faults short # as root: also the scenarios in network namespaces
 //
-// Pass -count=1, because the test cache does not see the sources of the programs that a test builds.
+// Pass -count=1, because the test cache does not see the sources of the programs that a test builds. For the same
+// reason, the race detector reaches those programs only with GOFLAGS=-race.
 //
 // # Packages
 //
@@ -74,7 +75,9 @@
 //	n.Filter(rule)                s.Repair()            an nftables rule, such as "udp dport 7946 drop", applies at n
 //	s.NATS[0].Kill()              s.NATS[0].Start()     the NATS server crashes
 //	s.Database.Crash()            s.Database.Restart()  the database crashes
-//	s.DNS.SetFaults(faults)       the same, with none   DNS lags or fails as a site.DNSFaults says; only with site.Hello
+//	s.DNS.SetFaults(faults)       see below             DNS lags or fails; only site.Hello has a DNS server
+//
+// The argument of SetFaults is a site.DNSFaults, and s.DNS.SetFaults(site.DNSFaults{}) repairs DNS.
 //
 // # Users and the judge
 //
@@ -86,12 +89,14 @@
 //
 //   - A token that nobody has logged out gets 401. If a documented limit allows that, as after a total restart in
 //     memory, first call site.Release(s.Good()...).
-//   - An ended token gets 200. With a database, a token has ended once its logout got 200. Otherwise a logout needs
-//     time to spread: s.AwaitEnded(token, nodes...) waits until those nodes refuse the token, which has ended from then
-//     on. An API that cannot reach its database may accept a token for as long as the staleness that it states.
+//   - An ended token gets 200. With a database, a token has ended once its logout got 200. Without a database,
+//     a logout needs time to spread, and the token has ended once s.AwaitEnded(token, nodes...) has returned. A node
+//     with site.API that cannot reach its database may still accept the token, if the staleness that the node states
+//     reaches back to the logout.
 //   - A process accepts a token that it has refused.
-//   - A good or ended token gets 503 or no answer while s.Steady is true. Set s.Steady where a fault must not
-//     interrupt the service.
+//   - A check gets a status other than 200, 401 and 503.
+//   - While s.Steady is true, a node that has begun to serve answers a good or ended token with 503, or not at all.
+//     Set s.Steady where a fault must not interrupt the service.
 //
 // Never sleep. s.Await(what, condition) and s.AwaitStatus(token, status, nodes...) wait for a condition, and
 // s.Observe(duration) lets a fault last. Meanwhile they ask all running nodes about the good and the ended tokens.

@@ -142,7 +142,7 @@ func (r *run) holdConnections(replicas []*site.Node, spare int) {
 
 func releaseConnections(replicas []*site.Node) {
 	for _, at := range replicas {
-		at.Send("POST /release-pool", "")
+		at.Expect("releasing the pool", at.Send("POST /release-pool", ""), http.StatusOK)
 	}
 }
 

@@ -60,7 +60,13 @@ func TestDatabaseFaultsCatchAutoIncrement(t *testing.T) {
 	f.Must(err)
 
 	u := newUsers(f)
-	defer f.Judge.Take() // These violations are wanted.
+	defer func() {
+		for _, v := range f.Judge.Take() {
+			if v.Kind != judge.Passes {
+				t.Error(v)
+			}
+		}
+	}()
 	defer u.browse()()
 	fixtures.Eventually(t, "the judge finds a missed row", func() bool {
 		// The store repairs a gap within seconds, so only the latest logouts show one.
@@ -71,7 +77,7 @@ func TestDatabaseFaultsCatchAutoIncrement(t *testing.T) {
 		}
 		return f.Judge.Tally().Violations[judge.Passes] > 0
 	})
-	t.Logf("after %d logouts: %v", len(f.Ended()), f.Judge.Take()[0])
+	t.Logf("a token has passed after %d logouts", len(f.Ended()))
 }
 
 // run injects one fault after another into a fleet, while users browse.
@@ -284,7 +290,7 @@ func (r *run) exhaustPool() {
 	})
 	unstored := r.duringOutage(starved)
 	r.logOutSome()
-	starved.Send("POST /release-pool", "")
+	releaseConnections([]*site.Node{starved})
 	r.awaitStored(unstored)
 }
 

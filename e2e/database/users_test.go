@@ -126,8 +126,9 @@ func (u *users) check(n *site.Node, token *judge.Token) site.Reply {
 	}
 
 	// On a busy machine, a healthy database can miss the wait. Such a check has no verdict, unless it is a refusal.
-	hasWaitedInVain := answer.Answered.Sub(answer.Asked) >= checkWait && got.Status != http.StatusUnauthorized
-	if n.IsOnDemand() && hasWaitedInVain {
+	hasWaited := answer.Answered.Sub(answer.Asked) >= checkWait
+	isUndecided := got.Status == http.StatusOK || got.Status == http.StatusServiceUnavailable
+	if n.IsOnDemand() && hasWaited && isUndecided {
 		u.waitedInVain.Add(1)
 		return site.Reply{}
 	}

@@ -110,6 +110,8 @@ func TestEndpoints(t *testing.T) {
 	token := s.NewToken().Raw
 	ctx, stop := context.WithCancel(t.Context())
 	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer stop()
 	var asked atomic.Int64
 	for _, keep := range []bool{true, false} {
 		asking.Go(func() { asked.Add(s.ask(ctx, token, http.MethodGet, "/v1/check", "%.0d", keep)) })

@@ -13,7 +13,6 @@ import (
 
 	"rescind"
 	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/launch"
 	"rescind/e2e/internal/site"
 )
 
@@ -44,7 +43,7 @@ func (n *network) startNode(host int, c nodeConfig) (end func()) {
 	n.Must(err)
 	cmd := n.hosts[host].Command(os.Args[0])
 	cmd.Env = []string{nodeVariable + "=" + string(config)}
-	return launch.Start(n.T, c.Name, cmd).Kill
+	return n.StartProcess(c.Name, cmd).Kill
 }
 
 // forgetIdle puts a stateful firewall in front of a machine. The firewall forgets a connection that is idle for the

@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -136,7 +137,7 @@ func TestPlatformJoinsUnderReject(t *testing.T) {
 		r := p.ColdStart(3)[0]
 		defer keepChecking(r)()
 		p.Observe(12 * time.Second) // The replicas are now older than checks.max-staleness.
-		for _, path := range []string{*programOverride, *previousProgram} {
+		for _, path := range []string{*programOverride, cmp.Or(*previousProgram, *programOverride)} {
 			p.Program.Path = path
 			p.Note("pods of the program %q join", path)
 			for i := range 4 {

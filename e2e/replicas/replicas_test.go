@@ -124,6 +124,7 @@ func TestNATSOutage(t *testing.T) {
 		d := deploy(t, choice)
 		n := d.scaleUp(3)[0]
 		token := n.LogIn()
+		token.DemandReason(revoked)
 		d.NATS[0].Kill()
 		if !choice.gossip {
 			n.Expect("a logout without a transport", n.TryLogOut(token, ""), http.StatusAccepted)

@@ -1,11 +1,12 @@
-// Package judge decides whether a node's answer to a token keeps Rescind's promises. Every system test uses it, so the
+// Package judge decides whether a node's answer to a token keeps Rescind's promises. The system tests share it, so the
 // rules exist once:
 //
 //  1. A token that nobody has logged out is never refused.
 //  2. A token does not pass after its logout is confirmed, except at a node that admits a lag which covers the logout.
 //  3. A token with an acknowledged logout does not pass in an audit, whatever the lag.
 //  4. A process that has refused a token never accepts it again.
-//  5. A node answers 200, 401 or 503. A node that must know does not answer 503, and does not stay silent.
+//  5. A node answers 200, 401 or 503. A node that must know does not stay silent. It answers 503 only for a token
+//     whose logout has begun and is not acknowledged.
 //
 // The judge sends no request. A test notes each step of a logout at the [Token], and passes each answer to
 // [Judge.Hear]. Package site does both for ordinary scenarios. All methods are safe for concurrent use.
@@ -43,7 +44,7 @@ type Answer struct {
 	// MustKnow means that no fault keeps the node from deciding.
 	MustKnow bool
 
-	// IsAudit means that all faults have ended and the site has recovered. It implies MustKnow.
+	// IsAudit means that all faults have ended and the site has recovered. Rule 5 then applies as with MustKnow.
 	IsAudit bool
 }
 
@@ -71,7 +72,7 @@ func (v Violation) String() string {
 type Tally struct {
 	Answers    int
 	Statuses   map[int]int
-	Excused    int // So many times, a token passed after its confirmed logout because of an admitted lag.
+	Excused    int // This counts the passes after a confirmed logout that an admitted lag or a restore excuses.
 	Violations map[Kind]int
 }
 
@@ -105,6 +106,8 @@ func (j *Judge) objectLocked(a Answer) (kind Kind, why string) {
 	switch {
 	case t.isRelapseLocked(a):
 		return Wrong, "but the same process has accepted the token after refusing it"
+	case a.Status == 0 && a.MustKnow:
+		return Wrong, "although it must answer"
 	case t.isReleased:
 		return "", ""
 	case a.IsAudit && isExpired:

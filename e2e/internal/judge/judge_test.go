@@ -102,6 +102,7 @@ func TestOneAnswer(t *testing.T) {
 		"silent":                           {confirmed, at(3*second, Answer{}), ""},
 		"must know an ended token":         {confirmed, at(3*second, Answer{Status: 503, MustKnow: true}), Wrong},
 		"must know a good token":           {good, at(3*second, Answer{Status: 503, MustKnow: true}), Wrong},
+		"silent about a token in doubt":    {inDoubt, at(3*second, Answer{MustKnow: true}), Wrong},
 		"silent in an audit":               {confirmed, at(3*second, Answer{IsAudit: true}), Wrong},
 		"another status":                   {good, at(3*second, Answer{Status: 500}), Wrong},
 		"audited after its expiry":         {confirmed, at(time.Minute, Answer{Status: 401, IsAudit: true}), Wrong},

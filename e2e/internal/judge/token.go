@@ -60,7 +60,8 @@ func (t *Token) DemandReason(reason string) {
 	t.reason = reason
 }
 
-// Release allows any answer from now on, because a documented limit applies. Rule 4 still holds for a logout.
+// Release allows any answer from now on, because a documented limit applies. If a logout has begun, a
+// process that has refused the token must still not accept it.
 func (t *Token) Release() {
 	t.judge.mu.Lock()
 	defer t.judge.mu.Unlock()

@@ -20,8 +20,9 @@ var programs struct {
 	builds sync.Map // The key is a program's name, and the value a func() error that builds the program once.
 }
 
-// Main runs the tests of a package, and then deletes their programs and databases. Every TestMain calls it. The tests
-// mostly wait, so perProcessor parallel tests run at once for each processor.
+// Main runs the tests of a package, and then deletes their programs and databases. A package that builds programs
+// must call it from TestMain. The tests mostly wait, so perProcessor parallel tests run at once for each
+// processor.
 func Main(m *testing.M, perProcessor int) {
 	fixtures.RunInParallel(perProcessor)
 	dir, err := os.MkdirTemp("", "rescind-e2e")

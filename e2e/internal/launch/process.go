@@ -1,5 +1,6 @@
 // Package launch builds and starts the programs of the system tests. A process belongs to the test that has started
-// it: the test's end kills the process, and a failure prints the end of its log.
+// it: the test's end kills the process, and a failed test prints the end of its log, unless the test had already ended
+// the process.
 package launch
 
 import (
@@ -220,5 +221,5 @@ func (p *Process) Thaw() {
 	}
 }
 
-// IsFrozen reports whether Freeze was called after the last Thaw.
+// IsFrozen reports whether the process is frozen. Thaw and End end a freeze.
 func (p *Process) IsFrozen() bool { return p.isFrozen.Load() }

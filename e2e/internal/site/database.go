@@ -19,12 +19,12 @@ import (
 var UsualDrivers = map[sqltest.Kind]string{sqltest.Postgres: api.Pgx, sqltest.MariaDB: api.MySQL}
 
 // Database is the database of a site. Its servers listen on the loopback interface of its machine. In a namespace, the
-// nodes connect to one address of that machine, which leads to the primary.
+// nodes connect to one address of that machine, which forwards to the primary.
 type Database struct {
 	*Machine
 	*sqltest.Database // A failover replaces this field.
 
-	// These names stay the same after a failover.
+	// The nodes connect with NodeDSN or NodeURL. A failover changes neither.
 	NodeDSN, NodeURL string
 
 	port uint16
@@ -80,7 +80,7 @@ func (d *Database) SQL(statements string) string {
 	return rows
 }
 
-// Publish leads the nodes' new connections to a loopback address of the machine. Open connections stay where they are.
+// Publish forwards the nodes' new connections to a loopback address of the machine. Open connections stay as they are.
 func (d *Database) Publish(addr string) {
 	d.SetTable("publish", fmt.Sprintf(
 		"chain to {\ntype nat hook prerouting priority -100\ntcp dport %d dnat ip to %s\n}\n"+

@@ -29,7 +29,7 @@ type DNS struct {
 	natsIP  string
 }
 
-// DNSFaults is the zero value if DNS works perfectly.
+// DNSFaults describes how DNS fails. The zero value means no fault.
 type DNSFaults struct {
 	Lag         time.Duration // A change takes this long to appear.
 	Limit       int           // If Limit is not 0, an answer has at most that many addresses, chosen at random.

@@ -21,7 +21,7 @@ type NATS struct {
 }
 
 // AddNATS starts another server. The settings are more lines of its configuration file, such as those of JetStream.
-// A server with settings stays alone.
+// A server with settings does not join the cluster.
 func (s *Site) AddNATS(settings ...string) *NATS {
 	n := s.NewNATS(s.AddMachine(), settings...)
 	n.Start()
@@ -57,6 +57,6 @@ func (n *NATS) Start() {
 	t := n.Site.T
 	file := filepath.Join(t.TempDir(), "nats.conf")
 	n.Site.Must(os.WriteFile(file, []byte(n.settings), 0o600))
-	n.Process = launch.Start(t, "NATS at "+n.IP, n.Command(launch.NATSServer(t), "-c", file))
+	n.Process = n.Site.StartProcess("NATS at "+n.IP, n.Command(launch.NATSServer(t), "-c", file))
 	n.Await("NATS listens", func() bool { return n.Listens(n.Addr()) })
 }

@@ -19,7 +19,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// Lifetime is that of the tokens that the site signs.
+// Lifetime is the lifetime of the tokens that the site signs.
 const Lifetime = 24 * time.Hour
 
 // Node is a machine that runs the site's program. Requests to the program start inside the machine, so that no fault
@@ -131,7 +131,7 @@ func (n *Node) Start() {
 	cmd.Dir = n.Dir
 	cmd.Env = slices.Concat(program.env(n), n.gossipEnv(), s.Env, n.Env)
 	_ = os.Remove(n.socket) // A killed process leaves its socket behind.
-	n.latest.Store(&run{Process: launch.Start(s.T, n.String(), cmd), program: program})
+	n.latest.Store(&run{Process: s.StartProcess(n.String(), cmd), program: program})
 
 	s.Withdraw(n)
 	s.mu.Lock()
@@ -206,7 +206,7 @@ func (s *Site) Kill(nodes ...*Node) {
 // Kill crashes the program. The machine stays in DNS, and refuses connections.
 func (n *Node) Kill() { n.Site.Kill(n) }
 
-// Vanish is the death of the machine. It stays in DNS, and drops all packets.
+// Vanish kills the machine. Its address stays in DNS, and drops all packets.
 func (n *Node) Vanish() {
 	n.Site.Note("%v vanishes", n)
 	n.Disconnect()
@@ -259,10 +259,12 @@ func (n *Node) IsOnDemand() bool { return n.latest.Load().requestLength != 0 }
 func (n *Node) IsServing() bool {
 	r := n.latest.Load()
 	switch {
-	case r == nil, r.IsEnding(), r.IsFrozen():
+	case r == nil:
 		return false
-	case r.HasExited():
+	case r.HasExited() && !r.IsEnding():
 		n.Site.Judge.Violate("%v has ended with %v", n, r.Wait())
+		return false
+	case r.IsEnding(), r.IsFrozen():
 		return false
 	case !r.hasServed.Load() && n.isReady(r.program):
 		r.hasServed.Store(true)

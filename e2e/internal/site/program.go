@@ -19,7 +19,7 @@ const (
 	AdminToken = "an-admin-token-for-tests-only"
 )
 
-// Program is what a node runs. The zero value serves a site whose tests start their own processes.
+// Program is what a node runs. Use the zero value if the test starts its own processes.
 type Program struct {
 	// Path may be set to another build of the same program, such as that of an earlier release.
 	Path string

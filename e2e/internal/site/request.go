@@ -86,7 +86,7 @@ func (n *Node) Check(token *judge.Token, headers ...string) Reply {
 	return reply
 }
 
-// Ask is for a test that adjusts the answer before it calls Judge.Hear. It sends raw, which stands for token.
+// Ask is like Check, but returns the answer without passing it to the judge. It sends raw in place of token.Raw.
 func (n *Node) Ask(token *judge.Token, raw string, headers ...string) (judge.Answer, Reply) {
 	r := n.latest.Load()
 	hasServed := r.hasServed.Load()
@@ -111,8 +111,8 @@ func (n *Node) Ask(token *judge.Token, raw string, headers ...string) (judge.Ans
 	return answer, reply
 }
 
-// admittedLag is 0 unless the node has stopped waiting for a slow database. Its lag is then the staleness that it
-// states, if that is more than a fresh node has.
+// admittedLag returns the staleness that a node states, if the node has stopped waiting for the database and that
+// staleness exceeds FreshFor. An unknown staleness gives AnyLag. Otherwise the lag is 0.
 func admittedLag(reply Reply) time.Duration {
 	switch {
 	case !reply.HasStoppedWaiting:

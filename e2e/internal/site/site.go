@@ -47,8 +47,8 @@ type Config struct {
 	Env []string
 }
 
-// Site is a running site. It ends with its test. Only the test's goroutine may change the site, but any goroutine may
-// send requests to its nodes.
+// Site is a running site. It ends with its test. Any goroutine may send requests to its nodes. Only the test's
+// goroutine may change the site, unless a method says otherwise.
 type Site struct {
 	T     *testing.T
 	Judge judge.Judge
@@ -68,7 +68,8 @@ type Site struct {
 	// Prefix6 gives the machines that are added next an IPv6 address too.
 	Prefix6 string
 
-	// Steady means that no fault keeps a serving node from deciding, so that the judge accepts no 503.
+	// Steady means that no fault keeps a serving node from deciding, so that the judge accepts no 503. Change it only
+	// while no other goroutine checks tokens.
 	Steady bool
 
 	gossips              bool
@@ -142,7 +143,15 @@ func (s *Site) useLoopback() {
 	s.gossipPort = s.FreePort()
 }
 
-// FreePort returns a port that is free on all machines.
+// StartProcess starts a process whose log the test shows if the judge finds a violation, even at the test's end.
+func (s *Site) StartProcess(name string, cmd *exec.Cmd) *launch.Process {
+	s.T.Helper()
+	p := launch.Start(s.T, name, cmd)
+	s.T.Cleanup(s.ReportViolations) // This runs before the cleanup of p.
+	return p
+}
+
+// FreePort returns a port that no other test gets.
 func (s *Site) FreePort() string { return fmt.Sprint(portOf(launch.FreeAddr(s.T))) }
 
 func portOf(addr string) uint16 { return netip.MustParseAddrPort(addr).Port() }

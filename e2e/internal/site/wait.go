@@ -155,8 +155,8 @@ func (s *Site) ColdStart(count int) []*Node {
 	return nodes
 }
 
-// ProveOneList waits until the last of the nodes confirms a logout, all enforce it, and all accept the oldest good
-// token and a new one. It leaves one more good token and one more ended token for the spot checks.
+// ProveOneList waits until the last of the nodes answers a logout with 200, all enforce it, and all accept the oldest
+// good token and a new one. It leaves one more good token and one more ended token for the spot checks.
 func (s *Site) ProveOneList(nodes ...*Node) {
 	s.T.Helper()
 	last := nodes[len(nodes)-1]
@@ -172,7 +172,8 @@ func (s *Site) ProveOneList(nodes ...*Node) {
 	s.AwaitStatus(newest, http.StatusOK, nodes...)
 }
 
-// Roll replaces the running nodes one by one. An old node gets a logout and SIGTERM when a new one serves.
+// Roll replaces the running nodes one by one. Once a new node serves, Roll logs a user out at an old node, and
+// terminates that node.
 func (s *Site) Roll() {
 	s.T.Helper()
 	for _, old := range s.Running() {
