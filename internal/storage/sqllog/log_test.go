@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,6 +84,21 @@ func TestOutageIsReportedAndTheCommitFollows(t *testing.T) {
 		time.Sleep(2 * maxPause)
 		if _, err := n.Trouble(); err != nil || n.ReadTrouble() != nil {
 			t.Errorf("the trouble stays: %v, %v", err, n.ReadTrouble())
+		}
+	})
+}
+
+// An operator without an admin port learns only from the log that a restart is safe again.
+func TestEndOfAWriteBackIsLogged(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		dump := w.dump()
+		n.commit(records(0, 1))
+		w.restore(dump)
+		time.Sleep(5 * time.Second)
+		_, afterLoss, _ := strings.Cut(n.logged.String(), "has lost rows")
+		if strings.Count(afterLoss, "has all of this replica's records again") != 1 {
+			t.Errorf("the log does not report one loss and its repair:\n%s", &n.logged)
 		}
 	})
 }

@@ -171,8 +171,29 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 	return changed, rows, nil
 }
 
+// logBuffer collects a replica's log.
+type logBuffer struct {
+	mu   sync.Mutex
+	text []byte
+}
+
+func (b *logBuffer) Write(line []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.text = append(b.text, line...)
+	return len(line), nil
+}
+
+func (b *logBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return string(b.text)
+}
+
 // node is a replica with its list and its connection to the database.
 type node struct {
+	logged logBuffer
+
 	*Log
 	world *world
 	stop  func()
@@ -322,7 +343,7 @@ func (w *world) tryStart(keys int) (*node, error) {
 	cfg := Config{
 		Current: keys - 1,
 		Address: func() string { return "10.0.0.1:7946" },
-		Logger:  slog.New(slog.DiscardHandler),
+		Logger:  slog.New(slog.NewTextHandler(&n.logged, nil)),
 		Now:     func() time.Time { return time.Now().Add(time.Duration(n.wallLead.Load())) },
 		Steady:  func() time.Duration { return time.Hour + time.Since(w.began) + time.Duration(n.skipped.Load()) },
 	}

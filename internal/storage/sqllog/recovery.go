@@ -304,7 +304,10 @@ func (l *Log) writeBack(ctx context.Context, scan *rescan, list List) error {
 		}
 	}
 
-	l.recovery.current.CompareAndSwap(scan, nil)
+	hasEnded := l.recovery.current.CompareAndSwap(scan, nil)
+	if hasEnded && scan.isLoss {
+		l.cfg.Logger.Info("rescind_log has all of this replica's records again")
+	}
 	return nil
 }
 
