@@ -55,7 +55,8 @@ func (c *tokenComparer) compare(v *view) (reasons []Reason) {
 		if sharesNoSecret && !Has(reasons, ReasonSecretsDiffer) {
 			reasons = append(reasons, because(ReasonSecretsDiffer, "this replica and %.80q share no secret, so each "+
 				"refuses the other's tokens: if they are two applications, give each its own RESCIND_CLUSTER_NAME; "+
-				"otherwise give both the same guard.Config.Secret, or list the other one in OtherSecrets", m.Name))
+				"otherwise give both the same guard.Config.Secret, or list the other one in OtherSecrets unless it has "+
+				"leaked", m.Name))
 		}
 	}
 	now := rescind.MillisOf(c.state.now())
