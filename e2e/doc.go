@@ -9,7 +9,7 @@
 //
 // # Packages
 //
-//	replicas  the README's program in memory: scaling, rollouts, and faults of DNS, NATS and the network
+//	replicas  replicas without a database: scaling, rollouts, and faults of DNS, NATS and the network
 //	database  replicas with PostgreSQL or MariaDB: crashes, restores, failovers, roles and freezes
 //	rollouts  changes of the store, the lifetime, the secret and the release under running replicas
 //	members   "rescind serve" with disks or JetStream, and its followers, under faults and load
@@ -43,62 +43,82 @@
 //		s.Roll()
 //	}
 //
-// Put a scenario in package replicas and begin its name with TestPlatform, or, if it has a database, put it in package
-// database and begin its name with TestDatabaseFaults. .ci/run then runs it with -faults short. If it takes more than a
-// minute, begin it with site.OnlyLong(t), and .ci/nightly runs it. To run one scenario, as root:
+// A scenario with a database goes in package database, and its name begins with TestDatabaseFaults. Any other goes in
+// package replicas, and its name begins with TestPlatform. .ci/run then runs it with -faults short. If it takes more
+// than a minute, begin it with site.OnlyLong(t), and .ci/nightly runs it. To run one scenario, as root:
 //
 //	go test -C e2e -count=1 ./replicas -v -run LogoutDuringAPartition -faults short
+//
+// The tests build the programs and the NATS server. A test is skipped if its database server or nftables is missing;
+// ".ci/step tools" installs them on Debian.
 //
 // # The site
 //
 // These are the fields of site.Config:
 //
-//	Program     site.Hello (the README's program), site.API (a guard that can use a database) or site.Server
+//	Program     what the nodes run; see below
 //	Namespaces  true for faults of the network; the test is then skipped without root and -faults
 //	Gossip      true if the nodes gossip
 //	NATS        true for a NATS server, which is s.NATS[0]
-//	Database    sqltest.Postgres or sqltest.MariaDB, of "rescind/internal/testing/sqltest"; not with site.Hello
+//	Database    sqltest.Postgres or sqltest.MariaDB, of "rescind/internal/testing/sqltest"
 //	Env         more variables, such as "RESCIND_CHECKS_ON_STALE=reject"
 //
-// s.ColdStart(3) adds three nodes, starts them, and proves that they share a list. s.AddNode() adds one more, and
-// n.Start() starts it without waiting. s.AwaitServing(n) waits for it, and s.Run(n) does both. s.Running() returns the
-// nodes that run, and s.Roll() replaces them one by one. The end of the test ends all processes.
+// Nodes need at least one of Gossip, NATS and Database to share a list. There are three programs:
+//
+//	site.Hello   the README's program; it keeps its list in memory, and cannot have a Database
+//	site.API     an embedded guard, which keeps its list in the Database, or else in memory
+//	site.Server  "rescind serve"; it keeps its list in the Database, or else on a disk that outlasts Kill
+//
+// s.ColdStart(3) adds three nodes, starts them, and proves with two tokens that they share a list. s.AddNode() adds one
+// more, and s.Run(nodes...) starts nodes and waits until they serve. n.Start() and s.AwaitServing(nodes...) are the two
+// halves of Run. s.Running() returns the nodes that run, and s.Roll() replaces them one by one. The end of the test
+// ends all processes.
 //
 // # Faults
 //
-//	fault                         repair                meaning
-//	n.Kill(), s.Kill(nodes...)    s.Run(n)              the process crashes
-//	n.Terminate()                 s.Run(s.AddNode())    a rollout deletes the node, which must exit cleanly
-//	n.Vanish()                    s.Run(s.AddNode())    the machine dies, and drops all packets
-//	n.Freeze()                    n.Thaw()              the process gets no processor time; a request to it waits
-//	s.Separate(site.Drop, n)      s.Repair()            n reaches no other node, NATS or database; or site.Reject
-//	n.Filter(rule)                s.Repair()            an nftables rule, such as "udp dport 7946 drop", applies at n
-//	s.NATS[0].Kill()              s.NATS[0].Start()     the NATS server crashes
-//	s.Database.Crash()            s.Database.Restart()  the database crashes
-//	s.DNS.SetFaults(faults)       see below             DNS lags or fails; only site.Hello has a DNS server
+//	fault                       repair                meaning
+//	n.Kill(), s.Kill(nodes...)  s.Run(n)              the process crashes
+//	n.Terminate()               s.Run(s.AddNode())    a rollout deletes the node, which must exit cleanly
+//	n.Freeze()                  n.Thaw()              the process gets no processor time; a request to it waits
+//	s.NATS[0].Kill()            s.NATS[0].Start()     the NATS server crashes
+//	s.Database.Crash()          s.Database.Restart()  the database crashes
 //
-// The argument of SetFaults is a site.DNSFaults, and s.DNS.SetFaults(site.DNSFaults{}) repairs DNS.
+// These faults need Namespaces:
+//
+//	n.Vanish()                  s.Run(s.AddNode())    the machine dies, and drops all packets
+//	s.Separate(site.Drop, n)    s.Repair()            packets between n and the other nodes and servers are lost
+//	s.Separate(site.Reject, n)  s.Repair()            the same, but their senders get an error at once
+//	n.Filter(rule)              s.Repair()            an nftables rule applies to the packets that arrive at n
+//
+// For example, the rule "ip saddr " + s.Database.IP + " drop" cuts n off from the database alone. With site.Hello,
+// s.DNS.SetFaults(faults) makes DNS lag or fail, and s.DNS.SetFaults(site.DNSFaults{}) repairs it.
 //
 // # Users and the judge
 //
-// n.LogIn() returns a token of a new user. n.LogOut(token) demands 200. n.TryLogOut(token, "") returns the reply
-// instead, so that a scenario can expect 202 or 503 during a fault. n.Check(token) returns the node's reply. A reply
-// has a Status and a Body, and n.Expect(what, reply, status) stops the test unless the status is right.
+// n.LogIn() returns a token of a new user, and n.Check(token) returns the node's reply to it. A reply has a Status and
+// a Body, and n.Expect(what, reply, status) stops the test unless the status is right.
+//
+// n.LogOut(token) demands 200. n.TryLogOut(token, query) returns the reply instead; the query is "", or one such as
+// "?timeout=1s". A logout gets 200 once the database or another node has it. Without the database it gets 503, and can
+// be repeated. In memory, it gets 202 if the node reaches no other.
+//
+// A token is good until its logout begins. It has ended once all nodes must refuse it. With a database, that is when
+// its logout gets 200. Without one, a logout needs time to spread: s.AwaitEnded(token, nodes...) waits until those
+// nodes refuse the token, and then declares it ended for all nodes. To wait only for some, use s.AwaitStatus.
 //
 // The judge hears every check, and fails the test by itself in these cases:
 //
-//   - A token that nobody has logged out gets 401. If a documented limit allows that, as after a total restart in
-//     memory, first call site.Release(s.Good()...).
-//   - An ended token gets 200. With a database, a token has ended once its logout got 200. Without a database,
-//     a logout needs time to spread, and the token has ended once s.AwaitEnded(token, nodes...) has returned. A node
-//     with site.API that cannot reach its database may still accept the token, if the staleness that the node states
-//     reaches back to the logout.
+//   - A good token gets 401. A total restart in memory is documented to cause that, so such a scenario first exempts
+//     the tokens with site.Release(s.Good()...).
+//   - An ended token gets 200. The exception is a node with site.API that cannot reach its database. That program
+//     states its staleness with each reply, and may accept the token if the staleness reaches back to the logout.
 //   - A process accepts a token that it has refused.
 //   - A check gets a status other than 200, 401 and 503.
-//   - While s.Steady is true, a node that has begun to serve answers a good or ended token with 503, or not at all.
-//     Set s.Steady where a fault must not interrupt the service.
+//   - While s.Steady is true, a serving node answers a good or ended token with 503, or not at all. Set s.Steady = true
+//     where a fault must not interrupt the service.
 //
-// Never sleep. s.Await(what, condition) and s.AwaitStatus(token, status, nodes...) wait for a condition, and
-// s.Observe(duration) lets a fault last. Meanwhile they ask all running nodes about the good and the ended tokens.
-// s.CheckAll(nodes...) asks about all of those tokens at once.
+// Never sleep. s.Observe(duration) lets a fault last. s.Await(what, func() bool) and s.AwaitStatus(token, status,
+// nodes...) wait for a condition. They give up only after two minutes, so they do not test speed. While these methods
+// wait, they keep asking each running node that is not frozen about the good and the ended tokens, in turn.
+// s.CheckAll(nodes...) asks about all of those tokens at once, as Run does when a node begins to serve.
 package e2e

@@ -94,7 +94,8 @@ func (j *Judge) Hear(a Answer) {
 	count(&j.tally.Statuses, a.Status)
 
 	if kind, why := j.objectLocked(a); why != "" {
-		j.noteLocked(kind, fmt.Sprintf("%s answers %d for %s, %s: %.300s", a.Node, a.Status, a.Token.name, why, a.Body))
+		what := fmt.Sprintf("%s answers %d for %s, %s; the body is %.300q", a.Node, a.Status, a.Token.name, why, a.Body)
+		j.noteLocked(kind, what)
 	}
 	a.Token.rememberLocked(a)
 }
@@ -143,7 +144,7 @@ func (j *Judge) objectToPassLocked(a Answer) (kind Kind, why string) {
 		j.tally.Excused++
 		return "", ""
 	}
-	return Passes, fmt.Sprintf("whose logout was confirmed %v earlier; the node admits a lag of %v", age, a.Lag)
+	return Passes, fmt.Sprintf("which had ended %v earlier; the node admits a lag of %v", age, a.Lag)
 }
 
 func objectToRefusal(a Answer) (why string) {

@@ -134,7 +134,8 @@ func From(nodes ...*Node) string {
 // Separate applies the verdict Drop or Reject to all packets between some nodes and the rest of the site. Those nodes
 // still reach each other and DNS.
 func (s *Site) Separate(verdict string, some ...*Node) {
-	s.Note("%s%s", From(some...), verdict)
+	s.T.Helper()
+	s.Note("%v are separated by %s", some, verdict)
 	for _, m := range s.filtered() {
 		m.Filter(From(some...) + verdict)
 	}
@@ -150,6 +151,7 @@ func (s *Site) Separate(verdict string, some ...*Node) {
 
 // Repair removes the filters of all running nodes and of the servers.
 func (s *Site) Repair() {
+	s.T.Helper()
 	for _, m := range s.filtered() {
 		m.Filter()
 	}

@@ -195,6 +195,7 @@ func (s *Site) Withdraw(nodes ...*Node) {
 
 // Kill crashes the programs of the nodes at once. Their machines stay in DNS, and refuse connections.
 func (s *Site) Kill(nodes ...*Node) {
+	s.Note("%v are killed", nodes)
 	s.Withdraw(nodes...)
 	var processes []*launch.Process
 	for _, n := range nodes {

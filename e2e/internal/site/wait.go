@@ -27,7 +27,7 @@ func (s *Site) ReportViolations() {
 	for _, v := range found[:min(len(found), shownViolations)] {
 		lines = append(lines, v.String())
 	}
-	s.T.Errorf("%d violations:\n%s", len(found), strings.Join(lines, "\n"))
+	s.T.Errorf("the judge has found %d wrong answers:\n%s", len(found), strings.Join(lines, "\n"))
 }
 
 // StopAtViolation stops the test if it has failed, or the judge has found a violation.
@@ -87,7 +87,7 @@ func (s *Site) Await(what string, done func() bool) {
 	s.T.Helper()
 	began := time.Now()
 	if !s.poll(fixtures.Patience, done) {
-		s.T.Fatalf("did not happen: %s", what)
+		s.T.Fatalf("did not happen within %v: %s", fixtures.Patience, what)
 	}
 	if took := time.Since(began); took > time.Second {
 		s.Note("%s after %.1f s", what, took.Seconds())
@@ -110,7 +110,15 @@ func (s *Site) Observe(d time.Duration, each ...func()) {
 func (s *Site) AwaitStatus(token *judge.Token, status int, nodes ...*Node) {
 	s.T.Helper()
 	for _, n := range nodes {
-		s.Await(fmt.Sprint(n, " answers ", status), func() bool { return n.Check(token).Status == status })
+		var got Reply
+		hasStatus := func() bool {
+			got = n.Check(token)
+			return got.Status == status
+		}
+		if !s.poll(fixtures.Patience, hasStatus) {
+			s.T.Fatalf("after %v, %v answers %v with %d, want %d: %s", fixtures.Patience, n, token, got.Status, status, got.Body)
+		}
+		s.StopAtViolation()
 	}
 }
 
@@ -126,13 +134,16 @@ func (s *Site) AwaitServing(nodes ...*Node) {
 	s.T.Helper()
 	starting := slices.Clone(nodes)
 	s.Await(fmt.Sprint(len(nodes), " nodes serve"), func() bool {
-		starting = slices.DeleteFunc(starting, func(n *Node) bool {
-			if !n.IsServing() {
-				return false
+		s.T.Helper()
+		var remaining []*Node
+		for _, n := range starting {
+			if n.IsServing() {
+				s.CheckAll(n)
+			} else {
+				remaining = append(remaining, n)
 			}
-			s.CheckAll(n)
-			return true
-		})
+		}
+		starting = remaining
 		return len(starting) == 0
 	})
 }
