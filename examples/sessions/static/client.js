@@ -15,9 +15,11 @@ export async function logIn(form) {
   tokens = await succeeded(response).json();
 }
 
-// logOut relies on the cookie, so it works even if the access token has expired.
+// logOut sends the cookie, which works even after the access token has expired. It also sends the access token, which
+// the server can end without the session's row, and so also while the database is down.
 export async function logOut() {
-  const response = await fetch("/auth/logout", { method: "POST" });
+  const headers = tokens === null ? {} : { Authorization: `Bearer ${tokens.access_token}` };
+  const response = await fetch("/auth/logout", { method: "POST", headers });
   if (response.status !== 401) {
     succeeded(response);
   }
