@@ -1,0 +1,68 @@
+//go:build unix
+
+package docs_test
+
+// This file writes the figures of README.md. The section "Speed" has a template. Elsewhere, a figure is followed by a
+// comment with its placeholder, as in "1.2<!--replicas.n20.gossip.p50_ms--> ms".
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var markedFigure = regexp.MustCompile(`\d[\d.,]*(?: \([\d.,–]+\))?<!--([\w./@]+)-->`)
+
+// readmeConstants are the phrases of the README that state a constant of the product, and not a measurement.
+var readmeConstants = []string{"Every 20 ms", "at most 250 ms, or 400 ms with a database"}
+
+func TestPerformancePageInTheReadme(t *testing.T) {
+	runs := readRuns(t)
+	fill := func(template string) string {
+		text, err := runs.fill(template)
+		if err != nil {
+			t.Fatalf("README.md: %v", err)
+		}
+		return text
+	}
+
+	speed := "\n" + fill(read(t, templateOf("speed")))
+	want := strings.Replace(read(t, "README.md"), section(t, "README.md", "Speed"), speed, 1)
+	want = markedFigure.ReplaceAllStringFunc(want, func(marked string) string {
+		return fill(markedFigure.ReplaceAllString(marked, "{$1}<!--$1-->"))
+	})
+	expectFile(t, "README.md", want)
+}
+
+// readmeFigures returns the names of all figures in the README.
+func readmeFigures(t *testing.T) []string {
+	t.Helper()
+	names := figuresIn(read(t, templateOf("speed")))
+	for _, m := range markedFigure.FindAllStringSubmatch(read(t, "README.md"), -1) {
+		names = append(names, figuresIn("{"+m[1]+"}")...)
+	}
+	return names
+}
+
+func TestReadmeFiguresHaveTheirMethodOnThePerformancePage(t *testing.T) {
+	explained := figuresIn(read(t, templateOf("performance")))
+	for _, name := range readmeFigures(t) {
+		if !slices.Contains(explained, name) {
+			t.Errorf("the README quotes the figure %s, which docs/performance.md does not show", name)
+		}
+	}
+}
+
+func TestNoFigureIsTypedInTheReadme(t *testing.T) {
+	text := strings.Replace(read(t, "README.md"), section(t, "README.md", "Speed"), "", 1)
+	text = markedFigure.ReplaceAllString(text, "figure")
+	text = strings.Join(strings.Fields(text), " ")
+	for _, constant := range readmeConstants {
+		text = strings.ReplaceAll(text, constant, "constant")
+	}
+
+	for _, typed := range slices.Concat(typedInProse(text), typedInTemplate(read(t, templateOf("speed")))) {
+		t.Errorf("the README has the typed figure %q; readme_figures_test.go explains how to quote a run", typed)
+	}
+}
