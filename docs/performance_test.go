@@ -136,7 +136,7 @@ func TestTypedFiguresAreFound(t *testing.T) {
 		}
 	}
 
-	const clean = "With HS256, 20 nodes at {given 200 a second} answer 503 in {a.p50_ms} ms.\n| 1,000 | {a.n5.ns/1000} |"
+	const clean = "With HS256, 20 nodes at {given 200 a second} give 503 in {a.ms} ms.\n| 1,000 | {a.n5.ns/1000} |"
 	if typed := typedInTemplate(clean); len(typed) > 0 {
 		t.Errorf("%q count as figures", typed)
 	}
