@@ -39,7 +39,7 @@ func TestDatabaseNeedsNoClaimKeyOrSeed(t *testing.T) {
 	}
 }
 
-func TestUpgradeCannotEnterOrLeaveTheDatabase(t *testing.T) {
+func TestUpgradeCannotChangeTheStore(t *testing.T) {
 	t.Parallel()
 	const stream = needed + "store: {kind: jetstream}\nnats: {url: \"nats://nats:4222\"}\n"
 	const bySettings = needed + "members: false\nsettings: {store: {kind: sql, url-file: /etc/rescind/secrets/url}}\n"
@@ -50,6 +50,10 @@ func TestUpgradeCannotEnterOrLeaveTheDatabase(t *testing.T) {
 		{from: needed, to: inDatabase, want: "cannot go from disk to sql"},
 		{from: stream, to: inDatabase, want: "cannot go from jetstream to sql"},
 		{from: inDatabase, to: needed, want: "cannot go from sql to disk"},
+		{from: needed, to: stream, want: "cannot go from disk to jetstream"},
+		{from: stream, to: needed, want: "cannot go from jetstream to disk"},
+		{from: needed, to: needed},
+		{from: stream, to: stream},
 		{from: inDatabase, to: inDatabase + "replicas: 2\n"},
 		{from: bySettings, to: bySettings},
 		{from: bySettings, to: inDatabase},
