@@ -15,7 +15,7 @@ import (
 )
 
 // TestOneOfThreeServersDies checks that nodes recover from the sudden death of a server in each role, and logs
-// their highest staleness meanwhile. docs/nats.md quotes that figure.
+// their highest staleness meanwhile.
 func TestOneOfThreeServersDies(t *testing.T) {
 	if !*long {
 		t.Skip("needs -nats.long")
