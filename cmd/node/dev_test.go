@@ -61,7 +61,7 @@ func (d devRun) find(pattern string) string {
 // follow connects a follower with the values that the guide prints.
 func (d devRun) follow(t *testing.T) *follower.Node {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()
 	key, err := os.ReadFile(filepath.Join(d.find(`KEYS='(.*?)'`), "follower.key"))
 	if err != nil {

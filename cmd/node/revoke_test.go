@@ -5,14 +5,12 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"rescind"
 	"rescind/cmd/node/internal/client"
-	"rescind/internal/testing/fixtures"
 )
 
 // A mistake in a command is reported before any request is sent.
@@ -122,33 +120,6 @@ func TestWrongProtocol(t *testing.T) {
 				!strings.Contains(errs.String(), want) {
 				t.Errorf("%s %s: exit code %d, %s", command, addr, code, errs.String())
 			}
-		}
-	}
-}
-
-// TestRevokeAtAFollowerWithoutMembers: what a real follower keeps for later is not a failure.
-func TestRevokeAtAFollowerWithoutMembers(t *testing.T) {
-	t.Parallel()
-	dir, addr := t.TempDir(), freePorts(t, 1)[0]
-	if err := generateKeys(client.Env{Stderr: io.Discard}, dir, "ES256"); err != nil {
-		t.Fatal(err)
-	}
-	start(t, dir, binary(t, "rescind"), "serve", "--http.addr", addr, "--cluster.follow", "127.0.0.1:1",
-		"--admin.token-file", "admin.token", "--tokens.issuers", "issuers.yaml")
-	fixtures.Eventually(t, "it listens", func() bool {
-		code, _ := request(t, "GET", "http://"+addr+"/healthz", "")
-		return code > 0
-	})
-	for _, what := range []string{"--scope sub --id ada", "--file -"} {
-		var out strings.Builder
-		args := strings.Fields("revoke --timeout 50ms --addr " + addr + " " + what)
-		args = append(args, "--admin-token-file", filepath.Join(dir, "admin.token"))
-		in := strings.NewReader(`{"scope":"sub","id":"bob"}` + "\n")
-		if code := run(t.Context(), args, in, &out, &out); code != client.ExitUnconfirmed {
-			t.Errorf("%s: exit code %d, %s", what, code, out.String())
-		}
-		if what == "--file -" && !strings.Contains(out.String(), "0 revoked, 0 failed, 1 pending") {
-			t.Errorf("what is pending is not counted apart: %s", out.String())
 		}
 	}
 }

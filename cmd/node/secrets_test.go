@@ -18,6 +18,7 @@ import (
 
 	"rescind/guard"
 	"rescind/guard/auto"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/wiring/config"
 )
 
@@ -62,7 +63,7 @@ var fileNeeds = map[string][]string{
 
 func TestNoSettingRepeatsASecret(t *testing.T) {
 	t.Chdir(t.TempDir())
-	writeFeatureFiles(t, ".")
+	fixtures.WriteFeatureFiles(t, ".")
 	expectCommand(t, 0, "", "keys generate --dir .")
 	for _, s := range config.Settings() {
 		args := []string{"config", "check", "--config=node.yaml"}

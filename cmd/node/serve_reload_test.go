@@ -126,6 +126,15 @@ func (s *served) want(status int, what, method, path, bearer, body string) {
 	}
 }
 
+func hashOf(t *testing.T, use, secret string) string {
+	t.Helper()
+	var out bytes.Buffer
+	if run(t.Context(), []string{"keys", "hash", "--for", use}, strings.NewReader(secret+"\n"), &out, &out) != 0 {
+		t.Fatal(out.String())
+	}
+	return strings.TrimSpace(out.String())
+}
+
 const adminToken = "the-admin-token-0123456789"
 
 // Each setting that a running node takes over changes what it does. It is not parallel: the
@@ -311,39 +320,4 @@ func TestServeReloadsUnderLoad(t *testing.T) {
 		t.Error("no broken settings were read meanwhile")
 	}
 	t.Logf("%d checks", asked.Load())
-}
-
-// A SIGHUP that comes while a node starts does not end it.
-func TestHangupWhileStarting(t *testing.T) {
-	t.Parallel()
-	dir, addr := t.TempDir(), freePorts(t, 1)[0]
-	key := filepath.Join(dir, "cluster.key")
-	if err := syscall.Mkfifo(key, 0o600); err != nil { // reading it waits for who writes
-		t.Fatal(err)
-	}
-	p := start(t, dir, binary(t, "rescind"), "serve", "--cluster.key-file", key, "--http.addr", addr,
-		"--data.dir", filepath.Join(dir, "data"), "--shutdown.delay", "0s")
-	f, err := os.OpenFile(key, os.O_WRONLY, 0) // returns when the node reads
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.cmd.Process.Signal(syscall.SIGHUP)
-	if _, err := f.WriteString("MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="); err != nil {
-		t.Fatal(err)
-	}
-	f.Close()
-	fixtures.Eventually(t, "ready", func() bool {
-		resp, err := http.Get("http://" + addr + "/readyz")
-		if err != nil {
-			return false
-		}
-		resp.Body.Close()
-		return resp.StatusCode == 200
-	})
-	fixtures.Eventually(t, "the signal is obeyed", func() bool {
-		return strings.Contains(p.out.String(), "SIGHUP: reloaded settings and files")
-	})
-	if err := p.end(t, os.Interrupt); err != nil {
-		t.Errorf("after SIGINT: %v", err)
-	}
 }

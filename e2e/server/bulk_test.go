@@ -1,43 +1,35 @@
-package main
+package server
 
 import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
-	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"rescind/cmd/node/internal/client"
-	"rescind/internal/testing/fixtures"
+	"rescind/e2e/internal/launch"
 )
 
 // importSite is a node that trusts one issuer, whose tokens can be refreshed for two hours after they expire.
-type importSite struct{ dir, addr string }
+type importSite struct {
+	workspace
+	addr string
+}
 
 const importSecret = "kQ3v9ZrT1mXw7LpB5nHs2YdC8fJg4UeA"
 
 func startImportSite(t *testing.T) importSite {
 	t.Helper()
-	s := importSite{t.TempDir(), freePorts(t, 1)[0]}
-	if err := generateKeys(client.Env{Stderr: io.Discard}, s.dir, "ES256"); err != nil {
-		t.Fatal(err)
-	}
-	put(t, filepath.Join(s.dir, "secret"), importSecret)
-	put(t, filepath.Join(s.dir, "app.yaml"),
+	s := importSite{workspace: newWorkspace(t), addr: launch.FreeAddr(t)}
+	s.write("secret", importSecret)
+	s.write("app.yaml",
 		"- {issuer: app, issuer-aliases: [old], audience: api, hs256-secret-file: secret, refresh-window: 2h}\n")
-	start(t, s.dir, binary(t, "rescind"), "serve", "--http.addr", s.addr, "--data.dir", "data",
-		"--gossip.bind", "127.0.0.1:0", "--admin.token-file", "admin.token", "--tokens.issuers", "app.yaml",
+	s.serve(s.addr, "--gossip.bind", "127.0.0.1:0", "--admin.token-file", "admin.token", "--tokens.issuers", "app.yaml",
 		noPeers)
-	fixtures.Eventually(t, "it is ready", func() bool {
-		code, _ := request(t, "GET", "http://"+s.addr+"/readyz", "")
-		return code == 200
-	})
 	return s
 }
 
@@ -56,24 +48,22 @@ func (importSite) tokenWith(claims string, age time.Duration) string {
 	return input + "." + encode(mac.Sum(nil))
 }
 
-func (s importSite) expect(t *testing.T, want int, query string, tokens map[string]string) {
-	t.Helper()
+func (s importSite) expectChecks(want int, query string, tokens map[string]string) {
+	s.t.Helper()
 	for name, token := range tokens {
-		if got, body := request(t, "GET", "http://"+s.addr+"/v1/check"+query, token); got != want {
-			t.Errorf("%s: got %d, want %d: %s", name, got, want, body)
+		if got := send(s.t, s.addr, "GET /v1/check"+query, token); got.Status != want {
+			s.t.Errorf("%s: got %d, want %d: %s", name, got.Status, want, got.Body)
 		}
 	}
 }
 
-// send imports file, and expects the exit code and a part of the output.
-func (s importSite) send(t *testing.T, flags, file string, code int, want string) {
-	t.Helper()
-	var out strings.Builder
-	args := strings.Fields("revoke --file - --addr " + s.addr + " " + flags)
-	args = append(args, "--admin-token-file", filepath.Join(s.dir, "admin.token"))
-	got := run(t.Context(), args, strings.NewReader(file), &out, &out)
-	if got != code || !strings.Contains(out.String(), want) || strings.Contains(out.String(), "eyJ") {
-		t.Errorf("exit code %d, want %d and %q in\n%s", got, code, want, &out)
+// revokeFile imports file, and expects the exit code and a part of the output.
+func (s importSite) revokeFile(flags, file string, code int, want string) {
+	s.t.Helper()
+	got := s.try(file, at(s.addr, strings.Fields("revoke --file - "+flags)...)...)
+	s.expect(got, code, want)
+	if strings.Contains(got.Output(), "eyJ") {
+		s.t.Errorf("the command prints a token:\n%s", got.Output())
 	}
 }
 
@@ -86,8 +76,8 @@ func TestImportEndsTheTokensItCounts(t *testing.T) {
 	refreshable := map[string]string{
 		"row": s.token("old-row", "a", 2*time.Hour), "whole": s.token("old", "a", 2*time.Hour),
 	}
-	s.expect(t, 200, "", live)
-	s.expect(t, 200, "?require_type=refresh", refreshable)
+	s.expectChecks(200, "", live)
+	s.expectChecks(200, "?require_type=refresh", refreshable)
 	for _, c := range []struct {
 		flags, file string
 		code        int
@@ -106,11 +96,11 @@ func TestImportEndsTheTokensItCounts(t *testing.T) {
 		{"", `["x", "y`, 1, ", 1 revoked"},
 		{"", "", 0, "0 lines, 0 revoked, 0 failed"},
 	} {
-		s.send(t, c.flags, c.file, c.code, c.want)
+		s.revokeFile(c.flags, c.file, c.code, c.want)
 	}
-	s.expect(t, 401, "", live)
-	s.expect(t, 401, "?require_type=refresh", refreshable)
-	s.expect(t, 200, "", map[string]string{"kept": s.token("kept", "a", 0)})
+	s.expectChecks(401, "", live)
+	s.expectChecks(401, "?require_type=refresh", refreshable)
+	s.expectChecks(200, "", map[string]string{"kept": s.token("kept", "a", 0)})
 }
 
 // TestImportOfWholeTokensSparesTheirSessions imports refresh tokens that rotation has replaced.
@@ -134,24 +124,24 @@ func TestImportOfWholeTokensSparesTheirSessions(t *testing.T) {
 	}
 	expired := refresh("d", "d1", 4*time.Hour)
 	tokens := append(slices.Collect(maps.Values(replaced)), expired)
-	s.expect(t, 200, asRefresh, replaced)
+	s.expectChecks(200, asRefresh, replaced)
 	for _, file := range []string{
 		strings.Join(tokens, "\n"),
 		"id,token\r\n1," + strings.Join(tokens, "\r\n1,"),
 		`{"token":"` + strings.Join(tokens, `"}`+"\n"+`{"token":"`) + `"}`,
 		`["` + strings.Join(tokens, `","`) + `"]`,
 	} {
-		s.send(t, "", file, 0, "42 revoked, 0 failed, 1 skipped")
-		s.expect(t, 401, asRefresh, replaced)
-		s.expect(t, 200, asRefresh, current)
+		s.revokeFile("", file, 0, "42 revoked, 0 failed, 1 skipped")
+		s.expectChecks(401, asRefresh, replaced)
+		s.expectChecks(200, asRefresh, current)
 	}
 
-	s.send(t, "--scope sid", "jti,token\nx,"+replaced["0"]+"\ny,"+expired, 0, "1 revoked, 0 failed, 1 skipped")
-	s.send(t, "--scope sid", s.tokenWith(`"jti":"access","sid":"b"`, 0), 0, "1 revoked")
-	s.send(t, "--scope sid", s.token("alone", "7", 0), 1, "names no session")
-	s.send(t, "", `{"token":"`+current["c"]+`","withdraw":false}`, 1, "can be combined only")
-	s.expect(t, 401, asRefresh, map[string]string{"a": current["a"], "b": current["b"]})
-	s.expect(t, 200, asRefresh, map[string]string{"c": current["c"], "d": current["d"]})
+	s.revokeFile("--scope sid", "jti,token\nx,"+replaced["0"]+"\ny,"+expired, 0, "1 revoked, 0 failed, 1 skipped")
+	s.revokeFile("--scope sid", s.tokenWith(`"jti":"access","sid":"b"`, 0), 0, "1 revoked")
+	s.revokeFile("--scope sid", s.token("alone", "7", 0), 1, "names no session")
+	s.revokeFile("", `{"token":"`+current["c"]+`","withdraw":false}`, 1, "can be combined only")
+	s.expectChecks(401, asRefresh, map[string]string{"a": current["a"], "b": current["b"]})
+	s.expectChecks(200, asRefresh, map[string]string{"c": current["c"], "d": current["d"]})
 }
 
 // TestImportRevokesWhatTheFileMeans imports files that are easy to misread.
@@ -166,19 +156,19 @@ func TestImportRevokesWhatTheFileMeans(t *testing.T) {
 		return all
 	}
 	ids := []string{"3c1d5b7e-0a42-4e19-b6f8-27d9c0e4a153", "e85a2f60-7b13-4c9d-a4e2-90c6d1f3b748", "5a5a"}
-	s.send(t, "--id-column 1", strings.Join(ids, ",refresh_token\n")+",refresh_token\n", 0, "3 revoked")
-	s.expect(t, 401, "", tokens(ids...))
+	s.revokeFile("--id-column 1", strings.Join(ids, ",refresh_token\n")+",refresh_token\n", 0, "3 revoked")
+	s.expectChecks(401, "", tokens(ids...))
 
 	const keys = "laravel-cache-Hn42kQx9BvTe71Lm\nlaravel-cache-c0RfW8yJ3pZa6DsU\n"
-	s.send(t, "", keys, 1, `--strip-prefix "laravel-cache-"`)
-	s.send(t, "--strip-prefix laravel-cache-", keys, 0, "2 revoked")
-	s.expect(t, 401, "", tokens("Hn42kQx9BvTe71Lm", "c0RfW8yJ3pZa6DsU"))
+	s.revokeFile("", keys, 1, `--strip-prefix "laravel-cache-"`)
+	s.revokeFile("--strip-prefix laravel-cache-", keys, 0, "2 revoked")
+	s.expectChecks(401, "", tokens("Hn42kQx9BvTe71Lm", "c0RfW8yJ3pZa6DsU"))
 
 	valid := tokens("outstanding", "allowed")
 	outstanding := "id,token,created_at,expires_at,user_id,jti\n1," + valid["outstanding"] + ",,,7,outstanding\n"
-	s.send(t, "", outstanding, 1, "join token_blacklist_blacklistedtoken")
-	s.send(t, "", "id,jti,aud,exp,user_id\n1,allowed,,,7\n", 1, "from jwt_denylist")
-	s.expect(t, 200, "", valid)
-	s.send(t, "--insist", outstanding, 0, "1 revoked")
-	s.expect(t, 401, "", tokens("outstanding"))
+	s.revokeFile("", outstanding, 1, "join token_blacklist_blacklistedtoken")
+	s.revokeFile("", "id,jti,aud,exp,user_id\n1,allowed,,,7\n", 1, "from jwt_denylist")
+	s.expectChecks(200, "", valid)
+	s.revokeFile("--insist", outstanding, 0, "1 revoked")
+	s.expectChecks(401, "", tokens("outstanding"))
 }

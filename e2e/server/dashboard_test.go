@@ -1,113 +1,43 @@
-package main
+package server
 
 import (
-	"context"
 	"fmt"
-	"io"
-	"log/slog"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
-	"rescind"
+	"rescind/e2e/internal/site"
 	"rescind/httpapi/dashboard"
-	"rescind/internal/testing/fixtures"
-	"rescind/token/issuer"
 )
 
-// devSite is a cluster of 'rescind dev' in this process, for tests with a browser.
-type devSite struct {
-	*dev
-	t *testing.T
-}
-
-func newDevSite(t *testing.T) *devSite {
+// startDashboardCluster runs three named members with gossip and NATS.
+func startDashboardCluster(t *testing.T) *cluster {
 	t.Helper()
 	findBrowser(t) // Skip before the cluster starts.
-	listeners, err := listenInRow("127.0.0.1:0", 3)
-	if err != nil {
-		t.Fatal(err)
+	c := newCluster(t, 3, site.Config{Gossip: true, NATS: true})
+	c.Env = append(c.Env, "RESCIND_CLUSTER_MEMBERS=node1,node2,node3")
+	c.write("issuers.yaml", c.read("issuers.yaml")+"  audience: demo\n") // Without one, the dashboard shows a notice.
+	for i, n := range c.nodes {
+		n.Name = fmt.Sprint("node", i+1)
 	}
-	d := &dev{dir: t.TempDir(), nodes: 3, admin: "admin-token-0123456789", log: slog.New(slog.DiscardHandler)}
-	if err := d.start(listeners); err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- d.run(ctx) }()
-	t.Cleanup(func() {
-		stop()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	})
-	for _, f := range d.services {
-		select {
-		case <-f.Node().Ready():
-		case <-time.After(fixtures.Patience):
-			t.Fatal("a node does not become ready")
-		}
-	}
-	return &devSite{d, t}
-}
-
-func (s *devSite) base(i int) string { return "http://" + s.services[i].Addr().String() }
-
-func (s *devSite) login(user, device string) issuer.Pair {
-	s.t.Helper()
-	pair, err := s.players[0].Issuer.Login(
-		s.t.Context(),
-		user,
-		issuer.LoginOptions{ClientID: "demo", Claims: map[string]any{"device": device}},
-	)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return pair
-}
-
-// status is what a node answers to a token.
-func (s *devSite) status(i int, raw string) int {
-	s.t.Helper()
-	req, err := http.NewRequestWithContext(s.t.Context(), "GET", s.base(i)+"/v1/check", nil)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	req.Header.Set("Authorization", "Bearer "+raw)
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	_, _ = io.Copy(io.Discard, resp.Body)
-	return resp.StatusCode
-}
-
-func (s *devSite) revokeSession(i int, raw string) {
-	s.t.Helper()
-	v, err := s.players[i].Verifier.Verify(raw)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	if _, err := s.services[i].Node().Revoke(s.t.Context(), v.Session(), rescind.AckAll); err != nil {
-		s.t.Fatal(err)
-	}
+	c.Run(c.nodes...)
+	return c
 }
 
 func TestDashboardInABrowser(t *testing.T) {
-	s := newDevSite(t)
-	b := newBrowser(t, s.base(0))
+	c := startDashboardCluster(t)
+	b := newBrowser(t, "http://"+c.nodes[0].Addr())
 
 	b.open("/dashboard/revoke") // who has not signed in is led to where one does
 	b.fill("#token", "not-the-admin-token-at-all")
 	b.submit("main button")
 	b.reads(".failure", "not an admin token")
-	b.signIn(s.admin)
+	b.signIn(site.AdminToken)
 	b.reads("#live-problems", "No current problems")
 	for _, want := range []string{"node2", "node3"} {
 		b.reads("#live-members", want)
@@ -126,7 +56,7 @@ func TestDashboardInABrowser(t *testing.T) {
 
 	// What happens elsewhere appears without loading the page again.
 	for i := range 40 {
-		s.revokeSession(i%3, s.login("user", fmt.Sprint("device", i)).AccessToken)
+		c.logOut(c.nodes[i%3], c.newSession("user"), "?ack=all")
 	}
 	b.reads("#live-events", "sid, accepted elsewhere")
 	b.reads("#live-scopes", "sid")
@@ -135,24 +65,22 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.picture("overview")
 
 	// Revoke by a form; every node refuses it when the page is there.
-	phone, laptop := s.login("ada", "phone"), s.login("ada", "laptop")
+	phone := c.newSession("ada")
+	laptop := c.newSession("ada")
 	b.open("/dashboard/revoke")
-	b.fill("#token", phone.AccessToken)
+	b.fill("#token", phone.Raw)
 	ask(b, chromedp.Click(chromedp.CSS("input[value=sid]")))
 	b.fill("#ack", "all")
 	b.submit("main form button")
 	b.reads("form.danger", "One session will end")
-	if got := s.status(0, phone.AccessToken); got != 200 {
-		t.Errorf("before the confirmation the phone gets %d", got)
-	}
+	c.nodes[0].Expect("the phone before the confirmation", c.nodes[0].Check(phone), http.StatusOK)
+	phone.Begin()
 	b.submit("button.danger")
 	b.reads("[role=status]", "Revoked")
 	b.reads("[role=status]", "node3")
-	for i := range s.services {
-		if s.status(i, phone.AccessToken) != 401 || s.status(i, laptop.AccessToken) != 200 {
-			t.Errorf("node%d: the phone gets %d and the laptop %d",
-				i+1, s.status(i, phone.AccessToken), s.status(i, laptop.AccessToken))
-		}
+	for _, n := range c.nodes {
+		n.Expect("the phone", n.Check(phone), http.StatusUnauthorized)
+		n.Expect("the laptop", n.Check(laptop), http.StatusOK)
 	}
 	b.picture("revoke")
 	ask(b, chromedp.Click(chromedp.CSS("input[value=iss]")))
@@ -178,18 +106,18 @@ func TestDashboardInABrowser(t *testing.T) {
 
 	// Why is it refused?
 	b.open("/dashboard/check")
-	b.fill("#token", phone.AccessToken)
+	b.fill("#token", phone.Raw)
 	b.submit("main form button")
 	b.reads("[role=status] h2", "Rejected: 401")
 	b.reads("[role=status]", "this value is revoked, regardless of when the token was issued")
 	b.picture("check")
 	page := ask(b, chromedp.OuterHTML(chromedp.CSS("html")))
-	if strings.Contains(page, phone.AccessToken[len(phone.AccessToken)-20:]) {
+	if strings.Contains(page, phone.Raw[len(phone.Raw)-20:]) {
 		t.Error("the page repeats the token")
 	}
 
 	// Failures are described in words, and listed.
-	s.nats.Shutdown()
+	c.NATS[0].Kill()
 	b.open("/")
 	b.reads("#live-problems", "NATS is unreachable")
 	b.reads("#live-problems", "The other transport still works")
@@ -219,13 +147,13 @@ func TestDashboardInABrowser(t *testing.T) {
 
 // TestDashboardWithoutJavaScript: everything is there, and works.
 func TestDashboardWithoutJavaScript(t *testing.T) {
-	s := newDevSite(t)
-	b := newBrowser(t, s.base(1))
+	c := startDashboardCluster(t)
+	b := newBrowser(t, "http://"+c.nodes[1].Addr())
 	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
-	b.signIn(s.admin)
+	b.signIn(site.AdminToken)
 	b.reads("#live-members", "node3")
 	b.reads("#live-problems", "No current problems")
-	raw := s.login("ada", "phone").AccessToken
+	raw := c.mint("ada")
 	b.open("/dashboard/revoke")
 	b.fill("#token", raw)
 	ask(b, chromedp.Click(chromedp.CSS("input[value=sid]")))
@@ -233,7 +161,7 @@ func TestDashboardWithoutJavaScript(t *testing.T) {
 	b.submit("main form button")
 	b.submit("button.danger")
 	b.reads("[role=status]", "Revoked")
-	if got := s.status(2, raw); got != 401 {
+	if got := check(t, c.nodes[2].Addr(), raw); got != 401 {
 		t.Errorf("another node answers %d", got)
 	}
 	b.open("/")
@@ -243,8 +171,9 @@ func TestDashboardWithoutJavaScript(t *testing.T) {
 // TestPlaygroundInABrowser: two sessions, one is logged out, and dies on every
 // node; the other goes on.
 func TestPlaygroundInABrowser(t *testing.T) {
-	s := newDevSite(t)
-	b := newBrowser(t, s.base(0))
+	findBrowser(t) // Skip before the cluster starts.
+	first := regexp.MustCompile(`node1  (http://\S+)`).FindStringSubmatch(startDev(t).Log())[1]
+	b := newBrowser(t, first)
 	b.open(dashboard.PlaygroundPath)
 	b.submit("form[action$=login]:has([name=browser][value='0']) button")
 	b.submit("form[action$=login]:has([name=browser][value='1']) button")
@@ -253,7 +182,7 @@ func TestPlaygroundInABrowser(t *testing.T) {
 	b.picture("playground-before")
 	b.submit("section[aria-label='Sessions in Browser A'] button[value=logout]")
 	b.reads("section[aria-label='Sessions in Browser A'] .over", "Rejected on every node after")
-	for i := range s.services {
+	for i := range 3 {
 		b.reads("section[aria-label='Sessions in Browser A'] .answers", fmt.Sprintf("node%d 401 after", i+1))
 		b.reads("section[aria-label='Sessions in Browser B'] .answers", fmt.Sprintf("node%d 200", i+1))
 	}

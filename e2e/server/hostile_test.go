@@ -1,9 +1,8 @@
-package main
+package server
 
 import (
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -12,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
+	"rescind/e2e/internal/launch"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -83,12 +82,9 @@ func tlsDialer(addr string) func() (net.Conn, error) {
 }
 
 // memoryOfProcess is its resident memory in bytes.
-func memoryOfProcess(t *testing.T, p *process) int64 {
+func memoryOfProcess(t *testing.T, p *launch.Process) int64 {
 	t.Helper()
-	if _, err := os.Stat("/proc/self/status"); err != nil {
-		t.Skip("no /proc here")
-	}
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.ID()))
 	_, rest, ok := strings.Cut(string(status), "VmRSS:")
 	if !ok {
 		t.Fatal("the node has ended")
@@ -102,32 +98,25 @@ func memoryOfProcess(t *testing.T, p *process) int64 {
 
 // openNode is a node that unauthenticated clients can reach, with a separate listener for operators.
 type openNode struct {
-	*process
+	*launch.Process
 	http, admin, grpc, gossip, token string
 }
 
 // startOpenNode starts it by a shell, which first does what prepare says.
 func startOpenNode(t *testing.T, prepare string, more ...string) *openNode {
 	t.Helper()
-	dir, addrs := t.TempDir(), freePorts(t, 4)
-	keys := filepath.Join(dir, "keys")
-	if out, err := exec.Command(binary(t, "rescind"), "keys", "generate", "--dir", keys).CombinedOutput(); err != nil {
-		t.Fatalf("keys generate: %v\n%s", err, out)
-	}
-	args := append([]string{
-		"serve", "--http.addr", addrs[0], "--admin.addr", addrs[1], "--grpc.addr", addrs[2], "--gossip.bind", addrs[3],
-		"--cluster.key-file", filepath.Join(keys, "cluster.key"), "--admin.token-file", filepath.Join(keys, "admin.token"),
-		"--data.dir", filepath.Join(dir, "data"), "--shutdown.delay", "0s", noPeers,
-	}, more...)
-	p := start(t, dir, "/bin/sh", append([]string{"-c", prepare + ` exec "$0" "$@"`, binary(t, "rescind")}, args...)...)
-	n := &openNode{
-		process: p, http: addrs[0], admin: addrs[1], grpc: addrs[2], gossip: addrs[3],
-		token: strings.TrimSpace(get(t, filepath.Join(keys, "admin.token"))),
-	}
-	scheme := n.scheme(more)
-	fixtures.Eventually(t, "the node is ready", func() bool {
-		code, _ := insecureRequest(t, "GET", scheme+n.admin+"/readyz", "", "")
-		return code == 200
+	w := newWorkspace(t)
+	addrs := freeAddrs(t, 4)
+	n := &openNode{http: addrs[0], admin: addrs[1], grpc: addrs[2], gossip: addrs[3], token: w.adminToken()}
+	cmd := exec.Command("/bin/sh", append([]string{
+		"-c", prepare + ` exec "$0" "$@"`, launch.Rescind(t),
+		"serve", "--http.addr", n.http, "--admin.addr", n.admin, "--grpc.addr", n.grpc, "--gossip.bind", n.gossip,
+		"--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token", "--shutdown.delay", "0s", noPeers,
+	}, more...)...)
+	cmd.Dir = w.dir
+	n.Process = launch.Start(t, "the node", cmd)
+	n.Await("the node is ready", func() bool {
+		return statusOf(t, n.scheme(more)+n.admin, "GET /readyz", "") == http.StatusOK
 	})
 	return n
 }
@@ -144,22 +133,18 @@ func (n *openNode) stands(t *testing.T, scheme, id string) {
 	t.Helper()
 	body := `{"scope":"jti","iss":"https://issuer.example","id":"` + id + `","expires_at":"` +
 		time.Now().Add(time.Hour).UTC().Format(time.RFC3339) + `"}`
-	code, answer := insecureRequest(t, "POST", scheme+n.admin+"/v1/revocations", n.token, body)
-	if code != 201 {
-		t.Errorf("an operator's revocation: %d %s", code, answer)
+	if got := postJSON(scheme+n.admin, "/v1/revocations", n.token, body).send(t); got.Status != http.StatusCreated {
+		t.Errorf("an operator's revocation gets %d %s", got.Status, got.Body)
 	}
-	select {
-	case err := <-n.exit:
-		n.exit <- err
-		t.Fatalf("the node has ended: %v", err)
-	default:
+	if n.HasExited() {
+		t.Fatalf("the node has ended with %v", n.Wait())
 	}
 }
 
 // metric returns the value of one series.
 func (n *openNode) metric(t *testing.T, scheme, series string) float64 {
 	t.Helper()
-	_, page := insecureRequest(t, "GET", scheme+n.admin+"/metrics", n.token, "")
+	page := send(t, scheme+n.admin, "GET /metrics", n.token).Body
 	for line := range strings.Lines(page) {
 		if rest, ok := strings.CutPrefix(line, series+" "); ok {
 			v, err := strconv.ParseFloat(strings.TrimSpace(rest), 64)
@@ -188,17 +173,12 @@ func TestAttackDescriptors(t *testing.T) {
 	if refused := n.metric(t, "http://", `rescind_admission_refused_total{of="connections to http.addr"}`); refused < 200 {
 		t.Errorf("%v connections were refused", refused)
 	}
-	if lines := strings.Count(n.out.String(), "an admission limit is reached"); lines == 0 || lines > 30 {
+	if lines := strings.Count(n.Log(), "an admission limit is reached"); lines == 0 || lines > 30 {
 		t.Errorf("%d lines about it", lines)
 	}
 	f.close()
-	fixtures.Eventually(t, "others are served again", func() bool {
-		code, _ := insecureRequest(t, "GET", "http://"+n.http+"/healthz", "", "")
-		return code == 200
-	})
-	if err := n.end(t, syscall.SIGTERM); err != nil {
-		t.Errorf("end: %v", err)
-	}
+	n.Await("others are served again", func() bool { return statusOf(t, n.http, "GET /healthz", "") == http.StatusOK })
+	n.Stop()
 }
 
 // memoryGroup makes a control group with a memory limit, or skips, and returns what a
@@ -240,10 +220,10 @@ func TestAttackMemory(t *testing.T) {
 				dial = tlsDialer
 			}
 			n := startOpenNode(t, memoryGroup(t, limit), args...)
-			if !strings.Contains(n.out.String(), "memory.limit is not set") {
-				t.Errorf("the log does not say which limit it took:\n%s", n.out)
+			if !strings.Contains(n.Log(), "memory.limit is not set") {
+				t.Errorf("the log does not say which limit it took:\n%s", n.Log())
 			}
-			before := memoryOfProcess(t, n.process)
+			before := memoryOfProcess(t, n.Process)
 			f := &flood{}
 			defer f.close()
 			stream := append([]byte{244, 7}, "rescind"...)   // the cluster's label
@@ -251,35 +231,11 @@ func TestAttackMemory(t *testing.T) {
 			stream = append(stream, make([]byte, 19<<20)...) // all but the end
 			f.hold(t, 64, dialer(n.gossip), stream)
 			f.hold(t, 3000, dial(n.http), halfSent())
-			t.Logf("memory %d MiB, %d before", memoryOfProcess(t, n.process)>>20, before>>20)
+			t.Logf("memory %d MiB, %d before", memoryOfProcess(t, n.Process)>>20, before>>20)
 			n.stands(t, scheme, "b")
-			if used := memoryOfProcess(t, n.process); used > limit*9/10 {
+			if used := memoryOfProcess(t, n.Process); used > limit*9/10 {
 				t.Errorf("strangers take %d MiB of %d", used>>20, limit>>20)
 			}
 		})
 	}
-}
-
-// insecureRequest is request for a node whose certificate is its own.
-func insecureRequest(t *testing.T, method, url, token, body string) (int, string) {
-	t.Helper()
-	client := &http.Client{
-		Timeout:   10 * time.Second,
-		Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true},
-	}
-	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Authorization", "Bearer "+token)
-	if body != "" {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return 0, err.Error()
-	}
-	defer resp.Body.Close()
-	answer, _ := io.ReadAll(resp.Body)
-	return resp.StatusCode, string(answer)
 }

@@ -1,48 +1,30 @@
-package main
+package server
 
 import (
 	"encoding/base64"
-	"encoding/json"
-	"net/http"
 	"strings"
 	"testing"
 
-	"rescind/internal/testing/fixtures"
+	"rescind/e2e/internal/launch"
+	"rescind/e2e/internal/site"
 )
 
-// obtain makes a request for tokens at node i, and returns the refresh token, or "" if the request is refused.
-func (d *drill) obtain(i int, path, contentType, body string) string {
-	d.t.Helper()
-	req, err := http.NewRequestWithContext(d.t.Context(), "POST", "http://"+d.http[i]+path, strings.NewReader(body))
-	if err != nil {
-		d.t.Fatal(err)
+// refreshTokenOf sends a login or a refresh, and returns the refresh token, or "" if the request is refused.
+func (d *drill) refreshTokenOf(r request) string {
+	d.T.Helper()
+	got := r.obtain(d.T)
+	if got.Refresh == "" && got.Error != "invalid_grant" {
+		d.T.Fatalf("%s answers %s with %d %s", r.addr, r.route, got.status, got.Error)
 	}
-	if req.Header.Set("Content-Type", contentType); path == "/v1/sessions" {
-		req.Header.Set("Authorization", "Bearer "+d.load.admin)
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		d.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	var answer struct {
-		RefreshToken string `json:"refresh_token"`
-		Error        string `json:"error"`
-	}
-	err = json.NewDecoder(resp.Body).Decode(&answer)
-	if err != nil || answer.RefreshToken == "" && answer.Error != "invalid_grant" {
-		d.t.Fatalf("node %d answers %s with %s, %q, %v", i, path, resp.Status, answer.Error, err)
-	}
-	return answer.RefreshToken
+	return got.Refresh
 }
 
 func (d *drill) login(i int) string {
-	return d.obtain(i, "/v1/sessions", "application/json", `{"sub":"ada"}`)
+	return d.refreshTokenOf(loginRequest(d.nodes[i].Addr(), site.AdminToken, "ada"))
 }
 
 func (d *drill) refresh(i int, token string) string {
-	return d.obtain(i, "/oauth2/token", "application/x-www-form-urlencoded",
-		"grant_type=refresh_token&refresh_token="+token)
+	return d.refreshTokenOf(refreshRequest(d.nodes[i].Addr(), token))
 }
 
 func hasGeneration(token string) bool {
@@ -52,18 +34,17 @@ func hasGeneration(token string) bool {
 	return strings.Contains(string(claims), `"urn:rescind:gen":`)
 }
 
-// TestDrillRefresh refreshes sessions in a cluster that mixes the sources with a release that reads no counters. Nodes
-// 0 to 2 are members, node 3 is a relay, and node 4 follows the relay.
+// TestDrillRefresh refreshes sessions in a cluster that mixes the sources with a release that reads no counters.
 func TestDrillRefresh(t *testing.T) {
 	needDrills(t)
 	if *drillFrom == "" {
 		t.Skip("needs the release 21033cc; run .ci/nightly upgrade")
 	}
-	old, next := *drillFrom, binary(t, "rescind")
+	old := *drillFrom
+	next := launch.Rescind(t)
 	d := newDrill(t, old, namedMembers...)
-	for i := range d.settings {
-		d.settings[i] = append(d.settings[i], "--issuer.url", "https://auth.example", "--issuer.audience", "api",
-			"--issuer.keys-file", "keys/issuer.jwks")
+	for _, n := range d.nodes {
+		addSettings(n, append(d.issuing(), "--issuer.audience", "api")...)
 	}
 	d.replace(old, 2, 4)
 	chain := []string{d.login(2)}
@@ -87,8 +68,8 @@ func TestDrillRefresh(t *testing.T) {
 		refreshAt(false, 0, 1, 2, 3, 4)
 	}
 	d.replace(next, 4)
-	for i := range d.settings {
-		fixtures.Eventually(t, "logins get generations", func() bool { return hasGeneration(d.login(i)) })
+	for i := range d.nodes {
+		d.Await("logins get generations", func() bool { return hasGeneration(d.login(i)) })
 	}
 	lastOld := chain[len(chain)-1]
 	refreshAt(true, 4, 0, 1, 2, 3)
@@ -102,7 +83,7 @@ func TestDrillRefresh(t *testing.T) {
 	if d.refresh(0, first) != "" || d.refresh(0, newest) != "" || d.refresh(0, lastOld) != "" {
 		t.Error("the old member refreshes a token whose use it cannot know")
 	}
-	fixtures.Eventually(t, "the reuse at the old member ends the session", func() bool {
+	d.Await("the reuse at the old member ends the session", func() bool {
 		return d.refresh(1, chain[len(chain)-1]) == ""
 	})
 

@@ -1,18 +1,13 @@
-package main
+package server
 
 import (
-	"io"
-	"net/http"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/cmd/node/internal/client"
-	"rescind/internal/testing/fixtures"
+	"rescind/e2e/internal/launch"
 )
 
 // TestServeKeepsRevocationsAcrossChangesOfNames logs out at a member and at its follower, and restarts both with other
@@ -21,32 +16,22 @@ func TestServeKeepsRevocationsAcrossChangesOfNames(t *testing.T) {
 	t.Parallel()
 	const secret = "q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1uXo5NiC0eTzWb"
 	const claims = "subject-claim: uid, subject-prefix-claim: tenant"
-	dir, addrs := t.TempDir(), freePorts(t, 3)
-	if err := generateKeys(client.Env{Stderr: io.Discard}, dir, "ES256"); err != nil {
-		t.Fatal(err)
-	}
-	put(t, filepath.Join(dir, "secret"), secret)
-	nodes := map[string]string{"member": addrs[0], "follower": addrs[1]}
-	var running []*process
+	w := newWorkspace(t)
+	w.write("secret", secret)
+	nodes := map[string]string{"member": launch.FreeAddr(t), "follower": launch.FreeAddr(t)}
+	feed := launch.FreeAddr(t)
+	var running []*launch.Process
 	restart := func(fields string) {
 		for _, p := range running {
-			_ = p.end(t, syscall.SIGTERM)
+			p.Stop()
 		}
-		running = nil
-		put(t, filepath.Join(dir, "own.yaml"),
-			"- {allow-no-iss: true, algorithms: [HS256], hs256-secret-file: secret, "+fields+"}")
-		for i, role := range [][]string{
-			{"--data.dir", "data", "--gossip.bind", "127.0.0.1:0", "--follow.listen", addrs[2], noPeers},
-			{"--cluster.follow", addrs[2]},
-		} {
-			running = append(running, start(t, dir, binary(t, "rescind"), append([]string{
-				"serve", "--http.addr", addrs[i], "--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token",
-				"--tokens.issuers", "own.yaml", "--shutdown.delay", "0s",
-			}, role...)...))
-			fixtures.Eventually(t, "it is ready", func() bool {
-				code, _ := request(t, http.MethodGet, "http://"+addrs[i]+"/readyz", "")
-				return code == http.StatusOK
-			})
+		w.write("own.yaml", "- {allow-no-iss: true, algorithms: [HS256], hs256-secret-file: secret, "+fields+"}")
+		common := []string{
+			"--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token", "--tokens.issuers", "own.yaml",
+		}
+		running = []*launch.Process{
+			w.serve(nodes["member"], append(common, "--gossip.bind", "127.0.0.1:0", "--follow.listen", feed, noPeers)...),
+			w.serve(nodes["follower"], append(common, "--cluster.follow", feed)...),
 		}
 	}
 	issued := time.Now()
@@ -56,24 +41,16 @@ func TestServeKeepsRevocationsAcrossChangesOfNames(t *testing.T) {
 			all[pairs[i]] = pairs[i+1]
 		}
 		raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, all).SignedString([]byte(secret))
-		if err != nil {
-			t.Fatal(err)
-		}
+		launch.Must(t, err)
 		return raw
 	}
 	want := func(role, what string, status int, route, raw string) {
 		t.Helper()
-		method, path, _ := strings.Cut(route, " ")
-		if got, body := request(t, method, "http://"+nodes[role]+path, raw); got != status {
-			t.Errorf("%s, %s: %d %s; want %d", role, what, got, body, status)
+		if got := send(t, nodes[role], route, raw); got.Status != status {
+			t.Errorf("%s, %s: %d %s; want %d", role, what, got.Status, got.Body, status)
 		}
 	}
-	admin := func(role string, args ...string) string {
-		var out strings.Builder
-		args = append(args, "--addr", nodes[role], "--admin-token-file", filepath.Join(dir, "admin.token"))
-		run(t.Context(), args, nil, &out, &out)
-		return out.String()
-	}
+	admin := func(role string, args ...string) string { return w.try("", at(nodes[role], args...)...).Output() }
 
 	restart("issuer: app, " + claims)
 	for role := range nodes {

@@ -1,0 +1,217 @@
+package bench
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// TestCommandsFillTheirPages runs each command as small as it gets. The names of
+// figures are a contract; what they are is not tested.
+func TestCommandsFillTheirPages(t *testing.T) {
+	var background sync.WaitGroup
+	defer background.Wait()
+	for _, c := range []struct {
+		args    []string
+		figures []string
+		zero    []string
+		rounds  []string
+	}{
+		{
+			[]string{"memory", "--entries", "1000", "--curve", "1000"},
+			[]string{"memory.1000.bytes_per_entry", "memory.1000.gc_ms", "memory.curve.1000.rescind.bytes_per_entry",
+				"memory.curve.1000.map.bytes_per_entry"}, nil, nil,
+		},
+		{ // without Redis, which may not be installed
+			[]string{"fleet", "--systems", "rescind,nats", "--nodes", "3", "--rates", "100", "--duration", "100ms",
+				"--rounds", "1", "--loss=false"},
+			[]string{"fleet.rescind.n3.r100.p50_ms", "fleet.rescind.n3.r100.acknowledged.p50_ms",
+				"fleet.nats.n3.r100.p99_ms", "fleet.rescind.n3.r100.ratio.nats.p50_ms"},
+			[]string{"fleet.rescind.n3.r100.late_or_failed", "fleet.nats.n3.r100.late_or_failed"},
+			[]string{"fleet.rescind.n3.r100.p50_ms"},
+		},
+		{ // without Redis, which may not be installed
+			[]string{"replicas", "--systems", "both", "--replicas", "3", "--duration", "200ms", "--idle", "50ms",
+				"--rounds", "1", "--records", "100", "--joining", "2", "--next", "2"},
+			[]string{"replicas.n3.both.p50_ms", "replicas.n3.both.acknowledged_ms", "replicas.kill.both.calls",
+				"replicas.join.both.one_s", "replicas.join.both.many_s", "replicas.next.both.busy.requests"},
+			[]string{"replicas.lost"}, []string{"replicas.n3.both.p50_ms"},
+		},
+		{
+			[]string{
+				"propagation", "--nodes", "2", "--rate", "100", "--duration", "200ms", "--warm-up", "50ms", "--rounds",
+				"1", "--carriers", "both", "--rivals=false", "--scopes", "jti=1,sid=1,sub=1", "--id-bytes", "36",
+			},
+			[]string{"window.both.n2.p50_ms", "window.both.n2.p90_ms", "window.both.n2.each.p90_ms",
+				"window.acknowledged.p50_ms", "window.refused.p50_ms"}, []string{"window.lost"},
+			[]string{"window.both.n2.p50_ms"},
+		},
+		{
+			[]string{"simulate", "--seeds", "1", "--nodes", "10,100", "--real", "0", "--followers", "3",
+				"--revocations", "10"}, []string{"sim.seeds", "sim.followers.leaf.window.p50_ms",
+				"scale.both.n100.loss1.model.p99_ms", "scale.nats.n10.loss0.model.last.p99_ms"},
+			[]string{"sim.violations"}, nil,
+		},
+		{
+			[]string{"followers", "--followers", "3", "--rate", "100", "--duration", "100ms", "--records", "100",
+				"--rounds", "1", "--large", "0", "--herd", "2", "--delay", "5ms", "--idle", "0"},
+			[]string{"followers.region.p50_ms", "followers.spread.p50_ms", "followers.join.ratio.tcp"},
+			[]string{"followers.lost", "followers.understated"}, nil,
+		},
+		{
+			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10", "--active", "50"},
+			[]string{"check.http.ratio.empty", "check.grpc.allocs", "verify.cached.es256.ratio.golang_jwt",
+				"verify.first.hs256.ns", "verify.active.50.ratio.golang_jwt"}, nil,
+			[]string{"verify.first.hs256.ns"},
+		},
+		{
+			args:    []string{"start", "--records", "100", "--rounds", "1"},
+			figures: []string{"start.disk.100.s", "join.100.s", "join.follower.100.ratio.merge"},
+		},
+		{
+			args: []string{"durable", "--writers", "2", "--duration", "10ms", "--rounds", "1"},
+			figures: []string{
+				"durable.disk.ratio.raw", "durable.disk.ratio.same_batch", "durable.shared.ratio.jetstream",
+			},
+		},
+		{
+			args:    []string{"growth", "--nodes", "", "--entries", "100", "--duration", "10ms", "--rounds", "1"},
+			figures: []string{"growth.check.snapshot.p999_ns", "growth.check.comparison.per_second"},
+		},
+	} {
+		check := func(t *testing.T) {
+			r := measure(t, c.args...)
+			for _, name := range c.figures {
+				if r.Figures[name] <= 0 {
+					t.Errorf("%s is %v", name, r.Figures[name])
+				}
+			}
+			for _, name := range c.zero {
+				if v, there := r.Figures[name]; !there || v != 0 {
+					t.Errorf("%s is %v (there: %v)", name, v, there)
+				}
+			}
+			for _, name := range c.rounds {
+				if len(r.Samples[name]) != 1 {
+					t.Errorf("%s has rounds %v", name, r.Samples[name])
+				}
+			}
+			if strings.Contains(r.page, "NaN") {
+				t.Error("the page shows a value that is not a number")
+			}
+			if !slices.ContainsFunc(r.Blocks, func(b block) bool { return b.Table != nil }) {
+				t.Error("the page has no table")
+			}
+			wantPlot := slices.Contains([]string{"propagation", "simulate", "replicas"}, c.args[0])
+			if wantPlot && !strings.Contains(r.page, "<svg") {
+				t.Error("the page has no plot")
+			}
+		}
+		if c.args[0] == "replicas" { // It mostly waits for other processes, so the later commands run meanwhile.
+			background.Go(func() { t.Run(c.args[0], check) })
+		} else {
+			t.Run(c.args[0], check)
+		}
+	}
+}
+
+func TestReplicasWithADatabase(t *testing.T) {
+	if _, err := exec.LookPath("initdb"); err != nil {
+		t.Skip("PostgreSQL's initdb is not installed")
+	}
+	t.Parallel()
+	const replicas = "replicas --systems database --replicas 3 --rounds 1 --duration 100ms --idle 100ms --next 2 " +
+		"--rate 20 --stored 100 --refreshes 10000 --database "
+	var runs sync.WaitGroup // Each run mostly waits for a new database.
+	defer runs.Wait()
+	for line, figures := range map[string][]string{
+		"compare --rounds 1 --slice 1ms --database-only": {"check.sql.ratio.memory", "request.blacklist.ratio.memory"},
+
+		replicas + "next":       {"next.sql_off.busy.requests", "next.blacklist.idle.requests"},
+		replicas + "logout":     {"logout.sql.ratio.sum"},
+		replicas + "idle,start": {"idle.100.rows", "start.100.s"},
+		replicas + "refresh":    {"refresh.rows.ratio.list", "refresh.blacklist.mb"},
+	} {
+		args := strings.Fields(line)
+		runs.Go(func() {
+			t.Run(args[len(args)-1], func(t *testing.T) {
+				r := measure(t, args...)
+				for _, name := range figures {
+					if r.Figures[args[0]+".database."+name] <= 0 {
+						t.Errorf("bench %s: %s is missing from %v", line, name, r.Figures)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestImports(t *testing.T) {
+	if _, err := exec.LookPath("initdb"); err != nil {
+		t.Skip("PostgreSQL's initdb is not installed")
+	}
+	t.Parallel()
+	r := measure(t, strings.Fields("imports --records 20 --tokens 10 --rounds 1 --slice 1ms")...)
+	for _, name := range []string{"imports.sqlguard.ratio.check_ns", "imports.sqlguard.ratio.ready_ms"} {
+		if r.Figures[name] <= 0 {
+			t.Errorf("%s is missing from %v", name, r.Figures)
+		}
+	}
+}
+
+func TestContention(t *testing.T) {
+	t.Parallel()
+	r := measure(t, strings.Fields("contention --replicas 2 --rate 50 --rounds 1 --duration 200ms")...)
+	for _, server := range []string{"mariadb", "postgres"} {
+		prefix := "contention." + server + "."
+		for _, system := range []string{"sql", "sql_off", "blacklist"} {
+			deadlocks, isCounted := r.Figures[prefix+system+".deadlocks"]
+			if r.Figures[prefix+system+".calls"] != 10 || !isCounted || deadlocks != 0 {
+				t.Fatalf("%s on %s: the figures are %v", system, server, r.Figures)
+			}
+		}
+		if r.Figures[prefix+"sql.ratio.blacklist.p50_ms"] <= 0 {
+			t.Errorf("the ratio on %s is missing from %v", server, r.Figures)
+		}
+	}
+}
+
+func TestSessions(t *testing.T) {
+	t.Parallel()
+	for _, server := range []string{"postgres", "mariadb"} {
+		t.Run(server, func(t *testing.T) {
+			t.Parallel()
+			const line = "sessions --rounds 1 --calls 10 --small 100 --large 1000 --idle 10 --server "
+			r := measure(t, strings.Fields(line+server)...)
+
+			prefix := "sessions." + server + "."
+			for _, name := range []string{
+				"request.ratio.own", "request.ratio.table", "login.ratio.table", "refresh.ratio.table",
+				"list.ratio.small", "refresh.ratio.small", "login.rescind.allocations",
+			} {
+				if r.Figures[prefix+name] <= 0 {
+					t.Errorf("%s is missing from %v", name, r.Figures)
+				}
+			}
+			if _, isMeasured := r.Figures[prefix+"idle.bytes"]; !isMeasured {
+				t.Errorf("the memory of idle sessions is missing from %v", r.Figures)
+			}
+		})
+	}
+}
+
+func TestReplicasUnderPacketLoss(t *testing.T) {
+	t.Parallel()
+	const line = "replicas --quick --systems gossip --replicas 3 --rounds 0 --next 0 --idle 1ms --lossy 3"
+	r := measure(t, strings.Fields(line)...)
+	for _, doubt := range r.Noise {
+		if strings.HasPrefix(doubt, "Left out: packet loss") {
+			t.Skip(doubt)
+		}
+	}
+	if r.Figures["replicas.lossy.n3.gossip.calls"] != 3 || r.Figures["replicas.lossy.n3.gossip.p99_ms"] <= 0 {
+		t.Errorf("the figures are %v", r.Figures)
+	}
+}

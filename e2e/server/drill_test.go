@@ -1,0 +1,248 @@
+package server
+
+import (
+	"encoding/json"
+	"flag"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind/e2e/internal/launch"
+	"rescind/e2e/internal/site"
+	"rescind/internal/testing/fixtures"
+)
+
+// The drills follow docs/upgrade.md, keys.md and backup.md with real processes under load.
+
+var (
+	drills    = flag.Bool("drills", false, "run the drills: upgrade, change of the key, disaster recovery")
+	drillFrom = flag.String("drills.from", "", "upgrade from this earlier binary to the sources, not from them onwards")
+)
+
+// drill is a cluster under load. Nodes 0 to 2 are members, node 3 is a relay that follows them, and node 4 follows the
+// relay.
+type drill struct {
+	*cluster
+	load *drillLoad
+}
+
+const drillMembers = 3
+
+var namedMembers = []string{"--cluster.members", "n0,n1,n2"}
+
+func needDrills(t *testing.T) {
+	if !*drills {
+		t.Skip("takes minutes; run .ci/step drills")
+	}
+}
+
+// newDrillCluster returns a cluster whose nodes have no key yet, so that they can read theirs from files.
+func newDrillCluster(t *testing.T, count int) *cluster {
+	c := newCluster(t, count, site.Config{Env: []string{"RESCIND_LOG_LEVEL=warn"}})
+	c.Env = slices.DeleteFunc(c.Env, func(v string) bool { return strings.HasPrefix(v, "RESCIND_CLUSTER_KEY=") })
+	return c
+}
+
+// gossipAmong returns the settings with which n gossips with the members.
+func gossipAmong(n *site.Node, members []*site.Node) []string {
+	var seeds []string
+	for _, m := range members {
+		seeds = append(seeds, m.GossipAddr())
+	}
+	return []string{"--gossip.bind", n.GossipAddr(), "--gossip.join", strings.Join(seeds, ",")}
+}
+
+// newDrill starts all nodes from program, the members with more settings, and then the load.
+func newDrill(t *testing.T, program string, more ...string) *drill {
+	d := &drill{cluster: newDrillCluster(t, drillMembers+2)}
+	nats := d.AddNATS(jetStream(t))
+	members := d.nodes[:drillMembers]
+	feeds := freeAddrs(t, drillMembers)
+	for i, n := range members {
+		n.Env = []string{nats.Variable()}
+		own := []string{"--cluster.key-file", d.file("cluster.key"), "--follow.listen", feeds[i]}
+		n.Args = slices.Concat(own, gossipAmong(n, members), more)
+	}
+	relay := launch.FreeAddr(t)
+	d.nodes[3].Args = []string{
+		"--follow.key-file", d.file("relay.key"), "--cluster.follow", strings.Join(feeds, ","), "--follow.listen", relay,
+	}
+	d.nodes[4].Args = []string{"--follow.key-file", d.file("follower.key"), "--cluster.follow", relay}
+
+	d.Program.Path = program
+	d.Run(d.nodes...)
+	d.load = startLoad(d.cluster)
+	return d
+}
+
+// replace restarts these nodes from program, one at a time. After each, every node must have learned of new logouts
+// at every other.
+func (d *drill) replace(program string, nodes ...int) {
+	d.Program.Path = program
+	for _, i := range nodes {
+		d.load.without(i, func() {
+			d.nodes[i].Stop()
+			d.nodes[i].Start()
+			d.awaitReady()
+		})
+		d.load.awaitProgress()
+	}
+}
+
+// addSettings takes effect at the node's next start.
+func addSettings(n *site.Node, settings ...string) { n.Args = slices.Concat(n.Args, settings) }
+
+// refuses waits until all nodes refuse all of these tokens, and accept another.
+func (d *drill) refuses(logouts []drillLogout) {
+	for _, logout := range logouts {
+		for _, n := range d.nodes {
+			d.awaitReply(n, "GET /v1/check", logout.token.Raw, http.StatusUnauthorized, "")
+		}
+	}
+	d.AwaitStatus(d.load.valid, http.StatusOK, d.nodes...)
+	d.Note("all nodes refuse all %d tokens that were logged out", len(logouts))
+}
+
+// nextRelease builds the program with the versions of both protocols raised by one.
+func nextRelease(t *testing.T) string {
+	w := workspace{t: t, dir: t.TempDir()}
+	number := regexp.MustCompile(`(?m)^(const Version|\tVersion) += \d+$`)
+	replaced := map[string]string{}
+	for _, path := range []string{"../../gossip/internal/wire/version.go", "../../follow/frame.go"} {
+		source := fixtures.ReadText(t, path)
+		if !number.MatchString(source) {
+			t.Fatalf("there is no version in %s", path)
+		}
+		w.write(filepath.Base(path), number.ReplaceAllString(source, "$0 + 1"))
+		replaced[path] = w.file(filepath.Base(path))
+	}
+	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
+	launch.Must(t, err)
+	w.write("overlay.json", string(overlay))
+
+	program := w.file("rescind-next")
+	launch.Run(t, exec.Command("go", "build", "-overlay", w.file("overlay.json"), "-o", program, "rescind/cmd/node"))
+	return program
+}
+
+func TestDrillUpgrade(t *testing.T) {
+	needDrills(t)
+	old := *drillFrom
+	next := launch.Rescind(t)
+	if old == "" {
+		old = next
+		next = nextRelease(t)
+	}
+	for name, settings := range map[string][]string{"named": namedMembers, "open": nil} {
+		t.Run(name, func(t *testing.T) {
+			d := newDrill(t, old, slices.Concat(settings, strictOneTime)...)
+			d.raceOneTimeTokens()
+			d.replace(old, 0, 1, 2, 3, 4)
+			d.load.logStaleness("restarts alone")
+
+			d.replace(next, 4, 0, 1)
+			d.load.awaitFresh()
+			d.raceOneTimeTokens()
+			peers := d.load.view(0).Members
+			if len(peers) != 2 {
+				t.Fatalf("the peers of n0 are %+v", peers)
+			}
+			// A released binary may speak the same protocol version as the sources.
+			if *drillFrom == "" && peers[0].Protocol != peers[1].Protocol+1 {
+				t.Errorf("n0 does not speak the new version with n1 and the old one with n2: %+v", peers)
+			}
+
+			d.replace(next, 2, 3)
+			d.Observe(6*time.Second, d.load.awaitProgress) // By then, broadcasts are upgraded too.
+			d.load.awaitFresh()
+			d.raceOneTimeTokens()
+			d.load.logStaleness("upgrade")
+
+			d.replace(old, 4, 0, 1)
+			d.load.awaitFresh()
+			d.replace(old, 2, 3)
+			d.load.logStaleness("downgrade")
+			d.refuses(d.load.stop())
+		})
+	}
+}
+
+func TestDrillChangeKey(t *testing.T) {
+	needDrills(t)
+	for name, settings := range map[string][]string{"disks": namedMembers, "shared log": sharedLog} {
+		t.Run(name, func(t *testing.T) {
+			program := launch.Rescind(t)
+			d := newDrill(t, program, settings...)
+			leaked := t.TempDir()
+			d.Must(os.CopyFS(leaked, os.DirFS(d.dir)))
+
+			d.keys("cluster", "add")
+			d.replace(program, 0, 1, 2, 3)
+			d.keys("cluster", "use")
+			d.replace(program, 4, 0, 3, 1, 2)
+			if status := d.administer(d.nodes[0], "status").Output(); !strings.Contains(status, "change 1, step use") {
+				t.Errorf("the status does not show the step:\n%s", status)
+			}
+			d.keys("cluster", "retire")
+			d.replace(program, 0, 1, 2, 3)
+			d.load.logStaleness("change of the key")
+
+			logouts := d.load.stop()
+			d.Kill(d.nodes...)
+			d.Run(d.nodes...)
+			d.refuses(logouts)
+
+			foreign := regexp.MustCompile("not encrypted with this cluster's key|does not have this cluster's key")
+			for n, file := range map[*site.Node]string{d.nodes[2]: "cluster.key", d.nodes[4]: "follower.key"} {
+				n.Kill()
+				n.Args[slices.Index(n.Args, d.file(file))] = filepath.Join(leaked, file)
+				n.Start()
+				d.Await("the old "+file+" is refused", func() bool {
+					got := n.Send("GET /readyz", "")
+					return got.Status == http.StatusServiceUnavailable && foreign.MatchString(got.Body+n.Process().Log())
+				})
+			}
+		})
+	}
+}
+
+func TestDrillRestore(t *testing.T) {
+	needDrills(t)
+	d := newDrill(t, launch.Rescind(t), namedMembers...)
+	d.load.awaitProgress()
+	held := d.load.heldBy(0)
+	if len(held) == 0 {
+		t.Fatal("n0 holds no logout")
+	}
+	d.run(at(d.nodes[0].Addr(), "backup", "backup.rescind")...)
+	d.load.stop()
+
+	for _, hasNewKey := range []bool{false, true} {
+		d.loseDisks()
+		if hasNewKey {
+			d.keys("cluster", "add")
+			d.keys("cluster", "use")
+			d.keys("cluster", "retire")
+		}
+		d.Run(d.nodes...)
+		for _, n := range d.nodes { // All logouts are lost.
+			d.awaitReply(n, "GET /v1/check", held[0].token.Raw, http.StatusOK, "")
+		}
+
+		restore := at(d.nodes[1].Addr(), "restore", "backup.rescind")
+		if hasNewKey {
+			d.expect(d.try("", restore...), 1, "--allow-retired-key")
+			restore = append(restore, "--allow-retired-key")
+		}
+		d.run(restore...)
+		d.Kill(d.nodes...) // The restore is durable once the command has ended.
+		d.Run(d.nodes...)
+		d.refuses(held)
+	}
+}
