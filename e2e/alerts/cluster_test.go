@@ -14,6 +14,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/e2e/internal/launch"
 	"rescind/gossip"
 	"rescind/gossip/transport"
 	"rescind/internal/identity"
@@ -56,12 +57,12 @@ func clonedDataDir(f *fixture) (fault, fix func()) {
 	f.must(os.CopyFS(f.path("copy"), os.DirFS(f.path("c"))))
 	c.start()
 	fault = func() {
-		f.add("copy", object{"gossip.bind": f.freeAddr(), "gossip.join": c.settings["gossip.join"]}).start()
+		f.add("copy", object{"gossip.bind": launch.FreeAddr(f), "gossip.join": c.settings["gossip.join"]}).start()
 		f.writeTargets()
-		f.await("the original to give way", c.ended)
+		f.await("the original to give way", c.HasExited)
 	}
 	return fault, func() {
-		f.await("the original to refuse its folder", c.start().ended)
+		f.await("the original to refuse its folder", c.start().HasExited)
 		c.wipe().start()
 	}
 }
@@ -72,7 +73,7 @@ func wrongKey(f *fixture) (fault, fix func()) {
 	fault = func() { c.stop().wipe().set(object{"cluster.key-file": "other/cluster.key"}).start() }
 	return fault, func() {
 		c.stop().set(object{"cluster.key-file": "cluster.key"})
-		f.await("the node to refuse the folder of another key", c.start().ended)
+		f.await("the node to refuse the folder of another key", c.start().HasExited)
 		c.wipe().start()
 	}
 }
@@ -182,7 +183,7 @@ type broker struct {
 }
 
 func (f *fixture) broker(token string) *broker {
-	b := &broker{f: f, addr: f.freeAddr()}
+	b := &broker{f: f, addr: launch.FreeAddr(f)}
 	b.start(token)
 	f.Cleanup(b.stop)
 	return b
@@ -246,7 +247,7 @@ func isolated(f *fixture) (fault, fix func()) {
 
 // parentLost also shows that healthy followers raise no alert that is meant for members.
 func parentLost(f *fixture) (fault, fix func()) {
-	feed := f.freeAddr()
+	feed := launch.FreeAddr(f)
 	f.alone(object{"follow.listen": feed})
 	way := natstest.NewLink(f, feed)
 	for _, name := range []string{"f1", "f2"} {

@@ -20,10 +20,11 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/testing/proc"
+	"rescind/e2e/internal/launch"
+	"rescind/internal/testing/fixtures"
 )
 
-// patience bounds every wait. The longest range of a rule is two minutes here.
+// patience bounds the waits for faults and alerts. The longest range of a rule is two minutes here.
 const patience = 5 * time.Minute
 
 const demoIssuer = "https://demo.rescind.invalid" // of rescind keys generate
@@ -43,42 +44,26 @@ type fixture struct {
 func newFixture(t *testing.T, program string) *fixture {
 	f := &fixture{T: t, dir: t.TempDir(), program: program}
 	f.rescind("keys", "generate", "--dir", ".")
-	f.admin = strings.TrimSpace(read(t, f.path("admin.token")))
+	f.admin = strings.TrimSpace(fixtures.ReadText(t, f.path("admin.token")))
 	return f
 }
 
 func (f *fixture) must(err error) {
 	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
+	launch.Must(f, err)
 }
 
 func (f *fixture) path(name string) string { return filepath.Join(f.dir, name) }
 
 // write replaces a file at once, since running processes read it.
-func (f *fixture) write(name, content string) {
-	f.must(os.WriteFile(f.path(name+".new"), []byte(content), 0o600))
-	f.must(os.Rename(f.path(name+".new"), f.path(name)))
-}
-
-func (f *fixture) freeAddr() string {
-	addr, err := proc.FreeAddr()
-	f.must(err)
-	return addr
-}
+func (f *fixture) write(name, content string) { fixtures.ReplaceFile(f.T, f.path(name), content) }
 
 // rescind runs a command and returns its output.
 func (f *fixture) rescind(args ...string) string {
 	f.Helper()
-	var messages strings.Builder
-	cmd := exec.CommandContext(f.Context(), f.program, args...)
-	cmd.Dir, cmd.Stderr = f.dir, &messages
-	out, err := cmd.Output()
-	if err != nil {
-		f.Fatalf("rescind %v: %v\n%s", args, err, &messages)
-	}
-	return strings.TrimSpace(string(out))
+	cmd := exec.Command(f.program, args...)
+	cmd.Dir = f.dir
+	return launch.Run(f, cmd)
 }
 
 // token returns an access token of a new user.
@@ -87,17 +72,11 @@ func (f *fixture) token() string {
 }
 
 // spawn starts a process that ends with the test.
-func (f *fixture) spawn(name, program string, args ...string) *proc.Process {
+func (f *fixture) spawn(name, program string, args ...string) *launch.Process {
 	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.SysProcAttr = f.dir, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	p, err := proc.Start(name, cmd)
-	f.must(err)
-	f.Cleanup(func() {
-		if p.Kill(); f.Failed() {
-			f.Logf("%s has said:\n%s", name, p.Output())
-		}
-	})
-	return p
+	cmd.Dir = f.dir
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	return launch.Start(f, name, cmd)
 }
 
 func (f *fixture) await(what string, ok func() bool) {
@@ -137,7 +116,7 @@ func (f *fixture) repeat(every time.Duration, do func()) (stop func()) {
 
 // node is a rescind serve, with the process that runs it or ran it last.
 type node struct {
-	*proc.Process
+	*launch.Process
 	f                                *fixture
 	name, job, scheme, addr, program string
 	settings                         object
@@ -145,7 +124,7 @@ type node struct {
 
 // add returns a node that has not been started.
 func (f *fixture) add(name string, settings object) *node {
-	n := &node{f: f, name: name, job: "rescind", scheme: "http", addr: f.freeAddr(), program: f.program}
+	n := &node{f: f, name: name, job: "rescind", scheme: "http", addr: launch.FreeAddr(f), program: f.program}
 	n.settings = object{
 		"node.name": name, "http.addr": n.addr, "data.dir": f.path(name), "shutdown.delay": "0s", "log.level": "warn",
 		"cluster.key-file": "cluster.key", "admin.token-file": "admin.token",
@@ -160,7 +139,7 @@ func (f *fixture) alone(settings object) *node { return f.add("a", settings).sta
 
 // trio starts three nodes that gossip.
 func (f *fixture) trio(settings object) (a, b, c *node) {
-	seeds := []string{f.freeAddr(), f.freeAddr(), f.freeAddr()}
+	seeds := []string{launch.FreeAddr(f), launch.FreeAddr(f), launch.FreeAddr(f)}
 	start := func(name, bind string) *node {
 		return f.add(name, object{"gossip.bind": bind, "gossip.join": seeds}).set(settings).start()
 	}
@@ -187,8 +166,10 @@ func (n *node) start() *node {
 	return n
 }
 
+// stop accepts any exit code, because a fault may have ended the process.
 func (n *node) stop() *node {
-	n.Stop(syscall.SIGTERM, time.Minute)
+	n.End(syscall.SIGTERM)
+	n.Wait()
 	return n
 }
 
@@ -200,21 +181,12 @@ func (n *node) wipe() *node {
 	return n
 }
 
-func (n *node) ended() bool {
-	select {
-	case <-n.Done():
-		return true
-	default:
-		return false
-	}
-}
-
 func (n *node) awaitReady() {
 	n.f.Helper()
-	n.f.must(n.Await(n.f.Context(), patience, func(ctx context.Context) bool {
-		status, _ := send(ctx, "GET", n.url("/readyz"), "")
+	n.Await(n.name+" is ready", func() bool {
+		status, _ := send(n.f.Context(), "GET", n.url("/readyz"), "")
 		return status == 200
-	}))
+	})
 }
 
 func (n *node) url(path string) string { return n.scheme + "://" + n.addr + path }

@@ -5,7 +5,6 @@ package alerts_test
 // The drills in this file break a node's memory, disk and settings.
 
 import (
-	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
@@ -18,6 +17,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // corrupt revokes enough to reach every shard, and flips a bit of each digest in the node's memory.
@@ -32,8 +33,8 @@ func (n *node) corrupt() {
 	memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", n.ID()), os.O_RDWR, 0)
 	f.must(err)
 	defer memory.Close()
-	f.must(n.Pause())
-	for line := range strings.Lines(read(f.T, fmt.Sprintf("/proc/%d/maps", n.ID()))) {
+	n.Freeze()
+	for line := range strings.Lines(fixtures.ReadText(f.T, fmt.Sprintf("/proc/%d/maps", n.ID()))) {
 		var from, to int64
 		if _, err := fmt.Sscanf(line, "%x-%x rw-p", &from, &to); err != nil {
 			continue // it is not writable
@@ -48,7 +49,7 @@ func (n *node) corrupt() {
 			}
 		}
 	}
-	f.must(n.Continue())
+	n.Thaw()
 }
 
 func flippedBits(f *fixture) (fault, fix func()) {
@@ -65,9 +66,7 @@ func badMemory(f *fixture) (fault, fix func()) {
 func (n *node) tamper(calls, how string) {
 	p := n.f.spawn("strace", "strace", "-f", "-o", os.DevNull, "-p", strconv.Itoa(n.ID()),
 		"--trace="+calls, "--inject="+calls+":"+how)
-	n.f.must(p.Await(n.f.Context(), patience, func(context.Context) bool {
-		return strings.Contains(p.Output(), "attached")
-	}))
+	p.Await("strace is attached", func() bool { return strings.Contains(p.Log(), "attached") })
 }
 
 func slowDisk(f *fixture) (fault, fix func()) {
@@ -105,7 +104,7 @@ func unreadableTables(f *fixture) (fault, fix func()) {
 		b.tamper("pread64", "error=EIO")
 		f.await("a table to be written and read", func() bool {
 			a.revokeMany(10_000)
-			return strings.Contains(b.Output(), "input/output error")
+			return strings.Contains(b.Log(), "input/output error")
 		})
 	}, func() { b.stop().wipe().start() }
 }
@@ -116,7 +115,7 @@ func crashLoop(f *fixture) (fault, fix func()) {
 	return func() {
 		f.await("three starts to be noticed", func() bool {
 			a.tamper("fsync,fdatasync", "error=ENOSPC")
-			f.await("the node to end", func() bool { a.revoke(); return a.ended() })
+			f.await("the node to end", func() bool { a.revoke(); return a.HasExited() })
 			a.start().awaitReady()
 			f.awaitTrue("timestamp(rescind_ready) > %d", time.Now().Unix()+1)
 			return f.firing("RescindRestarts") != nil

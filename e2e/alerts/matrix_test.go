@@ -10,17 +10,19 @@ package alerts_test
 import (
 	"flag"
 	"maps"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/e2e/internal/launch"
+	"rescind/internal/testing/fixtures"
 )
 
 var alerts = flag.Bool("alerts", false, "run the alert matrix, with the prometheus on the PATH")
+
+func TestMain(m *testing.M) { launch.Main(m, 1) }
 
 // drill is a row of the matrix.
 type drill struct {
@@ -120,7 +122,7 @@ func TestEveryAlertHasADrill(t *testing.T) {
 			checkRunbook(t, alert, words)
 		}
 	}
-	for _, rule := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, rulesFile), -1) {
+	for _, rule := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(fixtures.ReadText(t, rulesFile), -1) {
 		if !drilled[rule[1]] {
 			t.Errorf("no drill of the matrix fires %s", rule[1])
 		}
@@ -130,7 +132,7 @@ func TestEveryAlertHasADrill(t *testing.T) {
 // checkRunbook fails unless the fix in the alert's section of the runbooks contains words.
 func checkRunbook(t *testing.T, alert, words string) {
 	t.Helper()
-	_, section, _ := strings.Cut(read(t, "../../docs/runbooks.md"), "\n### "+alert+"\n")
+	_, section, _ := strings.Cut(fixtures.ReadText(t, "../../docs/runbooks.md"), "\n### "+alert+"\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	_, fix, _ := strings.Cut(strings.Join(strings.Fields(section), " "), "**Fix.**")
 	if !strings.Contains(fix, words) {
@@ -177,21 +179,7 @@ func (d drill) run(f *fixture) {
 
 // build returns the path of the program, stamped with a version.
 func build(t *testing.T, version string) string {
-	path := filepath.Join(t.TempDir(), "rescind")
-	cmd := exec.Command("go", "build", "-ldflags=-s -w -X main.version="+version, "-o", path, "rescind/cmd/node")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
-	return path
+	return launch.BuildWith(t, "rescind-"+version, "rescind/cmd/node", "-ldflags=-s -w -X main.version="+version)
 }
 
 const rulesFile = "../../deploy/observe/rules.yml"
-
-func read(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
-}

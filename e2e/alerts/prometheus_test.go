@@ -11,6 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"rescind/e2e/internal/launch"
+	"rescind/internal/testing/fixtures"
 )
 
 // speedup divides the durations of the rules: five minutes become ten seconds.
@@ -33,7 +36,7 @@ func shortened(rules string) string {
 }
 
 func (f *fixture) startPrometheus() {
-	f.write("rules.yml", shortened(read(f.T, rulesFile)))
+	f.write("rules.yml", shortened(fixtures.ReadText(f.T, rulesFile)))
 	f.write("prometheus.yml", `
 global: {scrape_interval: 2s, evaluation_interval: 2s}
 rule_files: [rules.yml]
@@ -43,7 +46,7 @@ scrape_configs:
     tls_config: {insecure_skip_verify: true}
 `)
 	f.writeTargets()
-	f.prometheus = f.freeAddr()
+	f.prometheus = launch.FreeAddr(f)
 	f.spawn("prometheus", "prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb",
 		"--web.listen-address="+f.prometheus, "--log.level=warn")
 }

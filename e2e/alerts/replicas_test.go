@@ -6,10 +6,11 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/url"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/e2e/internal/launch"
 )
 
 var inMemory = object{"store.kind": "memory", "data.dir": ""}
@@ -32,13 +33,15 @@ func restartAndRestore(a *node) (fault, fix func()) {
 
 func wrongSeed(f *fixture) (fault, fix func()) {
 	a, _, c := f.trio(inMemory)
-	return func() { c.stop().set(object{"gossip.bind": f.freeAddr(), "gossip.join": f.freeAddr()}).start() },
+	return func() {
+			c.stop().set(object{"gossip.bind": launch.FreeAddr(f), "gossip.join": launch.FreeAddr(f)}).start()
+		},
 		func() { c.stop().set(object{"gossip.join": a.settings["gossip.join"]}).start() }
 }
 
 func frozenMajority(f *fixture) (fault, fix func()) {
 	_, b, c := f.trio(inMemory)
-	return func() { f.must(b.Pause()); f.must(c.Pause()) }, func() { f.must(b.Continue()); f.must(c.Continue()) }
+	return func() { b.Freeze(); c.Freeze() }, func() { b.Thaw(); c.Thaw() }
 }
 
 func otherLifetime(f *fixture) (fault, fix func()) {
@@ -49,15 +52,12 @@ func otherLifetime(f *fixture) (fault, fix func()) {
 
 // embeddedTrio runs examples/replicas three times. roll replaces one replica by one with the given secret.
 func (f *fixture) embeddedTrio(secret, emptyUntil string) (roll func(i int, secret string)) {
-	build := exec.Command("go", "build", "-C", "../../examples", "-ldflags=-s -w", "-o", f.path("api"), "./replicas")
-	if out, err := build.CombinedOutput(); err != nil {
-		f.Fatalf("go build: %v\n%s", err, out)
-	}
-	seeds := []string{f.freeAddr(), f.freeAddr(), f.freeAddr()}
+	program := launch.BuildWith(f, "replicas", "./replicas", "-C", "../../examples", "-ldflags=-s -w")
+	seeds := []string{launch.FreeAddr(f), launch.FreeAddr(f), launch.FreeAddr(f)}
 	start := func(n *node, bind, secret string) {
-		n.Process = f.spawn(n.name, "env", "JWT_SECRET="+secret, "LISTEN_ADDR="+f.freeAddr(), "RESCIND_ADMIN_ADDR="+n.addr,
-			"RESCIND_CLUSTER_KEY_FILE=cluster.key", "RESCIND_GOSSIP_BIND="+bind, "RESCIND_STORE_EMPTY_UNTIL="+emptyUntil,
-			"RESCIND_GOSSIP_JOIN="+strings.Join(seeds, ","), "./api")
+		n.Process = f.spawn(n.name, "env", "JWT_SECRET="+secret, "LISTEN_ADDR="+launch.FreeAddr(f),
+			"RESCIND_ADMIN_ADDR="+n.addr, "RESCIND_CLUSTER_KEY_FILE=cluster.key", "RESCIND_GOSSIP_BIND="+bind,
+			"RESCIND_STORE_EMPTY_UNTIL="+emptyUntil, "RESCIND_GOSSIP_JOIN="+strings.Join(seeds, ","), program)
 	}
 	for i, name := range []string{"a", "b", "c"} {
 		start(f.add(name, nil), seeds[i], secret)

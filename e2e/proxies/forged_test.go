@@ -41,7 +41,7 @@ func forgeries() (names []string) {
 
 // forged sends each of them through a proxy, beside a valid token and as a preflight,
 // which has none, and says which arrive.
-func forged(t *testing.T, p proxy, s *site) (arrived []string, sent int) {
+func forged(t *testing.T, p proxy, s *setup) (arrived []string, sent int) {
 	t.Helper()
 	backend, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -18,7 +18,7 @@ func TestForwardedByClient(t *testing.T) {
 	for _, p := range checkingProxies() {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t)
+			s := newSetup(t)
 			s.meet(t)
 			addr := strings.TrimPrefix(p.start(t, s.backend.URL, s.addrs()), "http://")
 			holder := fixtures.NewProofClient()
@@ -58,7 +58,7 @@ func TestNonceReachesTheClient(t *testing.T) {
 	for _, p := range slices.Concat(proxies, luaGateways) {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t)
+			s := newSetup(t)
 			s.meet(t)
 			url := p.start(t, s.backend.URL, s.addrs())
 			holder := fixtures.NewProofClient()

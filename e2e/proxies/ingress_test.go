@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rescind/e2e/internal/launch"
 )
 
 // ingressNginx runs the recipe's snippets in plain nginx. The locations around them imitate those that the controller
@@ -78,7 +80,7 @@ func imitateIngressNginx(t testing.TB, backend string, nodes [2]string) string {
 	buffers := fmt.Sprintf("large_client_header_buffers %s; proxy_buffer_size %[2]s; proxy_buffers 4 %[2]s; "+
 		"proxy_busy_buffers_size %s;",
 		settings["large-client-header-buffers"], settings["proxy-buffer-size"], settings["proxy-busy-buffers-size"])
-	dir, front := t.TempDir(), freePort(t)
+	dir, front := t.TempDir(), launch.FreeAddr(t)
 	checkURL := strings.Replace(settings["global-auth-url"], "rescind.default.svc.cluster.local:8080", nodes[0], 1)
 	write(t, filepath.Join(dir, "main.conf"), fmt.Sprintf(`daemon off; pid %s/pid; error_log stderr; events {}
 		http { access_log off; %s server {

@@ -13,7 +13,7 @@ import (
 func BenchmarkCheck(b *testing.B) {
 	for _, p := range proxies {
 		b.Run(p.name, func(b *testing.B) {
-			s := newSite(b)
+			s := newSetup(b)
 			s.meet(b)
 			url := p.start(b, s.backend.URL, s.addrs())
 			checked := request(b, "GET", url, "Authorization", "Bearer "+mint(b, "a"))

@@ -28,7 +28,7 @@ func TestLuaGateways(t *testing.T) {
 	for _, p := range luaGateways {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t)
+			s := newSetup(t)
 			s.meet(t)
 			url := p.start(t, s.backend.URL, s.addrs())
 			answers(t, s, url)

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"rescind/e2e/internal/launch"
 )
 
 // readRecipe returns a file of deploy/recipes.
@@ -62,11 +64,7 @@ func TestRecipesUseTheChartsService(t *testing.T) {
 	}
 	helm := exec.Command("helm", "template", "rescind", "../../deploy/helm/rescind", "--kube-version", "1.30.0",
 		"--set", "grpc.enabled=true,secret.name=keys,issuer.url=https://auth.example")
-	helm.Stderr = os.Stderr
-	chart, err := helm.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	chart := []byte(launch.Run(t, helm))
 	var service struct {
 		Spec struct {
 			Ports []struct {

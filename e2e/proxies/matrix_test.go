@@ -21,7 +21,7 @@ var updateMatrix = flag.Bool("update-matrix", false, "write testdata/answers.txt
 const matrixPage = "testdata/answers.txt"
 
 // cases are the rows of the page, as a client sees them.
-func cases(t *testing.T, s *site) []matrixCase {
+func cases(t *testing.T, s *setup) []matrixCase {
 	revoke(t, s, "gone in the matrix")
 	good := mint(t, "a")
 	return []matrixCase{
@@ -62,7 +62,7 @@ func TestMatrix(t *testing.T) {
 		_, err := exec.LookPath(p.name)
 		missing[p.name] = err != nil
 	}
-	s := newSite(t)
+	s := newSetup(t)
 	s.meet(t)
 	all := slices.Concat(proxies, envoys)
 	var rows []string

@@ -7,16 +7,14 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
-	"rescind/internal/testing/fixtures"
-	"rescind/internal/testing/proc"
+	"rescind/e2e/internal/launch"
+	"rescind/e2e/internal/site"
 )
 
 // atMost is how long a recipe may take to give up, whatever nodes do.
@@ -31,7 +29,7 @@ func TestHungNodes(t *testing.T) {
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t)
+			s := newSetup(t)
 			s.meet(t)
 			raw := mint(t, "a")
 			one := p.start(t, s.backend.URL, [2]string{hung(t), s.addrs()[1]})
@@ -97,7 +95,7 @@ func TestNodeThatCannotKnow(t *testing.T) {
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t)
+			s := newSetup(t)
 			s.meet(t)
 			url := p.start(t, s.backend.URL, s.addrs())
 			s.other.Close() // its HTTP interface goes on answering
@@ -120,59 +118,33 @@ func TestNodeThatCannotKnow(t *testing.T) {
 // TestRestart: one of two nodes is restarted under load, and no request is refused.
 func TestRestart(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("builds the node and restarts it")
-	}
-	dir := t.TempDir()
-	program, err := proc.NodeProgram(t.Context(), "", dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	write(t, filepath.Join(dir, "secret"), string(secret))
-	write(t, filepath.Join(dir, "issuers.yaml"),
-		fmt.Sprintf("- {issuer: %q, hs256-secret-file: %s, audience: [api]}\n", issuer, filepath.Join(dir, "secret")))
-	addrs, gossip := [2]string{freePort(t), freePort(t)}, [2]string{freePort(t), freePort(t)}
-	start := func(i int) *proc.Process {
-		name := fmt.Sprint("node", i)
-		cmd := exec.Command(program, "serve", "--node.name", name, "--http.addr", addrs[i],
-			"--gossip.bind", gossip[i], "--gossip.join", gossip[1-i], "--data.dir", filepath.Join(dir, name),
-			"--tokens.issuers", filepath.Join(dir, "issuers.yaml"), "--shutdown.delay", "0s")
-		node, err := proc.Start(name, cmd)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			node.Kill()
-			if t.Failed() {
-				t.Logf("%s:\n%s", name, node.Output())
-			}
-		})
-		return node
-	}
-	ready := func(i int) {
-		fixtures.Eventually(t, "a node is ready", func() bool {
-			status, _ := proc.Get(t.Context(), http.DefaultClient, "http://"+addrs[i]+"/readyz")
-			return status == 200
-		})
-	}
-	nodes := [2]*proc.Process{start(0), start(1)}
-	ready(0)
-	ready(1)
-	backend := newBackend(t)
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
-			url := p.start(t, backend.URL, addrs)
-			for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+			dir := t.TempDir()
+			write(t, filepath.Join(dir, "secret"), string(secret))
+			issuers := filepath.Join(dir, "issuers.yaml")
+			write(t, issuers,
+				fmt.Sprintf("- {issuer: %q, hs256-secret-file: %s, audience: [api]}\n", issuer, filepath.Join(dir, "secret")))
+			s := site.New(t, site.Config{
+				Program: site.Server,
+				Gossip:  true,
+				Env:     []string{"RESCIND_TOKENS_ISSUERS=" + issuers, "RESCIND_SHUTDOWN_DELAY=0s"},
+			})
+			nodes := s.Run(s.AddNodes(2)...)
+			url := p.start(t, newBackend(t).URL, [2]string{nodes[0].Addr(), nodes[1].Addr()})
+
+			restart := func(signal string, end func(*site.Node)) {
 				asked, slowest := underLoad(t, url, 5*time.Millisecond, func(answered func()) {
-					for i := range nodes { // one after the other, as an upgrade does
-						nodes[i].Stop(signal, 10*time.Second)
-						nodes[i] = start(i)
-						ready(i)
+					for _, n := range nodes { // An upgrade restarts one after the other.
+						end(n)
+						s.Run(n)
 						answered()
 					}
 				})
-				t.Logf("%d requests while both nodes were restarted by %v, the slowest took %v", asked, signal, slowest)
+				t.Logf("%d requests while both nodes were restarted by %s, the slowest took %v", asked, signal, slowest)
 			}
+			restart("SIGTERM", (*site.Node).Stop)
+			restart("SIGKILL", (*site.Node).Kill)
 		})
 	}
 }
@@ -185,7 +157,7 @@ func TestReplacedNodes(t *testing.T) {
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t)
+			s := newSetup(t)
 			s.meet(t)
 			url := p.start(t, s.backend.URL, s.addrs())
 			for range 2 {
@@ -199,7 +171,7 @@ func TestReplacedNodes(t *testing.T) {
 }
 
 // replaced takes away one node after the other for a while, under load.
-func (s *site) replaced(t *testing.T, url string, away time.Duration) (asked int64, slowest time.Duration) {
+func (s *setup) replaced(t *testing.T, url string, away time.Duration) (asked int64, slowest time.Duration) {
 	t.Helper()
 	return underLoad(t, url, min(away/20, 20*time.Millisecond), func(answered func()) {
 		for i, node := range s.asked {
@@ -259,19 +231,22 @@ func underLoad(t *testing.T, url string, interval time.Duration, do func(answere
 			}
 		})
 	}
+	stop := sync.OnceFunc(func() {
+		close(done)
+		workers.Wait()
+	})
+	defer stop() // do may stop the test.
 	do(func() {
 		for _, between := range idle {
 			<-between
 		}
 	})
-	close(done)
-	workers.Wait()
+	stop()
 	return asked.Load(), time.Duration(slowest.Load())
 }
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(6) // These tests mostly wait for the timeouts and health checks of the proxies.
 	// Every httptest server that closes would close the default transport's connections, which other tests are using.
 	http.DefaultClient.Transport = &http.Transport{MaxIdleConnsPerHost: 8}
-	m.Run()
+	launch.Main(m, 6) // These tests mostly wait for the timeouts and health checks of the proxies.
 }

@@ -18,7 +18,7 @@ func TestOddRequests(t *testing.T) {
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t)
+			s := newSetup(t)
 			s.meet(t)
 			url := p.start(t, s.backend.URL, s.addrs())
 			addr, good, bad := strings.TrimPrefix(url, "http://"), mint(t, "a"), mint(t, "a")+"A"
@@ -63,7 +63,7 @@ func TestHalfAnswers(t *testing.T) {
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t)
+			s := newSetup(t)
 			s.meet(t)
 			for _, answer := range []string{"HTTP/1.1 200 OK\r\nX-Auth-Sub", "HTTP/1.1 2", "what?\r\n\r\n"} {
 				url := p.start(t, s.backend.URL, [2]string{breaksOff(t, answer), s.addrs()[1]})

@@ -1,18 +1,17 @@
 package proxies_test
 
 import (
-	"bytes"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"rescind/e2e/internal/launch"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -80,7 +79,7 @@ func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 	if err != nil {
 		t.Skipf("%s is not on the PATH", p.name)
 	}
-	dir, front := t.TempDir(), freePort(t)
+	dir, front := t.TempDir(), launch.FreeAddr(t)
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // nginx's workers are another user
 		t.Fatal(err)
 	}
@@ -90,7 +89,7 @@ func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 		"127.0.0.1:8080", nodes[0], "127.0.0.1:8081", nodes[1],
 		"127.0.0.1:9000", strings.TrimPrefix(backend, "http://"),
 		"rescind-checks", filepath.Base(dir)+front, // a name for each process
-		"127.0.0.1:8001", freePort(t), "/etc/traefik/dynamic", dir,
+		"127.0.0.1:8001", launch.FreeAddr(t), "/etc/traefik/dynamic", dir,
 		"127.0.0.1:8000", front, ":8000", ":"+port)
 	for _, name := range p.files {
 		content := readRecipe(t, name)
@@ -136,45 +135,20 @@ func write(t testing.TB, path, content string) {
 	}
 }
 
-// run starts cmd and ends it with the test.
+// run starts a proxy. The end of the test sends it SIGTERM, because nginx's workers would outlast a killed master.
 func run(t testing.TB, cmd *exec.Cmd) {
 	t.Helper()
-	var out locked
-	cmd.Stdout, cmd.Stderr = &out, &out
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan struct{})
-	go func() { cmd.Wait(); close(ended) }()
+	p := launch.Start(t, cmd.Path, cmd)
 	t.Cleanup(func() {
-		cmd.Process.Signal(syscall.SIGTERM) // nginx's master takes its workers with it
-		select {
-		case <-ended:
-		case <-time.After(10 * time.Second):
-			cmd.Process.Kill()
-			<-ended
-		}
 		if t.Failed() {
-			t.Logf("%s:\n%s", cmd.Path, out.String())
+			t.Logf("the log of %v:\n%s", p, p.Log())
+		}
+		p.End(syscall.SIGTERM)
+		select {
+		case <-p.Done():
+		case <-time.After(10 * time.Second): // A proxy may wait for open connections. Package launch then kills it.
 		}
 	})
-}
-
-type locked struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *locked) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *locked) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
 }
 
 // ask sends one request through a proxy.

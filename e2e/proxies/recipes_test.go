@@ -6,11 +6,11 @@ import (
 	"io"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"rescind"
+	"rescind/e2e/internal/judge"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -19,7 +19,7 @@ func TestProxies(t *testing.T) {
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t)
+			s := newSetup(t)
 			url := p.start(t, s.backend.URL, s.addrs())
 			s.meet(t)
 			t.Run("answers", func(t *testing.T) { answers(t, s, url) })
@@ -50,7 +50,7 @@ func TestProxies(t *testing.T) {
 	}
 }
 
-func revoke(t *testing.T, s *site, jti string) {
+func revoke(t *testing.T, s *setup, jti string) {
 	t.Helper()
 	rev := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: issuer, ID: jti}}
 	if _, err := s.other.Revoke(t.Context(), rev, rescind.AckAll); err != nil {
@@ -58,7 +58,7 @@ func revoke(t *testing.T, s *site, jti string) {
 	}
 }
 
-func answers(t *testing.T, s *site, url string) {
+func answers(t *testing.T, s *setup, url string) {
 	revoke(t, s, "gone")
 	for name, c := range map[string]struct {
 		raw, path string
@@ -146,40 +146,37 @@ const (
 
 // revocationsArrive sends 1,000 requests while half of their tokens are revoked on
 // the other node: from when that node says that all have it, none gets through.
-func revocationsArrive(t *testing.T, s *site, url string) {
-	var raws [tokens]string
-	var gone [tokens]atomic.Bool
-	for i := range raws {
-		raws[i] = mint(t, fmt.Sprint("load-", i))
+func revocationsArrive(t *testing.T, s *setup, url string) {
+	var j judge.Judge
+	var minted [tokens]*judge.Token
+	for i := range minted {
+		jti := fmt.Sprint("load-", i)
+		minted[i] = j.NewToken(jti, mint(t, jti), time.Time{})
 	}
+	check := func(token *judge.Token) { // Any node may answer, so the answer names no process.
+		answer := judge.Answer{Token: token, Node: "the proxy", Asked: time.Now(), MustKnow: true}
+		answer.Status = get(t, url, token.Raw)
+		answer.Answered = time.Now()
+		j.Hear(answer)
+	}
+
 	next, turns := make(chan struct{}), make(chan int)
 	var all sync.WaitGroup
 	all.Go(func() {
 		for i := 1; i < tokens; i += 2 {
 			<-next
+			minted[i].Begin()
 			revoke(t, s, fmt.Sprint("load-", i))
-			gone[i].Store(true)
+			minted[i].Confirm()
 		}
 		for range next { // until no more requests come
 		}
 	})
-	var refused atomic.Int64
 	var workers sync.WaitGroup
 	for range 8 {
 		workers.Go(func() {
 			for n := range turns {
-				i := n * 37 % tokens // each token ten times, in no order
-				before := gone[i].Load()
-				status := get(t, url, raws[i])
-				switch {
-				case before && status != http.StatusUnauthorized:
-					t.Errorf("a revoked token is answered by %d", status)
-				case i%2 == 0 && status != http.StatusOK:
-					t.Errorf("a token that nobody revoked is answered by %d", status)
-				}
-				if status == http.StatusUnauthorized {
-					refused.Add(1)
-				}
+				check(minted[n*37%tokens]) // Each token comes ten times, in no order.
 			}
 		})
 	}
@@ -193,15 +190,14 @@ func revocationsArrive(t *testing.T, s *site, url string) {
 	workers.Wait()
 	close(next)
 	all.Wait()
-	t.Logf("%d requests, %d refused while %d tokens were revoked one by one", requests, refused.Load(), revoked)
-	for i := range raws {
-		want := http.StatusOK
-		if i%2 == 1 {
-			want = http.StatusUnauthorized
-		}
-		if status := get(t, url, raws[i]); status != want {
-			t.Errorf("token %d is answered by %d at the end, want %d", i, status, want)
-		}
+	refused := j.Tally().Statuses[http.StatusUnauthorized]
+	t.Logf("%d requests, %d refused while %d tokens were revoked one by one", requests, refused, revoked)
+
+	for _, token := range minted {
+		check(token)
+	}
+	for _, violation := range j.Take() {
+		t.Error(violation)
 	}
 }
 

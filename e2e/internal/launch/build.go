@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 
@@ -53,6 +54,12 @@ func Build(t testing.TB, name, pkg string) string {
 	return buildOnce(t, name, func(out string) error { return proc.Build(context.Background(), pkg, out) })
 }
 
+// BuildWith is like Build, with flags for "go build".
+func BuildWith(t testing.TB, name, pkg string, flags ...string) string {
+	t.Helper()
+	return buildOnce(t, name, func(out string) error { return goBuild(out, flags, pkg) })
+}
+
 // BuildFiles is like Build, for a program that consists of Go files from several directories.
 func BuildFiles(t testing.TB, name string, files ...string) string {
 	t.Helper()
@@ -61,12 +68,16 @@ func BuildFiles(t testing.TB, name string, files ...string) string {
 		if err != nil {
 			return err
 		}
-		args := append([]string{"build", "-ldflags=-s -w", "-o", out}, copies...)
-		if text, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-			return fmt.Errorf("build %s: %w\n%s", name, err, text)
-		}
-		return nil
+		return goBuild(out, []string{"-ldflags=-s -w"}, copies...)
 	})
+}
+
+func goBuild(out string, flags []string, sources ...string) error {
+	args := slices.Concat([]string{"build"}, flags, []string{"-o", out}, sources)
+	if text, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("build %s: %w\n%s", filepath.Base(out), err, text)
+	}
+	return nil
 }
 
 func buildOnce(t testing.TB, name string, build func(out string) error) string {

@@ -12,11 +12,11 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/cluster"
+	"rescind/e2e/internal/launch"
 	"rescind/httpapi"
 	"rescind/httpapi/extauthz"
 	"rescind/httpapi/forwardauth"
 	"rescind/internal/testing/fixtures"
-	"rescind/internal/testing/proc"
 	"rescind/token"
 )
 
@@ -24,16 +24,15 @@ const issuer = "https://issuer.example"
 
 var secret = []byte("jX2v9Q!r7Tz#Lm4Kp8Wd$Yc6Bn1Gs5Hf")
 
-// site is a cluster of two nodes and a backend. Proxies ask both nodes; revocations
-// are made on the second.
-type site struct {
+// setup is a backend and a cluster of two nodes in this process. Proxies ask both nodes. Tests revoke at the second.
+type setup struct {
 	asked   [2]*httptest.Server // the nodes' HTTP interfaces
 	other   *cluster.Node
 	backend *httptest.Server
 }
 
 // addrs are those of the nodes.
-func (s *site) addrs() [2]string {
+func (s *setup) addrs() [2]string {
 	return [2]string{s.asked[0].Listener.Addr().String(), s.asked[1].Listener.Addr().String()}
 }
 
@@ -44,11 +43,11 @@ type seen struct {
 	Body   int
 }
 
-func newSite(t testing.TB) *site {
+func newSetup(t testing.TB) *setup {
 	t.Helper()
 	first := open(t, "first", nil)
 	other := open(t, "other", []string{first.GossipAddr()})
-	s := &site{other: other, backend: newBackend(t)}
+	s := &setup{other: other, backend: newBackend(t)}
 	for i, node := range []*cluster.Node{first, other} {
 		s.asked[i] = serve(t, node)
 	}
@@ -102,7 +101,7 @@ func serve(t testing.TB, node *cluster.Node, changes ...func(*forwardauth.Settin
 	server.Config.Protocols.SetHTTP1(true)
 	server.Config.Protocols.SetUnencryptedHTTP2(true)
 	server.Listener.Close()
-	server.Listener = listen(t, freePort(t)) // which nobody takes while the node is away
+	server.Listener = listen(t, launch.FreeAddr(t)) // which nobody takes while the node is away
 	server.Start()
 	t.Cleanup(server.Close)
 	return server
@@ -124,7 +123,7 @@ func open(t testing.TB, name string, join []string) *cluster.Node {
 }
 
 // meet waits until both nodes know each other.
-func (s *site) meet(t testing.TB) {
+func (s *setup) meet(t testing.TB) {
 	t.Helper()
 	<-s.other.Ready()
 	fixtures.Eventually(t, "the first node is ready", func() bool {
@@ -178,14 +177,4 @@ func mint(t testing.TB, jti string, pairs ...any) string {
 		t.Fatal(err)
 	}
 	return raw
-}
-
-// freePort returns a loopback address on which nobody listens.
-func freePort(t testing.TB) string {
-	t.Helper()
-	addr, err := proc.FreeAddr()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return addr
 }
