@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"strings"
 	"testing"
 
@@ -20,13 +19,4 @@ func TestEveryCommandHasTheCommonFlags(t *testing.T) {
 			t.Errorf("bench %s: a stray argument is answered with %v", c.name, err)
 		}
 	}
-}
-
-// TestMain stands in for the program where a measurement starts that again.
-func TestMain(m *testing.M) {
-	if _, found := find(os.Args[1:]); found {
-		main()
-		return
-	}
-	m.Run()
 }
