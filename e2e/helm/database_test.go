@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/testing/proc"
+	"rescind/e2e/internal/launch"
 	"rescind/internal/testing/sqltest"
 )
 
@@ -70,7 +70,6 @@ func TestUpgradeCannotChangeTheStore(t *testing.T) {
 func TestMembersInADatabase(t *testing.T) {
 	t.Parallel()
 	program := build(t)
-	t.Cleanup(sqltest.StopShared)
 	for _, c := range []struct {
 		name, values string
 		hasKey       bool
@@ -128,11 +127,7 @@ func (s *statefulSet) startInDatabase(pods []pod) {
 		if gossips {
 			serve.Args = append(serve.Args, "--gossip.bind", p.gossip)
 		}
-
-		var err error
-		if p.process, err = proc.Start(p.name, serve); err != nil {
-			s.t.Fatal(err)
-		}
+		p.process = launch.Start(s.t, p.name, serve)
 	}
 	for i := range pods {
 		s.await(&pods[i], "/readyz", func(status int, _ string) bool { return status == http.StatusOK })

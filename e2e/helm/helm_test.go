@@ -16,7 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"rescind/internal/testing/proc"
+	"rescind/e2e/internal/launch"
 )
 
 const chart = "../../deploy/helm/rescind"
@@ -26,6 +26,8 @@ const needed = `
 secret: {name: keys}
 issuers: [{issuer: "https://login.example.com", algorithms: [HS256], hs256-secret-file: /etc/rescind/secrets/hs256.secret}]
 `
+
+func TestMain(m *testing.M) { launch.Main(m, 1) }
 
 // helm runs helm with values, and returns its output.
 func helm(t *testing.T, values string, args ...string) (string, error) {
@@ -37,8 +39,11 @@ func helm(t *testing.T, values string, args ...string) (string, error) {
 	if err := os.WriteFile(file, []byte(values), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command("helm", append(args, "--values", file)...).CombinedOutput()
-	return string(out), err
+	got := launch.Try(t, exec.Command("helm", append(args, "--values", file)...))
+	if got.Code != 0 {
+		return got.Output(), fmt.Errorf("helm has exited with %d", got.Code)
+	}
+	return got.Output(), nil
 }
 
 // render returns the chart's objects by kind and name.
@@ -245,11 +250,7 @@ func build(t *testing.T) string {
 	if _, err := exec.LookPath("helm"); err != nil {
 		t.Skip("helm is not on the PATH")
 	}
-	binary := filepath.Join(t.TempDir(), "rescind")
-	if err := proc.Build(t.Context(), "rescind/cmd/node", binary); err != nil {
-		t.Fatal(err)
-	}
-	return binary
+	return launch.Rescind(t)
 }
 
 // shared are settings of the members. Followers need some of them, and must not get the others.
@@ -328,9 +329,7 @@ followers: {enabled: true, secret: f}
 func TestNodeTakesTheSettings(t *testing.T) {
 	t.Parallel()
 	dir, binary := t.TempDir(), build(t)
-	if out, err := exec.Command(binary, "keys", "generate", "--dir", dir).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	launch.Run(t, exec.Command(binary, "keys", "generate", "--dir", dir))
 	if err := os.WriteFile(filepath.Join(dir, "hs256.secret"), []byte(rand.Text()+rand.Text()), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -365,9 +364,9 @@ followers: {enabled: true, secret: f}
 		if err := os.WriteFile(file, []byte(strings.ReplaceAll(config, "/etc/rescind/secrets", dir)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if out, err := exec.Command(binary, "config", "check", "--config", file,
-			"--node.name", "r-rescind-0").CombinedOutput(); err != nil {
-			t.Errorf("%s: %v\n%s\n%s", name, err, out, config)
+		got := launch.Try(t, exec.Command(binary, "config", "check", "--config", file, "--node.name", "r-rescind-0"))
+		if got.Code != 0 {
+			t.Errorf("%s: %s\n%s", name, got.Output(), config)
 		}
 	}
 }
@@ -475,8 +474,9 @@ func validate(t *testing.T, name, version, objects string) {
 		cmd.Args = append(cmd.Args, "-schema-location", location)
 	}
 	cmd.Stdin = strings.NewReader(objects)
-	out, err := cmd.CombinedOutput()
-	if t.Logf("%s, %s: %s", name, version, out); err != nil {
-		t.Error(err)
+	got := launch.Try(t, cmd)
+	t.Logf("%s, %s: %s", name, version, got.Output())
+	if got.Code != 0 {
+		t.Errorf("kubeconform has exited with %d", got.Code)
 	}
 }

@@ -11,11 +11,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
-	"rescind/internal/testing/proc"
+	"rescind/e2e/internal/launch"
 )
 
 var allResizes = flag.Bool("resizes", false, "run every change of replicas; see .ci/nightly resizes")
@@ -33,44 +32,22 @@ type statefulSet struct {
 
 type pod struct {
 	name, http, gossip string
-	process            *proc.Process // nil while the pod does not exist
-	template           string        // from which it was created
+	process            *launch.Process // nil while the pod does not exist
+	template           string          // from which it was created
 }
 
 func newStatefulSet(t *testing.T, program string) *statefulSet {
 	s := &statefulSet{t: t, program: program, dir: t.TempDir(), pods: make([]pod, 7)}
 	s.command("keys", "generate", "--dir", s.dir)
 	for i := range s.pods {
-		s.pods[i] = pod{name: fmt.Sprint("r-rescind-", i), http: s.freeAddr(), gossip: s.freeAddr()}
+		s.pods[i] = pod{name: fmt.Sprint("r-rescind-", i), http: launch.FreeAddr(t), gossip: launch.FreeAddr(t)}
 	}
-	t.Cleanup(func() {
-		for _, p := range s.pods {
-			if p.process == nil {
-				continue
-			}
-			if p.process.Kill(); t.Failed() {
-				t.Logf("%s:\n%s", p.name, p.process.Output())
-			}
-		}
-	})
 	return s
-}
-
-func (s *statefulSet) freeAddr() string {
-	addr, err := proc.FreeAddr()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return addr
 }
 
 func (s *statefulSet) command(args ...string) string {
 	s.t.Helper()
-	out, err := exec.Command(s.program, args...).Output()
-	if err != nil {
-		s.t.Fatalf("%v: %v", args, err)
-	}
-	return strings.TrimSpace(string(out))
+	return launch.Run(s.t, exec.Command(s.program, args...))
 }
 
 func (s *statefulSet) replicas() int {
@@ -98,19 +75,15 @@ func (s *statefulSet) create(p *pod) {
 	for _, q := range s.pods[:s.replicas()] {
 		seeds = append(seeds, q.gossip)
 	}
-	var err error
 	p.template = s.template()
-	p.process, err = proc.Start(p.name, exec.Command(s.program, "serve", "--config", s.mount(p),
+	p.process = launch.Start(s.t, p.name, exec.Command(s.program, "serve", "--config", s.mount(p),
 		"--node.name", p.name, "--http.addr", p.http, "--gossip.bind", p.gossip, "--gossip.join", strings.Join(seeds, ","),
 		"--data.dir", filepath.Join(s.dir, p.name), "--tokens.issuers", filepath.Join(s.dir, "issuers.yaml"),
 		"--shutdown.delay", "0s"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
 }
 
 func (s *statefulSet) delete(p *pod) {
-	p.process.Stop(syscall.SIGTERM, 30*time.Second)
+	p.process.Stop()
 	p.process = nil
 }
 
