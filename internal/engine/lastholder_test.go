@@ -151,7 +151,21 @@ func (muted) Broadcast([]byte) {}
 
 func TestAHolderThatLacksLogoutsCausesAWarning(t *testing.T) {
 	t.Parallel()
+	var warnings string
+	// On a busy machine the peer can miss its heartbeats. It then counts as dead, and the whole list as lost.
+	fixtures.Eventually(t, "a replica stops beside a live peer", func() bool {
+		warnings = stopWithAnUnsentLogout(t)
+		return !strings.Contains(warnings, lastHolderWarning)
+	})
+	if !strings.Contains(warnings, "logouts that the remaining replicas lack") {
+		t.Errorf("the warnings are:\n%s", warnings)
+	}
+}
+
+// stopWithAnUnsentLogout stops one of two replicas while it alone holds a logout, and returns the warnings.
+func stopWithAnUnsentLogout(t *testing.T) string {
 	r, log := newLoggedReplicas(t, 2, false, true, Memory{})
+	defer r.stop(1)
 	holder := r.nodes[0]
 	if err := holder.loop.do(t.Context(), func(*gossip.Core) error {
 		holder.network.transports[0] = muted{broadcastsOnly{holder.network.nats}}
@@ -161,7 +175,7 @@ func TestAHolderThatLacksLogoutsCausesAWarning(t *testing.T) {
 	}
 	r.revoke(0, "a", rescind.AckLocal)
 	r.stop(0)
-	log.want(t, "logouts that the remaining replicas lack")
+	return log.take()
 }
 
 func TestAStartingPeerIsNoHolder(t *testing.T) {
@@ -183,7 +197,11 @@ func TestAStartingPeerIsNoHolder(t *testing.T) {
 	fixtures.Eventually(t, "the peer is alive", func() bool { return liveMembers(holder) == 1 })
 	r.stop(0)
 	log.want(t, lastHolderWarning)
-	if peer.Close(); strings.Contains(peerLog.take(), lastHolderWarning) {
+
+	peer.Close()
+	// On a busy machine the holder can take so long to stop that the peer starts a list of its own.
+	hasOwnList := peer.state.latest().listStart != 0
+	if !hasOwnList && strings.Contains(peerLog.take(), lastHolderWarning) {
 		t.Error("a replica without a list warns that the list is lost")
 	}
 }

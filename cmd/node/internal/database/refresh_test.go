@@ -30,36 +30,26 @@ func mintRefresh(t *testing.T, session string, age time.Duration) string {
 	}).SignedString(secret))(t)
 }
 
-// waitsForReplicas reports whether write always takes as long as the wait for a replica that never acknowledges. A busy
-// machine can make any write that slow, so one quick write among many proves that there is no such wait. A write that
-// does wait is never quick.
-func waitsForReplicas(tries int, write func()) bool {
-	for range tries {
-		began := time.Now()
-		write()
-		if time.Since(began) < sqllog.FreshFor {
-			return false
-		}
-	}
-	return true
+// isQuick reports whether write returns sooner than the wait for a replica that never acknowledges would end. A write
+// that waits is never quick. A busy machine can make any other write slow too, so only a quick write proves something.
+func isQuick(write func()) bool {
+	began := time.Now()
+	write()
+	return time.Since(began) < sqllog.FreshFor
 }
 
+// wantNoWait repeats write until it is quick, so that a spell of load delays the test but does not fail it.
 func wantNoWait(t *testing.T, what string, write func()) {
 	t.Helper()
-	if waitsForReplicas(maxQuickRefreshes, write) {
-		t.Errorf("%s waits for the other replica", what)
-	}
+	fixtures.Eventually(t, what+" does not wait for the other replica", func() bool { return isQuick(write) })
 }
 
 func wantWait(t *testing.T, what string, write func()) {
 	t.Helper()
-	if !waitsForReplicas(1, write) {
+	if isQuick(write) {
 		t.Errorf("%s does not wait for the other replica", what)
 	}
 }
-
-// maxQuickRefreshes is how often a test tries to see a quick refresh.
-const maxQuickRefreshes = 30
 
 func guardOf(t *testing.T, node guard.Node, retry bool) *guard.Guard {
 	cfg := guard.Config{Secret: secret, Lifetime: time.Hour, RetryUntilUsed: retry, Logger: new(logbook).logger()}
