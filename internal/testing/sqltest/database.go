@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -23,6 +24,9 @@ func (s *Server) NewDatabase() (*Database, error) {
 
 func (s *Server) createDatabase(name string) (*Database, error) {
 	create := fmt.Sprintf("CREATE DATABASE %s OWNER %s", name, User)
+	if s.copiesFiles {
+		create += " STRATEGY file_copy"
+	}
 	if s.Kind == MariaDB {
 		create = fmt.Sprintf("CREATE DATABASE %s; GRANT ALL ON %[1]s.* TO %s", name, User)
 	}
@@ -94,8 +98,25 @@ func sharedOf(kind Kind) (*Server, error) {
 		if s.err == nil {
 			s.server, s.err = start(kind, backend)
 		}
+		if s.err == nil && kind == Postgres {
+			s.err = s.server.tuneForManyDatabases()
+		}
 	})
 	return s.server, s.err
+}
+
+// tuneForManyDatabases lowers what each database costs a PostgreSQL server. Tests create hundreds, and use each for
+// seconds. Autovacuum would connect to every one of them once a minute.
+func (s *Server) tuneForManyDatabases() error {
+	if _, err := s.admin("", "ALTER SYSTEM SET autovacuum = off; SELECT pg_reload_conf()"); err != nil {
+		return err
+	}
+
+	// From version 15 on, PostgreSQL copies a new database through its log, which takes more than twice the CPU time of
+	// copying the files. But copying the files forces two checkpoints, which are cheap only in memory.
+	usesLog, err := s.admin("", "SELECT current_setting('server_version_num')::int >= 150000")
+	s.copiesFiles = usesLog == "t" && strings.HasPrefix(s.dir, memoryDir)
+	return err
 }
 
 // New returns an empty database on the test binary's server of this kind, which the first call starts. It skips the

@@ -46,6 +46,8 @@ type Server struct {
 	command   []string
 	process   *proc.Process
 	databases atomic.Int64
+
+	copiesFiles bool // If copiesFiles is set, PostgreSQL creates a database by copying the files of its template.
 }
 
 // Start starts a new server. The caller must stop it. If the server is not installed, the error is *proc.Missing.
@@ -99,13 +101,15 @@ func start(kind Kind, backend *Server) (_ *Server, err error) {
 	return s, nil
 }
 
+const memoryDir = "/dev/shm"
+
 // parentDir returns where a server keeps its data, or "" for the temporary directory. Tests create hundreds of
 // databases and crash only processes, so they use memory if there is plenty. Benchmarks need a real disk.
 func parentDir() string {
-	const memory, plenty = "/dev/shm", 6 << 30
+	const plenty = 6 << 30
 	var space syscall.Statfs_t
-	if testing.Testing() && syscall.Statfs(memory, &space) == nil && space.Bavail*uint64(space.Bsize) >= plenty {
-		return memory
+	if testing.Testing() && syscall.Statfs(memoryDir, &space) == nil && space.Bavail*uint64(space.Bsize) >= plenty {
+		return memoryDir
 	}
 	return ""
 }
@@ -149,15 +153,18 @@ func (s *Server) port() string {
 	return port
 }
 
+// dataDir is the name of the data directory within the server's directory.
+const dataDir = "data"
+
 // initialise creates the server's files, and sets its command line.
 func (s *Server) initialise() (err error) {
-	data := filepath.Join(s.dir, "data")
+	data := filepath.Join(s.dir, dataDir)
 	switch s.Kind {
 	case Postgres:
 		s.command = s.asServer("postgres", "-D", data, "-h", "127.0.0.1", "-p", s.port(), "-k", s.dir,
 			"-c", "max_connections=500")
-		_, err = run("", s.asServer("initdb", "-D", data, "-U", "postgres", "--no-sync", "--no-locale", "-E", "UTF8",
-			"--auth-local=trust", "--auth-host=scram-sha-256")...)
+		err = s.createData(s.asServer("initdb", "-D", data, "-U", "postgres", "--no-sync", "--no-locale", "-E", "UTF8",
+			"--auth-local=trust", "--auth-host=scram-sha-256"))
 	case MariaDB:
 		// A server that starts deletes the temporary tables in its tmpdir, including those of any other server.
 		common := []string{
@@ -166,8 +173,8 @@ func (s *Server) initialise() (err error) {
 		}
 		s.command = s.asServer("mariadbd", append(common, "--bind-address=127.0.0.1", "--port="+s.port(),
 			"--socket="+filepath.Join(s.dir, "socket"), "--max-connections=500")...)
-		_, err = run("", s.asServer("mariadb-install-db", append(common, "--skip-test-db",
-			"--auth-root-authentication-method=normal", "--innodb-flush-method=nosync")...)...)
+		err = s.createData(s.asServer("mariadb-install-db", append(common, "--skip-test-db",
+			"--auth-root-authentication-method=normal", "--innodb-flush-method=nosync")...))
 	case PgBouncer:
 		users, settings := filepath.Join(s.dir, "users"), filepath.Join(s.dir, "pgbouncer.ini")
 		s.command = s.asServer("pgbouncer", settings)
