@@ -80,6 +80,7 @@ func TestContradictionEndsResumedTrials(t *testing.T) {
 // lead never exceeds the smallest lead of the last hour of running time. With only downtime between the runs, it also
 // never falls below the lead of two hours before.
 func TestClockTrialsAgainstEveryReading(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(100) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		goesBack := seed%2 == 0

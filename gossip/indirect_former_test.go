@@ -27,6 +27,7 @@ func withFormerMembers(t *testing.T, test func(m *mixedCluster, inMemory, saidGo
 }
 
 func TestFormerMembersCauseNoRepeatedSnapshots(t *testing.T) {
+	t.Parallel()
 	for _, former := range []int{1, 2 * maxForgotten} {
 		for _, wrote := range []bool{true, false} {
 			withFormerMembers(t, func(m *mixedCluster, inMemory, saidGoodbye bool) {
@@ -48,6 +49,7 @@ func TestFormerMembersCauseNoRepeatedSnapshots(t *testing.T) {
 
 // The crashed members leave one free place in the table, which the older members must not take one after the other.
 func TestOneSnapshotCoversAllMembersThatLeftLongAgo(t *testing.T) {
+	t.Parallel()
 	m := &mixedCluster{t: t}
 	m.awaitList(m.start(true))
 	m.awaitList(m.start(true))
@@ -64,6 +66,7 @@ func TestOneSnapshotCoversAllMembersThatLeftLongAgo(t *testing.T) {
 }
 
 func TestRejoiningReplicaWaitsForLogoutsOfMembersThatItNeverMet(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		unmet    int
 		isFrozen bool

@@ -13,6 +13,7 @@ import (
 
 // TestRepairLogModel compares a log with a plain slice.
 func TestRepairLogModel(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		var l repairLog

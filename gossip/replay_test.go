@@ -185,6 +185,7 @@ func TestUndatedRequestsAreNotAnswered(t *testing.T) {
 
 // The bytes per second that this node sends in reply to one authentic peer are bounded.
 func TestOneMemberMakesANodeSendSoMuch(t *testing.T) {
+	t.Parallel()
 	r := newReplayRig(time.Hour)
 	records := make([]rescind.Record, 8192)
 	r.Propose(records)

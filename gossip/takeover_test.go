@@ -8,6 +8,7 @@ import (
 
 // A member with a store remembers stopped members for an hour, and a replica in memory only for 30 s.
 func TestReplicaJoinsAStoreWithManyFormerMembers(t *testing.T) {
+	t.Parallel()
 	for _, saidGoodbye := range []bool{true, false} {
 		for _, wrote := range []bool{true, false} {
 			t.Run(fmt.Sprintf("said goodbye %v, wrote %v", saidGoodbye, wrote), func(t *testing.T) {
@@ -38,6 +39,7 @@ func TestReplicaJoinsAStoreWithManyFormerMembers(t *testing.T) {
 }
 
 func TestStoreJoinsAfterMoreDeparturesThanOneMemberMayIntroduce(t *testing.T) {
+	t.Parallel()
 	m := &mixedCluster{t: t}
 	replica := m.start(true)
 	m.awaitList(replica)

@@ -51,7 +51,7 @@ func TestOneUserCannotFillTheList(t *testing.T) {
 }
 
 func TestUserMethodsWorkOnAFullList(t *testing.T) {
-	captureLog(t)
+	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
 	member := openMember(t, cluster.Config{
 		DataDir: t.TempDir(), Key: key, MaxRevocations: 8, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},

@@ -24,7 +24,6 @@ import (
 
 // withNode runs test with the test kit's node on a virtual clock.
 func withNode(t *testing.T, cfg guard.Config, test func(*testing.T, *guard.Guard, *rescindtest.Node)) {
-	captureLog(t)
 	synctest.Test(t, func(t *testing.T) {
 		node := rescindtest.NewNode(time.Now)
 		test(t, newGuard(t, node, cfg), node)

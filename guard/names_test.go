@@ -20,7 +20,7 @@ import (
 
 // atEachRole runs test with a member, and with a follower of another member.
 func atEachRole(t *testing.T, test func(*testing.T, guard.Node)) {
-	captureLog(t)
+	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
 	t.Run("member", func(t *testing.T) { test(t, openMember(t, cluster.Config{DataDir: t.TempDir()})) })
 	t.Run("follower", func(t *testing.T) {

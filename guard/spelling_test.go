@@ -139,6 +139,7 @@ func (f format) spellings(raw string) (accepted []string) {
 }
 
 func TestEverySpellingIsTheSameToken(t *testing.T) {
+	t.Parallel()
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	hs256 := signedFormat(jose.SigningKey{Algorithm: jose.HS256, Key: secret}, secret)
 	for name, f := range map[string]format{

@@ -35,6 +35,7 @@ func withoutIat(life time.Duration) string {
 }
 
 func TestTooShortAnAccessLifetimeNamesItsCure(t *testing.T) {
+	t.Parallel()
 	withTwoLifetimes(t, time.Hour, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
 		const cure = "if such tokens have several lifetimes, leave guard.Config.Issuer.AccessLifetime out"
 		want(t, call(me(g), "/", withoutIat(time.Hour)), 200, "")

@@ -38,6 +38,7 @@ func socketPair(t *testing.T) (near, far net.Conn) {
 type wrappedConn struct{ net.Conn }
 
 func TestBacklogKeepsEveryByteInOrder(t *testing.T) {
+	t.Parallel()
 	for name, wrap := range map[string]func(net.Conn) net.Conn{
 		"a socket":         func(c net.Conn) net.Conn { return c },
 		"a wrapped socket": func(c net.Conn) net.Conn { return wrappedConn{c} },

@@ -351,6 +351,7 @@ func TestAgeEndsNothingThatIsUnderWay(t *testing.T) {
 
 // TestHungParentHoldsNobodyUp, in whichever order the parents are tried.
 func TestHungParentHoldsNobodyUp(t *testing.T) {
+	t.Parallel()
 	hung, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -371,6 +372,7 @@ func TestHungParentHoldsNobodyUp(t *testing.T) {
 
 // A follower that does not read holds up neither the feed nor another follower, and is cut.
 func TestSlowFollowerIsCut(t *testing.T) {
+	t.Parallel()
 	s, key := newSite(t, nil), DeriveKeys(secret, "c").FollowerText()
 	var conns [2]*Conn
 	for i := range conns {

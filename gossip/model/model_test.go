@@ -88,6 +88,7 @@ var configurations = []struct {
 }
 
 func TestHolds(t *testing.T) {
+	t.Parallel()
 	for _, c := range configurations {
 		t.Run(c.name, func(t *testing.T) {
 			if c.size != fast && !*full {
@@ -168,6 +169,7 @@ var plants = []struct {
 }
 
 func TestPlants(t *testing.T) {
+	t.Parallel()
 	for _, c := range plants {
 		t.Run(c.name, func(t *testing.T) {
 			if c.slow && !*full {
@@ -185,6 +187,7 @@ func TestPlants(t *testing.T) {
 
 // TestStreamsHold does not explore all states. With -model.full, it searches deeper than any counterexample lies.
 func TestStreamsHold(t *testing.T) {
+	t.Parallel()
 	sys, limit := &Streams{Crashes: 1}, *most
 	if !*full {
 		limit = 300_000
@@ -196,6 +199,7 @@ func TestStreamsHold(t *testing.T) {
 }
 
 func TestStreamsPlants(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		slow bool

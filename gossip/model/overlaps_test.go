@@ -12,6 +12,7 @@ var (
 )
 
 func TestOverlapsHold(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		size size
@@ -38,6 +39,7 @@ func TestOverlapsHold(t *testing.T) {
 }
 
 func TestOverlapsFindInjectedBugs(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		slow bool

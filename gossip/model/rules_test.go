@@ -56,6 +56,7 @@ func holdsWithoutBug[S comparable](t *testing.T, with func(plant string) machine
 // A reader whose staleness bound is the time of its heartbeat n holds everything that a peer had acknowledged
 // before the reader sent n.
 func TestStaleness(t *testing.T) {
+	t.Parallel()
 	const beats, records = 3, 3
 	const byReceipt, withoutHead, overGaps = "an echo counts as of its receipt", "the head is ignored", "gaps are ignored"
 	type state struct {
@@ -103,6 +104,7 @@ func TestStaleness(t *testing.T) {
 // If a member's bound is correct, so are those of a relay and a leaf that each add the age of their probe to their
 // parent's bound.
 func TestStalenessOfFollowers(t *testing.T) {
+	t.Parallel()
 	const end, never = 4, 99
 	const noBound, byReceipt, overtakes = "no bound is added", "an echo counts as of its receipt", "echoes overtake"
 	type node struct {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"testing"
 	"time"
@@ -22,7 +23,8 @@ const patience = 30 * time.Second
 // to eight on a busy machine. goleak's own retries are shorter.
 func TestMain(m *testing.M) {
 	addressEvery = time.Second
-	fixtures.RunInParallel(6)
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: dialNameServer}
+	fixtures.RunInParallel(8)
 	code := m.Run()
 	deadline := time.Now().Add(15 * time.Second)
 	for err := goleak.Find(); err != nil && code == 0; err = goleak.Find() {

@@ -39,7 +39,6 @@ func TestASeedWorksIfItHasAddressesOrDoesNotExist(t *testing.T) {
 	stopped := make(chan error)
 	go func() { stopped <- server.ActivateAndServe() }()
 	defer func() { _ = server.Shutdown(); <-stopped }()
-	// An abandoned query can outlive this test. net.Dial would then read net.DefaultResolver while the next test sets it.
 	useResolver(t, func(context.Context) (net.Conn, error) {
 		return net.DialUDP("udp", nil, socket.LocalAddr().(*net.UDPAddr))
 	})

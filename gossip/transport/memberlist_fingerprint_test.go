@@ -39,6 +39,7 @@ func TestOnlyAnotherNameAndKeyMakeAnotherCluster(t *testing.T) {
 }
 
 func TestASurveyFindsAMemberThatNoSeedLists(t *testing.T) {
+	t.Parallel()
 	node := startGossip(t, 1, nil)
 	member := startGossip(t, 2, nil, node.Addr())
 	awaitMembers(t, 1, node, member)

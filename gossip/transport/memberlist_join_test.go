@@ -3,11 +3,14 @@ package transport
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"net/netip"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,14 +20,29 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// useResolver replaces the resolver of this process until the test ends, which may therefore not be parallel.
-func useResolver(t *testing.T, dial func(ctx context.Context) (net.Conn, error)) {
-	t.Setenv("RESCIND_TEST_RESOLVER", "replaced") // fails in a parallel test
-	before := net.DefaultResolver
-	net.DefaultResolver = &net.Resolver{
-		PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
+// nameServer is where this process sends its DNS queries.
+var nameServer struct {
+	turn sync.Mutex // The test that has set dial holds turn until it ends.
+	dial atomic.Pointer[func(context.Context) (net.Conn, error)]
+}
+
+// dialNameServer is the Dial of net.DefaultResolver. It keeps queries away from the machine's name servers.
+func dialNameServer(ctx context.Context, _, _ string) (net.Conn, error) {
+	dial := nameServer.dial.Load()
+	if dial == nil {
+		return nil, errors.New("the test has no name server")
 	}
-	t.Cleanup(func() { net.DefaultResolver = before })
+	return (*dial)(ctx)
+}
+
+// useResolver sends all DNS queries of this process to dial until the test ends. Tests that call it take turns.
+func useResolver(t *testing.T, dial func(ctx context.Context) (net.Conn, error)) {
+	nameServer.turn.Lock()
+	nameServer.dial.Store(&dial)
+	t.Cleanup(func() {
+		nameServer.dial.Store(nil)
+		nameServer.turn.Unlock()
+	})
 }
 
 // Seeds whose DNS lookups hang do not delay a working seed. SeedsTried becomes true once those lookups have failed.

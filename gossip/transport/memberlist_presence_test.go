@@ -29,6 +29,7 @@ func addressOfPods(t *testing.T) (is func(addr string)) {
 
 // A member whose address changes rejoins at the new address and receives messages there, even without seeds.
 func TestAddressChanges(t *testing.T) {
+	t.Parallel()
 	is := addressOfPods(t)
 	is("127.0.0.2")
 	moves := startGossip(t, 1, func(c *MemberlistConfig) { c.Bind, c.Advertise = "0.0.0.0:0", "pod.rescind.invalid:0" })
@@ -54,6 +55,7 @@ func TestAddressChanges(t *testing.T) {
 
 // A member that is initially unreachable at its new address rejoins once it becomes reachable, even without seeds.
 func TestAddressBeforeTheWay(t *testing.T) {
+	t.Parallel()
 	is := addressOfPods(t)
 	is("127.0.0.2")
 	seed := startGossip(t, 3, nil)

@@ -119,6 +119,7 @@ func TestMemberlistPeers(t *testing.T) {
 }
 
 func TestMemberlistLeaves(t *testing.T) {
+	t.Parallel()
 	a := startGossip(t, 1, nil)
 	b := startGossip(t, 2, nil, a.Addr())
 	c := startGossip(t, 3, nil, a.Addr())

@@ -23,7 +23,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(8)
+	// Hundreds of these tests wait for seconds, for heartbeats and timeouts, and compute for a tenth of a second.
+	fixtures.SetFlagDefault("test.parallel", "32")
 	goleak.VerifyTestMain(m, append(natstest.Leftovers,
 		// memberlist's push/pull trigger sleeps for a random time before it
 		// sees that it has been stopped.

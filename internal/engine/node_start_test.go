@@ -52,8 +52,8 @@ func TestNoValidWhileLoading(t *testing.T) {
 							wrong.Add(1)
 						}
 					}
+					runtime.Gosched() // Otherwise the loader waits for a time slice of each checker at every step.
 				}
-				runtime.Gosched()
 			})
 		}
 		wg.Wait()

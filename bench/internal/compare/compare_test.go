@@ -186,6 +186,7 @@ func checkStore(t *testing.T, s *fixture.Service, b store) {
 }
 
 func TestRedis(t *testing.T) {
+	t.Parallel()
 	installed(t, "redis-server")
 	for name, on := range map[string]func(*redis.Client) store{
 		"keys": func(c *redis.Client) store { return redisKeys{c} },
@@ -204,6 +205,7 @@ func TestRedis(t *testing.T) {
 }
 
 func TestPostgres(t *testing.T) {
+	t.Parallel()
 	installed(t, "initdb")
 	err := fixture.With("", func(f *fixture.Fixture) error { // the user of PostgreSQL can't record t.TempDir
 		s, err := newPostgres(t.Context(), f)

@@ -139,6 +139,7 @@ func TestAwaitRecoveryWaitsWhileNodesCatchUp(t *testing.T) {
 
 // Redis does not replay, so exactly the logout during the cut is lost.
 func TestCutLosesAPublishedLogout(t *testing.T) {
+	t.Parallel()
 	installed(t, "redis-server")
 	ctx := t.Context()
 	trial, err := startLossTrial(ctx, fixture.ForTest(t), redisSystem(report.New("fleet")), 2, cutConnection)

@@ -46,6 +46,7 @@ func serveCluster(t *testing.T, f *fixture.Fixture) (urls []string, adminFile, k
 // TestPropagationOfARunningCluster measures a cluster of three by HTTP, by
 // acknowledgement and by the first refusal of a token that it accepted.
 func TestPropagationOfARunningCluster(t *testing.T) {
+	t.Parallel()
 	urls, admin, keys := serveCluster(t, fixture.ForTest(t))
 	args := []string{
 		"--nodes", strings.Join(urls, ","), "--admin-token-file", admin, "--rate", "50", "--duration", "500ms",

@@ -53,6 +53,7 @@ func TestSQLGuardAddsLittle(t *testing.T) {
 }
 
 func expectSmallAddition(t *testing.T, ldflags string, maxMegabytes float64) {
+	t.Parallel()
 	const maxModules = 10 // Rescind itself counts as one.
 	plain := build(t, "plain", ldflags)
 	guarded := build(t, "guarded", ldflags)

@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(6) // These tests mostly wait for heartbeats and timeouts.
+	fixtures.RunInParallel(12) // These tests mostly wait for heartbeats and timeouts.
 	// memberlist's timers end a little after it has been stopped.
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).pushPullTrigger"),

@@ -201,6 +201,7 @@ func TestFullStream(t *testing.T) {
 
 // A message that cannot be decrypted or is not an entry is skipped and counted.
 func TestStrangers(t *testing.T) {
+	t.Parallel()
 	p := newProcess(t, storeDir(t))
 	cfg := config(p.url())
 	l, _ := loaded(t, cfg)
@@ -232,6 +233,7 @@ func TestStrangers(t *testing.T) {
 
 // A node whose clock is years ahead deletes no unexpired record of the other nodes.
 func TestDropByAClockThatIsAhead(t *testing.T) {
+	t.Parallel()
 	cfg := config(newProcess(t, storeDir(t)).url())
 	cfg.anyClock = false
 	l, _ := loaded(t, cfg)
@@ -263,6 +265,7 @@ func TestDropByAClockThatIsAhead(t *testing.T) {
 
 // A stream with unsafe settings is refused for good, and so are servers that may not sync.
 func TestWrongStreams(t *testing.T) {
+	t.Parallel()
 	p := newProcess(t, storeDir(t))
 	js := admin(t, p.url())
 	load := func(cfg Config) error {
@@ -460,6 +463,7 @@ func TestThreeServers(t *testing.T) {
 
 // TestLargeCommit goes into many messages, some of the largest size.
 func TestLargeCommit(t *testing.T) {
+	t.Parallel()
 	p := newProcess(t, storeDir(t))
 	l, _ := loaded(t, config(p.url()))
 	var b durable.Batch

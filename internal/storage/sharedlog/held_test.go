@@ -11,6 +11,7 @@ import (
 
 // A node may acknowledge any position that Held reports, so the records up to that position must already be in effect.
 func TestHeldIsNotAhead(t *testing.T) {
+	t.Parallel()
 	p := newProcess(t, storeDir(t))
 	writer, _ := loaded(t, config(p.url()))
 	follow(t, writer, func(rescind.Record) {}, func() {})

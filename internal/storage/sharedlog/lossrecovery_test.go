@@ -234,6 +234,7 @@ func (c Config) withDefaults(t testing.TB) Config {
 // The marks of running nodes count messages that the stream has lost. A node that starts then accepts none of their
 // positions, and reports the loss.
 func TestJoinerAfterAPurge(t *testing.T) {
+	t.Parallel()
 	p := newProcess(t, storeDir(t))
 	cfg := config(p.url())
 	writer, _ := loaded(t, cfg)

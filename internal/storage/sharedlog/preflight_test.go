@@ -74,6 +74,7 @@ func nodeRights() *server.Permissions {
 
 // A user with the documented permissions can do everything that a node does. If one is missing, the node names it.
 func TestRights(t *testing.T) {
+	t.Parallel()
 	user := func(rights *server.Permissions) Config {
 		s := inProcess(t, func(o *server.Options) {
 			o.Users = []*server.User{{Username: "node", Password: "secret", Permissions: rights}}

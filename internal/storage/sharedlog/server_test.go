@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 		serve()
 		return
 	}
-	fixtures.RunInParallel(4)
+	fixtures.RunInParallel(8)
 	fixtures.SetFlagDefault("rapid.checks", "12") // Each check creates a stream. .ci/nightly runs 100.
 	goleak.VerifyTestMain(m, natstest.Leftovers...)
 }

@@ -2,28 +2,23 @@ package sharedlog
 
 import (
 	"errors"
-	"fmt"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/storetest"
 )
 
-// place is a stream of its own on a server that is killed.
+// place is a stream on a server of its own, which is killed.
 type place struct {
 	process *process
-	stream  string
 	last    *Log
 }
 
 func (p *place) Open(t storetest.T) storetest.Store {
 	t.Helper()
-	cfg := config(p.process.url())
-	cfg.Stream, cfg.Cluster = p.stream, p.stream
-	p.last = openLog(t, cfg)
+	p.last = openLog(t, config(p.process.url()))
 	return p.last
 }
 
@@ -61,13 +56,12 @@ func TestCloseAmidCalls(t *testing.T) {
 
 func TestSuite(t *testing.T) {
 	t.Parallel()
-	shared := newProcess(t, storeDir(t))
-	var streams atomic.Int64
 	storetest.Run(t, storetest.Backend{
-		New: func(t storetest.T) storetest.Place {
-			return &place{process: shared, stream: fmt.Sprint("s", streams.Add(1))}
+		New: func(test storetest.T) storetest.Place {
+			return &place{process: newProcess(test, storeDir(t))}
 		},
 		BucketWidth: BucketWidth,
 		Crashes:     5,
+		Independent: true,
 	})
 }

@@ -14,7 +14,12 @@ import (
 var long = flag.Bool("nats.long", false, "also run the rows and tests that need three NATS servers")
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(3) // With more, the race detector slows NATS requests beyond their deadlines.
+	flag.Parse()
+	if testing.Short() {
+		fixtures.RunInParallel(3) // With more, the race detector slows NATS requests beyond their deadlines.
+	} else {
+		fixtures.RunInParallel(10)
+	}
 	m.Run()
 }
 

@@ -58,6 +58,10 @@ type Backend struct {
 
 	// Crashes is how often a test crashes a place, over and over.
 	Crashes int
+
+	// Independent means that a crash affects only its own place, and that New is safe for concurrent use. The tests
+	// then run in parallel.
+	Independent bool
 }
 
 // Far is when the tests' records expire.
@@ -118,7 +122,12 @@ func Run(t *testing.T, b Backend) {
 		"DropAtTheBorder":          dropAtTheBorder,
 		"Closed":                   closed,
 	} {
-		t.Run(name, func(t *testing.T) { test(t, b) })
+		t.Run(name, func(t *testing.T) {
+			if b.Independent {
+				t.Parallel()
+			}
+			test(t, b)
+		})
 	}
 }
 

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 		os.Exit(runAsCommand())
 	}
 	// The tests mostly wait, and each of the model's runs takes hundreds of statements. Arguments override both values.
-	if err := errors.Join(flag.Set("test.parallel", "16"), flag.Set("rapid.checks", "8")); err != nil {
+	if err := errors.Join(flag.Set("test.parallel", "24"), flag.Set("rapid.checks", "8")); err != nil {
 		panic(err)
 	}
 	code := m.Run()

@@ -238,6 +238,7 @@ func TestStoredKeyOutlivesItsTable(t *testing.T) {
 
 // A preview environment gets a dump of production, which holds the key and the addresses of production's replicas.
 func TestCopyOfTheDatabaseIsAnotherCluster(t *testing.T) {
+	t.Parallel()
 	given := gossiping.with("RESCIND_CLUSTER_KEY=" + strings.Repeat("ab", 32))
 	for name, p := range map[string]program{"stored": gossiping, "given": given} {
 		t.Run(name, func(t *testing.T) {

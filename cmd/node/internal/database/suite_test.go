@@ -78,12 +78,12 @@ func (l list) All() iter.Seq[rescind.Record] { return maps.Values(l.Set) }
 func (l list) Len() int                      { return len(l.Set) }
 func (list) Clock() (durable.Clock, bool)    { return durable.Clock{}, false }
 
-// TestSuite crashes the shared servers, so it must not be parallel with other tests.
 func TestSuite(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []sqltest.Kind{sqltest.Postgres, sqltest.MariaDB} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			d := sqltest.New(t, kind)
+			d := ownDatabase(t, kind)
 			db := poolOf(t, d.URL())
 			var clusters atomic.Int64
 			storetest.Run(t, storetest.Backend{
