@@ -226,7 +226,9 @@ func (c *client) revokeInBulk(i, lines int) (accepted int) {
 		if results.Decode(&r) != nil { // it may break off
 			break
 		}
-		outcomes[r.Line-1] = outcomeOfReceipt(r.Status)
+		if r.Line > 0 { // The summary has no line.
+			outcomes[r.Line-1] = outcomeOfReceipt(r.Status)
+		}
 	}
 	for line, result := range outcomes {
 		c.note(tokens[line], "the bulk that fills a disk", "local", result)
