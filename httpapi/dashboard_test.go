@@ -192,6 +192,7 @@ func TestTheFrontPage(t *testing.T) {
 
 // TestRevokeForm: each scope by a token and by name, as the API would.
 func TestRevokeForm(t *testing.T) {
+	t.Parallel()
 	r := apitest.New(t)
 	cookie := r.SignIn(apitest.AdminToken)
 	raw := apitest.AccessToken(t)

@@ -55,6 +55,7 @@ func TestCheckRequireType(t *testing.T) {
 }
 
 func TestEveryLogoutCoversTheRefreshWindow(t *testing.T) {
+	t.Parallel()
 	const window = 14 * 24 * time.Hour
 	exp := time.Now().Add(-time.Hour).Truncate(time.Second)
 	raw := apitest.Sign(t, "JWT", jwt.MapClaims{

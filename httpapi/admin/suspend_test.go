@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind/httpapi/internal/apitest"
@@ -23,7 +24,10 @@ func wantRefusal(r *apitest.Rig, raw, reason string) {
 }
 
 func TestSuspendAndReinstate(t *testing.T) {
-	t.Parallel()
+	synctest.Test(t, suspendAndReinstate)
+}
+
+func suspendAndReinstate(t *testing.T) {
 	r, _ := apitest.NewSuspensionRig(t)
 	before := apitest.AccessToken(t)
 	apitest.WantStatus(t, r.Do("POST", apitest.SuspendAlice, before, "", ""), http.StatusUnauthorized)

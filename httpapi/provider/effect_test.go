@@ -43,6 +43,7 @@ var providerMessages = map[string]providerMessage{
 }
 
 func TestProviderCanRetryUntilItsLogoutIsConfirmed(t *testing.T) {
+	t.Parallel()
 	for name, m := range providerMessages {
 		t.Run(name, func(t *testing.T) {
 			r, issued := providerRig(t), time.Now()
@@ -70,6 +71,7 @@ func TestProviderLogsOutByItsOwnClock(t *testing.T) {
 }
 
 func TestProviderLogsOutAfterAllItsUsersWereLoggedOut(t *testing.T) {
+	t.Parallel()
 	for name, m := range providerMessages {
 		t.Run(name, func(t *testing.T) {
 			r := providerRig(t)

@@ -28,6 +28,7 @@ const (
 
 // TestGlobalRevocation: a provider logs a user out everywhere.
 func TestGlobalRevocation(t *testing.T) {
+	t.Parallel()
 	signed := func(pairs ...any) jwt.MapClaims {
 		pairs = append([]any{
 			"aud", "https://api.example" + oauth.GlobalRevocationPath, "sub", apitest.RelyingParty, "sid", nil, "events", nil,
@@ -73,6 +74,7 @@ func TestGlobalRevocation(t *testing.T) {
 // TestGlobalRevocationByOthers: an administrator may log out a user of every issuer, and where
 // it is mapped by email.
 func TestGlobalRevocationByOthers(t *testing.T) {
+	t.Parallel()
 	r := apitest.New(t, func(c *httpapi.Config) {
 		c.EmailIsSubject, c.Providers = true, map[string]provider.Settings{}
 	})
@@ -88,6 +90,7 @@ func TestGlobalRevocationByOthers(t *testing.T) {
 }
 
 func TestGlobalRevocationByAnAlias(t *testing.T) {
+	t.Parallel()
 	for _, alias := range []string{"old", "https://app.test/login"} {
 		r := apitest.NewFrameworkRig(t,
 			func(i *token.TrustedIssuer) { i.IssuerAliases = []string{"old", "https://app.test/*"} })

@@ -18,6 +18,7 @@ import (
 
 // TestMutationsSendTheVersion: as a header, so that nobody has to parse.
 func TestMutationsSendTheVersion(t *testing.T) {
+	t.Parallel()
 	r := apitest.New(t)
 	for name, rec := range map[string]*httptest.ResponseRecorder{
 		"session":     r.Do("DELETE", "/v1/session", apitest.AccessToken(t, "sid", "1"), "", ""),

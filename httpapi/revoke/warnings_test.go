@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind/httpapi/internal/apitest"
@@ -11,6 +12,7 @@ import (
 )
 
 func TestRevocationsThatMayEndNothingGetWarnings(t *testing.T) {
+	t.Parallel()
 	r := apitest.New(t)
 	r.WantCheck(apitest.AccessToken(t, "sub", nil), http.StatusOK)
 	for body, want := range map[string]string{
@@ -45,6 +47,10 @@ func TestRevocationsThatMayEndNothingGetWarnings(t *testing.T) {
 }
 
 func TestWarningsAboutWhatANodeHasSeen(t *testing.T) {
+	synctest.Test(t, warningsAboutWhatANodeHasSeen)
+}
+
+func warningsAboutWhatANodeHasSeen(t *testing.T) {
 	r := apitest.New(t)
 	warnings := func() string {
 		rec := r.Post("/v1/revocations", `{"scope":"sub","id":"bob"}`)

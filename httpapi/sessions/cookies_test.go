@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
@@ -27,6 +28,10 @@ func clearedNames(rec *httptest.ResponseRecorder) string {
 }
 
 func TestLogoutByCookies(t *testing.T) {
+	synctest.Test(t, logoutByCookies)
+}
+
+func logoutByCookies(t *testing.T) {
 	a := apitest.AccessToken(t, "sub", "ada", "sid", "a", "jti", "a")
 	b := apitest.AccessToken(t, "sub", "bob", "sid", "b", "jti", "b")
 	for name, c := range map[string]struct {

@@ -45,6 +45,7 @@ func TestLogoutWithoutSessionEndsTheToken(t *testing.T) {
 }
 
 func TestLogoutEverywhere(t *testing.T) {
+	t.Parallel()
 	r := apitest.New(t)
 	raw, other, bob := apitest.AccessToken(t), apitest.AccessToken(t, "sid", "session-2", "jti", "token-2"),
 		apitest.AccessToken(t, "sub", "bob")

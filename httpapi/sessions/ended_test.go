@@ -181,6 +181,7 @@ func (e entrance) checkLogout(t *testing.T, user, path, place, state string) {
 }
 
 func TestLogoutEndsARefreshTokenWhereverItIsSent(t *testing.T) {
+	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
 	member := must(cluster.Open(t.Context(), cluster.Config{
 		DataDir: t.TempDir(), Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, Logger: quiet,

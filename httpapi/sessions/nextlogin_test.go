@@ -28,6 +28,7 @@ func midSecond(t *testing.T, test func(*testing.T, *apitest.Rig)) {
 }
 
 func TestTokenThatIsMintedAfterTheAnswerPasses(t *testing.T) {
+	t.Parallel()
 	const alice = `{"scope":"sub","id":"alice"}`
 	var many strings.Builder
 	for i := range 1000 {

@@ -42,6 +42,7 @@ func offered(r *apitest.Rig, n int) map[string]string {
 
 // TestWhatIsRevokedIsTold, by whatever way, and can be verified with our keys.
 func TestWhatIsRevokedIsTold(t *testing.T) {
+	t.Parallel()
 	r := apitest.NewTransmittingRig(t)
 	apitest.WantStatus(t, r.Do("DELETE", "/v1/session", apitest.AccessToken(t, "sid", "s-1"), "", ""), http.StatusOK)
 	apitest.WantStatus(t, r.Do("DELETE", "/v1/sessions", apitest.AccessToken(t, "sub", "bob", "sid", "s-2"), "", ""),

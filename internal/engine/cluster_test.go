@@ -140,7 +140,7 @@ func throughout(t testing.TB, d time.Duration, check func()) {
 
 func (r *rig) revoke(i int, id string, ack rescind.Ack) rescind.Receipt {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), deadline)
+	ctx, cancel := context.WithTimeout(r.t.Context(), fixtures.Patience)
 	defer cancel()
 	receipt, err := r.nodes[i].Revoke(ctx,
 		rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}}, ack)
