@@ -12,6 +12,7 @@ import (
 )
 
 func TestClaimSurvivesALostAnswer(t *testing.T) {
+	t.Parallel()
 	inWorld(t, func(t *testing.T, w *world) {
 		first := w.start()
 		second := w.start()

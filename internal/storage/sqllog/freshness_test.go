@@ -156,6 +156,7 @@ func TestFreezeDuringACommitIsNoOutage(t *testing.T) {
 // a check's wait. Another replica logs out just before each freeze. The database is healthy, or has been healthy since
 // before the latest long freeze. Every check must then see each logout that is older than FreshFor.
 func TestRandomFreezes(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {

@@ -117,6 +117,7 @@ func TestLossOfAnUnreadRow(t *testing.T) {
 }
 
 func TestReplicasWriteBackWhatIsMissing(t *testing.T) {
+	t.Parallel()
 	for name, isDropped := range map[string]bool{"restored": false, "dropped": true} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
@@ -404,6 +405,7 @@ func TestTablesOfAnotherKeyAreLeftAlone(t *testing.T) {
 
 // One replica always runs. No committed record is lost, whatever happens to the others and to the database.
 func TestRandomFaults(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {

@@ -22,6 +22,7 @@ var notSettings = []string{"cluster.follow", "cluster.key", "admin.token", "node
 // says. Each setting that the sources or the alert rules name must exist, by that
 // name.
 func TestTextsNameSettings(t *testing.T) {
+	t.Parallel()
 	known, sections := map[string]bool{}, map[string]bool{}
 	for _, s := range Settings() {
 		section, _, _ := strings.Cut(s.Key, ".")

@@ -8,6 +8,7 @@ import (
 
 // Every setting is applied or needs a restart, and says so.
 func TestNeedRestart(t *testing.T) {
+	t.Parallel()
 	standard := mustLoad(t, nil, nil, "")
 	if got := standard.Changed(mustLoad(t, nil, nil, "log: {format: text}\n")); got != nil {
 		t.Errorf("the same settings differ in %v", got)
@@ -38,6 +39,7 @@ func TestNeedRestart(t *testing.T) {
 
 // The digest covers the settings that should be equal on all nodes, and no others.
 func TestDigest(t *testing.T) {
+	t.Parallel()
 	standard := mustLoad(t, nil, nil, "")
 	for _, s := range standard.settings() {
 		changed := mustLoad(t, []string{"--" + s.Key, samples(t, s.Key)[0]}, needs[s.Key], "")

@@ -174,6 +174,7 @@ func settled(c *Config) Config {
 // file, which beats the default, whichever of them are given, and a value
 // means the same in all of them.
 func TestPrecedence(t *testing.T) {
+	t.Parallel()
 	for _, s := range Settings() {
 		t.Run(s.Key, func(t *testing.T) {
 			values := samples(t, s.Key)
@@ -234,6 +235,7 @@ func checkPrecedence(t *testing.T, s Setting, values [3]string, hasFile bool, en
 // TestRoundTrip: each way of setting a key has the same effect, has one at
 // all, and what Print shows loads to the same settings.
 func TestRoundTrip(t *testing.T) {
+	t.Parallel()
 	standard := mustLoad(t, nil, nil, "")
 	for _, s := range Settings() {
 		for k, v := range samples(t, s.Key) {
