@@ -162,10 +162,14 @@ func isInOwnNamespace(t *testing.T) bool {
 		t.Skipf("network namespaces are unavailable: %v: %s", err, out)
 	}
 	cmd := exec.Command("unshare", "-n", "sh", "-c", `ip link set lo up && exec "$@"`, "sh",
-		os.Args[0], "-test.run=^"+t.Name()+"$")
+		os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
 	cmd.Env = append(os.Environ(), "IN_NAMESPACE=1")
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		t.Fatalf("%v: %s", err, out)
+	}
+	if strings.Contains(string(out), "--- SKIP") {
+		t.Skipf("the test was skipped in its namespace, wholly or in part:\n%s", out)
 	}
 	return false
 }
