@@ -347,7 +347,7 @@ func (r *run) duringOutage(at *site.Node) (unstored *judge.Token) {
 // awaitStored waits until the database holds a logout, although nobody has repeated it.
 func (r *run) awaitStored(token *judge.Token) {
 	witness := r.startWitness()
-	r.eventually(fmt.Sprint("the logout of ", token, " is stored"), func() bool { return r.users.isRefused(witness, token) })
+	r.awaitRefusal(token, witness)
 	witness.Stop()
 }
 

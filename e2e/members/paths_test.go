@@ -33,16 +33,25 @@ var pathCases = []pathCase{
 		name: "UDP closed, TCP open", fault: [][]string{block("udp")}, only: -1, converges: true,
 		told: "UDP is blocked in both directions",
 	},
-	{name: "UDP closed towards the newcomer", fault: [][]string{block("udp")}, only: 1, converges: true, told: "UDP"},
-	{name: "UDP closed from the newcomer", fault: [][]string{block("udp")}, only: 0, converges: true, told: "UDP"},
+	{
+		name: "UDP closed towards the joining node", fault: [][]string{block("udp")},
+		only: 1, converges: true, told: "UDP",
+	},
+	{
+		name: "UDP closed from the joining node", fault: [][]string{block("udp")},
+		only: 0, converges: true, told: "UDP",
+	},
 	{name: "TCP closed, UDP open", fault: [][]string{block("tcp")}, only: -1, told: "joining needs TCP"},
-	{name: "TCP closed towards the newcomer", fault: [][]string{block("tcp")}, only: 1, converges: true, told: "TCP"},
+	{
+		name: "TCP closed towards the joining node", fault: [][]string{block("tcp")},
+		only: 1, converges: true, told: "TCP",
+	},
 	{name: "segments above 1,280 bytes vanish", fault: [][]string{
 		{"ip", "link", "set", "eth0", "gso_max_segs", "1"},
 		{"iptables", "-w", "-A", "INPUT", "-p", "tcp", "-m", "length", "--length", "1281:65535", "-j", "DROP"},
 	}, only: -1, converges: true},
 	{name: "a wrong gossip.advertise", only: -1, advertise: "10.77.0.99:7946", told: "10.77.0.99:7946"},
-	{name: "the newcomer has only IPv6, the others IPv4", only: 1, bind: ":" + site.GossipPort, fault: [][]string{
+	{name: "the joining node has only IPv6, the others IPv4", only: 1, bind: ":" + site.GossipPort, fault: [][]string{
 		{"ip", "addr", "flush", "dev", "eth0"},
 		{"ip", "addr", "add", "fd77::2/64", "dev", "eth0", "nodad"},
 	}, told: "is an address of IPv4, and this host has only IPv6"},
