@@ -46,6 +46,7 @@ type savedRun struct {
 
 	Started  time.Time
 	Busy     bool
+	Others   *float64 `json:"others_percent_cpu"` // It is nil in runs that do not record other work.
 	Settings map[string]any
 	Figures  map[string]float64
 	Samples  map[string][]float64 // These are the rounds of the figures that have any.

@@ -54,6 +54,28 @@ func TestReadmeFiguresHaveTheirMethodOnThePerformancePage(t *testing.T) {
 	}
 }
 
+func TestReadmeFiguresHaveFiveRoundsOnAQuietMachine(t *testing.T) {
+	const leastRounds = 5
+	runs := readRuns(t)
+	for _, name := range readmeFigures(t) {
+		run, err := runs.newestWith(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if run.Others == nil {
+			t.Errorf("%s does not record how busy its machine was; repeat it with bench/figures.sh", run.file)
+		}
+
+		rounds := float64(len(run.Samples[name]))
+		if rounds == 1 { // The figure pools the rounds of its run.
+			rounds, _ = run.Settings["rounds"].(float64)
+		}
+		if rounds < leastRounds {
+			t.Errorf("%s in %s has %.0f rounds, and the README needs %d", name, run.file, rounds, leastRounds)
+		}
+	}
+}
+
 func TestNoFigureIsTypedInTheReadme(t *testing.T) {
 	text := strings.Replace(read(t, "README.md"), section(t, "README.md", "Speed"), "", 1)
 	text = markedFigure.ReplaceAllString(text, "figure")
