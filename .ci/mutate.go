@@ -185,7 +185,7 @@ func runTogether(all []mutation) (left []mutation, missed int, err error) {
 		return left, 0, err
 	}
 	dir, program := chosen[0].dir, filepath.Join(temp, "test")
-	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, dir)
+	build := exec.Command("go", "test", "-C", dir, "-c", "-vet=off", "-overlay", overlay, "-o", program)
 	if out, err := build.CombinedOutput(); err != nil {
 		return left, 0, fmt.Errorf("%s with mutations: %w\n%s", dir, err, out)
 	}

@@ -11,6 +11,7 @@
 //
 //	replicas  replicas without a database: scaling, rollouts, and faults of DNS, NATS and the network
 //	database  replicas with PostgreSQL or MariaDB: crashes, restores, failovers, roles and freezes
+//	sqlstore  the database store, both imports, sessions and the commands, with real servers and each driver
 //	rollouts  changes of the store, the lifetime, the secret and the release under running replicas
 //	members   "rescind serve" with disks or JetStream, and its followers, under faults and load
 //	server    the command rescind, as operators and other services use it
@@ -25,7 +26,7 @@
 // # Adding a fault scenario
 //
 // A scenario is an ordinary test. It describes a site, starts nodes, injects a fault, and lets users log in and out.
-// This one is in replicas/platform_partition_test.go, which imports "rescind/e2e/internal/site":
+// This one is in replicas/platform_partition_test.go, which imports "rescind/cmd/node/e2e/internal/site":
 //
 //	func TestPlatformLogoutDuringAPartition(t *testing.T) {
 //		t.Parallel()

@@ -14,7 +14,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/gossip"
 	"rescind/gossip/transport"
 	"rescind/internal/identity"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/fixtures"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 var inMemory = object{"store.kind": "memory", "data.dir": ""}

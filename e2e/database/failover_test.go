@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/api"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/api"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/retry"
 	"rescind/internal/testing/sqltest"
 )

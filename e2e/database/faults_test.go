@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/api"
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/api"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/retry"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/sqltest"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 var allResizes = flag.Bool("resizes", false, "run every change of replicas; see .ci/nightly resizes")

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/keys"
 	"rescind/internal/storage/diskstore"
 	"rescind/internal/storage/durable"

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // The service in front of the nodes is a virtual address. The kernel routes each new connection from it to one of the

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // eventCase is something that happens to a running cluster.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // network is a site with numbered hosts, on which tests start the node of runNode.

@@ -13,7 +13,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/httpapi/diagnosis"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // pathCase is a fault of the network between a node that holds revocations and one

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 // ingressNginx runs the recipe's snippets in plain nginx. The locations around them imitate those that the controller

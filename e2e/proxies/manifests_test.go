@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 // readRecipe returns a file of deploy/recipes.

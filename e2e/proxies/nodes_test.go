@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // atMost is how long a recipe may take to give up, whatever nodes do.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/internal/testing/fixtures"
 )
 

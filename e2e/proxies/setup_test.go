@@ -12,7 +12,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/cluster"
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/httpapi"
 	"rescind/httpapi/extauthz"
 	"rescind/httpapi/forwardauth"

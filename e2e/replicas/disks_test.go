@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // TestAddDisksBesideAnOldRelease starts two members with disks beside a replica of e43a25f, which cannot hand its list

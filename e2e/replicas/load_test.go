@@ -17,8 +17,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/gossip/transport/embedded"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // These are the reasons for a refusal, as its body states them.

@@ -4,8 +4,8 @@ import (
 	"flag"
 	"testing"
 
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 var (

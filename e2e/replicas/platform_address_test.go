@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 func TestPlatformIPv6(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/proc"
 )
 

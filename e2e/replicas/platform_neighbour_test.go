@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // Two clusters, each with its own name and key, share the seed's name. Both start, roll and shrink as if alone.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // addSecondNetwork attaches the pods to a network that the other pods lack, as "docker service update --network-add"

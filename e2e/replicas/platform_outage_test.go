@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // pastForgetting is longer than cluster.forget-after, after which a majority stops counting a silent member.

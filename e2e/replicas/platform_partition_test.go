@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // A replica that is cut off goes on serving, and learns of a logout after the repair. The comment of package e2e shows

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // Replicas whose seed leads to no replica serve logins, confirm no logout, and name the seed.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // TestReplicasComeAndGo takes one API from its cold start, through scaling, crashes and a rolling replacement, to a

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/gossip/transport/embedded"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"

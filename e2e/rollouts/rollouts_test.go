@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/sqltest"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 // importSite is a node that trusts one issuer, whose tokens can be refreshed for two hours after they expire.

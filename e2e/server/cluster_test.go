@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // cluster is a site of "rescind serve" whose nodes trust the demo issuer of a workspace. Unlike the site's own tokens,

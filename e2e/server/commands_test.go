@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // says runs a command against the first node, and returns its standard output. The command must end with that exit

@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/httpapi/dashboard"
 )
 

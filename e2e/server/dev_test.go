@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 // startDev runs 'rescind dev' until it has printed its guide.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/gossip"
 	"rescind/httpapi/admin"
 )

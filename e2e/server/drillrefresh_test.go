@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // refreshTokenOf sends a login or a refresh, and returns the refresh token, or "" if the request is refused.

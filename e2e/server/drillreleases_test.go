@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 var drillFirst = flag.String("drills.first", "", "the binary of the first release, for TestDrillRollingAttempt")

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // TestDrillSuspension suspends a user in a cluster that mixes the sources with a release that knows nothing of

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/fixtures"
 )
 

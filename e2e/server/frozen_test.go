@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/fixtures"
 )
 

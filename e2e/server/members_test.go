@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // The node that removes the member answers checks again, and the other node does not.

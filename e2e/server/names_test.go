@@ -7,7 +7,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 // TestServeKeepsRevocationsAcrossChangesOfNames logs out at a member and at its follower, and restarts both with other

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // TestNodesWithoutDisks runs three processes that keep their revocations in one JetStream stream. All are killed amid

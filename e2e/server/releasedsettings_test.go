@@ -16,8 +16,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )

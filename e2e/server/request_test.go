@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/fixtures"
 )
 

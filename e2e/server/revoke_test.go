@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 func TestRevokePrintsWarningsOnStandardError(t *testing.T) {

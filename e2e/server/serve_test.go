@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"rescind/e2e/internal/launch"
-	"rescind/e2e/internal/site"
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // TestServe runs three processes with each transport. All refuse a token that was logged out at one, also after all

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/fixtures"
 	"rescind/token/issuer"
 	"rescind/token/signing"

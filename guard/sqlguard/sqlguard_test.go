@@ -1,6 +1,6 @@
 package sqlguard
 
-// The tests that need a database are in cmd/node/internal/database, whose module has the drivers.
+// The tests that need a database are in e2e/sqlstore, whose module has the drivers.
 
 import (
 	"strings"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/e2e/internal/api"
+	"rescind/cmd/node/e2e/internal/api"
 	"rescind/internal/testing/netfault"
 	"rescind/internal/testing/proc"
 	"rescind/internal/testing/sqltest"

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"strings"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 // GossipPort is the port on which nodes in namespaces gossip.

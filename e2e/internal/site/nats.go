@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 // NATS is one server of the site's NATS cluster. It does not tell its clients about the other servers.

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"rescind/e2e/internal/api"
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/api"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/fixtures"
 )
 

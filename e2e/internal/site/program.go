@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"rescind/e2e/internal/api"
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/api"
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 // These values apply to the nodes that run Server.
@@ -57,7 +57,7 @@ var Hello = Program{
 // API is an embedded guard that can use a database. It measures its own waits, and states its staleness with each
 // answer. Node.API holds its settings.
 var API = Program{
-	build: func(t testing.TB) string { return launch.Build(t, "api", "rescind/e2e/internal/api/program") },
+	build: func(t testing.TB) string { return launch.Build(t, "api", "rescind/cmd/node/e2e/internal/api/program") },
 	env: func(n *Node) []string {
 		settings := n.API
 		settings.Socket = n.socket

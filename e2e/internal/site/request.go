@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"rescind/e2e/internal/api"
-	"rescind/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/api"
+	"rescind/cmd/node/e2e/internal/judge"
 )
 
 // FreshFor is the documented age up to which a read of the database needs no repetition. The value is repeated here,

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/e2e/internal/judge"
-	"rescind/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/netfault"
 	"rescind/internal/testing/sqltest"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/judge"
 )
 
 // Patiently is the query with which a logout waits as long as the programs allow, so that a busy machine causes no 202.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/e2e/internal/judge"
+	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/internal/testing/fixtures"
 )
 

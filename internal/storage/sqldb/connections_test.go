@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// These tests measure in virtual time how long a recovery takes. Package cmd/node/internal/database has the same faults
+// These tests measure in virtual time how long a recovery takes. Package e2e/sqlstore has the same faults
 // with real drivers.
 
 // primary is a server whose older connections can go bad. It is its own connector.

@@ -21,7 +21,7 @@ import (
 	"rescind/internal/testing/storetest"
 )
 
-// The tests of this package run in virtual time, on a model of the statements. Package cmd/node/internal/database runs
+// The tests of this package run in virtual time, on a model of the statements. Package e2e/sqlstore runs
 // the real SQL on real servers.
 
 type storedRow struct {

@@ -74,12 +74,12 @@ func Each(t *testing.T, test func(*testing.T, *Recording)) {
 	}
 }
 
-// repositoryRoot returns the directory above the test's package that has go.work.
+// repositoryRoot returns the directory above the test's package that has the directory .ci.
 func repositoryRoot(t *testing.T) string {
 	dir, err := os.Getwd()
 	check(t, err)
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "go.work")); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, ".ci")); err == nil {
 			return dir
 		}
 	}

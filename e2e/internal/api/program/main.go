@@ -27,7 +27,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/e2e/internal/api"
+	"rescind/cmd/node/e2e/internal/api"
 	"rescind/guard"
 	"rescind/guard/auto"
 	"rescind/guard/sqlguard"

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	_ "github.com/lib/pq"
 
-	"rescind/e2e/internal/api"
+	"rescind/cmd/node/e2e/internal/api"
 )
 
 // openPool opens the pool of an application. The pool keeps its idle connections, and sets no limit on their age.

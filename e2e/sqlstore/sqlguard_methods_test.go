@@ -1,4 +1,4 @@
-package database_test
+package sqlstore
 
 // This file has one test for each method of guard.Guard. sqlguard_test.go runs them over each pair of replicas.
 

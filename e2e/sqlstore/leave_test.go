@@ -1,4 +1,4 @@
-package database_test
+package sqlstore
 
 import (
 	"os"
@@ -14,7 +14,7 @@ import (
 
 // TestRemovingRescind follows the section "Remove Rescind" of docs/migrate.md.
 func TestRemovingRescind(t *testing.T) {
-	page := must(os.ReadFile("../../../../docs/migrate.md"))(t)
+	page := must(os.ReadFile("../../docs/migrate.md"))(t)
 	drop := regexp.MustCompile(`DROP TABLE[^;]*;`).FindString(string(page))
 
 	// passes is the application's check after the removal.

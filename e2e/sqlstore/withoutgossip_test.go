@@ -1,4 +1,4 @@
-package database_test
+package sqlstore
 
 import (
 	"context"

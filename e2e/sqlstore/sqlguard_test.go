@@ -1,4 +1,4 @@
-package database_test
+package sqlstore
 
 // These tests hold sqlguard.Open to the behaviour of auto.Open with gossip.off.
 
