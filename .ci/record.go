@@ -71,6 +71,7 @@ var (
 	configureMember       = func(*cluster.Config) {}
 	recordGuard           = func(node *cluster.Node, store string) {}
 	recordGuardFiles      = func(dir string) {}
+	recordLoginFiles      = func(dir string) {}
 
 	// slowRecorders wait for minutes, and so run at the same time.
 	slowRecorders []func(dir string)
@@ -80,6 +81,7 @@ func main() {
 	dir := must(os.MkdirTemp("", "record-"))
 	defer os.RemoveAll(dir)
 
+	recordLoginFiles(dir)
 	recordSuspensionFiles(dir) // first, so that the later decisions win
 	var slow sync.WaitGroup
 	for _, record := range slowRecorders {

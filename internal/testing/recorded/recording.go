@@ -40,6 +40,7 @@ type Recording struct {
 	HasGuard       bool // The recording has what .ci/record-guard.go describes.
 	HasSessions    bool // The recording has what .ci/record-sessions.go describes.
 	HasDatabase    bool // The recording has what .ci/record-database.go describes.
+	HasLogins      bool // The recording has what .ci/record-logins.go describes.
 
 	dir string
 }
@@ -66,6 +67,7 @@ func Each(t *testing.T, test func(*testing.T, *Recording)) {
 				HasGuard:       isSince("915036f3"),
 				HasSessions:    isSince("3b45b4b3"),
 				HasDatabase:    isSince("3b45b4b3"),
+				HasLogins:      isSince("567f58ba"),
 				dir:            t.TempDir(),
 			}
 			r.unpack(t, root, commit)
