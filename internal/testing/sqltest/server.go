@@ -4,6 +4,9 @@
 // A test calls [New] for a fresh database on a server that the whole test binary shares, and its TestMain calls
 // [StopShared]. A test that crashes a server, creates roles or calls [Database.SwitchOver] calls [Start] for a
 // server of its own.
+//
+// Every test can also run against other programs. If SQLTEST_MYSQL names a directory with mysqld, mysql and mysqldump,
+// MySQL takes the place of MariaDB. SQLTEST_POSTGRES names the directory of another PostgreSQL in the same way.
 package sqltest
 
 import (
@@ -83,7 +86,7 @@ func start(kind Kind, backend *Server) (_ *Server, err error) {
 		return nil, err
 	}
 	if os.Geteuid() == 0 {
-		_, err = run("", "chown", s.account(), s.dir)
+		_, err = run("", "chown", s.account().Uid, s.dir)
 	}
 	if err == nil {
 		err = s.initialise()
@@ -119,35 +122,6 @@ var createUser = map[Kind]string{
 	MariaDB:  "CREATE USER " + User + " IDENTIFIED BY '" + Password + "'",
 }
 
-// find returns the path of a program, or "". Debian keeps the servers outside an ordinary user's PATH.
-func find(program string) string {
-	for _, dir := range []string{"/usr/lib/postgresql/*/bin", "/usr/sbin"} {
-		if found, _ := filepath.Glob(filepath.Join(dir, program)); len(found) > 0 {
-			return found[len(found)-1]
-		}
-	}
-	path, _ := exec.LookPath(program)
-	return path
-}
-
-func (s *Server) account() string {
-	if s.Kind == MariaDB {
-		return "mysql"
-	}
-	return "postgres"
-}
-
-// asServer returns the command line that runs a program as the server's user. The program ends with this process.
-func (s *Server) asServer(program string, args ...string) []string {
-	line := append([]string{find(program)}, args...)
-	if os.Geteuid() != 0 {
-		return line
-	}
-	return append([]string{
-		"setpriv", "--reuid", s.account(), "--regid", s.account(), "--init-groups", "--pdeathsig", "KILL",
-	}, line...)
-}
-
 func (s *Server) port() string {
 	_, port, _ := net.SplitHostPort(s.Addr)
 	return port
@@ -166,15 +140,7 @@ func (s *Server) initialise() (err error) {
 		err = s.createData(s.asServer("initdb", "-D", data, "-U", "postgres", "--no-sync", "--no-locale", "-E", "UTF8",
 			"--auth-local=trust", "--auth-host=scram-sha-256"))
 	case MariaDB:
-		// A server that starts deletes the temporary tables in its tmpdir, including those of any other server.
-		common := []string{
-			"--no-defaults", "--datadir=" + data, "--tmpdir=" + s.dir,
-			"--innodb-log-file-size=16M", "--skip-name-resolve",
-		}
-		s.command = s.asServer("mariadbd", append(common, "--bind-address=127.0.0.1", "--port="+s.port(),
-			"--socket="+filepath.Join(s.dir, "socket"), "--max-connections=500")...)
-		err = s.createData(s.asServer("mariadb-install-db", append(common, "--skip-test-db",
-			"--auth-root-authentication-method=normal", "--innodb-flush-method=nosync")...))
+		err = s.initialiseMySQL(data)
 	case PgBouncer:
 		users, settings := filepath.Join(s.dir, "users"), filepath.Join(s.dir, "pgbouncer.ini")
 		s.command = s.asServer("pgbouncer", settings)
@@ -204,6 +170,13 @@ func (s *Server) Restart() (err error) {
 		_, err = s.admin("", "SELECT 1")
 		return err == nil
 	})
+}
+
+// RestartWith crashes the server, and starts it again with further options.
+func (s *Server) RestartWith(options ...string) error {
+	s.Crash()
+	s.command = append(s.command, options...)
+	return s.Restart()
 }
 
 // Crash ends the server without letting it save anything.
