@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/progress"
+	"rescind/internal/proof"
 )
 
 // These constants set a child's timeouts and retry delays.
@@ -17,7 +18,8 @@ const (
 	silentFor    = 1250 * time.Millisecond // the child leaves a parent that is silent this long
 	greetWait    = 5 * time.Second         // the timeout for a Welcome, and for each part of a snapshot
 	firstPause   = 100 * time.Millisecond  // the first limit on the pause between rounds of dialling; it doubles
-	mostPause    = 10 * time.Second
+	dialPause    = 400 * time.Millisecond  // the last limit, so that a child dials at least twice a second
+	mostPause    = 10 * time.Second        // the limit on the wait that a busy parent may ask for
 	hurriedPause = 250 * time.Millisecond
 	calmAfter    = 30 * time.Second // Child.silences is reset after this long without a late echo
 	maxProbes    = 64               // the maximum number of unanswered probes
@@ -85,7 +87,8 @@ type Child struct {
 
 	parents  int           // the number of parents that can be dialled, at least 1
 	failures int           // connections lost or failed since the last echo
-	busy     time.Duration // the wait that a parent's Busy frame asked for
+	busy     time.Duration // the wait that this connection's Busy frame asked for
+	allBusy  time.Duration // the least value of busy in this round of dialling
 	dialAt   time.Duration
 	dialing  bool
 	hurried  bool          // see Hurry
@@ -109,6 +112,9 @@ type Child struct {
 	skew   [2]time.Duration // the lower and upper bound on how far the parent's wall clock is ahead
 	offset time.Duration    // see ClockOffset
 	parent string
+
+	receiver proof.Receiver // nil unless the child asks for proofs of reads
+	rows     recentRows
 
 	version    uint64 // the protocol version of this connection
 	comparison comparison
@@ -166,8 +172,11 @@ func (c *Child) Connected(now Now) {
 
 func (c *Child) hello() *Hello {
 	h := &Hello{Newest: Version, Oldest: OldestVersion, Instance: c.cfg.Instance, Name: c.cfg.Name}
-	if len(c.vector) <= maxHeld {
+	if len(c.vector)+helloRows <= maxHeld {
 		h.Vector = c.vector
+	}
+	if c.receiver != nil {
+		h.Vector = c.rows.addTo(h.Vector)
 	}
 	return h
 }
@@ -178,13 +187,7 @@ func (c *Child) Lost(now Now) {
 	if c.state == Seeking && !c.dialing {
 		return
 	}
-	pause := time.Duration(0)
-	if rounds := c.failures / c.parents; rounds > 0 && c.failures%c.parents == 0 {
-		pause = c.jitter(min(firstPause<<min(rounds-1, 10), mostPause))
-		if c.busy > 0 { // a busy parent's requested wait overrides the backoff
-			pause = c.busy/2 + c.jitter(c.busy)
-		}
-	}
+	pause := c.nextPause()
 	if c.hurried {
 		pause = min(pause, hurriedPause)
 	}
@@ -192,6 +195,27 @@ func (c *Child) Lost(now Now) {
 	c.busy = 0
 	c.search.running, c.search.surveys, c.search.due, c.ready.Survey = false, 0, 0, nil
 	c.state, c.dialing, c.dialAt = Seeking, false, now.Steady+pause
+}
+
+// nextPause returns how long to wait after the connection that has just ended. The child pauses only after it has tried
+// every parent. It waits as long as the parents have asked only if all of them were busy, because one that was
+// unreachable may return at any moment.
+func (c *Child) nextPause() time.Duration {
+	c.allBusy = min(c.allBusy, c.busy)
+	if c.failures%c.parents != 0 {
+		return 0
+	}
+
+	asked := c.allBusy
+	c.allBusy = mostPause
+	switch rounds := c.failures / c.parents; {
+	case rounds == 0:
+		return 0
+	case asked > 0:
+		return asked/2 + c.jitter(asked)
+	default:
+		return c.jitter(min(firstPause<<min(rounds-1, 10), dialPause))
+	}
 }
 
 // Hurry cuts the pauses between attempts to reach a parent short, from now on. A node calls it when it
@@ -338,6 +362,16 @@ func (c *Child) step(now Now, f Frame) error {
 		if c.state == Following {
 			return c.echo(now, f)
 		}
+	case *terms:
+		if c.state >= Loading && c.receiver != nil {
+			c.receiver.SetSettings(f.settings)
+			c.receiver.SetOffered(f.offersProofs)
+			return nil
+		}
+	case *readProof:
+		if c.state == Following && c.receiver != nil {
+			return c.takeProof(now, f)
+		}
 	case *Shard:
 		if c.state == Following && c.comparison.asked {
 			c.ready.Heal, c.until = append(c.ready.Heal, f.Records...), now.Steady+c.patience()
@@ -376,6 +410,9 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 		c.describe(c.announced)
 	}
 	c.parent, c.report.Path, c.version = w.Name, w.Path, w.Version
+	if c.receiver != nil && c.version < proofVersion {
+		c.receiver.SetOffered(false)
+	}
 	if w.Resumed {
 		c.follow(now)
 		return nil
@@ -411,7 +448,7 @@ func (c *Child) mark(now Now, m *Mark) error {
 // acknowledged more than e.Bound earlier, and it sent those records ahead of the echo. The parent answered after the
 // probe was sent, so the proof is dated e.Bound before the probe.
 func (c *Child) echo(now Now, e *Echo) error {
-	if e.N == 0 || e.N > c.probes || e.N+maxProbes <= c.probes {
+	if !c.remembersProbe(e.N) {
 		return fmt.Errorf("%w: an echo of what was not asked", ErrUnexpected)
 	}
 	if slices.Contains(e.Path, c.cfg.Instance) || len(e.Path) >= maxPath {
@@ -444,6 +481,11 @@ func (c *Child) echo(now Now, e *Echo) error {
 		c.proof = Proof{asOf, true}
 	}
 	return nil
+}
+
+// remembersProbe reports whether c.sent holds the time of probe n.
+func (c *Child) remembersProbe(n uint64) bool {
+	return n > 0 && n <= c.probes && n+maxProbes > c.probes
 }
 
 // longer returns an upper bound on the true length of the measured duration d. See drift.

@@ -190,7 +190,8 @@ func TestHurriedChildDialsAtOnceAndOften(t *testing.T) {
 	fail := func() time.Duration {
 		now.Steady = c.Next()
 		c.Tick(now)
-		c.Lost(now)
+		c.Connected(now)
+		_ = c.Step(now, &Busy{After: time.Minute}) // The child hangs up.
 		return c.Next() - now.Steady
 	}
 	for fail() < 5*time.Second {
@@ -201,6 +202,29 @@ func TestHurriedChildDialsAtOnceAndOften(t *testing.T) {
 	for range 10 {
 		if pause := fail(); pause > hurriedPause {
 			t.Errorf("it pauses for %v", pause)
+		}
+	}
+}
+
+func TestChildPausesLongOnlyIfAllParentsAreBusy(t *testing.T) {
+	const parents = 2
+	for busyParents := range parents + 1 {
+		c := NewChild(ChildConfig{Instance: 1, Rand: rand.New(rand.NewPCG(1, 1))})
+		c.SetParents(parents)
+		for attempt := range 100 {
+			now := Now{Steady: c.Next()}
+			c.Tick(now)
+			if attempt%parents < busyParents {
+				c.Connected(now)
+				_ = c.Step(now, &Busy{After: 5 * time.Second}) // The child hangs up.
+			}
+			c.Lost(now)
+
+			endsRound := attempt > 0 && attempt%parents == 0
+			wantsLong := endsRound && busyParents == parents
+			if pause := c.Next() - now.Steady; (pause >= time.Second/2) != wantsLong {
+				t.Fatalf("with %d busy parents, the pause after attempt %d is %v", busyParents, attempt, pause)
+			}
 		}
 	}
 }

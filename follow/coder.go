@@ -38,6 +38,7 @@ var kinds = [...]func() Frame{
 	15: func() Frame { return new(Shard) }, 16: func() Frame { return new(Cluster) },
 	17: func() Frame { return new(Inquiry) }, 18: func() Frame { return new(Offer) },
 	19: func() Frame { return new(LegacyKey) }, 20: func() Frame { return new(Outdated) },
+	21: func() Frame { return new(terms) }, 22: func() Frame { return new(readProof) },
 }
 
 func (*Hello) kind() byte   { return 1 }
@@ -257,8 +258,10 @@ func (c *coder) flag(v *bool) {
 }
 
 // text codes a string. Encoding truncates it to maxText bytes.
-func (c *coder) text(v *string) {
-	n := c.count(min(len(*v), maxText), maxText, 1)
+func (c *coder) text(v *string) { c.textUpTo(v, maxText) }
+
+func (c *coder) textUpTo(v *string, limit int) {
+	n := c.count(min(len(*v), limit), limit, 1)
 	if c.writes {
 		c.out = append(c.out, (*v)[:n]...)
 	} else {

@@ -29,6 +29,9 @@
 // it sent the probe. The bound uses only durations, so it does not depend on synchronised clocks. Each hop adds its
 // round-trip time.
 //
+// A member with a database also proves when it last read that database, to the children that ask (proofs.go). Such a
+// child resumes from the last row of the database that it holds (rows.go).
+//
 // While its parent's bound is 3 s or more, a child asks the other parents for theirs ([Survey]),
 // and moves to one that is fresher.
 //

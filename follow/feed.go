@@ -62,6 +62,9 @@ type Feed struct {
 	cluster   Cluster // see Describe
 	described uint64  // counts the changes of cluster
 
+	terms terms    // for the children that ask for proofs
+	log   logState // unused unless the terms offer proofs
+
 	resendAt time.Duration // the earliest time for the next Shard frame; see resendEvery
 
 	outdated outdated
@@ -116,7 +119,8 @@ func (f *Feed) Append(records ...rescind.Record) {
 func (f *Feed) Publish(held []progress.Stream, gapless bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.open || gapless != f.gapless || !sameHeld(f.held, held) {
+	isWhole := gapless && !f.terms.offersProofs // no vector accounts for the rows of a database
+	if !f.open || isWhole != f.gapless || !sameHeld(f.held, held) {
 		f.held = make(Vector, len(held))
 		for i, h := range held {
 			h.Entry = progress.Position{}
@@ -124,7 +128,7 @@ func (f *Feed) Publish(held []progress.Stream, gapless bool) {
 		}
 		f.wakeLocked()
 	}
-	f.open, f.gapless, f.heldAt = true, gapless, f.ring.end
+	f.open, f.gapless, f.heldAt = true, isWhole, f.ring.end
 	if gapless {
 		f.noteLocked()
 	}
@@ -144,7 +148,12 @@ func sameHeld(v Vector, held []progress.Stream) bool {
 // noteLocked adds a checkpoint at the end of the feed.
 func (f *Feed) noteLocked() {
 	if n := len(f.points); n > 0 && f.points[n-1].at == f.ring.end {
-		return // keep the existing checkpoint: its older vector lets more children resume
+		// The existing checkpoint's older vector lets more children resume. With a database, it would instead keep
+		// the origins of former members, which new children never learn.
+		if f.terms.offersProofs {
+			f.points[n-1].held = f.held
+		}
+		return
 	}
 	f.points = append(f.points, point{f.ring.end, f.held})
 	if len(f.points) > maxPoints {
@@ -198,8 +207,16 @@ func (f *Feed) wakeLocked() {
 	}
 }
 
-// placeLocked returns the position of the latest checkpoint that v covers. A child with that vector can resume there.
+// placeLocked returns the position at which a child with the vector v can resume.
 func (f *Feed) placeLocked(v Vector) (at uint64, ok bool) {
+	if f.terms.offersProofs {
+		return f.placeByRowLocked(v)
+	}
+	return f.checkpointLocked(v)
+}
+
+// checkpointLocked returns the position of the latest checkpoint that v covers.
+func (f *Feed) checkpointLocked(v Vector) (at uint64, ok bool) {
 	for _, p := range slices.Backward(f.points) {
 		if p.at < f.ring.start() {
 			break

@@ -12,8 +12,9 @@ import (
 // stay supported because followers are upgraded independently of the members. Version 2 added Report, Compare, Sums
 // and Shard. Version 3 added Cluster, Inquiry and Offer. Version 4 added LegacyKey. Version 5 added Outdated.
 // Version 6 added Probe.OldBelow and Told.Counters. Version 7 allows rescind.Narrowed in a Write.
+// Version 8 added proofs of a database's reads.
 const (
-	Version       = 7
+	Version       = 8
 	OldestVersion = 1
 )
 

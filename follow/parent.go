@@ -56,6 +56,8 @@ type Parent struct {
 	echo      *Echo // the pending echo, which is sent once at has reached echoAt
 	echoAt    uint64
 
+	prover prover
+
 	compare   *Compare      // the unanswered part of the child's Compare, or nil
 	resentTo  uint64        // the scan position within the shard compare.Resend[0]
 	compareAt time.Duration // the earliest time at which to answer the next Compare
@@ -134,6 +136,8 @@ func (p *Parent) greet() []Frame {
 	}
 	p.generation, p.taken = f.generation, true
 	f.taken++
+	p.prover.isAsked = w.Version >= proofVersion && len(h.Vector.rows()) > 0
+	p.prover.requestLocked(f)
 	if !w.Resumed {
 		p.snapshot, p.base = f.snapshotLocked(), f.held
 	}
@@ -157,7 +161,7 @@ func (f *Feed) refusalLocked(h Hello, path []uint64) *Busy {
 	case h.Newest < legacyVersion && f.legacyKey() != nil:
 		return &Busy{time.Minute, ErrLegacy.Error()}
 	case !f.open:
-		return &Busy{time.Second, "the node is not ready"}
+		return &Busy{After: dialPause / 2, Reason: "the node is not ready"}
 	case slices.Contains(path, h.Instance):
 		return &Busy{time.Second, "the node follows its follower"}
 	case len(path) >= maxPath:
@@ -200,6 +204,7 @@ func (p *Parent) afterGreeting(now time.Duration) (f Frame, again time.Duration,
 		p.feed.mu.Lock()
 		// Read the position after the bound, so that all records covered by the bound precede it.
 		p.echoAt = p.feed.ring.end
+		p.prover.noteProbeLocked(p.feed, p.echo.N, now)
 		p.feed.mu.Unlock()
 	}
 	if f, again, err = p.follow(now); f == nil && again == 0 && err == nil {
@@ -229,6 +234,11 @@ func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 		return nil, 0, fmt.Errorf("%w: the node is reloading its revocations", ErrOver)
 	case p.at < f.ring.start():
 		return nil, 0, ErrSlow
+	}
+	if frame := p.prover.nextLocked(f, p.at); frame != nil {
+		return frame, 0, nil
+	}
+	switch {
 	case p.described != f.described && p.describes():
 		described := f.cluster
 		p.described = f.described

@@ -107,6 +107,7 @@ type simNode struct {
 	of   *simFollower // nil: a member
 	held int          // of world.acked, as far as claims have spoken of them
 
+	steady    simClock      // as a parent, it reads this clock
 	frozen    time.Duration // until when it is paused
 	abandoned []*simLink    // connections that their followers have closed, with the frames that it has not read
 }

@@ -297,7 +297,7 @@ func (w *world) serve(l *simLink, parent *simNode) {
 		} else if w.plant == skipsAhead && p.at < l.feed.ring.start() {
 			p.at = l.feed.ring.end
 		}
-		frame, _, err := l.parent.Next(w.now)
+		frame, _, err := l.parent.Next(parent.steady.at(w.now))
 		if err != nil {
 			l.cut = len(l.down) == 0 // once what was sent has arrived
 			return

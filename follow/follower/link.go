@@ -11,9 +11,13 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/follow/stream"
+	"rescind/internal/proof"
 	"rescind/internal/replica"
 	"rescind/internal/telemetry"
 )
+
+// publishEvery is the longest time between two events. The log then reports overdue proofs even while a dial hangs.
+const publishEvery = time.Second
 
 // link holds the node's connection to its parent, or its search for a parent.
 //
@@ -46,6 +50,10 @@ type link struct {
 func newLink(n *Node, d *stream.Dialer, cfg follow.ChildConfig) *link {
 	l := &link{Node: n, dialer: d, child: follow.NewChild(cfg), timer: time.NewTimer(0)}
 	l.child.SetParents(d.Parents())
+	if n.proofs != nil {
+		n.proofs.feed = n.feed
+		proof.Ask(l.child, n.proofs)
+	}
 	return l
 }
 
@@ -69,6 +77,9 @@ func (l *link) run(ctx context.Context) {
 			defer l.mu.Unlock()
 			l.timer.Stop()
 			l.disconnect()
+			if l.proofs != nil {
+				l.proofs.SetOffered(false) // releases the waiting checks
+			}
 			return
 		}
 	}
@@ -96,7 +107,7 @@ func (l *link) handle(ctx context.Context, event func(now follow.Now)) bool {
 // setTimer sets the timer if it is unset, or if work is due before it would fire. It never postpones the timer: an
 // early Tick is harmless, and resetting the timer for every frame is not free.
 func (l *link) setTimer(now time.Duration) {
-	if due := min(l.child.Next(), l.writes.next(now)); l.timerAt == 0 || due < l.timerAt {
+	if due := min(l.child.Next(), l.writes.next(now), now+publishEvery); l.timerAt == 0 || due < l.timerAt {
 		l.timerAt = due
 		l.timer.Reset(due - replica.SteadyClock())
 	}
@@ -309,6 +320,7 @@ func (l *link) publish() {
 		close(l.readyCh)
 		l.cfg.Logger.Info("following", "node", l.cfg.Name, "parent", s.parent, "revocations", l.set.Len())
 	}
+	l.logPromise(s)
 	if s.clockOff != 0 && before.clockOff == 0 {
 		l.cfg.Logger.Error("this machine's clock differs too much from the parent's; no token is accepted here until "+
 			"the clocks are synchronised",

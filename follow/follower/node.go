@@ -32,6 +32,7 @@ type Node struct {
 	writes    *writes
 	stamps    replica.Stamps
 	pauses    replica.Pauses
+	proofs    *proofReceiver // nil unless the node asks for proofs, which no caller of Open or Start can choose
 
 	reconciled, unsound atomic.Uint64 // see Status
 
@@ -84,7 +85,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 
 // Start is like Open, but does not wait. Until the node is ready, Check returns rescind.Unknown for tokens that are
 // not known to be revoked.
-func Start(cfg Config) (*Node, error) {
+func Start(cfg Config) (*Node, error) { return start(cfg, nil) }
+
+func start(cfg Config, proofs *proofReceiver) (*Node, error) {
 	cfg, keys, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
@@ -95,11 +98,12 @@ func Start(cfg Config) (*Node, error) {
 	}
 	n := &Node{
 		cfg: cfg, set: filter.New(filter.Options{Key: keys.Digests, Loading: true}), readyCh: make(chan struct{}),
+		proofs: proofs,
 	}
 	n.linkState.Store(&linkState{})
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.replica = replica.New(replica.Config{
-		Set: n.set, Alive: n.alive, Ready: n.KnowsTime, Staleness: n.Staleness, Changed: n.publishEvent,
+		Set: n.set, Alive: n.alive, Ready: n.answersChecks, Staleness: n.Staleness, Changed: n.publishEvent,
 		MaxLifetime: cmp.Or(cfg.MaxLifetime, rules.DefaultMaxLifetime), Policy: cfg.Policy,
 	})
 	n.writes = newWrites(n.replica, cfg.Logger.With("node", cfg.Name))

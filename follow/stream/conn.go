@@ -34,7 +34,8 @@ type Conn struct {
 	head [4]byte // the length prefix that Receive is reading; a local variable would be allocated for each frame
 	most int     // the maximum size in bytes of a received frame
 
-	address string // the parent's address, if a Dialer made the connection
+	address string       // the parent's address, if a Dialer made the connection
+	busy    *busyParents // the list of that Dialer, or nil
 }
 
 func newConn(c net.Conn, most int) *Conn {
@@ -100,7 +101,11 @@ func (c *Conn) Receive() (follow.Frame, error) {
 			return nil, fmt.Errorf("receive from the feed: %w", err)
 		}
 	}
-	return follow.Decode(*b)
+	f, err := follow.Decode(*b)
+	if busy, ok := f.(*follow.Busy); ok && c.busy != nil {
+		c.busy.note(c.address, busy.After)
+	}
+	return f, err
 }
 
 // Buffered reports whether Receive would return a frame without waiting.

@@ -19,13 +19,6 @@ import (
 // dialWait limits one Dial, from the DNS lookup to the end of the TLS handshake.
 const dialWait = 5 * time.Second
 
-// A parent that has not answered within attemptDelay may hang, so Dial tries the next one in parallel (RFC 8305 section
-// 5).
-const (
-	attemptDelay = 250 * time.Millisecond
-	maxAttempts  = 3
-)
-
 // dnsPrefix marks a DNS name that stands for one parent per address.
 const dnsPrefix = "dns+"
 
@@ -46,6 +39,7 @@ type Dialer struct {
 	all       []string // the resolved addresses of the current round
 	round     []string // the suffix of d.all that this round has not tried yet
 	last      string   // the address of the most recently finished attempt
+	busy      busyParents
 }
 
 // NewDialer returns a Dialer for the parents at addresses, each of which must pass [CheckAddress].
@@ -62,68 +56,22 @@ func NewDialer(addresses []string, k Keys) (*Dialer, error) {
 	return &Dialer{addresses: addresses, settings: settings}, err
 }
 
-// Parents returns the number of parents as of the latest DNS lookup, or the number of configured addresses before
-// the first lookup.
+// Parents returns the number of parents in the current round of attempts, or the number of configured addresses before
+// the first round.
 func (d *Dialer) Parents() int { return cmp.Or(len(d.all), len(d.addresses)) }
 
 // Dial connects to a parent. Successive calls try every parent once, in random order, and then resolve the names
-// again for the next round. The error matches ErrForeign if a node with a different key answered.
+// again for the next round. While an attempt hangs, further ones overlap it, so a dead machine delays no connection to
+// its successor. The error matches ErrForeign if a node with a different key answered.
 func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialWait)
 	defer cancel()
-	if len(d.round) == 0 {
-		if err := d.newRound(ctx); err != nil {
-			return nil, err
-		}
-	}
-	// Parallel attempts may fall back on addresses that this round has already tried.
-	idle := slices.Concat(d.round, d.all[:len(d.all)-len(d.round)])
-	type attempt struct {
-		address string
-		conn    *Conn
-		err     error
-	}
-	done, open := make(chan attempt), 0
-	defer func() { // cancel the slower attempts and close their connections
+	a := &attempts{dialer: d, results: make(chan outcome)}
+	defer func() {
 		cancel()
-		for range open {
-			if late := <-done; late.conn != nil {
-				late.conn.Close()
-			}
-		}
+		a.discardRest()
 	}()
-	var failed error
-	pace := time.NewTicker(attemptDelay)
-	defer pace.Stop()
-	for due := true; ; {
-		if due && len(idle) > 0 && open < maxAttempts {
-			address := idle[0]
-			idle, d.round = idle[1:], d.round[min(1, len(d.round)):]
-			open++
-			go func() {
-				conn, err := d.connect(ctx, address)
-				done <- attempt{address, conn, err}
-			}()
-		}
-		select {
-		case a := <-done:
-			open, due, d.last = open-1, false, a.address
-			if a.err == nil {
-				return a.conn, nil
-			}
-			if !errors.Is(failed, ErrForeign) {
-				failed = a.err
-			}
-			if open == 0 {
-				return nil, failed
-			}
-			if !errors.Is(a.err, ErrForeign) {
-				idle = append(idle, a.address) // the parent may still be starting, so try it again
-			}
-		case <-pace.C:
-			due = true
-		}
-	}
+	return a.run(ctx)
 }
 
 func (d *Dialer) connect(ctx context.Context, address string) (*Conn, error) {
@@ -134,11 +82,21 @@ func (d *Dialer) connect(ctx context.Context, address string) (*Conn, error) {
 	conn := tls.Client(tcp, d.settings)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		tcp.Close()
-		return nil, fmt.Errorf("handshake with the parent at %s: %w", address, foreign(err))
+		return nil, handshakeError(address, foreign(err))
 	}
 	c := newConn(conn, follow.MaxFrame)
 	c.address = address
+	c.busy = &d.busy
 	return c, nil
+}
+
+// handshakeError describes a failed handshake. Another protocol's port may answer, close the connection or stay silent.
+func handshakeError(address string, err error) error {
+	if errors.Is(err, ErrForeign) {
+		return fmt.Errorf("handshake with the parent at %s: %w", address, err)
+	}
+	return fmt.Errorf("%s does not answer like a parent; it must be a member's follow.listen, not its port for HTTP "+
+		"or gossip: %w", address, err)
 }
 
 // resolve returns the addresses of all parents in random order. It fails only if it finds none.
@@ -167,15 +125,12 @@ func (d *Dialer) resolve(ctx context.Context) ([]string, error) {
 	return all, nil
 }
 
-// newRound resolves the parents' addresses again and starts a new round of attempts.
-func (d *Dialer) newRound(ctx context.Context) error {
-	all, err := d.resolve(ctx)
-	if err != nil {
-		return err
-	}
+// newRound starts a round of attempts at the resolved addresses.
+func (d *Dialer) newRound(all []string) {
+	all = d.busy.leaveOut(all)
 	if all[0] == d.last {
 		slices.Reverse(all) // do not start with the parent that the child may just have left
 	}
-	d.all, d.round = all, all
-	return nil
+	d.all = all
+	d.round = all
 }

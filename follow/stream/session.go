@@ -29,6 +29,9 @@ const (
 	// loadFor is the longest time that a follower may take to read a snapshot.
 	loadFor = 15 * time.Minute
 
+	// shutDownPoll is how often a session sends what is due after the server's fan-out has ended.
+	shutDownPoll = 5 * time.Millisecond
+
 	maxWrites = 1024 // unanswered requests per follower
 	maxWait   = time.Minute
 )
@@ -258,15 +261,15 @@ func (s *session) write(ctx context.Context) error {
 }
 
 // shutDown sends the receipts of the requests in progress, and then says goodbye. Server.Close cancels those requests
-// after closeWait.
+// after closeWait. Records and proofs go on meanwhile, because the follower's checks depend on them.
 func (s *session) shutDown() error {
-	s.out.stop()
+	poll := time.NewTicker(shutDownPoll)
+	defer poll.Stop()
 	for len(s.writes) > 0 {
-		receipt := <-s.answers
-		<-s.writes
-		if err := s.out.send(receipt); err != nil {
+		if _, err := s.out.flush(); err != nil {
 			return err
 		}
+		<-poll.C
 	}
 	return s.bye("the parent is shutting down")
 }

@@ -14,6 +14,7 @@ import (
 	"rescind/follow"
 	"rescind/follow/stream"
 	"rescind/gossip"
+	"rescind/internal/proof"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 )
@@ -77,6 +78,9 @@ func (f *followerFeed) listen(set *filter.Set, store storage, requests followerR
 	f.feed = follow.NewFeed(follow.FeedConfig{
 		Name: f.cfg.Name, Tell: f.heartbeat, Set: set, LegacyKey: set.LegacyKey, Snapshots: limits.Snapshots,
 	})
+	if f.state.database != nil {
+		f.state.database.ProveTo(proof.FeedOf(f.feed))
+	}
 	keys := stream.DeriveKeys(f.cfg.Key, f.cfg.Cluster)
 	f.readerTokens = keys.ReaderTokens()
 	server, err := stream.Serve(l, stream.ServerConfig{
@@ -144,8 +148,9 @@ func (f *followerFeed) describe(v *view) {
 // results of the core's methods Held and Gapless. Only the loop calls it.
 func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *view) {
 	if f.enabled() && v.synced {
-		// Records from the shared log arrive in no particular order, so followers cannot resume from a position.
-		f.feed.Publish(held, gapless && !f.state.traits.sharedStorage)
+		// Records from JetStream arrive in no particular order, so followers cannot resume from a position.
+		isOrdered := !f.state.traits.sharedStorage || f.state.database != nil
+		f.feed.Publish(held, gapless && isOrdered)
 	}
 }
 

@@ -46,6 +46,7 @@
 //	positions.go           how far the log holds each replica's records
 //	load.go                the start of a replica
 //	freshness.go           decides when a check waits
+//	followers.go           proves the reads to followers, and makes logouts wait for them
 //	renewal.go             keeps this replica registered
 //	peers.go, clocks.go    the registered replicas, and how far their clocks differ
 //	maintenance.go         schedules recovery, compaction and the deletion of expired rows

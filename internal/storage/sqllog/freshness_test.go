@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/freshness"
 	"rescind/internal/storage/sqldb"
 )
 
@@ -57,7 +58,7 @@ func TestBadDatabaseDelaysChecksOnce(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				n := w.start()
 				w.change(func() { spoil(n) })
-				if waited := n.checkFor(time.Minute); n.Waits() > 2 || waited > maxCheckWait {
+				if waited := n.checkFor(time.Minute); n.Waits() > 2 || waited > freshness.MaxWait {
 					t.Errorf("%d checks have waited for %v", n.Waits(), waited)
 				}
 			})
@@ -91,7 +92,7 @@ func TestFirstCheckAfterAFreezeWaitsForABadDatabaseToo(t *testing.T) {
 				before := n.Waits()
 				n.skip(time.Second)
 				waited := n.checkFor(5 * time.Second)
-				if n.Waits() == before || waited > 2*maxCheckWait {
+				if n.Waits() == before || waited > 2*freshness.MaxWait {
 					t.Errorf("after the freeze, %d checks have waited for %v", n.Waits()-before, waited)
 				}
 			})
@@ -107,7 +108,7 @@ func TestOneSlowReadLetsNoLogoutPass(t *testing.T) {
 		time.Sleep(readEvery)
 		logout := writer.commit(records(0, 1))
 		time.Sleep(FreshFor)
-		time.AfterFunc(maxCheckWait/2, thaw)
+		time.AfterFunc(freshness.MaxWait/2, thaw)
 		n.AwaitRead()
 		n.wantAll(logout)
 	})
@@ -207,7 +208,7 @@ func (r *freezeRun) step() {
 		r.change(func() { r.frozen.latency = 160 * time.Millisecond })
 		r.frozen.checkFor(time.Second)
 		r.heal()
-		r.freeze(frozenAfter + time.Millisecond + r.upTo(time.Minute))
+		r.freeze(freshness.FrozenAfter + time.Millisecond + r.upTo(time.Minute))
 	case 1: // The database is down, until just before a freeze that outlasts the pause between registrations.
 		r.change(func() { r.frozen.failure = errDown })
 		r.frozen.checkFor(time.Second)

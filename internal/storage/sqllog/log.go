@@ -79,7 +79,8 @@ type Log struct {
 
 	progress  atomic.Pointer[progress] // The pointer is never nil.
 	failure   atomic.Pointer[failure]  // The pointer is nil while the latest read is complete.
-	freshness freshness
+	freshness readFreshness
+	followers followers
 	registry  registry
 	ownRow    ownRow
 	settings  ownSettings
@@ -153,6 +154,7 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	}
 	workers.Go(func() { l.decideClaims(ctx) })
 	workers.Go(func() { l.keepRenewing(ctx) })
+	workers.Go(func() { l.keepFollowersRow(ctx) })
 	l.keepReading(ctx, progressed)
 }
 

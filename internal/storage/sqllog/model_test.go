@@ -338,7 +338,7 @@ func (n *node) Clock() (c durable.Clock, _ bool) {
 }
 
 // tryStart starts a replica that has the first keys of the cluster, and encrypts with the last of them.
-func (w *world) tryStart(keys int) (*node, error) {
+func (w *world) tryStart(keys int, beforeLoad ...func(*node)) (*node, error) {
 	n := &node{world: w, set: storetest.Set{}, latency: time.Millisecond}
 	cfg := Config{
 		Current: keys - 1,
@@ -352,6 +352,9 @@ func (w *world) tryStart(keys int) (*node, error) {
 		cfg.Keys = append(cfg.Keys, sealer)
 	}
 	n.Log = open(cfg, n)
+	for _, prepare := range beforeLoad {
+		prepare(n)
+	}
 	var following sync.WaitGroup
 	n.stop = func() {
 		n.Close()

@@ -33,6 +33,9 @@ type Peer struct {
 	row string // This is the encrypted row, which differs after each renewal.
 }
 
+// followersNode is the column node of the row by which parents announce their followers. That row is no replica.
+const followersNode = 0x666f6c6c6f776572
+
 // registry is what this replica knows of rescind_peers.
 type registry struct {
 	wanted  chan struct{}           // A signal makes the next read of the table begin at once.
@@ -52,6 +55,8 @@ type listing struct {
 	hasSelf  bool
 	ahead    time.Duration // The fastest clock of the peers is this far ahead of this replica's, or 0.
 	replaced chan struct{} // This channel is closed when there is a later listing.
+
+	hasFollowers bool // Logouts must wait for followers.
 }
 
 func (r *registry) init() {
@@ -84,14 +89,18 @@ func byOrigin(a, b Peer) int { return cmp.Compare(a.Origin, b.Origin) }
 
 // CurrentPeers is like Peers, but waits for a read that begins after the call. Concurrent calls share that read. It
 // returns false if ctx ends first. It also returns false if this replica's own row is missing, because the table may
-// then have lost the rows of other replicas too.
+// then have lost the rows of other replicas too. It returns false if there are followers, which acknowledge nothing.
 func (l *Log) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
+	if l.registry.latest.Load().hasFollowers {
+		return nil, false
+	}
+
 	before := l.registry.begun.Load()
 	signal(l.registry.wanted)
 	for {
 		latest := l.registry.latest.Load()
 		if latest.number > before {
-			return latest.peers, latest.hasSelf
+			return latest.peers, latest.hasSelf && !latest.hasFollowers
 		}
 		select {
 		case <-latest.replaced:
@@ -148,6 +157,10 @@ func (l *Log) readRegistry(ctx context.Context) error {
 			next.hasSelf = true
 			return nil
 		}
+		if node == followersNode {
+			next.hasFollowers = true
+			return nil
+		}
 		plain, _ := l.unseal(data) // A replica with an unreadable row still answers checks.
 		peer := decodeRegistration(plain)
 		next.peers = append(next.peers, Peer{Origin: uint64(node), Address: peer.address, row: string(data)})
@@ -160,6 +173,7 @@ func (l *Log) readRegistry(ctx context.Context) error {
 
 	after := l.cfg.Now()
 	r.failure.Store(nil)
+	next.hasFollowers = l.followers.noteListing(next.hasFollowers, began)
 	r.listedAt = momentOf(began)
 	r.firstListedAt = cmp.Or(r.firstListedAt, r.listedAt)
 	sorting.Func(next.peers, byOrigin)

@@ -14,7 +14,7 @@ import (
 )
 
 // readEvery is the interval between two reads of the log's tail.
-const readEvery = 200 * time.Millisecond
+const readEvery = FreshFor / 2
 
 // rowOverhead is about the size that a row takes in a table and its index, besides its data.
 const rowOverhead = 100
@@ -123,7 +123,8 @@ func (l *Log) poll(ctx context.Context) error {
 			l.failure.Store(&failure{since: since, cause: err})
 		}
 
-		l.freshness.endRead(err)
+		isLate := l.freshness.endRead(err)
+		l.feedRead(err == nil, isLate)
 		return err
 	})
 }
@@ -170,6 +171,7 @@ func (l *Log) readToEnd(ctx context.Context) error {
 			}
 			r.mustPrepare = false
 			l.ownRow.markMissing()
+			l.followers.markMissing(l.cfg.Steady())
 		}
 
 		// Register before reading. If a logout did not see this registration, and so does not wait for this replica,
@@ -186,6 +188,7 @@ func (l *Log) readToEnd(ctx context.Context) error {
 
 		switch {
 		case errors.Is(err, errLost), errors.Is(err, errCompacted):
+			l.followers.noteRewind()
 			l.beginRecovery(errors.Is(err, errLost))
 		case err != nil:
 			return err
@@ -256,7 +259,11 @@ func (l *Log) take(row place, data []byte) error {
 		}
 		return nil
 	}
-	return l.takeEntry(row, e)
+	if err := l.takeEntry(row, e); err != nil {
+		return err
+	}
+	l.feedRow(row, e)
+	return nil
 }
 
 func (l *Log) decodeRow(data []byte) (entry, error) {

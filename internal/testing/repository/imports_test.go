@@ -17,6 +17,7 @@ var layers = map[string][]string{
 	"token":                  {},
 	"internal":               {},
 	"internal/engine":        {"filter", "gossip", "follow"},
+	"internal/following":     {"filter", "follow"},
 	"internal/logout":        {"token"},
 	"internal/recorded":      {"token"},
 	"internal/replica":       {"filter"},

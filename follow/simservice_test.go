@@ -1,0 +1,196 @@
+package follow
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing/synctest"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/internal/proof"
+)
+
+// simService is one process run of a follower that checks tokens. Its checks wait at a real proof.Gate, each in its own
+// goroutine. The time of the synctest bubble stands still, so the gate ticks only when the simulation calls it.
+type simService struct {
+	*proof.Gate
+	w          *databaseWorld
+	steady     simClock
+	set        *filter.Set
+	child      *Child
+	isReleased bool // The follower speaks version 7.
+	frozen     time.Duration
+
+	parent *databaseMember
+	link   *simLink
+	checks []*simCheck // These checks are waiting.
+
+	seen   int          // The service has compared this many of the world's logouts with its set.
+	lacked []*simLogout // The set lacked these logouts then.
+}
+
+type simCheck struct {
+	arrived time.Duration
+	isDone  atomic.Bool
+}
+
+func (w *databaseWorld) startService() *simService {
+	s := &simService{w: w, steady: w.newClock(), set: newSet(), isReleased: w.isMixed && w.rng.IntN(4) == 0}
+	s.Gate = proof.NewGate(func() time.Duration { return s.now().Steady })
+	s.child = NewChild(ChildConfig{Instance: w.rng.Uint64() | 1, Rand: w.rng})
+	if !s.isReleased {
+		proof.Ask(s.child, s)
+	}
+	return s
+}
+
+func (*simService) SetSettings(string) {}
+
+func (s *simService) now() Now {
+	steady := s.steady.at(s.w.now)
+	return Now{Steady: steady, Wall: simWall + rescind.Millis(steady.Milliseconds())}
+}
+
+func (s *simService) stop() {
+	s.disconnect()
+	s.SetOffered(false)
+	synctest.Wait()
+}
+
+func (s *simService) step() {
+	w := s.w
+	if s.child.Loaded() && w.rng.IntN(2) == 0 { // After a freeze, this check runs before anything else.
+		check := &simCheck{arrived: w.now}
+		s.checks = append(s.checks, check)
+		go func() {
+			s.Await()
+			check.isDone.Store(true)
+		}()
+		s.judge()
+	}
+
+	_ = s.Promise() // This is the gate's tick.
+	s.child.Tick(s.now())
+	s.work()
+	if s.link != nil && (s.link.cut || s.parent.down) {
+		s.disconnect()
+		s.child.Lost(s.now())
+	}
+	for s.link != nil && len(s.link.down) > 0 && s.link.down[0].at <= w.now {
+		s.receive()
+	}
+}
+
+func (s *simService) receive() {
+	frame, err := Decode(s.link.down[0].frame)
+	if err != nil {
+		panic(err)
+	}
+	s.link.down = s.link.down[1:]
+
+	isNew := frame.kind() >= new(terms).kind()
+	if isNew && (s.isReleased || s.parent.isReleased) {
+		s.w.fail("a connection of version 7 carries a %T", frame)
+	}
+	_ = s.child.Step(s.now(), frame) // After an error, the child hangs up.
+	s.work()
+}
+
+// work does what the child orders, and judges the checks that have ended.
+func (s *simService) work() {
+	w := s.w
+	r := s.child.Ready()
+	if r.Interrupt {
+		w.snapshots++
+	}
+	s.set.MergeAll(r.Apply, func(rescind.Record) {})
+	if r.HangUp != "" {
+		s.disconnect()
+	}
+	if r.Dial {
+		s.dial()
+	}
+	for _, frame := range r.Send {
+		if h, ok := frame.(*Hello); ok && (s.isReleased || s.parent.isReleased) {
+			h.Newest = proofVersion - 1
+		}
+		s.link.up = append(s.link.up, moving{at: w.delay(s.link.up), frame: Append(nil, frame)})
+	}
+	s.judge()
+}
+
+// dial connects through a balancer that knows which members are up.
+func (s *simService) dial() {
+	up := slices.DeleteFunc(slices.Clone(s.w.parents), func(m *databaseMember) bool { return m.down })
+	if len(up) == 0 {
+		s.child.Lost(s.now())
+		return
+	}
+	s.parent = up[s.w.rng.IntN(len(up))]
+	s.link = &simLink{parent: NewParent(s.parent.feed), feed: s.parent.feed}
+	s.child.Connected(s.now())
+	s.work()
+}
+
+func (s *simService) disconnect() {
+	if s.link != nil {
+		s.link.parent.Close()
+		s.link = nil
+	}
+}
+
+// judge holds the finished checks, the vector and the staleness against the truth.
+func (s *simService) judge() {
+	w := s.w
+	s.lacked = append(s.lacked, w.logouts[s.seen:]...)
+	s.seen = len(w.logouts)
+	s.lacked = slices.DeleteFunc(s.lacked, func(l *simLogout) bool { return s.set.Refuses(l.Record) })
+
+	if len(s.checks) > 0 {
+		synctest.Wait()
+	}
+	s.checks = slices.DeleteFunc(s.checks, func(c *simCheck) bool {
+		if !c.isDone.Load() {
+			return false
+		}
+		s.judgeCheck(c.arrived)
+		return true
+	})
+
+	for _, l := range s.lacked {
+		i, isKnown := s.child.vector.find(l.origin)
+		if isKnown && s.child.vector[i].At.Seq >= l.seq && !l.wasLost {
+			w.fail("a follower's vector covers logout %d of %v, which it lacks", l.seq, l.origin)
+		}
+	}
+	if bound, isKnown := s.child.Staleness(s.now()); isKnown && bound < simBound {
+		w.fail("a follower states a staleness of %v, below its parent's", bound)
+	}
+}
+
+func (s *simService) judgeCheck(arrived time.Duration) {
+	w := s.w
+	passes := slices.ContainsFunc(s.lacked, func(l *simLogout) bool { return l.isInLog && l.returnsAt <= arrived })
+	if passes {
+		w.passed++
+	}
+
+	reason := s.Promise()
+	synctest.Wait()
+	if reason != nil {
+		w.unpromised++
+		return
+	}
+	w.promised++
+	if passes {
+		w.fail("despite the promise, a token passes whose logout had returned by %v", arrived)
+	}
+}
+
+func (w *databaseWorld) fail(format string, args ...any) {
+	if w.err == nil {
+		w.err = fmt.Errorf("at %v: %s", w.now, fmt.Sprintf(format, args...))
+	}
+}

@@ -1,0 +1,96 @@
+package stream
+
+import (
+	"errors"
+	"io"
+	"log"
+	"net"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+
+	"rescind/follow"
+)
+
+// deadFirst is a balancer that leads its first connections to a machine that never answers.
+type deadFirst struct {
+	net.Listener
+	t    *testing.T
+	once sync.Once
+}
+
+func (l *deadFirst) Accept() (net.Conn, error) {
+	l.once.Do(func() {
+		for range 4 {
+			if conn, err := l.Listener.Accept(); err == nil {
+				l.t.Cleanup(func() { conn.Close() })
+			}
+		}
+	})
+	return l.Listener.Accept()
+}
+
+func dialerOf(t *testing.T, addresses ...string) *Dialer {
+	d, err := NewDialer(addresses, DeriveKeys(secret, "c"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func TestDialsOfOneAddressOverlap(t *testing.T) {
+	t.Parallel()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, err := Serve(&deadFirst{Listener: l, t: t}, newSite(t, nil).server.cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+
+	c, err := dialerOf(t, l.Addr().String()).Dial(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Close()
+}
+
+func TestBusyParentIsLeftOutOfTheRounds(t *testing.T) {
+	busy := newSite(t, nil).server.Addr().String()
+	d := dialerOf(t, busy, newSite(t, nil).server.Addr().String())
+	refusals := 0
+	for range 8 {
+		c, err := d.Dial(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c.address == busy {
+			refusals++
+			if err := c.Send(&follow.Hello{}); err != nil { // No parent speaks version 0.
+				t.Fatal(err)
+			}
+			await[*follow.Busy](t, c)
+		}
+		c.Close()
+	}
+	if refusals != 1 {
+		t.Errorf("the busy parent was dialled %d times", refusals)
+	}
+}
+
+func TestAddressThatIsNoParentIsNamed(t *testing.T) {
+	for _, start := range []func(*httptest.Server){(*httptest.Server).Start, (*httptest.Server).StartTLS} {
+		server := httptest.NewUnstartedServer(nil)
+		server.Config.ErrorLog = log.New(io.Discard, "", 0)
+		start(server)
+		t.Cleanup(server.Close)
+
+		_, err := dialerOf(t, server.Listener.Addr().String()).Dial(t.Context())
+		if err == nil || errors.Is(err, ErrForeign) || !strings.Contains(err.Error(), "follow.listen") {
+			t.Errorf("%s gives the error %v", server.URL, err)
+		}
+	}
+}

@@ -1,0 +1,193 @@
+package sqllog
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/internal/proof"
+)
+
+// parentNode is a replica with a proof.Feed that records its calls. world.mu guards its fields.
+type parentNode struct {
+	*node
+	wanted func()
+
+	fed    []rescind.Record
+	rows   []proof.Row
+	proofs []proof.Read
+	isLate bool
+}
+
+func (w *world) startParent() *parentNode {
+	p := new(parentNode)
+	_, err := w.tryStart(1, func(n *node) {
+		p.node = n
+		n.ProveTo(p)
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return p
+}
+
+func (p *parentNode) OfferProofs(wanted func()) { p.wanted = wanted }
+func (p *parentNode) NoteRow(row proof.Row)     { p.world.change(func() { p.rows = append(p.rows, row) }) }
+func (p *parentNode) ForgetRows()               { p.world.change(func() { p.rows = nil }) }
+func (p *parentNode) NoteLate()                 { p.world.change(func() { p.isLate = true }) }
+
+func (p *parentNode) Append(records ...rescind.Record) {
+	p.world.change(func() { p.fed = append(p.fed, records...) })
+}
+
+func (p *parentNode) NoteRead(read proof.Read) {
+	p.world.change(func() {
+		p.isLate = false
+		if read.IsProof {
+			p.proofs = append(p.proofs, read)
+		}
+	})
+}
+
+// recorded returns a copy of what the feed has been told.
+func (p *parentNode) recorded() (state parentNode) {
+	p.world.change(func() { state = *p })
+	return state
+}
+
+// askFor asks for proofs as a follower does, and returns those that have come meanwhile.
+func (p *parentNode) askFor(d time.Duration) []proof.Read {
+	before := len(p.recorded().proofs)
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		p.wanted()
+	}
+	return p.recorded().proofs[before:]
+}
+
+func (n *node) logoutWaits() bool {
+	_, isComplete := n.CurrentPeers(n.world.t.Context())
+	return !isComplete
+}
+
+func TestLogoutsWaitWhileProofsAreSent(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		writer := w.start()
+		parent := w.startParent()
+		time.Sleep(time.Second)
+		if writer.logoutWaits() || len(parent.recorded().proofs) > 0 {
+			t.Fatal("without followers, a logout waits or a read is a proof")
+		}
+
+		for _, d := range []time.Duration{50 * time.Millisecond, 2 * Lease} {
+			proofs := parent.askFor(d)
+			if len(proofs) < max(1, int(d/readEvery)-1) || !writer.logoutWaits() || !parent.logoutWaits() {
+				t.Fatalf("%v have brought %d proofs, or a logout does not wait", d, len(proofs))
+			}
+		}
+		if peers := writer.Peers(); len(peers) != 1 {
+			t.Errorf("the followers count as a replica: %v", peers)
+		}
+
+		time.Sleep(2 * Lease)
+		proofs := parent.recorded().proofs
+		lastBegan := w.began.Add(proofs[len(proofs)-1].Began - time.Hour)
+		if time.Since(lastBegan) < Lease+FreshFor || writer.logoutWaits() {
+			t.Errorf("the last proof is %v old, or logouts still wait", time.Since(lastBegan))
+		}
+	})
+}
+
+// A logout may have been committed and answered between the read's beginning and the row.
+func TestReadThatBeganBeforeTheFollowersRowIsNoProof(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		parent := w.startParent()
+		thaw := parent.freeze()
+		time.Sleep(readEvery + time.Millisecond)
+		w.change(func() { parent.thaw = nil }) // Only the read stays held back.
+
+		asked := parent.cfg.Steady()
+		time.AfterFunc(100*time.Millisecond, thaw)
+		if proofs := parent.askFor(time.Second); len(proofs) == 0 || proofs[0].Began < asked {
+			t.Errorf("a follower asked at %v, and the proofs are %v", asked, proofs)
+		}
+	})
+}
+
+func TestNoProofWhileTheFollowersRowCannotBeWritten(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		parent := w.startParent()
+		w.change(func() { parent.blocksRenewals = true })
+		if proofs := parent.askFor(Lease); len(proofs) > 0 {
+			t.Errorf("%d reads are proofs", len(proofs))
+		}
+	})
+}
+
+func TestLogoutsKeepWaitingWhenTheFollowersRowIsLost(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		writer := w.start()
+		parent := w.startParent()
+		for range 10 {
+			parent.askFor(listEvery + 300*time.Millisecond)
+			w.change(func() { delete(w.peers, followersNode) })
+			for range 60 {
+				parent.askFor(100 * time.Millisecond)
+				if !writer.logoutWaits() {
+					t.Fatal("a logout does not wait")
+				}
+			}
+		}
+	})
+}
+
+func TestFollowersAreToldOfAnOutage(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		parent := w.startParent()
+		for _, failure := range []error{nil, errDown, nil} {
+			w.change(func() { parent.failure = failure })
+			parent.askFor(2 * maxPause)
+			if isLate := parent.recorded().isLate; isLate != (failure != nil) {
+				t.Errorf("with the error %v, the parent is late: %v", failure, isLate)
+			}
+		}
+	})
+}
+
+func TestFeedGetsLoadedAndOwnRows(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		loaded := w.start().commit(records(0, 2))
+		parent := w.startParent()
+		own := parent.commit(records(2, 1))
+		proofs := parent.askFor(time.Second)
+
+		var rows []proof.Row
+		for _, row := range w.dump().log {
+			rows = append(rows, row.named())
+		}
+		parent.stop()
+		if !slices.Equal(parent.fed, slices.Concat(loaded, own)) || !slices.Equal(slices.Compact(parent.rows), rows) {
+			t.Errorf("the feed has the records %v and the rows %v, want the rows %v", parent.fed, parent.rows, rows)
+		}
+		if last := proofs[len(proofs)-1].Last; last != rows[len(rows)-1] {
+			t.Errorf("the proof names the row %v of %v", last, rows)
+		}
+	})
+}
+
+// Before the write-back, a follower that holds every row may lack records that the parent has.
+func TestAfterARestoreFollowersResumeOnlyBeyondTheWriteBack(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		parent := w.startParent()
+		dump := w.dump()
+		parent.commit(records(0, 1))
+		parent.askFor(time.Second)
+		w.restore(dump)
+		parent.askFor(5 * time.Second)
+
+		log := w.dump().log
+		if rows := parent.recorded().rows; len(rows) == 0 || rows[0] != log[len(log)-1].named() {
+			t.Errorf("the log has %d rows, and followers may resume from %v", len(log), rows)
+		}
+	})
+}
