@@ -47,6 +47,10 @@ var (
 	errSQLite = errors.New("PostgreSQL, MySQL or MariaDB; in place of SQLite, set store.kind to disk and " +
 		"RESCIND_DATA_DIR to a directory")
 	errUnexpanded = errors.New("the URL itself; the value refers to a variable that nothing has expanded")
+	errComment    = errors.New("the URL alone; remove the comment")
+	errNamed      = errors.New("the URL alone; remove the name before it, such as DATABASE_URL=")
+	errLines      = errors.New("the URL alone, on one line; the value has several lines")
+	errQuote      = errors.New("the URL alone; remove the quotation mark before it, and whatever follows the URL")
 	errInstance   = errors.New("the path of the socket in place of the name of a Cloud SQL instance: leave the host " +
 		"out, and add ?host=/cloudsql/PROJECT:REGION:INSTANCE")
 )
@@ -55,6 +59,10 @@ var (
 	// unexpanded matches a variable of a shell, Kubernetes, Windows or a template. A password may contain a dollar sign,
 	// so $NAME counts only as the whole value.
 	unexpanded = regexp.MustCompile(`^\$|^%\w+%$|^\{\{|\$\{+ ?[A-Za-z_][\w.:?-]* ?\}|\$\([A-Z][A-Z\d_]+\)`)
+
+	// These match what surrounds a URL in an env file, a script or a file of settings.
+	comment = regexp.MustCompile(`(?m)^\s*(#|;|// |-- )|\s#[^@]*$`)
+	named   = regexp.MustCompile(`^(?i:export |set |\$env:)?[\w.-]+(\s*=|: )\s*["']?[\w:+.-]+://`)
 
 	schemeForm = regexp.MustCompile(`^[a-z][a-z\d+._-]*$`)
 
@@ -73,6 +81,14 @@ func Parse(text string) (URL, error) {
 	scheme, rest, hasScheme := strings.Cut(rest, "://")
 	scheme = strings.ToLower(scheme)
 	switch {
+	case comment.MatchString(text):
+		return URL{}, errComment
+	case named.MatchString(text):
+		return URL{}, errNamed
+	case strings.ContainsAny(strings.TrimSpace(text), "\r\n"):
+		return URL{}, errLines
+	case strings.IndexAny(text, "\"'`") == 0:
+		return URL{}, errQuote
 	case unexpanded.MatchString(text):
 		return URL{}, errUnexpanded
 	case strings.HasPrefix(scheme, "sqlite"):

@@ -50,6 +50,25 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
+func TestTextAroundTheURLIsNamed(t *testing.T) {
+	const url = "postgres://app:pw@db/shop"
+	for text, want := range map[string]string{
+		"DATABASE_URL=" + url:         "remove the name",
+		"export DB='" + url + "'":     "remove the name",
+		"url: " + url:                 "remove the name",
+		"# production\n" + url:        "remove the comment",
+		url + " # production":         "remove the comment",
+		url + "\n" + url:              "several lines",
+		`"` + url + `",`:              "quotation mark",
+		"postgres://app:p #w@db/shop": "percent-encode",
+		"host=db password=pw":         "a URL such as",
+	} {
+		if _, err := dburl.Parse(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
 // FuzzParse checks that what Redact shows does not depend on the password.
 func FuzzParse(f *testing.F) {
 	for text := range addresses {
