@@ -49,9 +49,10 @@ var rotations = []rotation{
 		name:    "MariaDB, logins with a default role",
 		kind:    sqltest.MariaDB,
 		prepare: "CREATE ROLE api; GRANT ALL ON {database}.* TO api",
+		// MySQL runs only the first comment, and MariaDB only the second.
 		create: `CREATE USER {login} IDENTIFIED BY '{password}';
 			GRANT api TO {login};
-			SET DEFAULT ROLE api FOR {login}`,
+			SET DEFAULT ROLE api /*!80000 TO */ /*M! FOR */ {login}`,
 	},
 }
 

@@ -91,8 +91,9 @@ func TestSimultaneousLogoutsDoNotDeadlock(t *testing.T) {
 	}
 	clients.Wait()
 
-	if status := admin(t, d, "SHOW GLOBAL STATUS LIKE 'Innodb_deadlocks'"); status != "Innodb_deadlocks\t0" {
-		t.Errorf("the server reports %q", status)
+	deadlocks := admin(t, d, "SELECT count FROM information_schema.innodb_metrics WHERE name = 'lock_deadlocks'")
+	if deadlocks != "0" {
+		t.Errorf("the server reports %q deadlocks", deadlocks)
 	}
 	open(t, d).wantRevoked(t, ids...)
 }

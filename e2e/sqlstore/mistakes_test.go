@@ -54,7 +54,11 @@ func TestMistakesLoseNothing(t *testing.T) {
 		if d.Server.Kind == sqltest.Postgres {
 			fails("read-only", poolOf(t, d.URL()+"&default_transaction_read_only=on"))
 		} else {
-			fails("read-only", closing(t, must(sql.Open("mysql", d.DSN()+"?tx_read_only=1"))(t)))
+			readOnly := "?tx_read_only=1"
+			if sqltest.UsesMySQL() {
+				readOnly = "?transaction_read_only=1"
+			}
+			fails("read-only", closing(t, must(sql.Open("mysql", d.DSN()+readOnly))(t)))
 			fails("autocommit", closing(t, must(sql.Open("mysql", d.DSN()+"?autocommit=0"))(t)))
 		}
 
@@ -78,7 +82,7 @@ func TestRoleWithoutRights(t *testing.T) {
 		}
 		if d.Server.Kind == sqltest.MariaDB {
 			steps = []string{
-				"GRANT SELECT, INSERT, UPDATE ON * TO guest IDENTIFIED BY '" + sqltest.Password + "'",
+				"CREATE USER guest IDENTIFIED BY '" + sqltest.Password + "'; GRANT SELECT, INSERT, UPDATE ON * TO guest",
 				sqllog.LogTables.DDL().MySQL,
 				"GRANT DELETE ON * TO guest",
 			}

@@ -52,7 +52,7 @@ func newLogin(t *testing.T, d *sqltest.Database, suffix string) login {
 	l := login{d: d, name: d.Name + suffix}
 	statement := "CREATE ROLE " + l.name + " LOGIN IN ROLE " + sqltest.User + " PASSWORD '" + sqltest.Password + "'"
 	if d.Server.Kind == sqltest.MariaDB {
-		statement = "GRANT ALL ON * TO " + l.name + " IDENTIFIED BY '" + sqltest.Password + "'"
+		statement = "CREATE USER " + l.name + " IDENTIFIED BY '" + sqltest.Password + "'; GRANT ALL ON * TO " + l.name
 	}
 	admin(t, d, statement)
 	return l
@@ -66,12 +66,17 @@ func (l login) url(suffix string) string {
 // rotate changes the password, and ends the login's sessions.
 func (l login) rotate(t *testing.T, suffix string) {
 	password := "'" + sqltest.Password + suffix + "';"
-	statements := "ALTER ROLE " + l.name + " PASSWORD " + password +
-		"SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = '" + l.name + "'"
-	if l.d.Server.Kind == sqltest.MariaDB {
-		statements = "ALTER USER " + l.name + " IDENTIFIED BY " + password + "KILL USER " + l.name
+	if l.d.Server.Kind == sqltest.Postgres {
+		admin(t, l.d, "ALTER ROLE "+l.name+" PASSWORD "+password+
+			"SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = '"+l.name+"'")
+		return
 	}
-	admin(t, l.d, statements)
+
+	ids := admin(t, l.d, "ALTER USER "+l.name+" IDENTIFIED BY "+password+
+		"SELECT id FROM information_schema.processlist WHERE user = '"+l.name+"'")
+	for id := range strings.FieldsSeq(ids) {
+		_, _ = l.d.Admin("KILL " + id) // The session may have ended by itself.
+	}
 }
 
 func (l login) hasSessions(t *testing.T) bool {

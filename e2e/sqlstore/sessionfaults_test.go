@@ -150,8 +150,8 @@ func TestSessionsWithoutTheRightToCreate(t *testing.T) {
 		grant := "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO " + role
 		setUp := "CREATE ROLE " + role + " LOGIN PASSWORD " + password + ";" + sqllog.LogTables.DDL().Postgres
 		if d.Server.Kind == sqltest.MariaDB {
-			grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON * TO " + role + " IDENTIFIED BY " + password
-			setUp = sqllog.LogTables.DDL().MySQL
+			grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON * TO " + role
+			setUp = "CREATE USER " + role + " IDENTIFIED BY " + password + ";" + sqllog.LogTables.DDL().MySQL
 		}
 		admin(t, d, setUp+grant)
 		g, _, err := openGuard(t, poolOf(t, strings.Replace(d.URL(), "//"+sqltest.User, "//"+role, 1)))
