@@ -120,7 +120,9 @@ func (c *clients) refresh(round int) {
 		if round == 0 {
 			want += 2
 		}
-		if added := c.node.Status().Total - before; int(added) != want {
+		added := int(c.node.Status().Total - before)
+		countsYoungTokens := s.habit[round] > 1 && added == want+1 // The later releases have a third counter for that.
+		if added != want && !countsYoungTokens {
 			log.Fatalf("session %s has added %d records, want %d; it may have no counters", s.ID, added, want)
 		}
 	}
