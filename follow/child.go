@@ -460,7 +460,11 @@ func (c *Child) echo(now Now, e *Echo) error {
 	} else if now.Steady-c.lateAt >= calmAfter {
 		c.silences = 0
 	}
+	members := c.report.Members
 	c.report, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
+	if c.receiver != nil && len(e.Members) == 0 { // see prover.omitKnownMembers
+		c.report.Members = members
+	}
 	c.noteBound(now, e)
 	if !e.Known { // a parent without a bound may also have a wrong clock
 		c.report.Kind = kind // the existing proof stays in effect, so keep its kind

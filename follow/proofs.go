@@ -2,6 +2,7 @@ package follow
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"rescind/internal/freshness"
@@ -114,7 +115,8 @@ func (f *Feed) setSettings(text string) {
 // prover is the state of a Parent whose child asks for proofs. The zero value is for a child that does not.
 type prover struct {
 	isAsked bool
-	terms   *terms // The child has been sent these terms. The pointer is nil before that.
+	terms   *terms   // The child has been sent these terms. The pointer is nil before that.
+	members []string // The latest Echo has named these members.
 
 	probe     uint64        // This is the number of the latest probe, or 0.
 	probeAt   time.Duration // That probe had arrived by this time.
@@ -127,6 +129,16 @@ func (p *prover) noteProbeLocked(f *Feed, n uint64, now time.Duration) {
 	p.probeAt = now
 	p.statement = 0
 	p.requestLocked(f)
+}
+
+// omitKnownMembers leaves an unchanged list of members out of e. The names of 50 replicas would be most of an idle
+// connection's bytes.
+func (p *prover) omitKnownMembers(e *Echo) {
+	if p.isAsked && slices.Equal(e.Members, p.members) {
+		e.Members = nil
+		return
+	}
+	p.members = e.Members
 }
 
 // requestLocked reports to the member that the child wants proofs, if it does.

@@ -118,7 +118,9 @@ func (w *databaseWorld) startMember() *databaseMember {
 	m.steady = w.newClock()
 
 	// The bound stands for a member with another store, which no proof covers.
-	tell := func() Told { return Told{Known: true, Bound: simBound} }
+	tell := func() Told {
+		return Told{Known: true, Bound: simBound, Members: []string{m.name}}
+	}
 	m.feed = NewFeed(FeedConfig{Name: m.name, Set: m, Snapshots: 4, ring: w.ring, Tell: tell})
 	m.feed.Describe(Cluster{Traits: []uint64{1 << 60}})
 	m.log = proof.FeedOf(m.feed)

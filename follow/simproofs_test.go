@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,9 +40,9 @@ type databaseWorld struct {
 }
 
 type simCounts struct {
-	promised, unpromised int // This many checks have ended with and without the promise.
-	passed               int // This many checks have missed a logout that had returned.
-	snapshots            int
+	promised, unpromised   int // This many checks have ended with and without the promise.
+	passed                 int // This many checks have missed a logout that had returned.
+	snapshots, memberLists int
 }
 
 // inDatabaseWorld runs script in a calm world that has no node yet, and returns the first broken rule.
@@ -166,7 +167,7 @@ func TestSimulationOfProofs(t *testing.T) {
 			total.passed += w.passed
 		})
 		if err != nil {
-			t.Errorf("seed %d: %v", seed, err)
+			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
 	t.Logf("%d checks had the promise; %d had not, and %d of those missed a logout",
@@ -193,6 +194,18 @@ func TestNoCheckWaitsWhileAllIsHealthy(t *testing.T) {
 		w.runFor(3 * simLease)
 		if waits := w.waits() - before; waits > 0 || w.unpromised > 0 {
 			w.fail("%d checks have waited, and %d had no promise", waits, w.unpromised)
+		}
+	})
+}
+
+func TestMembersAreNamedOnceForEachConnection(t *testing.T) {
+	runScenario(t, func(w *databaseWorld) {
+		w.populate(1)
+		w.parents[0].stopUntil(w.now + simTick)
+		w.runFor(2 * time.Second)
+		_, report := w.services[0].child.Parent()
+		if w.memberLists != len(w.services) || !slices.Contains(report.Members, w.parents[0].name) {
+			w.fail("after %d lists, a follower knows the members %v", w.memberLists, report.Members)
 		}
 	})
 }

@@ -89,6 +89,9 @@ func (s *simService) receive() {
 		panic(err)
 	}
 	s.link.down = s.link.down[1:]
+	if e, ok := frame.(*Echo); ok && len(e.Members) > 0 {
+		s.w.memberLists++
+	}
 
 	isNew := frame.kind() >= new(terms).kind()
 	if isNew && (s.isReleased || s.parent.isReleased) {
