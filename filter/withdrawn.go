@@ -8,7 +8,6 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
-	"rescind/internal/sorting"
 )
 
 // withdrawn holds the records of a set that withdraw an issuer. A set need not hold the records that they replace (see
@@ -66,9 +65,9 @@ func (s *Set) Withdrawals() []rescind.Record {
 	if all == nil {
 		return nil
 	}
-	records := slices.Collect(maps.Values(*all))
-	sorting.Func(records, byPlace) // always alike, for runs that replay
-	return records
+	return slices.SortedFunc(maps.Values(*all), func(a, b rescind.Record) int {
+		return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b)) // always alike, for runs that replay
+	})
 }
 
 // Refuses reports whether the set already rejects every token that r rejects, because it has an equal or stronger

@@ -7,7 +7,6 @@ import (
 
 	"rescind"
 	"rescind/gossip/internal/wire"
-	"rescind/internal/opencore"
 )
 
 const (
@@ -84,18 +83,6 @@ type Core struct {
 
 // New returns a Core, given the current readings of the monotonic clock and the wall clock.
 func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
-	return assemble(cfg, now, wall, newMembership)
-}
-
-func init() { opencore.New = newOpen }
-
-// newOpen is New for a cfg without Members and Memory. It does not refer to their code, so the linker can drop it.
-func newOpen(cfg Config, now time.Duration, wall rescind.Millis) *Core {
-	return assemble(cfg, now, wall, newOpenMembership)
-}
-
-// assemble creates a Core and its state machines.
-func assemble(cfg Config, now time.Duration, wall rescind.Millis, membershipOf func(*Core) membership) *Core {
 	cfg = cfg.withDeprecated().withDefaults()
 	c := &Core{cfg: cfg, own: stream{epoch: cfg.Epoch}, previous: cfg.Previous, started: now}
 	c.commits = newCommitQueue(cfg.Complete)
@@ -109,7 +96,7 @@ func assemble(cfg Config, now time.Duration, wall rescind.Millis, membershipOf f
 	c.resender = &resender{core: c}
 	c.buildReplication(now)
 	c.heartbeats = newHeartbeater(c, now)
-	c.membership = membershipOf(c)
+	c.membership = newMembership(c)
 	c.observeWall(now, wall)
 	for _, o := range slices.Sorted(maps.Keys(cfg.Watermarks)) {
 		if o != cfg.Origin {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/sorting"
 )
 
 // After a peer has left, this node keeps that peer's recent records available for the duration lingerFor, so that other
@@ -448,7 +447,7 @@ func (d *dynamicMembership) members(now time.Duration) []Member {
 			})
 		}
 	}
-	sorting.Func(members, func(a, b Member) int {
+	slices.SortFunc(members, func(a, b Member) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Origin, b.Origin))
 	})
 	return members

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"rescind/internal/sorting"
 )
 
 const (
@@ -100,7 +98,7 @@ func (a *vectorAdvertiser) entries(now time.Duration) []VectorEntry {
 	for _, d := range departed {
 		entries = append(entries, d.vectorEntry(now))
 	}
-	sorting.Func(entries, func(v, w VectorEntry) int { return cmp.Compare(v.Origin, w.Origin) })
+	slices.SortFunc(entries, func(v, w VectorEntry) int { return cmp.Compare(v.Origin, w.Origin) })
 	return entries
 }
 

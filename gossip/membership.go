@@ -152,13 +152,7 @@ func newMembership(c *Core) membership {
 		return newStaticMembership(c)
 	case c.cfg.Memory != nil:
 		return newMemoryMembership(c)
-	}
-	return newOpenMembership(c)
-}
-
-// newOpenMembership returns the membership of a node that has neither Config.Members nor Config.Memory.
-func newOpenMembership(c *Core) membership {
-	if c.cfg.Store != nil {
+	case c.cfg.Store != nil:
 		return newStoreMembership(c)
 	}
 	return newDynamicMembership(c)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rescind/gossip/internal/wire"
-	"rescind/internal/sorting"
 )
 
 // Limits of the peer table.
@@ -302,7 +301,7 @@ func (t *peerTable) tidy(now time.Duration) {
 			t.departed = append(t.departed, departed{origin: o, tombstone: kept})
 		}
 	}
-	sorting.StableFunc(t.departed, func(d, e departed) int { return cmp.Compare(e.seenAt, d.seenAt) })
+	slices.SortStableFunc(t.departed, func(d, e departed) int { return cmp.Compare(e.seenAt, d.seenAt) })
 	listed := 0
 	for listed < len(t.departed) && now-t.departed[listed].seenAt <= t.cfg.ForgetAfter {
 		t.departed[listed].shown = listed < maxShown
@@ -311,7 +310,7 @@ func (t *peerTable) tidy(now time.Duration) {
 	t.crowded.Untold = max(0, listed-maxDeparted)
 	unlisted := min(len(t.departed)-listed, maxForgotten)
 	t.departed = append(t.departed[:min(listed, maxDeparted)], t.departed[listed:listed+unlisted]...)
-	sorting.Func(t.departed, func(d, e departed) int { return cmp.Compare(d.origin, e.origin) })
+	slices.SortFunc(t.departed, func(d, e departed) int { return cmp.Compare(d.origin, e.origin) })
 }
 
 // vectorEntry returns the entry for p in this node's version vector.

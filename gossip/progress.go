@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"rescind/internal/progress"
-	"rescind/internal/sorting"
 )
 
 // StreamProgress states how much of one origin's streams this node holds in memory. For its fields and methods, run
@@ -24,7 +23,7 @@ func (c *Core) Held() []StreamProgress {
 		held = append(held, StreamProgress{Origin: d.origin, At: d.at, Based: true, Entry: d.at})
 	}
 	if len(c.peers.allDeparted()) > 0 {
-		sorting.Func(held, func(h, g StreamProgress) int { return cmp.Compare(h.Origin, g.Origin) })
+		slices.SortFunc(held, func(h, g StreamProgress) int { return cmp.Compare(h.Origin, g.Origin) })
 	}
 	own := StreamProgress{
 		Origin: c.cfg.Origin, At: Position{Epoch: c.cfg.Epoch, Seq: c.own.received}, Based: true, Past: c.previous,

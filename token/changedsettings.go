@@ -17,7 +17,6 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
-	"rescind/internal/sorting"
 	"rescind/token/internal/names"
 )
 
@@ -244,7 +243,7 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 	if len(unclaimed) > 0 {
 		found = append(found, lostIssuer(""))
 	}
-	sorting.Func(found, func(a, b NamingProblem) int { return cmp.Compare(a.What, b.What) })
+	slices.SortFunc(found, func(a, b NamingProblem) int { return cmp.Compare(a.What, b.What) })
 	return slices.Compact(found)
 }
 

@@ -86,7 +86,8 @@ func (r *replica) Start() (guard.Node, error) {
 		return nil, opening.Error("sqlguard", err)
 	}
 
-	if r.node, err = engine.StartOnDatabase(cfg); err != nil {
+	var noDrivers engine.Drivers
+	if r.node, err = noDrivers.Start(cfg); err != nil {
 		return nil, opening.Error("sqlguard", err)
 	}
 	return r.node, nil

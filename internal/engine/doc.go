@@ -1,7 +1,7 @@
 // Package engine implements a member of a cluster. Programs reach it through [rescind/cluster], which has an alias for
 // each type that they may use. The exported fields and methods of those types are therefore part of the released API.
 //
-// The engine links no Pebble, memberlist or NATS. It reaches them through [Drivers], so a node from [StartOnDatabase]
+// The engine links no Pebble, memberlist or NATS. It reaches them through [Drivers], so a node that has only a database
 // runs the same code as any other, in a much smaller program.
 //
 // # Design
@@ -10,7 +10,7 @@
 // states its guarantees.
 //
 //	part           file          job
-//	parts          start.go      opens the storage and the network, with or without Drivers
+//	Drivers        start.go      opens the storage and the network
 //	lifecycle      state.go      loading, ready, closed or failed
 //	nodeState      state.go      the latest view of the cluster, for any goroutine to read
 //	mode           mode.go       standalone, open cluster, static members, shared log or database; chosen by the storage

@@ -15,6 +15,9 @@ import (
 
 // Drivers opens the stores and transports that need a large library: Pebble, memberlist or NATS. The engine imports
 // none of those, so a program links them only if it imports [rescind/internal/engine/drivers].
+//
+// The zero value starts a node that has Config.SQL or Config.Memory, and no transport. Any other node needs the drivers
+// for its settings.
 type Drivers struct {
 	OpenDisk    func(cfg Config, k StoreKeys, log *slog.Logger) (Disk, error)
 	OpenStream  func(cfg Config, natsURL string, k StoreKeys, log *slog.Logger) (Stream, error)

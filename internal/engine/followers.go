@@ -50,15 +50,8 @@ type followerFeed struct {
 
 	streamID     func() uint64 // streamID identifies the shared log. It is nil if the node has a disk.
 	feed         *follow.Feed
-	server       followerServer
+	server       *stream.Server
 	readerTokens []string
-}
-
-// followerServer is a [stream.Server]. The interface keeps that type's code out of a program that never calls listen.
-type followerServer interface {
-	Addr() net.Addr
-	Stats() stream.Stats
-	Close() error
 }
 
 // listen turns the feed on and starts accepting followers.
@@ -83,13 +76,12 @@ func (f *followerFeed) listen(set *filter.Set, store storage, requests followerR
 	}
 	keys := stream.DeriveKeys(f.cfg.Key, f.cfg.Cluster)
 	f.readerTokens = keys.ReaderTokens()
-	server, err := stream.Serve(l, stream.ServerConfig{
+	f.server, err = stream.Serve(l, stream.ServerConfig{
 		Feed: f.feed, Keys: keys, Members: requests, Steady: steady, Wall: f.state.nowMillis, Limits: limits, Logger: log,
 	})
 	if err != nil {
 		return fmt.Errorf("accept followers: %w", err)
 	}
-	f.server = server
 	return nil
 }
 

@@ -54,11 +54,6 @@ type loop struct {
 	publisher *publisher
 	commands  chan command
 
-	// stepCore and submitReads do the work that only a peer can cause. Drivers.connect sets them before it opens a
-	// transport. They stay nil in a node without Drivers, which receives no message, so its program does not link them.
-	stepCore    func(*gossip.Core, time.Duration, gossip.Message)
-	submitReads func(*gossip.Core, gossip.Ready)
-
 	// turn guards the remaining fields, and all state in other types that "only the loop uses". Node.assemble locks turn,
 	// and handleEvents unlocks it only while waiting for an event. So stepNow cannot run before the loop has started, or
 	// after the loop has stopped.
@@ -268,7 +263,7 @@ func (l *loop) stepNow(m gossip.Message) bool {
 	}
 	defer l.turn.Unlock()
 	l.stepDeferred()
-	l.stepCore(l.core, steady(), m)
+	l.core.Step(steady(), m)
 	l.processReady()
 	if !l.postponeTick() {
 		signal(l.network.inbox.wake)
@@ -299,7 +294,7 @@ func (l *loop) tick() error {
 	}
 	l.lastTick = now
 	l.core.SetForgetAfter(l.state.currentPolicy().ForgetAfter)
-	if m, ok := l.mode.(countingMode); ok {
+	if m, ok := l.mode.(*memoryMode); ok {
 		m.inform(l.core, now)
 	}
 	l.wallAhead = l.state.wallAhead()
@@ -442,7 +437,7 @@ func (l *loop) step(m arrival) (onlyRecords bool) {
 	now, inbox := steady(), l.network.inbox
 	for i := 0; ; i++ {
 		inbox.release(m)
-		l.stepCore(l.core, now, m.Message)
+		l.core.Step(now, m.Message)
 		onlyRecords = onlyRecords && isAboutRecords(m.Message)
 		if i == maxPerTurn {
 			return onlyRecords
@@ -473,7 +468,7 @@ func (l *loop) stepDeferred() (some bool) {
 	for range waiting {
 		m := <-inbox.deferred
 		inbox.release(m)
-		l.stepCore(l.core, max(m.at, l.lastTick), m.Message)
+		l.core.Step(max(m.at, l.lastTick), m.Message)
 	}
 	return waiting > 0
 }
@@ -513,9 +508,7 @@ func (l *loop) processReady() {
 	if r.Due != 0 {
 		l.commitTimer.Reset(r.Due - now)
 	}
-	if l.submitReads != nil {
-		l.submitReads(l.core, r)
-	}
+	l.readers.submit(l.core, r)
 	if r.Commit != nil && l.state.traits.inMemory { // There is nothing to write, so the commit has finished.
 		l.finishCommit()
 		l.processReady()

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"slices"
 	"time"
 
@@ -22,15 +21,6 @@ type memoryMode struct {
 	listStart rescind.Millis // The start time that was logged last.
 }
 
-// countingMode is what memoryMode does beyond a mode. The node asks for this interface and not for the type, so that a
-// program without storage in memory links neither the count nor the surveys.
-type countingMode interface {
-	inform(core *gossip.Core, now time.Duration)
-	runSurveys(ctx context.Context)
-}
-
-var _ countingMode = (*memoryMode)(nil)
-
 func newMemoryMode(open *openMode) *memoryMode {
 	return &memoryMode{
 		openMode: open, surveyor: &surveyor{network: open.network, wake: make(chan struct{}, 1)},
@@ -38,14 +28,13 @@ func newMemoryMode(open *openMode) *memoryMode {
 	}
 }
 
-func (m *memoryMode) newCore(cfg gossip.Config, _ *filter.Set) (*gossip.Core, error) {
+func (m *memoryMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
 	cfg.Memory = &gossip.Memory{EmptyUntil: rescind.MillisOf(m.cfg.Memory.EmptyUntil)}
-	core := gossip.New(cfg, steady(), m.state.nowMillis())
-	m.loadedAt = steady()
-	if m.cfg.isStandalone() {
+	core, err := m.openMode.newCore(cfg, set)
+	if err == nil && m.cfg.isStandalone() {
 		core.MarkFirstNode()
 	}
-	return core, nil
+	return core, err
 }
 
 func (m *memoryMode) boundKind() BoundKind {
@@ -58,9 +47,6 @@ func (m *memoryMode) boundKind() BoundKind {
 func (m *memoryMode) requireAcks(w *ackWaiter, ack rescind.Ack) {
 	w.need = func(w *ackWaiter) bool { return m.state.latest().count.Confirms(ack, w.origins) }
 }
-
-// runSurveys carries out the surveys that the core asks for, until ctx ends.
-func (m *memoryMode) runSurveys(ctx context.Context) { m.surveyor.run(ctx) }
 
 // inform gives the core the facts for its next count.
 func (m *memoryMode) inform(core *gossip.Core, now time.Duration) {

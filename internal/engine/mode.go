@@ -9,7 +9,6 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/opencore"
 	"rescind/internal/rules"
 	"rescind/internal/storage/durable"
 )
@@ -108,8 +107,7 @@ func (m *openMode) memberList() (names []string, listID uint64) {
 }
 
 func (m *openMode) newCore(cfg gossip.Config, _ *filter.Set) (*gossip.Core, error) {
-	newOpenCore := opencore.New.(func(gossip.Config, time.Duration, rescind.Millis) *gossip.Core)
-	core := newOpenCore(cfg, steady(), m.state.nowMillis())
+	core := gossip.New(cfg, steady(), m.state.nowMillis())
 	m.loadedAt = steady()
 	return core, nil
 }

@@ -78,19 +78,14 @@ func newNetwork(cfg Config, apply func([]rescind.Record) int, c *counters, log *
 	}
 }
 
-// prepare sets the node's ID and keys. A node without transports needs nothing more.
-func (n *network) prepare(self gossip.Origin) (err error) {
-	n.self = self
+// open starts the configured transports. After an error, the caller must call close.
+func (n *network) open(d Drivers, self delivery.Node, natsURL string) (err error) {
+	n.self = gossip.Origin(self)
 	if n.sealer, err = seal.NewRing(n.cfg.Cluster, sealKeys(n.cfg.transportKeys())); err != nil {
 		return fmt.Errorf("prepare the encryption of cluster messages: %w", err)
 	}
-	return nil
-}
-
-// open starts the configured transports. Call prepare first. After an error, the caller must call close.
-func (n *network) open(d Drivers, natsURL string) (err error) {
 	endpoint := Endpoint{
-		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: delivery.Node(n.self),
+		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
 		Handler: n.receive, OnChange: func() { signal(n.changed) }, Logger: n.log,
 	}
 	if g := n.cfg.Gossip; g != nil {

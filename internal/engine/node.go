@@ -55,38 +55,6 @@ type Node struct {
 // sessionRows is the unexported name under which a Node embeds its table of sessions.
 type sessionRows = sessionstore.Holder
 
-// start starts a node with the given parts, and does not wait until it is ready.
-func start(cfg Config, p parts) (*Node, error) {
-	isAckConfigured := cfg.Ack != rescind.AckDefault
-	cfg, err := cfg.withDefaults()
-	if err != nil {
-		return nil, err
-	}
-	n := &Node{
-		cfg: cfg, log: cfg.Logger.With("component", "rescind", "node", cfg.Name), started: steady(),
-		counters: new(counters),
-	}
-	if cfg.SQL != nil {
-		sessionstore.Set(n, sessionstore.NewSQL(cfg.SQL, cfg.Cluster))
-	}
-	cfg.logKeyRotation(n.log)
-	if err := p.openStorage(n); err != nil {
-		n.natsServer.close()
-		return nil, err
-	}
-	n.assemble()
-	n.writer.isAckConfigured.Store(isAckConfigured)
-	if err := n.connect(p); err != nil {
-		return nil, errors.Join(err, n.release(context.Background()))
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	n.stop = stop
-	n.running.Go(func() { n.run(ctx) })
-	n.running.Go(func() { n.replica.Watches.Run(ctx) })
-	n.running.Go(func() { n.oneTime.reporter.run(ctx) })
-	return n, nil
-}
-
 // assemble creates the node's components and wires them together. The storage must be open. assemble does no I/O.
 func (n *Node) assemble() {
 	cfg, origin := n.cfg, n.store.Identity().Origin
@@ -154,21 +122,6 @@ func (n *Node) assemble() {
 	n.network.stepNow = n.loop.stepNow
 }
 
-// connect prepares the network, and starts the parts that use it. After an error, the caller must call release.
-func (n *Node) connect(p parts) error {
-	if err := n.network.prepare(gossip.Origin(n.store.Identity().Origin)); err != nil {
-		return err
-	}
-	if n.database != nil {
-		n.database.network = n.network
-		n.oneTime.strict = databaseClaims{log: n.database.Log, writer: n.writer, logger: n.log}
-		if !n.cfg.expectsPeers() { // There are no seeds to search.
-			n.loop.publisher.takeover.obstacle.Store(new(""))
-		}
-	}
-	return p.connect(n)
-}
-
 // release closes the node's connections and its storage.
 func (n *Node) release(ctx context.Context) error {
 	err := n.network.close(ctx)
@@ -201,8 +154,8 @@ func (n *Node) run(ctx context.Context) {
 			n.life.fail(err)
 		}
 	})
-	if m, ok := n.mode.(countingMode); ok && n.state.traits.hasPeers {
-		workers.Go(func() { m.runSurveys(ctx) })
+	if m, ok := n.mode.(*memoryMode); ok && n.state.traits.hasPeers {
+		workers.Go(func() { m.surveyor.run(ctx) })
 	}
 	if database := n.state.database; database != nil && n.network.memberlist != nil {
 		workers.Go(func() { n.network.joinRegistered(ctx, database) })

@@ -6,37 +6,10 @@ import (
 	"fmt"
 	"strings"
 
-	"rescind/gossip"
+	"rescind"
+	"rescind/internal/network/delivery"
+	"rescind/internal/sessionstore"
 )
-
-// parts opens what differs between the two ways to start a node. It is an interface so that the linker drops the code
-// of the way that a program does not use, such as the other stores and the followers' server.
-type parts interface {
-	// openStorage sets n.store. It runs before the node's components exist.
-	openStorage(n *Node) error
-
-	// connect starts everything that listens or dials, apart from the storage.
-	connect(n *Node) error
-}
-
-// StartOnDatabase starts a node that has Config.SQL, and does not wait until it is ready. The node needs no Drivers,
-// because it has no transport and no followers.
-func StartOnDatabase(cfg Config) (*Node, error) {
-	if cfg.SQL == nil || !cfg.isStandalone() || cfg.Followers != nil {
-		return nil, errors.New("a node without drivers needs Config.SQL, and can have no Gossip, NATS or Followers")
-	}
-	return start(cfg, databaseOnly{})
-}
-
-type databaseOnly struct{}
-
-func (databaseOnly) openStorage(n *Node) (err error) {
-	n.database, err = openDatabaseStorage(n.cfg, n.log)
-	n.store = n.database
-	return err
-}
-
-func (databaseOnly) connect(*Node) error { return nil }
 
 // Open starts a node and returns when the node is ready; see [rescind/cluster.Open].
 func (d Drivers) Open(ctx context.Context, cfg Config) (*Node, error) {
@@ -61,7 +34,35 @@ func (d Drivers) Start(cfg Config) (*Node, error) {
 	if err := d.Validate(cfg); err != nil {
 		return nil, err
 	}
-	return start(cfg, d)
+
+	isAckConfigured := cfg.Ack != rescind.AckDefault
+	cfg, err := cfg.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{
+		cfg: cfg, log: cfg.Logger.With("component", "rescind", "node", cfg.Name), started: steady(),
+		counters: new(counters),
+	}
+	if cfg.SQL != nil {
+		sessionstore.Set(n, sessionstore.NewSQL(cfg.SQL, cfg.Cluster))
+	}
+	cfg.logKeyRotation(n.log)
+	if err := d.openStorage(n); err != nil {
+		n.natsServer.close()
+		return nil, err
+	}
+	n.assemble()
+	n.writer.isAckConfigured.Store(isAckConfigured)
+	if err := d.connect(n); err != nil {
+		return nil, errors.Join(err, n.release(context.Background()))
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	n.stop = stop
+	n.running.Go(func() { n.run(ctx) })
+	n.running.Go(func() { n.replica.Watches.Run(ctx) })
+	n.running.Go(func() { n.oneTime.reporter.run(ctx) })
+	return n, nil
 }
 
 // openStorage opens the storage that the node's settings select, after the embedded NATS server that may hold it.
@@ -73,7 +74,8 @@ func (d Drivers) openStorage(n *Node) (err error) {
 	case cfg.Memory != nil:
 		n.store = newMemoryStorage(cfg)
 	case cfg.SQL != nil:
-		err = databaseOnly{}.openStorage(n)
+		n.database, err = openDatabaseStorage(cfg, n.log)
+		n.store = n.database
 	case cfg.SharedLog != nil:
 		n.store, err = d.openLogStorage(cfg, n.natsServer.clientURL(cfg), n.log)
 	default:
@@ -83,13 +85,18 @@ func (d Drivers) openStorage(n *Node) (err error) {
 }
 
 // connect starts the transports and, if configured, the JetStream buckets for one-time tokens and the listener for
-// followers.
+// followers. After an error, the caller must call n.release.
 func (d Drivers) connect(n *Node) error {
-	n.loop.stepCore = (*gossip.Core).Step
-	n.loop.submitReads = n.loop.readers.submit
+	if n.database != nil {
+		n.database.network = n.network
+		n.oneTime.strict = databaseClaims{log: n.database.Log, writer: n.writer, logger: n.log}
+		if !n.cfg.expectsPeers() { // There are no seeds to search.
+			n.loop.publisher.takeover.obstacle.Store(new(""))
+		}
+	}
 
 	natsURL := n.natsServer.clientURL(n.cfg)
-	if err := n.network.open(d, natsURL); err != nil {
+	if err := n.network.open(d, delivery.Node(n.store.Identity().Origin), natsURL); err != nil {
 		return err
 	}
 	if n.cfg.OneTime != nil {

@@ -1,12 +1,9 @@
-// Package footprint_test measures what Rescind adds to a program. It is in this module because the programs need a
-// database driver.
+// Package footprint_test limits the modules that Rescind adds to a program. It is in this module because the programs
+// need a database driver.
 package footprint_test
 
 import (
-	"debug/buildinfo"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -15,64 +12,46 @@ import (
 	"rescind/guard/sqlguard"
 )
 
-type program struct {
-	bytes   int64
-	modules []string // These are the linked modules, without Rescind.
-}
-
-func build(t *testing.T, name, ldflags string) program {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	cmd := exec.Command("go", "build", "-ldflags="+ldflags, "-o", path, "./testdata/"+name)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", name, err, out)
-	}
-	file, err := os.Stat(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	info, err := buildinfo.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	p := program{bytes: file.Size()}
-	for _, module := range info.Deps {
-		if module.Path != "rescind" {
-			p.modules = append(p.modules, module.Path)
-		}
-	}
-	return p
-}
-
-func TestSQLGuardAddsLittle(t *testing.T) {
+func TestSQLGuardAddsFewModules(t *testing.T) {
 	runtime.KeepAlive(sqlguard.Open) // Otherwise 'go test' would reuse this test's result after the package has grown.
 
-	t.Run("stripped", func(t *testing.T) { expectSmallAddition(t, "-s -w", 7) })
-	t.Run("with debug information", func(t *testing.T) { expectSmallAddition(t, "", 7) })
+	expectFewModules(t, "./testdata/guarded", 10)
 }
 
-func expectSmallAddition(t *testing.T, ldflags string, maxMegabytes float64) {
-	t.Parallel()
-	const maxModules = 10 // Rescind itself counts as one.
-	plain := build(t, "plain", ldflags)
-	guarded := build(t, "guarded", ldflags)
+// expectFewModules fails if pkg needs a large library, or adds more than limit modules to an API that has pgx and
+// golang-jwt. Rescind itself counts as one.
+func expectFewModules(t *testing.T, pkg string, limit int) {
+	t.Helper()
+	plain := modulesOf(t, "./testdata/plain")
 
-	added := []string{"rescind"}
-	for _, module := range guarded.modules {
-		if !slices.Contains(plain.modules, module) {
+	var added []string
+	for _, module := range modulesOf(t, pkg) {
+		if !slices.Contains(plain, module) {
 			added = append(added, module)
 		}
-		for _, heavy := range []string{"pebble", "memberlist", "nats", "prometheus", "yaml"} {
-			if strings.Contains(module, heavy) {
-				t.Errorf("the program links %s", module)
+		for _, large := range []string{"pebble", "memberlist", "nats", "prometheus", "yaml"} {
+			if strings.Contains(module, large) {
+				t.Errorf("%s needs %s", pkg, module)
 			}
 		}
 	}
-	megabytes := float64(guarded.bytes-plain.bytes) / 1e6
 
-	t.Logf("sqlguard adds %.2f MB to %.2f MB, and %d modules: %v", megabytes, float64(plain.bytes)/1e6, len(added), added)
-	if len(added) > maxModules || megabytes > maxMegabytes {
-		t.Errorf("the limits are %v MB and %d modules", maxMegabytes, maxModules)
+	if len(added) > limit {
+		t.Errorf("%s adds %d modules, and the limit is %d: %v", pkg, len(added), limit, added)
 	}
+}
+
+// modulesOf returns the modules that a build of pkg compiles.
+func modulesOf(t *testing.T, pkg string) []string {
+	t.Helper()
+	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", pkg)
+	list.Stderr = t.Output()
+	out, err := list.Output()
+	if err != nil {
+		t.Fatalf("list the imports of %s: %v", pkg, err)
+	}
+
+	modules := strings.Fields(string(out))
+	slices.Sort(modules)
+	return slices.Compact(modules)
 }

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/sorting"
 )
 
 const (
@@ -176,7 +175,7 @@ func (l *Log) readRegistry(ctx context.Context) error {
 	next.hasFollowers = l.followers.noteListing(next.hasFollowers, began)
 	r.listedAt = momentOf(began)
 	r.firstListedAt = cmp.Or(r.firstListedAt, r.listedAt)
-	sorting.Func(next.peers, byOrigin)
+	slices.SortFunc(next.peers, byOrigin)
 	hasNewPeer, hasNewRenewal := next.compareWith(r.latest.Load())
 
 	own := &l.ownRow

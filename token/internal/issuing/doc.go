@@ -3,7 +3,4 @@
 // The code cannot live in package issuer, because the deprecated token.Issuer needs it too, and package issuer imports
 // package token. For the same reason this package cannot import token. It shares its errors with token through package
 // problem, and gets the verifier of its own tokens as a [Verifier].
-//
-// Every program that verifies tokens imports this package. It must have no package-level variable that is computed at
-// start, because the linker would keep that code in programs that issue nothing.
 package issuing
