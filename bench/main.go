@@ -20,11 +20,11 @@ import (
 
 	"rescind/bench/internal/check"
 	"rescind/bench/internal/compare"
-	"rescind/bench/internal/faults"
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/node"
 	"rescind/bench/internal/propagation"
 	"rescind/bench/internal/report"
+	"rescind/bench/internal/stress"
 )
 
 // command is a subcommand of bench. run fills the result even if it returns an error because a guarantee was broken.
@@ -64,14 +64,14 @@ func commands() []command {
 			"propagation delay and traffic between regions, and the effect of a broken link"},
 		{"compare", compare.Run, always,
 			"token checks with Rescind, compared with Redis, PostgreSQL and introspection"},
-		{"load", faults.RunLoad, always, "an API under load, with every response checked for correctness"},
-		{"faults", faults.RunFaults, always,
+		{"load", stress.RunLoad, always, "an API under load, with every response checked for correctness"},
+		{"faults", stress.RunFaults, always,
 			"the staleness that nodes report during failures, compared with their actual lag"},
 		{"check", check.RunCheck, always, "cost of one revocation lookup, compared with other data structures"},
 		{"memory", check.RunMemory, always, "memory that the revocation list uses, and releases after expiry"},
 		{"verify", check.RunVerify, always,
 			"cost of verifying a token, compared with golang-jwt alone and with empty handlers"},
-		{"simulate", faults.RunSimulate, always,
+		{"simulate", stress.RunSimulate, always,
 			"the guarantees under simulated faults, and simulated clusters of up to 10,000 nodes"},
 		{"consume", node.RunConsume, inFull,
 			"how often a one-time token is accepted twice, and the cost of preventing that"},

@@ -14,7 +14,7 @@ import (
 	"rescind/cmd/node/internal/client"
 	"rescind/cmd/node/internal/server"
 	"rescind/internal/wiring/config"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 )
 
 // configCommand returns 'rescind config', which examines the settings of serve without starting anything.
@@ -53,10 +53,10 @@ func checkConfig(e client.Env, embedded bool) error {
 	}
 	cfg, hint, err := loadReplica(e)
 	if err == nil {
-		err = launch.Validate(cfg, launch.Options{Capacity: launch.Capacity{Records: cfg.Revocations.Max}})
+		err = startup.Validate(cfg, startup.Options{Capacity: startup.Capacity{Records: cfg.Revocations.Max}})
 	}
 	if err == nil {
-		_, err = launch.AdminConfig(cfg)
+		_, err = startup.AdminConfig(cfg)
 	}
 	if errors.Is(err, flag.ErrHelp) {
 		return err

@@ -12,7 +12,7 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/forwardauth"
 	"rescind/internal/network/admission"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 	"rescind/token"
 )
 
@@ -35,7 +35,7 @@ type adminServer struct {
 // serveAdmin listens on admin.addr. The API shares the guard's verifier and issuer name, so that what an administrator
 // revokes is what the guard checks.
 func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminServer, error) {
-	c, err := launch.AdminConfig(r.settings)
+	c, err := startup.AdminConfig(r.settings)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 			"set admin.token-file too")
 	}
 
-	var hosts launch.HostCheck
+	var hosts startup.HostCheck
 	hosts.Update(r.settings)
 	limited := admission.NewLimiter("connections to admin.addr", adminConnections, log).Listener(listener)
 	handler := hosts.Handler(listener, adminAndChecks(api))

@@ -34,9 +34,9 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/opening"
 	"rescind/internal/engine"
-	"rescind/internal/recorded"
+	"rescind/internal/issuertext"
 	"rescind/internal/wiring/config"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 	"rescind/token"
 )
 
@@ -58,7 +58,7 @@ type replica struct {
 	environ  []string
 
 	settings *config.Config // set by Start
-	node     launch.Node    // set by Start
+	node     startup.Node   // set by Start
 	admin    *adminServer   // set by Serve if admin.addr is given
 	closing  sync.Once
 }
@@ -69,15 +69,15 @@ func (r *replica) Start() (_ guard.Node, err error) {
 		return nil, opening.Error("auto", err)
 	}
 
-	options := launch.Options{
-		Capacity:         launch.Capacity{Records: r.settings.Revocations.Max},
+	options := startup.Options{
+		Capacity:         startup.Capacity{Records: r.settings.Revocations.Max},
 		Issuer:           r.app.Issuer,
 		TokenSecrets:     r.app.Secrets,
 		DB:               r.app.DB,
 		Logger:           r.app.Logger,
 		RememberLifetime: !r.settings.InMemory(), // In memory, only a running peer can hand the list on.
 	}
-	if r.node, err = launch.Start(r.starting, r.settings, options); err != nil {
+	if r.node, err = startup.Start(r.starting, r.settings, options); err != nil {
 		return nil, opening.Error("auto", err)
 	}
 	return r.node, nil
@@ -110,7 +110,7 @@ func (r *replica) load() (*config.Config, error) {
 
 // RecordSettings keeps the guard's settings in the database, if the node has one.
 func (r *replica) RecordSettings(ctx context.Context, issuer token.TrustedIssuer) {
-	engine.RecordSettings(ctx, r.node, recorded.Texts(issuer))
+	engine.RecordSettings(ctx, r.node, issuertext.Texts(issuer))
 }
 
 // Serve starts the admin server, and then waits for the node. In that order, 'rescind status' can show why a replica

@@ -31,7 +31,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/opening"
 	"rescind/internal/engine"
-	"rescind/internal/recorded"
+	"rescind/internal/issuertext"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/wiring/settingtext"
 	"rescind/token"
@@ -95,7 +95,7 @@ func (r *replica) Start() (guard.Node, error) {
 
 // RecordSettings keeps the guard's settings in the database.
 func (r *replica) RecordSettings(ctx context.Context, issuer token.TrustedIssuer) {
-	engine.RecordSettings(ctx, r.node, recorded.Texts(issuer))
+	engine.RecordSettings(ctx, r.node, issuertext.Texts(issuer))
 }
 
 // Serve waits for the node.

@@ -19,7 +19,7 @@ import (
 	"rescind/bench/internal/report"
 	"rescind/cluster"
 	"rescind/internal/wiring/config"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 )
 
 // These are the kinds of list that a replica can have.
@@ -104,9 +104,9 @@ func startNode(ctx context.Context, f *fixture.Fixture, environ []string) (*clus
 	if err != nil {
 		return nil, err
 	}
-	capacity := launch.Capacity{Records: settings.Revocations.Max}
-	options := launch.Options{Capacity: capacity, DB: db, Logger: fixture.Quiet}
-	started, err := launch.Start(context.Background(), settings, options)
+	capacity := startup.Capacity{Records: settings.Revocations.Max}
+	options := startup.Options{Capacity: capacity, DB: db, Logger: fixture.Quiet}
+	started, err := startup.Start(context.Background(), settings, options)
 	if err != nil {
 		return nil, err
 	}

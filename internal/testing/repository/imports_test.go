@@ -19,7 +19,7 @@ var layers = map[string][]string{
 	"internal/engine":        {"filter", "gossip", "follow"},
 	"internal/following":     {"filter", "follow"},
 	"internal/logout":        {"token"},
-	"internal/recorded":      {"token"},
+	"internal/issuertext":    {"token"},
 	"internal/replica":       {"filter"},
 	"internal/wiring":        {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"follow":                 {"filter"},

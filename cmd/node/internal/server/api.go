@@ -9,13 +9,13 @@ import (
 	"rescind/httpapi/provider"
 	"rescind/httpapi/statuslist"
 	"rescind/internal/wiring/config"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 	"rescind/token/signing"
 )
 
 // APIConfig returns the configuration of the HTTP API that cfg and the files that it names describe.
 func APIConfig(cfg *config.Config) (httpapi.Config, error) {
-	c, err := launch.AdminConfig(cfg)
+	c, err := startup.AdminConfig(cfg)
 	if err != nil {
 		return httpapi.Config{}, err
 	}

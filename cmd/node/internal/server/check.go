@@ -11,7 +11,7 @@ import (
 	"rescind/httpapi"
 	"rescind/internal/offline"
 	"rescind/internal/wiring/config"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
 )
@@ -46,7 +46,7 @@ func checkNode(cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(launch.Validate(cfg, launchOptions(cfg, budget, limits{}, nil)), closeDatabase(db))
+	return errors.Join(startup.Validate(cfg, launchOptions(cfg, budget, limits{}, nil)), closeDatabase(db))
 }
 
 // offlineNode stands in for the node while checkAPI builds a verifier and an API.

@@ -9,7 +9,7 @@ import (
 
 	"rescind/internal/network/admission"
 	"rescind/internal/wiring/config"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 )
 
 const (
@@ -36,8 +36,8 @@ type memoryBudget struct {
 	records  int   // the most revocations that the node stores
 }
 
-func (m memoryBudget) capacity() launch.Capacity {
-	return launch.Capacity{Records: m.records, Bytes: m.setBytes}
+func (m memoryBudget) capacity() startup.Capacity {
+	return startup.Capacity{Records: m.records, Bytes: m.setBytes}
 }
 
 // budgetOf divides the memory limit, which comes from memory.limit, GOMEMLIMIT or the control group, in that order.

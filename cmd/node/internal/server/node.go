@@ -5,15 +5,15 @@ import (
 
 	"rescind/gossip/transport/embedded"
 	"rescind/internal/wiring/config"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 )
 
 // Node is what a [Service] serves: a member or a follower.
-type Node = launch.Node
+type Node = startup.Node
 
 // launchOptions returns what this process adds to the settings of its node.
-func launchOptions(cfg *config.Config, budget memoryBudget, l limits, log *slog.Logger) launch.Options {
-	opts := launch.Options{Capacity: budget.capacity(), GossipBytes: l.gossipBytes, Logger: log}
+func launchOptions(cfg *config.Config, budget memoryBudget, l limits, log *slog.Logger) startup.Options {
+	opts := startup.Options{Capacity: budget.capacity(), GossipBytes: l.gossipBytes, Logger: log}
 	if cfg.NATS.Embedded != "" {
 		opts.NATSServer = embedded.At(cfg.NATS.Embedded)
 	}

@@ -8,9 +8,9 @@ import (
 
 	"rescind/cluster"
 	"rescind/internal/engine"
-	"rescind/internal/recorded"
+	"rescind/internal/issuertext"
 	"rescind/internal/wiring/config"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 )
 
 // reloadables returns the parts of s that follow changed settings, in the order in which they commit. The verifier
@@ -80,7 +80,7 @@ func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
 	if s.issuer != nil {
 		trusted = append(trusted, s.issuer.sessions.Trust())
 	}
-	engine.RecordSettings(ctx, s.node, recorded.Texts(trusted...))
+	engine.RecordSettings(ctx, s.node, issuertext.Texts(trusted...))
 }
 
 func apiFiles(c *config.Config) []string {
@@ -163,7 +163,7 @@ func (s *Service) preparePolicy(c *config.Config) (func(), error) {
 	}
 	inEffect := *c
 	inEffect.Issuer.URL = s.reloader.started.Issuer.URL // Only a restart starts or stops the node's own issuer.
-	policy := launch.Policy(&inEffect, budget.capacity())
+	policy := startup.Policy(&inEffect, budget.capacity())
 	if err := policy.Validate(); err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ import (
 	"rescind/httpapi"
 	"rescind/internal/replica"
 	"rescind/internal/wiring/config"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 	"rescind/token"
 )
 
@@ -111,7 +111,7 @@ func assemble(
 		return nil, err
 	}
 	options.DB = s.db
-	if s.node, err = launch.Start(ctx, cfg, options); err != nil {
+	if s.node, err = startup.Start(ctx, cfg, options); err != nil {
 		return nil, errors.Join(err, closeDatabase(s.db))
 	}
 	defer func() {

@@ -18,7 +18,7 @@ import (
 	"rescind/httpapi"
 	"rescind/internal/replica"
 	"rescind/internal/retry"
-	"rescind/internal/wiring/launch"
+	"rescind/internal/wiring/startup"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
 )
@@ -38,7 +38,7 @@ type Service struct {
 	// The zero values of these parts are ready to use.
 	pollers eventPollers
 	limits  limits
-	hosts   launch.HostCheck
+	hosts   startup.HostCheck
 	expiry  certExpiry
 
 	// Each of these parts is nil if the settings do not ask for it, and in a Service from New.

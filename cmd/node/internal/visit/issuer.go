@@ -7,8 +7,8 @@ import (
 	"log/slog"
 
 	"rescind"
+	"rescind/internal/issuertext"
 	"rescind/internal/offline"
-	"rescind/internal/recorded"
 	"rescind/internal/storage/sqldb"
 	"rescind/internal/storage/sqllog"
 	"rescind/token"
@@ -65,7 +65,7 @@ func hasAlias(ctx context.Context, row sqllog.Settings, alias string) (bool, err
 
 // newVerifier returns a verifier that names and dates tokens as the row says, and accepts none.
 func newVerifier(ctx context.Context, row sqllog.Settings, node token.Checker) (*token.Verifier, error) {
-	issuer, err := recorded.Issuer(row.Issuer, row.Claims)
+	issuer, err := issuertext.Issuer(row.Issuer, row.Claims)
 	if err != nil {
 		return nil, sqldb.Unfit(err.Error())
 	}

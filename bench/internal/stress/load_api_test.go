@@ -1,0 +1,123 @@
+package stress
+
+import (
+	"crypto/rand"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/bench/internal/report"
+	"rescind/guard"
+	"rescind/rescindtest"
+)
+
+// replicaOfAPI returns an API with the routes of examples/replicas, and a list of logouts that it shares with nobody.
+func replicaOfAPI(t *testing.T) http.Handler {
+	secret := []byte("a secret of thirty-two bytes ...")
+	node := rescindtest.NewNode(time.Now)
+	t.Cleanup(func() { node.Close() })
+	g, err := guard.New(t.Context(), node, guard.Config{Secret: secret, Lifetime: time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { g.Close() })
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) {
+		now := time.Now().Unix()
+		claims := jwt.MapClaims{"sub": r.PostFormValue("user"), "jti": rand.Text(), "iat": now, "exp": now + 600}
+		raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+		if err != nil {
+			t.Error(err)
+		}
+		io.WriteString(w, raw)
+	})
+	mux.Handle("GET /me", g.Protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+	mux.HandleFunc("POST /logout", g.Logout)
+	mux.HandleFunc("POST /logout-everywhere", g.LogoutEverywhere)
+	mux.HandleFunc("GET /ready", g.Ready)
+	return mux
+}
+
+// divert sends every nth request whose path begins with prefix to other, and the rest to api.
+func divert(api http.Handler, prefix string, nth int64, other http.Handler) http.Handler {
+	var seen atomic.Int64
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, prefix) && seen.Add(1)%nth == 0 {
+			other.ServeHTTP(w, r)
+			return
+		}
+		api.ServeHTTP(w, r)
+	})
+}
+
+func answering(status int) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+}
+
+func TestLoadOfAnAPI(t *testing.T) {
+	t.Parallel()
+	cutOff := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "9") })
+	for name, c := range map[string]struct {
+		prefix  string
+		nth     int64
+		other   http.Handler
+		counted string // counted is the only one of the four counts that must be above 0.
+		says    string // says is part of the error or the report of a run that must fail.
+	}{
+		"healthy":             {"/nothing", 1, nil, "", ""},
+		"a replica lags":      {"/me", 2, replicaOfAPI(t), "load.violations", "/me: revoked, and accepted"},
+		"refuses good tokens": {"/me", 2, answering(401), "load.violations", "/me: live, and refused"},
+		"refuses logouts":     {"/logout", 2, answering(401), "load.violations", "/logout: live, and refused"},
+		"500":                 {"/me", 2, answering(500), "load.violations", "neither accepted nor refused"},
+		"a few 503":           {"/me", 40, answering(503), "load.unavailable", ""},
+		"a few 502":           {"/me", 40, answering(502), "load.connection_errors", ""},
+		"a few 408":           {"/me", 40, answering(408), "load.connection_errors", ""},
+		"408 to logouts":      {"/logout", 8, answering(408), "load.connection_errors", ""},
+		"broken connections":  {"/me", 40, cutOff, "load.connection_errors", ""},
+		"202 to lost logouts": {"/logout", 8, answering(202), "load.unconfirmed", ""},
+		"only 503":            {"/me", 1, answering(503), "load.unavailable", "got no verdict"},
+		"no token at login":   {"/login", 1, answering(200), "", "must answer 200 with only a token"},
+		"another API":         {"/", 1, answering(404), "", "routes of examples/replicas"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := httptest.NewServer(divert(replicaOfAPI(t), c.prefix, c.nth, c.other))
+			defer server.Close()
+			mix := "check=60,login=20,logout=20"
+			if name == "healthy" { // A logout everywhere takes up to a second.
+				mix = "check=60,login=20,logout=15,everywhere=5"
+			}
+			r := report.New("load")
+			err := RunLoad(t.Context(), []string{"--api", server.URL, "--rate", "2000", "--duration", "100ms",
+				"--window", "1ms", "--users", "150", "--mix", mix}, r)
+			if (err != nil) != (c.says != "") || err != nil && !strings.Contains(err.Error()+r.Text(), c.says) {
+				t.Errorf("the run ends with %v, want %q:\n%s", err, c.says, r.Text())
+			}
+			for _, count := range []string{"load.violations", "load.unavailable", "load.connection_errors", "load.unconfirmed"} {
+				if (r.Figures[count] > 0) != (count == c.counted) {
+					t.Errorf("%s is %v", count, r.Figures[count])
+				}
+			}
+		})
+	}
+}
+
+func TestLoadOfAnAPIRefusesBadFlags(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--api=":                                    "with a URL",
+		"--api 127.0.0.1:1":                         "give a URL",
+		"--api http://127.0.0.1:1 --nodes 3":        "not both",
+		"--api http://127.0.0.1:1 --mix refresh=10": "remove refresh",
+	} {
+		err := RunLoad(t.Context(), strings.Fields(flags), report.New("load"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", flags, err)
+		}
+	}
+}

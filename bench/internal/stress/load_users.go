@@ -1,0 +1,102 @@
+package stress
+
+import (
+	"math/rand/v2"
+	"sync"
+
+	"rescind/bench/internal/measure"
+)
+
+// user is one account. Logins, logouts and refreshes hold mu, so that it is certain which tokens a logout ends.
+type user struct {
+	name string
+	mu   sync.Mutex
+
+	everywhere *measure.Logout // the logout everywhere that ends what is logged in now
+	sessions   []*session
+	home       int // the node that handled the last logout everywhere
+}
+
+// session is one device that is logged in, or was.
+type session struct {
+	user    *user
+	end     *measure.Logout
+	refresh string         // the latest refresh token
+	tokens  []*accessToken // access tokens, the latest last
+}
+
+// accessToken is one access token.
+type accessToken struct {
+	raw   string
+	truth measure.TokenHistory
+}
+
+// tokenPool holds the tokens to check. It is safe for concurrent use.
+type tokenPool struct {
+	mu    sync.Mutex // guards the fields below
+	live  []*accessToken
+	place map[*accessToken]int // the index in live
+	ended []*accessToken       // in the order of logout
+}
+
+// Tokens that were logged out lately are where the mistakes are.
+const (
+	recentlyEnded = 300
+	maxEnded      = 100_000
+)
+
+func newTokenPool() *tokenPool { return &tokenPool{place: map[*accessToken]int{}} }
+
+// begin adds a live token.
+func (b *tokenPool) begin(t *accessToken) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.place[t] = len(b.live)
+	b.live = append(b.live, t)
+}
+
+// end marks tokens as logged out.
+func (b *tokenPool) end(tokens ...*accessToken) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, t := range tokens {
+		i, ok := b.place[t]
+		if !ok {
+			continue
+		}
+		last := len(b.live) - 1
+		b.live[i] = b.live[last]
+		b.place[b.live[i]] = i
+		b.live = b.live[:last]
+		delete(b.place, t)
+		if len(b.ended) < maxEnded {
+			b.ended = append(b.ended, t)
+		}
+	}
+}
+
+// pick returns a token to check: a live token half of the time, a recently logged-out token a third of the time, and
+// otherwise any logged-out token. It returns nil if it finds none.
+func (b *tokenPool) pick() *accessToken {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	k := rand.N(6)
+	switch n := len(b.ended); {
+	case n == 0 || k < 3:
+		if len(b.live) == 0 {
+			return nil
+		}
+		return b.live[rand.N(len(b.live))]
+	case k < 5:
+		return b.ended[n-1-rand.N(min(n, recentlyEnded))]
+	default:
+		return b.ended[rand.N(n)]
+	}
+}
+
+// all returns every token there is.
+func (b *tokenPool) all() []*accessToken {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return append(append([]*accessToken{}, b.ended...), b.live...)
+}

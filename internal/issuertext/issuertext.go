@@ -1,0 +1,94 @@
+// Package issuertext converts between an issuer's settings and the text that replicas keep of them in their database.
+// The text says how tokens are named and dated, which is all that a logout needs. It holds no key and no secret.
+package issuertext
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"rescind/token"
+)
+
+// claims is the stored form. Later releases may add members, and must keep the meaning of these.
+type claims struct {
+	Aliases     []string `json:"aliases,omitempty"`
+	AllowNoIss  bool     `json:"allow_no_iss,omitempty"`
+	AllowAnyIss bool     `json:"allow_any_iss,omitempty"`
+	AllowNoExp  bool     `json:"allow_no_exp,omitempty"`
+	AuthTime    bool     `json:"auth_time,omitempty"`
+	EventsOnly  bool     `json:"events_only,omitempty"`
+
+	Subject       string `json:"subject_claim,omitempty"`
+	SubjectPrefix string `json:"subject_prefix_claim,omitempty"`
+	Session       string `json:"session_claim,omitempty"`
+	Client        string `json:"client_claim,omitempty"`
+	IssuedAt      string `json:"issued_at_claim,omitempty"`
+
+	IssuedAtOffset    time.Duration `json:"issued_at_offset_ns,omitempty"`
+	IssuedAtPrecision time.Duration `json:"issued_at_precision_ns,omitempty"`
+	AccessLifetime    time.Duration `json:"access_lifetime_ns,omitempty"`
+	RefreshLifetime   time.Duration `json:"refresh_lifetime_ns,omitempty"`
+	RefreshWindow     time.Duration `json:"refresh_window_ns,omitempty"`
+}
+
+// Texts returns the text for each issuer, by the issuer's name.
+func Texts(issuers ...token.TrustedIssuer) map[string]string {
+	texts := map[string]string{}
+	for _, i := range issuers {
+		if resolved, err := i.WithPreset(); err == nil { // No verifier accepts an unknown preset.
+			i = resolved
+		}
+		text, _ := json.Marshal(claims{ // These types always have a JSON form.
+			Aliases:     i.IssuerAliases,
+			AllowNoIss:  i.AllowNoIss,
+			AllowAnyIss: i.AllowAnyIss,
+			AllowNoExp:  i.AllowNoExp,
+			AuthTime:    i.AuthTime,
+			EventsOnly:  i.EventsOnly,
+
+			Subject:       i.SubjectClaim,
+			SubjectPrefix: i.SubjectPrefixClaim,
+			Session:       i.SessionClaim,
+			Client:        i.ClientClaim,
+			IssuedAt:      i.IssuedAtClaim,
+
+			IssuedAtOffset:    i.IssuedAtOffset,
+			IssuedAtPrecision: i.IssuedAtPrecision,
+			AccessLifetime:    i.AccessLifetime,
+			RefreshLifetime:   i.RefreshLifetime,
+			RefreshWindow:     i.RefreshWindow,
+		})
+		texts[i.Issuer] = string(text)
+	}
+	return texts
+}
+
+// Issuer returns the issuer that a text describes. The result has no key.
+func Issuer(name, text string) (token.TrustedIssuer, error) {
+	var c claims
+	if err := json.Unmarshal([]byte(text), &c); err != nil {
+		return token.TrustedIssuer{}, fmt.Errorf("read the settings of the issuer %q in rescind_settings: %w", name, err)
+	}
+	return token.TrustedIssuer{
+		Issuer:        name,
+		IssuerAliases: c.Aliases,
+		AllowNoIss:    c.AllowNoIss,
+		AllowAnyIss:   c.AllowAnyIss,
+		AllowNoExp:    c.AllowNoExp,
+		AuthTime:      c.AuthTime,
+		EventsOnly:    c.EventsOnly,
+
+		SubjectClaim:       c.Subject,
+		SubjectPrefixClaim: c.SubjectPrefix,
+		SessionClaim:       c.Session,
+		ClientClaim:        c.Client,
+		IssuedAtClaim:      c.IssuedAt,
+
+		IssuedAtOffset:    c.IssuedAtOffset,
+		IssuedAtPrecision: c.IssuedAtPrecision,
+		AccessLifetime:    c.AccessLifetime,
+		RefreshLifetime:   c.RefreshLifetime,
+		RefreshWindow:     c.RefreshWindow,
+	}, nil
+}

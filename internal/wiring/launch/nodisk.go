@@ -1,6 +1,0 @@
-//go:build rescind_nodisk
-
-package launch
-
-// linksDiskStore reports whether the program links the storage engine of data directories.
-const linksDiskStore = false

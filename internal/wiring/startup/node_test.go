@@ -1,0 +1,32 @@
+package startup
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/internal/wiring/config"
+)
+
+// A reload must not give a running node the defaults of another store, so only given values reach the node.
+func TestPolicyLeavesDefaultsToTheNode(t *testing.T) {
+	type policy struct {
+		ack    rescind.Ack
+		forget time.Duration
+	}
+	for flags, want := range map[string]policy{
+		"":                    {},
+		"--store.kind=memory": {},
+		"--cluster.members=a": {ack: rescind.AckMajority},
+		"--store.kind=memory --revocations.ack=local --cluster.forget-after=1h": {rescind.AckLocal, time.Hour},
+	} {
+		cfg, err := config.Loader{Args: strings.Fields(flags)}.Load()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p := Policy(cfg, Capacity{}); p.Ack != want.ack || p.ForgetAfter != want.forget {
+			t.Errorf("%q: ack is %q, and forget-after is %v", flags, p.Ack, p.ForgetAfter)
+		}
+	}
+}
