@@ -10,7 +10,7 @@ import (
 )
 
 func TestDatabasePageHasTheCodesDDL(t *testing.T) {
-	page, err := os.ReadFile("database.md")
+	page, err := os.ReadFile("deploy/database.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +25,7 @@ func TestDatabasePageHasTheCodesDDL(t *testing.T) {
 	both := all.DDL()
 	for name, ddl := range map[string]string{"PostgreSQL": both.Postgres, "MySQL and MariaDB": both.MySQL} {
 		if block := "```sql\n-- " + name + "\n" + ddl + "```\n"; !strings.Contains(string(page), block) {
-			t.Errorf("database.md lacks this block:\n%s", block)
+			t.Errorf("deploy/database.md lacks this block:\n%s", block)
 		}
 	}
 }

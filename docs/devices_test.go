@@ -9,11 +9,11 @@ import (
 )
 
 func TestDevicesPageHasTheCodesDDL(t *testing.T) {
-	page := read(t, "docs/devices.md")
+	page := read(t, "docs/go/sessions.md")
 	both := sessionstore.Table.DDL()
 	for name, ddl := range map[string]string{"PostgreSQL": both.Postgres, "MySQL and MariaDB": both.MySQL} {
 		if block := "```sql\n-- " + name + "\n" + ddl + "```\n"; !strings.Contains(page, block) {
-			t.Errorf("devices.md lacks this block:\n%s", block)
+			t.Errorf("go/sessions.md lacks this block:\n%s", block)
 		}
 	}
 }
@@ -25,7 +25,7 @@ func TestExistingLoginsPageShowsTheTestedCode(t *testing.T) {
 		source := read(t, "examples/sessions/exchange/"+name)
 		want = append(want, source[strings.Index(source, "package exchange\n"):])
 	}
-	if !slices.Equal(goBlocks(read(t, "docs/existing-logins.md")), want) {
-		t.Error("the code in docs/existing-logins.md differs from the files in examples/sessions/exchange")
+	if !slices.Equal(goBlocks(read(t, "docs/go/existing-logins.md")), want) {
+		t.Error("the code in docs/go/existing-logins.md differs from the files in examples/sessions/exchange")
 	}
 }

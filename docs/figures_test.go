@@ -115,7 +115,7 @@ func (runs savedRuns) fill(template string) (string, error) {
 			err = run.checkTail(name, rate)
 		}
 		failures = append(failures, err)
-		links[fmt.Sprintf("[%s](figures/%[1]s)", run.file)] = true
+		links[fmt.Sprintf("[%s](../figures/%[1]s)", run.file)] = true
 		return run.format(name, divisor)
 	})
 	return givenInput.ReplaceAllString(page, "$1"), errors.Join(failures...)
@@ -211,10 +211,10 @@ func TestFillFigures(t *testing.T) {
 	}
 
 	for template, want := range map[string]string{
-		"{a.ns} {a.ns/1000} {runs}":          "12,300 12.3 [recent.json](figures/recent.json)",
+		"{a.ns} {a.ns/1000} {runs}":          "12,300 12.3 [recent.json](../figures/recent.json)",
 		"{b.p99_ms} at {given 200 a second}": "0.46 at 200 a second",
 		"{wide/1000} {narrow} {rare}":        "0.86 (0.64–1.9) 100 0 (0–3)",
-		"{fleet.p99_ms@1000} {runs}{runs}":   "7 [old.json](figures/old.json)",
+		"{fleet.p99_ms@1000} {runs}{runs}":   "7 [old.json](../figures/old.json)",
 	} {
 		if got, err := runs.fill(template); got != want || err != nil {
 			t.Errorf("%s gives %q and %v, want %q", template, got, err, want)

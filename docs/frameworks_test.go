@@ -25,7 +25,7 @@ tokens:
 ~~~
 
 ~issuer~ is the tokens' ~iss~, or any name if they have none. A preset fills in the
-[fields](reference/configuration.md#entries-of-tokensissuers) below. A field that you write out wins, even ~false~.
+[fields](../reference/configuration.md#entries-of-tokensissuers) below. A field that you write out wins, even ~false~.
 Only one entry may have ~allow-no-iss~. In Go, set ~TrustedIssuer.Preset~.
 
 If your library is missing or you changed its claims, ~rescind issuers suggest < token.txt~ prints an entry for your
@@ -58,7 +58,7 @@ jsonwebtoken, so ~.ci/nightly frameworks~ skips those unless you install them.
 
 `
 
-// TestFrameworksPage generates docs/frameworks.md from the table of presets.
+// TestFrameworksPage generates docs/tokens/frameworks.md from the table of presets.
 func TestFrameworksPage(t *testing.T) {
 	entries := header("preset", "library", "`issuer`", "key", "fills in")
 	logouts := header("preset", "refresh token", "this device", "everywhere", "claim to add", "checked")
@@ -85,12 +85,12 @@ func TestFrameworksPage(t *testing.T) {
 	want := text(frameworksIntroduction) + entries + text(frameworksKinds) + otherTokensTable() +
 		text(frameworksLogouts) + logouts + text(frameworksEvidence) + notes
 	if *update {
-		if err := os.WriteFile("frameworks.md", []byte(want), 0o644); err != nil {
+		if err := os.WriteFile("tokens/frameworks.md", []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if read(t, "docs/frameworks.md") != want {
-		t.Error("docs/frameworks.md is out of date; run: go test ./docs -update-reference")
+	if read(t, "docs/tokens/frameworks.md") != want {
+		t.Error("docs/tokens/frameworks.md is out of date; run: go test ./docs -update-reference")
 	}
 }
 

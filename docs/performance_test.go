@@ -13,8 +13,8 @@ import (
 
 const renewFigures = "go test ./docs -run PerformancePage -update-reference"
 
-// performancePages are the pages in docs that have a template of the same name in docs/figures.
-var performancePages = []string{"performance", "performance-checks", "performance-database", "performance-servers"}
+// performancePages are the pages in docs/performance. Each has a template of the same name in docs/figures.
+var performancePages = []string{"replicas", "checks", "database", "servers"}
 
 func templateOf(page string) string { return "docs/figures/" + page + ".tmpl" }
 
@@ -53,13 +53,13 @@ func TestPerformancePages(t *testing.T) {
 	runs := readRuns(t)
 	var pages string
 	for _, page := range performancePages {
-		file := "docs/" + page + ".md"
+		file := "docs/performance/" + page + ".md"
 		expectPage(t, runs, file, read(t, templateOf(page)))
 		pages += read(t, file)
 	}
 
 	for _, run := range runs {
-		if !strings.Contains(pages, "(figures/"+run.file+")") {
+		if !strings.Contains(pages, "(../figures/"+run.file+")") {
 			t.Errorf("no page takes a figure from docs/figures/%s; delete that file", run.file)
 		}
 	}

@@ -19,7 +19,7 @@ var meanings = map[string]string{
 	"admin-token-needed": "The endpoint is for administrators only.",
 	"behind":             "The revocation that `Rescind-Version` names did not arrive in time.",
 	"body-timeout":       "The body did not arrive in time.",
-	"body-too-large":     "The body exceeds the [limit](../limits.md).",
+	"body-too-large":     "The body exceeds the [limit](../evaluate/limits.md).",
 	"busy":               "Too many requests are already waiting.",
 	"cannot-know":        "The node is not ready to check the token, or lacks the issuer's keys.",
 	"client-may-not": "The client lacks this permission in `oauth.clients-file`, or the receiver may not " +
@@ -28,7 +28,7 @@ var meanings = map[string]string{
 	"client-needed":     "The OAuth client did not authenticate.",
 	"closing":           "The node is shutting down. Use another node.",
 	"consumed":          "The one-time token has already been used.",
-	"feed-token-needed": "The request lacks a valid token for the [feed](../feed.md).",
+	"feed-token-needed": "The request lacks a valid token for the [feed](../any-language/backends.md#read-the-feed).",
 	"full": "The revocation list, an issuer's share of it, or the JetStream stream is full, or 8 issuers are " +
 		"withdrawn.",
 	"insufficient-claims":   "The token is valid, but lacks a required claim.",
@@ -52,7 +52,7 @@ var meanings = map[string]string{
 	"stream-exists":         "The receiver of security events already has a stream.",
 	"member-too-old":        "A member would not enforce the suspension. Upgrade all members first.",
 	"superseded":            "The user was logged out after authenticating.",
-	"too-many-requests":     "The caller has exceeded a [rate limit](../limits.md).",
+	"too-many-requests":     "The caller has exceeded a [rate limit](../evaluate/limits.md).",
 	"not-confirmed": "Too few nodes acknowledged the revocation, and the endpoint has no receipt to report " +
 		"that. Retry.",
 	"pending": "A follower cannot reach any member. It enforces the revocation and forwards it later.",

@@ -10,7 +10,7 @@ import (
 
 // TestProgramsCompile builds the Go code that new users copy first. Each block must be a complete source file.
 func TestProgramsCompile(t *testing.T) {
-	for _, page := range []string{"README.md", "docs/migrate.md", "docs/devices.md", "docs/database.md"} {
+	for _, page := range []string{"README.md", "docs/go/golang-jwt.md", "docs/go/sessions.md", "docs/deploy/database.md"} {
 		t.Run(page, func(t *testing.T) {
 			sources := goBlocks(read(t, page))
 			if len(sources) == 0 {

@@ -46,10 +46,10 @@ func readmeFigures(t *testing.T) []string {
 }
 
 func TestReadmeFiguresHaveTheirMethodOnThePerformancePage(t *testing.T) {
-	explained := figuresIn(read(t, templateOf("performance")))
+	explained := figuresIn(read(t, templateOf("replicas")))
 	for _, name := range readmeFigures(t) {
 		if !slices.Contains(explained, name) {
-			t.Errorf("the README quotes the figure %s, which docs/performance.md does not show", name)
+			t.Errorf("the README quotes the figure %s, which docs/performance/replicas.md does not show", name)
 		}
 	}
 }

@@ -44,7 +44,7 @@ for port in 9001 9002 9003; do
 done
 `}
 		stop := step{commands: "kill -INT -- -$DEV ${REPLICAS:+-$REPLICAS}\n"} // as Ctrl-C does
-		session := sessionOf(t, section(t, "docs/embedding.md", "Follow a cluster"))
+		session := sessionOf(t, section(t, "docs/go/followers-and-nodes.md", "Follow a cluster"))
 		ports := []string{"8080", "8081", "8082", "9001", "9002", "9003"}
 		tryOut(t, ports, slices.Concat([]step{start}, session, []step{stop}))
 	})

@@ -20,12 +20,12 @@ const runbooksIntroduction = `# Runbooks
 
 Each [alert](../deploy/observe/rules.yml) has a section here. These incidents have pages of their own:
 
-- [The database is down](database-outage.md). **Restart nothing, and fix the database.**
-- [The database must be restored](restore-database.md). Read that page first, because a restore can undo logouts.
-- [A secret, a key or a dump has leaked, or the cluster key is lost](leaks.md).
+- [The database is down](operate/database-outage.md). **Restart nothing, and fix the database.**
+- [The database must be restored](operate/restore-database.md). Read that page first, because a restore can undo logouts.
+- [A secret, a key or a dump has leaked, or the cluster key is lost](operate/leaks.md).
 
 Start with the log, and with 'rescind status', which names the store. A Go replica needs
-[an admin port](operate-replicas.md#look-at-a-replica) for that command, and takes its
+[an admin port](operate/replicas.md#look-at-a-replica) for that command, and takes its
 [settings](reference/configuration.md) as variables. In Kubernetes, 'kubectl port-forward' reaches an unready pod.
 
 Nodes catch up by themselves once the cause is fixed. An alert that counts events can keep firing for the length of its
@@ -34,10 +34,10 @@ window, which is between five minutes and an hour.
 Before you restart or **rebuild a node**, find out where the list is:
 
 - **In a database:** Replace replicas only while the database is up, and never during a restore.
-- **In JetStream:** Replace nodes only while the stream is [healthy](nats.md#when-the-stream-fails).
+- **In JetStream:** Replace nodes only while the stream is [healthy](deploy/nats.md#when-the-stream-fails).
 - **In memory:** Replace one replica while the others are ready. **Never restart all replicas at once**, because that
   logs every user out.
-- **On disks:** To rebuild a node, start it [with an empty data directory](cluster.md#replace-a-machine-or-a-disk) while
+- **On disks:** To rebuild a node, start it [with an empty data directory](deploy/disks.md#replace-a-machine-or-a-disk) while
   the others are ready.
 `
 

@@ -17,10 +17,10 @@ func TestSamplesUseTheirOwnMux(t *testing.T) {
 }
 
 func TestGoGuideCuresTheCommonTraps(t *testing.T) {
-	traps := section(t, "docs/go.md", "Common traps")
+	traps := section(t, "docs/go/guard.md", "Common traps")
 	for _, cure := range []string{"RESCIND_DATA_DIR", "go mod vendor", "CORS before `Protect`", "http.NewServeMux"} {
 		if !strings.Contains(traps, cure) {
-			t.Errorf("docs/go.md does not name the cure %s", cure)
+			t.Errorf("docs/go/guard.md does not name the cure %s", cure)
 		}
 	}
 }

@@ -38,7 +38,7 @@
 //
 // # Terms
 //
-// docs/glossary.md has the terms that users meet. The code also uses these:
+// docs/reference/glossary.md has the terms that users meet. The code also uses these:
 //
 //   - Commit: one durable write of records and watermarks.
 //   - Clone: a second process that runs on a copy of a data directory.

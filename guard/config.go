@@ -85,7 +85,7 @@ type Config struct {
 
 	// DB is the application's PostgreSQL, MySQL or MariaDB database. auto.Open keeps the logouts there, so that they
 	// outlive all replicas, and finds the other replicas there. Checks stay in memory. DB needs no variable; see
-	// docs/database.md. The guard never closes or reconfigures the pool, so close the guard first.
+	// docs/deploy/database.md. The guard never closes or reconfigures the pool, so close the guard first.
 	// sqlguard.Open requires DB, and uses nothing else.
 	DB *sql.DB
 

@@ -15,7 +15,7 @@ import (
 	"rescind/token"
 )
 
-// maxSessionRecords is what docs/refresh.md says that a session takes at any pace.
+// maxSessionRecords is what docs/go/refresh.md says that a session takes at any pace.
 const maxSessionRecords = 12
 
 // withAndWithoutRetries runs test on a virtual clock, once for each value of Config.RetryUntilUsed.

@@ -1,7 +1,8 @@
-# The map from attack to test. docs/threat-model.md describes the attackers for users. TestCitedTestsExist checks that
-# every test named here exists. "go run .ci/mutate.go" removes defences from the code and expects these tests to fail.
+# The map from attack to test. docs/internals/threat-model.md describes the attackers for users. TestCitedTestsExist
+# checks that every test named here exists. "go run .ci/mutate.go" removes defences from the code and expects these
+# tests to fail.
 
-# Each attacker has a row of the same name in the first table of docs/threat-model.md.
+# Each attacker has a row of the same name in the first table of docs/internals/threat-model.md.
 attackers:
   - attacker: Network between nodes
     tests: [TestSealTampered, TestAttackAlteredEnvelope, TestSealOfAnotherKeyOrCluster, TestSealNeverRepeatsANonce,

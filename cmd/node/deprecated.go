@@ -1,7 +1,7 @@
 package main
 
 // This file keeps the command lines and routes that earlier releases offered. The help and the
-// reference show none of them. See docs/compatibility.md.
+// reference show none of them. See docs/reference/compatibility.md.
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 # Envoy asks Rescind by gRPC (ext_authz), at grpc.addr. Prefer this recipe to envoy-http.yaml: each
 # route states its own requirements, DPoP works, and other filters get the claims as dynamic
-# metadata. This recipe has not run in Envoy; see docs/proxies.md.
+# metadata. This recipe has not run in Envoy; see docs/any-language/proxies.md.
 static_resources:
   listeners:
     - name: api

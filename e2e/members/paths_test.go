@@ -67,7 +67,8 @@ var pathCases = []pathCase{
 const pathRecords = 3000
 
 // TestPaths injects network faults between two nodes. A joining node that becomes ready holds everything, never
-// understates its staleness, and reports which traffic is blocked. docs/troubleshooting.md summarises the cases.
+// understates its staleness, and reports which traffic is blocked. docs/operate/troubleshooting.md summarises the
+// cases.
 func TestPaths(t *testing.T) {
 	site.OnlyLong(t)
 	for _, c := range pathCases {

@@ -12,9 +12,9 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-// TestRemovingRescind follows the section "Remove Rescind" of docs/migrate.md.
+// TestRemovingRescind follows the section "Remove Rescind" of docs/go/golang-jwt.md.
 func TestRemovingRescind(t *testing.T) {
-	page := must(os.ReadFile("../../docs/migrate.md"))(t)
+	page := must(os.ReadFile("../../docs/go/golang-jwt.md"))(t)
 	drop := regexp.MustCompile(`DROP TABLE[^;]*;`).FindString(string(page))
 
 	// passes is the application's check after the removal.

@@ -4,7 +4,7 @@
 //	POST /logout               logs out this device
 //	POST /logout-everywhere    logs out all devices
 //
-// Without RESCIND_* variables, it runs alone. docs/replicas.md shows how replicas find each other.
+// Without RESCIND_* variables, it runs alone. docs/deploy/in-memory.md shows how replicas find each other.
 package main
 
 import (

@@ -150,7 +150,7 @@ func FuzzBytesOfGossip(f *testing.F) {
 }
 
 // ext32 begins an extension of MessagePack with a length of four bytes. Memberlist's decoder allocates that
-// length before it reads, up to 4 GiB; see docs/threat-model.md.
+// length before it reads, up to 4 GiB; see docs/internals/threat-model.md.
 const ext32 = 0xc9
 
 // Only a holder of the key can reach that decoder. FuzzBytesOfGossip found this ping.

@@ -30,7 +30,7 @@ var (
 // the session, with an error that matches token.ErrReused.
 //
 // The error matches token.ErrMalformed if refreshToken lacks the form of this package's tokens, as a JWT does. Such a
-// call changes nothing, so the application can then try it as a token of its own; see docs/existing-logins.md.
+// call changes nothing, so the application can then try it as a token of its own; see docs/go/existing-logins.md.
 //
 // token.Status gives 401 only if the client must log in again. After any other error, the client can retry.
 func (m *Manager) Refresh(ctx context.Context, refreshToken string) (Tokens, error) {

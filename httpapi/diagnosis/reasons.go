@@ -106,8 +106,8 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		when:     "The database or the JetStream stream is unreachable.",
 		meaning: notAcknowledged +
 			"The logouts are stored once the store is available again.",
-		do: "Restart nothing, and fix the store. With a database, see docs/database-outage.md. With JetStream, check " +
-			"that the servers in nats.url are up and that the stream has a leader (nats stream report).",
+		do: "Restart nothing, and fix the store. With a database, see docs/operate/database-outage.md. " +
+			"With JetStream, check that the servers in nats.url are up and that the stream has a leader (nats stream report).",
 	},
 	cluster.ReasonStoreFull: {
 		severity: Critical,
@@ -144,7 +144,7 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		severity: Critical,
 		when:     "Strict one-time tokens are configured, but cannot be consumed.",
 		meaning:  "Requests in mode strict get 503. Checks and logouts are not affected, so the node stays ready.",
-		do:       "Fix the reported cause. The node retries by itself; see docs/one-time-tokens.md.",
+		do:       "Fix the reported cause. The node retries by itself; see docs/tokens/one-time-tokens.md.",
 	},
 	cluster.ReasonNarrow: {
 		severity: Warning,
@@ -195,7 +195,7 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 			"it holds the last copy of their revocations.",
 		do: "If cluster.follow points to the wrong cluster, correct the address. If the members were rebuilt, run " +
 			"'rescind backup' against this follower before it stops, and restore the file into a member. A restart " +
-			"moves the follower to the new cluster: see docs/backup.md.",
+			"moves the follower to the new cluster: see docs/operate/backup.md.",
 	},
 	cluster.ReasonMixedParents: {
 		severity: Warning,
@@ -216,14 +216,14 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		severity: Warning,
 		when:     "A live member has another maximum token lifetime.",
 		meaning:  "The node with the shorter lifetime refuses long-lived tokens. Logouts last for the longer one.",
-		do:       "Finish the rollout, or roll it back. See docs/operate-replicas.md.",
+		do:       "Finish the rollout, or roll it back. See docs/operate/replicas.md.",
 	},
 	cluster.ReasonSecretsDiffer: {
 		severity: Critical,
 		when:     "A live member has none of this node's token secrets.",
 		meaning:  "A user who has logged in at one of these replicas gets 401 at the other.",
-		do: "If you are replacing a leaked secret, finish the rollout; see docs/leaks.md. Otherwise roll back, and " +
-			"rotate the secret with guard.Config.OtherSecrets; see docs/operate-replicas.md.",
+		do: "If you are replacing a leaked secret, finish the rollout; see docs/operate/leaks.md. " +
+			"Otherwise roll back, and rotate the secret with guard.Config.OtherSecrets; see docs/operate/replicas.md.",
 	},
 	cluster.ReasonWritesPending: {
 		severity: Critical,
@@ -240,7 +240,7 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		severity: Warning,
 		when:     "A client that is not a member is writing to the JetStream stream, or a database row is unreadable.",
 		meaning:  "The nodes skip those messages, but they take up space in the stream.",
-		do:       "The log lists the subjects or rows. Allow only Rescind nodes to write them; see docs/nats.md.",
+		do:       "The log lists the subjects or rows. Allow only Rescind nodes to write them; see docs/deploy/nats.md.",
 	},
 	cluster.ReasonNoList: {
 		severity: Critical,
@@ -281,7 +281,7 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		meaning: "Replicas in memory cannot share a list with named members, or with another store across releases, " +
 			"so logouts do not cross between them.",
 		do: "Upgrade before you change store.kind, and name the members only when no replica in memory is " +
-			"left. See docs/operate-replicas.md.",
+			"left. See docs/operate/replicas.md.",
 	},
 }
 

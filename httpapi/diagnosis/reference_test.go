@@ -157,7 +157,7 @@ func section(name string, a advice) string {
 }
 
 var (
-	pagePath      = regexp.MustCompile(`docs/([a-z-]+)\.md`)
+	pagePath      = regexp.MustCompile(`docs/([a-z/-]+)\.md`)
 	quotedCommand = regexp.MustCompile(`'(rescind [^']+)'`)
 	codeWords     = regexp.MustCompile(`GET /[\w/]+|\b(admin|checks|cluster|data|follow|gossip|guard|memory|nats|` +
 		`node|one-time|revocations|store|tokens)\.(\*|[\w.-]*\w)`)

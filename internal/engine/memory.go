@@ -25,7 +25,7 @@ import (
 // A starting replica copies the list and its start time from a peer. If it finds none, it starts a new list after three
 // seconds. It waits longer if a transport fails or seeds are silent, and stays unready if most seeds are silent. A new
 // list is provisional, and confirms no revocation, until two conditions hold: most replicas are reached, and either the
-// seeds lead to a replica or NATS works. docs/membership.md has the rules.
+// seeds lead to a replica or NATS works. docs/internals/membership.md has the rules.
 //
 // By default, Revoke succeeds once one other live replica holds the revocation, or at once if this replica is alone.
 // The ack levels "all" and "majority" count live replicas. With Config.RejectStale, the default is a majority of all

@@ -1,4 +1,4 @@
-# You must set secret.name, and either issuers or issuer.url. See docs/kubernetes.md.
+# You must set secret.name, and either issuers or issuer.url. See docs/deploy/kubernetes.md.
 
 image:
   repository: rescind
@@ -13,12 +13,13 @@ imagePullSecrets: []
 # nats.url. Those servers must run JetStream with sync_interval: always.
 store:
   kind: disk
-  size: 1Gi # size of each volume; see docs/scale.md
+  size: 1Gi # size of each volume; see docs/evaluate/scale.md
   storageClass: ""
   replicas: 3 # replicas of the JetStream stream
   assumeSync: false # confirms that every NATS server sets sync_interval: always, which Rescind cannot check
 
-# The number of members. A single member tolerates no failure. To change the number with disks, see docs/kubernetes.md.
+# The number of members. A single member tolerates no failure. To change the number with disks, see
+# docs/deploy/kubernetes.md.
 replicas: 3
 
 # Lists the pods in cluster.members, if store.kind is disk and replicas is 1, or 3 to 9. A majority of the pods then
@@ -46,8 +47,8 @@ issuers: []
 #    algorithms: [RS256]
 #    jwks-url: https://login.example.com/.well-known/jwks.json
 
-# Set issuer.url to have the nodes issue sessions themselves (docs/sessions.md). Clients must reach the nodes at that
-# URL, and followers fetch the public keys from it. Add the signing keys to the Secret with
+# Set issuer.url to have the nodes issue sessions themselves (docs/any-language/issue-tokens.md). Clients must reach the
+# nodes at that URL, and followers fetch the public keys from it. Add the signing keys to the Secret with
 # --from-file=issuer.jwks=keys/issuer.jwks. To rotate them, run "rescind keys rotate" and update the Secret. The new key
 # starts signing after 15 minutes, which gives Kubernetes time to deliver it to every pod.
 issuer: {} # takes any issuer.* setting, such as {url: https://auth.example.com, single-session: subject}
@@ -118,7 +119,7 @@ podDisruptionBudget:
   enabled: true
   maxUnavailable: 1
 
-# Memory grows with the number of live revocations; see docs/scale.md.
+# Memory grows with the number of live revocations; see docs/evaluate/scale.md.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 1Gi}

@@ -7,7 +7,7 @@
 // a list starts and how long it is provisional (this file), which side of a partition is the majority (members.go),
 // and what confirms a logout (decisions.go). The more a wrong decision costs, the more evidence it needs.
 //
-// docs/membership.md states the same rules. The package does no I/O and reads no clock.
+// docs/internals/membership.md states the same rules. The package does no I/O and reads no clock.
 package count
 
 import (

@@ -56,7 +56,7 @@ func waitsFor(t testing.TB, cfg Config) error {
 	return why
 }
 
-// nodeRights are those that docs/nats.md lists.
+// nodeRights are those that docs/deploy/nats.md lists.
 func nodeRights() *server.Permissions {
 	const stream = "rescind-log-test"
 	return &server.Permissions{

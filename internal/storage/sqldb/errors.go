@@ -28,10 +28,10 @@ const (
 		"characters in the password"
 	errLogin    Unfit = "the database refuses the connection; check the user, the password and the rest of its URL"
 	ErrReadOnly Unfit = "the database connection is read-only, or has autocommit off; connect to the primary"
-	ErrRights   Unfit = "the database role may not create or use the tables rescind_*; run the DDL in docs/database.md, " +
-		"and give the role the rights listed there"
-	errTables Unfit = "the tables rescind_* differ from the DDL in docs/database.md; unless a restore is running, " +
-		"correct their columns and keys"
+	ErrRights   Unfit = "the database role may not create or use the tables rescind_*; " +
+		"run the DDL in docs/deploy/database.md, and give the role the rights listed there"
+	errTables Unfit = "the tables rescind_* differ from the DDL in docs/deploy/database.md; " +
+		"unless a restore is running, correct their columns and keys"
 	errClosed Unfit = "the application has closed the database's pool; close the guard or the node first"
 	errPacket Unfit = "a row exceeds the server's max_allowed_packet; raise that setting to at least 1 MiB"
 )
@@ -42,7 +42,7 @@ var (
 	ErrNoTable  = errors.New("a table is missing")
 	ErrNoAnswer = errors.New("the database does not answer in time")
 	errBroken   = errors.New("the connection to the database is broken")
-	errPooler   = errors.New("a connection pooler breaks the driver's prepared statements; see docs/database.md")
+	errPooler   = errors.New("a connection pooler breaks the driver's prepared statements; see docs/deploy/database.md")
 )
 
 // causes maps PostgreSQL's SQLSTATE codes, which have five characters, and MySQL's error numbers, which have four.

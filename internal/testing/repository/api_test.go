@@ -24,7 +24,7 @@ var updateAPI = flag.Bool("update-api", false, "rewrite docs/reference/api.txt")
 // apiHeader opens the listing. Its argument is the packages of part 1.
 const apiHeader = `The Go API of Rescind
 
-This file lists the exported names of every package that the compatibility promise covers (docs/compatibility.md).
+This file lists the exported names of every package that the compatibility promise covers (docs/reference/compatibility.md).
 Run 'go doc PACKAGE.NAME' for the meaning of a name.
 'go test ./internal/testing/repository -update-api' generates this file.
 

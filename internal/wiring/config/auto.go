@@ -10,7 +10,7 @@ import (
 	"rescind/internal/wiring/settingtext"
 )
 
-// describesNode reports whether key is in a section that package launch applies.
+// describesNode reports whether key is in a section that package startup applies.
 func describesNode(key string) bool {
 	section, _, _ := strings.Cut(key, ".")
 	return slices.Contains([]string{"node", "cluster", "gossip", "nats", "data", "store", "follow", "one-time"}, section)

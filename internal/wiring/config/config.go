@@ -42,7 +42,7 @@
 //     or one-time.
 //   - row(...).membersOnly(why): a follower ignores the setting.
 //
-// Second, use the value where the settings become a package's Config: in package launch for the member, the follower
+// Second, use the value where the settings become a package's Config: in package startup for the member, the follower
 // and the admin API, and in cmd/node/internal/server for everything else (api.go for the HTTP API, serve.go for logs).
 // The value is already checked.
 //

@@ -24,7 +24,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if not (or .Values.issuers .Values.issuer.url) }}{{ fail "issuers and issuer.url are empty: list the issuers whose tokens you accept, or set issuer.url to issue your own" }}{{ end }}
 {{- $inDatabase := eq .Values.store.kind "sql" }}
 {{- $needsGivenKey := and $inDatabase (or .Values.followers.enabled .Values.nats.url) }}
-{{- if and $needsGivenKey (not (dig "cluster" "key-file" "" .Values.settings)) }}{{ fail "followers and NATS cannot use the cluster key that the database stores: add cluster.key to the Secret, and set settings.cluster.key-file to /etc/rescind/secrets/cluster.key; docs/kubernetes.md says which key a running release needs" }}{{ end }}
+{{- if and $needsGivenKey (not (dig "cluster" "key-file" "" .Values.settings)) }}{{ fail "followers and NATS cannot use the cluster key that the database stores: add cluster.key to the Secret, and set settings.cluster.key-file to /etc/rescind/secrets/cluster.key; docs/deploy/kubernetes.md says which key a running release needs" }}{{ end }}
 {{- if not (or .Values.gossip.enabled .Values.nats.url $inDatabase) }}{{ fail "neither gossip.enabled nor nats.url is set: set at least one, so that the nodes can reach each other" }}{{ end }}
 {{- range $path := list "http.addr" "grpc.addr" "admin.addr" "node.name" "gossip.bind" "gossip.advertise" "data.dir" }}
 {{- $keys := splitList "." $path }}

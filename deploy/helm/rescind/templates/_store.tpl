@@ -12,7 +12,7 @@ lookup finds nothing under "helm template", and "helm rollback" renders nothing,
 {{- $hadDisks := not (empty (lookup "apps/v1" "StatefulSet" $.Release.Namespace (include "rescind.name" $))) }}
 {{- $stopsAllPods := and (ne $from $to) (ne $hadDisks (eq $.Values.store.kind "disk")) }}
 {{- if or $entersDatabase $leavesDatabase $stopsAllPods }}
-{{- fail (printf "store.kind cannot go from %s to %s in an upgrade, because the new store would lack the revocations. Install a second release, and restore a backup into it; see docs/kubernetes.md." $from $to) }}
+{{- fail (printf "store.kind cannot go from %s to %s in an upgrade, because the new store would lack the revocations. Install a second release, and restore a backup into it; see docs/deploy/kubernetes.md." $from $to) }}
 {{- end }}
 {{- end }}
 {{- end }}
