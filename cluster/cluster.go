@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"rescind/internal/engine"
-	"rescind/internal/engine/drivers"
 )
 
 // Node is one member of the cluster. All its methods are safe for concurrent use. [engine.Node] documents them:
@@ -37,13 +36,13 @@ type Node = engine.Node
 // ctx applies only to the wait. If ctx ends first, Open closes the node, and the error says what the node was
 // waiting for.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
-	return drivers.All.Open(ctx, cfg.forEngine())
+	return cfg.drivers().Open(ctx, cfg.forEngine())
 }
 
 // Start is like [Open], but returns without waiting for the node to be ready. Use it to serve something in the
 // meantime, such as a readiness probe. Until the node is ready, Check returns rescind.Unknown for every token that
 // the node does not know to be revoked.
-func Start(cfg Config) (*Node, error) { return drivers.All.Start(cfg.forEngine()) }
+func Start(cfg Config) (*Node, error) { return cfg.drivers().Start(cfg.forEngine()) }
 
 // LoadKey reads the value for Config.Key from a file, such as the cluster.key that 'rescind keys generate' writes.
 // Its errors never include the file's contents.

@@ -224,7 +224,7 @@ type NATS struct {
 }
 
 // Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.
-func (c Config) Validate() error { return drivers.All.Validate(c.forEngine()) }
+func (c Config) Validate() error { return c.drivers().Validate(c.forEngine()) }
 
 // With returns a copy of c whose policy fields are taken from p.
 func (c Config) With(p Policy) Config {
@@ -240,8 +240,16 @@ func (c Config) With(p Policy) Config {
 	return c
 }
 
-// forEngine returns the same settings in the engine's type. That type is separate so that the engine need not link the
-// NATS client for the field NATS.Conn.
+// drivers returns the engine's drivers, which get the field NATS.Conn.
+func (c Config) drivers() engine.Drivers {
+	if c.NATS == nil {
+		return drivers.All
+	}
+	return drivers.WithNATSTemplate(c.NATS.Conn)
+}
+
+// forEngine returns the same settings in the engine's type. That type is separate so that the engine can have settings
+// that programs cannot reach, and need not import the NATS client.
 func (c Config) forEngine() engine.Config {
 	return engine.Config{
 		Cluster:          c.Cluster,
@@ -300,7 +308,6 @@ func (n *NATS) forEngine() *engine.NATS {
 		CertFile:     n.CertFile,
 		KeyFile:      n.KeyFile,
 		TLS:          n.TLS,
-		Conn:         n.Conn,
 		Embed:        n.Embed,
 	}
 }

@@ -25,6 +25,10 @@ func TestEveryFieldReachesTheEngine(t *testing.T) {
 func expectCopied[From, To any](t *testing.T, convert func(From) To) {
 	t.Helper()
 	for field := range reflect.TypeFor[From]().Fields() {
+		if field.Name == "Conn" {
+			continue // The drivers get this field; see TestNATSOfTheProgram.
+		}
+
 		var from From
 		reflect.ValueOf(&from).Elem().FieldByIndex(field.Index).Set(nonZero(field.Type))
 		if reflect.ValueOf(convert(from)).FieldByName(field.Name).IsZero() {

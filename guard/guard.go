@@ -17,11 +17,11 @@ import (
 
 	"rescind"
 	"rescind/guard/internal/host"
+	"rescind/internal/hooks"
 	"rescind/internal/logout"
 	"rescind/internal/network/admission"
 	"rescind/internal/problem"
 	"rescind/internal/rotation"
-	"rescind/internal/tokenplaces"
 	"rescind/token"
 )
 
@@ -105,8 +105,8 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{error: err})
 	}
 	sharePlaces(verifier, cfg.TokenFrom)
-	tokenplaces.Of(verifier).WriteError = mismatches.writeError
-	rotation.Of(verifier).Repeats = rotation.Options{Grace: rotationGrace, RetryUntilUsed: cfg.RetryUntilUsed}
+	hooks.Of(verifier).WriteError = mismatches.writeError
+	hooks.Of(verifier).Rotations.Repeats = rotation.Options{Grace: rotationGrace, RetryUntilUsed: cfg.RetryUntilUsed}
 
 	logouts := logout.New(node, verifier, log)
 	logouts.AwaitNextLogin = true

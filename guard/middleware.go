@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/tokenplaces"
+	"rescind/internal/hooks"
 	"rescind/token"
 )
 
@@ -40,7 +40,7 @@ func sharePlaces(v *token.Verifier, places []token.Extractor) {
 		})
 	}
 	if len(places) > 0 {
-		tokenplaces.Of(v).Places = shared
+		hooks.Of(v).Places = shared
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/logout"
 	"rescind/internal/nodeapi"
 	"rescind/internal/rotation"
@@ -75,22 +76,22 @@ type plannedRotation struct {
 
 // planRotation verifies raw. For a replay, it returns the plan together with the error that refuses the token.
 func (g *Guard) planRotation(raw string) (r plannedRotation, err error) {
-	shared := rotation.Of(g.verifier)
-	verified, presented, err := shared.Verify(raw)
+	shared := hooks.Of(g.verifier)
+	verified, presented, err := shared.VerifyToRotate(raw)
 	if err != nil {
 		return r, err
 	}
-	r.verified = verified.(*token.Verified)
+	r.verified = verified
 	r.token = presented
 
-	options := shared.Repeats
+	options := shared.Rotations.Repeats
 	options.Now = rescind.MillisOf(time.Now())
 	options.ExpiresAt = r.verified.This().ExpiresAt
 	options.StartsCounters = g.nodesReadCounters()
 
 	r.Plan = presented.Plan(g.node, options)
 	if r.IsReplay {
-		return r, shared.ErrRetired
+		return r, shared.Rotations.ErrRetired
 	}
 	return r, nil
 }
@@ -172,7 +173,7 @@ func (g *Guard) isInEffect(r plannedRotation) bool {
 
 // noteSkipped reports a rotation that succeeds without retiring its token. Refusing it would log the user out.
 func (g *Guard) noteSkipped(ctx context.Context, cause string) {
-	skipped := rotation.Of(g.verifier).NoteSkip(time.Now())
+	skipped := hooks.Of(g.verifier).Rotations.NoteSkip(time.Now())
 	if telemetry.ShouldLog(skipped) {
 		g.log.ErrorContext(ctx, "a refresh token was not retired, so its replay will go unnoticed; give each refresh token "+
 			"a sid and a new iat, and raise RESCIND_REVOCATIONS_MAX and the memory limit",

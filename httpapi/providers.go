@@ -5,6 +5,7 @@ import (
 
 	"rescind/httpapi/diagnosis"
 	"rescind/httpapi/provider"
+	"rescind/internal/hooks"
 	"rescind/internal/rotation"
 	"rescind/internal/telemetry/promtable"
 )
@@ -39,7 +40,7 @@ func (a *API) revocationWarnings() (all []diagnosis.RevocationWarning) {
 	for _, w := range a.logout.Warnings.Lasting(time.Now()) {
 		all = append(all, diagnosis.RevocationWarning(w))
 	}
-	if skips := rotation.Of(a.cfg.Verifier).Skips(time.Now()); skips > 0 {
+	if skips := hooks.Of(a.cfg.Verifier).Rotations.Skips(time.Now()); skips > 0 {
 		all = append(all, diagnosis.RevocationWarning{Warning: rotation.Skipped, Revocations: skips})
 	}
 	return all

@@ -12,9 +12,9 @@ import (
 // would otherwise refuse that browser for ever.
 //
 // A cookie blocks a login if the route is optional and the cookie is the first place with a token.
-func (v *Verifier) clearDeadCookies(h http.Header, r *http.Request, places any, optional bool) {
+func (v *Verifier) clearDeadCookies(h http.Header, r *http.Request, places Places, optional bool) {
 	var dead []string
-	for _, place := range places.(Places) {
+	for _, place := range places {
 		var read []string
 		found, _, _ := Places{place}.read(r.WithContext(context.WithValue(r.Context(), cookiesKey{}, &read)))
 		mayPass := func(raw string) bool { return !v.isDead(raw, optional) }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
 	"rescind/internal/sessiontoken"
@@ -93,7 +94,7 @@ func notLoggedOut(refusal error) error {
 // verifyToLogOut verifies the token of a logout, and also relaxes the checks that i lists. If the token's signing key
 // or issuer is revoked for good, verifyToLogOut returns the token together with errSignerRevoked.
 func (v *Verifier) verifyToLogOut(raw string, i Inspection) (*Verified, error) {
-	if find := sessiontoken.Of(v).Finder.Load(); find != nil && strings.HasPrefix(raw, sessiontoken.RefreshPrefix) {
+	if find := hooks.Of(v).Sessions.Finder.Load(); find != nil && strings.HasPrefix(raw, sessiontoken.RefreshPrefix) {
 		return v.admitToLogOut(i, v.vouchForSession(*find, raw).verify)
 	}
 	return v.admitToLogOut(i, func(r verifyOptions) (*Verified, error) { return v.verify(raw, r) })

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/tokenplaces"
+	"rescind/internal/hooks"
 )
 
 // Option configures [Middleware].
@@ -140,13 +140,13 @@ func Middleware(v *Verifier, opts ...Option) func(http.Handler) http.Handler {
 		panic("token: Middleware needs a Verifier, and got nil")
 	}
 	m := &middleware{verifier: v, realm: "rescind"}
-	m.places, _ = tokenplaces.Of(v).Places.(Places)
+	m.places = hooks.Of(v).Places
 	for _, o := range opts {
 		o(m)
 	}
 	v.ExpectMaxStaleness(m.fresh.MaxStaleness)
 	if m.onError == nil {
-		write := tokenplaces.Of(v).WriteError
+		write := hooks.Of(v).WriteError
 		if write == nil {
 			write = WriteError
 		}

@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-
-	"rescind/internal/tokenplaces"
 )
 
 // maxPresented bounds the different tokens of one request, each of which may cost a signature check.
@@ -21,9 +19,6 @@ var errTooManyTokens = refuse(ErrRequest, "request",
 // Places lists where requests carry tokens, in order of precedence. Empty means [Bearer] alone. [Middleware], the
 // guard and a node's checks, logouts and streams all read requests through it.
 type Places []Extractor
-
-// defaultPlaces is the unexported name under which a Verifier embeds the places of its guard.
-type defaultPlaces = tokenplaces.Holder
 
 // Presented holds the tokens of one request.
 type Presented struct {

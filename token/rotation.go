@@ -11,12 +11,10 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/rotation"
 	"rescind/token/internal/names"
 )
-
-// sharedRotations is the unexported name under which a Verifier embeds what its guard's Rotate needs.
-type sharedRotations = rotation.Holder
 
 var errRetired = refuse(fmt.Errorf("%w: %w", ErrRevoked, ErrReused), "revocation",
 	"the token has already been exchanged for a new one")
@@ -77,7 +75,7 @@ func (v *Verified) isRetired() bool {
 
 // isReplay reports whether the token is retired, and the guard's Rotate would not accept it as a repeat either.
 func (v *Verified) isReplay() bool {
-	options := rotation.Of(v.verifier).Repeats
+	options := hooks.Of(v.verifier).Rotations.Repeats
 	options.Now = rescind.MillisOf(v.at)
 	return v.isRetired() && v.rotation.Plan(v.verifier.config.Checker, options).IsReplay
 }
@@ -91,9 +89,9 @@ func (v *Verifier) verifyToRotate(raw string) (*Verified, error) {
 
 // shareRotations gives the guard of v, if any, what its Rotate needs.
 func (v *Verifier) shareRotations() {
-	shared := rotation.Of(v)
-	shared.ErrRetired = errRetired
-	shared.Verify = func(raw string) (any, *rotation.Token, error) {
+	shared := hooks.Of(v)
+	shared.Rotations.ErrRetired = errRetired
+	shared.VerifyToRotate = func(raw string) (*Verified, *rotation.Token, error) {
 		verified, err := v.verifyToRotate(raw)
 		if err != nil {
 			return nil, nil, err

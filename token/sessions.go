@@ -14,13 +14,11 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/sessiontoken"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
-
-// sharedSessions is the unexported name under which a Verifier embeds what package sessions needs.
-type sharedSessions = sessiontoken.Holder
 
 // forcedRefresh is the kind of the issuer name under which forced refreshes are stored; see names.Beside.
 const forcedRefresh = "forced-refresh"
@@ -34,7 +32,7 @@ var (
 )
 
 func (v *Verifier) shareSessions() {
-	shared := sessiontoken.Of(v)
+	shared := &hooks.Of(v).Sessions
 	shared.VerifyNew = v.verifyNew
 	shared.ForcedRefresh = v.forcedRefreshOf
 }

@@ -10,22 +10,21 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
 	"rescind/internal/telemetry"
-	"rescind/internal/tokenplaces"
 	"rescind/token/internal/checkers"
 	"rescind/token/jwe"
 )
 
+// sharedHooks is the unexported name under which a Verifier embeds what Rescind's other packages need.
+type sharedHooks = hooks.Holder[Places, Verified]
+
 // Verifier checks the signature, claims and revocation status of tokens. It is safe for concurrent use.
 type Verifier struct {
-	//lint:ignore U1000 tokenplaces.Of reaches this field.
-	defaultPlaces
-	//lint:ignore U1000 rotation.Of reaches this field.
-	sharedRotations
-	//lint:ignore U1000 sessiontoken.Of reaches this field.
-	sharedSessions
+	//lint:ignore U1000 hooks.Of reaches this field.
+	sharedHooks
 
 	config     VerifierConfig
 	node       nodeapi.Abilities // of config.Checker
@@ -75,9 +74,9 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	issuers := c.Issuers
 	c.Issuers = nil // these may hold secrets, which only the key sets should keep
 	v := &Verifier{config: c, cache: newCache(c.CacheTokens, c.CacheBytes), times: telemetry.NewHistogram(checkBounds)}
-	tokenplaces.Of(v).ClearDead = v.clearDeadCookies
+	hooks.Of(v).ClearDead = v.clearDeadCookies
 	v.signatures, v.node, v.statedLifetime = signatures, node, statedLifetime
-	tokenplaces.Of(v).WarnOfUnread = v.warnOfUnreadToken
+	hooks.Of(v).WarnOfUnread = v.warnOfUnreadToken
 	v.shareRotations()
 	v.shareSessions()
 	v.trust.Store(&trust{})

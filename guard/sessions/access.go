@@ -10,11 +10,11 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/internal/retry"
 	"rescind/internal/sessionstore"
-	"rescind/internal/sessiontoken"
 	"rescind/token"
 )
 
@@ -57,7 +57,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	// The record must outlast every access token. A token from before a change of AccessLifetime may live longer than a
 	// new one, and only its row shows that. If the rows cannot be read, the record is stored and the error is returned.
 	rows, unread := m.rowsOf(context.WithoutCancel(ctx), user)
-	forced := sessiontoken.Of(m.guard.Verifier()).ForcedRefresh(m.host.Issuer.Issuer, user)
+	forced := hooks.Of(m.guard.Verifier()).Sessions.ForcedRefresh(m.host.Issuer.Issuer, user)
 	until := rescind.MillisOf(forced.IssuedBefore.Add(m.config.AccessLifetime))
 	for _, row := range rows {
 		until = max(until, row.AccessUntil)
@@ -129,7 +129,7 @@ func (m *Manager) sign(claims jwt.MapClaims, row sessionstore.Row, isTrial bool)
 		return "", fmt.Errorf("%w: Config.Sign: %w", errNoSignature, err)
 	}
 
-	signed, err := sessiontoken.Of(m.guard.Verifier()).VerifyNew(raw, isTrial)
+	signed, err := hooks.Of(m.guard.Verifier()).Sessions.VerifyNew(raw, isTrial)
 	hasOwnClaims := signed.Subject == row.User && signed.Session == row.ID && signed.IssuedAt == row.LoggedInAt
 	switch {
 	case err == nil && hasOwnClaims:

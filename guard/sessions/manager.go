@@ -15,6 +15,7 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/internal/host"
+	"rescind/internal/hooks"
 	"rescind/internal/keys"
 	"rescind/internal/sessionstore"
 	"rescind/internal/sessiontoken"
@@ -123,7 +124,7 @@ func (m *Manager) start(ctx context.Context, c Config) (err error) {
 	}
 
 	finder := sessiontoken.Finder(m.findForLogout)
-	sessiontoken.Of(m.guard.Verifier()).Finder.Store(&finder)
+	hooks.Of(m.guard.Verifier()).Sessions.Finder.Store(&finder)
 	if c.Cookie != "" {
 		m.host.AddCookie(c.Cookie)
 	}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"rescind/internal/tokenplaces"
+	"rescind/internal/hooks"
 	"rescind/token"
 )
 
@@ -92,7 +92,7 @@ func (a *Authorizer) withDeadCookies(err error, h http.Header, termsOf func() (T
 	}
 	terms, _ := termsOf()
 	dead, original := &deadCookies{err, http.Header{}}, &http.Request{Header: h, URL: originalURL(h)}
-	tokenplaces.Of(a.Verifier).ClearDead(dead.header, original, a.forwardedPlaces().all, terms.Optional)
+	hooks.Of(a.Verifier).ClearDead(dead.header, original, a.forwardedPlaces().all, terms.Optional)
 	return dead
 }
 

@@ -109,7 +109,6 @@ type NATS struct {
 	CertFile string
 	KeyFile  string
 	TLS      *tls.Config
-	Conn     any // The value is a *nats.Conn, or nil. URL must name its servers.
 
 	Embed NATSServer
 

@@ -7,9 +7,6 @@ import (
 
 // Shared is the part of a token.Verifier that a guard and the admin API need for rotations.
 type Shared struct {
-	// Verify checks a token as a refresh route does, but accepts a retired one. verified is a *token.Verified.
-	Verify func(raw string) (verified any, _ *Token, _ error)
-
 	// Repeats has the guard's Grace and RetryUntilUsed. The guard sets it before the verifier is shared.
 	Repeats Options
 
@@ -20,14 +17,6 @@ type Shared struct {
 	skipped   uint64
 	skippedAt time.Time
 }
-
-// Holder is embedded in token.Verifier. It adds no exported name to that type.
-type Holder struct{ held Shared }
-
-func (h *Holder) rotations() *Shared { return &h.held }
-
-// Of returns the Shared of a *token.Verifier.
-func Of(verifier interface{ rotations() *Shared }) *Shared { return verifier.rotations() }
 
 // Skipped is the warning by which the admin API passes the result of Skips to package diagnosis.
 const Skipped = "Rotate has accepted refresh tokens without retiring them."

@@ -48,11 +48,3 @@ type Shared struct {
 	// Finder lets the verifier log out with a refresh token. It is nil until package sessions sets it.
 	Finder atomic.Pointer[Finder]
 }
-
-// Holder is embedded in token.Verifier. It adds no exported name to that type.
-type Holder struct{ held Shared }
-
-func (h *Holder) sessions() *Shared { return &h.held }
-
-// Of returns the Shared of a *token.Verifier.
-func Of(verifier interface{ sessions() *Shared }) *Shared { return verifier.sessions() }

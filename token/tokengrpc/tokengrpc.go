@@ -35,8 +35,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"rescind/internal/hooks"
 	"rescind/internal/problem"
-	"rescind/internal/tokenplaces"
 	"rescind/token"
 )
 
@@ -110,7 +110,7 @@ func newGuard(v *token.Verifier, opts []Option) *guard {
 		panic("tokengrpc: an interceptor needs a Verifier, and got nil")
 	}
 	g := &guard{verifier: v, verify: v.VerifyFresh}
-	g.places, _ = tokenplaces.Of(v).Places.(token.Places)
+	g.places = hooks.Of(v).Places
 	for _, o := range opts {
 		o(g)
 	}
@@ -138,7 +138,7 @@ func (g *guard) admit(ctx context.Context) (context.Context, bearer, error) {
 		found, err := g.extract(ctx)
 		if err != nil {
 			if g.optional && errors.Is(err, token.ErrNoToken) {
-				tokenplaces.Of(g.verifier).WarnOfUnread(requestOf(ctx), &g.warned)
+				hooks.Of(g.verifier).WarnOfUnread(requestOf(ctx), &g.warned)
 				return nil, nil
 			}
 			return nil, err

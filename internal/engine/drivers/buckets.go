@@ -12,14 +12,14 @@ import (
 // buckets is a store of one-time tokens as an engine.Buckets.
 type buckets struct{ *onetime.Store }
 
-func openBuckets(cfg engine.Config, o engine.BucketOptions) (engine.Buckets, error) {
+func (d natsDriver) openBuckets(cfg engine.Config, o engine.BucketOptions) (engine.Buckets, error) {
 	c := cfg.OneTime
 	domain := c.Domain
 	if domain == "" && cfg.SharedLog != nil {
 		domain = cfg.SharedLog.Domain
 	}
 	store, err := onetime.Open(onetime.Config{
-		Cluster: cfg.Cluster, URL: o.NATSURL, Login: loginOf(cfg.NATS),
+		Cluster: cfg.Cluster, URL: o.NATSURL, Login: d.loginOf(cfg.NATS),
 		Domain: domain, Buckets: c.Buckets, Replicas: c.Replicas,
 		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
 		KeyCheck: o.KeyCheck, Now: cfg.Now, Logger: o.Logger, Knows: o.Knows,

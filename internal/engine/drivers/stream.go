@@ -14,14 +14,16 @@ import (
 // stream is a shared log as an engine.Stream.
 type stream struct{ *sharedlog.Log }
 
-func openStream(cfg engine.Config, natsURL string, k engine.StoreKeys, log *slog.Logger) (engine.Stream, error) {
+func (d natsDriver) openStream(
+	cfg engine.Config, natsURL string, k engine.StoreKeys, log *slog.Logger,
+) (engine.Stream, error) {
 	var sealers []sharedlog.Sealer
 	for _, s := range k.Sealers {
 		sealers = append(sealers, s)
 	}
 	c := cfg.SharedLog
 	shared, err := sharedlog.Open(sharedlog.Config{
-		Cluster: cfg.Cluster, URL: natsURL, Login: loginOf(cfg.NATS),
+		Cluster: cfg.Cluster, URL: natsURL, Login: d.loginOf(cfg.NATS),
 		Stream: c.Stream, Domain: c.Domain, Replicas: c.Replicas, MaxBytes: c.MaxBytes,
 		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
 		KeyCheck: k.Check, LegacyKeyCheck: k.LegacyCheck,

@@ -1,8 +1,6 @@
 package drivers
 
 import (
-	"github.com/nats-io/nats.go"
-
 	"rescind/gossip/transport"
 	"rescind/internal/engine"
 	"rescind/internal/network/natsconn"
@@ -20,10 +18,10 @@ func openMemberlist(e engine.Endpoint, o engine.MemberlistOptions) (engine.Membe
 	return memberlist, nil
 }
 
-func openNATS(e engine.Endpoint, url string, c *engine.NATS) (engine.NATSClient, error) {
+func (d natsDriver) openNATS(e engine.Endpoint, url string, c *engine.NATS) (engine.NATSClient, error) {
 	client, err := transport.NewNATS(transport.NATSConfig{
 		Cluster: e.Cluster, Name: e.Name, Node: e.Node, Handler: e.Handler, OnChange: e.OnChange, Logger: e.Logger,
-		URL: url, Login: loginOf(c), MaxPending: c.MaxPending,
+		URL: url, Login: d.loginOf(c), MaxPending: c.MaxPending,
 	})
 	if err != nil {
 		return nil, err
@@ -31,12 +29,11 @@ func openNATS(e engine.Endpoint, url string, c *engine.NATS) (engine.NATSClient,
 	return client, nil
 }
 
-func checkNATS(c *engine.NATS) error { return loginOf(c).Check(c.URL) }
+func (d natsDriver) checkNATS(c *engine.NATS) error { return d.loginOf(c).Check(c.URL) }
 
-func loginOf(c *engine.NATS) natsconn.Login {
-	template, _ := c.Conn.(*nats.Conn)
+func (d natsDriver) loginOf(c *engine.NATS) natsconn.Login {
 	return natsconn.Login{
 		CredsFile: c.CredsFile, NKeyFile: c.NKeyFile, TokenFile: c.TokenFile, User: c.User, PasswordFile: c.PasswordFile,
-		CAFile: c.CAFile, CertFile: c.CertFile, KeyFile: c.KeyFile, TLS: c.TLS, Like: template,
+		CAFile: c.CAFile, CertFile: c.CertFile, KeyFile: c.KeyFile, TLS: c.TLS, Like: d.template,
 	}
 }
