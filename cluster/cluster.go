@@ -6,14 +6,6 @@ import (
 	"rescind/internal/engine"
 )
 
-// Node is one member of the cluster. All its methods are safe for concurrent use. [engine.Node] documents them:
-//
-//   - To check tokens: Check, CheckWithin, FreshWithin, Explain, WatchToken and WaitFor.
-//   - To change the list: Revoke, Consume, Suspend and Reinstate.
-//   - To observe the node: Ready, Failed, Err, Alive, Status, Staleness and Watch.
-//   - To operate it: SetPolicy, SetTransportKeys, SetMembers, Forget, AcceptLoss, Backup, Restore, Shutdown and Close.
-type Node = engine.Node
-
 // Open starts a node and returns when the node is ready. A node is ready when it has loaded its storage and one of
 // the following is true:
 //
@@ -36,13 +28,17 @@ type Node = engine.Node
 // ctx applies only to the wait. If ctx ends first, Open closes the node, and the error says what the node was
 // waiting for.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
-	return cfg.drivers().Open(ctx, cfg.forEngine())
+	n, err := cfg.drivers().Open(ctx, cfg.forEngine())
+	return (*Node)(n), err
 }
 
 // Start is like [Open], but returns without waiting for the node to be ready. Use it to serve something in the
 // meantime, such as a readiness probe. Until the node is ready, Check returns rescind.Unknown for every token that
 // the node does not know to be revoked.
-func Start(cfg Config) (*Node, error) { return cfg.drivers().Start(cfg.forEngine()) }
+func Start(cfg Config) (*Node, error) {
+	n, err := cfg.drivers().Start(cfg.forEngine())
+	return (*Node)(n), err
+}
 
 // LoadKey reads the value for Config.Key from a file, such as the cluster.key that 'rescind keys generate' writes.
 // Its errors never include the file's contents.

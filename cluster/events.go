@@ -24,3 +24,9 @@ type NodeUse = engine.NodeUse
 
 // Restored summarises the result of restoring a backup. See [engine.Restored].
 type Restored = engine.Restored
+
+// Policy holds the settings that can be changed while a node is running. See [engine.Policy].
+type Policy = engine.Policy
+
+// NATSServer is an embedded NATS server that starts and stops with its node. See [engine.NATSServer].
+type NATSServer = engine.NATSServer

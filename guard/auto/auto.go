@@ -33,7 +33,6 @@ import (
 
 	"rescind/guard"
 	"rescind/guard/internal/opening"
-	"rescind/internal/engine"
 	"rescind/internal/issuertext"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
@@ -110,7 +109,7 @@ func (r *replica) load() (*config.Config, error) {
 
 // RecordSettings keeps the guard's settings in the database, if the node has one.
 func (r *replica) RecordSettings(ctx context.Context, issuer token.TrustedIssuer) {
-	engine.RecordSettings(ctx, r.node, issuertext.Texts(issuer))
+	startup.RecordSettings(ctx, r.node, issuertext.Texts(issuer))
 }
 
 // Serve starts the admin server, and then waits for the node. In that order, 'rescind status' can show why a replica

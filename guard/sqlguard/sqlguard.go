@@ -90,7 +90,7 @@ func (r *replica) Start() (guard.Node, error) {
 	if r.node, err = noDrivers.Start(cfg); err != nil {
 		return nil, opening.Error("sqlguard", err)
 	}
-	return r.node, nil
+	return engine.AsPublic(r.node), nil
 }
 
 // RecordSettings keeps the guard's settings in the database.

@@ -23,17 +23,7 @@ type Restored struct {
 	FromFollower bool
 }
 
-// Backup writes all revocations on this node to w. The backup includes every revocation that had arrived before the
-// call, and may include some that arrive during it. A slow w does not block other operations.
-//
-// The file contains keyed hashes (digests) instead of token, session and user IDs, and is encrypted with the cluster
-// key. Restore reports a truncated file as an error.
-//
-// The backup of a list in memory includes the list's start time, so a cluster that restores it refuses older tokens.
-// Backup returns rescind.ErrNotReady while that time is not settled.
-//
-// Backup returns rescind.ErrClosed if the node is closed, because a closed node receives no revocations and may be out
-// of date. A node whose disk has failed can still write a backup from memory.
+// Backup implements [rescind/cluster.Node.Backup].
 func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error) {
 	if n.life.isClosing() {
 		return 0, rescind.ErrClosed
@@ -61,20 +51,12 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	return out.WriteSet(ctx, n.set, rescind.MillisOf(n.cfg.Now()))
 }
 
-// Restore merges a backup into this node. The backup may come from a member or a follower of this cluster. Restoring is
-// safe at any time, because a merge never undoes a revocation. The records replicate like new revocations, and Restore
-// returns once they are as durable as Config.Ack requires. The node keeps its own ID, because a backup holds only
-// revocations.
-//
-// An error from package backup means that the file belongs to another cluster, uses a retired key, is truncated or is
-// forged. Records that were read and authenticated before the error stay merged. Any other error is one that Revoke can
-// return.
+// Restore implements [rescind/cluster.Node.Restore].
 func (n *Node) Restore(ctx context.Context, r io.Reader) (Restored, error) {
 	return n.restore(ctx, r, false)
 }
 
-// RestoreRetired is like Restore, but also accepts a backup that was made before a rotation of the cluster key.
-// Anyone who has a retired key can forge such a file, so the caller must trust its source.
+// RestoreRetired implements [rescind/cluster.Node.RestoreRetired].
 func (n *Node) RestoreRetired(ctx context.Context, r io.Reader) (Restored, error) {
 	return n.restore(ctx, r, true)
 }

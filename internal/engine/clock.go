@@ -11,19 +11,13 @@ import (
 // steady reads a monotonic clock that keeps running while the machine is suspended.
 func steady() time.Duration { return replica.SteadyClock() }
 
-// KnowsTime reports whether this machine's wall clock can be trusted. Three things must hold: the node is ready, no
-// majority of the reachable members disagrees with the clock, and the clock has not jumped since it was last compared
-// with the members' clocks. Otherwise a decision that depends on the time, such as whether a token has expired, is
-// unreliable; see token.ClockChecker. KnowsTime does no I/O and never waits.
+// KnowsTime implements [rescind/cluster.Node.KnowsTime].
 func (n *Node) KnowsTime() bool {
 	v := n.state.latest()
 	return v != nil && n.state.answersChecks() && !n.state.clockJumped(v)
 }
 
-// ClocksAhead returns the largest amount by which another member's wall clock is proven to be ahead of this machine's
-// wall clock. The result is capped at rescind.MaxClockSkew, and is 0 if no member is known to be ahead. A token that
-// such a member has just issued can appear to come from the future by that amount; see token.PeersChecker. ClocksAhead
-// never waits.
+// ClocksAhead implements [rescind/cluster.Node.ClocksAhead].
 func (n *Node) ClocksAhead() time.Duration {
 	v := n.state.latest()
 	if v == nil {
@@ -41,8 +35,7 @@ func (n *Node) ClocksAhead() time.Duration {
 	return min(ahead, rescind.MaxClockSkew)
 }
 
-// RecentPause reports whether this process has just woken after being frozen for more than half a second, and how long
-// ago that pause began and ended. A request that the process reads now may have waited since the pause began.
+// RecentPause implements [rescind/cluster.Node.RecentPause].
 func (n *Node) RecentPause() (began, ended time.Duration, ok bool) { return n.pauses.Recent() }
 
 // wallAhead returns the wall clock minus the monotonic clock. The value changes only when the wall clock is adjusted.

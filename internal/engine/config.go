@@ -58,40 +58,20 @@ type Config struct {
 	Now    func() time.Time
 }
 
-// OneTime configures strict one-time tokens, which the whole cluster accepts at most once. The NATS servers of
-// Config.NATS decide which use of a token is the first, and must have JetStream enabled. The node enables JetStream on
-// its embedded server (NATS.Embed). Every node must use the same servers and the same number of buckets.
+// OneTime has the fields of [rescind/cluster.OneTime], which documents them.
 type OneTime struct {
-	// Buckets is the number of key-value buckets that the tokens are spread over. 0 means 4; the maximum is 64.
-	Buckets int
-	// Replicas is the number of servers that store each bucket: 1, 3 or 5. 0 means 1.
-	Replicas int
-
-	// DangerouslyAssumeSync allows NATS servers that are not embedded in a node. Each server must be configured
-	// with sync_interval: always, which the node cannot verify. Without that setting, a token can be used a second
-	// time after a power failure.
+	Buckets               int
+	Replicas              int
 	DangerouslyAssumeSync bool
-
-	// Domain is the JetStream domain of the buckets. Empty means SharedLog.Domain or, if that is not set either, the
-	// domain of the servers that the node connects to. If the buckets already exist in those servers' domain, the node
-	// keeps using them.
-	Domain string
+	Domain                string
 }
 
-// Gossip configures the memberlist transport.
+// Gossip has the fields of [rescind/cluster.Gossip], which documents them.
 type Gossip struct {
-	Bind      string // host:port to listen on, UDP and TCP; port 0 picks one
-	Advertise string // host:port at which peers reach this node; empty derives it from Bind
-	// Join lists nodes to contact when joining (seeds). Each is host:port, dns+name:port or dnssrv+name. The node
-	// retries them indefinitely.
-	Join []string
-
-	// Regional declares that members in other regions are reachable only through NATS. The node then does not warn when
-	// gossip cannot reach those members.
-	Regional bool
-
-	// MaxStreamBytes limits the total memory that incoming connections may use before they have authenticated with the
-	// cluster key. 0 means 64 MiB.
+	Bind           string
+	Advertise      string
+	Join           []string
+	Regional       bool
 	MaxStreamBytes int64
 }
 

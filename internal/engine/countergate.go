@@ -6,9 +6,7 @@ import (
 	"rescind/filter"
 )
 
-// KeepsCounters reports whether every member and follower is known to read a [rescind.Counter]. Only then does an
-// issuer start to record the refreshes of a session in one counter, because earlier releases refuse the refresh tokens
-// of such a session. It does no I/O.
+// KeepsCounters implements [rescind/cluster.Node.KeepsCounters].
 func (n *Node) KeepsCounters() bool { return n.feed.keepsCounters(n.set) }
 
 // keepsCounters implements Node.KeepsCounters. The feed passes the result on to the followers.

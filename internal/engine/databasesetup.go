@@ -24,12 +24,8 @@ func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
 
 // RecordSettings makes a node with a database record how it names and dates tokens, for the commands that use only the
 // database. claims holds the text of sqllog.Settings.Claims for each issuer. With any store, a member also sends them
-// to its followers. It is a function, because a method of Node would be part of the API of package cluster.
-func RecordSettings(ctx context.Context, node any, claims map[string]string) {
-	n, ok := node.(*Node)
-	if !ok {
-		return
-	}
+// to its followers.
+func RecordSettings(ctx context.Context, n *Node, claims map[string]string) {
 	n.feed.setSettings(claims)
 	if n.state.database == nil {
 		return

@@ -1,5 +1,6 @@
-// Package engine implements a member of a cluster. Programs reach it through [rescind/cluster], which has an alias for
-// each type that they may use. The exported fields and methods of those types are therefore part of the released API.
+// Package engine implements a member of a cluster. Programs reach it through [rescind/cluster], which wraps and
+// documents the Node and its settings, and has an alias for each type that a node reports. The exported fields and
+// methods of those aliased types are therefore part of the released API.
 //
 // The engine links no Pebble, memberlist or NATS. It reaches them through [Drivers], so a node that has only a database
 // runs the same code as any other, in a much smaller program.

@@ -19,18 +19,16 @@ import (
 	"rescind/internal/replica"
 )
 
-// Followers configures the feed for followers. A follower keeps a copy of the revocations and checks tokens, but is
-// not a member of the cluster. Zero values select the defaults.
+// Followers has the fields of [rescind/cluster.Followers], which documents them.
 type Followers struct {
-	Listen string // The host:port on which the feed listens, over TCP. Port 0 picks a free port.
+	Listen string
 	stream.Limits
 }
 
 // FollowAddr returns the address that followers connect to, or "" if Config.Followers is nil.
 func (n *Node) FollowAddr() string { return n.feed.addr() }
 
-// Feed returns the feed that this node's followers read, and the tokens that allow programs to read it over HTTP
-// ([rescind/httpapi/feed]). The feed is nil if Config.Followers is nil.
+// Feed implements [rescind/cluster.Node.Feed].
 func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed.feed, n.feed.readerTokens }
 
 // followerFeed streams this node's records to its followers.

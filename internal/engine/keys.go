@@ -55,14 +55,7 @@ func (c Config) logKeyRotation(log *slog.Logger) {
 	}
 }
 
-// SetTransportKeys replaces Config.TransportKeys while the node is running. The node encrypts with the first key
-// and decrypts with any of them.
-//
-// To rotate keys without losing messages, complete each of three steps on every node before you start the next:
-// append the new key, move it to the front, and remove the old key.
-//
-// If SetTransportKeys returns an error, the node still accepts all of the previous keys, and may also accept some of
-// the new ones.
+// SetTransportKeys implements [rescind/cluster.Node.SetTransportKeys].
 func (n *Node) SetTransportKeys(keys [][]byte) error {
 	if len(n.cfg.Key) == 0 {
 		return errors.New("cluster: the node has no cluster key, so it has no transport keys to rotate")

@@ -144,14 +144,7 @@ const (
 	BoundListed   BoundKind = "listed"   // Revocations that any member in this node's member list has acknowledged.
 )
 
-// AcceptLoss recovers a cluster that uses Config.Members and has lost a majority of its disks. The cluster gives up the
-// revocations that only the lost data directories held. Call AcceptLoss on a node that cannot vote because its data
-// directory is new or incomplete. The node becomes a voter once it has caught up with the reachable members. If all the
-// reachable members have new data directories, the node bootstraps the cluster together with a majority of them.
-//
-// AcceptLoss fails if the node is already a voter, or if Config.Members is empty. It also fails if another reachable
-// process has this node's name and an intact data directory. If such a process appears later, the effect of AcceptLoss
-// is undone.
+// AcceptLoss implements [rescind/cluster.Node.AcceptLoss].
 func (n *Node) AcceptLoss(ctx context.Context) error {
 	var refused error
 	err := n.loop.do(ctx, func(c *gossip.Core) error {
@@ -168,13 +161,7 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 	return nil
 }
 
-// SetMembers changes Config.Members while the node runs. Call it with the same list on every member that stays in the
-// cluster. The members then add or remove one name at a time until they reach the new list; Status().Quorum shows the
-// progress. Each step needs a majority of the list before the step and a majority of the list after it. The members
-// that stay must therefore be a majority of the old list.
-//
-// The new list must include this node. If the node started without Config.Members, only a restart can set a member
-// list.
+// SetMembers implements [rescind/cluster.Node.SetMembers].
 func (n *Node) SetMembers(ctx context.Context, names []string) error {
 	changed := n.cfg
 	changed.Members = sorted(names)
@@ -187,16 +174,7 @@ func (n *Node) SetMembers(ctx context.Context, names []string) error {
 	return nil
 }
 
-// Forget removes an unreachable member without waiting for Config.ForgetAfter. It applies only to a cluster without
-// Config.Members. The member then stops counting in this node's staleness bound and in the ack levels "all" and
-// "majority". The parameter name is the member's name or its ID (Member.Origin). Call Forget on every node, because the
-// removal is not replicated.
-//
-// The removal becomes durable with the node's next write to its storage. The member is added again if it becomes
-// reachable. While the member is removed, this node lacks any revocations that only that member holds, and this node's
-// staleness bound does not reveal that they are missing.
-//
-// The error is a *rescind.InvalidError if the member is unknown or reachable, or if Config.Members is set.
+// Forget implements [rescind/cluster.Node.Forget].
 func (n *Node) Forget(ctx context.Context, name string) error {
 	err := n.loop.do(ctx, func(c *gossip.Core) error {
 		if err := c.Remove(steady(), name); err != nil {

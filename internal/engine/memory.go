@@ -14,30 +14,8 @@ import (
 	"rescind/internal/storage/durable"
 )
 
-// Memory configures a replica without a disk. The replicas hold the revocation list in memory, and spread it through
-// Config.Gossip, Config.NATS or both. While one replica that holds a revocation lives, the revocation holds. If all
-// replicas stop, users must log in again: a total restart never revives a token.
-//
-// For that purpose the list has a start time, and knows every revocation since then. Check returns rescind.Predated for
-// a token that was issued earlier. A token without a time of issue gets that verdict until the list is older than
-// Config.MaxLifetime.
-//
-// A starting replica copies the list and its start time from a peer. If it finds none, it starts a new list after three
-// seconds. It waits longer if a transport fails or seeds are silent, and stays unready if most seeds are silent. A new
-// list is provisional, and confirms no revocation, until two conditions hold: most replicas are reached, and either the
-// seeds lead to a replica or NATS works. docs/internals/membership.md has the rules.
-//
-// By default, Revoke succeeds once one other live replica holds the revocation, or at once if this replica is alone.
-// The ack levels "all" and "majority" count live replicas. With Config.RejectStale, the default is a majority of all
-// members, and a minority confirms nothing.
-//
-// A suspension, or the revocation of a key, a client or an issuer, can also cover future tokens. A total restart
-// forgets such records, and the new list accepts the tokens that are issued after its start. Their receipts warn of
-// that.
+// Memory has the fields of [rescind/cluster.Memory], which documents them.
 type Memory struct {
-	// EmptyUntil is for the first deployment, when valid tokens exist but none has been revoked. A list that starts
-	// before this time has no start time, so existing tokens pass. Until then, a total restart does undo revocations.
-	// The time may be at most seven days ahead. A time in the past has no effect.
 	EmptyUntil time.Time
 }
 
@@ -58,8 +36,7 @@ func (c Config) checkMemory() error {
 // InMemory reports whether Config.Memory is set.
 func (n *Node) InMemory() bool { return n.cfg.Memory != nil }
 
-// ListStart returns the start time of the revocation list; see [Memory]. It returns the zero time if the list has no
-// start time, or if this node holds no list yet. A store keeps the start time of a list that came from memory.
+// ListStart implements [rescind/cluster.Node.ListStart].
 func (n *Node) ListStart() time.Time {
 	if v := n.state.latest(); v != nil && v.listStart > gossip.Always {
 		return v.listStart.Time()

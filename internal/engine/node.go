@@ -169,25 +169,10 @@ func (n *Node) run(ctx context.Context) {
 	n.loop.run(ctx)
 }
 
-// Check returns the verdict on a token whose signature and times the caller has verified. A token that is known to
-// be revoked is Revoked even while the node is not ready or is stale. No token is Valid while most members disagree
-// with this machine's clock, because the token's times were verified against that clock. With Config.Memory, a token
-// that was issued before the list's start time is Predated, or Unknown while the holder of an older list may appear.
-//
-// Check does not read the clock, so a suspension covers the tokens that are dated up to its end. For a token that is
-// dated in the future, also ask [Node.SuspendedUntil], as token.Verifier does.
-//
-// Check does no I/O and never waits. It allocates only to add a cache entry, when the same client and signing key
-// appear in many tokens. Check does not retain the strings in t, so they may point into a buffer that the caller
-// reuses.
-//
-// With Config.SQL there is one exception. If the node has not read the database for 400 ms, as after a freeze, Check
-// and FreshWithin wait for one read, for at most 500 ms.
+// Check implements [rescind/cluster.Node.Check].
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
-// CheckWithin is like [Node.Check], but also applies the caller's own staleness limit, the parameter max. If this
-// node's staleness may exceed that limit, CheckWithin returns Stale instead of Valid. A node's staleness is usually
-// below 500 ms; but see [Node.ExpectMaxStaleness].
+// CheckWithin implements [rescind/cluster.Node.CheckWithin].
 func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
 	n.keepFresh(max, keepFreshFor)
 	v, fresh := n.replica.CheckWithin(&t, max)
@@ -197,9 +182,7 @@ func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
 	return v
 }
 
-// FreshWithin reports whether this node's staleness is known to be within the limit given by the parameter max. Call
-// FreshWithin before Check. In the other order, the node could catch up between the two calls, and an outdated verdict
-// would appear fresh. FreshWithin does no I/O and never waits.
+// FreshWithin implements [rescind/cluster.Node.FreshWithin].
 func (n *Node) FreshWithin(max time.Duration) bool {
 	n.keepFresh(max, keepFreshFor)
 	if n.replica.FreshWithin(max) {
@@ -215,12 +198,10 @@ func (n *Node) Staleness() Staleness {
 	return Staleness{Known: known, Bound: bound}
 }
 
-// Explain looks up each claim of a verified token and returns the results in the order of rescind.Scopes. Like
-// Check, it reads only memory, but it is meant for diagnosis rather than for the request path.
+// Explain implements [rescind/cluster.Node.Explain].
 func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.replica.Explain(t) }
 
-// Digest returns the keyed digest that identifies k in receipts, events and the audit log. It is the same on every
-// node of the cluster.
+// Digest implements [rescind/cluster.Node.Digest].
 func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k) }
 
 // GossipAddr returns the address that other nodes can use to join this node, or "" if gossip is off.
@@ -229,22 +210,16 @@ func (n *Node) GossipAddr() string { return n.network.gossipAddr() }
 // NATSURL returns the URL of the embedded NATS server, or "" if there is none.
 func (n *Node) NATSURL() string { return n.natsServer.url }
 
-// MaxLifetime returns Config.MaxLifetime. A token that lives longer could outlive its revocation, so the
-// constructors in package token check their settings against this value.
+// MaxLifetime implements [rescind/cluster.Node.MaxLifetime].
 func (n *Node) MaxLifetime() time.Duration { return n.cfg.MaxLifetime }
 
-// Alive returns a context that ends when the node is closed or fails. From then on the node learns of no more
-// revocations: Check returns rescind.Unknown unless the token is known to be revoked, and every Watch ends.
-// context.Cause returns rescind.ErrClosed or the error from [Node.Err].
+// Alive implements [rescind/cluster.Node.Alive].
 func (n *Node) Alive() context.Context { return n.life.alive }
 
-// Ready returns a channel that is closed when the node first becomes ready to answer checks. The channel stays closed
-// if the node becomes unready again, as it does when it detects a peer that still runs Rescind's first release.
+// Ready implements [rescind/cluster.Node.Ready].
 func (n *Node) Ready() <-chan struct{} { return n.life.firstReady }
 
-// Failed returns a channel that is closed when the node can no longer store revocations, for example because its
-// disk has failed or another process runs from a copy of its data directory. [Node.Err] returns the cause. A failed
-// node is not ready and accepts no revocations, so the process should exit.
+// Failed implements [rescind/cluster.Node.Failed].
 func (n *Node) Failed() <-chan struct{} { return n.life.failed }
 
 // Err returns the error that made the node fail, or nil if the node has not failed.
@@ -260,14 +235,7 @@ func (n *Node) Close() error {
 	return n.Shutdown(ctx)
 }
 
-// Shutdown stops the node. It refuses new revocations, waits up to two seconds for the peers to acknowledge the
-// revocations that it has already accepted, notifies the peers that this node is leaving, and releases all resources.
-// Later calls do nothing. A node with Config.Memory also listens, for up to 1.5 seconds, for a peer that keeps the
-// list, and logs a warning if there is none.
-//
-// The node is closed even if Shutdown returns an error. No acknowledged revocation is lost, except that a node with
-// Config.Memory loses those that no other replica holds. On a closed node, Check returns rescind.Unknown unless the
-// token is known to be revoked.
+// Shutdown implements [rescind/cluster.Node.Shutdown].
 func (n *Node) Shutdown(ctx context.Context) (err error) {
 	n.shutdown.Do(func() {
 		n.loop.publisher.tokens.store(ctx)

@@ -14,25 +14,7 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Consume accepts a one-time token whose signature and times the caller has verified. For the first use, it returns nil
-// once this node has stored the use, or in strict mode with Config.SQL, once the database has. The use then replicates,
-// and each node refuses the token as soon as the use arrives there. Consume identifies a token that has no jti claim in
-// the same way as Revoke does.
-//
-// In the mode rescind.Available, this node accepts the token if it knows of no earlier use. Two nodes can therefore
-// each accept the token before they learn of each other's use. They detect that afterwards; see [DoubleUse]. In the
-// mode rescind.Strict, at most one use succeeds in the whole cluster, and none succeeds while JetStream, or the
-// database of Config.SQL, is unavailable.
-//
-// Use the same mode for all tokens of one kind. An Available use makes no claim in JetStream or in the database, so a
-// later Strict use on another node succeeds unless the earlier use has already replicated.
-//
-// In the mode rescind.Strict, t may also name the value of a [rescind.Counter].
-//
-// The errors are rescind.ErrConsumed, ErrRevoked, ErrUndecided, ErrStrictOff, ErrStale (with Config.RejectStale),
-// ErrPredated (with Config.Memory), *rescind.InvalidError, and those of Revoke. The outcome is unknown if the error is
-// ErrUndecided, if ctx ends, or if the disk fails. The token may then be permanently consumed although no call
-// succeeded. The exception is an error that also matches rescind.ErrNotConsumed: the token is then still unused.
+// Consume implements [rescind/cluster.Node.Consume].
 func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
 	return n.oneTime.countResult(n.oneTime.consume(ctx, t, mode))
 }

@@ -17,13 +17,7 @@ const (
 	forever = 100 * 365 * 24 * time.Hour
 )
 
-// ExpectMaxStaleness announces that checks will use the staleness limit max. It matters only with Config.Memory.
-//
-// A cluster of more than five such replicas slows its heartbeats while no replica needs a tight bound. The replicas'
-// staleness can then reach 10 s. If max is lower, all replicas send frequent heartbeats for as long as this node runs.
-// A call of CheckWithin or FreshWithin with a limit below 10 s has the same effect for an hour, but such calls may
-// report a stale node for the first half second. Call ExpectMaxStaleness at the start to avoid that, as the option
-// token.MaxStaleness does.
+// ExpectMaxStaleness implements [rescind/cluster.Node.ExpectMaxStaleness].
 func (n *Node) ExpectMaxStaleness(max time.Duration) { n.keepFresh(max, forever) }
 
 // hurryForVersion keeps heartbeats fast enough for the staleness bound to advance during a call of WaitFor.

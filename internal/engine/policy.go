@@ -56,11 +56,7 @@ func (p Policy) Validate() error {
 	return err
 }
 
-// SetPolicy applies p to all calls that start afterwards. If it returns an error, nothing has changed.
-//
-// Lowering a limit below the current usage deletes nothing: the node rejects new revocations until enough existing ones
-// have expired. A member that has been unreachable for longer than the new ForgetAfter is removed within milliseconds,
-// so an operator can lower ForgetAfter to remove a member that will not return.
+// SetPolicy implements [rescind/cluster.Node.SetPolicy].
 func (n *Node) SetPolicy(p Policy) error {
 	c, err := n.cfg.With(p).withDefaults()
 	if err != nil {

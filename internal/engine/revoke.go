@@ -16,31 +16,7 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Revoke revokes the tokens that rev covers. This node rejects those tokens at once, even before Revoke returns. Revoke
-// returns nil once the revocation is stored on this node and on as many other nodes as ack requires.
-//
-// With Config.Memory, if neither ack nor Config.Ack names a level, Revoke also waits up to 250 ms until every reached
-// replica enforces the revocation. Receipt.Missing names those that have not acknowledged it.
-//
-// With Config.SQL, Revoke also waits up to 400 ms until every replica enforces the revocation, unless ack or Config.Ack
-// names rescind.AckLocal. A replica that neither gossip nor the database reaches in time enforces it later. Revoke does
-// not wait like that to advance a rescind.Counter, or to record a refresh for a guard or an issuer.
-//
-// Revoke waits for the other nodes until ctx ends, or for five seconds if ctx has no deadline. If too few nodes have
-// acknowledged by then, the error is rescind.ErrUnconfirmed and the receipt lists those that have. The revocation then
-// stays in effect and keeps replicating.
-//
-// These errors mean that the revocation was not accepted:
-//
-//   - *rescind.InvalidError, rescind.ErrFull, rescind.ErrIsolated and rescind.ErrClosed.
-//   - rescind.ErrNotReady: the storage is still loading, or this machine's clock is wrong.
-//   - rescind.ErrUnavailable: the node's disk has failed.
-//
-// In two cases the outcome is unknown. The first is that ctx ends before this node has stored the revocation. The
-// second is that Config.SharedLog or Config.SQL is unreachable (rescind.ErrUnavailable) or full (rescind.ErrFull). The
-// revocation is then in effect here and replicates, but may never be stored.
-//
-// Calling Revoke again is always safe, and repeats any work that is unfinished.
+// Revoke implements [rescind/cluster.Node.Revoke].
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	start := time.Now()
 	var record rescind.Record

@@ -13,21 +13,12 @@ import (
 	"rescind/internal/storage/durable"
 )
 
-// SharedLog configures a node without a disk. The revocations are stored in one JetStream stream on the servers of
-// Config.NATS, and all nodes of the cluster share that stream. The node joins as a new member at every start, and
-// stores no revocations in Config.DataDir. No revocation is lost if all nodes stop at the same time.
-//
-// A revocation is durable as soon as the stream has stored it. The ack level then only says how many nodes must
-// already enforce the revocation.
+// SharedLog has the fields of [rescind/cluster.SharedLog], which documents them.
 type SharedLog struct {
-	Stream   string // The stream's name. Empty means "rescind-log-" followed by the cluster's name.
-	Domain   string // The stream's JetStream domain. Empty means the servers' own domain.
-	Replicas int    // The number of servers that hold a newly created stream: 1, 3 or 5. 0 means 1.
-	MaxBytes int64  // The size at which a newly created stream refuses more records. 0 means 1 GiB.
-
-	// DangerouslyAssumeSync allows NATS servers that are not embedded in a node. Each server must be configured with
-	// sync_interval: always, which the node cannot verify. Without that setting, a power failure can lose acknowledged
-	// revocations.
+	Stream                string
+	Domain                string
+	Replicas              int
+	MaxBytes              int64
 	DangerouslyAssumeSync bool
 }
 

@@ -14,13 +14,7 @@ import (
 	"rescind/internal/replica"
 )
 
-// Suspend refuses all tokens of a subject, including those that are issued later, until the suspension ends or
-// [Node.Reinstate] lifts it. Like Revoke, it waits for the acknowledgements that ack requires. The receipt's
-// IssuedBefore is the end of the suspension.
-//
-// Suspend returns the same errors as Revoke, and rescind.ErrMemberTooOld if a member runs a release that cannot enforce
-// suspensions. A node that is not ready does not know its members yet, and returns rescind.ErrNotReady. If only a
-// follower or a feed reader runs such a release, Suspend succeeds and the receipt has a warning.
+// Suspend implements [rescind/cluster.Node.Suspend].
 func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
 	var receipt rescind.Receipt
 	request, err := n.replica.Suspension(s, ack, n.cfg.Now())
@@ -32,10 +26,7 @@ func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ac
 	return receipt, err
 }
 
-// Reinstate lifts the suspension of a subject. It waits for the same acknowledgements and returns the same errors as
-// Revoke. Tokens that were issued up to the receipt's IssuedBefore stay refused. If the subject is not suspended,
-// Reinstate revokes no token, and the receipt has a warning. Its record is then kept only while an earlier suspension
-// may still arrive; see docs/tokens/suspension.md.
+// Reinstate implements [rescind/cluster.Node.Reinstate].
 func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
 	var receipt rescind.Receipt
 	request, err := n.replica.Reinstatement(r, ack, n.cfg.Now())
@@ -50,8 +41,7 @@ func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack resci
 // Suspensions counts the subjects that are suspended now. It visits each of them, so use it for diagnosis only.
 func (n *Node) Suspensions() int { return n.set.Suspensions(rescind.MillisOf(n.cfg.Now())) }
 
-// SuspendedUntil returns when the suspension of a subject ends. ok is false if this node knows of no suspension that
-// is in effect. It does no I/O, takes no lock and does not allocate.
+// SuspendedUntil implements [rescind/cluster.Node.SuspendedUntil].
 func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool) {
 	return n.replica.SuspendedUntil(issuer, subject, n.cfg.Now())
 }

@@ -120,6 +120,5 @@ func (c *tokenComparer) store(ctx context.Context) {
 	}
 }
 
-// Retention returns how long a revocation without an expiry lasts. That is normally MaxLifetime. If a present or former
-// peer has a longer lifetime, that lifetime applies until its tokens have expired.
+// Retention implements [rescind/cluster.Node.Retention].
 func (n *Node) Retention() time.Duration { return n.replica.Retention(rescind.MillisOf(n.cfg.Now())) }

@@ -54,11 +54,7 @@ type Event struct {
 // MemberRemoved is the state of a member that has been removed from the member list. See Config.ForgetAfter.
 const MemberRemoved MemberState = "forgotten"
 
-// Watch returns the events that occur after the call. The sequence ends when ctx ends, when the caller breaks out
-// of the loop, or when the node is closed or fails. In the last case, the final event is EventEnded. The caller
-// must eventually cancel ctx to release the watch.
-//
-// The node never waits for a slow reader. It drops events instead, and reports their number in Event.Lost.
+// Watch implements [rescind/cluster.Node.Watch].
 func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 	return n.events.Watch(ctx, n.Alive(), func(e Event, lost int) Event {
 		e.Lost = lost
@@ -120,37 +116,12 @@ func (s memberStates) publishChanges(h *hub, members []gossip.Member) {
 	}
 }
 
-// WatchToken calls the function revoked once, as soon as this node has a revocation of any scope that covers t. If the
-// node already has one, the call is immediate. Use WatchToken for connections that outlive a check, such as a WebSocket
-// or an event stream.
-//
-// One goroutine runs the callbacks of all watches, so the callback must return quickly; cancelling a context is fine.
-// Call the returned function stop when the connection ends. The callback may still be running, or about to start, when
-// stop returns.
-//
-// A node that is closed or has failed receives no more revocations, so the caller must also watch [Node.Alive], as
-// token.UntilRevoked does.
-//
-// A watch uses about 600 bytes and does not slow down checks.
+// WatchToken implements [rescind/cluster.Node.WatchToken].
 func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 	return n.replica.WatchToken(t, revoked)
 }
 
-// WaitFor returns nil once this node has every revocation up to version, so that a later Check reflects them. The
-// version is the Receipt.Version from any node, or up to 8 such versions separated by commas.
-//
-// WaitFor returns immediately if the node already has those revocations, and otherwise within a few milliseconds of
-// their arrival. It gives up when ctx ends or after Config.VersionWait. A forged version can make the call wait that
-// long.
-//
-// The node may have forgotten the replica that issued an old version. WaitFor then returns once the node is up to date
-// as of the caller's first call with that version, which takes about one heartbeat or one read of the store.
-//
-// The possible errors are:
-//   - *rescind.InvalidError if version is malformed;
-//   - rescind.ErrBehind if the version did not arrive in time;
-//   - rescind.ErrBusy if 1,000 calls are already waiting, or 32 from the same caller (see rescind.ForCaller);
-//   - rescind.ErrNotReady while the node is loading its stored revocations.
+// WaitFor implements [rescind/cluster.Node.WaitFor].
 func (n *Node) WaitFor(ctx context.Context, version string) error {
 	n.network.inbox.beginWait()
 	defer n.network.inbox.endWait()

@@ -29,7 +29,6 @@ var renamed = map[string]string{
 	"internal/logout.Repeats": "internal/logout.AnnouncedLogouts",
 	"internal/logout.Singles": "internal/logout.TokenLimiter",
 
-	"cluster.Followers":          "internal/engine.Followers",
 	"gossip/transport.Handler":   "internal/network/delivery.Handler",
 	"gossip/transport.Node":      "internal/network/delivery.Node",
 	"gossip/transport.Path":      "internal/network/delivery.Path",

@@ -81,7 +81,18 @@ func Start(ctx context.Context, cfg *config.Config, opts Options) (Node, error) 
 	if c, err = c.WithStoredKey(ctx); err != nil {
 		return nil, err
 	}
-	return drivers.All.Start(c)
+	member, err := drivers.All.Start(c)
+	if err != nil {
+		return nil, err
+	}
+	return (*cluster.Node)(member), nil
+}
+
+// RecordSettings calls [engine.RecordSettings] if node is a member.
+func RecordSettings(ctx context.Context, node Node, claims map[string]string) {
+	if member, ok := node.(*cluster.Node); ok {
+		engine.RecordSettings(ctx, (*engine.Node)(member), claims)
+	}
 }
 
 // Validate returns the error that Start would return before it uses the data directory or the network.

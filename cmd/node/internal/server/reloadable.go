@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"rescind/cluster"
-	"rescind/internal/engine"
 	"rescind/internal/issuertext"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
@@ -80,7 +79,7 @@ func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
 	if s.issuer != nil {
 		trusted = append(trusted, s.issuer.sessions.Trust())
 	}
-	engine.RecordSettings(ctx, s.node, issuertext.Texts(trusted...))
+	startup.RecordSettings(ctx, s.node, issuertext.Texts(trusted...))
 }
 
 func apiFiles(c *config.Config) []string {
