@@ -7,7 +7,9 @@ import (
 	"log"
 	"net/http"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"rescind"
@@ -33,6 +35,8 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	defer node.Close()
+
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
 		Checker: node,
 		Issuers: []token.TrustedIssuer{{
@@ -43,6 +47,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	defer verifier.Close()
 
 	hello := func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, "hello") }
 	mux := http.NewServeMux()
@@ -66,5 +71,26 @@ func main() {
 			token.WriteError(w, err, "api")
 		}
 	})
-	log.Fatal(http.ListenAndServe(os.Args[1], mux))
+	if err := serve(os.Args[1], mux); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// serve runs until a signal arrives, and then finishes the open requests.
+func serve(addr string, mux *http.ServeMux) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+
+	server := &http.Server{Addr: addr, Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	failed := make(chan error, 1)
+	go func() { failed <- server.ListenAndServe() }()
+	select {
+	case err := <-failed:
+		return err
+	case <-ctx.Done():
+	}
+
+	draining, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	return server.Shutdown(draining)
 }
