@@ -17,12 +17,14 @@
 // to run twice. After an error, a statement may or may not have taken effect.
 //
 // A query must have the condition [PostgresIsPrimary] or [MySQLIsPrimary], so that a former primary returns no rows.
-// The pool then finds out why the result is empty. A write that must survive a crash needs [PostgresDurably] and
+// The pool has the primary confirm an empty result. A write that must survive a crash needs [PostgresDurably] and
 // [MySQLCommits].
 //
 // # Map of the source
 //
 //	pool.go         runs statements
+//	absence.go      makes sure that an empty result comes from the primary
+//	size.go         finds the size of a pgxpool
 //	dialect.go      finds out what the server is, and adapts a statement to it
 //	connections.go  borrows connections, and replaces those that a failover has spoiled
 //	call.go         one use of one connection

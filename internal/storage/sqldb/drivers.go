@@ -56,10 +56,10 @@ func interruptWhenDone(ctx context.Context, conn *sql.Conn, stubborn driver.Conn
 // This package imports no driver, so it goes by the name of the type's package.
 func identify(conn *sql.Conn) (ofLibPQ driver.Conn, isOfPgxpool bool) {
 	_ = conn.Raw(func(raw any) error {
-		if findConn(reflect.ValueOf(raw), "github.com/lib/pq", maxWrappers).IsValid() {
+		if findStruct[driver.Conn](reflect.ValueOf(raw), "github.com/lib/pq", maxWrappers).IsValid() {
 			ofLibPQ, _ = raw.(driver.Conn)
 		}
-		if pgx := findConn(reflect.ValueOf(raw), "github.com/jackc/pgx/v5/stdlib", maxWrappers); pgx.IsValid() {
+		if pgx := findStruct[driver.Conn](reflect.ValueOf(raw), "github.com/jackc/pgx/v5/stdlib", maxWrappers); pgx.IsValid() {
 			settings := pgx.FieldByName("connConfig") // Package stdlib has settings only for a connection that it dials.
 			isOfPgxpool = !settings.IsValid() || settings.IsZero()
 		}
@@ -68,26 +68,27 @@ func identify(conn *sql.Conn) (ofLibPQ driver.Conn, isOfPgxpool bool) {
 	return ofLibPQ, isOfPgxpool
 }
 
-// maxWrappers is how many wrappers, as for tracing or metrics, findConn looks through.
+// maxWrappers is how many wrappers, as for tracing or metrics, findStruct looks through.
 const maxWrappers = 4
 
-// findConn returns the struct of the named package that conn is or wraps, or the zero Value.
-func findConn(conn reflect.Value, pkg string, wrappers int) reflect.Value {
-	for conn.Kind() == reflect.Pointer || conn.Kind() == reflect.Interface {
-		conn = conn.Elem()
+// findStruct returns the struct of the named package that v is or wraps, or the zero Value. It follows the fields that
+// implement the interface Wrapped.
+func findStruct[Wrapped any](v reflect.Value, pkg string, wrappers int) reflect.Value {
+	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
+		v = v.Elem()
 	}
-	if conn.Kind() != reflect.Struct || wrappers < 0 {
+	if v.Kind() != reflect.Struct || wrappers < 0 {
 		return reflect.Value{}
 	}
-	if strings.HasSuffix(conn.Type().PkgPath(), pkg) {
-		return conn
+	if strings.HasSuffix(v.Type().PkgPath(), pkg) {
+		return v
 	}
-	for i := range conn.NumField() {
-		field := conn.Field(i)
-		if !field.Type().Implements(reflect.TypeFor[driver.Conn]()) {
+	for i := range v.NumField() {
+		field := v.Field(i)
+		if !field.Type().Implements(reflect.TypeFor[Wrapped]()) {
 			continue
 		}
-		if found := findConn(field, pkg, wrappers-1); found.IsValid() {
+		if found := findStruct[Wrapped](field, pkg, wrappers-1); found.IsValid() {
 			return found
 		}
 	}

@@ -18,9 +18,10 @@ type Pool struct {
 
 // statement is an SQL that has been adapted to the server.
 type statement struct {
-	server   *Server
-	text     string
-	patience patience
+	server    *Server
+	text      string
+	existence string // This statement confirms an empty result; see existenceOf.
+	patience  patience
 }
 
 // New returns a Pool without using the database. A Pool needs no closing.
@@ -35,6 +36,7 @@ func (p *Pool) adapt(ctx context.Context, s SQL) (*statement, error) {
 		return nil, err
 	}
 	adapted := &statement{server: server, text: server.qualify(server.choose(s))}
+	adapted.existence = server.existenceOf(adapted.text)
 	p.statements.Store(s, adapted)
 	return adapted, nil
 }
@@ -64,13 +66,9 @@ func (p *Pool) Query(ctx context.Context, s SQL, args, columns []any, each func(
 	if err != nil {
 		return 0, err
 	}
-	text, parameters := adapted.server.bind(adapted.text, args)
 	var rows int
 	err = p.use(ctx, &adapted.patience, func(c *call) (err error) {
-		rows, err = c.query(text, parameters, columns, each)
-		if err == nil && rows == 0 {
-			return adapted.server.checkPrimary(c)
-		}
+		rows, err = adapted.read(c, args, columns, each)
 		return err
 	})
 	if err != nil {
