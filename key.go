@@ -81,8 +81,15 @@ func (k Key) Validate() error {
 		}
 		return nil
 	}
+	if strings.Contains(k.ID, "rsn_") && sessionRefreshToken.MatchString(k.ID) {
+		return &InvalidError{Field: "id", Problem: "is a refresh token, so revoking it would end nothing; give the " +
+			"session's ID, which is the claim sid of its access tokens, or send the token to the application's logout route"}
+	}
 	return validIdentifier("id", k.ID)
 }
+
+// sessionRefreshToken matches a refresh token of package sessions, also within a cookie, a header or quotes.
+var sessionRefreshToken = regexp.MustCompile(`(^|[^\w-])rsn_[\w-]{72}($|[^\w-])`)
 
 func validIdentifier(field, s string) error {
 	switch {
