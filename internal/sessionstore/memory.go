@@ -60,6 +60,11 @@ func (m *memory) OfUser(ctx context.Context, user string) (rows []Row, err error
 	return rows, err
 }
 
+func (m *memory) Existing(ctx context.Context, ids []string) (existing []string, err error) {
+	err = m.each(ctx, ids, func(row *Row) { existing = append(existing, row.ID) })
+	return existing, err
+}
+
 func (m *memory) After(ctx context.Context, after string, limit int) (rows []Row, err error) {
 	err = m.do(ctx, func() {
 		var ids []string
@@ -103,6 +108,10 @@ func (m *memory) Delete(ctx context.Context, ids []string) error {
 		}
 	})
 }
+
+func (*memory) IssuerSettings(context.Context, string) (string, error) { return "", nil }
+func (*memory) RunCallback(callback func())                            { callback() }
+func (*memory) PoolSize() int                                          { return 0 }
 
 // each calls change for those of the rows that exist.
 func (m *memory) each(ctx context.Context, ids []string, change func(*Row)) error {

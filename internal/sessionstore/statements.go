@@ -45,9 +45,14 @@ var (
 			ON DUPLICATE KEY UPDATE id = id`,
 	}
 
-	selectByID   = selectRows(`id = $2`, ``)
-	selectOfUser = selectRows(`user_id = $2`, `ORDER BY seq DESC, id`)
+	selectByID   = selectBy(`id`, ``)
+	selectOfUser = selectBy(`user_id`, `ORDER BY seq DESC, id`)
 	selectAfter  = selectRows(`id > $2`, `ORDER BY id LIMIT $3`)
+
+	selectIssuer = sqldb.SQL{
+		Postgres: `SELECT claims FROM rescind_settings WHERE cluster = $1 AND issuer = $2 AND ` + sqldb.PostgresIsPrimary,
+		MySQL:    `SELECT claims FROM rescind_settings WHERE cluster = $1 AND issuer = $2 AND ` + sqldb.MySQLIsPrimary,
+	}
 
 	rotateRow = sqldb.SQL{
 		Postgres: rotation(postgresTime) + sqldb.PostgresDurably,
@@ -82,17 +87,35 @@ func selectRows(condition, order string) sqldb.SQL {
 	}
 }
 
-// idsPerStatement is how many IDs a statement of changeRows takes. The number is fixed, so that the text is too.
-const idsPerStatement = 32
+// A statement takes a fixed number of keys, so that its text is fixed too.
+const (
+	keysPerQuery = 128
+	idsPerChange = 32
+)
 
-// changeRows completes an UPDATE or a DELETE of the rows whose IDs are $2 and the following arguments.
-func changeRows(change string) sqldb.SQL {
-	var ids []string
-	for i := range idsPerStatement {
-		ids = append(ids, "$"+strconv.Itoa(2+i))
+// selection holds the queries for one value of a column, and for keysPerQuery values.
+type selection struct{ one, many sqldb.SQL }
+
+func selectBy(column, order string) selection {
+	return selection{
+		one:  selectRows(column+` = $2`, order),
+		many: selectRows(column+` IN `+keyParameters(keysPerQuery), order),
 	}
-	text := change + ` WHERE cluster = $1 AND id IN (` + strings.Join(ids, ", ") + `)`
+}
+
+// changeRows completes an UPDATE or a DELETE of the rows with idsPerChange IDs.
+func changeRows(change string) sqldb.SQL {
+	text := change + ` WHERE cluster = $1 AND id IN ` + keyParameters(idsPerChange)
 	return sqldb.SQL{Postgres: text + sqldb.PostgresDurably, MySQL: text + ` AND ` + sqldb.MySQLCommits}
+}
+
+// keyParameters returns a list of parameters that begins with $2.
+func keyParameters(count int) string {
+	var parameters []string
+	for i := range count {
+		parameters = append(parameters, "$"+strconv.Itoa(2+i))
+	}
+	return `(` + strings.Join(parameters, ", ") + `)`
 }
 
 // apply converts each expression, and returns the results as a list.

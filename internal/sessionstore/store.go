@@ -2,6 +2,9 @@
 // it is given, and decides nothing: package sessions has the rules.
 //
 // A node owns its store, because the node knows the database and the name of the list. [Of] finds that store.
+//
+// The list shares the database's pool, so statements wait in a queue for the sessions' share of it. [AsCall] and
+// [AsLogout] decide their place in that queue.
 package sessionstore
 
 import (
@@ -26,7 +29,7 @@ type Row struct {
 	// TokenHash is the hash of the session's newest refresh token. It is empty once the row is closed.
 	TokenHash []byte
 
-	// Salt is the random value with which the newest refresh token was derived from its predecessor.
+	// Salt is the value with which the newest refresh token was derived from its predecessor.
 	Salt []byte
 
 	LoggedInAt, RefreshedAt rescind.Millis
@@ -55,6 +58,9 @@ type Store interface {
 	// OfUser returns the rows of a user, the last inserted first. All replicas see the same order.
 	OfUser(ctx context.Context, user string) ([]Row, error)
 
+	// Existing returns those of ids that have a row.
+	Existing(ctx context.Context, ids []string) ([]string, error)
+
 	// After returns the first rows whose IDs are greater than id, in the order of their IDs.
 	After(ctx context.Context, id string, limit int) ([]Row, error)
 
@@ -67,6 +73,16 @@ type Store interface {
 
 	// Delete removes these rows.
 	Delete(ctx context.Context, ids []string) error
+
+	// IssuerSettings returns the settings that the replicas of an issuer have recorded beside the list, or "".
+	IssuerSettings(ctx context.Context, issuer string) (string, error)
+
+	// RunCallback calls a function of the application at once. A connection that the function takes from the store's
+	// pool counts towards the sessions' share.
+	RunCallback(callback func())
+
+	// PoolSize returns how many connections the store's pool may open, or 0 if it has no limit.
+	PoolSize() int
 }
 
 // Holder is embedded in a node. It adds no exported name to that type.
