@@ -56,8 +56,11 @@ type Config struct {
 	ParserOptions []jwt.ParserOption
 
 	// Issuer holds public keys, a provider's URL, a preset and all finer settings. Leave it empty if Secret is all
-	// that you need. Revocations are filed under Issuer.Issuer. If you change that name, or set it in place of
-	// DefaultIssuer, list the old name in Issuer.IssuerAliases. Otherwise logged-out tokens are accepted again.
+	// that you need. Revocations are filed under Issuer.Issuer.
+	//
+	// To change that name, or to set it in place of DefaultIssuer, make two rollouts. The first adds the new name to
+	// Issuer.IssuerAliases, so that every replica knows the logouts and sessions under it. The second swaps the two names.
+	// Keep the old name as an alias for Lifetime, or logged-out tokens are accepted again.
 	Issuer token.TrustedIssuer
 
 	// Lifetime is the longest lifetime of any token, refresh tokens included. It is required, and tokens that live

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
-	"strings"
 
 	"rescind"
 	"rescind/guard/internal/host"
@@ -64,6 +63,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 
 		Ignores: func(name string) bool { return name != "ack" && name != "timeout" }, // the application's parameters
 	}
+	logout.AlsoClear(&route, host.Of(g).ClearCookies)
 
 	tokens, err := g.logouts.Serve(w, r, route, asked)
 	if len(tokens) > 0 {
@@ -169,7 +169,7 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 
 // isWholeToken reports whether the application has passed one of its tokens in place of an identifier.
 func (g *Guard) isWholeToken(id string) bool {
-	if len(id) == sessiontoken.RefreshLength && strings.HasPrefix(id, sessiontoken.RefreshPrefix) {
+	if sessiontoken.IsRefreshToken(id) {
 		return true
 	}
 

@@ -5,6 +5,7 @@ package token
 // safe to repeat.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,7 +14,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
 	"rescind/internal/sessiontoken"
@@ -94,10 +94,19 @@ func notLoggedOut(refusal error) error {
 // verifyToLogOut verifies the token of a logout, and also relaxes the checks that i lists. If the token's signing key
 // or issuer is revoked for good, verifyToLogOut returns the token together with errSignerRevoked.
 func (v *Verifier) verifyToLogOut(raw string, i Inspection) (*Verified, error) {
-	if find := hooks.Of(v).Sessions.Finder.Load(); find != nil && strings.HasPrefix(raw, sessiontoken.RefreshPrefix) {
-		return v.admitToLogOut(i, v.vouchForSession(*find, raw).verify)
+	finder := v.sessionFinder()
+	switch {
+	case finder != nil && strings.HasPrefix(raw, sessiontoken.RefreshPrefix):
+		return v.admitToLogOut(i, v.vouchForSession(finder, raw).verify)
+	case sessiontoken.IsRefreshToken(raw):
+		return nil, sessiontoken.ErrNoFinder
 	}
-	return v.admitToLogOut(i, func(r verifyOptions) (*Verified, error) { return v.verify(raw, r) })
+
+	t, err := v.admitToLogOut(i, func(r verifyOptions) (*Verified, error) { return v.verify(raw, r) })
+	if finder != nil && errors.Is(err, ErrUnknownIssuer) {
+		return nil, cmp.Or(finder.CheckUnknownIssuer(raw), err)
+	}
+	return t, err
 }
 
 // admitToLogOut is verifyToLogOut for a token that the function verify checks.

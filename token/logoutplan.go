@@ -11,7 +11,6 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
-	"rescind/internal/sessiontoken"
 )
 
 // OwnLogout is what the holder of tokens sends to log out.
@@ -85,6 +84,7 @@ func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
 			p.addRefreshToken(raw, req.Everywhere)
 		}
 	}
+	p.addStepsWithoutRow()
 	if !p.succeeded {
 		p.Err = cmp.Or(p.Err, p.refusal, errNoToken)
 	}
@@ -101,6 +101,8 @@ type logoutPlanner struct {
 	holders   []*Verified // the genuine ones of OwnLogout.Tokens, or else the refresh token
 	succeeded bool        // a token has got what it asked for
 	refusal   error       // the answer if no token succeeds; a 401 only if no token may still be valid
+
+	withoutRow []rescind.Revocation // see endWithoutRow
 }
 
 // note records the result for one token.
@@ -116,7 +118,13 @@ func (p *logoutPlanner) note(err error) {
 }
 
 func (p *logoutPlanner) addToken(raw string, everywhere bool) error {
+	if p.alreadyEnds(raw, everywhere) {
+		return nil
+	}
 	t, err := p.verifier.verifyToLogOut(raw, Inspection{})
+	if lacksRow(err) {
+		return p.endWithoutRow(raw, err, everywhere)
+	}
 	if errors.Is(err, ErrType) || errors.Is(err, ErrAudience) {
 		t, err := p.verifier.verifyToLogOut(raw, anyRefreshToken)
 		if err == nil && (t.Type == TypeRefresh || t.Type == typeIncomplete) {
@@ -212,6 +220,10 @@ func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 }
 
 func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
+	if p.alreadyEnds(raw, everywhere) {
+		p.EndsRefreshToken = true
+		return
+	}
 	t, err := p.verifier.verifyToLogOut(raw, anyRefreshToken)
 	if err == nil && len(p.holders) == 0 {
 		p.holders = append(p.holders, t)
@@ -220,8 +232,8 @@ func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
 	case err == errSignerRevoked:
 		p.confirmSigner(t)
 		p.note(err)
-	case err == sessiontoken.ErrEnded:
-		p.note(err)
+	case lacksRow(err):
+		p.note(p.endWithoutRow(raw, err, everywhere))
 	case Status(err) == http.StatusUnauthorized:
 		p.Err = cmp.Or(p.Err, errRefreshToken(Reason(err)))
 		return

@@ -121,9 +121,17 @@ func (v *Verifier) verifyNew(raw string, isTrial bool) (rescind.Token, error) {
 	return a.Token, err
 }
 
+// sessionFinder returns nil unless the program runs package sessions.
+func (v *Verifier) sessionFinder() sessiontoken.Finder {
+	if finder := hooks.Of(v).Sessions.Finder.Load(); finder != nil {
+		return *finder
+	}
+	return nil
+}
+
 // vouchForSession returns a token that stands for an opaque refresh token in a logout.
-func (v *Verifier) vouchForSession(find sessiontoken.Finder, refreshToken string) Vouched {
-	session, err := find(refreshToken)
+func (v *Verifier) vouchForSession(finder sessiontoken.Finder, refreshToken string) Vouched {
+	session, err := finder.Find(refreshToken)
 	if err != nil {
 		return Vouched{err: err}
 	}

@@ -66,6 +66,12 @@ func testSessionStore(t *testing.T, store sessionstore.Store) {
 	do(func() error { return store.Insert(ctx, newer) })
 	want(store.OfUser(ctx, "zoë"))(newer, older)
 	want(store.After(ctx, "", 1))(newer)
+	if existing := must(store.Existing(ctx, []string{"C", "B"}))(t); fmt.Sprint(existing) != "[B]" {
+		t.Errorf("the rows %v exist, want B", existing)
+	}
+	if existing := must(store.Existing(ctx, []string{"C", "D"}))(t); len(existing) > 0 {
+		t.Errorf("the rows %v exist, want none", existing)
+	}
 
 	rotated := older
 	rotated.TokenHash = []byte{1}

@@ -49,6 +49,9 @@ func (a accessToken) with(refresh refreshToken) Tokens {
 //
 // ForceRefresh returns when a new token would pass, which takes up to a second. It takes one record in the list, for
 // Config.AccessLifetime. Its errors are those of the guard's LogoutUser, and repeating the call is safe.
+//
+// For many users, call ForceRefresh in parallel, with up to a few thousand goroutines. Those calls share their queries
+// and their wait, whereas a loop handles only one user a second.
 func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	if err := checkUser(user); err != nil {
 		return err
@@ -56,7 +59,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 
 	// The record must outlast every access token. A token from before a change of AccessLifetime may live longer than a
 	// new one, and only its row shows that. If the rows cannot be read, the record is stored and the error is returned.
-	rows, unread := m.rowsOf(context.WithoutCancel(ctx), user)
+	rows, unread := m.store.OfUser(sessionstore.AsLogout(ctx), user)
 	forced := hooks.Of(m.guard.Verifier()).Sessions.ForcedRefresh(m.host.Issuer.Issuer, user)
 	until := rescind.MillisOf(forced.IssuedBefore.Add(m.config.AccessLifetime))
 	for _, row := range rows {

@@ -41,7 +41,7 @@ func (m *Manager) claimsOf(ctx context.Context, row sessionstore.Row, access acc
 	if err != nil {
 		return nil, err
 	}
-	present, err := m.presentClaims(ctx, row.User)
+	present, err := m.presentClaims(ctx, row)
 	if err != nil {
 		return nil, err
 	}
@@ -58,12 +58,30 @@ func (m *Manager) claimsOf(ctx context.Context, row sessionstore.Row, access acc
 	return claims, nil
 }
 
+// rowKey is the key under which the context of Config.Claims carries the session's row.
+type rowKey struct{}
+
+// LoginClaims returns the session's Options.Claims, if ctx is the context of a call of Config.Claims. The application
+// can then check that the user still belongs to the tenant of that login, and return [ErrNoUser] otherwise.
+//
+// The result is a copy that has been through JSON, also at the login, and its numbers are of type json.Number. It is
+// nil for any other context.
+func LoginClaims(ctx context.Context) map[string]any {
+	row, ok := ctx.Value(rowKey{}).(sessionstore.Row)
+	if !ok {
+		return nil
+	}
+	claims, _ := decodeLoginClaims(row) // claimsOf has decoded the same text.
+	return claims
+}
+
 // presentClaims calls Config.Claims.
-func (m *Manager) presentClaims(ctx context.Context, user string) (map[string]any, error) {
+func (m *Manager) presentClaims(ctx context.Context, row sessionstore.Row) (claims map[string]any, err error) {
 	if m.config.Claims == nil {
 		return nil, nil
 	}
-	claims, err := m.config.Claims(ctx, user)
+	ctx = context.WithValue(ctx, rowKey{}, row)
+	m.store.RunCallback(func() { claims, err = m.config.Claims(ctx, row.User) })
 	if err != nil && !errors.Is(err, ErrNoUser) {
 		return nil, fmt.Errorf("%w: Config.Claims: %w", errNoClaims, err)
 	}
@@ -83,7 +101,7 @@ func (m *Manager) ownClaims(row sessionstore.Row, access accessToken) jwt.MapCla
 		sessiontoken.LoginClaim: int64(row.LoggedInAt),
 	}
 	claims[m.userClaim()] = row.User
-	claims[firstName(cmp.Or(issuer.SessionClaim, "sid"))] = row.ID
+	claims[m.sessionClaim()] = row.ID
 	if len(issuer.Audience) > 0 {
 		claims["aud"] = issuer.Audience[0]
 	}
@@ -159,6 +177,8 @@ func (m *Manager) overrides(user, name string, value any) bool {
 }
 
 func (m *Manager) userClaim() string { return firstName(cmp.Or(m.host.Issuer.SubjectClaim, "sub")) }
+
+func (m *Manager) sessionClaim() string { return firstName(cmp.Or(m.host.Issuer.SessionClaim, "sid")) }
 
 // firstName returns the claim that a setting prefers, if it names several, as "id or userId" does.
 func firstName(setting string) string {

@@ -7,9 +7,10 @@
 //     at every replica, and also for a refresh or a login that races the logout.
 //   - An honest client keeps its session through parallel tabs, lost answers, restarts, an outage of the database and
 //     a change of the guard's Secret. It gets 401 from a refresh only if it must log in again.
-//   - A stolen refresh token ends its session once it is two refreshes old. A thief who always stays within one
-//     refresh of the owner goes unnoticed. An honest request that two later refreshes overtake counts as a theft, so
-//     a client with many tabs should let them take turns.
+//   - A stolen refresh token ends its session once it is two rotations old. A session rotates at most once in ten
+//     seconds, so a page's burst of refreshes is no theft. A thief who always stays within one rotation of the owner
+//     goes unnoticed.
+//   - A burst of refreshes does not delay logouts, because sessions leave two connections of the pool to the list.
 //   - A dump of the database mints nothing, because it holds only hashes of the refresh tokens.
 //   - A live session is one row of the table rescind_sessions. It takes no memory and no record in the list of
 //     revocations. The package creates the table, and deletes the rows that it does not need.
@@ -37,14 +38,21 @@
 //
 //	manager.go       the settings, and New
 //	login.go         starts a session
-//	refresh.go       rotates its refresh token
+//	browser.go       finds the session whose cookie a login replaces
+//	failedlogins.go  deletes the rows of logins that have failed
+//	refresh.go       rotates a refresh token
 //	refreshtoken.go  the format of that token
+//	salt.go          what a row remembers of its latest rotation
 //	access.go        mints an access token, and forces a refresh
 //	claims.go        joins the application's claims with the session's own
 //	list.go          decides whether a session is live, and lists those that are
+//	timeout.go       decides when a session times out
+//	foreign.go       handles the rows of an unknown issuer
 //	end.go           ends sessions
-//	limit.go         enforces MaxPerUser
+//	logout.go        lets the guard's logouts take a refresh token
+//	limit.go         ends the sessions that a login displaces
 //	sweep.go         deletes the rows that are not needed
 //	tokens.go        the result of a login or a refresh
 //	handler.go       the HTTP routes
+//	cookie.go        sets, reads and clears the cookie
 package sessions

@@ -11,7 +11,7 @@ import (
 	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/internal/sessionstore"
-	"rescind/internal/sessiontoken"
+	"rescind/token"
 )
 
 // endpoint marks this package's logouts in the audit log.
@@ -34,33 +34,48 @@ func (m *Manager) End(ctx context.Context, user, id string) error {
 		return ErrNoSession
 	}
 
-	ctx = context.WithoutCancel(ctx)
-	row, err := m.rowOf(ctx, id)
+	ctx = sessionstore.AsLogout(ctx)
+	row, found, err := m.store.Get(ctx, id)
 	switch {
-	case err == sessiontoken.ErrEnded:
-		return ErrNoSession
 	case err != nil:
 		return err
-	case row.User != user:
+	case !found && isCaller(ctx, user, id): // A failover may have lost the row.
+		return m.guard.LogoutSession(ctx, id)
+	case !found || row.User != user:
 		return ErrNoSession
+	case m.isForeign(row):
+		return errors.Join(m.checkNoneForeign(ctx, []sessionstore.Row{row}), ErrNoSession)
 	}
 	return m.end(ctx, []sessionstore.Row{row}, "")
 }
 
+// isCaller reports whether ctx carries a verified access token of this user and session.
+func isCaller(ctx context.Context, user, id string) bool {
+	caller, ok := token.FromContext(ctx)
+	return ok && caller.Token.Subject == user && caller.Token.Session == id
+}
+
 // EndOthers ends all sessions of a user except keepID, which keeps its tokens. It does not end the tokens that the
-// application has minted itself.
+// application has minted itself. If a failover has lost a session's row, that session's access token passes until it
+// expires.
+//
+// After a change of the password, call the guard's LogoutUser instead, and then Login for the caller. EndOthers would
+// miss a login whose old password is still being checked.
 func (m *Manager) EndOthers(ctx context.Context, user, keepID string) error {
 	if err := checkUser(user); err != nil {
 		return err
 	}
 
-	ctx = context.WithoutCancel(ctx)
-	rows, err := m.rowsOf(ctx, user)
+	ctx = sessionstore.AsLogout(ctx)
+	rows, err := m.store.OfUser(ctx, user)
 	if err != nil {
 		return err
 	}
 	others := slices.DeleteFunc(rows, func(row sessionstore.Row) bool { return row.ID == keepID })
-	return m.end(ctx, others, "")
+	if err := m.end(ctx, slices.DeleteFunc(slices.Clone(others), m.isForeign), ""); err != nil {
+		return err
+	}
+	return m.checkNoneForeign(ctx, others)
 }
 
 // Forget is for a deleted account. It calls the guard's LogoutUser, and deletes the user's rows with their devices and
@@ -72,7 +87,7 @@ func (m *Manager) Forget(ctx context.Context, user string) error {
 
 	// LogoutUser returns an InvalidError if the application's own tokens lack the user claim. It has stored its record
 	// in that case, so the rows are still deleted.
-	ctx = context.WithoutCancel(ctx)
+	ctx = sessionstore.AsLogout(ctx)
 	logoutErr := m.guard.LogoutUser(ctx, user)
 	_, isStored := errors.AsType[*rescind.InvalidError](logoutErr)
 	if logoutErr != nil && !isStored {
@@ -97,23 +112,28 @@ func (m *Manager) Forget(ctx context.Context, user string) error {
 // because their records may be unconfirmed. A row stays until its record is confirmed, so that a retry finds it.
 func (m *Manager) end(ctx context.Context, rows []sessionstore.Row, reason string) error {
 	var revocations []rescind.Revocation
+	var spent []string
 	for _, row := range rows {
 		if m.isSpent(row) {
+			spent = append(spent, row.ID)
 			continue
 		}
-		revocation := m.revocationOf(row)
+		revocation := m.revocationOf(row.ID)
 		if err := m.host.Logouts.Charge(row.User, revocation); err != nil {
 			return err
 		}
 		revocations = append(revocations, revocation)
 	}
-	return m.revokeAndDelete(ctx, revocations, rows, reason)
+	if err := m.revokeAndDelete(ctx, revocations, rows, reason); err != nil || len(spent) == 0 {
+		return err
+	}
+	return m.store.Close(ctx, spent) // These have no record, so a row that is left must not revive.
 }
 
 // endBecause ends a session during a refresh, and returns refusal once the record is confirmed. If that fails,
 // endBecause closes the row. The session then cannot refresh, but its access tokens may pass until they expire.
 func (m *Manager) endBecause(ctx context.Context, row sessionstore.Row, reason string, refusal error) error {
-	ctx = context.WithoutCancel(ctx)
+	ctx = sessionstore.AsLogout(ctx)
 	if err := m.end(ctx, []sessionstore.Row{row}, reason); err != nil {
 		return errors.Join(err, m.store.Close(ctx, []string{row.ID}))
 	}
@@ -139,8 +159,8 @@ func (m *Manager) revokeAndDelete(
 }
 
 // revocationOf returns the revocation of a session. It has no expiry, and so lasts for the longest Lifetime.
-func (m *Manager) revocationOf(row sessionstore.Row) rescind.Revocation {
-	return rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: m.host.Issuer.Issuer, ID: row.ID}}
+func (m *Manager) revocationOf(id string) rescind.Revocation {
+	return rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: m.host.Issuer.Issuer, ID: id}}
 }
 
 // recordExpiry returns the expiry of a record for access tokens, the last of which expires at until. The result lies
@@ -148,26 +168,6 @@ func (m *Manager) revocationOf(row sessionstore.Row) rescind.Revocation {
 func (m *Manager) recordExpiry(until rescind.Millis) time.Time {
 	now := rescind.MillisOf(time.Now())
 	return min(max(until, now), now.Add(m.host.Lifetime)).Time()
-}
-
-// findForLogout lets the guard's logouts take a refresh token. It has no context, because a logout goes on after its
-// client has disconnected. The store limits the wait.
-func (m *Manager) findForLogout(raw string) (sessiontoken.Session, error) {
-	presented, row, err := m.find(context.Background(), raw)
-	if err != nil {
-		return sessiontoken.Session{}, err
-	}
-
-	// A revocation without a cutoff blocks the whole client. As with a JWT, that does not limit the holder's logout.
-	isClientCutOff := m.isClientRevoked(row) && !m.refusesClient(row, rescind.Ever)
-	return sessiontoken.Session{
-		Issuer:     row.Issuer,
-		ID:         row.ID,
-		User:       row.User,
-		LoggedInAt: row.LoggedInAt,
-		ExpiresAt:  m.timeoutOf(row),
-		IsRetired:  !presented.mayRefresh(row) || isClientCutOff,
-	}, nil
 }
 
 func idsOf(rows []sessionstore.Row) []string {

@@ -16,8 +16,9 @@ var (
 	errNoRefreshToken = problem.Refuse(token.ErrNoToken, "request", "the request has no refresh token")
 
 	errCrossSite = &problem.Error{
-		Kind:   problem.CrossSite,
-		Detail: "the request comes from another site; if that site is yours, add it to guard.Config.TrustedOrigins",
+		Kind: problem.CrossSite,
+		Detail: "the request comes from another site, and so cannot use cookies; let an app log in with Options.NoCookie " +
+			"and send its tokens itself, or add your own https site to guard.Config.TrustedOrigins",
 	}
 )
 
@@ -33,6 +34,9 @@ var (
 // The first three routes take a refresh token from the field refresh_token of JSON or a form, or from Config.Cookie.
 // The two logouts also take an access token, and the other routes need one. A request that relies on a cookie gets 403
 // if it would change something and comes from another site than the guard's TrustedOrigins.
+//
+// A refresh token in the body gets its successor in the body, from any site. The answer also sets Config.Cookie, unless
+// the request comes from another site.
 func (m *Manager) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /refresh", m.serveRefresh)
@@ -44,93 +48,59 @@ func (m *Manager) Handler() http.Handler {
 	return mux
 }
 
-// Respond answers with the results of Login or Refresh. Without an error, it writes the tokens as JSON, and moves the
-// refresh token to Config.Cookie if that is set. Otherwise it writes the error as the guard's handlers do, and logs
-// a fault of the server.
+// Respond answers with the results of Login or Refresh. Without an error, it writes the tokens as JSON. It moves the
+// refresh token to Config.Cookie if that is set, unless the login had Options.NoCookie.
+//
+// Respond writes an error as the guard's handlers do, and logs a fault of the server. It adds the member "error", by
+// which OAuth libraries recognise a failure. That member is "invalid_grant" if the client must log in again.
 func (m *Manager) Respond(w http.ResponseWriter, tokens Tokens, err error) {
 	if err != nil {
-		m.writeError(w, err)
+		m.writeError(w, problem.WithOAuthCode(err))
 		return
 	}
-	if m.config.Cookie != "" {
-		http.SetCookie(w, m.cookieOf(tokens.RefreshToken))
+	if m.config.Cookie != "" && !tokens.noCookie {
+		m.SetCookie(w, tokens)
 		tokens.RefreshToken = ""
 	}
 	writeJSON(w, tokens)
 }
 
-func (m *Manager) cookieOf(refreshToken string) *http.Cookie {
-	cookie := &http.Cookie{ // #nosec G124 -- SameSite is None only for TrustedOrigins, and other sites get 403
-		Name:     m.config.Cookie,
-		Value:    refreshToken,
-		Path:     "/",
-		MaxAge:   int(m.host.Lifetime.Seconds()),
-		HttpOnly: true,
-		Secure:   true,
-		SameSite: http.SameSiteLaxMode,
-	}
-	if len(m.host.TrustedOrigins) > 0 {
-		cookie.SameSite = http.SameSiteNoneMode // A browser sends no other cookie with a request from those sites.
-	}
-	return cookie
-}
-
 func (m *Manager) serveRefresh(w http.ResponseWriter, r *http.Request) {
-	raw, err := m.refreshTokenOf(w, r)
+	raw, isInBody, err := m.refreshTokenOf(w, r)
 	if err != nil {
-		m.writeError(w, err)
+		m.Respond(w, Tokens{}, err)
 		return
 	}
 	tokens, err := m.Refresh(r.Context(), raw)
-	m.Respond(w, tokens, err)
+	if err != nil || !isInBody {
+		m.Respond(w, tokens, err)
+		return
+	}
+
+	if m.mayUseCookie(w, r) { // Another site must not put its own session into the cookie.
+		m.SetCookie(w, tokens)
+	}
+	writeJSON(w, tokens)
 }
 
 // refreshTokenOf returns the refresh token in the body of r, or else the one in the cookie.
-func (m *Manager) refreshTokenOf(w http.ResponseWriter, r *http.Request) (string, error) {
-	// Another site is refused even with a token in the body. It could otherwise put its own session into the cookie.
-	cookie := token.Places{token.FromCookie(m.config.Cookie)}
-	if m.config.Cookie != "" && m.isFromOtherSite(w, r, cookie) {
-		return "", errCrossSite
-	}
-
+func (m *Manager) refreshTokenOf(w http.ResponseWriter, r *http.Request) (_ string, isInBody bool, _ error) {
 	raw, err := logout.RefreshTokenOf(r)
 	switch {
 	case raw != "":
-		return raw, nil
+		return raw, true, nil
 	case errors.Is(err, logout.ErrBodyTooLarge):
-		return "", errMalformed
+		return "", false, errMalformed
 	case err != nil && !errors.Is(err, token.ErrNoToken):
-		return "", &rescind.InvalidError{Field: "refresh_token", Problem: "cannot be read: " + err.Error()}
+		return "", false, &rescind.InvalidError{Field: "refresh_token", Problem: "cannot be read: " + err.Error()}
 	case m.config.Cookie == "":
-		return "", cmp.Or(err, errNoRefreshToken)
+		return "", false, cmp.Or(err, errNoRefreshToken)
+	case !m.mayUseCookie(w, r):
+		return "", false, errCrossSite
 	}
 
-	raw, err = cookie[0](r)
-	if errors.Is(err, token.ErrNoToken) {
-		return "", errNoRefreshToken
-	}
-	if err != nil {
-		return m.ownCookieOf(r, err)
-	}
-	return raw, nil
-}
-
-// ownCookieOf chooses among several cookies with the name Config.Cookie. It returns refusal unless exactly one holds a
-// refresh token of this package.
-//
-// A browser repeats the name if the application once set that cookie with another path or domain. No login replaces
-// the old cookie, so refusing the request would lock the browser out until that cookie expires.
-func (m *Manager) ownCookieOf(r *http.Request, refusal error) (string, error) {
-	var own []string
-	for _, cookie := range r.CookiesNamed(m.config.Cookie) {
-		if _, err := parseRefreshToken(cookie.Value); err == nil {
-			own = append(own, cookie.Value)
-		}
-	}
-	if len(own) != 1 {
-		return "", refusal
-	}
-	return own[0], nil
+	raw, err = m.readCookie(r)
+	return raw, false, err
 }
 
 // isFromOtherSite reports whether r comes from an untrusted site and relies on cookies. The result is false if one of

@@ -116,21 +116,24 @@ func TestDeviceStaysText(t *testing.T) {
 }
 
 func TestLogsAndRowsShowNoToken(t *testing.T) {
-	var shown bytes.Buffer
-	log := slog.New(slog.NewJSONHandler(&shown, nil))
-	a := newApp(t, sessions.Config{}, func(c *guard.Config) { c.Logger = log })
-	first := a.login("ada")
-	second := a.refresh(first)
+	inVirtualTime(t, func(t *testing.T) {
+		var shown bytes.Buffer
+		log := slog.New(slog.NewJSONHandler(&shown, nil))
+		a := newApp(t, sessions.Config{}, func(c *guard.Config) { c.Logger = log })
+		first := a.login("ada")
+		second := a.refresh(first)
 
-	log.Info("login", "tokens", second, "pointer", &second)
-	fmt.Fprintf(&shown, "%v %+v %#v %s %v", second, second, second, &second, []sessions.Tokens{second})
-	fmt.Fprintf(&shown, "%+v", a.rows())
-	a.refresh(second)
-	fmt.Fprint(&shown, a.tryRefresh(first))
+		log.Info("login", "tokens", second, "pointer", &second)
+		fmt.Fprintf(&shown, "%v %+v %#v %s %v", second, second, second, &second, []sessions.Tokens{second})
+		fmt.Fprintf(&shown, "%+v", a.rows())
+		fmt.Fprintf(&shown, "%+v", sessions.From(loginRequest(second)))
+		a.rotateTwice(second)
+		fmt.Fprint(&shown, a.tryRefresh(first))
 
-	for _, raw := range []string{first.RefreshToken, second.RefreshToken, second.AccessToken} {
-		if strings.Contains(shown.String(), raw[len(raw)-20:]) {
-			t.Errorf("a token shows in %s", &shown)
+		for _, raw := range []string{first.RefreshToken, second.RefreshToken, second.AccessToken} {
+			if strings.Contains(shown.String(), raw[len(raw)-20:]) {
+				t.Errorf("a token shows in %s", &shown)
+			}
 		}
-	}
+	})
 }

@@ -2,61 +2,88 @@ package sessions
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"rescind"
 	"rescind/internal/sessionstore"
 )
 
-// admit stores the row of a login, and then ends the user's sessions beyond Config.MaxPerUser.
+// admit stores the row of a login, and then ends the sessions that the login displaces: the one whose cookie it
+// replaces, and the user's sessions beyond Config.MaxPerUser.
 //
 // That order needs no lock. A login ends a session only if it sees enough newer ones, so the newest always survive. Of
 // simultaneous logins, the last to insert its row sees all rows, so no other session survives.
-func (m *Manager) admit(ctx context.Context, row sessionstore.Row) error {
+func (m *Manager) admit(ctx context.Context, row sessionstore.Row, o Options) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx)
 	if err := m.store.Insert(ctx, row); err != nil {
+		if !errors.Is(err, sessionstore.ErrBusy) {
+			m.failedLogins.add(row.ID)
+		}
 		return err
 	}
+	m.failedLogins.noteCommit()
 
-	err := m.enforceLimit(ctx, row.User)
-	if err != nil {
-		// No client gets the tokens of this row. If it stays, it only takes a place until later logins displace it.
-		_ = m.store.Delete(ctx, []string{row.ID})
+	err := m.makeSpace(ctx, row.User, o)
+	if err != nil && m.store.Delete(ctx, []string{row.ID}) != nil {
+		m.failedLogins.add(row.ID)
 	}
 	return err
 }
 
-// enforceLimit ends the sessions that a user has too many.
+func (m *Manager) makeSpace(ctx context.Context, user string, o Options) error {
+	replaced, err := m.replacedBy(ctx, o)
+	if err != nil {
+		return err
+	}
+	surplus, err := m.surplusOf(ctx, user, idsOf(replaced))
+	switch {
+	case err != nil:
+		return err
+	case len(surplus) > 0:
+		return m.displace(ctx, slices.Concat(replaced, surplus), "too many sessions")
+	case len(replaced) > 0:
+		return m.displace(ctx, replaced, "the browser has logged in again")
+	}
+	return nil
+}
+
+// displace ends sessions for the sake of a login.
 //
 // Their records last only as long as their access tokens, so that logins cannot fill the list. The rows are therefore
 // closed first: no refresh can then mint a token that outlives its record, and no crash can revive a session.
-func (m *Manager) enforceLimit(ctx context.Context, user string) error {
-	surplus, err := m.surplusOf(ctx, user)
-	if err != nil || len(surplus) == 0 {
-		return err
-	}
-	if m.lacksCapacityFor(surplus) {
+func (m *Manager) displace(ctx context.Context, rows []sessionstore.Row, reason string) error {
+	if m.lacksCapacityFor(rows) {
 		return rescind.ErrFull
 	}
-	for _, revocation := range m.briefRevocationsOf(surplus) {
-		if err := m.host.Logouts.Charge(user, revocation); err != nil {
-			return err
+	byUser := map[string][]sessionstore.Row{}
+	for _, row := range rows {
+		byUser[row.User] = append(byUser[row.User], row)
+	}
+	for user, own := range byUser {
+		for _, revocation := range m.briefRevocationsOf(own) {
+			if err := m.host.Logouts.Charge(user, revocation); err != nil {
+				return err
+			}
 		}
 	}
-	if err := m.store.Close(ctx, idsOf(surplus)); err != nil {
+	if err := m.store.Close(ctx, idsOf(rows)); err != nil {
 		return err
 	}
 
 	// Only a closed row shows for certain when the session's last access token expires.
-	rows, err := m.rowsOf(ctx, user)
-	if err != nil {
-		return err
+	var closed []sessionstore.Row
+	for user := range byUser {
+		own, err := m.rowsOf(ctx, user)
+		if err != nil {
+			return err
+		}
+		closed = append(closed, slices.DeleteFunc(own, isOpen)...)
 	}
-	closed := slices.DeleteFunc(rows, isOpen)
-	return m.revokeAndDelete(ctx, m.briefRevocationsOf(closed), closed, "too many sessions")
+	return m.revokeAndDelete(ctx, m.briefRevocationsOf(closed), closed, reason)
 }
 
 // lacksCapacityFor reports whether the list is full, although ending an open row needs a record. The login fails
@@ -70,23 +97,31 @@ func (m *Manager) lacksCapacityFor(rows []sessionstore.Row) bool {
 	return slices.ContainsFunc(rows, needsRecord)
 }
 
-// surplusOf returns the rows that a login must remove. They include the rows that a failed call has left closed. The
-// rows of other ended sessions are left to the sweep, unless the user has too many rows.
-func (m *Manager) surplusOf(ctx context.Context, user string) ([]sessionstore.Row, error) {
+// surplusOf returns the rows that a login must remove, besides those with the IDs in replaced. They include the rows
+// that a failed call has left closed. The rows of other ended sessions are left to the sweep, unless the user has too
+// many rows.
+func (m *Manager) surplusOf(ctx context.Context, user string, replaced []string) ([]sessionstore.Row, error) {
 	rows, err := m.rowsOf(ctx, user)
 	if err != nil {
 		return nil, err
 	}
-	live, ended, err := m.separate(rows)
+	rows = slices.DeleteFunc(rows, func(row sessionstore.Row) bool { return slices.Contains(replaced, row.ID) })
+	counted, ended, err := m.separate(rows)
 	if err != nil {
 		return nil, err
 	}
 
-	if len(rows) <= maxRowsPerUser {
-		ended = slices.DeleteFunc(ended, isOpen)
+	// A change of the settings can revive a session that has timed out. Such sessions count too, after the live ones.
+	var surplus []sessionstore.Row
+	for _, row := range ended {
+		switch {
+		case row.IsClosed(), len(rows) > maxRowsPerUser:
+			surplus = append(surplus, row)
+		case mayRevive(row) && m.checkLive(row) == errTimedOut:
+			counted = append(counted, row)
+		}
 	}
-	displaced := live[min(len(live), m.config.MaxPerUser):]
-	return slices.Concat(displaced, ended), nil
+	return append(surplus, counted[min(len(counted), m.config.MaxPerUser):]...), nil
 }
 
 // briefRevocationsOf returns the revocations that end the access tokens of rows, and last no longer than those tokens.
@@ -94,7 +129,7 @@ func (m *Manager) briefRevocationsOf(rows []sessionstore.Row) []rescind.Revocati
 	var revocations []rescind.Revocation
 	for _, row := range rows {
 		if !isLongPast(row.AccessUntil) {
-			revocation := m.revocationOf(row)
+			revocation := m.revocationOf(row.ID)
 			revocation.ExpiresAt = m.recordExpiry(row.AccessUntil)
 			revocations = append(revocations, revocation)
 		}

@@ -14,10 +14,7 @@ import (
 	"rescind/token"
 )
 
-var (
-	errTimedOut  = problem.Refuse(token.ErrExpired, "time", "the session has timed out; log in again")
-	errSuspended = problem.Refuse(problem.ErrSubjectSuspended, "revocation", "the user is suspended")
-)
+var errSuspended = problem.Refuse(problem.ErrSubjectSuspended, "revocation", "the user is suspended")
 
 // Session is one login of a user. Device and IP come from the client, so escape them like any input.
 type Session struct {
@@ -64,15 +61,11 @@ func (m *Manager) rowOf(ctx context.Context, id string) (sessionstore.Row, error
 	return row, err
 }
 
-// rowsOf returns the rows of a user, the newest first.
+// rowsOf returns the rows of a user, the newest first. It omits foreign rows, and those of failed logins.
 func (m *Manager) rowsOf(ctx context.Context, user string) ([]sessionstore.Row, error) {
 	rows, err := m.store.OfUser(ctx, user)
-	return slices.DeleteFunc(rows, m.isForeign), err
-}
-
-// isForeign reports whether row belongs to another guard of the same list.
-func (m *Manager) isForeign(row sessionstore.Row) bool {
-	return !slices.Contains(m.issuerNames, row.Issuer)
+	isOmitted := func(row sessionstore.Row) bool { return m.isForeign(row) || m.failedLogins.has(row.ID) }
+	return slices.DeleteFunc(rows, isOmitted), err
 }
 
 // separate divides rows into those of live sessions and the others, and keeps their order.
@@ -97,11 +90,11 @@ func (m *Manager) checkLive(row sessionstore.Row) error {
 	if err := m.askList(row); err != nil {
 		return err
 	}
-	if row.IsClosed() || m.isClientRevoked(row) {
-		return sessiontoken.ErrEnded
-	}
 	if m.timeoutOf(row) <= rescind.MillisOf(time.Now()) {
 		return errTimedOut
+	}
+	if row.IsClosed() || m.isClientRevoked(row) {
+		return sessiontoken.ErrEnded
 	}
 	return nil
 }
@@ -139,24 +132,4 @@ func (m *Manager) refusesClient(row sessionstore.Row, issuedAt rescind.Millis) b
 		}
 	}
 	return false
-}
-
-// timeoutOf returns when a session times out unless it is refreshed. A longer Lifetime does not extend a session,
-// because the records that end it might expire first. A shorter one applies at once.
-func (m *Manager) timeoutOf(row sessionstore.Row) rescind.Millis {
-	return min(m.ownTimeoutOf(row), m.hardTimeout(row.LoggedInAt))
-}
-
-// ownTimeoutOf is timeoutOf without the guard's present Lifetime.
-func (m *Manager) ownTimeoutOf(row sessionstore.Row) rescind.Millis {
-	if m.config.IdleLifetime == 0 {
-		return row.ExpiresAt
-	}
-	return min(row.ExpiresAt, row.RefreshedAt.Add(m.config.IdleLifetime))
-}
-
-// hardTimeout returns when a session that began at login ends, however often it refreshes. The record of any later
-// logout lasts at least until then.
-func (m *Manager) hardTimeout(login rescind.Millis) rescind.Millis {
-	return wholeSeconds(login.Add(m.host.Lifetime))
 }

@@ -43,12 +43,21 @@ type Options struct {
 	// Claims stay in all access tokens of the session, as a tenant does. They are stored in the session's row. A claim
 	// that the session sets itself is an error. If they have client_id, a revocation of that client ends the session.
 	Claims map[string]any
+
+	// NoCookie makes [Manager.Respond] put this login's refresh token into JSON although Config.Cookie is set, as a phone
+	// needs. The login then neither sets the cookie nor ends its session.
+	NoCookie bool
+
+	browser browser // Only From sets this field.
 }
 
 // From returns the Options of a login request: Device is its User-Agent, and IP is the address of its connection.
 // Behind a proxy, that is the proxy's address, so set IP yourself.
+//
+// The result also remembers the session in the request's Config.Cookie. Login ends that session, because the new
+// cookie replaces it.
 func From(r *http.Request) Options {
-	o := Options{Device: r.UserAgent(), IP: r.RemoteAddr}
+	o := Options{Device: r.UserAgent(), IP: r.RemoteAddr, browser: browserOf(r)}
 	if peer, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		o.IP = peer.Addr().Unmap().String()
 	}
@@ -78,7 +87,7 @@ func (m *Manager) Login(ctx context.Context, user string, o Options) (Tokens, er
 		IP:        asText(o.IP, maxIPBytes),
 		Claims:    claims,
 		TokenHash: first.hash(),
-		Salt:      newSalt(),
+		Salt:      randomSalt(),
 	}
 	if row.LoggedInAt, err = m.dateLogin(ctx, row, o.AuthenticatedAt); err != nil {
 		return Tokens{}, err
@@ -95,10 +104,12 @@ func (m *Manager) Login(ctx context.Context, user string, o Options) (Tokens, er
 	row.RefreshedAt = access.mintedAt
 	row.AccessUntil = access.expiresAt
 
-	if err := m.admit(ctx, row); err != nil {
+	if err := m.admit(sessionstore.AsCall(ctx), row, o); err != nil {
 		return Tokens{}, err
 	}
-	return access.with(first), nil
+	tokens := access.with(first)
+	tokens.noCookie = o.NoCookie
+	return tokens, nil
 }
 
 // dateLogin returns the time by which the list judges a new session, or the reason why the list refuses the session.

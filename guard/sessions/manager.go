@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
+	"sync"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -17,6 +17,7 @@ import (
 	"rescind/guard/internal/host"
 	"rescind/internal/hooks"
 	"rescind/internal/keys"
+	"rescind/internal/logout"
 	"rescind/internal/sessionstore"
 	"rescind/internal/sessiontoken"
 	"rescind/internal/telemetry"
@@ -44,7 +45,7 @@ type Config struct {
 
 	// Claims returns the user's present claims, such as roles. It is called at each login and refresh, and its result
 	// replaces the previous one entirely. An error fails that call with the status 503, and the client can retry.
-	// [ErrNoUser] ends the session instead. nil means no further claims.
+	// [ErrNoUser] ends the session instead. [LoginClaims] shows the claims of the login. nil means no further claims.
 	//
 	// A claim that the session sets itself, or that [Options] has set, is an error. The exception is the guard's
 	// UserClaim, which may repeat the user as a number.
@@ -61,7 +62,14 @@ type Config struct {
 	// Cookie names the cookie in which the refresh token travels, out of the reach of scripts. The cookie is HttpOnly,
 	// Secure and SameSite=Lax, with the path "/". If the guard has TrustedOrigins, it is SameSite=None, so that those
 	// sites can use it. Any other site gets 403. Empty means that the refresh token travels in JSON.
+	//
+	// Phones can share this Config; see Options.NoCookie.
 	Cookie string
+
+	// AdjustCookie changes the cookie before it is set or cleared: its domain, path or age, or Secure for development
+	// over plain HTTP. The path must cover the login route and the routes of Handler. The function must not change the
+	// name or the value, and must be safe for concurrent use. nil means no change.
+	AdjustCookie func(*http.Cookie)
 }
 
 // Manager keeps the sessions of a guard's users. It is safe for concurrent use.
@@ -74,12 +82,22 @@ type Manager struct {
 	// issuerNames are the name of the guard's issuer and its aliases. Rows and revocations under any of them count.
 	issuerNames []string
 
-	failures telemetry.LogLimiter
+	cookiePath string // This is the cookie's path after Config.AdjustCookie.
+	warnOfPath sync.Once
+
+	// rowlessLogouts counts the records for refresh tokens without a row, which anybody can invent.
+	rowlessLogouts logout.Quota
+
+	failedLogins *failedLogins
+	failures     telemetry.LogLimiter
 }
 
 // New returns the Manager of a guard that has a database, or a node of package rescindtest. It creates the table
 // rescind_sessions, and returns the DDL in its error if the database's role may not do that. It also mints and checks
 // one token, so that a mismatch between c and the guard fails here.
+//
+// Sessions use all but two connections of the guard's pool: at least one, and at most eight. Further calls wait in
+// order, logouts first, and fail with the status 503 after eight seconds.
 //
 // ctx governs construction only. Closing the guard ends the manager's work.
 func New(ctx context.Context, g *guard.Guard, c Config) (*Manager, error) {
@@ -87,10 +105,11 @@ func New(ctx context.Context, g *guard.Guard, c Config) (*Manager, error) {
 		return nil, errors.New("sessions: the guard is nil; check the error of the call that opens it")
 	}
 	m := &Manager{
-		guard:    g,
-		host:     host.Of(g),
-		store:    sessionstore.Of(g.Node()),
-		failures: telemetry.LogLimiter{Period: time.Minute},
+		guard:        g,
+		host:         host.Of(g),
+		store:        sessionstore.Of(g.Node()),
+		failedLogins: newFailedLogins(),
+		failures:     telemetry.LogLimiter{Period: time.Minute},
 	}
 	for _, name := range g.Verifier().Names(rescind.Key{Scope: rescind.ScopeIss, Issuer: m.host.Issuer.Issuer}) {
 		m.issuerNames = append(m.issuerNames, name.Issuer)
@@ -112,23 +131,34 @@ func (m *Manager) start(ctx context.Context, c Config) (err error) {
 	if err := m.config.validate(m.host); err != nil {
 		return err
 	}
+	if err := m.checkCookie(); err != nil {
+		return err
+	}
 	if err := m.mintTrial(); err != nil {
 		return err
 	}
 	if _, err := m.store.After(ctx, "", 1); err != nil { // The first statement creates the table.
 		return err
 	}
+	m.warnOfSmallPool()
 
-	if !m.host.Go(m.sweepUntilClosed) {
+	if !m.host.Go(m.sweepUntilClosed) || !m.host.Go(m.deleteFailedLoginsUntilClosed) {
 		return errors.New("the guard is closed")
 	}
 
-	finder := sessiontoken.Finder(m.findForLogout)
-	hooks.Of(m.guard.Verifier()).Sessions.Finder.Store(&finder)
+	hooks.Of(m.guard.Verifier()).Sessions.Finder.Store(new(sessiontoken.Finder(finder{Manager: m})))
 	if c.Cookie != "" {
-		m.host.AddCookie(c.Cookie)
+		m.cookiePath = m.cookieOf("").Path
+		m.host.AddCookie(c.Cookie, m.clearCookie)
 	}
 	return nil
+}
+
+func (m *Manager) warnOfSmallPool() {
+	if size := m.store.PoolSize(); size != 0 && size <= sessionstore.ListConnections {
+		m.host.Log.Warn("the database's pool is too small for sessions, so refreshes can delay logouts; allow it at least "+
+			"three connections, of which the list of revocations needs two", "connections", size)
+	}
 }
 
 func (m *Manager) checkGuard() error {
@@ -172,17 +202,6 @@ func (c Config) validate(h *host.Host) error {
 			"refreshes only that often; it is %v", c.AccessLifetime, c.IdleLifetime)
 	case c.MaxPerUser < 0 || c.MaxPerUser > maxRowsPerUser:
 		return fmt.Errorf("set Config.MaxPerUser to between 0 and %d; it is %d", maxRowsPerUser, c.MaxPerUser)
-	case c.Cookie == "":
-		return nil
-	}
-
-	if err := (&http.Cookie{Name: c.Cookie}).Valid(); err != nil { // #nosec G124 -- this cookie is never sent
-		return fmt.Errorf("set Config.Cookie to the name of a cookie: %w", err)
-	}
-	request := &http.Request{URL: new(url.URL), Header: http.Header{"Cookie": {c.Cookie + "=value"}}}
-	if _, err := h.Places.Read(request); err == nil {
-		return errors.New("the guard's TokenFrom reads access tokens from Config.Cookie; give the refresh token a " +
-			"cookie of its own")
 	}
 	return nil
 }

@@ -59,6 +59,9 @@ type modelSession struct {
 	refreshTokens map[int]string
 	owner, thief  int // These are the generations that the clients hold. thief is -1 until a token is stolen.
 
+	rotated      time.Time // It is zero until the first rotation.
+	hasOvertaken bool      // The latest rotation came just after the retry of a lost answer.
+
 	accessTokens []modelToken
 }
 
@@ -119,6 +122,7 @@ func (g *game) play() {
 		{name: "simultaneous logins", weight: 2, run: g.simultaneousLogins},
 		{name: "refresh", weight: 6, run: func(s *modelSession) { g.refresh(s, &s.owner) }},
 		{name: "parallel tabs", weight: 3, run: g.parallelTabs},
+		{name: "burst", weight: 4, run: g.burst},
 		{name: "lost answer", weight: 3, run: g.lostAnswer},
 		{name: "theft", weight: 3, run: g.theft},
 		{name: "logout", weight: 2, run: func(s *modelSession) { g.logout(s)() }},
@@ -212,6 +216,9 @@ func (g *game) receive(s *modelSession, generation int, tokens sessions.Tokens) 
 	if known, ok := s.refreshTokens[generation]; ok && known != tokens.RefreshToken {
 		g.t.Fatalf("generation %d has two refresh tokens", generation)
 	}
+	if s.refreshTokens[generation-1] == tokens.RefreshToken {
+		g.t.Fatalf("generation %d has not rotated", generation)
+	}
 	s.refreshTokens[generation] = tokens.RefreshToken
 
 	expires := time.Unix(int64(claimsIn(tokens.AccessToken)["exp"].(float64)), 0)
@@ -277,30 +284,40 @@ func (g *game) simultaneousLogins(s *modelSession) {
 	g.applyLimit(s.user)
 }
 
-// present applies a refresh to the model, and returns the generation that the client should get, or -1.
-func (s *modelSession) present(generation int) int {
+// present applies a refresh to the model, and returns the generation and the status that the client should get.
+func (s *modelSession) present(generation int) (next, status int) {
 	switch {
 	case !s.isLive():
-		return -1
+		return 0, http.StatusUnauthorized
+	case generation == s.generation-2 && s.hasOvertaken && time.Since(s.rotated) < burstWindow:
+		return 0, http.StatusServiceUnavailable
 	case generation < s.generation-1:
 		s.isEnded = true
-		return -1
+		return 0, http.StatusUnauthorized
 	}
-	s.generation = generation + 1
-	s.refreshed = time.Now()
-	return s.generation
+	s.accept(generation, time.Now())
+	return s.generation, http.StatusOK
+}
+
+// accept applies a refresh that has succeeded.
+func (s *modelSession) accept(generation int, at time.Time) {
+	if generation == s.generation && at.Sub(s.rotated) >= burstWindow {
+		s.hasOvertaken = s.refreshed.Sub(s.rotated) >= burstWindow && at.Sub(s.refreshed) < burstWindow
+		s.generation++
+		s.rotated = at
+	}
+	s.refreshed = at
 }
 
 // refresh presents the token that a client holds, and gives the client the next one.
 func (g *game) refresh(s *modelSession, held *int) {
 	replica := g.replica()
-	want := s.present(*held)
+	want, status := s.present(*held)
 	tokens, err := replica.Refresh(g.t.Context(), s.refreshTokens[*held])
-	if want < 0 {
-		wantStatus(g.t, err, http.StatusUnauthorized)
+	wantStatus(g.t, err, status)
+	if err != nil {
 		return
 	}
-	wantNil(g.t, err)
 	wantNil(g.t, g.replica().check(tokens))
 	g.receive(s, want, tokens)
 	*held = want
@@ -311,9 +328,44 @@ func (g *game) parallelTabs(s *modelSession) {
 	g.intrudeOn(func() { g.refresh(s, &s.owner) }, g.random.IntN(3), func() { g.refresh(s, &otherTab) })
 }
 
+// burst sends a page's refreshes. Each request has the cookie of the moment at which it is sent, and each answer
+// replaces that cookie. Both travel in any order, and some answers are lost. No order may end the session.
+func (g *game) burst(s *modelSession) {
+	if !s.isLive() || s.owner < s.generation-1 {
+		return
+	}
+	if s.owner < s.generation { // The retries of this burst must not be mistaken for a part of the previous one.
+		time.Sleep(burstWindow)
+	}
+
+	var pending []func()
+	send := func() {
+		carried := s.owner
+		pending = append(pending, func() {
+			answer := carried
+			g.refresh(s, &answer)
+			if isRefused := answer != s.generation; !isRefused && g.random.IntN(5) > 0 {
+				pending = append(pending, func() { s.owner = answer })
+			}
+		})
+	}
+	tick := func() { time.Sleep(time.Second) }
+	pending = slices.Concat(slices.Repeat([]func(){send}, 2+g.random.IntN(7)), slices.Repeat([]func(){tick}, 4))
+
+	for len(pending) > 0 {
+		i := g.random.IntN(len(pending))
+		event := pending[i]
+		pending = slices.Delete(pending, i, i+1)
+		event()
+	}
+	if s.isEnded {
+		g.t.Fatal("an honest burst has ended its session")
+	}
+}
+
 // lostAnswer loses the answer of the replica, or that of the database.
 func (g *game) lostAnswer(s *modelSession) {
-	if g.random.IntN(2) == 0 || !s.isLive() || s.owner != s.generation {
+	if g.random.IntN(2) == 0 || !s.isLive() || s.owner != s.generation || time.Since(s.rotated) < burstWindow {
 		g.refresh(s, new(s.owner))
 		return
 	}
@@ -330,6 +382,7 @@ func (g *game) theft(s *modelSession) {
 	}
 	for range g.random.IntN(5) {
 		g.refresh(s, pick(g, []*int{&s.owner, &s.thief}))
+		time.Sleep(pick(g, []time.Duration{0, burstWindow / 2, burstWindow}))
 	}
 }
 
@@ -344,9 +397,8 @@ func (g *game) race(s *modelSession, change func()) {
 	refresh := func() {
 		var tokens sessions.Tokens
 		if tokens, err = g.replica().Refresh(g.t.Context(), s.refreshTokens[s.owner]); err == nil {
-			s.owner++
-			s.generation = s.owner
-			s.refreshed = time.Unix(int64(claimsIn(tokens.AccessToken)["iat"].(float64)), 0)
+			s.accept(s.owner, time.Unix(int64(claimsIn(tokens.AccessToken)["iat"].(float64)), 0))
+			s.owner = s.generation
 			g.receive(s, s.owner, tokens)
 		}
 	}

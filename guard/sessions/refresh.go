@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,34 +27,56 @@ var (
 
 // Refresh returns a new access token and the next refresh token.
 //
-// A retry gets the same refresh token again, until that token has been used. Any older token suggests a theft. It ends
-// the session, with an error that matches token.ErrReused.
+// A refresh token that a refresh has issued under ten seconds ago is returned unchanged, so a page's burst of refreshes
+// is one rotation. A retry gets the same refresh token again, until that token has been replaced. Any older token
+// suggests a theft. It ends the session with an error that matches token.ErrReused, and a warning names the user.
 //
 // The error matches token.ErrMalformed if refreshToken lacks the form of this package's tokens, as a JWT does. Such a
 // call changes nothing, so the application can then try it as a token of its own; see docs/go/existing-logins.md.
 //
 // token.Status gives 401 only if the client must log in again. After any other error, the client can retry.
 func (m *Manager) Refresh(ctx context.Context, refreshToken string) (Tokens, error) {
-	presented, row, err := m.find(ctx, refreshToken)
+	presented, err := parseRefreshToken(refreshToken)
 	if err != nil {
 		return Tokens{}, err
 	}
+	ctx = sessionstore.AsCall(ctx)
+	row, err := m.rowOf(ctx, presented.sessionID())
+	if err != nil {
+		return Tokens{}, err
+	}
+
+	tokens, err := m.refreshRow(ctx, row, presented)
+	switch {
+	case err == errTimedOut:
+		err = cmp.Or(m.keepTimedOut(ctx, row), err)
+	case err == errReused:
+		m.host.Log.WarnContext(ctx, "a replaced refresh token was reused and may be stolen, so its session is ended",
+			"user", row.User, "session", row.ID, "logged_in_at", row.LoggedInAt.Time())
+		err = m.endBecause(ctx, row, "refresh token reused", err)
+	case errors.Is(err, ErrNoUser):
+		err = m.endBecause(ctx, row, "no such user", err)
+	}
+	return tokens, err
+}
+
+// refreshRow is Refresh once the row is found. It ends no session.
+func (m *Manager) refreshRow(ctx context.Context, row sessionstore.Row, presented refreshToken) (Tokens, error) {
 	if err := m.checkLive(row); err != nil {
 		return Tokens{}, err
 	}
 	if !presented.mayRefresh(row) {
-		return Tokens{}, m.endBecause(ctx, row, "refresh token reused", errReused)
+		if rotationOf(row).hasJustOvertaken(presented) {
+			return Tokens{}, errOvertaken
+		}
+		return Tokens{}, errReused
 	}
 
 	// The access token comes first, so that a failure to mint it consumes nothing.
 	access, err := m.mint(ctx, row)
-	if errors.Is(err, ErrNoUser) {
-		return Tokens{}, m.endBecause(ctx, row, "no such user", err)
-	}
 	if err != nil {
 		return Tokens{}, err
 	}
-
 	next, err := m.rotate(ctx, row, presented, access)
 	if err != nil {
 		return Tokens{}, err
@@ -61,19 +84,21 @@ func (m *Manager) Refresh(ctx context.Context, refreshToken string) (Tokens, err
 	return access.with(next), nil
 }
 
-// find parses a refresh token, and returns it with the row of its session.
-func (m *Manager) find(ctx context.Context, raw string) (refreshToken, sessionstore.Row, error) {
-	presented, err := parseRefreshToken(raw)
-	if err != nil {
-		return presented, sessionstore.Row{}, err
-	}
-	row, err := m.rowOf(ctx, presented.sessionID())
-	return presented, row, err
-}
-
 // mayRefresh reports whether t is the newest token of row, or the one before it.
 func (t refreshToken) mayRefresh(row sessionstore.Row) bool {
 	return t.hasHash(row.TokenHash) || t.successor(row.Salt).hasHash(row.TokenHash)
+}
+
+// successorOf returns the token that the holder of presented gets, and the salt that the row must then have.
+func successorOf(row sessionstore.Row, presented refreshToken) (_ refreshToken, salt []byte) {
+	if isRetry := !presented.hasHash(row.TokenHash); isRetry {
+		return presented.successor(row.Salt), row.Salt
+	}
+	if isInBurst(rotationOf(row).at) {
+		return presented, row.Salt
+	}
+	salt = nextSalt(row, presented)
+	return presented.successor(salt), salt
 }
 
 // rotate stores the successor of presented and the expiry of access, and returns that successor. If the row has changed
@@ -83,16 +108,14 @@ func (m *Manager) rotate(
 	ctx context.Context, row sessionstore.Row, presented refreshToken, access accessToken,
 ) (refreshToken, error) {
 	for range maxRotations {
-		next := row
-		isRetry := !presented.hasHash(row.TokenHash)
-		if !isRetry {
-			next.Salt = newSalt()
-		}
-		successor := presented.successor(next.Salt)
-		if isRetry && row.AccessUntil >= access.expiresAt {
+		successor, salt := successorOf(row, presented)
+		isSameSecond := wholeSeconds(row.RefreshedAt) >= wholeSeconds(access.mintedAt)
+		if successor.hasHash(row.TokenHash) && row.AccessUntil >= access.expiresAt && isSameSecond {
 			return successor, nil
 		}
 
+		next := row
+		next.Salt = salt
 		next.TokenHash = successor.hash()
 		next.RefreshedAt = access.mintedAt
 		next.AccessUntil = access.expiresAt

@@ -18,7 +18,6 @@ const (
 	familyBytes   = 16
 	secretBytes   = sha256.Size
 	checksumBytes = 6
-	saltBytes     = 16
 	idBytes       = 16
 )
 
@@ -47,12 +46,6 @@ func newRefreshToken() refreshToken {
 	rand.Read(t.family[:])
 	rand.Read(t.secret[:])
 	return t
-}
-
-func newSalt() []byte {
-	salt := make([]byte, saltBytes)
-	rand.Read(salt)
-	return salt
 }
 
 // parseRefreshToken accepts exactly the results of encode.

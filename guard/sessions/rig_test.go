@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +19,10 @@ import (
 	"rescind/token"
 )
 
-const lifetime = 24 * time.Hour
+const (
+	lifetime    = 24 * time.Hour
+	burstWindow = 10 * time.Second // A session rotates at most this often.
+)
 
 var (
 	secret      = []byte("0123456789abcdefghijklmnopqrstuvwxyz")
@@ -52,6 +56,13 @@ func openGuard(t testing.TB, node guard.Node, changes ...func(*guard.Config)) *g
 	return g
 }
 
+// loggingTo collects the guard's warnings and errors.
+func loggingTo(log *strings.Builder) func(*guard.Config) {
+	return func(c *guard.Config) {
+		c.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	}
+}
+
 func newApp(t testing.TB, c sessions.Config, changes ...func(*guard.Config)) app {
 	return appOn(t, rescindtest.NewNode(time.Now), c, changes...)
 }
@@ -73,6 +84,16 @@ func (a app) refresh(old sessions.Tokens) sessions.Tokens {
 	tokens, err := a.Refresh(a.t.Context(), old.RefreshToken)
 	wantNil(a.t, err)
 	return tokens
+}
+
+// rotateTwice makes old a token that suggests a theft. It needs virtual time.
+func (a app) rotateTwice(old sessions.Tokens) sessions.Tokens {
+	a.t.Helper()
+	for range 2 {
+		time.Sleep(burstWindow)
+		old = a.refresh(old)
+	}
+	return old
 }
 
 func (a app) check(tokens sessions.Tokens) error {

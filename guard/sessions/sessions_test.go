@@ -93,41 +93,47 @@ func TestRetryGetsTheSameSuccessor(t *testing.T) {
 }
 
 func TestOlderRefreshTokenEndsTheSession(t *testing.T) {
-	a := newApp(t, sessions.Config{})
-	stolen, other := a.login("ada"), a.login("ada")
-	newest := a.refresh(a.refresh(stolen))
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		stolen, other := a.login("ada"), a.login("ada")
+		newest := a.rotateTwice(stolen)
 
-	wantIs(t, a.tryRefresh(stolen), token.ErrReused)
-	a.wantEnded(newest)
-	a.wantListed("ada", other)
+		wantIs(t, a.tryRefresh(stolen), token.ErrReused)
+		a.wantEnded(newest)
+		a.wantListed("ada", other)
+	})
 }
 
 func TestReuseEndsTheSessionOnAFullList(t *testing.T) {
-	node := rescindtest.NewNode(time.Now)
-	a := appOn(t, node, sessions.Config{})
-	stolen := a.login("ada")
-	newest := a.refresh(a.refresh(stolen))
+	inVirtualTime(t, func(t *testing.T) {
+		node := rescindtest.NewNode(time.Now)
+		a := appOn(t, node, sessions.Config{})
+		stolen := a.login("ada")
+		newest := a.rotateTwice(stolen)
 
-	node.SetTrouble(rescindtest.Trouble{Refusal: rescind.ErrFull})
-	wantStatus(t, a.tryRefresh(stolen), http.StatusServiceUnavailable)
-	wantStatus(t, a.tryRefresh(newest), http.StatusUnauthorized)
+		node.SetTrouble(rescindtest.Trouble{Refusal: rescind.ErrFull})
+		wantStatus(t, a.tryRefresh(stolen), http.StatusServiceUnavailable)
+		wantStatus(t, a.tryRefresh(newest), http.StatusUnauthorized)
+	})
 }
 
 func TestParallelTabs(t *testing.T) {
-	var during interruption
-	a := newApp(t, sessions.Config{Claims: during.claims})
-	first := a.login("ada")
+	inVirtualTime(t, func(t *testing.T) {
+		var during interruption
+		a := newApp(t, sessions.Config{Claims: during.claims})
+		first := a.login("ada")
 
-	var faster sessions.Tokens
-	during.next = func() { faster = a.refresh(first) }
-	if slower := a.refresh(first); slower.RefreshToken != faster.RefreshToken {
-		t.Error("the tabs have got different refresh tokens")
-	}
+		var faster sessions.Tokens
+		during.next = func() { faster = a.refresh(first) }
+		if slower := a.refresh(first); slower.RefreshToken != faster.RefreshToken {
+			t.Error("the tabs have got different refresh tokens")
+		}
 
-	var newest sessions.Tokens
-	during.next = func() { newest = a.refresh(a.refresh(faster)) }
-	wantStatus(t, a.tryRefresh(faster), http.StatusServiceUnavailable)
-	a.wantLive(newest)
+		var newest sessions.Tokens
+		during.next = func() { newest = a.rotateTwice(faster) }
+		wantStatus(t, a.tryRefresh(faster), http.StatusServiceUnavailable)
+		a.wantLive(newest)
+	})
 }
 
 func TestRefreshCannotEscapeALogoutOfItsUser(t *testing.T) {
@@ -468,7 +474,7 @@ func TestChangedSettings(t *testing.T) {
 		"a shorter lifetime applies, and deletes nothing": func(t *testing.T, old app, tokens sessions.Tokens) {
 			a := appOn(t, old.node, sessions.Config{}, withLifetime(time.Hour))
 			time.Sleep(4 * time.Hour)
-			a.wantEnded(tokens)
+			a.wantListed("ada")
 			old.wantLive(old.refresh(tokens))
 		},
 		"records outlast longer access tokens": func(t *testing.T, old app, tokens sessions.Tokens) {

@@ -14,6 +14,8 @@ type Tokens struct {
 	RefreshToken string `json:"refresh_token,omitempty"`
 	ExpiresIn    int    `json:"expires_in"` // The access token is valid for this many seconds.
 	SessionID    string `json:"session_id"`
+
+	noCookie bool // The login had Options.NoCookie.
 }
 
 const redacted = "[tokens]"

@@ -11,6 +11,7 @@ import (
 	"rescind/httpapi/access"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/internal/sessiontoken"
 	"rescind/internal/userfile"
 	"rescind/token"
 )
@@ -101,6 +102,8 @@ func unverified(w http.ResponseWriter, raw string, err error) error {
 		return &problem.Error{Kind: problem.Malformed, Detail: "the token was not revoked: " + token.Reason(err)}
 	case errors.Is(err, token.ErrType): // genuine, but an ID token, say
 		return err
+	case sessiontoken.IsRefreshToken(userfile.Token(raw)):
+		return sessiontoken.ErrNoFinder
 	}
 	if damage := userfile.Damage(userfile.Token(raw)); damage != nil && !errors.Is(err, token.ErrUnknownIssuer) {
 		return &problem.Error{Kind: problem.Malformed, Detail: "the token was not revoked: " + damage.Error()}

@@ -36,6 +36,7 @@ import (
 	"rescind"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
+	"rescind/internal/sessiontoken"
 	"rescind/token"
 )
 
@@ -48,7 +49,12 @@ type Route struct {
 	// Ignores reports whether a query parameter belongs to the caller. The logout refuses all other unknown parameters.
 	// nil means that none is ignored.
 	Ignores func(parameter string) bool
+
+	clearCookies http.HandlerFunc // It is nil unless AlsoClear has set it.
 }
+
+// AlsoClear makes the route call clear whenever it clears its cookies, so that clear can add further headers.
+func AlsoClear(route *Route, clear http.HandlerFunc) { route.clearCookies = clear }
 
 // Serve logs out the tokens of r, and writes the receipt. asked describes the sender for the audit log. After an error,
 // Serve has written no answer. It returns the tokens so that the caller can explain the error.
@@ -78,6 +84,7 @@ func (s *Service) serve(
 	all, unclear := route.Places.Read(r)
 	skipped := presented.Refusal(token.ErrRevoked) // This is a 403 if another site may not end a token of the request.
 	switch malformed := !errors.Is(unread, token.ErrNoToken) && token.Status(unread) != http.StatusUnauthorized; {
+	case err == sessiontoken.ErrEnded && !malformed: // The token in the body is genuine, and its answer holds.
 	case unread != nil && (token.Status(err) == http.StatusUnauthorized || err == nil && malformed):
 		status, err = 0, unread
 	case err == nil && token.Status(skipped) == http.StatusForbidden &&
@@ -87,6 +94,9 @@ func (s *Service) serve(
 	// An expired token cannot log out everywhere, but can still end its session.
 	mayLiveOn := route.Everywhere && errors.Is(err, token.ErrExpired)
 	if status == http.StatusOK || token.Status(err) == http.StatusUnauthorized && !mayLiveOn {
+		if route.clearCookies != nil {
+			route.clearCookies(w, r)
+		}
 		presented.ClearCookies(w)
 	}
 	if err == nil {

@@ -21,12 +21,21 @@ const (
 
 	// maxQuotaUsers bounds the users that a Quota tracks. At that number, it forgets the half with the fewest records.
 	maxQuotaUsers = 4096
+
+	// maxAnonymous bounds the records of ChargeAnonymous at one replica. They never get more than one user's share.
+	maxAnonymous = 256
 )
 
 var errQuota = &problem.Error{
 	Kind: problem.TooMany,
 	Detail: "the token was not revoked: this user's logouts have taken their share of the list; " +
 		"log out everywhere, or retry when earlier tokens have expired",
+}
+
+var errAnonymousQuota = &problem.Error{
+	Kind: problem.CannotKnow,
+	Detail: "the token was not revoked: its session has no row, and such logouts have taken their share of the list; " +
+		"send the access token too, or retry later",
 }
 
 // Quota counts the unexpired records that each user has caused at this node. It is safe for concurrent use.
@@ -58,10 +67,7 @@ func (s *Service) Charge(user string, main rescind.Revocation, before ...rescind
 	if s.Quota == nil || user == "" || main.Scope == rescind.ScopeSub || s.inEffect([]rescind.Revocation{main}) {
 		return nil
 	}
-	free := rules.DefaultMaxRevocations
-	if node := s.Abilities.Capacity; node != nil {
-		free = node.FreeCapacity()
-	}
+	free := s.freeCapacity()
 	now := time.Now()
 	until := cmp.Or(main.ExpiresAt, now.Add(s.Quota.Lifetime)).Add(rescind.RetentionMargin)
 	// A full node refuses the record itself, with an error that names the real cause.
@@ -71,6 +77,25 @@ func (s *Service) Charge(user string, main rescind.Revocation, before ...rescind
 	return nil
 }
 
+// ChargeAnonymous counts a record that no known user has caused towards q, which all such records share. The record
+// must have an expiry. If q is spent, ChargeAnonymous returns an error with the status 503.
+func ChargeAnonymous(s *Service, q *Quota, r rescind.Revocation) error {
+	limit := min(s.freeCapacity()/userShare, maxAnonymous)
+	until := rescind.MillisOf(r.ExpiresAt.Add(rescind.RetentionMargin))
+	if !q.take("", 1, limit-1, until, rescind.MillisOf(time.Now())) {
+		return errAnonymousQuota
+	}
+	return nil
+}
+
+func (s *Service) freeCapacity() int {
+	if node := s.Abilities.Capacity; node != nil {
+		return node.FreeCapacity()
+	}
+	return rules.DefaultMaxRevocations
+}
+
+// take counts the records, unless the user already has more than limit.
 func (q *Quota) take(user string, records, limit int, until, now rescind.Millis) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

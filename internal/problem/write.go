@@ -59,7 +59,30 @@ func ReasonOf(err error) string {
 // WriteError answers with a problem of kind k that describes err.
 func (k Kind) WriteError(w http.ResponseWriter, err error) {
 	k.SetRetry(w.Header())
-	writeBody(w, k.Status, "application/problem+json", k.bodyOf(err))
+	body := struct {
+		Body
+		Error string `json:"error,omitempty"`
+	}{Body: k.bodyOf(err), Error: k.oauthCodeOf(err)}
+	writeBody(w, k.Status, "application/problem+json", body)
+}
+
+// WithOAuthCode returns an error whose problem also has the member "error" of RFC 6749 section 5.2. Some OAuth
+// libraries take any JSON without that member for a token.
+func WithOAuthCode(err error) error { return forOAuthClient{error: err} }
+
+type forOAuthClient struct{ error }
+
+func (e forOAuthClient) Unwrap() error { return e.error }
+
+// oauthCodeOf returns "" unless err comes from WithOAuthCode.
+func (k Kind) oauthCodeOf(err error) string {
+	if _, isWanted := errors.AsType[forOAuthClient](err); !isWanted {
+		return ""
+	}
+	if k.Status == http.StatusUnauthorized {
+		return invalidGrant
+	}
+	return k.OAuth
 }
 
 func (k Kind) body(field, detail string) Body {

@@ -28,11 +28,17 @@ type Host struct {
 	WriteError func(http.ResponseWriter, error)
 
 	mu       sync.Mutex // mu guards the fields below, and orders Go before Close.
-	cookies  []string   // These cookies hold refresh tokens.
+	cookies  []refreshCookie
 	stops    []context.CancelFunc
 	isClosed bool
 
 	running sync.WaitGroup
+}
+
+// refreshCookie is a cookie that holds a refresh token.
+type refreshCookie struct {
+	name  string
+	clear http.HandlerFunc // This adds the header that deletes the cookie at the application's domain and path.
 }
 
 // Holder is embedded in guard.Guard. It adds no exported name to that type.
@@ -44,11 +50,23 @@ func (h *Holder) host() *Host { return &h.held }
 func Of(guard interface{ host() *Host }) *Host { return guard.host() }
 
 // AddCookie makes the guard's logouts read and clear a cookie that holds a refresh token.
-func (h *Host) AddCookie(name string) {
+func (h *Host) AddCookie(name string, clear http.HandlerFunc) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !slices.Contains(h.cookies, name) {
-		h.cookies = append(h.cookies, name)
+	h.cookies = slices.DeleteFunc(h.cookies, func(c refreshCookie) bool { return c.name == name })
+	h.cookies = append(h.cookies, refreshCookie{name: name, clear: clear})
+}
+
+func (h *Host) refreshCookies() []refreshCookie {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.cookies)
+}
+
+// ClearCookies calls the functions that AddCookie has got.
+func (h *Host) ClearCookies(w http.ResponseWriter, r *http.Request) {
+	for _, cookie := range h.refreshCookies() {
+		cookie.clear(w, r)
 	}
 }
 
@@ -59,10 +77,8 @@ func (h *Host) LogoutPlaces() token.Places {
 		places = token.Places{token.Bearer}
 	}
 
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, name := range h.cookies {
-		places = append(places, token.FromCookie(name))
+	for _, cookie := range h.refreshCookies() {
+		places = append(places, token.FromCookie(cookie.name))
 	}
 	return places
 }

@@ -1,0 +1,63 @@
+package sessions
+
+// A row is foreign if this guard does not know the name of its issuer. The row belongs to another guard of the same
+// list, whose users are other people, or to a replica that already has this issuer's next name. A foreign row ends
+// nothing and refreshes nothing, and a logout that may mean it does not claim success.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/internal/issuertext"
+	"rescind/internal/problem"
+	"rescind/internal/sessionstore"
+)
+
+var errForeign = &problem.Error{
+	Kind: problem.CannotKnow,
+	Detail: "a session was not ended, because this replica does not know the name of its issuer; if the issuer is " +
+		"being renamed, list the other name in guard.Config.Issuer.IssuerAliases at all replicas; give another " +
+		"application its own RESCIND_CLUSTER_NAME",
+}
+
+func (m *Manager) isForeign(row sessionstore.Row) bool { return !m.isOwnIssuer(row.Issuer) }
+
+func (m *Manager) isOwnIssuer(name string) bool { return slices.Contains(m.issuerNames, name) }
+
+// checkNoneForeign returns an error if one of a user's rows is foreign, and may be a live session of the same person.
+func (m *Manager) checkNoneForeign(ctx context.Context, rows []sessionstore.Row) error {
+	var separate []string
+	for _, row := range rows {
+		if !m.isForeign(row) || m.hasForeignEnded(row) || slices.Contains(separate, row.Issuer) {
+			continue
+		}
+		if err := m.checkSeparate(ctx, row.Issuer); err != nil {
+			return err
+		}
+		separate = append(separate, row.Issuer)
+	}
+	return nil
+}
+
+// hasForeignEnded reports whether the session of a foreign row has ended, whatever the settings of its guard.
+func (m *Manager) hasForeignEnded(row sessionstore.Row) bool {
+	lookup := rescind.Token{Issuer: row.Issuer, Session: row.ID, Subject: row.User, IssuedAt: row.LoggedInAt}
+	cannotRefresh := row.IsClosed() || row.ExpiresAt.Time().Before(time.Now())
+	return m.guard.Node().Check(lookup) == rescind.Revoked || (cannotRefresh && isLongPast(row.AccessUntil))
+}
+
+// checkSeparate returns nil if the replicas of another issuer have recorded that it shares no name with this one.
+func (m *Manager) checkSeparate(ctx context.Context, issuer string) error {
+	text, err := m.store.IssuerSettings(ctx, issuer)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errForeign, err)
+	}
+	settings, err := issuertext.Issuer(issuer, text)
+	if err != nil || slices.ContainsFunc(settings.IssuerAliases, m.isOwnIssuer) {
+		return errForeign
+	}
+	return nil
+}
