@@ -213,6 +213,9 @@ func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 	step := t.ByHolder(r)
 	step.limited = cutoff != 0
 	p.add(step)
+	if t.mayBeNewerThanRow {
+		return cmp.Or(p.endSession(t), p.fallShort(errLaterLoginsLive))
+	}
 	if cutoff != 0 && !repeated { // The session may have been refreshed after the cutoff.
 		return p.endSession(t)
 	}

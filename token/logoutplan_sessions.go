@@ -17,6 +17,19 @@ var errUserUnknown = &problem.Error{
 		"unknown; log in again, and then log out everywhere",
 }
 
+var errLaterLoginsLive = &problem.Error{
+	Kind:  problem.InvalidField,
+	Field: "refresh_token",
+	Detail: "this session and the older ones have ended, but the other devices stay logged in, because the refresh " +
+		"token is not the session's current one; log in again, and then log out everywhere",
+}
+
+// fallShort makes answer the logout's error, unless another token succeeds. It returns the result for this token.
+func (p *logoutPlanner) fallShort(answer error) error {
+	p.refusal = answer
+	return sessiontoken.ErrEnded
+}
+
 // alreadyEnds reports whether raw is a refresh token of package sessions, and the plan has all that it could ask for.
 // A logout that also has its access token thus needs no query, and works while the table is locked.
 func (p *logoutPlanner) alreadyEnds(raw string, everywhere bool) bool {
@@ -56,8 +69,7 @@ func (p *logoutPlanner) endWithoutRow(raw string, cause error, everywhere bool) 
 	case cause == sessiontoken.ErrEnded:
 		return cause
 	case everywhere:
-		p.refusal = errUserUnknown // This is the answer unless another token names the user.
-		return sessiontoken.ErrEnded
+		return p.fallShort(errUserUnknown)
 	}
 	p.Ends = rescind.ScopeSID
 	return nil

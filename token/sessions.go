@@ -155,5 +155,6 @@ func (v *Verifier) vouchForSession(finder sessiontoken.Finder, refreshToken stri
 	a.verifier = v
 	a.issuer = t
 	a.isRetiredOpaque = session.IsRetired
+	a.mayBeNewerThanRow = session.MayBeNewer
 	return Vouched{token: a, err: t.assignNames(&a.Verified, &c, "")}
 }

@@ -53,6 +53,9 @@ type Verified struct {
 	// isRetiredOpaque is set if this stands for a refresh token of package sessions that can never refresh again.
 	isRetiredOpaque bool
 
+	// mayBeNewerThanRow is sessiontoken.Session.MayBeNewer of such a token.
+	mayBeNewerThanRow bool
+
 	// refreshedAt is iat if the token is one of package sessions, else 0.
 	refreshedAt rescind.Millis
 

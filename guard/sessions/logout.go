@@ -57,6 +57,7 @@ func (f finder) Find(raw string) (sessiontoken.Session, error) {
 		LoggedInAt: row.LoggedInAt,
 		ExpiresAt:  f.timeoutOf(row),
 		IsRetired:  !presented.mayRefresh(row) || isClientCutOff,
+		MayBeNewer: !presented.mayRefresh(row) && !rotationOf(row).hasRetired(presented),
 	}, nil
 }
 

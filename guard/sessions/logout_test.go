@@ -71,6 +71,24 @@ func TestLogoutEverywhereWithoutARow(t *testing.T) {
 	})
 }
 
+func TestLogoutEverywhereAfterALostRotation(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		tokens := a.login("ada")
+		before := a.rows()[0]
+		tokens = a.refresh(tokens)
+		must(sessionstore.Of(a.node).Rotate(t.Context(), a.rows()[0].TokenHash, before))
+		time.Sleep(time.Minute)
+		later := a.login("ada")
+
+		for range 2 {
+			a.request("POST /logout-everywhere", form(tokens)).wantStatus(http.StatusBadRequest)
+		}
+		a.wantEnded(tokens)
+		a.wantLive(later)
+	})
+}
+
 func TestInventedTokensCannotFillTheList(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		a := newApp(t, sessions.Config{})

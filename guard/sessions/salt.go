@@ -20,21 +20,23 @@ const burstWindow = 10 * time.Second
 // so a release that does not know these fields derives the same token. MySQL's column holds 32 bytes.
 const (
 	randomSaltBytes = 16
-	timeBytes       = 8
+	stampBytes      = 8 // The stamp is the time, and overtakenBit.
 	tagBytes        = 4
-	datedSaltBytes  = randomSaltBytes + timeBytes + 2*tagBytes
+	datedSaltBytes  = randomSaltBytes + stampBytes + 2*tagBytes
+
+	overtakenBit = 1 << 63
 )
 
 // rotation describes a row's latest rotation. It is the zero value if the salt has only random bytes, as after a login.
 type rotation struct {
 	at rescind.Millis
 
-	// replaced identifies the token that the rotation has replaced.
-	replaced tag
+	// replaced identifies the token that the rotation has replaced, and retired the token before that one.
+	replaced, retired tag
 
-	// overtaken identifies the token before that one, if requests with it may still be on their way. That happens after
-	// a lost answer: the page's next burst begins with retries, and their successor is already old enough to rotate.
-	overtaken tag
+	// hasOvertaken reports that requests with the retired token may still be on their way. That happens after a lost
+	// answer: the page's next burst begins with retries, and their successor is already old enough to rotate.
+	hasOvertaken bool
 }
 
 // tag recognises a refresh token. It is too short to authenticate one.
@@ -55,15 +57,14 @@ func randomSalt() []byte {
 // nextSalt returns the salt with which presented, the newest token of row, is rotated now.
 func nextSalt(row sessionstore.Row, presented refreshToken) []byte {
 	last := rotationOf(row)
-	next := rotation{at: rescind.MillisOf(time.Now()), replaced: presented.tag()}
-
+	stamp := uint64(rescind.MillisOf(time.Now()))
 	wasRetriedLate := row.RefreshedAt >= last.at.Add(burstWindow)
 	if wasRetriedLate && isInBurst(row.RefreshedAt) {
-		next.overtaken = last.replaced
+		stamp |= overtakenBit
 	}
 
-	at := binary.BigEndian.AppendUint64(nil, uint64(next.at))
-	return slices.Concat(randomSalt(), at, next.replaced[:], next.overtaken[:])
+	replaced := presented.tag()
+	return slices.Concat(randomSalt(), binary.BigEndian.AppendUint64(nil, stamp), replaced[:], last.replaced[:])
 }
 
 func rotationOf(row sessionstore.Row) rotation {
@@ -71,16 +72,21 @@ func rotationOf(row sessionstore.Row) rotation {
 		return rotation{}
 	}
 	fields := bytes.NewBuffer(row.Salt[randomSaltBytes:])
+	stamp := binary.BigEndian.Uint64(fields.Next(stampBytes))
 	return rotation{
-		at:        rescind.Millis(binary.BigEndian.Uint64(fields.Next(timeBytes))),
-		replaced:  tag(fields.Next(tagBytes)),
-		overtaken: tag(fields.Next(tagBytes)),
+		at:           rescind.Millis(stamp &^ overtakenBit),
+		replaced:     tag(fields.Next(tagBytes)),
+		retired:      tag(fields.Next(tagBytes)),
+		hasOvertaken: stamp&overtakenBit != 0,
 	}
 }
 
-// hasJustOvertaken reports whether t is out of date only because its own burst has rotated the row.
+// hasRetired reports whether t is the token that this rotation has made too old to refresh.
+func (r rotation) hasRetired(t refreshToken) bool { return r.retired != tag{} && r.retired == t.tag() }
+
+// hasJustOvertaken reports whether t is too old only because its own burst has rotated the row.
 func (r rotation) hasJustOvertaken(t refreshToken) bool {
-	return isInBurst(r.at) && r.overtaken != tag{} && r.overtaken == t.tag()
+	return r.hasOvertaken && isInBurst(r.at) && r.hasRetired(t)
 }
 
 // isInBurst reports whether a burst that was running at the given time may still be running. That time may be a little
