@@ -42,14 +42,19 @@ type sessionContender struct {
 
 type issuerBench struct {
 	comparison
+	prefix     string // The name of every figure begins with it.
 	contenders []*sessionContender
 }
 
 // Issuer is bench issuer: logins, refreshes and logouts by package token/issuer, and by the same
 // three operations on PostgreSQL and on Redis.
 func Issuer(ctx context.Context, args []string, r *report.Result) error {
-	fs := flag.NewFlagSet("issuer", flag.ContinueOnError)
-	b := issuerBench{comparison: comparison{r: r}}
+	return runIssuer(ctx, "issuer", args, r)
+}
+
+func runIssuer(ctx context.Context, command string, args []string, r *report.Result) error {
+	fs := flag.NewFlagSet(command, flag.ContinueOnError)
+	b := issuerBench{comparison: comparison{r: r}, prefix: command + "."}
 	fs.IntVar(&b.rounds, "rounds", 5, "rounds; the table shows the median of each figure")
 	fs.DurationVar(&b.slice, "slice", 2*time.Second, "how long each operation is measured in each round")
 	fs.IntVar(&b.callers, "callers", 64, "users that do something at once")
@@ -80,12 +85,12 @@ func (b *issuerBench) measureSessions(ctx context.Context) error {
 	g := report.Grid{Title: fmt.Sprint(b.callers, " users at once; all share the processors"), Prefix: "*"}
 	g.Columns = append(measure.ThroughputColumns, report.Label{"one node makes times as many per core", "ratio.n1"})
 	for _, alt := range b.contenders {
-		bytes := b.r.Set("issuer."+alt.key+".bytes_per_session", alt.perSession)
+		bytes := b.r.Set(b.prefix+alt.key+".bytes_per_session", alt.perSession)
 		b.r.Notef("%s: %s. A live session takes %.0f bytes.", alt.name, alt.setup, bytes)
 		for _, operation := range []string{"login", "refresh", "logout"} {
-			prefix := "issuer." + alt.key + "." + operation + "."
+			prefix := b.prefix + alt.key + "." + operation + "."
 			g.Row(alt.name+", "+operation, prefix)
-			b.r.Ratio(prefix+"ratio.n1", "issuer.n1."+operation+".per_core", prefix+"per_core", report.Higher)
+			b.r.Ratio(prefix+"ratio.n1", b.prefix+"n1."+operation+".per_core", prefix+"per_core", report.Higher)
 		}
 	}
 	b.r.Grid(g)
@@ -95,7 +100,7 @@ func (b *issuerBench) measureSessions(ctx context.Context) error {
 // round measures each operation once.
 func (b *issuerBench) round(ctx context.Context, r *sessionContender) error {
 	runtime.GC() // nobody pays for another's garbage
-	loop, prefix, open := b.loop(r.services...), "issuer."+r.key, make([][]*userSession, b.callers)
+	loop, prefix, open := b.loop(r.services...), b.prefix+r.key, make([][]*userSession, b.callers)
 	before, err1 := r.store.bytes(ctx)
 	err2 := loop.Sample(ctx, b.r, prefix+".login.", func(caller, _ int) error {
 		s, err := r.store.login(ctx, fmt.Sprint("user", caller))

@@ -22,6 +22,8 @@ type sessionsBench struct {
 	r    *report.Result
 	kind sqltest.Kind
 
+	isIssuer bool // A deprecated flag has selected bench issuer.
+
 	rounds int
 	calls  int // A round makes this many calls of each operation that uses the database.
 
@@ -43,6 +45,9 @@ func Sessions(ctx context.Context, args []string, r *report.Result) error {
 	if err := b.parse(args); err != nil {
 		return err
 	}
+	if b.isIssuer {
+		return runIssuer(ctx, "sessions", args, r)
+	}
 	r.Title = "Sessions, compared with a hand-written table"
 
 	return fixture.With("", func(f *fixture.Fixture) error {
@@ -63,7 +68,7 @@ func Sessions(ctx context.Context, args []string, r *report.Result) error {
 	})
 }
 
-func (b *sessionsBench) parse(args []string) error {
+func (b *sessionsBench) parse(args []string) (err error) {
 	fs := flag.NewFlagSet("sessions", flag.ContinueOnError)
 	server := fs.String("server", string(sqltest.Postgres), "the database server: postgres or mariadb")
 	fs.IntVar(&b.rounds, "rounds", 25, "rounds; the tables show the median of each figure")
@@ -77,7 +82,11 @@ func (b *sessionsBench) parse(args []string) error {
 		b.largeRows /= 10
 		b.idleLogins = 1000
 	})
+	addIssuerFlags(fs)
 	if err := b.r.Parse(fs, args); err != nil {
+		return err
+	}
+	if b.isIssuer, err = selectsIssuer(fs); b.isIssuer || err != nil {
 		return err
 	}
 
