@@ -593,8 +593,15 @@ attacks:
     outcome: the claims are refused, and the characters are replaced
     tests: [TestClaimsCannotOverrideTheSessions, TestDeviceStaysText]
   - attack: another site refreshes or ends sessions by cookie, or puts its own session into the cookie
-    outcome: "refused: 403"
-    tests: [TestOtherSitesCannotUseTheCookies]
+    outcome: "refused: 403; a refresh token in the body sets no cookie"
+    tests: [TestOtherSitesCannotUseTheCookies, TestPhoneBesideTheCookie]
+  - attack: a thief refreshes all the time, so that the session always seems to be in a burst
+    outcome: the session still rotates, and the owner's next refresh ends it
+    tests: [TestBusyThiefIsNoticed]
+  - attack: a flood of logouts or refreshes with invented refresh tokens
+    outcome: a small quota of brief records; genuine logouts and the list keep their connections
+    tests: [TestInventedTokensCannotFillTheList, TestWaitingLogoutsShareAQuery, TestWaitingCallsAreBounded,
+      TestLogoutsWorkWhileTheSessionsAreLocked]
   - attack: a flood of logins by one user
     outcome: at most 1,000 rows, and 429 once the user's records have taken their quota
     tests: [TestAUserHasAtMostAThousandRows, TestLoginsCannotFillTheList]
