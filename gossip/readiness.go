@@ -37,7 +37,7 @@ const fullFor = 10 * time.Second
 //
 // It guarantees that a timeout alone never makes a node ready. The node must have caught up with a member, or a
 // transport or the operator must confirm that the node may run alone. The membership decides what catching up means. A
-// node that has caught up once stays caught up, so the boolean fields only change from false to true.
+// node that has caught up once stays caught up.
 type readiness struct {
 	commits *commitQueue // records whether the data directory has ever caught up with the cluster
 
@@ -68,6 +68,13 @@ func (r *readiness) observeMember(now time.Duration) { r.met, r.metAt = true, no
 
 // observeEcho records that a member has echoed (confirmed receipt of) a heartbeat of this node.
 func (r *readiness) observeEcho() { r.met, r.echoed = true, true }
+
+// forgetMembers lets this node start as if it had met nobody. The members must be gone, and this node must have copied
+// their records.
+func (r *readiness) forgetMembers() {
+	r.met = false
+	r.echoed = false
+}
 
 // observeFull records that a member has rejected this node with a Full message. If fresh is false, the message may be a
 // replay, and is ignored.

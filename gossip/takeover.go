@@ -22,10 +22,12 @@ type Store struct {
 	// IsReady reports whether the caller answers checks. It may do so from its own storage before it has caught up.
 	IsReady func() bool
 
-	// StartRecords returns the records that store a list's start time. StoredStart returns the latest start time that
-	// the caller's set holds in such records, or 0.
+	// StartRecords returns the records that store a list's start time. It returns none if the caller refuses that time.
+	// The core then asks again for as long as it reaches the list, and a starting node does not catch up meanwhile.
 	StartRecords func(start rescind.Millis) []rescind.Record
-	StoredStart  func() rescind.Millis
+
+	// StoredStart returns the latest start time that the caller's set holds in such records, or 0.
+	StoredStart func() rescind.Millis
 }
 
 // storeMembership is the dynamic membership of a node with Config.Store. It takes over lists from nodes in memory.
@@ -35,7 +37,8 @@ type Store struct {
 // other holder. Storage that has never met a list in memory announces [Always].
 //
 // In memory, the earlier of two start times wins. In storage, the later one wins. The storage may have been unused
-// since a rollback, and then lacks the logouts between that rollback and the start of the replicas' list.
+// since a rollback, and then lacks the logouts between that rollback and the start of the replicas' list. A later
+// start time also ends every older token, so the caller may refuse it; see Store.StartRecords.
 type storeMembership struct {
 	*dynamicMembership
 	store *Store
@@ -48,6 +51,9 @@ type storeMembership struct {
 	// A start time is first queued for a commit, then part of the commit in flight, and then durable. Commits are
 	// ordered, so the list's records are durable by then too.
 	queued, committing, durable rescind.Millis
+
+	// refused is the start time that the caller has refused last, or 0.
+	refused rescind.Millis
 
 	// coldStartAt is the cold start of this node's list; see coldstart.go. It is 0 while this node is starting, and if
 	// the list began in memory. Read it with the method coldStart.
@@ -133,6 +139,9 @@ func (s *storeMembership) isStarting() bool { return !s.isSynced() && !s.store.I
 
 func (s *storeMembership) advance(now time.Duration) {
 	l, isStarting := s.lists(now), s.isStarting()
+	if s.refused != 0 && !l.fromMemory {
+		s.forgetRefusedList(now)
+	}
 	if isStarting {
 		s.takeOver(now, l)
 	}
@@ -144,8 +153,22 @@ func (s *storeMembership) advance(now time.Duration) {
 	}
 	s.needsSnapshot = false
 	if p := s.missedHolder(now); p != nil && !l.mayChange {
-		s.save(l.latestInMemory)
-		s.core.antiEntropy.compareSoon(p)
+		isNewList := s.refused != l.latestInMemory
+		if s.save(l.latestInMemory) || isNewList { // The list's logouts count even if its start time is refused.
+			s.core.antiEntropy.compareSoon(p)
+		}
+	}
+}
+
+// forgetRefusedList lets this node start from its own storage after the operator has stopped the replicas. This node
+// copied their logouts before it refused their start time, so their list is not lost.
+func (s *storeMembership) forgetRefusedList(now time.Duration) {
+	s.refused = 0
+	s.core.otherStore.hasMetMemory = false
+
+	reachesMember := slices.ContainsFunc(s.peers.all(), func(p *peer) bool { return p.alive(now) })
+	if s.isStarting() && !reachesMember {
+		s.core.readiness.forgetMembers()
 	}
 }
 
@@ -166,9 +189,10 @@ func (s *storeMembership) takeOver(now time.Duration, l lists) {
 		}
 	case s.needsSnapshot || c.otherStore.holdsList(now):
 	case slices.ContainsFunc(s.peers.all(), isHeld) && s.dynamicMembership.isCaughtUp(now):
-		s.save(start)
-		s.coldStartAt = l.latestColdStart
-		c.commits.markComplete()
+		if s.save(start) {
+			s.coldStartAt = l.latestColdStart
+			c.commits.markComplete()
+		}
 	}
 }
 
@@ -204,11 +228,18 @@ func (s *storeMembership) snapshotInstalled(listStart rescind.Millis) {
 	s.needsSnapshot = s.needsSnapshot && (listStart == 0 || listStart > s.target)
 }
 
-func (s *storeMembership) save(start rescind.Millis) {
+// save queues a start time for the next commit. It returns false if the caller refuses that time.
+func (s *storeMembership) save(start rescind.Millis) bool {
 	records := s.store.StartRecords(start)
+	if len(records) == 0 {
+		s.refused = start
+		return false
+	}
+
 	s.core.out.apply(records)
 	s.core.commits.add(records)
 	s.queued = start
+	return true
 }
 
 func (s *storeMembership) fillCommit(now time.Duration, commit *Commit) {

@@ -276,11 +276,12 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 	},
 	cluster.ReasonOtherStore: {
 		severity: Critical,
-		when: "This node ignores a peer, because one of the two keeps its list in memory and the other " +
+		when: "This node and a peer cannot share a list, because one of the two keeps it in memory and the other " +
 			"has a store.",
-		meaning: "Replicas in memory cannot share a list with named members, or with another store across releases, " +
-			"so logouts do not cross between them.",
-		do: "Upgrade before you change store.kind, and name the members only when no replica in memory is " +
+		meaning: "A store that is in use refuses the later start time of a list in memory, which would end every " +
+			"session. With named members, or across releases, even logouts do not cross between the two.",
+		do: "Make other services followers. " +
+			"Upgrade before you change store.kind, and name the members only when no replica in memory is " +
 			"left. See docs/operate/replicas.md.",
 	},
 }

@@ -112,10 +112,8 @@ func (n *Node) assemble() {
 				own: cfg.tokenSettings(), remember: cfg.RememberLifetime, state: n.state, replica: n.replica,
 				writer: n.writer, log: n.log, due: make(chan struct{}, 1), warnAt: map[ReasonKind]time.Duration{},
 			},
-			takeover: &takeover{cfg: cfg, state: n.state, network: n.network, log: n.log, store: gossip.Store{
-				IsReady: n.life.hasBeenReady, StartRecords: n.startRecords, StoredStart: n.replica.StoredStart,
-			}},
-			upgrade: upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},
+			takeover: newTakeover(n),
+			upgrade:  upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},
 		},
 	}
 	n.loop.turn.Lock()

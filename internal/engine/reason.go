@@ -76,8 +76,8 @@ const (
 	// ReasonSecretsDiffer means that a live member has none of this node's Config.TokenSecrets.
 	ReasonSecretsDiffer ReasonKind = "secrets-differ"
 
-	// ReasonOtherStore means that this node ignores a peer. One of the two has Config.Memory and the other has a store,
-	// and they cannot share a list because of Config.Members or because the peer runs an earlier release.
+	// ReasonOtherStore means that this node and a peer cannot share a list. One of the two has Config.Memory and the
+	// other has a store. The cause is Config.Members, an earlier release, or a start time that the store refuses.
 	ReasonOtherStore ReasonKind = "other-store"
 )
 

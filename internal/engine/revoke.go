@@ -172,13 +172,26 @@ func (w *writer) persist(ctx context.Context, start time.Time, record rescind.Re
 // of cluster (w.mode) determine how many are required.
 func (w *writer) newWaiter(ctx context.Context, start time.Time, ack rescind.Ack) *ackWaiter {
 	isUrgent := w.isUrgent(ctx, ack)
+	namesLevel := ack != rescind.AckDefault || w.isAckConfigured.Load()
 	ack = w.replica.Ack(ack)
 	waiter := newAckWaiter(start, ack, w.state.ackMembers())
 	w.mode.requireAcks(waiter, ack)
-	if waiter.isUrgent = isUrgent; isUrgent && w.state.traits.inMemory {
+	waiter.isUrgent = isUrgent
+	if isUrgent && w.state.traits.inMemory {
 		w.acks.Await(waiter, w.state.members())
+	} else if isUrgent && !namesLevel {
+		w.acks.Await(waiter, membersInMemory(w.state.members())) // They cannot read the store.
 	}
 	return waiter
+}
+
+func membersInMemory(members []gossip.Member) (inMemory []gossip.Member) {
+	for _, m := range members {
+		if m.InMemory {
+			inMemory = append(inMemory, m)
+		}
+	}
+	return inMemory
 }
 
 // propose queues a record for the event loop to store and replicate. The record must already be in the set. If the
@@ -221,7 +234,7 @@ func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 
 // awaitPeers waits until enough peers have acknowledged a record that this node has stored.
 func (w *writer) awaitPeers(ctx context.Context, waiter *ackWaiter) error {
-	if waiter.isUrgent && w.state.traits.inMemory {
+	if waiter.isUrgent {
 		w.awaitEverywhere(ctx, waiter)
 	}
 	// If the record is already confirmed, return now. That avoids creating a timer, and succeeds even if ctx has ended.

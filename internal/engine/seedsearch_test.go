@@ -205,6 +205,11 @@ func TestStoreCopiesTheListOfAReplicaBehindAFailingSeed(t *testing.T) {
 				a := startNode(t, cfg)
 				staysUnready(t, "the seed "+seed, a)
 				repair()
+				if past == "used" { // The replica's list started later than the store's.
+					awaitRefusal(t, a)
+					wantVerdict(t, a, tokenOf("logged out"), rescind.Revoked)
+					return
+				}
 				h.check(t, a)
 			})
 		})

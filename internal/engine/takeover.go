@@ -21,12 +21,25 @@ type takeover struct {
 	network *network
 	log     *slog.Logger
 	store   gossip.Store
+	gate    startGate
 
 	// obstacle says why this node must not become ready without a running peer, and is empty if it may. It is nil
 	// before the first survey, and while seedSearch expects a heartbeat.
 	obstacle atomic.Pointer[string]
 
 	logAt time.Duration // When a lasting reason is logged next, or 0 if there is no reason.
+	kind  ReasonKind    // This is the kind of the latest reason.
+}
+
+func newTakeover(n *Node) *takeover {
+	t := &takeover{cfg: n.cfg, state: n.state, network: n.network, log: n.log}
+	t.gate = startGate{cfg: n.cfg, set: n.set, replica: n.replica}
+	t.store = gossip.Store{
+		IsReady:      n.life.hasBeenReady,
+		StartRecords: t.gate.startRecords,
+		StoredStart:  n.replica.StoredStart,
+	}
+	return t
 }
 
 const (
@@ -41,6 +54,7 @@ func (t *takeover) configure(isNew bool) *gossip.Store {
 	if t.store.New = isNew && t.cfg.Memory == nil; t.cfg.Memory != nil || t.cfg.isStandalone() {
 		return nil
 	}
+	t.gate.isInUse = !t.store.New
 	t.store.MayStartEmpty = func() bool {
 		obstacle := t.obstacle.Load()
 		return obstacle != nil && (*obstacle == "" || t.cfg.Bootstrap)
@@ -98,15 +112,21 @@ func (t *takeover) reasons(core *gossip.Core, now time.Duration) (reasons []Reas
 	wait := gossip.WaitsForNothing
 	if !t.state.life.hasBeenReady() {
 		wait = core.StoreWait(now)
+		t.gate.observe(t.state.members())
 	}
 	reason := t.explain(core, now, wait)
+	if reason.Kind == ReasonOtherStore && t.kind != ReasonOtherStore {
+		t.logAt = now
+	}
+	t.kind = reason.Kind
+
 	switch {
 	case reason.Kind == "":
 		t.logAt = 0
 		return nil, false
-	case t.logAt == 0 && reason.Kind != ReasonOtherStore:
+	case t.logAt == 0:
 		t.logAt = now + logTakeoverEvery
-	case now >= t.logAt && wait != gossip.WaitsForCopy:
+	case now >= t.logAt && (wait != gossip.WaitsForCopy || reason.Kind == ReasonOtherStore):
 		t.logAt = now + logTakeoverEvery
 		t.log.Warn(reason.Text)
 	}
@@ -123,6 +143,16 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 	case isRefused:
 		return because(ReasonOtherStore, "this node and %.80q ignore each other, because that node has another kind of "+
 			"store and runs an earlier release: upgrade first, and change the store in a second rollout", name)
+	case t.gate.isRefusing(now):
+		return t.gate.reason()
+	case wait == gossip.WaitsForSettledList && t.gate.isInUse:
+		return because(ReasonSynchronising, "waiting for the replicas in memory: they have no list yet, or it is "+
+			"provisional, or an older list may still appear; see their logs. If they are other services, stop them, make "+
+			"them followers with cluster.follow, and restart this node")
+	case wait == gossip.WaitsForLostList && t.gate.isInUse:
+		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list. If no user has "+
+			"logged out at those replicas, restart this node. Otherwise start one replica in memory, and follow the advice "+
+			"that this node then logs")
 	case wait == gossip.WaitsForCopy:
 		return because(ReasonSynchronising, "taking over the revocation list and its start time from a peer")
 	case wait == gossip.WaitsForSettledList:

@@ -1,0 +1,94 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/internal/replica"
+)
+
+// startGate decides whether a store takes over the start time of a list in memory.
+//
+// A stored start time ends every older token for good. That is right for a new store, whose users come from that list.
+// But a store that is in use may only have met another service that started first, with an empty list. Such a store
+// takes a later start time only after an operator has ended the older tokens.
+//
+// Only the loop calls its methods.
+type startGate struct {
+	cfg     Config
+	set     *filter.Set
+	replica *replica.Replica
+
+	// isInUse is true if the store held a list when this node started, or this node has joined members with a store.
+	isInUse bool
+
+	// refused is the start time that was refused at refusedAt. It is 0 if the latest one was accepted.
+	refused   rescind.Millis
+	refusedAt time.Duration
+}
+
+// refusalLasts is how long a refusal is reported. The core asks far more often while it reaches the list.
+const refusalLasts = 3 * time.Second
+
+// observe takes the members that a starting node knows. An empty disk that joins running members is not a new store,
+// because they would copy its start time.
+func (g *startGate) observe(members []gossip.Member) {
+	servesFromStore := func(m gossip.Member) bool { return m.Alive && m.Synced && !m.InMemory }
+	g.isInUse = g.isInUse || slices.ContainsFunc(members, servesFromStore)
+}
+
+// startRecords implements gossip.Store.StartRecords.
+func (g *startGate) startRecords(start rescind.Millis) []rescind.Record {
+	isLater := start > max(g.replica.StoredStart(), gossip.Always)
+	if g.isInUse && isLater && !g.hasEndedTokensBefore(start) {
+		g.refused = start
+		g.refusedAt = steady()
+		return nil
+	}
+
+	g.refused = 0
+	return g.replica.StartRecords(start, g.cfg.Issuers, g.cfg.Now())
+}
+
+// hasEndedTokensBefore reports whether the older tokens of all issuers are revoked, or the operator has run the command
+// that the method reason names. That command names one issuer, and is recognised by its time.
+func (g *startGate) hasEndedTokensBefore(start rescind.Millis) bool {
+	hasEndedAll := len(g.cfg.Issuers) > 0
+	for _, issuer := range g.cfg.Issuers {
+		record, _ := g.set.Lookup(g.replica.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: issuer, ID: issuer}))
+		hasEnded := record.IssuedBefore >= start-1
+		if hasEnded && record.IssuedBefore < start.Add(time.Second) {
+			return true
+		}
+		hasEndedAll = hasEndedAll && hasEnded
+	}
+	return hasEndedAll
+}
+
+func (g *startGate) isRefusing(now time.Duration) bool {
+	return g.refused != 0 && now-g.refusedAt < refusalLasts
+}
+
+// reason names both cures for a refusal.
+func (g *startGate) reason() Reason {
+	start := g.refused.Time().UTC().Format(time.RFC3339)
+	return because(ReasonOtherStore, "members in memory hold a list that started at %s, and this node's store is "+
+		"already in use; it does not take that start time, which would end every older session. If those members are "+
+		"other services, stop them, and make them followers with cluster.follow. If they have served this store's users, "+
+		"as after a rollback, the store may lack logouts: end the older tokens with %s", start, g.command(start))
+}
+
+func (g *startGate) command(start string) string {
+	if len(g.cfg.Issuers) == 0 {
+		return "'rescind backup' at one of those members, and 'rescind restore' at this node"
+	}
+	target := ""
+	if g.cfg.SQL != nil {
+		target = " --database URL"
+	}
+	return fmt.Sprintf("'rescind revoke%s --scope iss --iss %s --issued-before %s'", target, g.cfg.Issuers[0], start)
+}
