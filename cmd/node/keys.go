@@ -19,7 +19,6 @@ import (
 	"rescind/cmd/node/internal/client"
 	"rescind/follow/stream"
 	"rescind/internal/userfile"
-	"rescind/internal/wiring/config"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )
@@ -232,40 +231,11 @@ func (unconnected) Revoke(context.Context, rescind.Revocation, rescind.Ack) (res
 
 // feedKeys derives the followers' keys from the cluster key in dir.
 func feedKeys(dir, cluster string) (stream.Keys, error) {
-	cfg := config.Config{}
-	cfg.Cluster.KeyFile = filepath.Join(dir, "cluster.key")
-	secret, err := cfg.ClusterKey()
+	secret, err := clusterKeyIn(dir)
 	if err != nil {
 		return stream.Keys{}, err
 	}
 	return stream.DeriveKeys(secret, cluster), nil
-}
-
-func keysFollowerCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "follower",
-		Short: "Print the key for followers, which cannot be used to act as a member",
-		Long: `Prints the key for follow.key-file or follower.Config.Key. It is derived from the cluster key, so it is
-the same each time. Anyone who has it can read the digests of all revocations, and can revoke.`,
-		Args: cobra.NoArgs,
-	}
-	dir := keysDir(cmd)
-	flags := client.Flags(cmd)
-	name := keysClusterName(cmd)
-	relay := flags.Bool("relay", false, "print the key for a relay, which is a follower that accepts followers")
-	cmd.RunE = client.Action(func(_ context.Context, e client.Env) error {
-		keys, err := feedKeys(*dir, *name)
-		if err != nil {
-			return err
-		}
-		text := keys.FollowerText()
-		if *relay {
-			text = keys.RelayText()
-		}
-		_, err = fmt.Fprintln(e.Stdout, text)
-		return err
-	})
-	return cmd
 }
 
 func keysClusterName(cmd *cobra.Command) *string {

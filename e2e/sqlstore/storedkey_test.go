@@ -490,7 +490,7 @@ func TestServeNeedsOnlyTheURLAndItsIssuer(t *testing.T) {
 func TestPeersOutsideTheDatabaseNeedAGivenKey(t *testing.T) {
 	t.Parallel()
 	for _, variable := range []string{
-		"RESCIND_GOSSIP_JOIN=127.0.0.1:1", "RESCIND_NATS_URL=nats://127.0.0.1:1", "RESCIND_FOLLOW_LISTEN=127.0.0.1:0",
+		"RESCIND_GOSSIP_JOIN=127.0.0.1:1", "RESCIND_NATS_URL=nats://127.0.0.1:1",
 	} {
 		_, err := program{}.with(variable).tryStart(t, new(sql.DB))
 		wantError(t, err, "RESCIND_CLUSTER_KEY")

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"rescind"
@@ -32,6 +33,8 @@ type pendingWrite struct {
 	invalid  bool // a member has rejected the record as invalid
 	done     bool // removed from the outbox
 
+	isForbidden bool // The parent accepts no writes, so only another call sends the record again.
+
 	refusals int
 	retryAt  time.Duration // on the steady clock
 }
@@ -54,7 +57,9 @@ type outbox struct {
 	refusal  string // a member's latest refusal; empty while no entry is overdue
 	refusals int    // the refusals since overdue was last 0, for sampling the log
 
-	drained chan struct{} // created when the shutdown starts, and closed once the outbox is empty
+	forbidden int // This many entries are forbidden.
+
+	drained chan struct{} // created when the shutdown starts, and closed once no entry is left to send
 }
 
 // add records a revocation in the outbox, calls apply, and counts one request for the entry. If the outbox is full, add
@@ -70,6 +75,7 @@ func (o *outbox) add(w *follow.Write, apply func()) *pendingWrite {
 		p = &pendingWrite{record: w.Record}
 		o.byDigest[d] = p
 	}
+	o.setForbidden(p, false)
 	p.record = p.record.Join(w.Record)
 	p.administrator = p.administrator || w.Administrator
 	p.requests++
@@ -111,6 +117,9 @@ func (o *outbox) due(now follow.Now, limit int) (requests []*request) {
 		case p.done || p.requests > 0:
 		case p.record.Lapsed(now.Wall):
 			o.remove(p)
+		case p.isForbidden: // The entry stays listed, so that it expires.
+			o.nextRetry = min(o.nextRetry, now.Steady+retryMax)
+			return false
 		case p.retryAt > now.Steady || len(requests) == limit:
 			o.nextRetry = min(o.nextRetry, p.retryAt)
 			return false
@@ -149,14 +158,48 @@ func (o *outbox) refused(p *pendingWrite, err error, now time.Duration) {
 	}
 	o.markOverdue(p)
 	o.refusal = err.Error()
+	o.setForbidden(p, forbidsWrites(err))
+	o.noteIfDrained()
+
+	next := "will be sent again"
+	if p.isForbidden {
+		next = "is not sent again"
+	}
 	if o.refusals++; telemetry.ShouldLog(o.refusals) {
-		o.log.Warn("the parent refused a revocation; it is in effect only at this follower and will be sent again",
+		o.log.Warn("the parent refused a revocation; it is in effect only at this follower and "+next,
 			"error", err, "pending", o.overdue)
+	}
+}
+
+// forbidsWrites reports whether err comes from a parent with follow.writes set to refuse. That refusal has no code of
+// its own, but every release names the setting in this way.
+func forbidsWrites(err error) bool { return strings.Contains(err.Error(), "(follow.writes)") }
+
+func (o *outbox) setForbidden(p *pendingWrite, isForbidden bool) {
+	if p.isForbidden {
+		o.forbidden--
+	}
+	if isForbidden {
+		o.forbidden++
+	}
+	p.isForbidden = isForbidden
+}
+
+// noteIfDrained ends the wait of a shutdown if no entry is left to send.
+func (o *outbox) noteIfDrained() {
+	if o.drained == nil || len(o.byDigest) > o.forbidden {
+		return
+	}
+	select {
+	case <-o.drained:
+	default:
+		close(o.drained)
 	}
 }
 
 func (o *outbox) remove(p *pendingWrite) {
 	p.done = true
+	o.setForbidden(p, false)
 	delete(o.byDigest, p.record.Digest)
 	if p.overdue {
 		o.overdue--
@@ -164,9 +207,7 @@ func (o *outbox) remove(p *pendingWrite) {
 	if o.overdue == 0 {
 		o.refusal, o.refusals = "", 0
 	}
-	if len(o.byDigest) == 0 && o.drained != nil {
-		close(o.drained)
-	}
+	o.noteIfDrained()
 }
 
 // retryNow makes every entry due.
@@ -180,9 +221,7 @@ func (o *outbox) retryNow() {
 // drain starts the shutdown, after which add must not be called. It is called once.
 func (o *outbox) drain() <-chan struct{} {
 	o.drained = make(chan struct{})
-	if len(o.byDigest) == 0 {
-		close(o.drained)
-	}
+	o.noteIfDrained()
 	o.retryNow()
 	return o.drained
 }

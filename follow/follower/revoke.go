@@ -26,8 +26,8 @@ const memberWait = 5 * time.Second
 // node.
 //
 // A revocation that no member has stored stays in effect on this node, counts in Status.Pending, and is retried for
-// as long as the process runs. Once 65,536 revocations are pending, further ones have no effect and fail with
-// rescind.ErrUnavailable.
+// as long as the process runs, unless the parent refuses all writes (follow.writes). Once 65,536 revocations are
+// pending, further ones have no effect and fail with rescind.ErrUnavailable.
 //
 // Calling Revoke again is always safe, and repeats the work.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {

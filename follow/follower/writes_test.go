@@ -88,6 +88,27 @@ func TestWriteIsKeptUntilItsFateIsKnown(t *testing.T) {
 	}
 }
 
+func TestForbiddenWriteIsSentAgainOnlyByAnotherCall(t *testing.T) {
+	forbidden := errors.New("this parent does not accept revocations from followers (follow.writes)")
+	w := testQueue(t)
+	for second := time.Duration(1); second < 2000; second += 1000 {
+		logOut(t, w, 20, rescind.AckLocal)
+		answer(w, due(t, w, second), forbidden, second)
+		wantBacklog(t, w, 1)
+
+		w.lost()
+		if again := due(t, w, second+500); again != nil {
+			t.Fatalf("the forbidden write is sent again: %+v", again)
+		}
+	}
+
+	select {
+	case <-w.drain():
+	default:
+		t.Error("the shutdown waits for the forbidden write")
+	}
+}
+
 func TestRepeatsShareOnePendingWrite(t *testing.T) {
 	w := testQueue(t)
 	for cutoff := range rescind.Millis(100) {

@@ -106,7 +106,7 @@ func parseKey(text string) (Keys, error) {
 	}
 	b, err := base64.StdEncoding.Strict().DecodeString(encoded)
 	if err != nil || len(b) != 96 {
-		return Keys{}, errors.New("this follower's key is damaged; 'rescind keys follower' prints it again")
+		return Keys{}, errors.New("this follower's key is damaged or cut off; 'rescind keys follower' prints it again")
 	}
 	k := Keys{Digests: [32]byte(b), child: [32]byte(b[32:]), parent: b[64:]}
 	if relay {
@@ -123,7 +123,8 @@ func (k Keys) CanListen() bool { return k.own != nil }
 const protocol = "rescind-feed"
 
 // ErrForeign means that the other side does not have this cluster's key.
-var ErrForeign = errors.New("the other side does not have this cluster's key: compare the keys and cluster.name")
+var ErrForeign = errors.New("the other side does not have this cluster's key: compare the keys and cluster.name; " +
+	"'rescind keys follower' prints a follower's key, if it runs with the members' variables and database")
 
 // settings returns the TLS configuration for one side of a connection. That side's private key comes from seed, and it
 // accepts only the public key peer.

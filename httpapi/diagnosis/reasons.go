@@ -234,7 +234,7 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		do: "Let this follower reach a member, or fix the cause of the refusal. The follower retries when " +
 			"it reconnects, at least once a minute, and for five seconds at shutdown; it then logs how many " +
 			"revocations are lost. If you must stop it first, run 'rescind backup' against it and restore " +
-			"the file at a member.",
+			"the file at a member. What follow.writes has refused is never retried: repeat that logout at a member.",
 	},
 	cluster.ReasonStrangers: {
 		severity: Warning,

@@ -59,7 +59,7 @@ func (m Member) Conflicts() []Conflict {
 		{m.SQL && (m.Memory || m.DataDir || m.SharedLog), "store.kind", "use one store",
 			"Config.SQL cannot be combined with Memory, DataDir or SharedLog, because a node has one store; remove one"},
 		{m.SQL && !m.HasKey, "store.kind",
-			"set RESCIND_CLUSTER_KEY or cluster.key-file, because seeds, NATS and followers cannot use the key that the " +
+			"set RESCIND_CLUSTER_KEY or cluster.key-file, because seeds and NATS cannot use the key that the " +
 				"database stores; for an existing list, see \"Move to a given key\" in docs/operate/database.md; for a new " +
 				"list, create the key with `openssl rand -base64 32`",
 			"Config.SQL needs Config.Key, which encrypts the rows; use 32 random bytes, or LoadKey"},

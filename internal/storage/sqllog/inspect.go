@@ -29,25 +29,43 @@ func Inspect(
 	}
 }
 
-func (p pool) inspect(ctx context.Context, givenKey []byte, now func() time.Time) (key []byte, _ []Settings, _ error) {
-	began := now()
+// InspectKey is like Inspect, for a command that needs only the key.
+func InspectKey(ctx context.Context, db *sql.DB, cluster string, givenKey []byte) ([]byte, error) {
+	p := newPool(db, cluster)
+	for retries := 0; ; retries++ {
+		found, err := p.findList(ctx, givenKey)
+		if !errors.Is(err, sqldb.ErrNoAnswer) || retries == visitorRetries {
+			return found.key, err
+		}
+	}
+}
+
+// findList returns the sighting of an existing list. The sighting's key is givenKey, or else the stored key.
+func (p pool) findList(ctx context.Context, givenKey []byte) (sighting, error) {
 	found, err := p.look(ctx)
 	needsNoKeyTable := givenKey != nil && found.hasList && errors.Is(err, sqldb.ErrRights)
 	switch {
 	case errors.Is(err, sqldb.ErrNoTable):
-		return nil, nil, p.noList(ctx)
+		return sighting{}, p.noList(ctx)
 	case err != nil && !needsNoKeyTable:
-		return nil, nil, err
+		return sighting{}, err
 	case found.keyCheck == nil:
-		return nil, nil, p.noList(ctx)
+		return sighting{}, p.noList(ctx)
 	case givenKey != nil && !found.fits(givenKey, p.cluster):
-		return nil, nil, sqldb.Unfit("the list in the database has another key; use the key of its replicas")
+		return sighting{}, sqldb.Unfit("the list in the database has another key; use the key of its replicas")
 	case givenKey != nil:
-		key = givenKey
+		found.key = givenKey
 	case found.key == nil:
-		return nil, nil, sqldb.Unfit("the list in the database has a given key; set RESCIND_CLUSTER_KEY to that key")
-	default:
-		key = found.key
+		return sighting{}, sqldb.Unfit("the list in the database has a given key; set RESCIND_CLUSTER_KEY to that key")
+	}
+	return found, nil
+}
+
+func (p pool) inspect(ctx context.Context, givenKey []byte, now func() time.Time) ([]byte, []Settings, error) {
+	began := now()
+	found, err := p.findList(ctx, givenKey)
+	if err != nil {
+		return nil, nil, err
 	}
 
 	var lead clockLead
@@ -63,7 +81,7 @@ func (p pool) inspect(ctx context.Context, givenKey []byte, now func() time.Time
 	case err == nil && len(settings) == 0:
 		return nil, nil, errNoSettings
 	}
-	return key, settings, err
+	return found.key, settings, err
 }
 
 const (
@@ -86,5 +104,5 @@ func (p pool) noList(ctx context.Context) error {
 	if elsewhere := p.listsElsewhere(ctx); len(elsewhere) > 0 {
 		return fmt.Errorf("%w; the tables are in %s", missing, strings.Join(elsewhere, "; "))
 	}
-	return fmt.Errorf("%w; use the URL of the application's database", missing)
+	return fmt.Errorf("%w; use the URL of the application's database, and start the application first", missing)
 }

@@ -126,7 +126,7 @@ func replicas(field *int) codec { return numberWhere(field, "1, 3 or 5", rules.V
 
 // listOf is a list that parse accepts. One comma may stand at its end.
 func listOf[T any](field *[]T, elements string, parse func([]string) ([]T, error)) codec {
-	c := single(field, nil, func(list string) ([]T, error) { return parse(split(list)) })
+	c := single(field, nil, func(list string) ([]T, error) { return parse(settingtext.Split(list)) })
 	c.elements = elements
 	c.show = func() any {
 		var all []string
@@ -150,14 +150,4 @@ func each[T any](check func(string) (T, error)) func([]string) ([]T, error) {
 		}
 		return all, nil
 	}
-}
-
-// split returns the elements of a list that is written with commas.
-func split(list string) (all []string) {
-	for s := range strings.SplitSeq(list, ",") {
-		if s = strings.TrimSpace(s); s != "" {
-			all = append(all, s)
-		}
-	}
-	return all
 }

@@ -19,7 +19,7 @@ func (c *Config) InDatabase() bool { return c.Store.Kind == "sql" && len(c.Follo
 
 // canStoreKey reports whether the node's only peers are those in its database, so that the database may hold the key.
 func (c *Config) canStoreKey() bool {
-	return c.InDatabase() && !c.SeeksPeers() && c.NATS.Embedded == "" && c.Follow.Listen == ""
+	return c.InDatabase() && !c.SeeksPeers() && c.NATS.Embedded == ""
 }
 
 // databaseURL checks the form of a database's URL. Its error repeats no part of the URL.

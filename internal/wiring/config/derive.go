@@ -36,9 +36,10 @@ func (r *reading) derive(c *Config) {
 	}
 	r.following(c)
 	r.followerAck(c)
+	r.followerWrites(c)
 	r.oneLogin(c)
 	r.issuing(c)
-	if !c.HasClusterKey() && c.Follow.KeyFile == "" && !c.InDatabase() {
+	if !c.HasClusterKey() && r.followKeySetting(c) == "" && !c.InDatabase() {
 		r.onlyLoopback(c)
 	}
 }

@@ -45,7 +45,7 @@ func (c *Config) whyInapplicable(s setting) string {
 		return "a follower keeps revocations in memory only"
 	case section == "one-time":
 		return "the members decide about one-time tokens; set it on the members"
-	case section == "follow" && c.Follow.Listen == "" && s.Key != "follow.listen" && s.Key != "follow.key-file":
+	case section == "follow" && c.Follow.Listen == "" && !s.is(perNode):
 		return "it limits the nodes that follow this one, and follow.listen is not set; set it on the parents"
 	}
 	return s.notOnFollower

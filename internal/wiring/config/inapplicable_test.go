@@ -17,7 +17,8 @@ func TestEverySettingIsDecidedForFollowers(t *testing.T) {
 		"events", "metrics",
 	}
 	honoured := []string{
-		"cluster.name", "cluster.key-file", "cluster.follow", "follow.listen", "follow.key-file", "revocations.ack",
+		"cluster.name", "cluster.key-file", "cluster.follow", "follow.listen", "follow.key", "follow.key-file",
+		"revocations.ack",
 	}
 	refused := []string{"cluster.members", "cluster.bootstrap", "cluster.alone"}
 	c := mustLoad(t, asFollower, nil, "")

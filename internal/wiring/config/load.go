@@ -173,7 +173,7 @@ func (r *reading) bad(key string, v value, want string) {
 	if r.auto && v.source == envName(key) { // Package guard/auto names a setting by its variable.
 		v.source = "environment"
 	}
-	if key == urlKey { // A malformed value does not show where its password is.
+	if key == urlKey || key == settingtext.FollowKey.Key { // A malformed value does not show where its secret is.
 		v.text = ""
 	}
 	r.problems = append(r.problems, Problem{Key: key, Value: settingtext.Repeatable(v.text), Source: v.source, Want: want})

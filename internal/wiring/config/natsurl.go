@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"rescind/internal/network/natsconn"
+	"rescind/internal/wiring/settingtext"
 )
 
 // natsURLs is nats.url. The field keeps the credentials in the URLs, but they are never shown.
 func natsURLs(field *string) codec { return single(field, showNATSURLs, optional(parseNATSURLs)) }
 
 func showNATSURLs(list string) string {
-	urls := split(list)
+	urls := settingtext.Split(list)
 	for i, u := range urls {
 		urls[i] = natsconn.Redact(u)
 	}
@@ -28,7 +29,7 @@ func parseNATSURLs(list string) (string, error) {
 		want += "; percent-encode special characters in a password"
 	}
 	var urls []string
-	for _, part := range split(list) {
+	for _, part := range settingtext.Split(list) {
 		hasLogin := strings.Contains(part, "@")
 		if !strings.Contains(part, "://") {
 			if hasLogin && len(urls) > 0 && !strings.Contains(urls[len(urls)-1], "@") {

@@ -1,19 +1,22 @@
 package config
 
 import (
-	"errors"
 	"time"
 
-	"rescind/follow/stream"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/rules"
+	"rescind/internal/userfile"
+	"rescind/internal/wiring/settingtext"
 )
 
 // Follow holds cluster.follow and the settings of the section follow.
 type Follow struct {
 	Parents []string // host:port or dns+name:port; empty: this node keeps revocations itself
 	Listen  string   // host:port; empty: nobody follows this node
-	KeyFile string   // empty: derived from the cluster's key
+
+	// If Key and KeyFile are both empty, the follower's key is derived from the cluster key.
+	Key     string
+	KeyFile string
 
 	Max       int // followers
 	Snapshots int // at a time; 0: one for each processor
@@ -25,11 +28,14 @@ type Follow struct {
 
 func followRows(c *Config) []setting {
 	return []setting{
-		row("cluster.follow", "", listOf(&c.Follow.Parents, "host:port and dns+name:port", each(parent)),
+		row("cluster.follow", "", listOf(&c.Follow.Parents, "host:port and dns+name:port", each(settingtext.Parent)),
 			"members or relays to follow, each host:port or dns+name:port, as a list, comma-separated or in repeated flags; "+
 				"this makes the node a follower, which holds revocations in memory and needs no data directory"),
 		row("follow.listen", "", text(&c.Follow.Listen, optional(listenAddr)),
 			"host:port (TCP) on which this node accepts followers; if unset, it accepts none", perNode),
+		row("follow.key", "", single(&c.Follow.Key, hidden, optional(settingtext.FollowKey.Parse)),
+			"a follower's key itself, from 'rescind keys follower', in place of follow.key-file; it is never printed",
+			perNode),
 		row("follow.key-file", "", text(&c.Follow.KeyFile, anyText),
 			"file with a follower's key, from 'rescind keys follower'; this key cannot be used to act as a member; if "+
 				"unset, it is derived from cluster.key-file", perNode),
@@ -40,7 +46,8 @@ func followRows(c *Config) []setting {
 		row("follow.max-age", rules.DefaultFollowerAge, duration(&c.Follow.MaxAge, time.Second, unbounded),
 			"approximate time after which a follower chooses its parent again, so that followers spread to new members"),
 		row("follow.writes", "allow", choice(&c.Follow.Writes, "allow", "refuse"),
-			"whether followers may revoke and consume tokens: allow or refuse"),
+			"whether followers may revoke and consume tokens: allow or refuse; the default is refuse if the database "+
+				"stores the cluster key"),
 		row("follow.writes-per-second", 0, number(&c.Follow.WritesPerSecond, 0, unbounded),
 			"maximum writes per second that this node accepts from all followers together; one follower may use a quarter "+
 				"of it; 0 means no limit"),
@@ -55,19 +62,41 @@ func (c *Config) OwnMaxLifetime() time.Duration {
 	return c.Tokens.MaxLifetime
 }
 
-func parent(address string) (string, error) {
-	if stream.CheckAddress(address) != nil {
-		return "", errors.New("the members' follow.listen addresses, each host:port or dns+name:port")
+func hidden(secret string) string {
+	if secret == "" {
+		return ""
 	}
-	return address, nil
+	return userfile.Hidden
+}
+
+// followKeySetting names the setting that holds the follower's key, or returns "" if there is none.
+func (r *reading) followKeySetting(c *Config) string {
+	switch {
+	case r.values["follow.key"].text != "": // Even a wrong key counts, so that no other problem asks for a key.
+		return "follow.key"
+	case c.Follow.KeyFile != "":
+		return "follow.key-file"
+	}
+	return ""
+}
+
+// followerWrites keeps the services that only verify tokens from banning a user or lifting a ban. With a given key,
+// the default stays allow, on which released programs rely.
+func (r *reading) followerWrites(c *Config) {
+	hasStoredKey := c.InDatabase() && !c.HasClusterKey()
+	if hasStoredKey && c.Follow.Listen != "" && !c.Given("follow.writes") {
+		c.Follow.Writes = "refuse"
+		c.sources["follow.writes"] = "from the stored key"
+	}
 }
 
 // following refuses settings that have no effect on a follower, such as those of gossip, because their author expects
 // the node to be a member.
 func (r *reading) following(c *Config) {
+	keySetting := r.followKeySetting(c)
 	if len(c.Follow.Parents) == 0 {
-		if c.Follow.KeyFile != "" {
-			r.refuse("follow.key-file", "remove it, or set cluster.follow; a member uses cluster.key-file instead")
+		if keySetting != "" && r.parsed("cluster.follow") {
+			r.refuse(keySetting, "remove it, or set cluster.follow; a member uses cluster.key-file instead")
 		}
 		return
 	}
@@ -83,11 +112,14 @@ func (r *reading) following(c *Config) {
 	if c.Store.Kind == "jetstream" || c.Store.Kind == "memory" || c.Store.Kind == "sql" {
 		r.refuse("store.kind", "remove it when cluster.follow is set: a follower holds revocations in memory only")
 	}
-	if c.Follow.KeyFile != "" && c.HasClusterKey() {
-		r.refuse("follow.key-file", "set either this or cluster.key-file; prefer this, because a follower key cannot be "+
+	switch {
+	case c.Follow.Key != "" && c.Follow.KeyFile != "":
+		r.refuse("follow.key", "set either this or follow.key-file")
+	case keySetting != "" && c.HasClusterKey():
+		r.refuse(keySetting, "set either this or cluster.key-file; prefer this, because a follower key cannot be "+
 			"used to act as a member")
-	}
-	if c.Follow.KeyFile == "" && !c.HasClusterKey() && netpolicy.FirstRemote(c.Follow.Parents...) != "" {
-		r.refuse("cluster.follow", "a non-loopback address needs follow.key-file; print the key with `rescind keys follower`")
+	case keySetting == "" && !c.HasClusterKey() && netpolicy.FirstRemote(c.Follow.Parents...) != "":
+		r.refuse("cluster.follow", "a non-loopback address needs follow.key-file or follow.key; print the key with "+
+			"`rescind keys follower`")
 	}
 }

@@ -38,6 +38,7 @@ var good = map[string][3]string{
 	"events.poll-max":           {"1", "2", "500"},
 	"events.poll-wait":          {"1s", "90s", "5m"},
 	"events.queue-bytes":        {"1", "2", "3_000"},
+	"follow.key":                {followerKey("a"), followerKey("b"), followerKey("c")},
 	"follow.listen":             {"127.0.0.1:1", "127.0.0.1:2", "[::1]:0"},
 	"follow.max":                {"1", "2", "3_000"},
 	"follow.max-age":            {"1s", "5m", "1h"},
@@ -133,6 +134,7 @@ func samples(t *testing.T, key string) [3]string {
 
 // needs are variables without which a setting is refused.
 var needs = map[string][]string{
+	"follow.key":        {"RESCIND_CLUSTER_FOLLOW=127.0.0.1:1"},
 	"follow.key-file":   {"RESCIND_CLUSTER_FOLLOW=127.0.0.1:1"},
 	"store.empty-until": {"RESCIND_STORE_KIND=memory"},
 	"store.url":         {"RESCIND_CLUSTER_KEY_FILE=k"},
@@ -247,6 +249,9 @@ func TestRoundTrip(t *testing.T) {
 			}
 			if k == 0 && reflect.DeepEqual(byFlag, settled(standard)) {
 				t.Errorf("%s has no effect", s.Key)
+			}
+			if s.Key == "follow.key" {
+				continue // Print hides the key: see TestFollowKeyIsNeverShown.
 			}
 			printed := print(t, byFile)
 			if again := mustLoad(t, nil, nil, printed); !reflect.DeepEqual(settled(again), byFlag) {

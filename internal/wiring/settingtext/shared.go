@@ -1,7 +1,7 @@
 // Package settingtext says how settings are written: the names of their variables, the forms of their values, and the
 // problems with them.
 //
-// It holds what [rescind/internal/wiring/config] has in common with [rescind/guard/sqlguard], which reads a few
+// It holds what [rescind/internal/wiring/config] has in common with packages sqlguard and followguard, which read a few
 // variables and must link neither YAML nor the packages that the other settings describe.
 package settingtext
 
@@ -12,17 +12,19 @@ import (
 	"rescind/internal/rules"
 )
 
-// Shared declares a setting that both of those packages read.
+// Shared declares a setting that several of those packages read.
 type Shared[T any] struct {
 	Key     string
 	Default T
 	Parse   Parser[T]
+
+	IsSecret bool // No message repeats the value.
 }
 
 // These are the shared settings. Package config has their help texts.
 var (
 	ClusterName = Shared[string]{Key: "cluster.name", Default: rules.DefaultCluster, Parse: Name}
-	KeyFile     = Shared[string]{Key: "cluster.key-file", Parse: func(path string) (string, error) { return path, nil }}
+	KeyFile     = Shared[string]{Key: "cluster.key-file", Parse: AnyText}
 
 	MaxRevocations = Shared[int]{
 		Key: "revocations.max", Default: rules.DefaultMaxRevocations, Parse: Number(1, Unbounded),

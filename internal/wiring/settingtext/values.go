@@ -37,6 +37,9 @@ func Tolerantly(text string, store func(string) error) error {
 	return store(clean)
 }
 
+// AnyText accepts every value.
+func AnyText(text string) (string, error) { return text, nil }
+
 // OneOf accepts the given words.
 func OneOf(words ...string) Parser[string] {
 	return func(s string) (string, error) {

@@ -15,8 +15,8 @@ import (
 	"rescind/follow/stream"
 	"rescind/internal/keys"
 	"rescind/internal/telemetry"
-	"rescind/internal/userfile"
 	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/settingtext"
 )
 
 // followerAdapter presents a follower as a [Node]. The API answers 501 to requests that only a member can serve, such
@@ -64,14 +64,13 @@ func followLimits(f config.Follow) stream.Limits {
 	}
 }
 
-// followKey returns the key in follow.key-file, or else a key derived from the cluster key.
+// followKey returns the key in follow.key or follow.key-file, or else a key derived from the cluster key.
 func followKey(cfg *config.Config) (string, error) {
+	if cfg.Follow.Key != "" {
+		return cfg.Follow.Key, nil
+	}
 	if cfg.Follow.KeyFile != "" {
-		b, err := userfile.ReadText(cfg.Follow.KeyFile, userfile.MaxBytes)
-		if err != nil {
-			return "", fmt.Errorf("follow.key-file: %w", userfile.Redact(err))
-		}
-		return string(b), nil
+		return settingtext.FollowKeyFromFile(cfg.Follow.KeyFile)
 	}
 	key, err := cfg.ClusterKey()
 	if err != nil {

@@ -1,0 +1,68 @@
+package settingtext
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"rescind/follow/stream"
+	"rescind/internal/userfile"
+)
+
+// These settings describe a follower. Package config has their help texts.
+var (
+	Parents       = Shared[[]string]{Key: "cluster.follow", Parse: parents}
+	FollowKey     = Shared[string]{Key: "follow.key", Parse: followKey, IsSecret: true}
+	FollowKeyFile = Shared[string]{Key: "follow.key-file", Parse: AnyText}
+)
+
+// hostAndPort keeps out a key, which also has one colon, and which a failed dial would log.
+var hostAndPort = regexp.MustCompile(`^[^\s"'/@=]+:(\d{1,5}|[a-z][a-z\d-]{0,14})$`)
+
+// Parent accepts the address of one parent.
+func Parent(address string) (string, error) {
+	if !hostAndPort.MatchString(address) || stream.CheckAddress(address) != nil {
+		return "", errors.New("the members' follow.listen addresses, each host:port or dns+name:port")
+	}
+	return address, nil
+}
+
+func parents(list string) ([]string, error) {
+	addresses := Split(list)
+	for _, address := range addresses {
+		if _, err := Parent(address); err != nil {
+			return nil, err
+		}
+	}
+	return addresses, nil
+}
+
+// Split returns the elements of a list that is written with commas.
+func Split(list string) (all []string) {
+	for s := range strings.SplitSeq(list, ",") {
+		if s = strings.TrimSpace(s); s != "" {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+func followKey(text string) (string, error) {
+	if _, err := stream.ParseKeys(text); err != nil {
+		return "", fmt.Errorf("the whole text of a follower key: %w", err)
+	}
+	return text, nil
+}
+
+// FollowKeyFromFile returns the key in the file that follow.key-file names. Errors never repeat the content.
+func FollowKeyFromFile(path string) (string, error) {
+	text, err := userfile.ReadText(path, userfile.MaxBytes)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", FollowKeyFile.Key, userfile.Redact(err))
+	}
+	if _, err := stream.ParseKeys(string(text)); err != nil {
+		return "", fmt.Errorf("%s: %w", FollowKeyFile.Key, err)
+	}
+	return string(text), nil
+}
