@@ -128,10 +128,18 @@ var ErrForeign = errors.New("the other side does not have this cluster's key: co
 
 // settings returns the TLS configuration for one side of a connection. That side's private key comes from seed, and it
 // accepts only the public key peer.
-func settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error) {
+func (k Keys) settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error) {
 	key := ed25519.NewKeyFromSeed(seed)
-	// The certificate exists only because TLS needs one to carry the public key. Its other fields are never checked.
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<32, 0)}
+
+	// The certificate carries the public key, and a check of the digests' key. A follower with a mistake in that part of
+	// its key would find no revocation. Earlier releases send no check. The other fields are never read.
+	check := keys.Derive(k.Digests[:], "feed certificate")
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1),
+		SubjectKeyId: check[:8],
+		NotBefore:    time.Unix(0, 0),
+		NotAfter:     time.Unix(1<<32, 0),
+	}
 	cert, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
 	if err != nil {
 		return nil, fmt.Errorf("make the certificate of the feed: %w", err)
@@ -147,6 +155,10 @@ func settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error) {
 			if len(s.PeerCertificates) == 0 || !peer.Equal(s.PeerCertificates[0].PublicKey) {
 				return ErrForeign
 			}
+			theirs := s.PeerCertificates[0].SubjectKeyId
+			if len(theirs) > 0 && !bytes.Equal(theirs, template.SubjectKeyId) {
+				return ErrForeign
+			}
 			return nil
 		},
 	}, nil
@@ -159,7 +171,7 @@ func (k Keys) serverName() string {
 }
 
 func (k Keys) asChild() (*tls.Config, error) {
-	own, err := settings(k.child[:], k.parent)
+	own, err := k.settings(k.child[:], k.parent)
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +184,7 @@ func (k Keys) asParent() (*tls.Config, error) {
 		return nil, errors.New("a follower key does not allow this node to accept followers; 'rescind keys follower " +
 			"--relay' prints a relay key")
 	}
-	own, err := settings(k.own, ed25519.NewKeyFromSeed(k.child[:]).Public().(ed25519.PublicKey))
+	own, err := k.settings(k.own, ed25519.NewKeyFromSeed(k.child[:]).Public().(ed25519.PublicKey))
 	if err != nil {
 		return nil, err
 	}
