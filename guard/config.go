@@ -66,6 +66,8 @@ type Config struct {
 	// Lifetime is the longest lifetime of any token, refresh tokens included. It is required, and tokens that live
 	// longer are refused. A token without iat is dated as its exp minus its assumed lifetime. That lifetime is
 	// Issuer.AccessLifetime or Issuer.RefreshLifetime if set, and otherwise Lifetime minus Issuer.RefreshWindow.
+	//
+	// A follower that followguard.Open or auto.Open starts may leave Lifetime out, and then has its parent's.
 	Lifetime time.Duration
 
 	// RetryUntilUsed lets Rotate accept a repeat of a refresh token until a successor has been used, and not only for 10
@@ -93,8 +95,8 @@ type Config struct {
 	DB *sql.DB
 
 	// Getenv returns a setting by the name of its variable, such as RESCIND_GOSSIP_JOIN, or "" if it is not set.
-	// auto.Open and sqlguard.Open then ignore the RESCIND_* variables of the process. nil means the process's
-	// environment.
+	// Packages auto, sqlguard and followguard then ignore the RESCIND_* variables of the process. nil means the
+	// process's environment.
 	Getenv func(string) string
 
 	// Logger receives the log of the guard, and of a node that auto.Open starts. nil means slog.Default().

@@ -70,6 +70,12 @@ type Guard struct {
 // New returns a Guard that keeps its revocations in node. ctx governs construction only. The caller closes the
 // guard, and then the node.
 func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
+	return newGuard(ctx, node, cfg, cfg.Lifetime)
+}
+
+// newGuard returns a Guard that refuses tokens that live longer than maxLifetime. If that is 0, a follower's limit
+// applies, which changes with its parent's.
+func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Duration) (*Guard, error) {
 	if isNil(node) {
 		return nil, errors.New("guard: the node is nil; pass the result of cluster.Open or follower.Open, and check " +
 			"their error first")
@@ -78,7 +84,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	if err != nil {
 		return nil, fmt.Errorf("guard: %w", err)
 	}
-	if err := checkLifetime(cfg.Lifetime, node); err != nil {
+	if err := checkLifetime(maxLifetime, node); err != nil {
 		return nil, err
 	}
 
@@ -95,7 +101,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
 		Checker:         node,
 		Issuers:         []token.TrustedIssuer{issuer},
-		MaxLifetime:     cfg.Lifetime,
+		MaxLifetime:     maxLifetime,
 		CacheBytes:      memory.CacheBytes(token.DefaultCacheBytes),
 		CacheSignatures: memory.Signatures(token.DefaultCacheSignatures),
 		Logger:          slog.New(logInFields{Handler: logger.Handler()}),

@@ -17,7 +17,7 @@
 //   - With RESCIND_GOSSIP_JOIN or RESCIND_NATS_URL, and RESCIND_CLUSTER_KEY, it is a member that keeps the list in
 //     memory. A logout holds while one replica that has it lives. If all replicas stop, users must log in again.
 //   - With RESCIND_STORE_KIND=jetstream or RESCIND_DATA_DIR as well, it is a member with that store.
-//   - With RESCIND_CLUSTER_FOLLOW, it is a follower.
+//   - With RESCIND_CLUSTER_FOLLOW, it is a follower. [rescind/guard/followguard] is the smaller import for that.
 //   - With none of them, it is alone, in memory, and logs a warning. On a platform that runs replicas, [Open] fails
 //     instead, unless RESCIND_CLUSTER_ALONE=true. It always fails in the processes of a prefork, such as Fiber's.
 //
@@ -33,7 +33,7 @@ import (
 
 	"rescind/guard"
 	"rescind/guard/internal/opening"
-	"rescind/internal/issuertext"
+	"rescind/internal/engine"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 	"rescind/token"
@@ -42,8 +42,8 @@ import (
 // Open starts the node that the environment describes, and returns a guard once that node is ready. ctx governs only
 // this wait: if ctx ends first, Open closes the node and returns an error that says why the node was not ready.
 //
-// cfg.Lifetime is the node's maximum token lifetime. Close the guard before the program exits, so that the node hands
-// its latest logouts to a peer.
+// cfg.Lifetime is the node's maximum token lifetime. A follower may leave it out, and then has its parent's. Close the
+// guard before the program exits, so that the node hands its latest logouts to a peer.
 func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 	app, cfg := opening.Split(cfg)
 	r := &replica{starting: ctx, app: app, environ: opening.Environ(cfg.Getenv, config.Variables())}
@@ -82,9 +82,25 @@ func (r *replica) Start() (_ guard.Node, err error) {
 	return r.node, nil
 }
 
+func (r *replica) loader() config.Loader {
+	return config.Loader{Environ: r.environ, Auto: true, HasDB: r.app.DB != nil}
+}
+
+// IsFollower reports whether the settings may describe a follower. If they are invalid, Start says so.
+func (r *replica) IsFollower() bool {
+	c, err := r.loader().Load()
+	return err != nil || len(c.Follow.Parents) > 0
+}
+
+// AwaitParent waits for a follower, and returns the parent's settings for the guard's issuer.
+func (r *replica) AwaitParent(ctx context.Context, own token.TrustedIssuer) (token.TrustedIssuer, error) {
+	err := r.awaitReady(ctx)
+	return startup.Counterpart(r.node, own), err
+}
+
 // load returns the node's settings, and logs what is doubtful about them.
 func (r *replica) load() (*config.Config, error) {
-	c, err := config.Loader{Environ: r.environ, Auto: true, HasDB: r.app.DB != nil}.Load()
+	c, err := r.loader().Load()
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +109,9 @@ func (r *replica) load() (*config.Config, error) {
 			"because Lifetime is the maximum token lifetime", c.Tokens.MaxLifetime, r.app.Lifetime)
 	}
 
-	c.SetMaxLifetime(r.app.Lifetime)
+	if r.app.Lifetime != 0 {
+		c.SetMaxLifetime(r.app.Lifetime)
+	}
 	if !c.Given("revocations.max") {
 		c.Revocations.Max = opening.DefaultCapacity()
 	}
@@ -107,9 +125,9 @@ func (r *replica) load() (*config.Config, error) {
 	return c, nil
 }
 
-// RecordSettings keeps the guard's settings in the database, if the node has one.
+// RecordSettings tells the node the guard's settings.
 func (r *replica) RecordSettings(ctx context.Context, issuer token.TrustedIssuer) {
-	startup.RecordSettings(ctx, r.node, issuertext.Texts(issuer))
+	startup.RecordSettings(ctx, r.node, issuer)
 }
 
 // Serve starts the admin server, and then waits for the node. In that order, 'rescind status' can show why a replica
@@ -120,7 +138,12 @@ func (r *replica) Serve(ctx context.Context, verifier *token.Verifier, issuer st
 			return opening.Error("auto", err)
 		}
 	}
-	return opening.Error("auto", opening.AwaitReady(ctx, r.node))
+	return r.awaitReady(ctx)
+}
+
+func (r *replica) awaitReady(ctx context.Context) error {
+	reasons := func() []string { return engine.Words(r.node.Status().Reasons) }
+	return opening.Error("auto", opening.AwaitReady(ctx, r.node, reasons))
 }
 
 // Close stops the node first, which hands its unconfirmed revocations to a peer and ends the admin requests that wait

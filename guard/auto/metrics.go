@@ -7,6 +7,7 @@ import (
 	"rescind/follow/followermetrics"
 	"rescind/guard"
 	"rescind/httpapi/metrics"
+	"rescind/internal/following"
 	"rescind/token/tokenmetrics"
 )
 
@@ -20,6 +21,8 @@ func Metrics(g *guard.Guard) prometheus.Collector {
 		all.MustRegister(metrics.OfNode(node))
 	case *follower.Node:
 		all.MustRegister(followermetrics.Of(node))
+	case *following.Node:
+		all.MustRegister(followermetrics.Of(node.Node))
 	}
 	return all
 }

@@ -100,7 +100,8 @@ func (r *replica) RecordSettings(ctx context.Context, issuer token.TrustedIssuer
 
 // Serve waits for the node.
 func (r *replica) Serve(ctx context.Context, _ *token.Verifier, _ string) error {
-	return opening.Error("sqlguard", opening.AwaitReady(ctx, r.node))
+	reasons := func() []string { return engine.Words(r.node.Status().Reasons) }
+	return opening.Error("sqlguard", opening.AwaitReady(ctx, r.node, reasons))
 }
 
 // Close stops the node, which ends its registration in the database.

@@ -84,6 +84,7 @@ type followingJSON struct {
 	Relays  int      `json:"relays"` // between this node and a member
 	Members []string `json:"members"`
 	Pending int      `json:"pending"`
+	Promise string   `json:"promise"`
 }
 
 func followersOf(s *cluster.FollowStats) *followersJSON {

@@ -1,6 +1,9 @@
 package diagnosis
 
-import "rescind/cluster"
+import (
+	"rescind/cluster"
+	"rescind/internal/engine"
+)
 
 // notAcknowledged is the consequence of every fault of the store.
 const notAcknowledged = "New logouts get 503 and take effect only on the nodes that they reach. Checks continue. "
@@ -211,6 +214,18 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 			"the members differ, a token that one accepts can outlive a revocation that another makes.",
 		do: "Set the same tokens.max-lifetime on all members, and leave it unset on followers. After a deliberate " +
 			"change on the members, this finding clears within 15 minutes.",
+	},
+	engine.ReasonParentLate: {
+		severity: Warning,
+		when:     "This follower's parent does not prove in time that it has sent every logout.",
+		meaning:  "Checks do not wait for those proofs, so a token may still pass just after its logout.",
+		do:       "Check the parent's database, its load and the network. See docs/deploy/services.md.",
+	},
+	engine.ReasonNamesDiffer: {
+		severity: Critical,
+		when:     "This follower and its parent differ in the issuer's name, the user claim or the session claim.",
+		meaning:  "This follower does not find the parent's logouts and bans, so it accepts those tokens.",
+		do:       "Give this follower the parent's value. To change a name, roll it out to the followers first.",
 	},
 	cluster.ReasonLifetimesDiffer: {
 		severity: Warning,

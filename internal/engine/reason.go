@@ -45,6 +45,12 @@ const (
 	ReasonMixedParents ReasonKind = "mixed-parents" // some of a follower's parents belong to another cluster
 	ReasonLifetime     ReasonKind = "lifetime"      // a follower's maximum token lifetime differs from the members'
 
+	// ReasonParentLate means that a follower's checks do not wait for its parent's proofs, because those are late.
+	ReasonParentLate ReasonKind = "parent-late"
+
+	// ReasonNamesDiffer means that a follower does not look tokens up by the names under which its parent files them.
+	ReasonNamesDiffer ReasonKind = "names-differ"
+
 	// ReasonWritesPending means that a follower holds revocations that no member has stored yet.
 	ReasonWritesPending ReasonKind = "writes-pending"
 
@@ -89,7 +95,7 @@ func ReasonKinds() []ReasonKind {
 		ReasonNarrow, ReasonUnreachable, ReasonWritesPending, ReasonStoreUnread, ReasonStrictUnusable,
 		ReasonStoreAway, ReasonStoreFull, ReasonStoreLost, ReasonStoreUnfit, ReasonStoreRollup, ReasonStrangers,
 		ReasonMerged, ReasonNoParent, ReasonNoTransport, ReasonOtherCluster, ReasonMixedParents, ReasonLifetime,
-		ReasonLifetimesDiffer, ReasonSecretsDiffer,
+		ReasonLifetimesDiffer, ReasonSecretsDiffer, ReasonParentLate, ReasonNamesDiffer,
 		ReasonNoList, ReasonProvisional, ReasonMinority, ReasonEmptyUntil, ReasonOtherStore,
 	}
 }

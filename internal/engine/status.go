@@ -105,6 +105,9 @@ type Following struct {
 	Members []string // the cluster's members, as reported by the parent
 
 	Pending int // revocations that this follower enforces but that no member has stored yet
+
+	// Promise is "holds" if the next request after a logout gets 401 at this follower. Otherwise it says why not.
+	Promise string
 }
 
 // Refused counts the requests that the node has rejected since it started, by reason. Both maps have the keys

@@ -2,6 +2,7 @@ package jwks
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -62,7 +63,8 @@ type RemoteConfig struct {
 // NewRemote returns a Remote that fetches its keys from rawURL once it is started.
 func NewRemote(rawURL string, c RemoteConfig) (*Remote, error) {
 	if err := netpolicy.CheckURL(rawURL); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; without https, give this service the public key itself, as docs/deploy/services.md "+
+			"shows", err)
 	}
 	r := &Remote{
 		url:    rawURL,

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"rescind/guard/followguard"
 	"rescind/guard/sqlguard"
 )
 
@@ -16,6 +17,17 @@ func TestSQLGuardAddsFewModules(t *testing.T) {
 	runtime.KeepAlive(sqlguard.Open) // Otherwise 'go test' would reuse this test's result after the package has grown.
 
 	expectFewModules(t, "./testdata/guarded", 10)
+}
+
+func TestFollowGuardAddsFewModules(t *testing.T) {
+	runtime.KeepAlive(followguard.Open)
+
+	const pkg = "rescind/guard/followguard"
+	expectFewModules(t, pkg, 10)
+	imports, err := exec.Command("go", "list", "-deps", pkg).Output()
+	if err != nil || strings.Contains(string(imports), "rescind/internal/storage/sql") {
+		t.Errorf("%s imports the SQL store, or its imports are unknown: %v", pkg, err)
+	}
 }
 
 // expectFewModules fails if pkg needs a large library, or adds more than limit modules to an API that has pgx and

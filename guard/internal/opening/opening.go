@@ -1,5 +1,5 @@
-// Package opening holds what packages auto and sqlguard have in common: how an application that hosts a node describes
-// that node, waits for it, and learns of its problems.
+// Package opening holds what packages auto, sqlguard and followguard have in common: how an application that hosts a
+// node describes that node, waits for it, and learns of its problems.
 package opening
 
 import (
@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/internal/network/admission"
 	"rescind/internal/wiring/settingtext"
 )
@@ -74,19 +73,18 @@ type Node interface {
 	Ready() <-chan struct{}
 	Failed() <-chan struct{}
 	Err() error
-	Status() engine.Status
 }
 
 // AwaitReady returns nil once the node is ready. If the node fails or ctx ends first, the error says why the node is
-// not ready.
-func AwaitReady(ctx context.Context, node Node) error {
+// not ready, in the words that reasons returns.
+func AwaitReady(ctx context.Context, node Node, reasons func() []string) error {
 	select {
 	case <-node.Ready():
 		return nil
 	case <-node.Failed():
 		return node.Err()
 	case <-ctx.Done():
-		why := strings.Join(engine.Words(node.Status().Reasons), "; ")
+		why := strings.Join(reasons(), "; ")
 		return fmt.Errorf("wait until the node is ready: %w: %s", context.Cause(ctx), why)
 	}
 }

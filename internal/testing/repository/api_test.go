@@ -42,7 +42,7 @@ var (
 
 	embeddersImport = []string{
 		"rescind", "rescind/cluster", "rescind/follow/follower", "rescind/follow/followermetrics",
-		"rescind/gossip/transport/embedded", "rescind/guard/sqlguard",
+		"rescind/gossip/transport/embedded", "rescind/guard/followguard", "rescind/guard/sqlguard",
 		"rescind/httpapi", "rescind/httpapi/extauthz", "rescind/httpapi/metrics",
 		"rescind/rescindtest", "rescind/token/issuer", "rescind/token/jwe", "rescind/token/jwks",
 		"rescind/token/signing", "rescind/token/statuslist", "rescind/token/tokengrpc", "rescind/token/tokenmetrics",

@@ -2,6 +2,7 @@ package startup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -13,7 +14,11 @@ import (
 	"rescind/follow"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
+	"rescind/internal/engine"
+	"rescind/internal/following"
+	"rescind/internal/issuertext"
 	"rescind/internal/keys"
+	"rescind/internal/proof"
 	"rescind/internal/telemetry"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/settingtext"
@@ -22,7 +27,8 @@ import (
 // followerAdapter presents a follower as a [Node]. The API answers 501 to requests that only a member can serve, such
 // as a restore.
 type followerAdapter struct {
-	*follower.Node
+	*following.Node
+	names   *issuertext.Comparison
 	cluster string
 	started time.Time
 }
@@ -46,11 +52,12 @@ func startFollower(cfg *config.Config, log *slog.Logger) (*followerAdapter, erro
 	for _, warning := range cfg.Inapplicable() {
 		log.Warn(warning)
 	}
-	n, err := follower.Start(own)
+	names := issuertext.NewComparison(log.With("component", "rescind"))
+	n, err := following.Start(own, names.SetParent)
 	if err != nil {
 		return nil, err
 	}
-	return &followerAdapter{Node: n, cluster: cfg.Cluster.Name, started: time.Now()}, nil
+	return &followerAdapter{Node: n, names: names, cluster: cfg.Cluster.Name, started: time.Now()}, nil
 }
 
 // followLimits returns the limits that a member or a relay puts on its followers.
@@ -171,7 +178,24 @@ func (f *followerAdapter) Status() cluster.Status {
 	if s.Pending > 0 {
 		status.Reasons = append(status.Reasons, pendingReason(s))
 	}
+	f.describePromise(&status, s)
 	return status
+}
+
+// describePromise adds to status whether the next request after a logout gets 401.
+func (f *followerAdapter) describePromise(status *cluster.Status, s follower.Status) {
+	status.Follows.Promise = "holds"
+	if err := f.Promise(); err != nil {
+		status.Follows.Promise = err.Error()
+		isConnected := s.Ready && s.Trouble == ""
+		if isConnected && !errors.Is(err, proof.ErrNotOffered) {
+			status.Reasons = append(status.Reasons, cluster.Reason{Kind: engine.ReasonParentLate, Text: err.Error()})
+		}
+	}
+	if err := f.names.Conflict(); err != nil {
+		status.Follows.Promise = "this follower and its parent name tokens differently"
+		status.Reasons = append(status.Reasons, cluster.Reason{Kind: engine.ReasonNamesDiffer, Text: err.Error()})
+	}
 }
 
 // pendingReason describes the revocations that a follower could not hand to a member.

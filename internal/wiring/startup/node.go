@@ -88,13 +88,6 @@ func Start(ctx context.Context, cfg *config.Config, opts Options) (Node, error) 
 	return (*cluster.Node)(member), nil
 }
 
-// RecordSettings calls [engine.RecordSettings] if node is a member.
-func RecordSettings(ctx context.Context, node Node, claims map[string]string) {
-	if member, ok := node.(*cluster.Node); ok {
-		engine.RecordSettings(ctx, (*engine.Node)(member), claims)
-	}
-}
-
 // Validate returns the error that Start would return before it uses the data directory or the network.
 func Validate(cfg *config.Config, opts Options) error {
 	if err := checkDiskStore(cfg); err != nil {

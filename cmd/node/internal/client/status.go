@@ -147,6 +147,9 @@ func statusTable(w io.Writer, status nodeStatus) {
 	}
 	if f := v.Follows; f != nil {
 		row(f.State, "%s, at depth %d", cmp.Or(f.Parent, "no parent yet"), f.Relays+1)
+		if f.Promise != "" { // An earlier release states none.
+			row("promise", "401 for the next request after a logout: %s", f.Promise)
+		}
 		row("members", "%s", cmp.Or(strings.Join(f.Members, ", "), "unknown"))
 	} else {
 		row("members", "%s", states(v))

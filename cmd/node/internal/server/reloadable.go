@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"rescind/cluster"
-	"rescind/internal/issuertext"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 )
@@ -67,11 +66,8 @@ func (s *Service) prepareIssuers(c *config.Config) (func(), error) {
 	}, nil
 }
 
-// recordSettings makes a node with a database record its issuers there, for the commands that use only the database.
+// recordSettings tells the node its issuers, for followers and for the commands that use only the database.
 func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
-	if !c.InDatabase() {
-		return
-	}
 	trusted, err := TrustedIssuers(c)
 	if err != nil { // The verifier has accepted these settings, so a file has changed, and a reload follows.
 		return
@@ -79,7 +75,7 @@ func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
 	if s.issuer != nil {
 		trusted = append(trusted, s.issuer.sessions.Trust())
 	}
-	startup.RecordSettings(ctx, s.node, issuertext.Texts(trusted...))
+	startup.RecordSettings(ctx, s.node, trusted...)
 }
 
 func apiFiles(c *config.Config) []string {

@@ -1,0 +1,107 @@
+// Package followguard opens a guard for a service that verifies the tokens of another service, and has no access to
+// that service's database.
+//
+//	g, err := followguard.Open(ctx, guard.Config{Secret: secret}) // or Issuer, for public keys
+//	if err != nil {
+//		log.Fatal(err)
+//	}
+//	defer g.Close()
+//	mux.Handle("/api/", g.Protect(api))
+//
+// The guard keeps a copy of the login service's list in memory. After a logout, a ban or a role change has returned
+// there, the next request gets 401 here. In return, such a call takes 400 ms, and a check may wait up to 500 ms when
+// the login service falls silent. A guard that is cut off logs that, and keeps answering from its copy.
+// docs/deploy/services.md describes the set-up.
+//
+// The guard is the one that [rescind/guard/auto] opens with the same variables, in a much smaller program. Open reads
+// these once, and logs one warning that names any other RESCIND_* variables:
+//
+//   - RESCIND_CLUSTER_FOLLOW, the host:port at which the login service has RESCIND_FOLLOW_LISTEN
+//   - RESCIND_FOLLOW_KEY or RESCIND_FOLLOW_KEY_FILE, with the key that 'rescind keys follower' prints
+//   - optionally RESCIND_CHECKS_ON_STALE, RESCIND_CHECKS_MAX_STALENESS and RESCIND_NODE_NAME
+package followguard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"rescind/guard"
+	"rescind/guard/internal/opening"
+	"rescind/internal/following"
+	"rescind/internal/issuertext"
+	"rescind/internal/wiring/settingtext"
+	"rescind/token"
+)
+
+// Open loads the list from the login service, and returns a guard once it can check tokens. ctx governs only this wait:
+// if ctx ends first, the error says what Open was waiting for. Open gives up by itself if the key is refused, or if
+// the address speaks another protocol.
+//
+// cfg.Lifetime may be 0, and the login service's lifetime then applies. The guard verifies tokens with the keys in cfg
+// alone. Open fails if cfg names the issuer, the user or the session in such a way that logouts would not apply here.
+func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
+	if cfg.DB != nil {
+		return nil, errors.New("followguard: remove guard.Config.DB, because a follower uses no database; the service " +
+			"that has the database opens its guard with package guard/auto")
+	}
+	app, cfg := opening.Split(cfg)
+	r := &replica{
+		app:     app,
+		environ: opening.Environ(cfg.Getenv, settingtext.Variables()),
+		names:   issuertext.NewComparison(app.Logger.With("component", "rescind")),
+	}
+	return guard.Open(ctx, r, cfg)
+}
+
+// replica is the guard's backend.
+type replica struct {
+	app     opening.Application
+	environ []string
+	names   *issuertext.Comparison
+	node    *following.Node // Start sets this field.
+}
+
+// Start reads the settings and starts the node.
+func (r *replica) Start() (guard.Node, error) {
+	cfg, warnings, err := readSettings(r.environ)
+	r.app.Warn(warnings...) // A misspelt variable may explain the error.
+	if err != nil {
+		return nil, opening.Error("followguard", err)
+	}
+
+	cfg.MaxLifetime = r.app.Lifetime
+	cfg.Logger = r.app.Logger
+	if r.node, err = following.Start(cfg, r.names.SetParent); err != nil {
+		return nil, opening.Error("followguard", err)
+	}
+	return r.node, nil
+}
+
+// IsFollower lets the application leave out guard.Config.Lifetime.
+func (*replica) IsFollower() bool { return true }
+
+// AwaitParent waits for the node, and returns the parent's settings for the guard's issuer.
+func (r *replica) AwaitParent(ctx context.Context, own token.TrustedIssuer) (token.TrustedIssuer, error) {
+	err := awaitReady(ctx, r.node)
+	return r.names.Counterpart(own), opening.Error("followguard", err)
+}
+
+// RecordSettings keeps the guard's settings for the comparison with those of each parent.
+func (r *replica) RecordSettings(_ context.Context, issuer token.TrustedIssuer) {
+	r.names.SetOwn(issuertext.Texts(issuer))
+}
+
+// Serve waits for the node, and checks that the parent's logouts apply to the guard's tokens.
+func (r *replica) Serve(ctx context.Context, _ *token.Verifier, _ string) error {
+	if err := awaitReady(ctx, r.node); err != nil {
+		return opening.Error("followguard", err)
+	}
+	if err := r.names.Conflict(); err != nil {
+		return fmt.Errorf("followguard: logged-out tokens would pass, because %w", err)
+	}
+	return nil
+}
+
+// Close stops the node.
+func (r *replica) Close() error { return r.node.Close() }

@@ -1,0 +1,106 @@
+package opening
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"rescind/internal/userfile"
+	"rescind/internal/wiring/settingtext"
+)
+
+// Reading takes the settings out of the environment, one at a time. It is for the packages that read only a few.
+type Reading struct {
+	unread   map[string]string // The map has the values by the variables' names. It has no blank values.
+	ignored  []string          // These are warnings about variables that cannot be read.
+	problems []settingtext.Problem
+}
+
+// NewReading returns a Reading from which nothing has been taken.
+func NewReading(environ []string) *Reading {
+	r := &Reading{unread: map[string]string{}, ignored: settingtext.IgnoredVariables(environ)}
+	for _, pair := range environ {
+		name, text, _ := strings.Cut(pair, "=")
+		if settingtext.IsMeantAsSetting(name, text) && userfile.Value(text) != "" {
+			r.unread[name] = text
+		}
+	}
+	return r
+}
+
+// Has reports whether the setting key is set, and has not been taken.
+func (r *Reading) Has(key string) bool { return r.unread[settingtext.Variable(key)] != "" }
+
+// Refuse notes a problem with the setting key.
+func (r *Reading) Refuse(key, want string) {
+	r.problems = append(r.problems, settingtext.Problem{Key: key, Source: "environment", Want: want})
+}
+
+// Err returns an error that lists every problem so far, or nil.
+func (r *Reading) Err() error {
+	if len(r.problems) == 0 {
+		return nil
+	}
+	return &settingtext.Error{Problems: r.problems}
+}
+
+// TakeText returns the value of a variable, or "" if it is not set.
+func (r *Reading) TakeText(name string) string {
+	text := r.unread[name]
+	delete(r.unread, name)
+	return text
+}
+
+// Take returns the value of a setting, or its default if it is not set.
+func Take[T any](r *Reading, setting settingtext.Shared[T]) (value T) {
+	text := r.TakeText(settingtext.Variable(setting.Key))
+	if text == "" {
+		return setting.Default
+	}
+
+	err := settingtext.Tolerantly(text, func(text string) (err error) {
+		value, err = setting.Parse(text)
+		return err
+	})
+	if setting.IsSecret {
+		text = ""
+	}
+	if err != nil {
+		r.problems = append(r.problems, settingtext.Problem{
+			Key:    setting.Key,
+			Value:  settingtext.Repeatable(text),
+			Source: "environment",
+			Want:   "use " + err.Error(),
+		})
+	}
+	return value
+}
+
+// TakeKey returns the key in settingtext.KeyVariable, or nil.
+func (r *Reading) TakeKey(hasKeyFile bool) []byte {
+	text := r.TakeText(settingtext.KeyVariable)
+	if text == "" {
+		return nil
+	}
+
+	keyFileSource := ""
+	if hasKeyFile {
+		keyFileSource = settingtext.Variable(settingtext.KeyFile.Key)
+	}
+	key, problems := settingtext.KeyFromVariable(text, keyFileSource)
+	r.problems = append(r.problems, problems...)
+	return key
+}
+
+// Warnings names the variables that the package pkg has not taken.
+func (r *Reading) Warnings(pkg string) []string {
+	if len(r.unread) == 0 {
+		return r.ignored
+	}
+	names := slices.Sorted(maps.Keys(r.unread))
+	for i, name := range names {
+		names[i] = settingtext.RepeatableName(name)
+	}
+	return append(r.ignored, pkg+" ignores "+strings.Join(names, ", ")+"; remove or correct each variable, or open the "+
+		"guard with package guard/auto, which has more settings")
+}
