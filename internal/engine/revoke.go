@@ -131,10 +131,12 @@ func (w *writer) replicate(
 		} else if err := w.propose(ctx, record, waiter); err != nil {
 			return rescind.Receipt{}, err
 		}
-		if err = w.awaitStored(ctx, waiter); err == nil {
-			if registered != nil {
-				registered.await(ctx, waiter, &w.acks)
-			}
+		err = w.awaitStored(ctx, waiter)
+		if err == nil && registered != nil {
+			registered.await(ctx, waiter, &w.acks)
+			err = w.awaitFollowersReturn(ctx)
+		}
+		if err == nil {
 			err = w.awaitPeers(ctx, waiter)
 		}
 		if err == nil || errors.Is(err, rescind.ErrUnconfirmed) {
