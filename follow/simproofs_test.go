@@ -2,6 +2,7 @@ package follow
 
 import (
 	"errors"
+	"flag"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -14,6 +15,8 @@ import (
 
 // These tests run followers that ask for proofs under members with a database. The rule throughout: while a follower
 // says that the promise holds, no token passes whose logout has returned.
+
+var proofSeeds = flag.Uint64("sim.proofs", 60, "how many seeds TestSimulationOfProofs runs, from -sim.first")
 
 const (
 	noFollowersRow mistake = "a member sends proofs without making logouts wait"
@@ -159,7 +162,7 @@ func faults(w *databaseWorld) {
 func TestSimulationOfProofs(t *testing.T) {
 	t.Parallel()
 	var total simCounts
-	for seed := *simFirst; seed < *simFirst+*simSeeds; seed++ {
+	for seed := *simFirst; seed < *simFirst+*proofSeeds; seed++ {
 		err := inDatabaseWorld(t, seed, noMistake, func(w *databaseWorld) {
 			faults(w)
 			total.promised += w.promised

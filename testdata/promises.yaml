@@ -14,6 +14,8 @@ promises:
       TestReinstatementsLeaveCapacityForLogouts, TestReinstatementLastsOnlyIfItLiftsASuspension, TestStreamManagement,
       TestFollowersGetOneIssuersShare, TestFollowersWriteWithinBounds, TestOneIssuerTakesItsShareOnly, TestRateLimits,
       TestAnonymousRate, TestDecisionsAreRateLimited]
+  - promise: While a follower says that its promise holds, no token passes there whose logout has returned
+    tests: [TestSimulationOfProofs, TestLogoutsWaitWhileProofsAreSent, TestRolloutKeepsThePromiseWithoutSnapshots]
   - promise: A node that is not named is directed to follow
     tests: [TestNotNamed]
   - promise: No timeout makes a node ready once it has met a member or begun a transfer
