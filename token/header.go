@@ -11,6 +11,7 @@ import (
 	"rescind/internal/preset"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
+	"rescind/token/jwks"
 )
 
 // header holds the members of a JOSE header (RFC 7515 section 4.1) that the verifier uses. jwk, jku, x5u, x5c and
@@ -80,6 +81,9 @@ func (h *header) read(name string, dec *jsontext.Decoder) (err error) {
 		h.alg, err = strict.ReadString(dec, 64)
 		if standard := preset.XMLAlgorithm(h.alg); standard != "" {
 			h.alg, h.nonStandard = standard, errXMLAlgorithm
+		}
+		if a := jwks.Algorithms[h.alg]; a != nil {
+			h.alg = a.Method.Alg() // Ed25519 becomes EdDSA, the name that golang-jwt knows.
 		}
 	case "kid":
 		h.kid, err = strict.ReadString(dec, strict.MaxKeyIDLen)

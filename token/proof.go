@@ -96,6 +96,7 @@ type proof struct {
 // proofAlgorithms lists the asymmetric algorithms. RFC 9449 section 4.3 allows no others.
 var proofAlgorithms = []jose.SignatureAlgorithm{
 	jose.ES256, jose.ES384, jose.ES512, jose.EdDSA, jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
+	"Ed25519",
 }
 
 // readProof runs the checks of RFC 9449 section 4.3, except those for the nonce and for replay.
@@ -118,7 +119,7 @@ func (v *Verifier) readProof(proofs []string, want expectedProof) (p proof, err 
 	if err != nil || want.key != "" && p.key != want.key {
 		return p, refuseProof("the DPoP proof is signed by a key that the token is not bound to")
 	}
-	payload, err := signed.Verify(key)
+	payload, err := verifyProofSignature(proofs[0], signed, key)
 	if err != nil {
 		return p, refuseProof("the signature of the DPoP proof does not match")
 	}
@@ -214,4 +215,21 @@ func (v *Verifier) checkNonce(p proof) error {
 		}
 	}
 	return refuse(&NonceError{Nonce: nonce(now)}, "holder", "the DPoP proof needs the nonce of the header DPoP-Nonce")
+}
+
+// verifyProofSignature returns the payload of raw, which was parsed as signed, if key has signed it.
+func verifyProofSignature(raw string, signed *jose.JSONWebSignature, key *jose.JSONWebKey) ([]byte, error) {
+	name := signed.Signatures[0].Protected.Algorithm
+	if name != "Ed25519" { // go-jose does not know this name.
+		return signed.Verify(key)
+	}
+
+	c, err := splitCompact(raw, maxProofBytes)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := parseHeader(c.header, DefaultMaxDepth); err != nil { // It refuses critical extensions.
+		return nil, err
+	}
+	return c.payload, jwks.Algorithms[name].Method.Verify(c.signingInput, c.signature, key.Key)
 }

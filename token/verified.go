@@ -28,7 +28,7 @@ type Verified struct {
 	// or JWT but the claims identify a logout token or a refresh token, Type is TypeLogout or TypeRefresh.
 	Type string
 
-	Algorithm string   // alg
+	Algorithm string   // alg; Ed25519 is given as EdDSA
 	Audience  []string // aud; must not be changed
 
 	scopes []string

@@ -29,9 +29,7 @@ const (
 	maxAssertionLifetime = time.Hour + rescind.MaxClockSkew
 )
 
-var assertionParser = jwt.NewParser(
-	jwt.WithValidMethods(jwks.Asymmetric()), jwt.WithStrictDecoding(), jwt.WithoutClaimsValidation(),
-)
+var assertionParser = jwt.NewParser(jwt.WithStrictDecoding())
 
 // parseKeys reads Client.PublicKeys.
 func parseKeys(text string) (*jwks.Set, error) {
@@ -55,7 +53,7 @@ func (ru *Rules) asserted(r *http.Request, form url.Values) (*Client, error) {
 		return nil, problem.ErrInvalidClient
 	}
 	var claims jwt.RegisteredClaims
-	if _, err := assertionParser.ParseWithClaims(raw, &claims, ru.clients.keysOf); err != nil {
+	if !ru.clients.hasSigned(raw, &claims) {
 		return nil, problem.ErrInvalidClient
 	}
 	// With a second audience, the server of that name could replay the assertion here as the client.
@@ -80,20 +78,33 @@ func (ru *Rules) asserted(r *http.Request, form url.Values) (*Client, error) {
 	return &ru.clients.byID[claims.Issuer].Client, nil
 }
 
-// keysOf returns the keys that may have signed an assertion.
-func (c *clients) keysOf(t *jwt.Token) (any, error) {
-	id, _ := t.Claims.GetIssuer()
-	known := c.byID[id]
-	if _, critical := t.Header["crit"]; critical || known == nil || known.keys == nil {
-		return nil, problem.ErrInvalidClient
+// hasSigned decodes an assertion into claims, and reports whether the client that iss names has signed it.
+func (c *clients) hasSigned(raw string, claims *jwt.RegisteredClaims) bool {
+	// golang-jwt calls a token unverifiable if its global registry lacks the algorithm's name, as it lacks Ed25519.
+	t, parts, err := assertionParser.ParseUnverified(raw, claims)
+	if err != nil && !errors.Is(err, jwt.ErrTokenUnverifiable) {
+		return false
 	}
+	signature, err := assertionParser.DecodeSegment(parts[2])
+	if err != nil {
+		return false
+	}
+
+	name, _ := t.Header["alg"].(string)
+	algorithm := jwks.Algorithms[name]
+	if _, critical := t.Header["crit"]; critical || algorithm == nil || algorithm.Type == jwks.TypeSymmetric {
+		return false
+	}
+	known := c.byID[claims.Issuer]
+	if known == nil || known.keys == nil {
+		return false
+	}
+
 	kid, _ := t.Header["kid"].(string)
-	found, err := known.keys.Find(kid, t.Method.Alg(), jwks.Algorithms[t.Method.Alg()])
-	var set jwt.VerificationKeySet
-	for _, key := range found {
-		set.Keys = append(set.Keys, key.Public)
-	}
-	return set, err
+	keys, _ := known.keys.Find(kid, name, algorithm)
+	return slices.ContainsFunc(keys, func(key *jwks.Key) bool {
+		return algorithm.Method.Verify(parts[0]+"."+parts[1], signature, key.Public) == nil
+	})
 }
 
 // consume makes an assertion work only once in the cluster. RFC 7523 makes jti optional. Without a jti, two honest

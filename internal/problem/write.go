@@ -178,7 +178,7 @@ func challenge(err error, realm, metadata string) string {
 		}
 	}
 	if kind == Proof {
-		add("algs", "ES256 ES384 ES512 EdDSA RS256 RS384 RS512 PS256 PS384 PS512")
+		add("algs", "ES256 ES384 ES512 Ed25519 EdDSA RS256 RS384 RS512 PS256 PS384 PS512")
 	}
 	return c
 }

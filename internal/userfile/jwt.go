@@ -25,7 +25,7 @@ var (
 
 // signatureBytes has the algorithms whose signatures have a fixed length (RFC 7518 section 3).
 var signatureBytes = map[string]int{
-	"HS256": 32, "HS384": 48, "HS512": 64, "ES256": 64, "ES384": 96, "ES512": 132, "EdDSA": 64,
+	"HS256": 32, "HS384": 48, "HS512": 64, "ES256": 64, "ES384": 96, "ES512": 132, "EdDSA": 64, "Ed25519": 64,
 }
 
 // Damage returns an error if token, a result of Token, is recognizably a JWT that was copied badly. It judges the form

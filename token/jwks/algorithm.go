@@ -34,6 +34,8 @@ var Algorithms = map[string]*Algorithm{
 	"HS256": {Method: jwt.SigningMethodHS256, Type: "oct", secret: 32},
 	"HS384": {Method: jwt.SigningMethodHS384, Type: "oct", secret: 48},
 	"HS512": {Method: jwt.SigningMethodHS512, Type: "oct", secret: 64},
+
+	"Ed25519": {Method: jwt.SigningMethodEdDSA, Type: "OKP", curve: "Ed25519"}, // the name of RFC 9864 for EdDSA
 }
 
 // exactSalt returns a copy of m that requires the salt to be as long as the hash, as RFC 7518 section 3.5 demands.
@@ -47,7 +49,7 @@ func exactSalt(m *jwt.SigningMethodRSAPSS) *jwt.SigningMethodRSAPSS {
 }
 
 // AllowList returns the entries of Algorithms for the given names. It returns an error if names is empty or has an
-// unsupported algorithm.
+// unsupported algorithm. Either of the names EdDSA and Ed25519 allows both.
 func AllowList(names []string) (map[string]*Algorithm, error) {
 	if len(names) == 0 {
 		return nil, fmt.Errorf("algorithms is empty; name the algorithms that the issuer signs with, e.g. ES256")
@@ -62,7 +64,11 @@ func AllowList(names []string) (map[string]*Algorithm, error) {
 			return nil, fmt.Errorf("algorithms: %.20q is not supported; use RS, PS, ES or HS with 256, "+
 				"384 or 512, or EdDSA", name)
 		}
-		allowed[name] = a
+		for synonym, other := range Algorithms {
+			if other.Method == a.Method {
+				allowed[synonym] = other
+			}
+		}
 	}
 	return allowed, nil
 }

@@ -30,7 +30,9 @@ type Key struct {
 
 // Fits reports whether k may verify signatures of the algorithm called name.
 func (k *Key) Fits(name string, a *Algorithm) bool {
-	return k.Type == a.Type && k.Curve == a.curve && (k.Algorithm == "" || k.Algorithm == name)
+	stated := Algorithms[k.Algorithm]
+	isSynonym := stated != nil && stated.Method == a.Method
+	return k.Type == a.Type && k.Curve == a.curve && (k.Algorithm == "" || k.Algorithm == name || isSynonym)
 }
 
 func (k *Key) equal(o *Key) bool {

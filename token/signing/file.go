@@ -88,6 +88,9 @@ func parsePrivateKey(m jwks.JWK) (*Key, error) {
 		return nil, errors.New("the public part does not belong to the private part")
 	}
 	k, err := newKey(private)
+	if a := jwks.Algorithms[m.Algorithm]; a != nil {
+		m.Algorithm = a.Method.Alg() // Web Crypto exports a key for EdDSA with the name Ed25519.
+	}
 	if err == nil && m.Algorithm != "" && m.Algorithm != k.algorithm {
 		return nil, fmt.Errorf("its alg is %.20q; such a key signs by %s here", m.Algorithm, k.algorithm)
 	}

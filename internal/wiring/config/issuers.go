@@ -333,7 +333,9 @@ func (r *issuerReader) algorithms(key string, i *Issuer, n *yaml.Node) {
 	if len(i.Algorithms) == 0 {
 		i.Algorithms = preset.Fields{}.Algorithms(secret)
 	}
-	public := []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
+	public := []string{
+		"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519",
+	}
 	symmetric := []string{"HS256", "HS384", "HS512"}
 	for _, a := range i.Algorithms {
 		switch isPublic, isSymmetric := slices.Contains(public, a), slices.Contains(symmetric, a); {
