@@ -27,9 +27,9 @@ func (e *Endpoints) PostLogout(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	raw := form.Get("logout_token")
-	asked, err := e.Messages.Logout(raw)
+	asked, err := awaitKeys(e, func() (Logout, error) { return e.Messages.Logout(raw) })
 	if err == nil {
-		err = e.actOnLogout(w, r, asked)
+		err = e.actOnLogout(w, outlastSender(r), asked)
 	}
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok {
 		err = &problem.Error{Kind: problem.Malformed, Detail: "the logout token cannot be applied: " + invalid.Error()}

@@ -3,6 +3,7 @@ package provider
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"rescind"
 	"rescind/httpapi/revoke"
@@ -27,4 +28,6 @@ type Endpoints struct {
 	Busy   *sync.Map
 
 	Log *slog.Logger
+
+	keyWaiters atomic.Int32 // the calls of awaitKeys that are waiting
 }

@@ -74,12 +74,12 @@ func (e *Endpoints) revokeForProvider(w http.ResponseWriter, r *http.Request) er
 		return &denied{http.StatusUnauthorized, "invalid_client",
 			"the request needs a token of type " + token.TypeGlobalRevocation + ", or client or admin credentials"}
 	}
-	verified, err := e.Messages.globalRevocation(raw, e.URLs)
+	verified, err := awaitKeys(e, func() (*token.Verified, error) { return e.Messages.globalRevocation(raw, e.URLs) })
 	m := Message{Signed: err == nil}
 	if err == nil {
 		m.Origin = logout.Origin{Issuer: verified.Token.Issuer, Txn: verified.Token.ID}
 		m.Revocations = []rescind.Revocation{used("global revocation ", verified)}
-		err = e.revokeOnce(w, r, verified, m.Revocations[0])
+		err = e.revokeOnce(w, outlastSender(r), verified, m.Revocations[0])
 	}
 	e.Ledger.Note(e.Log, e.Messages.Outcome(LogoutToken, raw, m, asRefusal(err)))
 	return err

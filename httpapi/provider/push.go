@@ -29,8 +29,12 @@ func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 	body, err := wire.Read(w, r, "application/secevent+jwt")
 	var out logout.Outcome
 	if err == nil {
-		out, err = p.actOnEvent(r.Context(), ssf.Event{Raw: strings.TrimSpace(string(body))},
-			p.Asked(r, logout.Request{Protocol: logout.PushedEvent}))
+		event := ssf.Event{Raw: strings.TrimSpace(string(body))}
+		read := func(e ssf.Event) (Events, error) {
+			return awaitKeys(p, func() (Events, error) { return p.Messages.Events(e) })
+		}
+		from := p.Asked(r, logout.Request{Protocol: logout.PushedEvent})
+		out, err = p.actOnEvent(outlastSender(r).Context(), event, read, from)
 	}
 	if out.Version != "" {
 		w.Header().Set(token.VersionHeader, out.Version)
@@ -46,15 +50,18 @@ func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 // an [ssf.Stream]. It returns nil once the revocations are confirmed, or if there are none. A *ssf.Refusal means
 // that the event is invalid. Any other error is a failure of this node.
 func (p *Endpoints) TakeEvent(ctx context.Context, e ssf.Event) error {
-	_, err := p.actOnEvent(ctx, e, logout.Request{Protocol: logout.PolledEvent, Endpoint: "poll", Remote: e.Issuer})
+	from := logout.Request{Protocol: logout.PolledEvent, Endpoint: "poll", Remote: e.Issuer}
+	_, err := p.actOnEvent(ctx, e, p.Messages.Events, from) // The next poll brings an event again whose key is new.
 	return eventFault(err)
 }
 
 // actOnEvent revokes what an event ends, however it has arrived. from says where it comes from.
 // If both the node and the event are at fault, it returns the node's error, so that the transmitter sends the event
 // again.
-func (p *Endpoints) actOnEvent(ctx context.Context, e ssf.Event, from logout.Request) (out logout.Outcome, err error) {
-	asked, err := p.Messages.Events(e)
+func (p *Endpoints) actOnEvent(
+	ctx context.Context, e ssf.Event, read func(ssf.Event) (Events, error), from logout.Request,
+) (out logout.Outcome, err error) {
+	asked, err := read(e)
 	from.Reason, from.Origin = "security event", asked.Origin
 	if len(asked.Revocations) > 0 {
 		var failure error

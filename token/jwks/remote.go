@@ -20,8 +20,8 @@ const (
 	// removes it. The interval has 10% jitter, so that nodes that start together do not fetch together.
 	RefreshEvery = 10 * time.Minute
 
-	// refreshGap is the minimum time from a successful fetch to the next, so that a flood of tokens with unknown kids
-	// does not flood the issuer.
+	// refreshGap is the minimum time between two fetches that tokens have asked for, so that a flood of tokens with
+	// unknown kids does not flood the issuer.
 	refreshGap = 10 * time.Second
 )
 
@@ -137,6 +137,7 @@ func (r *Remote) Outdated(issued rescind.Millis) bool {
 // run fetches the set at once and then as often as needed, until ctx ends.
 func (r *Remote) run(ctx context.Context) {
 	failures, pauses := 0, retry.Backoff(netpolicy.RetryMin, netpolicy.RetryMax)
+	wasWanted := false
 	for ctx.Err() == nil {
 		err := r.fetch(ctx)
 		switch {
@@ -154,10 +155,25 @@ func (r *Remote) run(ctx context.Context) {
 			failures = 0
 			pauses.Reset()
 		}
-		// A token with an unknown kid triggers an early fetch, but only after refreshGap.
-		retry.Pause(ctx, refreshGap)
-		retry.PauseUnless(ctx, retry.Jitter(RefreshEvery)-refreshGap, r.wanted)
+		wasWanted = r.awaitNextFetch(ctx, wasWanted)
 	}
+}
+
+// awaitNextFetch waits until a fetch is due, or a token with an unknown kid wants one. wasWanted says that a token
+// wanted the last fetch.
+func (r *Remote) awaitNextFetch(ctx context.Context, wasWanted bool) (isWanted bool) {
+	due := time.After(retry.Jitter(RefreshEvery))
+	if wasWanted {
+		retry.Pause(ctx, refreshGap)
+	}
+
+	select {
+	case <-r.wanted:
+		return true
+	case <-due:
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // fetch downloads the set and stores it if it is valid.
