@@ -22,6 +22,7 @@ type signedToken struct {
 	claims keptClaims
 
 	decoded atomic.Pointer[decodedClaims] // set at most once, by cache.keepDecoded
+	noted   atomic.Bool                   // set by noteAccepted
 
 	cheap  bool // the signature was an HMAC, or was in the signatureCache
 	cached bool // the token was offered to the cache, so other requests may share it
@@ -119,7 +120,7 @@ func (v *Verifier) newSignedToken(
 		signed.rotation = signed.sessionRotation(c, &cl)
 	}
 	v.reviewToken(signed)
-	t.seen.note(signed)
+	t.seen.noteSigned(signed)
 	t.seen.noteUser(signed, v.config.Logger)
 	return signed, nil
 }

@@ -143,6 +143,8 @@
 //	warnings_userform.go  warns of a user's name that has another form than in the tokens
 //	changedsettings.go    finds stored revocations that the current settings do not look up
 //	issuerstatus.go       reports the state of each issuer
+//	seen.go               lists and records what a verifier learns from tokens
+//	sessionless.go        notices that only some users' access tokens have a session
 //	keysource.go          reports the state of fetched keys
 //	statussource.go       reports the state of status lists
 //	observe.go            counts and traces checks

@@ -114,6 +114,7 @@ func (v *Verifier) VerifyFresh(ctx context.Context, raw string, f Freshness) (*V
 
 func (v *Verifier) verifyFresh(ctx context.Context, raw string, f Freshness, r verifyOptions) (*Verified, error) {
 	r.acceptStale, r.maxStaleness = f.AcceptStale, f.MaxStaleness
+	r.forRoute = !r.anyHolder // Introspection has no route.
 	verified, err := v.verify(raw, r)
 	if err != nil || f.Version == "" && f.bad == nil {
 		return verified, err

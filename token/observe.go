@@ -91,6 +91,9 @@ func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error))
 	if err == nil && verified == nil {
 		result = ResultAnonymous
 	}
+	if result == ResultValid && verified.signed != nil {
+		verified.signed.noteAccepted()
+	}
 	v.results[result].Add(1)
 	if end != nil {
 		end(result)

@@ -115,6 +115,9 @@ func (v *Verifier) verifyNew(raw string, isTrial bool) (rescind.Token, error) {
 		options = verifyOptions{ignoreRevocation: true, types: []string{typeIncomplete}}
 	}
 	_, err = v.accept(new(Verified), a, options)
+	if err == nil {
+		a.noteAccepted()
+	}
 	if errors.Is(err, ErrRevoked) && errors.Is(v.checkSigner(&a.Verified), ErrRevoked) {
 		err = errNewSignerRevoked // The fault is the application's, and the session lives on.
 	}

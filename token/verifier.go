@@ -312,6 +312,7 @@ type verifyOptions struct {
 	audience         []string      // replaces the issuer's Audience
 	anyAudience      bool
 	held             bool // the caller runs checkHolder afterwards
+	forRoute         bool // the route may still refuse the token; Observe learns whether it does
 	anyHolder        bool // skip the check of the token's binding
 	asOther          bool // these options are anyUse, apart from the staleness
 }
@@ -339,7 +340,12 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 			verified = new(Verified)
 		}
 	}
-	return v.accept(verified, a, r)
+
+	verified, err := v.accept(verified, a, r)
+	if err == nil {
+		v.noteVerified(a, r)
+	}
+	return verified, err
 }
 
 // accept checks the claims and revocations of a, and fills verified if they pass.

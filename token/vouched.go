@@ -198,19 +198,22 @@ func (v Vouched) Verify() (*Verified, error) {
 			return nil, err
 		}
 	}
-	return v.verify(verifyOptions{})
+
+	verified, err := v.verify(verifyOptions{})
+	if err == nil {
+		v.token.issuer.seen.noteClaims(v.token, verified.Token.Subject != "")
+	}
+	return verified, err
 }
 
-// noteSeen adds the token to what the verifier knows of its issuer's tokens, for the warnings and the issuer's status.
+// noteSeen records the doubts that the token raises, for the warnings and the issuer's status.
 func (v Vouched) noteSeen() {
 	a := v.token
-	a.issuer.seen.note(a)
+	a.issuer.seen.noteSigned(a)
 	a.verifier.reviewToken(a)
 
 	if a.Token.Subject == "" {
 		a.issuer.seen.noteUser(a, a.verifier.config.Logger)
-	} else if !a.issuer.seen.namedUser.Load() {
-		a.issuer.seen.namedUser.Store(true)
 	}
 }
 

@@ -33,6 +33,9 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 	case !t.seen.shown(scope):
 		return []string{fmt.Sprintf("No access token of %q that this node has seen has %s, so the revocation may "+
 			"match none. %s", issuer, scope, missingClaimAdvice[scope])}
+	case scope == rescind.ScopeSID && t.seen.sessionless.found.Load():
+		return []string{fmt.Sprintf("Some access tokens that %q has issued to users have no session, so the "+
+			"revocation of a session does not end them. Have the issuer add the claim to all of them.", issuer)}
 	case scope != rescind.ScopeSub && scope != rescind.ScopeIss:
 		return nil
 	case scope == rescind.ScopeSub && t.seen.anonymousRefresh.Load():

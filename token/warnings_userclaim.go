@@ -7,31 +7,30 @@ import (
 	"strings"
 )
 
-// noteUser records whether a, an access or refresh token, names its user. A node accepts a suspension of any subject,
+// noteUser notices if a, an access or refresh token, names no user. A node accepts a suspension of any subject,
 // so only a verifier can see that such a call ends nothing. noteUser warns of that once for each issuer.
 //
 // After an access token has named its user, other access tokens may lack one, as those of machines do.
 func (s *seen) noteUser(a *signedToken, log *slog.Logger) {
 	t, isAccess := a.issuer, a.isAccessToken()
 	if isAccess || a.Type == TypeRefresh {
-		t.noteUserForms(a)
-		s.links.note(a)
 		s.noteLookalike(a, log)
 	}
 	if t.EventsOnly || !isAccess && a.Type != TypeRefresh || isAccess && s.namedUser.Load() {
 		return
 	}
-	switch {
-	case a.Token.Subject == "" || t.SubjectClaim != "" && findNamed(a.Claims(), t.SubjectClaim) == nil:
-		if !s.missedUser.Load() && !s.missedUser.Swap(true) {
-			log.Warn(`a token lacks the claim that names its user, so suspensions and "log out everywhere" by that `+
-				"name do not end such tokens; set the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or "+
-				"guard.Config.UserClaim) to the claim that names the user, or add the claim to the tokens",
-				"iss", t.Issuer, "claim", cmp.Or(t.SubjectClaim, "sub"), "refresh_token", !isAccess)
-		}
-	case isAccess:
-		s.namedUser.Store(true)
+	if !s.missedUser.Load() && !a.namesUser() && !s.missedUser.Swap(true) {
+		log.Warn(`a token lacks the claim that names its user, so suspensions and "log out everywhere" by that `+
+			"name do not end such tokens; set the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or "+
+			"guard.Config.UserClaim) to the claim that names the user, or add the claim to the tokens",
+			"iss", t.Issuer, "claim", cmp.Or(t.SubjectClaim, "sub"), "refresh_token", !isAccess)
 	}
+}
+
+// namesUser reports whether a has the claim by which its issuer's settings name a user.
+func (a *signedToken) namesUser() bool {
+	claim := a.issuer.SubjectClaim
+	return a.Token.Subject != "" && (claim == "" || findNamed(a.Claims(), claim) != nil)
 }
 
 // noteLookalike records that the subject of a looks prefixed even without its prefix, as "acme:2" does. A revocation

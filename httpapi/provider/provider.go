@@ -55,8 +55,9 @@ type Ends string
 
 // The values of Ends.
 const (
-	// EndsNamed revokes the session. Until the node has seen an access token of the provider that names a session,
-	// it also revokes the subject, because the logout might otherwise have no effect.
+	// EndsNamed revokes the session. It also revokes the subject if the logout might otherwise miss tokens: until the
+	// node has accepted an access token of the provider that names a session, and once it knows that some users'
+	// tokens name none.
 	EndsNamed Ends = ""
 
 	EndsSession Ends = "session" // revokes only the session
@@ -151,12 +152,13 @@ func (r *Reader) end(m *Message, e ending) {
 		owner = e.subject.Issuer
 	}
 	seen, _ := r.verifier.Issuer(owner)
+	isSessionEnough := seen.WithSession && len(r.verifier.Warnings(owner, rescind.ScopeSID)) == 0
 	switch {
 	case e.session.ID == "":
 		ends = EndsSubject
 	case e.subject.ID == "":
 		ends = EndsSession
-	case ends == EndsNamed && seen.WithSession:
+	case ends == EndsNamed && isSessionEnough:
 		ends = EndsSession
 	case ends == EndsNamed:
 		ends = EndsBoth

@@ -1,0 +1,172 @@
+package token
+
+// This file holds what a verifier learns from the tokens of an issuer. Anybody may hold a signed token that no check
+// accepts, such as an ID token. So a fact that narrows a logout, or silences a warning, comes only from an accepted
+// token (noteAccepted):
+//
+//	fact                what it changes
+//	scopes              A provider's logout ends only its session. No warning says that a revocation may match nothing.
+//	issuedAt            No warning says that a logout also refuses later logins.
+//	namedUser           A guard's logout of a user by name reports no missing claim.
+//	userForms           No warning says that a subject of this form may be no user.
+//	refreshWithSession  No warning says that refresh tokens outlive the logout of a session.
+//	links               The logout of a user by name also ends that user's sub, and counts as complete.
+//
+// All other facts of seen can only widen a logout, or add a warning, a finding or a marker. Any signed token may teach
+// those (noteSigned), because a wrong setting shows in the tokens that it refuses.
+//
+// Traffic changes four more things, and none narrows a logout. A valid token that is dated ahead moves the cutoff of
+// logouts ahead (IssuerClock). An unknown key starts a fetch of the key set, and a reference to a status list starts a
+// fetch of that list. The caches keep what a signature has proved, and never a verdict.
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"rescind"
+)
+
+// seen records which claims the tokens of an issuer have had so far.
+type seen struct {
+	// scopes has the bit 1<<scope set once an access token has had a value for that scope.
+	// issuedAt is set once one has had iat. Neither is ever cleared.
+	scopes   atomic.Uint32
+	issuedAt atomic.Bool
+
+	// undatedRefresh is set once a refresh token had no time of issue. tooLong and notBackdated are set once a token
+	// was refused by errLongerThanAccessLifetime and errNotBackdated.
+	undatedRefresh, tooLong, notBackdated atomic.Bool
+
+	prefixed atomic.Bool // a token had the SubjectPrefixClaim
+	predated atomic.Bool // a token with iat was older than the revocation list
+
+	// tokenKinds is set once a token was marked as a refresh token or as an access token.
+	tokenKinds atomic.Bool
+
+	namedUser  atomic.Bool // an access token has named its user
+	missedUser atomic.Bool // see noteUser
+
+	links       userLinks
+	sessionless sessionlessUsers
+
+	lookalikes atomic.Uint64 // see noteLookalike
+
+	userForms atomic.Uint32 // the set of userForm that tokens have had
+
+	// refreshLacksSubject and refreshLacksPrefix are set once a refresh token had no SubjectClaim or no
+	// SubjectPrefixClaim, although the issuer has that setting.
+	refreshLacksSubject, refreshLacksPrefix atomic.Bool
+
+	// anonymousRefresh and sessionlessRefresh are set once a refresh token had no subject or no session in any claim.
+	// refreshWithSession is set once one had a session.
+	anonymousRefresh, sessionlessRefresh, refreshWithSession atomic.Bool
+
+	datedByExpiry atomic.Bool // a token had no time of issue, and got one from AccessLifetime or RefreshLifetime
+}
+
+// noteRefusal remembers a refusal that indicates a wrong setting.
+func (s *seen) noteRefusal(err error) {
+	switch err {
+	case errLongerThanAccessLifetime:
+		s.tooLong.Store(true)
+	case errNotBackdated:
+		s.notBackdated.Store(true)
+	}
+}
+
+func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scope) != 0 }
+
+// noteSigned records the doubts that a raises, although a check may refuse it. It writes only when something changes,
+// because a write invalidates the cache line for every processor that reads it.
+func (s *seen) noteSigned(a *signedToken) {
+	if a.Type == TypeLogout {
+		s.sessionless.noteLogout(&a.Token)
+	}
+	if (a.Type == TypeRefresh || a.claims.marks.access) && !s.tokenKinds.Load() {
+		s.tokenKinds.Store(true)
+	}
+	if a.prefixed && !s.prefixed.Load() {
+		s.prefixed.Store(true)
+	}
+	if a.Type == TypeRefresh && a.claims.issued == 0 && !s.undatedRefresh.Load() {
+		s.undatedRefresh.Store(true)
+	}
+	if a.claims.iat == 0 && a.claims.issued != 0 && !s.datedByExpiry.Load() {
+		s.datedByExpiry.Store(true)
+	}
+	if t := a.issuer; a.Type == TypeRefresh {
+		if a.Token.Subject == "" && !s.anonymousRefresh.Load() {
+			s.anonymousRefresh.Store(true)
+		}
+		if a.Token.Session == "" && !s.sessionlessRefresh.Load() {
+			s.sessionlessRefresh.Store(true)
+		}
+		if t.SubjectClaim != "" && !s.refreshLacksSubject.Load() && findNamed(a.Claims(), t.SubjectClaim) == nil {
+			s.refreshLacksSubject.Store(true)
+		}
+		if t.SubjectPrefixClaim != "" && !a.prefixed && !s.refreshLacksPrefix.Load() {
+			s.refreshLacksPrefix.Store(true)
+		}
+	}
+}
+
+// noteVerified calls noteAccepted for a token that has passed with the options r, unless a check may still refuse it.
+func (v *Verifier) noteVerified(a *signedToken, r verifyOptions) {
+	if a.noted.Load() || r.forRoute || r.asOther {
+		return
+	}
+
+	if r.ignoreRevocation { // A logout or an inspection takes many tokens that a check refuses.
+		asCheck := verifyOptions{refresh: a.Type == TypeRefresh, acceptStale: true}
+		now := rescind.MillisOf(v.config.Now())
+		if v.validateClaims(a, asCheck, now) != nil || v.checkRevocationAndStatus(a, asCheck, now) != nil {
+			return
+		}
+	}
+	a.noteAccepted()
+}
+
+// noteAccepted records what a proves about the tokens of its issuer. A cached token is recorded once.
+func (a *signedToken) noteAccepted() {
+	if a.noted.Load() {
+		return
+	}
+
+	if a.isAccessToken() || a.Type == TypeRefresh {
+		seen := a.issuer.seen
+		seen.noteClaims(a, seen.namedUser.Load() || a.namesUser()) // namesUser may search the claims.
+		seen.links.note(a)
+		a.issuer.noteUserForms(a)
+	}
+	a.noted.Store(true)
+}
+
+// noteClaims records which claims a has. A check has accepted a.
+func (s *seen) noteClaims(a *signedToken, namesUser bool) {
+	if a.Type == TypeRefresh && a.Token.Session != "" && !s.refreshWithSession.Load() {
+		s.refreshWithSession.Store(true)
+	}
+	if !a.isAccessToken() {
+		return
+	}
+
+	s.sessionless.noteAccess(&a.Token)
+	if namesUser && !s.namedUser.Load() {
+		s.namedUser.Store(true)
+	}
+
+	var scopes uint32
+	for _, scope := range rescind.Scopes() {
+		if a.Token.Value(scope) != "" && (scope != rescind.ScopeJTI || a.claims.jti != "") {
+			scopes |= 1 << scope
+		}
+	}
+	if a.claims.issued != 0 && !s.issuedAt.Load() {
+		s.issuedAt.Store(true)
+	}
+	if s.scopes.Load()&scopes != scopes {
+		s.scopes.Or(scopes)
+	}
+}
+
+func (a *signedToken) isAccessToken() bool { return slices.Contains(a.issuer.types, a.Type) }
