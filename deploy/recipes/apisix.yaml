@@ -128,7 +128,7 @@ global_rules:
                 end
                 return answer.status, answer.body
               end
-              for _, name in ipairs({ "Issuer", "Subject", "Session", "Token-Id", "Scope" }) do
+              for _, name in ipairs({ "Issuer", "Subject", "Session", "Token-Id", "Scope", "Roles" }) do
                 local value = answer.headers["X-Auth-" .. name]
                 if value and value ~= "" then
                   core.request.set_header(ctx, "X-Auth-" .. name, value)

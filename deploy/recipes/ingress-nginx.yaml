@@ -24,8 +24,9 @@ data:
   # The controller checks every Ingress, unless it has enable-global-auth: "false".
   global-auth-url: http://rescind.default.svc.cluster.local:8080/v1/check?require_aud=api
   global-auth-method: GET
-  # The controller replaces or removes these headers if the client sent them.
-  global-auth-response-headers: X-Auth-Issuer,X-Auth-Subject,X-Auth-Session,X-Auth-Token-Id,X-Auth-Scope
+  # The controller replaces or removes these headers if the client sent them. Add each further header
+  # in forward-claims, here and below. Otherwise the backend gets the value that the client sent.
+  global-auth-response-headers: X-Auth-Issuer,X-Auth-Subject,X-Auth-Session,X-Auth-Token-Id,X-Auth-Scope,X-Auth-Roles
   # Without this snippet, the client could set the X-Forwarded headers that Rescind compares with
   # a DPoP proof, and a hung node would hold a request for 60 s.
   global-auth-snippet: |
@@ -51,7 +52,7 @@ metadata:
     # global settings, so that the API is never served unchecked if the ConfigMap lacks them.
     nginx.ingress.kubernetes.io/auth-url: http://rescind.default.svc.cluster.local:8080/v1/check?require_aud=api
     nginx.ingress.kubernetes.io/auth-method: GET
-    nginx.ingress.kubernetes.io/auth-response-headers: X-Auth-Issuer,X-Auth-Subject,X-Auth-Session,X-Auth-Token-Id,X-Auth-Scope
+    nginx.ingress.kubernetes.io/auth-response-headers: X-Auth-Issuer,X-Auth-Subject,X-Auth-Session,X-Auth-Token-Id,X-Auth-Scope,X-Auth-Roles
     nginx.ingress.kubernetes.io/auth-snippet: |
       proxy_connect_timeout 1s;
       proxy_read_timeout 1200ms;

@@ -124,7 +124,7 @@ plugins:
             end
             return kong.response.exit(answer.status, answer.body, refusal)
           end
-          for _, name in ipairs({ "Issuer", "Subject", "Session", "Token-Id", "Scope" }) do
+          for _, name in ipairs({ "Issuer", "Subject", "Session", "Token-Id", "Scope", "Roles" }) do
             local value = answer.headers["X-Auth-" .. name]
             if value and value ~= "" then
               kong.service.request.set_header("X-Auth-" .. name, value)

@@ -17,7 +17,7 @@ local answered = {
     ["x-auth-session"] = "txn.rescind_session",
     ["x-auth-token-id"] = "txn.rescind_token_id",
     ["x-auth-scope"] = "txn.rescind_scope",
-    -- ["x-auth-groups"] = "txn.rescind_groups",
+    ["x-auth-roles"] = "txn.rescind_roles",
 }
 
 local function milliseconds()

@@ -9,15 +9,21 @@ http:
         # The query states the requirements for a token; see nginx.conf. The address is the entry
         # point "checks" of this process, which balances over the nodes.
         address: http://127.0.0.1:8001/v1/check?require_aud=api
-        # Traefik replaces or removes these headers if the client sent them.
-        authResponseHeaders: [X-Auth-Issuer, X-Auth-Subject, X-Auth-Session, X-Auth-Token-Id, X-Auth-Scope]
+        # Traefik removes every such header that the client sent, and adds those of Rescind.
+        authResponseHeadersRegex: ^X-Auth-
         trustForwardHeader: false
         maxResponseBodySize: 65536
     # Every unchecked router needs this middleware. Otherwise Traefik forwards the identity headers
-    # that the client sent.
+    # that the client sent. Add each further header in forward-claims.
     without-identity:
       headers:
-        customRequestHeaders: {X-Auth-Issuer: "", X-Auth-Subject: "", X-Auth-Session: "", X-Auth-Token-Id: "", X-Auth-Scope: ""}
+        customRequestHeaders:
+          X-Auth-Issuer: ""
+          X-Auth-Subject: ""
+          X-Auth-Session: ""
+          X-Auth-Token-Id: ""
+          X-Auth-Scope: ""
+          X-Auth-Roles: ""
     # WebSocket is the only upgrade allowed. With h2c, a client would get a connection to the
     # backend on which no request is checked. Both middlewares also replace Connection, because
     # Traefik removes every header that it names, even an identity header.

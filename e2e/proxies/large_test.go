@@ -16,16 +16,6 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// forwardGroups makes the edits that the recipes describe for a header in forward-claims.
-var forwardGroups = strings.NewReplacer(
-	"# auth_request_set $auth_groups", "auth_request_set $auth_groups",
-	"# proxy_set_header X-Auth-Groups", "proxy_set_header X-Auth-Groups",
-	"# http-request set-header X-Auth-Groups", "http-request set-header X-Auth-Groups",
-	`-- ["x-auth-groups"]`, `["x-auth-groups"]`,
-	"X-Auth-Token-Id X-Auth-Scope", "X-Auth-Token-Id X-Auth-Scope X-Auth-Groups",
-	"X-Auth-Token-Id, X-Auth-Scope]", "X-Auth-Token-Id, X-Auth-Scope, X-Auth-Groups]",
-)
-
 // startBeforeReplica runs p in front of one node that keeps its list in memory and forwards the claim groups.
 func startBeforeReplica(t *testing.T, p proxy) string {
 	node, err := cluster.Open(t.Context(), cluster.Config{Memory: &cluster.Memory{}, Logger: quiet})
@@ -35,9 +25,8 @@ func startBeforeReplica(t *testing.T, p proxy) string {
 	t.Cleanup(func() { node.Close() })
 	addr := serve(t, node, func(s *forwardauth.Settings) {
 		s.TokenHeaders = []string{"X-Forwarded-Access-Token", "Cf-Access-Jwt-Assertion"}
-		s.Claims = map[string]map[string]string{issuer: {"groups": "X-Auth-Groups"}}
+		s.Claims = map[string]map[string]string{issuer: {"groups": "X-Auth-Roles"}}
 	}).Listener.Addr().String()
-	p.edit = forwardGroups
 	return p.start(t, newBackend(t).URL, [2]string{addr, addr})
 }
 
@@ -100,7 +89,7 @@ func TestLargeClaimsAreForwarded(t *testing.T) {
 				resp := ask(t, "GET", front, mintNow(t, "a", "groups", groups), "")
 				var got seen
 				json.NewDecoder(resp.Body).Decode(&got)
-				if arrived, _ := url.PathUnescape(got.Header.Get("X-Auth-Groups")); arrived != strings.Join(groups, ",") {
+				if arrived, _ := url.PathUnescape(got.Header.Get("X-Auth-Roles")); arrived != strings.Join(groups, ",") {
 					t.Errorf("%s: %d, and %d bytes of groups arrive", name, resp.StatusCode, len(arrived))
 				}
 			}

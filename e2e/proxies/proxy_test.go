@@ -22,8 +22,6 @@ type proxy struct {
 	args  func(dir string) []string      // how to run it on the recipes in dir
 	wrap  func(dir string) (n, c string) // one more file: its name and content
 
-	edit *strings.Replacer // what a user changes in the recipes; may be nil
-
 	title, version string // for people
 	silent         bool   // it can't write a body of its own
 
@@ -93,9 +91,6 @@ func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 		"127.0.0.1:8000", front, ":8000", ":"+port)
 	for _, name := range p.files {
 		content := readRecipe(t, name)
-		if p.edit != nil {
-			content = []byte(p.edit.Replace(string(content)))
-		}
 		write(t, filepath.Join(dir, name), replace.Replace(string(content)))
 	}
 	if p.wrap != nil {

@@ -87,6 +87,7 @@ type Authorizer struct {
 // New returns an Authorizer, or an error if a header name in cfg.Claims or cfg.TokenHeaders is invalid.
 func New(cfg Config) (*Authorizer, error) {
 	all, err := newForwarded(cfg.Claims)
+	warnOfUnlisted(cfg.Logger, all)
 	a := &Authorizer{cfg, all, newPlaces(cfg.Settings, fromOriginalQuery)}
 	return a, cmp.Or(err, checkTokenHeaders(cfg.TokenHeaders))
 }

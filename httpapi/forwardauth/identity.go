@@ -2,6 +2,7 @@ package forwardauth
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -76,6 +77,17 @@ func newForwarded(claims map[string]map[string]string) (all []forwarded, err err
 	}
 	slices.SortFunc(all, func(a, b forwarded) int { return strings.Compare(a.header, b.header) })
 	return all, nil
+}
+
+// warnOfUnlisted names each header that the recipes in deploy/recipes do not list. A node cannot see whether the proxy
+// replaces such a header. log may be nil.
+func warnOfUnlisted(log *slog.Logger, all []forwarded) {
+	for _, f := range all {
+		if log != nil && f.header != "X-Auth-Roles" {
+			log.Warn("forward-claims names a header that the proxy recipes do not list; add it to your proxy's "+
+				"configuration wherever the recipe has X-Auth-Roles, or clients can forge it", "header", f.header)
+		}
+	}
 }
 
 // Identify sets all identity headers. A header is empty if the token lacks the claim or v is nil. Omitting it would

@@ -2,6 +2,7 @@ package forwardauth
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -100,6 +101,19 @@ func TestForgedNames(t *testing.T) {
 	for _, name := range []string{"Authorization", "X-Author", "X-Tenants", "Accept", "X-Authentic-User"} {
 		if a.Forges(name) {
 			t.Errorf("%s is removed", name)
+		}
+	}
+}
+
+func TestHeadersThatNoRecipeListsGetAWarning(t *testing.T) {
+	for header, isUnlisted := range map[string]bool{"x-auth-roles": false, "X-Auth-Team": true, "Remote-Groups": true} {
+		var log strings.Builder
+		settings := Settings{Claims: map[string]map[string]string{"issuer": {"roles": header}}}
+		if _, err := New(Config{Settings: settings, Logger: slog.New(slog.NewTextHandler(&log, nil))}); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(log.String(), "clients can forge it") != isUnlisted {
+			t.Errorf("for %s, the log is %q", header, &log)
 		}
 	}
 }
