@@ -10,6 +10,7 @@ import (
 	"rescind/httpapi/wire"
 	"rescind/token"
 	"rescind/token/jwks"
+	"rescind/token/signing"
 )
 
 const (
@@ -71,7 +72,18 @@ func (e *Endpoints) GetMetadata(w http.ResponseWriter, r *http.Request) {
 		m.Token, m.Grants = base+"/oauth2/token", []string{"refresh_token"}
 		m.Authentication, m.TokenAlgorithms, m.ProofAlgorithms = all, algorithms, algorithms
 	}
-	wire.WriteWellKnown(w, r, MetadataPath, name, m)
+
+	served := servedMetadata{Metadata: m}
+	if e.Signer != nil {
+		served.AnswerAlgorithms = signing.Algorithms() // Clients keep the metadata, and a new key may use any of these.
+	}
+	wire.WriteWellKnown(w, r, MetadataPath, name, served)
+}
+
+// servedMetadata adds the member of RFC 9701 section 7. Without it, clients expect RS256 of a signed introspection.
+type servedMetadata struct {
+	Metadata
+	AnswerAlgorithms []string `json:"introspection_signing_alg_values_supported,omitempty"`
 }
 
 // resourceMetadata are the members of RFC 9728 section 2 that a node knows.
