@@ -151,6 +151,9 @@ public class Backend {
         return switch (request.getRequestMethod() + " " + request.getRequestURI().getPath()) {
             case "GET /me" -> {
                 Identity who = identity(request.getRequestHeaders());
+                if (who.subject().isEmpty()) {
+                    yield new Answer(401, "null");
+                }
                 yield new Answer(200, "{\"issuer\":%s,\"subject\":%s,\"scopes\":%s}".formatted(
                     quote(who.issuer()), quote(who.subject()), who.scopes().stream().map(Backend::quote).toList()));
             }

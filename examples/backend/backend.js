@@ -78,12 +78,16 @@ async function resetPassword(link) {
   return ask("POST", `/v1/subjects/${encodeURIComponent(used.sub)}/password-changed`, adminToken(), {});
 }
 
-// By default, Node takes 16 KiB of headers. A token has up to 32 KiB, and the proxy adds its claims.
-createServer({ maxHeaderSize: 128 * 1024 }, async (request, response) => {
-  const url = new URL(request.url, "http://backend");
-  const query = (name) => url.searchParams.get(name) ?? "";
+// A request without an identity has bypassed the proxy's check.
+function me(headers) {
+  return headers["x-auth-subject"] ? [200, identity(headers)] : [401, null];
+}
+
+async function route(request) {
+  const [path] = request.url.split("?"); // new URL would throw for a path such as "//"
+  const query = (name) => new URLSearchParams(request.url.slice(path.length)).get(name) ?? "";
   const routes = {
-    "GET /me": () => [200, identity(request.headers)],
+    "GET /me": () => me(request.headers),
     "POST /login": () => login(query("user")),
     "POST /logout": () => logout(request.headers),
     "POST /logout-user": () => logoutUser(query("user")),
@@ -91,6 +95,14 @@ createServer({ maxHeaderSize: 128 * 1024 }, async (request, response) => {
     "POST /reinstate": () => reinstate(query("user")),
     "POST /reset-password": () => resetPassword(query("token")),
   };
-  const [status, answer] = await (routes[`${request.method} ${url.pathname}`] ?? (() => [404, null]))();
+  return routes[`${request.method} ${path}`]?.() ?? [404, null];
+}
+
+// By default, Node takes 16 KiB of headers. A token has up to 32 KiB, and the proxy adds its claims.
+createServer({ maxHeaderSize: 128 * 1024 }, async (request, response) => {
+  const [status, answer] = await route(request).catch((error) => {
+    console.error(error); // An uncaught error would end the process.
+    return [500, null];
+  });
   response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(answer));
 }).listen(process.env.PORT, "127.0.0.1");

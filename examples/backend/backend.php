@@ -128,7 +128,7 @@ function resetPassword(string $link): array
 }
 
 [$status, $answer] = match ($_SERVER['REQUEST_METHOD'] . ' ' . parse_url($_SERVER['REQUEST_URI'], PHP_URL_PATH)) {
-    'GET /me' => [200, identity()],
+    'GET /me' => identity()['subject'] === '' ? [401, null] : [200, identity()],
     'POST /login' => login($_GET['user'] ?? ''),
     'POST /logout' => logout(),
     'POST /logout-user' => logoutUser($_GET['user'] ?? ''),

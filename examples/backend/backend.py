@@ -100,7 +100,7 @@ def reset_password(link: str) -> Answer:
 def application(environ: Environ, start_response: Callable[[str, list[tuple[str, str]]], object]) -> list[bytes]:
     query = {name: values[0] for name, values in parse_qs(environ["QUERY_STRING"]).items()}
     routes: dict[str, Callable[[], Answer]] = {
-        "GET /me": lambda: (200, identity(environ)),
+        "GET /me": lambda: (200, identity(environ)) if environ.get("HTTP_X_AUTH_SUBJECT") else (401, None),
         "POST /login": lambda: login(query.get("user", "")),
         "POST /logout": lambda: logout(environ),
         "POST /logout-user": lambda: logout_user(query.get("user", "")),

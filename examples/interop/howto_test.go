@@ -38,6 +38,7 @@ func TestBackends(t *testing.T) {
 			})
 			relay := newRelay(t, s)
 			backend := startBackend(t, language, file, relay.url)
+			refusesOddRequests(t, backend)
 			readsIdentity(t, s, backend)
 			logsIn(t, backend)
 			logsOut(t, s, backend)
@@ -128,6 +129,24 @@ func listens(t *testing.T, addr string) {
 		if time.Now().After(end) {
 			t.Fatal(err)
 		}
+	}
+}
+
+// refusesOddRequests sends what a client can get past a proxy, or around it.
+func refusesOddRequests(t *testing.T, backend string) {
+	request(t, 401, "GET", backend+"/me", nil)
+
+	preflight, err := http.NewRequestWithContext(t.Context(), "OPTIONS", backend+"//", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer, err := http.DefaultClient.Do(preflight)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != 404 && answer.StatusCode != 400 { // Java's server refuses the path by itself.
+		t.Errorf("a preflight for // gets %s", answer.Status)
 	}
 }
 

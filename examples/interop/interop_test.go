@@ -17,6 +17,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/httpapi"
+	"rescind/httpapi/forwardauth"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -75,6 +76,7 @@ func newSiteWith(t *testing.T, config cluster.Config) *site {
 	api, err := httpapi.New(httpapi.Config{
 		Node: node, Verifier: verifier, JWKS: keys.JWKS, Signer: keys, Name: s.url, Sessions: s.issuer,
 		AdminToken: []byte(adminToken), Issuer: s.url,
+		ForwardAuth: forwardauth.Settings{TokenCookie: "token", TokenQuery: "token"},
 		Clients: []httpapi.Client{
 			{ID: "shop", SecretHash: string(hash)}, {ID: "orders", SecretHash: string(hash), Introspect: true},
 		},

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,44 +27,77 @@ func TestWebSocketBackends(t *testing.T) {
 		"Python":  {"/usr/bin/python3", "import websockets", []string{"-c"}}, // where Debian's packages are
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			env := append(os.Environ(), "NODE_PATH=/usr/share/nodejs")
 			probe := exec.Command(c.program, append(c.args, c.library)...)
 			probe.Env = env
 			if out, err := probe.CombinedOutput(); err != nil {
 				t.Skipf("%s can't %s: %v\n%.200s", c.program, c.library, err, out)
 			}
-			s := newSite(t)
-			addr := unused(t)
-			_, port, _ := net.SplitHostPort(addr)
-			file := map[string]string{"Node.js": "server.js", "Python": "server.py"}[name]
-			backend := exec.Command(c.program, "../websocket/"+file)
-			backend.Env = append(env, "PORT="+port, "NODES=http://"+unused(t)+","+s.url)
-			backend.Stderr = os.Stderr
-			if err := backend.Start(); err != nil {
-				t.Fatal(err)
+			start := func(nodes string) string {
+				addr := unused(t)
+				_, port, _ := net.SplitHostPort(addr)
+				file := map[string]string{"Node.js": "server.js", "Python": "server.py"}[name]
+				backend := exec.CommandContext(t.Context(), c.program, "../websocket/"+file)
+				backend.Env = append(env, "PORT="+port, "NODES="+nodes)
+				backend.Stderr = os.Stderr
+				if err := backend.Start(); err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(func() { backend.Wait() })
+				listens(t, addr)
+				return addr
 			}
-			defer backend.Wait()
-			defer backend.Process.Kill()
-			endsWithToken(t, s, addr)
+
+			s := newSite(t)
+			dead := "http://" + unused(t)
+			unchecked := openSocket(t, start(dead), "/?token="+s.login(t).AccessToken, asAda)
+			endsWithToken(t, s, start(dead+","+s.url))
+			unchecked.wantClosed("without a node", 1013)
 		})
 	}
 }
 
+// asAda is the header that a proxy adds after its check.
+const asAda = "X-Auth-Subject: ada"
+
 func endsWithToken(t *testing.T, s *site, addr string) {
 	t.Helper()
-	stays, leaves := s.login(t).AccessToken, s.login(t).AccessToken
-	one, other := openSocket(t, addr, stays), openSocket(t, addr, leaves)
-	for _, socket := range []*socket{one, other} {
+	stays := s.login(t).AccessToken
+	leaves := s.login(t).AccessToken
+
+	refused := map[string]*socket{
+		"without a token":     openSocket(t, addr, "/", asAda),
+		"with an empty token": openSocket(t, addr, "/", asAda, "Authorization: Bearer"),
+		"without an identity": openSocket(t, addr, "/?token="+stays),
+	}
+	staying := map[string]*socket{
+		"in a cookie":  openSocket(t, addr, "/", asAda, "Cookie: a=b; token="+stays),
+		"in the query": openSocket(t, addr, "/?room=1&token="+stays, asAda),
+	}
+	leaving := map[string]*socket{
+		"in a header":          openSocket(t, addr, "/", asAda, "Authorization: Bearer "+leaves),
+		"in a cookie":          openSocket(t, addr, "/", asAda, "Cookie: a=b; token="+leaves),
+		"in the query":         openSocket(t, addr, "/?room=1&token="+leaves, asAda),
+		"beside a valid token": openSocket(t, addr, "/?token="+leaves, asAda, "Cookie: token="+stays),
+	}
+	for place, socket := range leaving {
 		if got := socket.say("hello"); got != "ada: hello" {
-			t.Fatalf("over the WebSocket comes %q", got)
+			t.Fatalf("with a token %s, the answer is %q", place, got)
 		}
 	}
-	fetch(t, "DELETE", s.url+"/v1/session", leaves, "", nil)
-	if opcode, payload := other.read(); opcode != 8 || len(payload) < 2 || binary.BigEndian.Uint16(payload) != 4401 {
-		t.Errorf("after the logout comes a frame of type %d, %q; want a close frame with 4401", opcode, payload)
+	for what, socket := range refused {
+		socket.wantClosed(what, 4401)
 	}
-	if got := one.say("still here"); got != "ada: still here" {
-		t.Errorf("over the connection of another session comes %q", got)
+
+	fetch(t, "DELETE", s.url+"/v1/session", leaves, "", nil)
+	for place, socket := range leaving {
+		socket.wantClosed("with a logged-out token "+place, 4401)
+	}
+	for place, socket := range staying {
+		if got := socket.say("still here"); got != "ada: still here" {
+			t.Errorf("with another session's token %s, the answer is %q", place, got)
+		}
 	}
 }
 
@@ -83,27 +117,18 @@ type socket struct {
 	in   *bufio.Reader
 }
 
-// openSocket connects as a proxy does that has checked the token of a browser's cookie.
-func openSocket(t *testing.T, addr, raw string) *socket {
+// openSocket connects as a proxy does.
+func openSocket(t *testing.T, addr, target string, headers ...string) *socket {
 	t.Helper()
-	var conn net.Conn
-	var err error
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); { // until it listens
-		if conn, err = net.DialTimeout("tcp", addr, time.Second); err == nil {
-			break
-		}
-	}
+	conn, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(20 * time.Second))
-	fmt.Fprintf(
-		conn,
-		"GET / HTTP/1.1\r\nHost: api\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"+
-			"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nX-Auth-Subject: ada\r\nCookie: a=b; token=%s\r\n\r\n",
-		raw,
-	)
+	conn.SetDeadline(time.Now().Add(time.Minute))
+	headers = append(headers, "Host: api", "Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13",
+		"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==")
+	fmt.Fprintf(conn, "GET %s HTTP/1.1\r\n%s\r\n\r\n", target, strings.Join(headers, "\r\n"))
 	in := bufio.NewReader(conn)
 	resp, err := http.ReadResponse(in, nil)
 	if err != nil || resp.StatusCode != http.StatusSwitchingProtocols {
@@ -121,6 +146,13 @@ func (s *socket) say(text string) string {
 		s.t.Errorf("a frame of type %d comes", opcode)
 	}
 	return string(payload)
+}
+
+func (s *socket) wantClosed(what string, code uint16) {
+	s.t.Helper()
+	if opcode, payload := s.read(); opcode != 8 || len(payload) < 2 || binary.BigEndian.Uint16(payload) != code {
+		s.t.Errorf("a socket %s gets a frame of type %d, %q; want a close frame with %d", what, opcode, payload, code)
+	}
 }
 
 func (s *socket) read() (opcode byte, payload []byte) {
