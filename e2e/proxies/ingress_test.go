@@ -59,7 +59,7 @@ func imitateIngressNginx(t testing.TB, backend string, nodes [2]string) string {
 	var locations strings.Builder
 	for _, in := range []ingress{api, logout} {
 		annotations := in.Metadata.Annotations
-		check := "auth_request /_external-auth;"
+		check := "auth_request /_external-auth;" + copyHeaders(settings["global-auth-response-headers"])
 		if annotations[annotation+"enable-global-auth"] == "false" {
 			check = ""
 		}
@@ -99,4 +99,14 @@ func imitateIngressNginx(t testing.TB, backend string, nodes [2]string) string {
 	run(t, exec.Command("nginx", "-p", dir, "-c", filepath.Join(dir, "main.conf")))
 	awaitProxy(t, "nginx", front)
 	return "http://" + front
+}
+
+// copyHeaders returns the directives by which the controller passes a check's headers on to the backend.
+func copyHeaders(names string) string {
+	var directives strings.Builder
+	for name := range strings.SplitSeq(names, ",") {
+		variable := strings.ToLower(strings.ReplaceAll(name, "-", "_"))
+		fmt.Fprintf(&directives, "auth_request_set $%[1]s $upstream_http_%[1]s; proxy_set_header %s $%[1]s;", variable, name)
+	}
+	return directives.String()
 }
