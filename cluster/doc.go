@@ -1,19 +1,28 @@
 // Package cluster runs one member of a Rescind cluster. A member keeps the revocations in memory, stores them
 // durably, and replicates them to the other members.
 //
-// [Open] returns a node that has loaded its storage and synchronised with a peer. Node.Check then answers from
-// local memory, without I/O or allocation. It waits only with Config.SQL, for one overdue read. Node.Revoke returns
-// once the revocation is in this node's storage and on as many other nodes as the caller asked for. Node.Consume
+// [Open] returns a node that has loaded its storage and synchronised with a peer. [Node.Check] then answers from
+// local memory, without I/O or allocation. It waits only with Config.SQL, for one overdue read. [Node.Revoke] returns
+// once the revocation is in this node's storage and on as many other nodes as the caller asked for. [Node.Consume]
 // accepts a one-time token once.
 //
 // Most programs do not import this package, because [rescind/guard/auto] opens a member for them.
 //
-// # Methods and fields
+// # A first program
 //
-// Most types here are aliases, and each links to its full documentation in [rescind/internal/engine]. They are covered
-// by the compatibility promise like any other name. To read about a method or a field, run for example:
+// This node runs alone, and keeps its list in a directory. To join others, also set Config.Key, and [Gossip] or [NATS].
 //
-//	go doc rescind/internal/engine.Node
-//	go doc rescind/internal/engine.Node.Revoke
-//	go doc rescind/internal/engine.Status
+//	node, err := cluster.Open(ctx, cluster.Config{DataDir: "data"})
+//	if err != nil {
+//		return err
+//	}
+//	defer node.Close()
+//
+//	session := rescind.Key{Scope: rescind.ScopeSID, Issuer: "shop", ID: "4711"}
+//	if _, err := node.Revoke(ctx, rescind.Revocation{Key: session}, rescind.AckDefault); err != nil {
+//		return err
+//	}
+//	verdict := node.Check(rescind.Token{Issuer: "shop", Session: "4711"}) // rescind.Revoked
+//
+// A node reads no JWT. [rescind/token] verifies one, and then asks the node about its claims.
 package cluster

@@ -16,6 +16,29 @@ import (
 	"rescind/token/signing"
 )
 
+// This is the program of the package's comment.
+func ExampleOpen() {
+	dir, err := os.MkdirTemp("", "rescind-example-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+
+	ctx := context.Background()
+	node, err := cluster.Open(ctx, cluster.Config{DataDir: dir})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+
+	session := rescind.Key{Scope: rescind.ScopeSID, Issuer: "shop", ID: "4711"}
+	if _, err := node.Revoke(ctx, rescind.Revocation{Key: session}, rescind.AckDefault); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(node.Check(rescind.Token{Issuer: "shop", Session: "4711"}))
+	// Output: revoked
+}
+
 // An API node that carries the denylist inside itself. On a real network,
 // leave out the empty lists: give Gossip.Join or NATS.URL, and a Key.
 func Example() {

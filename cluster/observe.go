@@ -50,7 +50,8 @@ func (n *Node) GossipAddr() string { return n.engine().GossipAddr() }
 // HasStrictMode reports whether the node is configured for the mode rescind.Strict.
 func (n *Node) HasStrictMode() bool { return n.engine().HasStrictMode() }
 
-// Holdings implements token.HoldingsChecker.
+// Holdings summarises the records in effect by their rescind.Digest.Issuer. The result may be some seconds old, and
+// must not be modified.
 func (n *Node) Holdings() map[uint32]rescind.Holding { return n.engine().Holdings() }
 
 // InMemory reports whether Config.Memory is set.
@@ -78,7 +79,8 @@ func (n *Node) MaxLifetime() time.Duration { return n.engine().MaxLifetime() }
 // MaxStaleness returns the Policy.MaxStaleness in effect.
 func (n *Node) MaxStaleness() time.Duration { return n.engine().MaxStaleness() }
 
-// MayHold implements token.HoldingsChecker.
+// MayHold returns a function that reports whether the node may have a record under this issuer name. That function
+// neither blocks nor allocates.
 func (n *Node) MayHold(issuer string) func() bool { return n.engine().MayHold(issuer) }
 
 // NATSURL returns the URL of the embedded NATS server, or "" if there is none.

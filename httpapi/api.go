@@ -88,7 +88,10 @@ type (
 	SettingsStatus = diagnosis.Settings // the outcome of reloading the settings
 
 	Certificate = diagnosis.Certificate // when a configured certificate file expires
-	RoomStats   = admission.Stats       // the usage and capacity of one admission limit
+
+	// RoomStats reports on one admission limit. Its fields are the resource's Name, the amount that is Used, the
+	// capacity Most, and the number of requests that were Refused.
+	RoomStats = admission.Stats
 )
 
 // Signer signs the JWTs that this service publishes. *signing.KeySet implements it.

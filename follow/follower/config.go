@@ -53,8 +53,14 @@ type Config struct {
 	Now func() time.Time
 }
 
-// Policy holds the settings that [Node.SetPolicy] can change: RejectStale, MaxStaleness, VersionWait and Ack. A member
-// has the same settings. For their meanings, run go doc rescind/internal/replica.Policy.
+// Policy is a struct of the settings that [Node.SetPolicy] can change:
+//
+//   - RejectStale (bool) makes Check return rescind.Stale when the staleness bound is unknown or exceeds MaxStaleness.
+//     Otherwise Check always answers from the revocations that this node has.
+//   - MaxStaleness (time.Duration) is that limit. 0 means 10 s.
+//   - VersionWait (time.Duration) is the longest time that WaitFor waits. 0 means 1 s.
+//   - Ack (rescind.Ack) replaces rescind.AckDefault in the revocations that this node makes or forwards. 0 leaves the
+//     choice to the member that stores the revocation.
 type Policy = replica.Policy
 
 func validatePolicy(p Policy) error {
