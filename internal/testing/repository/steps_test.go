@@ -1,0 +1,164 @@
+package repository_test
+
+// This file checks the steps that .ci/run does not run. A nightly step would otherwise stay broken until its night, and
+// one whose tests were renamed would even pass.
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	shellComment = regexp.MustCompile(`(?m)^\s*#.*`)
+	budgetedPart = regexp.MustCompile(` ([a-z_]+):\d+\b`)
+	calledStep   = regexp.MustCompile(`\.ci/step ([a-z_]+)`)
+
+	// goCommand matches a command up to the next operator of the shell, together with a "cd" just before it.
+	goCommand = regexp.MustCompile(
+		`(cd \S+ && )?\b(go (-C \S+ )?(test|build|run)|race_test) ('[^']*'|"[^"]*"|[^'"\n;&|()])*`)
+	workingDir      = regexp.MustCompile(`(?:^cd| -C) (\S+)`)
+	packageArgument = regexp.MustCompile(` (\./[\w./-]+)`)
+	tagsArgument    = regexp.MustCompile(` -tags (\S+)`)
+	runArgument     = regexp.MustCompile(` -run[ =]('[^']*'|\w+|"\w+)`)
+
+	testFunction   = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`)
+	innermostGroup = regexp.MustCompile(`\(([^()]*)\)(\??)`)
+)
+
+func TestNightlyPartsExist(t *testing.T) {
+	t.Chdir(root)
+	steps := readScript(t, ".ci/step")
+	nightly := readScript(t, ".ci/nightly")
+
+	for _, part := range submatches(budgetedPart, nightly) {
+		if !strings.Contains(steps+nightly, "\n"+part+"()") {
+			t.Errorf("a nightly group has the part %s, which is no function of .ci/nightly or .ci/step", part)
+		}
+	}
+	for _, step := range submatches(calledStep, steps+nightly) {
+		if !strings.Contains(steps, "\n"+step+"()") {
+			t.Errorf("a script calls .ci/step %s, which does not exist", step)
+		}
+	}
+}
+
+func TestStepsNameExistingPackagesAndTests(t *testing.T) {
+	t.Chdir(root)
+	for _, script := range []string{".ci/step", ".ci/nightly"} {
+		for _, command := range goCommand.FindAllString(readScript(t, script), -1) {
+			if err := checkCommand(command); err != nil {
+				t.Errorf("%s: %s: %v", script, command, err)
+			}
+		}
+	}
+}
+
+func TestBrokenStepsAreNoticed(t *testing.T) {
+	t.Chdir(root)
+	for _, line := range []string{
+		"go test ./missing",
+		"go test ./e2e/proxies", // The package exists, but in another workspace.
+		"(cd e2e && race_test ./filter)",
+		"go test ./filter -run TestNightlyPartsExist",
+		"go test ./internal/testing/repository -v -run '^Test(NightlyPartsExist|Missing)$' | tee out",
+	} {
+		if checkCommand(goCommand.FindString(line)) == nil {
+			t.Errorf("this line passes: %s", line)
+		}
+	}
+}
+
+// checkCommand returns an error unless the command's packages load, and each alternative of its -run matches a test.
+func checkCommand(command string) error {
+	dir := filepath.Join(submatches(workingDir, command)...)
+	packages := submatches(packageArgument, command)
+	isOutsideTheTree := strings.Contains(dir, "$")
+	if isOutsideTheTree || len(packages) == 0 {
+		return nil
+	}
+
+	tags := strings.Join(submatches(tagsArgument, command), ",")
+	tests, err := testsOf(dir, tags, packages)
+	if err != nil {
+		return err
+	}
+	for _, quoted := range submatches(runArgument, command) {
+		for _, pattern := range alternatives(strings.Trim(quoted, `'"`)) {
+			topLevel, _, _ := strings.Cut(pattern, "/")
+			if topLevel != "^$" && !slices.ContainsFunc(tests, regexp.MustCompile(topLevel).MatchString) {
+				return fmt.Errorf("no test matches %s", topLevel)
+			}
+		}
+	}
+	return nil
+}
+
+// alternatives expands a pattern such as "A(B|C)|D" to AB, AC and D. The result may have duplicates.
+func alternatives(pattern string) (all []string) {
+	group := innermostGroup.FindStringSubmatch(pattern)
+	if group == nil {
+		return strings.Split(pattern, "|")
+	}
+	for choice := range strings.SplitSeq(group[1], "|") {
+		all = append(all, alternatives(strings.Replace(pattern, group[0], choice, 1))...)
+	}
+	return all
+}
+
+// testsOf returns the tests of some packages, which the go command must find from dir. It compiles nothing.
+func testsOf(dir, tags string, packages []string) (tests []string, err error) {
+	var complaint bytes.Buffer
+	list := exec.Command("go", "list", "-find", "-json=Dir,TestGoFiles,XTestGoFiles", "-tags="+tags)
+	list.Args = append(list.Args, packages...)
+	list.Dir = dir
+	list.Env = append(list.Environ(), "GOOS=linux")
+	list.Stderr = &complaint
+	out, err := list.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s", err, &complaint)
+	}
+
+	for listed := json.NewDecoder(bytes.NewReader(out)); listed.More(); {
+		var p struct {
+			Dir                       string
+			TestGoFiles, XTestGoFiles []string
+		}
+		if err := listed.Decode(&p); err != nil {
+			return nil, err
+		}
+		for _, file := range slices.Concat(p.TestGoFiles, p.XTestGoFiles) {
+			source, err := os.ReadFile(filepath.Join(p.Dir, file))
+			if err != nil {
+				return nil, err
+			}
+			tests = append(tests, submatches(testFunction, string(source))...)
+		}
+	}
+	return tests, nil
+}
+
+// readScript returns a shell script without its comments, and with each continued command on one line.
+func readScript(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.ReplaceAll(shellComment.ReplaceAllString(string(text), ""), "\\\n", " ")
+}
+
+// submatches returns the first group of each match.
+func submatches(pattern *regexp.Regexp, text string) (all []string) {
+	for _, m := range pattern.FindAllStringSubmatch(text, -1) {
+		all = append(all, m[1])
+	}
+	return all
+}
