@@ -65,6 +65,15 @@ func TestPerformancePages(t *testing.T) {
 	}
 }
 
+func TestRunsHoldNoLocalPath(t *testing.T) {
+	localPath := regexp.MustCompile(`/(tmp|home|root|Users)/\S*`)
+	for _, file := range files(t, "docs/figures", ".json", ".txt") {
+		if found := localPath.FindString(read(t, file)); found != "" {
+			t.Errorf("%s holds the path %s", file, found)
+		}
+	}
+}
+
 // figuresIn returns the names of the figures in a template.
 func figuresIn(template string) (names []string) {
 	for _, m := range placeholder.FindAllStringSubmatch(template, -1) {

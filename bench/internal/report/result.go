@@ -3,6 +3,8 @@ package report
 import (
 	"flag"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -176,10 +178,18 @@ func (r *Result) Finish() {
 	r.Noise = append(r.Noise, r.disturbances(readPressure())...)
 }
 
+func isLocalFile(path string) bool {
+	_, err := os.Stat(path)
+	return filepath.IsAbs(path) && err == nil
+}
+
 func (r *Result) noteFlag(f *flag.Flag) {
 	var value any = f.Value.String()
 	if n, err := strconv.Atoi(f.Value.String()); err == nil {
 		value = n
+	}
+	if isLocalFile(f.Value.String()) {
+		value = filepath.Base(f.Value.String()) // Runs are published, and the directory means nothing elsewhere.
 	}
 	if value != "" && f.Name != "json" && f.Name != "out" {
 		r.Setting[strings.ReplaceAll(f.Name, "-", "_")] = value
