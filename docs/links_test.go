@@ -37,7 +37,9 @@ func TestLinksLeadSomewhere(t *testing.T) {
 
 // TestNamedPagesExist covers the pages that comments, error messages, alerts and scripts refer to.
 func TestNamedPagesExist(t *testing.T) {
-	sources := files(t, ".", ".go", ".md", ".json", ".yaml", ".yml", ".conf", ".service", ".html", ".py", ".txt")
+	sources := files(t, ".", ".go", ".md", ".json", ".yaml", ".yml", ".conf", ".service", ".html", ".py", ".txt",
+		".tpl", ".js", ".mjs", ".php", ".java", ".lua", ".cfg", ".sh")
+	sources = append(sources, "NOTICE", "Makefile")
 	for _, file := range append(sources, files(t, ".ci", "")...) {
 		text := read(t, file)
 		if !strings.Contains(text, "docs/") {
