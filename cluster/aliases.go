@@ -162,6 +162,9 @@ const (
 //		Members []string // the cluster's members, as reported by the parent
 //
 //		Pending int // revocations that this follower enforces but that no member has stored yet
+//
+//		// Promise is "holds" if the next request after a logout gets 401 at this follower. Otherwise it says why not.
+//		Promise string
 //	}
 type Following = engine.Following
 
@@ -364,6 +367,12 @@ const (
 	ReasonMixedParents ReasonKind = engine.ReasonMixedParents // some of a follower's parents belong to another cluster
 	ReasonLifetime     ReasonKind = engine.ReasonLifetime     // a follower's maximum token lifetime differs from the members'
 
+	// ReasonParentLate means that a follower's checks do not wait for its parent's proofs, because those are late.
+	ReasonParentLate ReasonKind = engine.ReasonParentLate
+
+	// ReasonNamesDiffer means that a follower does not look tokens up by the names under which its parent files them.
+	ReasonNamesDiffer ReasonKind = engine.ReasonNamesDiffer
+
 	// ReasonWritesPending means that a follower holds revocations that no member has stored yet.
 	ReasonWritesPending ReasonKind = engine.ReasonWritesPending
 
@@ -395,8 +404,8 @@ const (
 	// ReasonSecretsDiffer means that a live member has none of this node's Config.TokenSecrets.
 	ReasonSecretsDiffer ReasonKind = engine.ReasonSecretsDiffer
 
-	// ReasonOtherStore means that this node ignores a peer. One of the two has Config.Memory and the other has a store,
-	// and they cannot share a list because of Config.Members or because the peer runs an earlier release.
+	// ReasonOtherStore means that this node and a peer cannot share a list. One of the two has Config.Memory and the
+	// other has a store. The cause is Config.Members, an earlier release, or a start time that the store refuses.
 	ReasonOtherStore ReasonKind = engine.ReasonOtherStore
 )
 
