@@ -22,7 +22,7 @@ func TestPostgresKeepsThePlanOfARead(t *testing.T) {
 	var reads, planned int
 	fixtures.Eventually(t, "ten reads", func() bool {
 		err := db.QueryRowContext(t.Context(), `SELECT generic_plans + custom_plans, custom_plans
-			FROM pg_prepared_statements WHERE statement LIKE 'SELECT seq, id,%'`).Scan(&reads, &planned)
+			FROM pg_prepared_statements WHERE statement LIKE 'SELECT /*%*/ seq, id,%'`).Scan(&reads, &planned)
 		return err == nil && reads >= 2*alwaysPlanned
 	})
 	if planned > alwaysPlanned {

@@ -31,7 +31,8 @@ type sessionApp struct {
 
 func sessionsOf(t *testing.T, g *guard.Guard, c sessions.Config) sessionApp {
 	t.Helper()
-	return sessionApp{Manager: must(sessions.New(t.Context(), g, c))(t), guard: g}
+	manager := must(retrying(func() (*sessions.Manager, error) { return sessions.New(t.Context(), g, c) }))(t)
+	return sessionApp{Manager: manager, guard: g}
 }
 
 // openSessions starts a replica with auto.Open and a pool of its own.

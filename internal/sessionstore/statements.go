@@ -29,7 +29,7 @@ CREATE INDEX IF NOT EXISTS rescind_sessions_user ON rescind_sessions (user_id, c
   salt varbinary(32) NOT NULL, logged_in_at datetime(3) NOT NULL, refreshed_at datetime(3) NOT NULL,
   expires_at datetime(3) NOT NULL, access_until datetime(3) NOT NULL, PRIMARY KEY (cluster, id),
   INDEX rescind_sessions_seq (seq), INDEX rescind_sessions_user (user_id, cluster))
-  ENGINE=InnoDB DEFAULT CHARSET=utf8mb4;
+  ENGINE=InnoDB ROW_FORMAT=DYNAMIC DEFAULT CHARSET=utf8mb4;
 `,
 	},
 }
@@ -39,9 +39,10 @@ var (
 	insertRow = sqldb.SQL{
 		Postgres: `INSERT INTO rescind_sessions (seq, ` + insertedColumns + `)
 			VALUES ((SELECT COALESCE(MAX(seq), 0) + 1 FROM rescind_sessions WHERE cluster = $1 AND user_id = $4),
-				` + insertedValues(postgresTime) + `) ON CONFLICT DO NOTHING` + sqldb.PostgresDurably,
+				$1, ` + insertedValues(postgresTime) + `) ON CONFLICT DO NOTHING` + sqldb.PostgresDurably,
+		// With binlog_format=STATEMENT, the server would copy an INSERT ... SELECT that can update into its error log.
 		MySQL: `INSERT INTO rescind_sessions (` + insertedColumns + `)
-			SELECT ` + insertedValues(mysqlTime) + ` FROM DUAL WHERE ` + sqldb.MySQLCommits + `
+			VALUES (IF(` + sqldb.MySQLCommits + `, $1, NULL), ` + insertedValues(mysqlTime) + `)
 			ON DUPLICATE KEY UPDATE id = id`,
 	}
 
@@ -66,8 +67,9 @@ var (
 const insertedColumns = `cluster, id, issuer, user_id, device, ip, claims, token_hash, salt,
 	logged_in_at, refreshed_at, expires_at, access_until`
 
+// insertedValues returns the values of insertedColumns after the first.
 func insertedValues(time func(string) string) string {
-	return `$1, $2, $3, $4, $5, $6, $7, $8, $9, ` + apply(time, "$10", "$11", "$12", "$13")
+	return `$2, $3, $4, $5, $6, $7, $8, $9, ` + apply(time, "$10", "$11", "$12", "$13")
 }
 
 func rotation(time func(string) string) string {

@@ -45,6 +45,12 @@ func (c *connection) ExecContext(ctx context.Context, _ string, _ []driver.Named
 	return driver.RowsAffected(1), err
 }
 
+// QueryContext answers that no statement lingers, as fast as the connection answers at all.
+func (c *connection) QueryContext(ctx context.Context, text string, _ []driver.NamedValue) (driver.Rows, error) {
+	_, err := c.ExecContext(ctx, text, nil)
+	return new(number), err
+}
+
 func (c *connection) IsValid() bool { return !c.isBad }
 func (c *connection) Close() error  { return nil }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -17,12 +18,14 @@ type SQL struct{ Postgres, MySQL string }
 // These are parts of statements.
 const (
 	// PostgresIsPrimary and MySQLIsPrimary hold if the connection's statements can write, and commit by themselves. A
-	// standby of PostgreSQL reports every transaction as read-only.
+	// standby of PostgreSQL reports every transaction as read-only. @@read_only is a number or a word, depending on the
+	// server, so it is compared as text.
 	PostgresIsPrimary = `current_setting('transaction_read_only') = 'off'`
-	MySQLIsPrimary    = `@@read_only IN ('0', 'OFF') AND @@innodb_read_only = 0 AND ` + MySQLCommits
+	MySQLIsPrimary    = `CONCAT(@@read_only) IN ('0', 'OFF') AND @@innodb_read_only = 0 AND ` + MySQLCommits
 
 	// MySQLCommits is the part of MySQLIsPrimary that a write may test. With statement-based replication, a read-only
-	// standby runs the write too, and must not skip it.
+	// standby runs the write too, and must not skip it. An INSERT with VALUES skips itself by a NULL in a column that
+	// allows none.
 	MySQLCommits = `@@autocommit = 1`
 
 	// PostgresDurably ends a write. It makes the write's own transaction commit synchronously, if the server or the role
@@ -43,6 +46,9 @@ type Server struct {
 	Name       string // This is the name of the database, and in PostgreSQL also of the tables' schema.
 
 	schema string // The tables are in this quoted schema. It is empty if the statements must not name one.
+
+	takesHints     bool // The server is MySQL 8 or later.
+	logsStatements bool // At the first contact, the server had binlog_format=STATEMENT.
 }
 
 var (
@@ -91,6 +97,14 @@ func askServer(c *call) (*Server, error) {
 	}
 	if err := s.checkPrimary(c); err != nil {
 		return nil, err
+	}
+
+	if isMySQL {
+		s.takesHints = !strings.Contains(version, "MariaDB") && !strings.HasPrefix(version, "5.")
+		// The variable is deprecated, and a server without it logs no statements.
+		if _, err := c.query(askForLogFormat, nil, []any{&s.logsStatements}, nil); errors.Is(err, errBroken) {
+			return nil, err
+		}
 	}
 
 	var name, schema sql.NullString

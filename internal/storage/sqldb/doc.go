@@ -8,6 +8,9 @@
 // sends nothing, but a statement that has been sent gets another second, because cancelling it would cost the
 // application a connection.
 //
+// A write that is given up may go on at the server, and keep a connection there. Such writes never outnumber the
+// pool's connections, because further ones are held back.
+//
 // Connections that a failover has left broken, read-only or silent are removed from the pool. No error holds a
 // password.
 //
@@ -27,6 +30,9 @@
 //	size.go         finds the size of a pgxpool
 //	dialect.go      finds out what the server is, and adapts a statement to it
 //	connections.go  borrows connections, and replaces those that a failover has spoiled
+//	backlog.go      holds statements back while abandoned ones go on at the server
+//	label.go        marks statements, and finds them at the server
+//	binlog.go       keeps values out of MySQL's error log
 //	call.go         one use of one connection
 //	drivers.go      makes up for what drivers do with a cancelled context and a bad connection
 //	errors.go       classifies the drivers' errors

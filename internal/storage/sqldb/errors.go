@@ -26,7 +26,10 @@ const (
 		"to keep the revocations on the same disk"
 	errBadURL Unfit = "the driver cannot parse the database's URL; check its form, and percent-encode special " +
 		"characters in the password"
-	errLogin    Unfit = "the database refuses the connection; check the user, the password and the rest of its URL"
+	errLogin   Unfit = "the database refuses the connection; check the user, the password and the rest of its URL"
+	errAccount Unfit = "the database has locked out this user or host, or the password has expired"
+	errTLS     Unfit = "the database and its URL disagree about TLS; check whether the server requires or offers TLS, " +
+		"and that the URL names the right CA and host"
 	ErrReadOnly Unfit = "the database connection is read-only, or has autocommit off; connect to the primary"
 	ErrRights   Unfit = "the database role may not create or use the tables rescind_*; " +
 		"run the DDL in docs/deploy/database.md, and give the role the rights listed there"
@@ -34,6 +37,7 @@ const (
 		"unless a restore is running, correct their columns and keys"
 	errClosed Unfit = "the application has closed the database's pool; close the guard or the node first"
 	errPacket Unfit = "a row exceeds the server's max_allowed_packet; raise that setting to at least 1 MiB"
+	errIndex  Unfit = "an index of the tables rescind_* exceeds the server's limit; innodb_page_size must be at least 16k"
 )
 
 // These errors may pass.
@@ -45,17 +49,39 @@ var (
 	errPooler   = errors.New("a connection pooler breaks the driver's prepared statements; see docs/deploy/database.md")
 )
 
+// After these errors, the statement has had no effect, and the pool repeats it.
+var (
+	errLocked = errors.New("another client holds a lock on the tables rescind_*, as a migration does, or mysqldump " +
+		"without --single-transaction")
+	errHeldBack = errors.New("earlier statements are still waiting at the server, so no more are sent; look there for " +
+		"an open transaction, an absent synchronous standby or a full disk")
+	errRolledBack = errors.New("the server's replication group has rolled the statement back")
+)
+
+func isBlocked(err error) bool {
+	return errors.Is(err, errLocked) || errors.Is(err, errHeldBack) || errors.Is(err, errRolledBack)
+}
+
+// errSkipped is the answer to an INSERT that has skipped itself; see MySQLCommits.
+var errSkipped = errors.New("a value is NULL")
+
 // causes maps PostgreSQL's SQLSTATE codes, which have five characters, and MySQL's error numbers, which have four.
 var causes = map[error]string{
-	ErrConflict: "23505 40001 40P01 42P07 42710 1062 1213",
-	ErrNoTable:  "42P01 1146",
-	errLogin:    "28000 28P01 3D000 42704 1044 1045 1046 1049 1130 1698",
-	ErrReadOnly: "25006 1290 1792 1836",
-	ErrRights:   "42501 3F000 1142 1143",
-	errTables:   "42703 42P10 1054",
-	errPooler:   "42P05 26000",
-	errPacket:   "1153",
-	errBroken:   "57P01 57P02 57P05 1053 1927 4031",
+	ErrConflict:   "23505 40001 40P01 42P07 42710 1062 1213",
+	ErrNoTable:    "42P01 1146",
+	errLogin:      "28000 28P01 3D000 42704 1044 1045 1046 1049 1130 1251 1524 1698",
+	errAccount:    "1129 1820 1862 3118 3955 4150 4151",
+	errTLS:        "3159",
+	ErrReadOnly:   "25006 1290 1792 1836",
+	ErrRights:     "42501 3F000 1142 1143",
+	errTables:     "42703 42P10 1054",
+	errPooler:     "42P05 26000",
+	errPacket:     "1153",
+	errIndex:      "1071 1709",
+	errLocked:     "1205",
+	errRolledBack: "3101",
+	errSkipped:    "1048",
+	errBroken:     "57P01 57P02 57P05 1053 1927 4031",
 }
 
 // This package imports no driver, so it recognises some errors by their text.
@@ -63,8 +89,10 @@ var (
 	codeInText      = regexp.MustCompile(`\bError (\d{4})\b|SQLSTATE[ =](\w{5})\b`)
 	unknownFunction = regexp.MustCompile(`(?i)no such function|not a recognized built-in function|sqlite`)
 	unparsable      = regexp.MustCompile(`cannot parse|parse "|connection (info )?string|invalid DSN`)
-	refusedLogin    = regexp.MustCompile(
-		`authentication failed|no such (database|user)|SSL is not enabled|startup parameter`)
+	refusedLogin    = regexp.MustCompile(`authentication failed|no such (database|user)|startup parameter|` +
+		`this user requires .* authentication|plugin is not supported`)
+	refusedTLS = regexp.MustCompile(`x509: |SSL (is not enabled|required)|server (refused|does not support) TLS|` +
+		`remote error: tls: (.*certificate|protocol version|handshake failure)`)
 	credentials = regexp.MustCompile(`(?s)://.*@|password=.*`)
 )
 
@@ -87,12 +115,24 @@ func classify(err error) error {
 	switch {
 	case refusedLogin.MatchString(text): // PgBouncer has one code for all its errors.
 		return fmt.Errorf("%w (%.300s)", errLogin, text)
+	case isRefusedTLS(err.Error()):
+		return fmt.Errorf("%w (%.300s)", errTLS, text)
 	case text == "sql: database is closed", text == "closed pool": // The second text is pgxpool's.
 		return errClosed
 	case errors.Is(err, context.DeadlineExceeded):
 		return ErrNoAnswer
 	}
 	return fmt.Errorf("the database is unavailable: %.300s", text)
+}
+
+// isRefusedTLS reports whether every attempt to connect has failed because of TLS. pgx reports each address on a line,
+// and with sslmode=prefer also the attempt with TLS that preceded the one without.
+func isRefusedTLS(text string) bool {
+	attempts := strings.Split(text, "\n\t")
+	if len(attempts) > 1 {
+		attempts = attempts[1:] // The first line only names the user and the database.
+	}
+	return !slices.ContainsFunc(attempts, func(attempt string) bool { return !refusedTLS.MatchString(attempt) })
 }
 
 // classifyLogin is classify for the attempt to connect. A right that is missing then is the right to connect.

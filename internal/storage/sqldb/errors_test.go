@@ -26,3 +26,18 @@ func TestAMissingTableIsRecognisedWithoutSQLState(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyLastingFailuresOfTLSNeedAnOperator(t *testing.T) {
+	const lead = "failed to connect to `user=app database=app`:"
+	const noTLS = "\n\t127.0.0.1:5432 (db): tls error: server refused TLS connection"
+	for text, want := range map[string]bool{
+		lead + noTLS + noTLS: true,
+		lead + noTLS + "\n\t127.0.0.1:5432 (db): server error: FATAL: starting up (SQLSTATE 57P03)": false,
+		lead + " 127.0.0.1:5432 (db): tls error: EOF":                                               false,
+		"remote error: tls: certificate required":                                                   true,
+	} {
+		if got := NeedsOperator(classify(errors.New(text))); got != want {
+			t.Errorf("%q needs an operator: %v", text, got)
+		}
+	}
+}

@@ -108,7 +108,7 @@ func (l *Log) repairAccess(ctx context.Context) {
 func (l *Log) warnOfUnsafeSetting(ctx context.Context) {
 	if name, _ := l.db.UnsafeSetting(ctx); name != "" { // A server that lacks the setting has another kind of storage.
 		l.cfg.Logger.Warn("the database confirms a commit before it is on disk, so a crash of the database and all "+
-			"replicas loses confirmed logouts; restore the default of the server's setting", "setting", name)
+			"replicas loses confirmed logouts; change the server's setting to 1", "setting", name)
 	}
 }
 

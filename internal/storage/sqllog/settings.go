@@ -19,7 +19,7 @@ var SettingsTable = sqldb.Tables{
 			"  fingerprints bigint NOT NULL, claims text NOT NULL, PRIMARY KEY (cluster, issuer));\n",
 		MySQL: "CREATE TABLE IF NOT EXISTS rescind_settings (cluster varbinary(64), issuer varbinary(2048),\n" +
 			"  lifetime_ms bigint NOT NULL, fingerprints bigint NOT NULL, claims mediumtext CHARACTER SET utf8mb4 NOT NULL,\n" +
-			"  PRIMARY KEY (cluster, issuer)) ENGINE=InnoDB;\n",
+			"  PRIMARY KEY (cluster, issuer)) ENGINE=InnoDB ROW_FORMAT=DYNAMIC;\n",
 	},
 }
 

@@ -1,0 +1,168 @@
+package sqldb
+
+import (
+	"cmp"
+	"database/sql"
+	"errors"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+	"weak"
+)
+
+// A statement lingers if the server still runs it after its connection has been closed. MySQL does not notice a closed
+// socket while a statement waits for a row or a standby, and PostgreSQL's request to cancel can get lost. The pool
+// opens another connection in place of the closed one, so retries alone would use up the server's connections.
+//
+// Statements are therefore held back while too many linger. Nothing is killed: KILL takes the number of a connection,
+// and behind a proxy that connection may serve another client by the time KILL arrives.
+
+const (
+	// maxLingering limits the lingering writes of a large pool. It exceeds the eight that sessions send at once, so
+	// that a lock on their rows leaves capacity for the list.
+	maxLingering = 10
+
+	// One label may take this fraction of the limit, so that one blocked table does not stop the others.
+	labelsPerLimit = 3
+
+	// A statement that fails sooner than this has met a connection that was already broken.
+	leastWait = 50 * time.Millisecond
+
+	// recountEvery limits how often the server is asked about statements that linger.
+	recountEvery = 200 * time.Millisecond
+)
+
+// backlog tracks the statements that one *sql.DB has at its server.
+type backlog struct {
+	mu   sync.Mutex
+	sent []*sending
+}
+
+// sending is a statement that awaits its answer, or may linger.
+type sending struct {
+	label label
+	began time.Time
+
+	// backlog.mu guards these fields.
+	isAbandoned bool
+	recountAt   time.Time // The server is not asked about the statement before this time.
+}
+
+// backlogs maps a weak pointer to a *sql.DB to its *backlog. The limit belongs to the application's pool, which the
+// list and the sessions use without knowing of each other.
+var backlogs sync.Map
+
+func backlogOf(db *sql.DB) *backlog {
+	key := weak.Make(db)
+	b, wasKnown := backlogs.LoadOrStore(key, new(backlog))
+	if !wasKnown && db != nil {
+		runtime.AddCleanup(db, backlogs.Delete, any(key))
+	}
+	return b.(*backlog)
+}
+
+// send calls work, which sends the statement. It returns errHeldBack instead if too many statements linger.
+func (b *backlog) send(c *call, s *statement, work func(*call) error) error {
+	for l, abandoned := range b.dueForRecount(s.label) {
+		if err := b.recount(c, s.server, l, abandoned); err != nil {
+			return err
+		}
+	}
+	current := &sending{label: s.label, began: time.Now()}
+	if !b.admit(current, c.db) {
+		return errHeldBack
+	}
+
+	err := work(c)
+	isUnanswered := errors.Is(err, errBroken) || errors.Is(err, ErrNoAnswer)
+	b.finish(current, isUnanswered && time.Since(current.began) >= leastWait)
+	return err
+}
+
+// admit adds a statement to the backlog, unless it could be one too many that lingers.
+func (b *backlog) admit(next *sending, db *sql.DB) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	var alike, competing tally
+	for _, s := range b.sent {
+		if s.label == next.label {
+			alike.add(s)
+		}
+		if s.label.competesWith(next.label) {
+			competing.add(s)
+		}
+	}
+	if competing.hasAbandoned {
+		size := cmp.Or(db.Stats().MaxOpenConnections, PgxpoolSize(db), maxLingering)
+		limit := min(size, maxLingering)
+		isLabelFull := alike.hasAbandoned && alike.count >= limit/labelsPerLimit
+		if isLabelFull || competing.count >= limit {
+			return false
+		}
+	}
+
+	b.sent = append(b.sent, next)
+	return true
+}
+
+// tally counts statements, including those that await their answer, because they may linger too.
+type tally struct {
+	count        int
+	hasAbandoned bool
+}
+
+func (t *tally) add(s *sending) {
+	t.count++
+	t.hasAbandoned = t.hasAbandoned || s.isAbandoned
+}
+
+func (b *backlog) finish(s *sending, isAbandoned bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s.isAbandoned = isAbandoned
+	if !isAbandoned {
+		b.removeLocked(s)
+	}
+}
+
+func (b *backlog) removeLocked(ended ...*sending) {
+	b.sent = slices.DeleteFunc(b.sent, func(s *sending) bool { return slices.Contains(ended, s) })
+}
+
+// dueForRecount returns the abandoned statements that could hold back one with the given label, oldest first.
+func (b *backlog) dueForRecount(next label) (due map[label][]*sending) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, s := range b.sent {
+		couldHoldBack := s.isAbandoned && s.label.competesWith(next)
+		if !couldHoldBack || time.Now().Before(s.recountAt) {
+			continue
+		}
+		if due == nil {
+			due = make(map[label][]*sending)
+		}
+		due[s.label] = append(due[s.label], s)
+	}
+	return due
+}
+
+// recount forgets as many of the abandoned statements as the server no longer runs. After a failover, that is all of
+// them. The server's count includes the statements of other replicas, and so errs towards holding back.
+func (b *backlog) recount(c *call, server *Server, l label, abandoned []*sending) error {
+	youngest := abandoned[len(abandoned)-1]
+	running, err := server.countRunning(c, l, time.Since(youngest.began))
+	if err != nil {
+		return err
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, s := range abandoned {
+		s.recountAt = time.Now().Add(recountEvery)
+	}
+	ended := max(0, len(abandoned)-running)
+	b.removeLocked(abandoned[:ended]...)
+	return nil
+}

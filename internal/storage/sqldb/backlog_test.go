@@ -1,0 +1,139 @@
+package sqldb
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// stubborn is a server that ignores closed sockets. It is its own connector and connection.
+type stubborn struct {
+	driver.Connector
+	driver.Conn
+	takes func(statement string) time.Duration
+
+	mu      sync.Mutex
+	running map[*string]time.Time // Each statement ends at this time.
+}
+
+func newStubborn(t *testing.T, poolSize int, takes func(string) time.Duration) (*stubborn, func() *Pool) {
+	server := &stubborn{takes: takes, running: make(map[*string]time.Time)}
+	db := sql.OpenDB(server)
+	db.SetMaxOpenConns(poolSize)
+	t.Cleanup(func() { db.Close() })
+	return server, func() *Pool {
+		p := New(db)
+		p.server.Store(&Server{IsPostgres: true})
+		return p
+	}
+}
+
+func (s *stubborn) Connect(context.Context) (driver.Conn, error) { return s, nil }
+func (s *stubborn) Close() error                                 { return nil }
+
+func (s *stubborn) ExecContext(ctx context.Context, text string, _ []driver.NamedValue) (driver.Result, error) {
+	if text == "SELECT 1" {
+		return driver.RowsAffected(0), nil
+	}
+	s.mu.Lock()
+	s.running[&text] = time.Now().Add(s.takes(text))
+	s.mu.Unlock()
+	return driver.RowsAffected(1), after(s.takes(text))(ctx)
+}
+
+// QueryContext answers askForRunning.
+func (s *stubborn) QueryContext(_ context.Context, _ string, args []driver.NamedValue) (driver.Rows, error) {
+	return &number{value: s.count(args[0].Value.(string))}, nil
+}
+
+func (s *stubborn) count(part string) (count int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for text, end := range s.running {
+		if strings.Contains(*text, part) && time.Now().Before(end) {
+			count++
+		}
+	}
+	return count
+}
+
+// number is a result with one value.
+type number struct {
+	value  int
+	isRead bool
+}
+
+func (*number) Columns() []string { return []string{"count"} }
+func (*number) Close() error      { return nil }
+
+func (n *number) Next(row []driver.Value) error {
+	if n.isRead {
+		return io.EOF
+	}
+	n.isRead = true
+	row[0] = int64(n.value)
+	return nil
+}
+
+// keepWriting lets a client for each table write for a minute, each through a Pool of its own.
+func keepWriting(t *testing.T, newPool func() *Pool, tables ...string) {
+	var clients sync.WaitGroup
+	end := time.Now().Add(time.Minute)
+	for _, table := range tables {
+		clients.Go(func() {
+			for p := newPool(); time.Now().Before(end); {
+				if _, err := p.Exec(t.Context(), SQL{Postgres: "UPDATE " + table}); err == nil {
+					t.Error("a blocked write succeeds")
+				}
+			}
+		})
+	}
+	clients.Wait()
+}
+
+func TestLingeringWritesDoNotOutnumberThePool(t *testing.T) {
+	for size, want := range map[int]int{1: 1, 2: 2, 5: 5, 10: 10, 100: maxLingering, 0: maxLingering} {
+		synctest.Test(t, func(t *testing.T) {
+			end := time.Now().Add(time.Hour)
+			server, newPool := newStubborn(t, size, func(string) time.Duration { return time.Until(end) })
+			keepWriting(t, newPool, allTables...)
+			if got := server.count("UPDATE"); got != want {
+				t.Errorf("with a pool of %d, %d writes linger, want %d", size, got, want)
+			}
+
+			time.Sleep(time.Until(end))
+			if !write(t, newPool(), time.Second) {
+				t.Errorf("with a pool of %d, the first write after the blockage fails", size)
+			}
+		})
+	}
+}
+
+func TestBlockedTableDoesNotHoldBackOthers(t *testing.T) {
+	for _, size := range []int{2, 3, 10} {
+		synctest.Test(t, func(t *testing.T) {
+			_, newPool := newStubborn(t, size, func(text string) time.Duration {
+				return time.Duration(strings.Count(text, "rescind_sessions")) * time.Hour
+			})
+			keepWriting(t, newPool, "rescind_sessions")
+			if !write(t, newPool(), time.Second) {
+				t.Errorf("with a pool of %d, a write to another table fails", size)
+			}
+		})
+	}
+}
+
+func TestSlowWriteGetsThroughBehindItsOwnCopies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, newPool := newStubborn(t, 2, func(string) time.Duration { return 6 * time.Second })
+		if !write(t, newPool(), time.Minute) {
+			t.Error("no write has succeeded")
+		}
+	})
+}

@@ -1,0 +1,16 @@
+package sqldb
+
+import "strings"
+
+// With binlog_format=STATEMENT, the server copies each write that a standby might replay differently into its error
+// log, with all values. A write that tests MySQLCommits is of that kind.
+
+// askForLogFormat returns whether the binary log holds statements.
+const askForLogFormat = `SELECT @@log_bin AND @@binlog_format = 'STATEMENT'`
+
+// mustTestCommitsApart reports whether a write must leave MySQLCommits to a statement of its own. That costs a round
+// trip. A write of the cluster key always pays it, because the format can change while a replica runs.
+func (s *Server) mustTestCommitsApart(write string) bool {
+	mayLeak := s.logsStatements || strings.Contains(write, "rescind_keys")
+	return mayLeak && strings.Contains(write, MySQLCommits)
+}

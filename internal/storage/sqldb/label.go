@@ -1,0 +1,87 @@
+package sqldb
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// label is a comment by which the server's list of running statements shows our reads, or our writes, of one table. It
+// is the same at all replicas, so that a pooler can share their prepared statements.
+type label struct {
+	comment string
+	isWrite bool
+}
+
+// competesWith reports whether statements with these labels share a limit. All writes do, because an absent standby
+// blocks them all. Reads must go on meanwhile.
+func (l label) competesWith(other label) bool { return l == other || (l.isWrite && other.isWrite) }
+
+var firstWord = regexp.MustCompile(`^\w*`)
+
+// labelOf returns the label of a statement whose tables have no schema yet.
+func (s *Server) labelOf(text string, isWrite bool) label {
+	verb := "reads"
+	if isWrite {
+		verb = "writes"
+	}
+	table := "catalog"
+	if match := tableName.FindStringSubmatch(text); match != nil {
+		table = strings.TrimPrefix(match[2], "rescind_")
+	}
+	database := crc32.ChecksumIEEE([]byte(s.Name)) // The name itself could end the comment.
+	return label{comment: fmt.Sprintf("/* rescind %s %s %08x */", verb, table, database), isWrite: isWrite}
+}
+
+// limitLockWait makes MySQL give up on a locked table before the call does, and not after a year. MariaDB gives up when
+// the socket closes.
+const limitLockWait = "/*+ SET_VAR(lock_wait_timeout = 1) */"
+
+var verbsWithHints = []string{"SELECT", "INSERT", "UPDATE", "DELETE"}
+
+// annotate adds the label to a statement, and limitLockWait where that applies. Both follow the first word, because
+// proxies route by that word, and servers show only the start of a long statement.
+func (s *Server) annotate(text string, l label) string {
+	if text == "" {
+		return ""
+	}
+	verb := firstWord.FindString(text)
+	comments := l.comment
+	if s.takesHints && slices.Contains(verbsWithHints, verb) {
+		comments = limitLockWait + " " + comments
+	}
+	return verb + " " + comments + text[len(verb):]
+}
+
+// askForRunning counts the statements that contain $1, and have run for $2 seconds. A role needs no privilege to see its
+// own statements.
+var askForRunning = SQL{
+	Postgres: `SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND pid <> pg_backend_pid()
+		AND strpos(query, $1) > 0 AND query_start <= clock_timestamp() - $2::bigint * interval '1 second'`,
+	MySQL: `SELECT COUNT(*) FROM information_schema.processlist
+		WHERE LOCATE($1, CAST(info AS BINARY)) > 0 AND time >= $2`,
+}
+
+// countRunning counts statements with this label that the server is running. It includes all that were sent at least
+// age ago. A server that refuses the question has none, because statements would otherwise be held back for good.
+func (s *Server) countRunning(c *call, l label, age time.Duration) (int, error) {
+	var seconds int64
+	if age > 1500*time.Millisecond {
+		seconds = 1 // This leaves out the statements that are not blocked.
+	}
+
+	var count int
+	text, parameters := s.bind(s.choose(askForRunning), []any{l.comment, seconds})
+	_, err := c.query(text, parameters, []any{&count}, nil)
+	switch {
+	case errors.Is(err, errBroken):
+		return 0, err
+	case c.running.Err() != nil:
+		return 0, ErrNoAnswer
+	}
+	return count, nil
+}
