@@ -28,8 +28,13 @@ func mysqlConnector(u dburl.URL, params *parameters, request tlsRequest) (driver
 		cfg.Passwd = params.take("password").value
 	}
 	host := setMySQLAddress(cfg, u, params)
+	if err := allowCleartext(cfg, params, &request); err != nil {
+		return nil, err
+	}
 
 	params.takeAll("connect_timeout", "timezone") // Rescind has its own timeout, and stores no dates.
+	// The server names the method by which a user logs in.
+	params.takeAll("auth_plugin", "default_auth", "defaultAuthenticationPlugin")
 	if err := params.refuseRest("remove it"); err != nil {
 		return nil, err
 	}
@@ -50,6 +55,27 @@ func mysqlConnector(u dburl.URL, params *parameters, request tlsRequest) (driver
 		return nil, fmt.Errorf("the URL is invalid: %w", err)
 	}
 	return connector, nil
+}
+
+// allowCleartext lets the server ask for the password itself, as logins by IAM, PAM and LDAP do, if the URL says so.
+// Over TCP, the connection then requires TLS.
+func allowCleartext(cfg *mysql.Config, params *parameters, request *tlsRequest) (err error) {
+	p := params.take("allowCleartextPasswords", "enable_cleartext_plugin")
+	if p.value == "" {
+		return nil
+	}
+	if cfg.AllowCleartextPasswords, err = p.isOn(); err != nil {
+		return err
+	}
+	if !cfg.AllowCleartextPasswords || cfg.Net == "unix" {
+		return nil
+	}
+
+	if request.disabledBy != "" {
+		return fmt.Errorf("the URL's %s needs TLS, but its %s turns TLS off; remove one of them", p.name, request.disabledBy)
+	}
+	request.ask(p, tlsRequire)
+	return nil
 }
 
 // setMySQLAddress sets the server's address, and returns the host that the server's certificate should name.

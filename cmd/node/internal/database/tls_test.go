@@ -4,18 +4,16 @@ package database_test
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"rescind/cmd/node/internal/database"
+	"rescind/internal/storage/sqldb"
 	"rescind/internal/testing/fixtures"
-	"rescind/internal/testing/proc"
 	"rescind/internal/testing/sqltest"
 )
 
@@ -51,6 +49,8 @@ var tlsCases = []struct {
 	{query: "sslmode=verify-full&sslrootcert=CA&sslcert=CERT&sslkey=KEY", right: encrypted},
 	{kind: sqltest.Postgres, query: "ssl=true", right: encrypted, misnamed: encrypted},
 	{kind: sqltest.MariaDB, query: "ssl=true"},
+	{kind: sqltest.MariaDB, query: "allowCleartextPasswords=1", right: encrypted, misnamed: encrypted},
+	{kind: sqltest.MariaDB, query: "allowCleartextPasswords=1&tls=preferred", right: encrypted, misnamed: encrypted},
 	{kind: sqltest.MariaDB, query: "tls=skip-verify&ssl-mode=VERIFY_IDENTITY"},
 	{kind: sqltest.MariaDB, query: "sslaccept=accept_invalid_certs", right: encrypted, misnamed: encrypted},
 }
@@ -78,12 +78,35 @@ func TestNoURLWeakensTLS(t *testing.T) {
 				if got, err := outcomeOf(t, kind, url); got != cmp.Or(want, refused) {
 					t.Errorf("%q at %s is %s, want %s: %v", c.query, host, got, cmp.Or(want, refused), err)
 				}
+				if want == "" {
+					wantLastingRefusal(t, url)
+				}
 			}
 			expect(c.withoutTLS, d, "127.0.0.1")
 			expect(c.right, secure, "127.0.0.1")
 			expect(c.misnamed, secure, "localhost")
 		}
+
+		if kind == sqltest.MariaDB {
+			admin(t, secure, "SET GLOBAL require_secure_transport = ON")
+			wantLastingRefusal(t, secure.URL()+"?tls=false")
+		}
 	})
+}
+
+// wantLastingRefusal fails the test if a replica would wait for the URL to work.
+func wantLastingRefusal(t *testing.T, url string) {
+	t.Helper()
+	db := must(database.Open(url))(t)
+	defer db.Close()
+	var err error
+	fixtures.Poll(func() bool {
+		_, err = sqldb.New(db).Server(t.Context())
+		return !errors.Is(err, sqldb.ErrNoAnswer)
+	})
+	if !sqldb.NeedsOperator(err) {
+		t.Errorf("%s gets the error %v, which needs no operator", url, err)
+	}
 }
 
 // startWithTLS starts a server that offers TLS with cert.pem and key.pem of dir, and returns a database on it.
@@ -108,38 +131,11 @@ func startWithTLS(t *testing.T, kind sqltest.Kind, dir string) *sqltest.Database
 	}
 
 	if kind == sqltest.MariaDB {
-		restartMariaDBWithTLS(t, d, data, owner)
-		return d
+		certificate := filepath.Join(data, "server.crt")
+		return must(d, server.RestartWith("--tls-version=TLSv1.2,TLSv1.3", "--ssl-ca="+certificate,
+			"--ssl-cert="+certificate, "--ssl-key="+filepath.Join(data, "server.key")))(t)
 	}
 	admin(t, d, "ALTER SYSTEM SET ssl = on; SELECT pg_reload_conf()")
 	fixtures.Eventually(t, "TLS is on", func() bool { return admin(t, d, "SHOW ssl") == "on" })
 	return d
-}
-
-// restartMariaDBWithTLS replaces the server's process, because MariaDB takes a certificate only at its start.
-func restartMariaDBWithTLS(t *testing.T, d *sqltest.Database, data string, owner *syscall.Stat_t) {
-	program, err := exec.LookPath("mariadbd")
-	if err != nil {
-		program = "/usr/sbin/mariadbd"
-	}
-	host, port, _ := net.SplitHostPort(d.Server.Addr)
-	cmd := exec.Command(program, "--no-defaults", "--datadir="+data, "--innodb-log-file-size=16M", "--skip-name-resolve",
-		"--bind-address="+host, "--port="+port, "--socket="+admin(t, d, "SELECT @@socket"),
-		"--tmpdir="+admin(t, d, "SELECT @@tmpdir"), "--ssl-ca="+filepath.Join(data, "server.crt"),
-		"--ssl-cert="+filepath.Join(data, "server.crt"), "--ssl-key="+filepath.Join(data, "server.key"))
-	cmd.Dir = data
-	if os.Geteuid() == 0 {
-		proc.RunAs(cmd, owner.Uid, owner.Gid)
-	}
-
-	d.Server.Crash()
-	process := must(proc.Start("mariadb with TLS", cmd))(t)
-	t.Cleanup(func() { process.Kill() })
-	err = process.Await(t.Context(), fixtures.Patience, func(context.Context) bool {
-		_, err := d.Admin("SELECT 1")
-		return err == nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -29,6 +29,9 @@ func outcomeOf(t *testing.T, kind sqltest.Kind, url string) (outcome string, cau
 	if kind == sqltest.MariaDB {
 		query = "SELECT variable_value <> '' FROM information_schema.session_status WHERE variable_name = 'SSL_CIPHER'"
 	}
+	if sqltest.UsesMySQL() {
+		query = strings.Replace(query, "information_schema", "performance_schema", 1)
+	}
 	var isEncrypted bool
 	if err := db.QueryRowContext(t.Context(), query).Scan(&isEncrypted); err != nil {
 		return refused, err
@@ -76,6 +79,9 @@ func TestURLsAsToolsWriteThem(t *testing.T) {
 		sqltest.MariaDB: {
 			"mysql://LOGIN@ADDR/NAME?serverVersion=10.11.2-MariaDB&charset=utf8mb4",
 			"mysql://LOGIN@ADDR/NAME?parseTime=true&loc=Local&timezone=Z&connectionLimit=5",
+			"mysql+mysqlconnector://LOGIN@ADDR/NAME?auth_plugin=mysql_native_password",
+			"mysql://LOGIN@ADDR/NAME?allowCleartextPasswords=false",
+			"mysql://LOGIN@unix(SOCKET)/NAME?allowCleartextPasswords=true",
 			"mysql://LOGIN@tcp(ADDR)/NAME?multiStatements=true",
 			"jdbc:mysql://ADDR/NAME" + asJDBC + "&useSSL=false&allowPublicKeyRetrieval=true&serverTimezone=UTC",
 			"mysql+pymysql://LOGIN@/NAME?unix_socket=SOCKET",
@@ -132,6 +138,7 @@ func TestRefusedParametersAreNamed(t *testing.T) {
 		"mysql" + login + "ssl=Amazon%20RDS":                    "name the CA's PEM file",
 		"mysql" + login + `ssl={"ca":"x"}`:                      "name the CA's PEM file",
 		"mysql" + login + "useSSL=false&requireSSL=true":        "useSSL turns TLS off",
+		"mysql" + login + "allowCleartextPasswords=1&tls=0":     "needs TLS, but its tls turns",
 		"mysql" + login + "autocommit=0":                        "unknown parameter autocommit",
 		"mysql://app:1?" + sqltest.Password + "=@127.0.0.1/app": "percent-encode",
 		"mysql://app@127.0.0.1":                                 "names no database",
