@@ -63,13 +63,13 @@ func Contention(ctx context.Context, args []string, r *report.Result) error {
 
 func (c *contention) parse(args []string) error {
 	fs := flag.NewFlagSet("contention", flag.ContinueOnError)
-	servers := fs.String("servers", "mariadb,postgres", "the database servers, separated by commas")
+	servers := fs.String("servers", serverKey(sqltest.MariaDB)+",postgres", "the database servers, separated by commas")
 	fs.IntVar(&c.replicas, "replicas", 6, "number of replicas")
 	fs.IntVar(&c.rate, "rate", 2000, "logouts a second, over all replicas")
 	fs.IntVar(&c.rounds, "rounds", 3, "rounds; the tables show the median of rates and times, and the sum of counts")
 	fs.DurationVar(&c.duration, "duration", 5*time.Second, "how long logouts are measured in a round, after a warm-up")
 	c.r.Quick(fs, "MariaDB only, and 1 short round", func() {
-		*servers = string(sqltest.MariaDB)
+		*servers = serverKey(sqltest.MariaDB)
 		c.rounds = 1
 		c.duration = 2 * time.Second
 	})
@@ -78,9 +78,9 @@ func (c *contention) parse(args []string) error {
 	}
 
 	for name := range strings.SplitSeq(*servers, ",") {
-		kind := sqltest.Kind(name)
-		if _, isKnown := dialects[kind]; !isKnown || slices.Contains(c.servers, kind) {
-			return errors.New("use --servers with mariadb, postgres or both")
+		kind, isKnown := kindWithKey(name)
+		if !isKnown || slices.Contains(c.servers, kind) {
+			return errors.New("use --servers with mariadb, postgres or both" + mysqlHint)
 		}
 		c.servers = append(c.servers, kind)
 	}
@@ -96,7 +96,7 @@ func (c *contention) parse(args []string) error {
 }
 
 func contentionPrefix(kind sqltest.Kind, key string) string {
-	return fmt.Sprintf("contention.%s.%s.", kind, key)
+	return fmt.Sprintf("contention.%s.%s.", serverKey(kind), key)
 }
 
 // measureServer starts a server, and lets the stores take turns on it in each round.

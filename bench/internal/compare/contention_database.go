@@ -37,15 +37,14 @@ type dialect struct {
 
 var dialects = map[sqltest.Kind]dialect{
 	sqltest.MariaDB: {
-		name: "MariaDB",
+		name: mariaDBOrMySQL(),
 		createTable: "CREATE TABLE revoked_tokens (jti varbinary(255) PRIMARY KEY, expires_at datetime NOT NULL, " +
 			"INDEX (expires_at)) ENGINE=InnoDB",
 		insert:    "INSERT INTO revoked_tokens (jti, expires_at) VALUES (?, ?)",
 		version:   "SELECT VERSION()",
-		isolation: "SELECT @@GLOBAL.tx_isolation",
-		deadlocks: "SELECT variable_value FROM information_schema.global_status " +
-			"WHERE variable_name = 'Innodb_deadlocks'",
-		clients: "SELECT count(*) FROM information_schema.processlist WHERE user = '" + sqltest.User + "'",
+		isolation: "SELECT /*!80000 @@transaction_isolation */ /*M! @@tx_isolation */", // Each server runs one comment.
+		deadlocks: "SELECT count FROM information_schema.innodb_metrics WHERE name = 'lock_deadlocks'",
+		clients:   "SELECT count(*) FROM information_schema.processlist WHERE user = '" + sqltest.User + "'",
 	},
 	sqltest.Postgres: {
 		name:        "PostgreSQL",
@@ -58,6 +57,34 @@ var dialects = map[sqltest.Kind]dialect{
 	},
 }
 
+func mariaDBOrMySQL() string {
+	if sqltest.UsesMySQL() {
+		return "MySQL"
+	}
+	return "MariaDB"
+}
+
+// serverKey returns the word for a kind of server in flags and figures.
+func serverKey(kind sqltest.Kind) string {
+	if kind == sqltest.MariaDB {
+		return strings.ToLower(mariaDBOrMySQL())
+	}
+	return string(kind)
+}
+
+// mysqlHint ends the message about an unknown server.
+const mysqlHint = "; mysql replaces mariadb if SQLTEST_MYSQL names the directory of MySQL's programs"
+
+// kindWithKey reverses serverKey.
+func kindWithKey(key string) (_ sqltest.Kind, isKnown bool) {
+	for kind := range dialects {
+		if serverKey(kind) == key {
+			return kind, true
+		}
+	}
+	return "", false
+}
+
 // noteServer records the server's version and its isolation level, which is the default one.
 func (c *contention) noteServer(server *sqltest.Server) error {
 	db, err := server.NewDatabase()
@@ -68,7 +95,7 @@ func (c *contention) noteServer(server *sqltest.Server) error {
 	version, err1 := db.Admin(d.version)
 	isolation, err2 := db.Admin(d.isolation)
 	c.r.Uses(d.name, version)
-	c.r.Settings(string(server.Kind)+"_isolation", isolation)
+	c.r.Settings(serverKey(server.Kind)+"_isolation", isolation)
 	return errors.Join(err1, err2)
 }
 

@@ -70,7 +70,7 @@ func Sessions(ctx context.Context, args []string, r *report.Result) error {
 
 func (b *sessionsBench) parse(args []string) (err error) {
 	fs := flag.NewFlagSet("sessions", flag.ContinueOnError)
-	server := fs.String("server", string(sqltest.Postgres), "the database server: postgres or mariadb")
+	server := fs.String("server", string(sqltest.Postgres), "the database server: postgres, mariadb or mysql")
 	fs.IntVar(&b.rounds, "rounds", 25, "rounds; the tables show the median of each figure")
 	fs.IntVar(&b.calls, "calls", 100, "logins, refreshes and lists in a round, of each kind")
 	fs.IntVar(&b.smallRows, "small", 100_000, "sessions in the small table, and in the hand-written one")
@@ -90,11 +90,11 @@ func (b *sessionsBench) parse(args []string) (err error) {
 		return err
 	}
 
-	b.kind = sqltest.Kind(*server)
-	_, isKnown := dialects[b.kind]
+	var isKnown bool
+	b.kind, isKnown = kindWithKey(*server)
 	switch {
 	case !isKnown:
-		return errors.New("use --server with postgres or mariadb")
+		return errors.New("use --server with postgres or mariadb" + mysqlHint)
 	case min(b.rounds, b.calls, b.idleLogins) < 1:
 		return errors.New("use positive values for --rounds, --calls and --idle")
 	case min(b.smallRows, b.largeRows) < b.leastRows():
@@ -105,7 +105,7 @@ func (b *sessionsBench) parse(args []string) (err error) {
 
 // figure returns the full name of one of this run's figures.
 func (b *sessionsBench) figure(name string) string {
-	return fmt.Sprintf("sessions.%s.%s", b.kind, name)
+	return fmt.Sprintf("sessions.%s.%s", serverKey(b.kind), name)
 }
 
 // measureRounds lets the operations take turns.

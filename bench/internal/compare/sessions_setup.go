@@ -46,8 +46,9 @@ var fillDialects = map[sqltest.Kind]fillDialect{
 		settle:   "VACUUM ANALYZE %s; CHECKPOINT",
 	},
 	sqltest.MariaDB: {
-		numbers:  "(SELECT seq AS n FROM seq_%d_to_%d) AS numbers",
-		randomID: "upper(left(md5(n), 24))",
+		numbers: `(SELECT %[1]d + i - 1 AS n FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', %[2]d - %[1]d), ']'),
+			'$[*]' COLUMNS (i FOR ORDINALITY)) AS items) AS numbers`,
+		randomID: "upper(left(sha2(n, 256), 24))",
 		settle:   "ANALYZE TABLE %[1]s; FLUSH TABLES %[1]s FOR EXPORT; UNLOCK TABLES",
 	},
 }
