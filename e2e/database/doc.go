@@ -15,9 +15,10 @@
 //	TestDatabaseFaultsBackup                 a role that can only read dumps the database
 //	TestDatabaseFaultsRotatedLogins          the replicas move to another login, and the first one is dropped
 //	TestDatabaseFaultsMigrationRole          another role runs the manual's DDL
+//	TestDatabaseFaultsPromotion              a MySQL primary crashes, and its real standby takes over
 //	TestDatabaseFaultsFailover               pooled connections stay at a former primary, with each driver
 //	TestDatabaseFaultsFrozenBetweenRequests  replicas run only during requests, with each driver
 //
-// These run one after another, and before the random faults. The last two need a machine that is not overloaded: a
+// These run one after another, and before the random faults. The last three need a machine that is not overloaded: a
 // recovery may take 20 s, and most reads must take under 500 ms.
 package database
