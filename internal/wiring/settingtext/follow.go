@@ -18,7 +18,7 @@ var (
 )
 
 // hostAndPort keeps out a key, which also has one colon, and which a failed dial would log.
-var hostAndPort = regexp.MustCompile(`^[^\s"'/@=]+:(\d{1,5}|[a-z][a-z\d-]{0,14})$`)
+var hostAndPort = regexp.MustCompile(`^[\w.+:%\[\]-]+:(\d{1,5}|[a-z][a-z\d-]{0,14})$`)
 
 // Parent accepts the address of one parent.
 func Parent(address string) (string, error) {
