@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -185,7 +186,10 @@ func (f *fleet) open(r release, slots []slot) (members []*member) {
 	var opening sync.WaitGroup
 	for _, m := range members {
 		opening.Go(func() {
-			fixtures.Poll(func() bool { return m.IsServing() || m.Process().HasExited() })
+			fixtures.Poll(func() bool {
+				f.followAdvice(m)
+				return m.IsServing() || m.Process().HasExited()
+			})
 			if m.IsServing() {
 				f.users.checkAll(m)
 			} else {
@@ -196,6 +200,17 @@ func (f *fleet) open(r release, slots []slot) (members []*member) {
 	opening.Wait()
 	f.StopAtViolation()
 	return members
+}
+
+var advisedCutoff = regexp.MustCompile(`--issued-before (\S+)'`)
+
+// followAdvice ends the older tokens if a starting member asks for that. It does so if its store has lain unused during
+// a total restart in memory.
+func (f *fleet) followAdvice(m *member) {
+	advice := advisedCutoff.FindStringSubmatch(m.Process().Log())
+	if advice != nil && len(f.serving) > 0 {
+		f.serving[0].Send("POST /end-older?issued-before="+advice[1], "")
+	}
 }
 
 // close stops the members one after another, or kills them all at once.

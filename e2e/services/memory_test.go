@@ -39,7 +39,6 @@ func guessWrong(s *shop) wrongGuess {
 }
 
 func TestServiceInMemoryEndsNoSession(t *testing.T) {
-	onlyLong(t)
 	eachDatabase(t, func(s *shop) {
 		g := guessWrong(s)
 		g.member.Stop()

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"rescind"
@@ -22,6 +21,7 @@ type startGate struct {
 	cfg     Config
 	set     *filter.Set
 	replica *replica.Replica
+	epoch   uint64 // This counts the starts from this node's storage.
 
 	// isInUse is true if the store held a list when this node started, or this node has joined members with a store.
 	isInUse bool
@@ -34,11 +34,15 @@ type startGate struct {
 // refusalLasts is how long a refusal is reported. The core asks far more often while it reaches the list.
 const refusalLasts = 3 * time.Second
 
-// observe takes the members that a starting node knows. An empty disk that joins running members is not a new store,
-// because they would copy its start time.
+// observe takes the members that a starting node knows. They would copy a start time from this node. So an empty disk
+// leaves the decision to any member with a store that already serves, or that has started more often.
 func (g *startGate) observe(members []gossip.Member) {
-	servesFromStore := func(m gossip.Member) bool { return m.Alive && m.Synced && !m.InMemory }
-	g.isInUse = g.isInUse || slices.ContainsFunc(members, servesFromStore)
+	for _, m := range members {
+		isSenior := m.Synced || m.Epoch > g.epoch
+		if m.Alive && !m.InMemory && isSenior {
+			g.isInUse = true
+		}
+	}
 }
 
 // startRecords implements gossip.Store.StartRecords.
@@ -79,10 +83,10 @@ func (g *startGate) reason() Reason {
 	return because(ReasonOtherStore, "members in memory hold a list that started at %s, and this node's store is "+
 		"already in use; it does not take that start time, which would end every older session. If those members are "+
 		"other services, stop them, and make them followers with cluster.follow. If they have served this store's users, "+
-		"as after a rollback, the store may lack logouts: end the older tokens with %s", start, g.command(start))
+		"as after a rollback, the store may lack logouts: end the older tokens with %s", start, g.command())
 }
 
-func (g *startGate) command(start string) string {
+func (g *startGate) command() string {
 	if len(g.cfg.Issuers) == 0 {
 		return "'rescind backup' at one of those members, and 'rescind restore' at this node"
 	}
@@ -90,5 +94,6 @@ func (g *startGate) command(start string) string {
 	if g.cfg.SQL != nil {
 		target = " --database URL"
 	}
-	return fmt.Sprintf("'rescind revoke%s --scope iss --iss %s --issued-before %s'", target, g.cfg.Issuers[0], start)
+	cutoff := (g.refused - 1).Time().UTC().Format(time.RFC3339Nano) // A revocation covers its cutoff too.
+	return fmt.Sprintf("'rescind revoke%s --scope iss --iss %s --issued-before %s'", target, g.cfg.Issuers[0], cutoff)
 }

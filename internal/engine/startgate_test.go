@@ -41,6 +41,9 @@ func TestUsedStoreKeepsItsSessionsWhenTheMembersInMemoryStop(t *testing.T) {
 		s := newUsedStore(t, member("a"))
 		a := startNode(t, member("a", s.replica.GossipAddr()))
 		staysUnready(t, "other services, stop them, and make them followers", a)
+		added := startNode(t, member("added", a.GossipAddr(), s.replica.GossipAddr()))
+		awaitRefusal(t, added)
+		added.Close()
 
 		s.replica.Close()
 		fixtures.Eventually(t, "ready", a.life.isReady)
@@ -65,11 +68,11 @@ func TestUsedStoreTakesALaterStartTimeByCommand(t *testing.T) {
 			}
 		}
 
-		start := s.replica.ListStart()
-		revoke("second", start.Add(2*time.Second)) // This has another cause, and says nothing about the first issuer.
-		staysUnready(t, "--iss first --issued-before "+start.UTC().Format(time.RFC3339), a)
+		cutoff := s.replica.ListStart().Add(-time.Millisecond)
+		revoke("second", cutoff.Add(2*time.Second)) // This has another cause, and says nothing about the first issuer.
+		staysUnready(t, "--iss first --issued-before "+cutoff.UTC().Format(time.RFC3339Nano), a)
 
-		revoke("first", start)
+		revoke("first", cutoff)
 		fixtures.Eventually(t, "ready", a.life.isReady)
 		wantVerdict(t, a, s.session, rescind.Predated)
 	})

@@ -153,6 +153,7 @@ func (a *application) routes() http.Handler {
 			http.Error(w, err.Error(), token.Status(err))
 		}
 	})
+	mux.HandleFunc("/end-older", a.endOlder)
 	mux.HandleFunc("/status", func(w http.ResponseWriter, _ *http.Request) {
 		s := a.guard.Node().(interface{ Status() cluster.Status }).Status()
 		_ = json.NewEncoder(w).Encode(api.Status{Members: len(s.Members), CheckWaits: s.Store.CheckWaits})
@@ -178,6 +179,18 @@ func (a *application) measured(next http.Handler) http.Handler {
 		got.HasStoppedWaiting = a.hasStoppedWaiting.Load()
 		_ = json.NewEncoder(w).Encode(got) // The test notices a broken connection.
 	})
+}
+
+// endOlder does what "rescind revoke --scope iss" does, with the parameter "issued-before".
+func (a *application) endOlder(w http.ResponseWriter, r *http.Request) {
+	cutoff, err := time.Parse(time.RFC3339, r.FormValue("issued-before"))
+	if err == nil {
+		key := rescind.Key{Scope: rescind.ScopeIss, Issuer: guard.DefaultIssuer, ID: guard.DefaultIssuer}
+		_, err = a.guard.Node().Revoke(r.Context(), rescind.Revocation{Key: key, IssuedBefore: cutoff}, rescind.AckLocal)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	}
 }
 
 // checkEach answers with the status of each token in the body. Thousands of requests would take much longer.
