@@ -10,7 +10,9 @@ import (
 
 // TestProgramsCompile builds the Go code that new users copy first. Each block must be a complete source file.
 func TestProgramsCompile(t *testing.T) {
-	for _, page := range []string{"README.md", "docs/go/golang-jwt.md", "docs/go/sessions.md", "docs/deploy/database.md"} {
+	for _, page := range []string{
+		"README.md", "docs/go/golang-jwt.md", "docs/go/sessions.md", "docs/deploy/database.md", "docs/deploy/services.md",
+	} {
 		t.Run(page, func(t *testing.T) {
 			sources := goBlocks(read(t, page))
 			if len(sources) == 0 {

@@ -47,6 +47,7 @@
 //   - [rescind/token] gives a protected handler the token's claims, and has the options of [Guard.Middleware].
 //   - [rescind/guard/sqlguard] has the same Open for replicas that share only the database, and is a much lighter
 //     import.
+//   - [rescind/guard/followguard] has the same Open for a service that only verifies another service's tokens.
 //   - [rescind/guard/sessions] mints the tokens for you, and handles logins, refreshes and each user's list of devices.
 //
 // A node is the part of a replica that holds the list. auto.Open starts one. A program that opens its own node, with

@@ -35,6 +35,11 @@ var (
 	key        = stream.DeriveKeys(clusterKey, "rescind").FollowerText()
 )
 
+func TestMain(m *testing.M) {
+	fixtures.RunInParallel(8) // The tests mostly wait.
+	m.Run()
+}
+
 type opener func(context.Context, guard.Config) (*guard.Guard, error)
 
 var bothImports = map[string]opener{"followguard": followguard.Open, "auto": auto.Open}
