@@ -28,6 +28,7 @@ sample-replicas.txt    replicas --quick --systems gossip,redis
 sample-load.txt        load --quick
 replicas-lossy.json    replicas --replicas 20 --systems gossip,both,redis --idle 1s --rounds 0 --next 0 $no_failures
 verify.json            verify --quick --active 0
+services.json          services
 imports.json           imports
 durable.json           durable --quick
 issuer.json            issuer --quick

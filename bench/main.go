@@ -50,6 +50,8 @@ func commands() []command {
 	return []command{
 		{"replicas", compare.Replicas, always,
 			"delay, CPU time and losses of a logout among API replicas, in memory or with PostgreSQL, compared with Redis"},
+		{"services", compare.Services, inFull,
+			"the next request after a logout at other services, and their checks, compared with Redis and NATS KV"},
 		{"contention", compare.Contention, inFull,
 			"logouts a second and deadlocks of replicas that share MariaDB or PostgreSQL, compared with a table"},
 		{"imports", compare.Imports, inFull,

@@ -8,6 +8,8 @@
 //     for Rescind's memory store and for Redis. It also measures the next request after a logout, packet loss,
 //     idle replicas, a killed process, and joining. Further trials use PostgreSQL as the store, beside a
 //     blacklist table.
+//   - bench services ([Services]) compares followers of a login service with a Redis look-up and a NATS KV watch: the
+//     next request after a logout, and a check. It also measures what followers cost the network and the database.
 //   - bench contention ([Contention]) lets replicas log out at a high rate into one MariaDB or PostgreSQL, beside
 //     plain inserts into a blacklist table. It fails on a deadlock or a failed logout.
 //   - bench imports ([Imports]) compares packages sqlguard and auto on one PostgreSQL: a check and a start.

@@ -34,11 +34,14 @@ const (
 	insertList     = "insert"           // It is like tableList, but only inserts, and also works with MariaDB.
 
 	// appList serves the application over HTTP. Its arguments are an address, a secret in hex, and another kind with
-	// its arguments: rescindList, tableList, or one of the three below.
+	// its arguments: rescindList, tableList, or one of those below.
 	appList      = "app"
 	sqlguardList = "sqlguard"      // Its arguments are the variables of sqlguard.Open.
 	lookUpList   = "redis-look-up" // Its argument is the address of Redis.
 	cachedList   = "redis-cached"  // Its argument is the address of Redis.
+
+	followguardList = "followguard" // Its arguments are the variables of followguard.Open.
+	watchedList     = "nats-watch"  // Its argument is the address of NATS.
 )
 
 // ServeReplica is the hidden command "replicas-one ADDRESS KIND ARGUMENT...". It opens a list, waits until the list is

@@ -1,0 +1,96 @@
+package compare
+
+// This file has bench services, in which one service logs users out and several others verify its tokens.
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"time"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/report"
+)
+
+// servicesBench is one run of bench services. It takes the rounds, the slice and the tokens from comparison.
+type servicesBench struct {
+	comparison
+	requests  int
+	rate      int
+	followers int
+	records   int
+	idle      time.Duration
+
+	signer  *fixture.Signer
+	systems []*serviceSystem
+}
+
+// Services measures followers of a login service with PostgreSQL, beside a Redis look-up and a NATS KV watch. It fails
+// if a request passes at a follower after its logout has returned.
+func Services(ctx context.Context, args []string, r *report.Result) (err error) {
+	b := new(servicesBench)
+	b.r = r
+	if err := b.parse(args); err != nil {
+		return err
+	}
+	r.Title = "Several services that verify one service's tokens"
+	if b.signer, err = fixture.NewSigner("HS256"); err != nil {
+		return err
+	}
+
+	for _, trial := range []func(context.Context, *fixture.Fixture) error{b.compare, b.measureFollowers} {
+		if err := fixture.With("", func(f *fixture.Fixture) error { return trial(ctx, f) }); err != nil {
+			return err
+		}
+	}
+
+	for _, load := range b.loads() {
+		if passed := r.Figures["services.rescind."+load.key+".passed"]; passed > 0 {
+			return fmt.Errorf("%v requests passed at a follower after their logout (%s)", passed, load.name)
+		}
+	}
+	return nil
+}
+
+func (b *servicesBench) parse(args []string) error {
+	fs := flag.NewFlagSet("services", flag.ContinueOnError)
+	fs.IntVar(&b.requests, "requests", 10_000, "requests right after a logout, for each system and load")
+	fs.IntVar(&b.rate, "rate", 500, "logouts a second at the peak; the other loads have half as many")
+	fs.IntVar(&b.followers, "followers", 200, "followers whose load on the database is compared with that of one")
+	fs.IntVar(&b.records, "records", 1_000_000, "revocations at a reconnect, which is also measured with a tenth of them")
+	fs.DurationVar(&b.idle, "idle", 10*time.Second, "how long idle followers are watched")
+	fs.IntVar(&b.tokens, "tokens", 1000, "users whose tokens are checked")
+	fs.IntVar(&b.rounds, "rounds", 7, "rounds of checks; the table shows medians")
+	fs.DurationVar(&b.slice, "slice", 50*time.Millisecond, "how long each system checks tokens in a round")
+	b.r.Quick(fs, "1,000 requests, 20 followers and 20,000 records", func() {
+		b.requests = 1000
+		b.followers = 20
+		b.records = 20_000
+		b.idle = 2 * time.Second
+	})
+	if err := b.r.Parse(fs, args); err != nil {
+		return err
+	}
+
+	hasCounts := min(b.requests, b.followers, b.records, b.tokens, b.rounds) > 0
+	if !hasCounts || b.rate < 2 || min(b.idle, b.slice) <= 0 {
+		return errors.New("use positive values, and a --rate of at least 2")
+	}
+	return nil
+}
+
+// compare runs the trials in which all systems take part.
+func (b *servicesBench) compare(ctx context.Context, f *fixture.Fixture) error {
+	for _, start := range []startServices{b.startFollowers, b.startLookUps, b.startWatchers} {
+		s, err := start(ctx, f)
+		if err != nil {
+			return err
+		}
+		b.systems = append(b.systems, s)
+	}
+	if err := b.compareNextRequests(ctx); err != nil {
+		return err
+	}
+	return b.compareChecks(ctx)
+}
