@@ -60,6 +60,15 @@ func TestPlatformSeedLeadsNowhere(t *testing.T) {
 	})
 }
 
+// A platform that lists only ready replicas delays a cold start, but does not prevent it.
+func TestPlatformListsOnlyReadyReplicas(t *testing.T) {
+	t.Parallel()
+	site.OnlyLong(t)
+	p := newPlatform(t, gossipAlone)
+	p.DNS.SetFaults(site.DNSFaults{OnlyServing: true})
+	p.ColdStart(3)
+}
+
 // A new pod that cannot find the others for a while gives no good token 401.
 func TestPlatformAdmitsAPodLate(t *testing.T) {
 	inParallel(t, map[string]func(*site.Site, *site.Node){

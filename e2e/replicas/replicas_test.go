@@ -74,7 +74,12 @@ func (d deployment) replaceAll() {
 
 // restartAll demands that no older token passes after a total restart, and that the replicas then say why.
 func (d deployment) restartAll() {
+	for _, n := range d.Nodes() {
+		d.DNS.Unlist(n.IP)
+	}
 	d.Kill(d.Running()...)
+	d.DNS.SetFaults(site.DNSFaults{})
+
 	older := slices.Concat(d.Good(), d.Ended())
 	for _, token := range older {
 		token.Confirm()
@@ -82,7 +87,7 @@ func (d deployment) restartAll() {
 	}
 
 	d.Steady = false // An older token gets 503 while a list is provisional.
-	d.timed("cold start while DNS lists only ready replicas", func() { d.scaleUp(3) })
+	d.timed("total restart", func() { d.scaleUp(3) })
 	for _, token := range older {
 		d.awaitRefusal(token, predated, d.Running()...)
 	}
@@ -95,10 +100,10 @@ func TestFailingDNSGivesNoVerdict(t *testing.T) {
 		d := deploy(t, choice)
 		cutOff := []*site.Node{d.add(), d.add()}
 		d.DNS.SetFaults(site.DNSFaults{
-			OnlyServing: true, // Otherwise the other replicas would find the two that cannot find them.
-			Failures:    map[string]site.DNSFailure{cutOff[0].IP: site.ServFail, cutOff[1].IP: site.NoAnswer},
+			Failures: map[string]site.DNSFailure{cutOff[0].IP: site.ServFail, cutOff[1].IP: site.NoAnswer},
 		})
 		for _, n := range cutOff {
+			d.DNS.Unlist(n.IP) // Otherwise the other replicas would find the two that cannot find them.
 			n.Start()
 		}
 		for _, n := range cutOff {

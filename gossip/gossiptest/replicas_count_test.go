@@ -106,7 +106,6 @@ func TestReplicasStartAList(t *testing.T) {
 		provisional, isUndated bool
 	}{
 		"healthy":                {replicas: 3, seconds: 3},
-		"a misspelled seed":      {replicas: 3, platform: platform{listsNobody: true}, seconds: 3, provisional: true},
 		"one dead machine":       {replicas: 2, platform: platform{strangers: strangers(1, survey.TimedOut)}, seconds: 15},
 		"most machines are dead": {replicas: 2, platform: platform{strangers: strangers(3, survey.TimedOut)}, seconds: never},
 		"most addresses reset":   {replicas: 1, platform: platform{strangers: strangers(2, survey.Reset)}, seconds: never},
@@ -114,7 +113,9 @@ func TestReplicasStartAList(t *testing.T) {
 			platform: platform{hasOtherKey: true, strangers: strangers(2, survey.Reset)}},
 		"another cluster": {replicas: 1, seconds: 3, platform: platform{strangers: strangers(3, survey.OtherCluster)}},
 		"NATS is down":    {replicas: 3, natsDown: true, first: true, seconds: 15},
-		"a Service without the port": {replicas: 3, seconds: 15, provisional: true,
+		"a misspelled seed": {replicas: 3, seconds: 45, provisional: true,
+			platform: platform{listsNobody: true}},
+		"a Service without the port": {replicas: 3, seconds: 45, provisional: true,
 			platform: platform{listsNobody: true, strangers: strangers(1, survey.Refused)}},
 		"half of the machines are dead": {replicas: 1, seconds: 60, provisional: true,
 			platform: platform{strangers: strangers(1, survey.TimedOut)}},
@@ -149,6 +150,48 @@ func TestReplicasStartAList(t *testing.T) {
 			if got := s.verdict(s.replicas[0], dawn); got != rescind.Predated && !tc.isUndated {
 				t.Errorf("after a minute, an older token gets the verdict %v", got)
 			}
+		})
+	}
+}
+
+func TestReplicasOutwaitACachedAnswer(t *testing.T) {
+	t.Parallel()
+	const cached = 30 * time.Second
+	for name, answer := range map[string]platform{
+		"no such name":            {},
+		"no such fixed seed":      {fixedSeeds: true},
+		"pods without Rescind":    {strangers: strangers(2, survey.Refused)},
+		"pods of another cluster": {strangers: strangers(2, survey.OtherCluster)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, "gossip")
+			s.platform = answer
+			s.listsUnready = true
+			s.dnsLag = cached
+			s.scaleTo(3, nil)
+			s.throughout(cached, "the replicas wait", all(s.replicas, not(isReady)))
+
+			s.strangers = nil
+			s.within(7*time.Second, "the replicas start", all(s.replicas, s.confirms))
+			s.within(time.Second, "they share a list", s.hasOneList)
+		})
+	}
+}
+
+func TestReplicasStartAlthoughDNSListsOnlyReadyOnes(t *testing.T) {
+	t.Parallel()
+	for seed, wait := range map[string]time.Duration{
+		"dns+api:7946":            45 * time.Second,
+		"dns+tasks.shop.svc:7946": 45 * time.Second,
+		"dns+tasks.api:7946":      3 * time.Second,
+	} {
+		t.Run(seed, func(t *testing.T) {
+			s := newSite(t, "gossip")
+			s.listsUnready = false
+			s.join = seed
+			s.scaleTo(3, nil)
+			s.throughout(wait-time.Second, "the replicas wait", all(s.replicas, not(isReady)))
+			s.within(8*time.Second, "the replicas start", all(s.replicas, s.confirms))
 		})
 	}
 }

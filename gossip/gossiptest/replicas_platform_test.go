@@ -1,6 +1,7 @@
 package gossiptest
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -16,6 +17,7 @@ type platform struct {
 	// strangers are addresses that the seed lists, although no replica has used them.
 	strangers map[string]survey.Response
 
+	join         string          // The seed's name, or "" for the default of seedName.
 	hasOtherKey  bool            // A node with another cluster key is running.
 	fixedSeeds   bool            // The seeds are a fixed list instead of a dns+ name.
 	listsNobody  bool            // The seed lists no replica, because it is misspelled or names another Service.
@@ -72,6 +74,14 @@ func (f *fleet) isListedFor(asker, r *replica) bool {
 	isListed := from != 0 && from <= then && (r.core != nil || then < r.stoppedAt || f.now < r.listedUntil)
 	isListed = isListed && (r.onSecondNetwork || !asker.onSecondNetwork)
 	return isListed && !f.listsNobody && f.now >= asker.missingUntil && !(f.isHidden && f.areApart(asker, r))
+}
+
+// seedName returns the replicas' seed. By default, a platform that lists only ready replicas is Swarm.
+func (f *fleet) seedName() string {
+	if f.listsUnready {
+		return cmp.Or(f.join, "dns+api:7946")
+	}
+	return cmp.Or(f.join, "dns+tasks.api:7946")
 }
 
 // resolve looks up r's seeds, and joins the replicas that answer. It returns the listed replicas.
@@ -136,7 +146,7 @@ func (f *fleet) takeSurvey(r *replica) {
 // surveyGossip fills in what memberlist sees, and returns how long that takes.
 func (f *fleet) surveyGossip(r *replica, s *gossip.Survey) (takes time.Duration) {
 	listed, err := f.resolve(r)
-	seed := survey.Seed{Name: "dns+api:7946", Dynamic: !f.fixedSeeds, Error: err}
+	seed := survey.Seed{Name: f.seedName(), Dynamic: !f.fixedSeeds, Error: err}
 	s.Addresses, s.Sightings = map[gossip.Origin]string{r.origin: r.name}, map[string]survey.Sighting{}
 	for _, q := range listed {
 		seed.Addresses, s.Sightings[q.name] = append(seed.Addresses, q.name), f.sight(r, q)

@@ -12,6 +12,7 @@ package count
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"rescind"
@@ -27,6 +28,10 @@ const (
 
 	// waitIfMost is the wait for a holder if some replicas are silent, or a transport has failed.
 	waitIfMost = 15 * time.Second
+
+	// waitIfUnlisted is the wait for a holder while DNS leads to no replica, not even to this one. It outlasts an answer
+	// that Kubernetes has cached for 30 s. It must end, because some platforms list only the replicas that are ready.
+	waitIfUnlisted = 45 * time.Second
 
 	// SurveyEvery is the shortest interval between two surveys, and idleSurveyEvery is the longest.
 	SurveyEvery     = time.Second
@@ -103,6 +108,26 @@ func (c *Count) Decide(in *Input) *Decisions {
 
 // startWait returns how long a replica without a list waits for a holder, or 0 if it must not start a list.
 func (c *Count) startWait(in *Input, t *tally) time.Duration {
+	wait := c.waitForSilent(in, t)
+	if wait != 0 && !c.isFindable(in, t) && slices.ContainsFunc(c.survey.Seeds, mayListLater) {
+		// Replicas that start together would each start a list, and accept the tokens that the others have logged out.
+		return max(wait, waitIfUnlisted)
+	}
+	return wait
+}
+
+// mayListLater reports whether DNS may yet add a replica that is not ready to the seed's addresses. Swarm's name for
+// the tasks of a service lists only healthy ones, so a wait would only make their health checks fail.
+func mayListLater(seed survey.Seed) bool {
+	service, isTasks := strings.CutPrefix(seed.Name, "dns+tasks.")
+	if isTasks && !strings.Contains(service, ".") {
+		return false
+	}
+	return seed.Dynamic || len(seed.Addresses) == 0
+}
+
+// waitForSilent returns the part of startWait that silent replicas and failed transports cause.
+func (c *Count) waitForSilent(in *Input, t *tally) time.Duration {
 	switch {
 	case !c.hasTransport(in), t.has(survey.Answered): // A replica that answers is running, and may hold a list.
 		return 0
@@ -118,6 +143,11 @@ func (c *Count) startWait(in *Input, t *tally) time.Duration {
 
 func (c *Count) hasTransport(in *Input) bool {
 	return c.survey != nil && (c.survey.GossipWorks() || c.survey.NATSWorks() && !in.NATSDown)
+}
+
+// isFindable reports whether a replica with the same seeds and NATS servers would find this one.
+func (c *Count) isFindable(in *Input, t *tally) bool {
+	return c.hasTransport(in) && (t.seedsLeadToReplica || len(c.survey.Seeds) == 0 || c.survey.NATSWorks())
 }
 
 // mayStartList reports whether the wait for a holder is over.
@@ -143,8 +173,7 @@ func (c *Count) establish(in *Input, t *tally) {
 		return
 	}
 	isCopy := slices.ContainsFunc(t.reached, func(p *Peer) bool { return p.Since != 0 && p.ListStart == in.ListStart })
-	isFindable := c.hasTransport(in) && (t.seedsLeadToReplica || len(c.survey.Seeds) == 0 || c.survey.NATSWorks())
-	if in.Standalone || isCopy || isFindable && len(t.reached) > len(t.silent) {
+	if in.Standalone || isCopy || c.isFindable(in, t) && len(t.reached) > len(t.silent) {
 		since := in.Wall
 		for _, p := range t.reached {
 			since = max(since, p.Since+1) // This replica is the youngest, whatever the clocks say.

@@ -194,9 +194,9 @@ func (d *Decisions) Evidence() string {
 		switch {
 		case seed.Error != nil:
 			facts = append(facts, fmt.Sprintf("the seed %s does not resolve: %v", seed.Name, seed.Error))
-		case d.hasList && len(seed.Addresses) == 0:
+		case len(seed.Addresses) == 0:
 			facts = append(facts, fmt.Sprintf("the seed %s does not exist in DNS", seed.Name))
-		case d.hasList && !d.tally.seedsLeadToReplica:
+		case !d.tally.seedsLeadToReplica && (d.hasList || seed.Dynamic):
 			facts = append(facts, fmt.Sprintf("the seed %s leads to no replica", seed.Name))
 		case seed.Dynamic && len(d.tally.silent) > 0:
 			facts = append(facts, fmt.Sprintf("the seed %s has %d addresses", seed.Name, len(seed.Addresses)))
