@@ -13,11 +13,15 @@ import (
 type listeners struct {
 	http, admin, grpc net.Listener
 	limits            limits // admits connections to these listeners
+
+	// sockets holds the socket behind each listener's admission limit.
+	sockets map[net.Listener]*net.TCPListener
 }
 
 // listen opens all configured listeners, or none.
 func listen(cfg *config.Config, lim limits) (l listeners, err error) {
 	l.limits = lim
+	l.sockets = map[net.Listener]*net.TCPListener{}
 	for _, one := range []struct {
 		key, addr string
 		listener  *net.Listener
@@ -29,10 +33,12 @@ func listen(cfg *config.Config, lim limits) (l listeners, err error) {
 		if one.addr == "" {
 			continue
 		}
-		if *one.listener, err = net.Listen("tcp", one.addr); err != nil {
+		socket, err := net.Listen("tcp", one.addr)
+		if err != nil {
 			return l, errors.Join(fmt.Errorf("%s: %w", one.key, err), l.close())
 		}
-		*one.listener = one.limiter.Listener(*one.listener)
+		*one.listener = one.limiter.Listener(socket)
+		l.sockets[*one.listener] = socket.(*net.TCPListener)
 	}
 	return l, nil
 }

@@ -111,6 +111,10 @@ func assemble(
 		return nil, err
 	}
 	options.DB = s.db
+	if cfg.InDatabase() {
+		stop := s.answerWhileWaiting(l)
+		defer stop()
+	}
 	if s.node, err = startup.Start(ctx, cfg, options); err != nil {
 		return nil, errors.Join(err, closeDatabase(s.db))
 	}
