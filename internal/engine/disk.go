@@ -31,7 +31,7 @@ func (d Drivers) openDiskStorage(cfg Config, log *slog.Logger) (*diskStorage, er
 func (d *diskStorage) mode(open *openMode) mode {
 	switch {
 	case len(open.cfg.Members) > 0:
-		return &staticMode{cfg: open.cfg, state: open.state, disk: d.Disk}
+		return &staticMode{cfg: open.cfg, state: open.state, disk: d.Disk, log: open.log}
 	case open.cfg.isStandalone():
 		return standaloneMode{open}
 	}

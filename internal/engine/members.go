@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -28,6 +30,9 @@ type staticMode struct {
 
 	quorum   *gossip.Quorum // The cached result of Core.Quorum.
 	quorumAt time.Duration  // When the cached result was computed, on the monotonic clock.
+
+	log     *slog.Logger
+	unready episode
 }
 
 // quorumEvery is how often a ready node recomputes the quorum state that Status shows.
@@ -75,7 +80,7 @@ func (*staticMode) completeAsOf(core *gossip.Core, v *view) (time.Duration, bool
 	return core.Staleness(v.at)
 }
 
-func (*staticMode) decideReady(_ *gossip.Core, v *view) (reasons []Reason, ready bool) {
+func (m *staticMode) decideReady(_ *gossip.Core, v *view) (reasons []Reason, ready bool) {
 	switch q := v.quorum; {
 	case q.Blocked != "":
 		reasons = []Reason{{ReasonNoMajority, q.Blocked}}
@@ -86,7 +91,29 @@ func (*staticMode) decideReady(_ *gossip.Core, v *view) (reasons []Reason, ready
 			"no majority: of %d members, this node reaches %d and needs %d; missing: %s",
 			q.Size, q.Reached, q.Need, strings.Join(q.Missing, ", "))}
 	}
+	if m.unready.lasted(v.at, !v.synced) >= unreadyEvery && m.unready.isDue(v.at, lastingAfter) {
+		m.logUnready(reasons[0], v.quorum)
+	}
 	return reasons, v.synced
+}
+
+// logUnready reports why the start takes long. The transports' own warnings would suggest that a seed is to blame.
+func (m *staticMode) logUnready(why Reason, q *gossip.Quorum) {
+	stored := q.Names
+	if q.Before != nil {
+		stored = q.Before
+	}
+
+	isDropped := func(name string) bool { return !slices.Contains(m.cfg.Members, name) }
+	if q.Reached > len(stored)/2 || !slices.ContainsFunc(stored, isDropped) {
+		m.log.Warn("not ready: " + why.Text)
+		return
+	}
+	m.log.Warn("not ready: the data directory belongs to a cluster with other members, and needs a majority of them",
+		"stored", strings.Join(stored, ","),
+		"configured", strings.Join(m.cfg.Members, ","),
+		"cure", "set cluster.members to the stored list, and start those members with their data directories; then "+
+			"remove fewer than half of them at a time")
 }
 
 // trackStored refreshes m.storedByMajority and m.storedByAll, which say how far the members have stored this node's
