@@ -2,7 +2,6 @@
 # other in that database, and need no cluster key. Without a database, use replicas.yaml. To move pods of that file to a
 # database, follow docs/deploy/kubernetes.md: pods of this file would not find them, and would lack their logouts.
 #
-# This file is validated against the schemas of Kubernetes, but it has not run on a cluster.
 # Set the image, and create the Secret first:
 #
 #   kubectl create secret generic api --from-literal=jwt-secret="$(openssl rand -base64 32)" \

@@ -1,7 +1,6 @@
 # The API of examples/replicas, as replicas that keep their logouts in memory and find each other by gossip.
 # If you have PostgreSQL, MySQL or MariaDB, use database.yaml instead.
 #
-# This file is validated against the schemas of Kubernetes, but it has not run on a cluster.
 # Set the image, and create the Secret first:
 #
 #   kubectl create secret generic api --from-literal=jwt-secret="$(openssl rand -base64 32)" \

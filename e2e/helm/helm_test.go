@@ -1,5 +1,5 @@
 // Package helm_test renders the chart and looks at what comes out. Without helm
-// on the PATH it is skipped; `.ci/step chart` installs it.
+// on the PATH it is skipped; `.ci/step chart` installs it. Package kubernetes runs the chart.
 package helm_test
 
 import (
@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/internal/testing/fixtures"
 )
 
 const chart = "../../deploy/helm/rescind"
@@ -145,12 +146,12 @@ func TestProbesSpeakTLS(t *testing.T) {
 func TestWrongValuesAreRefused(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
-		"":                                    "secret.name",
-		"secret: {name: keys}":                "issuers and issuer.url are empty",
-		needed + "followers: {enabled: true}": "followers.secret",
-		needed + "gossip: {enabled: false}":   "neither gossip.enabled nor nats.url",
-		needed + "store: {kind: jetstream}":   "nats.url is empty",
-		inDatabase + "followers: {enabled: true, secret: f}":  "settings.cluster.key-file",
+		"":                                                    "secret.name",
+		"secret: {name: keys}":                                "issuers and issuer.url are empty",
+		needed + "followers: {enabled: true}":                 "followers.secret",
+		needed + "gossip: {enabled: false}":                   "neither gossip.enabled nor nats.url",
+		needed + "store: {kind: jetstream}":                   "nats.url is empty",
+		"issuers: [{issuer: a, audiences: [b]}]":              "audiences",
 		inDatabase + "nats: {url: \"nats://nats:4222\"}":      "settings.cluster.key-file",
 		needed + "replicaCount: 5":                            "replicaCount",
 		needed + "grpc: {enabled: true, port: 7946}":          "are the same",
@@ -183,7 +184,7 @@ func TestGossipFindsPodsThatAreNotReady(t *testing.T) {
 		t.Errorf("the stateful set: %v", set["spec"])
 	}
 	config := nodeConfig(t, o)
-	if join := at(t, config, "gossip", "join", 0); join != "dns+r-rescind-gossip.auth.svc:7946" {
+	if join := at(t, config, "gossip", "join", 0); join != "dns+r-rescind-gossip:7946" {
 		t.Errorf("joins %v", join)
 	}
 }
@@ -293,7 +294,7 @@ followers: {enabled: true, secret: f, settings: {checks: {on-stale: serve}, http
 		at(t, own, "dpop-nonce") != true {
 		t.Errorf("followers treat the cluster's DPoP tokens differently from members: %v", own)
 	}
-	if at(t, o["Service/r-rescind-feed"], "spec", "publishNotReadyAddresses") != true {
+	if at(t, o["Service/r-rescind-parents"], "spec", "publishNotReadyAddresses") != true {
 		t.Error("followers cannot find members that lack the issuers' keys")
 	}
 	changed := render(t, fleet+strings.Replace(shared, "9s", "8s", 1))
@@ -333,14 +334,14 @@ func TestNodeTakesTheSettings(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "hs256.secret"), []byte(rand.Text()+rand.Text()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	write(t, filepath.Join(dir, "database.url"), "postgres://user:password@127.0.0.1/shop")
+	fixtures.ReplaceFile(t, filepath.Join(dir, "database.url"), "postgres://user:password@127.0.0.1/shop")
 	const issuing = `
 secret: {name: keys}
 issuer: {url: "https://auth.example", audience: [shop], dpop-nonce: true}
 followers: {enabled: true, secret: f}
 ` + shared
 	const fleet = needed + listeners + "followers: {enabled: true, secret: f, settings: {checks: {on-stale: reject}}}\n"
-	const databaseFleet = inDatabase + givenKey + "followers: {enabled: true, secret: f}\n"
+	const databaseFleet = inDatabase + "followers: {enabled: true, secret: f}\n"
 	const databaseWithNATS = inDatabase + givenKey + "gossip: {enabled: false}\nnats: {url: \"nats://nats:4222\"}\n"
 	for name, c := range map[string]struct{ values, object string }{
 		"disk": {needed + "settings: {checks: {on-stale: reject, max-staleness: 5s}}\n", "r-rescind"},

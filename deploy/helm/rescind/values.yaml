@@ -36,8 +36,8 @@ members: true
 #   kubectl create secret generic rescind-keys --from-file=cluster.key=keys/cluster.key --from-file=admin.token=keys/admin.token
 #
 # With store.kind sql, the database stores the cluster key, so replace cluster.key with
-# --from-literal=database.url="$DATABASE_URL". Followers and NATS need a key that you give. For them, put both into the
-# Secret, and set settings.cluster.key-file to /etc/rescind/secrets/cluster.key.
+# --from-literal=database.url="$DATABASE_URL". NATS needs a key that you give. For NATS, put both into the Secret, and
+# set settings.cluster.key-file to /etc/rescind/secrets/cluster.key.
 secret:
   name: ""
 
@@ -78,13 +78,16 @@ readyOnlyIfFresh: false
 # proxies at the Service RELEASE-rescind-follower. To create their Secret, use the same keys as for the members:
 #
 #   kubectl create secret generic rescind-follower --from-file=follower.key=keys/follower.key --from-file=admin.token=keys/admin.token
+#
+# If the database stores the cluster key, docs/deploy/kubernetes.md shows how to get follower.key.
 followers:
   enabled: false
   secret: ""
   replicas: 2 # the minimum, if autoscaling is enabled
   port: 7947 # the port on which members serve followers
   autoscaling: {enabled: false, maxReplicas: 50, cpuPercent: 70}
-  clients: [] # NetworkPolicy peers that may also follow the members, such as pods that embed follow/follower
+  podDisruptionBudget: {maxUnavailable: 1} # a number or a percentage; podDisruptionBudget.enabled covers this one too
+  clients: [] # NetworkPolicy peers that may also follow the members, at the Service RELEASE-rescind-parents
   # Followers inherit these from settings: checks, log, metrics, shutdown, tracing, tokens (except max-lifetime),
   # cluster.name, http.trusted-proxies, http.cors-origins, http.client-rate, oauth.resource and events.email.
   # Override them, or add others, here. Put the files that issuers name into the followers' Secret too.
@@ -138,6 +141,7 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
+# These apply to both as well, except that followers ignore affinity.podAntiAffinity.
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

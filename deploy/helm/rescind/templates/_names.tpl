@@ -7,6 +7,11 @@ app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{- define "rescind.followerSelector" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}-follower
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
 {{- define "rescind.labels" -}}
 {{ include "rescind.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
@@ -23,14 +28,17 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if not .Values.secret.name }}{{ fail "secret.name is empty: set it to a Secret that holds admin.token, and cluster.key or database.url; values.yaml shows how to create one" }}{{ end }}
 {{- if not (or .Values.issuers .Values.issuer.url) }}{{ fail "issuers and issuer.url are empty: list the issuers whose tokens you accept, or set issuer.url to issue your own" }}{{ end }}
 {{- $inDatabase := eq .Values.store.kind "sql" }}
-{{- $needsGivenKey := and $inDatabase (or .Values.followers.enabled .Values.nats.url) }}
-{{- if and $needsGivenKey (not (dig "cluster" "key-file" "" .Values.settings)) }}{{ fail "followers and NATS cannot use the cluster key that the database stores: add cluster.key to the Secret, and set settings.cluster.key-file to /etc/rescind/secrets/cluster.key; docs/deploy/kubernetes.md says which key a running release needs" }}{{ end }}
+{{- $needsGivenKey := and $inDatabase .Values.nats.url }}
+{{- if and $needsGivenKey (not (dig "cluster" "key-file" "" .Values.settings)) }}{{ fail "NATS cannot use the cluster key that the database stores: add cluster.key to the Secret, and set settings.cluster.key-file to /etc/rescind/secrets/cluster.key; docs/deploy/kubernetes.md says which key a running release needs" }}{{ end }}
 {{- if not (or .Values.gossip.enabled .Values.nats.url $inDatabase) }}{{ fail "neither gossip.enabled nor nats.url is set: set at least one, so that the nodes can reach each other" }}{{ end }}
 {{- range $path := list "http.addr" "grpc.addr" "admin.addr" "node.name" "gossip.bind" "gossip.advertise" "data.dir" }}
 {{- $keys := splitList "." $path }}
 {{- range $where, $settings := dict "settings" $.Values.settings "followers.settings" $.Values.followers.settings }}
 {{- if hasKey (get $settings (first $keys) | default dict) (last $keys) }}{{ fail (printf "%s.%s is managed by the chart: remove it, and see values.yaml for the ports that you can change" $where $path) }}{{ end }}
 {{- end }}
+{{- end }}
+{{- with ((.Values.resources).limits).memory }}
+{{- if not (regexMatch "^[0-9]+([KMGT]i|[kMGT])?$" (toString .)) }}{{ fail (printf "resources.limits.memory is %v; use a whole number of Ki, Mi, Gi, M or G" .) }}{{ end }}
 {{- end }}
 {{- $ports := concat (include "rescind.listeners" . | fromYaml | values) (list .Values.gossip.port .Values.followers.port) | toStrings }}
 {{- if ne (len $ports) (len (uniq $ports)) }}{{ fail "two of 8080, grpc.port, admin.port, gossip.port and followers.port are the same: give each listener its own port" }}{{ end }}
@@ -42,7 +50,8 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if dig "http" "tls-cert-file" "" . }}HTTPS{{ else }}HTTP{{ end }}
 {{- end }}
 
-{{/* node.yaml: the chart's own settings, overridden by .Values.settings. */}}
+{{/* node.yaml: the chart's own settings, overridden by .Values.settings. No address names the namespace, because the
+output of "helm template" may be applied to another one. */}}
 {{- define "rescind.config" -}}
 {{- $c := dict
   "cluster" (dict "key-file" "/etc/rescind/secrets/cluster.key")
@@ -71,12 +80,14 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- $_ := set $c "nats" $n }}
 {{- end }}
 {{- if .Values.gossip.enabled }}
-{{- $_ := set $c "gossip" (dict "bind" (printf "0.0.0.0:%v" .Values.gossip.port) "join" (list (printf "dns+%s-gossip.%s.svc:%v" (include "rescind.name" .) .Release.Namespace .Values.gossip.port))) }}
+{{- $_ := set $c "gossip" (dict "bind" (printf "0.0.0.0:%v" .Values.gossip.port) "join" (list (printf "dns+%s-gossip:%v" (include "rescind.name" .) .Values.gossip.port))) }}
 {{- end }}
 {{- if eq .Values.store.kind "sql" }}
 {{- /* The database stores the cluster key, and the members find each other there. */}}
 {{- $_ := set $c.store "url-file" "/etc/rescind/secrets/database.url" }}
 {{- $_ := unset $c.cluster "key-file" }}
+{{- /* Proxies send logouts to the followers, whose writes the stored key would refuse by default. */}}
+{{- with $c.follow }}{{ $_ := set . "writes" "allow" }}{{ end }}
 {{- if .Values.gossip.enabled }}
 {{- $_ := unset $c.gossip "join" }}
 {{- else }}
@@ -107,7 +118,7 @@ members' Secret, except in tokens.issuers. followers.settings overrides them. */
 {{- $_ := set $c.tokens "issuers" (append ($c.tokens.issuers | default list) $row) }}
 {{- end }}{{ end }}
 {{- $own := dict
-  "cluster" (dict "follow" (list (printf "dns+%s-feed.%s.svc:%v" (include "rescind.name" .) .Release.Namespace .Values.followers.port)))
+  "cluster" (dict "follow" (list (printf "%s-parents:%v" (include "rescind.name" .) .Values.followers.port)))
   "follow" (dict "key-file" "/etc/rescind/secrets/follower.key")
   "admin" (dict "token-file" "/etc/rescind/secrets/admin.token") }}
 {{- mergeOverwrite $c $own (include "rescind.addresses" . | fromYaml) (deepCopy .Values.followers.settings) | toYaml }}
@@ -177,4 +188,12 @@ runAsUser: 65532
 runAsGroup: 65532
 fsGroup: 65532
 {{- end }}
+{{- end }}
+
+{{/* A quantity of Kubernetes in bytes, or nothing if it has an unusual form. */}}
+{{- define "rescind.bytes" -}}
+{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 }}
+{{- $number := regexFind "^[0-9.]+(e[+]?[0-9]+)?" (toString .) }}
+{{- $unit := trimPrefix $number (toString .) }}
+{{- if and $number (hasKey $units $unit) }}{{ mulf $number (get $units $unit) | int64 }}{{ end }}
 {{- end }}

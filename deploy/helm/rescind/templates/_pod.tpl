@@ -1,96 +1,82 @@
-{{/* The pod, which all kinds of store share. */}}
+{{/* Members, followers and the check of their settings run almost the same pod. The templates in this file take the
+chart's context with one more entry, Role, which is one of the next two. */}}
+{{- define "rescind.memberRole" -}}
+isMember: true
+name: {{ include "rescind.name" . }}
+selector: {{- include "rescind.selector" . | nindent 2 }}
+labels: {{- include "rescind.labels" . | nindent 2 }}
+config: {{- include "rescind.config" . | nindent 2 }}
+secret: {{ quote .Values.secret.name }}
+resources: {{ toJson (.Values.resources | default dict) }}
+readyOnlyIfFresh: {{ .Values.readyOnlyIfFresh }}
+affinity: {{ toJson .Values.affinity }}
+{{- end }}
+
+{{- define "rescind.followerRole" -}}
+name: {{ include "rescind.name" . }}-follower
+selector: {{- include "rescind.followerSelector" . | nindent 2 }}
+labels: {{- include "rescind.followerSelector" . | nindent 2 }}
+config: {{- include "rescind.followerConfig" . | nindent 2 }}
+secret: {{ quote .Values.followers.secret }}
+resources: {{ toJson (.Values.followers.resources | default dict) }}
+readyOnlyIfFresh: {{ .Values.followers.readyOnlyIfFresh }}
+{{- /* A rule that keeps the members apart would keep the followers off every machine that has a member. */}}
+affinity: {{ toJson (omit (.Values.affinity | default dict) "podAntiAffinity") }}
+{{- end }}
+
+{{/* The members' pod. Unlike the templates below, it takes the chart's context alone. */}}
+{{- define "rescind.memberPod" -}}
+{{- include "rescind.pod" (merge (dict "Role" (include "rescind.memberRole" . | fromYaml)) .) }}
+{{- end }}
+
 {{- define "rescind.pod" -}}
+{{- $scheme := include "rescind.scheme" .Role.config -}}
 metadata:
-  labels:
-    {{- include "rescind.labels" . | nindent 4 }}
-    {{- with .Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- merge (dict) .Role.selector (.Values.podLabels | default dict) .Role.labels | toYaml | nindent 4 }}
   annotations:
-    checksum/config: {{ include "rescind.checksum" (include "rescind.config" .) }}
+    checksum/config: {{ include "rescind.checksum" (toYaml .Role.config) }}
     {{- with .Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   serviceAccountName: {{ include "rescind.serviceAccount" . }}
-  automountServiceAccountToken: false
-  {{- with .Values.imagePullSecrets }}
-  imagePullSecrets: {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with .Values.priorityClassName }}
-  priorityClassName: {{ . }}
-  {{- end }}
+  {{- include "rescind.podSettings" . | nindent 2 }}
   # shutdown.delay is 5 s, and handing revocations to peers takes up to 2 s more.
   terminationGracePeriodSeconds: 30
-  securityContext: {{- include "rescind.podSecurity" . | nindent 4 }}
   containers:
-    - name: rescind
-      image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-      imagePullPolicy: {{ .Values.image.pullPolicy }}
+    - {{ include "rescind.container" . | indent 6 | trim }}
       args: [serve, --config, /etc/rescind/config/node.yaml]
-      env:
-        - name: RESCIND_NODE_NAME
-          valueFrom: {fieldRef: {fieldPath: metadata.name}}
-        {{- if .Values.gossip.enabled }}
-        - name: POD_IP
-          valueFrom: {fieldRef: {fieldPath: status.podIP}}
-        - name: RESCIND_GOSSIP_ADVERTISE
-          value: "$(POD_IP)" # uses the port of gossip.bind; an IPv6 address needs no brackets here
-        {{- end }}
-        {{- with .Values.resources.limits }}
-        {{- with .memory }}
-        - name: GOMEMLIMIT
-          value: {{ include "rescind.memLimit" (dict "memory" . "percent" $.Values.goMemLimitPercent) | quote }}
-        {{- end }}
-        {{- end }}
-        {{- with .Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
       ports:
         {{- include "rescind.containerPorts" . | trim | nindent 8 }}
-        {{- if .Values.gossip.enabled }}
+        {{- if and .Role.isMember .Values.gossip.enabled }}
         - {name: gossip-tcp, containerPort: {{ .Values.gossip.port }}}
         - {name: gossip-udp, containerPort: {{ .Values.gossip.port }}, protocol: UDP}
         {{- end }}
-        {{- if .Values.followers.enabled }}
+        {{- if and .Role.isMember .Values.followers.enabled }}
         - {name: feed, containerPort: {{ .Values.followers.port }}}
         {{- end }}
       # A large revocation list takes a while to load.
       startupProbe:
-        httpGet: {path: /healthz, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
+        httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
         periodSeconds: 2
         failureThreshold: 60
       livenessProbe:
-        httpGet: {path: /healthz, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
+        httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
         periodSeconds: 10
         timeoutSeconds: 5
-      # A node is ready once it has loaded its revocations, caught up with its peers and has some issuer's keys.
+      # A node is ready once it has caught up with its store, its peers or its parent, and has some issuer's keys.
       readinessProbe:
-        httpGet: {path: /readyz{{ if .Values.readyOnlyIfFresh }}/fresh{{ end }}, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
+        httpGet: {path: /readyz{{ if .Role.readyOnlyIfFresh }}/fresh{{ end }}, port: http, scheme: {{ $scheme }}}
         periodSeconds: 2
         timeoutSeconds: 2
         failureThreshold: 2
-      resources: {{- toYaml .Values.resources | nindent 8 }}
-      securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities: {drop: [ALL]}
-      volumeMounts:
-        - {name: config, mountPath: /etc/rescind/config, readOnly: true}
-        - {name: secrets, mountPath: /etc/rescind/secrets, readOnly: true}
-        - {name: data, mountPath: /data}
-        {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
   volumes:
-    {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
+    {{- include "rescind.secretVolumes" . | nindent 4 }}
     - name: config
-      configMap: {name: {{ include "rescind.name" . }}}
-    - name: secrets
-      secret: {secretName: {{ .Values.secret.name }}, defaultMode: 0440}
-    {{- if ne .Values.store.kind "disk" }}
+      configMap: {name: {{ .Role.name }}}
+    {{- if and .Role.isMember (ne .Values.store.kind "disk") }}
     - name: data
       emptyDir: {sizeLimit: 64Mi}
     {{- end }}
-  {{- with .Values.nodeSelector }}
-  nodeSelector: {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with .Values.tolerations }}
-  tolerations: {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with .Values.affinity }}
+  {{- with .Role.affinity }}
   affinity: {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- if .Values.topologySpread }}
@@ -100,17 +86,74 @@ spec:
       topologyKey: {{ $key }}
       whenUnsatisfiable: ScheduleAnyway
       labelSelector:
-        matchLabels: {{- include "rescind.selector" $ | nindent 10 }}
+        matchLabels: {{- toYaml $.Role.selector | nindent 10 }}
     {{- end }}
   {{- end }}
 {{- end }}
 
-{{/* A share of a memory limit, in bytes. */}}
-{{- define "rescind.memLimit" -}}
-{{- $units := dict "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "" 1 }}
-{{- $m := toString .memory }}
-{{- $number := regexFind "^[0-9]+" $m }}
-{{- $unit := trimPrefix $number $m }}
-{{- if not (hasKey $units $unit) }}{{ fail (printf "resources.limits.memory is %s; use a whole number of Ki, Mi, Gi, M or G" $m) }}{{ end }}
-{{- div (mul (int64 $number) (int64 (get $units $unit)) (int64 .percent)) 100 }}
+{{- define "rescind.podSettings" -}}
+automountServiceAccountToken: false
+securityContext: {{- include "rescind.podSecurity" . | nindent 2 }}
+{{- range $key, $value := pick .Values "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
+{{- with $value }}
+{{ dict $key . | toYaml }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "rescind.secretVolumes" -}}
+- name: secrets
+  secret: {secretName: {{ .Role.secret }}, defaultMode: 0440}
+{{- with .Values.extraVolumes }}{{ toYaml . | nindent 0 }}{{ end }}
+{{- end }}
+
+{{- define "rescind.container" -}}
+{{- /* Server-side apply refuses a variable that appears twice, so one from extraEnv replaces the chart's. */}}
+{{- $variables := dict }}
+{{- $names := list }}
+{{- range concat (include "rescind.env" . | fromYamlArray) (.Values.extraEnv | default list) }}
+{{- $_ := set $variables .name . }}
+{{- $names = append (without $names .name) .name }}
+{{- end }}
+{{- /* POD_IP must come before the variables that refer to it. */}}
+{{- if hasKey $variables "POD_IP" }}{{ $names = prepend $names "POD_IP" | uniq }}{{ end -}}
+name: rescind
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+env:
+  {{- range $names }}{{ get $variables . | list | toYaml | nindent 2 }}{{ end }}
+resources: {{- toYaml .Role.resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+volumeMounts:
+  - {name: config, mountPath: /etc/rescind/config, readOnly: true}
+  - {name: secrets, mountPath: /etc/rescind/secrets, readOnly: true}
+  {{- if .Role.isMember }}
+  - {name: data, mountPath: /data}
+  {{- end }}
+  {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- end }}
+
+{{- define "rescind.env" -}}
+- name: RESCIND_NODE_NAME
+  valueFrom: {fieldRef: {fieldPath: metadata.name}}
+{{- if and .Role.isMember .Values.gossip.enabled }}
+- name: POD_IP
+  valueFrom: {fieldRef: {fieldPath: status.podIP}}
+# The address gets the port of gossip.bind. An IPv6 address needs no brackets here.
+- {name: RESCIND_GOSSIP_ADVERTISE, value: "$(POD_IP)"}
+{{- end }}
+{{- with include "rescind.bytes" (.Role.resources.limits).memory }}
+- name: GOMEMLIMIT
+  value: {{ div (mul . $.Values.goMemLimitPercent) 100 | quote }}
+{{- end }}
+# These two repeat node.yaml for the commands that "kubectl exec" runs.
+{{- with dig "admin" "token-file" "" .Role.config }}
+- {name: RESCIND_ADMIN_TOKEN_FILE, value: {{ quote . }}}
+{{- end }}
+{{- with dig "admin" "addr" "" .Role.config }}
+- {name: RESCIND_ADMIN_ADDR, value: {{ quote . }}}
+{{- end }}
 {{- end }}

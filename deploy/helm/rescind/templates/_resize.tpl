@@ -10,11 +10,11 @@ lookup finds nothing under "helm template", and "helm rollback" renders nothing,
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $map := lookup "v1" "ConfigMap" .Release.Namespace $name }}
 {{- $listedByChart := not (dig "cluster" "members" nil .Values.settings) }}
-{{- if and $set $map $listedByChart (eq .Values.store.kind "disk") }}
+{{- if and $map $listedByChart (eq .Values.store.kind "disk") }}
 {{- $old := (get $map.data "node.yaml" | fromYaml).cluster }}
 {{- $new := (include "rescind.config" . | fromYaml).cluster }}
 {{- /* "kubectl scale" changes the StatefulSet, but not the list. */}}
-{{- $from := $old.members | default list | len | default (int $set.spec.replicas) }}
+{{- $from := $old.members | default list | len | default (int ($set.spec).replicas) }}
 {{- $to := int .Values.replicas }}
 {{- $cannot := printf "replicas cannot go from %d to %d in this upgrade" $from $to }}
 {{- $restart := printf "restart all members together (kubectl -n %s delete pod -l app.kubernetes.io/name=%s,app.kubernetes.io/instance=%s)" .Release.Namespace .Chart.Name .Release.Name }}

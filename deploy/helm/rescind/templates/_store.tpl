@@ -1,18 +1,67 @@
-{{/* Refuses to move a running release to another store if the new pods would become ready with an empty list, so that
-logged-out tokens would pass again. Members with a database fetch no list from other members. Between a StatefulSet and
-a Deployment there is no rolling update, so all old pods stop at once.
+{{/* Refuses an upgrade whose pods would not find the running release's revocations. Such pods either fail, or become
+ready with an empty list, so that logged-out tokens pass again.
 
 lookup finds nothing under "helm template", and "helm rollback" renders nothing, so neither is checked. */}}
 {{- define "rescind.checkStore" -}}
-{{- with lookup "v1" "ConfigMap" .Release.Namespace (include "rescind.name" .) }}
-{{- $from := (get .data "node.yaml" | fromYaml).store.kind }}
-{{- $to := (include "rescind.config" $ | fromYaml).store.kind }}
-{{- $entersDatabase := and (ne $from "sql") (eq $.Values.store.kind "sql") }}
-{{- $leavesDatabase := and (eq $from "sql") (ne $to "sql") }}
-{{- $hadDisks := not (empty (lookup "apps/v1" "StatefulSet" $.Release.Namespace (include "rescind.name" $))) }}
-{{- $stopsAllPods := and (ne $from $to) (ne $hadDisks (eq $.Values.store.kind "disk")) }}
-{{- if or $entersDatabase $leavesDatabase $stopsAllPods }}
-{{- fail (printf "store.kind cannot go from %s to %s in an upgrade, because the new store would lack the revocations. Install a second release, and restore a backup into it; see docs/deploy/kubernetes.md." $from $to) }}
+{{- $name := include "rescind.name" . }}
+{{- $namespace := .Release.Namespace }}
+{{- with lookup "v1" "ConfigMap" $namespace $name }}
+{{- $set := lookup "apps/v1" "StatefulSet" $namespace $name }}
+{{- $workload := $set | default (lookup "apps/v1" "Deployment" $namespace $name) }}
+{{- $newPod := (include "rescind.memberPod" $ | fromYaml).spec }}
+{{- /* The workload is missing if the operator has deleted it, as rescind.checkVolumes advises. */}}
+{{- $oldPod := dig "spec" "template" "spec" $newPod $workload }}
+{{- $oldMember := dict "namespace" $namespace "pod" $oldPod "config" (get .data "node.yaml" | fromYaml) }}
+{{- $newMember := dict "namespace" $namespace "pod" $newPod "config" (include "rescind.config" $ | fromYaml) }}
+{{- $old := include "rescind.listPlace" $oldMember | fromYaml }}
+{{- $new := include "rescind.listPlace" $newMember | fromYaml }}
+{{- $cure := "See 'What an upgrade cannot change' in docs/deploy/kubernetes.md." }}
+
+{{- /* Members with a database fetch a list only from members in memory. Between a StatefulSet and a Deployment there
+is no rolling update, so all old pods stop at once. */}}
+{{- $from := get $old "store.kind" }}
+{{- $to := get $new "store.kind" }}
+{{- $keepsSeeds := ne $.Values.store.kind "sql" }}
+{{- $takesOver := and (eq $from "memory") $keepsSeeds }}
+{{- $crossesDatabase := and (ne (eq $from "sql") (eq $to "sql")) (not $takesOver) }}
+{{- $hadDisks := empty $workload | ternary (eq $from "disk") (not (empty $set)) }}
+{{- $stopsAllPods := ne $hadDisks (eq $.Values.store.kind "disk") }}
+{{- $outlivesPods := and (eq $from $to) (has $to (list "sql" "jetstream")) }}
+{{- if or $crossesDatabase (and $stopsAllPods (not $outlivesPods)) }}
+{{- $named := eq $from $to | ternary $.Values.store.kind $to }}
+{{- fail (printf "store.kind cannot go from %s to %s in an upgrade, because the new store would lack the revocations. %s" $from $named $cure) }}
+{{- end }}
+
+{{- $fixed := list "cluster.name" }}
+{{- if and (eq $from $to) (eq $to "jetstream") }}{{ $fixed = concat $fixed (list "store.stream" "store.domain") }}{{ end }}
+{{- if and (eq $from $to) (eq $to "disk") }}{{ $fixed = append $fixed "data.dir" }}{{ end }}
+{{- range $fixed }}
+{{- if ne (get $old .) (get $new .) }}
+{{- fail (printf "%s cannot go from %q to %q in an upgrade, because the revocations are stored under the old value. %s" . (get $old .) (get $new .) $cure) }}
+{{- end }}
+{{- end }}
+
+{{- if and $old.database $new.database (ne $old.database $new.database) }}
+{{- fail (print "the new database URL names another server, database or schema, which may lack the revocations. If it leads to the same tables, put it into the present Secret first. " $cure) }}
+{{- end }}
+{{- if and $old.key $new.key (ne $old.key $new.key) }}
+{{- fail (print "the new cluster key cannot read the stored revocations. Keep the present key, or change it with 'rescind keys cluster'. " $cure) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Refuses a change of the volumes' template. Kubernetes would refuse it too, but only halfway through the upgrade. */}}
+{{- define "rescind.checkVolumes" -}}
+{{- $name := include "rescind.name" . }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if and $set (eq .Values.store.kind "disk") }}
+{{- $claim := (first $set.spec.volumeClaimTemplates).spec }}
+{{- $oldSize := include "rescind.bytes" $claim.resources.requests.storage }}
+{{- $newSize := include "rescind.bytes" .Values.store.size }}
+{{- $changesSize := and $oldSize $newSize (ne $oldSize $newSize) }}
+{{- $changesClass := ne ($claim.storageClassName | default "") (.Values.store.storageClass | default "") }}
+{{- if or $changesSize $changesClass }}
+{{- fail (printf "store.size and store.storageClass apply only to new volumes, and Kubernetes cannot change them in a StatefulSet. Resize the claims yourself, run 'kubectl -n %s delete statefulset %s --cascade=orphan', which keeps the pods, and upgrade again." .Release.Namespace $name) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,6 @@
 {{- include "rescind.check" . }}
 {{- include "rescind.checkStore" . }}
+{{- include "rescind.checkVolumes" . }}
 {{- include "rescind.checkResize" . }}
 apiVersion: v1
 kind: ConfigMap

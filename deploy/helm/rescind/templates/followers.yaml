@@ -1,9 +1,23 @@
 {{- if .Values.followers.enabled }}
 {{- $name := printf "%s-follower" (include "rescind.name" .) }}
-{{- $labels := dict "app.kubernetes.io/name" (printf "%s-follower" .Chart.Name) "app.kubernetes.io/instance" .Release.Name }}
+{{- $labels := include "rescind.followerSelector" . | fromYaml }}
 {{- if not .Values.followers.secret }}{{ fail "followers.secret is empty: set it to a Secret that holds follower.key and admin.token but not cluster.key; values.yaml shows how to create one" }}{{ end }}
-# Followers find the members through this Service. It includes unready pods, because a member that lacks the issuers'
-# keys still serves followers. A member that has not caught up turns followers away by itself.
+# Followers find the members through this Service. It has an address of its own, because DNS would keep the addresses of
+# stopped pods for 30 s.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "rescind.name" . }}-parents
+  labels: {{- include "rescind.labels" . | nindent 4 }}
+spec:
+  # A member that is stale, or lacks the issuers' keys, is unready but still serves followers. With a database, it matters
+  # more that a follower's first dial succeeds, because its checks wait only 500 ms for a new parent.
+  publishNotReadyAddresses: {{ or (ne .Values.store.kind "sql") .Values.readyOnlyIfFresh }}
+  selector: {{- include "rescind.selector" . | nindent 4 }}
+  ports:
+    - {name: feed, port: {{ .Values.followers.port }}, targetPort: feed}
+---
+# Deprecated: this headless Service is for followers that still name it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -42,60 +56,31 @@ metadata:
 spec:
   {{- if not .Values.followers.autoscaling.enabled }}
   replicas: {{ .Values.followers.replicas }}
+  {{- else }}
+  {{- with lookup "apps/v1" "Deployment" .Release.Namespace $name }}
+  # This is the present count. An upgrade that removed the field would reset the count to one.
+  replicas: {{ .spec.replicas }}
+  {{- end }}
   {{- end }}
   selector:
     matchLabels: {{- toYaml $labels | nindent 6 }}
   strategy:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}
   template:
-    metadata:
-      labels: {{- toYaml $labels | nindent 8 }}
-      annotations:
-        checksum/config: {{ include "rescind.checksum" (include "rescind.followerConfig" .) }}
-    spec:
-      automountServiceAccountToken: false
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext: {{- include "rescind.podSecurity" . | nindent 8 }}
-      containers:
-        - name: rescind
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [serve, --config, /etc/rescind/config/node.yaml]
-          env:
-            - name: RESCIND_NODE_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            {{- $memory := dig "limits" "memory" "" (.Values.followers.resources | default dict) | toString }}
-            {{- if regexMatch "^[0-9]+([KMGT]i|[kMGT])?$" $memory }}
-            - name: GOMEMLIMIT
-              value: {{ include "rescind.memLimit" (dict "memory" $memory "percent" .Values.goMemLimitPercent) | quote }}
-            {{- end }}
-            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
-          ports:
-            {{- include "rescind.containerPorts" . | trim | nindent 12 }}
-          livenessProbe:
-            httpGet: {path: /healthz, port: http, scheme: {{ include "rescind.scheme" .Values.followers.settings }}}
-            periodSeconds: 10
-            timeoutSeconds: 5
-          # A follower is ready once it has its parent's revocations and knows its staleness.
-          readinessProbe:
-            httpGet: {path: /readyz{{ if .Values.followers.readyOnlyIfFresh }}/fresh{{ end }}, port: http, scheme: {{ include "rescind.scheme" .Values.followers.settings }}}
-            periodSeconds: 2
-            timeoutSeconds: 2
-            failureThreshold: 2
-          resources: {{- toYaml .Values.followers.resources | nindent 12 }}
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          volumeMounts:
-            - {name: config, mountPath: /etc/rescind/config, readOnly: true}
-            - {name: secrets, mountPath: /etc/rescind/secrets, readOnly: true}
-            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
-      volumes:
-        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
-        - name: config
-          configMap: {name: {{ $name }}}
-        - name: secrets
-          secret: {secretName: {{ .Values.followers.secret }}, defaultMode: 0440}
+    {{- include "rescind.pod" (merge (dict "Role" (include "rescind.followerRole" . | fromYaml)) .) | nindent 4 }}
+{{- if .Values.podDisruptionBudget.enabled }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- toYaml $labels | nindent 4 }}
+spec:
+  {{- /* "helm upgrade --reuse-values" omits the defaults that the release's first chart lacked. */}}
+  maxUnavailable: {{ dig "podDisruptionBudget" "maxUnavailable" 1 .Values.followers }}
+  selector:
+    matchLabels: {{- toYaml $labels | nindent 6 }}
+{{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1

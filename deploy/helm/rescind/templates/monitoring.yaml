@@ -32,7 +32,10 @@ spec:
       scheme: {{ include "rescind.scheme" $settings | lower }}
       interval: {{ $.Values.serviceMonitor.interval }}
       relabelings: # the alerts expect one job for each cluster
-        - {action: replace, targetLabel: job, replacement: {{ $.Release.Namespace }}/{{ $name }}}
+        - action: replace
+          sourceLabels: [__meta_kubernetes_namespace]
+          targetLabel: job
+          replacement: $1/{{ $name }}
       {{- with $.Values.serviceMonitor.tlsConfig }}
       tlsConfig: {{- toYaml . | nindent 8 }}
       {{- end }}

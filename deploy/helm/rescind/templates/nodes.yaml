@@ -19,7 +19,7 @@ spec:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
   {{- end }}
   template:
-    {{- include "rescind.pod" . | nindent 4 }}
+    {{- include "rescind.memberPod" . | nindent 4 }}
   {{- if $stateful }}
   volumeClaimTemplates:
     - metadata:
