@@ -75,7 +75,7 @@ func insertSession(t *testing.T, store sessionstore.Store) sessionstore.Row {
 func TestSessionsAreReadOnlyFromAPrimary(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		insertSession(t, sessionstore.NewSQL(poolOf(t, d.URL()), "rescind"))
-		store := storeWithRoles(t, d, func(query string) bool { return strings.HasPrefix(query, "SELECT id,") })
+		store := storeWithRoles(t, d, func(query string) bool { return strings.Contains(query, "*/ id,") })
 		if rows, err := store.OfUser(t.Context(), "ada"); token.Status(err) != http.StatusServiceUnavailable {
 			t.Errorf("a standby has answered with %d rows and the error %v", len(rows), err)
 		}

@@ -57,8 +57,8 @@ func (s *Server) annotate(text string, l label) string {
 	return verb + " " + comments + text[len(verb):]
 }
 
-// askForRunning counts the statements that contain $1, and have run for $2 seconds. A role needs no privilege to see its
-// own statements.
+// askForRunning counts the statements that contain $1, and have run for $2 seconds. A role needs no privilege to see
+// its own statements.
 var askForRunning = SQL{
 	Postgres: `SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND pid <> pg_backend_pid()
 		AND strpos(query, $1) > 0 AND query_start <= clock_timestamp() - $2::bigint * interval '1 second'`,

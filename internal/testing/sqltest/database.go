@@ -75,6 +75,9 @@ func (d *Database) DumpAs(role string, options ...string) (string, error) {
 	client := d.Server.client(role,
 		[]string{"pg_dump", "--clean", "--if-exists"},
 		[]string{"mariadb-dump", "--hex-blob"})
+	if d.Server.Kind == MariaDB && UsesMySQL() {
+		client = append(client, "--set-gtid-purged=OFF", "--no-tablespaces")
+	}
 	dump, err := run("", slices.Concat(client, options, []string{d.Name})...)
 	return dump + "\n", err
 }
