@@ -15,6 +15,7 @@
 //	rollouts  changes of the store, the lifetime, the secret and the release under running replicas
 //	members   "rescind serve" with disks or JetStream, and its followers, under faults and load
 //	server    the command rescind, as operators and other services use it
+//	samples   the Go code that teams paste from the manual
 //	bench     every benchmark, as small as it gets
 //	helm      the chart and the manifest in deploy
 //	proxies   the recipes in deploy/recipes, each in its proxy

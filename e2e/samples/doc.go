@@ -1,0 +1,2 @@
+// Package samples runs the Go code that teams paste from the manual, as the pages have it.
+package samples
