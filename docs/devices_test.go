@@ -21,7 +21,7 @@ func TestDevicesPageHasTheCodesDDL(t *testing.T) {
 // The recipe's own tests run these files, and the page's DDL, against PostgreSQL and MariaDB.
 func TestExistingLoginsPageShowsTheTestedCode(t *testing.T) {
 	var want []string
-	for _, name := range []string{"config.go", "exchange.go", "old.go", "logout.go", "others.go"} {
+	for _, name := range []string{"config.go", "once.go"} {
 		source := read(t, "examples/sessions/exchange/"+name)
 		want = append(want, source[strings.Index(source, "package exchange\n"):])
 	}

@@ -1,0 +1,35 @@
+package exchange
+
+import (
+	"net/http"
+	"testing"
+
+	"rescind/guard/sessions"
+	"rescind/internal/testing/sqltest"
+	"rescind/token"
+)
+
+func TestRefreshOnce(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, sqltest.Postgres).forTest(t, false)
+	refresh := func(app App, raw string, status int) sessions.Tokens {
+		t.Helper()
+		tokens, err := RefreshOnce(t.Context(), app.Guard, app.Sessions, raw, sessions.Options{})
+		if got := token.Status(err); got != status {
+			t.Fatalf("the refresh gets the status %d (%v), want %d", got, err, status)
+		}
+		return tokens
+	}
+	phone := r.oldToken(day)
+	laptop := r.oldToken(2 * day)
+	tablet := r.oldToken(3 * day)
+
+	session := refresh(r.a, phone, http.StatusOK)
+	refresh(r.b, phone, http.StatusUnauthorized)
+	refresh(r.b, laptop, http.StatusOK)
+	r.verify(refresh(r.b, session.RefreshToken, http.StatusOK).AccessToken)
+	r.wantSessions(2)
+
+	check(t, r.a.Guard.LogoutUser(t.Context(), r.user))
+	refresh(r.b, tablet, http.StatusUnauthorized)
+}
