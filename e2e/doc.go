@@ -9,17 +9,19 @@
 //
 // # Packages
 //
-//	replicas  replicas without a database: scaling, rollouts, and faults of DNS, NATS and the network
-//	database  replicas with PostgreSQL or MariaDB: crashes, restores, failovers, roles and freezes
-//	sqlstore  the database store, both imports, sessions and the commands, with real servers and each driver
-//	rollouts  changes of the store, the lifetime, the secret and the release under running replicas
-//	members   "rescind serve" with disks or JetStream, and its followers, under faults and load
-//	server    the command rescind, as operators and other services use it
-//	samples   the Go code that teams paste from the manual
-//	bench     every benchmark, as small as it gets
-//	helm      the chart and the manifest in deploy
-//	proxies   the recipes in deploy/recipes, each in its proxy
-//	alerts    the alert rules in deploy/observe: a fault and its runbook for each
+//	replicas    replicas without a database: scaling, rollouts, and faults of DNS, NATS and the network
+//	database    replicas with PostgreSQL or MariaDB: crashes, restores, failovers, roles and freezes
+//	sqlstore    the database store, both imports, sessions and the commands, with real servers and each driver
+//	rollouts    changes of the store, the lifetime, the secret and the release under running replicas
+//	members     "rescind serve" with disks or JetStream, and its followers, under faults and load
+//	server      the command rescind, as operators and other services use it
+//	samples     the Go code that teams paste from the manual
+//	bench       every benchmark, as small as it gets
+//	helm        the chart and the manifests in deploy, rendered without a cluster
+//	proxies     the recipes in deploy/recipes, each in its proxy
+//	alerts      the alert rules in deploy/observe: a fault and its runbook for each
+//	services    a login service with a database, and the services that follow it
+//	kubernetes  the chart and the manifests on a real cluster, under traffic
 //
 // They share three packages in internal. Package launch builds programs and starts processes. Package site describes
 // and runs machines, nodes and their servers. Package judge decides whether an answer breaks a promise.
