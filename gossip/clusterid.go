@@ -99,6 +99,9 @@ func (c *clusterIdentity) tick(now time.Duration, self Origin, peers []*peer) {
 	}
 }
 
+// postpone restarts the wait for the peers' ID. Without it, each quiet node would create an ID of its own.
+func (c *clusterIdentity) postpone() { c.syncedAt = 0 }
+
 // isLowestAlive also counts a peer whose heartbeats are merely late. Otherwise both nodes would create an ID, and then
 // report a merge.
 func isLowestAlive(now time.Duration, self Origin, peers []*peer) bool {

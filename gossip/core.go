@@ -44,6 +44,9 @@ const (
 // Every now argument is a reading of one monotonic clock, as a duration since any fixed moment. That clock must keep
 // counting while the machine is suspended.
 type Core struct {
+	//lint:ignore U1000 Package fleet reaches this field.
+	fleetLink
+
 	cfg Config
 
 	// own is the numbered sequence of records that this node has accepted in the current process run. Unlike the stream
@@ -57,6 +60,10 @@ type Core struct {
 
 	// started is when New was called, and tickedAt is when Tick was last called.
 	started, tickedAt time.Duration
+
+	// logged and loggedAsOf are the arguments of the latest call of Vouch. Only a node with a database keeps logged.
+	logged     map[Origin]Position
+	loggedAsOf time.Duration
 
 	refused    Refused
 	otherStore otherStore
@@ -79,6 +86,10 @@ type Core struct {
 	ackGate    *ackGate
 	confirmer  *confirmer
 	resender   *resender
+
+	quiet   *quietMode
+	logAcks *logAcks
+	orphans *orphans
 }
 
 // New returns a Core, given the current readings of the monotonic clock and the wall clock.
@@ -94,6 +105,9 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	c.ackGate = &ackGate{peers: c.peers}
 	c.confirmer = &confirmer{core: c}
 	c.resender = &resender{core: c}
+	c.quiet = &quietMode{core: c, needsAny: true}
+	c.logAcks = &logAcks{core: c, owed: map[Origin]owedAck{}}
+	c.orphans = &orphans{core: c, unlogged: map[Origin]unlogged{}}
 	c.buildReplication(now)
 	c.heartbeats = newHeartbeater(c, now)
 	c.membership = newMembership(c)
@@ -132,7 +146,11 @@ func (c *Core) buildReplication(now time.Duration) {
 func (c *Core) Propose(records []rescind.Record) (last uint64) { return c.propose(records, nil) }
 
 func (c *Core) propose(records []rescind.Record, confirmers []Origin) (last uint64) {
-	for part := range slices.Chunk(records, c.out.batchCapacity(len(c.peers.all()))) {
+	capacity := c.out.batchCapacity(len(c.peers.all()))
+	if c.quiet.isQuiet {
+		capacity = min(capacity, quietBatch) // A larger message would take a connection to each replica.
+	}
+	for part := range slices.Chunk(records, capacity) {
 		first := c.own.received + 1
 		c.own.extend(part)
 		b := &Batch{First: first, Head: c.own.head, Records: part, Confirmers: confirmers}
@@ -154,7 +172,7 @@ func (c *Core) Step(now time.Duration, m Message) {
 		c.handleOwnOrigin(now, m, fresh)
 		return
 	}
-	if c.otherStore.refuses(now, m, fresh, &c.cfg) {
+	if c.quiet.step(now, m, fresh) || c.otherStore.refuses(now, m, fresh, &c.cfg) {
 		return
 	}
 	c.heartbeats.observeVersion(now, m)
@@ -342,6 +360,8 @@ func (c *Core) matchedPeer(now time.Duration, p *peer) {
 func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.tickedAt = now
 	c.observeWall(now, wall)
+	c.quiet.tick(now)
+	c.logAcks.tick(now)
 	c.heartbeats.tick(now)
 	c.confirmer.tick(now)
 	c.resender.tick(now)

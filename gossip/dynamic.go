@@ -297,7 +297,9 @@ func (d *dynamicMembership) snapshotInstalled(rescind.Millis) {}
 func (d *dynamicMembership) needsAdvance() bool { return !d.core.readiness.hasCaughtUp() }
 
 func (d *dynamicMembership) tick(now time.Duration) {
-	if d.isSynced() {
+	if d.core.quiet.isQuiet {
+		d.cluster.postpone()
+	} else if d.isSynced() {
 		d.cluster.tick(now, d.core.cfg.Origin, d.peers.all())
 	}
 }

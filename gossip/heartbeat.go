@@ -74,6 +74,10 @@ func (h *heartbeater) peerRestarted(p *peer) { p.current.heartbeats.greet = true
 
 // tick sends the periodic heartbeat if it is due.
 func (h *heartbeater) tick(now time.Duration) {
+	if h.core.quiet.isQuiet {
+		h.nextAt = now + HeartbeatEvery
+		return
+	}
 	if mustSpeedUp := h.pace.update(now); mustSpeedUp || now >= h.nextAt {
 		h.nextAt = h.pace.next(now)
 		h.send(now, 0)
@@ -89,8 +93,25 @@ func (h *heartbeater) send(now time.Duration, receiver Origin) {
 	h.core.out.sendTo(receiver, b)
 }
 
+// sendEcho sends p a short heartbeat that only confirms p's latest one.
+func (h *heartbeater) sendEcho(now time.Duration, p *peer) {
+	b := h.next(now)
+	b.Living = true // The heartbeat is no part of a complete version vector.
+	b.After = p.origin - 1
+	b.UpTo = p.origin
+	b.Views = []VectorEntry{h.core.ownEntry(), h.peers.vectorEntry(now, p)}
+	h.core.out.sendTo(p.origin, b)
+}
+
 // next returns a new heartbeat with the next number, and records its send time. The caller adds the version vector.
 func (h *heartbeater) next(now time.Duration) *Heartbeat {
+	b := h.blank(now)
+	h.core.quiet.describe(b)
+	return b
+}
+
+// blank is like next, but leaves the heartbeat's purpose to the caller.
+func (h *heartbeater) blank(now time.Duration) *Heartbeat {
 	c := h.core
 	h.count++
 	h.sentAt[h.count%uint64(len(h.sentAt))] = now
@@ -182,6 +203,8 @@ func (h *heartbeater) step(now time.Duration, m Message, sentAt time.Duration, i
 	if p.current.heartbeats.greet && (isFresh || p.hasEchoed()) {
 		p.current.heartbeats.greet = false
 		h.send(now, p.origin)
+	} else if isFresh && h.pace.isTooSlowFor(p) {
+		h.sendEcho(now, p)
 	}
 	c.progressOf(now, p)
 }
@@ -201,6 +224,7 @@ func (h *heartbeater) sender(now, sentAt time.Duration, o Origin) *peer {
 	}
 	if p != nil {
 		p.liveness = lastSeenAt(sentAt)
+		h.core.vouchIfLogged(now, p)
 	}
 	return p
 }

@@ -109,6 +109,7 @@ func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry
 	}
 	p.admission.chargeIntroduction(reporter)
 	p.liveness = presumedAlive(now)
+	h.core.vouchIfLogged(now, p)
 	return p
 }
 

@@ -127,7 +127,7 @@ func (a *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
 	if key != nil && slices.Contains(b.Codes, key.BatchMAC(a.hasher.Sum(m.From, m.Epoch, b))) {
 		return true
 	}
-	if p.current.echo.coversUs() && len(b.Codes) < wire.MaxBatchMACs {
+	if p.current.echo.coversUs() && !p.mayBeQuiet() && len(b.Codes) < wire.MaxBatchMACs {
 		a.refused.Numbers++
 	}
 	return false

@@ -24,8 +24,7 @@ func freshRecords(from, n int) []rescind.Record {
 	return records
 }
 
-// With more peers than MACs in a batch, each peer finds its MAC in one copy, and no peer counts the other copies as
-// forged.
+// With more peers than MACs in a batch, each peer gets one message with its own MAC, also when the batch is resent.
 func TestBatchesToMany(t *testing.T) {
 	a, b := twoWithKeys(t)
 	for i := range 150 {
@@ -37,10 +36,20 @@ func TestBatchesToMany(t *testing.T) {
 	a.Ready(2 * time.Second)
 	a.Propose(freshRecords(0, 3))
 	sent := a.Ready(2 * time.Second).Send
-	if len(sent) != 2 {
-		t.Fatalf("%d messages, want 2", len(sent))
+	if len(sent) != 151 {
+		t.Fatalf("%d messages, want one for each peer", len(sent))
 	}
-	for _, out := range sent {
+
+	a.Expedite(2 * time.Second)
+	a.resender.resend(0, []Origin{b.cfg.Origin}, 0)
+	resent := a.Ready(2 * time.Second).Send
+	if len(resent) != 1 {
+		t.Fatalf("%d messages are resent to one peer", len(resent))
+	}
+	for _, out := range append(sent, resent...) {
+		if out.To != b.cfg.Origin {
+			continue
+		}
 		m, err := Decode(out.Message.Append(nil))
 		if err != nil {
 			t.Fatal(err)

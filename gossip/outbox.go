@@ -58,20 +58,28 @@ func (o *outbox) batchCapacity(peers int) int {
 	return max(1, min(maxBatch, o.broadcastLimit-(macBytes+recordfmt.Size-1)/recordfmt.Size))
 }
 
-// broadcastBatch queues a batch with one MAC for each admitted peer. If the MACs do not fit in one message, it
-// queues several copies of the batch.
+// broadcastBatch queues a batch with one MAC for each admitted peer. If the MACs do not fit in one message, each peer
+// gets a message of its own.
 func (o *outbox) broadcastBatch(b *Batch) {
-	macs := o.auth.batchMACs(b)
-	// Each copy of the batch carries exactly MaxBatchMACs MACs, and the last copy repeats some MACs to reach that
-	// number. A receiver takes a shorter list to be complete, and would count the batch as forged if its own MAC were
-	// missing.
-	for ; len(macs) > wire.MaxBatchMACs; macs = macs[min(wire.MaxBatchMACs, len(macs)-wire.MaxBatchMACs):] {
-		extra := *b
-		extra.Codes = macs[:wire.MaxBatchMACs]
-		o.broadcast(&extra)
+	if b.Codes = o.auth.batchMACs(b); len(b.Codes) <= wire.MaxBatchMACs {
+		o.broadcast(b)
+		return
 	}
-	b.Codes = macs
-	o.broadcast(b)
+	for _, p := range o.auth.peers.all() {
+		if !p.hasLeft() {
+			o.sendBatch(p, b)
+		}
+	}
+}
+
+// sendBatch queues a copy of b for p, with p's MAC alone.
+func (o *outbox) sendBatch(p *peer, b *Batch) {
+	own := *b
+	own.Codes = nil
+	if key := o.auth.macKey(p); key != nil {
+		own.Codes = []uint64{key.BatchMAC(o.auth.hasher.Sum(o.from, o.epoch, b))}
+	}
+	o.sendTo(p.origin, &own)
 }
 
 // forward queues m unchanged, so m may also be a message of another node, such as a signed heartbeat to relay.

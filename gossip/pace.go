@@ -3,6 +3,8 @@ package gossip
 import (
 	"slices"
 	"time"
+
+	"rescind/gossip/internal/wire"
 )
 
 const (
@@ -11,7 +13,8 @@ const (
 	RelaxedStaleness = 10 * time.Second
 
 	// intervalPerMember makes the slow heartbeat interval grow with the cluster, so that each node receives about 20
-	// heartbeats a second. Above 50 members, slowProofWithin caps the interval, and each node receives more.
+	// heartbeats a second. In memory, above 50 members, slowProofWithin caps the interval,
+	// and each node receives more.
 	intervalPerMember = 50 * time.Millisecond
 
 	// slowProofWithin limits the slow interval: an exchange of heartbeats must prove a staleness bound within this
@@ -33,7 +36,8 @@ const (
 // Every member receives and verifies every heartbeat, so a fixed interval makes each member's work grow with the
 // cluster. A member therefore slows down while it and all of its peers are patient. A member is patient if it holds a
 // list, nobody has asked it for a tight staleness bound, and all of its peers' heartbeats arrive on time. One impatient
-// member returns the whole cluster to HeartbeatEvery.
+// member returns the whole cluster to HeartbeatEvery. The writers of a shared log ignore each other's patience, because the
+// log bounds their staleness.
 //
 // The pace never affects the truth of a staleness bound, which only echoes prove. It affects the size of the bound, and
 // how long a stopped member counts as alive.
@@ -64,7 +68,7 @@ func (p *pace) isPatient(now time.Duration) bool {
 	}
 	return !slices.ContainsFunc(c.peers.all(), func(q *peer) bool {
 		isOnTime := q.liveness.isOnTime(now) && q.bound.proven && now-q.bound.asOf < slowProofWithin+overdueAfter
-		return p.matters(q) && (!isOnTime || c.cfg.Memory == nil && !q.usesSharedLog())
+		return p.matters(q) && (!isOnTime || c.cfg.Memory == nil)
 	})
 }
 
@@ -75,8 +79,20 @@ func (p *pace) mayBeSlow() bool {
 	})
 }
 
-// matters reports whether q affects the pace. It does if it is on the member list and has not left.
+// matters reports whether q can speed up this node's heartbeats. A new peer with a store may turn out to write to the
+// shared log, so it matters only once that log has been read again.
 func (p *pace) matters(q *peer) bool {
+	c := p.core
+	mayUseLog := c.cfg.Memory == nil && !q.isInMemory() && c.loggedAsOf != 0 && c.loggedAsOf < q.current.enteredAt
+	return p.isMember(q) && !q.usesSharedLog() && !mayUseLog
+}
+
+// isTooSlowFor reports whether q is starting, and would wait too long for this node's next periodic heartbeat.
+func (p *pace) isTooSlowFor(q *peer) bool {
+	return p.slowdown > 0 && q.usesSharedLog() && !q.isSynced() && !q.hasLeft()
+}
+
+func (p *pace) isMember(q *peer) bool {
 	return !q.hasLeft() && p.core.peers.isListed(p.core.tickedAt, q)
 }
 
@@ -98,9 +114,12 @@ func (p *pace) next(now time.Duration) time.Duration {
 func (p *pace) slowInterval() time.Duration {
 	members := 1
 	for _, q := range p.core.peers.all() {
-		if p.matters(q) {
+		if p.isMember(q) {
 			members++
 		}
+	}
+	if p.core.cfg.Memory == nil { // The shared log supplies the proofs.
+		return min(time.Duration(members)*intervalPerMember, wire.MaxSlowdown)
 	}
 	// A proof takes one interval for this node's heartbeat, and then a full rotation of the peer's version vector.
 	return min(time.Duration(members)*intervalPerMember, slowProofWithin/time.Duration(1+p.rotation()))

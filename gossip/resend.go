@@ -97,8 +97,14 @@ func (r *resender) resend(heldByAll uint64, lacking []Origin, holder Origin) {
 	last := min(r.urgentTo, first+rules.MaxResent-1)
 	records, _ := c.own.slice(first, last)
 	b := &Batch{First: first, Head: last, Records: records}
-	if b.Codes = c.auth.batchMACs(b); len(records) == 0 || len(b.Codes) > wire.MaxBatchMACs {
+	if len(records) == 0 {
 		return
+	}
+	if b.Codes = c.auth.batchMACs(b); len(b.Codes) > wire.MaxBatchMACs {
+		for _, o := range lacking {
+			c.out.sendBatch(c.peers.get(o), b)
+		}
+		return // A gossiped batch would need all MACs.
 	}
 	for _, o := range lacking {
 		c.out.sendTo(o, b)

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"rescind/internal/fleet"
 )
 
 // The nodes of a cluster may share one durable log, to which each node writes the records that it accepts. A node reads
@@ -26,6 +28,33 @@ import (
 // download a snapshot when a peer mentions that origin's records. Such an origin is not listed as a member. This node
 // need not wait for its heartbeats, because every record that it acknowledges is in the log.
 func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
+	c.loggedAsOf = asOf
+	if fleet.Of(c) != nil {
+		c.logged = positions
+		c.logAcks.answer(now)
+		c.orphans.settle(now)
+		for _, p := range c.peers.all() {
+			c.vouchIfLogged(now, p)
+		}
+	}
+	if !c.quiet.isQuiet {
+		c.trackLogged(now, positions)
+	}
+	c.progress(now)
+}
+
+// vouchIfLogged applies the latest call of Vouch to p, if this node has a database and p writes to it. It is also called
+// for each new peer. This node would otherwise fetch that peer's records, and append them to the log a second time.
+func (c *Core) vouchIfLogged(now time.Duration, p *peer) {
+	if at, isLogged := c.logged[p.origin]; isLogged {
+		c.vouchFor(now, p, at)
+	} else if replica := fleet.Of(c); replica != nil && replica.IsRegistered(uint64(p.origin)) {
+		c.vouchFor(now, p, Position{Epoch: c.cfg.Epoch}) // All replicas with a database have the same epoch.
+	}
+}
+
+// trackLogged applies the positions, and adds their origins to the peer table.
+func (c *Core) trackLogged(now time.Duration, positions map[Origin]Position) {
 	// The peer table may not have capacity for every origin. Add the origins with the newest epochs first, because
 	// those are the most likely to appear in the peers' version vectors.
 	latest := func(a, b Origin) int {
@@ -41,15 +70,17 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 				continue
 			}
 		}
-		at := positions[o]
-		c.learn(now, p, VectorEntry{Origin: o, At: at, Based: true})
-		if p.epoch() != at.Epoch {
-			continue // The position is not in the epoch that this node knows for the origin.
-		}
-		p.current.stream.joinSharedLog()
-		p.bound.advance(asOf)
+		c.vouchFor(now, p, positions[o])
 	}
-	c.progress(now)
+}
+
+func (c *Core) vouchFor(now time.Duration, p *peer, at Position) {
+	c.learn(now, p, VectorEntry{Origin: p.origin, At: at, Based: true})
+	if p.epoch() != at.Epoch {
+		return // The position is not in the epoch that this node knows for the origin.
+	}
+	p.current.stream.joinSharedLog()
+	p.bound.advance(c.loggedAsOf)
 }
 
 // acknowledgeSharedLog marks the records received from writers of the shared log as durable, and acknowledges them.

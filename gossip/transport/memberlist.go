@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rescind/internal/fleet"
 )
 
 // MemberlistConfig configures a [Memberlist] transport.
@@ -89,6 +91,9 @@ func (c *MemberlistConfig) validate() error {
 // Memberlist is a transport without a broker, in which every member sends directly to every other member. Its
 // methods are safe for concurrent use.
 type Memberlist struct {
+	//lint:ignore U1000 Package fleet reaches this field.
+	fleetLink
+
 	cfg       MemberlistConfig
 	log       *slog.Logger
 	bound     netip.AddrPort
@@ -130,6 +135,9 @@ type Memberlist struct {
 	cancelAddressWatch context.CancelFunc
 	addressWatch       sync.WaitGroup
 }
+
+// fleetLink is the unexported name under which a Memberlist embeds its link to a replica with a database.
+type fleetLink = fleet.Link
 
 // maxDatagrams is the capacity of the queue of outgoing datagrams, which thus holds a few megabytes at most.
 const maxDatagrams = 4096

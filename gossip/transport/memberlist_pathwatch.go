@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/fleet"
 	"rescind/internal/network/natsconn"
 	"rescind/internal/retry"
 )
@@ -24,7 +25,7 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		for _, to := range m.roster.due(time.Now()) {
+		for _, to := range m.dueChecks(time.Now()) {
 			select {
 			case slots <- struct{}{}:
 			default:
@@ -38,6 +39,23 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 			})
 		}
 	}
+}
+
+// dueChecks returns the members to check now. In a large fleet, the database makes up for a blocked path. A replica
+// then checks only until it knows that its own address works, and follows up on the faults that it has found.
+func (m *Memberlist) dueChecks(now time.Time) (due []*member) {
+	if !fleet.InLarge(m) {
+		return m.roster.due(now)
+	}
+	needsFirstCheck := m.seeksRoute()
+	for _, to := range m.roster.reachable() {
+		isFaulty := to.revived || to.blocked.Load() > 0
+		if (isFaulty || needsFirstCheck) && now.UnixNano() >= to.checkAt.Load() {
+			due = append(due, to)
+			needsFirstCheck = false
+		}
+	}
+	return due
 }
 
 // due returns the members that are due for a path check, in order of priority. The order matters above about 120

@@ -11,13 +11,16 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rescind/internal/fleet"
 )
 
 // rememberGone is how long a member that left or died stays in the roster, unless it returns.
 const rememberGone = 10 * time.Minute
 
-// maxMembers limits the number of live members that the roster accepts from memberlist.
-const maxMembers = 1100
+// maxMembers limits the number of live members that the roster accepts from memberlist. A killed member counts as live
+// for a while, so the limit exceeds that of a fleet.
+const maxMembers = fleet.MaxReplicas * 6 / 5
 
 var (
 	errMoved = errors.New("a known member is reported with another address or identity, which cannot happen within " +
@@ -166,8 +169,20 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 			ended = append(ended, o)
 		}
 	}
-	r.publish()
+	if old == nil && takesOver && len(ended) == 0 {
+		r.publishNewest(m)
+	} else {
+		r.publish()
+	}
 	return old, ended, err
+}
+
+// publishNewest is a faster publish after m alone has joined. A starting replica calls it once for each member.
+func (r *roster) publishNewest(m *member) {
+	alive := slices.DeleteFunc(slices.Concat([]*member{m}, r.reachable()), func(o *member) bool {
+		return o != m && o.peer.Address == m.peer.Address
+	})
+	r.reach.Store(&alive)
 }
 
 // gone marks a member as dead, unless it has announced that it leaves.
@@ -182,7 +197,7 @@ func (r *roster) mark(name string, state PeerState, now time.Time) *member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m := r.all[name]
-	if state == PeerLeft && len(r.goodbyes) < 1000 {
+	if state == PeerLeft && len(r.goodbyes) < maxMembers {
 		r.goodbyes[name] = now
 	}
 	if m == nil || m.peer.State == PeerLeft || m.peer.State == state {

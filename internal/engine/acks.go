@@ -33,6 +33,7 @@ type ackWaiter struct {
 	inMemory int                      // How many of those peers have no storage.
 	missing  map[gossip.Origin]string // The names of the members that have not acknowledged yet.
 	awaited  []gossip.Origin          // The call also waits for these replicas, for a limited time; see everywhere.go.
+	requests ackRequests              // Only a replica of a large fleet sends requests.
 	// static is true if Config.Members is set. A configured member that has never been reached has no known ID, so the
 	// map ackWaiter.missing lists it under a placeholder ID.
 	static bool
@@ -42,6 +43,7 @@ type ackWaiter struct {
 // which acknowledgements the call requires. The parameter listed maps the other current members to their names.
 func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]string) *ackWaiter {
 	w := &ackWaiter{start: start, stored: make(chan struct{}), missing: listed}
+	w.requests.level = ack
 	w.needsSeveral = dependsOnMembers(ack) || ack > rules.AckInMemory
 	others := len(listed)
 	switch ack {

@@ -31,7 +31,7 @@ const usualRegistration = 5 * time.Second
 // admits reports whether the node may use a message of this sender. A member stays admitted after its registration has
 // expired, because gossip matters most to a replica that cannot reach the database.
 func (r *registeredOnly) admits(sender gossip.Origin) bool {
-	if r.database.IsRegistered(uint64(sender)) {
+	if r.database.IsRegistered(uint64(sender)) || r.database.WasRegistered(uint64(sender)) {
 		return true
 	}
 	if slices.ContainsFunc(r.state.members(), func(m gossip.Member) bool { return m.Origin == sender }) {

@@ -89,7 +89,7 @@ func (g confirmGate) countOnceReady(ack rescind.Ack) func(*ackWaiter) bool {
 		if !g.state.isReady() {
 			return false
 		}
-		w.missing = g.state.ackMembers()
+		w.missing = g.state.ackMembersFor(ack)
 		others := len(w.missing)
 		for _, o := range w.origins {
 			delete(w.missing, o)

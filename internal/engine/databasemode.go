@@ -8,6 +8,7 @@ import (
 
 	"rescind/filter"
 	"rescind/gossip"
+	"rescind/internal/fleet"
 	"rescind/internal/storage/durable"
 )
 
@@ -21,27 +22,55 @@ type databaseMode struct {
 	// logged holds the position of each replica that is known to write to the database.
 	logged map[uint64]durable.Position
 
+	// written holds the entries of logged that cover a record, sorted by origin.
+	written []gossip.StreamProgress
+
 	// unloggedSince holds the members that are not in logged, each with the time when the member list first showed it.
 	// Such a member uses another store, or is a new replica that the next read of the database will find.
 	unloggedSince map[gossip.Origin]time.Duration
 
 	registered   map[gossip.Origin]bool // These replicas were registered at the latest read.
 	unregistered []gossip.Origin        // These were registered only at the read before.
+
+	searchedAt time.Duration // The search at the seeds had ended by this time, or has not if it is 0.
 }
 
 func (m *databaseMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
-	m.logged, _ = m.database.Held()
+	cfg.MaxMembers = 0 // The database limits the replicas.
 	core, err := m.sharedLogMode.newCore(cfg, set)
-	if err == nil {
-		core.SetHurry(false) // Reads of the database bound the staleness, so no limit needs fast heartbeats.
+	if err != nil {
+		return nil, err
 	}
-	return core, err
+	core.SetHurry(false) // Reads of the database bound the staleness, so no limit needs fast heartbeats.
+	fleet.Attach(core, m.state.fleet)
+	m.reportProgress(core)
+	return core, nil
 }
 
 func (m *databaseMode) reportProgress(core *gossip.Core) {
-	m.logged, _ = m.database.Held()
+	if logged, _ := m.database.Held(); !maps.Equal(logged, m.logged) {
+		m.setLogged(logged)
+	}
 	m.sharedLogMode.reportProgress(core)
-	m.keepOrphans(core)
+	if !m.state.isQuiet() { // A quiet core finds orphans itself.
+		m.keepOrphans(core)
+	}
+}
+
+func (m *databaseMode) setLogged(logged map[uint64]durable.Position) {
+	m.logged = logged
+	m.written = m.written[:0]
+	for _, o := range slices.Sorted(maps.Keys(logged)) {
+		if at := logged[o]; at.Seq > 0 {
+			m.written = append(m.written, gossip.StreamProgress{Origin: gossip.Origin(o), At: at, Based: true, Entry: at})
+		}
+	}
+}
+
+// isLogged reports whether the node with this origin is known to write to the database.
+func (m *databaseMode) isLogged(o gossip.Origin) bool {
+	_, hasPosition := m.logged[uint64(o)]
+	return hasPosition || m.database.IsRegistered(uint64(o))
 }
 
 // keepOrphans requests a copy of the list in the log if a replica's registration has ended before that replica stored
@@ -75,17 +104,20 @@ func (m *databaseMode) keepOrphans(core *gossip.Core) {
 // withLogged leaves out the replicas of which neither source shows a record. Such a replica may have been frozen for so
 // long that a compaction has dropped its position. WaitFor would then never reach the versions of its earlier records.
 func (m *databaseMode) withLogged(held []gossip.StreamProgress) []gossip.StreamProgress {
-	held = slices.DeleteFunc(held, func(h gossip.StreamProgress) bool {
-		_, isLogged := m.logged[uint64(h.Origin)]
-		return isLogged && h.At.Seq == 0
-	})
+	held = slices.DeleteFunc(held, func(h gossip.StreamProgress) bool { return h.At.Seq == 0 && m.isLogged(h.Origin) })
+
 	byOrigin := func(h gossip.StreamProgress, o gossip.Origin) int { return cmp.Compare(h.Origin, o) }
-	for o, at := range m.logged {
-		if i, found := slices.BinarySearchFunc(held, gossip.Origin(o), byOrigin); !found && at.Seq > 0 {
-			held = slices.Insert(held, i, gossip.StreamProgress{Origin: gossip.Origin(o), At: at, Based: true, Entry: at})
+	merged := make([]gossip.StreamProgress, 0, len(held)+len(m.written))
+	rest := m.written
+	for _, h := range held {
+		i, isInBoth := slices.BinarySearchFunc(rest, h.Origin, byOrigin)
+		merged = append(append(merged, rest[:i]...), h)
+		if isInBoth {
+			i++
 		}
+		rest = rest[i:]
 	}
-	return held
+	return append(merged, rest...)
 }
 
 // completeAsOf considers only the members that use another store. nodeState.staleness also limits the result by the
@@ -94,7 +126,7 @@ func (m *databaseMode) completeAsOf(_ *gossip.Core, v *view) (asOf time.Duration
 	asOf, known, now := forever, true, v.at
 	unloggedSince := map[gossip.Origin]time.Duration{}
 	for _, member := range v.members {
-		if _, isLogged := m.logged[uint64(member.Origin)]; isLogged || !member.Counts || member.Left && member.Behind == 0 {
+		if m.isLogged(member.Origin) || !member.Counts || member.Left && member.Behind == 0 {
 			continue
 		}
 		listedAt := cmp.Or(m.unloggedSince[member.Origin], now)
@@ -108,9 +140,18 @@ func (m *databaseMode) completeAsOf(_ *gossip.Core, v *view) (asOf time.Duration
 	return asOf, known
 }
 
+// listenInLargeFleet is how long a starting replica with seeds or NATS listens for heartbeats.
+const listenInLargeFleet = 6 * gossip.HeartbeatEvery
+
 // decideReady looks for peers with another store only if seeds or NATS are configured.
 func (m *databaseMode) decideReady(core *gossip.Core, v *view) ([]Reason, bool) {
-	if !m.readyFromLog && !m.cfg.expectsPeers() {
+	// In a large fleet, no replica answers. Members with another store send frequent heartbeats, so listening finds them.
+	m.searchedAt = cmp.Or(m.searchedAt, v.at)
+	hearsNobody := m.database.IsLarge() && len(v.members) == 0 && m.database.Intact()
+	if !m.readyFromLog && (!m.cfg.expectsPeers() || hearsNobody) {
+		if m.cfg.expectsPeers() && !v.synced && v.at-m.searchedAt < listenInLargeFleet {
+			return []Reason{because(ReasonLooking, "listening for members with another store")}, false
+		}
 		m.readyFromLog = true
 		core.MarkFirstNode()
 	}

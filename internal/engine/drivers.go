@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/fleet"
 	"rescind/internal/keys"
 	"rescind/internal/network/delivery"
 	"rescind/internal/storage/durable"
@@ -139,6 +140,7 @@ type MemberlistOptions struct {
 // Memberlist is the gossip transport. [rescind/gossip/transport.Memberlist] documents the methods.
 type Memberlist interface {
 	messageTransport
+	fleet.Linked
 	Gossip(msg []byte, first delivery.Node)
 	SetKeys(keys [][]byte) error
 

@@ -73,7 +73,8 @@ type loop struct {
 
 	proposed []rescind.Record // Records that the core has taken, and that processReady has not yet given to the feed.
 
-	lastProposed uint64 // This is the sequence number of this node's latest record.
+	lastProposed  uint64 // This is the sequence number of this node's latest record.
+	lastBroadcast uint64 // This node's records have been broadcast up to this sequence number.
 
 	hasExpedited  bool // The core has taken urgent records, and processReady has not yet sent them.
 	natsIsStandby bool // The result of network.natsCanStandBy at lastLimits.
@@ -490,7 +491,7 @@ func (l *loop) processReady() {
 	// record before the followers do.
 	l.announce(r.Apply)
 	for _, out := range r.Send {
-		l.network.send(out, l.gossipSuffices(out))
+		l.network.send(out, l.soleTransport(out))
 	}
 	l.hasExpedited = false
 	if l.state.traits.inMemory && len(r.Send) > 0 && r.Send[0].To == 0 {
@@ -532,7 +533,7 @@ func (l *loop) announce(received []rescind.Record) {
 func (l *loop) sendIfSnapshotRequest(out gossip.Outgoing) bool {
 	_, isRequest := out.Message.Body.(*gossip.StateRequest)
 	if isRequest {
-		l.network.send(out, false)
+		l.network.send(out, nil)
 		runtime.Gosched() // Let the transport's goroutine run.
 	}
 	return isRequest

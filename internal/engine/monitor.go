@@ -51,6 +51,9 @@ func (n *Node) Status() Status {
 	}
 	s.Carriers = s.Transports
 	n.monitor.fillStatus(&s, n.writer.acks.WindowsOf())
+	if n.state.fleet != nil {
+		n.state.fleet.fillStatus(&s)
+	}
 	if ended := n.life.endReasons(); ended != nil {
 		s.Reasons = ended
 	}

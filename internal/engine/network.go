@@ -15,6 +15,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/fleet"
 	"rescind/internal/network/delivery"
 	"rescind/internal/network/seal"
 	"rescind/internal/recordfmt"
@@ -49,8 +50,9 @@ type network struct {
 	counters *counters
 	log      *slog.Logger
 
-	self gossip.Origin
-	only *registeredOnly // The pointer is nil if every holder of the key is a peer.
+	self  gossip.Origin
+	only  *registeredOnly // The pointer is nil if every holder of the key is a peer.
+	fleet *fleetReplica   // The pointer is nil without Config.SQL.
 
 	keysMu sync.Mutex // This mutex serialises changes of the transport keys.
 	sealer *seal.Ring
@@ -109,6 +111,9 @@ func (n *network) open(d Drivers, self delivery.Node, natsURL string) (err error
 		if err != nil {
 			return fmt.Errorf("start gossip: %w", err)
 		}
+		if n.fleet != nil {
+			fleet.Attach(n.memberlist, n.fleet)
+		}
 		n.transports = append(n.transports, n.memberlist)
 	}
 	if c := n.cfg.NATS; c != nil {
@@ -159,9 +164,9 @@ const smallMessage = 1200
 // receiver uses the first copy that arrives. A large message, which is always the answer to a request, goes over only
 // one transport. The transports take turns with large messages, so that a retry uses another route.
 //
-// Some small messages skip NATS; standby.go describes which. If gossipSuffices is true, a broadcast that fits into a
-// datagram goes over gossip alone.
-func (n *network) send(out gossip.Outgoing, gossipSuffices bool) {
+// Some small messages skip a transport; standby.go describes which. A broadcast that fits into a datagram goes over the
+// transport only, unless that is nil.
+func (n *network) send(out gossip.Outgoing, only messageTransport) {
 	buffer := plaintexts.Get().(*[]byte)
 	defer plaintexts.Put(buffer)
 	plain := out.Message.Append(*buffer)
@@ -180,8 +185,8 @@ func (n *network) send(out gossip.Outgoing, gossipSuffices bool) {
 		if n.memberlist != nil {
 			n.memberlist.Gossip(sealed, to)
 		}
-	case gossipSuffices && len(sealed) <= smallMessage:
-		n.memberlist.Broadcast(sealed)
+	case only != nil && len(sealed) <= smallMessage:
+		only.Broadcast(sealed)
 	case to == 0:
 		for _, t := range n.transports {
 			t.Broadcast(sealed)
@@ -242,6 +247,7 @@ func (n *network) receive(via string, sealed []byte) {
 		n.handleUndecodable(path, sealed, plain, err)
 		return
 	}
+	n.fleet.observe(m)
 	if n.only != nil && !n.only.admits(m.From) {
 		return
 	}

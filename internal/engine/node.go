@@ -90,6 +90,12 @@ func (n *Node) assemble() {
 		replica: n.replica, gate: newConfirmGate(cfg, n.state), proposals: make(chan proposal, maxProposals),
 		wantsAcks: make(chan struct{}, 1), counters: n.counters,
 	}
+	if n.database != nil {
+		n.state.fleet = &fleetReplica{
+			Log: n.database.Log, network: n.network, acks: &n.writer.acks, left: map[gossip.Origin]bool{},
+		}
+		n.network.fleet = n.state.fleet
+	}
 	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, mode: n.mode}
 	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}
 	n.oneTime = &oneTimeTokens{
@@ -155,8 +161,8 @@ func (n *Node) run(ctx context.Context) {
 	if m, ok := n.mode.(*memoryMode); ok && n.state.traits.hasPeers {
 		workers.Go(func() { m.surveyor.run(ctx) })
 	}
-	if database := n.state.database; database != nil && n.network.memberlist != nil {
-		workers.Go(func() { n.network.joinRegistered(ctx, database) })
+	if n.database != nil && n.network.memberlist != nil {
+		workers.Go(func() { n.network.joinRegistered(ctx) })
 	}
 	workers.Go(func() { n.loop.publisher.takeover.search(ctx) })
 	workers.Go(func() { n.records.sweep(ctx) })

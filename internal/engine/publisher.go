@@ -58,8 +58,9 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	expiryTime, trusted := core.ExpiryTime(now)
 	v.expiryTime, v.expiryTrusted = expiryTime, trusted || standalone
 	v.clockTrials = core.ClockTrials(now)
-	skew, clockOff := core.ClockOff(now)
+	skew, clockOff := p.state.judgeClock(core, now)
 	v.clockOff = clockOff
+	v.expiryTrusted = v.expiryTrusted && !clockOff
 	v.reasons = append(reasons, p.monitor.warnings(core, v, skew)...)
 	v.reasons = append(v.reasons, p.tokens.compare(v)...)
 

@@ -20,7 +20,7 @@ import (
 // addresses. A logout returns when all registered replicas have acknowledged it, or sqllog.FreshFor after its commit.
 // By then every replica has read the logout, or delays its checks until it has. The exception is a replica that has
 // stopped delaying checks because its reads are slow or fail. A replica that registers later reads the logout before it
-// answers a check.
+// answers a check. In a large fleet, nobody acknowledges, and a logout always takes sqllog.FreshFor.
 
 // registeredWait is one call's wait for the registered replicas. The mutex of the call's ackWaiter guards it.
 type registeredWait struct {
@@ -94,15 +94,10 @@ const maxContacts = 3
 
 // joinRegistered joins the registered replicas that gossip does not reach, until ctx ends. It slows down while that
 // fails, and logs the failure once. It dials no registration that may have come with a copy of the database.
-func (n *network) joinRegistered(ctx context.Context, database *databaseStorage) {
+func (n *network) joinRegistered(ctx context.Context) {
 	pauses, failures := retry.Backoff(gossip.HeartbeatEvery, sqllog.Lease), 0
-	for pause := time.Duration(0); retry.PauseUnless(ctx, pause, database.PeerRenewed()); {
-		members := n.memberlist.Peers()
-		unreached := slices.DeleteFunc(slices.Clone(database.Peers()), func(p sqllog.Peer) bool {
-			return !p.HasRenewed || slices.ContainsFunc(members, func(m delivery.Peer) bool {
-				return uint64(m.Node) == p.Origin && m.State != delivery.PeerDead
-			})
-		})
+	for pause := time.Duration(0); retry.PauseUnless(ctx, pause, n.fleet.PeerRenewed()); {
+		unreached := n.replicasToJoin()
 		if len(unreached) == 0 {
 			pause, failures = time.Second, 0
 			pauses.Reset()
@@ -122,6 +117,21 @@ func (n *network) joinRegistered(ctx context.Context, database *databaseStorage)
 		}
 		pause = pauses.NextBackOff()
 	}
+}
+
+// replicasToJoin returns the registered replicas that gossip does not reach. In a large fleet, all members would dial
+// the same few. So in each round, the result is empty at all but about one of the members that reach each other.
+func (n *network) replicasToJoin() []sqllog.Peer {
+	if n.fleet.IsLarge() && rand.N(1+n.memberlist.Status().Members) > 0 {
+		return nil
+	}
+	isReached := map[uint64]bool{}
+	for _, m := range n.memberlist.Peers() {
+		if m.State != delivery.PeerDead {
+			isReached[uint64(m.Node)] = true
+		}
+	}
+	return slices.DeleteFunc(n.fleet.running(), func(p sqllog.Peer) bool { return !p.HasRenewed || isReached[p.Origin] })
 }
 
 // defaultBinds returns the addresses on which gossip tries to listen, in order, if Config.SQL is set and Gossip.Bind is

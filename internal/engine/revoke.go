@@ -176,7 +176,7 @@ func (w *writer) newWaiter(ctx context.Context, start time.Time, ack rescind.Ack
 	isUrgent := w.isUrgent(ctx, ack)
 	namesLevel := ack != rescind.AckDefault || w.isAckConfigured.Load()
 	ack = w.replica.Ack(ack)
-	waiter := newAckWaiter(start, ack, w.state.ackMembers())
+	waiter := newAckWaiter(start, ack, w.state.ackMembersFor(ack))
 	w.mode.requireAcks(waiter, ack)
 	waiter.isUrgent = isUrgent
 	if isUrgent && w.state.traits.inMemory {

@@ -15,7 +15,30 @@ import (
 //   - An urgent record goes over gossip alone. If a peer has not acknowledged it after 20 ms, the core repeats it, and
 //     the repeat uses both transports. A record that the core might not repeat uses both at once.
 //   - An acknowledgement goes over gossip alone, unless the peer's batches also arrive another way.
-//   - A slow heartbeat goes over gossip alone. If it goes missing, the receivers ask for fast ones, which use both.
+//   - In memory, a slow heartbeat goes over gossip alone. If it goes missing, the receivers ask for fast ones, which use
+//     both.
+//
+// In a large fleet it is the other way round: one message to NATS replaces a datagram to each replica. A record that
+// the core repeats uses both transports.
+
+// soleTransport returns the transport that suffices for a message, or nil.
+func (l *loop) soleTransport(out gossip.Outgoing) messageTransport {
+	isNewRecord := false
+	if b, isBatch := out.Message.Body.(*gossip.Batch); isBatch && out.To == 0 && b.Last() > l.lastBroadcast {
+		isNewRecord = true
+		l.lastBroadcast = b.Last()
+	}
+
+	n := l.network
+	isQuiet := l.state.isQuiet()
+	switch {
+	case isQuiet && isNewRecord && n.hasBoth() && n.nats.Status().Connected:
+		return n.nats
+	case !isQuiet && l.gossipSuffices(out):
+		return n.memberlist
+	}
+	return nil
+}
 
 // gossipSuffices reports whether the message is a broadcast that may skip NATS.
 func (l *loop) gossipSuffices(out gossip.Outgoing) bool {
@@ -24,7 +47,7 @@ func (l *loop) gossipSuffices(out gossip.Outgoing) bool {
 	}
 	switch b := out.Message.Body.(type) {
 	case *gossip.Heartbeat:
-		return b.Slowdown > 0
+		return b.Slowdown > 0 && b.InMemory
 	case *gossip.Batch:
 		members := l.state.members()
 		return l.hasExpedited && len(members) <= rules.MaxResentMembers &&

@@ -174,7 +174,9 @@ type nodeState struct {
 	traits modeTraits
 	now    func() time.Time // The wall clock.
 
-	database *databaseStorage // The pointer is nil without Config.SQL.
+	// Both pointers are nil without Config.SQL.
+	database *databaseStorage
+	fleet    *fleetReplica
 
 	policy atomic.Pointer[Policy] // The pointer is never nil.
 	view   atomic.Pointer[view]   // The pointer is nil until the storage is loaded.

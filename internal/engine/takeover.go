@@ -74,6 +74,10 @@ func (t *takeover) search(ctx context.Context) {
 	var natsErr error
 	hasWarned := false
 	for pauses := retry.Backoff(gossip.HeartbeatEvery/4, gossip.SurveyEvery); !t.state.isReady(); {
+		if t.state.fleet.hasJoined() { // Quiet replicas answer a survey, but send no heartbeats.
+			t.obstacle.Store(new(""))
+			return
+		}
 		var survey gossip.Survey
 		reached := []gossip.Origin{t.network.self}
 		for _, m := range t.state.members() {

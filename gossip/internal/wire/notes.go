@@ -17,6 +17,7 @@ const (
 	noteTokens    = 3
 	notePace      = 4
 	noteColdStart = 5
+	notePurpose   = 6
 
 	// MaxDisputed is how many entries of Heartbeat.Answers are left for disputed epochs.
 	MaxDisputed = 2

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"rescind/internal/fleet"
 )
 
 // These limits bound the memory of a Guard, which uses about 8 KiB for each process that is still sending.
@@ -15,9 +17,11 @@ const (
 	// replication protocol then repairs the gap like any other loss.
 	guardWindow = 1 << 15
 
-	maxGuarded   = 1024 // maximum number of windows for senders that have sent a timestamp close to our clock
-	maxDoubtful  = 64   // maximum number of windows for all other senders, whose messages may be replays
-	guardedPaths = 2    // number of transports, each of which may deliver a message once
+	// maxGuarded limits the windows for senders that have sent a timestamp close to our clock.
+	maxGuarded = fleet.MaxProcesses
+
+	maxDoubtful  = 64 // maximum number of windows for all other senders, whose messages may be replays
+	guardedPaths = 2  // number of transports, each of which may deliver a message once
 
 	// idleWindow is how long a process must have been silent before its bitmaps are freed.
 	idleWindow = 10 * time.Second

@@ -4,12 +4,13 @@ import (
 	"crypto/cipher"
 	"sync"
 
+	"rescind/internal/fleet"
 	"rescind/internal/network/admission"
 )
 
 // maxSalts limits the number of cached ciphers. Each running member needs one. A cache miss costs a key derivation,
 // but does not lose the message.
-const maxSalts = 1024
+const maxSalts = fleet.MaxProcesses
 
 // knownSalts caches the cipher for each sending process, which is identified by the salt in its messages. Only an
 // authentic message adds an entry, so a flood of invented salts can neither evict real entries nor use memory.

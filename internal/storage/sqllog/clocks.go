@@ -2,9 +2,12 @@ package sqllog
 
 import (
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"rescind"
 )
 
 // A replica whose clock is ahead dates its tokens in the future, and a logout of their user elsewhere must reach that
@@ -22,11 +25,34 @@ const (
 // ClocksAhead returns how far the fastest clock of the other registered replicas is ahead of this replica's, or 0.
 func (l *Log) ClocksAhead() time.Duration { return l.registry.latest.Load().ahead }
 
+// SkewOf returns how far the peer's clock is ahead of this replica's.
+func (l *Log) SkewOf(p Peer) (skew time.Duration) {
+	l.ownRow.change(func() { skew = p.lead - l.ownRow.clock.measured })
+	return skew
+}
+
 // clockLead is how far this replica's clock is ahead of the database's. A lead is negative if the clock is behind.
 type clockLead struct {
 	measured   time.Duration
 	registered time.Duration
 	hasWarned  bool
+
+	// The database's clock showed between earliest and latest when the steady clock showed 0. Both are zero before the
+	// first reading. steppedAt is when a reading last contradicted the one before it.
+	earliest, latest time.Time
+	steppedAt        moment
+}
+
+// compareClocks takes a reading of the database's clock that was made since this replica's clock showed before.
+func (l *Log) compareClocks(before, database time.Time) {
+	now := l.cfg.Steady()
+	after := l.cfg.Now()
+	own := &l.ownRow
+	own.change(func() {
+		own.clock.measure(before, database, after)
+		own.clock.trackDatabase(now, database, after.Sub(before).Abs())
+		own.clock.warnIfFar(l.cfg.Logger)
+	})
 }
 
 // measure takes a reading of the database's clock that was made between two readings of this replica's. It moves the
@@ -38,14 +64,57 @@ func (c *clockLead) measure(before, database, after time.Time) {
 
 func (c *clockLead) hasMoved() bool { return (c.measured - c.registered).Abs() >= leadPrecision }
 
-// behind returns how far this replica's clock is behind the fastest of those with the given leads, or 0.
-func (c *clockLead) behind(leads []time.Duration) (most time.Duration) {
-	for _, lead := range leads {
-		if difference := lead - c.measured; difference >= leadPrecision {
+// behind returns how far this replica's clock is behind the fastest of the peers', or 0.
+func (c *clockLead) behind(peers []Peer) (most time.Duration) {
+	for _, peer := range peers {
+		if difference := peer.lead - c.measured; difference >= leadPrecision {
 			most = max(most, difference)
 		}
 	}
 	return most
+}
+
+// trackDatabase takes a reading of the database's clock that is at most age old.
+func (c *clockLead) trackDatabase(now time.Duration, database time.Time, age time.Duration) {
+	earliest := database.Add(-now)
+	latest := earliest.Add(age)
+	hasStepped := earliest.Sub(c.latest) > warnOfLead || c.earliest.Sub(latest) > warnOfLead
+	if hasStepped && !c.latest.IsZero() {
+		c.steppedAt = momentOf(now)
+	}
+	c.earliest = earliest
+	c.latest = latest
+}
+
+// medianClock bounds what the median of the peers' clocks showed when the steady clock showed 0. It thus reveals a jump
+// of this replica's clock at once, and also during an outage. The zero value means that the median is unknown.
+type medianClock struct{ earliest, latest time.Time }
+
+// medianOf returns the median of the peers' clocks. That is unknown after the database's clock has jumped, until the
+// peers have had time to register their new leads.
+func (c *clockLead) medianOf(peers []Peer, now time.Duration) medianClock {
+	if c.steppedAt.isAfter(now - Lease) {
+		return medianClock{}
+	}
+	leads := make([]time.Duration, len(peers))
+	for i, peer := range peers {
+		leads[i] = peer.lead
+	}
+	slices.Sort(leads)
+	median := leads[len(leads)/2]
+	return medianClock{earliest: c.earliest.Add(median), latest: c.latest.Add(median)}
+}
+
+// ClockOff reports whether the fleet is large, and this replica's clock is proven to be more than rescind.MaxClockSkew
+// from the median of the others'. behind is negative if this replica's clock is ahead.
+func (l *Log) ClockOff() (behind time.Duration, isOff bool) {
+	median := l.registry.latest.Load().median
+	if median.latest.IsZero() {
+		return 0, false
+	}
+	own := l.cfg.Now().Add(-l.cfg.Steady())
+	behind = median.earliest.Sub(own)
+	return behind, behind > rescind.MaxClockSkew || own.Sub(median.latest) > rescind.MaxClockSkew
 }
 
 func (c *clockLead) warnIfFar(log *slog.Logger) {

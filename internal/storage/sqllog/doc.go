@@ -35,6 +35,7 @@
 //	statements.go          what a dialect must be able to do
 //	postgres.go, mysql.go  the SQL
 //	pool.go                runs statements, with package sqldb
+//	turns.go               keeps an idle replica on one connection
 //	prepare.go             creates the tables, and checks their format and key
 //	setup.go, founding.go  keeps a replica from founding a second list by accident
 //	key.go                 stores the cluster key, unless the operator gives one
@@ -48,7 +49,9 @@
 //	freshness.go           decides when a check waits
 //	followers.go           proves the reads to followers, and makes logouts wait for them
 //	renewal.go             keeps this replica registered
-//	peers.go, clocks.go    the registered replicas, and how far their clocks differ
+//	peers.go, listing.go   the registered replicas
+//	largefleet.go          reads only a few registrations at a time if there are many
+//	clocks.go              how far the replicas' clocks differ
 //	maintenance.go         schedules recovery, compaction and the deletion of expired rows
 //	recovery.go            notices what the database has lost, and writes it back
 //	compact.go             replaces old rows with a copy of the list

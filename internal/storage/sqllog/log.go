@@ -168,7 +168,7 @@ func (l *Log) keepReading(ctx context.Context, progressed func()) {
 		case <-ctx.Done():
 			return
 		case <-l.registry.wanted:
-			_ = l.reading.do(ctx, func() error { return l.readRegistry(ctx) }) // On error, logouts wait for FreshFor.
+			_ = l.reading.do(ctx, func() error { return l.readWantedPeers(ctx) }) // On error, logouts wait for FreshFor.
 			continue
 		case <-l.freshness.wanted:
 		case <-due.C:

@@ -159,8 +159,10 @@ func (m *maintenance) checkExpiryClock(ctx context.Context) error {
 
 // deleteExpired deletes the expired registrations, and the claims that have expired at now.
 func (l *Log) deleteExpired(ctx context.Context, now rescind.Millis) error {
-	if _, err := l.write(ctx, deletePeers, int64(0)); err != nil {
-		return err
+	if l.isTidier() {
+		if _, err := l.write(ctx, deletePeers, int64(0)); err != nil {
+			return err
+		}
 	}
 	for {
 		deleted, err := l.write(ctx, deleteClaims, now.Time().Unix())

@@ -38,6 +38,7 @@ type tables struct {
 	log     []storedRow
 	peers   map[int64]storedRow // The field seq holds the expiry.
 	claims  map[string]storedClaim
+	lead    time.Duration // The clock that replicas compare with theirs is this far ahead.
 }
 
 // world is a database with its replicas.
@@ -134,12 +135,8 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 		}
 	case registerPeer:
 		t.peers[number(0)] = storedRow{place: place{seq: now + number(2)}, data: args[1].([]byte)}
-	case readPeers:
-		for node, row := range t.peers {
-			if row.seq > now {
-				rows = append(rows, []any{node, row.data, time.Now().UnixMilli()})
-			}
-		}
+	case readPeers, readPeersFrom, readSomePeers:
+		rows = t.readPeers(s, args)
 	case deletePeers:
 		maps.DeleteFunc(t.peers, func(node int64, row storedRow) bool { return node == number(0) || row.seq < now })
 	case insertClaim, raiseClaim:
@@ -171,6 +168,29 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 	return changed, rows, nil
 }
 
+func (t *tables) readPeers(s statement, args []any) (rows [][]any) {
+	var nodes []int64
+	if s == readSomePeers {
+		for _, node := range args {
+			nodes = append(nodes, node.(int64))
+		}
+	} else {
+		nodes = slices.Collect(maps.Keys(t.peers))
+	}
+	slices.Sort(nodes)
+
+	now := time.Now()
+	for _, node := range slices.Compact(nodes) {
+		if s == readPeersFrom && (node < args[0].(int64) || len(rows) == peersPage) {
+			continue
+		}
+		if row := t.peers[node]; row.seq > now.Unix() {
+			rows = append(rows, []any{node, row.data, now.Add(t.lead).UnixMilli()})
+		}
+	}
+	return rows
+}
+
 // logBuffer collects a replica's log.
 type logBuffer struct {
 	mu   sync.Mutex
@@ -195,8 +215,9 @@ type node struct {
 	logged logBuffer
 
 	*Log
-	world *world
-	stop  func()
+	world   *world
+	stop    func()
+	hasRead chan struct{} // Each attempt to read the log sends a signal.
 
 	set   storetest.Set
 	ahead time.Duration // The expiry clock is this far ahead.
@@ -212,6 +233,7 @@ type node struct {
 	lose         statement           // The next such statement is carried out, but its answer is lost.
 	thaw         chan struct{}       // Answers wait until this channel is closed, unless it is nil.
 	statements   int                 // This many statements have begun.
+	rowsRead     int                 // The queries have returned this many rows.
 	underWay     int                 // This many statements have not ended.
 	after        func(ran statement) // This function is called with the world locked, unless it is nil.
 }
@@ -241,6 +263,7 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 			err = errDown
 		} else if err == nil {
 			changed, rows, err = n.world.run(s, args)
+			n.rowsRead += len(rows)
 		}
 		if (s == insertClaim || s == raiseClaim) && changed > 0 && n.claimLatency > 0 {
 			wait = n.claimLatency
@@ -339,7 +362,7 @@ func (n *node) Clock() (c durable.Clock, _ bool) {
 
 // tryStart starts a replica that has the first keys of the cluster, and encrypts with the last of them.
 func (w *world) tryStart(keys int, beforeLoad ...func(*node)) (*node, error) {
-	n := &node{world: w, set: storetest.Set{}, latency: time.Millisecond}
+	n := &node{world: w, set: storetest.Set{}, latency: time.Millisecond, hasRead: make(chan struct{}, 1)}
 	cfg := Config{
 		Current: keys - 1,
 		Address: func() string { return "10.0.0.1:7946" },
@@ -363,7 +386,7 @@ func (w *world) tryStart(keys int, beforeLoad ...func(*node)) (*node, error) {
 	w.t.Cleanup(n.stop)
 	err := n.Load(w.t.Context(), rescind.MillisOf(time.Now()), n.set.Join)
 	if err == nil {
-		following.Go(func() { n.Follow(context.Background(), n, func() {}) })
+		following.Go(func() { n.Follow(context.Background(), n, func() { signal(n.hasRead) }) })
 	}
 	return n, err
 }

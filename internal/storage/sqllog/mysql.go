@@ -14,6 +14,9 @@ CREATE TABLE IF NOT EXISTS rescind_claims (cluster varbinary(64), digest binary(
   INDEX rescind_claims_expires (cluster, expires)) ENGINE=InnoDB;
 `
 
+const mysqlReadPeers = `SELECT node, data, ` + sqldb.MySQLNowMillis + ` FROM rescind_peers
+	WHERE cluster = $1 AND expires > UNIX_TIMESTAMP() AND ` + sqldb.MySQLIsPrimary
+
 var mysql = map[statement]string{
 	readCluster: `SELECT format, id, key_check, clock, UNIX_TIMESTAMP() FROM rescind_clusters
 		WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
@@ -39,9 +42,10 @@ var mysql = map[statement]string{
 
 	registerPeer: `INSERT INTO rescind_peers (cluster, node, data, expires) VALUES ($1, $2, $3, UNIX_TIMESTAMP() + $4)
 		ON DUPLICATE KEY UPDATE data = $3, expires = UNIX_TIMESTAMP() + $4`,
-	readPeers: `SELECT node, data, ` + sqldb.MySQLNowMillis + ` FROM rescind_peers
-		WHERE cluster = $1 AND expires > UNIX_TIMESTAMP() AND ` + sqldb.MySQLIsPrimary,
-	deletePeers: `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < UNIX_TIMESTAMP())`,
+	readPeers:     mysqlReadPeers,
+	readPeersFrom: mysqlReadPeers + ` AND node >= $2 ORDER BY node LIMIT ` + peersPageText,
+	readSomePeers: mysqlReadPeers + ` AND node IN (` + nodeParameters() + `)`,
+	deletePeers:   `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < UNIX_TIMESTAMP())`,
 
 	insertClaim: `INSERT INTO rescind_claims (cluster, digest, value, nonce, expires)
 		SELECT $1, $2, $3, $4, $5 FROM DUAL WHERE ` + sqldb.MySQLCommits,

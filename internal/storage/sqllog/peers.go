@@ -3,6 +3,7 @@ package sqllog
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -16,21 +17,6 @@ const (
 	meetFor = 5 * time.Second
 )
 
-// A copy of the database holds the registrations of the original's replicas, which must not be dialled. So a replica
-// dials only a peer whose row it has seen change. A replica renews its row as soon as it sees a new peer, which gives
-// that peer the proof within a few reads.
-
-// Peer is another registered replica.
-type Peer struct {
-	Origin  uint64
-	Address string // This is the replica's gossip address. It is empty if the replica has none.
-
-	// HasRenewed says that the replica has rewritten its row since this one first saw it, and so uses this database.
-	HasRenewed bool
-
-	row string // This is the encrypted row, which differs after each renewal.
-}
-
 // followersNode is the column node of the row by which parents announce their followers. That row is no replica.
 const followersNode = 0x666f6c6c6f776572
 
@@ -41,29 +27,22 @@ type registry struct {
 	begun   atomic.Uint64           // This many reads of the table have begun.
 	latest  atomic.Pointer[listing] // The pointer is never nil.
 	failure atomic.Pointer[failure] // The pointer is nil unless listing has failed since it last succeeded.
+	lookups lookups
 
 	// The lane Log.reading guards these fields.
 	firstListedAt, listedAt, failedAt moment
-}
-
-// listing is the result of one read of rescind_peers. It is immutable.
-type listing struct {
-	number   uint64
-	peers    []Peer // The peers are sorted by their origins.
-	hasSelf  bool
-	ahead    time.Duration // The fastest clock of the peers is this far ahead of this replica's, or 0.
-	replaced chan struct{} // This channel is closed when there is a later listing.
-
-	hasFollowers bool // Logouts must wait for followers.
+	nextNode                          int64 // The next page of a large fleet begins here.
 }
 
 func (r *registry) init() {
 	r.wanted = make(chan struct{}, 1)
 	r.renewed = make(chan struct{}, 1)
+	r.nextNode = int64(rand.Uint64())
 	r.latest.Store(&listing{replaced: make(chan struct{})})
 }
 
-// Peers returns the other replicas that were registered a few seconds ago. The caller must not change the result.
+// Peers returns the other replicas that were registered a few seconds ago. In a large fleet, a replica that has stopped
+// may stay listed for minutes. The caller must not change the result.
 func (l *Log) Peers() []Peer { return l.registry.latest.Load().peers }
 
 // PeerRenewed returns a channel that gets a value when a peer's HasRenewed has become true. It has one receiver.
@@ -71,25 +50,16 @@ func (l *Log) PeerRenewed() <-chan struct{} { return l.registry.renewed }
 
 // IsRegistered reports whether Peers holds that replica.
 func (l *Log) IsRegistered(origin uint64) bool {
-	_, isFound := l.registry.latest.Load().find(origin)
+	_, isFound := findPeer(l.Peers(), origin)
 	return isFound
 }
 
-func (l *listing) find(origin uint64) (_ Peer, isFound bool) {
-	i, isFound := slices.BinarySearchFunc(l.peers, Peer{Origin: origin}, byOrigin)
-	if !isFound {
-		return Peer{}, false
-	}
-	return l.peers[i], true
-}
-
-func byOrigin(a, b Peer) int { return cmp.Compare(a.Origin, b.Origin) }
-
 // CurrentPeers is like Peers, but waits for a read that begins after the call. Concurrent calls share that read. It
 // returns false if ctx ends first. It also returns false if this replica's own row is missing, because the table may
-// then have lost the rows of other replicas too. It returns false if there are followers, which acknowledge nothing.
+// then have lost the rows of other replicas too. It returns false if there are followers, which acknowledge nothing,
+// and at once in a large fleet.
 func (l *Log) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
-	if l.registry.latest.Load().hasFollowers {
+	if latest := l.registry.latest.Load(); latest.hasFollowers || latest.isLarge {
 		return nil, false
 	}
 
@@ -97,6 +67,9 @@ func (l *Log) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
 	signal(l.registry.wanted)
 	for {
 		latest := l.registry.latest.Load()
+		if latest.isLarge {
+			return nil, false
+		}
 		if latest.number > before {
 			return latest.peers, latest.hasSelf && !latest.hasFollowers
 		}
@@ -130,91 +103,117 @@ func (l *Log) keepRegistered(ctx context.Context) {
 	l.renewBeforeRead(ctx) // The listing may have shown that the row is missing.
 }
 
-// awaitsRenewal reports whether this replica is new, and has a peer that it may not dial yet.
+// awaitsRenewal reports whether this replica is new, and has a peer that it may not dial yet. A replica of a small fleet
+// renews its row as soon as it sees a new peer. In a large fleet, some row changes soon enough, and one peer suffices.
 func (l *Log) awaitsRenewal(now time.Duration) bool {
-	isUnproven := func(p Peer) bool { return p.Address != "" && !p.HasRenewed }
 	isNew := l.registry.firstListedAt.isAfter(now - meetFor)
 	if !isNew || l.cfg.Address() == "" {
 		return false
 	}
-	return slices.ContainsFunc(l.Peers(), isUnproven)
+	if l.IsLarge() && slices.ContainsFunc(l.Peers(), func(p Peer) bool { return p.HasRenewed }) {
+		return false
+	}
+	return slices.ContainsFunc(l.Peers(), func(p Peer) bool { return p.Address != "" && !p.HasRenewed })
 }
 
-// readRegistry publishes a new listing. The caller holds the lane for reading.
-func (l *Log) readRegistry(ctx context.Context) error {
-	r := &l.registry
-	began := l.cfg.Steady()
-	next := &listing{number: r.begun.Add(1), replaced: make(chan struct{})}
-	var leads []time.Duration
+// readWantedPeers answers a signal on registry.wanted. The caller holds the lane for reading.
+func (l *Log) readWantedPeers(ctx context.Context) error {
+	if l.IsLarge() {
+		return l.lookUpPeers(ctx)
+	}
+	return l.readRegistry(ctx)
+}
 
-	var node, databaseTime int64
-	var data []byte
-	before := l.cfg.Now()
-	rows, err := l.db.query(ctx, readPeers, nil, []any{&node, &data, &databaseTime}, func() error {
-		if uint64(node) == l.identity.Origin {
-			next.hasSelf = true
-			return nil
-		}
-		if node == followersNode {
-			next.hasFollowers = true
-			return nil
-		}
-		plain, _ := l.unseal(data) // A replica with an unreadable row still answers checks.
-		peer := decodeRegistration(plain)
-		next.peers = append(next.peers, Peer{Origin: uint64(node), Address: peer.address, row: string(data)})
-		leads = append(leads, peer.lead)
-		return nil
-	})
+// readRegistry reads all registrations, or the next page of a large fleet. The caller holds the lane for reading.
+func (l *Log) readRegistry(ctx context.Context) error {
+	if l.IsLarge() {
+		return l.readNextPeers(ctx)
+	}
+
+	r := &l.registry
+	rows, err := l.queryPeers(ctx, readPeers)
 	if err != nil {
 		return err
 	}
-
-	after := l.cfg.Now()
-	r.failure.Store(nil)
-	next.hasFollowers = l.followers.noteListing(next.hasFollowers, began)
-	r.listedAt = momentOf(began)
+	r.listedAt = momentOf(rows.began)
 	r.firstListedAt = cmp.Or(r.firstListedAt, r.listedAt)
-	slices.SortFunc(next.peers, byOrigin)
-	hasNewPeer, hasNewRenewal := next.compareWith(r.latest.Load())
+	l.publishPeers(rows)
+	return nil
+}
 
-	own := &l.ownRow
-	own.change(func() {
-		if rows > 0 {
-			own.clock.measure(before, time.UnixMilli(databaseTime), after)
-			own.clock.warnIfFar(l.cfg.Logger)
+// queryPeers runs a query of rescind_peers, and compares this replica's clock with the database's.
+func (l *Log) queryPeers(ctx context.Context, s statement, args ...any) (_ *peerRows, err error) {
+	l.registry.begun.Add(1)
+	rows := &peerRows{began: l.cfg.Steady()}
+	var databaseTime int64
+	var data []byte
+
+	before := l.cfg.Now()
+	rows.count, err = l.db.query(ctx, s, args, []any{&rows.lastNode, &data, &databaseTime}, func() error {
+		switch origin := uint64(rows.lastNode); origin {
+		case l.identity.Origin:
+			rows.hasSelf = true
+		case followersNode:
+			rows.hasFollowers = true
+		default:
+			plain, _ := l.unseal(data) // A replica with an unreadable row still answers checks.
+			peer := decodeRegistration(plain)
+			rows.peers = append(rows.peers, Peer{Origin: origin, Address: peer.address, row: string(data), lead: peer.lead})
 		}
-		next.ahead = own.clock.behind(leads)
-		if hasNewPeer && l.cfg.Address() != "" {
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	if rows.count > 0 {
+		l.compareClocks(before, time.UnixMilli(databaseTime))
+	}
+	slices.SortFunc(rows.peers, byOrigin)
+	return rows, nil
+}
+
+// publishPeers publishes the listing that follows from a query. The caller holds the lane for reading.
+func (l *Log) publishPeers(rows *peerRows) {
+	r := &l.registry
+	own := &l.ownRow
+	now := l.cfg.Steady()
+	previous := r.latest.Load()
+
+	hasNewPeer, hasNewRenewal := rows.compareWith(previous)
+	next := previous.after(rows, now, own.failure.Load() == nil)
+	next.number = r.begun.Load()
+	if rows.covers == nil || rows.covers(followersNode) {
+		next.hasFollowers = l.followers.noteListing(rows.hasFollowers, rows.began)
+	}
+	own.change(func() {
+		next.ahead = own.clock.behind(next.peers)
+		if next.isLarge {
+			next.median = own.clock.medianOf(next.peers, now)
+		} else if hasNewPeer && l.cfg.Address() != "" {
 			own.isAsked = true
 			signal(own.wake)
 		}
 	})
-	if !next.hasSelf {
+	if !rows.hasSelf && rows.lacks(l.identity.Origin) {
 		own.markMissing()
 	}
 
-	previous := r.latest.Swap(next)
+	r.failure.Store(nil)
+	r.latest.Store(next)
 	close(previous.replaced)
 	if hasNewRenewal {
 		signal(r.renewed)
 	}
-	return nil
+	if next.isLarge != previous.isLarge {
+		l.logSize(next)
+	}
 }
 
-// compareWith sets HasRenewed for each peer with an address, and reports what has changed since the previous listing.
-func (l *listing) compareWith(previous *listing) (hasNewPeer, hasNewRenewal bool) {
-	for i, peer := range l.peers {
-		before, wasListed := previous.find(peer.Origin)
-		switch {
-		case peer.Address == "":
-		case !wasListed:
-			hasNewPeer = true
-		case before.HasRenewed:
-			l.peers[i].HasRenewed = true
-		case before.row != peer.row:
-			l.peers[i].HasRenewed = true
-			hasNewRenewal = true
-		}
+func (l *Log) logSize(latest *listing) {
+	text := "the fleet is small, so a logout returns as soon as all replicas have acknowledged it"
+	if latest.isLarge {
+		text = "the fleet is large, so the replicas rely on the database in place of heartbeats, and a logout takes 400 ms"
 	}
-	return hasNewPeer, hasNewRenewal
+	l.cfg.Logger.Info(text, "replicas", 1+len(latest.peers))
 }

@@ -30,9 +30,12 @@ type database interface {
 type pool struct {
 	*sqldb.Pool
 	cluster string
+	turns   *turns
 }
 
-func newPool(db *sql.DB, cluster string) pool { return pool{Pool: sqldb.New(db), cluster: cluster} }
+func newPool(db *sql.DB, cluster string) pool {
+	return pool{Pool: sqldb.New(db), cluster: cluster, turns: newTurns()}
+}
 
 func (p pool) exec(ctx context.Context, s statement, args ...any) (int64, error) {
 	switch s {
@@ -53,10 +56,15 @@ func (p pool) exec(ctx context.Context, s statement, args ...any) (int64, error)
 		}
 		args = append(args, last)
 	}
+
+	release := p.turns.take(ctx, s)
+	defer release()
 	return p.Exec(ctx, s.sql(), args...)
 }
 
 func (p pool) query(ctx context.Context, s statement, args, columns []any, each func() error) (int, error) {
+	release := p.turns.take(ctx, s)
+	defer release()
 	return p.Query(ctx, s.sql(), p.withCluster(args), columns, each)
 }
 

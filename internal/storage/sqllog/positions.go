@@ -16,6 +16,11 @@ const maxFormer = 64
 type positions struct {
 	byOrigin map[uint64]trackedPosition
 	turn     uint64
+
+	// held is the latest snapshot, which was taken at the turn heldAt with the listing heldWith.
+	held     map[uint64]durable.Position
+	heldAt   uint64
+	heldWith *listing
 }
 
 type trackedPosition struct {
@@ -44,20 +49,35 @@ func (p *positions) latest(n int) (latest []position) {
 	return latest
 }
 
-// snapshot returns the positions of the registered replicas and of the latest former ones, and forgets all others.
-func (p *positions) snapshot(registered []Peer) map[uint64]durable.Position {
+// snapshot returns the positions of the registered replicas and of the latest former ones, and forgets all others. In a
+// large fleet, it leaves out the replicas without records.
+func (p *positions) snapshot(registered *listing) map[uint64]durable.Position {
+	if p.heldAt == p.turn && p.heldWith == registered {
+		return p.held
+	}
+	if p.heldWith != registered {
+		p.keepOnly(registered.peers)
+	}
+
+	p.held = make(map[uint64]durable.Position, len(p.held))
+	for origin, at := range p.byOrigin {
+		if at.own > 0 || !registered.isLarge {
+			p.held[origin] = durable.Position{Epoch: epoch, Seq: at.own}
+		}
+	}
+	p.heldAt = p.turn
+	p.heldWith = registered
+	return p.held
+}
+
+// keepOnly keeps the positions of the registered replicas, and of the latest former ones.
+func (p *positions) keepOnly(registered []Peer) {
 	for _, peer := range registered {
 		p.advance(position{origin: peer.Origin})
 	}
-
-	held := map[uint64]durable.Position{}
-	for _, at := range p.latest(len(registered) + maxFormer) {
-		held[at.origin] = durable.Position{Epoch: epoch, Seq: at.own}
+	if surplus := len(p.byOrigin) - len(registered) - maxFormer; surplus > 0 {
+		for _, at := range p.latest(len(p.byOrigin))[:surplus] {
+			delete(p.byOrigin, at.origin)
+		}
 	}
-
-	maps.DeleteFunc(p.byOrigin, func(origin uint64, _ trackedPosition) bool {
-		_, isHeld := held[origin]
-		return !isHeld
-	})
-	return held
 }

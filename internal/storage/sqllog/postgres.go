@@ -13,6 +13,9 @@ CREATE TABLE IF NOT EXISTS rescind_claims (cluster text, digest bytea,
 CREATE INDEX IF NOT EXISTS rescind_claims_expires ON rescind_claims (cluster, expires);
 `
 
+const postgresReadPeers = `SELECT node, data, ` + sqldb.PostgresNowMillis + ` FROM rescind_peers
+	WHERE cluster = $1 AND expires > ` + sqldb.PostgresNow + ` AND ` + sqldb.PostgresIsPrimary
+
 // Each insert names its conflict target, and so fails while the table lacks its primary key. That is deliberate:
 // pg_restore adds the key last, and would fail if replicas had inserted rows with duplicate numbers meanwhile.
 var postgres = map[statement]string{
@@ -39,9 +42,10 @@ var postgres = map[statement]string{
 	registerPeer: `INSERT INTO rescind_peers (cluster, node, data, expires)
 		VALUES ($1, $2, $3, ` + sqldb.PostgresNow + ` + $4)
 		ON CONFLICT (cluster, node) DO UPDATE SET data = excluded.data, expires = excluded.expires`,
-	readPeers: `SELECT node, data, ` + sqldb.PostgresNowMillis + ` FROM rescind_peers
-		WHERE cluster = $1 AND expires > ` + sqldb.PostgresNow + ` AND ` + sqldb.PostgresIsPrimary,
-	deletePeers: `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < ` + sqldb.PostgresNow + `)`,
+	readPeers:     postgresReadPeers,
+	readPeersFrom: postgresReadPeers + ` AND node >= $2 ORDER BY node LIMIT (SELECT ` + peersPageText + `)`,
+	readSomePeers: postgresReadPeers + ` AND node IN (` + nodeParameters() + `)`,
+	deletePeers:   `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < ` + sqldb.PostgresNow + `)`,
 
 	insertClaim: `INSERT INTO rescind_claims (cluster, digest, value, nonce, expires) VALUES ($1, $2, $3, $4, $5)
 		ON CONFLICT (cluster, digest) DO NOTHING` + sqldb.PostgresDurably,

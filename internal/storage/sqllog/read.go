@@ -134,7 +134,7 @@ func (l *Log) publishProgress(began time.Duration) {
 	r := &l.reader
 	l.progress.Store(&progress{
 		began:     began,
-		positions: r.positions.snapshot(l.Peers()),
+		positions: r.positions.snapshot(l.registry.latest.Load()),
 		bytes:     r.bytes,
 		trim:      r.trim,
 		damaged:   r.damaged,
@@ -177,6 +177,9 @@ func (l *Log) readToEnd(ctx context.Context) error {
 		// Register before reading. If a logout did not see this registration, and so does not wait for this replica,
 		// then that logout was committed before the read below, which finds it.
 		l.keepRegistered(ctx)
+		if err := l.checkCapacity(); err != nil {
+			return err
+		}
 
 		isComplete, err := l.readPage(ctx)
 		if isComplete {
@@ -283,6 +286,7 @@ func (l *Log) takeEntry(row place, e entry) error {
 		l.recovery.forgetRows(row.id)
 	} else {
 		r.positions.advance(e.position)
+		l.noteAuthor(e)
 		if e.kind == kindWriteBack || e.kind == kindCopy {
 			l.recovery.noteOtherWriter(e, l.writtenAt(e), l.identity.Origin)
 		}
@@ -298,8 +302,6 @@ func (l *Log) takeEntry(row place, e entry) error {
 	if e.kind == kindHello || e.kind == kindRepairRequest {
 		if isOwn {
 			r.hasHello = true
-		} else {
-			signal(l.registry.wanted) // A new replica's clock and address matter at once.
 		}
 		canRepair := r.isFollowing && !isRecovering
 		if e.kind == kindRepairRequest && canRepair {
@@ -315,14 +317,18 @@ func (l *Log) takeEntry(row place, e entry) error {
 	return nil
 }
 
+// isTakingNewRow reports whether the row that the reader is taking was written just now.
+func (l *Log) isTakingNewRow() bool {
+	if l.reader.isFollowing {
+		return !l.recovery.isRereading()
+	}
+	return l.reader.hasHello
+}
+
 // writtenAt estimates when another replica wrote the row that the reader is taking.
 func (l *Log) writtenAt(e entry) moment {
 	now := l.cfg.Steady()
-	isNew := l.reader.hasHello
-	if l.reader.isFollowing {
-		isNew = !l.recovery.isRereading()
-	}
-	if isNew {
+	if l.isTakingNewRow() {
 		return momentOf(now)
 	}
 	return momentOf(now - l.ageOf(e)) // Only the author's clock says how old the row is.

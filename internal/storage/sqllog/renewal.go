@@ -30,6 +30,11 @@ type ownRow struct {
 	isAsked   bool       // A new peer waits to see the row change.
 	isBlocked bool       // Renewals fail for another reason than a freeze.
 	clock     clockLead
+	written   *registration // This is the content of the latest renewal, or nil.
+
+	// announcement is the kind of row that Log.announce appends next, or 0. All replicas look up the author of a hello.
+	// They look up the author of another row only if they have missed its registration.
+	announcement kind
 }
 
 func (o *ownRow) change(f func()) {
@@ -68,6 +73,7 @@ func (l *Log) keepRenewing(ctx context.Context) {
 				return nil
 			})
 		}
+		l.announce(ctx)
 	}
 }
 
@@ -104,11 +110,24 @@ func (l *Log) renew(ctx context.Context) {
 			o.failure.Store(&failure{since: first.since, cause: err})
 			return
 		}
+		o.planAnnouncementLocked(row, began)
 		o.renewedAt = momentOf(began)
 		o.clock.registered = row.lead
 		o.isBlocked = false
 		o.failure.Store(nil)
 	})
+}
+
+// planAnnouncementLocked decides whether the others must hear of a renewal that has just written row.
+func (o *ownRow) planAnnouncementLocked(row registration, now time.Duration) {
+	switch {
+	case o.written == nil: // The hello of the start follows.
+	case row.address != o.written.address, (row.lead - o.written.lead).Abs() >= leadPrecision:
+		o.announcement = kindHello
+	case o.mayBeGoneLocked(now):
+		o.announcement = max(o.announcement, kindRecords)
+	}
+	o.written = &row
 }
 
 // unregister deletes the row, so that logouts stop waiting for this replica.

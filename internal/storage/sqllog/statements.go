@@ -29,9 +29,11 @@ const (
 	firstRow   // -> the lowest number, or 0
 	deleteRows // up to, anchor's number, anchor's id; deletes nothing unless the anchor exists
 
-	registerPeer // node, data, lifetime
-	readPeers    // -> node, data, now in milliseconds; only unexpired rows
-	deletePeers  // node; deletes that row and the expired ones
+	registerPeer  // node, data, lifetime
+	readPeers     // -> node, data, now in milliseconds; only unexpired rows
+	readPeersFrom // node -> the same; one page, in order, from that node on
+	readSomePeers // a page of nodes -> the same
+	deletePeers   // node; deletes that row and the expired ones
 
 	insertClaim  // digest, value, nonce, expiry; conflicts with an existing row
 	raiseClaim   // digest, value, nonce, expiry; changes only a row with a lower value

@@ -1,0 +1,162 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+
+	"rescind/gossip/internal/wire"
+	"rescind/internal/fleet"
+)
+
+const (
+	// neededFor is how long after its last heartbeat a peer that needs heartbeats keeps this node sending them.
+	neededFor = 2 * wire.MaxSlowdown
+
+	// quietBatch is how many records fit into a datagram without MACs.
+	quietBatch = 32
+
+	// repeatAfter is how long a record may wait for the shared log before a quiet node sends it a second time.
+	repeatAfter = 500 * time.Millisecond
+)
+
+// fleetLink is the unexported name under which a Core embeds its link to a replica with a database.
+type fleetLink = fleet.Link
+
+// quietMode keeps the cost of a replica in a large fleet independent of the fleet's size; see package internal/fleet.
+//
+// A quiet node has no peers, and sends no periodic heartbeats. It broadcasts its records, and applies those of others.
+// The shared log does the rest: it repairs losses, and bounds the staleness.
+//
+// A node is quiet only while no node that it hears needs heartbeats. Those are the members with another store, the
+// members of earlier releases, and the replicas that count the fleet as small. While there are any, the whole protocol
+// runs. Its heartbeats are then marked ForOthers, so that the replicas do not keep each other from falling quiet again.
+type quietMode struct {
+	core *Core
+
+	isQuiet  bool
+	needsAny bool // This node needs its peers' heartbeats, as of the last update.
+
+	// At repeatAt, the records up to repeatTo are repeated unless they are durable. Those up to repeatedTo are done.
+	repeatedTo, repeatTo uint64
+	repeatAt             time.Duration
+}
+
+// tick decides whether this node is quiet.
+func (q *quietMode) tick(now time.Duration) {
+	c := q.core
+	neededAny := q.needsAny
+	q.needsAny = !fleet.InLarge(c) || q.dealsWithOtherStore(now)
+	isNeeded := func(p *peer) bool { return q.isNeededBy(now, p) }
+
+	switch {
+	case neededAny && !q.needsAny && c.Met():
+		c.heartbeats.sendBy(now) // The peers must first learn that this node needs no more heartbeats.
+	case q.needsAny, c.snapshot.isActive(), slices.ContainsFunc(c.peers.all(), isNeeded):
+		q.resume(now)
+	default:
+		q.isQuiet = true
+		q.dropPeers(now)
+		q.repeatUnstored(now)
+	}
+}
+
+// dealsWithOtherStore reports whether this node has heard a member whose records the shared log does not cover, and
+// still counts it. Every replica's staleness bound must then cover that member, whether or not it hears the member.
+func (q *quietMode) dealsWithOtherStore(now time.Duration) bool {
+	c := q.core
+	isTakingOver := c.otherStore.hasMetMemory && !c.Synced()
+	if isTakingOver || c.otherStore.isRecent(now) {
+		return true
+	}
+	return slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
+		isOutsideLog := p.current.claims.hasHeartbeat() && !p.usesSharedLog()
+		return isOutsideLog && c.peers.isListed(now, p) && !p.hasEnded()
+	})
+}
+
+func (q *quietMode) isNeededBy(now time.Duration, p *peer) bool {
+	claims := &p.current.claims
+	isRunning := claims.hasHeartbeat() && !p.hasLeft() && p.liveness.silence(now) < neededFor
+	return isRunning && wire.PurposeOf(claims.latestHeartbeat()) != wire.ForOthers
+}
+
+func (q *quietMode) resume(now time.Duration) {
+	if q.isQuiet {
+		q.isQuiet = false
+		q.core.heartbeats.sendBy(now)
+	}
+}
+
+func (q *quietMode) dropPeers(now time.Duration) {
+	c := q.core
+	for _, p := range slices.Clone(c.peers.all()) {
+		if p.usesSharedLog() && c.peers.isListed(now, p) && !p.hasLeft() {
+			c.orphans.note(now, p.origin, p.current.stream.end().Seq)
+		}
+		c.peers.retire(now, p)
+	}
+}
+
+// repeatUnstored sends the records again that the shared log has not taken in time. The log cannot repair their loss
+// during an outage.
+func (q *quietMode) repeatUnstored(now time.Duration) {
+	if now < q.repeatAt {
+		return
+	}
+	c := q.core
+	first := max(q.repeatedTo, c.Durable()) + 1
+	records, _ := c.own.slice(first, q.repeatTo)
+	for part := range slices.Chunk(records, quietBatch) {
+		c.out.broadcast(&Batch{First: first, Head: c.own.head, Records: part})
+		first += uint64(len(part))
+	}
+
+	q.repeatedTo = q.repeatTo
+	q.repeatTo = c.own.received
+	q.repeatAt = now + repeatAfter
+}
+
+// step processes m if it is not for the rest of the protocol, and reports whether it did.
+func (q *quietMode) step(now time.Duration, m Message, isFresh bool) (isDone bool) {
+	c := q.core
+	replica := fleet.Of(c)
+	if replica == nil {
+		return false
+	}
+
+	switch b := m.Body.(type) {
+	case *Heartbeat:
+		switch purpose := wire.PurposeOf(b); {
+		case purpose == wire.AckRequest:
+			c.logAcks.stepRequest(now, m.From, b)
+			return true
+		case purpose == wire.AckReply:
+			c.logAcks.stepReply(m.From, b)
+			return true
+		case purpose != wire.ForOthers, !replica.IsRegistered(uint64(m.From)):
+			if isFresh {
+				q.resume(now)
+			}
+		}
+	case *Batch:
+		if q.isQuiet {
+			c.out.apply(b.Records)
+			c.orphans.note(now, m.From, b.Last())
+		}
+	case *Leave:
+		c.orphans.noteLeave(now, m.From)
+	}
+	return q.isQuiet
+}
+
+// describe marks an outgoing heartbeat.
+func (q *quietMode) describe(b *Heartbeat) {
+	if !q.needsAny {
+		wire.SetPurpose(b, wire.ForOthers)
+	}
+}
+
+// mayBeQuiet reports whether p may have dropped its peers, and so sends batches without MACs.
+func (p *peer) mayBeQuiet() bool {
+	return p.usesSharedLog() && wire.PurposeOf(p.current.claims.latestHeartbeat()) == wire.ForOthers
+}

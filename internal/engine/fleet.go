@@ -1,0 +1,126 @@
+package engine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind/gossip"
+	"rescind/internal/fleet"
+	"rescind/internal/network/delivery"
+	"rescind/internal/storage/sqllog"
+)
+
+// fleetReplica is a node with a database as a fleet.Replica. In a large fleet, the core has no members, and the
+// registrations take their place. All methods are safe for concurrent use.
+type fleetReplica struct {
+	*sqllog.Log
+	network *network
+	acks    *ackTracker
+
+	mu sync.Mutex // mu guards left.
+
+	// left holds the replicas that have said that they stop. The listing of a large fleet shows that much later.
+	left map[gossip.Origin]bool
+}
+
+// isLarge is IsLarge, and is false for a nil receiver, which stands for a node without a database.
+func (f *fleetReplica) isLarge() bool { return f != nil && f.IsLarge() }
+
+// isQuiet reports whether this node belongs to a large fleet, and exchanges heartbeats with nobody.
+func (s *nodeState) isQuiet() bool { return s.fleet.isLarge() && len(s.members()) == 0 }
+
+// observe learns from a received message who has joined or left a large fleet.
+func (f *fleetReplica) observe(m gossip.Message) {
+	if !f.isLarge() {
+		return
+	}
+	if !f.IsRegistered(uint64(m.From)) {
+		f.Recheck(uint64(m.From))
+		return
+	}
+	if _, isLeave := m.Body.(*gossip.Leave); isLeave {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		maps.DeleteFunc(f.left, func(o gossip.Origin, _ bool) bool { return !f.IsRegistered(uint64(o)) })
+		f.left[m.From] = true
+	}
+}
+
+// running returns the other registered replicas that are not known to have stopped.
+func (f *fleetReplica) running() []sqllog.Peer {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(f.Peers()), func(p sqllog.Peer) bool {
+		return p.IsMissing() || f.left[gossip.Origin(p.Origin)]
+	})
+}
+
+// names returns the names of the replicas that gossip reaches. A registration holds no name.
+func (f *fleetReplica) names() map[gossip.Origin]string {
+	names := map[gossip.Origin]string{}
+	if f.network.memberlist != nil {
+		for _, p := range f.network.memberlist.Peers() {
+			if p.State == delivery.PeerAlive { // A killed replica's successor may have its name.
+				names[gossip.Origin(p.Node)] = p.Name
+			}
+		}
+	}
+	return names
+}
+
+// hasJoined reports whether the fleet is large, and gossip reaches one of its replicas. This node then hears every
+// member that the fleet hears.
+func (f *fleetReplica) hasJoined() bool {
+	if !f.isLarge() || f.network.memberlist == nil {
+		return false
+	}
+	return slices.ContainsFunc(f.network.memberlist.Peers(), func(p delivery.Peer) bool {
+		return p.State == delivery.PeerAlive && f.IsRegistered(uint64(p.Node))
+	})
+}
+
+// fillStatus lists each registered replica of a large fleet as a live member. The log bounds how far this node is behind
+// such a member.
+func (f *fleetReplica) fillStatus(s *Status) {
+	s.Room = fleet.MaxReplicas - 1
+	if !f.IsLarge() || len(f.network.transports) == 0 {
+		return
+	}
+
+	heard := make(map[string]int, len(s.Members))
+	for i, m := range s.Members {
+		heard[m.Origin] = i
+	}
+	names := f.names()
+	_, readAt := f.Held()
+	for _, p := range f.running() {
+		origin := gossip.Origin(p.Origin)
+		member := Member{
+			Name:      cmp.Or(names[origin], origin.String()),
+			Origin:    origin.String(),
+			Epoch:     s.Epoch,
+			State:     MemberAlive,
+			Staleness: steady() - readAt,
+			Known:     true,
+			ClockSkew: f.SkewOf(p),
+		}
+		if i, isHeard := heard[member.Origin]; !isHeard {
+			s.Members = append(s.Members, member)
+		} else if s.Members[i].State == MemberUnreachable {
+			s.Members[i] = member
+		}
+	}
+	slices.SortStableFunc(s.Members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// judgeClock reports whether this node's clock differs too much from the others', and by how much. In a large fleet, the
+// registrations decide that, because the core hears few members or none.
+func (s *nodeState) judgeClock(core *gossip.Core, now time.Duration) (behind time.Duration, isOff bool) {
+	if s.fleet.isLarge() && s.traits.hasPeers {
+		return s.fleet.ClockOff()
+	}
+	return core.ClockOff(now)
+}

@@ -1,0 +1,200 @@
+package sqllog
+
+import (
+	"flag"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rescind/internal/fleet"
+)
+
+var simReplicas = flag.Int("fleet.replicas", 60, "the number of replicas in TestSimFleetWithChurn")
+
+// inFleet runs a test among running replicas, with further registrations of replicas that do not run.
+func inFleet(t *testing.T, running, pretended int, test func(*testing.T, *fleetWorld)) {
+	inWorld(t, func(t *testing.T, w *world) {
+		f := &fleetWorld{world: w}
+		w.start().stop()
+		w.pretend(pretended)
+		for range running {
+			f.add(true)
+		}
+		time.Sleep(3 * meetFor)
+		test(t, f)
+	})
+}
+
+// logOut makes logout number i at a replica. No replica may claim to be current without it, and the next request must
+// be refused everywhere.
+func (f *fleetWorld) logOut(at *replica, i int) {
+	f.t.Helper()
+	logout := records(i, 1)
+	<-at.propose(logout)
+	storedAt := at.cfg.Steady()
+	for range 2 {
+		for _, r := range f.running() {
+			if _, asOf := r.Held(); asOf > storedAt && !r.holds(logout) {
+				f.t.Fatalf("a replica understates its staleness, and lacks logout %d", i)
+			}
+		}
+		time.Sleep(FreshFor / 2)
+	}
+	for _, r := range f.running() {
+		r.AwaitRead()
+		r.wantAll(logout)
+	}
+}
+
+func (f *fleetWorld) heartbeatsDuring(d time.Duration) int64 {
+	before := f.heartbeats.Load()
+	time.Sleep(d)
+	return f.heartbeats.Load() - before
+}
+
+func (f *fleetWorld) wantQuiet() {
+	f.t.Helper()
+	if sent := f.heartbeatsDuring(10 * time.Second); sent > 0 || f.running()[0].members() > 0 {
+		f.t.Fatalf("the fleet has sent %d heartbeats, and a replica has %d peers", sent, f.running()[0].members())
+	}
+}
+
+func (f *fleetWorld) wantAllToMeet() {
+	f.t.Helper()
+	for _, r := range f.running() {
+		if got := r.members(); got != len(f.running())-1 {
+			f.t.Fatalf("one of %d replicas has %d peers", len(f.running()), got)
+		}
+	}
+}
+
+// All replicas but one are replaced, a fifth of them after a kill, while the network loses messages.
+func TestSimFleetWithChurn(t *testing.T) {
+	inFleet(t, *simReplicas, 0, func(t *testing.T, f *fleetWorld) {
+		witness := f.running()[0]
+		var statements int
+		f.change(func() { statements = -witness.statements })
+		idleRows := witness.rowsDuring(func() { time.Sleep(Lease) })
+		f.change(func() { statements += witness.statements })
+		t.Logf("an idle replica among %d sends %.1f statements and reads %.1f rows a second",
+			*simReplicas, float64(statements)/Lease.Seconds(), float64(idleRows)/Lease.Seconds())
+
+		f.heartbeats.Store(0)
+		f.lossEvery.Store(10)
+		random := rand.New(rand.NewPCG(3, 4))
+		logouts := 0
+		for old := range slices.Chunk(f.running()[1:], *simReplicas/10) {
+			for range old {
+				f.add(true)
+			}
+			for range 5 {
+				f.logOut(f.running()[random.IntN(len(f.running()))], logouts)
+				logouts++
+			}
+			for _, r := range old {
+				f.remove(r, random.IntN(5) == 0)
+			}
+		}
+
+		rotation := listEvery * time.Duration(2+*simReplicas/peersPage)
+		time.Sleep(2*Lease + rotation)
+		for _, r := range f.running() {
+			r.wantAll(records(0, logouts))
+			if listed := len(r.Peers()) + 1; listed != *simReplicas || r.ReadTrouble() != nil {
+				t.Fatalf("a replica counts %d replicas; its trouble: %v", listed, r.ReadTrouble())
+			}
+		}
+		if sent := f.heartbeats.Load(); sent > 0 || idleRows > 15*int(Lease.Seconds()) {
+			t.Errorf("the fleet has sent %d heartbeats, and an idle replica has read %d rows", sent, idleRows)
+		}
+	})
+}
+
+func TestSimHeartbeatsResumeWithoutRepeatingRecords(t *testing.T) {
+	inFleet(t, 20, fleet.LargeFrom, func(t *testing.T, f *fleetWorld) {
+		for i, r := range f.running() {
+			f.logOut(r, i)
+		}
+		f.wantQuiet()
+
+		rows := len(f.dump().log)
+		f.pretend(0)
+		time.Sleep(Lease)
+		f.wantAllToMeet()
+		if added := len(f.dump().log) - rows; added > 0 {
+			t.Errorf("the replicas have appended %d rows after meeting each other", added)
+		}
+
+		f.pretend(fleet.LargeFrom)
+		time.Sleep(2 * listEvery)
+		f.wantQuiet()
+	})
+}
+
+func TestSimEarlierReleaseGetsHeartbeatsWhileItRuns(t *testing.T) {
+	inFleet(t, 4, fleet.LargeFrom, func(t *testing.T, f *fleetWorld) {
+		for i, isKilled := range []bool{false, true} {
+			older := f.add(false)
+			time.Sleep(time.Minute)
+			f.wantAllToMeet()
+			f.logOut(older, i)
+			f.remove(older, isKilled)
+			time.Sleep(Lease / 2)
+			f.wantQuiet()
+		}
+	})
+}
+
+func TestSimKillOrStartKeepsThePaceOfASmallFleet(t *testing.T) {
+	inFleet(t, 25, 0, func(t *testing.T, f *fleetWorld) {
+		before := f.heartbeatsDuring(10 * time.Second)
+		f.remove(f.running()[0], true)
+		afterKill := f.heartbeatsDuring(10 * time.Second)
+		f.add(true)
+		afterStart := f.heartbeatsDuring(10 * time.Second)
+		if max(afterKill, afterStart) > before*5/4 {
+			t.Errorf("%d heartbeats before, %d after a kill, and %d after a start", before, afterKill, afterStart)
+		}
+	})
+}
+
+func TestSimLogoutDuringAnOutageSpreadsAndOutlivesItsAuthor(t *testing.T) {
+	inFleet(t, 4, fleet.LargeFrom, func(t *testing.T, f *fleetWorld) {
+		for i, isKilled := range []bool{false, true} {
+			f.change(func() { f.downUntil = time.Now().Add(2 * Lease) })
+			time.Sleep(Lease + time.Second)
+			author := f.running()[0]
+			logout := records(i, 1)
+			f.lossEvery.Store(1)
+			author.propose(logout)
+			synctest.Wait()
+			f.lossEvery.Store(0)
+
+			time.Sleep(2 * time.Second)
+			for _, r := range f.running() {
+				r.wantAll(logout)
+			}
+			f.remove(author, isKilled)
+			time.Sleep(3 * Lease)
+			f.wantStored(logout)
+		}
+	})
+}
+
+func TestSimQuietReplicaAcknowledgesOnlyOnRequest(t *testing.T) {
+	inFleet(t, 3, fleet.LargeFrom, func(t *testing.T, f *fleetWorld) {
+		writer := f.running()[0]
+		asked := f.running()[1]
+		f.logOut(writer, 0)
+		writer.do(func() { writer.asking = append(writer.asking, asked.origin) })
+		time.Sleep(time.Second)
+		writer.do(func() {
+			if len(writer.ackedBy) != 1 || writer.ackedBy[asked.origin] != 1 {
+				t.Errorf("the acknowledgements are %v", writer.ackedBy)
+			}
+		})
+		f.wantQuiet()
+	})
+}

@@ -1,0 +1,224 @@
+package sqllog
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"rescind/internal/fleet"
+	"rescind/internal/storage/sqldb"
+)
+
+// A replica of a large fleet reads all registrations only when it starts. After that, it reads one page of them in each
+// listEvery, which finds the replicas that have stopped. Whatever matters sooner comes through the log: a replica
+// appends a row when it starts, returns or changes its registration, and the others then look up that registration.
+//
+// Nothing here affects when a logout is enforced, because a logout in a large fleet waits for FreshFor.
+
+const (
+	// peersPage is how many registrations one statement reads in a large fleet.
+	peersPage     = 24
+	peersPageText = "24"
+
+	// missingFor is how long a peer stays listed without its row. After an outage or a restore, all rows may be gone, and
+	// every running replica writes its own again within this time.
+	missingFor = renewEvery + 2*maxPause
+
+	// tidiers is about how many replicas of a large fleet delete the expired registrations in a minute.
+	tidiers = 5
+)
+
+var errTooManyReplicas = sqldb.Unfit(fmt.Sprintf("this list already has %d registered replicas, which is the limit; "+
+	"run fewer, or run those that only check tokens as followers (RESCIND_CLUSTER_FOLLOW). A replica that was killed "+
+	"counts for another %v", fleet.MaxReplicas, Lease))
+
+// IsLarge reports whether the fleet is large; see package fleet.
+func (l *Log) IsLarge() bool { return l.registry.latest.Load().isLarge }
+
+// WasRegistered reports whether the replica's registration has ended while the fleet was large.
+func (l *Log) WasRegistered(origin uint64) bool {
+	return slices.Contains(l.registry.latest.Load().former, origin)
+}
+
+// checkCapacity fails if a starting replica has found the fleet full. The caller holds the lane for reading.
+func (l *Log) checkCapacity() error {
+	isJoining := !l.reader.isFollowing && !l.cfg.IsVisitor
+	if isJoining && len(l.Peers()) >= fleet.MaxReplicas {
+		return errTooManyReplicas
+	}
+	return nil
+}
+
+func (p Peer) isOverdue(now time.Duration) bool {
+	return p.IsMissing() && !p.missedAt.isAfter(now-missingFor)
+}
+
+// isTidier reports whether this replica deletes the expired registrations this time. That statement reads all rows.
+func (l *Log) isTidier() bool {
+	latest := l.registry.latest.Load()
+	return !latest.isLarge || rand.N(len(latest.peers)) < tidiers
+}
+
+// lookups is the set of replicas whose registrations are read next. The zero value is ready for concurrent use.
+type lookups struct {
+	mu sync.Mutex // mu guards pending.
+
+	// The value is true if the replica has just appended a row, which proves that it uses this database.
+	pending map[uint64]bool
+}
+
+func (q *lookups) add(origin uint64, hasWritten bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.pending == nil {
+		q.pending = map[uint64]bool{}
+	}
+	if len(q.pending) < fleet.MaxProcesses {
+		q.pending[origin] = q.pending[origin] || hasWritten
+	}
+}
+
+// take removes and returns up to one page of the set.
+func (q *lookups) take() map[uint64]bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	taken := map[uint64]bool{}
+	for origin, hasWritten := range q.pending {
+		if len(taken) == peersPage {
+			break
+		}
+		taken[origin] = hasWritten
+		delete(q.pending, origin)
+	}
+	return taken
+}
+
+// Recheck makes a replica of a large fleet read this registration within a few seconds, because it has probably begun
+// or ended.
+func (l *Log) Recheck(origin uint64) {
+	if l.IsLarge() {
+		l.registry.lookups.add(origin, false)
+	}
+}
+
+// noteAuthor arranges to read the registration of another replica that has appended e, if that registration may have
+// changed. A new replica's clock and address matter at once. The caller holds the lane for reading.
+func (l *Log) noteAuthor(e entry) {
+	r := &l.registry
+	isHello := e.kind == kindHello || e.kind == kindRepairRequest
+	if !l.IsLarge() {
+		if isHello {
+			signal(r.wanted)
+		}
+		return
+	}
+
+	peer, isListed := findPeer(l.Peers(), e.origin)
+	isUnknown := !isListed || peer.IsMissing()
+	isNew := l.isTakingNewRow()
+
+	// A replica may have registered after a starting one has listed the others, and before its hello.
+	mayBeNew := isNew || l.ageOf(e) < 2*Lease
+	if (isHello && isNew) || (isUnknown && mayBeNew) {
+		r.lookups.add(e.origin, isNew)
+		signal(r.wanted)
+	}
+}
+
+// readNextPeers reads the next page of registrations. The caller holds the lane for reading.
+func (l *Log) readNextPeers(ctx context.Context) error {
+	r := &l.registry
+	first := r.nextNode
+	rows, err := l.queryPeers(ctx, readPeersFrom, first)
+	if err != nil {
+		return err
+	}
+
+	last := rows.lastNode
+	if rows.count < peersPage {
+		last = math.MaxInt64
+	}
+	r.nextNode = last + 1 // After the last page, this overflows to the lowest number.
+	r.listedAt = momentOf(rows.began)
+	rows.covers = func(origin uint64) bool { return first <= int64(origin) && int64(origin) <= last }
+	l.publishPeers(rows)
+
+	for _, peer := range l.Peers() {
+		if peer.isOverdue(rows.began) {
+			r.lookups.add(peer.Origin, false)
+		}
+	}
+	if l.IsLarge() {
+		signal(r.wanted)
+	}
+	return nil
+}
+
+// lookUpPeers reads up to one page of the pending lookups. The caller holds the lane for reading.
+func (l *Log) lookUpPeers(ctx context.Context) error {
+	r := &l.registry
+	wanted := r.lookups.take()
+	if len(wanted) == 0 {
+		return nil
+	}
+
+	var nodes []any
+	for origin := range wanted {
+		nodes = append(nodes, int64(origin))
+	}
+	for len(nodes) < peersPage {
+		nodes = append(nodes, nodes[0])
+	}
+	rows, err := l.queryPeers(ctx, readSomePeers, nodes...)
+	if err != nil {
+		for origin, hasWritten := range wanted {
+			r.lookups.add(origin, hasWritten)
+		}
+		return err
+	}
+
+	for i, peer := range rows.peers {
+		rows.peers[i].HasRenewed = peer.Address != "" && wanted[peer.Origin]
+	}
+	rows.covers = func(origin uint64) bool {
+		_, isWanted := wanted[origin]
+		return isWanted
+	}
+	l.publishPeers(rows)
+	signal(r.wanted) // More may be pending.
+	return nil
+}
+
+// nodeParameters returns the list of parameters of readSomePeers.
+func nodeParameters() string {
+	parameters := make([]string, peersPage)
+	for i := range parameters {
+		parameters[i] = fmt.Sprint("$", i+2)
+	}
+	return strings.Join(parameters, ", ")
+}
+
+// announce appends the row that makes the other replicas of a large fleet read this replica's registration, if a
+// renewal has asked for that.
+func (l *Log) announce(ctx context.Context) {
+	o := &l.ownRow
+	var due kind
+	o.change(func() {
+		due = o.announcement
+		o.announcement = 0
+	})
+	if due == 0 || !l.IsLarge() {
+		return
+	}
+
+	// After a loss, a row would tell starting replicas that the log is in use, before the lost rows are back.
+	mayAppend := l.Intact() && l.ReadTrouble() == nil
+	if !mayAppend || l.appendOnce(ctx, entry{kind: due}) != nil {
+		o.change(func() { o.announcement = max(o.announcement, due) })
+	}
+}

@@ -1,0 +1,181 @@
+package sqllog
+
+import (
+	"errors"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind/internal/fleet"
+)
+
+// pretend replaces the registrations of replicas that do not run with count new ones, which never expire.
+func (w *world) pretend(count int) {
+	w.change(func() {
+		for node, row := range w.peers {
+			if row.data == nil {
+				delete(w.peers, node)
+			}
+		}
+		random := rand.New(rand.NewPCG(1, 2))
+		for range count {
+			w.peers[int64(random.Uint64())] = storedRow{place: place{seq: math.MaxInt64}}
+		}
+	})
+}
+
+// startAmong starts a replica that finds count other registrations, and lets it settle.
+func (w *world) startAmong(count int) *node {
+	w.start().stop()
+	w.pretend(count)
+	n := w.start()
+	time.Sleep(meetFor)
+	return n
+}
+
+// rowsDuring returns how many rows n reads while f runs.
+func (n *node) rowsDuring(f func()) (rows int) {
+	n.world.change(func() { n.rowsRead = 0 })
+	f()
+	n.world.change(func() { rows = n.rowsRead })
+	return rows
+}
+
+func TestFleetIsLargeFrom51UntilFewerThan40(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		for _, step := range []struct {
+			replicas int
+			isLarge  bool
+		}{{50, false}, {51, true}, {40, true}, {39, false}, {50, false}, {1000, true}, {1, false}} {
+			w.pretend(step.replicas - 1)
+			time.Sleep(Lease)
+			if n.IsLarge() != step.isLarge || len(n.Peers()) != step.replicas-1 {
+				t.Fatalf("among %d replicas, one lists %d peers; large: %t", step.replicas, len(n.Peers()), n.IsLarge())
+			}
+			if _, isComplete := n.CurrentPeers(t.Context()); isComplete == step.isLarge {
+				t.Errorf("among %d replicas, a logout may return early: %t", step.replicas, isComplete)
+			}
+		}
+	})
+}
+
+func TestRowsReadDoNotGrowWithTheFleet(t *testing.T) {
+	rows := map[int]int{}
+	for _, replicas := range []int{10, 1000} {
+		inWorld(t, func(t *testing.T, w *world) {
+			n := w.startAmong(replicas - 1)
+			rows[replicas] = n.rowsDuring(func() {
+				for range 10 {
+					other := w.start()
+					time.Sleep(FreshFor)
+					if !n.IsRegistered(other.identity.Origin) {
+						t.Errorf("among %d replicas, a new one is not listed in time", replicas)
+					}
+					n.CurrentPeers(t.Context())
+					time.Sleep(10 * time.Second)
+					other.stop()
+				}
+			})
+		})
+	}
+	if rows[1000] > 2*rows[10] {
+		t.Errorf("the rows read, by the fleet's size: %v", rows)
+	}
+}
+
+func TestReplicaPastTheLimitFailsAtOnce(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		last := w.startAmong(fleet.MaxReplicas - 1)
+		began := time.Now()
+		_, err := w.tryStart(1)
+		if !errors.Is(err, errTooManyReplicas) || time.Since(began) > time.Second {
+			t.Errorf("after %v, the start returns %v", time.Since(began), err)
+		}
+		time.Sleep(Lease)
+		if err := last.ReadTrouble(); err != nil {
+			t.Errorf("a running replica is affected: %v", err)
+		}
+	})
+}
+
+func TestRegistrationsJudgeTheClockInALargeFleet(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.startAmong(1000)
+		other := w.start()
+		for lead, want := range map[time.Duration]bool{0: false, 29 * time.Second: false, time.Hour: true, -time.Minute: true} {
+			other.wallLead.Store(int64(lead))
+			_, isOffAtOnce := other.ClockOff()
+			time.Sleep(2 * listEvery)
+			_, isOff := other.ClockOff()
+			_, isPeerOff := n.ClockOff()
+			if isOffAtOnce != want || isOff != want || isPeerOff {
+				t.Errorf("a lead of %v is off at once: %t, later: %t; the peer is off: %t", lead, isOffAtOnce, isOff, isPeerOff)
+			}
+			if got := n.ClocksAhead(); (got - max(lead, 0)).Abs() > leadPrecision {
+				t.Errorf("the peer takes a lead of %v for %v", lead, got)
+			}
+		}
+	})
+}
+
+// If the fleet counted as small for a moment, all replicas would send heartbeats to each other.
+func TestLargeFleetOutlastsTroubleWithTheDatabase(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var nodes []*node
+		for range fleet.LargeFrom {
+			nodes = append(nodes, w.start())
+		}
+		blockRenewals := func(isBlocked bool) {
+			for _, n := range nodes {
+				n.blocksRenewals = isBlocked
+			}
+		}
+		for _, trouble := range []func(){
+			func() { w.downUntil = time.Now().Add(Lease + time.Second) },
+			func() { clear(w.peers) },
+			func() { w.lead = time.Hour },
+			func() { blockRenewals(true) },
+			func() { blockRenewals(false) },
+		} {
+			time.Sleep(time.Second)
+			w.change(trouble)
+			for range 55 {
+				time.Sleep(time.Second)
+				if behind, isOff := nodes[0].ClockOff(); isOff {
+					t.Fatalf("a correct clock counts as %v behind", behind)
+				}
+			}
+		}
+		for _, n := range nodes {
+			if log := n.logged.String(); strings.Contains(log, "the fleet is small") || len(n.Peers()) != len(nodes)-1 {
+				t.Fatalf("a replica lists %d peers, and has logged:\n%s", len(n.Peers()), log)
+			}
+		}
+	})
+}
+
+func TestStatementsTakeTurnsUnlessOneIsSlow(t *testing.T) {
+	inWorld(t, func(t *testing.T, _ *world) {
+		turns := newTurns()
+		for _, c := range []struct {
+			first, second statement
+			takes, want   time.Duration
+		}{
+			{registerPeer, readRows, time.Millisecond, time.Millisecond},
+			{registerPeer, readRows, time.Minute, urgentTurn},
+			{readRows, registerPeer, punctual, punctual},
+			{appendRow, appendRow, time.Millisecond, 0},
+		} {
+			began := time.Now()
+			time.AfterFunc(c.takes, turns.take(t.Context(), c.first))
+			turns.take(t.Context(), c.second)()
+			if waited := time.Since(began); waited != c.want {
+				t.Errorf("%+v: the second statement waits for %v", c, waited)
+			}
+			time.Sleep(time.Hour)
+		}
+	})
+}

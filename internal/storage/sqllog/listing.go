@@ -1,0 +1,133 @@
+package sqllog
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"rescind/internal/fleet"
+)
+
+// Peer is another registered replica.
+type Peer struct {
+	Origin  uint64
+	Address string // This is the replica's gossip address. It is empty if the replica has none.
+
+	// HasRenewed says that the replica has written to this database since this one started. A copy of a database holds
+	// the registrations of the original's replicas, so only such a peer may be dialled.
+	HasRenewed bool
+
+	row      string        // This is the encrypted row, which differs after each renewal.
+	lead     time.Duration // The replica's clock is this far ahead of the database's.
+	missedAt moment        // The row has been missing or expired since this time.
+}
+
+// IsMissing reports whether the peer's registration has ended. Only a large fleet lists such a peer, for missingFor.
+func (p Peer) IsMissing() bool { return p.missedAt.isSet }
+
+// listing is what a replica knows of rescind_peers after a read. It is immutable once it is published.
+type listing struct {
+	number  uint64
+	peers   []Peer // The peers are sorted by their origins.
+	isLarge bool
+
+	// former holds the origins that a large fleet has dropped last.
+	former []uint64
+
+	hasSelf      bool // The read has covered the whole table, and has found this replica's row.
+	hasFollowers bool // Logouts must wait for followers.
+
+	ahead    time.Duration // The fastest clock of the peers is this far ahead of this replica's, or 0.
+	median   medianClock
+	replaced chan struct{} // This channel is closed when there is a later listing.
+}
+
+func byOrigin(a, b Peer) int { return cmp.Compare(a.Origin, b.Origin) }
+
+func findPeer(sorted []Peer, origin uint64) (_ Peer, isFound bool) {
+	i, isFound := slices.BinarySearchFunc(sorted, Peer{Origin: origin}, byOrigin)
+	if !isFound {
+		return Peer{}, false
+	}
+	return sorted[i], true
+}
+
+// peerRows is the result of one query of rescind_peers.
+type peerRows struct {
+	peers                 []Peer // These are the other replicas with unexpired rows, sorted by their origins.
+	hasSelf, hasFollowers bool
+
+	began    time.Duration
+	count    int   // This is the number of all rows.
+	lastNode int64 // This is the column node of the last row.
+
+	// covers reports whether the query would have found this replica's row. It is nil if the query read the whole table.
+	covers func(origin uint64) bool
+}
+
+func (r *peerRows) lacks(origin uint64) bool {
+	if r.covers != nil && !r.covers(origin) {
+		return false
+	}
+	_, isFound := findPeer(r.peers, origin)
+	return !isFound
+}
+
+// compareWith sets HasRenewed for each peer with an address, and reports what has changed since the previous listing.
+func (r *peerRows) compareWith(previous *listing) (hasNewPeer, hasNewRenewal bool) {
+	for i, peer := range r.peers {
+		before, wasListed := findPeer(previous.peers, peer.Origin)
+		switch {
+		case peer.Address == "":
+		case !wasListed:
+			hasNewPeer = true
+		case before.HasRenewed:
+			r.peers[i].HasRenewed = true
+		case before.row != peer.row:
+			r.peers[i].HasRenewed = true
+			hasNewRenewal = true
+		}
+	}
+	return hasNewPeer, hasNewRenewal
+}
+
+// after returns the listing that follows l after a query. canRenew is false if this replica's own renewals fail. The
+// others' then probably fail too, so a missing row does not show that its replica has stopped.
+func (l *listing) after(rows *peerRows, now time.Duration, canRenew bool) *listing {
+	next := &listing{peers: rows.peers, former: l.former, replaced: make(chan struct{})}
+	if rows.covers == nil {
+		next.hasSelf = rows.hasSelf
+	} else {
+		var dropped []uint64
+		next.peers, dropped = l.peersAfter(rows, now, canRenew)
+		next.former = append(next.former, dropped...) // Earlier listings do not see the appended part.
+		next.former = next.former[max(0, len(next.former)-fleet.MaxProcesses):]
+	}
+	next.isLarge = fleet.IsLarge(1+len(next.peers), l.isLarge)
+	return next
+}
+
+// peersAfter merges the result of a query for a part of the table with the peers of l.
+func (l *listing) peersAfter(rows *peerRows, now time.Duration, canRenew bool) (peers []Peer, dropped []uint64) {
+	peers = make([]Peer, 0, len(l.peers)+len(rows.peers))
+	for _, peer := range l.peers {
+		switch {
+		case !rows.lacks(peer.Origin):
+		case !peer.IsMissing() || !canRenew:
+			peer.missedAt = momentOf(now)
+		case peer.isOverdue(now):
+			dropped = append(dropped, peer.Origin)
+			continue
+		}
+		peers = append(peers, peer)
+	}
+
+	for _, peer := range rows.peers {
+		if i, isListed := slices.BinarySearchFunc(peers, peer, byOrigin); isListed {
+			peers[i] = peer
+		} else {
+			peers = slices.Insert(peers, i, peer)
+		}
+	}
+	return peers, dropped
+}
