@@ -36,7 +36,8 @@ func newApp(ctx context.Context, g *guard.Guard, users *userTable) (http.Handler
 
 	mux := http.NewServeMux()
 	mux.Handle("/auth/", http.StripPrefix("/auth", s.Handler()))
-	mux.Handle("POST /login", ownSiteOnly(http.HandlerFunc(a.login)))
+	mux.Handle("POST /login", ownSiteOnly(http.HandlerFunc(a.loginBrowser)))
+	mux.HandleFunc("POST /phone/login", a.loginPhone) // It sets no cookie, so another site gains nothing by it.
 	mux.Handle("GET /me", g.Protect(http.HandlerFunc(a.me)))
 	mux.Handle("GET /users", adminsOnly(http.HandlerFunc(a.listUsers)))
 	mux.Handle("PUT /users/{name}/role", adminsOnly(http.HandlerFunc(a.setRole)))
@@ -51,8 +52,19 @@ func servePage(w http.ResponseWriter, r *http.Request) {
 	http.ServeFileFS(w, r, static, "static/index.html")
 }
 
-func (a app) login(w http.ResponseWriter, r *http.Request) {
-	options := sessions.From(r)          // Behind a proxy, the IP is the proxy's.
+// loginBrowser puts the refresh token into the cookie.
+func (a app) loginBrowser(w http.ResponseWriter, r *http.Request) {
+	a.login(w, r, sessions.From(r)) // Behind a proxy, the IP is the proxy's.
+}
+
+// loginPhone puts the refresh token into the JSON. An OAuth library can then use /auth/refresh as its token endpoint.
+func (a app) loginPhone(w http.ResponseWriter, r *http.Request) {
+	options := sessions.From(r)
+	options.NoCookie = true
+	a.login(w, r, options)
+}
+
+func (a app) login(w http.ResponseWriter, r *http.Request, options sessions.Options) {
 	options.AuthenticatedAt = time.Now() // A login then cannot outlive a logout that arrives during the check.
 
 	name := r.PostFormValue("user")

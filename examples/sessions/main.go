@@ -7,7 +7,13 @@
 //	PASSWORD      the password of both users
 //	LISTEN_ADDR   the address to listen on; the default is 127.0.0.1:8000
 //
-// The refresh token is in a cookie that needs HTTPS. Chrome and Firefox also accept it from http://localhost.
+// A browser's refresh token is in a cookie that needs HTTPS. Chrome and Firefox also accept it from http://localhost.
+// A phone's client gets its refresh token in JSON, and sends it in the body:
+//
+//	curl localhost:8000/phone/login -d user=ada --data-urlencode "password=$PASSWORD"
+//	curl localhost:8000/auth/refresh -d "refresh_token=$REFRESH_TOKEN"
+//
+// These are the parts:
 //
 //	app.go            the routes
 //	users.go          the table of users
@@ -61,6 +67,7 @@ func run(ctx context.Context) error {
 	}
 	defer db.Close()
 	db.SetMaxOpenConns(10)
+	db.SetMaxIdleConns(10)
 	users, err := openUsers(ctx, db, password)
 	if err != nil {
 		return err

@@ -46,9 +46,9 @@ export async function request(method, path, body) {
   return succeeded(await send());
 }
 
-// refresh lets the tabs take turns. A slow request that two later refreshes have overtaken would look like a theft.
+// refresh needs no lock. The server treats a burst of refreshes from all tabs as one rotation of the cookie.
 async function refresh() {
-  const response = await navigator.locks.request("refresh", () => fetch("/auth/refresh", { method: "POST" }));
+  const response = await fetch("/auth/refresh", { method: "POST" });
   if (response.status === 401) {
     tokens = null;
     throw new LoggedOut();
