@@ -18,6 +18,7 @@ import (
 	"strings"
 	"syscall"
 
+	"rescind/bench/internal/burst"
 	"rescind/bench/internal/check"
 	"rescind/bench/internal/compare"
 	"rescind/bench/internal/fixture"
@@ -88,10 +89,12 @@ func commands() []command {
 			"logins, refreshes and logouts of token/issuer, compared with sessions in PostgreSQL and Redis"},
 		{"refresh", node.RunRefresh, never,
 			"records, disk space and throughput of many refreshes, compared with another release"},
+		{"burst", burst.Run, never,
+			"logouts during a burst of refreshes in guard/sessions, and its speed compared with another release"},
 		{"size", compare.Size, never, "megabytes and modules that packages sqlguard and auto add to a program"},
 		{"front", compare.Front, never, "/v1/check over HTTP, compared with nginx alone and golang-jwt with Redis"},
 		{"all", runAll, never,
-			"run every benchmark except front, refresh and size; --quick runs the main ones within five minutes"},
+			"run every benchmark except burst, front, refresh and size; --quick runs the main ones within five minutes"},
 		{"page", runPage, never, "combine the --json files of several runs into one HTML page"},
 		{"diff", runDiff, never, "list the significant changes between two --json files"},
 		{"publish", runPublish, never, "save a --json file for the manual, unless its machine was busy with other work"},
