@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -19,13 +18,12 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"rescind/cmd/node/e2e/internal/launch"
 )
 
 // pictures is where the tests of the dashboard leave what they have seen.
 var pictures = flag.String("pictures", "", "folder for pictures of the dashboard; none if empty")
-
-// browserNames are what headless Chromium is called in different places.
-var browserNames = []string{"chromium", "chromium-headless-shell", "chromium-browser", "google-chrome"}
 
 // browser is a headless Chromium that notes what a good page never does.
 type browser struct {
@@ -37,22 +35,10 @@ type browser struct {
 	wrong []string // violations of the policy, errors, requests to elsewhere
 }
 
-// findBrowser returns the path of a browser, or skips the test where there is none.
-func findBrowser(t *testing.T) string {
-	t.Helper()
-	for _, name := range browserNames {
-		if path, err := exec.LookPath(name); err == nil {
-			return path
-		}
-	}
-	t.Skipf("there is no %s on the PATH", strings.Join(browserNames, ", "))
-	return ""
-}
-
 // newBrowser starts a browser, or skips the test where there is none.
 func newBrowser(t *testing.T, base string) *browser {
 	t.Helper()
-	path := findBrowser(t)
+	path := launch.Chromium(t)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
 		chromedp.WindowSize(1280, 900))
 	allocated, stop := chromedp.NewExecAllocator(t.Context(), options...)

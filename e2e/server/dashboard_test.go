@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/httpapi/dashboard"
 )
@@ -18,7 +19,7 @@ import (
 // startDashboardCluster runs three named members with gossip and NATS.
 func startDashboardCluster(t *testing.T) *cluster {
 	t.Helper()
-	findBrowser(t) // Skip before the cluster starts.
+	launch.Chromium(t) // Skip before the cluster starts.
 	c := newCluster(t, 3, site.Config{Gossip: true, NATS: true})
 	c.Env = append(c.Env, "RESCIND_CLUSTER_MEMBERS=node1,node2,node3")
 	c.write("issuers.yaml", c.read("issuers.yaml")+"  audience: demo\n") // Without one, the dashboard shows a notice.
@@ -171,7 +172,7 @@ func TestDashboardWithoutJavaScript(t *testing.T) {
 // TestPlaygroundInABrowser: two sessions, one is logged out, and dies on every
 // node; the other goes on.
 func TestPlaygroundInABrowser(t *testing.T) {
-	findBrowser(t) // Skip before the cluster starts.
+	launch.Chromium(t) // Skip before the cluster starts.
 	first := regexp.MustCompile(`node1  (http://\S+)`).FindStringSubmatch(startDev(t).Log())[1]
 	b := newBrowser(t, first)
 	b.open(dashboard.PlaygroundPath)
