@@ -1,0 +1,83 @@
+// Command chat echoes the messages of a WebSocket at GET /chat, and closes the socket when its token ends. GET /me
+// names the caller. Browsers cannot set headers on a WebSocket, so the token may also be in the query, as ?token=.
+//
+//	RESCIND_CLUSTER_FOLLOW  the login service's address for followers, such as login:7947
+//	RESCIND_FOLLOW_KEY      the output of "rescind keys follower --database URL"
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/coder/websocket"
+
+	"rescind/examples/services/internal/service"
+	"rescind/guard"
+	"rescind/guard/followguard"
+	"rescind/token"
+)
+
+// statusTokenEnded tells the client to refresh its token and connect again. After a logout, that refresh fails.
+const statusTokenEnded websocket.StatusCode = 4401
+
+func main() { service.Main(run) }
+
+func run(ctx context.Context) error {
+	issuer, err := service.Issuer()
+	if err != nil {
+		return err
+	}
+	places := []token.Extractor{token.Bearer, token.FromQuery("token")}
+	g, err := followguard.Open(ctx, guard.Config{Issuer: issuer, TokenFrom: places})
+	if err != nil {
+		return err
+	}
+	defer g.Close()
+
+	mux := http.NewServeMux()
+	mux.Handle("GET /chat", g.Protect(chat{guard: g}))
+	mux.Handle("GET /me", g.Protect(http.HandlerFunc(me)))
+	mux.HandleFunc("GET /ready", g.Ready)
+	return service.Serve(ctx, mux)
+}
+
+type chat struct{ guard *guard.Guard }
+
+func (c chat) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	socket, err := websocket.Accept(w, r, nil)
+	if err != nil {
+		return // Accept has answered.
+	}
+	defer socket.CloseNow()
+
+	// Protect has checked only the request that opens the socket.
+	caller, _ := token.FromContext(r.Context())
+	loggedIn, cancel := c.guard.UntilLogout(r.Context(), caller)
+	defer cancel()
+	closeSocket := func() { socket.Close(statusTokenEnded, "the token has ended") }
+	stop := context.AfterFunc(loggedIn, closeSocket)
+	defer stop()
+
+	for {
+		kind, message, err := socket.Read(r.Context())
+		if err != nil {
+			return
+		}
+		if loggedIn.Err() != nil { // A client can ignore the close frame, and keep sending.
+			closeSocket()
+			return
+		}
+
+		reply := fmt.Appendf(nil, "%s: %s", caller.Token.Subject, message)
+		if err := socket.Write(r.Context(), kind, reply); err != nil {
+			return
+		}
+	}
+}
+
+func me(w http.ResponseWriter, r *http.Request) {
+	caller, _ := token.FromContext(r.Context())
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	fmt.Fprintln(w, caller.Token.Subject)
+}

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"crypto/subtle"
+	"log"
+	"net/http"
+	"time"
+
+	"rescind/guard"
+	"rescind/guard/sessions"
+	"rescind/token"
+)
+
+type app struct {
+	guard    *guard.Guard
+	sessions *sessions.Manager
+
+	// password stands in for your table of users, which has a password hash for each and limits the attempts to log in.
+	password string
+}
+
+func (a app) routes() http.Handler {
+	adminOnly := a.guard.Middleware(token.RequireClaim("sub", "ada"))
+
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /login", a.login)
+	mux.Handle("/auth/", http.StripPrefix("/auth", a.sessions.Handler())) // refreshes, logouts and the list of devices
+	mux.Handle("POST /users/{name}/ban", adminOnly(http.HandlerFunc(a.ban)))
+	mux.HandleFunc("GET /ready", a.guard.Ready)
+	return mux
+}
+
+func (a app) login(w http.ResponseWriter, r *http.Request) {
+	options := sessions.From(r)
+	options.AuthenticatedAt = time.Now() // A login then cannot outlive a logout that arrives during the check.
+
+	if subtle.ConstantTimeCompare([]byte(r.PostFormValue("password")), []byte(a.password)) != 1 {
+		http.Error(w, "wrong user or password", http.StatusUnauthorized)
+		return
+	}
+	tokens, err := a.sessions.Login(r.Context(), r.PostFormValue("user"), options)
+	a.sessions.Respond(w, tokens, err)
+}
+
+// ban answers once every service refuses the user.
+func (a app) ban(w http.ResponseWriter, r *http.Request) {
+	if err := a.guard.Suspend(r.Context(), r.PathValue("name")); err != nil {
+		log.Print(err)
+		http.Error(w, "the ban is not confirmed", token.Status(err))
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
