@@ -9,7 +9,6 @@ import (
 
 	"rescind"
 	"rescind/internal/progress"
-	"rescind/internal/proof"
 )
 
 // These constants set a child's timeouts and retry delays.
@@ -113,8 +112,8 @@ type Child struct {
 	offset time.Duration    // see ClockOffset
 	parent string
 
-	receiver proof.Receiver // nil unless the child asks for proofs of reads
-	rows     recentRows
+	heldReceiver
+	rows recentRows
 
 	version    uint64 // the protocol version of this connection
 	comparison comparison
@@ -175,7 +174,7 @@ func (c *Child) hello() *Hello {
 	if len(c.vector)+helloRows <= maxHeld {
 		h.Vector = c.vector
 	}
-	if c.receiver != nil {
+	if c.receiver() != nil {
 		h.Vector = c.rows.addTo(h.Vector)
 	}
 	return h
@@ -363,13 +362,13 @@ func (c *Child) step(now Now, f Frame) error {
 			return c.echo(now, f)
 		}
 	case *terms:
-		if c.state >= Loading && c.receiver != nil {
-			c.receiver.SetSettings(f.settings)
-			c.receiver.SetOffered(f.offersProofs)
+		if c.state >= Loading && c.receiver() != nil {
+			c.receiver().SetSettings(f.settings)
+			c.receiver().SetOffered(f.offersProofs)
 			return nil
 		}
 	case *readProof:
-		if c.state == Following && c.receiver != nil {
+		if c.state == Following && c.receiver() != nil {
 			return c.takeProof(now, f)
 		}
 	case *Shard:
@@ -410,8 +409,8 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 		c.describe(c.announced)
 	}
 	c.parent, c.report.Path, c.version = w.Name, w.Path, w.Version
-	if c.receiver != nil && c.version < proofVersion {
-		c.receiver.SetOffered(false)
+	if c.receiver() != nil && c.version < proofVersion {
+		c.receiver().SetOffered(false)
 	}
 	if w.Resumed {
 		c.follow(now)
@@ -462,7 +461,7 @@ func (c *Child) echo(now Now, e *Echo) error {
 	}
 	members := c.report.Members
 	c.report, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
-	if c.receiver != nil && len(e.Members) == 0 { // see prover.omitKnownMembers
+	if c.receiver() != nil && len(e.Members) == 0 { // see prover.omitKnownMembers
 		c.report.Members = members
 	}
 	c.noteBound(now, e)

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/progress"
+	"rescind/internal/proof"
 	"rescind/internal/recordfmt"
 )
 
@@ -42,6 +43,7 @@ type FeedConfig struct {
 
 // Feed is the log of recent records that a node streams to its children. It is safe for concurrent use.
 type Feed struct {
+	heldFeed
 	cfg FeedConfig
 	id  uint64 // a random number that identifies this feed in cursors
 
@@ -86,7 +88,9 @@ func NewFeed(cfg FeedConfig) *Feed {
 	if cfg.Flush == 0 {
 		cfg.Flush = 5 * time.Millisecond
 	}
-	return &Feed{cfg: cfg, id: rand.Uint64(), ring: ring{most: cfg.ring}, news: make(chan struct{})}
+	f := &Feed{cfg: cfg, id: rand.Uint64(), ring: ring{most: cfg.ring}, news: make(chan struct{})}
+	proof.Attach[proof.Feed](f, logFeed{Feed: f})
+	return f
 }
 
 // currentReport returns the state that the node reports to its children, with a relay's own instance in the path.

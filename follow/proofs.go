@@ -23,16 +23,16 @@ const (
 	maxSettings = 1 << 20
 )
 
-func init() {
-	proof.FeedOf = func(feed any) proof.Feed { return logFeed{Feed: feed.(*Feed)} }
-	proof.SetSettings = func(feed any, text string) { feed.(*Feed).setSettings(text) }
-	proof.Ask = func(child any, r proof.Receiver) { child.(*Child).receiver = r }
-}
+// Feed and Child embed what Rescind's other packages need under these unexported names.
+type (
+	heldFeed     = proof.Holder[proof.Feed]
+	heldReceiver = proof.Holder[proof.Receiver]
+)
 
 // terms answers a child that asks for proofs. The parent sends it before its first Echo, and again after each change.
 type terms struct {
 	offersProofs bool
-	settings     string // See proof.SetSettings.
+	settings     string // See proof.Feed.SetSettings.
 }
 
 func (*terms) kind() byte { return 21 }
@@ -105,7 +105,7 @@ func (f logFeed) NoteLate() {
 	f.wakeLocked()
 }
 
-func (f *Feed) setSettings(text string) {
+func (f logFeed) SetSettings(text string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.terms.settings = text
@@ -148,7 +148,8 @@ func (p *prover) requestLocked(f *Feed) {
 	}
 }
 
-// nextLocked returns the terms or the proof that is due, or nil. The child has been sent the records before position at.
+// nextLocked returns the terms or the proof that is due, or nil. The child has been sent the records before position
+// at.
 func (p *prover) nextLocked(f *Feed, at uint64) Frame {
 	switch {
 	case !p.isAsked:
@@ -175,10 +176,13 @@ func (p *prover) nextLocked(f *Feed, at uint64) Frame {
 	}
 }
 
+// receiver returns nil unless the child asks for proofs.
+func (c *Child) receiver() proof.Receiver { return proof.Of(c) }
+
 // takeProof dates p on the child's clock. The caller has merged all records that preceded p.
 func (c *Child) takeProof(now Now, p *readProof) error {
 	if p.isLate {
-		c.receiver.NoteLate()
+		c.receiver().NoteLate()
 		return nil
 	}
 	if !c.remembersProbe(p.probe) {
@@ -187,7 +191,7 @@ func (c *Child) takeProof(now Now, p *readProof) error {
 
 	sinceProbe := now.since(c.sent[p.probe%maxProbes])
 	age := max(sinceProbe+longer(p.before)-shorter(p.after), 0)
-	c.receiver.Prove(now.Steady - age + shorter(freshness.Window))
+	c.receiver().Prove(now.Steady - age + shorter(freshness.Window))
 	c.rows.add(p.last)
 	return nil
 }

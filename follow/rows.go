@@ -10,8 +10,8 @@ import (
 )
 
 // A version vector cannot say what a child holds of a database's log, because members forget the positions of former
-// members. So a child that asks for proofs also names the last rows that its proofs have named. It resumes at any parent
-// whose feed reaches back to one of them.
+// members. So a child that asks for proofs also names the last rows that its proofs have named. It resumes at any
+// parent whose feed reaches back to one of them.
 //
 // A child sends its Hello before it knows the parent's version, and older parents reject a longer Hello. The rows
 // therefore travel in Hello.Vector, as the positions of reserved origins, which those parents ignore. The presence of
@@ -102,8 +102,8 @@ func (x *rowIndex) find(rows []proof.Row) (at uint64, isFound bool) {
 	return at, isFound
 }
 
-// placeByRowLocked is placeLocked for a member with a database. The child's row accounts for every record that is in the
-// log. Its vector must account for the others, such as those that members have gossiped during an outage.
+// placeByRowLocked is placeLocked for a member with a database. The child's row accounts for every record that is in
+// the log. Its vector must account for the others, such as those that members have gossiped during an outage.
 func (f *Feed) placeByRowLocked(v Vector) (at uint64, ok bool) {
 	afterRow, isFound := f.log.rows.find(v.rows())
 	if !isFound || afterRow < f.ring.start() {

@@ -12,8 +12,8 @@ import (
 	"rescind/internal/proof"
 )
 
-// This file models a database and its members, as package sqllog and the engine drive a Feed. Their own tests hold those
-// packages to the same rules.
+// This file models a database and its members, as package sqllog and the engine drive a Feed. Their own tests hold
+// those packages to the same rules.
 
 const (
 	simReadEvery = freshness.Window / 2
@@ -123,7 +123,7 @@ func (w *databaseWorld) startMember() *databaseMember {
 	}
 	m.feed = NewFeed(FeedConfig{Name: m.name, Set: m, Snapshots: 4, ring: w.ring, Tell: tell})
 	m.feed.Describe(Cluster{Traits: []uint64{1 << 60}})
-	m.log = proof.FeedOf(m.feed)
+	m.log = proof.Of(m.feed)
 	if !m.isReleased {
 		m.log.OfferProofs(func() { m.isWanted = true })
 	}

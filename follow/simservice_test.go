@@ -41,7 +41,7 @@ func (w *databaseWorld) startService() *simService {
 	s.Gate = proof.NewGate(func() time.Duration { return s.now().Steady })
 	s.child = NewChild(ChildConfig{Instance: w.rng.Uint64() | 1, Rand: w.rng})
 	if !s.isReleased {
-		proof.Ask(s.child, s)
+		proof.Attach[proof.Receiver](s.child, s)
 	}
 	return s
 }

@@ -52,7 +52,7 @@ func newLink(n *Node, d *stream.Dialer, cfg follow.ChildConfig) *link {
 	l.child.SetParents(d.Parents())
 	if n.proofs != nil {
 		n.proofs.feed = n.feed
-		proof.Ask(l.child, n.proofs)
+		proof.Attach[proof.Receiver](l.child, n.proofs)
 	}
 	return l
 }

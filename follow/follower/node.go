@@ -16,6 +16,7 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
+	"rescind/internal/proof"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
@@ -32,7 +33,7 @@ type Node struct {
 	writes    *writes
 	stamps    replica.Stamps
 	pauses    replica.Pauses
-	proofs    *proofReceiver // nil unless the node asks for proofs, which no caller of Open or Start can choose
+	proofs    *proofReceiver // nil unless the node asks for proofs
 
 	reconciled, unsound atomic.Uint64 // see Status
 
@@ -67,6 +68,9 @@ type linkState struct {
 // is stale, the node first tries the other parents. ctx governs only the wait. If it ends first, Open closes the
 // node and returns an error.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
+	if r, isAsked := proof.RequestFrom(ctx); isAsked { // Only Rescind's own packages can make such a context.
+		return start(cfg, &proofReceiver{Gate: r.Gate, onSettings: r.OnSettings})
+	}
 	n, err := Start(cfg)
 	if err != nil {
 		return nil, err

@@ -12,12 +12,6 @@ import (
 // warnOfProofsEvery limits the warnings about a parent that is often late.
 const warnOfProofsEvery = 10 * time.Second
 
-func init() {
-	proof.StartFollower = func(cfg any, gate *proof.Gate, onSettings func(string)) (any, error) {
-		return start(cfg.(Config), &proofReceiver{Gate: gate, onSettings: onSettings})
-	}
-}
-
 // proofReceiver is the proof.Receiver of a node that asks for proofs. link.mu guards the fields that change.
 type proofReceiver struct {
 	*proof.Gate
@@ -38,7 +32,7 @@ func (r *proofReceiver) SetSettings(text string) {
 	r.settings = text
 	r.onSettings(text)
 	if r.feed != nil {
-		proof.SetSettings(r.feed, text)
+		proof.Of(r.feed).SetSettings(text)
 	}
 }
 

@@ -70,7 +70,7 @@ func (f *followerFeed) listen(set *filter.Set, store storage, requests followerR
 		Name: f.cfg.Name, Tell: f.heartbeat, Set: set, LegacyKey: set.LegacyKey, Snapshots: limits.Snapshots,
 	})
 	if f.state.database != nil {
-		f.state.database.ProveTo(proof.FeedOf(f.feed))
+		f.state.database.ProveTo(proof.Of(f.feed))
 	}
 	keys := stream.DeriveKeys(f.cfg.Key, f.cfg.Cluster)
 	f.readerTokens = keys.ReaderTokens()

@@ -40,6 +40,6 @@ func (w *writer) awaitFollowersReturn(ctx context.Context) error {
 func (f *followerFeed) setSettings(claims map[string]string) {
 	if f.enabled() {
 		text, _ := json.Marshal(claims) // A map of strings always has a JSON form.
-		proof.SetSettings(f.feed, string(text))
+		proof.Of(f.feed).SetSettings(string(text))
 	}
 }

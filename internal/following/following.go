@@ -3,6 +3,7 @@
 package following
 
 import (
+	"context"
 	"encoding/json"
 
 	"rescind/follow/follower"
@@ -17,21 +18,24 @@ type Node struct {
 }
 
 // Start is like follower.Start. The node calls onSettings with the recorded settings of each of the parent's issuers,
-// before it is ready and whenever they change. It does not call it if the parent states none. onSettings may be nil, and
-// must not block.
+// before it is ready and whenever they change. It does not call it if the parent states none. onSettings may be nil,
+// and must not block.
 func Start(cfg follower.Config, onSettings func(texts map[string]string)) (*Node, error) {
 	gate := proof.NewGate(replica.SteadyClock)
-	node, err := proof.StartFollower(cfg, gate, func(text string) {
+	decode := func(text string) {
 		var texts map[string]string
 		err := json.Unmarshal([]byte(text), &texts)
 		if err == nil && len(texts) > 0 && onSettings != nil {
 			onSettings(texts)
 		}
-	})
+	}
+
+	ctx := proof.WithRequest(context.Background(), proof.Request{Gate: gate, OnSettings: decode})
+	node, err := follower.Open(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
-	return &Node{Node: node.(*follower.Node), gate: gate}, nil
+	return &Node{Node: node, gate: gate}, nil
 }
 
 // Promise returns nil while the node refuses every token whose logout has returned. Otherwise it returns one of the

@@ -1,20 +1,37 @@
 package proof
 
-// The API of the packages follow and follow/follower is public and does not grow, so this module reaches their proofs
-// through these variables. Those packages set them when they are initialised, and nothing changes them afterwards. The
-// signatures cannot name their types, because they import this package.
-var (
-	// FeedOf returns the Feed of a *follow.Feed.
-	FeedOf func(feed any) Feed
+import "context"
 
-	// SetSettings makes a *follow.Feed send text to the followers that ask for proofs. The text is a JSON object with
-	// the recorded settings of each issuer.
-	SetSettings func(feed any, text string)
+// The API of the packages follow and follow/follower is public and does not grow. This file gives Rescind's own
+// packages their proofs without an exported name there.
 
-	// Ask makes a new *follow.Child ask its parents for proofs.
-	Ask func(child any, r Receiver)
+// Holder is embedded in follow.Feed and follow.Child. It adds no exported name to those types.
+type Holder[T any] struct{ held T }
 
-	// StartFollower is like follower.Start, for a node whose checks pass through gate. It takes a follower.Config, and
-	// returns a *follower.Node.
-	StartFollower func(cfg any, gate *Gate, onSettings func(text string)) (node any, err error)
-)
+func (h *Holder[T]) part() *T { return &h.held }
+
+// Of returns the Feed of a *follow.Feed, or the Receiver of a *follow.Child, which may be nil.
+func Of[T any](owner interface{ part() *T }) T { return *owner.part() }
+
+// Attach sets what Of returns, before the owner is used. A *follow.Child with a Receiver asks its parents for proofs.
+func Attach[T any](owner interface{ part() *T }, value T) { *owner.part() = value }
+
+// Request describes a follower that asks for proofs.
+type Request struct {
+	Gate       *Gate             // The follower's checks pass through this gate.
+	OnSettings func(text string) // This function takes each new text of Feed.SetSettings. It must not block.
+}
+
+type requestKey struct{}
+
+// WithRequest returns a context with which follower.Open starts a node that asks for proofs. Open then returns at once,
+// as follower.Start does, which takes no context.
+func WithRequest(ctx context.Context, r Request) context.Context {
+	return context.WithValue(ctx, requestKey{}, r)
+}
+
+// RequestFrom returns the argument of WithRequest, if ctx has one.
+func RequestFrom(ctx context.Context) (_ Request, isFound bool) {
+	r, isFound := ctx.Value(requestKey{}).(Request)
+	return r, isFound
+}

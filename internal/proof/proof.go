@@ -37,8 +37,11 @@ type Read struct {
 	IsProof bool
 }
 
-// Feed is a member's follow.Feed, as the reader of the log sees it. No method blocks.
+// Feed is the side of a follow.Feed that serves the followers that ask for proofs. No method blocks.
 type Feed interface {
+	// SetSettings sends them text, which is a JSON object with the recorded settings of each issuer.
+	SetSettings(text string)
+
 	// OfferProofs must precede the calls below, and the first follow.Feed.Publish. The feed calls wanted several times a
 	// second for each follower that asks for proofs. wanted must not block.
 	OfferProofs(wanted func())
@@ -65,7 +68,7 @@ type Receiver interface {
 	// SetOffered says whether the present parent sends proofs.
 	SetOffered(isOffered bool)
 
-	// SetSettings takes the text that a member has passed to the function [SetSettings].
+	// SetSettings takes the text that a member has passed to Feed.SetSettings.
 	SetSettings(text string)
 
 	// Prove says that the set holds every logout that is answered by that time, on the child's steady clock.

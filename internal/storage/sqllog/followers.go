@@ -17,8 +17,8 @@ import (
 // A read is a proof only if the row was stored before the read began. A logout that has not seen the row was then
 // committed before that read, which finds it.
 
-// followersGrace is how long logouts keep waiting after the row has gone. If a restore has removed the row, the replicas
-// that send proofs notice that within this time.
+// followersGrace is how long logouts keep waiting after the row has gone. If a restore has removed the row, the
+// replicas that send proofs notice that within this time.
 const followersGrace = listEvery + maxPause
 
 // followers is the state with which a replica proves its reads.
@@ -137,8 +137,8 @@ func (f *followers) noteRewind() {
 
 // feedRow reports a row that the reader has taken. The caller holds the lane for reading.
 //
-// List.Merge passes on the other replicas' new rows. feedRow adds this replica's own, and the rows that Load reads. With
-// those, a follower can resume at a replica that has only just started.
+// List.Merge passes on the other replicas' new rows. feedRow adds this replica's own, and the rows that Load reads.
+// With those, a follower can resume at a replica that has only just started.
 func (l *Log) feedRow(row place, e entry) {
 	f := &l.followers
 	isOwn := e.origin == l.identity.Origin

@@ -32,6 +32,7 @@ func (w *world) startParent() *parentNode {
 	return p
 }
 
+func (*parentNode) SetSettings(string)          {}
 func (p *parentNode) OfferProofs(wanted func()) { p.wanted = wanted }
 func (p *parentNode) NoteRow(row proof.Row)     { p.world.change(func() { p.rows = append(p.rows, row) }) }
 func (p *parentNode) ForgetRows()               { p.world.change(func() { p.rows = nil }) }

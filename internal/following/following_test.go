@@ -1,0 +1,87 @@
+package following_test
+
+import (
+	"errors"
+	"log/slog"
+	"net"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/follow"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/internal/following"
+	"rescind/internal/proof"
+	"rescind/internal/replica"
+	"rescind/internal/testing/fixtures"
+)
+
+// serve starts a parent that offers proofs and sends none. It returns the settings of a follower.
+func serve(t *testing.T) (follower.Config, proof.Feed) {
+	feed := follow.NewFeed(follow.FeedConfig{
+		Set:  filter.New(filter.Options{}),
+		Tell: func() follow.Told { return follow.Told{Known: true} },
+	})
+	proof.Of(feed).OfferProofs(func() {})
+	feed.Publish(nil, true)
+
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	keys := stream.DeriveKeys(make([]byte, 32), "c")
+	quiet := slog.New(slog.DiscardHandler)
+	server, err := stream.Serve(listener, stream.ServerConfig{
+		Feed:   feed,
+		Keys:   keys,
+		Steady: replica.SteadyClock,
+		Wall:   func() rescind.Millis { return rescind.MillisOf(time.Now()) },
+		Logger: quiet,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { server.Close() })
+	return follower.Config{Parents: []string{server.Addr().String()}, Key: keys.RelayText(), Logger: quiet}, proof.Of(feed)
+}
+
+func open(t *testing.T, cfg follower.Config, onSettings func(map[string]string)) *following.Node {
+	node, err := following.Start(cfg, onSettings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { node.Close() })
+	fixtures.Eventually(t, "the follower is ready", node.KnowsTime)
+	return node
+}
+
+func TestCheckWaitsForAProofAndThenAnswers(t *testing.T) {
+	cfg, _ := serve(t)
+	node := open(t, cfg, nil)
+	verdict := node.Check(rescind.Token{})
+	if verdict != rescind.Valid || node.Waits() != 1 || !errors.Is(node.Promise(), proof.ErrOverdue) {
+		t.Errorf("a check says %v after %d waits: %v", verdict, node.Waits(), node.Promise())
+	}
+}
+
+func TestRelayPassesOnSettingsButNoProofs(t *testing.T) {
+	cfg, feed := serve(t)
+	feed.SetSettings(`{"app":"first"}`)
+	cfg.Listen = "127.0.0.1:0"
+	cfg.Parents = []string{open(t, cfg, nil).FollowAddr()}
+
+	settings := make(chan string, 2)
+	node := open(t, cfg, func(texts map[string]string) { settings <- texts["app"] })
+	if len(settings) != 1 || <-settings != "first" {
+		t.Fatal("the follower is ready without the member's settings")
+	}
+	feed.SetSettings(`{"app":"second"}`)
+	fixtures.Eventually(t, "the new settings", func() bool { return len(settings) == 1 && <-settings == "second" })
+
+	verdict := node.Check(rescind.Token{})
+	if verdict != rescind.Valid || node.Waits() != 0 || !errors.Is(node.Promise(), proof.ErrNotOffered) {
+		t.Errorf("a check says %v after %d waits: %v", verdict, node.Waits(), node.Promise())
+	}
+}
