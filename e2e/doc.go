@@ -20,6 +20,7 @@
 //	bench       every benchmark, as small as it gets
 //	helm        the chart and the manifests in deploy, rendered without a cluster
 //	proxies     the recipes in deploy/recipes, each in its proxy
+//	javascript  the manual's recipes, in real JavaScript libraries
 //	alerts      the alert rules in deploy/observe: a fault and its runbook for each
 //	services    a login service with a database, and the services that follow it
 //	kubernetes  the chart and the manifests on a real cluster, under traffic

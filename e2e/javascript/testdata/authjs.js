@@ -6,9 +6,8 @@ import express from "express";
 const { ORIGIN, PROVIDER } = process.env;
 
 globalThis.NextAuth = (config) => ({ handlers: ExpressAuth({ ...config, trustHost: true, useSecureCookies: true }) });
-globalThis.providers = [
-  { id: "work", name: "Work", type: "oidc", issuer: PROVIDER, clientId: "shop", clientSecret: "the secret of the client" },
-];
+const client = { clientId: "shop", clientSecret: "the secret of the client" };
+globalThis.providers = [{ id: "work", name: "Work", type: "oidc", issuer: PROVIDER, ...client }];
 const { handlers } = await import("./recipe.js");
 
 express().use("/auth", handlers).listen(new URL(ORIGIN).port, "127.0.0.1");

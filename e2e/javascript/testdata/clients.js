@@ -38,7 +38,11 @@ assert.equal(bound.token_type, "dpop");
 
 function check(options) {
   const url = new URL("/v1/check", issuer);
-  const headers = new Headers({ "X-Forwarded-Method": "GET", "X-Forwarded-Host": url.host, "X-Forwarded-Uri": url.pathname });
+  const headers = new Headers({
+    "X-Forwarded-Method": "GET",
+    "X-Forwarded-Host": url.host,
+    "X-Forwarded-Uri": url.pathname,
+  });
   return client.fetchProtectedResource(app, bound.access_token, url, "GET", null, headers, options);
 }
 assert.equal((await check(holder)).status, 200);
