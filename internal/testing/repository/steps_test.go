@@ -23,7 +23,7 @@ var (
 
 	// goCommand matches a command up to the next operator of the shell, together with a "cd" just before it.
 	goCommand = regexp.MustCompile(
-		`(cd \S+ && )?\b(go (-C \S+ )?(test|build|run)|race_test) ('[^']*'|"[^"]*"|[^'"\n;&|()])*`)
+		`(cd \S+ && )?\b(go (-C \S+ )?(test|build|run)|race_test) ('[^'\n]*'|"[^"\n]*"|[^'"\n;&|()])*`)
 	workingDir      = regexp.MustCompile(`(?:^cd| -C) (\S+)`)
 	packageArgument = regexp.MustCompile(` (\./[\w./-]+)`)
 	tagsArgument    = regexp.MustCompile(` -tags (\S+)`)
