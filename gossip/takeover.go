@@ -52,7 +52,7 @@ type storeMembership struct {
 	// ordered, so the list's records are durable by then too.
 	queued, committing, durable rescind.Millis
 
-	// refused is the start time that the caller has refused last, or 0.
+	// refused is the start time that was refused last, or 0.
 	refused rescind.Millis
 
 	// coldStartAt is the cold start of this node's list; see coldstart.go. It is 0 while this node is starting, and if
@@ -132,6 +132,10 @@ func (s *storeMembership) describe(b *Heartbeat) {
 	if now := s.core.tickedAt; s.isSynced() && s.missedHolder(now) == nil {
 		b.ListStart = max(start, Always)
 		wire.SetColdStart(b, s.coldStart(now))
+	}
+	hasUsedDisk := !s.store.New && s.core.cfg.Previous.Epoch != 0
+	if hasUsedDisk && !s.isSynced() {
+		wire.SetUsedDisk(b)
 	}
 }
 
@@ -228,9 +232,12 @@ func (s *storeMembership) snapshotInstalled(listStart rescind.Millis) {
 	s.needsSnapshot = s.needsSnapshot && (listStart == 0 || listStart > s.target)
 }
 
-// save queues a start time for the next commit. It returns false if the caller refuses that time.
+// save queues a start time for the next commit. It returns false if that time is refused.
 func (s *storeMembership) save(start rescind.Millis) bool {
-	records := s.store.StartRecords(start)
+	var records []rescind.Record
+	if !s.defersToUsedDisk(start) {
+		records = s.store.StartRecords(start)
+	}
 	if len(records) == 0 {
 		s.refused = start
 		return false
@@ -240,6 +247,16 @@ func (s *storeMembership) save(start rescind.Millis) bool {
 	s.core.commits.add(records)
 	s.queued = start
 	return true
+}
+
+// defersToUsedDisk reports whether new storage must leave a later start time to a peer with a used disk. That peer may
+// refuse the time, but would copy it from this node like any other record.
+func (s *storeMembership) defersToUsedDisk(start rescind.Millis) bool {
+	hasUsedDisk := func(p *peer) bool {
+		return p.alive(s.core.tickedAt) && wire.HasUsedDisk(p.current.claims.latestHeartbeat())
+	}
+	isLater := start > max(s.start(), Always)
+	return s.store.New && isLater && slices.ContainsFunc(s.peers.all(), hasUsedDisk)
 }
 
 func (s *storeMembership) fillCommit(now time.Duration, commit *Commit) {

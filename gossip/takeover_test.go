@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"rescind"
 )
 
 // A member with a store remembers stopped members for an hour, and a replica in memory only for 30 s.
@@ -186,4 +188,29 @@ func TestReturningStoreForgetsAMemberWhenTheReplicasDo(t *testing.T) {
 	m.awaitList(returning)
 	m.run(2 * time.Minute)
 	m.awaitFresh(returning)
+}
+
+func TestEmptyDiskTakesNoStartTimeThatAUsedDiskRefuses(t *testing.T) {
+	m := &mixedCluster{t: t}
+	used := m.startCold()
+	m.stop(used, true)
+	replica, _ := m.startSettledList()
+	logout, _, _ := replica.set.Scan(rescind.Digest{}, 1)
+
+	used.disk.Previous = Position{Epoch: used.disk.Epoch}
+	used.disk.Store.StartRecords = func(rescind.Millis) []rescind.Record { return nil }
+	used = m.restart(used)
+	empty := m.start(false)
+	m.run(time.Minute)
+	if used.Synced() || empty.Synced() {
+		t.Fatalf("beside the refused list, the used disk has caught up: %v; the empty one: %v", used.Synced(), empty.Synced())
+	}
+
+	m.stop(replica, true)
+	m.awaitList(used)
+	m.awaitList(empty)
+	m.wantStart(0, used, empty)
+	if !used.holds(logout) || !empty.holds(logout) {
+		t.Error("a member lacks the replica's logout")
+	}
 }

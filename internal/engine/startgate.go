@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"rescind"
@@ -21,7 +22,6 @@ type startGate struct {
 	cfg     Config
 	set     *filter.Set
 	replica *replica.Replica
-	epoch   uint64 // This counts the starts from this node's storage.
 
 	// isInUse is true if the store held a list when this node started, or this node has joined members with a store.
 	isInUse bool
@@ -34,15 +34,11 @@ type startGate struct {
 // refusalLasts is how long a refusal is reported. The core asks far more often while it reaches the list.
 const refusalLasts = 3 * time.Second
 
-// observe takes the members that a starting node knows. They would copy a start time from this node. So an empty disk
-// leaves the decision to any member with a store that already serves, or that has started more often.
+// observe takes the members that a starting node knows. An empty disk that joins running members is not a new store,
+// because they would copy its start time.
 func (g *startGate) observe(members []gossip.Member) {
-	for _, m := range members {
-		isSenior := m.Synced || m.Epoch > g.epoch
-		if m.Alive && !m.InMemory && isSenior {
-			g.isInUse = true
-		}
-	}
+	servesFromStore := func(m gossip.Member) bool { return m.Alive && m.Synced && !m.InMemory }
+	g.isInUse = g.isInUse || slices.ContainsFunc(members, servesFromStore)
 }
 
 // startRecords implements gossip.Store.StartRecords.

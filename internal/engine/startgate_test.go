@@ -41,9 +41,6 @@ func TestUsedStoreKeepsItsSessionsWhenTheMembersInMemoryStop(t *testing.T) {
 		s := newUsedStore(t, member("a"))
 		a := startNode(t, member("a", s.replica.GossipAddr()))
 		staysUnready(t, "other services, stop them, and make them followers", a)
-		added := startNode(t, member("added", a.GossipAddr(), s.replica.GossipAddr()))
-		awaitRefusal(t, added)
-		added.Close()
 
 		s.replica.Close()
 		fixtures.Eventually(t, "ready", a.life.isReady)

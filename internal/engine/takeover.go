@@ -33,7 +33,7 @@ type takeover struct {
 
 func newTakeover(n *Node) *takeover {
 	t := &takeover{cfg: n.cfg, state: n.state, network: n.network, log: n.log}
-	t.gate = startGate{cfg: n.cfg, set: n.set, replica: n.replica, epoch: n.store.Identity().Epoch}
+	t.gate = startGate{cfg: n.cfg, set: n.set, replica: n.replica}
 	t.store = gossip.Store{
 		IsReady:      n.life.hasBeenReady,
 		StartRecords: t.gate.startRecords,

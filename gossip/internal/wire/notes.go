@@ -18,6 +18,7 @@ const (
 	notePace      = 4
 	noteColdStart = 5
 	notePurpose   = 6
+	noteUsedDisk  = 7
 
 	// MaxDisputed is how many entries of Heartbeat.Answers are left for disputed epochs.
 	MaxDisputed = 2

@@ -1,6 +1,10 @@
 package wire
 
-import "rescind"
+import (
+	"slices"
+
+	"rescind"
+)
 
 // packStore adds the note of a sender that has JoinsMemory. Its values are TookOver and ListStart.
 func (b *Heartbeat) packStore() {
@@ -39,6 +43,15 @@ func ColdStart(b *Heartbeat) rescind.Millis {
 		}
 	}
 	return 0
+}
+
+// SetUsedDisk adds a note which says that the sender is starting from a disk that holds a list. Such a sender has no
+// cold start yet, so the note takes the place of that one, and also stays in b.Answers.
+func SetUsedDisk(b *Heartbeat) { b.addNote(noteUsedDisk, 0, 1) }
+
+// HasUsedDisk reports whether b has the note of SetUsedDisk.
+func HasUsedDisk(b *Heartbeat) bool {
+	return slices.ContainsFunc(b.Answers, func(a Answer) bool { return a.Origin == 0 && a.Epoch == noteUsedDisk })
 }
 
 // packPace adds the note in which a sender with storage announces Patient and Slowdown.
