@@ -52,9 +52,10 @@ func TestNightlyPartsExist(t *testing.T) {
 
 func TestStepsNameExistingPackagesAndTests(t *testing.T) {
 	t.Chdir(root)
+	known := knownTests{}
 	for _, script := range []string{".ci/step", ".ci/nightly"} {
 		for _, command := range goCommand.FindAllString(readScript(t, script), -1) {
-			if err := checkCommand(command); err != nil {
+			if err := checkCommand(command, known); err != nil {
 				t.Errorf("%s: %s: %v", script, command, err)
 			}
 		}
@@ -70,14 +71,17 @@ func TestBrokenStepsAreNoticed(t *testing.T) {
 		"go test ./filter -run TestNightlyPartsExist",
 		"go test ./internal/testing/repository -v -run '^Test(NightlyPartsExist|Missing)$' | tee out",
 	} {
-		if checkCommand(goCommand.FindString(line)) == nil {
+		if checkCommand(goCommand.FindString(line), knownTests{}) == nil {
 			t.Errorf("this line passes: %s", line)
 		}
 	}
 }
 
+// knownTests holds the results of testsOf by its arguments, because many steps name the same packages.
+type knownTests map[string][]string
+
 // checkCommand returns an error unless the command's packages load, and each alternative of its -run matches a test.
-func checkCommand(command string) error {
+func checkCommand(command string, known knownTests) error {
 	dir := filepath.Join(submatches(workingDir, command)...)
 	packages := submatches(packageArgument, command)
 	isOutsideTheTree := strings.Contains(dir, "$")
@@ -86,14 +90,19 @@ func checkCommand(command string) error {
 	}
 
 	tags := strings.Join(submatches(tagsArgument, command), ",")
-	tests, err := testsOf(dir, tags, packages)
-	if err != nil {
-		return err
+	key := fmt.Sprintln(dir, tags, packages)
+	if _, isKnown := known[key]; !isKnown {
+		tests, err := testsOf(dir, tags, packages)
+		if err != nil {
+			return err
+		}
+		known[key] = tests
 	}
+
 	for _, quoted := range submatches(runArgument, command) {
 		for _, pattern := range alternatives(strings.Trim(quoted, `'"`)) {
 			topLevel, _, _ := strings.Cut(pattern, "/")
-			if topLevel != "^$" && !slices.ContainsFunc(tests, regexp.MustCompile(topLevel).MatchString) {
+			if topLevel != "^$" && !slices.ContainsFunc(known[key], regexp.MustCompile(topLevel).MatchString) {
 				return fmt.Errorf("no test matches %s", topLevel)
 			}
 		}
