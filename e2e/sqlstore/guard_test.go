@@ -88,6 +88,10 @@ func TestDrivers(t *testing.T) {
 		return stdlib.OpenDBFromPool(pool)
 	}
 	postgres, mariadb := sqltest.Postgres, sqltest.MariaDB
+	isolation := "tx_isolation"
+	if sqltest.UsesMySQL() {
+		isolation = "transaction_isolation"
+	}
 	databases := map[sqltest.Kind]*sqltest.Database{}
 	for i, c := range []struct {
 		name string
@@ -101,7 +105,7 @@ func TestDrivers(t *testing.T) {
 		{"GORM", postgres, ofGORM(gormpostgres.Open)},
 		{"mysql", mariadb, plain("mysql", "")},
 		{"mysql, other options", mariadb, plain("mysql",
-			"?clientFoundRows=true&sql_mode=%27ANSI,NO_BACKSLASH_ESCAPES%27&tx_isolation=%27READ-COMMITTED%27")},
+			"?clientFoundRows=true&sql_mode=%27ANSI,NO_BACKSLASH_ESCAPES%27&"+isolation+"=%27READ-COMMITTED%27")},
 		{"GORM", mariadb, ofGORM(gormmysql.Open)},
 		{"pgx", sqltest.PgBouncer, plain("pgx", "&default_query_exec_mode=exec")},
 		{"pgx, simple", sqltest.PgBouncer, plain("pgx", "&default_query_exec_mode=simple_protocol")},

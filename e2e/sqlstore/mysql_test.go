@@ -86,6 +86,15 @@ func TestUnusableAccountFailsTheStart(t *testing.T) {
 	}
 }
 
+func TestWrongVariableInTheDSNFailsTheStart(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.MariaDB)
+	for _, parameter := range []string{"colour=1", "sql_mode=%27LAX%27", "time_zone=%27Moon%27"} {
+		_, err := tryOpen(t, openByName("mysql")(t, d.DSN()+"?"+parameter, 2))
+		wantError(t, err, "the rest of its URL")
+	}
+}
+
 // The trigger gives the first two attempts the error with which Group Replication settles a conflict.
 func TestWriteThatTheGroupRollsBackIsRepeated(t *testing.T) {
 	t.Parallel()

@@ -106,7 +106,7 @@ func classify(err error) error {
 	if code == "" && unparsable.MatchString(text) {
 		return errBadURL // The text quotes the URL, and a malformed URL does not show where its password ends.
 	}
-	text = strings.Join(strings.Fields(credentials.ReplaceAllString(text, "...")), " ")
+	text = safeText(err)
 	for cause, codes := range causes {
 		if slices.Contains(strings.Fields(codes), code) {
 			return fmt.Errorf("%w (%.300s)", cause, text)
@@ -125,6 +125,11 @@ func classify(err error) error {
 	return fmt.Errorf("the database is unavailable: %.300s", text)
 }
 
+// safeText returns an error's text on one line, and without credentials.
+func safeText(err error) string {
+	return strings.Join(strings.Fields(credentials.ReplaceAllString(err.Error(), "...")), " ")
+}
+
 // isRefusedTLS reports whether every attempt to connect has failed because of TLS. pgx reports each address on a line,
 // and with sslmode=prefer also the attempt with TLS that preceded the one without.
 func isRefusedTLS(text string) bool {
@@ -135,11 +140,17 @@ func isRefusedTLS(text string) bool {
 	return !slices.ContainsFunc(attempts, func(attempt string) bool { return !refusedTLS.MatchString(attempt) })
 }
 
+// badSettings holds the codes for an unknown setting or value. During a login, that setting comes from the URL.
+var badSettings = strings.Fields("22023 55P02 1115 1193 1229 1231 1232 1273 1298")
+
 // classifyLogin is classify for the attempt to connect. A right that is missing then is the right to connect.
 func classifyLogin(err error) error {
 	cause := classify(err)
 	if errors.Is(cause, ErrRights) {
 		return fmt.Errorf("%w (the role may not connect to this database)", errLogin)
+	}
+	if slices.Contains(badSettings, codeOf(err)) {
+		return fmt.Errorf("%w (%.300s)", errLogin, safeText(err))
 	}
 	return cause
 }
