@@ -39,6 +39,11 @@
 #
 #   docker compose -f docker-compose.cluster.yml --profile replicas-sql up --build -d balancer-devices
 #
+# The profile "services" runs examples/services: a login service with PostgreSQL on port 8010, and two services that
+# follow it on 8011 and 8012. The comment in examples/services/doc.go has requests to try:
+#
+#   docker compose -f docker-compose.cluster.yml --profile services up --build -d orders chat
+#
 # The profile "replicas" runs examples/replicas without a database. Its replicas keep the logouts in memory, so users
 # must log in again if all of them stop:
 #
@@ -154,6 +159,21 @@ x-replica-settings: &replica-settings
   # These two defaults are public. Outside a demo, make each with: openssl rand -base64 32
   JWT_SECRET: ${REPLICA_JWT_SECRET:-a public secret, for this demo only}
   RESCIND_CLUSTER_KEY: ${REPLICA_CLUSTER_KEY:-YSBwdWJsaWMga2V5LCBmb3IgdGhpcyBkZW1vIG9ubHk=}
+
+x-shop: &shop
+  image: ${SERVICES_IMAGE:-rescind-services:local}
+  profiles: [services]
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-shop-settings: &shop-settings
+  LISTEN_ADDR: 0.0.0.0:8000
+  PUBLIC_KEY: |
+    -----BEGIN PUBLIC KEY-----
+    MCowBQYDK2VwAyEAh9mKz5siKww/kXvab10AEpzKw7kaQTIB7W6mcuwk5wE=
+    -----END PUBLIC KEY-----
 
 x-nats: &nats
   image: &nats-image nats:2.15.4-alpine
@@ -386,6 +406,63 @@ services:
     environment: {SERVICE: devices}
     ports: ["127.0.0.1:${DEVICES_PORT:-8001}:8000"]
 
+  # This service builds the image of orders and chat too.
+  login:
+    <<: *shop
+    build: {context: ., dockerfile: examples/services/Dockerfile}
+    command: ["/login"]
+    depends_on:
+      postgres-login: {condition: service_healthy}
+    environment:
+      <<: *shop-settings
+      DATABASE_URL: &login-database postgres://postgres:${REPLICA_DB_PASSWORD:-public}@postgres-login/postgres?sslmode=disable
+      RESCIND_FOLLOW_LISTEN: 0.0.0.0:7947
+      # The password and the key are public, for this demo only. deploy/kubernetes/services.yaml shows how to make keys.
+      PASSWORD: public
+      PRIVATE_KEY: |
+        -----BEGIN PRIVATE KEY-----
+        MC4CAQAwBQYDK2VwBCIEIKTP3DkLvJtrZy16ClxyVK4vZNd8FWyhss14xK3/+m6H
+        -----END PRIVATE KEY-----
+    ports: ["127.0.0.1:${LOGIN_PORT:-8010}:8000"]
+
+  postgres-login:
+    <<: *postgres
+    profiles: [services]
+    volumes: ["postgres-login:/var/lib/postgresql/data"]
+
+  # The followers' key is derived from one that the login service stores at its first start, so this waits for that.
+  login-follower-key:
+    <<: *shop
+    image: ${SHELL_IMAGE:-rescind-shell:local}
+    build: {context: ., dockerfile: examples/services/Dockerfile, target: shell}
+    restart: "no"
+    depends_on: [login]
+    environment: {DATABASE_URL: *login-database}
+    command:
+      - |
+        umask 077
+        until rescind keys follower --database "$$DATABASE_URL" >/keys/new; do
+          [ $$((attempts += 1)) -lt 60 ] || exit 1
+          sleep 1
+        done
+        mv /keys/new /keys/follower.key
+    volumes: ["login-follower-key:/keys"]
+
+  orders: &shop-follower
+    <<: *shop
+    pull_policy: never
+    command: ["/orders"]
+    depends_on:
+      login-follower-key: {condition: service_completed_successfully}
+    environment: {<<: *shop-settings, RESCIND_CLUSTER_FOLLOW: "login:7947", RESCIND_FOLLOW_KEY_FILE: /keys/follower.key}
+    ports: ["127.0.0.1:${ORDERS_PORT:-8011}:8000"]
+    volumes: ["login-follower-key:/keys:ro"]
+
+  chat:
+    <<: *shop-follower
+    command: ["/chat"]
+    ports: ["127.0.0.1:${CHAT_PORT:-8012}:8000"]
+
   # The load waits for the balancer by itself. With depends_on, Compose could undo --scale.
   replica-load:
     <<: *bench
@@ -446,5 +523,7 @@ volumes:
   nats3:
   postgres:
   postgres-devices:
+  postgres-login:
+  login-follower-key:
   prometheus:
   grafana:

@@ -1,7 +1,7 @@
 # The shop of examples/services. The login service has the database and the private key. The services orders and chat
 # follow its revocation list, and have neither.
 #
-# Build the image with "--target services" of deploy/Dockerfile, and set it below. Then:
+# Build the image with examples/services/Dockerfile, and set it below. Then:
 #
 #   openssl genpkey -algorithm ed25519 -out private-key && openssl pkey -in private-key -pubout -out public-key
 #   kubectl create secret generic services --from-file=private-key --from-file=public-key \

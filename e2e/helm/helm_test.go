@@ -458,7 +458,7 @@ func TestReplicasFitTheSchemas(t *testing.T) {
 	if *schemas == "" {
 		t.Skip("it runs with -schemas, as in .ci/step schemas")
 	}
-	for _, name := range []string{"database.yaml", "replicas.yaml"} {
+	for _, name := range []string{"database.yaml", "replicas.yaml", "services.yaml"} {
 		for _, version := range kubeVersions {
 			validate(t, name, version, manifest(t, name))
 		}
