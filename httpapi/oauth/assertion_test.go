@@ -1,7 +1,9 @@
 package oauth_test
 
 import (
+	"crypto/ed25519"
 	"crypto/rand"
+	"encoding/base64"
 	"testing"
 	"time"
 
@@ -61,4 +63,31 @@ func TestClientAssertions(t *testing.T) {
 	its := apitest.AccessToken(t, "client_id", "signs")
 	apitest.WantStatus(t, r.FormAs("/oauth2/revoke", "", "token", its, "client_id", "signs"), 401)
 	apitest.WantStatus(t, r.FormAs("/oauth2/revoke", apitest.BasicAuth("signs", ""), "token", its), 401)
+}
+
+func TestAlgorithmsOfClientAssertions(t *testing.T) {
+	public, own, _ := ed25519.GenerateKey(nil)
+	_, other, _ := ed25519.GenerateKey(nil)
+	keys := `{"keys":[{"kty":"OKP","crv":"Ed25519","x":"` + base64.RawURLEncoding.EncodeToString(public) + `"}]}`
+	r := apitest.New(t, func(c *httpapi.Config) {
+		c.Name = apitest.TransmitterName
+		c.Clients = []httpapi.Client{{ID: "signs", PublicKeys: keys, Introspect: true}}
+	})
+
+	introspect := func(algorithm any, key ed25519.PrivateKey) int {
+		claims := apitest.Claims("iss", "signs", "sub", "signs", "aud", apitest.TransmitterName, "jti", nil)
+		assertion := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims)
+		assertion.Header["alg"] = algorithm
+		raw, _ := assertion.SignedString(key)
+		return r.FormAs("/oauth2/introspect", "", "token", apitest.AccessToken(t), "client_assertion", raw,
+			"client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer").Code
+	}
+	for algorithm, want := range map[any]int{"EdDSA": 200, "Ed25519": 200, "Ed448": 401, "none": 401, nil: 401} {
+		if got := introspect(algorithm, own); got != want {
+			t.Errorf("with alg %v, the status is %d", algorithm, got)
+		}
+	}
+	if got := introspect("Ed25519", other); got != 401 {
+		t.Errorf("with another key, the status is %d", got)
+	}
 }
