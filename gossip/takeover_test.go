@@ -203,7 +203,8 @@ func TestEmptyDiskTakesNoStartTimeThatAUsedDiskRefuses(t *testing.T) {
 	empty := m.start(false)
 	m.run(time.Minute)
 	if used.Synced() || empty.Synced() {
-		t.Fatalf("beside the refused list, the used disk has caught up: %v; the empty one: %v", used.Synced(), empty.Synced())
+		t.Fatalf("beside the refused list, the used disk has caught up: %v; the empty one: %v",
+			used.Synced(), empty.Synced())
 	}
 
 	m.stop(replica, true)

@@ -99,7 +99,8 @@ func (s followerKeySource) variables() []string {
 	case os.Getenv("RESCIND_CONFIG") != "": // The file may depend on any variable.
 		return os.Environ()
 	default:
-		needed = append(needed, config.KeyVariable, "RESCIND_CLUSTER_KEY_FILE", "RESCIND_STORE_URL", "RESCIND_STORE_URL_FILE")
+		needed = append(needed, config.KeyVariable, "RESCIND_CLUSTER_KEY_FILE")
+		needed = append(needed, "RESCIND_STORE_URL", "RESCIND_STORE_URL_FILE")
 	}
 	return slices.DeleteFunc(os.Environ(), func(pair string) bool {
 		name, value, _ := strings.Cut(pair, "=")

@@ -95,7 +95,8 @@ func TestBesidePreviousRelease(t *testing.T) {
 
 		orders := s.newService("orders", "followguard", s.following(parent)...)
 		keyFile := s.write("key", s.run("keys", "follower"))
-		old := s.newService("old follower", "auto", "RESCIND_CLUSTER_FOLLOW="+parent.feed, "RESCIND_FOLLOW_KEY_FILE="+keyFile)
+		old := s.newService("old follower", "auto",
+			"RESCIND_CLUSTER_FOLLOW="+parent.feed, "RESCIND_FOLLOW_KEY_FILE="+keyFile)
 		old.program = *previous
 		old.args = append(old.args, "-lifetime", "1h")
 		serve(orders, old)

@@ -19,6 +19,8 @@ import (
 // allowedNames holds the exceptions, each with the reason why the name must be reachable. An entry covers one name,
 // such as "gossip.Config.Name", and not the members of that name.
 var allowedNames = map[string]string{
+	"httpapi/admin.followingJSON.Promise": "'rescind status' says whether a follower refuses the next request.",
+
 	"gossip/transport.Memberlist.Contact": "The engine joins the replicas that are registered in the database.",
 }
 
