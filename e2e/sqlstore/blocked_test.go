@@ -94,6 +94,7 @@ func (b blockage) test(t *testing.T, d *sqltest.Database) {
 			} else {
 				_, _ = app.Login(ctx, fmt.Sprint("user", i), sessions.Options{})
 			}
+			<-ctx.Done() // This paces calls that fail at once.
 			cancel()
 		}
 	})

@@ -21,7 +21,7 @@ import (
 const (
 	// maxLingering limits the lingering writes of a large pool. It exceeds the eight that sessions send at once, so
 	// that a lock on their rows leaves capacity for the list.
-	maxLingering = 10
+	maxLingering = 9
 
 	// One label may take this fraction of the limit, so that one blocked table does not stop the others.
 	labelsPerLimit = 3

@@ -98,7 +98,7 @@ func keepWriting(t *testing.T, newPool func() *Pool, tables ...string) {
 }
 
 func TestLingeringWritesDoNotOutnumberThePool(t *testing.T) {
-	for size, want := range map[int]int{1: 1, 2: 2, 5: 5, 10: 10, 100: maxLingering, 0: maxLingering} {
+	for size, want := range map[int]int{1: 1, 2: 2, 5: 5, 10: maxLingering, 0: maxLingering} {
 		synctest.Test(t, func(t *testing.T) {
 			end := time.Now().Add(time.Hour)
 			server, newPool := newStubborn(t, size, func(string) time.Duration { return time.Until(end) })

@@ -59,10 +59,10 @@ func (p *Pool) adapt(ctx context.Context, s SQL, isWrite bool) (*statement, erro
 	return adapted, nil
 }
 
-// run calls work, which sends the statement. It repeats a statement that is blocked, until its patience is used up. The
+// run calls work, which sends the statement. It repeats a statement that is blocked, for up to firstPatience. The
 // connection returns to the pool between the attempts.
 func (p *Pool) run(ctx context.Context, s *statement, work func(*call) error) error {
-	deadline := time.Now().Add(s.patience.limit())
+	deadline := time.Now().Add(firstPatience)
 	pauses := retry.Backoff(5*time.Millisecond, recountEvery)
 	for {
 		err := p.use(ctx, &s.patience, func(c *call) error { return p.backlog.send(c, s, work) })
