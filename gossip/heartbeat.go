@@ -190,6 +190,7 @@ func (h *heartbeater) step(now time.Duration, m Message, sentAt time.Duration, i
 		h.remind(now, m)
 		return
 	}
+	wasSynced := p.isSynced()
 	switch b := m.Body.(type) {
 	case *Heartbeat:
 		if p.current.claims.isNewer(b) {
@@ -200,10 +201,13 @@ func (h *heartbeater) step(now time.Duration, m Message, sentAt time.Duration, i
 		p.current.stream.stateHead(b.Head)
 		c.membership.peerLeft(p)
 	}
+
+	// A replica in memory answers checks once all peers have confirmed that it holds the list.
+	awaitsEcho := (p.isInMemory() && p.isSynced() && !wasSynced) || h.pace.isTooSlowFor(p)
 	if p.current.heartbeats.greet && (isFresh || p.hasEchoed()) {
 		p.current.heartbeats.greet = false
 		h.send(now, p.origin)
-	} else if isFresh && h.pace.isTooSlowFor(p) {
+	} else if isFresh && awaitsEcho {
 		h.sendEcho(now, p)
 	}
 	c.progressOf(now, p)

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"slices"
 	"time"
 
 	"rescind"
@@ -152,7 +153,7 @@ func (m *memoryMembership) advance(now time.Duration) {
 // no such holder is alive, the download is useless, because it lacks the logouts that came after it.
 func (m *memoryMembership) finishCopy(now time.Duration) {
 	c := m.core
-	mayFinish := !c.wall.isOff(now) && !c.antiEntropy.isVerifying() && !c.awaitsPeer(now)
+	mayFinish := !c.wall.isOff(now) && !c.antiEntropy.isVerifying() && !c.awaitsPeer(now) && !m.expectsPeer(now)
 	hasHolder := false
 	for _, p := range m.peers.all() {
 		if !p.alive(now) || p.listStart() == 0 || p.listStart() > m.copied || m.hasMissedList(now, p) {
@@ -172,6 +173,14 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 	if !hasHolder {
 		m.copied = 0
 	}
+}
+
+// expectsPeer reports whether this starting node has just learned of a live peer whose own heartbeat has not arrived.
+// That peer may not know this node either, so its logouts would not wait for this node.
+func (m *memoryMembership) expectsPeer(now time.Duration) bool {
+	return m.start == 0 && now-m.core.started < knownByOthers && slices.ContainsFunc(m.peers.all(), func(p *peer) bool {
+		return p.alive(now) && !p.current.claims.hasHeartbeat() && !p.learnedEpochBefore(now-aliveWithin)
+	})
 }
 
 // startList starts a new list at the next whole second, because iat is rounded down to a second. A start time at the

@@ -20,6 +20,9 @@ type ackWaiter struct {
 	needsSeveral bool // The call may need the acknowledgements of more than one peer.
 	isUrgent     bool // A user waits for the record to take effect everywhere.
 
+	// awaitsReplicas says that ackTracker.Await applies. Once the record is proposed, only the loop uses this field.
+	awaitsReplicas bool
+
 	stored chan struct{} // This channel is closed when this node has stored the record.
 	// This channel is closed when enough peers have the record. ackTracker.Durable assigns the field, so do not read it
 	// until ackWaiter.stored has been closed.

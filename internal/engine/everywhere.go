@@ -14,6 +14,43 @@ import (
 // next request gets 401 wherever it arrives. This wait is separate from the wait for a confirmation, and never makes a
 // logout fail. It ends after gossip.UrgentFor. A replica that misses that deadline is late, and is not waited for again
 // until it has caught up.
+//
+// A logout waits only for the replicas that are known to hold the list. So a new replica becomes ready only once every
+// peer knows that, and once it holds the records that those peers wrote before they knew.
+
+// introducedWithin limits how long a new replica waits for that. A peer may be frozen, or hear nothing.
+const introducedWithin = 3 * time.Second
+
+// isIntroduced reports whether this replica, whose heartbeats have announced its list since the given time, may become
+// ready. A member's staleness bound reaches that time when the member has echoed such a heartbeat, and this replica
+// holds what the member had written by then.
+func (v *view) isIntroduced(since time.Duration) bool {
+	mayBeUnaware := func(m gossip.Member) bool { return m.Alive && (!m.Known || v.at-m.Staleness < since) }
+	return !slices.ContainsFunc(v.members, mayBeUnaware) || v.at-since >= introducedWithin
+}
+
+// awaitNewReplicas makes the logouts in the batch wait for the replicas that the core has met since their calls began.
+func (l *loop) awaitNewReplicas() {
+	isInMemory := func(m gossip.Member) bool { return m.InMemory }
+	hasStore := !l.state.traits.inMemory
+	if hasStore && !slices.ContainsFunc(l.state.members(), isInMemory) {
+		return
+	}
+
+	var members []gossip.Member
+	for _, p := range l.batch {
+		if !p.waiter.awaitsReplicas {
+			continue
+		}
+		if members == nil {
+			members = l.core.Members(steady())
+			if hasStore {
+				members = membersInMemory(members)
+			}
+		}
+		l.writer.acks.Await(p.waiter, members)
+	}
+}
 
 // lateReplicas is the set of late replicas. ackTracker.mu guards it.
 type lateReplicas map[gossip.Origin]bool
@@ -38,8 +75,11 @@ func (w *writer) isUrgent(ctx context.Context, ack rescind.Ack) bool {
 func (t *ackTracker) Await(w *ackWaiter, members []gossip.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.awaitsReplicas = true
 	for _, m := range members {
-		if m.Alive && m.Synced && !t.late[m.Origin] {
+		if isHolder(m) && !t.late[m.Origin] && !slices.Contains(w.awaited, m.Origin) {
 			w.awaited = append(w.awaited, m.Origin)
 		}
 	}
@@ -51,8 +91,7 @@ func (w *ackWaiter) isComplete() bool {
 }
 
 func (w *ackWaiter) lacksAckOf(o gossip.Origin) bool {
-	_, isMissing := w.missing[o]
-	return isMissing
+	return !slices.Contains(w.origins, o)
 }
 
 // awaitEverywhere waits until the call that waiter tracks is complete, gossip.UrgentFor has passed, or ctx ends. After

@@ -111,3 +111,45 @@ func TestGossipAloneSpreadsALogout(t *testing.T) {
 		})
 	}
 }
+
+func TestANewReplicaEnforcesEveryLogoutOnceItIsReady(t *testing.T) {
+	t.Parallel()
+	r := newReplicas(t, 4, true, false)
+	began := time.Now()
+	joined := openReplica(t, seededBy(r.nodes[0]))
+	wasIntroduced := time.Since(began) < introducedWithin
+	for i, n := range r.nodes {
+		r.revoke(i, fmt.Sprint(i), rescind.AckDefault)
+		if !wasIntroduced || n.Status().Counters.MissedDeadlines > 0 {
+			t.Skip("the machine is so busy that a replica has missed a deadline")
+		}
+		wantVerdict(t, joined, tokenOf(fmt.Sprint(i)), rescind.Revoked)
+	}
+}
+
+func TestAReplicaIsIntroducedOnceAllLivePeersKnowItsList(t *testing.T) {
+	const since = time.Minute
+	for name, c := range map[string]struct {
+		peer   gossip.Member
+		waited time.Duration
+		want   bool
+	}{
+		"an echo of the announcement": {peer: gossip.Member{Alive: true, Known: true}, want: true},
+		"an earlier echo":             {peer: gossip.Member{Alive: true, Known: true, Staleness: time.Millisecond}},
+		"no echo":                     {peer: gossip.Member{Alive: true}},
+		"no echo for long":            {peer: gossip.Member{Alive: true}, waited: introducedWithin, want: true},
+		"an unreachable peer":         {want: true},
+	} {
+		v := view{at: since + c.waited, members: []gossip.Member{c.peer}}
+		if got := v.isIntroduced(since); got != c.want {
+			t.Errorf("%s: the replica is introduced: %t", name, got)
+		}
+	}
+}
+
+// seededBy returns the settings of a replica whose seed is n.
+func seededBy(n *Node) Config {
+	return Config{
+		Cluster: n.cfg.Cluster, Key: n.cfg.Key, Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{n.GossipAddr()}},
+	}
+}

@@ -71,6 +71,9 @@ func (f *fleetReplica) Unacknowledged() (origins []gossip.Origin) {
 		if dependsOnMembers(r.level) {
 			for origin := range w.missing {
 				asked[origin] = true
+				if r.rounds > 1 { // The replica may have been killed.
+					f.Recheck(uint64(origin))
+				}
 			}
 		} else if len(w.by) < int(r.level) {
 			sample = max(sample, (int(r.level)+spareAcks)<<(2*r.rounds))

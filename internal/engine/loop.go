@@ -424,6 +424,7 @@ func (l *loop) proposeBatch() {
 		l.core.Expedite(steady())
 		l.hasExpedited = true
 	}
+	l.awaitNewReplicas()
 	for i, p := range l.batch {
 		l.writer.acks.Enter(p.waiter, last-uint64(len(records)-1-i))
 	}

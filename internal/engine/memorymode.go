@@ -19,6 +19,9 @@ type memoryMode struct {
 	problems replicaProblems
 
 	listStart rescind.Millis // The start time that was logged last.
+
+	// announcedAt is the first tick at which this node held a list, or 0. All heartbeats since then say so.
+	announcedAt time.Duration
 }
 
 func newMemoryMode(open *openMode) *memoryMode {
@@ -58,7 +61,10 @@ func (m *memoryMode) inform(core *gossip.Core, now time.Duration) {
 	if n.nats != nil {
 		conditions.NATSDown, conditions.NATSServer = !n.nats.Status().Connected, n.nats.Server()
 	}
-	core.SetHurry(m.state.needsTightBound())
+	if m.announcedAt == 0 && core.Synced() {
+		m.announcedAt = now
+	}
+	core.SetHurry(m.state.needsTightBound() || !m.state.life.hasBeenReady())
 	core.SetConditions(conditions)
 	m.surveyor.exchange(core, now)
 }
@@ -78,6 +84,10 @@ func (m *memoryMode) decideReady(core *gossip.Core, v *view) (reasons []Reason, 
 	if !m.state.isReady() && rescind.MillisOf(now) < v.listStart {
 		return []Reason{{ReasonLoading, "waiting for the start time of the revocation list"}}, false
 	}
+	if !m.state.life.hasBeenReady() && (m.announcedAt == 0 || !v.isIntroduced(m.announcedAt)) {
+		return []Reason{because(ReasonSynchronising, "waiting until all replicas include this one in their logouts")}, false
+	}
+	m.problems.warnIfNearlyFull(v, m.cfg.MaxMembers)
 	reasons = m.problems.withList(v.at, v.count)
 	if until := m.cfg.Memory.EmptyUntil; now.Before(until) {
 		reasons = append(reasons, because(ReasonEmptyUntil, "store.empty-until is set: until %s, a restart of all "+
@@ -88,8 +98,9 @@ func (m *memoryMode) decideReady(core *gossip.Core, v *view) (reasons []Reason, 
 
 // whyNoList explains why this node holds no list yet.
 func (m *memoryMode) whyNoList(core *gossip.Core, v *view) Reason {
+	isAdmitted := slices.ContainsFunc(v.members, func(p gossip.Member) bool { return p.Echoes })
 	switch evidence := v.count.Evidence(); {
-	case core.Standing(v.at, gossip.ReadinessInput{}) == gossip.StateFull:
+	case core.Standing(v.at, gossip.ReadinessInput{}) == gossip.StateFull && !isAdmitted:
 		return because(ReasonNoRoom, "the cluster has reached cluster.max-members and ignores this replica: start fewer "+
 			"replicas, or raise cluster.max-members")
 	case v.count.ReachesHolder:

@@ -16,6 +16,9 @@ const (
 	// lastingAfter is how long a problem that a platform may cause briefly must last before it is an error. It is also
 	// how often the log repeats a lasting problem.
 	lastingAfter = time.Minute
+
+	// refusedFor is how long a replica waits for a place in a full cluster. A killed replica frees its place sooner.
+	refusedFor = 8 * time.Second
 )
 
 const (
@@ -24,6 +27,8 @@ const (
 		"(RESCIND_GOSSIP_ADVERTISE); if RESCIND_NATS_URL is set, that server must be reachable"
 	cureKey = "give all replicas of one application the same RESCIND_CLUSTER_NAME and RESCIND_CLUSTER_KEY, and give " +
 		"each application and environment its own name and key"
+	cureSize = "give the replicas a database (guard.Config.DB, or store.url for 'rescind serve'), or run fewer; raising " +
+		"RESCIND_CLUSTER_MAX_MEMBERS also works, but each replica adds load on all others"
 )
 
 // cures holds the advice that the log adds to each kind of Reason.
@@ -32,7 +37,7 @@ var cures = map[ReasonKind]string{
 	ReasonProvisional:  cureSeeds,
 	ReasonForeignKey:   cureKey,
 	ReasonOtherVersion: "upgrade the older nodes; " + cureKey,
-	ReasonNoRoom:       "raise RESCIND_CLUSTER_MAX_MEMBERS",
+	ReasonNoRoom:       cureSize,
 	ReasonMinority: "repair the network; if those replicas have stopped for good, remove their addresses from the name " +
 		"in RESCIND_GOSSIP_JOIN, or run 'rescind members forget' at each remaining replica, which needs RESCIND_ADMIN_ADDR",
 }
@@ -43,12 +48,20 @@ type replicaProblems struct {
 	log *slog.Logger
 
 	unready, blocked, provisional, minority, unconfirmed episode
+	refused, nearlyFull                                  episode
 }
 
 // withoutList logs why the replica holds no list. It returns an error if a foreign node on NATS has blocked the start
-// for so long that the node is probably part of another application.
+// for so long that the node is probably part of another application, or if the cluster stays full.
 func (p *replicaProblems) withoutList(now time.Duration, why Reason, isBlockedOnNATS bool) error {
 	cure := cures[why.Kind]
+	isRefused := why.Kind == ReasonNoRoom
+	if p.refused.lasted(now, isRefused) >= refusedFor {
+		return fmt.Errorf("the cluster has reached cluster.max-members: %s", cure)
+	}
+	if isRefused && p.refused.isDue(now, refusedFor) {
+		p.log.Warn("not ready: "+why.Text, "cure", cure)
+	}
 	if p.unready.lasted(now, cure != "") >= unreadyEvery && p.unready.isDue(now, unreadyEvery) {
 		p.log.Warn("not ready: "+why.Text, "cure", cure)
 	}
@@ -80,6 +93,20 @@ func (p *replicaProblems) withList(now time.Duration, d *gossip.Decisions) (reas
 		p.log.Warn("logouts cannot be confirmed: "+obstacle, "seen", d.Evidence(), "cure", cureSeeds)
 	}
 	return reasons
+}
+
+// warnIfNearlyFull logs a warning, at most once an hour, if a deploy could not add a quarter more replicas.
+func (p *replicaProblems) warnIfNearlyFull(v *view, limit int) {
+	replicas := 1
+	for _, m := range v.members {
+		if m.Alive {
+			replicas++
+		}
+	}
+	if 5*replicas > 4*limit && p.nearlyFull.isDue(v.at, time.Hour) {
+		p.log.Warn("the replicas in memory are close to their limit, beyond which a new one fails to start",
+			"replicas", replicas, "limit", limit, "cure", cureSize)
+	}
 }
 
 // episode is an unbroken period in which a problem exists. The zero value means that there is no problem.
