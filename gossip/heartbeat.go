@@ -55,8 +55,9 @@ func (b receivedHeartbeat) isRecent() bool { return b.echoed || b.fresh }
 
 func newHeartbeater(c *Core, now time.Duration) *heartbeater {
 	return &heartbeater{
-		core: c, peers: c.peers, relay: heartbeatRelay{c.cfg.Origin, c.peers, c.out}, nextAt: now,
-		pace: pace{core: c, hurried: c.cfg.Memory == nil},
+		core: c, peers: c.peers, nextAt: now,
+		relay: heartbeatRelay{self: c.cfg.Origin, peers: c.peers, out: c.out, usesDatabase: c.sharesDatabaseWith},
+		pace:  pace{core: c, hurried: c.cfg.Memory == nil},
 	}
 }
 
@@ -91,6 +92,15 @@ func (h *heartbeater) send(now time.Duration, receiver Origin) {
 	h.core.membership.fillVector(now, receiver, b)
 	b.Answers = append(h.answers(), b.Answers...)
 	h.core.out.sendTo(receiver, b)
+}
+
+// greet sends p an extra heartbeat. A peer that has caught up from the database needs no version vector.
+func (h *heartbeater) greet(now time.Duration, p *peer) {
+	if h.core.sharesDatabaseWith(p) && p.isSynced() {
+		h.sendEcho(now, p)
+	} else {
+		h.send(now, p.origin)
+	}
 }
 
 // sendEcho sends p a short heartbeat that only confirms p's latest one.
@@ -206,7 +216,7 @@ func (h *heartbeater) step(now time.Duration, m Message, sentAt time.Duration, i
 	awaitsEcho := (p.isInMemory() && p.isSynced() && !wasSynced) || h.pace.isTooSlowFor(p)
 	if p.current.heartbeats.greet && (isFresh || p.hasEchoed()) {
 		p.current.heartbeats.greet = false
-		h.send(now, p.origin)
+		h.greet(now, p)
 	} else if isFresh && awaitsEcho {
 		h.sendEcho(now, p)
 	}

@@ -40,6 +40,9 @@ type heartbeatRelay struct {
 	self  Origin
 	peers *peerTable
 	out   *outbox
+
+	// usesDatabase reports whether a peer reads this node's database. Two such peers need no proofs from each other.
+	usesDatabase func(*peer) bool
 }
 
 // relayPath tracks whether the heartbeats of one peer, the author, reach another peer, the receiver. In this type, a
@@ -124,6 +127,9 @@ func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due 
 	maps.DeleteFunc(q.current.relays, func(o Origin, _ *relayPath) bool { return r.peers.get(o) == nil })
 	for _, p := range r.peers.all() {
 		if p == q || !covers(b, p.origin) || !hasRelayableHeartbeat(now, p) {
+			continue
+		}
+		if r.usesDatabase(p) && r.usesDatabase(q) {
 			continue
 		}
 		path := q.current.relays[p.origin]

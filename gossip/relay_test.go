@@ -8,7 +8,7 @@ import (
 // TestRelayNeedsProofOfLoss plays a receiver that keeps echoing heartbeat 1 of an author that is at heartbeat 2.
 func TestRelayNeedsProofOfLoss(t *testing.T) {
 	peers, out := emptyPeerTable(2), &outbox{}
-	relay := heartbeatRelay{self: 2, peers: peers, out: out}
+	relay := heartbeatRelay{self: 2, peers: peers, out: out, usesDatabase: (*peer).usesSharedLog}
 	author, receiver := peers.add(0, 1, false), peers.add(0, 3, false)
 	latest := &Heartbeat{N: 2}
 	author.beginEpoch(0, 5)

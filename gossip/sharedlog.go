@@ -53,6 +53,8 @@ func (c *Core) vouchIfLogged(now time.Duration, p *peer) {
 	}
 }
 
+func (c *Core) sharesDatabaseWith(p *peer) bool { return p.usesSharedLog() && fleet.Of(c) != nil }
+
 // trackLogged applies the positions, and adds their origins to the peer table.
 func (c *Core) trackLogged(now time.Duration, positions map[Origin]Position) {
 	// The peer table may not have capacity for every origin. Add the origins with the newest epochs first, because

@@ -41,12 +41,18 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 	}
 }
 
-// dueChecks returns the members to check now. In a large fleet, the database makes up for a blocked path. A replica
-// then checks only until it knows that its own address works, and follows up on the faults that it has found.
+// dueChecks returns the members to check now. A database makes up for a blocked path, so a replica with one checks one
+// member at a time. In a large fleet, it checks only until it knows that its own address works, and follows up on the
+// faults that it has found.
 func (m *Memberlist) dueChecks(now time.Time) (due []*member) {
-	if !fleet.InLarge(m) {
+	if fleet.Of(m) == nil {
 		return m.roster.due(now)
 	}
+	if !fleet.InLarge(m) {
+		due = m.roster.due(now)
+		return due[:min(len(due), 1)]
+	}
+
 	needsFirstCheck := m.seeksRoute()
 	for _, to := range m.roster.reachable() {
 		isFaulty := to.revived || to.blocked.Load() > 0
