@@ -46,6 +46,7 @@ type replicasBench struct {
 	databaseTrials []string       // It is empty unless --systems has databaseKey.
 	stored         report.Numbers // records in the database when replicas start
 	refreshes      int
+	fleet          int // replicas of a large fleet
 
 	random  *rand.Rand // chooses where a logout enters
 	logouts uint64     // the number of token IDs used so far
@@ -139,7 +140,9 @@ func (b *replicasBench) parse(ctx context.Context, args []string) error {
 	fs.IntVar(&b.joining, "joining", 20, "how many replicas join at once")
 	fs.IntVar(&b.next, "next", 500, "logouts over HTTP, each followed by requests to the others; 0 leaves that out")
 	fs.IntVar(&b.lossy, "lossy", tailLogouts, "logouts under packet loss, for gossip, both and redis; 0 leaves that out")
-	trials := fs.String("database", allDatabaseTrials, "the `trials` of the system database, which is PostgreSQL")
+	trials := fs.String("database", usualDatabaseTrials,
+		"the `trials` of the system database, which is PostgreSQL; those for large fleets are "+fleetTrials)
+	fs.IntVar(&b.fleet, "fleet", 100, "replicas in the trials for large fleets")
 	b.stored = report.Numbers{1_000_000, 10_000_000}
 	fs.Var(&b.stored, "stored", "`numbers` of revocations in the database at a start; idle replicas have the smallest")
 	fs.IntVar(&b.refreshes, "refreshes", 1_000_000, "refreshes of 10,000 sessions in the database")
@@ -154,6 +157,8 @@ func (b *replicasBench) parse(ctx context.Context, args []string) error {
 	switch mostJoining := maxReplicas - joinedReplicas - 1; {
 	case len(b.sizes) == 0 || !b.sizes.Within(3, maxReplicas):
 		return fmt.Errorf("use --replicas from 3 to %d", maxReplicas)
+	case b.fleet <= gossipSeeds || b.fleet > maxFleet:
+		return fmt.Errorf("use a --fleet from %d to %d", gossipSeeds+1, maxFleet)
 	case b.rate < 1 || b.rate > maxFleetRate:
 		return fmt.Errorf("use a --rate from 1 to %d", maxFleetRate)
 	case b.joining < 1 || b.joining > mostJoining:

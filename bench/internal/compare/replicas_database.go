@@ -15,9 +15,11 @@ import (
 )
 
 const (
-	databaseKey       = "database" // This value of --systems selects the trials.
-	allDatabaseTrials = "next,logout,burst,idle,start,refresh"
-	databasePrefix    = "replicas.database."
+	databaseKey         = "database" // This value of --systems selects the trials.
+	usualDatabaseTrials = "next,logout,burst,idle,start,refresh"
+	fleetTrials         = "fleet,kill,rows,deploy,deploy_memory"
+	allDatabaseTrials   = usualDatabaseTrials + "," + fleetTrials
+	databasePrefix      = "replicas.database."
 
 	burstReplicas, idleReplicas = 20, 50
 	burstFactor                 = 10   // A burst has this many times --rate.
@@ -111,6 +113,25 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 					return b.measureStart(ctx, f, prefix, ours, records)
 				})
 			}
+		case "fleet":
+			b.addFleetTrial(ctx, &grid, add, ours, light)
+		case "kill":
+			n := min(killedFleet, b.fleet)
+			grid.Title = fmt.Sprintf("The traffic of an idle replica when one of %d is killed", n)
+			grid.Columns = []report.Label{{"kB/s before", "before_kb"}, {"after", "after_kb"}, {"ratio", "ratio.before"}}
+			add(ours.name, ours.key, func(f *fixture.Fixture, prefix string) error {
+				return b.measureKilledTraffic(ctx, f, prefix, ours, n)
+			})
+		case "rows":
+			grid.Title = "Rows that PostgreSQL reads a second for an idle replica"
+			grid.Columns = []report.Label{{"among 10 registrations", "n10"}, {"among 1,000", "n1000"}, {"ratio", "ratio.few"}}
+			for _, s := range []replicaSystem{ours, light} {
+				add(s.name, s.key, func(f *fixture.Fixture, prefix string) error { return b.measureRows(ctx, f, prefix, s) })
+			}
+		case "deploy":
+			b.addDeployTrial(ctx, &grid, add, ours, b.fleet/2, b.fleet)
+		case "deploy_memory":
+			b.addDeployTrial(ctx, &grid, add, memory, min(killedFleet, b.fleet))
 		case "refresh":
 			grid.Title = fmt.Sprintf("The tables at rest, after %d refreshes of %d sessions", b.refreshes, refreshSessions)
 			grid.Columns = []report.Label{{"MB", "mb"}, {"times the list", "ratio.list"}}

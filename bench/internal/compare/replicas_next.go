@@ -99,22 +99,34 @@ func openApp(ctx context.Context, f *fixture.Fixture, signer *fixture.Signer, ki
 	return guardedApp(ctx, f, signer, args)
 }
 
-// measureNext starts the application's replicas, and counts the requests that pass after a logout.
-func (b *replicasBench) measureNext(ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem) error {
-	signer, err1 := fixture.NewSigner("HS256")
-	d, err2 := s.start(ctx, f, appReplicas)
-	if err := errors.Join(err1, err2); err != nil {
-		return err
+// serveApp makes the replicas that are added from now on serve the application, and returns their client.
+func (d *deployment) serveApp(s replicaSystem) (*appClient, error) {
+	signer, err := fixture.NewSigner("HS256")
+	if err != nil {
+		return nil, err
 	}
 	c := &appClient{signer: signer, logoutPath: "/logout" + s.logoutQuery, clients: s.clients}
 	c.http = http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2*busyClients + s.clients}, Timeout: time.Minute}
-	defer c.http.CloseIdleConnections()
+	d.f.Defer(c.http.CloseIdleConnections)
 	listArgs, secret := d.nextArgs, hex.EncodeToString(signer.Trust.HS256Secret)
 	d.nextArgs = func() ([]string, error) {
 		args, err1 := listArgs()
 		addr, err2 := proc.FreeAddr()
 		c.addrs = append(c.addrs, addr)
 		return append([]string{appList, addr, secret}, args...), errors.Join(err1, err2)
+	}
+	return c, nil
+}
+
+// measureNext starts the application's replicas, and counts the requests that pass after a logout.
+func (b *replicasBench) measureNext(ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem) error {
+	d, err := s.start(ctx, f, appReplicas)
+	if err != nil {
+		return err
+	}
+	c, err := d.serveApp(s)
+	if err != nil {
+		return err
 	}
 	if _, err := d.add(ctx, appReplicas); err != nil {
 		return err

@@ -32,6 +32,7 @@ const (
 	ackOneList     = "rescind-ack1"     // It is rescindList, but its logouts ask for ack=1.
 	tableList      = "table"            // It is a blacklist table, and its arguments are those of rescindList.
 	insertList     = "insert"           // It is like tableList, but only inserts, and also works with MariaDB.
+	memberlistOnly = "memberlist"       // It holds no list. Its arguments are its own address and its seeds.
 
 	// appList serves the application over HTTP. Its arguments are an address, a secret in hex, and another kind with
 	// its arguments: rescindList, tableList, or one of those below.
@@ -84,6 +85,8 @@ func openList(ctx context.Context, f *fixture.Fixture, kind string, args []strin
 		return openInserter(ctx, f, args)
 	case appList:
 		return nil, serveApp(ctx, f, args[0], args[1], args[2], args[3:])
+	case memberlistOnly:
+		return nil, joinMemberlist(f, args[0], args[1:])
 	case floorList:
 		return openFloorNode(f, args)
 	case redisList, replicatedList:

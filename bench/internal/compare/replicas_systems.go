@@ -51,13 +51,22 @@ type deployment struct {
 	nextArgs func() ([]string, error)
 }
 
-// add starts n more replicas at once, and returns them when all are ready.
-func (d *deployment) add(ctx context.Context, n int) (added []*replicaProcess, err error) {
-	args := make([][]string, n)
+// argsOf returns the arguments of n more replicas.
+func (d *deployment) argsOf(n int) (args [][]string, err error) {
+	args = make([][]string, n)
 	for i := range args {
 		if args[i], err = d.nextArgs(); err != nil {
 			return nil, err
 		}
+	}
+	return args, nil
+}
+
+// add starts n more replicas at once, and returns them when all are ready.
+func (d *deployment) add(ctx context.Context, n int) (added []*replicaProcess, err error) {
+	args, err := d.argsOf(n)
+	if err != nil {
+		return nil, err
 	}
 	added, err = startReplicas(ctx, d.f, args)
 	d.replicas = append(d.replicas, added...)

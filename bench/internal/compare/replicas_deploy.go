@@ -1,0 +1,160 @@
+package compare
+
+// This file has the trial of bench replicas that replaces the replicas while users log out.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+)
+
+const (
+	deployUsers = 4                      // This many users log out at once.
+	deployPause = 200 * time.Millisecond // A user waits this long between two logouts.
+	deployAsked = 5                      // The next requests go to this many replicas, and to all that are starting.
+)
+
+// rollout is the load balancer and the users of a deploy.
+type rollout struct {
+	client *appClient
+
+	// A user holds the read lock for a whole visit, so that a replica stops only after its requests have ended.
+	mu                sync.RWMutex
+	serving, starting []string
+
+	logouts, failed, requests, passed atomic.Int64
+}
+
+// addDeployTrial deploys a fleet of each size.
+func (b *replicasBench) addDeployTrial(
+	ctx context.Context, grid *report.Grid, add addTrial, s replicaSystem, sizes ...int,
+) {
+	grid.Title = "One replica is killed, and all are replaced, while users log out"
+	grid.Columns = []report.Label{
+		{"logouts", "calls"}, {"failed", "failed"}, {"next requests", "requests"}, {"passed", "passed"}, {"s", "s"},
+	}
+	for _, n := range sizes {
+		add(fmt.Sprintf("%d replicas: %s", n, s.name), fmt.Sprint("n", n), func(f *fixture.Fixture, prefix string) error {
+			return b.measureDeploy(ctx, f, prefix, s, n)
+		})
+	}
+}
+
+// measureDeploy kills one of n replicas, and then replaces them a tenth at a time. The seeds of replicas in memory stay.
+func (b *replicasBench) measureDeploy(
+	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, n int,
+) error {
+	d, err := s.start(ctx, f, n)
+	if err != nil {
+		return err
+	}
+	client, err := d.serveApp(s)
+	if err != nil {
+		return err
+	}
+	if _, err := d.add(ctx, n); err != nil {
+		return err
+	}
+	measure.Sleep(ctx, b.idle)
+
+	r := &rollout{client: client, serving: slices.Clone(client.addrs)}
+	var users errgroup.Group
+	var isOver atomic.Bool
+	for range deployUsers {
+		users.Go(func() (err error) {
+			for err == nil && !isOver.Load() {
+				err = r.visit(ctx)
+				measure.Sleep(ctx, deployPause)
+			}
+			return err
+		})
+	}
+	began := time.Now()
+	err = r.replaceAll(ctx, d)
+	isOver.Store(true)
+	err = errors.Join(err, users.Wait())
+
+	b.r.Set(prefix+"s", time.Since(began).Seconds())
+	b.r.Set(prefix+"calls", float64(r.logouts.Load()))
+	b.r.Set(prefix+"failed", float64(r.failed.Load()))
+	b.r.Set(prefix+"requests", float64(r.requests.Load()))
+	b.r.Set(prefix+"passed", float64(r.passed.Load()))
+	b.r.Better[prefix+"passed"] = report.Lower
+	return err
+}
+
+func (r *rollout) replaceAll(ctx context.Context, d *deployment) error {
+	kept := 0
+	if d.database == nil {
+		kept = gossipSeeds
+	}
+	mustKill := true
+	for old := range slices.Chunk(d.replicas[kept:], max(1, len(d.replicas)/10)) {
+		args, err := d.argsOf(len(old))
+		if err != nil {
+			return err
+		}
+		r.mu.Lock()
+		r.starting = r.client.addrs[len(r.client.addrs)-len(old):]
+		r.mu.Unlock()
+		if _, err := startReplicas(ctx, d.f, args); err != nil {
+			return err
+		}
+
+		r.mu.Lock()
+		r.serving = slices.Concat(r.serving[:kept], r.serving[kept+len(old):], r.starting)
+		r.mu.Unlock()
+		if mustKill {
+			old[0].Crash()
+			old = old[1:]
+			mustKill = false
+		}
+		for _, p := range old {
+			p.client.Close() // The replica closes its guard, and exits.
+		}
+		for _, p := range old {
+			<-p.Done()
+		}
+	}
+	return nil
+}
+
+// visit logs a new user out at one replica, and at once asks others about the token.
+func (r *rollout) visit(ctx context.Context) error {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	c := r.client
+	raw, err := logIn(c.signer, int(r.logouts.Add(1)))
+	if err != nil {
+		return err
+	}
+	asked := slices.Clone(r.serving)
+	rand.Shuffle(len(asked), func(i, j int) { asked[i], asked[j] = asked[j], asked[i] })
+	if c.mustPass(ctx, asked[:1], c.logoutPath, raw) != nil {
+		r.failed.Add(1)
+		return ctx.Err()
+	}
+
+	asked = slices.Concat(r.starting, asked[1:min(len(asked), 1+deployAsked)])
+	return measure.Parallel(ctx, len(asked), len(asked), func(i int) error {
+		passed, err := c.ask(ctx, asked[i:i+1], "/hello", raw)
+		if i < len(r.starting) && errors.Is(err, syscall.ECONNREFUSED) {
+			return nil // A replica listens only once it is ready.
+		}
+		r.requests.Add(1)
+		r.passed.Add(int64(passed))
+		return err
+	})
+}
