@@ -53,5 +53,7 @@ type Staleness struct {
 // Status is the body of the route /status.
 type Status struct {
 	Members    int
+	Heard      int // The replica has heartbeats of this many live members.
 	CheckWaits uint64
+	Problems   []string // These are the findings of the diagnosis.
 }

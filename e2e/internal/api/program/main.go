@@ -31,6 +31,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/auto"
 	"rescind/guard/sqlguard"
+	"rescind/httpapi/diagnosis"
 	"rescind/internal/keys"
 	"rescind/token"
 )
@@ -156,11 +157,24 @@ func (a *application) routes() http.Handler {
 	mux.HandleFunc("/end-older", a.endOlder)
 	mux.HandleFunc("/status", func(w http.ResponseWriter, _ *http.Request) {
 		s := a.guard.Node().(interface{ Status() cluster.Status }).Status()
-		_ = json.NewEncoder(w).Encode(api.Status{Members: len(s.Members), CheckWaits: s.Store.CheckWaits})
+		_ = json.NewEncoder(w).Encode(statusOf(s))
 	})
 	mux.HandleFunc("/exhaust-pool", a.exhaustPool)
 	mux.HandleFunc("/release-pool", a.releasePool)
 	return mux
+}
+
+func statusOf(s cluster.Status) api.Status {
+	status := api.Status{Members: len(s.Members), CheckWaits: s.Store.CheckWaits}
+	for _, m := range s.Members {
+		if m.State == cluster.MemberAlive && m.Protocol != 0 {
+			status.Heard++
+		}
+	}
+	for _, p := range diagnosis.Problems(diagnosis.View{Status: s}) {
+		status.Problems = append(status.Problems, p.Name)
+	}
+	return status
 }
 
 // measured wraps each response of next in a reply.
