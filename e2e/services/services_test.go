@@ -66,7 +66,7 @@ func TestKeysFollowerFindsTheKey(t *testing.T) {
 			}
 		}
 		database := "--database=" + s.db.URL()
-		wantError(try(nil, database), "start the application first")
+		wantError(try(nil, database), "has no list")
 
 		login := s.newLogin("login", "RESCIND_CLUSTER_NAME=shop")
 		serve(login)
