@@ -1,5 +1,6 @@
-{{- /* Before an upgrade changes anything, these Jobs run "rescind config check" with the new image, settings and Secrets.
-Running nodes ignore an invalid node.yaml, so otherwise the upgrade could succeed, and every later start would fail. */}}
+{{- /* Before an upgrade changes anything, these Jobs run "rescind config check" with the new image, settings and
+Secrets. Running nodes ignore an invalid node.yaml, so the upgrade could otherwise succeed, and every later start
+would fail. */}}
 {{- if .Release.IsUpgrade }}
 {{- $roles := dict "check" "rescind.memberRole" }}
 {{- if .Values.followers.enabled }}{{ $_ := set $roles "check-follow" "rescind.followerRole" }}{{ end }}

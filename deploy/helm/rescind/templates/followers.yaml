@@ -10,8 +10,8 @@ metadata:
   name: {{ include "rescind.name" . }}-parents
   labels: {{- include "rescind.labels" . | nindent 4 }}
 spec:
-  # A member that is stale, or lacks the issuers' keys, is unready but still serves followers. With a database, it matters
-  # more that a follower's first dial succeeds, because its checks wait only 500 ms for a new parent.
+  # A member that is stale, or lacks the issuers' keys, is unready but still serves followers. With a database, it
+  # matters more that a follower's first dial succeeds, because its checks wait only 500 ms for a new parent.
   publishNotReadyAddresses: {{ or (ne .Values.store.kind "sql") .Values.readyOnlyIfFresh }}
   selector: {{- include "rescind.selector" . | nindent 4 }}
   ports:
