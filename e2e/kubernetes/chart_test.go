@@ -23,7 +23,7 @@ func TestChartWithADatabase(t *testing.T) {
 }
 
 func TestChartWithFollowers(t *testing.T) {
-	n := newNamespace(t)
+	n := newSoleNamespace(t)
 	r := newRelease(n, startDatabase(t).url)
 	r.install(inDatabase, "replicas=2")
 	r.members.settle()

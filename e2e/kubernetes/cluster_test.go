@@ -38,13 +38,20 @@ type namespace struct {
 	name string
 }
 
-// newNamespace makes the test parallel, or skips it if no cluster was given.
+// newNamespace makes the test parallel, and calls newSoleNamespace.
 func newNamespace(t *testing.T) namespace {
+	t.Helper()
+	t.Parallel()
+	return newSoleNamespace(t)
+}
+
+// newSoleNamespace skips the test if no cluster was given. A test of the followers' promise calls it directly, and has
+// the node to itself, because that promise excludes a parent that is short of processor time.
+func newSoleNamespace(t *testing.T) namespace {
 	t.Helper()
 	if *kubeconfig == "" {
 		t.Skip("it runs with -kubeconfig, as in .ci/step kubernetes")
 	}
-	t.Parallel()
 
 	n := namespace{t: t, name: "test-" + strings.ToLower(rand.Text()[:8])}
 	n.kubectl("create", "namespace", n.name)

@@ -13,7 +13,7 @@ import (
 
 // TestSeveralServices rolls each service of examples/services. All of them must refuse the next request after a logout.
 func TestSeveralServices(t *testing.T) {
-	n := newNamespace(t)
+	n := newSoleNamespace(t)
 	db := startDatabase(t)
 	password := rand.Text()
 	private, public := newKeyPair(t)

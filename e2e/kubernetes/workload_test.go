@@ -127,7 +127,8 @@ func (w workload) drain() {
 	defer drain.Kill()
 	w.in.await("a pod is evicted", func() bool { return strings.Contains(drain.Log(), " evicted") })
 
-	if left := len(w.readyPods()); left != len(pods)-1 {
+	isEvicted := func(p pod) bool { return p.Metadata.DeletionTimestamp != "" || !p.container().Started }
+	if left := len(slices.DeleteFunc(w.pods(), isEvicted)); left != len(pods)-1 {
 		t.Errorf("the drain has left %d of %d pods of %v", left, len(pods), w)
 	}
 }
