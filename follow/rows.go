@@ -10,8 +10,8 @@ import (
 )
 
 // A version vector cannot say what a child holds of a database's log, because members forget the positions of former
-// members. So a child that asks for proofs also names the last rows that its proofs have named. It resumes at any
-// parent whose feed reaches back to one of them.
+// members. So a child that asks for proofs also reports the rows from the latest proofs that it has received. It
+// resumes at any parent whose feed reaches back to one of them.
 //
 // A child sends its Hello before it knows the parent's version, and older parents reject a longer Hello. The rows
 // therefore travel in Hello.Vector, as the positions of reserved origins, which those parents ignore. The presence of

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// neededFor is how long after its last heartbeat a peer that needs heartbeats keeps this node sending them.
+	// neededFor is how long this node keeps sending heartbeats after it last received one from a peer that needs them.
 	neededFor = 2 * wire.MaxSlowdown
 
 	// quietBatch is how many records fit into a datagram without MACs.
@@ -27,9 +27,10 @@ type fleetLink = fleet.Link
 // A quiet node has no peers, and sends no periodic heartbeats. It broadcasts its records, and applies those of others.
 // The shared log does the rest: it repairs losses, and bounds the staleness.
 //
-// A node is quiet only while no node that it hears needs heartbeats. Those are the members with another store, the
-// members of earlier releases, and the replicas that count the fleet as small. While there are any, the whole protocol
-// runs. Its heartbeats are then marked ForOthers, so that the replicas do not keep each other from falling quiet again.
+// A node is quiet only while it receives nothing from a node that needs heartbeats. Such nodes are the members with
+// another store, the members of earlier releases, and the replicas that count the fleet as small. While there are any,
+// the whole protocol runs. Its heartbeats are then marked ForOthers, so that the replicas do not keep each other from
+// falling quiet again.
 type quietMode struct {
 	core *Core
 
@@ -97,7 +98,7 @@ func (q *quietMode) dropPeers(now time.Duration) {
 	}
 }
 
-// repeatUnstored sends the records again that the shared log has not taken in time. The log cannot repair their loss
+// repeatUnstored resends the records that the shared log has not stored in time. The log cannot repair their loss
 // during an outage.
 func (q *quietMode) repeatUnstored(now time.Duration) {
 	if now < q.repeatAt {

@@ -13,7 +13,8 @@ const (
 	// askEvery is the shortest interval between two requests for acknowledgements.
 	askEvery = 50 * time.Millisecond
 
-	// answerWithin is how long a request waits for the shared log. A writer that still waits then has asked again.
+	// answerWithin is how long a request waits for the shared log. By then, a writer that is still waiting has sent
+	// another request.
 	answerWithin = 5 * time.Second
 )
 

@@ -20,7 +20,7 @@ var errUserUnknown = &problem.Error{
 var errLaterLoginsLive = &problem.Error{
 	Kind:  problem.InvalidField,
 	Field: "refresh_token",
-	Detail: "this session and the older ones have ended, but the other devices stay logged in, because the refresh " +
+	Detail: "this session has ended, but other devices stay logged in if they logged in later, because the refresh " +
 		"token is not the session's current one; log in again, and then log out everywhere",
 }
 

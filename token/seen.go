@@ -76,8 +76,8 @@ func (s *seen) noteRefusal(err error) {
 
 func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scope) != 0 }
 
-// noteSigned records the doubts that a raises, although a check may refuse it. It writes only when something changes,
-// because a write invalidates the cache line for every processor that reads it.
+// noteSigned records the doubts that the token a raises, even if a check refuses that token. It writes only when
+// something changes, because a write invalidates the cache line for every processor that reads it.
 func (s *seen) noteSigned(a *signedToken) {
 	if a.Type == TypeLogout {
 		s.sessionless.noteLogout(&a.Token)
@@ -126,7 +126,7 @@ func (v *Verifier) noteVerified(a *signedToken, r verifyOptions) {
 	a.noteAccepted()
 }
 
-// noteAccepted records what a proves about the tokens of its issuer. A cached token is recorded once.
+// noteAccepted records what the token a proves about the tokens of its issuer. A cached token is recorded once.
 func (a *signedToken) noteAccepted() {
 	if a.noted.Load() {
 		return
@@ -141,7 +141,7 @@ func (a *signedToken) noteAccepted() {
 	a.noted.Store(true)
 }
 
-// noteClaims records which claims a has. A check has accepted a.
+// noteClaims records which claims the token a has. A check has accepted that token.
 func (s *seen) noteClaims(a *signedToken, namesUser bool) {
 	if a.Type == TypeRefresh && a.Token.Session != "" && !s.refreshWithSession.Load() {
 		s.refreshWithSession.Store(true)

@@ -163,7 +163,7 @@ func (o *outbox) refused(p *pendingWrite, err error, now time.Duration) {
 
 	next := "will be sent again"
 	if p.isForbidden {
-		next = "is not sent again"
+		next = "is not sent again, so repeat it at a member"
 	}
 	if o.refusals++; telemetry.ShouldLog(o.refusals) {
 		o.log.Warn("the parent refused a revocation; it is in effect only at this follower and "+next,

@@ -20,7 +20,7 @@ type proofReceiver struct {
 	settings   string
 
 	hasLogged bool
-	logged    error         // The log has last stated this result of Gate.Promise.
+	logged    error         // This result of Gate.Promise was logged last.
 	warnAt    time.Duration // This is the earliest time for the next warning.
 }
 

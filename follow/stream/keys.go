@@ -131,8 +131,8 @@ var ErrForeign = errors.New("the other side does not have this cluster's key: co
 func (k Keys) settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error) {
 	key := ed25519.NewKeyFromSeed(seed)
 
-	// The certificate carries the public key, and a check of the digests' key. A follower with a mistake in that part of
-	// its key would find no revocation. Earlier releases send no check. The other fields are never read.
+	// The certificate carries the public key, and a check value of the digests' key. A follower with a mistake in that
+	// part of its key would find no revocation. Earlier releases send no check value. The other fields are never read.
 	check := keys.Derive(k.Digests[:], "feed certificate")
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1),

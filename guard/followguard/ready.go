@@ -12,7 +12,7 @@ import (
 	"rescind/internal/following"
 )
 
-// Open gives up if it sees a mistake at maxMistakes looks in a row. One look proves little, because a cached address
+// Open gives up if maxMistakes polls in a row find a mistake. One poll proves little, because a cached address
 // may lead to another program.
 const (
 	lookEvery   = 250 * time.Millisecond
@@ -41,7 +41,8 @@ func awaitReady(ctx context.Context, node *following.Node) error {
 			mistakes = 0
 		}
 		if mistakes == maxMistakes {
-			return fmt.Errorf("check cluster.follow and follow.key: %s", trouble)
+			return fmt.Errorf("check cluster.follow and follow.key (RESCIND_CLUSTER_FOLLOW, RESCIND_FOLLOW_KEY): %s",
+				trouble)
 		}
 	}
 }
@@ -54,7 +55,8 @@ func isMistake(trouble string) bool {
 }
 
 func whyUnready(s follower.Status) string {
-	const advice = "; the login service must run, and have follow.listen on the port in cluster.follow"
+	const advice = "; the login service must run, and have follow.listen on the port in cluster.follow " +
+		"(RESCIND_FOLLOW_LISTEN there, RESCIND_CLUSTER_FOLLOW here)"
 	switch {
 	case s.Trouble != "":
 		return s.Trouble + advice

@@ -14,7 +14,7 @@ import (
 	"rescind/token"
 )
 
-// maxCookies bounds the refresh tokens with the name Config.Cookie that one request has looked up.
+// maxCookies limits how many refresh tokens are looked up for a request with several cookies named Config.Cookie.
 const maxCookies = 4
 
 var errNoCookieName = errors.New("set Config.Cookie to the name of a cookie")

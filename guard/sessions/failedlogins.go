@@ -21,8 +21,8 @@ const (
 	maxLooks  = 120
 )
 
-// failedLogins holds the sessions whose tokens no client has got, although their rows may exist. Such a row would show
-// as a device, and would take the place of a real one.
+// failedLogins holds the sessions whose tokens no client has received, although their rows may exist. Such a row would
+// show as a device, and would take the place of a real one.
 //
 // Deleting the row once is not enough. A commit that waits for a standby is invisible until that standby returns.
 type failedLogins struct {
@@ -73,7 +73,7 @@ func (f *failedLogins) noteCommit() {
 	f.commits++
 }
 
-// noteLook forgets the deleted rows, and those that can hardly appear any more.
+// noteLook forgets the deleted rows, and those that are now unlikely to appear.
 func (f *failedLogins) noteLook(deleted []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

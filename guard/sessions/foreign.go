@@ -2,7 +2,7 @@ package sessions
 
 // A row is foreign if this guard does not know the name of its issuer. The row belongs to another guard of the same
 // list, whose users are other people, or to a replica that already has this issuer's next name. A foreign row ends
-// nothing and refreshes nothing, and a logout that may mean it does not claim success.
+// nothing and refreshes nothing, and a logout that may apply to such a row does not report success.
 
 import (
 	"context"

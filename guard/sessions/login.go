@@ -45,7 +45,7 @@ type Options struct {
 	Claims map[string]any
 
 	// NoCookie makes [Manager.Respond] put this login's refresh token into JSON although Config.Cookie is set, as a phone
-	// needs. The login then neither sets the cookie nor ends its session.
+	// needs. The login then neither sets the cookie nor ends the session in an existing cookie.
 	NoCookie bool
 
 	browser browser // Only From sets this field.

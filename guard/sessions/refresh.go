@@ -27,9 +27,10 @@ var (
 
 // Refresh returns a new access token and the next refresh token.
 //
-// A refresh token that a refresh has issued under ten seconds ago is returned unchanged, so a page's burst of refreshes
-// is one rotation. A retry gets the same refresh token again, until that token has been replaced. Any older token
-// suggests a theft. It ends the session with an error that matches token.ErrReused, and a warning names the user.
+// If a rotation created the refresh token less than ten seconds ago, Refresh returns that token unchanged, so a page's
+// burst of refreshes is one rotation. A retry gets the same refresh token again, until that token has been replaced.
+// Any older token suggests a theft. It ends the session with an error that matches token.ErrReused, and a warning names
+// the user.
 //
 // The error matches token.ErrMalformed if refreshToken lacks the form of this package's tokens, as a JWT does. Such a
 // call changes nothing, so the application can then try it as a token of its own; see docs/go/existing-logins.md.

@@ -53,8 +53,8 @@ func (v View) withLivePeers() (_ View, unreachable []string) {
 	return v, unreachable
 }
 
-const tooManyReplicas = "Run fewer replicas, or raise cluster.max-members. Larger fleets follow members that have a " +
-	"store; see docs/deploy/platforms.md."
+const tooManyReplicas = "Run fewer replicas, or raise cluster.max-members. A larger fleet needs a database; " +
+	"see docs/deploy/database.md."
 
 // replicaAdvice replaces the advice of the problems with these names. An empty meaning stays as it is.
 var replicaAdvice = map[string]advice{

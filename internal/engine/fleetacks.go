@@ -58,7 +58,7 @@ func (s *nodeState) ackMembersFor(level rescind.Ack) map[gossip.Origin]string {
 }
 
 // Unacknowledged returns the replicas that the waiting writes ask now. A write asks again after a pause that doubles,
-// and then asks four times as many.
+// and then asks four times as many replicas.
 func (f *fleetReplica) Unacknowledged() (origins []gossip.Origin) {
 	now := steady()
 	sample := 0

@@ -120,7 +120,7 @@ func (n *network) joinRegistered(ctx context.Context) {
 }
 
 // replicasToJoin returns the registered replicas that gossip does not reach. In a large fleet, all members would dial
-// the same few. So in each round, the result is empty at all but about one of the members that reach each other.
+// the same few. So in each round, only about one of the members that reach each other gets a non-empty result.
 func (n *network) replicasToJoin() []sqllog.Peer {
 	if n.fleet.IsLarge() && rand.N(1+n.memberlist.Status().Members) > 0 {
 		return nil

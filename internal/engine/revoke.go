@@ -182,7 +182,7 @@ func (w *writer) newWaiter(ctx context.Context, start time.Time, ack rescind.Ack
 	if isUrgent && w.state.traits.inMemory {
 		w.acks.Await(waiter, w.state.members())
 	} else if isUrgent && !namesLevel {
-		w.acks.Await(waiter, membersInMemory(w.state.members())) // They cannot read the store.
+		w.acks.Await(waiter, membersInMemory(w.state.members())) // Those members cannot read the store.
 	}
 	return waiter
 }

@@ -55,7 +55,7 @@ func (g *startGate) startRecords(start rescind.Millis) []rescind.Record {
 }
 
 // hasEndedTokensBefore reports whether the older tokens of all issuers are revoked, or the operator has run the command
-// that the method reason names. That command names one issuer, and is recognised by its time.
+// that startGate.reason recommends. That command names one issuer, and is recognised by its time.
 func (g *startGate) hasEndedTokensBefore(start rescind.Millis) bool {
 	hasEndedAll := len(g.cfg.Issuers) > 0
 	for _, issuer := range g.cfg.Issuers {
@@ -73,7 +73,7 @@ func (g *startGate) isRefusing(now time.Duration) bool {
 	return g.refused != 0 && now-g.refusedAt < refusalLasts
 }
 
-// reason names both cures for a refusal.
+// reason names both fixes for a refusal.
 func (g *startGate) reason() Reason {
 	start := g.refused.Time().UTC().Format(time.RFC3339)
 	return because(ReasonOtherStore, "members in memory hold a list that started at %s, and this node's store is "+

@@ -24,7 +24,7 @@ type lifecycle struct {
 
 	ready      atomic.Bool
 	firstReady chan struct{} // This channel is closed when the node first becomes ready.
-	readyAt    time.Duration // That happened at this time. It is set before firstReady is closed.
+	readyAt    time.Duration // The node first became ready at this time. It is set before firstReady is closed.
 	closing    atomic.Bool   // Shutdown has begun, so the node refuses new work.
 	stopped    chan struct{} // This channel is closed once the event loop has stopped taking work.
 

@@ -14,7 +14,7 @@ package fleet
 import "rescind/internal/progress"
 
 const (
-	// A fleet is large from LargeFrom registered replicas, until there are fewer than SmallBelow.
+	// A fleet becomes large at LargeFrom registered replicas, and stays large until it has fewer than SmallBelow.
 	LargeFrom  = 51
 	SmallBelow = 40
 

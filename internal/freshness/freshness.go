@@ -32,7 +32,7 @@ const (
 	FrozenAfter = Window / 2
 )
 
-// State is what a Gate decides by.
+// State holds the values from which a Gate decides whether a check waits.
 type State struct {
 	// The Source sets these fields.
 	IsEnabled  bool          // No check waits while this is false.

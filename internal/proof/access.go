@@ -3,7 +3,7 @@ package proof
 import "context"
 
 // The API of the packages follow and follow/follower is public and does not grow. This file gives Rescind's own
-// packages their proofs without an exported name there.
+// packages access to proofs, without adding an exported name to that API.
 
 // Holder is embedded in follow.Feed and follow.Child. It adds no exported name to those types.
 type Holder[T any] struct{ held T }

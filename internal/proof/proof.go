@@ -39,7 +39,7 @@ type Read struct {
 
 // Feed is the side of a follow.Feed that serves the followers that ask for proofs. No method blocks.
 type Feed interface {
-	// SetSettings sends them text, which is a JSON object with the recorded settings of each issuer.
+	// SetSettings sends those followers text, which is a JSON object with the recorded settings of each issuer.
 	SetSettings(text string)
 
 	// OfferProofs must precede the calls below, and the first follow.Feed.Publish. The feed calls wanted several times a
@@ -71,7 +71,7 @@ type Receiver interface {
 	// SetSettings takes the text that a member has passed to Feed.SetSettings.
 	SetSettings(text string)
 
-	// Prove says that the set holds every logout that is answered by that time, on the child's steady clock.
+	// Prove says that the set holds every logout that is answered by the time until, on the child's steady clock.
 	Prove(until time.Duration)
 
 	// NoteLate says that the parent is late.

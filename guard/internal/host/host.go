@@ -63,7 +63,7 @@ func (h *Host) refreshCookies() []refreshCookie {
 	return slices.Clone(h.cookies)
 }
 
-// ClearCookies calls the functions that AddCookie has got.
+// ClearCookies calls the functions that were passed to AddCookie.
 func (h *Host) ClearCookies(w http.ResponseWriter, r *http.Request) {
 	for _, cookie := range h.refreshCookies() {
 		cookie.clear(w, r)

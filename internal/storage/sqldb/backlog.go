@@ -13,7 +13,7 @@ import (
 
 // A statement lingers if the server still runs it after its connection has been closed. MySQL does not notice a closed
 // socket while a statement waits for a row or a standby, and PostgreSQL's request to cancel can get lost. The pool
-// opens another connection in place of the closed one, so retries alone would use up the server's connections.
+// opens another connection in place of the closed one, so retries alone would exhaust the server's connections.
 //
 // Statements are therefore held back while too many linger. Nothing is killed: KILL takes the number of a connection,
 // and behind a proxy that connection may serve another client by the time KILL arrives.

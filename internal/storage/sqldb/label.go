@@ -67,7 +67,7 @@ var askForRunning = SQL{
 }
 
 // countRunning counts statements with this label that the server is running. It includes all that were sent at least
-// age ago. A server that refuses the question has none, because statements would otherwise be held back for good.
+// age ago. If the server refuses the query, the count is 0, because statements would otherwise be held back for good.
 func (s *Server) countRunning(c *call, l label, age time.Duration) (int, error) {
 	var seconds int64
 	if age > 1500*time.Millisecond {

@@ -80,7 +80,7 @@ func (l *Log) keepFollowersRow(ctx context.Context) {
 }
 
 func (l *Log) renewFollowersRow(ctx context.Context) {
-	var row registration // Older replicas take the row's lead for that of a clock, so it must be a true one.
+	var row registration // Older replicas read the row's lead as a peer's clock lead, so it must be accurate.
 	l.ownRow.change(func() { row.lead = l.ownRow.clock.measured })
 
 	began := l.cfg.Steady()
@@ -114,7 +114,7 @@ func (f *followers) markMissing(at time.Duration) {
 	}
 }
 
-// noteListing takes whether a read of rescind_peers has found the row, and reports whether logouts must wait for
+// noteListing records whether a read of rescind_peers has found the row, and reports whether logouts must wait for
 // followers. The caller holds the lane for reading.
 func (f *followers) noteListing(isListed bool, began time.Duration) (mustWait bool) {
 	if !isListed {

@@ -10,11 +10,11 @@ const (
 	// urgentTurn is how long a read of the log or a user's write waits for another statement.
 	urgentTurn = 25 * time.Millisecond
 
-	// busyWithin is the distance between users' writes below which no statement waits.
+	// No statement waits while users' writes are less than busyWithin apart.
 	busyWithin = 100 * time.Millisecond
 )
 
-// turns lets an idle replica do with one connection. A pool opens a second one as soon as two statements overlap, and
+// turns lets an idle replica use only one connection. A pool opens a second one as soon as two statements overlap, and
 // then keeps it. So a statement waits a moment for the one that is under way, and overlaps only with a slow one.
 type turns struct {
 	taken chan struct{}
