@@ -40,7 +40,7 @@ func (s *Server) Follow(primary *Server) error {
 		INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so';
 		SET GLOBAL rpl_semi_sync_replica_enabled = ON, GLOBAL read_only = ON;
 		CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = %[3]s, SOURCE_USER = '%[1]s',
-			SOURCE_PASSWORD = '%[2]s', GET_SOURCE_PUBLIC_KEY = 1;
+			SOURCE_PASSWORD = '%[2]s', SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 1;
 		START REPLICA`, User, Password, primary.port()))
 	return err
 }
