@@ -85,6 +85,7 @@ func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
 		}
 	}
 	p.addStepsWithoutRow()
+	p.reportShortfall()
 	if !p.succeeded {
 		p.Err = cmp.Or(p.Err, p.refusal, errNoToken)
 	}
@@ -103,6 +104,7 @@ type logoutPlanner struct {
 	refusal   error       // the answer if no token succeeds; a 401 only if no token may still be valid
 
 	withoutRow []rescind.Revocation // see endWithoutRow
+	shortfall  error                // see fallShort
 }
 
 // note records the result for one token.
@@ -213,7 +215,7 @@ func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 	step := t.ByHolder(r)
 	step.limited = cutoff != 0
 	p.add(step)
-	if t.mayBeNewerThanRow {
+	if t.mayBeHonest {
 		return cmp.Or(p.endSession(t), p.fallShort(errLaterLoginsLive))
 	}
 	if cutoff != 0 && !repeated { // The session may have been refreshed after the cutoff.

@@ -24,10 +24,18 @@ var errLaterLoginsLive = &problem.Error{
 		"token is not the session's current one; log in again, and then log out everywhere",
 }
 
-// fallShort makes answer the logout's error, unless another token succeeds. It returns the result for this token.
+// fallShort notes why a token cannot log out everywhere, and returns the result for that token.
 func (p *logoutPlanner) fallShort(answer error) error {
-	p.refusal = answer
+	p.shortfall = answer
 	return sessiontoken.ErrEnded
+}
+
+// reportShortfall makes that reason the logout's error, unless another token ends all of the user's tokens.
+func (p *logoutPlanner) reportShortfall() {
+	endsUser := func(step LogoutStep) bool { return step.Scope == rescind.ScopeSub && !step.limited }
+	if p.Err == nil && !slices.ContainsFunc(p.Steps, endsUser) {
+		p.Err = p.shortfall
+	}
 }
 
 // alreadyEnds reports whether raw is a refresh token of package sessions, and the plan has all that it could ask for.
@@ -79,7 +87,11 @@ func (p *logoutPlanner) endWithoutRow(raw string, cause error, everywhere bool) 
 // an access token would shorten that step.
 func (p *logoutPlanner) addStepsWithoutRow() {
 	for _, revocation := range p.withoutRow {
-		if !slices.ContainsFunc(p.Steps, func(step LogoutStep) bool { return step.Key == revocation.Key }) {
+		hasKey := func(step LogoutStep) bool { return step.Key == revocation.Key }
+		if p.shortfall == errUserUnknown { // After a longer record, a repeat of this logout would get 401.
+			p.Steps = slices.DeleteFunc(p.Steps, hasKey)
+		}
+		if !slices.ContainsFunc(p.Steps, hasKey) {
 			p.add(LogoutStep{Revocation: revocation})
 		}
 	}

@@ -61,6 +61,14 @@ func (v *Verified) dateByLogin(c *claims) {
 	v.refreshedAt = c.iat
 }
 
+// issuerNames returns the names of v's issuer. They include the token's own iss, which another service may file under.
+func (v *Verified) issuerNames() []issuerName {
+	if v.names != nil {
+		return v.names.issuers
+	}
+	return v.issuer.issuerNames
+}
+
 // forcedLookup returns the lookup that finds a forced refresh of v under one name of its issuer.
 func (v *Verified) forcedLookup(issuer *issuerName) rescind.Token {
 	return rescind.Token{Issuer: issuer.forced, Subject: v.Token.Subject, IssuedAt: v.refreshedAt}
@@ -71,8 +79,9 @@ func (v *Verified) mustRefresh(c Checker) bool {
 	if v.refreshedAt == 0 {
 		return false
 	}
-	for i := range v.issuer.issuerNames {
-		issuer := &v.issuer.issuerNames[i]
+	issuers := v.issuerNames()
+	for i := range issuers {
+		issuer := &issuers[i]
 		if issuer.mayHoldForced() && c.Check(v.forcedLookup(issuer)) == rescind.Revoked {
 			return true
 		}
@@ -87,8 +96,8 @@ func (s *stream) watchForcedRefresh() (watches []func()) {
 	if v.refreshedAt == 0 {
 		return nil
 	}
-	for i := range v.issuer.issuerNames {
-		lookup := v.forcedLookup(&v.issuer.issuerNames[i])
+	for _, issuer := range v.issuerNames() {
+		lookup := v.forcedLookup(&issuer)
 		watches = append(watches, s.watcher.WatchToken(lookup, func() { s.end(errRefreshForced) }))
 	}
 	return watches
@@ -158,6 +167,6 @@ func (v *Verifier) vouchForSession(finder sessiontoken.Finder, refreshToken stri
 	a.verifier = v
 	a.issuer = t
 	a.isRetiredOpaque = session.IsRetired
-	a.mayBeNewerThanRow = session.MayBeNewer
+	a.mayBeHonest = session.MayBeHonest
 	return Vouched{token: a, err: t.assignNames(&a.Verified, &c, "")}
 }

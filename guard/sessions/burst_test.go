@@ -16,7 +16,7 @@ func TestBurstIsOneRotation(t *testing.T) {
 		first := a.login("ada")
 		second := a.refresh(first)
 
-		time.Sleep(burstWindow - time.Millisecond)
+		time.Sleep(burstWindow - time.Second)
 		again := a.refresh(second)
 		if again.RefreshToken != second.RefreshToken || again.AccessToken == second.AccessToken {
 			t.Error("the burst has rotated twice, or has got no new access token")
@@ -27,7 +27,7 @@ func TestBurstIsOneRotation(t *testing.T) {
 		}
 		a.wantLive(first)
 
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Second)
 		third := a.refresh(second)
 		wantIs(t, a.tryRefresh(first), token.ErrReused)
 		a.wantEnded(third)
@@ -35,19 +35,23 @@ func TestBurstIsOneRotation(t *testing.T) {
 }
 
 func TestBurstAfterALostAnswer(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		a := newApp(t, sessions.Config{})
-		held := a.login("ada")
-		a.refresh(held)
+	for _, pause := range []time.Duration{burstWindow - 50*time.Millisecond, time.Hour} {
+		inVirtualTime(t, func(t *testing.T) {
+			a := newApp(t, sessions.Config{})
+			held := a.login("ada")
+			a.refresh(held)
 
-		time.Sleep(time.Hour)
-		newest := a.refresh(a.refresh(held))
-		wantStatus(t, a.tryRefresh(held), http.StatusServiceUnavailable)
-		a.wantLive(newest)
+			time.Sleep(pause)
+			retried := a.refresh(held)
+			time.Sleep(100 * time.Millisecond)
+			newest := a.refresh(retried)
+			wantStatus(t, a.tryRefresh(held), http.StatusServiceUnavailable)
+			a.wantLive(newest)
 
-		time.Sleep(burstWindow)
-		wantIs(t, a.tryRefresh(held), token.ErrReused)
-	})
+			time.Sleep(burstWindow)
+			wantIs(t, a.tryRefresh(held), token.ErrReused)
+		})
+	}
 }
 
 func TestBusyThiefIsNoticed(t *testing.T) {

@@ -81,7 +81,10 @@ func (m *Manager) presentClaims(ctx context.Context, row sessionstore.Row) (clai
 		return nil, nil
 	}
 	ctx = context.WithValue(ctx, rowKey{}, row)
-	m.store.RunCallback(func() { claims, err = m.config.Claims(ctx, row.User) })
+	ask := func() { claims, err = m.config.Claims(ctx, row.User) }
+	if err := m.store.RunCallback(ctx, ask); err != nil {
+		return nil, err
+	}
 	if err != nil && !errors.Is(err, ErrNoUser) {
 		return nil, fmt.Errorf("%w: Config.Claims: %w", errNoClaims, err)
 	}

@@ -28,7 +28,7 @@ func (m *Manager) SetCookie(w http.ResponseWriter, tokens Tokens) {
 		m.logFailure("SetCookie has set no cookie, so the browser cannot refresh", errNoCookieName)
 		return
 	}
-	if tokens.RefreshToken != "" && !tokens.noCookie {
+	if tokens.wantsCookie() {
 		http.SetCookie(w, m.cookieOf(tokens.RefreshToken))
 	}
 }

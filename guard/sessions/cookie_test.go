@@ -64,6 +64,12 @@ func TestPhoneBesideTheCookie(t *testing.T) {
 				t.Errorf("the cookie is set: %t", isSet)
 			}
 
+			ownRoute := httptest.NewRecorder()
+			a.Respond(ownRoute, a.refresh(first), nil)
+			if !strings.Contains(ownRoute.Body.String(), second.RefreshToken) {
+				t.Error("the application's own route has not put the successor into JSON")
+			}
+
 			a.request("POST /logout", form(second), c.headers...).wantStatus(http.StatusOK)
 			a.wantEnded(second)
 			wantNil(t, a.End(t.Context(), "ada", second.SessionID))
@@ -140,7 +146,8 @@ func TestAdjustedCookie(t *testing.T) {
 	login.WriteHeader(http.StatusSeeOther)
 	for _, got := range []answer{login.wantStatus(http.StatusSeeOther), a.request("POST /refresh", "", cookie(tokens))} {
 		set := got.firstCookie()
-		if set.Value == "" || !strings.HasSuffix(set.Raw, "Path=/auth; Domain=api.example; Max-Age=60; HttpOnly; SameSite=Lax") {
+		const attributes = "Path=/auth; Domain=api.example; Max-Age=60; HttpOnly; SameSite=Lax"
+		if set.Value == "" || !strings.HasSuffix(set.Raw, attributes) {
 			t.Errorf("got the cookie %s", set.Raw)
 		}
 	}

@@ -58,7 +58,7 @@ func (m *Manager) Respond(w http.ResponseWriter, tokens Tokens, err error) {
 		m.writeError(w, problem.WithOAuthCode(err))
 		return
 	}
-	if m.config.Cookie != "" && !tokens.noCookie {
+	if m.config.Cookie != "" && tokens.wantsCookie() {
 		m.SetCookie(w, tokens)
 		tokens.RefreshToken = ""
 	}
@@ -72,13 +72,16 @@ func (m *Manager) serveRefresh(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	tokens, err := m.Refresh(r.Context(), raw)
-	if err != nil || !isInBody {
+	if err != nil {
 		m.Respond(w, tokens, err)
 		return
 	}
 
 	if m.mayUseCookie(w, r) { // Another site must not put its own session into the cookie.
-		m.SetCookie(w, tokens)
+		http.SetCookie(w, m.cookieOf(tokens.RefreshToken))
+	}
+	if !isInBody { // A script must not learn the token in the cookie.
+		tokens.RefreshToken = ""
 	}
 	writeJSON(w, tokens)
 }

@@ -18,6 +18,7 @@ func (m *Manager) admit(ctx context.Context, row sessionstore.Row, o Options) er
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	client := ctx
 	ctx = context.WithoutCancel(ctx)
 	if err := m.store.Insert(ctx, row); err != nil {
 		if !errors.Is(err, sessionstore.ErrBusy) {
@@ -27,7 +28,10 @@ func (m *Manager) admit(ctx context.Context, row sessionstore.Row, o Options) er
 	}
 	m.failedLogins.noteCommit()
 
-	err := m.makeSpace(ctx, row.User, o)
+	err := client.Err() // A client that has gone gets no tokens, so its login must displace nothing.
+	if err == nil {
+		err = m.makeSpace(ctx, row.User, o)
+	}
 	if err != nil && m.store.Delete(ctx, []string{row.ID}) != nil {
 		m.failedLogins.add(row.ID)
 	}

@@ -78,7 +78,11 @@ func (m *Manager) Login(ctx context.Context, user string, o Options) (Tokens, er
 		return Tokens{}, err
 	}
 
+	ctx = sessionstore.AsCall(ctx)
 	first := newRefreshToken()
+	if o.NoCookie {
+		copy(first.family[:], noCookieMark)
+	}
 	row := sessionstore.Row{
 		ID:        first.sessionID(),
 		Issuer:    m.host.Issuer.Issuer,
@@ -104,12 +108,10 @@ func (m *Manager) Login(ctx context.Context, user string, o Options) (Tokens, er
 	row.RefreshedAt = access.mintedAt
 	row.AccessUntil = access.expiresAt
 
-	if err := m.admit(sessionstore.AsCall(ctx), row, o); err != nil {
+	if err := m.admit(ctx, row, o); err != nil {
 		return Tokens{}, err
 	}
-	tokens := access.with(first)
-	tokens.noCookie = o.NoCookie
-	return tokens, nil
+	return access.with(first), nil
 }
 
 // dateLogin returns the time by which the list judges a new session, or the reason why the list refuses the session.

@@ -71,6 +71,31 @@ func TestFailedLoginIsNoDevice(t *testing.T) {
 	}
 }
 
+// slowStore lets a client give up during an insert.
+type slowStore struct {
+	sessionstore.Store
+	during func()
+}
+
+func (s *slowStore) Insert(ctx context.Context, row sessionstore.Row) error {
+	s.during()
+	return s.Store.Insert(ctx, row)
+}
+
+func TestAbandonedLoginIsNoDevice(t *testing.T) {
+	node := rescindtest.NewNode(time.Now)
+	store := &slowStore{Store: sessionstore.NewMemory(), during: func() {}}
+	sessionstore.Set(node, store)
+	a := appOn(t, node, sessions.Config{MaxPerUser: 1})
+	phone := a.login("ada")
+
+	ctx, giveUp := context.WithCancel(t.Context())
+	store.during = giveUp
+	_, err := a.Login(ctx, "ada", sessions.Options{})
+	wantIs(t, err, context.Canceled)
+	a.wantListed("ada", phone)
+}
+
 func TestLoginClaims(t *testing.T) {
 	members := map[any]bool{json.Number("7"): true, json.Number("8"): true}
 	a := newApp(t, sessions.Config{Claims: func(ctx context.Context, _ string) (map[string]any, error) {

@@ -39,6 +39,8 @@ func (f finder) Find(raw string) (sessiontoken.Session, error) {
 		return sessiontoken.Session{}, sessiontoken.ErrEnded
 	case !found:
 		return sessiontoken.Session{}, sessiontoken.ErrNoRow
+	case f.isForeign(row) && f.hasForeignEnded(row):
+		return sessiontoken.Session{}, sessiontoken.ErrEnded
 	case f.isForeign(row):
 		return sessiontoken.Session{}, errForeign
 	}
@@ -50,14 +52,16 @@ func (f finder) Find(raw string) (sessiontoken.Session, error) {
 
 	// A revocation without a cutoff blocks the whole client. As with a JWT, that does not limit the holder's logout.
 	isClientCutOff := f.isClientRevoked(row) && !f.refusesClient(row, rescind.Ever)
+	last := rotationOf(row)
+	suggestsTheft := last.hasRetired(presented) && !last.hasJustOvertaken(presented)
 	return sessiontoken.Session{
-		Issuer:     row.Issuer,
-		ID:         row.ID,
-		User:       row.User,
-		LoggedInAt: row.LoggedInAt,
-		ExpiresAt:  f.timeoutOf(row),
-		IsRetired:  !presented.mayRefresh(row) || isClientCutOff,
-		MayBeNewer: !presented.mayRefresh(row) && !rotationOf(row).hasRetired(presented),
+		Issuer:      row.Issuer,
+		ID:          row.ID,
+		User:        row.User,
+		LoggedInAt:  row.LoggedInAt,
+		ExpiresAt:   f.timeoutOf(row),
+		IsRetired:   !presented.mayRefresh(row) || isClientCutOff,
+		MayBeHonest: !presented.mayRefresh(row) && !suggestsTheft,
 	}, nil
 }
 

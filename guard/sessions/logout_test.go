@@ -51,8 +51,9 @@ func TestLogoutWithoutARow(t *testing.T) {
 func TestLogoutEverywhereWithoutARow(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		a := newApp(t, sessions.Config{Cookie: "refresh"})
-		phone := a.login("ada")
 		lost := a.loginAndLoseRow("ada")
+		time.Sleep(time.Minute)
+		phone := a.login("ada")
 
 		for range 3 {
 			got := a.request("POST /logout-everywhere", "", cookie(lost)).wantStatus(http.StatusBadRequest)
@@ -60,9 +61,9 @@ func TestLogoutEverywhereWithoutARow(t *testing.T) {
 				t.Errorf("the answer is %s", got.Body)
 			}
 			a.wantEnded(lost)
+			a.request("POST /logout-everywhere", form(lost), bearer(lost)).wantStatus(http.StatusBadRequest)
 			time.Sleep(10 * time.Minute)
 		}
-		a.request("POST /logout-everywhere", form(lost), bearer(lost)).wantStatus(http.StatusBadRequest)
 
 		phone = a.refresh(phone)
 		recent := a.loginAndLoseRow("ada")
@@ -164,6 +165,7 @@ func TestIssuerRenamedInOneRollout(t *testing.T) {
 		renamed.wantEnded(known)
 
 		renamed.request("POST /logout", form(unknown)).wantStatus(http.StatusOK)
+		old.request("POST /logout", form(unknown)).wantStatus(http.StatusUnauthorized)
 		old.request("POST /logout-others", "", bearer(caller)).wantStatus(http.StatusNoContent)
 	})
 }
@@ -179,6 +181,19 @@ func TestIssuerRenamedInTwoRollouts(t *testing.T) {
 		prepared.request("POST /logout-others", "", bearer(caller)).wantStatus(http.StatusNoContent)
 		prepared.request("POST /logout", form(caller)).wantStatus(http.StatusOK)
 		renamed.wantEnded(caller, other)
+	})
+}
+
+func TestForceRefreshReachesAServiceThatHasOnlyTheSecret(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		login := newApp(t, sessions.Config{}, named("https://login.example"))
+		other := openGuard(t, login.node)
+		tokens := login.login("ada")
+		must(other.Check(t.Context(), tokens.AccessToken))
+
+		wantNil(t, login.ForceRefresh(t.Context(), "ada"))
+		_, err := other.Check(t.Context(), tokens.AccessToken)
+		wantIs(t, err, token.ErrExpired)
 	})
 }
 

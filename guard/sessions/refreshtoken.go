@@ -48,6 +48,12 @@ func newRefreshToken() refreshToken {
 	return t
 }
 
+// noCookieMark begins the family of a login with Options.NoCookie, so that each token of the session shows how it
+// travels. The rest of that family has 96 random bits.
+const noCookieMark = "json"
+
+func (t refreshToken) hasNoCookie() bool { return bytes.HasPrefix(t.family[:], []byte(noCookieMark)) }
+
 // parseRefreshToken accepts exactly the results of encode.
 func parseRefreshToken(raw string) (refreshToken, error) {
 	text, hasPrefix := strings.CutPrefix(raw, sessiontoken.RefreshPrefix)

@@ -16,6 +16,9 @@ import (
 // refreshes, and they overtake each other. If each of them rotated, the slowest would look like a thief's.
 const burstWindow = 10 * time.Second
 
+// burstGap is how closely two refreshes must follow each other to count as one burst across the end of a window.
+const burstGap = 500 * time.Millisecond
+
 // The salt of a rotation is random bytes, followed by the fields of type rotation. All of it goes into the next token,
 // so a release that does not know these fields derives the same token. MySQL's column holds 32 bytes.
 const (
@@ -58,13 +61,19 @@ func randomSalt() []byte {
 func nextSalt(row sessionstore.Row, presented refreshToken) []byte {
 	last := rotationOf(row)
 	stamp := uint64(rescind.MillisOf(time.Now()))
-	wasRetriedLate := row.RefreshedAt >= last.at.Add(burstWindow)
-	if wasRetriedLate && isInBurst(row.RefreshedAt) {
+	if interruptsBurst(row) {
 		stamp |= overtakenBit
 	}
 
 	replaced := presented.tag()
 	return slices.Concat(randomSalt(), binary.BigEndian.AppendUint64(nil, stamp), replaced[:], last.replaced[:])
+}
+
+// interruptsBurst reports whether a rotation now may fall into a burst that began with retries. A refresh after the last
+// rotation's window was certainly a retry. One just before the window's end may have been a retry too.
+func interruptsBurst(row sessionstore.Row) bool {
+	wasRetriedLate := row.RefreshedAt >= rotationOf(row).at.Add(burstWindow)
+	return (wasRetriedLate && isInBurst(row.RefreshedAt)) || time.Since(row.RefreshedAt.Time()) < burstGap
 }
 
 func rotationOf(row sessionstore.Row) rotation {

@@ -14,8 +14,12 @@ type Tokens struct {
 	RefreshToken string `json:"refresh_token,omitempty"`
 	ExpiresIn    int    `json:"expires_in"` // The access token is valid for this many seconds.
 	SessionID    string `json:"session_id"`
+}
 
-	noCookie bool // The login had Options.NoCookie.
+// wantsCookie reports whether t has a refresh token whose login did not have Options.NoCookie.
+func (t Tokens) wantsCookie() bool {
+	parsed, _ := parseRefreshToken(t.RefreshToken) // An application may pass a token of its own.
+	return t.RefreshToken != "" && !parsed.hasNoCookie()
 }
 
 const redacted = "[tokens]"

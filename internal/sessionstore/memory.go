@@ -110,8 +110,13 @@ func (m *memory) Delete(ctx context.Context, ids []string) error {
 }
 
 func (*memory) IssuerSettings(context.Context, string) (string, error) { return "", nil }
-func (*memory) RunCallback(callback func())                            { callback() }
-func (*memory) PoolSize() int                                          { return 0 }
+
+func (*memory) RunCallback(_ context.Context, callback func()) error {
+	callback()
+	return nil
+}
+
+func (*memory) PoolSize() int { return 0 }
 
 // each calls change for those of the rows that exist.
 func (m *memory) each(ctx context.Context, ids []string, change func(*Row)) error {

@@ -90,12 +90,14 @@ type queue struct {
 	isRecheckDue  bool // A timer will call recheck.
 }
 
-// shareOf returns how many connections sessions may use of a pool. A size of 0 means that the pool has no limit.
-func shareOf(size int) int {
+// turnsOf returns how many statements may run at once, while callbacks hold some connections of the pool. A size of 0
+// means that the pool has no limit.
+func turnsOf(size, ofCallbacks int) int {
 	if size == 0 {
 		return maxConnections
 	}
-	return min(max(size-ListConnections, 1), maxConnections)
+	share := max(size-ListConnections, 1)
+	return min(share-ofCallbacks, maxConnections)
 }
 
 // enter waits for a turn. Unless it returns an error, the caller must call leave.
@@ -149,10 +151,21 @@ func (q *queue) leave() { q.change(func() { q.running-- }) }
 func (q *queue) recheck() { q.change(func() { q.isRecheckDue = false }) }
 
 // runCallback implements Store.RunCallback.
-func (q *queue) runCallback(callback func()) {
+func (q *queue) runCallback(ctx context.Context, callback func()) error {
+	mustWait := !callOf(ctx).hasBegun.Load()
+	if mustWait {
+		if err := q.enter(ctx); err != nil {
+			return err
+		}
+	}
 	q.change(func() { q.callbacks++ })
 	defer q.change(func() { q.callbacks-- })
+	if mustWait {
+		q.leave()
+	}
+
 	callback()
+	return nil
 }
 
 // change applies a change under the lock, and gives out the turns that are free afterwards.
@@ -173,7 +186,10 @@ func (q *queue) serveLocked() {
 	}
 	pool := q.stats()
 	ofCallbacks := min(q.callbacks, max(pool.InUse-q.running, 0))
-	turns := shareOf(pool.MaxOpenConnections) - ofCallbacks
+	turns := turnsOf(pool.MaxOpenConnections, ofCallbacks)
+	if q.lines[logouts].Len() > 0 {
+		turns = max(turns, 1) // A logout does not wait for the application's queries.
+	}
 
 	line := q.nextLocked()
 	for ; line != nil && q.running < turns; line = q.nextLocked() {

@@ -98,15 +98,24 @@ func TestCallbackCountsWhileItHasAConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var inUse atomic.Int32
 		q := &queue{stats: func() sql.DBStats { return sql.DBStats{MaxOpenConnections: 3, InUse: int(inUse.Load())} }}
-		q.runCallback(func() {
+		err := q.runCallback(t.Context(), func() {
 			inUse.Store(1)
 			time.AfterFunc(time.Second, func() { inUse.Store(0) })
 
 			began := time.Now()
-			if err := q.enter(t.Context()); err != nil || time.Since(began).Truncate(time.Second) != time.Second {
+			if err := q.enter(AsLogout(t.Context())); err != nil || time.Since(began) > 0 {
+				t.Fatalf("a logout has waited for %v, and has got %v", time.Since(began), err)
+			}
+			q.leave()
+
+			err := q.runCallback(t.Context(), func() {})
+			if err != nil || time.Since(began).Truncate(time.Second) != time.Second {
 				t.Errorf("the turn has come after %v, with the error %v", time.Since(began), err)
 			}
 		})
+		if err != nil {
+			t.Error(err)
+		}
 	})
 }
 

@@ -65,7 +65,9 @@ func (d *database) newLookup(by selection, keyOf func(Row) string) *lookup {
 
 func (d *database) PoolSize() int { return d.queue.stats().MaxOpenConnections }
 
-func (d *database) RunCallback(callback func()) { d.queue.runCallback(callback) }
+func (d *database) RunCallback(ctx context.Context, callback func()) error {
+	return unavailable(d.queue.runCallback(ctx, callback))
+}
 
 func (d *database) Insert(ctx context.Context, row Row) error {
 	changed, err := d.exec(ctx, insertRow, d.list, row.ID, row.Issuer, row.User, row.Device, row.IP, row.Claims,

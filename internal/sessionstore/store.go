@@ -77,9 +77,9 @@ type Store interface {
 	// IssuerSettings returns the settings that the replicas of an issuer have recorded beside the list, or "".
 	IssuerSettings(ctx context.Context, issuer string) (string, error)
 
-	// RunCallback calls a function of the application at once. A connection that the function takes from the store's
-	// pool counts towards the sessions' share.
-	RunCallback(callback func())
+	// RunCallback calls a function of the application. If that is the first step of a call, it waits in line first. A
+	// connection that the function takes from the store's pool counts towards the sessions' share.
+	RunCallback(ctx context.Context, callback func()) error
 
 	// PoolSize returns how many connections the store's pool may open, or 0 if it has no limit.
 	PoolSize() int
