@@ -171,6 +171,12 @@ func TestFollowerStartsFromAStandbyParent(t *testing.T) {
 		check(honest, orders)
 		check(banned, orders)
 
+		misnamed := s.newService("misnamed", "followguard", append(s.following(standby), "ISSUER=other")...)
+		said, err := misnamed.command("ban", "nobody").CombinedOutput()
+		if err == nil || !strings.Contains(string(said), "logged-out tokens would pass") {
+			s.Errorf("a follower with another issuer has said: %s", said)
+		}
+
 		serve(login)
 		login.playAll(orders)
 	})

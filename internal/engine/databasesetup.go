@@ -24,12 +24,16 @@ func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
 
 // RecordSettings makes a node with a database record how it names and dates tokens, for the commands that use only the
 // database. claims holds the text of sqllog.Settings.Claims for each issuer. With any store, a member also sends them
-// to its followers.
+// to its followers. A standby that verifies no tokens sends those that the other members have recorded.
 func RecordSettings(ctx context.Context, n *Node, claims map[string]string) {
 	n.feed.setSettings(claims)
 	if n.state.database == nil {
 		return
 	}
+	if len(claims) == 0 && n.feed.enabled() {
+		n.feed.setSettings(n.state.database.RecordedClaims(ctx))
+	}
+
 	var all []sqllog.Settings
 	for issuer, text := range claims {
 		all = append(all, sqllog.Settings{

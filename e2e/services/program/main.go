@@ -46,6 +46,7 @@ func main() {
 
 func run(ctx context.Context) (err error) {
 	cfg := guard.Config{Secret: []byte(os.Getenv("SECRET")), Lifetime: *lifetime}
+	cfg.Issuer.Issuer = os.Getenv("ISSUER")
 	if *driver != "" {
 		if cfg.DB, err = sql.Open(*driver, *dsn); err != nil {
 			return err
