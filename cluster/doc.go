@@ -10,7 +10,7 @@
 //
 // # A first program
 //
-// This node runs alone, and keeps its list in a directory. To join others, also set Config.Key, and [Gossip] or [NATS].
+// This node runs alone, and keeps its list in a directory.
 //
 //	node, err := cluster.Open(ctx, cluster.Config{DataDir: "data"})
 //	if err != nil {
@@ -22,7 +22,21 @@
 //	if _, err := node.Revoke(ctx, rescind.Revocation{Key: session}, rescind.AckDefault); err != nil {
 //		return err
 //	}
-//	verdict := node.Check(rescind.Token{Issuer: "shop", Session: "4711"}) // rescind.Revoked
+//	verdict := node.Check(rescind.Token{Issuer: "shop", Session: "4711", IssuedAt: iat}) // rescind.Revoked
 //
 // A node reads no JWT. [rescind/token] verifies one, and then asks the node about its claims.
+//
+// # A second node
+//
+// Nodes share a key of 32 bytes, and reach each other by [Gossip] or [NATS]. Each has its own name and directory. The
+// first node of a new cluster looks for a peer for Config.JoinTimeout, which is ten seconds by default.
+//
+//	a, err := cluster.Open(ctx, cluster.Config{
+//		Name: "a", DataDir: "a", Key: key,
+//		Gossip: &cluster.Gossip{Bind: "127.0.0.1:7001"},
+//	})
+//	b, err := cluster.Open(ctx, cluster.Config{
+//		Name: "b", DataDir: "b", Key: key,
+//		Gossip: &cluster.Gossip{Bind: "127.0.0.1:7002", Join: []string{a.GossipAddr()}},
+//	})
 package cluster
