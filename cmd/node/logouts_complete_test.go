@@ -145,10 +145,11 @@ var revokingPackages = []string{
 
 	"guard/sessions", // Its model plays every entrance, and all of them use internal/logout.
 
+	"cluster",     // It forwards its own method to the engine.
 	"httpapi/ssf", // It keeps the settings of streams in records.
 	"token",       // It keeps the markers of issuers' settings in records.
 
-	"internal/testing/natstest", "token/internal/tokentest", // They help tests.
+	"internal/testing/natstest", "token/internal/tokentest", "e2e/internal/api/program", // They help tests.
 }
 
 // TestOnlyKnownPackagesRevoke notices an entrance of a new kind, which TestEveryEntranceHasARow cannot list.
