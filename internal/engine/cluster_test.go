@@ -233,7 +233,7 @@ func TestKillAllAndRestart(t *testing.T) {
 
 // A node that has missed more records than the repair logs hold downloads a snapshot, and answers "unknown" until then.
 func TestAbsentNodeCatchesUp(t *testing.T) {
-	t.Parallel()
+	// This test computes so much that parallel tests would miss their deadlines.
 	r := newRig(t, 3, true, true)
 	r.revoke(0, "before", rescind.AckAll)
 	r.stop(2)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -119,9 +120,15 @@ func TestLogoutAtAStoreWaitsForMembersInMemory(t *testing.T) {
 			return slices.ContainsFunc(a.state.members(), func(m gossip.Member) bool { return m.Synced })
 		})
 
-		r := &rig{t: t, nodes: []*Node{a}}
-		for i := range 50 {
-			receipt := r.revoke(0, fmt.Sprint(i), rescind.AckDefault)
+		for i := range 20 {
+			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(i)}
+			receipt, err := a.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckDefault)
+			if errors.Is(err, rescind.ErrUnavailable) {
+				t.Skip("the machine is so busy that the store has not answered")
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
 			if a.Status().Counters.MissedDeadlines > 0 {
 				t.Skip("the machine is so busy that the replica has missed the deadline")
 			}

@@ -55,7 +55,7 @@ func revokeBriefly(t *testing.T, n *Node, id string) error {
 }
 
 func TestFullListIsPrunedAcrossRestarts(t *testing.T) {
-	t.Parallel()
+	// This test computes so much that parallel tests would miss their deadlines.
 	for name, c := range map[string]struct {
 		runs  int
 		lasts time.Duration

@@ -268,7 +268,7 @@ func TestIssuerProblems(t *testing.T) {
 			`tokens.issuers[1].issuer is "x" (node.yaml:4): use each issuer once; it is already on line 3`},
 		"none": {"\n    - issuer: x\n      jwks-file: y\n      algorithms: [none]",
 			`tokens.issuers[0].algorithms is "none" (node.yaml:5): use RS256, RS384, RS512, PS256, PS384, PS512, ` +
-				`ES256, ES384, ES512, EdDSA, HS256, HS384, HS512`},
+				`ES256, ES384, ES512, EdDSA, Ed25519, HS256, HS384, HS512`},
 		"confusion": {"\n    - issuer: x\n      jwks-file: y\n      algorithms: [RS256, HS256]",
 			`tokens.issuers[0].algorithms is "HS256" (node.yaml:5): use HS256 only with hs256-secret-file`},
 		"public": {"\n    - issuer: x\n      hs256-secret-file: y\n      algorithms: [RS256]",
