@@ -34,7 +34,7 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		},
 		{ // without Redis, which may not be installed
 			[]string{"replicas", "--systems", "both", "--replicas", "3", "--duration", "200ms", "--idle", "50ms",
-				"--rounds", "1", "--records", "100", "--joining", "2", "--next", "2"},
+				"--rounds", "1", "--records", "100", "--joining", "2", "--next", "2", "--lossy", "20"},
 			[]string{"replicas.n3.both.p50_ms", "replicas.n3.both.acknowledged_ms", "replicas.kill.both.calls",
 				"replicas.join.both.one_s", "replicas.join.both.many_s", "replicas.next.both.busy.requests"},
 			[]string{"replicas.lost"}, []string{"replicas.n3.both.p50_ms"},
