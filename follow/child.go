@@ -112,8 +112,8 @@ type Child struct {
 	offset time.Duration    // see ClockOffset
 	parent string
 
-	heldReceiver
-	rows recentRows
+	heldReceiver //lint:ignore U1000 Package proof reaches this field.
+	rows         recentRows
 
 	version    uint64 // the protocol version of this connection
 	comparison comparison

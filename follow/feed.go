@@ -43,9 +43,9 @@ type FeedConfig struct {
 
 // Feed is the log of recent records that a node streams to its children. It is safe for concurrent use.
 type Feed struct {
-	heldFeed
-	cfg FeedConfig
-	id  uint64 // a random number that identifies this feed in cursors
+	heldFeed //lint:ignore U1000 Package proof reaches this field.
+	cfg      FeedConfig
+	id       uint64 // a random number that identifies this feed in cursors
 
 	mu         sync.Mutex
 	open       bool // the node's set is complete, so the feed accepts children
