@@ -63,7 +63,7 @@ var scenarios = map[string]func(r *rig){
 		r.refresh(r.b, phone.RefreshToken, http.StatusOK)
 	},
 
-	"a retry works until the successor is used": func(r *rig) {
+	"a retry works until the successor is replaced": func(r *rig) {
 		old := r.oldToken(day)
 		lost := r.refresh(r.a, old, http.StatusOK)
 		r.setClaim(old, time.Now().Add(-time.Hour))
@@ -72,7 +72,15 @@ var scenarios = map[string]func(r *rig){
 			r.Error("the retry has another refresh token")
 		}
 
+		// A salt without a time makes the rotation count as old.
+		_, err := r.database.Admin("UPDATE rescind_sessions SET salt = 'old' WHERE id = '" + lost.SessionID + "'")
+		if err != nil {
+			r.Fatal(err)
+		}
 		next := r.refresh(r.a, retried.RefreshToken, http.StatusOK)
+		if next.RefreshToken == retried.RefreshToken {
+			r.Error("the session has not rotated")
+		}
 		r.refresh(r.b, old, http.StatusUnauthorized)
 		r.refresh(r.a, next.RefreshToken, http.StatusUnauthorized)
 	},
