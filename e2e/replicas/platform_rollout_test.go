@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -21,7 +22,13 @@ func expectNoWarnings(p *site.Site) {
 		if r.Process() == nil {
 			continue
 		}
+
+		// A replica that corrects its address gets messages at both, until its peers have dropped the first.
+		hasMoved := len(r.Logged("the address of this node has changed")) > 0
 		for _, line := range slices.Concat(r.Logged(" WARN "), r.Logged(" ERROR ")) {
+			if hasMoved && strings.Contains(line, "ignored a duplicate message") {
+				continue
+			}
 			p.T.Errorf("%s has logged: %s", r.IP, line)
 		}
 	}
