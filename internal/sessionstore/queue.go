@@ -146,6 +146,14 @@ func hasCome(turn <-chan struct{}) bool {
 	}
 }
 
+// isBusy reports whether so many statements are running that the pool might close their connections on return.
+func (q *queue) isBusy() bool {
+	const keptByDefault = 2
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.running > keptByDefault
+}
+
 func (q *queue) leave() { q.change(func() { q.running-- }) }
 
 func (q *queue) recheck() { q.change(func() { q.isRecheckDue = false }) }

@@ -35,6 +35,7 @@ type database struct {
 // NewSQL returns the Store of a list in db. It does not use the database. Each method creates a missing table.
 func NewSQL(db *sql.DB, list string) Store {
 	d := &database{pool: sqldb.New(db), list: list, queue: &queue{stats: statsOf(db)}}
+	d.pool.HandOverWhile(d.queue.isBusy)
 	d.byID = d.newLookup(selectByID, func(row Row) string { return row.ID })
 	d.byUser = d.newLookup(selectOfUser, func(row Row) string { return row.User })
 	return d

@@ -91,10 +91,12 @@ func (c *call) hasCalledBack() bool {
 // serve is the driver's goroutine.
 func (c *call) serve(work func(*call) error) (err error) {
 	growStack()
-	if c.conn, err = c.connect(c.wanted, c.patience); err != nil {
+	borrowed, err := c.borrow()
+	if err != nil {
 		return err
 	}
-	defer c.conn.Close()
+	c.conn = borrowed.conn
+	defer func() { c.handover.release(borrowed, err == nil && c.running.Err() == nil) }()
 	c.hasProgressed.Store(true)
 
 	stubborn, isOfPgxpool := identify(c.conn)
@@ -106,6 +108,16 @@ func (c *call) serve(work func(*call) error) (err error) {
 		discard(c.running, c.conn)
 	}
 	return err
+}
+
+func (c *call) borrow() (loan, error) {
+	if c.wanted.Err() == nil {
+		if spare, found := c.handover.take(); found {
+			return spare, nil
+		}
+	}
+	conn, err := c.connect(c.wanted, c.patience)
+	return loan{conn: conn, began: time.Now()}, err
 }
 
 // growStack gives a new goroutine a stack that is large enough for a driver. The stack would otherwise double several

@@ -53,10 +53,11 @@ func (p *patience) adapt(took time.Duration, err error) {
 	}
 }
 
-// connections borrows connections from the application's pool, each for one statement. It keeps none, because the
-// application may need it, and because pgxpool's Close would wait for it.
+// connections borrows connections from the application's pool, each for one statement. It keeps none idle, because
+// the application may need it, and because pgxpool's Close would wait for it.
 type connections struct {
-	db *sql.DB
+	db       *sql.DB
+	handover handover
 
 	isPgxpool atomic.Bool // The connections come from a pgxpool behind db.
 

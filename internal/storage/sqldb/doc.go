@@ -1,5 +1,5 @@
 // Package sqldb runs statements in an application's PostgreSQL, MySQL or MariaDB database, as a guest. It imports no
-// driver, keeps no connection, changes no session state, and never closes or reconfigures the pool.
+// driver, keeps no idle connection, changes no session state, and never closes or reconfigures the pool.
 //
 // # Guarantees
 //
@@ -33,6 +33,7 @@
 //	backlog.go      holds statements back while abandoned ones go on at the server
 //	label.go        marks statements, and finds them at the server
 //	binlog.go       keeps values out of MySQL's error log
+//	handover.go     passes connections on during a burst
 //	call.go         one use of one connection
 //	drivers.go      makes up for what drivers do with a cancelled context and a bad connection
 //	errors.go       classifies the drivers' errors
