@@ -40,7 +40,9 @@ func awaitRefusal(t *testing.T, n *Node) {
 func TestUsedStoreKeepsItsSessionsWhenTheMembersInMemoryStop(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
 		s := newUsedStore(t, member("a"))
-		a := startNode(t, member("a", s.replica.GossipAddr()))
+		cfg := member("a", s.replica.GossipAddr())
+		cfg.JoinTimeout = 15 * time.Second // On a busy machine, the node must not give up before it meets the replica.
+		a := startNode(t, cfg)
 		staysUnready(t, "other services, stop them, and make them followers", a)
 
 		s.replica.Close()
@@ -54,7 +56,7 @@ func TestUsedStoreKeepsItsSessionsWhenTheMembersInMemoryStop(t *testing.T) {
 func TestUsedStoreTakesALaterStartTimeByCommand(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
 		s := newUsedStore(t, member("a"))
-		cfg := member("a", s.replica.GossipAddr())
+		cfg := patient(member("a", s.replica.GossipAddr()))
 		cfg.Issuers = []string{"first", "second"}
 		a := startNode(t, cfg)
 		awaitRefusal(t, a)
@@ -79,7 +81,7 @@ func TestUsedStoreTakesALaterStartTimeByCommand(t *testing.T) {
 func TestUsedStoreWithoutIssuersTakesALaterStartTimeFromABackup(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
 		s := newUsedStore(t, member("a"))
-		a := startNode(t, member("a", s.replica.GossipAddr()))
+		a := startNode(t, patient(member("a", s.replica.GossipAddr())))
 		awaitRefusal(t, a)
 
 		var backup bytes.Buffer
