@@ -361,7 +361,9 @@ func (s *interruptedStore) Close(ctx context.Context, ids []string) error {
 }
 
 func (s *interruptedStore) Delete(ctx context.Context, ids []string) error {
-	s.interrupt()
+	if len(ids) > 0 { // The sweep calls without IDs, from its own goroutine.
+		s.interrupt()
+	}
 	return s.Store.Delete(ctx, ids)
 }
 
