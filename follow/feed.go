@@ -132,7 +132,9 @@ func (f *Feed) Publish(held []progress.Stream, gapless bool) {
 		}
 		f.wakeLocked()
 	}
-	f.open, f.gapless, f.heldAt = true, isWhole, f.ring.end
+	f.open = true
+	f.gapless = isWhole
+	f.heldAt = f.ring.end
 	if gapless {
 		f.noteLocked()
 	}
