@@ -50,10 +50,11 @@ func TestOAuthLibrariesRotate(t *testing.T) {
 }
 
 // awaitRotation refreshes until the library holds another refresh token. Each access token on the way must pass.
+//
+// The refreshes are a second apart. Faster ones would be a page's burst, in which an old token is no sign of theft.
 func (s site) awaitRotation(refresh func() held, before held) held {
 	s.t.Helper()
-	deadline := time.Now().Add(patience)
-	for tick := time.Tick(250 * time.Millisecond); time.Now().Before(deadline); <-tick {
+	for deadline := time.Now().Add(patience); time.Now().Before(deadline); <-time.After(time.Second) {
 		got := refresh()
 		s.want(http.StatusOK, "GET /me", got.AccessToken, nil)
 		if got.RefreshToken != before.RefreshToken {
