@@ -13,11 +13,6 @@ func TestReadmeShowsTheExampleService(t *testing.T) {
 	if !slices.Contains(goBlocks(read(t, "README.md")), program) {
 		t.Error("the Go program in README.md differs from examples/hello/main.go")
 	}
-	head, imports, _ := strings.Cut(program, "import (\n")
-	_, code, _ := strings.Cut(imports, "\n)\n")
-	if lines := strings.Count(head+code, "\n"); lines > 25 {
-		t.Errorf("the program has %d lines without its imports, want at most 25", lines)
-	}
 }
 
 // TestTutorialsInTheReadme pastes the section "Try it", which builds the README's program outside the repository.

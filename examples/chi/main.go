@@ -97,11 +97,18 @@ func main() {
 	handler, closeApp := newApp(ctx, []byte(secret), password, time.Now)
 	defer closeApp()
 	server := &http.Server{Addr: "127.0.0.1:8000", Handler: handler, ReadHeaderTimeout: 5 * time.Second}
-	context.AfterFunc(ctx, func() { server.Close() })
 	log.Print("log in with: curl -X POST -u ada http://127.0.0.1:8000/login")
-	if err := server.ListenAndServe(); err != http.ErrServerClosed {
+	failed := make(chan error, 1)
+	go func() { failed <- server.ListenAndServe() }()
+	select {
+	case err := <-failed:
 		log.Print(err)
+	case <-ctx.Done():
 	}
+
+	draining, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	server.Shutdown(draining) // Open requests finish before the application closes.
 }
 
 // authenticate stands in for the application's user database.

@@ -22,12 +22,15 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	mux, secret := http.NewServeMux(), []byte(os.Getenv("JWT_SECRET"))
+
+	secret := []byte(os.Getenv("JWT_SECRET"))
 	g, err := auto.Open(ctx, guard.Config{Secret: secret, Lifetime: time.Hour}) // joins the other replicas
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer g.Close()
+
+	mux := http.NewServeMux()
 	mux.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) { // yours checks a password
 		now := time.Now().Unix()
 		claims := jwt.MapClaims{"sub": r.FormValue("user"), "sid": rand.Text(), "iat": now, "exp": now + 3600}
@@ -38,6 +41,13 @@ func main() {
 	mux.Handle("GET /hello", g.Protect(http.HandlerFunc(hello)))
 	mux.HandleFunc("POST /logout", g.Logout)
 	mux.HandleFunc("POST /logout-everywhere", g.LogoutEverywhere)
-	go func() { log.Fatal(http.ListenAndServe(cmp.Or(os.Getenv("ADDR"), "localhost:9001"), mux)) }()
+
+	server := &http.Server{Addr: cmp.Or(os.Getenv("ADDR"), "localhost:9001"), Handler: mux, ReadTimeout: time.Minute}
+	go func() {
+		if err := server.ListenAndServe(); err != http.ErrServerClosed {
+			log.Fatal(err)
+		}
+	}()
 	<-ctx.Done()
+	server.Shutdown(context.Background()) // finishes the open requests before the guard closes
 }
