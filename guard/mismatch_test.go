@@ -22,6 +22,8 @@ func merged(all ...claims) claims {
 	return sum
 }
 
+const wrongKeyWarning = "fits none of this service's keys"
+
 var serverSetting = regexp.MustCompile(`tokens\.\w|allow-|-lifetime|-window|-claim|-aliases|require_type`)
 
 func TestEachMismatchIsLoggedOnceWithItsCure(t *testing.T) {
@@ -68,14 +70,37 @@ func TestEachMismatchIsLoggedOnceWithItsCure(t *testing.T) {
 						call(me(g), "/", mintWith(method, key, merged(claims{"sub": n, "sid": 100 + n}, c.claims)))
 					}
 				}
-				if send(longSecret); log.Len() > 0 {
+				send(longSecret)
+				if got := log.String(); strings.Count(got, "\n") != strings.Count(got, wrongKeyWarning) {
 					t.Fatalf("forged tokens are logged: %s", log)
 				}
+				log.Reset()
 				send(secret)
 				got := log.String()
 				if strings.Count(got, "\n") != min(len(c.cure), 1) || !strings.Contains(got, c.cure) ||
 					serverSetting.MatchString(got) {
 					t.Errorf("want the cure %q, once and in fields of Config; the log has: %s", c.cure, got)
+				}
+			})
+		})
+	}
+}
+
+func TestWrongSecretIsLoggedOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys     [][]byte
+		warnings int
+	}{
+		"no token fits":           {keys: [][]byte{longSecret, longSecret}, warnings: 1},
+		"a forger follows a user": {keys: [][]byte{secret, longSecret}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+				for _, key := range c.keys {
+					call(me(g), "/", mintWith(jwt.SigningMethodHS256, key, claims{"sub": "ada", "sid": "phone"}))
+				}
+				if got := strings.Count(log.String(), wrongKeyWarning); got != c.warnings {
+					t.Errorf("got %d warnings, want %d: %s", got, c.warnings, log)
 				}
 			})
 		})

@@ -20,6 +20,10 @@ type Review struct {
 }
 
 func (v *Verifier) reviewToken(a *signedToken) {
+	if !v.hasTriedKeys.Load() { // A store for each token would slow parallel checks down.
+		v.hasTriedKeys.Store(true)
+	}
+
 	expires := a.claims.exp != 0 || a.issuer.AllowNoExp
 	if v.config.Review != nil && expires && (a.isAccessToken() || a.Type == TypeRefresh) {
 		v.config.Review.Token((*Inspected)(&a.Verified), a.hasIat)
@@ -32,11 +36,25 @@ func (v *Verifier) reviewRefusal(err error, r verifyOptions) {
 	}
 }
 
+// reviewBadSignature warns if the very first token has a bad signature, as in a service with the wrong secret.
+// Later tokens prove nothing about the keys, so a forger can cause at most this one line.
+func (v *Verifier) reviewBadSignature() {
+	if !v.hasTriedKeys.Swap(true) {
+		v.config.Logger.Warn("the first token's signature fits none of this service's keys; if every request gets 401, " +
+			"give this service the secret or public key of the service that signs the tokens")
+	}
+}
+
 // reviewUnread is reviewRefusal for an error of authenticate, which refuses many tokens before it checks a signature.
 func (v *Verifier) reviewUnread(raw string, err error, r verifyOptions) {
-	if v.config.Review == nil || errors.Is(err, ErrSignature) || errors.Is(err, ErrUnknownKey) {
+	if v.config.Review == nil {
 		return
 	}
+	if errors.Is(err, ErrSignature) || errors.Is(err, ErrUnknownKey) {
+		v.reviewBadSignature()
+		return
+	}
+
 	c, malformed := splitCompact(raw, 4*v.config.MaxTokenBytes)
 	if malformed != nil {
 		return

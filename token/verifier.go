@@ -42,6 +42,7 @@ type Verifier struct {
 	streams streamSet // the open calls of UntilRevoked
 
 	nextNoIatLog atomic.Int64 // a rescind.Millis; see predatedError
+	hasTriedKeys atomic.Bool  // See reviewBadSignature.
 
 	times   *telemetry.Histogram
 	_       [64]byte // each check writes a result, and reads the fields above
