@@ -36,8 +36,8 @@ const (
 // Every member receives and verifies every heartbeat, so a fixed interval makes each member's work grow with the
 // cluster. A member therefore slows down while it and all of its peers are patient. A member is patient if it holds a
 // list, nobody has asked it for a tight staleness bound, and all of its peers' heartbeats arrive on time. One impatient
-// member returns the whole cluster to HeartbeatEvery. The writers of a shared log ignore each other's patience, because the
-// log bounds their staleness.
+// member returns the whole cluster to HeartbeatEvery. The writers of a shared log ignore each other's patience,
+// because the log bounds their staleness.
 //
 // The pace never affects the truth of a staleness bound, which only echoes prove. It affects the size of the bound, and
 // how long a stopped member counts as alive.

@@ -43,8 +43,8 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 	c.progress(now)
 }
 
-// vouchIfLogged applies the latest call of Vouch to p, if this node has a database and p writes to it. It is also called
-// for each new peer. This node would otherwise fetch that peer's records, and append them to the log a second time.
+// vouchIfLogged applies the latest call of Vouch to p, if this node has a database and p writes to it. It is also
+// called for each new peer. This node would otherwise fetch that peer's records, and append them to the log again.
 func (c *Core) vouchIfLogged(now time.Duration, p *peer) {
 	if at, isLogged := c.logged[p.origin]; isLogged {
 		c.vouchFor(now, p, at)

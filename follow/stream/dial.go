@@ -95,8 +95,8 @@ func handshakeError(address string, err error) error {
 	if errors.Is(err, ErrForeign) {
 		return fmt.Errorf("handshake with the parent at %s: %w", address, err)
 	}
-	return fmt.Errorf("%s does not answer like a parent; it must be a member's follow.listen, not its port for HTTP "+
-		"or gossip: %w", address, err)
+	return fmt.Errorf("no handshake with %s: %w; if this lasts, check that the address is a member's follow.listen, "+
+		"and not its port for HTTP or gossip", address, err)
 }
 
 // resolve returns the addresses of all parents in random order. It fails only if it finds none.

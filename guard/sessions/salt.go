@@ -69,8 +69,8 @@ func nextSalt(row sessionstore.Row, presented refreshToken) []byte {
 	return slices.Concat(randomSalt(), binary.BigEndian.AppendUint64(nil, stamp), replaced[:], last.replaced[:])
 }
 
-// interruptsBurst reports whether a rotation now may fall into a burst that began with retries. A refresh after the last
-// rotation's window was certainly a retry. One just before the window's end may have been a retry too.
+// interruptsBurst reports whether a rotation now may fall into a burst that began with retries. A refresh after the
+// last rotation's window was certainly a retry. One just before the window's end may have been a retry too.
 func interruptsBurst(row sessionstore.Row) bool {
 	wasRetriedLate := row.RefreshedAt >= rotationOf(row).at.Add(burstWindow)
 	return (wasRetriedLate && isInBurst(row.RefreshedAt)) || time.Since(row.RefreshedAt.Time()) < burstGap

@@ -82,8 +82,8 @@ func (f *fleetReplica) hasJoined() bool {
 	})
 }
 
-// fillStatus lists each registered replica of a large fleet as a live member. The log bounds how far this node is behind
-// such a member.
+// fillStatus lists each registered replica of a large fleet as a live member. The log bounds how far this node is
+// behind such a member.
 func (f *fleetReplica) fillStatus(s *Status) {
 	s.Room = fleet.MaxReplicas - 1
 	if !f.IsLarge() || len(f.network.transports) == 0 {
@@ -116,8 +116,8 @@ func (f *fleetReplica) fillStatus(s *Status) {
 	slices.SortStableFunc(s.Members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// judgeClock reports whether this node's clock differs too much from the others', and by how much. In a large fleet, the
-// registrations decide that, because the core hears few members or none.
+// judgeClock reports whether this node's clock differs too much from the others', and by how much. In a large fleet,
+// the registrations decide that, because the core hears few members or none.
 func (s *nodeState) judgeClock(core *gossip.Core, now time.Duration) (behind time.Duration, isOff bool) {
 	if s.fleet.isLarge() && s.traits.hasPeers {
 		return s.fleet.ClockOff()

@@ -15,8 +15,8 @@ import (
 //   - An urgent record goes over gossip alone. If a peer has not acknowledged it after 20 ms, the core repeats it, and
 //     the repeat uses both transports. A record that the core might not repeat uses both at once.
 //   - An acknowledgement goes over gossip alone, unless the peer's batches also arrive another way.
-//   - In memory, a slow heartbeat goes over gossip alone. If it goes missing, the receivers ask for fast ones, which use
-//     both.
+//   - In memory, a slow heartbeat goes over gossip alone. If it goes missing, the receivers ask for fast ones, which
+//     use both.
 //
 // In a large fleet it is the other way round: one message to NATS replaces a datagram to each replica. A record that
 // the core repeats uses both transports.

@@ -231,8 +231,8 @@ var (
 			"process exits first. It is safe to retry")
 	Unstored = passing("unavailable", "Write could not be stored", 5*time.Second,
 		"the write was not stored durably, but may already be in effect on some nodes. Send the request again. The "+
-			"usual cause is an unavailable store. If this node is a follower, its parent is unreachable or rejects "+
-			"writes (follow.writes is refuse, or follow.writes-per-second is exceeded), so try a member")
+			"usual cause is that the database or other store is unavailable. A follower also gives this answer while "+
+			"its parent is unreachable or rejects writes (follow.writes, follow.writes-per-second)")
 	NotConfirmed = passing("not-confirmed", "Revocation not confirmed", 5*time.Second,
 		"fewer nodes than required have stored the revocation, so it could still be lost; send the request again")
 	Timeout = passing("not-accepted-in-time", "Request timed out", time.Second,

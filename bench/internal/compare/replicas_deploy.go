@@ -52,7 +52,7 @@ func (b *replicasBench) addDeployTrial(
 	}
 }
 
-// measureDeploy kills one of n replicas, and then replaces them a tenth at a time. The seeds of replicas in memory stay.
+// measureDeploy kills one of n replicas, and then replaces them a tenth at a time. In memory, the seeds stay.
 func (b *replicasBench) measureDeploy(
 	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, n int,
 ) error {

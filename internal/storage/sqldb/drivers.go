@@ -59,7 +59,8 @@ func identify(conn *sql.Conn) (ofLibPQ driver.Conn, isOfPgxpool bool) {
 		if findStruct[driver.Conn](reflect.ValueOf(raw), "github.com/lib/pq", maxWrappers).IsValid() {
 			ofLibPQ, _ = raw.(driver.Conn)
 		}
-		if pgx := findStruct[driver.Conn](reflect.ValueOf(raw), "github.com/jackc/pgx/v5/stdlib", maxWrappers); pgx.IsValid() {
+		pgx := findStruct[driver.Conn](reflect.ValueOf(raw), "github.com/jackc/pgx/v5/stdlib", maxWrappers)
+		if pgx.IsValid() {
 			settings := pgx.FieldByName("connConfig") // Package stdlib has settings only for a connection that it dials.
 			isOfPgxpool = !settings.IsValid() || settings.IsZero()
 		}

@@ -56,7 +56,8 @@ func (p pool) findList(ctx context.Context, givenKey []byte) (sighting, error) {
 	case givenKey != nil:
 		found.key = givenKey
 	case found.key == nil:
-		return sighting{}, sqldb.Unfit("the list in the database has a given key; set RESCIND_CLUSTER_KEY to that key")
+		return sighting{}, sqldb.Unfit("the database does not store the list's key; set RESCIND_CLUSTER_KEY as the " +
+			"replicas have it")
 	}
 	return found, nil
 }

@@ -105,7 +105,8 @@ func TestRegistrationsJudgeTheClockInALargeFleet(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.startAmong(1000)
 		other := w.start()
-		for lead, want := range map[time.Duration]bool{0: false, 29 * time.Second: false, time.Hour: true, -time.Minute: true} {
+		isOffBy := map[time.Duration]bool{0: false, 29 * time.Second: false, time.Hour: true, -time.Minute: true}
+		for lead, want := range isOffBy {
 			other.wallLead.Store(int64(lead))
 			_, isOffAtOnce := other.ClockOff()
 			time.Sleep(2 * listEvery)

@@ -103,8 +103,9 @@ func (l *Log) keepRegistered(ctx context.Context) {
 	l.renewBeforeRead(ctx) // The listing may have shown that the row is missing.
 }
 
-// awaitsRenewal reports whether this replica is new, and has a peer that it may not dial yet. A replica of a small fleet
-// renews its row as soon as it sees a new peer. In a large fleet, some row changes soon enough, and one peer suffices.
+// awaitsRenewal reports whether this replica is new, and has a peer that it may not dial yet. A replica of a small
+// fleet renews its row as soon as it sees a new peer. In a large fleet, some row changes soon enough, and one peer
+// suffices.
 func (l *Log) awaitsRenewal(now time.Duration) bool {
 	isNew := l.registry.firstListedAt.isAfter(now - meetFor)
 	if !isNew || l.cfg.Address() == "" {

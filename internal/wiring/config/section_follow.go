@@ -86,7 +86,7 @@ func (r *reading) followerWrites(c *Config) {
 	hasStoredKey := c.InDatabase() && !c.HasClusterKey()
 	if hasStoredKey && c.Follow.Listen != "" && !c.Given("follow.writes") {
 		c.Follow.Writes = "refuse"
-		c.sources["follow.writes"] = "from the stored key"
+		c.sources["follow.writes"] = "because the database stores the cluster key"
 	}
 }
 
