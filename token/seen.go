@@ -10,7 +10,7 @@ package token
 //	namedUser           A guard's logout of a user by name reports no missing claim.
 //	userForms           No warning says that a subject of this form may be no user.
 //	refreshWithSession  No warning says that refresh tokens outlive the logout of a session.
-//	links               The logout of a user by name also ends that user's sub, and counts as complete.
+//	links               The logout of a user by name counts as complete without a revocation of that user's sub.
 //
 // All other facts of seen can only widen a logout, or add a warning, a finding or a marker. Any signed token may teach
 // those (noteSigned), because a wrong setting shows in the tokens that it refuses.
@@ -82,6 +82,10 @@ func (s *seen) noteSigned(a *signedToken) {
 	if a.Type == TypeLogout {
 		s.sessionless.noteLogout(&a.Token)
 	}
+	hasOtherSub := a.names != nil && a.names.replaced.Subject != ""
+	if hasOtherSub && a.isAccessToken() && a.forAudience(nil) {
+		s.links.note(a) // Such a link adds a revocation to the user's logout.
+	}
 	if (a.Type == TypeRefresh || a.claims.marks.access) && !s.tokenKinds.Load() {
 		s.tokenKinds.Store(true)
 	}
@@ -116,7 +120,12 @@ func (v *Verifier) noteVerified(a *signedToken, r verifyOptions) {
 		return
 	}
 
-	if r.ignoreRevocation { // A logout or an inspection takes many tokens that a check refuses.
+	hasUncheckedAudience := len(a.issuer.Audience) == 0 && len(a.Audience) > 0
+	if hasUncheckedAudience && (r.ignoreRevocation || r.anyHolder) {
+		return // This may be an ID token. Only a route knows which audience is right.
+	}
+
+	if r.ignoreRevocation || r.allowExpired { // A logout or an inspection takes many tokens that a check refuses.
 		asCheck := verifyOptions{refresh: a.Type == TypeRefresh, acceptStale: true}
 		now := rescind.MillisOf(v.config.Now())
 		if v.validateClaims(a, asCheck, now) != nil || v.checkRevocationAndStatus(a, asCheck, now) != nil {

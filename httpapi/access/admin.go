@@ -212,7 +212,8 @@ func (ru *Rules) scoped(r *http.Request) (name string, err error) {
 	if err != nil {
 		return "", err
 	}
-	verified, err := ru.verifier.Verify(raw)
+	// Verify would learn from a token that the scope below refuses.
+	verified, err := ru.verifier.VerifyFresh(r.Context(), raw, token.Freshness{})
 	if err != nil {
 		return "", err
 	}

@@ -5,6 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind"
+	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
 	"rescind/token"
 )
@@ -41,6 +45,52 @@ func TestRefusedTokensDoNotNarrowLogouts(t *testing.T) {
 			logOutAlice(r)
 			r.WantCheck(apitest.AccessToken(t, "sid", nil), http.StatusUnauthorized)
 		})
+	}
+}
+
+// Only the proxy's route knows the audience, so the other entrances cannot tell an ID token from an access token.
+func TestOtherEntrancesDoNotNarrowLogouts(t *testing.T) {
+	for name, present := range map[string]func(r *apitest.Rig, raw string){
+		"logout":     func(r *apitest.Rig, raw string) { r.Do("DELETE", "/v1/session", raw, "", "") },
+		"revocation": func(r *apitest.Rig, raw string) { r.Form("/oauth2/revoke", "", "client_id=mobile&token="+raw) },
+		"admin":      func(r *apitest.Rig, raw string) { r.Do("POST", "/v1/revocations", raw, "application/json", "{}") },
+		"events":     func(r *apitest.Rig, raw string) { r.Do("GET", "/v1/session/events?timeout=10ms", raw, "", "") },
+		"introspection": func(r *apitest.Rig, raw string) {
+			r.FormAs("/oauth2/introspect", apitest.BasicAuth("https://rs.example/a b", apitest.GuestSecret), "token", raw)
+		},
+		"ParseWithClaims": func(r *apitest.Rig, _ string) {
+			now := time.Now().Unix()
+			expired := apitest.AccessToken(r.T, "sub", "mallory", "sid", "hers", "iat", now-7200, "exp", now-3600)
+			r.Config.Verifier.ParseWithClaims(expired, jwt.MapClaims{})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := apitest.New(t, apitest.WithClients(t), func(c *httpapi.Config) {
+				c.Providers = apitest.LogoutsFor(apitest.RelyingParty)
+				c.AdminScope = "ops"
+			})
+			issuer := token.TrustedIssuer{Issuer: apitest.Issuer, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret}
+			if err := r.Config.Verifier.SetIssuers([]token.TrustedIssuer{issuer}); err != nil {
+				t.Fatal(err)
+			}
+
+			claims := apitest.Claims("sub", "mallory", "sid", "hers", "jti", "hers", "aud", apitest.RelyingParty)
+			present(r, apitest.Sign(t, "JWT", claims))
+			logOutAlice(r)
+			r.WantCheck(apitest.AccessToken(t, "sid", nil), http.StatusUnauthorized)
+		})
+	}
+}
+
+func TestExpiredTokenStillLinksItsUserToSub(t *testing.T) {
+	v := apitest.NewFrameworkRig(t, func(i *token.TrustedIssuer) { i.SubjectClaim = "uid" }).Config.Verifier
+	now := time.Now().Unix()
+	if _, err := v.Verify(apitest.AccessToken(t, "uid", "42", "iat", now-7200, "exp", now-3600)); err == nil {
+		t.Fatal("the token passes")
+	}
+	user := rescind.Key{Scope: rescind.ScopeSub, Issuer: apitest.Issuer, ID: "42"}
+	if companions, _ := v.UserCompanions(user); len(companions) != 1 {
+		t.Errorf("the user's logout has the companions %v", companions)
 	}
 }
 

@@ -74,7 +74,8 @@ func (e *Endpoints) ReceiverOnly(next handler) handler {
 // client returns the receiver to which the access token raw was issued, or "" if it is not such
 // a token. The scopes are those of the CAEP Interoperability Profile.
 func (e *Endpoints) client(r *http.Request, raw string) (name string, err error) {
-	v, err := e.Verifier.Verify(raw)
+	// Verify would learn from a token that the scopes below refuse.
+	v, err := e.Verifier.VerifyFresh(r.Context(), raw, token.Freshness{})
 	if err != nil {
 		if problem.OfNode(err) {
 			return "", err
