@@ -10,8 +10,9 @@ const (
 	bySettings   = "members=false,settings.store.kind=sql,settings.store.url-file=/etc/rescind/secrets/database.url"
 	urlOfAnother = "extraVolumes[0].name=db,extraVolumeMounts[0].name=db,extraVolumeMounts[0].mountPath=/db," +
 		"settings.store.url-file=/db/database.url,extraVolumes[0].secret.secretName="
-	nameVariable = "extraEnv[0].name=RESCIND_CLUSTER_NAME,extraEnv[0].value=shop"
-	allowed      = ""
+	nameVariable  = "extraEnv[0].name=RESCIND_CLUSTER_NAME,extraEnv[0].value=shop"
+	renamedIssuer = "issuers[0].issuer=shop"
+	allowed       = ""
 )
 
 // upgrades maps the values of a running release to new values, and those to a part of the refusal.
@@ -29,11 +30,15 @@ var upgrades = map[string]map[string]string{
 		"replicas=1":                 "can only change to 3 to 9 names",
 
 		"extraEnv[0].name=RESCIND_DATA_DIR,extraEnv[0].value=/data/new": "data.dir cannot go",
+
+		renamedIssuer: "issuer-aliases",
+		renamedIssuer + ",issuers[0].issuer-aliases[0]=" + issuer: allowed,
 	},
 	inDatabase: {
 		inDatabase + ",settings.cluster.name=rescind": allowed,
 		inDatabase + ",secret.name=new-login":         allowed,
 		inDatabase + ",secret.name=other":             "the new database URL",
+		inDatabase + ",secret.name=new-port":          "the new database URL",
 		inDatabase + ",secret.name=new-schema":        "the new database URL",
 		inDatabase + "," + urlOfAnother + "new-login": allowed,
 		inDatabase + "," + urlOfAnother + "other":     "the new database URL",
@@ -45,6 +50,7 @@ var upgrades = map[string]map[string]string{
 		inDatabase: "cluster.name cannot go",
 		inDatabase + ",settings.cluster.name=shop": allowed,
 	},
+	inDatabase + "," + withGivenKey: {inDatabase: "need the present cluster key"},
 	inStream: {
 		inStream:                                allowed,
 		inStream + ",settings.store.stream=new": "store.stream cannot go",
@@ -54,7 +60,10 @@ var upgrades = map[string]map[string]string{
 	},
 	bySettings: {bySettings: allowed, inDatabase: allowed},
 
-	"replicas=1": {"replicas=5": "First upgrade with replicas=3"},
+	"replicas=1": {
+		"replicas=5": "First upgrade with replicas=3",
+		"replicas=1,members=false,settings.store.kind=jetstream,nats.url=nats://nats:4222": "from disk to jetstream",
+	},
 	"replicas=2": {"replicas=3": "First upgrade with replicas=3 and members=false"},
 	"replicas=6": {"replicas=3": "First upgrade with replicas=4", "replicas=4": allowed},
 
@@ -69,6 +78,7 @@ func TestUpgradesThatTheChartRefuses(t *testing.T) {
 	r := newRelease(newNamespace(t), "postgres://app:"+password+"@db/shop")
 	r.createSecret("other", map[string]string{"cluster.key": newKey(), "database.url": "postgres://app@db/blog"})
 	r.createSecret("new-schema", map[string]string{"database.url": "postgres://app@db/shop?search_path=auth"})
+	r.createSecret("new-port", map[string]string{"database.url": "postgres://app@db/shop?port=5433"})
 	r.createSecret("new-login", map[string]string{
 		"cluster.key":  "current " + r.secrets["cluster.key"] + "accepted " + newKey(),
 		"database.url": "postgresql://next:changed@db:5432/shop?sslmode=require\n",

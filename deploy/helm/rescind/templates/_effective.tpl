@@ -13,6 +13,7 @@ store.stream: {{ get $s "store.stream" | default (print "rescind-log-" $name) | 
 store.domain: {{ get $s "store.domain" | quote }}
 data.dir: {{ get $s "data.dir" | default "/data" | clean | quote }}
 database: {{ include "rescind.databaseOf" $url | quote }}
+givesKey: {{ or (get $s "cluster.key") (get $s "cluster.key-file") | empty | not }}
 {{- /* A change of the cluster key keeps the first key of the file. */}}
 key: {{ regexFind "[A-Za-z0-9+/]{43}" $keys | quote }}
 {{- end }}
@@ -60,5 +61,5 @@ key: {{ regexFind "[A-Za-z0-9+/]{43}" $keys | quote }}
 {{- define "rescind.databaseOf" -}}
 {{- $address := regexReplaceAll "^.*(@|://)" (splitList "?" . | first) "" }}
 {{- regexReplaceAll ":(5432|3306)/" $address "/" }}
-{{- regexFindAll "(?i)(host|socket|dbname|schema|search_path)(=|%3D)[^&]*" . -1 | sortAlpha | join "&" }}
+{{- regexFindAll "(?i)(host|port|sock|socket|socketPath|dbname|schema|search_path)(=|%3D)[^&]*" . -1 | sortAlpha | join "&" }}
 {{- end }}

@@ -18,14 +18,16 @@ lookup finds nothing under "helm template", and "helm rollback" renders nothing,
 {{- $cure := "See 'What an upgrade cannot change' in docs/deploy/kubernetes.md." }}
 
 {{- /* Members with a database fetch a list only from members in memory. Between a StatefulSet and a Deployment there
-is no rolling update, so all old pods stop at once. */}}
+is no rolling update, so all old pods stop at once. A StatefulSet also stops its only pod before it starts the next. */}}
 {{- $from := get $old "store.kind" }}
 {{- $to := get $new "store.kind" }}
 {{- $keepsSeeds := ne $.Values.store.kind "sql" }}
 {{- $takesOver := and (eq $from "memory") $keepsSeeds }}
 {{- $crossesDatabase := and (ne (eq $from "sql") (eq $to "sql")) (not $takesOver) }}
 {{- $hadDisks := empty $workload | ternary (eq $from "disk") (not (empty $set)) }}
-{{- $stopsAllPods := ne $hadDisks (eq $.Values.store.kind "disk") }}
+{{- $changesWorkload := ne $hadDisks (eq $.Values.store.kind "disk") }}
+{{- $movesOnlyPod := and $hadDisks (ne $from $to) (eq (int $.Values.replicas) 1) }}
+{{- $stopsAllPods := or $changesWorkload $movesOnlyPod }}
 {{- $outlivesPods := and (eq $from $to) (has $to (list "sql" "jetstream")) }}
 {{- if or $crossesDatabase (and $stopsAllPods (not $outlivesPods)) }}
 {{- $named := eq $from $to | ternary $.Values.store.kind $to }}
@@ -46,6 +48,34 @@ is no rolling update, so all old pods stop at once. */}}
 {{- end }}
 {{- if and $old.key $new.key (ne $old.key $new.key) }}
 {{- fail (print "the new cluster key cannot read the stored revocations. Keep the present key, or change it with 'rescind keys cluster'. " $cure) }}
+{{- end }}
+{{- if and $old.givesKey (not $new.givesKey) }}
+{{- fail (print "the stored revocations need the present cluster key. Keep settings.cluster.key-file, or the variable that gives the key. " $cure) }}
+{{- end }}
+
+{{- $oldIssuers := dig "tokens" "issuers" list $oldMember.config }}
+{{- if kindIs "slice" $oldIssuers }}
+{{- include "rescind.checkIssuers" (dict "old" $oldIssuers "new" $.Values.issuers "cure" $cure) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Refuses to rename an issuer without an alias. Tokens that have no iss would still fit its keys, but not its
+revocations. An entry counts as renamed if a new name has taken over one of its key files. */}}
+{{- define "rescind.checkIssuers" -}}
+{{- $oldNames := list }}
+{{- range .old }}{{ $oldNames = append $oldNames .issuer }}{{ end }}
+{{- $newNames := list }}
+{{- range .new }}{{ $newNames = concat $newNames (list .issuer) (get . "issuer-aliases" | toStrings) }}{{ end }}
+
+{{- range $old := .old }}
+{{- range $new := $.new }}
+{{- $isReplaced := and (not (has $old.issuer $newNames)) (not (has $new.issuer $oldNames)) }}
+{{- range list "hs256-secret-file" "jwks-file" "decryption-keys-file" }}
+{{- if and $isReplaced (get $old .) (eq (get $old .) (get $new .)) }}
+{{- fail (printf "the revocations are stored under the issuer %q, so add that name to issuer-aliases. %s" $old.issuer $.cure) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
