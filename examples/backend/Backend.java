@@ -148,20 +148,23 @@ public class Backend {
     static Answer route(HttpExchange request) throws IOException, InterruptedException {
         String query = request.getRequestURI().getRawQuery();
         String value = query == null ? "" : URLDecoder.decode(query.replaceFirst("^[^=]*=", ""), UTF_8);
+        Identity who = identity(request.getRequestHeaders());
+        boolean isAnonymous = who.subject().isEmpty(); // Such a request has bypassed the proxy's check.
+        Answer refusal = new Answer(401, "null");
+
         return switch (request.getRequestMethod() + " " + request.getRequestURI().getPath()) {
             case "GET /me" -> {
-                Identity who = identity(request.getRequestHeaders());
-                if (who.subject().isEmpty()) {
-                    yield new Answer(401, "null");
+                if (isAnonymous) {
+                    yield refusal;
                 }
                 yield new Answer(200, "{\"issuer\":%s,\"subject\":%s,\"scopes\":%s}".formatted(
                     quote(who.issuer()), quote(who.subject()), who.scopes().stream().map(Backend::quote).toList()));
             }
             case "POST /login" -> login(value);
             case "POST /logout" -> logout(request.getRequestHeaders());
-            case "POST /logout-user" -> logoutUser(value);
-            case "POST /suspend" -> suspend(value);
-            case "POST /reinstate" -> reinstate(value);
+            case "POST /logout-user" -> isAnonymous ? refusal : logoutUser(value);
+            case "POST /suspend" -> isAnonymous ? refusal : suspend(value);
+            case "POST /reinstate" -> isAnonymous ? refusal : reinstate(value);
             case "POST /reset-password" -> resetPassword(value);
             default -> new Answer(404, "null");
         };

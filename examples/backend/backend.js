@@ -79,20 +79,20 @@ async function resetPassword(link) {
 }
 
 // A request without an identity has bypassed the proxy's check.
-function me(headers) {
-  return headers["x-auth-subject"] ? [200, identity(headers)] : [401, null];
+function ifLoggedIn(request, action) {
+  return () => (request.headers["x-auth-subject"] ? action() : [401, null]);
 }
 
 async function route(request) {
   const [path] = request.url.split("?"); // new URL would throw for a path such as "//"
   const query = (name) => new URLSearchParams(request.url.slice(path.length)).get(name) ?? "";
   const routes = {
-    "GET /me": () => me(request.headers),
+    "GET /me": ifLoggedIn(request, () => [200, identity(request.headers)]),
     "POST /login": () => login(query("user")),
     "POST /logout": () => logout(request.headers),
-    "POST /logout-user": () => logoutUser(query("user")),
-    "POST /suspend": () => suspend(query("user")),
-    "POST /reinstate": () => reinstate(query("user")),
+    "POST /logout-user": ifLoggedIn(request, () => logoutUser(query("user"))),
+    "POST /suspend": ifLoggedIn(request, () => suspend(query("user"))),
+    "POST /reinstate": ifLoggedIn(request, () => reinstate(query("user"))),
     "POST /reset-password": () => resetPassword(query("token")),
   };
   return routes[`${request.method} ${path}`]?.() ?? [404, null];

@@ -127,13 +127,16 @@ function resetPassword(string $link): array
     return ask('POST', '/v1/subjects/' . rawurlencode($used['sub']) . '/password-changed', adminToken(), []);
 }
 
+// A request without an identity has bypassed the proxy's check.
+$isAnonymous = identity()['subject'] === '';
+
 [$status, $answer] = match ($_SERVER['REQUEST_METHOD'] . ' ' . parse_url($_SERVER['REQUEST_URI'], PHP_URL_PATH)) {
-    'GET /me' => identity()['subject'] === '' ? [401, null] : [200, identity()],
+    'GET /me' => $isAnonymous ? [401, null] : [200, identity()],
     'POST /login' => login($_GET['user'] ?? ''),
     'POST /logout' => logout(),
-    'POST /logout-user' => logoutUser($_GET['user'] ?? ''),
-    'POST /suspend' => suspend($_GET['user'] ?? ''),
-    'POST /reinstate' => reinstate($_GET['user'] ?? ''),
+    'POST /logout-user' => $isAnonymous ? [401, null] : logoutUser($_GET['user'] ?? ''),
+    'POST /suspend' => $isAnonymous ? [401, null] : suspend($_GET['user'] ?? ''),
+    'POST /reinstate' => $isAnonymous ? [401, null] : reinstate($_GET['user'] ?? ''),
     'POST /reset-password' => resetPassword($_GET['token'] ?? ''),
     default => [404, null],
 };

@@ -98,14 +98,18 @@ def reset_password(link: str) -> Answer:
 
 
 def application(environ: Environ, start_response: Callable[[str, list[tuple[str, str]]], object]) -> list[bytes]:
+    def if_logged_in(action: Callable[[], Answer]) -> Callable[[], Answer]:
+        """A request without an identity has bypassed the proxy's check."""
+        return action if environ.get("HTTP_X_AUTH_SUBJECT") else lambda: (401, None)
+
     query = {name: values[0] for name, values in parse_qs(environ["QUERY_STRING"]).items()}
     routes: dict[str, Callable[[], Answer]] = {
-        "GET /me": lambda: (200, identity(environ)) if environ.get("HTTP_X_AUTH_SUBJECT") else (401, None),
+        "GET /me": if_logged_in(lambda: (200, identity(environ))),
         "POST /login": lambda: login(query.get("user", "")),
         "POST /logout": lambda: logout(environ),
-        "POST /logout-user": lambda: logout_user(query.get("user", "")),
-        "POST /suspend": lambda: suspend(query.get("user", "")),
-        "POST /reinstate": lambda: reinstate(query.get("user", "")),
+        "POST /logout-user": if_logged_in(lambda: logout_user(query.get("user", ""))),
+        "POST /suspend": if_logged_in(lambda: suspend(query.get("user", ""))),
+        "POST /reinstate": if_logged_in(lambda: reinstate(query.get("user", ""))),
         "POST /reset-password": lambda: reset_password(query.get("token", "")),
     }
     status, answer = routes.get(f"{environ['REQUEST_METHOD']} {environ['PATH_INFO']}", lambda: (404, None))()

@@ -179,7 +179,8 @@ func logsOut(t *testing.T, s *site, backend string) {
 		t.Error("the logout ends another session, or none")
 	}
 	request(t, 401, "POST", backend+"/logout", nil, "Authorization", "Bearer "+leaves+"A")
-	request(t, 201, "POST", backend+"/logout-user?user=ada", nil)
+	request(t, 401, "POST", backend+"/logout-user?user=ada", nil)
+	request(t, 201, "POST", backend+"/logout-user?user=ada", nil, "X-Auth-Subject", "staff")
 	if s.check(t, stays) != http.StatusUnauthorized {
 		t.Error("a session survives the logout of its user")
 	}
@@ -187,9 +188,11 @@ func logsOut(t *testing.T, s *site, backend string) {
 
 func suspends(t *testing.T, backend string) {
 	user := "?user=" + url.QueryEscape("Noé +1/2") // must be escaped in the path of suspend
-	request(t, 201, "POST", backend+"/suspend"+user, nil)
+	request(t, 401, "POST", backend+"/suspend"+user, nil)
+	request(t, 201, "POST", backend+"/suspend"+user, nil, "X-Auth-Subject", "staff")
 	request(t, 401, "POST", backend+"/login"+user, nil)
-	request(t, 201, "POST", backend+"/reinstate"+user, nil)
+	request(t, 401, "POST", backend+"/reinstate"+user, nil)
+	request(t, 201, "POST", backend+"/reinstate"+user, nil, "X-Auth-Subject", "staff")
 	request(t, 200, "POST", backend+"/login"+user, nil)
 }
 

@@ -84,8 +84,9 @@ func newForwarded(claims map[string]map[string]string) (all []forwarded, err err
 func warnOfUnlisted(log *slog.Logger, all []forwarded) {
 	for _, f := range all {
 		if log != nil && f.header != "X-Auth-Roles" {
-			log.Warn("forward-claims names a header that the proxy recipes do not list; add it to your proxy's "+
-				"configuration wherever the recipe has X-Auth-Roles, or clients can forge it", "header", f.header)
+			log.Warn("forward-claims names a header that the proxy recipes do not list; clients can forge it, unless its "+
+				"name begins with X-Auth- and your proxy's configuration lists it wherever the recipe has X-Auth-Roles",
+				"header", f.header)
 		}
 	}
 }
