@@ -69,6 +69,16 @@ func TestBlockedWritesLeaveTheServerItsConnections(t *testing.T) {
 	}
 }
 
+// A login that has taken its group's role does not see its own statements in pg_stat_activity.
+func TestBlockedWritesOfALoginInAGroup(t *testing.T) {
+	t.Parallel()
+	d := ownDatabase(t, sqltest.Postgres)
+	admin(t, d, fmt.Sprintf(`CREATE ROLE the_group ROLE %[1]s;
+		GRANT ALL ON SCHEMA public TO the_group;
+		ALTER ROLE %[1]s SET role = the_group`, sqltest.User))
+	blockage{kind: sqltest.Postgres, statements: []string{"BEGIN; LOCK rescind_sessions"}}.test(t, d)
+}
+
 func (b blockage) test(t *testing.T, d *sqltest.Database) {
 	const poolSize = 10
 	apps := make([]sessionApp, 1)

@@ -58,9 +58,11 @@ func (s *Server) annotate(text string, l label) string {
 }
 
 // askForRunning counts the statements that contain $1, and have run for $2 seconds. A role needs no privilege to see
-// its own statements.
+// its own statements. A PostgreSQL login that has taken its group's role cannot see them, so set_config returns to the
+// login for this one statement.
 var askForRunning = SQL{
-	Postgres: `SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND pid <> pg_backend_pid()
+	Postgres: `SELECT count(*) FROM pg_stat_activity WHERE (SELECT set_config('role', 'none', true)) IS NOT NULL
+		AND state = 'active' AND pid <> pg_backend_pid()
 		AND strpos(query, $1) > 0 AND query_start <= clock_timestamp() - $2::bigint * interval '1 second'`,
 	MySQL: `SELECT COUNT(*) FROM information_schema.processlist
 		WHERE LOCATE($1, CAST(info AS BINARY)) > 0 AND time >= $2`,
