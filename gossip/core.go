@@ -380,7 +380,7 @@ func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 // observeWall passes a reading of the wall clock to the clock skew tracker and to the expiry clock.
 func (c *Core) observeWall(now time.Duration, wall rescind.Millis) {
 	offset := c.wall.observe(now, wall)
-	c.expiry.observe(now, offset, c.wall.isOff(now))
+	c.expiry.observe(now, offset, c.wall.isOff(now) || c.quiet.isClockOff())
 }
 
 // Next returns the time at which Tick is due if no other input arrives. While the Core is waiting for something, such

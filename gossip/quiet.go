@@ -150,6 +150,16 @@ func (q *quietMode) step(now time.Duration, m Message, isFresh bool) (isDone boo
 	return q.isQuiet
 }
 
+// isClockOff reports whether a large fleet disputes this node's clock. A quiet node has no peers that could do so.
+func (q *quietMode) isClockOff() bool {
+	replica := fleet.Of(q.core)
+	if replica == nil {
+		return false
+	}
+	_, isOff := replica.ClockOff()
+	return isOff
+}
+
 // describe marks an outgoing heartbeat.
 func (q *quietMode) describe(b *Heartbeat) {
 	if !q.needsAny {

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -129,6 +132,68 @@ func TestLargeFleetSharesItsListWithAReplicaInMemory(t *testing.T) {
 
 	fixtures.Eventually(t, "the heartbeats stop", stored.isQuiet)
 	open(t, d).wantRevoked(t, "from memory")
+}
+
+func TestLargeFleetKeepsAReplicaThatHasLostTheDatabase(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	pretendReplicas(t, d, fleet.LargeFrom)
+	first := open(t, d, withGossip())
+	link := linkTo(t, d.Server.Addr)
+	throughLink := poolOf(t, strings.Replace(d.URL(), d.Server.Addr, link.Addr(), 1))
+	cutOff := must(tryOpen(t, throughLink, withGossip()))(t)
+	fixtures.Eventually(t, "the two replicas know each other", func() bool {
+		s := first.Status()
+		return s.Transports[0].Members == 1 && len(s.Members) == fleet.LargeFrom+1
+	})
+
+	link.Break()
+	defer link.Restore()
+	origin := must(strconv.ParseUint(cutOff.Status().Origin, 16, 64))(t)
+	fixtures.Eventually(t, "the registration has ended", func() bool {
+		admin(t, d, fmt.Sprint("DELETE FROM rescind_peers WHERE node = ", int64(origin)))
+		return len(first.Status().Members) == fleet.LargeFrom
+	})
+	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "app", ID: "all"}
+	if receipt, err := first.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckAll); err == nil {
+		t.Errorf("ack=all succeeds without the replica that is cut off: %+v", receipt)
+	}
+
+	later := open(t, d, withGossip())
+	logouts := 0
+	fixtures.Eventually(t, "a logout at a later replica arrives", func() bool {
+		logouts++
+		later.revoke(t, fmt.Sprint(logouts))
+		return cutOff.Check(tokenOf(fmt.Sprint(logouts))) == rescind.Revoked
+	})
+}
+
+// The seed may be a replica in memory, whose logouts the empty database lacks.
+func TestLargeFleetWithANewStoreWaitsForItsSeed(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	pretendReplicas(t, d, fleet.LargeFrom)
+	silent := must(net.Listen("tcp", "127.0.0.1:0"))(t)
+	defer silent.Close()
+
+	ctx, cancel := context.WithCancel(t.Context())
+	var starts sync.WaitGroup
+	defer starts.Wait()
+	defer cancel()
+	log := new(logbook)
+	for range 2 {
+		cfg := cluster.Config{SQL: poolOf(t, d.URL()), Key: clusterKey, Logger: log.logger()}
+		withGossip(silent.Addr().String())(&cfg)
+		starts.Go(func() {
+			if n, err := cluster.Open(ctx, cfg); err == nil {
+				t.Error("a replica is ready")
+				n.Close()
+			}
+		})
+	}
+	fixtures.Eventually(t, "the replicas report the seed", func() bool {
+		return t.Failed() || strings.Contains(log.String(), "one may be running")
+	})
 }
 
 func TestReplicaPastTheLimitOfAFleetIsRefused(t *testing.T) {

@@ -134,6 +134,22 @@ func TestMetricsBoundThePeers(t *testing.T) {
 		strconv.Itoa(3*metrics.MaxPeers-metrics.MaxPeerWindows))
 }
 
+func TestQuietReplicasShareOneSeries(t *testing.T) {
+	r := apitest.New(t)
+	r.Node.State.Store.SQL = true
+	r.Node.State.Members = make([]cluster.Member, 100)
+	for i := range r.Node.State.Members {
+		r.Node.State.Members[i] = cluster.Member{Name: "n" + strconv.Itoa(i), State: cluster.MemberAlive, Known: true}
+	}
+	r.Node.State.Members[7].ClockSkew = 20 * time.Second
+
+	text := apitest.Scrape(t, r)
+	if n := strings.Count(text, "rescind_staleness_seconds{"); n != 2 {
+		t.Errorf("%d series, want one for the wrong clock and one for the rest", n)
+	}
+	apitest.WantLines(t, text, `rescind_clock_skew_seconds{peer="n7"} 20`)
+}
+
 // One check in 1,024 is timed: of 100,000 some 98, and never none or all.
 func TestChecksAreTimedNowAndThen(t *testing.T) {
 	r := apitest.New(t)

@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"math"
+	"time"
 
 	"rescind/cluster"
 	"rescind/internal/telemetry/promtable"
@@ -71,6 +72,9 @@ func (s *status) count() {
 			continue
 		}
 		name := peerLabel(s.peers, m.Name, MaxPeers)
+		if s.isQuiet(m) && m.ClockSkew.Abs() < time.Second {
+			name = otherPeers // A series for each pair of replicas would grow with the square of the fleet.
+		}
 		p := s.peers[name]
 		p.name = name
 		p.staleness = max(p.staleness, promtable.Age(m.Staleness, m.Known))
@@ -84,6 +88,11 @@ func (s *status) count() {
 			s.windows[name] = s.windows[name].Plus(m.Window)
 		}
 	}
+}
+
+// isQuiet reports whether m is a replica of a large fleet that this node knows only from its registration.
+func (s *status) isQuiet(m cluster.Member) bool {
+	return s.Store.SQL && m.Protocol == 0 && m.Known && m.State == cluster.MemberAlive
 }
 
 // stateLabel returns what state is called in metrics: as in the glossary. The name in

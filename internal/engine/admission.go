@@ -28,15 +28,24 @@ type registeredOnly struct {
 // usualRegistration is far longer than this node needs to see the registration of a new replica.
 const usualRegistration = 5 * time.Second
 
-// admits reports whether the node may use a message of this sender. A member stays admitted after its registration has
-// expired, because gossip matters most to a replica that cannot reach the database.
-func (r *registeredOnly) admits(sender gossip.Origin) bool {
+// admits reports whether the node may use m. A member stays admitted after its registration has expired, because gossip
+// matters most to a replica that cannot reach the database.
+func (r *registeredOnly) admits(m gossip.Message) bool {
+	sender := m.From
 	if r.database.IsRegistered(uint64(sender)) || r.database.WasRegistered(uint64(sender)) {
 		return true
 	}
 	if slices.ContainsFunc(r.state.members(), func(m gossip.Member) bool { return m.Origin == sender }) {
 		return true
 	}
+
+	// In a large fleet, no heartbeat introduces a replica that has started since this node lost the database. Its
+	// logouts must still arrive.
+	_, isBatch := m.Body.(*gossip.Batch)
+	if isBatch && r.database.IsLarge() && r.database.ReadTrouble() != nil {
+		return true
+	}
+
 	if r.state.isReady() {
 		r.noteRefusal(sender)
 	}

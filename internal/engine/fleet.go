@@ -42,6 +42,7 @@ func (f *fleetReplica) observe(m gossip.Message) {
 		return
 	}
 	if _, isLeave := m.Body.(*gossip.Leave); isLeave {
+		f.Recheck(uint64(m.From)) // Its clock must stop counting.
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		maps.DeleteFunc(f.left, func(o gossip.Origin, _ bool) bool { return !f.IsRegistered(uint64(o)) })
@@ -71,15 +72,21 @@ func (f *fleetReplica) names() map[gossip.Origin]string {
 	return names
 }
 
-// hasJoined reports whether the fleet is large, and gossip reaches one of its replicas. This node then hears every
-// member that the fleet hears.
-func (f *fleetReplica) hasJoined() bool {
-	if !f.isLarge() || f.network.memberlist == nil {
-		return false
+// reachedByGossip returns the names of a large fleet's running replicas that gossip reaches. It includes those whose
+// registrations have expired because they are cut off from the database. It returns nil unless the fleet is large.
+func (f *fleetReplica) reachedByGossip() map[gossip.Origin]string {
+	if !f.isLarge() {
+		return nil
 	}
-	return slices.ContainsFunc(f.network.memberlist.Peers(), func(p delivery.Peer) bool {
-		return p.State == delivery.PeerAlive && f.IsRegistered(uint64(p.Node))
+	names := f.names()
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(names, func(o gossip.Origin, _ string) bool {
+		belongs := f.IsRegistered(uint64(o)) || f.WasRegistered(uint64(o))
+		return !belongs || f.left[o]
 	})
+	return names
 }
 
 // fillStatus lists each registered replica of a large fleet as a live member. The log bounds how far this node is

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -43,16 +42,16 @@ func (f *fleetReplica) acknowledgers() (origins []gossip.Origin) {
 	return origins
 }
 
-// ackMembersFor is like ackMembers. In a large fleet, it adds the registered replicas if the level counts them.
+// ackMembersFor is like ackMembers. In a large fleet, it adds the fleet's replicas if the level counts them.
 func (s *nodeState) ackMembersFor(level rescind.Ack) map[gossip.Origin]string {
 	if !s.fleet.isLarge() || !dependsOnMembers(level) {
 		return s.ackMembers()
 	}
 	members := map[gossip.Origin]string{}
-	names := s.fleet.names()
 	for _, origin := range s.fleet.acknowledgers() {
-		members[origin] = cmp.Or(names[origin], origin.String())
+		members[origin] = origin.String()
 	}
+	maps.Copy(members, s.fleet.reachedByGossip())
 	maps.Copy(members, s.ackMembers())
 	return members
 }

@@ -248,7 +248,7 @@ func (n *network) receive(via string, sealed []byte) {
 		return
 	}
 	n.fleet.observe(m)
-	if n.only != nil && !n.only.admits(m.From) {
+	if n.only != nil && !n.only.admits(m) {
 		return
 	}
 	b, isBatch := m.Body.(*gossip.Batch)

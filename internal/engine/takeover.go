@@ -3,6 +3,8 @@ package engine
 import (
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -74,12 +76,16 @@ func (t *takeover) search(ctx context.Context) {
 	var natsErr error
 	hasWarned := false
 	for pauses := retry.Backoff(gossip.HeartbeatEvery/4, gossip.SurveyEvery); !t.state.isReady(); {
-		if t.state.fleet.hasJoined() { // Quiet replicas answer a survey, but send no heartbeats.
+		// A node that has joined a large fleet hears every member that the fleet hears. That proves nothing while the
+		// store is new, because the whole fleet may still be waiting for the seeds.
+		quiet := slices.Collect(maps.Keys(t.state.fleet.reachedByGossip()))
+		if len(quiet) > 0 && !t.store.New {
 			t.obstacle.Store(new(""))
 			return
 		}
+
 		var survey gossip.Survey
-		reached := []gossip.Origin{t.network.self}
+		reached := append([]gossip.Origin{t.network.self}, quiet...)
 		for _, m := range t.state.members() {
 			if m.Alive {
 				reached = append(reached, m.Origin)

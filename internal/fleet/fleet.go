@@ -11,7 +11,11 @@
 //	internal/engine          connects the two, and reports the fleet's status (fleet.go)
 package fleet
 
-import "rescind/internal/progress"
+import (
+	"time"
+
+	"rescind/internal/progress"
+)
 
 const (
 	// A fleet becomes large at LargeFrom registered replicas, and stays large until it has fewer than SmallBelow.
@@ -41,6 +45,9 @@ type Replica interface {
 
 	// IsRegistered reports whether the node with this origin is registered in the same database.
 	IsRegistered(origin uint64) bool
+
+	// ClockOff reports whether the registrations of a large fleet prove this node's clock wrong.
+	ClockOff() (behind time.Duration, isOff bool)
 
 	// RequestCopy makes the log take the records that only the replicas' memory holds.
 	RequestCopy()

@@ -137,6 +137,8 @@ func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err 
 		t.peers[number(0)] = storedRow{place: place{seq: now + number(2)}, data: args[1].([]byte)}
 	case readPeers, readPeersFrom, readSomePeers:
 		rows = t.readPeers(s, args)
+	case deletePeer:
+		delete(t.peers, number(0))
 	case deletePeers:
 		maps.DeleteFunc(t.peers, func(node int64, row storedRow) bool { return node == number(0) || row.seq < now })
 	case insertClaim, raiseClaim:

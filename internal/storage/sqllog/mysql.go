@@ -45,6 +45,7 @@ var mysql = map[statement]string{
 	readPeers:     mysqlReadPeers,
 	readPeersFrom: mysqlReadPeers + ` AND node >= $2 ORDER BY node LIMIT ` + peersPageText,
 	readSomePeers: mysqlReadPeers + ` AND node IN (` + nodeParameters() + `)`,
+	deletePeer:    `DELETE FROM rescind_peers WHERE cluster = $1 AND node = $2`,
 	deletePeers:   `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < UNIX_TIMESTAMP())`,
 
 	insertClaim: `INSERT INTO rescind_claims (cluster, digest, value, nonce, expires)

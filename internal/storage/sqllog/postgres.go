@@ -45,6 +45,7 @@ var postgres = map[statement]string{
 	readPeers:     postgresReadPeers,
 	readPeersFrom: postgresReadPeers + ` AND node >= $2 ORDER BY node LIMIT (SELECT ` + peersPageText + `)`,
 	readSomePeers: postgresReadPeers + ` AND node IN (` + nodeParameters() + `)`,
+	deletePeer:    `DELETE FROM rescind_peers WHERE cluster = $1 AND node = $2`,
 	deletePeers:   `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < ` + sqldb.PostgresNow + `)`,
 
 	insertClaim: `INSERT INTO rescind_claims (cluster, digest, value, nonce, expires) VALUES ($1, $2, $3, $4, $5)

@@ -134,7 +134,12 @@ func (o *ownRow) planAnnouncementLocked(row registration, now time.Duration) {
 func (l *Log) unregister() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	if _, err := l.write(ctx, deletePeers, int64(l.identity.Origin)); err != nil {
+
+	deletion := deletePeer
+	if l.isTidier() {
+		deletion = deletePeers
+	}
+	if _, err := l.write(ctx, deletion, int64(l.identity.Origin)); err != nil {
 		l.cfg.Logger.Warn("this replica could not delete its registration, so logouts at the other replicas take "+
 			"400 ms for up to 30 s", "error", err)
 	}

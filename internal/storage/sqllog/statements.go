@@ -33,6 +33,7 @@ const (
 	readPeers     // -> node, data, now in milliseconds; only unexpired rows
 	readPeersFrom // node -> the same; one page, in order, from that node on
 	readSomePeers // a page of nodes -> the same
+	deletePeer    // node
 	deletePeers   // node; deletes that row and the expired ones
 
 	insertClaim  // digest, value, nonce, expiry; conflicts with an existing row

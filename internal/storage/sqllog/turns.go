@@ -72,7 +72,7 @@ func (t *turns) patienceOf(s statement) time.Duration {
 // isUpkeep reports whether a replica sends s now and then, without a user waiting for it.
 func (s statement) isUpkeep() bool {
 	switch s {
-	case registerPeer, deletePeers, deleteClaims, saveClock, readKey, readSettings, saveSettings:
+	case registerPeer, deletePeer, deletePeers, deleteClaims, saveClock, readKey, readSettings, saveSettings:
 		return true
 	}
 	return false
