@@ -58,7 +58,11 @@ var upgrades = map[string]map[string]string{
 		inDatabase:                              "cannot go from jetstream to sql",
 		"store.kind=disk":                       "cannot go from jetstream to disk",
 	},
-	bySettings: {bySettings: allowed, inDatabase: allowed},
+	bySettings: {
+		bySettings:                      allowed,
+		inDatabase + "," + withGivenKey: allowed,
+		inDatabase:                      "need the present cluster key",
+	},
 
 	"replicas=1": {
 		"replicas=5": "First upgrade with replicas=3",
