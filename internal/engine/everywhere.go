@@ -18,8 +18,9 @@ import (
 // A logout waits only for the replicas that are known to hold the list. So a new replica becomes ready only once every
 // peer knows that, and once it holds the records that those peers wrote before they knew.
 
-// introducedWithin limits how long a new replica waits for that. A peer may be frozen, or hear nothing.
-const introducedWithin = 3 * time.Second
+// introducedWithin limits how long a new replica waits for that. A peer may be frozen, or hear nothing. On an
+// overloaded machine, a healthy fleet needs several seconds.
+const introducedWithin = 10 * time.Second
 
 // isIntroduced reports whether this replica, whose heartbeats have announced its list since the given time, may become
 // ready. A member's staleness bound reaches that time when the member has echoed such a heartbeat, and this replica
