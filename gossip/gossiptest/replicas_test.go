@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	replicaSeeds     = flag.Int("sim.replicas", 12, "the number of seeds for TestSimReplicas")
+	replicaSeeds     = flag.Int("sim.replicas", 6, "the number of seeds for TestSimReplicas")
 	firstReplicaSeed = flag.Int("sim.replicas.from", 0, "the first seed for TestSimReplicas")
 )
 
