@@ -14,7 +14,7 @@ import (
 const renewFigures = "go test ./docs -run PerformancePage -update-reference"
 
 // performancePages are the pages in docs/performance. Each has a template of the same name in docs/figures.
-var performancePages = []string{"replicas", "checks", "database", "servers"}
+var performancePages = []string{"replicas", "checks", "database", "fleets", "servers"}
 
 func templateOf(page string) string { return "docs/figures/" + page + ".tmpl" }
 
