@@ -20,7 +20,7 @@ type Review struct {
 }
 
 func (v *Verifier) reviewToken(a *signedToken) {
-	if !v.hasTriedKeys.Load() { // A store for each token would slow parallel checks down.
+	if !v.hasTriedKeys.Load() { // A write for every token would make parallel checks contend.
 		v.hasTriedKeys.Store(true)
 	}
 
@@ -37,7 +37,7 @@ func (v *Verifier) reviewRefusal(err error, r verifyOptions) {
 }
 
 // reviewBadSignature warns if the very first token has a bad signature, as in a service with the wrong secret.
-// Later tokens prove nothing about the keys, so a forger can cause at most this one line.
+// It ignores all later tokens, so forged tokens can cause at most one log line.
 func (v *Verifier) reviewBadSignature() {
 	if !v.hasTriedKeys.Swap(true) {
 		v.config.Logger.Warn("the first token's signature fits none of this service's keys; if every request gets 401, " +

@@ -84,7 +84,10 @@ func (s *seen) noteSigned(a *signedToken) {
 	}
 	hasOtherSub := a.names != nil && a.names.replaced.Subject != ""
 	if hasOtherSub && a.isAccessToken() && a.forAudience(nil) {
-		s.links.note(a) // Such a link adds a revocation to the user's logout.
+		// Such a link adds a revocation to the user's logout. It must not replace another link that does so.
+		if old := s.links.slot(a.Token.Subject).Load(); old == nil || old.sub == "" {
+			s.links.note(a)
+		}
 	}
 	if (a.Type == TypeRefresh || a.claims.marks.access) && !s.tokenKinds.Load() {
 		s.tokenKinds.Store(true)

@@ -67,6 +67,7 @@ var upgrades = map[string]map[string]string{
 	"replicas=1": {
 		"replicas=5": "First upgrade with replicas=3",
 		"replicas=1,members=false,settings.store.kind=jetstream,nats.url=nats://nats:4222": "from disk to jetstream",
+		"replicas=3,members=false,settings.store.kind=jetstream,nats.url=nats://nats:4222": "from disk to jetstream",
 	},
 	"replicas=2": {"replicas=3": "First upgrade with replicas=3 and members=false"},
 	"replicas=6": {"replicas=3": "First upgrade with replicas=4", "replicas=4": allowed},
@@ -85,7 +86,7 @@ func TestUpgradesThatTheChartRefuses(t *testing.T) {
 	r.createSecret("new-port", map[string]string{"database.url": "postgres://app@db/shop?port=5433"})
 	r.createSecret("new-login", map[string]string{
 		"cluster.key":  "current " + r.secrets["cluster.key"] + "accepted " + newKey(),
-		"database.url": "postgresql://next:changed@db:5432/shop?sslmode=require\n",
+		"database.url": "postgresql://next:changed@db:5432/shop?sslmode=require&port=5432\n",
 	})
 
 	for running, changes := range upgrades {

@@ -149,7 +149,7 @@ public class Backend {
         String query = request.getRequestURI().getRawQuery();
         String value = query == null ? "" : URLDecoder.decode(query.replaceFirst("^[^=]*=", ""), UTF_8);
         Identity who = identity(request.getRequestHeaders());
-        boolean isAnonymous = who.subject().isEmpty(); // Such a request has bypassed the proxy's check.
+        boolean isAnonymous = who.subject().isEmpty(); // This is no check of permissions.
         Answer refusal = new Answer(401, "null");
 
         return switch (request.getRequestMethod() + " " + request.getRequestURI().getPath()) {

@@ -78,7 +78,7 @@ async function resetPassword(link) {
   return ask("POST", `/v1/subjects/${encodeURIComponent(used.sub)}/password-changed`, adminToken(), {});
 }
 
-// A request without an identity has bypassed the proxy's check.
+// A request without an identity has shown no valid token. This is no check of permissions.
 function ifLoggedIn(request, action) {
   return () => (request.headers["x-auth-subject"] ? action() : [401, null]);
 }

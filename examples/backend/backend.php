@@ -127,7 +127,7 @@ function resetPassword(string $link): array
     return ask('POST', '/v1/subjects/' . rawurlencode($used['sub']) . '/password-changed', adminToken(), []);
 }
 
-// A request without an identity has bypassed the proxy's check.
+// A request without an identity has shown no valid token. This is no check of permissions.
 $isAnonymous = identity()['subject'] === '';
 
 [$status, $answer] = match ($_SERVER['REQUEST_METHOD'] . ' ' . parse_url($_SERVER['REQUEST_URI'], PHP_URL_PATH)) {

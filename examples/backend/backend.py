@@ -99,7 +99,7 @@ def reset_password(link: str) -> Answer:
 
 def application(environ: Environ, start_response: Callable[[str, list[tuple[str, str]]], object]) -> list[bytes]:
     def if_logged_in(action: Callable[[], Answer]) -> Callable[[], Answer]:
-        """A request without an identity has bypassed the proxy's check."""
+        """A request without an identity has shown no valid token. This is no check of permissions."""
         return action if environ.get("HTTP_X_AUTH_SUBJECT") else lambda: (401, None)
 
     query = {name: values[0] for name, values in parse_qs(environ["QUERY_STRING"]).items()}

@@ -49,5 +49,8 @@ func main() {
 		}
 	}()
 	<-ctx.Done()
-	server.Shutdown(context.Background()) // finishes the open requests before the guard closes
+
+	draining, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	server.Shutdown(draining) // finishes the open requests before the guard closes
 }

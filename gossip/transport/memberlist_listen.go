@@ -88,8 +88,8 @@ func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
 	}
 	if isReplicaWithSeeds := m.cfg.SparseChecks && len(m.cfg.Join) > 0; isReplicaWithSeeds {
 		// A replica that misses the news of a new member cannot send it a logout until the next exchange of members, and
-		// may have no database to make up for that. From ten members on, the news misses about e^(-2 × RetransmitMult) of
-		// them: 2 % with the default for loopback, 0.03 % with the default for a LAN, and 0.0006 % with this value.
+		// may have no database to make up for that. Among ten or more members, each misses the news with a probability of
+		// about e^(-2 × RetransmitMult). That is 2 % by default on loopback, 0.03 % on a LAN, and 0.0006 % with this value.
 		cfg.RetransmitMult = 6
 	}
 	cfg.GossipInterval = gossipEvery

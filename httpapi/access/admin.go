@@ -212,7 +212,8 @@ func (ru *Rules) scoped(r *http.Request) (name string, err error) {
 	if err != nil {
 		return "", err
 	}
-	// Verify would learn from a token that the scope below refuses.
+	// Unlike Verify, VerifyFresh does not record the token as accepted. Its scope may still be wrong, and a refused token
+	// must not narrow later logouts; see token/seen.go.
 	verified, err := ru.verifier.VerifyFresh(r.Context(), raw, token.Freshness{})
 	if err != nil {
 		return "", err

@@ -74,7 +74,8 @@ func (e *Endpoints) ReceiverOnly(next handler) handler {
 // client returns the receiver to which the access token raw was issued, or "" if it is not such
 // a token. The scopes are those of the CAEP Interoperability Profile.
 func (e *Endpoints) client(r *http.Request, raw string) (name string, err error) {
-	// Verify would learn from a token that the scopes below refuse.
+	// Unlike Verify, VerifyFresh does not record the token as accepted. Its scope may still be wrong, and a refused token
+	// must not narrow later logouts; see token/seen.go.
 	v, err := e.Verifier.VerifyFresh(r.Context(), raw, token.Freshness{})
 	if err != nil {
 		if problem.OfNode(err) {

@@ -12,7 +12,8 @@ import (
 
 // registeredOnly admits the messages of the replicas that use this node's own database. A copy of the database holds
 // the key, or runs with the same given one, so the encryption does not keep the copy's replicas out. A node with seeds
-// or NATS admits everybody with the key, because its operator has said where its peers are.
+// or NATS admits everybody with the key, because its operator has said where its peers are. A replica of a large fleet
+// admits everybody's records while it cannot use the database.
 type registeredOnly struct {
 	database *databaseStorage
 	state    *nodeState

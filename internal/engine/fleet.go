@@ -42,7 +42,7 @@ func (f *fleetReplica) observe(m gossip.Message) {
 		return
 	}
 	if _, isLeave := m.Body.(*gossip.Leave); isLeave {
-		f.Recheck(uint64(m.From)) // Its clock must stop counting.
+		f.Recheck(uint64(m.From)) // Logouts allow for that replica's clock for as long as it is listed.
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		maps.DeleteFunc(f.left, func(o gossip.Origin, _ bool) bool { return !f.IsRegistered(uint64(o)) })

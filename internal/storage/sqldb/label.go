@@ -58,8 +58,8 @@ func (s *Server) annotate(text string, l label) string {
 }
 
 // askForRunning counts the statements that contain $1, and have run for $2 seconds. A role needs no privilege to see
-// its own statements. A PostgreSQL login that has taken its group's role cannot see them, so set_config returns to the
-// login for this one statement.
+// its own statements. After SET ROLE to a group, PostgreSQL hides the login's statements, so set_config resets the
+// role for this one statement.
 var askForRunning = SQL{
 	Postgres: `SELECT count(*) FROM pg_stat_activity WHERE (SELECT set_config('role', 'none', true)) IS NOT NULL
 		AND state = 'active' AND pid <> pg_backend_pid()

@@ -161,7 +161,7 @@ func (f *readFreshness) report(cause error) {
 	f.isReported = true
 	f.reports++
 	if telemetry.ShouldLog(f.reports) {
-		f.log.Warn("reads are slow or fail, so checks do not wait for the database until it recovers; a "+
+		f.log.Warn("reads are slow or failing, so checks do not wait for the database; until it recovers, a "+
 			"token may pass here after its logout, unless gossip delivers that logout", "error", cause, "so_far", f.reports)
 	}
 }

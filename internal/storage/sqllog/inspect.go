@@ -56,8 +56,8 @@ func (p pool) findList(ctx context.Context, givenKey []byte) (sighting, error) {
 	case givenKey != nil:
 		found.key = givenKey
 	case found.key == nil:
-		return sighting{}, sqldb.Unfit("the database does not store the list's key; set RESCIND_CLUSTER_KEY as the " +
-			"replicas have it")
+		return sighting{}, sqldb.Unfit("the database does not store the list's key; set RESCIND_CLUSTER_KEY to the " +
+			"key that the replicas use")
 	}
 	return found, nil
 }

@@ -57,7 +57,8 @@ var issuerFields = []field[Issuer]{
 		"accepted audiences (client IDs) of back-channel logout tokens; if unset, audience is used"),
 	in("logout-ends", func(i *Issuer) any { return &i.LogoutEnds },
 		"what to revoke when a logout token names both a session and a subject: session, subject or both; if unset, the "+
-			"session is revoked, and so is the subject until the node has seen an access token that names a session",
+			"session is revoked, and so is the subject until a check has accepted an access token that names a session; "+
+			"for tokens with aud, introspection counts only if audience is set",
 		"session", "subject", "both"),
 	in("events-audience", func(i *Issuer) any { return &i.EventsAudience },
 		"accepted audiences of the issuer's security events; if unset, all its events are rejected"),
@@ -111,8 +112,8 @@ var issuerFields = []field[Issuer]{
 		"set to true to accept tokens that look like ID tokens (nonce, at_hash, c_hash), or that have an events claim "+
 			"that is not a security event; set audience too"),
 	in("forward-claims", func(i *Issuer) any { return &i.ForwardClaims },
-		"additional claims that /v1/check returns as headers, such as {realm_access.roles: X-Auth-Roles}; also list "+
-			"these headers in your proxy's configuration"),
+		"additional claims that /v1/check returns as headers, such as {realm_access.roles: X-Auth-Roles}; begin "+
+			"their names with X-Auth-, and list them in your proxy's configuration"),
 	in("decryption-keys-file", func(i *Issuer) any { return &i.DecryptionKeysFile },
 		"file with the keys that decrypt encrypted tokens (JWE); if unset, encrypted tokens are rejected"),
 	in("allow-unsigned-jwe", func(i *Issuer) any { return &i.AllowUnsignedJWE },

@@ -61,5 +61,6 @@ key: {{ regexFind "[A-Za-z0-9+/]{43}" $keys | quote }}
 {{- define "rescind.databaseOf" -}}
 {{- $address := regexReplaceAll "^.*(@|://)" (splitList "?" . | first) "" }}
 {{- regexReplaceAll ":(5432|3306)/" $address "/" }}
-{{- regexFindAll "(?i)(host|port|sock|socket|socketPath|dbname|schema|search_path)(=|%3D)[^&]*" . -1 | sortAlpha | join "&" }}
+{{- $withoutDefaultPort := regexReplaceAll "\\bport=(5432|3306)\\b" . "" }}
+{{- regexFindAll "(?i)(host|port|sock|socket|socketPath|dbname|schema|search_path)(=|%3D)[^&]*" $withoutDefaultPort -1 | sortAlpha | join "&" }}
 {{- end }}

@@ -26,7 +26,8 @@ is no rolling update, so all old pods stop at once. A StatefulSet also stops its
 {{- $crossesDatabase := and (ne (eq $from "sql") (eq $to "sql")) (not $takesOver) }}
 {{- $hadDisks := empty $workload | ternary (eq $from "disk") (not (empty $set)) }}
 {{- $changesWorkload := ne $hadDisks (eq $.Values.store.kind "disk") }}
-{{- $movesOnlyPod := and $hadDisks (ne $from $to) (eq (int $.Values.replicas) 1) }}
+{{- $fewestPods := min $.Values.replicas (dig "spec" "replicas" $.Values.replicas $set) }}
+{{- $movesOnlyPod := and $hadDisks (ne $from $to) (eq $fewestPods 1) }}
 {{- $stopsAllPods := or $changesWorkload $movesOnlyPod }}
 {{- $outlivesPods := and (eq $from $to) (has $to (list "sql" "jetstream")) }}
 {{- if or $crossesDatabase (and $stopsAllPods (not $outlivesPods)) }}
