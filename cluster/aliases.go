@@ -2,7 +2,10 @@
 
 package cluster
 
-import "rescind/internal/engine"
+import (
+	"rescind/gossip/transport"
+	"rescind/internal/engine"
+)
 
 // BoundKind says which revocations a staleness bound covers. A bound of 2 s means that the node holds every covered
 // revocation that was acknowledged more than 2 s ago.
@@ -534,3 +537,44 @@ type Status = engine.Status
 //		Crowded          uint64 // how often opening a file failed because the process was out of descriptors
 //	}
 type StoreStats = engine.StoreStats
+
+// TransportStatus is a snapshot of a transport's condition. Counters start at 0 when the transport is created. They count a
+// message once for each destination, and a NATS broadcast has one destination.
+//
+// Only the field Alone proves that there are no other members; Members is also 0 when they are merely unreachable. For
+// NATS, Alone means that the connection and its subscriptions have worked for two seconds and no message has ever
+// arrived. For Memberlist, it means that there are no seed addresses, or that every seed turned out to be this node. A
+// seed that refuses the connection, does not respond or has another key keeps Alone false.
+//
+//	type TransportStatus struct {
+//		Name       string // "gossip" or "nats"
+//		Connected  bool   // The transport reaches another member, or is subscribed at a NATS server.
+//		Address    string // the listening address, or the NATS server's address without credentials
+//		Alone      bool   // The transport works and has established that there are no other members.
+//		Members    int    // the number of other live members; always 0 for NATS
+//		Advertised string // the address that this node advertises to other members; empty for NATS
+//		Unreached  string // why other members cannot reach the advertised address; empty if no problem is known
+//		Paths      []Path // connectivity to each live member; empty until the caller copies in Memberlist.Paths
+//		Largest    int    // the current size limit of a message in bytes; 0 while disconnected
+//		Regional   bool   // Some members are meant to be reachable only through another transport.
+//		Refusal    string // why authentication with the server fails; empty if no problem is known
+//
+//		Sent, SentBytes         uint64 // messages passed to the network
+//		Received, ReceivedBytes uint64 // messages passed to the handler
+//		Dropped                 uint64 // messages not sent: queue full, too large, disconnected, failed or closed
+//		TooLarge                uint64 // the dropped messages that exceeded Largest; always 0 for Memberlist
+//		Overrun                 uint64 // incoming messages lost because the handler was too slow
+//		Refused                 uint64 // connections refused by a resource limit; always 0 for NATS
+//		Errors                  uint64 // failed sends, joins and connections, and malformed messages
+//		Reconnects              uint64 // reconnections to a server; always 0 for Memberlist
+//		LoginsRefused           uint64 // connections that failed authentication; always 0 for Memberlist
+//
+//		// Foreign counts the messages that were encrypted with an unknown key. The NATS transport does not inspect
+//		// messages, so it leaves Foreign at 0, and the caller must count the messages that it fails to decrypt.
+//		Foreign   uint64
+//		ForeignAt time.Time // when the latest message with an unknown key arrived, or zero
+//
+//		LastError   string    // the text of the latest error, with credentials removed
+//		LastErrorAt time.Time // when the latest error occurred, or zero
+//	}
+type TransportStatus = transport.Status

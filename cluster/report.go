@@ -5,7 +5,6 @@ import (
 	"rescind/filter"
 	"rescind/follow/stream"
 	"rescind/gossip"
-	"rescind/gossip/transport"
 	"rescind/internal/engine"
 )
 
@@ -21,11 +20,6 @@ type FilterStats = filter.Stats
 
 // CompareStats counts anti-entropy rounds by result. In each round, a node compares its set with a peer's.
 type CompareStats = gossip.CompareStats
-
-// TransportStatus is the state of one transport, either memberlist or NATS. Name is "gossip" or "nats", and Connected
-// reports that the transport reaches another member or a NATS server. For the diagnostic fields, see
-// [rescind/internal/network/delivery.Status].
-type TransportStatus = transport.Status
 
 // FollowStats is a snapshot of the feed that a node serves to its followers.
 type FollowStats = stream.Stats

@@ -131,5 +131,6 @@
 //	otherstore.go   otherStore        keeps nodes apart that cannot share a list
 //	static.go       staticMembership  admits a configured list, and works with majorities; its parts are in static_*.go
 //
-// Package internal/wire holds the message formats, and internal/quorum the arithmetic of majorities.
+// [rescind/gossip/internal/wire] holds the message formats, and documents the messages' fields. Package internal/quorum
+// holds the arithmetic of majorities.
 package gossip

@@ -8,7 +8,7 @@ import (
 	"rescind/internal/wiring/config"
 )
 
-// These types read and hold the settings.
+// These types read and hold the settings. [rescind/internal/wiring/config] documents their fields and methods.
 type (
 	Loader = config.Loader
 	Config = config.Config
@@ -22,7 +22,8 @@ type (
 	Store   = config.Store
 )
 
-// These types describe the settings, and what is wrong with their values.
+// These types describe the settings, and what is wrong with their values. [rescind/internal/wiring/config] documents
+// their fields and methods.
 type (
 	Setting = config.Setting
 	Field   = config.Field
