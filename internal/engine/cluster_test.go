@@ -84,6 +84,11 @@ func newRigWith(t testing.TB, n int, gossip, nats bool, change func(*Config)) *r
 		fixtures.Eventually(t, "everybody known", func() bool {
 			return n.Staleness().Known && len(n.state.ackMembers()) == len(r.nodes)-1
 		})
+
+		// A node with a disk that a test cuts off before this would confirm no revocation; see confirmGate.
+		if n.state.traits.acksNeedEcho && !n.state.traits.inMemory {
+			fixtures.Eventually(t, "a peer counts the node", func() bool { return n.state.latest().counted })
+		}
 	}
 	return r
 }
