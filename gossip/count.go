@@ -66,13 +66,17 @@ func (c *Core) SurveyTargets(now time.Duration) (reached, missing []Origin) {
 func (m *memoryMembership) recount(now time.Duration) {
 	announced := m.count.Standing()
 	m.decisions = m.count.Decide(m.countInput(now))
+
+	// AwaitsOlderList can wait for the next heartbeat. In a young list, it changes at every replica whenever one starts
+	// or stops, and only starting nodes read it.
+	announced.AwaitsOlderList = m.decisions.AwaitsOlderList
 	if m.count.Standing() != announced {
 		m.core.heartbeats.sendBy(now)
 	}
 	for _, p := range m.peers.all() {
 		// A stopped peer stays listed while a live peer has records of it that this node lacks, because the staleness
 		// bound must not advance until those records arrive.
-		isGone := slices.Contains(m.decisions.Gone, p.origin) && !m.lacksRecordsOf(now, p)
+		isGone := slices.Contains(m.decisions.Gone, p.origin) && !m.lacksRecordsOf(now, p) && !m.awaitsReportOn(now, p)
 		if isGone || slices.Contains(m.decisions.Forgotten, p.origin) {
 			m.peers.remove(now, p)
 		}
@@ -123,6 +127,15 @@ func (p *peer) standing() wire.Standing {
 func (m *memoryMembership) lacksRecordsOf(now time.Duration, p *peer) bool {
 	return slices.ContainsFunc(m.peers.all(), func(q *peer) bool {
 		return q.alive(now) && !m.peers.holds(q.current.vector.entry(p.origin))
+	})
+}
+
+// awaitsReportOn reports whether some live peer last reported on the stopped peer p while p may still have been running.
+// That peer may hold later records of p.
+func (m *memoryMembership) awaitsReportOn(now time.Duration, p *peer) bool {
+	return slices.ContainsFunc(m.peers.all(), func(q *peer) bool {
+		report, hasReport := q.current.vector.lookup(p.origin)
+		return q.alive(now) && hasReport && report.Age < p.liveness.interval()
 	})
 }
 

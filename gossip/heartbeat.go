@@ -36,6 +36,9 @@ type peerHeartbeats struct {
 	// lets each node confirm a heartbeat of the other within one round trip.
 	greet bool
 
+	// unsyncedAt is when the peer last said that it has not caught up.
+	unsyncedAt time.Duration
+
 	// disputed is set when the peer sends a heartbeat with a lower epoch than other nodes have reported for the peer.
 	// Those reports may be false, so this node still confirms the heartbeat; see heartbeater.answers. Epoch and Seq
 	// hold the epoch and the number of the latest such heartbeat. The field is zero if there is none to confirm.
@@ -79,7 +82,7 @@ func (h *heartbeater) tick(now time.Duration) {
 		h.nextAt = now + HeartbeatEvery
 		return
 	}
-	if mustSpeedUp := h.pace.update(now); mustSpeedUp || now >= h.nextAt {
+	if mustSpeedUp := h.pace.update(); mustSpeedUp || now >= h.nextAt {
 		h.nextAt = h.pace.next(now)
 		h.send(now, 0)
 		h.core.membership.afterBroadcast(now)
@@ -262,7 +265,9 @@ func (h *heartbeater) stepHeartbeat(now, sentAt time.Duration, p *peer, m *Messa
 	p.liveness.seenDirectly(now, sentAt, b.echoed)
 	p.liveness.setSlowdown(b.Slowdown)
 	p.current.echo.observeHead(b.Head)
-	if b.Synced && !p.isSynced() {
+	if !b.Synced {
+		p.current.heartbeats.unsyncedAt = sentAt
+	} else if !p.isSynced() {
 		c.antiEntropy.peerCaughtUp(now, p)
 	}
 	p.name = b.Name

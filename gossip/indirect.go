@@ -72,7 +72,9 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 			return
 		}
 	}
-	p.liveness.seenIndirectly(now, v.Age)
+	if !p.hasReportedHeartbeat(v) {
+		p.liveness.seenIndirectly(now, v.Age)
+	}
 	p.liveness.assumeSlowdownOf(&reporter.liveness)
 	if !p.isDirectlyReachable(now) {
 		h.core.enter(now, p, v.At.Epoch)
@@ -90,6 +92,14 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 	if v.Counts && reporter.admission.isAdmitted() && reporter.hasEchoed() {
 		p.admission.vouch()
 	}
+}
+
+// hasReportedHeartbeat reports whether this node has itself received the heartbeat of p that the report v names, or a
+// later one. Such a report says nothing new about whether p runs. Its age omits the time that the report has spent in
+// transit, so members that repeated each other's reports would keep a dead peer alive.
+func (p *peer) hasReportedHeartbeat(v VectorEntry) bool {
+	claims := &p.current.claims
+	return claims.hasHeartbeat() && v.At.Epoch == p.epoch() && v.Echo <= claims.heartbeatNumber()
 }
 
 // introduce adds a node to the peer table when this node first learns of it from v, an entry in reporter's version

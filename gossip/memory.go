@@ -175,11 +175,11 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 	}
 }
 
-// expectsPeer reports whether this starting node has just learned of a live peer whose own heartbeat has not arrived.
+// expectsPeer reports whether this starting node knows of a live peer whose own heartbeat has not arrived.
 // That peer may not know this node either, so its logouts would not wait for this node.
 func (m *memoryMembership) expectsPeer(now time.Duration) bool {
 	return m.start == 0 && now-m.core.started < knownByOthers && slices.ContainsFunc(m.peers.all(), func(p *peer) bool {
-		return p.alive(now) && !p.current.claims.hasHeartbeat() && !p.learnedEpochBefore(now-aliveWithin)
+		return p.alive(now) && !p.current.claims.hasHeartbeat()
 	})
 }
 

@@ -64,6 +64,11 @@ func (m *memoryMembership) wasFrozen(now time.Duration) bool {
 	return now-m.runningAt > frozenAfter && !m.core.readiness.isFirstNode()
 }
 
+// mayHaveMissedReplicas reports whether this node is cut off from the majority, or has yet to catch up with it.
+func (m *memoryMembership) mayHaveMissedReplicas() bool {
+	return !m.decisions.Majority || m.absentAt != 0
+}
+
 // trackRejoin updates m.absentAt. No peer's bound covers the logouts of replicas that came and went while this node was
 // frozen or in a minority. Afterwards this node therefore stays stale until the heartbeats have had time to report
 // those replicas, and until it holds their records.

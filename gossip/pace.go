@@ -22,8 +22,12 @@ const (
 	// stays below RelaxedStaleness.
 	slowProofWithin = 7500 * time.Millisecond
 
-	// overdueAfter is how late a slow heartbeat or its echo may be before this node asks for fast heartbeats.
+	// overdueAfter is how late a slow heartbeat or its echo may be before it counts as missing.
 	overdueAfter = 4 * HeartbeatEvery
+
+	// startsWithin is how long a replica may take to become ready once it holds the list. Its impatience speeds up the
+	// whole cluster only after that.
+	startsWithin = 5 * time.Second
 
 	// minRelaxedForgetAfter is the shortest Config.ForgetAfter that allows slow heartbeats. With a shorter one, a node
 	// could remove a healthy peer between two of them.
@@ -35,9 +39,12 @@ const (
 //
 // Every member receives and verifies every heartbeat, so a fixed interval makes each member's work grow with the
 // cluster. A member therefore slows down while it and all of its peers are patient. A member is patient if it holds a
-// list, nobody has asked it for a tight staleness bound, and all of its peers' heartbeats arrive on time. One impatient
-// member returns the whole cluster to HeartbeatEvery. The writers of a shared log ignore each other's patience,
-// because the log bounds their staleness.
+// list, belongs to the majority, has a recent proof for every running peer, and has not been asked for a tight
+// staleness bound. One impatient member returns the whole cluster to HeartbeatEvery. The writers of a shared log ignore
+// each other's patience, because the log bounds their staleness.
+//
+// A deploy must not speed up the cluster, because logouts would queue behind the heartbeats and miss their deadline. So
+// a starting replica gets echoes that go to it alone, and a silent replica changes nobody's pace.
 //
 // The pace never affects the truth of a staleness bound, which only echoes prove. It affects the size of the bound, and
 // how long a stopped member counts as alive.
@@ -56,19 +63,22 @@ func (c *Core) SetHurry(hurried bool) { c.heartbeats.pace.hurried = hurried }
 
 // update reconsiders whether this node is patient. It reports whether this node has slowed down and must return to
 // HeartbeatEvery at once.
-func (p *pace) update(now time.Duration) (mustSpeedUp bool) {
-	p.patient = p.isPatient(now)
+func (p *pace) update() (mustSpeedUp bool) {
+	p.patient = p.isPatient()
 	return p.slowdown > 0 && !p.mayBeSlow()
 }
 
-func (p *pace) isPatient(now time.Duration) bool {
+func (p *pace) isPatient() bool {
 	c := p.core
 	if p.hurried || !c.Synced() || c.cfg.ForgetAfter < minRelaxedForgetAfter {
 		return false
 	}
+	if m, ok := c.membership.(*memoryMembership); ok && m.mayHaveMissedReplicas() {
+		return false
+	}
 	return !slices.ContainsFunc(c.peers.all(), func(q *peer) bool {
-		isOnTime := q.liveness.isOnTime(now) && q.bound.proven && now-q.bound.asOf < slowProofWithin+overdueAfter
-		return p.matters(q) && (!isOnTime || c.cfg.Memory == nil)
+		hasRecentProof := q.bound.proven && q.liveness.lastSeen()-q.bound.asOf < slowProofWithin+overdueAfter
+		return p.matters(q) && (!hasRecentProof || c.cfg.Memory == nil)
 	})
 }
 
@@ -83,13 +93,31 @@ func (p *pace) mayBeSlow() bool {
 // shared log, so it matters only once that log has been read again.
 func (p *pace) matters(q *peer) bool {
 	c := p.core
-	mayUseLog := c.cfg.Memory == nil && !q.isInMemory() && c.loggedAsOf != 0 && c.loggedAsOf < q.current.enteredAt
+	if c.cfg.Memory != nil {
+		return p.isMember(q) && q.liveness.isOnTime(c.tickedAt) && !p.isStarting(q)
+	}
+	mayUseLog := !q.isInMemory() && c.loggedAsOf != 0 && c.loggedAsOf < q.current.enteredAt
 	return p.isMember(q) && !q.usesSharedLog() && !mayUseLog
+}
+
+// isStarting reports whether q is new to this node, or lacked the list a moment ago.
+func (p *pace) isStarting(q *peer) bool {
+	since := max(q.current.enteredAt, q.current.heartbeats.unsyncedAt)
+	return !q.hasStore() && p.core.tickedAt-since < startsWithin
 }
 
 // isTooSlowFor reports whether q is starting, and would wait too long for this node's next periodic heartbeat.
 func (p *pace) isTooSlowFor(q *peer) bool {
-	return p.slowdown > 0 && q.usesSharedLog() && !q.isSynced() && !q.hasLeft()
+	if p.slowdown == 0 || q.hasLeft() {
+		return false
+	}
+	if p.core.cfg.Memory == nil {
+		return q.usesSharedLog() && !q.isSynced()
+	}
+
+	// A replica in memory needs an echo from every peer twice: before it copies the list, and before it becomes ready.
+	isCopying := q.hasEchoed() && !q.isSynced()
+	return p.isStarting(q) && !isCopying && !q.current.claims.latestHeartbeat().Patient
 }
 
 func (p *pace) isMember(q *peer) bool {

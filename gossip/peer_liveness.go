@@ -63,6 +63,9 @@ func (l *liveness) assumeSlowdownOf(reporter *liveness) {
 	l.slowdown = max(l.slowdown, reporter.slowdown)
 }
 
+// interval returns the longest time that the peer waits between two periodic heartbeats.
+func (l *liveness) interval() time.Duration { return HeartbeatEvery + l.slowdown }
+
 // aliveFor returns how long the peer counts as alive after a heartbeat. That is always more than two intervals.
 func (l *liveness) aliveFor() time.Duration { return aliveWithin + 2*l.slowdown }
 
@@ -70,7 +73,7 @@ func (l *liveness) isAlive(now time.Duration) bool { return l.silence(now) < l.a
 
 // isOnTime reports whether the peer's next heartbeat is not overdue yet.
 func (l *liveness) isOnTime(now time.Duration) bool {
-	return l.silence(now) < HeartbeatEvery+l.slowdown+overdueAfter
+	return l.silence(now) < l.interval()+overdueAfter
 }
 
 // remove records that an administrator has removed the peer. A later heartbeat of the peer clears the mark, unless that

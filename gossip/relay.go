@@ -146,7 +146,8 @@ func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due 
 			q.current.relays[p.origin] = path
 		}
 		path.observe(now, r.patience(p, q), echo, latest)
-		if max(echo.Epoch, path.relayed.Epoch) < p.epoch() {
+		isUnknown := max(echo.Epoch, path.relayed.Epoch) < p.epoch()
+		if isUnknown && !p.lacksList() && !q.lacksList() {
 			// p has started a new epoch, and q has confirmed none of its heartbeats yet. Relay one at once, because
 			// until q receives it, q may leave p out of its staleness bound.
 			path.next, path.due = p.current.claims.signedHeartbeat(), -1
@@ -162,21 +163,32 @@ func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due 
 	return due
 }
 
+// lacksList reports whether p is a replica in memory that holds no list yet. Such a replica writes nothing and states no
+// staleness bound, so it can wait for a direct route. Otherwise every member would relay every other member's heartbeat
+// to it.
+func (p *peer) lacksList() bool { return p.isInMemory() && !p.isSynced() }
+
+// hasRelayableHeartbeat reports whether p's latest heartbeat is current. The receiver takes a relayed heartbeat as a sign
+// of life, so an old one would revive a dead peer.
 func hasRelayableHeartbeat(now time.Duration, p *peer) bool {
 	m := p.current.claims.signedHeartbeat()
-	return m != nil && m.Epoch == p.epoch() && p.alive(now)
+	isCurrent := p.liveness.silence(now) < max(aliveWithin, p.liveness.interval())
+	return m != nil && m.Epoch == p.epoch() && !p.hasLeft() && isCurrent
 }
 
 // patience returns how long q may lack a heartbeat of p before this node relays it. The wait is staggered, so that a
 // few lost heartbeats do not make every node relay. The nodes are ordered by origin, starting after p. One node relays
 // first, two more join a heartbeat interval later, then four more, and so on.
+//
+// The wait includes p's slowdown. p may have sent its latest heartbeat to this node alone, and q then catches up only
+// with p's next periodic one.
 func (r *heartbeatRelay) patience(p, q *peer) time.Duration {
 	n := len(r.peers.all())
 	between := (r.peers.rank(r.self) - r.peers.rank(p.origin) - 1 + n) % n
 	if q.origin-p.origin < r.self-p.origin {
 		between--
 	}
-	return relayAfter + time.Duration(bits.Len(uint(between+1))-1)*HeartbeatEvery
+	return relayAfter + p.liveness.slowdown + time.Duration(bits.Len(uint(between+1))-1)*HeartbeatEvery
 }
 
 // delivered reports whether the receiver's echo confirms the heartbeat that this node relayed last. It returns false

@@ -205,8 +205,9 @@ func TestReadyBehindCutLinks(t *testing.T) {
 		within        time.Duration
 	}{
 		{3, -1, []int{1}, 15 * time.Second},
-		{4, 0, []int{1}, 15 * time.Second},
-		{4, 2, []int{1}, 15 * time.Second},
+		// The cutter may get 16 rounds in a row, which take 7 s.
+		{4, 0, []int{1}, 20 * time.Second},
+		{4, 2, []int{1}, 20 * time.Second},
 		{5, -1, []int{1, 2, 3}, 30 * time.Second},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {

@@ -18,7 +18,7 @@ func relaxedFleet(t *testing.T, n int) *fleet {
 	f.mustReach(t, "a cold start", 10*time.Second, f.hasOneList)
 	f.scaleTo(n, f.kill)
 	f.mustReach(t, "scaling up", 3*time.Second, f.hasOneList)
-	f.watch(t, 5*time.Second, func() {})
+	f.watch(t, 6*time.Second, func() {})
 	return f
 }
 

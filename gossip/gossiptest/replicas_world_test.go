@@ -28,6 +28,9 @@ type fleet struct {
 	loss         float64
 	largest      int // the most replicas that a fault scales to
 
+	delay time.Duration                            // Every message takes this much longer.
+	drops func(to *replica, m gossip.Message) bool // Unless it is nil, this function selects messages to lose.
+
 	replicas []*replica // the running replicas
 	started  int
 	queue    map[time.Duration][]letter
@@ -137,7 +140,9 @@ func (f *fleet) step() error {
 		if err != nil {
 			return err
 		}
-		f.deliver(l.to, m)
+		if f.drops == nil || !f.drops(l.to, m) {
+			f.deliver(l.to, m)
+		}
 	}
 	delete(f.queue, f.now)
 	for _, r := range f.replicas {
@@ -250,7 +255,7 @@ func (f *fleet) send(from *replica, out gossip.Outgoing) {
 			if f.gossip && from.mesh == to.mesh {
 				_, to.roster[from] = out.Message.Body.(*gossip.Leave)
 			}
-			at := f.now + fleetTick + f.upTo(2*fleetTick)
+			at := f.now + f.delay + fleetTick + f.upTo(2*fleetTick)
 			f.queue[at] = append(f.queue[at], letter{to, bytes})
 		}
 	}
