@@ -20,9 +20,6 @@ type ackWaiter struct {
 	needsSeveral bool // The call may need the acknowledgements of more than one peer.
 	isUrgent     bool // A user waits for the record to take effect everywhere.
 
-	// awaitsReplicas says that ackTracker.Await applies. Once the record is proposed, only the loop uses this field.
-	awaitsReplicas bool
-
 	stored chan struct{} // This channel is closed when this node has stored the record.
 	// This channel is closed when enough peers have the record. ackTracker.Durable assigns the field, so do not read it
 	// until ackWaiter.stored has been closed.
@@ -35,7 +32,7 @@ type ackWaiter struct {
 	origins  []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
 	inMemory int                      // How many of those peers have no storage.
 	missing  map[gossip.Origin]string // The names of the members that have not acknowledged yet.
-	awaited  []gossip.Origin          // The call also waits for these replicas, for a limited time; see everywhere.go.
+	awaited  *awaitedReplicas         // Unless this is nil, the call also waits for these; see everywhere.go.
 	requests ackRequests              // Only a replica of a large fleet sends requests.
 	// static is true if Config.Members is set. A configured member that has never been reached has no known ID, so the
 	// map ackWaiter.missing lists it under a placeholder ID.
@@ -96,11 +93,11 @@ func (w *ackWaiter) Receipt() rescind.Receipt {
 // A call of Revoke is never confirmed before its record is on this node's disk. When a member is removed, the tracker
 // drops that member's delay measurements, so memory stays bounded as members come and go.
 type ackTracker struct {
-	mu      sync.Mutex
-	unsaved []*ackWaiter // waiters whose records are not on this node's disk yet, by sequence number
-	waiting map[*ackWaiter]bool
-	late    lateReplicas
-	latest  map[gossip.Origin]gossip.PeerAck // each peer's latest acknowledgement
+	mu       sync.Mutex
+	unsaved  []*ackWaiter // waiters whose records are not on this node's disk yet, by sequence number
+	waiting  map[*ackWaiter]bool
+	replicas awaitedReplicas
+	latest   map[gossip.Origin]gossip.PeerAck // each peer's latest acknowledgement
 
 	// started holds the start times of recent calls of Revoke. It is a ring buffer, indexed by the record's sequence
 	// number.
@@ -181,11 +178,10 @@ func (t *ackTracker) Again() {
 	t.settleLocked()
 }
 
-// settleLocked completes the calls that need no further acknowledgement. No call waits for a late replica.
+// settleLocked completes the calls that need no further acknowledgement.
 func (t *ackTracker) settleLocked() {
 	for w := range t.waiting {
 		w.mu.Lock()
-		w.awaited = slices.DeleteFunc(w.awaited, func(o gossip.Origin) bool { return t.late[o] })
 		if w.settle(); w.done {
 			delete(t.waiting, w)
 		}
@@ -203,7 +199,6 @@ func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 	}
 	t.latest[a.Origin] = a
 	now := time.Now()
-	t.noteCatchUpLocked(a, now)
 	for _, w := range t.unsaved {
 		w.acked(a, now) // the peer may have stored the record before this node has
 	}
@@ -238,9 +233,6 @@ func (t *ackTracker) Meet(members []gossip.Member) {
 		t.measured = map[gossip.Origin]uint64{}
 	}
 	for _, m := range members {
-		if m.Left {
-			t.late.add(m.Origin) // No acknowledgement will come.
-		}
 		if _, met := t.measured[m.Origin]; !met {
 			t.measured[m.Origin] = t.last
 			t.windowOf(m.Origin) // create the histogram now, so that Status shows it before the first sample
@@ -260,7 +252,6 @@ func (t *ackTracker) forget(members []gossip.Member) {
 	}
 	gone := func(o gossip.Origin) bool { return !listed[o] }
 	maps.DeleteFunc(t.windows, func(o gossip.Origin, _ *telemetry.Histogram) bool { return gone(o) })
-	maps.DeleteFunc(t.late, func(o gossip.Origin, _ bool) bool { return gone(o) })
 	maps.DeleteFunc(t.latest, func(o gossip.Origin, _ gossip.PeerAck) bool { return gone(o) })
 	maps.DeleteFunc(t.measured, func(o gossip.Origin, _ uint64) bool { return gone(o) })
 }

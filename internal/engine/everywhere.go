@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"rescind"
@@ -10,10 +11,9 @@ import (
 	"rescind/internal/rules"
 )
 
-// In memory, a logout that names no ack level answers only once every reached replica enforces it, so that the client's
-// next request gets 401 wherever it arrives. This wait is separate from the wait for a confirmation, and never makes a
-// logout fail. It ends after gossip.UrgentFor. A replica that misses that deadline is late, and is not waited for again
-// until it has caught up.
+// In memory, a logout that names no ack level answers only once every replica enforces it, so that the client's next
+// request gets 401 wherever it arrives. This wait is separate from the wait for a confirmation, and never makes a
+// logout fail. It ends at a deadline, after gossip.UrgentFor.
 //
 // A logout waits only for the replicas that are known to hold the list. So a new replica becomes ready only once every
 // peer knows that, and once it holds the records that those peers wrote before they knew.
@@ -30,37 +30,81 @@ func (v *view) isIntroduced(since time.Duration) bool {
 	return !slices.ContainsFunc(v.members, mayBeUnaware) || v.at-since >= introducedWithin
 }
 
-// awaitNewReplicas makes the logouts in the batch wait for the replicas that the core has met since their calls began.
-func (l *loop) awaitNewReplicas() {
-	isInMemory := func(m gossip.Member) bool { return m.InMemory }
-	hasStore := !l.state.traits.inMemory
-	if hasStore && !slices.ContainsFunc(l.state.members(), isInMemory) {
-		return
+// awaitedReplicas is the set of replicas that logouts wait for. All waiting logouts share it, so a logout also waits for
+// a replica that this node meets during the call.
+type awaitedReplicas struct {
+	origins atomic.Pointer[[]gossip.Origin] // The slice is immutable.
+
+	// ackTracker.mu guards these fields.
+	members    []gossip.Member
+	overdueSeq uint64 // This is the latest record whose deadline has passed without all acknowledgements.
+}
+
+// update selects the awaited replicas among the members, and reports whether the set has changed.
+//
+// A replica that is merely slow may be answering checks, so every logout waits for it. Missing heartbeats alone do not
+// excuse a replica either, because this node may be the one that was frozen.
+func (r *awaitedReplicas) update() (hasChanged bool) {
+	var origins []gossip.Origin
+	for _, m := range r.members {
+		isCutOff := !m.Alive && m.Acked < r.overdueSeq
+		if m.Synced && !m.Left && !isCutOff {
+			origins = append(origins, m.Origin)
+		}
 	}
 
-	var members []gossip.Member
-	for _, p := range l.batch {
-		if !p.waiter.awaitsReplicas {
-			continue
+	previous := r.origins.Swap(&origins)
+	return previous == nil || !slices.Equal(*previous, origins)
+}
+
+// countMissing returns how many awaited replicas are not in acked. It returns 0 if r is nil.
+func (r *awaitedReplicas) countMissing(acked []gossip.Origin) (missing int) {
+	if r == nil || r.origins.Load() == nil {
+		return 0
+	}
+	for _, o := range *r.origins.Load() {
+		if !slices.Contains(acked, o) {
+			missing++
 		}
-		if members == nil {
-			members = l.core.Members(steady())
-			if hasStore {
-				members = membersInMemory(members)
-			}
-		}
-		l.writer.acks.Await(p.waiter, members)
+	}
+	return missing
+}
+
+// SetReplicas replaces the members that logouts may have to wait for.
+func (t *ackTracker) SetReplicas(members []gossip.Member) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.replicas.members = members
+	if t.replicas.update() {
+		t.settleLocked()
 	}
 }
 
-// lateReplicas is the set of late replicas. ackTracker.mu guards it.
-type lateReplicas map[gossip.Origin]bool
-
-func (l *lateReplicas) add(o gossip.Origin) {
-	if *l == nil {
-		*l = lateReplicas{}
+// replicasAmong returns the members that this node's logouts may have to wait for. A node with a store waits only for
+// the members in memory, which cannot read that store.
+func (s *nodeState) replicasAmong(members []gossip.Member) (replicas []gossip.Member) {
+	if s.traits.inMemory {
+		return members
 	}
-	(*l)[o] = true
+	for _, m := range members {
+		if m.InMemory {
+			replicas = append(replicas, m)
+		}
+	}
+	return replicas
+}
+
+// awaitNewReplicas makes logouts wait for the replicas that the core has met since the latest view. Such a replica may
+// already be ready, so the loop calls awaitNewReplicas before any logout can complete.
+func (l *loop) awaitNewReplicas() {
+	if !l.mayHaveNewReplicas {
+		return
+	}
+	l.mayHaveNewReplicas = false
+
+	if l.state.traits.inMemory || len(l.state.replicasAmong(l.state.members())) > 0 {
+		l.writer.acks.SetReplicas(l.state.replicasAmong(l.core.Members(steady())))
+	}
 }
 
 // isUrgent reports whether a revocation should take effect everywhere at once. With every store, an urgent record is
@@ -72,27 +116,9 @@ func (w *writer) isUrgent(ctx context.Context, ack rescind.Ack) bool {
 	return !optsOut && !rules.IsImport(ctx)
 }
 
-// Await makes w wait for those of the members that answer checks and are not late.
-func (t *ackTracker) Await(w *ackWaiter, members []gossip.Member) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.awaitsReplicas = true
-	for _, m := range members {
-		if isHolder(m) && !t.late[m.Origin] && !slices.Contains(w.awaited, m.Origin) {
-			w.awaited = append(w.awaited, m.Origin)
-		}
-	}
-}
-
 // isComplete reports whether the call may return. The caller holds w.mu.
 func (w *ackWaiter) isComplete() bool {
-	return !slices.ContainsFunc(w.awaited, w.lacksAckOf) && w.need(w)
-}
-
-func (w *ackWaiter) lacksAckOf(o gossip.Origin) bool {
-	return !slices.Contains(w.origins, o)
+	return w.awaited.countMissing(w.origins) == 0 && w.need(w)
 }
 
 // awaitEverywhere waits until the call that waiter tracks is complete, gossip.UrgentFor has passed, or ctx ends. After
@@ -109,29 +135,21 @@ func (w *writer) awaitEverywhere(ctx context.Context, waiter *ackWaiter) {
 	}
 }
 
-// GiveUp ends w's wait for every replica. If areLate is true, the replicas that have not acknowledged become late, and
-// no other call waits for them either. GiveUp returns how many replicas have become late.
-func (t *ackTracker) GiveUp(w *ackWaiter, areLate bool) int {
+// GiveUp ends w's wait for every replica, and returns how many replicas have not acknowledged w's record. isOverdue
+// says that they have had the whole deadline for that.
+func (t *ackTracker) GiveUp(w *ackWaiter, isOverdue bool) (missing int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	before := len(t.late)
+
 	w.mu.Lock()
-	for _, o := range w.awaited {
-		if areLate && w.lacksAckOf(o) {
-			t.late.add(o)
-		}
-	}
+	missing = w.awaited.countMissing(w.origins)
 	w.awaited = nil
 	w.mu.Unlock()
-	t.settleLocked()
-	return len(t.late) - before
-}
 
-// noteCatchUpLocked removes the sender of the acknowledgement a from the late replicas, unless the first record that
-// the sender lacks is overdue.
-func (t *ackTracker) noteCatchUpLocked(a gossip.PeerAck, now time.Time) {
-	size := uint64(len(t.started))
-	if a.Seq >= t.last || t.last-a.Seq < size && now.Sub(t.started[(a.Seq+1)%size]) < gossip.UrgentFor/2 {
-		delete(t.late, a.Origin)
+	if isOverdue && missing > 0 {
+		t.replicas.overdueSeq = max(t.replicas.overdueSeq, w.Number())
+		t.replicas.update()
 	}
+	t.settleLocked()
+	return missing
 }

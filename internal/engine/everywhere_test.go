@@ -59,30 +59,78 @@ func TestOnlyALogoutWithoutAnAckLevelIsUrgent(t *testing.T) {
 	}
 }
 
-func TestAFrozenReplicaDelaysLogoutsOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const healthy, frozen = 1, 2
-		w, seq := &writer{counters: new(counters)}, uint64(0)
-		members := []gossip.Member{{Origin: healthy, Alive: true, Synced: true}, {Origin: frozen, Alive: true, Synced: true}}
-		logOut := func(wantDelay time.Duration, wantMissed uint64) {
-			t.Helper()
-			seq++
-			waiter := newAckWaiter(time.Now(), 1, map[gossip.Origin]string{healthy: "healthy", frozen: "frozen"})
-			w.acks.Await(waiter, members)
-			w.acks.Enter(waiter, seq)
-			w.acks.Durable(seq)
-			w.acks.Acked(gossip.PeerAck{Origin: healthy, Seq: seq}, nil)
-			w.awaitEverywhere(t.Context(), waiter)
-			<-waiter.confirmed
-			delay, missed, missing := time.Since(waiter.start), w.counters.MissedDeadlines.Load(), waiter.Receipt().Missing
-			if delay != wantDelay || missed != wantMissed || !slices.Equal(missing, []string{"frozen"}) {
-				t.Fatalf("logout %d took %v and lacks %v, with %d missed deadlines", seq, delay, missing, missed)
+// deadlineRig makes logouts in virtual time. Its prompt peer acknowledges each at once, and its other peer never does.
+type deadlineRig struct {
+	writer
+	seq uint64
+}
+
+const promptPeer, otherPeer = 1, 2
+
+// setOther describes the other peer.
+func (r *deadlineRig) setOther(m gossip.Member) {
+	m.Origin = otherPeer
+	r.acks.SetReplicas([]gossip.Member{{Origin: promptPeer, Alive: true, Synced: true}, m})
+}
+
+// logOut returns how long a logout takes. It calls meanwhile before the prompt peer's acknowledgement arrives.
+func (r *deadlineRig) logOut(t *testing.T, meanwhile func()) time.Duration {
+	r.seq++
+	waiter := newAckWaiter(time.Now(), 1, nil)
+	waiter.awaited = &r.acks.replicas
+	r.acks.Enter(waiter, r.seq)
+	r.acks.Durable(r.seq)
+
+	meanwhile()
+	r.acks.Acked(gossip.PeerAck{Origin: promptPeer, Seq: r.seq}, nil)
+	r.awaitEverywhere(t.Context(), waiter)
+	<-waiter.confirmed
+	return time.Since(waiter.start)
+}
+
+func TestWhichReplicasALogoutWaitsFor(t *testing.T) {
+	for name, c := range map[string]struct {
+		peer        gossip.Member
+		wantDelayed int // The peer delays this many of three logouts.
+	}{
+		"a slow replica":       {peer: gossip.Member{Alive: true, Synced: true}, wantDelayed: 3},
+		"an unreachable one":   {peer: gossip.Member{Synced: true}, wantDelayed: 1},
+		"one without the list": {peer: gossip.Member{Alive: true}},
+		"one that has stopped": {peer: gossip.Member{Synced: true, Left: true}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &deadlineRig{writer: writer{counters: new(counters)}}
+			r.setOther(c.peer)
+			var total time.Duration
+			for range 3 {
+				total += r.logOut(t, func() {})
 			}
+
+			missed := int(r.counters.MissedDeadlines.Load())
+			if total != time.Duration(c.wantDelayed)*gossip.UrgentFor || missed != c.wantDelayed {
+				t.Errorf("%s: three logouts took %v, with %d missed deadlines", name, total, missed)
+			}
+		})
+	}
+}
+
+func TestALogoutFollowsChangesOfTheReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &deadlineRig{writer: writer{counters: new(counters)}}
+		becomeReady := func() { r.setOther(gossip.Member{Alive: true, Synced: true}) }
+		if delay := r.logOut(t, becomeReady); delay != gossip.UrgentFor {
+			t.Errorf("a logout waited %v for a replica that became ready during the call", delay)
 		}
-		logOut(gossip.UrgentFor, 1)
-		logOut(0, 1)
-		w.acks.Acked(gossip.PeerAck{Origin: frozen, Seq: seq}, nil) // The replica catches up, and freezes again.
-		logOut(gossip.UrgentFor, 2)
+
+		r.setOther(gossip.Member{Synced: true})
+		if delay := r.logOut(t, becomeReady); delay != gossip.UrgentFor {
+			t.Errorf("a logout waited %v for a replica that returned during the call", delay)
+		}
+
+		leave := func() { r.setOther(gossip.Member{Synced: true, Left: true}) }
+		if delay := r.logOut(t, func() { time.AfterFunc(time.Millisecond, leave) }); delay != time.Millisecond {
+			t.Errorf("a logout waited %v for a replica that stopped after 1ms", delay)
+		}
 	})
 }
 

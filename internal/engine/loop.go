@@ -78,6 +78,9 @@ type loop struct {
 
 	hasExpedited  bool // The core has taken urgent records, and processReady has not yet sent them.
 	natsIsStandby bool // The result of network.natsCanStandBy at lastLimits.
+
+	// mayHaveNewReplicas says that the core may have received a heartbeat since ackTracker.SetReplicas was last called.
+	mayHaveNewReplicas bool
 }
 
 // command is a function that another goroutine wants the loop to run on the core.
@@ -264,7 +267,7 @@ func (l *loop) stepNow(m gossip.Message) bool {
 	}
 	defer l.turn.Unlock()
 	l.stepDeferred()
-	l.core.Step(steady(), m)
+	l.stepCore(steady(), m)
 	l.processReady()
 	if !l.postponeTick() {
 		signal(l.network.inbox.wake)
@@ -326,6 +329,7 @@ func (l *loop) tick() error {
 // updates the core's message size limits, so that the core builds no message that the transports cannot carry.
 func (l *loop) publish() {
 	v := l.publisher.publish(l.core, l.wallAhead)
+	l.mayHaveNewReplicas = false
 	if v.at < l.lastLimits+limitsEvery {
 		return
 	}
@@ -439,7 +443,7 @@ func (l *loop) step(m arrival) (onlyRecords bool) {
 	now, inbox := steady(), l.network.inbox
 	for i := 0; ; i++ {
 		inbox.release(m)
-		l.core.Step(now, m.Message)
+		l.stepCore(now, m.Message)
 		onlyRecords = onlyRecords && isAboutRecords(m.Message)
 		if i == maxPerTurn {
 			return onlyRecords
@@ -449,6 +453,13 @@ func (l *loop) step(m arrival) (onlyRecords bool) {
 		default:
 			return onlyRecords
 		}
+	}
+}
+
+func (l *loop) stepCore(at time.Duration, m gossip.Message) {
+	l.core.Step(at, m)
+	if !isAboutRecords(m) {
+		l.mayHaveNewReplicas = true
 	}
 }
 
@@ -470,7 +481,7 @@ func (l *loop) stepDeferred() (some bool) {
 	for range waiting {
 		m := <-inbox.deferred
 		inbox.release(m)
-		l.core.Step(max(m.at, l.lastTick), m.Message)
+		l.stepCore(max(m.at, l.lastTick), m.Message)
 	}
 	return waiting > 0
 }
@@ -483,6 +494,7 @@ func (l *loop) processReady() {
 	l.records.mergeAll(r.Apply)
 	l.records.mergeRepairs(r.Heal, l.feed)
 	for _, a := range r.Acks {
+		l.awaitNewReplicas()
 		l.writer.acks.Acked(a, l.monitor.propagation)
 	}
 	if static, ok := l.mode.(quorumTracker); ok && static.trackStored(l.core) {

@@ -47,6 +47,7 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	}
 	v.lastEcho = p.trackEchoes(now, v.members)
 	p.acks.Meet(v.members)
+	p.acks.SetReplicas(p.state.replicasAmong(v.members))
 	if static, ok := p.mode.(quorumTracker); ok {
 		v.quorum = static.currentQuorum(core, now)
 	}

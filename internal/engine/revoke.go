@@ -162,7 +162,7 @@ func (w *writer) persist(ctx context.Context, start time.Time, record rescind.Re
 	waiter := newAckWaiter(start, rescind.AckLocal, nil)
 	if w.state.traits.inMemory && rules.IsUrgentUse(ctx) {
 		waiter.isUrgent, waiter.missing = true, w.state.ackMembers()
-		w.acks.Await(waiter, w.state.members())
+		waiter.awaited = &w.acks.replicas
 	}
 	if err := w.propose(ctx, record, waiter); err != nil {
 		return err
@@ -179,21 +179,10 @@ func (w *writer) newWaiter(ctx context.Context, start time.Time, ack rescind.Ack
 	waiter := newAckWaiter(start, ack, w.state.ackMembersFor(ack))
 	w.mode.requireAcks(waiter, ack)
 	waiter.isUrgent = isUrgent
-	if isUrgent && w.state.traits.inMemory {
-		w.acks.Await(waiter, w.state.members())
-	} else if isUrgent && !namesLevel {
-		w.acks.Await(waiter, membersInMemory(w.state.members())) // Those members cannot read the store.
+	if isUrgent && !namesLevel {
+		waiter.awaited = &w.acks.replicas
 	}
 	return waiter
-}
-
-func membersInMemory(members []gossip.Member) (inMemory []gossip.Member) {
-	for _, m := range members {
-		if m.InMemory {
-			inMemory = append(inMemory, m)
-		}
-	}
-	return inMemory
 }
 
 // propose queues a record for the event loop to store and replicate. The record must already be in the set. If the

@@ -251,8 +251,7 @@ type Counts[T any] struct {
 	// FirstByEpidemic is the part of FirstByGossip that memberlist's broadcast queue delivered before any direct
 	// message.
 	FirstByEpidemic T `json:"first_by_epidemic"`
-	// MissedDeadlines counts how often a replica in memory did not acknowledge a logout within 250 ms. Logouts then stop
-	// waiting for that replica until it has caught up.
+	// MissedDeadlines counts how often a replica in memory did not acknowledge a logout within 250 ms.
 	MissedDeadlines T `json:"missed_deadlines"`
 	// Replayed counts the messages that arrived a second time over the same transport. It also counts the messages that
 	// were too old for this node to tell whether they had arrived before.
