@@ -24,6 +24,9 @@ const (
 	deployUsers = 4                      // This many users log out at once.
 	deployPause = 200 * time.Millisecond // A user waits this long between two logouts.
 	deployAsked = 5                      // The next requests go to this many replicas, and to all that are starting.
+
+	// The first fleet starts in groups of this size, so that its start does not overload a small machine.
+	startedTogether = 10
 )
 
 // rollout is the load balancer and the users of a deploy.
@@ -35,6 +38,9 @@ type rollout struct {
 	serving, starting []string
 
 	logouts, failed, requests, passed atomic.Int64
+
+	delaysMu sync.Mutex      // delaysMu guards delays.
+	delays   []time.Duration // This is how long each successful logout has taken.
 }
 
 // addDeployTrial deploys a fleet of each size.
@@ -43,7 +49,8 @@ func (b *replicasBench) addDeployTrial(
 ) {
 	grid.Title = "One replica is killed, and all are replaced, while users log out"
 	grid.Columns = []report.Label{
-		{"logouts", "calls"}, {"failed", "failed"}, {"next requests", "requests"}, {"passed", "passed"}, {"s", "s"},
+		{"logouts", "calls"}, {"failed", "failed"}, {"next requests", "requests"}, {"passed", "passed"},
+		{"a logout's p50, ms", "p50_ms"}, {"p99", "p99_ms"}, {"the deploy, s", "s"},
 	}
 	for _, n := range sizes {
 		add(fmt.Sprintf("%d replicas: %s", n, s.name), fmt.Sprint("n", n), func(f *fixture.Fixture, prefix string) error {
@@ -64,8 +71,10 @@ func (b *replicasBench) measureDeploy(
 	if err != nil {
 		return err
 	}
-	if _, err := d.add(ctx, n); err != nil {
-		return err
+	for len(d.replicas) < n {
+		if _, err := d.add(ctx, min(startedTogether, n-len(d.replicas))); err != nil {
+			return err
+		}
 	}
 	measure.Sleep(ctx, b.idle)
 
@@ -91,6 +100,8 @@ func (b *replicasBench) measureDeploy(
 	b.r.Set(prefix+"failed", float64(r.failed.Load()))
 	b.r.Set(prefix+"requests", float64(r.requests.Load()))
 	b.r.Set(prefix+"passed", float64(r.passed.Load()))
+	b.r.Set(prefix+"p50_ms", measure.Millis(report.Quantile(r.delays, 0.5)))
+	b.r.Set(prefix+"p99_ms", measure.Millis(report.Quantile(r.delays, 0.99)))
 	b.r.Better[prefix+"passed"] = report.Lower
 	return err
 }
@@ -142,10 +153,12 @@ func (r *rollout) visit(ctx context.Context) error {
 	}
 	asked := slices.Clone(r.serving)
 	rand.Shuffle(len(asked), func(i, j int) { asked[i], asked[j] = asked[j], asked[i] })
+	began := time.Now()
 	if c.mustPass(ctx, asked[:1], c.logoutPath, raw) != nil {
 		r.failed.Add(1)
 		return ctx.Err()
 	}
+	r.noteDelay(time.Since(began))
 
 	asked = slices.Concat(r.starting, asked[1:min(len(asked), 1+deployAsked)])
 	return measure.Parallel(ctx, len(asked), len(asked), func(i int) error {
@@ -157,4 +170,10 @@ func (r *rollout) visit(ctx context.Context) error {
 		r.passed.Add(int64(passed))
 		return err
 	})
+}
+
+func (r *rollout) noteDelay(d time.Duration) {
+	r.delaysMu.Lock()
+	defer r.delaysMu.Unlock()
+	r.delays = append(r.delays, d)
 }
