@@ -90,13 +90,20 @@ func TestAHealthyRolloutFiresNoAlert(t *testing.T) {
 func rollQuietly(f *fixture, emptyUntil string) {
 	secret := rand.Text() + rand.Text()
 	roll := f.embeddedTrio(secret, emptyUntil)
+	f.expectNoAlertDuring(func() {
+		for i := range f.nodes {
+			roll(i, secret)
+		}
+	})
+}
+
+// expectNoAlertDuring starts Prometheus, and fails the test if the rollout makes an alert fire.
+func (f *fixture) expectNoAlertDuring(rollout func()) {
 	f.awaitReady()
 	f.startPrometheus()
 	f.awaitQuiet()
 	began := time.Now().Unix()
-	for i := range f.nodes {
-		roll(i, secret)
-	}
+	rollout()
 	f.awaitQuiet()
 	var fired struct{ Result []any }
 	query := fmt.Sprintf(`last_over_time(ALERTS{alertstate="firing"}[%ds])`, time.Now().Unix()-began)
