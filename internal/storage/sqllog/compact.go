@@ -124,7 +124,7 @@ func (l *Log) completeCopy(ctx context.Context, before, after snapshot) error {
 		bytes:  after.bytes - before.bytes,
 	}
 	err := l.reading.do(ctx, func() error {
-		end.positions = l.reader.positions.latest(maxFormer)
+		end.positions = l.reader.positions.oldestFirst()
 		return nil
 	})
 	if err != nil {

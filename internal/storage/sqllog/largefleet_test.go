@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind/internal/fleet"
+	"rescind/internal/storage/durable"
 )
 
 // pretend replaces the registrations of replicas that do not run with count new ones, which never expire.
@@ -153,6 +154,31 @@ func TestLargeFleetOutlastsTroubleWithTheDatabase(t *testing.T) {
 		for _, n := range nodes {
 			if log := n.logged.String(); strings.Contains(log, "the fleet is small") || len(n.Peers()) != len(nodes)-1 {
 				t.Fatalf("a replica lists %d peers, and has logged:\n%s", len(n.Peers()), log)
+			}
+		}
+	})
+}
+
+// A replica with an outdated position of a peer would wait in vain for that peer's versions.
+func TestACompactionKeepsThePositionsOfALargeFleet(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var writers []*node
+		for i := range maxFormer + 5 {
+			n := w.start()
+			batch := durable.Batch{Records: records(i, 1), Own: 1}
+			if err := n.Commit(t.Context(), batch); err != nil {
+				t.Fatal(err)
+			}
+			writers = append(writers, n)
+		}
+		if err := writers[0].Compact(t.Context(), writers[0], 0); err != nil {
+			t.Fatal(err)
+		}
+
+		held, _ := w.start().Held()
+		for i, n := range writers {
+			if at := held[n.identity.Origin]; at.Seq != 1 {
+				t.Errorf("the position of writer %d is %v", i, at)
 			}
 		}
 	})

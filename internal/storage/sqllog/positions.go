@@ -37,16 +37,15 @@ func (p *positions) advance(to position) {
 	p.byOrigin[to.origin] = trackedPosition{own: own, turn: p.turn}
 }
 
-// latest returns the positions of the n replicas that were seen last, the most recent one last.
-func (p *positions) latest(n int) (latest []position) {
+// oldestFirst returns all positions, in the order in which their replicas were last seen.
+func (p *positions) oldestFirst() (all []position) {
 	origins := slices.SortedFunc(maps.Keys(p.byOrigin), func(a, b uint64) int {
 		return cmp.Compare(p.byOrigin[a].turn, p.byOrigin[b].turn)
 	})
-	first := max(0, len(origins)-n)
-	for _, origin := range origins[first:] {
-		latest = append(latest, position{origin: origin, own: p.byOrigin[origin].own})
+	for _, origin := range origins {
+		all = append(all, position{origin: origin, own: p.byOrigin[origin].own})
 	}
-	return latest
+	return all
 }
 
 // snapshot returns the positions of the registered replicas and of the latest former ones, and forgets all others. In a
@@ -76,7 +75,7 @@ func (p *positions) keepOnly(registered []Peer) {
 		p.advance(position{origin: peer.Origin})
 	}
 	if surplus := len(p.byOrigin) - len(registered) - maxFormer; surplus > 0 {
-		for _, at := range p.latest(len(p.byOrigin))[:surplus] {
+		for _, at := range p.oldestFirst()[:surplus] {
 			delete(p.byOrigin, at.origin)
 		}
 	}
