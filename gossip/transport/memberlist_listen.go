@@ -86,11 +86,8 @@ func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
 		cfg.SuspicionMult = 3
 		cfg.SuspicionMaxTimeoutMult = 3
 	}
-	if isReplicaWithSeeds := m.cfg.SparseChecks && len(m.cfg.Join) > 0; isReplicaWithSeeds {
-		// A replica that misses the news of a new member cannot send it a logout until the next exchange of members, and
-		// may have no database to make up for that. Among ten or more members, each misses the news with a probability of
-		// about e^(-2 × RetransmitMult). That is 2 % by default on loopback, 0.03 % on a LAN, and 0.0006 % with this value.
-		cfg.RetransmitMult = 6
+	if m.cfg.SparseChecks {
+		m.tuneForReplicas(cfg)
 	}
 	cfg.GossipInterval = gossipEvery
 	cfg.Name, cfg.Logger = p.name, m.listLog
@@ -103,4 +100,19 @@ func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
 	cfg.EnableCompression = false // Compression costs 65 µs a packet, and ciphertext does not shrink.
 	cfg.Delegate, cfg.Events, cfg.Alive = delegate{m, p}, delegate{m, p}, delegate{m, p}
 	return cfg
+}
+
+// tuneForReplicas adapts memberlist to the way in which a replica finds its peers.
+func (m *Memberlist) tuneForReplicas(cfg *memberlist.Config) {
+	if len(m.cfg.Join) == 0 {
+		// The cost of an exchange of members grows with the fleet. A replica without seeds hardly needs those exchanges,
+		// because it joins the missing members that its database lists, or else is itself the others' seed.
+		cfg.PushPullInterval *= 10
+		return
+	}
+
+	// A replica that misses the news of a new member cannot send it a logout until the next exchange of members, and
+	// may have no database to make up for that. Among ten or more members, each misses the news with a probability of
+	// about e^(-2 × RetransmitMult). That is 2 % by default on loopback, 0.03 % on a LAN, and 0.0006 % with this value.
+	cfg.RetransmitMult = 6
 }

@@ -2,16 +2,10 @@ package engine
 
 import (
 	"context"
-	"errors"
-	"math/rand/v2"
 	"slices"
-	"sync"
-	"time"
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/network/delivery"
-	"rescind/internal/retry"
 	"rescind/internal/rules"
 	"rescind/internal/storage/sqllog"
 )
@@ -87,51 +81,6 @@ func (r *registeredWait) await(ctx context.Context, waiter *ackWaiter, acks *ack
 	if waitFor(nil) {
 		acks.Leave(waiter)
 	}
-}
-
-// maxContacts is how many replicas one round of joining contacts. One answer introduces all members of that replica.
-const maxContacts = 3
-
-// joinRegistered joins the registered replicas that gossip does not reach, until ctx ends. It slows down while that
-// fails, and logs the failure once. It dials no registration that may have come with a copy of the database.
-func (n *network) joinRegistered(ctx context.Context) {
-	pauses, failures := retry.Backoff(gossip.HeartbeatEvery, sqllog.Lease), 0
-	for pause := time.Duration(0); retry.PauseUnless(ctx, pause, n.fleet.PeerRenewed()); {
-		unreached := n.replicasToJoin()
-		if len(unreached) == 0 {
-			pause, failures = time.Second, 0
-			pauses.Reset()
-			continue
-		}
-		rand.Shuffle(len(unreached), func(i, j int) { unreached[i], unreached[j] = unreached[j], unreached[i] })
-		errs := make([]error, min(len(unreached), maxContacts))
-		var contacts sync.WaitGroup
-		for i := range errs {
-			contacts.Go(func() { errs[i] = n.memberlist.Contact(ctx, unreached[i].Address) })
-		}
-		contacts.Wait()
-		if failures++; failures == 4 && ctx.Err() == nil {
-			n.log.Info("gossip does not reach some registered replicas, so a logout takes 400 ms unless NATS reaches "+
-				"them; if there is no network between replicas, set RESCIND_GOSSIP_OFF=true",
-				"replicas", len(unreached), "error", errors.Join(errs...))
-		}
-		pause = pauses.NextBackOff()
-	}
-}
-
-// replicasToJoin returns the registered replicas that gossip does not reach. In a large fleet, all members would dial
-// the same few. So in each round, only about one of the members that reach each other gets a non-empty result.
-func (n *network) replicasToJoin() []sqllog.Peer {
-	if n.fleet.IsLarge() && rand.N(1+n.memberlist.Status().Members) > 0 {
-		return nil
-	}
-	isReached := map[uint64]bool{}
-	for _, m := range n.memberlist.Peers() {
-		if m.State != delivery.PeerDead {
-			isReached[uint64(m.Node)] = true
-		}
-	}
-	return slices.DeleteFunc(n.fleet.running(), func(p sqllog.Peer) bool { return !p.HasRenewed || isReached[p.Origin] })
 }
 
 // defaultBinds returns the addresses on which gossip tries to listen, in order, if Config.SQL is set and Gossip.Bind is
