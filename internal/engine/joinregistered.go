@@ -18,6 +18,9 @@ const (
 	// maxContacts is how many replicas one round of joining contacts. One answer introduces all members of that replica.
 	maxContacts = 3
 
+	// maxPostponed limits how long a burst of starts postpones joining.
+	maxPostponed = 10 * time.Second
+
 	// spreadWithin is ample time for memberlist to spread the news of a member.
 	spreadWithin = 5 * time.Second
 )
@@ -25,14 +28,16 @@ const (
 // joinRegistered joins the registered replicas that gossip does not reach, until ctx ends. It slows down while that
 // fails, and logs the failure once. It dials no registration that may have come with a copy of the database.
 func (n *network) joinRegistered(ctx context.Context) {
-	planner := joinPlanner{unreached: n.unreachedReplicas}
+	planner := joinPlanner{unreached: n.unreachedReplicas, calmAt: steady()}
 	pauses, failures := retry.Backoff(gossip.HeartbeatEvery, sqllog.Lease), 0
 	for pause := time.Duration(0); retry.PauseUnless(ctx, pause, n.fleet.PeerRenewed()); {
 		var unreached []sqllog.Peer
-		if n.fleet.IsLarge() {
+		switch {
+		case planner.postpones(steady(), n.fleet.HasBurstOfStarts()):
+		case n.fleet.IsLarge():
 			isChosen := rand.N(1+n.memberlist.Status().Members) == 0
 			unreached = planner.inLargeFleet(steady(), isChosen)
-		} else {
+		default:
 			unreached = n.unreachedReplicas()
 		}
 		if len(unreached) == 0 {
@@ -79,9 +84,20 @@ func (n *network) unreachedReplicas() []sqllog.Peer {
 type joinPlanner struct {
 	unreached func() []sqllog.Peer
 
+	calmAt time.Duration // This is the latest round without a burst of starts.
+
 	// missed holds the origins of the replicas that were unreached at missedAt.
 	missed   map[uint64]bool
 	missedAt time.Duration
+}
+
+// postpones reports whether this round dials nobody because of a burst of starts. The fleet may be about to become
+// large, and heartbeats among its first replicas would only slow down the remaining starts.
+func (p *joinPlanner) postpones(now time.Duration, hasBurst bool) bool {
+	if !hasBurst {
+		p.calmAt = now
+	}
+	return hasBurst && now-p.calmAt < maxPostponed
 }
 
 // inLargeFleet keeps the members from all dialling the same new replica. In each round, about one of the members that

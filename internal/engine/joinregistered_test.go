@@ -40,3 +40,17 @@ func TestALargeFleetDialsTheReplicasThatItKeepsMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestABurstOfStartsPostponesJoiningForALimitedTime(t *testing.T) {
+	var planner joinPlanner
+	const began = time.Hour
+	if planner.postpones(began, false) {
+		t.Error("joining is postponed without a burst")
+	}
+	if !planner.postpones(began+time.Second, true) {
+		t.Error("a burst does not postpone joining")
+	}
+	if planner.postpones(began+maxPostponed, true) {
+		t.Error("a crash loop postpones joining for ever")
+	}
+}

@@ -86,7 +86,7 @@ func (b *replicasBench) measureFleet(
 	}
 	b.r.Sample(prefix+"start_s", time.Since(began).Seconds())
 
-	measure.Sleep(ctx, 3*b.idle) // The heartbeats of the start may continue for 10 s.
+	measure.Sleep(ctx, 3*b.idle) // The replicas join each other after they have become ready.
 	before, _ := d.cpu()
 	began = time.Now()
 	traffic, err := trafficDuring(ctx, 3*b.idle)

@@ -111,6 +111,9 @@ func (l *Log) Recheck(origin uint64) {
 func (l *Log) noteAuthor(e entry) {
 	r := &l.registry
 	isHello := e.kind == kindHello || e.kind == kindRepairRequest
+	if isHello {
+		r.starts.add(l.writtenAt(e))
+	}
 	if !l.IsLarge() {
 		if isHello {
 			signal(r.wanted)

@@ -28,6 +28,7 @@ type registry struct {
 	latest  atomic.Pointer[listing] // The pointer is never nil.
 	failure atomic.Pointer[failure] // The pointer is nil unless listing has failed since it last succeeded.
 	lookups lookups
+	starts  recentStarts
 
 	// The lane Log.reading guards these fields.
 	firstListedAt, listedAt, failedAt moment
