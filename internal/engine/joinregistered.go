@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -18,8 +19,8 @@ const (
 	// maxContacts is how many replicas one round of joining contacts. One answer introduces all members of that replica.
 	maxContacts = 3
 
-	// maxPostponed limits how long a burst of starts postpones joining.
-	maxPostponed = 10 * time.Second
+	// maxJoinDelay limits how long a burst of starts postpones joining.
+	maxJoinDelay = 10 * time.Second
 
 	// spreadWithin is ample time for memberlist to spread the news of a member.
 	spreadWithin = 5 * time.Second
@@ -28,7 +29,7 @@ const (
 // joinRegistered joins the registered replicas that gossip does not reach, until ctx ends. It slows down while that
 // fails, and logs the failure once. It dials no registration that may have come with a copy of the database.
 func (n *network) joinRegistered(ctx context.Context) {
-	planner := joinPlanner{unreached: n.unreachedReplicas, calmAt: steady()}
+	planner := joinPlanner{unreached: n.unreachedReplicas, lastWithoutBurst: steady()}
 	pauses, failures := retry.Backoff(gossip.HeartbeatEvery, sqllog.Lease), 0
 	for pause := time.Duration(0); retry.PauseUnless(ctx, pause, n.fleet.PeerRenewed()); {
 		var unreached []sqllog.Peer
@@ -36,7 +37,7 @@ func (n *network) joinRegistered(ctx context.Context) {
 		case planner.postpones(steady(), n.fleet.HasBurstOfStarts()):
 		case n.fleet.IsLarge():
 			isChosen := rand.N(1+n.memberlist.Status().Members) == 0
-			unreached = planner.inLargeFleet(steady(), isChosen)
+			unreached = planner.targetsInLargeFleet(steady(), isChosen)
 		default:
 			unreached = n.unreachedReplicas()
 		}
@@ -79,45 +80,49 @@ func (n *network) unreachedReplicas() []sqllog.Peer {
 	return slices.DeleteFunc(n.fleet.running(), func(p sqllog.Peer) bool { return !p.HasRenewed || isReached[p.Origin] })
 }
 
-// joinPlanner decides which of the unreached replicas a round of joining dials. No guarantee depends on that: a logout
-// waits until an unreached replica has read it from the database.
+// joinPlanner decides which of the unreached replicas a round of joining dials. Until a replica is reached, it
+// learns of logouts from the database alone.
 type joinPlanner struct {
 	unreached func() []sqllog.Peer
 
-	calmAt time.Duration // This is the latest round without a burst of starts.
+	lastWithoutBurst time.Duration // This is the time of the latest round without a burst of starts.
 
-	// missed holds the origins of the replicas that were unreached at missedAt.
-	missed   map[uint64]bool
-	missedAt time.Duration
+	// misses counts, by origin, how many checks in a row have found a replica unreached. The latest was at checkedAt.
+	misses    map[uint64]uint
+	checkedAt time.Duration
 }
 
 // postpones reports whether this round dials nobody because of a burst of starts. The fleet may be about to become
 // large, and heartbeats among its first replicas would only slow down the remaining starts.
 func (p *joinPlanner) postpones(now time.Duration, hasBurst bool) bool {
 	if !hasBurst {
-		p.calmAt = now
+		p.lastWithoutBurst = now
 	}
-	return hasBurst && now-p.calmAt < maxPostponed
+	return hasBurst && now-p.lastWithoutBurst < maxJoinDelay
 }
 
-// inLargeFleet keeps the members from all dialling the same new replica. In each round, about one of the members that
-// reach each other is chosen to dial. Any other member dials only the replicas that it has missed for spreadWithin.
-func (p *joinPlanner) inLargeFleet(now time.Duration, isChosen bool) (overdue []sqllog.Peer) {
+// targetsInLargeFleet returns the replicas to dial in this round, and keeps the members from all dialling the same
+// ones.
+//
+// In each round, about one of the members that reach each other is chosen to dial. Any other member dials a replica
+// only if it has not reached it for spreadWithin, and then at intervals that double.
+func (p *joinPlanner) targetsInLargeFleet(now time.Duration, isChosen bool) (targets []sqllog.Peer) {
 	if isChosen {
 		return p.unreached()
 	}
-	if now-p.missedAt < spreadWithin {
+	if now-p.checkedAt < spreadWithin {
 		return nil
 	}
 
-	missed := map[uint64]bool{}
+	misses := map[uint64]uint{}
 	for _, replica := range p.unreached() {
-		missed[replica.Origin] = true
-		if p.missed[replica.Origin] {
-			overdue = append(overdue, replica)
+		before := p.misses[replica.Origin]
+		misses[replica.Origin] = before + 1
+		if isPowerOfTwo := bits.OnesCount(before) == 1; isPowerOfTwo {
+			targets = append(targets, replica)
 		}
 	}
-	p.missed = missed
-	p.missedAt = now
-	return overdue
+	p.misses = misses
+	p.checkedAt = now
+	return targets
 }

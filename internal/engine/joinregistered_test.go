@@ -24,6 +24,10 @@ func TestALargeFleetDialsTheReplicasThatItKeepsMissing(t *testing.T) {
 		{after: spreadWithin, unreached: []uint64{2, 3}, want: []uint64{2}},
 		{after: time.Second, unreached: []uint64{2, 3}},
 		{after: spreadWithin, unreached: []uint64{1, 3}, want: []uint64{3}},
+		{after: spreadWithin, unreached: []uint64{3}, want: []uint64{3}},
+		{after: spreadWithin, unreached: []uint64{3}},
+		{after: spreadWithin, unreached: []uint64{3}, want: []uint64{3}},
+		{after: spreadWithin, unreached: []uint64{3}},
 	} {
 		now += round.after
 		unreached = nil
@@ -32,7 +36,7 @@ func TestALargeFleetDialsTheReplicasThatItKeepsMissing(t *testing.T) {
 		}
 
 		var dialled []uint64
-		for _, replica := range planner.inLargeFleet(now, round.isChosen) {
+		for _, replica := range planner.targetsInLargeFleet(now, round.isChosen) {
 			dialled = append(dialled, replica.Origin)
 		}
 		if !slices.Equal(dialled, round.want) {
@@ -50,7 +54,7 @@ func TestABurstOfStartsPostponesJoiningForALimitedTime(t *testing.T) {
 	if !planner.postpones(began+time.Second, true) {
 		t.Error("a burst does not postpone joining")
 	}
-	if planner.postpones(began+maxPostponed, true) {
+	if planner.postpones(began+maxJoinDelay, true) {
 		t.Error("a crash loop postpones joining for ever")
 	}
 }

@@ -51,6 +51,7 @@
 //	renewal.go             keeps this replica registered
 //	peers.go, listing.go   the registered replicas
 //	largefleet.go          reads only a few registrations at a time if there are many
+//	starts.go              notices when many replicas start together
 //	clocks.go              how far the replicas' clocks differ
 //	maintenance.go         schedules recovery, compaction and the deletion of expired rows
 //	recovery.go            notices what the database has lost, and writes it back

@@ -107,7 +107,8 @@ func (l *Log) Recheck(origin uint64) {
 }
 
 // noteAuthor arranges to read the registration of another replica that has appended e, if that registration may have
-// changed. A new replica's clock and address matter at once. The caller holds the lane for reading.
+// changed. A new replica's clock and address matter at once. noteAuthor also counts the starts. The caller holds the
+// lane for reading.
 func (l *Log) noteAuthor(e entry) {
 	r := &l.registry
 	isHello := e.kind == kindHello || e.kind == kindRepairRequest

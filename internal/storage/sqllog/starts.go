@@ -26,10 +26,12 @@ func (s *recentStarts) add(start moment) {
 		s.count = 0
 	}
 	s.count++
-	s.latest = start
+	if !s.latest.isAfter(start.at) { // The authors' clocks may differ.
+		s.latest = start
+	}
 }
 
-// HasBurstOfStarts reports whether a burst is under way, and has started at least half of the replicas.
+// HasBurstOfStarts reports whether a burst is under way, and includes at least half of the registered replicas.
 func (l *Log) HasBurstOfStarts() bool {
 	s := &l.registry.starts
 	s.mu.Lock()
