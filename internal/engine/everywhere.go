@@ -30,8 +30,8 @@ func (v *view) isIntroduced(since time.Duration) bool {
 	return !slices.ContainsFunc(v.members, mayBeUnaware) || v.at-since >= introducedWithin
 }
 
-// awaitedReplicas is the set of replicas that logouts wait for. All waiting logouts share it, so a logout also waits for
-// a replica that this node meets during the call.
+// awaitedReplicas is the set of replicas that logouts wait for. All waiting logouts share it, so a logout also waits
+// for a replica that this node meets during the call.
 type awaitedReplicas struct {
 	origins atomic.Pointer[[]gossip.Origin] // The slice is immutable.
 
@@ -40,14 +40,15 @@ type awaitedReplicas struct {
 	overdueSeq uint64 // This is the latest record whose deadline has passed without all acknowledgements.
 }
 
-// update selects the awaited replicas among the members, and reports whether the set has changed.
+// update selects the awaited replicas among the members, and reports whether the set has changed. latest holds each
+// member's latest acknowledgement.
 //
-// A replica that is merely slow may be answering checks, so every logout waits for it. Missing heartbeats alone do not
-// excuse a replica either, because this node may be the one that was frozen.
-func (r *awaitedReplicas) update() (hasChanged bool) {
+// A replica that is merely slow may be answering checks, so every logout waits for it. Logouts also wait for a replica
+// without recent heartbeats until it misses a deadline, because this node may itself have been frozen.
+func (r *awaitedReplicas) update(latest map[gossip.Origin]gossip.PeerAck) (hasChanged bool) {
 	var origins []gossip.Origin
 	for _, m := range r.members {
-		isCutOff := !m.Alive && m.Acked < r.overdueSeq
+		isCutOff := !m.Alive && latest[m.Origin].Seq < r.overdueSeq
 		if m.Synced && !m.Left && !isCutOff {
 			origins = append(origins, m.Origin)
 		}
@@ -57,17 +58,12 @@ func (r *awaitedReplicas) update() (hasChanged bool) {
 	return previous == nil || !slices.Equal(*previous, origins)
 }
 
-// countMissing returns how many awaited replicas are not in acked. It returns 0 if r is nil.
-func (r *awaitedReplicas) countMissing(acked []gossip.Origin) (missing int) {
+// all returns the awaited replicas. It returns none if r is nil.
+func (r *awaitedReplicas) all() []gossip.Origin {
 	if r == nil || r.origins.Load() == nil {
-		return 0
+		return nil
 	}
-	for _, o := range *r.origins.Load() {
-		if !slices.Contains(acked, o) {
-			missing++
-		}
-	}
-	return missing
+	return *r.origins.Load()
 }
 
 // SetReplicas replaces the members that logouts may have to wait for.
@@ -75,7 +71,7 @@ func (t *ackTracker) SetReplicas(members []gossip.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.replicas.members = members
-	if t.replicas.update() {
+	if t.replicas.update(t.latest) {
 		t.settleLocked()
 	}
 }
@@ -94,9 +90,9 @@ func (s *nodeState) replicasAmong(members []gossip.Member) (replicas []gossip.Me
 	return replicas
 }
 
-// awaitNewReplicas makes logouts wait for the replicas that the core has met since the latest view. Such a replica may
-// already be ready, so the loop calls awaitNewReplicas before any logout can complete.
-func (l *loop) awaitNewReplicas() {
+// refreshAwaitedReplicas makes logouts wait for the replicas that the core has met since the latest view. Such a
+// replica may already be ready, so the loop calls this method before any logout can complete.
+func (l *loop) refreshAwaitedReplicas() {
 	if !l.mayHaveNewReplicas {
 		return
 	}
@@ -118,37 +114,48 @@ func (w *writer) isUrgent(ctx context.Context, ack rescind.Ack) bool {
 
 // isComplete reports whether the call may return. The caller holds w.mu.
 func (w *ackWaiter) isComplete() bool {
-	return w.awaited.countMissing(w.origins) == 0 && w.need(w)
+	return !slices.ContainsFunc(w.awaited.all(), w.lacksAckOf) && w.need(w)
+}
+
+func (w *ackWaiter) lacksAckOf(o gossip.Origin) bool {
+	return !slices.Contains(w.origins, o)
 }
 
 // awaitEverywhere waits until the call that waiter tracks is complete, gossip.UrgentFor has passed, or ctx ends. After
 // that, the call waits only for its ack level. This node must have stored the record.
 func (w *writer) awaitEverywhere(ctx context.Context, waiter *ackWaiter) {
+	began := time.Now()
 	deadline := time.NewTimer(gossip.UrgentFor)
 	defer deadline.Stop()
 	select {
 	case <-waiter.confirmed:
 	case <-deadline.C:
-		w.counters.MissedDeadlines.Add(uint64(w.acks.GiveUp(waiter, true)))
+		wasFrozen := time.Since(began) > 2*gossip.UrgentFor // The acknowledgements may be waiting in the socket.
+		missing := w.acks.GiveUp(waiter, !wasFrozen)
+		w.counters.MissedDeadlines.Add(uint64(missing))
 	case <-ctx.Done(): // A client's short timeout says nothing about the replicas.
 		w.acks.GiveUp(waiter, false)
 	}
 }
 
-// GiveUp ends w's wait for every replica, and returns how many replicas have not acknowledged w's record. isOverdue
-// says that they have had the whole deadline for that.
+// GiveUp ends w's wait for every replica, and returns how many replicas have not acknowledged w's record. isOverdue is
+// true if those replicas have missed the deadline.
 func (t *ackTracker) GiveUp(w *ackWaiter, isOverdue bool) (missing int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	w.mu.Lock()
-	missing = w.awaited.countMissing(w.origins)
+	for _, o := range w.awaited.all() {
+		if w.lacksAckOf(o) {
+			missing++
+		}
+	}
 	w.awaited = nil
 	w.mu.Unlock()
 
 	if isOverdue && missing > 0 {
 		t.replicas.overdueSeq = max(t.replicas.overdueSeq, w.Number())
-		t.replicas.update()
+		t.replicas.update(t.latest)
 	}
 	t.settleLocked()
 	return missing

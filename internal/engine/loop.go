@@ -428,7 +428,7 @@ func (l *loop) proposeBatch() {
 		l.core.Expedite(steady())
 		l.hasExpedited = true
 	}
-	l.awaitNewReplicas()
+	l.refreshAwaitedReplicas()
 	for i, p := range l.batch {
 		l.writer.acks.Enter(p.waiter, last-uint64(len(records)-1-i))
 	}
@@ -494,7 +494,7 @@ func (l *loop) processReady() {
 	l.records.mergeAll(r.Apply)
 	l.records.mergeRepairs(r.Heal, l.feed)
 	for _, a := range r.Acks {
-		l.awaitNewReplicas()
+		l.refreshAwaitedReplicas()
 		l.writer.acks.Acked(a, l.monitor.propagation)
 	}
 	if static, ok := l.mode.(quorumTracker); ok && static.trackStored(l.core) {
