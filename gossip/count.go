@@ -67,8 +67,8 @@ func (m *memoryMembership) recount(now time.Duration) {
 	announced := m.count.Standing()
 	m.decisions = m.count.Decide(m.countInput(now))
 
-	// AwaitsOlderList can wait for the next heartbeat. In a young list, it changes at every replica whenever one starts
-	// or stops, and only starting nodes read it.
+	// A change of AwaitsOlderList triggers no extra heartbeat, because only starting nodes read it. In a list's first
+	// minute, every start or stop changes the flag at all replicas.
 	announced.AwaitsOlderList = m.decisions.AwaitsOlderList
 	if m.count.Standing() != announced {
 		m.core.heartbeats.sendBy(now)
@@ -130,8 +130,8 @@ func (m *memoryMembership) lacksRecordsOf(now time.Duration, p *peer) bool {
 	})
 }
 
-// awaitsReportOn reports whether some live peer last reported on the stopped peer p while p may still have been running.
-// That peer may hold later records of p.
+// awaitsReportOn reports whether a live peer's latest report on p may predate p's stop. That peer may hold later
+// records of p.
 func (m *memoryMembership) awaitsReportOn(now time.Duration, p *peer) bool {
 	return slices.ContainsFunc(m.peers.all(), func(q *peer) bool {
 		report, hasReport := q.current.vector.lookup(p.origin)

@@ -72,7 +72,7 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 			return
 		}
 	}
-	if !p.hasReportedHeartbeat(v) {
+	if !p.isReportRedundant(v) {
 		p.liveness.seenIndirectly(now, v.Age)
 	}
 	p.liveness.assumeSlowdownOf(&reporter.liveness)
@@ -94,10 +94,10 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 	}
 }
 
-// hasReportedHeartbeat reports whether this node has itself received the heartbeat of p that the report v names, or a
+// isReportRedundant reports whether this node has itself received the heartbeat of p that the report v names, or a
 // later one. Such a report says nothing new about whether p runs. Its age omits the time that the report has spent in
 // transit, so members that repeated each other's reports would keep a dead peer alive.
-func (p *peer) hasReportedHeartbeat(v VectorEntry) bool {
+func (p *peer) isReportRedundant(v VectorEntry) bool {
 	claims := &p.current.claims
 	return claims.hasHeartbeat() && v.At.Epoch == p.epoch() && v.Echo <= claims.heartbeatNumber()
 }

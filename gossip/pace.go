@@ -25,9 +25,8 @@ const (
 	// overdueAfter is how late a slow heartbeat or its echo may be before it counts as missing.
 	overdueAfter = 4 * HeartbeatEvery
 
-	// startsWithin is how long a replica may take to become ready once it holds the list. Its impatience speeds up the
-	// whole cluster only after that.
-	startsWithin = 5 * time.Second
+	// startGrace is how long peers ignore a new replica's requests for fast heartbeats after it has got the list.
+	startGrace = 5 * time.Second
 
 	// minRelaxedForgetAfter is the shortest Config.ForgetAfter that allows slow heartbeats. With a shorter one, a node
 	// could remove a healthy peer between two of them.
@@ -43,8 +42,9 @@ const (
 // staleness bound. One impatient member returns the whole cluster to HeartbeatEvery. The writers of a shared log ignore
 // each other's patience, because the log bounds their staleness.
 //
-// A deploy must not speed up the cluster, because logouts would queue behind the heartbeats and miss their deadline. So
-// a starting replica gets echoes that go to it alone, and a silent replica changes nobody's pace.
+// A deploy must not speed up the cluster, because logouts would queue behind the heartbeats and miss their deadline.
+// Replicas in memory therefore ignore starting and unreachable peers when they choose their pace, and echo a starting
+// peer directly.
 //
 // The pace never affects the truth of a staleness bound, which only echoes prove. It affects the size of the bound, and
 // how long a stopped member counts as alive.
@@ -58,7 +58,8 @@ type pace struct {
 
 // SetHurry states whether the caller needs a staleness bound below [RelaxedStaleness]. While it does, the whole cluster
 // sends heartbeats every [HeartbeatEvery]. Without Config.Memory, the initial state is true, and the Core slows down
-// only if the caller has also called [Core.Vouch] for every peer.
+// only if the caller has also called [Core.Vouch] for every peer. A node in memory that has just started gets its tight
+// bound from direct echoes instead.
 func (c *Core) SetHurry(hurried bool) { c.heartbeats.pace.hurried = hurried }
 
 // update reconsiders whether this node is patient. It reports whether this node has slowed down and must return to
@@ -82,7 +83,7 @@ func (p *pace) isPatient() bool {
 	})
 }
 
-// mayBeSlow reports whether this node and all of its peers are patient.
+// mayBeSlow reports whether this node and all peers that matter are patient.
 func (p *pace) mayBeSlow() bool {
 	return p.patient && !slices.ContainsFunc(p.core.peers.all(), func(q *peer) bool {
 		return p.matters(q) && !q.current.claims.latestHeartbeat().Patient
@@ -103,7 +104,7 @@ func (p *pace) matters(q *peer) bool {
 // isStarting reports whether q is new to this node, or lacked the list a moment ago.
 func (p *pace) isStarting(q *peer) bool {
 	since := max(q.current.enteredAt, q.current.heartbeats.unsyncedAt)
-	return !q.hasStore() && p.core.tickedAt-since < startsWithin
+	return !q.hasStore() && p.core.tickedAt-since < startGrace
 }
 
 // isTooSlowFor reports whether q is starting, and would wait too long for this node's next periodic heartbeat.

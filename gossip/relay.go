@@ -163,13 +163,13 @@ func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due 
 	return due
 }
 
-// lacksList reports whether p is a replica in memory that holds no list yet. Such a replica writes nothing and states no
-// staleness bound, so it can wait for a direct route. Otherwise every member would relay every other member's heartbeat
-// to it.
+// lacksList reports whether p is a replica in memory that holds no list yet. Such a replica writes nothing and states
+// no staleness bound, so it can wait for a direct route. Without this exception, every member would relay every other
+// member's heartbeat to each new replica.
 func (p *peer) lacksList() bool { return p.isInMemory() && !p.isSynced() }
 
-// hasRelayableHeartbeat reports whether p's latest heartbeat is current. The receiver takes a relayed heartbeat as a sign
-// of life, so an old one would revive a dead peer.
+// hasRelayableHeartbeat reports whether p's latest heartbeat is current. The receiver takes a relayed heartbeat as a
+// sign of life, so an old one would revive a dead peer.
 func hasRelayableHeartbeat(now time.Duration, p *peer) bool {
 	m := p.current.claims.signedHeartbeat()
 	isCurrent := p.liveness.silence(now) < max(aliveWithin, p.liveness.interval())

@@ -29,7 +29,8 @@ func TestAHealthyLargeFleetFiresNoAlert(t *testing.T) {
 
 	f.expectNoAlertDuring(func() {
 		f.nodes[0].keepRevoking()
-		_, err := database.Admin("INSERT INTO rescind_peers SELECT 'rescind', n, '', 1e12 FROM generate_series(1, 100) AS n")
+		_, err := database.Admin(`INSERT INTO rescind_peers
+			SELECT 'rescind', n, '', 1e12 FROM generate_series(1, 100) AS n`)
 		f.must(err)
 		f.awaitTrue(`min(rescind_members{state="alive"}) >= %d`, fleet.LargeFrom)
 		f.awaitQuiet()

@@ -205,7 +205,7 @@ func TestReadyBehindCutLinks(t *testing.T) {
 		within        time.Duration
 	}{
 		{3, -1, []int{1}, 15 * time.Second},
-		// The cutter may get 16 rounds in a row, which take 7 s.
+		// The starting node may spend 16 anti-entropy rounds, or 7 s, on the member that truncates them.
 		{4, 0, []int{1}, 20 * time.Second},
 		{4, 2, []int{1}, 20 * time.Second},
 		{5, -1, []int{1, 2, 3}, 30 * time.Second},

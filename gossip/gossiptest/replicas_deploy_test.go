@@ -103,7 +103,8 @@ func TestDelayedReportsDoNotKeepAKilledReplicaAlive(t *testing.T) {
 	})
 }
 
-// Above 41 replicas, only every second heartbeat reports on a given peer. The others still advance the staleness bound.
+// Above 41 replicas, only every second heartbeat reports on a given peer. The heartbeats in between still advance the
+// staleness bound.
 func TestStalenessCoversTheLastLogoutOfAKilledReplica(t *testing.T) {
 	t.Parallel()
 	f := relaxedFleet(t, 12)

@@ -47,7 +47,8 @@ type MemberlistConfig struct {
 	Regional bool
 
 	// SparseChecks makes the interval between the checks of a working path grow with the number of members, so that an
-	// idle member's work stays constant. A firewall rule that blocks a path later is then noticed later.
+	// idle member's work stays constant. A firewall rule that blocks a path later is then noticed later. It also tunes
+	// how memberlist spreads the news of members: with more repeats if Join is set, and with rarer exchanges if not.
 	SparseChecks bool
 
 	// JoinGrace is for seeds that normally list starting and stopped nodes too. If it is not 0, a failure to join is

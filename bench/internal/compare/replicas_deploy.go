@@ -26,7 +26,7 @@ const (
 	deployAsked = 5                      // The next requests go to this many replicas, and to all that are starting.
 
 	// The first fleet starts in groups of this size, so that its start does not overload a small machine.
-	startedTogether = 10
+	startBatchSize = 10
 )
 
 // rollout is the load balancer and the users of a deploy.
@@ -72,7 +72,7 @@ func (b *replicasBench) measureDeploy(
 		return err
 	}
 	for len(d.replicas) < n {
-		if _, err := d.add(ctx, min(startedTogether, n-len(d.replicas))); err != nil {
+		if _, err := d.add(ctx, min(startBatchSize, n-len(d.replicas))); err != nil {
 			return err
 		}
 	}
