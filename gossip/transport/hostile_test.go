@@ -30,16 +30,10 @@ func TestAttackStrangersStreams(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer m.Close(t.Context())
-	heap := func() int64 {
-		runtime.GC()
-		var s runtime.MemStats
-		runtime.ReadMemStats(&s)
-		return int64(s.HeapAlloc)
-	}
 	begin := append([]byte{244, 4}, "test"...)       // the label
 	begin = append(begin, 10, 1, 0x40-1, 0, 0, 1)    // encrypted, 20 MiB long, version 1
 	begin = append(begin, make([]byte, 3900<<10)...) // This is within the limit of one connection.
-	before := heap()
+	before := liveHeap()
 	var sending sync.WaitGroup
 	var open []net.Conn
 	for range maxInbound - 4 {
@@ -54,7 +48,7 @@ func TestAttackStrangersStreams(t *testing.T) {
 		})
 	}
 	sending.Wait()
-	if took := heap() - before; took > 40<<20 {
+	if took := liveHeap() - before; took > 40<<20 {
 		t.Errorf("strangers take %d MiB", took>>20)
 	}
 	if m.Status().Refused == 0 {
@@ -67,6 +61,20 @@ func TestAttackStrangersStreams(t *testing.T) {
 		m.transport.inbound.Stats().Used > 0; runtime.Gosched() {
 		if time.Now().After(end) {
 			t.Fatalf("not given back: %+v, %+v", m.transport.bytes.Stats(), m.transport.inbound.Stats())
+		}
+	}
+}
+
+// liveHeap returns the size of the live objects. Whatever is allocated during a collection survives it, so liveHeap
+// repeats the collection until little is allocated meanwhile.
+func liveHeap() int64 {
+	for {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		runtime.GC()
+		runtime.ReadMemStats(&after)
+		if after.TotalAlloc-before.TotalAlloc < 1<<20 {
+			return int64(after.HeapAlloc)
 		}
 	}
 }
