@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -69,11 +68,8 @@ func TestRogueNamesAStore(t *testing.T) {
 	r := strictRig(t, 2)
 	use := func(id string) {
 		t.Helper()
-		for i, want := range []error{nil, rescind.ErrConsumed} {
-			if err := r.nodes[i].Consume(t.Context(), oneTimeToken(id), rescind.Strict); !errors.Is(err, want) {
-				t.Fatalf("%s at n%d: %v, want %v", id, i, err, want)
-			}
-		}
+		mustConsume(t, r.nodes[0], oneTimeToken(id), rescind.Strict)
+		refuses(t, r.nodes[1], oneTimeToken(id), rescind.Strict, rescind.ErrConsumed)
 	}
 	use("before")
 	var records []rescind.Record

@@ -15,6 +15,7 @@ import (
 	"rescind"
 	"rescind/gossip/transport/embedded"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/natstest"
 )
 
 func oneTimeToken(id string) rescind.Token {
@@ -26,26 +27,19 @@ func oneTimeToken(id string) rescind.Token {
 
 func mustConsume(t *testing.T, n *Node, token rescind.Token, mode rescind.Mode) {
 	t.Helper()
-	if err := n.Consume(t.Context(), token, mode); err != nil {
+	if err := natstest.DecideAlone(func() error { return n.Consume(t.Context(), token, mode) }); err != nil {
 		t.Fatalf("first use: %v", err)
 	}
 }
 
-// consumeStrictly presents a token until the store decides, since a busy machine can exceed any timeout. mayHaveWon
-// reports that an attempt ended with an unknown outcome, and may be the use to which a later attempt lost.
+// consumeStrictly presents a token until the store decides; see natstest.Decide.
 func consumeStrictly(t *testing.T, n *Node, token rescind.Token) (mayHaveWon bool, err error) {
-	fixtures.Poll(func() bool {
-		err = n.Consume(t.Context(), token, rescind.Strict)
-		undecided := errors.Is(err, rescind.ErrUndecided)
-		mayHaveWon = mayHaveWon || undecided && !errors.Is(err, rescind.ErrNotConsumed)
-		return !undecided
-	})
-	return mayHaveWon, err
+	return natstest.Decide(func() error { return n.Consume(t.Context(), token, rescind.Strict) })
 }
 
 func refuses(t *testing.T, n *Node, token rescind.Token, mode rescind.Mode, want error) {
 	t.Helper()
-	if err := n.Consume(t.Context(), token, mode); !errors.Is(err, want) {
+	if _, err := natstest.Decide(func() error { return n.Consume(t.Context(), token, mode) }); !errors.Is(err, want) {
 		t.Fatalf("%v, want %v", err, want)
 	}
 }
@@ -274,7 +268,7 @@ func strictRig(t *testing.T, nodes int) *rig {
 	}
 	t.Cleanup(server.Shutdown)
 	return newRigWith(t, nodes, true, false, func(c *Config) {
-		c.NATS, c.OneTime = &NATS{URL: server.ClientURL()}, &OneTime{}
+		c.NATS, c.OneTime = &NATS{URL: server.ClientURL()}, &OneTime{Buckets: 2} // Each new bucket costs several syncs.
 	})
 }
 
@@ -377,7 +371,7 @@ func TestTwoServersThatAreNoCluster(t *testing.T) {
 		urls = append(urls, server.ClientURL())
 	}
 	r := newRigWith(t, 2, true, false, func(c *Config) {
-		c.NATS, c.OneTime = &NATS{URL: urls[0]}, &OneTime{}
+		c.NATS, c.OneTime = &NATS{URL: urls[0]}, &OneTime{Buckets: 2}
 		urls = append(urls[1:], urls[0])
 	})
 	fixtures.Eventually(t, "members", func() bool {
@@ -460,8 +454,10 @@ func TestStrictEmbedded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := n.Consume(t.Context(), token, rescind.Strict); (err == nil) != (i == 0) {
-			t.Errorf("use %d: %v", i+1, err)
+		if i == 0 {
+			mustConsume(t, n, token, rescind.Strict)
+		} else {
+			refuses(t, n, token, rescind.Strict, rescind.ErrConsumed)
 		}
 		if err := n.Close(); err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/natstest"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -46,7 +47,11 @@ func refreshed(t *testing.T, i *issuer.Issuer, user string, n int) []issuer.Pair
 	t.Helper()
 	chain := []issuer.Pair{must(i.Login(t.Context(), user, issuer.LoginOptions{}))}
 	for k := range n {
-		next, err := i.Refresh(t.Context(), chain[k].RefreshToken)
+		var next issuer.Pair
+		_, err := natstest.Decide(func() (err error) {
+			next, err = i.Refresh(t.Context(), chain[k].RefreshToken)
+			return err
+		})
 		if err != nil {
 			t.Fatalf("refresh %d: %v", k+1, err)
 		}

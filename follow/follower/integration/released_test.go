@@ -141,7 +141,9 @@ func (r *recording) wantStrictUses(member *cluster.Node) {
 		}
 	}
 	if r.HasCounters {
-		err := member.Consume(r.t.Context(), r.CounterAt(recorded.Counter), rescind.Strict)
+		_, err := natstest.Decide(func() error {
+			return member.Consume(r.t.Context(), r.CounterAt(recorded.Counter), rescind.Strict)
+		})
 		if !errors.Is(err, rescind.ErrConsumed) && !errors.Is(err, rescind.ErrRevoked) {
 			r.t.Errorf("a second claim of the counter's value returns %v", err)
 		}

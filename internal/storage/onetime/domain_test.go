@@ -34,7 +34,7 @@ func TestBucketsStayWhereTheyAre(t *testing.T) {
 	t.Parallel()
 	url, expires := serverIn(t, "leaf").ClientURL(), rescind.MillisOf(time.Now().Add(time.Hour))
 	use := rescind.Use{At: rescind.MillisOf(time.Now()), Node: 1}
-	if out, err := openStore(t, url, 2, 1).Claim(t.Context(), digest(1), use, expires); err != nil || !out.Won {
+	if out, err := claim(t, openStore(t, url, 2, 1), digest(1), use, expires); err != nil || !out.Won {
 		t.Fatalf("the first claim: %+v, %v", out, err)
 	}
 	after, err := Open(Config{
@@ -44,7 +44,7 @@ func TestBucketsStayWhereTheyAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer after.Close()
-	if out, err := after.Claim(t.Context(), digest(1), use, expires); err != nil || out.Won {
+	if out, err := claim(t, after, digest(1), use, expires); err != nil || out.Won {
 		t.Errorf("the second claim: %+v, %v", out, err)
 	}
 }

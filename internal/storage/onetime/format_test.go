@@ -14,7 +14,7 @@ import (
 func TestAnotherKeyIsRefused(t *testing.T) {
 	t.Parallel()
 	url := single(t, "one").ClientURL()
-	if _, err := openStore(t, url, 4, 1).Claim(t.Context(), digest(1), use(1), in(time.Hour)); err != nil {
+	if _, err := claim(t, openStore(t, url, 4, 1), digest(1), use(1), in(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	other := openStore(t, url, 4, 1)
@@ -45,7 +45,7 @@ func TestUnknownFormatsAreRefused(t *testing.T) {
 
 func wantRefusal(t *testing.T, s *Store, reason string) {
 	t.Helper()
-	_, err := s.Claim(t.Context(), digest(2), use(1), in(time.Hour))
+	_, err := claim(t, s, digest(2), use(1), in(time.Hour))
 	if !errors.Is(err, rescind.ErrUndecided) || !errors.Is(err, ErrWrongBucket) || !strings.Contains(err.Error(), reason) {
 		t.Errorf("the error is %v, want %q", err, reason)
 	}

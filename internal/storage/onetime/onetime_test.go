@@ -69,7 +69,7 @@ func TestOneClaimWins(t *testing.T) {
 		for i, store := range stores {
 			wg.Go(func() {
 				var err error
-				if outcomes[i], err = store.Claim(t.Context(), digest(token), use(i), in(time.Hour)); err != nil {
+				if outcomes[i], err = claim(t, store, digest(token), use(i), in(time.Hour)); err != nil {
 					t.Error(err)
 				}
 			})
@@ -118,10 +118,10 @@ func TestServersThatMayNotSyncAreRefused(t *testing.T) {
 // different places: the second is refused.
 func TestBucketsMustAgree(t *testing.T) {
 	s := single(t, "one")
-	if _, err := openStore(t, s.ClientURL(), 4, 1).Claim(t.Context(), digest(1), use(1), in(time.Hour)); err != nil {
+	if _, err := claim(t, openStore(t, s.ClientURL(), 4, 1), digest(1), use(1), in(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	_, err := openStore(t, s.ClientURL(), 5, 1).Claim(t.Context(), digest(2), use(1), in(time.Hour))
+	_, err := claim(t, openStore(t, s.ClientURL(), 5, 1), digest(2), use(1), in(time.Hour))
 	if !errors.Is(err, rescind.ErrUndecided) || !errors.Is(err, ErrWrongBucket) {
 		t.Errorf("error is %v", err)
 	}
@@ -131,12 +131,12 @@ func TestBucketsMustAgree(t *testing.T) {
 func TestClosedConnectionIsReplaced(t *testing.T) {
 	t.Parallel()
 	store := openStore(t, single(t, "one").ClientURL(), 1, 1)
-	if _, err := store.Claim(t.Context(), digest(1), use(1), in(time.Hour)); err != nil {
+	if _, err := claim(t, store, digest(1), use(1), in(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	store.conn.Conn().Close()
 	fixtures.Eventually(t, "a claim is decided", func() bool {
-		_, err := store.Claim(t.Context(), digest(2), use(1), in(time.Hour))
+		_, err := claim(t, store, digest(2), use(1), in(time.Hour))
 		return err == nil
 	})
 }
@@ -146,7 +146,7 @@ func TestClosedConnectionIsReplaced(t *testing.T) {
 func TestKeysOutliveTheirTokens(t *testing.T) {
 	s := single(t, "one")
 	store := openStore(t, s.ClientURL(), 1, 1)
-	if _, err := store.Claim(t.Context(), digest(1), use(1), in(time.Minute)); err != nil {
+	if _, err := claim(t, store, digest(1), use(1), in(time.Minute)); err != nil {
 		t.Fatal(err)
 	}
 	stream, err := store.js.Load().API().Stream(t.Context(), "KV_rescind-onetime-test-0")
@@ -183,7 +183,7 @@ func TestLostAnswerIsSettled(t *testing.T) {
 	if err != nil || string(held) != string(mine) {
 		t.Errorf("%x, %v", held, err)
 	}
-	other, err := store.Claim(t.Context(), digest(1), use(2), in(time.Hour))
+	other, err := claim(t, store, digest(1), use(2), in(time.Hour))
 	if err != nil || other.Won || other.Use.Node != 1 {
 		t.Errorf("another claim: %+v, %v", other, err)
 	}

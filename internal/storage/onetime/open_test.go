@@ -2,8 +2,12 @@ package onetime
 
 import (
 	"cmp"
+	"errors"
 	"testing"
 	"time"
+
+	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 const deadline = 60 * time.Second
@@ -20,4 +24,14 @@ func openStore(t testing.TB, url string, buckets, replicas int) *Store {
 	}
 	t.Cleanup(s.Close)
 	return s
+}
+
+// claim repeats a claim while the error says that the claim was not stored, as when a slow disk delays the creation
+// of the buckets. It returns at once an error that needs an operator.
+func claim(t *testing.T, s *Store, d rescind.Digest, use rescind.Use, expires rescind.Millis) (out Outcome, err error) {
+	fixtures.Poll(func() bool {
+		out, err = s.Claim(t.Context(), d, use, expires)
+		return !errors.Is(err, rescind.ErrNotConsumed) || NeedsOperator(err)
+	})
+	return out, err
 }

@@ -15,6 +15,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/natstest"
 )
 
 // tier is a provider's tier: it has little storage, and every stream must have a size.
@@ -120,7 +121,8 @@ func works(t *testing.T, cfg cluster.Config) {
 	revoke(t, a, "revoked")
 	for i := range 16 { // enough to reach most buckets
 		link := token(fmt.Sprint("link", i))
-		first, second := a.Consume(t.Context(), link, rescind.Strict), b.Consume(t.Context(), link, rescind.Strict)
+		first := natstest.DecideAlone(strictUse(t, a, link))
+		_, second := natstest.Decide(strictUse(t, b, link))
 		if first != nil || !errors.Is(second, rescind.ErrConsumed) {
 			t.Fatalf("the first use returned %v, and the second %v", first, second)
 		}
@@ -132,6 +134,10 @@ func works(t *testing.T, cfg cluster.Config) {
 		t.Errorf("the new node answers %v", verdict)
 	}
 	fixtures.Eventually(t, "messages over the transport", func() bool { return b.Status().Transports[0].Received > 0 })
+}
+
+func strictUse(t *testing.T, n *cluster.Node, link rescind.Token) func() error {
+	return func() error { return n.Consume(t.Context(), link, rescind.Strict) }
 }
 
 func awaitReason(t *testing.T, n *cluster.Node, kind cluster.ReasonKind, names string) {
@@ -181,7 +187,7 @@ func TestFullBucket(t *testing.T) {
 	withDisk(&cfg)
 	n := start(t, cfg, "a")
 	<-n.Ready()
-	if err := n.Consume(t.Context(), token("first"), rescind.Strict); err != nil {
+	if err := natstest.DecideAlone(strictUse(t, n, token("first"))); err != nil {
 		t.Fatal(err)
 	}
 	const bucket = "KV_rescind-onetime-test-0"
@@ -197,7 +203,7 @@ func TestFullBucket(t *testing.T) {
 	fixtures.Eventually(t, "the end of the reason", func() bool {
 		return !cluster.Has(n.Status().Reasons, cluster.ReasonStrictUnusable)
 	})
-	if err := n.Consume(t.Context(), token("refused199"), rescind.Strict); err != nil {
+	if err := natstest.DecideAlone(strictUse(t, n, token("refused199"))); err != nil {
 		t.Error(err)
 	}
 }
