@@ -33,6 +33,7 @@ type ackWaiter struct {
 	inMemory int                      // How many of those peers have no storage.
 	missing  map[gossip.Origin]string // The names of the members that have not acknowledged yet.
 	awaited  *awaitedReplicas         // Unless this is nil, the call also waits for these; see everywhere.go.
+	late     []awaitedReplica         // These had not acknowledged when the call stopped waiting for them.
 	requests ackRequests              // Only a replica of a large fleet sends requests.
 	// static is true if Config.Members is set. A configured member that has never been reached has no known ID, so the
 	// map ackWaiter.missing lists it under a placeholder ID.
@@ -82,6 +83,12 @@ func (w *ackWaiter) Receipt() rescind.Receipt {
 	r := rescind.Receipt{Acknowledged: slices.Clone(w.by)}
 	for _, name := range w.missing {
 		r.Missing = append(r.Missing, name)
+	}
+	for _, replica := range w.late {
+		_, isListed := w.missing[replica.origin]
+		if !isListed && w.lacksAckOf(replica) {
+			r.Missing = append(r.Missing, replica.name)
+		}
 	}
 	slices.Sort(r.Missing)
 	return r

@@ -33,57 +33,56 @@ func (v *view) isIntroduced(since time.Duration) bool {
 // awaitedReplicas is the set of replicas that logouts wait for. All waiting logouts share it, so a logout also waits
 // for a replica that this node meets during the call.
 type awaitedReplicas struct {
-	origins atomic.Pointer[[]gossip.Origin] // The slice is immutable.
-
-	// ackTracker.mu guards these fields.
-	members    []gossip.Member
-	overdueSeq uint64 // This is the latest record whose deadline has passed without all acknowledgements.
+	current atomic.Pointer[[]awaitedReplica] // The slice is immutable.
 }
 
-// update selects the awaited replicas among the members, and reports whether the set has changed. latest holds each
-// member's latest acknowledgement.
+type awaitedReplica struct {
+	origin gossip.Origin
+	name   string
+}
+
+// update selects the awaited replicas among the members, and reports whether the set has changed.
 //
-// A replica that is merely slow may be answering checks, so every logout waits for it. Logouts also wait for a replica
-// without recent heartbeats until it misses a deadline, because this node may itself have been frozen.
-func (r *awaitedReplicas) update(latest map[gossip.Origin]gossip.PeerAck) (hasChanged bool) {
-	var origins []gossip.Origin
-	for _, m := range r.members {
-		isCutOff := !m.Alive && latest[m.Origin].Seq < r.overdueSeq
-		if m.Synced && !m.Left && !isCutOff {
-			origins = append(origins, m.Origin)
+// A replica that is slow, frozen or cut off may be answering checks, or may answer one at any moment. So every logout
+// waits for a member until that member has announced its shutdown, or is off the member list.
+func (r *awaitedReplicas) update(members []gossip.Member) (hasChanged bool) {
+	var awaited []awaitedReplica
+	for _, m := range members {
+		if m.Synced && !m.Left {
+			awaited = append(awaited, awaitedReplica{origin: m.Origin, name: m.Name})
 		}
 	}
 
-	previous := r.origins.Swap(&origins)
-	return previous == nil || !slices.Equal(*previous, origins)
+	previous := r.current.Swap(&awaited)
+	return previous == nil || !slices.Equal(*previous, awaited)
 }
 
 // all returns the awaited replicas. It returns none if r is nil.
-func (r *awaitedReplicas) all() []gossip.Origin {
-	if r == nil || r.origins.Load() == nil {
+func (r *awaitedReplicas) all() []awaitedReplica {
+	if r == nil || r.current.Load() == nil {
 		return nil
 	}
-	return *r.origins.Load()
+	return *r.current.Load()
 }
 
 // SetReplicas replaces the members that logouts may have to wait for.
 func (t *ackTracker) SetReplicas(members []gossip.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.replicas.members = members
-	if t.replicas.update(t.latest) {
+	if t.replicas.update(members) {
 		t.settleLocked()
 	}
 }
 
 // replicasAmong returns the members that this node's logouts may have to wait for. A node with a store waits only for
-// the members in memory, which cannot read that store.
+// the members in memory, which cannot read that store. Such a node may list a dead member for an hour, so it stops
+// waiting when the replicas in memory would forget that member.
 func (s *nodeState) replicasAmong(members []gossip.Member) (replicas []gossip.Member) {
 	if s.traits.inMemory {
 		return members
 	}
 	for _, m := range members {
-		if m.InMemory {
+		if m.InMemory && m.Heard < rules.ForgetAfterInMemory {
 			replicas = append(replicas, m)
 		}
 	}
@@ -117,46 +116,40 @@ func (w *ackWaiter) isComplete() bool {
 	return !slices.ContainsFunc(w.awaited.all(), w.lacksAckOf) && w.need(w)
 }
 
-func (w *ackWaiter) lacksAckOf(o gossip.Origin) bool {
-	return !slices.Contains(w.origins, o)
+func (w *ackWaiter) lacksAckOf(r awaitedReplica) bool {
+	return !slices.Contains(w.origins, r.origin)
 }
 
 // awaitEverywhere waits until the call that waiter tracks is complete, gossip.UrgentFor has passed, or ctx ends. After
 // that, the call waits only for its ack level. This node must have stored the record.
 func (w *writer) awaitEverywhere(ctx context.Context, waiter *ackWaiter) {
-	began := time.Now()
 	deadline := time.NewTimer(gossip.UrgentFor)
 	defer deadline.Stop()
 	select {
 	case <-waiter.confirmed:
 	case <-deadline.C:
-		wasFrozen := time.Since(began) > 2*gossip.UrgentFor // The acknowledgements may be waiting in the socket.
-		missing := w.acks.GiveUp(waiter, !wasFrozen)
+		missing := w.acks.GiveUp(waiter)
 		w.counters.MissedDeadlines.Add(uint64(missing))
 	case <-ctx.Done(): // A client's short timeout says nothing about the replicas.
-		w.acks.GiveUp(waiter, false)
+		w.acks.GiveUp(waiter)
 	}
 }
 
-// GiveUp ends w's wait for every replica, and returns how many replicas have not acknowledged w's record. isOverdue is
-// true if those replicas have missed the deadline.
-func (t *ackTracker) GiveUp(w *ackWaiter, isOverdue bool) (missing int) {
+// GiveUp ends w's wait for every replica, and returns how many replicas have not acknowledged w's record.
+func (t *ackTracker) GiveUp(w *ackWaiter) (missing int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
 	w.mu.Lock()
-	for _, o := range w.awaited.all() {
-		if w.lacksAckOf(o) {
-			missing++
+	for _, r := range w.awaited.all() {
+		if w.lacksAckOf(r) {
+			w.late = append(w.late, r)
 		}
 	}
 	w.awaited = nil
+	missing = len(w.late)
 	w.mu.Unlock()
 
-	if isOverdue && missing > 0 {
-		t.replicas.overdueSeq = max(t.replicas.overdueSeq, w.Number())
-		t.replicas.update(t.latest)
-	}
 	t.settleLocked()
 	return missing
 }

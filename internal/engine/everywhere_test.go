@@ -62,7 +62,8 @@ func TestOnlyALogoutWithoutAnAckLevelIsUrgent(t *testing.T) {
 // deadlineRig makes logouts in virtual time. Its prompt peer acknowledges each at once, and its other peer never does.
 type deadlineRig struct {
 	writer
-	seq uint64
+	seq     uint64
+	missing []string // This holds the names that all receipts so far have listed as missing.
 }
 
 const promptPeer, otherPeer = 1, 2
@@ -70,6 +71,7 @@ const promptPeer, otherPeer = 1, 2
 // setOther describes the other peer.
 func (r *deadlineRig) setOther(m gossip.Member) {
 	m.Origin = otherPeer
+	m.Name = "other"
 	r.acks.SetReplicas([]gossip.Member{{Origin: promptPeer, Alive: true, Synced: true}, m})
 }
 
@@ -85,6 +87,7 @@ func (r *deadlineRig) logOut(t *testing.T, meanwhile func()) time.Duration {
 	r.acks.Acked(gossip.PeerAck{Origin: promptPeer, Seq: r.seq}, nil)
 	r.awaitEverywhere(t.Context(), waiter)
 	<-waiter.confirmed
+	r.missing = append(r.missing, waiter.Receipt().Missing...)
 	return time.Since(waiter.start)
 }
 
@@ -94,7 +97,7 @@ func TestWhichReplicasALogoutWaitsFor(t *testing.T) {
 		wantDelayed int // The peer delays this many of three logouts.
 	}{
 		"a slow replica":       {peer: gossip.Member{Alive: true, Synced: true}, wantDelayed: 3},
-		"an unreachable one":   {peer: gossip.Member{Synced: true}, wantDelayed: 1},
+		"an unreachable one":   {peer: gossip.Member{Synced: true}, wantDelayed: 3},
 		"one without the list": {peer: gossip.Member{Alive: true}},
 		"one that has stopped": {peer: gossip.Member{Synced: true, Left: true}},
 	} {
@@ -110,6 +113,9 @@ func TestWhichReplicasALogoutWaitsFor(t *testing.T) {
 			if total != time.Duration(c.wantDelayed)*gossip.UrgentFor || missed != c.wantDelayed {
 				t.Errorf("%s: three logouts took %v, with %d missed deadlines", name, total, missed)
 			}
+			if want := slices.Repeat([]string{"other"}, c.wantDelayed); !slices.Equal(r.missing, want) {
+				t.Errorf("%s: the receipts list %q as missing, want %q", name, r.missing, want)
+			}
 		})
 	}
 }
@@ -122,16 +128,23 @@ func TestALogoutFollowsChangesOfTheReplicas(t *testing.T) {
 			t.Errorf("a logout waited %v for a replica that became ready during the call", delay)
 		}
 
-		r.setOther(gossip.Member{Synced: true})
-		if delay := r.logOut(t, becomeReady); delay != gossip.UrgentFor {
-			t.Errorf("a logout waited %v for a replica that returned during the call", delay)
-		}
-
 		leave := func() { r.setOther(gossip.Member{Synced: true, Left: true}) }
 		if delay := r.logOut(t, func() { time.AfterFunc(time.Millisecond, leave) }); delay != time.Millisecond {
 			t.Errorf("a logout waited %v for a replica that stopped after 1ms", delay)
 		}
 	})
+}
+
+func TestAStoreStopsWaitingForALongSilentMemberInMemory(t *testing.T) {
+	silent := gossip.Member{Origin: 1, InMemory: true, Heard: rules.ForgetAfterInMemory - time.Second}
+	longSilent := gossip.Member{Origin: 2, InMemory: true, Heard: rules.ForgetAfterInMemory}
+	withStore := gossip.Member{Origin: 3, Alive: true}
+
+	var atStore nodeState
+	got := atStore.replicasAmong([]gossip.Member{silent, longSilent, withStore})
+	if len(got) != 1 || got[0].Origin != silent.Origin {
+		t.Errorf("logouts wait for %+v", got)
+	}
 }
 
 // The record is in no member's stream, so no repair can deliver it, and the counter shows that anti-entropy did not.
