@@ -217,7 +217,8 @@ func (h *heartbeater) step(now time.Duration, m Message, sentAt time.Duration, i
 
 	// A replica in memory answers checks once all peers have confirmed that it holds the list.
 	awaitsEcho := (p.isInMemory() && p.isSynced() && !wasSynced) || h.pace.isTooSlowFor(p)
-	if p.current.heartbeats.greet && (isFresh || p.hasEchoed()) {
+	awaitsGreeting := p.current.heartbeats.greet && !c.quiet.isIndifferentTo(p)
+	if awaitsGreeting && (isFresh || p.hasEchoed()) {
 		p.current.heartbeats.greet = false
 		h.greet(now, p)
 	} else if isFresh && awaitsEcho {

@@ -12,6 +12,9 @@ const (
 	// neededFor is how long this node keeps sending heartbeats after it last received one from a peer that needs them.
 	neededFor = 2 * wire.MaxSlowdown
 
+	// lookedUpWithin is ample time for a replica of a large fleet to read a new replica's registration.
+	lookedUpWithin = 5 * time.Second
+
 	// quietBatch is how many records fit into a datagram without MACs.
 	quietBatch = 32
 
@@ -34,8 +37,9 @@ type fleetLink = fleet.Link
 type quietMode struct {
 	core *Core
 
-	isQuiet  bool
-	needsAny bool // This node needs its peers' heartbeats, as of the last update.
+	isQuiet   bool
+	needsAny  bool // This node needs its peers' heartbeats, as of the last tick.
+	hasTicked bool
 
 	// At repeatAt, the records up to repeatTo are repeated unless they are durable. Those up to repeatedTo are done.
 	repeatedTo, repeatTo uint64
@@ -45,9 +49,10 @@ type quietMode struct {
 // tick decides whether this node is quiet.
 func (q *quietMode) tick(now time.Duration) {
 	c := q.core
+	q.hasTicked = true
 	neededAny := q.needsAny
 	q.needsAny = !fleet.InLarge(c) || q.dealsWithOtherStore(now)
-	isNeeded := func(p *peer) bool { return q.isNeededBy(now, p) }
+	isNeeded := func(p *peer) bool { return q.isNeededBy(now, p) || q.isOutsideLog(now, p) }
 
 	switch {
 	case neededAny && !q.needsAny && c.Met():
@@ -70,16 +75,25 @@ func (q *quietMode) dealsWithOtherStore(now time.Duration) bool {
 		return true
 	}
 	return slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
-		isOutsideLog := p.current.claims.hasHeartbeat() && !p.usesSharedLog()
-		return isOutsideLog && c.peers.isListed(now, p) && !p.hasEnded()
+		// This node would wake the whole fleet if it took a new replica for such a member.
+		mayBeNewReplica := p.needsNoHeartbeats() && now-p.current.enteredAt < lookedUpWithin
+		return q.isOutsideLog(now, p) && !mayBeNewReplica
 	})
 }
 
-func (q *quietMode) isNeededBy(now time.Duration, p *peer) bool {
-	claims := &p.current.claims
-	isRunning := claims.hasHeartbeat() && !p.hasLeft() && p.liveness.silence(now) < neededFor
-	return isRunning && wire.PurposeOf(claims.latestHeartbeat()) != wire.ForOthers
+// isOutsideLog reports whether p is a member that is not known to write to the shared log.
+func (q *quietMode) isOutsideLog(now time.Duration, p *peer) bool {
+	isMember := p.current.claims.hasHeartbeat() && q.core.peers.isListed(now, p) && !p.hasEnded()
+	return isMember && !p.usesSharedLog()
 }
+
+func (q *quietMode) isNeededBy(now time.Duration, p *peer) bool {
+	isRunning := p.current.claims.hasHeartbeat() && !p.hasLeft() && p.liveness.silence(now) < neededFor
+	return isRunning && !p.needsNoHeartbeats()
+}
+
+// isIndifferentTo reports whether neither this node nor p needs the other's heartbeats.
+func (q *quietMode) isIndifferentTo(p *peer) bool { return !q.needsAny && p.needsNoHeartbeats() }
 
 func (q *quietMode) resume(now time.Duration) {
 	if q.isQuiet {
@@ -123,6 +137,9 @@ func (q *quietMode) step(now time.Duration, m Message, isFresh bool) (isDone boo
 	replica := fleet.Of(c)
 	if replica == nil {
 		return false
+	}
+	if !q.hasTicked {
+		q.tick(now) // A starting replica must not answer as if its fleet were small, because that wakes the fleet.
 	}
 
 	switch b := m.Body.(type) {
@@ -168,6 +185,9 @@ func (q *quietMode) describe(b *Heartbeat) {
 }
 
 // mayBeQuiet reports whether p may have dropped its peers, and so sends batches without MACs.
-func (p *peer) mayBeQuiet() bool {
-	return p.usesSharedLog() && wire.PurposeOf(p.current.claims.latestHeartbeat()) == wire.ForOthers
+func (p *peer) mayBeQuiet() bool { return p.usesSharedLog() && p.needsNoHeartbeats() }
+
+// needsNoHeartbeats reports whether p has said that it is a replica of a large fleet, and needs no heartbeats itself.
+func (p *peer) needsNoHeartbeats() bool {
+	return wire.PurposeOf(p.current.claims.latestHeartbeat()) == wire.ForOthers
 }
