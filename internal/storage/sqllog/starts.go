@@ -5,10 +5,11 @@ import (
 	"time"
 )
 
-// A burst is at least burstSize starts of other replicas, each within burstGap of the previous one.
+// A burst is at least burstSize starts of other replicas, each within burstGap of the previous one. The gap allows for a
+// database that needs seconds to accept so many connections.
 const (
 	burstSize = 10
-	burstGap  = 1500 * time.Millisecond
+	burstGap  = 5 * time.Second
 )
 
 // recentStarts counts the hellos of other replicas that follow each other closely. The zero value is ready for
