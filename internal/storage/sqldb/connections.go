@@ -3,6 +3,7 @@ package sqldb
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"sync"
@@ -153,6 +154,18 @@ func (p *connections) connect(ctx context.Context, limit time.Duration) (*sql.Co
 		return nil, classifyLogin(err)
 	}
 	return conn, nil
+}
+
+// CloseSecondConnection closes one connection if the pool holds exactly two, and both are idle. A pool in any other state
+// is busy, or serves the application too. pgxpool shows no idle connections, and closes its own.
+func (p *Pool) CloseSecondConnection(ctx context.Context) {
+	if stats := p.db.Stats(); stats.Idle != 2 || stats.InUse != 0 {
+		return
+	}
+	closing := &call{connections: &p.connections, patience: firstPatience}
+	_ = closing.run(ctx, func(c *call) error { // After a failure, the pool merely keeps the connection.
+		return c.conn.Raw(func(any) error { return driver.ErrBadConn })
+	})
 }
 
 // isExhausted reports whether all connections are in use. It cannot see into a pgxpool.

@@ -145,3 +145,28 @@ func TestLastingFaultOpensFewConnections(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyASecondIdleConnectionIsClosed(t *testing.T) {
+	for _, c := range []struct{ idle, inUse, want int }{
+		{idle: 1, want: 1},
+		{idle: 2, want: 1},
+		{idle: 3, want: 3},
+		{idle: 3, inUse: 1, want: 3},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := afterFailover(t, new(primary), c.idle)
+			for range c.inUse {
+				conn, err := p.db.Conn(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer conn.Close()
+			}
+
+			p.CloseSecondConnection(t.Context())
+			if got := p.db.Stats().OpenConnections; got != c.want {
+				t.Errorf("%+v: %d connections are open", c, got)
+			}
+		})
+	}
+}

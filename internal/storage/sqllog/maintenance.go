@@ -91,6 +91,8 @@ func (m *maintenance) work(ctx context.Context) error {
 		return nil
 	}
 
+	m.db.closeSpareConnection(ctx)
+
 	latest := m.progress.Load()
 	now := m.cfg.Steady()
 	if now >= m.tidyAt {
