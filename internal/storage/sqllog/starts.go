@@ -5,11 +5,14 @@ import (
 	"time"
 )
 
-// A burst is at least burstSize starts of other replicas, each within burstGap of the previous one. The gap allows for a
-// database that needs seconds to accept so many connections.
 const (
+	// A burst begins with burstSize starts of other replicas, each within burstGap of the previous one.
 	burstSize = 10
-	burstGap  = 5 * time.Second
+	burstGap  = 1500 * time.Millisecond
+
+	// A burst ends when no replica has started for burstEndsAfter. That time is long because a database may need seconds
+	// to accept so many connections.
+	burstEndsAfter = 5 * time.Second
 )
 
 // recentStarts counts the hellos of other replicas that follow each other closely. The zero value is ready for
@@ -23,7 +26,12 @@ type recentStarts struct {
 func (s *recentStarts) add(start moment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.latest.isAfter(start.at - burstGap) {
+
+	gap := burstGap
+	if s.count >= burstSize {
+		gap = burstEndsAfter
+	}
+	if !s.latest.isAfter(start.at - gap) {
 		s.count = 0
 	}
 	s.count++
@@ -37,6 +45,6 @@ func (l *Log) HasBurstOfStarts() bool {
 	s := &l.registry.starts
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isUnderWay := s.latest.isAfter(l.cfg.Steady() - burstGap)
+	isUnderWay := s.latest.isAfter(l.cfg.Steady() - burstEndsAfter)
 	return isUnderWay && s.count >= max(burstSize, len(l.Peers())/2)
 }
