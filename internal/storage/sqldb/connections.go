@@ -156,10 +156,11 @@ func (p *connections) connect(ctx context.Context, limit time.Duration) (*sql.Co
 	return conn, nil
 }
 
-// CloseSecondConnection closes one connection if the pool holds exactly two, and both are idle. A pool in any other state
-// is busy, or serves the application too. pgxpool shows no idle connections, and closes its own.
+// CloseSecondConnection closes an idle connection if the pool holds exactly two connections. It leaves a larger pool
+// alone, because the application must have opened the others. It never closes a pgxpool's connections, which db.Stats
+// does not count as idle. pgxpool closes idle connections itself.
 func (p *Pool) CloseSecondConnection(ctx context.Context) {
-	if stats := p.db.Stats(); stats.Idle != 2 || stats.InUse != 0 {
+	if stats := p.db.Stats(); stats.OpenConnections != 2 || stats.Idle == 0 {
 		return
 	}
 	closing := &call{connections: &p.connections, patience: firstPatience}

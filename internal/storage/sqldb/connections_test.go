@@ -147,14 +147,16 @@ func TestLastingFaultOpensFewConnections(t *testing.T) {
 }
 
 func TestOnlyASecondIdleConnectionIsClosed(t *testing.T) {
-	for _, c := range []struct{ idle, inUse, want int }{
-		{idle: 1, want: 1},
-		{idle: 2, want: 1},
-		{idle: 3, want: 3},
-		{idle: 3, inUse: 1, want: 3},
+	for _, c := range []struct{ open, inUse, want int }{
+		{open: 1, want: 1},
+		{open: 2, want: 1},
+		{open: 2, inUse: 1, want: 1},
+		{open: 2, inUse: 2, want: 2},
+		{open: 3, want: 3},
+		{open: 3, inUse: 1, want: 3},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p := afterFailover(t, new(primary), c.idle)
+			p := afterFailover(t, new(primary), c.open)
 			for range c.inUse {
 				conn, err := p.db.Conn(t.Context())
 				if err != nil {

@@ -13,7 +13,7 @@ const (
 	// No statement waits while users' writes are less than busyWithin apart.
 	busyWithin = 100 * time.Millisecond
 
-	// spareAfter is how long no statements must overlap before the second connection counts as spare. It covers two
+	// spareAfter is the time without an overlap after which the second connection is spare. It covers two
 	// renewals, so a replica whose renewals are regularly slow keeps that connection.
 	spareAfter = 2 * renewEvery
 )
@@ -27,7 +27,8 @@ type turns struct {
 
 	wroteAt, busyUntil atomic.Int64 // These are durations since began.
 
-	spareAt atomic.Int64 // The second connection is spare from this duration since began, unless it is 0.
+	// spareAt is when the second connection becomes spare, as a duration since began. It is 0 if no overlap is pending.
+	spareAt atomic.Int64
 }
 
 func newTurns() *turns {
@@ -58,7 +59,7 @@ func (t *turns) take(ctx context.Context, s statement) (release func()) {
 	return func() {}
 }
 
-// hasSpareConnection reports true once after statements have overlapped, when none have done so for spareAfter.
+// hasSpareConnection reports whether spareAfter has passed since the last overlap. It reports each overlap only once.
 func (t *turns) hasSpareConnection() bool {
 	spareAt := t.spareAt.Load()
 	isDue := spareAt != 0 && time.Since(t.began) >= time.Duration(spareAt)
