@@ -11,9 +11,9 @@ import (
 // Revoke revokes the tokens that rev covers. This node rejects those tokens at once, even before Revoke returns. Revoke
 // returns nil once the revocation is stored on this node and on as many other nodes as ack requires.
 //
-// With Config.Memory, if neither ack nor Config.Ack names a level, Revoke also waits up to 250 ms until every replica on
-// the member list enforces the revocation. Receipt.Missing names those that have not acknowledged it. A node with a
-// store waits in the same way for the replicas in memory that run beside it.
+// With Config.Memory, if neither ack nor Config.Ack names a level, Revoke also waits up to 250 ms until every ready
+// replica among its members enforces the revocation. Receipt.Missing names those that have not acknowledged it. A node
+// with a store waits in the same way for the replicas in memory that run beside it.
 //
 // With Config.SQL, Revoke also waits up to 400 ms until every replica enforces the revocation, unless ack or Config.Ack
 // names rescind.AckLocal. A replica that neither gossip nor the database reaches in time enforces it later. Revoke does

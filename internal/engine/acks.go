@@ -33,7 +33,7 @@ type ackWaiter struct {
 	inMemory int                      // How many of those peers have no storage.
 	missing  map[gossip.Origin]string // The names of the members that have not acknowledged yet.
 	awaited  *awaitedReplicas         // Unless this is nil, the call also waits for these; see everywhere.go.
-	late     []awaitedReplica         // These had not acknowledged when the call stopped waiting for them.
+	late     []awaitedReplica         // These awaited replicas had not acknowledged when the wait ended.
 	requests ackRequests              // Only a replica of a large fleet sends requests.
 	// static is true if Config.Members is set. A configured member that has never been reached has no known ID, so the
 	// map ackWaiter.missing lists it under a placeholder ID.

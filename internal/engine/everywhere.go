@@ -75,14 +75,13 @@ func (t *ackTracker) SetReplicas(members []gossip.Member) {
 }
 
 // replicasAmong returns the members that this node's logouts may have to wait for. A node with a store waits only for
-// the members in memory, which cannot read that store. Such a node may list a dead member for an hour, so it stops
-// waiting when the replicas in memory would forget that member.
+// the members in memory, which cannot read that store.
 func (s *nodeState) replicasAmong(members []gossip.Member) (replicas []gossip.Member) {
 	if s.traits.inMemory {
 		return members
 	}
 	for _, m := range members {
-		if m.InMemory && m.Heard < rules.ForgetAfterInMemory {
+		if m.InMemory {
 			replicas = append(replicas, m)
 		}
 	}
@@ -139,17 +138,19 @@ func (w *writer) awaitEverywhere(ctx context.Context, waiter *ackWaiter) {
 func (t *ackTracker) GiveUp(w *ackWaiter) (missing int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-
 	w.mu.Lock()
+	defer w.mu.Unlock()
+
 	for _, r := range w.awaited.all() {
 		if w.lacksAckOf(r) {
 			w.late = append(w.late, r)
 		}
 	}
 	w.awaited = nil
-	missing = len(w.late)
-	w.mu.Unlock()
 
-	t.settleLocked()
-	return missing
+	w.settle()
+	if w.done {
+		delete(t.waiting, w)
+	}
+	return len(w.late)
 }

@@ -135,18 +135,6 @@ func TestALogoutFollowsChangesOfTheReplicas(t *testing.T) {
 	})
 }
 
-func TestAStoreStopsWaitingForALongSilentMemberInMemory(t *testing.T) {
-	silent := gossip.Member{Origin: 1, InMemory: true, Heard: rules.ForgetAfterInMemory - time.Second}
-	longSilent := gossip.Member{Origin: 2, InMemory: true, Heard: rules.ForgetAfterInMemory}
-	withStore := gossip.Member{Origin: 3, Alive: true}
-
-	var atStore nodeState
-	got := atStore.replicasAmong([]gossip.Member{silent, longSilent, withStore})
-	if len(got) != 1 || got[0].Origin != silent.Origin {
-		t.Errorf("logouts wait for %+v", got)
-	}
-}
-
 // The record is in no member's stream, so no repair can deliver it, and the counter shows that anti-entropy did not.
 func TestGossipAloneSpreadsALogout(t *testing.T) {
 	t.Parallel()

@@ -21,7 +21,7 @@ func AsImport(ctx context.Context) context.Context { return context.WithValue(ct
 func IsImport(ctx context.Context) bool { return ctx.Value(importKey{}) != nil }
 
 // AsUrgentUse makes a replica in memory treat the use of a one-time token like a logout: the call waits briefly until
-// every reached replica knows of the use. Other uses do not wait, because a DPoP proof is one for each request.
+// every replica knows of the use. Other uses do not wait, because a DPoP proof is one for each request.
 func AsUrgentUse(ctx context.Context) context.Context {
 	return context.WithValue(ctx, urgentUseKey{}, true)
 }

@@ -78,7 +78,7 @@ const recommended = "gossip"
 
 func replicaSystems(r *report.Result) []replicaSystem {
 	const memory = "each replica is a member with store.kind memory and the defaults of auto.Open, so a logout is " +
-		"acknowledged when every reached replica enforces it; "
+		"acknowledged when every replica enforces it; "
 	defaults := func(gossip, nats bool) startSystem { return inMemory(rescindList, gossip, nats) }
 	return []replicaSystem{
 		{key: "gossip", name: "Rescind, gossip", setup: memory + "there is no server", start: defaults(true, false)},
