@@ -12,7 +12,7 @@ const (
 	// neededFor is how long this node keeps sending heartbeats after it last received one from a peer that needs them.
 	neededFor = 2 * wire.MaxSlowdown
 
-	// lookedUpWithin is ample time for a replica of a large fleet to read a new replica's registration.
+	// lookedUpWithin is how long a replica of a large fleet allows itself to read a new replica's registration.
 	lookedUpWithin = 5 * time.Second
 
 	// quietBatch is how many records fit into a datagram without MACs.
@@ -39,7 +39,7 @@ type quietMode struct {
 
 	isQuiet   bool
 	needsAny  bool // This node needs its peers' heartbeats, as of the last tick.
-	hasTicked bool
+	hasTicked bool // The method tick has run.
 
 	// At repeatAt, the records up to repeatTo are repeated unless they are durable. Those up to repeatedTo are done.
 	repeatedTo, repeatTo uint64
@@ -75,7 +75,8 @@ func (q *quietMode) dealsWithOtherStore(now time.Duration) bool {
 		return true
 	}
 	return slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
-		// This node would wake the whole fleet if it took a new replica for such a member.
+		// A new replica looks like such a member until its registration is read. Counting it would resume the whole
+		// fleet's heartbeats.
 		mayBeNewReplica := p.needsNoHeartbeats() && now-p.current.enteredAt < lookedUpWithin
 		return q.isOutsideLog(now, p) && !mayBeNewReplica
 	})
@@ -139,7 +140,8 @@ func (q *quietMode) step(now time.Duration, m Message, isFresh bool) (isDone boo
 		return false
 	}
 	if !q.hasTicked {
-		q.tick(now) // A starting replica must not answer as if its fleet were small, because that wakes the fleet.
+		// needsAny starts as true. Unless it is updated first, this node's answer asks the whole fleet for heartbeats.
+		q.tick(now)
 	}
 
 	switch b := m.Body.(type) {
@@ -187,7 +189,7 @@ func (q *quietMode) describe(b *Heartbeat) {
 // mayBeQuiet reports whether p may have dropped its peers, and so sends batches without MACs.
 func (p *peer) mayBeQuiet() bool { return p.usesSharedLog() && p.needsNoHeartbeats() }
 
-// needsNoHeartbeats reports whether p has said that it is a replica of a large fleet, and needs no heartbeats itself.
+// needsNoHeartbeats reports whether p has announced that it belongs to a large fleet, and needs no heartbeats.
 func (p *peer) needsNoHeartbeats() bool {
 	return wire.PurposeOf(p.current.claims.latestHeartbeat()) == wire.ForOthers
 }

@@ -9,8 +9,10 @@ import (
 	"rescind/internal/fleet"
 )
 
-// largeFleet is a database in which many replicas are registered. Of the test's origins, it has those in registered.
-type largeFleet struct{ registered map[Origin]bool }
+// largeFleet is a database in which many replicas are registered.
+type largeFleet struct {
+	registered map[Origin]bool // These origins of the test count as registered.
+}
 
 func (f largeFleet) IsRegistered(origin uint64) bool { return f.registered[Origin(origin)] }
 
@@ -75,7 +77,7 @@ func TestAStartingReplicaDoesNotWakeALargeFleet(t *testing.T) {
 		m := newFleetMember()
 		m.receiveHeartbeat(from)
 		if sent, wakesFleet := m.tick(); wakesFleet {
-			t.Errorf("after a heartbeat of %v, the replica has asked for heartbeats in one of %v", from, sent)
+			t.Errorf("after a heartbeat of %v, the replica has asked for heartbeats; it has sent %v", from, sent)
 		}
 	}
 }

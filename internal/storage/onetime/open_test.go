@@ -27,7 +27,7 @@ func openStore(t testing.TB, url string, buckets, replicas int) *Store {
 }
 
 // claim repeats a claim while the error says that the claim was not stored, as when a slow disk delays the creation
-// of the buckets. It returns at once an error that needs an operator.
+// of the buckets. It does not retry after an error that needs an operator.
 func claim(t *testing.T, s *Store, d rescind.Digest, use rescind.Use, expires rescind.Millis) (out Outcome, err error) {
 	fixtures.Poll(func() bool {
 		out, err = s.Claim(t.Context(), d, use, expires)

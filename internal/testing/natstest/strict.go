@@ -8,8 +8,8 @@ import (
 )
 
 // Decide repeats a strict use of a one-time token until the store decides it, because a busy machine or a slow disk can
-// exceed any timeout. mayHaveWon reports that an attempt ended with an unknown outcome, and so may be the use to which
-// a later attempt lost. Any goroutine may call Decide.
+// exceed any timeout. mayHaveWon is true if an attempt had an unknown outcome. That attempt may have consumed the
+// token. Any goroutine may call Decide.
 func Decide(use func() error) (mayHaveWon bool, err error) {
 	fixtures.Poll(func() bool {
 		err = use()
