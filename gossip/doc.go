@@ -125,6 +125,7 @@
 //	membership.go   membership        is the interface of the kinds of membership
 //	dynamic.go      dynamicMembership admits every node that can be reached
 //	memory.go       memoryMembership  adds the list's start time, for nodes without storage
+//	memory_limit.go memoryMembership  decides which starting replicas get the free places
 //	count.go        count.Count       decides who else is running, for nodes without storage
 //	takeover.go     storeMembership   moves a list from memory into storage
 //	coldstart.go    peerTable         finds the lists that a store has missed

@@ -115,7 +115,8 @@ func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
 // because reports about other peers can be forged.
 func (d *dynamicMembership) isAtMaxMembers(now time.Duration, o Origin) bool {
 	limit := d.core.cfg.MaxMembers
-	if _, known := d.peers.tombstoneOf(o); known || limit == 0 {
+	isStartingReplica := d.core.cfg.Memory != nil && !d.core.Synced() // See memory_limit.go.
+	if _, known := d.peers.tombstoneOf(o); known || limit == 0 || isStartingReplica {
 		return false
 	}
 	alive := 1 // this node

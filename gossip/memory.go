@@ -136,7 +136,8 @@ func (m *memoryMembership) snapshotInstalled(listStart rescind.Millis) {
 }
 
 func (m *memoryMembership) prune(now time.Duration) {
-	if m.recount(now); m.decisions.StartsList && !m.core.wall.isOff(now) {
+	m.recount(now)
+	if m.decisions.StartsList && !m.core.wall.isOff(now) && !m.isSurplus(now) {
 		m.startList(now)
 	}
 	m.trackRejoin(now)
@@ -144,7 +145,7 @@ func (m *memoryMembership) prune(now time.Duration) {
 }
 
 func (m *memoryMembership) advance(now time.Duration) {
-	if m.copied != 0 {
+	if m.copied != 0 && !m.isSurplus(now) {
 		m.finishCopy(now)
 	}
 }

@@ -85,6 +85,11 @@ func (r *readiness) observeFull(now time.Duration, fresh bool) {
 	}
 }
 
+// wasRefused reports whether a member has recently rejected this node with a Full message.
+func (r *readiness) wasRefused(now time.Duration) bool {
+	return r.fullAt != 0 && now-r.fullAt < fullFor
+}
+
 // awaitsMember reports whether this node has found another member, and must therefore catch up before it is ready.
 //
 // There is one exception. A sender that never echoes this node's heartbeats may not be a real member, because anyone
@@ -95,12 +100,10 @@ func (r *readiness) awaitsMember(now time.Duration) bool {
 	return r.met && !mayGiveUp
 }
 
-// state returns the State of a node that is not synced. transferring is true during a snapshot transfer, and alone is
-// true if the node knows no other origin.
+// state returns the State of a node that is not synced, and that no member refuses. transferring is true during a
+// snapshot transfer, and alone is true if the node knows no other origin.
 func (r *readiness) state(now time.Duration, in ReadinessInput, transferring, alone bool) State {
 	switch {
-	case r.fullAt != 0 && now-r.fullAt < fullFor:
-		return StateFull
 	case r.awaitsMember(now) || transferring:
 		return StateSynchronising
 	case in.Foreign:
@@ -130,6 +133,15 @@ func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
 	if c.Synced() {
 		return StateSynced
 	}
+
+	isFull := c.readiness.wasRefused(now)
+	if m, ok := c.membership.(*memoryMembership); ok {
+		isFull = m.lacksPlace(now)
+	}
+	if isFull {
+		return StateFull
+	}
+
 	alone := len(c.peers.all()) == 0 && !c.peers.hasTombstones()
 	return c.readiness.state(now, s, c.snapshot.isActive(), alone)
 }

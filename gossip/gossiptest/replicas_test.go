@@ -138,7 +138,7 @@ func TestLogoutsOutliveALongPartition(t *testing.T) {
 func newFleet(seed uint64) *fleet {
 	f := &fleet{
 		rng: rand.New(rand.NewPCG(seed, 1)), now: time.Second, queue: map[time.Duration][]letter{},
-		gossip: seed%3 != 1, nats: seed%3 != 0, listsUnready: seed%2 == 0,
+		gossip: seed%3 != 1, nats: seed%3 != 0, listsUnready: seed%2 == 0, maxMembers: 64,
 		oracle: oracle{starts: map[*replica]rescind.Millis{}, since: map[condition]period{}},
 	}
 	if f.largest = 8; seed%12 == 11 {

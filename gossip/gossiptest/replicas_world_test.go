@@ -27,6 +27,7 @@ type fleet struct {
 	emptyUntil   rescind.Millis
 	loss         float64
 	largest      int // the most replicas that a fault scales to
+	maxMembers   int
 
 	delay time.Duration                            // Every message takes this much longer.
 	drops func(to *replica, m gossip.Message) bool // Unless it is nil, this function selects messages to lose.
@@ -113,7 +114,7 @@ func (f *fleet) start() *replica {
 	}
 	r.core = gossip.New(gossip.Config{
 		Origin: r.origin, Key: key, Epoch: 1, Name: r.name, Memory: &gossip.Memory{EmptyUntil: f.emptyUntil},
-		ForgetAfter: forgetAfter, MaxMembers: 64, Confirmed: f.wall(r),
+		ForgetAfter: forgetAfter, MaxMembers: f.maxMembers, Confirmed: f.wall(r),
 	}, f.now, f.wall(r))
 	r.core.SetHurry(f.reject)
 	f.replicas, f.hosts = append(f.replicas, r), append(f.hosts, r)

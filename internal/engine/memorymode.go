@@ -98,9 +98,8 @@ func (m *memoryMode) decideReady(core *gossip.Core, v *view) (reasons []Reason, 
 
 // whyNoList explains why this node holds no list yet.
 func (m *memoryMode) whyNoList(core *gossip.Core, v *view) Reason {
-	isAdmitted := slices.ContainsFunc(v.members, func(p gossip.Member) bool { return p.Echoes })
 	switch evidence := v.count.Evidence(); {
-	case core.Standing(v.at, gossip.ReadinessInput{}) == gossip.StateFull && !isAdmitted:
+	case core.Standing(v.at, gossip.ReadinessInput{}) == gossip.StateFull:
 		return because(ReasonNoRoom, "the cluster has reached cluster.max-members and ignores this replica: start fewer "+
 			"replicas, or raise cluster.max-members")
 	case v.count.ReachesHolder:
