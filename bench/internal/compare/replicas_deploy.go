@@ -76,7 +76,7 @@ func (b *replicasBench) measureDeploy(
 			return err
 		}
 	}
-	measure.Sleep(ctx, b.idle)
+	measure.Sleep(ctx, 3*b.idle) // After a burst of starts, the replicas join each other up to 10 s later.
 
 	r := &rollout{client: client, serving: slices.Clone(client.addrs)}
 	var users errgroup.Group
