@@ -345,7 +345,7 @@ const (
 	ReasonSynchronising ReasonKind = engine.ReasonSynchronising // the node is catching up with a peer
 	ReasonNoPeer        ReasonKind = engine.ReasonNoPeer        // no peer was reached within Config.JoinTimeout
 	ReasonEmpty         ReasonKind = engine.ReasonEmpty         // no peer was reached, and the local data is incomplete
-	ReasonNoRoom        ReasonKind = engine.ReasonNoRoom        // a member reports that the cluster has its maximum size
+	ReasonNoRoom        ReasonKind = engine.ReasonNoRoom        // the cluster has its maximum size
 	ReasonForeignKey    ReasonKind = engine.ReasonForeignKey    // another node is using a different key
 	ReasonNoMajority    ReasonKind = engine.ReasonNoMajority    // no majority is reachable, or this node cannot vote yet
 	ReasonMembers       ReasonKind = engine.ReasonMembers       // the member list is changing or needs attention

@@ -79,7 +79,7 @@ type Config struct {
 	// MaxMembers limits the size of an open cluster, because each member adds load on every other. A node that
 	// joins a full cluster is rejected and does not become ready. A node that only checks tokens can run as a
 	// follower instead; see Followers. 0 means 64. MaxMembers has no effect if Members or SQL is set. With Memory, a
-	// node fails once it has been rejected for eight seconds.
+	// node fails once it has found no place for eight seconds.
 	MaxMembers int
 
 	// JoinTimeout is how long a starting node looks for a peer. If it finds none, the node becomes ready with only the

@@ -72,7 +72,8 @@ type Config struct {
 
 	// MaxMembers limits the number of reachable members, including this node. Once the limit is reached, an unknown
 	// node gets a Full message. The limit is not exact: if two members each admit a node at the same moment, both nodes
-	// stay. 0 means that only MaxPeers applies.
+	// stay. A node with Config.Memory refuses nobody until it holds a list, and takes no list while other nodes in
+	// memory fill all places. 0 means that only MaxPeers applies.
 	MaxMembers int
 
 	// HeartbeatViews is how many version vector entries one heartbeat carries. A longer vector is spread over several

@@ -112,10 +112,10 @@ func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
 // isAtMaxMembers reports whether this node has to refuse the unknown node o because the cluster has Config.MaxMembers
 // members. A former member is never refused for this reason. Neither is a node that another member has admitted and
 // reported, because such a node is already in the peer table. Only directly reachable peers count towards the limit,
-// because reports about other peers can be forged.
+// because reports about other peers can be forged. A starting replica in memory refuses nobody; see memory_limit.go.
 func (d *dynamicMembership) isAtMaxMembers(now time.Duration, o Origin) bool {
 	limit := d.core.cfg.MaxMembers
-	isStartingReplica := d.core.cfg.Memory != nil && !d.core.Synced() // See memory_limit.go.
+	isStartingReplica := d.core.cfg.Memory != nil && !d.core.Synced()
 	if _, known := d.peers.tombstoneOf(o); known || limit == 0 || isStartingReplica {
 		return false
 	}

@@ -32,7 +32,7 @@ const Always rescind.Millis = 1
 //     holder's version vector. Only then does it take the holder's start time. The version vector alone would not do,
 //     because it omits replicas that stopped long ago. A node that already holds a list also copies from a holder with
 //     an earlier start time, so two lists that meet end up with the earlier start time.
-//   - It starts a new list, when the count of the running nodes allows that.
+//   - It starts a new list, when the count of the running nodes and the limit on members allow that.
 //
 // A node counts as caught up if and only if it has a start time. The start time moves forward in only one case:
 // this node's list descends from a store that has missed a running list, and this node then copies the running list.

@@ -39,7 +39,7 @@ type quietMode struct {
 
 	isQuiet   bool
 	needsAny  bool // This node needs its peers' heartbeats, as of the last tick.
-	hasTicked bool // The method tick has run.
+	hasTicked bool // This is true once the method tick has run.
 
 	// At repeatAt, the records up to repeatTo are repeated unless they are durable. Those up to repeatedTo are done.
 	repeatedTo, repeatTo uint64

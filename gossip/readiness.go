@@ -9,7 +9,7 @@ type State uint8
 const (
 	StateLooking       State = iota // the node is looking for a member
 	StateSynchronising              // the node has reached a member and has not caught up yet
-	StateFull                       // a member has rejected this node because its peer table is full
+	StateFull                       // the cluster has no place for this node
 	StateForeign                    // another node is present, but uses a different key
 	StateEmpty                      // the data directory has never caught up, and other members may exist
 	StateOwnDiskOnly                // no member was reached, and the node may not answer from local data alone
@@ -100,8 +100,8 @@ func (r *readiness) awaitsMember(now time.Duration) bool {
 	return r.met && !mayGiveUp
 }
 
-// state returns the State of a node that is not synced, and that no member refuses. transferring is true during a
-// snapshot transfer, and alone is true if the node knows no other origin.
+// state returns the State of a node that is neither synced nor in StateFull. transferring is true during a snapshot
+// transfer, and alone is true if the node knows no other origin.
 func (r *readiness) state(now time.Duration, in ReadinessInput, transferring, alone bool) State {
 	switch {
 	case r.awaitsMember(now) || transferring:

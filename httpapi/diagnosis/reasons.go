@@ -55,7 +55,7 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 	},
 	cluster.ReasonNoRoom: {
 		severity: Critical,
-		when:     "A member reports that the cluster has its maximum size.",
+		when:     "The cluster has its maximum size.",
 		meaning:  "The members ignore this node, so it does not receive their revocations.",
 		do: "Stop members that you do not need, run this node as a follower (cluster.follow), or raise " +
 			"cluster.max-members.",

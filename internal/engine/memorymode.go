@@ -100,8 +100,8 @@ func (m *memoryMode) decideReady(core *gossip.Core, v *view) (reasons []Reason, 
 func (m *memoryMode) whyNoList(core *gossip.Core, v *view) Reason {
 	switch evidence := v.count.Evidence(); {
 	case core.Standing(v.at, gossip.ReadinessInput{}) == gossip.StateFull:
-		return because(ReasonNoRoom, "the cluster has reached cluster.max-members and ignores this replica: start fewer "+
-			"replicas, or raise cluster.max-members")
+		return because(ReasonNoRoom, "the cluster has reached cluster.max-members and has no place for this replica: "+
+			"start fewer replicas, or raise cluster.max-members")
 	case v.count.ReachesHolder:
 		return m.reasonFor(gossip.StateSynchronising)
 	case v.count.Blocked && (m.network.hearsOtherKey() || m.network.seedHasOtherKey()):

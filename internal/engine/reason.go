@@ -21,7 +21,7 @@ const (
 	ReasonSynchronising ReasonKind = "synchronising" // the node is catching up with a peer
 	ReasonNoPeer        ReasonKind = "no-peer"       // no peer was reached within Config.JoinTimeout
 	ReasonEmpty         ReasonKind = "no-peer-empty" // no peer was reached, and the local data is incomplete
-	ReasonNoRoom        ReasonKind = "no-room"       // a member reports that the cluster has its maximum size
+	ReasonNoRoom        ReasonKind = "no-room"       // the cluster has its maximum size
 	ReasonForeignKey    ReasonKind = "foreign-key"   // another node is using a different key
 	ReasonNoMajority    ReasonKind = "no-majority"   // no majority is reachable, or this node cannot vote yet
 	ReasonMembers       ReasonKind = "members"       // the member list is changing or needs attention
