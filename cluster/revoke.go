@@ -12,8 +12,8 @@ import (
 // returns nil once the revocation is stored on this node and on as many other nodes as ack requires.
 //
 // With Config.Memory, if neither ack nor Config.Ack names a level, Revoke also waits up to 250 ms until every ready
-// replica among its members enforces the revocation. Receipt.Missing names those that have not acknowledged it. A node
-// with a store waits in the same way for the replicas in memory that run beside it.
+// replica that this node knows enforces the revocation. Receipt.Missing names those that have not acknowledged it. A
+// node with a store waits in the same way for the replicas in memory that run beside it.
 //
 // With Config.SQL, Revoke also waits up to 400 ms until every replica enforces the revocation, unless ack or Config.Ack
 // names rescind.AckLocal. A replica that neither gossip nor the database reaches in time enforces it later. Revoke does

@@ -76,7 +76,7 @@ func (b *replicasBench) measureDeploy(
 			return err
 		}
 	}
-	measure.Sleep(ctx, 3*b.idle) // After a burst of starts, the replicas join each other up to 10 s later.
+	measure.Sleep(ctx, 3*b.idle) // Let the fleet settle, because a burst of starts postpones gossip for up to 10 s.
 
 	r := &rollout{client: client, serving: slices.Clone(client.addrs)}
 	var users errgroup.Group

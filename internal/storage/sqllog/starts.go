@@ -11,7 +11,7 @@ const (
 	burstGap  = 1500 * time.Millisecond
 
 	// A burst ends when no replica has started for burstEndsAfter. That time is long because a database may need seconds
-	// to accept so many connections.
+	// to accept the connections of a whole fleet.
 	burstEndsAfter = 5 * time.Second
 )
 

@@ -27,7 +27,8 @@ type turns struct {
 
 	wroteAt, busyUntil atomic.Int64 // These are durations since began.
 
-	// spareAt is when the second connection becomes spare, as a duration since began. It is 0 if no overlap is pending.
+	// spareAt is when the second connection becomes spare, as a duration since began. It is 0 if there has been no
+	// overlap since hasSpareConnection last returned true.
 	spareAt atomic.Int64
 }
 
