@@ -25,11 +25,11 @@ func TestClaimSurvivesALostAnswer(t *testing.T) {
 			}
 		}
 		time.Sleep(time.Hour)
-		if len(w.dump().claims) != 1 {
+		if len(w.dump().Claims) != 1 {
 			t.Error("the claim does not outlast its token")
 		}
 		time.Sleep(5 * time.Minute)
-		if len(w.dump().claims) != 0 {
+		if len(w.dump().Claims) != 0 {
 			t.Error("the claim stays")
 		}
 	})

@@ -119,11 +119,11 @@ func TestSimHeartbeatsResumeWithoutRepeatingRecords(t *testing.T) {
 		}
 		f.wantQuiet()
 
-		rows := len(f.dump().log)
+		rows := len(f.dump().Log)
 		f.pretend(0)
 		time.Sleep(Lease)
 		f.wantAllToMeet()
-		if added := len(f.dump().log) - rows; added > 0 {
+		if added := len(f.dump().Log) - rows; added > 0 {
 			t.Errorf("the replicas have appended %d rows after meeting each other", added)
 		}
 

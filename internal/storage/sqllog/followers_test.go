@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/proof"
+	"rescind/internal/testing/sqlmodel"
 )
 
 // parentNode is a replica with a proof.Feed that records its calls. world.mu guards its fields.
@@ -131,7 +132,7 @@ func TestLogoutsKeepWaitingWhenTheFollowersRowIsLost(t *testing.T) {
 		parent := w.startParent()
 		for range 10 {
 			parent.askFor(listEvery + 300*time.Millisecond)
-			w.change(func() { delete(w.peers, followersNode) })
+			w.change(func() { delete(w.Peers, followersNode) })
 			for range 60 {
 				parent.askFor(100 * time.Millisecond)
 				if !writer.logoutWaits() {
@@ -163,8 +164,8 @@ func TestFeedGetsLoadedAndOwnRows(t *testing.T) {
 		proofs := parent.askFor(time.Second)
 
 		var rows []proof.Row
-		for _, row := range w.dump().log {
-			rows = append(rows, row.named())
+		for _, row := range w.dump().Log {
+			rows = append(rows, nameOf(row))
 		}
 		parent.stop()
 		if !slices.Equal(parent.fed, slices.Concat(loaded, own)) || !slices.Equal(slices.Compact(parent.rows), rows) {
@@ -186,9 +187,11 @@ func TestAfterARestoreFollowersResumeOnlyBeyondTheWriteBack(t *testing.T) {
 		w.restore(dump)
 		parent.askFor(5 * time.Second)
 
-		log := w.dump().log
-		if rows := parent.recorded().rows; len(rows) == 0 || rows[0] != log[len(log)-1].named() {
+		log := w.dump().Log
+		if rows := parent.recorded().rows; len(rows) == 0 || rows[0] != nameOf(log[len(log)-1]) {
 			t.Errorf("the log has %d rows, and followers may resume from %v", len(log), rows)
 		}
 	})
 }
+
+func nameOf(row sqlmodel.Row) proof.Row { return place{seq: row.Seq, id: row.ID}.named() }

@@ -10,19 +10,20 @@ import (
 
 	"rescind/internal/fleet"
 	"rescind/internal/storage/durable"
+	"rescind/internal/testing/sqlmodel"
 )
 
 // pretend replaces the registrations of replicas that do not run with count new ones, which never expire.
 func (w *world) pretend(count int) {
 	w.change(func() {
-		for node, row := range w.peers {
-			if row.data == nil {
-				delete(w.peers, node)
+		for node, row := range w.Peers {
+			if row.Data == nil {
+				delete(w.Peers, node)
 			}
 		}
 		random := rand.New(rand.NewPCG(1, 2))
 		for range count {
-			w.peers[int64(random.Uint64())] = storedRow{place: place{seq: math.MaxInt64}}
+			w.Peers[int64(random.Uint64())] = sqlmodel.Peer{Expires: math.MaxInt64}
 		}
 	})
 }
@@ -137,8 +138,8 @@ func TestLargeFleetOutlastsTroubleWithTheDatabase(t *testing.T) {
 		}
 		for _, trouble := range []func(){
 			func() { w.downUntil = time.Now().Add(Lease + time.Second) },
-			func() { clear(w.peers) },
-			func() { w.lead = time.Hour },
+			func() { clear(w.Peers) },
+			func() { w.Lead = time.Hour },
 			func() { blockRenewals(true) },
 			func() { blockRenewals(false) },
 		} {

@@ -14,6 +14,7 @@ import (
 	"rescind"
 	"rescind/internal/recordfmt"
 	"rescind/internal/storage/durable"
+	"rescind/internal/testing/sqlmodel"
 	"rescind/internal/testing/storetest"
 )
 
@@ -128,7 +129,7 @@ func TestReplicasWriteBackWhatIsMissing(t *testing.T) {
 				all = append(all, nodes[1].commit(records(len(all), lost))...)
 				time.Sleep(time.Second)
 				if isDropped {
-					dump = tables{}
+					dump = sqlmodel.Tables{}
 					lost = len(all)
 				}
 				for _, n := range nodes {
@@ -163,7 +164,7 @@ func TestStartDuringAFailover(t *testing.T) {
 			dump := w.dump()
 			logout := running.commit(records(0, 1))
 			w.change(func() {
-				w.tables = dump
+				w.Tables = dump
 				w.downUntil = time.Now().Add(5*time.Second + time.Duration(extra)*100*time.Millisecond)
 			})
 			w.start().wantAll(logout)
@@ -193,11 +194,11 @@ func TestCompaction(t *testing.T) {
 			time.Sleep(5 * time.Second)
 		}
 		time.Sleep(3 * trimAfter)
-		if size := w.dump().size(); size > 3*sessions*recordfmt.Size {
+		if size := w.logSize(); size > 3*sessions*recordfmt.Size {
 			t.Errorf("the log has %d bytes for a list of %d", size, sessions*recordfmt.Size)
 		}
-		if last := w.dump().log; last[len(last)-1].seq > 60+30 {
-			t.Errorf("the compactions took the log to row %d", last[len(last)-1].seq)
+		if last := w.dump().Log; last[len(last)-1].Seq > 60+30 {
+			t.Errorf("the compactions took the log to row %d", last[len(last)-1].Seq)
 		}
 		thaw()
 		time.Sleep(time.Second)
@@ -225,7 +226,7 @@ func TestCompactionByShortLivedReplicas(t *testing.T) {
 			n.stop()
 			time.Sleep(10 * time.Minute)
 		}
-		if size := w.dump().size(); size > 5*1000*recordfmt.Size {
+		if size := w.logSize(); size > 5*1000*recordfmt.Size {
 			t.Errorf("the log has %d bytes", size)
 		}
 	})
@@ -244,7 +245,7 @@ func TestRestoreDuringACompaction(t *testing.T) {
 					if s == appendRow || s == firstRow {
 						writes++
 						if writes == at+1 {
-							w.tables = dump.clone()
+							w.Tables = dump.Clone()
 						}
 					}
 				}
@@ -267,7 +268,7 @@ func TestCopyStopsAfterARestore(t *testing.T) {
 		w.change(func() {
 			n.after = func(s statement) {
 				if s == appendRow {
-					w.tables = dump.clone()
+					w.Tables = dump.Clone()
 					n.after = nil
 				}
 			}
@@ -293,10 +294,10 @@ func TestAppendInTheMiddleOfARestore(t *testing.T) {
 				n.RequestCopy()
 				time.Sleep(2 * trimAfter)
 				dump := w.dump()
-				w.change(func() { w.log = nil })
+				w.change(func() { w.Log = nil })
 				all = append(all, n.commit(records(len(all), 1))...)
 				time.Sleep(emptyFor)
-				w.change(func() { w.log = append(w.log, dump.log...) })
+				w.change(func() { w.Log = append(w.Log, dump.Log...) })
 				time.Sleep(5 * trimAfter)
 				w.wantStored(all)
 			})
@@ -341,7 +342,7 @@ func TestClockThatWasAheadCompactsNothing(t *testing.T) {
 
 func TestDamagedRow(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		damage := func() { w.change(func() { w.log[len(w.log)-1].data = []byte("damaged") }) }
+		damage := func() { w.change(func() { w.Log[len(w.Log)-1].Data = []byte("damaged") }) }
 		running := w.start()
 		logout := running.commit(records(0, 1))
 		time.Sleep(time.Second)
@@ -379,7 +380,7 @@ func TestNewerRowStopsTheReader(t *testing.T) {
 		rotated, _ = w.tryStart(2)
 		rotated.wantAll(all)
 
-		w.change(func() { w.log[0].data[len(magic)]++ })
+		w.change(func() { w.Log[0].Data[len(magic)]++ })
 		if _, err := w.tryStart(2); !errors.Is(err, durable.ErrFormat) {
 			t.Errorf("a start with a row of a newer format: %v", err)
 		}
@@ -390,14 +391,14 @@ func TestTablesOfAnotherKeyAreLeftAlone(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
 		foreign := w.dump()
-		foreign.cluster[2] = []byte("another key")
-		foreign.log = []storedRow{{place: place{seq: 1, id: 1}, data: []byte("theirs")}}
+		foreign.Cluster.KeyCheck = []byte("another key")
+		foreign.Log = []sqlmodel.Row{{Seq: 1, ID: 1, Data: []byte("theirs")}}
 		w.restore(foreign)
 		time.Sleep(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*trimAfter)
 		defer cancel()
 		err := n.Commit(ctx, durable.Batch{Records: records(0, 1)})
-		if rows := len(w.dump().log); !errors.Is(err, errOtherKey) || rows != 1 {
+		if rows := len(w.dump().Log); !errors.Is(err, errOtherKey) || rows != 1 {
 			t.Errorf("the commit ends with %v, and the log has %d rows", err, rows)
 		}
 	})
@@ -411,7 +412,7 @@ func TestRandomFaults(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				random := rand.New(rand.NewPCG(seed, 1))
 				nodes := []*node{w.start(), w.start(), w.start()}
-				dumps := []tables{{}}
+				dumps := []sqlmodel.Tables{{}}
 				var all []rescind.Record
 				for range 40 {
 					i := random.IntN(len(nodes))

@@ -18,58 +18,32 @@ import (
 	"rescind/internal/retry"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqldb"
+	"rescind/internal/testing/sqlmodel"
 	"rescind/internal/testing/storetest"
 )
 
-// The tests of this package run in virtual time, on a model of the statements. Package e2e/sqlstore runs
-// the real SQL on real servers.
-
-type storedRow struct {
-	place
-	data []byte
-}
-
-type storedClaim struct{ value, nonce, expires int64 }
-
-// tables is the content of the model's database.
-type tables struct {
-	exist   bool
-	cluster []any
-	log     []storedRow
-	peers   map[int64]storedRow // The field seq holds the expiry.
-	claims  map[string]storedClaim
-	lead    time.Duration // The clock that replicas compare with theirs is this far ahead.
-}
+// The tests of this package run in virtual time, on the tables of package sqlmodel. They leave out package sqldb, so
+// that they can time and spoil each single statement. Package e2e/sqlstore runs the real SQL on real servers.
 
 // world is a database with its replicas.
 type world struct {
 	t     *testing.T
 	began time.Time
 
-	mu sync.Mutex // mu guards tables, and the fields of each node.
-	tables
+	mu sync.Mutex // mu guards Tables, and the fields of each node.
+	sqlmodel.Tables
 	downUntil time.Time
 }
 
 func newWorld(t *testing.T) *world { return &world{t: t, began: time.Now()} }
 
-func (w *world) dump() tables {
+func (w *world) dump() sqlmodel.Tables {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.clone()
+	return w.Clone()
 }
 
-func (t tables) clone() tables {
-	return tables{
-		exist:   t.exist,
-		cluster: slices.Clone(t.cluster),
-		log:     slices.Clone(t.log),
-		peers:   maps.Clone(t.peers),
-		claims:  maps.Clone(t.claims),
-	}
-}
-
-func (w *world) restore(dump tables) { w.change(func() { w.tables = dump.clone() }) }
+func (w *world) restore(dump sqlmodel.Tables) { w.change(func() { w.Tables = dump.Clone() }) }
 
 func (w *world) change(f func()) {
 	w.mu.Lock()
@@ -77,120 +51,25 @@ func (w *world) change(f func()) {
 	f()
 }
 
-// size returns the log's size as the compaction counts it.
-func (t tables) size() (bytes int) {
-	for _, row := range t.log {
-		bytes += len(row.data) + rowOverhead
+// logSize returns the log's size as the compaction counts it.
+func (w *world) logSize() (bytes int) {
+	for _, row := range w.dump().Log {
+		bytes += len(row.Data) + rowOverhead
 	}
 	return bytes
 }
 
-func (t *tables) run(s statement, args []any) (changed int64, rows [][]any, err error) {
-	now := time.Now().Unix()
-	number := func(i int) int64 { return args[i].(int64) }
-	if (s == createTables || s == recreateTables) && !t.exist {
-		*t = tables{exist: true, peers: map[int64]storedRow{}, claims: map[string]storedClaim{}}
+// run carries out a statement. The caller holds w.mu.
+func (w *world) run(s statement, args []any) (changed int64, rows [][]any, err error) {
+	text := s.sql().Postgres
+	if s == createTables || s == recreateTables {
+		text = postgresTables
 	}
-	if !t.exist {
-		return 0, nil, sqldb.ErrNoTable
+	result, err := w.Run(text, slices.Concat([]any{"test"}, args))
+	if errors.Is(err, sqlmodel.ErrNoTable) {
+		err = sqldb.ErrNoTable
 	}
-	switch s {
-	case readCluster:
-		if t.cluster != nil {
-			rows = append(rows, append(slices.Clone(t.cluster), now))
-		}
-	case insertCluster:
-		if t.cluster == nil {
-			t.cluster = slices.Clone(args)
-			changed = 1
-		}
-	case saveClock:
-		if t.cluster != nil {
-			t.cluster[3] = args[0]
-		}
-	case appendRow:
-		row := storedRow{place: place{seq: 1, id: number(0)}, data: args[1].([]byte)}
-		if len(t.log) > 0 {
-			row.seq = t.log[len(t.log)-1].seq + 1
-		}
-		t.log = append(t.log, row)
-		changed = 1
-	case readRows:
-		for _, row := range t.log {
-			if row.seq >= number(0) && len(rows) < step {
-				rows = append(rows, []any{row.seq, row.id, row.data})
-			}
-		}
-	case firstRow:
-		rows = [][]any{{int64(0)}}
-		if len(t.log) > 0 {
-			rows[0][0] = t.log[0].seq
-		}
-	case deleteRows:
-		anchor := place{seq: number(1), id: number(2)}
-		if slices.ContainsFunc(t.log, func(row storedRow) bool { return row.place == anchor }) {
-			before := len(t.log)
-			t.log = slices.DeleteFunc(t.log, func(row storedRow) bool { return row.seq <= number(0) })
-			changed = int64(before - len(t.log))
-		}
-	case registerPeer:
-		t.peers[number(0)] = storedRow{place: place{seq: now + number(2)}, data: args[1].([]byte)}
-	case readPeers, readPeersFrom, readSomePeers:
-		rows = t.readPeers(s, args)
-	case deletePeer:
-		delete(t.peers, number(0))
-	case deletePeers:
-		maps.DeleteFunc(t.peers, func(node int64, row storedRow) bool { return node == number(0) || row.seq < now })
-	case insertClaim, raiseClaim:
-		key := string(args[0].([]byte))
-		held, exists := t.claims[key]
-		isInserted := s == insertClaim && !exists
-		isRaised := s == raiseClaim && exists && held.value < number(1)
-		if isInserted || isRaised {
-			t.claims[key] = storedClaim{value: number(1), nonce: number(2), expires: max(held.expires, number(3))}
-			changed = 1
-		}
-	case readClaim:
-		if held, exists := t.claims[string(args[0].([]byte))]; exists {
-			rows = append(rows, []any{held.value, held.nonce})
-		}
-	case releaseClaim, lowerClaim:
-		key := string(args[0].([]byte))
-		held, exists := t.claims[key]
-		switch {
-		case !exists || held.nonce != number(1):
-		case s == releaseClaim:
-			delete(t.claims, key)
-		default:
-			t.claims[key] = storedClaim{value: held.value - 1, expires: held.expires}
-		}
-	case deleteClaims:
-		maps.DeleteFunc(t.claims, func(_ string, held storedClaim) bool { return held.expires < min(now, number(0)) })
-	}
-	return changed, rows, nil
-}
-
-func (t *tables) readPeers(s statement, args []any) (rows [][]any) {
-	var nodes []int64
-	if s == readSomePeers {
-		for _, node := range args {
-			nodes = append(nodes, node.(int64))
-		}
-	} else {
-		nodes = slices.Collect(maps.Keys(t.peers))
-	}
-	slices.Sort(nodes)
-
-	now := time.Now()
-	for _, node := range slices.Compact(nodes) {
-		if s == readPeersFrom && (node < args[0].(int64) || len(rows) == peersPage) {
-			continue
-		}
-		if row := t.peers[node]; row.seq > now.Unix() {
-			rows = append(rows, []any{node, row.data, now.Add(t.lead).UnixMilli()})
-		}
-	}
-	return rows
+	return result.Changed, result.Rows, err
 }
 
 // logBuffer collects a replica's log.
@@ -446,7 +325,7 @@ func (n *node) wantAll(want []rescind.Record) {
 // wantStored checks what a replica would load if all running ones stopped now.
 func (w *world) wantStored(want []rescind.Record) {
 	w.t.Helper()
-	alone := &world{t: w.t, began: w.began, tables: w.dump()}
+	alone := &world{t: w.t, began: w.began, Tables: w.dump()}
 	n := alone.start()
 	n.wantAll(want)
 	n.stop()

@@ -11,7 +11,7 @@ func TestListingWithoutThisReplicaIsIncomplete(t *testing.T) {
 		n := w.start()
 		w.start()
 		time.Sleep(readEvery * 3 / 2)
-		w.change(func() { clear(w.peers) })
+		w.change(func() { clear(w.Peers) })
 		if peers, isComplete := n.CurrentPeers(t.Context()); isComplete {
 			t.Errorf("the peers %v count as complete", peers)
 		}

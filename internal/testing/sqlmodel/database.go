@@ -1,0 +1,92 @@
+// Package sqlmodel is a database in memory for tests that run in virtual time. It answers the statements that package
+// sqllog sends to PostgreSQL, and has no table of sessions.
+//
+// The model recognises a statement by its text, and does what that statement is meant to do. It therefore says nothing
+// about the SQL itself, which package e2e/sqlstore runs on real servers.
+package sqlmodel
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+)
+
+// Database is one server. The zero value has no tables, and is ready for concurrent use.
+type Database struct {
+	mu     sync.Mutex // mu guards tables, and the faults of each Client.
+	tables Tables
+}
+
+// Dump returns a copy of the tables.
+func (d *Database) Dump() (dump Tables) {
+	d.Change(func(t *Tables) { dump = t.Clone() })
+	return dump
+}
+
+// Restore replaces the tables with a copy of dump, as a restore does, or a failover that loses rows.
+func (d *Database) Restore(dump Tables) { d.Change(func(t *Tables) { *t = dump.Clone() }) }
+
+// Change calls f while no statement runs.
+func (d *Database) Change(f func(*Tables)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f(&d.tables)
+}
+
+// Client is one replica's link to a Database.
+type Client struct {
+	DB *sql.DB
+
+	database *Database
+	faults   Faults
+}
+
+// Faults are what is wrong with a Client's link. In the zero value, each statement succeeds within a millisecond.
+type Faults struct {
+	Delay          time.Duration // A statement takes effect at once, and its answer comes this much later.
+	IsDown         bool          // Each statement fails.
+	IsSilent       bool          // No statement takes effect or gets an answer.
+	BlocksRenewals bool          // Only the replica's registration is silent, as behind a backup's lock.
+}
+
+// Connect returns a new Client, whose pool is closed when the test ends. With testing/synctest, call it in the bubble.
+func (d *Database) Connect(t testing.TB) *Client {
+	c := &Client{database: d}
+	c.DB = sql.OpenDB(connection{client: c})
+	t.Cleanup(func() { _ = c.DB.Close() }) // Closing a connection to the model cannot fail.
+	return c
+}
+
+// SetFaults applies to the statements that begin from now on.
+func (c *Client) SetFaults(f Faults) { c.database.Change(func(*Tables) { c.faults = f }) }
+
+var errDown = errors.New("the database is down")
+
+func (c *Client) run(ctx context.Context, text string, args []any) (result Result, err error) {
+	var isSilent bool
+	var delay time.Duration
+	c.database.Change(func(t *Tables) {
+		isBlocked := c.faults.BlocksRenewals && isRenewal(text)
+		isSilent = c.faults.IsSilent || isBlocked
+		delay = c.faults.Delay
+		if c.faults.IsDown {
+			err = errDown
+		} else if !isSilent {
+			result, err = t.Run(text, args)
+		}
+	})
+
+	var answer <-chan time.Time
+	if !isSilent {
+		answer = time.After(time.Millisecond + delay)
+	}
+	select {
+	case <-answer:
+		return result, err
+	case <-ctx.Done():
+		return Result{}, ctx.Err()
+	}
+}
