@@ -8,58 +8,53 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
-// ackWaiter tracks one call of Revoke until its record is durable on enough nodes.
+// ackWaiter collects the acknowledgements of one write, and compares them with the write's plan.
 type ackWaiter struct {
-	start time.Time
-	need  func(*ackWaiter) bool // need reports whether enough peers have acknowledged. Call it with mu held.
+	writePlan
+	start    time.Time
+	gate     *confirmGate
+	replicas *awaitedReplicas
 
-	needsSeveral bool // The call may need the acknowledgements of more than one peer.
-	isUrgent     bool // A user waits for the record to take effect everywhere.
+	needsSeveral bool // The write may need the acknowledgements of more than one peer.
 
 	stored chan struct{} // This channel is closed when this node has stored the record.
-	// This channel is closed when enough peers have the record. ackTracker.Durable assigns the field, so do not read it
-	// until ackWaiter.stored has been closed.
+	// This channel is closed when isComplete becomes true. ackTracker.Durable assigns the field, so do not read it until
+	// ackWaiter.stored has been closed.
 	confirmed chan struct{}
 
-	mu       sync.Mutex               // This mutex guards the fields below.
-	seq      uint64                   // The sequence number that this node gave the record, or 0 until it has one.
-	done     bool                     // The wait is over: the record is confirmed, or the caller gave up.
-	by       []rescind.NodeAck        // The peers' acknowledgements that have arrived so far.
-	origins  []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
-	inMemory int                      // How many of those peers have no storage.
-	missing  map[gossip.Origin]string // The names of the members that have not acknowledged yet.
-	awaited  *awaitedReplicas         // Unless this is nil, the call also waits for these; see everywhere.go.
-	late     []awaitedReplica         // These awaited replicas had not acknowledged when the wait ended.
-	requests ackRequests              // Only a replica of a large fleet sends requests.
-	// static is true if Config.Members is set. A configured member that has never been reached has no known ID, so the
-	// map ackWaiter.missing lists it under a placeholder ID.
-	static bool
+	mu       sync.Mutex        // This mutex guards the fields below.
+	seq      uint64            // The sequence number that this node gave the record, or 0 until it has one.
+	pending  parties           // The parties of the plan, except those on which the write has given up.
+	done     bool              // The wait is over: the record is confirmed, or the caller gave up.
+	by       []rescind.NodeAck // The peers' acknowledgements that have arrived so far.
+	origins  []gossip.Origin   // origins[i] is the ID of the peer that sent the acknowledgement by[i].
+	inMemory int               // How many of those peers have no storage.
+	late     []awaitedReplica  // These replicas in memory had not acknowledged when the wait for them ended.
+	requests ackRequests       // Only a replica of a large fleet sends requests.
+	quorumCount
+
+	registered      []gossip.Origin // The other replicas that were registered after the record was stored.
+	knowsRegistered bool            // The field registered is set.
 }
 
-// newAckWaiter returns a waiter for one call. The parameter start is the time at which the call began, and ack says
-// which acknowledgements the call requires. The parameter listed maps the other current members to their names.
-func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]string) *ackWaiter {
-	w := &ackWaiter{start: start, stored: make(chan struct{}), missing: listed}
-	w.requests.level = ack
-	w.needsSeveral = dependsOnMembers(ack) || ack > rules.AckInMemory
-	others := len(listed)
-	switch ack {
-	case rescind.AckAll:
-		w.need = func(w *ackWaiter) bool { return len(w.missing) == 0 }
-	case rescind.AckMajority:
-		// Only members that were listed when the call began count towards the majority.
-		w.need = func(w *ackWaiter) bool { return others-len(w.missing) >= (others+1)/2 }
-	case rescind.AckLocal:
-		w.need = func(*ackWaiter) bool { return true }
-	default:
-		w.need = func(w *ackWaiter) bool { return len(w.by) >= int(ack) }
+// isComplete reports whether every pending party that acknowledges records has done so. The caller holds w.mu.
+func (w *ackWaiter) isComplete() bool {
+	if w.pending.has(registeredReplicas) {
+		if !w.knowsRegistered || slices.ContainsFunc(w.registered, w.lacksAckFrom) {
+			return false
+		}
 	}
-	return w
+	if w.pending.has(replicasInMemory) && slices.ContainsFunc(w.replicas.all(), w.lacksAckOf) {
+		return false
+	}
+	return !w.pending.has(ackQuorum) || w.gate.isDurable(w)
 }
+
+func (w *ackWaiter) lacksAckFrom(o gossip.Origin) bool { return !slices.Contains(w.origins, o) }
+func (w *ackWaiter) lacksAckOf(r awaitedReplica) bool  { return w.lacksAckFrom(r.origin) }
 
 // settle closes the channel w.confirmed once enough peers have acknowledged the record. The caller holds w.mu.
 func (w *ackWaiter) settle() {
@@ -323,7 +318,7 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
 	}
 	w.by = append(w.by, rescind.NodeAck{Node: a.Name, After: now.Sub(w.start)})
 	delete(w.missing, a.Origin)
-	if w.static {
+	if w.quorum == namedMembers { // A member that has never been reached is listed under a placeholder ID.
 		maps.DeleteFunc(w.missing, func(_ gossip.Origin, name string) bool { return name == a.Name })
 	}
 	select {
@@ -332,6 +327,43 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
 	default: // This node has not stored the record yet. ackTracker.Durable confirms w later.
 	}
 	return w.done
+}
+
+// SetRegistered names the registered replicas that w waits for. This node must have stored w's record.
+func (t *ackTracker) SetRegistered(w *ackWaiter, registered []gossip.Origin) {
+	t.change(w, func() { w.registered, w.knowsRegistered = registered, true })
+}
+
+// GiveUp ends w's wait for one party. If that is replicasInMemory, it returns how many of them have not acknowledged.
+// This node must have stored w's record.
+func (t *ackTracker) GiveUp(w *ackWaiter, party parties) (late int) {
+	t.change(w, func() {
+		w.pending &^= party
+		if party != replicasInMemory {
+			return
+		}
+		for _, r := range w.replicas.all() {
+			if w.lacksAckOf(r) {
+				w.late = append(w.late, r)
+			}
+		}
+		late = len(w.late)
+	})
+	return late
+}
+
+// change calls f with w.mu held, and then completes w if it needs no further acknowledgement.
+func (t *ackTracker) change(w *ackWaiter, f func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	f()
+	w.settle()
+	if w.done {
+		delete(t.waiting, w)
+	}
 }
 
 // Leave stops tracking w, because its call of Revoke has stopped waiting for the record to become durable.

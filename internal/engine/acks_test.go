@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"rescind"
 	"rescind/gossip"
 	"rescind/internal/telemetry"
 )
@@ -14,7 +13,7 @@ func TestWindowsAreForgottenAndBounded(t *testing.T) {
 	var tracker ackTracker
 	all := telemetry.NewHistogram(ackWindowBounds)
 	tracker.Meet(membersFrom(0, maxAckWindows+10))
-	tracker.Enter(newAckWaiter(time.Now(), rescind.AckLocal, nil), 1)
+	tracker.Enter(&ackWaiter{start: time.Now()}, 1)
 	for o := range gossip.Origin(maxAckWindows + 10) {
 		tracker.Acked(gossip.PeerAck{Origin: o + 1, Seq: 1}, all)
 	}

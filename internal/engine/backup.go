@@ -117,20 +117,21 @@ func (w *writer) confirmStream(ctx context.Context, record rescind.Record) error
 // readmit adds records from a backup to the in-memory set and replicates them like new revocations. It waits until this
 // node has stored them.
 func (w *writer) readmit(ctx context.Context, records []rescind.Record) error {
+	plan := w.plan(rescind.AckDefault, localWrite)
 	waiters := make([]*ackWaiter, 0, len(records))
 	for _, rec := range records {
 		joined, err := w.records.addRestored(rec)
 		if err != nil {
 			return err
 		}
-		waiter := newAckWaiter(time.Now(), rescind.AckLocal, nil)
+		waiter := w.newWaiter(time.Now(), plan)
 		if err := w.propose(ctx, joined, waiter); err != nil {
 			return err
 		}
 		waiters = append(waiters, waiter)
 	}
 	for _, waiter := range waiters {
-		if err := w.awaitStored(ctx, waiter); err != nil {
+		if err := w.await(ctx, waiter); err != nil {
 			return err
 		}
 	}

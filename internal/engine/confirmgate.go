@@ -4,10 +4,13 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/gossip"
 )
 
-// confirmGate delays the confirmation of a revocation in two cases: this node may not know all members yet, or the
-// members may not know this node yet. The protocol decides the second case, and gossip.Core.Counted reports the result.
+// confirmGate decides whether enough nodes have stored a record.
+//
+// It delays the confirmation of a revocation in two cases: this node may not know all members yet, or the members may
+// not know this node yet. The protocol decides the second case, and gossip.Core.Counted reports the result.
 //
 // In an open cluster (one without Config.Members), a node knows only the members whose messages have reached it. The
 // gate therefore guarantees two things:
@@ -40,28 +43,91 @@ func dependsOnMembers(ack rescind.Ack) bool {
 	return ack == rescind.AckAll || ack == rescind.AckMajority
 }
 
-// guard adds the gate's conditions to w, which tracks one call of Revoke. Besides collecting its usual
-// acknowledgements, the call must then wait until g.blockedBy reports no obstacle. For ack=all and ack=majority, the
-// call also waits until this node knows enough peers.
-func (g confirmGate) guard(w *ackWaiter, ack rescind.Ack) {
-	if dependsOnMembers(ack) && !g.state.isReady() && g.expectsPeers {
-		w.need = g.countOnceReady(ack)
-	}
+// quorumCount is one write's state for the count of its quorum. The mutex of its ackWaiter guards it.
+type quorumCount struct {
+	listed  int                      // This many other members count for ack=all and ack=majority.
+	missing map[gossip.Origin]string // The names of those that have not acknowledged yet.
 
-	if ack != rescind.AckLocal && !g.state.traits.sharedStorage {
-		enough := w.need
-		w.need = func(w *ackWaiter) bool { return enough(w) && (w.inMemory == 0 || g.hasEnoughDisks(w, ack)) }
-	}
+	// The node was still looking for its peers when the write began, so its member list may have been incomplete.
+	beganUnready bool
 
-	minPeers := 0
+	// The write began with an obstacle, or needs a majority of the seeds. It waits until blockedBy reports no obstacle.
+	isGated bool
+}
+
+// begin notes which members count for w. A member that joins during the call does not.
+func (g confirmGate) begin(w *ackWaiter) {
+	g.listMembers(w)
+	w.beganUnready = !g.state.isReady() && g.expectsPeers
+	w.isGated = g.blockedBy(w.level) != "" || g.minPeers(w.level) > 0
+}
+
+func (g confirmGate) listMembers(w *ackWaiter) {
+	w.missing = g.state.ackMembersFor(w.level)
+	w.listed = len(w.missing)
+	for _, o := range w.origins {
+		delete(w.missing, o)
+	}
+}
+
+// minPeers returns how many peers must acknowledge at the level ack, however few members this node knows.
+func (g confirmGate) minPeers(ack rescind.Ack) int {
 	if ack == rescind.AckMajority {
-		minPeers = g.seedMajority
+		return g.seedMajority
 	}
-	if g.blockedBy(ack) == "" && minPeers == 0 {
-		return
+	return 0
+}
+
+// isDurable reports whether as many nodes have stored w's record as its plan requires. The caller holds w.mu.
+func (g confirmGate) isDurable(w *ackWaiter) bool {
+	switch w.quorum {
+	case listedDisks:
+		return g.isOnListedDisks(w)
+	case namedMembers:
+		return g.isOnNamedMembers(w)
+	case runningReplicas:
+		return g.state.latest().count.Confirms(w.level, w.origins)
+	default:
+		return g.isOnListedMembers(w)
 	}
-	enough := w.need
-	w.need = func(w *ackWaiter) bool { return g.blockedBy(ack) == "" && len(w.by) >= minPeers && enough(w) }
+}
+
+func (g confirmGate) isOnListedMembers(w *ackWaiter) bool {
+	if !dependsOnMembers(w.level) {
+		return len(w.by) >= int(w.level) // rescind.AckLocal is negative.
+	}
+
+	if w.beganUnready {
+		if !g.state.isReady() {
+			return false
+		}
+		g.listMembers(w)
+	}
+	if w.level == rescind.AckAll {
+		return len(w.missing) == 0
+	}
+	return w.listed-len(w.missing) >= (w.listed+1)/2
+}
+
+func (g confirmGate) isOnListedDisks(w *ackWaiter) bool {
+	if w.isGated && g.blockedBy(w.level) != "" {
+		return false
+	}
+	if len(w.by) < g.minPeers(w.level) || !g.isOnListedMembers(w) {
+		return false
+	}
+	return w.inMemory == 0 || g.hasEnoughDisks(w, w.level)
+}
+
+func (g confirmGate) isOnNamedMembers(w *ackWaiter) bool {
+	switch w.level {
+	case rescind.AckMajority:
+		return g.state.storedByMajority.Load() >= w.seq
+	case rescind.AckAll:
+		return g.state.storedByAll.Load() >= w.seq
+	default:
+		return len(w.by) >= int(w.level)
+	}
 }
 
 // hasEnoughDisks reports whether the level ack is also met without the replicas in memory.
@@ -79,26 +145,6 @@ func (g confirmGate) hasEnoughDisks(w *ackWaiter, ack rescind.Ack) bool {
 		}
 	}
 	return ack == rescind.AckAll || disks >= (others+1)/2
-}
-
-// countOnceReady returns a function that reports whether enough peers have acknowledged a record for ack=all or
-// ack=majority. It is meant for a node that is still looking for its peers, whose member list may be incomplete. The
-// function returns false until the node is ready, and then compares the acknowledgements with the current member list.
-func (g confirmGate) countOnceReady(ack rescind.Ack) func(*ackWaiter) bool {
-	return func(w *ackWaiter) bool {
-		if !g.state.isReady() {
-			return false
-		}
-		w.missing = g.state.ackMembersFor(ack)
-		others := len(w.missing)
-		for _, o := range w.origins {
-			delete(w.missing, o)
-		}
-		if ack == rescind.AckAll {
-			return len(w.missing) == 0
-		}
-		return others-len(w.missing) >= (others+1)/2
-	}
 }
 
 // blockedBy explains why the node cannot yet confirm a revocation at the acknowledgement level in the parameter ack.

@@ -35,6 +35,13 @@ type databaseMode struct {
 	searchedAt time.Duration // The search at the seeds had ended by this time, or has not if it is 0.
 }
 
+func (m *databaseMode) writeMode() writeMode {
+	if m.cfg.Followers != nil {
+		return modeParent
+	}
+	return modeDatabase
+}
+
 func (m *databaseMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
 	cfg.MaxMembers = 0 // The database limits the replicas.
 	core, err := m.sharedLogMode.newCore(cfg, set)

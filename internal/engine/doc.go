@@ -18,7 +18,8 @@
 //	storage        storage.go    a data directory, a JetStream stream (sharedlog.go) or a database (database.go)
 //	network        network.go    encrypted messages over memberlist and NATS
 //	recordSet      recordset.go  adds records to the in-memory set that answers checks
-//	writer         revoke.go     makes a record durable and waits for acknowledgements
+//	writer         revoke.go     adds a record to the set, and has it stored and replicated
+//	writePlan      plan.go       for whom a write waits, and until when
 //	oneTimeTokens  onetime.go    Consume, with strict.go and doubleuse.go
 //	followerFeed   followers.go  serves followers
 //	monitor        monitor.go    measurements and warnings for Status

@@ -1,19 +1,14 @@
 package engine
 
 import (
-	"context"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"rescind"
 	"rescind/gossip"
-	"rescind/internal/rules"
 )
 
-// In memory, a logout that names no ack level answers only once every replica enforces it, so that the client's next
-// request gets 401 wherever it arrives. This wait is separate from the wait for a confirmation, and never makes a
-// logout fail. It ends at a deadline, after gossip.UrgentFor.
+// This file keeps the set of replicas in memory for which a logout waits; plan.go has the wait.
 //
 // A logout waits only for the replicas that are known to hold the list. So a new replica becomes ready only once every
 // peer knows that, and once it holds the records that those peers wrote before they knew.
@@ -57,9 +52,9 @@ func (r *awaitedReplicas) update(members []gossip.Member) (hasChanged bool) {
 	return previous == nil || !slices.Equal(*previous, awaited)
 }
 
-// all returns the awaited replicas. It returns none if r is nil.
+// all returns the awaited replicas.
 func (r *awaitedReplicas) all() []awaitedReplica {
-	if r == nil || r.current.Load() == nil {
+	if r.current.Load() == nil {
 		return nil
 	}
 	return *r.current.Load()
@@ -99,58 +94,4 @@ func (l *loop) refreshAwaitedReplicas() {
 	if l.state.traits.inMemory || len(l.state.replicasAmong(l.state.members())) > 0 {
 		l.writer.acks.SetReplicas(l.state.replicasAmong(l.core.Members(steady())))
 	}
-}
-
-// isUrgent reports whether a revocation should take effect everywhere at once. With every store, an urgent record is
-// sent again and gossiped if a peer does not acknowledge it. In memory, a record is not urgent if the call or the
-// policy names an ack level, so that most peers need not acknowledge it at once. The rows of an import are never
-// urgent.
-func (w *writer) isUrgent(ctx context.Context, ack rescind.Ack) bool {
-	optsOut := w.state.traits.inMemory && (ack != rescind.AckDefault || w.isAckConfigured.Load())
-	return !optsOut && !rules.IsImport(ctx)
-}
-
-// isComplete reports whether the call may return. The caller holds w.mu.
-func (w *ackWaiter) isComplete() bool {
-	return !slices.ContainsFunc(w.awaited.all(), w.lacksAckOf) && w.need(w)
-}
-
-func (w *ackWaiter) lacksAckOf(r awaitedReplica) bool {
-	return !slices.Contains(w.origins, r.origin)
-}
-
-// awaitEverywhere waits until the call that waiter tracks is complete, gossip.UrgentFor has passed, or ctx ends. After
-// that, the call waits only for its ack level. This node must have stored the record.
-func (w *writer) awaitEverywhere(ctx context.Context, waiter *ackWaiter) {
-	deadline := time.NewTimer(gossip.UrgentFor)
-	defer deadline.Stop()
-	select {
-	case <-waiter.confirmed:
-	case <-deadline.C:
-		missing := w.acks.GiveUp(waiter)
-		w.counters.MissedDeadlines.Add(uint64(missing))
-	case <-ctx.Done(): // A client's short timeout says nothing about the replicas.
-		w.acks.GiveUp(waiter)
-	}
-}
-
-// GiveUp ends w's wait for every replica, and returns how many replicas have not acknowledged w's record.
-func (t *ackTracker) GiveUp(w *ackWaiter) (missing int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	for _, r := range w.awaited.all() {
-		if w.lacksAckOf(r) {
-			w.late = append(w.late, r)
-		}
-	}
-	w.awaited = nil
-
-	w.settle()
-	if w.done {
-		delete(t.waiting, w)
-	}
-	return len(w.late)
 }

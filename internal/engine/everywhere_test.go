@@ -45,25 +45,19 @@ func TestALogoutIsEnforcedEverywhereWhenItReturns(t *testing.T) {
 	})
 }
 
-func TestOnlyALogoutWithoutAnAckLevelIsUrgent(t *testing.T) {
-	t.Parallel()
-	n, ctx := openReplica(t, Config{}), t.Context()
-	if !n.writer.isUrgent(ctx, rescind.AckDefault) {
-		t.Error("a plain logout is not urgent")
-	}
-	if n.writer.isUrgent(ctx, 1) || n.writer.isUrgent(rules.AsImport(ctx), rescind.AckDefault) {
-		t.Error("a logout with an ack level, or an imported one, is urgent")
-	}
-	if err := n.SetPolicy(Policy{Ack: 1}); err != nil || n.writer.isUrgent(ctx, rescind.AckDefault) {
-		t.Errorf("a logout is urgent although the policy names an ack level; SetPolicy: %v", err)
-	}
-}
-
 // deadlineRig makes logouts in virtual time. Its prompt peer acknowledges each at once, and its other peer never does.
 type deadlineRig struct {
 	writer
 	seq     uint64
 	missing []string // This holds the names that all receipts so far have listed as missing.
+}
+
+func newDeadlineRig() *deadlineRig {
+	state := &nodeState{life: newLifecycle(quiet)}
+	state.publish(&view{})
+	return &deadlineRig{
+		writer: writer{life: state.life, gate: confirmGate{state: state}, store: &memoryStorage{}, counters: new(counters)},
+	}
 }
 
 const promptPeer, otherPeer = 1, 2
@@ -78,15 +72,15 @@ func (r *deadlineRig) setOther(m gossip.Member) {
 // logOut returns how long a logout takes. It calls meanwhile before the prompt peer's acknowledgement arrives.
 func (r *deadlineRig) logOut(t *testing.T, meanwhile func()) time.Duration {
 	r.seq++
-	waiter := newAckWaiter(time.Now(), 1, nil)
-	waiter.awaited = &r.acks.replicas
+	waiter := r.newWaiter(time.Now(), planWrite(modeSharedLog, ackLevel{ack: 1}, logoutWrite))
 	r.acks.Enter(waiter, r.seq)
 	r.acks.Durable(r.seq)
 
 	meanwhile()
 	r.acks.Acked(gossip.PeerAck{Origin: promptPeer, Seq: r.seq}, nil)
-	r.awaitEverywhere(t.Context(), waiter)
-	<-waiter.confirmed
+	if err := r.await(t.Context(), waiter); err != nil {
+		t.Fatal(err)
+	}
 	r.missing = append(r.missing, waiter.Receipt().Missing...)
 	return time.Since(waiter.start)
 }
@@ -102,7 +96,7 @@ func TestWhichReplicasALogoutWaitsFor(t *testing.T) {
 		"one that has stopped": {peer: gossip.Member{Synced: true, Left: true}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r := &deadlineRig{writer: writer{counters: new(counters)}}
+			r := newDeadlineRig()
 			r.setOther(c.peer)
 			var total time.Duration
 			for range 3 {
@@ -122,7 +116,7 @@ func TestWhichReplicasALogoutWaitsFor(t *testing.T) {
 
 func TestALogoutFollowsChangesOfTheReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &deadlineRig{writer: writer{counters: new(counters)}}
+		r := newDeadlineRig()
 		becomeReady := func() { r.setOther(gossip.Member{Alive: true, Synced: true}) }
 		if delay := r.logOut(t, becomeReady); delay != gossip.UrgentFor {
 			t.Errorf("a logout waited %v for a replica that became ready during the call", delay)

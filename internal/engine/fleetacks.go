@@ -23,7 +23,6 @@ const (
 
 // ackRequests is the progress of one write's requests. The mutex of its ackWaiter guards it.
 type ackRequests struct {
-	level  rescind.Ack
 	rounds int
 	dueAt  time.Duration
 }
@@ -64,18 +63,18 @@ func (f *fleetReplica) Unacknowledged() (origins []gossip.Origin) {
 	asked := map[gossip.Origin]bool{}
 	f.acks.eachWaiting(func(w *ackWaiter) {
 		r := &w.requests
-		if r.level == rescind.AckLocal || now < r.dueAt {
+		if w.level == rescind.AckLocal || now < r.dueAt {
 			return
 		}
-		if dependsOnMembers(r.level) {
+		if dependsOnMembers(w.level) {
 			for origin := range w.missing {
 				asked[origin] = true
 				if r.rounds > 1 { // The replica may have been killed.
 					f.Recheck(uint64(origin))
 				}
 			}
-		} else if len(w.by) < int(r.level) {
-			sample = max(sample, (int(r.level)+spareAcks)<<(2*r.rounds))
+		} else if len(w.by) < int(w.level) {
+			sample = max(sample, (int(w.level)+spareAcks)<<(2*r.rounds))
 		}
 		r.dueAt = now + sqllog.FreshFor<<r.rounds
 		r.rounds = min(r.rounds+1, maxDoublings)

@@ -126,3 +126,12 @@ func (p *joinPlanner) targetsInLargeFleet(now time.Duration, isChosen bool) (tar
 	p.checkedAt = now
 	return targets
 }
+
+// defaultBinds returns the addresses on which gossip tries to listen, in order, if Config.SQL is set and Gossip.Bind is
+// empty. Loopback is for a host that has no address to advertise.
+func (g *Gossip) defaultBinds() []string {
+	if g.Advertise != "" {
+		return []string{":7946"}
+	}
+	return []string{":7946", ":0", "127.0.0.1:0"}
+}

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"rescind"
@@ -24,10 +23,6 @@ type staticMode struct {
 	state *nodeState
 	disk  Disk
 
-	// This node numbers its own records in sequence. A majority of the members has stored every record up to
-	// storedByMajority, and all members have stored every record up to storedByAll. Only the event loop writes them.
-	storedByMajority, storedByAll atomic.Uint64
-
 	quorum   *gossip.Quorum // The cached result of Core.Quorum.
 	quorumAt time.Duration  // When the cached result was computed, on the monotonic clock.
 
@@ -40,15 +35,7 @@ const quorumEvery = 100 * time.Millisecond
 
 func (*staticMode) boundKind() BoundKind { return BoundMajority }
 
-func (m *staticMode) requireAcks(w *ackWaiter, ack rescind.Ack) {
-	w.static = true
-	switch ack {
-	case rescind.AckMajority:
-		w.need = func(w *ackWaiter) bool { return m.storedByMajority.Load() >= w.seq }
-	case rescind.AckAll:
-		w.need = func(w *ackWaiter) bool { return m.storedByAll.Load() >= w.seq }
-	}
-}
+func (*staticMode) writeMode() writeMode { return modeNamedDisks }
 
 func (m *staticMode) memberList() (names []string, listID uint64) {
 	names = m.cfg.Members
@@ -116,12 +103,12 @@ func (m *staticMode) logUnready(why Reason, q *gossip.Quorum) {
 			"remove fewer than half of them at a time")
 }
 
-// trackStored refreshes m.storedByMajority and m.storedByAll, which say how far the members have stored this node's
+// trackStored refreshes storedByMajority and storedByAll, which say how far the members have stored this node's
 // records. It reports whether either number has changed.
 func (m *staticMode) trackStored(core *gossip.Core) (changed bool) {
 	majority, all := core.Majority()
-	changed = m.storedByMajority.Swap(majority) != majority
-	return m.storedByAll.Swap(all) != all || changed
+	changed = m.state.storedByMajority.Swap(majority) != majority
+	return m.state.storedByAll.Swap(all) != all || changed
 }
 
 // currentQuorum returns the quorum state. While the node is ready, the result can be up to quorumEvery old.

@@ -47,9 +47,7 @@ func (m *memoryMode) boundKind() BoundKind {
 	return BoundListed
 }
 
-func (m *memoryMode) requireAcks(w *ackWaiter, ack rescind.Ack) {
-	w.need = func(w *ackWaiter) bool { return m.state.latest().count.Confirms(ack, w.origins) }
-}
+func (*memoryMode) writeMode() writeMode { return modeMemory }
 
 // inform gives the core the facts for its next count.
 func (m *memoryMode) inform(core *gossip.Core, now time.Duration) {

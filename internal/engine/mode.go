@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/rules"
@@ -23,13 +22,13 @@ import (
 //   - databaseMode: an open cluster whose nodes all store their records in one SQL database.
 //   - memoryMode: an open cluster whose nodes store nothing, or one such node without a transport.
 type mode interface {
-	// boundKind, requireAcks and memberList are safe for concurrent use.
+	// boundKind, writeMode and memberList are safe for concurrent use.
 
 	// boundKind returns which acknowledged revocations the staleness bound covers.
 	boundKind() BoundKind
 
-	// requireAcks configures the waiter w to wait for the acknowledgements that the given ack level requires.
-	requireAcks(w *ackWaiter, ack rescind.Ack)
+	// writeMode selects the rules by which planWrite plans this node's writes.
+	writeMode() writeMode
 
 	// memberList returns the member names to send to followers, including this node's name. If Config.Members is set,
 	// listID is a hash of the names. Otherwise listID is 0.
@@ -94,7 +93,7 @@ type openMode struct {
 
 func (*openMode) boundKind() BoundKind { return BoundListed }
 
-func (m *openMode) requireAcks(w *ackWaiter, ack rescind.Ack) { m.gate.guard(w, ack) }
+func (*openMode) writeMode() writeMode { return modeDisks }
 
 func (m *openMode) memberList() (names []string, listID uint64) {
 	names = []string{m.cfg.Name}
@@ -228,6 +227,8 @@ type logReader interface {
 	progressed() <-chan struct{}
 	reportProgress(core *gossip.Core)
 }
+
+func (*sharedLogMode) writeMode() writeMode { return modeSharedLog }
 
 func (m *sharedLogMode) progressed() <-chan struct{} { return m.stream.progressed() }
 

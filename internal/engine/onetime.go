@@ -11,6 +11,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/internal/replica"
+	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
@@ -131,7 +132,11 @@ func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 	if err := o.accept(ctx, p); err != nil {
 		return err
 	}
-	err := o.writer.persist(ctx, p.start, p.record)
+	kind := localWrite
+	if rules.IsUrgentUse(ctx) {
+		kind = urgentUseWrite
+	}
+	err := o.writer.persist(ctx, p.start, p.record, kind)
 	if p.mode == rescind.Strict && o.state.database != nil {
 		return nil // The claim's row has stored the use, so an error would only waste the token.
 	}

@@ -154,7 +154,7 @@ func TestRepeatsAreBounded(t *testing.T) {
 	record := func(i int) rescind.Record {
 		return rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i), 0)}
 	}
-	w := &ackWaiter{need: func(*ackWaiter) bool { return true }}
+	w := &ackWaiter{}
 	for i := range 3*dedupGeneration + 1 {
 		r.remember(record(i), w)
 		if oldest := max(0, i+1-dedupGeneration); !r.satisfies(record(oldest), w) {

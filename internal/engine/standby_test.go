@@ -228,7 +228,7 @@ func TestABacklogUsesBothTransports(t *testing.T) {
 	members := []gossip.Member{{Origin: 1, Alive: true}, {Origin: 2, Alive: true}, {Origin: 3}}
 	l := &loop{state: new(nodeState), writer: new(writer), natsIsStandby: true, hasExpedited: true}
 	l.state.publish(&view{members: members})
-	l.writer.acks.Enter(newAckWaiter(time.Now(), 1, nil), 100)
+	l.writer.acks.Enter(&ackWaiter{start: time.Now()}, 100)
 	l.writer.acks.Acked(gossip.PeerAck{Origin: 1, Seq: 60}, nil)
 	l.writer.acks.Acked(gossip.PeerAck{Origin: 2, Seq: 50}, nil)
 	for seq, want := range map[uint64]bool{50 + rules.MaxResent: true, 51 + rules.MaxResent: false} {

@@ -184,6 +184,10 @@ type nodeState struct {
 	clockOff atomic.Bool
 	// Until this time on the monotonic clock, callers need a staleness bound below gossip.RelaxedStaleness.
 	tightUntil atomic.Int64
+
+	// This node numbers its own records in sequence. A majority of Config.Members has stored every record up to
+	// storedByMajority, and all have stored every record up to storedByAll. Only the event loop writes them.
+	storedByMajority, storedByAll atomic.Uint64
 }
 
 func newNodeState(cfg Config, life *lifecycle) *nodeState {

@@ -98,7 +98,7 @@ func (s *strictClaims) claimCounter(ctx context.Context, counter rescind.Record)
 // keepFirstUse stores the use that has won a claim at another node, unless this node knows that use.
 func (w *writer) keepFirstUse(ctx context.Context, use rescind.Record, log *slog.Logger) {
 	if _, changed := w.records.merge(use); changed {
-		if err := w.persist(ctx, time.Now(), use); err != nil {
+		if err := w.persist(ctx, time.Now(), use, localWrite); err != nil {
 			log.Warn("could not store locally that a one-time token was used on another node; its claim still refuses "+
 				"further uses", "error", err)
 		}
@@ -163,7 +163,7 @@ func (s *strictClaims) hasLegacyClaims(ctx context.Context) (bool, error) {
 	}
 	record := rescind.Record{Digest: recordfmt.ToLegacy(s.set.Digest(legacyClaimsKey)), ExpiresAt: until}
 	record, _ = s.records.merge(record)
-	return true, s.writer.persist(ctx, time.Now(), record)
+	return true, s.writer.persist(ctx, time.Now(), record, localWrite)
 }
 
 const (
@@ -220,7 +220,7 @@ func (s *strictClaims) confirmSameBuckets(ctx context.Context) error {
 	// The announcement bypasses the set's size limit, because it is only one record.
 	until := rescind.MillisOf(s.now().Add(announcementLifetime))
 	record, _ := s.set.Merge(rescind.Record{Digest: s.announcementDigest(), IssuedBefore: id, ExpiresAt: until})
-	w := newAckWaiter(time.Now(), rescind.AckMajority, s.writer.state.ackMembers())
+	w := s.writer.newWaiter(time.Now(), s.writer.plan(rescind.AckDefault, announcementWrite))
 	if err := s.writer.propose(ctx, record, w); err != nil {
 		return err
 	}

@@ -1,0 +1,366 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/internal/rules"
+	"rescind/internal/storage/sqllog"
+)
+
+// This file decides how long a write waits. The function planWrite says for whom it waits, the table waits says until
+// when, and writer.await does the waiting. No other file of the engine delays the answer to a write that is queued.
+//
+// Every write first waits for this node's own storage. After that, a write may wait for two things:
+//
+//   - Enforcement: other nodes refuse the token, so that the client's next request gets 401 wherever it arrives. A node
+//     that does not answer delays the write up to a limit, and does not make it fail.
+//   - Durability: as many other nodes have stored the record as the ack level requires. Without them, the write fails
+//     with rescind.ErrUnconfirmed.
+
+// writeMode is what a plan needs to know of the node's mode.
+type writeMode uint8
+
+const (
+	modeDisks      writeMode = iota // The node has a data directory, and is standalone or in an open cluster.
+	modeNamedDisks                  // The node has a data directory and Config.Members.
+	modeSharedLog
+	modeDatabase
+	modeParent // The node has a database, and listens for followers.
+	modeMemory
+)
+
+// writeKind says why a record is written.
+type writeKind uint8
+
+const (
+	logoutWrite       writeKind = iota // A revocation, a suspension or a reinstatement for which a user waits.
+	refreshWrite                       // The record of a refresh, which ends no session; see rules.AsRefresh.
+	importWrite                        // A row of an import, for which no user waits.
+	urgentUseWrite                     // The use of a one-time token that is marked by rules.AsUrgentUse.
+	localWrite                         // Any other use, a restored record, or a record that the node itself initiates.
+	announcementWrite                  // The record that names the node's JetStream buckets.
+)
+
+// kindOfRevocation classifies a write that has an ack level. A write that a follower forwards loses the mark of a
+// refresh, so every counter is treated as a refresh. The exception is rescind.MaxCounter, by which an issuer ends a
+// session when the list is full.
+func kindOfRevocation(ctx context.Context, record rescind.Record) writeKind {
+	value, isCounter := record.Counter()
+	switch {
+	case rules.IsImport(ctx):
+		return importWrite
+	case isCounter && value == rescind.MaxCounter:
+		return logoutWrite
+	case isCounter || rules.IsRefresh(ctx):
+		return refreshWrite
+	}
+	return logoutWrite
+}
+
+// ackLevel is the ack level of one write.
+type ackLevel struct {
+	ack     rescind.Ack // This is never rescind.AckDefault.
+	isNamed bool        // The call or the policy names the level. Otherwise it is the default of the node's mode.
+}
+
+// quorum says among which nodes an ack level is counted. confirmGate.isDurable does the counting.
+type quorum uint8
+
+const (
+	// listedMembers are the members of the member list. "All" and "majority" wait until the node is ready, because the
+	// list may be incomplete before.
+	listedMembers quorum = iota
+
+	// listedDisks are like listedMembers, but a replica in memory cannot stand in for a disk. Even rescind.AckLocal
+	// waits until the members know that this node is running; see confirmGate.
+	listedDisks
+
+	// namedMembers are those of Config.Members, whether they run or not.
+	namedMembers
+
+	// runningReplicas are those that the protocol has counted; see gossip.Decisions.Confirms.
+	runningReplicas
+)
+
+// parties is a set of those for whom a write can wait.
+type parties uint8
+
+const (
+	// registeredReplicas are the replicas that have a row in the database. The wait ends when all have acknowledged the
+	// record. Otherwise every lease that began before the commit has run out at the limit, so each replica has read the
+	// record, or delays its checks until it has. A replica that registers later reads the record before its first check.
+	// A replica without gossip acknowledges nothing, and neither does a large fleet, so their logouts take the limit.
+	registeredReplicas parties = 1 << iota
+
+	// ownReadiness is this node's first readiness, before which no follower can get the record from it.
+	ownReadiness
+
+	// returningFollowers may have had no parent, and have then kept answering from their old list. The wait ends when
+	// this node has been ready for followersRedialWithin.
+	returningFollowers
+
+	// replicasInMemory are the members that hold the list and have no store to read it from; see awaitedReplicas.
+	replicasInMemory
+
+	// ackQuorum are as many nodes of the plan's quorum as its ack level requires.
+	ackQuorum
+)
+
+func (p parties) has(party parties) bool { return p&party != 0 }
+
+// writePlan says what must be true before a write succeeds.
+type writePlan struct {
+	level  rescind.Ack // This many nodes of the quorum must store the record.
+	quorum quorum
+	awaits parties
+
+	// An urgent record is sent again and gossiped if a peer does not acknowledge it.
+	isUrgent bool
+}
+
+// planWrite returns the plan for one write. Only logouts, refreshes and imports have an ack level of their own.
+func planWrite(mode writeMode, level ackLevel, kind writeKind) writePlan {
+	switch {
+	case kind == urgentUseWrite && mode == modeMemory:
+		return writePlan{level: rescind.AckLocal, awaits: replicasInMemory, isUrgent: true}
+	case kind == urgentUseWrite || kind == localWrite:
+		return writePlan{level: rescind.AckLocal}
+	case kind == announcementWrite:
+		return writePlan{level: rescind.AckMajority, awaits: ackQuorum}
+	}
+
+	rule := modeRules[mode]
+	plan := writePlan{level: level.ack, quorum: rule.quorum, awaits: ackQuorum}
+	if kind == importWrite {
+		return plan
+	}
+
+	plan.isUrgent = !level.isNamed || rule.isAlwaysUrgent
+	if !level.isNamed {
+		plan.awaits |= replicasInMemory
+	}
+	asksForLocal := level.isNamed && level.ack == rescind.AckLocal
+	if kind == logoutWrite && !asksForLocal {
+		plan.awaits |= rule.logoutAwaits
+	}
+	return plan
+}
+
+// modeRules holds the part of a plan that depends on the node's mode.
+var modeRules = [...]struct {
+	quorum       quorum
+	logoutAwaits parties // A logout also waits for these, unless it asks for rescind.AckLocal.
+
+	// In memory, a write that names a level is not urgent, so that most peers need not acknowledge it at once.
+	isAlwaysUrgent bool
+}{
+	modeDisks:      {quorum: listedDisks, isAlwaysUrgent: true},
+	modeNamedDisks: {quorum: namedMembers, isAlwaysUrgent: true},
+	modeSharedLog:  {quorum: listedMembers, isAlwaysUrgent: true},
+	modeDatabase:   {quorum: listedMembers, isAlwaysUrgent: true, logoutAwaits: registeredReplicas},
+	modeParent: {
+		quorum:         listedMembers,
+		isAlwaysUrgent: true,
+		logoutAwaits:   registeredReplicas | ownReadiness | returningFollowers,
+	},
+	modeMemory: {quorum: runningReplicas},
+}
+
+const (
+	// storageGrace is how long a write keeps waiting for this node's own storage after the caller's deadline has
+	// passed. Giving up sooner would leave the caller unsure whether the revocation was stored.
+	storageGrace = time.Second
+
+	// ackTimeout limits the wait for other nodes when the caller's context has no deadline.
+	ackTimeout = 5 * time.Second
+
+	// followersRedialWithin is how long followers take to find a member that has become ready. They dial twice a second.
+	followersRedialWithin = time.Second
+)
+
+// callerRole says what the caller's context does to a wait.
+type callerRole uint8
+
+const (
+	// cannotShorten is for a wait without which the call would report success before every node enforces the record.
+	cannotShorten callerRole = iota
+	mayShorten               // The wait also ends with the caller's context.
+	setsLimit                // As mayShorten, and the context's deadline, if it has one, replaces the limit.
+)
+
+// wait is the wait for one party.
+type wait struct {
+	party   parties
+	limit   time.Duration // The limit counts from the end of the previous wait.
+	caller  callerRole
+	failure error // The write fails with this error if the wait ends without the party. If it is nil, the write goes on.
+}
+
+// waits lists the waits in the order in which a write goes through those of its plan. Acknowledgements arrive
+// meanwhile, so a write that all parties answer takes as long as the slowest of them.
+var waits = [...]wait{
+	{party: registeredReplicas, limit: sqllog.FreshFor, caller: cannotShorten},
+	{party: ownReadiness, limit: ackTimeout, caller: mayShorten, failure: errNotReadyForFollowers},
+	{party: returningFollowers, limit: followersRedialWithin, caller: cannotShorten},
+	{party: replicasInMemory, limit: gossip.UrgentFor, caller: mayShorten},
+	{party: ackQuorum, limit: ackTimeout, caller: setsLimit, failure: rescind.ErrUnconfirmed},
+}
+
+var errNotReadyForFollowers = fmt.Errorf(
+	"%w: the revocation is stored, but followers cannot get it before this node is ready", rescind.ErrUnavailable)
+
+// await waits until the plan of a proposed record is fulfilled, or has failed.
+func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
+	if err := w.awaitStored(ctx, waiter); err != nil {
+		return err
+	}
+
+	for _, step := range waits {
+		if !waiter.awaits.has(step.party) || w.awaitParty(ctx, step, waiter) {
+			continue
+		}
+		if step.failure != nil {
+			w.acks.Leave(waiter)
+			return step.failure
+		}
+
+		late := w.acks.GiveUp(waiter, step.party)
+		if ctx.Err() == nil { // A client's short timeout says nothing about the replicas.
+			w.counters.MissedDeadlines.Add(uint64(late))
+		}
+	}
+	return nil
+}
+
+// awaitParty does one wait, and reports whether the party has answered. A party that has answered already counts even
+// if ctx has ended.
+func (w *writer) awaitParty(ctx context.Context, step wait, waiter *ackWaiter) bool {
+	answered := w.answerOf(step.party, waiter)
+	if isClosed(answered) {
+		return true
+	}
+
+	ctx, cancel := step.bound(ctx)
+	defer cancel()
+	if step.party == registeredReplicas {
+		w.listRegistered(ctx, waiter)
+	}
+	select {
+	case <-answered:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// answerOf returns a channel that is closed when the write need not wait for the party any longer.
+func (w *writer) answerOf(party parties, waiter *ackWaiter) <-chan struct{} {
+	switch party {
+	case ownReadiness:
+		return w.life.firstReady
+	case returningFollowers:
+		return closedAt(w.life.readyAt + followersRedialWithin)
+	default:
+		return waiter.confirmed // All parties that acknowledge share this channel, so the caller wakes only once.
+	}
+}
+
+// bound returns a context that ends when the wait must end.
+func (s wait) bound(ctx context.Context) (context.Context, context.CancelFunc) {
+	_, hasDeadline := ctx.Deadline()
+	switch {
+	case s.caller == cannotShorten:
+		return context.WithTimeout(context.WithoutCancel(ctx), s.limit)
+	case s.caller == setsLimit && hasDeadline:
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, s.limit)
+}
+
+// listRegistered reads which replicas are registered now. If the list is not known to be complete, no acknowledgement
+// can end the wait for them.
+func (w *writer) listRegistered(ctx context.Context, waiter *ackWaiter) {
+	peers, isComplete := w.state.database.CurrentPeers(ctx)
+	if !isComplete {
+		return
+	}
+
+	origins := make([]gossip.Origin, len(peers))
+	for i, p := range peers {
+		origins[i] = gossip.Origin(p.Origin)
+	}
+	w.acks.SetRegistered(waiter, origins)
+}
+
+// awaitStored waits until this node has stored a proposed record. It waits up to storageGrace beyond the deadline of
+// ctx, because it cannot tell the caller the outcome until the storage has answered. An outage of the storage ends the
+// wait at once.
+func (w *writer) awaitStored(ctx context.Context, waiter *ackWaiter) error {
+	if _, bounded := ctx.Deadline(); bounded {
+		var cancel context.CancelFunc
+		ctx, cancel = extendDeadline(ctx, storageGrace)
+		defer cancel()
+	}
+	for {
+		changed, outage := w.store.Trouble()
+		if outage != nil {
+			select {
+			case <-waiter.stored:
+				return nil
+			default:
+				w.acks.Leave(waiter)
+				return outageError(w.store, outage)
+			}
+		}
+		select {
+		case <-waiter.stored:
+			return nil
+		case <-changed:
+		case <-w.life.failed:
+			return w.life.unavailable()
+		case <-w.life.stopped:
+			return rescind.ErrClosed
+		case <-ctx.Done():
+			w.acks.Leave(waiter)
+			return fmt.Errorf("wait for the store: %w", context.Cause(ctx))
+		}
+	}
+}
+
+// extendDeadline returns a context whose deadline is the deadline of ctx plus the duration extra. Cancelling ctx still
+// cancels the returned context at once.
+func extendDeadline(ctx context.Context, extra time.Duration) (context.Context, context.CancelFunc) {
+	deadline, _ := ctx.Deadline()
+	extended, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(extra))
+	stop := context.AfterFunc(ctx, func() {
+		if errors.Is(ctx.Err(), context.Canceled) {
+			cancel()
+		}
+	})
+	return extended, func() { stop(); cancel() }
+}
+
+// closedAt returns a channel that is closed at the given time on the monotonic clock.
+func closedAt(at time.Duration) <-chan struct{} {
+	c := make(chan struct{})
+	if remaining := at - steady(); remaining > 0 {
+		time.AfterFunc(remaining, func() { close(c) })
+	} else {
+		close(c)
+	}
+	return c
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,167 @@
+package engine
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"rescind"
+	"rescind/internal/recordfmt"
+	"rescind/internal/rules"
+)
+
+var (
+	allWriteModes  = []writeMode{modeDisks, modeNamedDisks, modeSharedLog, modeDatabase, modeParent, modeMemory}
+	modesWithStore = []writeMode{modeDisks, modeNamedDisks, modeSharedLog, modeDatabase, modeParent}
+	allWriteKinds  = []writeKind{logoutWrite, refreshWrite, importWrite, urgentUseWrite, localWrite, announcementWrite}
+
+	defaultLevels = []ackLevel{{ack: rescind.AckLocal}, {ack: 1}, {ack: rescind.AckMajority}}
+	namedLocal    = []ackLevel{{ack: rescind.AckLocal, isNamed: true}}
+	namedOthers   = []ackLevel{
+		{ack: 1, isNamed: true},
+		{ack: 2, isNamed: true},
+		{ack: rescind.AckMajority, isNamed: true},
+		{ack: rescind.AckAll, isNamed: true},
+	}
+	namedLevels = slices.Concat(namedLocal, namedOthers)
+	allLevels   = slices.Concat(defaultLevels, namedLevels)
+)
+
+// planRow states the plan of each combination of its modes, levels and kind.
+type planRow struct {
+	kind     writeKind
+	modes    []writeMode
+	levels   []ackLevel
+	awaits   parties
+	isUrgent bool
+	level    rescind.Ack // If this is set, the plan has this level among the listed members, whatever was asked.
+}
+
+func planRows() []planRow {
+	const (
+		plain  = replicasInMemory | ackQuorum
+		parent = registeredReplicas | ownReadiness | returningFollowers
+	)
+	withoutDatabase := []writeMode{modeDisks, modeNamedDisks, modeSharedLog, modeMemory}
+	withOtherStore := []writeMode{modeDisks, modeNamedDisks, modeSharedLog}
+	memory, database, asParent := []writeMode{modeMemory}, []writeMode{modeDatabase}, []writeMode{modeParent}
+	return []planRow{
+		{kind: logoutWrite, modes: withoutDatabase, levels: defaultLevels, awaits: plain, isUrgent: true},
+		{kind: logoutWrite, modes: database, levels: defaultLevels, awaits: registeredReplicas | plain, isUrgent: true},
+		{kind: logoutWrite, modes: asParent, levels: defaultLevels, awaits: parent | plain, isUrgent: true},
+		{kind: logoutWrite, modes: withOtherStore, levels: namedOthers, awaits: ackQuorum, isUrgent: true},
+		{kind: logoutWrite, modes: database, levels: namedOthers, awaits: registeredReplicas | ackQuorum, isUrgent: true},
+		{kind: logoutWrite, modes: asParent, levels: namedOthers, awaits: parent | ackQuorum, isUrgent: true},
+		{kind: logoutWrite, modes: modesWithStore, levels: namedLocal, awaits: ackQuorum, isUrgent: true},
+		{kind: logoutWrite, modes: memory, levels: namedLevels, awaits: ackQuorum},
+
+		{kind: refreshWrite, modes: allWriteModes, levels: defaultLevels, awaits: plain, isUrgent: true},
+		{kind: refreshWrite, modes: modesWithStore, levels: namedLevels, awaits: ackQuorum, isUrgent: true},
+		{kind: refreshWrite, modes: memory, levels: namedLevels, awaits: ackQuorum},
+
+		{kind: importWrite, modes: allWriteModes, levels: allLevels, awaits: ackQuorum},
+
+		{
+			kind: urgentUseWrite, modes: memory, levels: allLevels,
+			awaits: replicasInMemory, isUrgent: true, level: rescind.AckLocal,
+		},
+		{kind: urgentUseWrite, modes: modesWithStore, levels: allLevels, level: rescind.AckLocal},
+		{kind: localWrite, modes: allWriteModes, levels: allLevels, level: rescind.AckLocal},
+		{kind: announcementWrite, modes: allWriteModes, levels: allLevels, awaits: ackQuorum, level: rescind.AckMajority},
+	}
+}
+
+func TestThePlanOfEveryWrite(t *testing.T) {
+	quorums := map[writeMode]quorum{
+		modeDisks:      listedDisks,
+		modeNamedDisks: namedMembers,
+		modeSharedLog:  listedMembers,
+		modeDatabase:   listedMembers,
+		modeParent:     listedMembers,
+		modeMemory:     runningReplicas,
+	}
+	type write struct {
+		mode  writeMode
+		level ackLevel
+		kind  writeKind
+	}
+	tested := map[write]bool{}
+	for _, row := range planRows() {
+		for _, mode := range row.modes {
+			for _, level := range row.levels {
+				want := writePlan{level: level.ack, quorum: quorums[mode], awaits: row.awaits, isUrgent: row.isUrgent}
+				if row.level != rescind.AckDefault {
+					want.level, want.quorum = row.level, listedMembers
+				}
+
+				w := write{mode: mode, level: level, kind: row.kind}
+				if got := planWrite(mode, level, row.kind); got != want {
+					t.Errorf("%+v has the plan %+v, want %+v", w, got, want)
+				}
+				tested[w] = true
+			}
+		}
+	}
+
+	if want := len(modeRules) * len(allLevels) * len(allWriteKinds); len(tested) != want {
+		t.Errorf("the table has %d of %d combinations", len(tested), want)
+	}
+}
+
+func TestEachPartyHasOneWait(t *testing.T) {
+	var seen parties
+	for _, step := range waits {
+		if seen.has(step.party) {
+			t.Errorf("party %b has two waits", step.party)
+		}
+		seen |= step.party
+	}
+	for _, row := range planRows() {
+		if lacking := row.awaits &^ seen; lacking != 0 {
+			t.Errorf("no wait is for the parties %b", lacking)
+		}
+	}
+}
+
+func TestTheKindOfARevocation(t *testing.T) {
+	ctx := t.Context()
+	for name, c := range map[string]struct {
+		ctx    context.Context
+		record rescind.Record
+		want   writeKind
+	}{
+		"a revocation":         {ctx: ctx, want: logoutWrite},
+		"an imported one":      {ctx: rules.AsImport(ctx), want: importWrite},
+		"a refresh":            {ctx: rules.AsRefresh(ctx), want: refreshWrite},
+		"a rotation":           {ctx: rules.AsRotation(ctx), want: refreshWrite},
+		"a forwarded counter":  {ctx: ctx, record: counterRecord(1), want: refreshWrite},
+		"an exhausted counter": {ctx: rules.AsRefresh(ctx), record: counterRecord(rescind.MaxCounter), want: logoutWrite},
+	} {
+		if got := kindOfRevocation(c.ctx, c.record); got != c.want {
+			t.Errorf("%s has the kind %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestTheCallOrThePolicyNamesALevel(t *testing.T) {
+	t.Parallel()
+	n := openReplica(t, Config{})
+	waitsForReplicas := func(ack rescind.Ack) bool { return n.writer.plan(ack, logoutWrite).awaits.has(replicasInMemory) }
+	if !waitsForReplicas(rescind.AckDefault) {
+		t.Error("a plain logout does not wait for every replica")
+	}
+	if waitsForReplicas(1) {
+		t.Error("a logout with an ack level waits for every replica")
+	}
+
+	if err := n.SetPolicy(Policy{Ack: 1}); err != nil {
+		t.Fatal(err)
+	}
+	if waitsForReplicas(rescind.AckDefault) {
+		t.Error("a logout waits for every replica although the policy names an ack level")
+	}
+}
+
+func counterRecord(value rescind.Counter) rescind.Record {
+	return rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeSID, 1, 0), IssuedBefore: value.IssuedBefore()}
+}
