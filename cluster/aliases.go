@@ -289,6 +289,7 @@ type NotEnforcing = engine.NotEnforcing
 //		RejectStale    bool
 //		MaxStaleness   time.Duration
 //		VersionWait    time.Duration
+//		StrictChecks   bool
 //	}
 //
 //	// Validate returns an error if p is invalid.

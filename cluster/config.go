@@ -161,6 +161,10 @@ type Config struct {
 	// is unknown or exceeds MaxStaleness. Otherwise Check always answers from the revocations that this node has.
 	RejectStale bool
 
+	// StrictChecks implies RejectStale, and also makes Check return rescind.Stale unless a lease covers the check's
+	// arrival. The node then prefers an outage to a missed logout. It needs SQL.
+	StrictChecks bool
+
 	// MaxStaleness is the largest staleness bound that RejectStale tolerates. 0 means 10 s.
 	MaxStaleness time.Duration
 
@@ -238,6 +242,7 @@ func (c Config) With(p Policy) Config {
 	c.RejectStale = p.RejectStale
 	c.MaxStaleness = p.MaxStaleness
 	c.VersionWait = p.VersionWait
+	c.StrictChecks = p.StrictChecks
 	return c
 }
 
@@ -279,6 +284,7 @@ func (c Config) forEngine() engine.Config {
 		Ack:              c.Ack,
 		RefuseIsolated:   c.RefuseIsolated,
 		RejectStale:      c.RejectStale,
+		StrictChecks:     c.StrictChecks,
 		MaxStaleness:     c.MaxStaleness,
 		VersionWait:      c.VersionWait,
 		OneTime:          (*engine.OneTime)(c.OneTime),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/lease"
 	"rescind/internal/progress"
 )
 
@@ -57,6 +58,9 @@ type ChildConfig struct {
 
 	// HasOldFollowers asks Feed.HasOldFollowers of this node's feed. nil means that the node has no feed.
 	HasOldFollowers func() bool
+
+	// Leases takes the leases that parents grant. nil means that the child asks for none. It is not for applications.
+	Leases lease.Receiver
 
 	compareEvery time.Duration // for tests
 }
@@ -112,8 +116,7 @@ type Child struct {
 	offset time.Duration    // see ClockOffset
 	parent string
 
-	heldReceiver //lint:ignore U1000 Package proof reaches this field.
-	rows         recentRows
+	rows recentRows
 
 	version    uint64 // the protocol version of this connection
 	comparison comparison
@@ -174,7 +177,7 @@ func (c *Child) hello() *Hello {
 	if len(c.vector)+helloRows <= maxHeld {
 		h.Vector = c.vector
 	}
-	if c.receiver() != nil {
+	if c.cfg.Leases != nil {
 		h.Vector = c.rows.addTo(h.Vector)
 	}
 	return h
@@ -362,13 +365,13 @@ func (c *Child) step(now Now, f Frame) error {
 			return c.echo(now, f)
 		}
 	case *terms:
-		if c.state >= Loading && c.receiver() != nil {
-			c.receiver().SetSettings(f.settings)
-			c.receiver().SetOffered(f.offersProofs)
+		if c.state >= Loading && c.cfg.Leases != nil {
+			c.cfg.Leases.SetSettings(f.settings)
+			c.cfg.Leases.SetOffered(f.offersProofs)
 			return nil
 		}
 	case *readProof:
-		if c.state == Following && c.receiver() != nil {
+		if c.state == Following && c.cfg.Leases != nil {
 			return c.takeProof(now, f)
 		}
 	case *Shard:
@@ -409,8 +412,8 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 		c.describe(c.announced)
 	}
 	c.parent, c.report.Path, c.version = w.Name, w.Path, w.Version
-	if c.receiver() != nil && c.version < proofVersion {
-		c.receiver().SetOffered(false)
+	if c.cfg.Leases != nil && c.version < proofVersion {
+		c.cfg.Leases.SetOffered(false)
 	}
 	if w.Resumed {
 		c.follow(now)
@@ -461,7 +464,7 @@ func (c *Child) echo(now Now, e *Echo) error {
 	}
 	members := c.report.Members
 	c.report, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
-	if c.receiver() != nil && len(e.Members) == 0 { // see prover.omitKnownMembers
+	if c.cfg.Leases != nil && len(e.Members) == 0 { // see prover.omitKnownMembers
 		c.report.Members = members
 	}
 	c.noteBound(now, e)

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/lease"
 	"rescind/internal/progress"
-	"rescind/internal/proof"
 	"rescind/internal/recordfmt"
 )
 
@@ -43,9 +43,11 @@ type FeedConfig struct {
 
 // Feed is the log of recent records that a node streams to its children. It is safe for concurrent use.
 type Feed struct {
-	heldFeed //lint:ignore U1000 Package proof reaches this field.
-	cfg      FeedConfig
-	id       uint64 // a random number that identifies this feed in cursors
+	// Log is the side of the feed that a member with a database uses. It is not for applications.
+	Log lease.Feed
+
+	cfg FeedConfig
+	id  uint64 // a random number that identifies this feed in cursors
 
 	mu         sync.Mutex
 	open       bool // the node's set is complete, so the feed accepts children
@@ -89,7 +91,7 @@ func NewFeed(cfg FeedConfig) *Feed {
 		cfg.Flush = 5 * time.Millisecond
 	}
 	f := &Feed{cfg: cfg, id: rand.Uint64(), ring: ring{most: cfg.ring}, news: make(chan struct{})}
-	proof.Attach[proof.Feed](f, logFeed{Feed: f})
+	f.Log = logFeed{Feed: f}
 	return f
 }
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/lease"
 	"rescind/internal/progress"
-	"rescind/internal/proof"
 	"rescind/internal/recordfmt"
 )
 
@@ -58,7 +58,7 @@ var (
 		&Probe{N: 7, Followers: 3, OldBelow: true},
 		&Echo{N: 7, Told: Told{Counters: true}},
 		&terms{offersProofs: true, settings: `{"i":"{}"}`},
-		&readProof{probe: 7, before: time.Millisecond, after: time.Second, last: proof.Row{Number: 3, ID: 1 << 62}},
+		&readProof{probe: 7, before: time.Millisecond, after: time.Second, last: lease.Row{Number: 3, ID: 1 << 62}},
 		&readProof{isLate: true},
 		&Hello{Newest: 8, Oldest: 1, Vector: (&recentRows{{Number: 3, ID: 1 << 62}}).addTo(Vector{someHeld})},
 	}

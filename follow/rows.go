@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"rescind/internal/lease"
 	"rescind/internal/progress"
-	"rescind/internal/proof"
 )
 
 // A version vector cannot say what a child holds of a database's log, because members forget the positions of former
@@ -28,9 +28,9 @@ const (
 )
 
 // recentRows holds the last different rows that a child's proofs have named, the latest first.
-type recentRows [helloRows]proof.Row
+type recentRows [helloRows]lease.Row
 
-func (r *recentRows) add(row proof.Row) {
+func (r *recentRows) add(row lease.Row) {
 	if !slices.Contains(r[:], row) {
 		copy(r[1:], r[:])
 		r[0] = row
@@ -48,10 +48,10 @@ func (r *recentRows) addTo(v Vector) Vector {
 }
 
 // rows returns the rows that the vector of a Hello names. It returns none unless the child asks for proofs.
-func (v Vector) rows() (rows []proof.Row) {
+func (v Vector) rows() (rows []lease.Row) {
 	first, _ := v.find(firstRowOrigin)
 	for _, s := range v[first:] {
-		rows = append(rows, proof.Row{Number: s.At.Seq, ID: s.At.Epoch})
+		rows = append(rows, lease.Row{Number: s.At.Seq, ID: s.At.Epoch})
 	}
 	return rows
 }
@@ -59,16 +59,16 @@ func (v Vector) rows() (rows []proof.Row) {
 // rowIndex finds the latest rows of the log in a feed.
 type rowIndex struct {
 	entries []indexedRow      // The entries are sorted by number.
-	logged  []progress.Stream // See proof.Read.Logged.
+	logged  []progress.Stream // See lease.Read.Logged.
 }
 
 // indexedRow says that the records of all later rows are in the feed from position at.
 type indexedRow struct {
-	proof.Row
+	lease.Row
 	at uint64
 }
 
-func (f logFeed) NoteRow(row proof.Row) {
+func (f logFeed) NoteRow(row lease.Row) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	x := &f.log.rows
@@ -90,8 +90,8 @@ func (f logFeed) ForgetRows() {
 }
 
 // find returns the position after the latest of the rows that the index knows.
-func (x *rowIndex) find(rows []proof.Row) (at uint64, isFound bool) {
-	byNumber := func(e indexedRow, row proof.Row) int { return cmp.Compare(e.Number, row.Number) }
+func (x *rowIndex) find(rows []lease.Row) (at uint64, isFound bool) {
+	byNumber := func(e indexedRow, row lease.Row) int { return cmp.Compare(e.Number, row.Number) }
 	for _, row := range rows {
 		i, hasNumber := slices.BinarySearchFunc(x.entries, row, byNumber)
 		if hasNumber && x.entries[i].ID == row.ID {

@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/internal/freshness"
+	"rescind/internal/lease"
 	"rescind/internal/progress"
-	"rescind/internal/proof"
 )
 
 // This file models a database and its members, as package sqllog and the engine drive a Feed. Their own tests hold
@@ -41,7 +41,7 @@ type simDatabase struct {
 }
 
 type simRow struct {
-	proof.Row
+	lease.Row
 	logout *simLogout // The pointer is nil in a hello.
 }
 
@@ -56,7 +56,7 @@ type simLogout struct {
 }
 
 func (w *databaseWorld) appendRow(logout *simLogout) {
-	row := proof.Row{Number: uint64(len(w.db.rows)) + 1, ID: w.rng.Uint64()}
+	row := lease.Row{Number: uint64(len(w.db.rows)) + 1, ID: w.rng.Uint64()}
 	w.db.rows = append(w.db.rows, simRow{Row: row, logout: logout})
 	if logout != nil {
 		logout.isInLog = true
@@ -79,7 +79,7 @@ func (w *databaseWorld) restore() {
 type databaseMember struct {
 	simNode
 	w          *databaseWorld
-	log        proof.Feed
+	log        lease.Feed
 	origin     progress.Origin
 	isReleased bool          // The member speaks version 7.
 	readyAt    time.Duration // A member that is down is replaced at this time.
@@ -87,7 +87,7 @@ type databaseMember struct {
 	positions, logged map[progress.Origin]uint64 // The set and the rows hold this many records of each member.
 	uncommitted       []*simLogout
 
-	last   proof.Row
+	last   lease.Row
 	read   *simRead // The pointer is nil between reads.
 	readAt time.Duration
 
@@ -97,7 +97,7 @@ type databaseMember struct {
 
 // simRead is a read whose answer is under way.
 type simRead struct {
-	proof.Read
+	lease.Read
 	rows     []simRow
 	hasError bool
 	endsAt   time.Duration
@@ -123,7 +123,7 @@ func (w *databaseWorld) startMember() *databaseMember {
 	}
 	m.feed = NewFeed(FeedConfig{Name: m.name, Set: m, Snapshots: 4, ring: w.ring, Tell: tell})
 	m.feed.Describe(Cluster{Traits: []uint64{1 << 60}})
-	m.log = proof.Of(m.feed)
+	m.log = m.feed.Log
 	if !m.isReleased {
 		m.log.OfferProofs(func() { m.isWanted = true })
 	}
@@ -217,7 +217,7 @@ func (m *databaseMember) beginRead() {
 	w := m.w
 	m.readAt = w.now + simReadEvery
 	m.read = &simRead{
-		Read:     proof.Read{Began: m.steady.at(w.now), IsProof: w.now < m.rowUntil},
+		Read:     lease.Read{Began: m.steady.at(w.now), IsProof: w.now < m.rowUntil},
 		rows:     w.db.rows,
 		hasError: w.now < w.db.downUntil,
 		endsAt:   w.delay(nil),

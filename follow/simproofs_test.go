@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/internal/proof"
+	"rescind/internal/lease"
 )
 
 // These tests run followers that ask for proofs under members with a database. The rule throughout: while a follower
@@ -238,7 +238,7 @@ func returnFromZero(w *databaseWorld) {
 	w.runFor(2 * time.Second)
 	before := w.waits()
 	w.runFor(18 * time.Second)
-	w.wantPromise(proof.ErrOverdue)
+	w.wantPromise(lease.ErrOverdue)
 	if w.waits() > before {
 		w.fail("checks keep waiting for a parent that is gone")
 	}
@@ -259,7 +259,7 @@ func TestOutageDelaysNoCheck(t *testing.T) {
 		before := w.waits()
 		w.db.downUntil = w.now + 5*time.Second
 		w.runFor(5*time.Second + 900*time.Millisecond)
-		w.wantPromise(proof.ErrLate) // The proofs have not been fresh for a second yet.
+		w.wantPromise(lease.ErrLate) // The proofs have not been fresh for a second yet.
 		w.runFor(time.Second)
 		w.wantPromise(nil)
 		if waits := w.waits() - before; waits > 0 {

@@ -9,13 +9,13 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/proof"
+	"rescind/internal/lease"
 )
 
-// simService is one process run of a follower that checks tokens. Its checks wait at a real proof.Gate, each in its own
+// simService is one process run of a follower that checks tokens. Its checks wait at a real lease.Gate, each in its own
 // goroutine. The time of the synctest bubble stands still, so the gate ticks only when the simulation calls it.
 type simService struct {
-	*proof.Gate
+	*lease.Gate
 	w          *databaseWorld
 	steady     simClock
 	set        *filter.Set
@@ -38,10 +38,10 @@ type simCheck struct {
 
 func (w *databaseWorld) startService() *simService {
 	s := &simService{w: w, steady: w.newClock(), set: newSet(), isReleased: w.isMixed && w.rng.IntN(4) == 0}
-	s.Gate = proof.NewGate(func() time.Duration { return s.now().Steady })
+	s.Gate = lease.NewGate(func() time.Duration { return s.now().Steady })
 	s.child = NewChild(ChildConfig{Instance: w.rng.Uint64() | 1, Rand: w.rng})
 	if !s.isReleased {
-		proof.Attach[proof.Receiver](s.child, s)
+		s.child.cfg.Leases = s
 	}
 	return s
 }

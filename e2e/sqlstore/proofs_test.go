@@ -12,8 +12,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/following"
-	"rescind/internal/proof"
+	"rescind/internal/lease"
 	"rescind/internal/rules"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
@@ -39,7 +38,7 @@ func openParent(t *testing.T, d *sqltest.Database, name string) (p parent) {
 
 // provenFollower asks for proofs, through a link of its own.
 type provenFollower struct {
-	*following.Node
+	*follower.Node
 	link *netfault.Link
 	log  logbook
 }
@@ -48,7 +47,8 @@ func (p parent) follower(t *testing.T) *provenFollower {
 	f := &provenFollower{link: must(netfault.NewLink(netfault.Config{To: p.FollowAddr()}))(t)}
 	t.Cleanup(f.link.Close)
 	cfg := follower.Config{Parents: []string{f.link.Addr()}, Key: p.key, Logger: f.log.logger()}
-	f.Node = must(following.Start(cfg, nil))(t)
+	cfg.Leases = true
+	f.Node = must(follower.Start(cfg))(t)
 	t.Cleanup(func() { f.Close() })
 	f.awaitPromise(t)
 	return f
@@ -103,14 +103,14 @@ func TestStalledFollowerHoldsUpOnlyItsOwnChecks(t *testing.T) {
 		healthy := p.follower(t)
 		stalled := p.follower(t)
 
-		waits := stalled.Waits()
+		waits := stalled.Status().Waits
 		stalled.link.Back.Set(netfault.Hold) // Its probes still arrive.
 		healthy.wantEnforced(t, p.replica, "here")
 		healthy.wantEnforced(t, open(t, d), "elsewhere")
 
 		verdict := stalled.Check(tokenOf("live"))
-		if verdict != rescind.Valid || stalled.Waits() == waits || !errors.Is(stalled.Promise(), proof.ErrOverdue) {
-			t.Errorf("cut off, a check says %v after %d waits: %v", verdict, stalled.Waits()-waits, stalled.Promise())
+		if verdict != rescind.Valid || stalled.Status().Waits == waits || !errors.Is(stalled.Promise(), lease.ErrOverdue) {
+			t.Errorf("cut off, a check says %v after %d waits: %v", verdict, stalled.Status().Waits-waits, stalled.Promise())
 		}
 		fixtures.Eventually(t, "a warning", func() bool { return strings.Contains(stalled.log.String(), "may pass") })
 

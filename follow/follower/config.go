@@ -43,6 +43,15 @@ type Config struct {
 	// 0 means 30 days. It is at most rescind.MaxLifetimeLimit.
 	MaxLifetime time.Duration
 
+	// Leases makes the node ask a parent with a database for leases. A token is then refused here as soon as its logout
+	// has returned, while [Node.Promise] returns nil. In return, a check may wait up to 500 ms for an overdue lease, and
+	// logouts wait for this node. StrictChecks implies Leases.
+	Leases bool
+
+	// OnSettings, if not nil, receives the settings that the parent has recorded for each issuer, before the node is
+	// ready and whenever they change. It needs Leases, and must not block. The texts are for package guard to read.
+	OnSettings func(texts map[string]string)
+
 	// Policy holds the settings that can be changed while the node is running.
 	Policy
 
@@ -58,6 +67,8 @@ type Config struct {
 //   - RejectStale (bool) makes Check return rescind.Stale when the staleness bound is unknown or exceeds MaxStaleness.
 //     Otherwise Check always answers from the revocations that this node has.
 //   - MaxStaleness (time.Duration) is that limit. 0 means 10 s.
+//   - StrictChecks (bool) implies RejectStale, and also makes Check return rescind.Stale unless a lease covers the
+//     check's arrival; see Config.Leases.
 //   - VersionWait (time.Duration) is the longest time that WaitFor waits. 0 means 1 s.
 //   - Ack (rescind.Ack) replaces rescind.AckDefault in the revocations that this node makes or forwards. 0 leaves the
 //     choice to the member that stores the revocation.

@@ -11,12 +11,11 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/follow/stream"
-	"rescind/internal/proof"
 	"rescind/internal/replica"
 	"rescind/internal/telemetry"
 )
 
-// publishEvery is the longest time between two events. The log then reports overdue proofs even while a dial hangs.
+// publishEvery is the longest time between two events. The log then reports overdue leases even while a dial hangs.
 const publishEvery = time.Second
 
 // link holds the node's connection to its parent, or its search for a parent.
@@ -48,12 +47,12 @@ type link struct {
 }
 
 func newLink(n *Node, d *stream.Dialer, cfg follow.ChildConfig) *link {
+	if n.leases != nil {
+		n.leases.feed = n.feed
+		cfg.Leases = n.leases
+	}
 	l := &link{Node: n, dialer: d, child: follow.NewChild(cfg), timer: time.NewTimer(0)}
 	l.child.SetParents(d.Parents())
-	if n.proofs != nil {
-		n.proofs.feed = n.feed
-		proof.Attach[proof.Receiver](l.child, n.proofs)
-	}
 	return l
 }
 
@@ -77,8 +76,8 @@ func (l *link) run(ctx context.Context) {
 			defer l.mu.Unlock()
 			l.timer.Stop()
 			l.disconnect()
-			if l.proofs != nil {
-				l.proofs.SetOffered(false) // releases the waiting checks
+			if l.leases != nil {
+				l.leases.SetOffered(false) // releases the waiting checks
 			}
 			return
 		}

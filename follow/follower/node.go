@@ -16,7 +16,6 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
-	"rescind/internal/proof"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
@@ -33,7 +32,7 @@ type Node struct {
 	writes    *writes
 	stamps    replica.Stamps
 	pauses    replica.Pauses
-	proofs    *proofReceiver // nil unless the node asks for proofs
+	leases    *leaseReceiver // nil unless the node asks for leases
 
 	reconciled, unsound atomic.Uint64 // see Status
 
@@ -68,9 +67,6 @@ type linkState struct {
 // is stale, the node first tries the other parents. ctx governs only the wait. If it ends first, Open closes the
 // node and returns an error.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
-	if r, isAsked := proof.RequestFrom(ctx); isAsked { // Only Rescind's own packages can make such a context.
-		return start(cfg, &proofReceiver{Gate: r.Gate, onSettings: r.OnSettings})
-	}
 	n, err := Start(cfg)
 	if err != nil {
 		return nil, err
@@ -89,9 +85,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 
 // Start is like Open, but does not wait. Until the node is ready, Check returns rescind.Unknown for tokens that are
 // not known to be revoked.
-func Start(cfg Config) (*Node, error) { return start(cfg, nil) }
-
-func start(cfg Config, proofs *proofReceiver) (*Node, error) {
+func Start(cfg Config) (*Node, error) {
 	cfg, keys, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
@@ -102,12 +96,13 @@ func start(cfg Config, proofs *proofReceiver) (*Node, error) {
 	}
 	n := &Node{
 		cfg: cfg, set: filter.New(filter.Options{Key: keys.Digests, Loading: true}), readyCh: make(chan struct{}),
-		proofs: proofs,
+		leases: newLeaseReceiver(cfg),
 	}
 	n.linkState.Store(&linkState{})
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.replica = replica.New(replica.Config{
 		Set: n.set, Alive: n.alive, Ready: n.answersChecks, Staleness: n.Staleness, Changed: n.publishEvent,
+		Leased:      n.awaitLease,
 		MaxLifetime: cmp.Or(cfg.MaxLifetime, rules.DefaultMaxLifetime), Policy: cfg.Policy,
 	})
 	n.writes = newWrites(n.replica, cfg.Logger.With("node", cfg.Name))
@@ -189,8 +184,8 @@ func (n *Node) now() follow.Now {
 }
 
 // Check reports whether t is revoked. The caller must already have verified the token's signature and times. A
-// token that is known to be revoked is Revoked even while this node is stale or not ready. Check does no I/O, does
-// not block, and retains none of t's strings.
+// token that is known to be revoked is Revoked even while this node is stale or not ready. Check does no I/O and
+// retains none of t's strings. It does not block, except as Config.Leases describes.
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
 // CheckWithin is like Check, but returns Stale instead of Valid if this node may lag by more than the given duration.
@@ -253,6 +248,9 @@ func (n *Node) WaitFor(ctx context.Context, version string) error {
 func (n *Node) SetPolicy(p Policy) error {
 	if err := validatePolicy(p); err != nil {
 		return fmt.Errorf("follower: Policy: %w", err)
+	}
+	if p.StrictChecks && n.leases == nil {
+		return errors.New("follower: Policy: StrictChecks needs a node that was started with Config.Leases")
 	}
 	n.replica.SetPolicy(p)
 	return nil

@@ -48,6 +48,8 @@ type Status struct {
 	Pending int
 	Refusal string
 
+	Waits uint64 // the checks that have waited for a lease
+
 	Healed  uint64 // missing records that only anti-entropy found
 	Unsound uint64 // corrupted parts found in the in-memory set
 
@@ -77,6 +79,9 @@ func (n *Node) Status() Status {
 	status.Staleness, status.Known = n.Staleness()
 	for _, scope := range rescind.Scopes() {
 		status.Revocations[scope] = n.set.Held(scope)
+	}
+	if n.leases != nil {
+		status.Waits = n.leases.Waits()
 	}
 	if n.followers != nil {
 		stats := n.followers.Stats()

@@ -7,7 +7,6 @@ import (
 	"rescind/follow/followermetrics"
 	"rescind/guard"
 	"rescind/httpapi/metrics"
-	"rescind/internal/following"
 	"rescind/token/tokenmetrics"
 )
 
@@ -21,8 +20,6 @@ func Metrics(g *guard.Guard) prometheus.Collector {
 		all.MustRegister(metrics.OfNode(node))
 	case *follower.Node:
 		all.MustRegister(followermetrics.Of(node))
-	case *following.Node:
-		all.MustRegister(followermetrics.Of(node.Node))
 	}
 	return all
 }

@@ -26,9 +26,9 @@ import (
 	"errors"
 	"fmt"
 
+	"rescind/follow/follower"
 	"rescind/guard"
 	"rescind/guard/internal/opening"
-	"rescind/internal/following"
 	"rescind/internal/issuertext"
 	"rescind/internal/wiring/settingtext"
 	"rescind/token"
@@ -59,7 +59,7 @@ type replica struct {
 	app     opening.Application
 	environ []string
 	names   *issuertext.Comparison
-	node    *following.Node // Start sets this field.
+	node    *follower.Node // Start sets this field.
 }
 
 // Start reads the settings and starts the node.
@@ -72,7 +72,9 @@ func (r *replica) Start() (guard.Node, error) {
 
 	cfg.MaxLifetime = r.app.Lifetime
 	cfg.Logger = r.app.Logger
-	if r.node, err = following.Start(cfg, r.names.SetParent); err != nil {
+	cfg.Leases = true
+	cfg.OnSettings = r.names.SetParent
+	if r.node, err = follower.Start(cfg); err != nil {
 		return nil, opening.Error("followguard", err)
 	}
 	return r.node, nil

@@ -9,7 +9,6 @@ import (
 
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/following"
 )
 
 // Open gives up if maxMistakes polls in a row find a mistake. One poll proves little, because a cached address
@@ -21,7 +20,7 @@ const (
 
 // awaitReady returns nil once the node is ready. It waits for a parent that is down, so that the services can start in
 // any order.
-func awaitReady(ctx context.Context, node *following.Node) error {
+func awaitReady(ctx context.Context, node *follower.Node) error {
 	looks := time.NewTicker(lookEvery)
 	defer looks.Stop()
 

@@ -45,6 +45,7 @@ type Config struct {
 	Ack            rescind.Ack
 	RefuseIsolated bool
 	RejectStale    bool
+	StrictChecks   bool
 	MaxStaleness   time.Duration
 	VersionWait    time.Duration
 

@@ -19,6 +19,7 @@ type Policy struct {
 	RejectStale    bool
 	MaxStaleness   time.Duration
 	VersionWait    time.Duration
+	StrictChecks   bool
 }
 
 // With returns a copy of c whose policy fields are taken from p.
@@ -32,6 +33,7 @@ func (c Config) With(p Policy) Config {
 	c.RejectStale = p.RejectStale
 	c.MaxStaleness = p.MaxStaleness
 	c.VersionWait = p.VersionWait
+	c.StrictChecks = p.StrictChecks
 	return c
 }
 
@@ -39,7 +41,7 @@ func (c Config) policy() *Policy {
 	return &Policy{
 		MaxRevocations: c.MaxRevocations, MaxBytes: c.MaxBytes, IssuerShare: c.IssuerShare, Ack: c.Ack,
 		ForgetAfter: c.ForgetAfter, RefuseIsolated: c.RefuseIsolated, RejectStale: c.RejectStale,
-		MaxStaleness: c.MaxStaleness, VersionWait: c.VersionWait,
+		MaxStaleness: c.MaxStaleness, VersionWait: c.VersionWait, StrictChecks: c.StrictChecks,
 	}
 }
 
@@ -47,11 +49,13 @@ func (c Config) policy() *Policy {
 func (p Policy) replicaPolicy() replica.Policy {
 	return replica.Policy{
 		RejectStale: p.RejectStale, MaxStaleness: p.MaxStaleness, VersionWait: p.VersionWait, Ack: p.Ack,
+		StrictChecks: p.StrictChecks,
 	}
 }
 
 // Validate returns an error if p is invalid.
 func (p Policy) Validate() error {
+	p.StrictChecks = false // Only the node knows whether it has a database.
 	_, err := Config{DataDir: ".", Name: "x"}.With(p).withDefaults()
 	return err
 }

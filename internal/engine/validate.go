@@ -70,6 +70,11 @@ func (c Config) withDefaults() (Config, error) {
 	if err := c.checkMembers(); err != nil {
 		return c, err
 	}
+	if c.StrictChecks && c.SQL == nil {
+		return c, errors.New("cluster: StrictChecks (checks.on-stale: strict) needs a database, because only a database " +
+			"gives leases; use RejectStale (checks.on-stale: reject) without one")
+	}
+	c.RejectStale = c.RejectStale || c.StrictChecks
 	c.Members = sorted(c.Members)
 	if len(c.Members) > 0 || c.Memory != nil && c.RejectStale {
 		setDefault(&c.Ack, rescind.AckMajority)

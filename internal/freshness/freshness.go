@@ -39,6 +39,10 @@ type State struct {
 	FreshUntil time.Duration // The list is fresh for the checks that arrive by this time.
 	Lateness   error         // This is why the source is late, or nil.
 
+	// LeasedUntil is the end of the node's lease: a logout that the list lacks cannot return before this time. It is
+	// at most FreshUntil. A fresh list has no lease if writers may not know that they must wait for this node.
+	LeasedUntil time.Duration
+
 	// The Gate sets these fields.
 	Now time.Duration // This is the time on the steady clock.
 	Ran time.Duration // This clock advances only while the process runs and the Gate ticks.
@@ -70,6 +74,8 @@ type Gate struct {
 	// goroutine wakes first. Only publishLocked writes this field.
 	deadline atomic.Int64
 
+	leasedUntil atomic.Int64 // This is a copy of State.LeasedUntil. Only publishLocked writes this field.
+
 	mu      sync.Mutex  // mu guards the fields below, and the source.
 	changed sync.Cond   // The waiting checks wait for this.
 	ticker  *time.Timer // The ticker runs while a check waits, and while the source is late or needs ticks.
@@ -95,6 +101,16 @@ func (g *Gate) Await() {
 	if now := g.steady(); g.mustWait(now) {
 		g.wait(now)
 	}
+}
+
+// AwaitLease waits as Await does, and reports whether a lease covers the call's arrival. The list then holds every
+// logout that had returned before the call.
+func (g *Gate) AwaitLease() bool {
+	arrived := g.steady()
+	if g.mustWait(arrived) {
+		g.wait(arrived)
+	}
+	return int64(arrived) < g.leasedUntil.Load()
 }
 
 // Waits returns how many calls of Await have waited.
@@ -175,6 +191,7 @@ func (g *Gate) publishLocked() {
 	case isLate:
 		deadline = max(deadline, s.Now+FrozenAfter)
 	}
+	g.leasedUntil.Store(int64(s.LeasedUntil)) // A check that the new deadline lets through must see its lease.
 	previous := g.deadline.Swap(int64(deadline))
 	hasMoved := previous != int64(deadline)
 	if hasMoved || s.Ran >= g.wakeAt {

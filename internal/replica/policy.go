@@ -27,6 +27,9 @@ type Policy struct {
 	// Ack replaces rescind.AckDefault in revocations made at this node or forwarded by it. On a follower, 0 leaves the
 	// choice to the member that stores the revocation.
 	Ack rescind.Ack
+
+	// StrictChecks implies RejectStale, and also makes Check return rescind.Stale unless a lease covers its arrival.
+	StrictChecks bool
 }
 
 // Policy returns the policy in effect, with its defaults filled in.
@@ -34,6 +37,7 @@ func (r *Replica) Policy() Policy { return *r.policy.Load() }
 
 // SetPolicy applies p to calls that begin afterwards.
 func (r *Replica) SetPolicy(p Policy) {
+	p.RejectStale = p.RejectStale || p.StrictChecks
 	p.MaxStaleness = cmp.Or(p.MaxStaleness, DefaultMaxStaleness)
 	p.VersionWait = cmp.Or(p.VersionWait, DefaultVersionWait)
 	r.policy.Store(&p)

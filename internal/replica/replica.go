@@ -22,7 +22,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Config connects a Replica to its node. The fields Hurry, KeepsFormer, KnowsAllOrigins and Changed are optional.
+// Config connects a Replica to its node. The fields Leased, Hurry, KeepsFormer, KnowsAllOrigins and Changed are
+// optional.
 type Config struct {
 	// Set holds the records. The node calls [Replica.Notify] for each record that changes it.
 	Set *filter.Set
@@ -35,6 +36,9 @@ type Config struct {
 	// block or allocate, except that a node with a database waits briefly after a freeze.
 	Ready     func() bool
 	Staleness func() (bound time.Duration, known bool)
+
+	// Leased is freshness.Gate.AwaitLease. It is required only for Policy.StrictChecks.
+	Leased func() bool
 
 	// Hurry asks the node to advance its staleness bound soon, because a caller of WaitFor needs that. It must not block.
 	Hurry func()
@@ -66,6 +70,7 @@ type Replica struct {
 	set       *filter.Set
 	alive     context.Context
 	ready     func() bool
+	leased    func() bool
 	staleness func() (time.Duration, bool)
 	changed   func(rescind.Record, bool)
 
@@ -86,6 +91,7 @@ func New(cfg Config) *Replica {
 		},
 		Watches: NewTokens(),
 		set:     cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
+		leased: cfg.Leased,
 	}
 	r.SetPolicy(cfg.Policy)
 	r.SetMaxLifetime(cfg.MaxLifetime)
@@ -98,7 +104,9 @@ func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
 	// Readiness, the start time and staleness are read before the set. The set only grows, so at the lookup it holds
 	// every record that those values promise. In the other order, the node could catch up between the two reads and
 	// vouch for a lookup that missed a revocation.
-	ready, start, p := r.ready(), r.listStart.Load(), r.policy.Load()
+	p := r.policy.Load()
+	lacksLease := p.StrictChecks && !r.leased()
+	ready, start := r.ready(), r.listStart.Load()
 	stale := p.RejectStale && !r.FreshWithin(p.MaxStaleness)
 	switch {
 	case r.set.Revoked(t):
@@ -107,7 +115,7 @@ func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
 		return rescind.Unknown
 	case start.isAfter(t): // This comes before Stale, because some callers accept a token with that verdict.
 		return start.verdict(t)
-	case stale:
+	case stale || lacksLease:
 		return rescind.Stale
 	}
 	return rescind.Valid

@@ -13,7 +13,6 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/cluster"
 	"rescind/follow/follower"
-	"rescind/internal/following"
 	"rescind/internal/rules"
 	"rescind/internal/testing/netfault"
 )
@@ -28,7 +27,7 @@ type followerTrial struct {
 	key      string
 	parent   *cluster.Node
 	link     *netfault.Link
-	follower *following.Node
+	follower *follower.Node
 	revoked  int // The list has this many records.
 	record   func(label, figure string, value float64)
 }
@@ -70,8 +69,8 @@ func (t *followerTrial) startParent(ctx context.Context, f *fixture.Fixture) (er
 	return nil
 }
 
-func (t *followerTrial) startFollower(ctx context.Context, f *fixture.Fixture, addr string) (*following.Node, error) {
-	node, err := following.Start(follower.Config{Parents: []string{addr}, Key: t.key, Logger: fixture.Quiet}, nil)
+func (t *followerTrial) startFollower(ctx context.Context, f *fixture.Fixture, addr string) (*follower.Node, error) {
+	node, err := follower.Start(follower.Config{Parents: []string{addr}, Key: t.key, Leases: true, Logger: fixture.Quiet})
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +79,7 @@ func (t *followerTrial) startFollower(ctx context.Context, f *fixture.Fixture, a
 }
 
 // awaitProof waits until the follower has a fresh proof.
-func awaitProof(ctx context.Context, node *following.Node) error {
+func awaitProof(ctx context.Context, node *follower.Node) error {
 	return measure.WaitUntil(ctx, func() bool {
 		return node.Promise() == nil && node.Check(rescind.Token{}) == rescind.Valid && node.Promise() == nil
 	})

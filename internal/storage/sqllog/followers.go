@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/lease"
 	stream "rescind/internal/progress"
-	"rescind/internal/proof"
 	"rescind/internal/retry"
 )
 
@@ -23,7 +23,7 @@ const followersGrace = listEvery + maxPause
 
 // followers is the state with which a replica proves its reads.
 type followers struct {
-	feed proof.Feed    // The feed is nil unless the replica listens for followers.
+	feed lease.Feed    // The feed is nil unless the replica listens for followers.
 	wake chan struct{} // A signal makes keepFollowersRow look at once.
 
 	// The lane Log.reading guards these fields.
@@ -39,7 +39,7 @@ type followers struct {
 }
 
 // ProveTo makes the replica report its rows and reads to feed. It must be called before Load.
-func (l *Log) ProveTo(feed proof.Feed) {
+func (l *Log) ProveTo(feed lease.Feed) {
 	f := &l.followers
 	f.feed = feed
 	f.wake = make(chan struct{}, 1)
@@ -173,10 +173,10 @@ func (l *Log) feedRead(isComplete, isLate bool) {
 }
 
 // describeRead describes the complete read that has just ended. The caller holds the lane for reading.
-func (l *Log) describeRead() proof.Read {
+func (l *Log) describeRead() lease.Read {
 	f := &l.followers
 	positions, began := l.Held()
-	read := proof.Read{Began: began}
+	read := lease.Read{Began: began}
 	if !l.reader.isFaulty() {
 		read.Last = l.reader.last.named()
 	}
@@ -195,4 +195,4 @@ func (l *Log) describeRead() proof.Read {
 	return read
 }
 
-func (p place) named() proof.Row { return proof.Row{Number: uint64(p.seq), ID: uint64(p.id)} }
+func (p place) named() lease.Row { return lease.Row{Number: uint64(p.seq), ID: uint64(p.id)} }

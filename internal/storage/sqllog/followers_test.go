@@ -6,18 +6,18 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/proof"
+	"rescind/internal/lease"
 	"rescind/internal/testing/sqlmodel"
 )
 
-// parentNode is a replica with a proof.Feed that records its calls. world.mu guards its fields.
+// parentNode is a replica with a lease.Feed that records its calls. world.mu guards its fields.
 type parentNode struct {
 	*node
 	wanted func()
 
 	fed    []rescind.Record
-	rows   []proof.Row
-	proofs []proof.Read
+	rows   []lease.Row
+	proofs []lease.Read
 	isLate bool
 }
 
@@ -35,7 +35,7 @@ func (w *world) startParent() *parentNode {
 
 func (*parentNode) SetSettings(string)          {}
 func (p *parentNode) OfferProofs(wanted func()) { p.wanted = wanted }
-func (p *parentNode) NoteRow(row proof.Row)     { p.world.change(func() { p.rows = append(p.rows, row) }) }
+func (p *parentNode) NoteRow(row lease.Row)     { p.world.change(func() { p.rows = append(p.rows, row) }) }
 func (p *parentNode) ForgetRows()               { p.world.change(func() { p.rows = nil }) }
 func (p *parentNode) NoteLate()                 { p.world.change(func() { p.isLate = true }) }
 
@@ -43,7 +43,7 @@ func (p *parentNode) Append(records ...rescind.Record) {
 	p.world.change(func() { p.fed = append(p.fed, records...) })
 }
 
-func (p *parentNode) NoteRead(read proof.Read) {
+func (p *parentNode) NoteRead(read lease.Read) {
 	p.world.change(func() {
 		p.isLate = false
 		if read.IsProof {
@@ -59,7 +59,7 @@ func (p *parentNode) recorded() (state parentNode) {
 }
 
 // askFor asks for proofs as a follower does, and returns those that have come meanwhile.
-func (p *parentNode) askFor(d time.Duration) []proof.Read {
+func (p *parentNode) askFor(d time.Duration) []lease.Read {
 	before := len(p.recorded().proofs)
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		p.wanted()
@@ -163,7 +163,7 @@ func TestFeedGetsLoadedAndOwnRows(t *testing.T) {
 		own := parent.commit(records(2, 1))
 		proofs := parent.askFor(time.Second)
 
-		var rows []proof.Row
+		var rows []lease.Row
 		for _, row := range w.dump().Log {
 			rows = append(rows, nameOf(row))
 		}
@@ -194,4 +194,4 @@ func TestAfterARestoreFollowersResumeOnlyBeyondTheWriteBack(t *testing.T) {
 	})
 }
 
-func nameOf(row sqlmodel.Row) proof.Row { return place{seq: row.Seq, id: row.ID}.named() }
+func nameOf(row sqlmodel.Row) lease.Row { return place{seq: row.Seq, id: row.ID}.named() }

@@ -22,6 +22,9 @@ var allowedNames = map[string]string{
 	"httpapi/admin.followingJSON.Promise": "'rescind status' says whether a follower refuses the next request.",
 
 	"gossip/transport.Memberlist.Contact": "The engine joins the replicas that are registered in the database.",
+
+	"follow/follower.Config.StrictChecks":  "Applications choose strict checks with it.",
+	"internal/replica.Policy.StrictChecks": "Applications set it as follower.Policy.StrictChecks.",
 }
 
 // renamed maps the released name of a package or type to its current name. Programs either cannot spell the released

@@ -17,7 +17,6 @@ var layers = map[string][]string{
 	"token":                  {},
 	"internal":               {},
 	"internal/engine":        {"filter", "gossip", "follow"},
-	"internal/following":     {"filter", "follow"},
 	"internal/logout":        {"token"},
 	"internal/issuertext":    {"token"},
 	"internal/replica":       {"filter"},

@@ -15,10 +15,9 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/internal/engine"
-	"rescind/internal/following"
 	"rescind/internal/issuertext"
 	"rescind/internal/keys"
-	"rescind/internal/proof"
+	"rescind/internal/lease"
 	"rescind/internal/telemetry"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/settingtext"
@@ -27,7 +26,7 @@ import (
 // followerAdapter presents a follower as a [Node]. The API answers 501 to requests that only a member can serve, such
 // as a restore.
 type followerAdapter struct {
-	*following.Node
+	*follower.Node
 	names   *issuertext.Comparison
 	cluster string
 	started time.Time
@@ -53,7 +52,9 @@ func startFollower(cfg *config.Config, log *slog.Logger) (*followerAdapter, erro
 		log.Warn(warning)
 	}
 	names := issuertext.NewComparison(log.With("component", "rescind"))
-	n, err := following.Start(own, names.SetParent)
+	own.Leases = true
+	own.OnSettings = names.SetParent
+	n, err := follower.Start(own)
 	if err != nil {
 		return nil, err
 	}
@@ -90,6 +91,7 @@ func followKey(cfg *config.Config) (string, error) {
 func followPolicy(p cluster.Policy) follower.Policy {
 	return follower.Policy{
 		RejectStale: p.RejectStale, MaxStaleness: p.MaxStaleness, VersionWait: p.VersionWait, Ack: p.Ack,
+		StrictChecks: p.StrictChecks,
 	}
 }
 
@@ -188,7 +190,7 @@ func (f *followerAdapter) describePromise(status *cluster.Status, s follower.Sta
 	if err := f.Promise(); err != nil {
 		status.Follows.Promise = err.Error()
 		isConnected := s.Ready && s.Trouble == ""
-		if isConnected && !errors.Is(err, proof.ErrNotOffered) {
+		if isConnected && !errors.Is(err, lease.ErrNotOffered) {
 			status.Reasons = append(status.Reasons, cluster.Reason{Kind: engine.ReasonParentLate, Text: err.Error()})
 		}
 	}

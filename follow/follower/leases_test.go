@@ -1,4 +1,4 @@
-package following_test
+package follower_test
 
 import (
 	"errors"
@@ -12,19 +12,18 @@ import (
 	"rescind/follow"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/following"
-	"rescind/internal/proof"
+	"rescind/internal/lease"
 	"rescind/internal/replica"
 	"rescind/internal/testing/fixtures"
 )
 
 // serve starts a parent that offers proofs and sends none. It returns the settings of a follower.
-func serve(t *testing.T) (follower.Config, proof.Feed) {
+func serve(t *testing.T) (follower.Config, lease.Feed) {
 	feed := follow.NewFeed(follow.FeedConfig{
 		Set:  filter.New(filter.Options{}),
 		Tell: func() follow.Told { return follow.Told{Known: true} },
 	})
-	proof.Of(feed).OfferProofs(func() {})
+	feed.Log.OfferProofs(func() {})
 	feed.Publish(nil, true)
 
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -44,11 +43,13 @@ func serve(t *testing.T) (follower.Config, proof.Feed) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { server.Close() })
-	return follower.Config{Parents: []string{server.Addr().String()}, Key: keys.RelayText(), Logger: quiet}, proof.Of(feed)
+	return follower.Config{Parents: []string{server.Addr().String()}, Key: keys.RelayText(), Logger: quiet}, feed.Log
 }
 
-func open(t *testing.T, cfg follower.Config, onSettings func(map[string]string)) *following.Node {
-	node, err := following.Start(cfg, onSettings)
+func open(t *testing.T, cfg follower.Config, onSettings func(map[string]string)) *follower.Node {
+	cfg.Leases = true
+	cfg.OnSettings = onSettings
+	node, err := follower.Start(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,8 +62,8 @@ func TestCheckWaitsForAProofAndThenAnswers(t *testing.T) {
 	cfg, _ := serve(t)
 	node := open(t, cfg, nil)
 	verdict := node.Check(rescind.Token{})
-	if verdict != rescind.Valid || node.Waits() != 1 || !errors.Is(node.Promise(), proof.ErrOverdue) {
-		t.Errorf("a check says %v after %d waits: %v", verdict, node.Waits(), node.Promise())
+	if verdict != rescind.Valid || node.Status().Waits != 1 || !errors.Is(node.Promise(), lease.ErrOverdue) {
+		t.Errorf("a check says %v after %d waits: %v", verdict, node.Status().Waits, node.Promise())
 	}
 }
 
@@ -81,7 +82,7 @@ func TestRelayPassesOnSettingsButNoProofs(t *testing.T) {
 	fixtures.Eventually(t, "the new settings", func() bool { return len(settings) == 1 && <-settings == "second" })
 
 	verdict := node.Check(rescind.Token{})
-	if verdict != rescind.Valid || node.Waits() != 0 || !errors.Is(node.Promise(), proof.ErrNotOffered) {
-		t.Errorf("a check says %v after %d waits: %v", verdict, node.Waits(), node.Promise())
+	if verdict != rescind.Valid || node.Status().Waits != 0 || !errors.Is(node.Promise(), lease.ErrNotOffered) {
+		t.Errorf("a check says %v after %d waits: %v", verdict, node.Status().Waits, node.Promise())
 	}
 }

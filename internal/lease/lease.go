@@ -1,4 +1,4 @@
-// Package proof extends a database's promise to the direct followers of its members: once a logout has returned, the
+// Package lease extends a database's promise to the direct followers of its members: once a logout has returned, the
 // next check refuses the token.
 //
 // After each complete read of the database, a member sends its followers the records and then a proof, which says when
@@ -8,11 +8,12 @@
 // This package holds what the parts of that path say to each other:
 //
 //	internal/storage/sqllog/followers.go  reports rows and reads to a [Feed], and makes logouts wait
-//	follow/proofs.go                      sends proofs, and dates them on the follower's clock
+//	follow/leases.go                      sends proofs, and dates them on the follower's clock
 //	follow/rows.go                        lets a follower resume at another member
 //	[Gate]                                holds the follower's checks back
-//	internal/following                    opens a follower that asks for proofs
-package proof
+//
+// This package is not for applications, which use [rescind/guard]. Its released API keeps working, but does not grow.
+package lease
 
 import (
 	"time"
@@ -73,6 +74,9 @@ type Receiver interface {
 
 	// Prove says that the set holds every logout that is answered by the time until, on the child's steady clock.
 	Prove(until time.Duration)
+
+	// EndLease withdraws all calls of Prove, for the checks that arrive from now on.
+	EndLease()
 
 	// NoteLate says that the parent is late.
 	NoteLate()

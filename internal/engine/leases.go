@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/proof"
 )
 
 // followersReturnWithin is how long followers take to find a member that has become ready. They dial twice a second.
@@ -40,6 +39,6 @@ func (w *writer) awaitFollowersReturn(ctx context.Context) error {
 func (f *followerFeed) setSettings(claims map[string]string) {
 	if f.enabled() {
 		text, _ := json.Marshal(claims) // A map of strings always has a JSON form.
-		proof.Of(f.feed).SetSettings(string(text))
+		f.feed.Log.SetSettings(string(text))
 	}
 }

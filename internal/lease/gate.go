@@ -1,4 +1,4 @@
-package proof
+package lease
 
 import (
 	"errors"
@@ -39,6 +39,9 @@ func NewGate(steady func() time.Duration) *Gate {
 // Await is freshness.Gate.Await.
 func (g *Gate) Await() { g.checks.Await() }
 
+// AwaitLease is freshness.Gate.AwaitLease.
+func (g *Gate) AwaitLease() bool { return g.checks.AwaitLease() }
+
 // Waits returns how many calls of Await have waited.
 func (g *Gate) Waits() uint64 { return g.checks.Waits() }
 
@@ -60,9 +63,18 @@ func (g *Gate) Prove(until time.Duration) {
 			g.freshSince = s.Now
 		}
 		s.FreshUntil = max(s.FreshUntil, until)
+		s.LeasedUntil = s.FreshUntil
 		if s.Now-g.freshSince >= recoverAfter {
 			s.Lateness = nil
 		}
+	})
+}
+
+// EndLease is Receiver.EndLease.
+func (g *Gate) EndLease() {
+	g.checks.Change(func(s *freshness.State) {
+		s.FreshUntil = min(s.FreshUntil, s.Now)
+		s.LeasedUntil = s.FreshUntil
 	})
 }
 

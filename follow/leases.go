@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"rescind/internal/freshness"
-	"rescind/internal/proof"
+	"rescind/internal/lease"
 )
 
 // A member with a database follows the records of each complete read with a readProof: "that read began D after your
 // probe N arrived". The probe arrived after it was sent, so the child then holds everything that was committed up to D
-// after it sent the probe. D may be negative, and no clocks are compared. Package internal/proof describes the purpose.
+// after it sent the probe. D may be negative, and no clocks are compared. Package internal/lease describes the purpose.
 //
 // A readProof does not lower Child.Staleness, which also covers members that do not write to the database.
 
@@ -23,16 +23,10 @@ const (
 	maxSettings = 1 << 20
 )
 
-// Feed and Child embed what Rescind's other packages need under these unexported names.
-type (
-	heldFeed     = proof.Holder[proof.Feed]
-	heldReceiver = proof.Holder[proof.Receiver]
-)
-
 // terms answers a child that asks for proofs. The parent sends it before its first Echo, and again after each change.
 type terms struct {
 	offersProofs bool
-	settings     string // See proof.Feed.SetSettings.
+	settings     string // See lease.Feed.SetSettings.
 }
 
 func (*terms) kind() byte { return 21 }
@@ -49,7 +43,7 @@ type readProof struct {
 
 	probe         uint64
 	before, after time.Duration // The read began this long before or after that probe arrived. One of the two is 0.
-	last          proof.Row
+	last          lease.Row
 }
 
 func (*readProof) kind() byte { return 22 }
@@ -65,16 +59,16 @@ func (f *readProof) code(c *coder) {
 
 // logState is what a Feed knows of its member's database. Feed.mu guards it.
 type logState struct {
-	wanted func() // See proof.Feed.OfferProofs.
+	wanted func() // See lease.Feed.OfferProofs.
 	rows   rowIndex
 
 	statements uint64 // This counts the changes of the fields below.
 	isLate     bool
-	read       proof.Read // This is the latest read that is a proof.
+	read       lease.Read // This is the latest read that is a proof.
 	readAt     uint64     // The feed has all records of that read before this position.
 }
 
-// logFeed implements proof.Feed.
+// logFeed implements lease.Feed.
 type logFeed struct{ *Feed }
 
 func (f logFeed) OfferProofs(wanted func()) {
@@ -84,7 +78,7 @@ func (f logFeed) OfferProofs(wanted func()) {
 	f.log.wanted = wanted
 }
 
-func (f logFeed) NoteRead(read proof.Read) {
+func (f logFeed) NoteRead(read lease.Read) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.log.rows.logged = read.Logged
@@ -176,13 +170,10 @@ func (p *prover) nextLocked(f *Feed, at uint64) Frame {
 	}
 }
 
-// receiver returns nil unless the child asks for proofs.
-func (c *Child) receiver() proof.Receiver { return proof.Of(c) }
-
 // takeProof dates p on the child's clock. The caller has merged all records that preceded p.
 func (c *Child) takeProof(now Now, p *readProof) error {
 	if p.isLate {
-		c.receiver().NoteLate()
+		c.cfg.Leases.NoteLate()
 		return nil
 	}
 	if !c.remembersProbe(p.probe) {
@@ -191,7 +182,7 @@ func (c *Child) takeProof(now Now, p *readProof) error {
 
 	sinceProbe := now.since(c.sent[p.probe%maxProbes])
 	age := max(sinceProbe+longer(p.before)-shorter(p.after), 0)
-	c.receiver().Prove(now.Steady - age + shorter(freshness.Window))
+	c.cfg.Leases.Prove(now.Steady - age + shorter(freshness.Window))
 	c.rows.add(p.last)
 	return nil
 }
