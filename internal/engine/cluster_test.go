@@ -7,8 +7,10 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -37,11 +39,58 @@ const (
 	deadline = 15 * time.Second
 )
 
+// inVirtualTime runs a parallel test in a bubble of testing/synctest, where nodes use the network in memory. No deadline
+// is then missed because the machine is busy. The test cannot open a socket, use JetStream or attach a follower.
+func inVirtualTime(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	synctest.Test(t, test)
+}
+
+// isVirtualTime reports whether the caller runs in a bubble, whose clock has no monotonic reading.
+func isVirtualTime() bool {
+	now := time.Now()
+	return now == now.Round(0)
+}
+
+// natsServer is a real server, or a virtualNATSServer.
+type natsServer interface {
+	ClientURL() string
+	Shutdown()
+}
+
+// startNATS starts a server without JetStream. It waits if an earlier server has not released the address yet.
+func startNATS(t testing.TB, address string) natsServer {
+	t.Helper()
+	if isVirtualTime() {
+		server := startVirtualNATS(address)
+		t.Cleanup(server.Shutdown)
+		return server
+	}
+
+	var server *embedded.Server
+	var err error
+	hasStarted := fixtures.Poll(func() bool {
+		server, err = embedded.Start(embedded.Config{Listen: address, Logger: quiet})
+		return err == nil
+	})
+	if !hasStarted {
+		t.Fatal(err)
+	}
+	t.Cleanup(server.Shutdown)
+	return server
+}
+
+// restartNATS starts a new server at the address of the one that has been shut down.
+func (r *rig) restartNATS() {
+	r.t.Helper()
+	r.nats = startNATS(r.t, strings.TrimPrefix(r.nats.ClientURL(), "nats://"))
+}
+
 // rig starts nodes that know each other.
 type rig struct {
 	t     testing.TB
 	dir   string
-	nats  *embedded.Server // external to the nodes
+	nats  natsServer // external to the nodes
 	nodes []*Node
 	cfgs  []Config
 }
@@ -57,11 +106,7 @@ func newRigWith(t testing.TB, n int, gossip, nats bool, change func(*Config)) *r
 	t.Helper()
 	r := &rig{t: t, dir: t.TempDir()}
 	if nats {
-		var err error
-		if r.nats, err = embedded.Start(embedded.Config{Listen: freeAddr(t), Logger: quiet}); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { r.nats.Shutdown() })
+		r.nats = startNATS(t, freeAddr(t))
 	}
 	for i := range n {
 		cfg := Config{Name: fmt.Sprint("n", i), DataDir: filepath.Join(r.dir, fmt.Sprint(i)), Logger: quiet}
@@ -294,13 +339,12 @@ func TestAntiEntropyRepairsWhatNumbersMiss(t *testing.T) {
 func TestNATSDiesInTheMiddle(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, true, true)
-	url := r.nats.ClientURL()
 	r.revoke(0, "before", rescind.AckAll)
 	r.nats.Shutdown()
 	for i := range 50 {
 		r.revoke(i%3, fmt.Sprint("during-", i), rescind.AckAll)
 	}
-	restartNATS(t, r, url[len("nats://"):])
+	r.restartNATS()
 	for _, n := range r.nodes {
 		fixtures.Eventually(t, "reconnected to NATS", func() bool {
 			for _, c := range n.Status().Transports {
@@ -321,7 +365,6 @@ func TestNATSDiesInTheMiddle(t *testing.T) {
 func TestNATSAloneRepairs(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, false, true)
-	url := r.nats.ClientURL()
 	r.nats.Shutdown()
 	for i := range 50 {
 		r.revoke(i%3, fmt.Sprint("during-", i), rescind.AckLocal)
@@ -333,7 +376,7 @@ func TestNATSAloneRepairs(t *testing.T) {
 	if !errors.Is(err, rescind.ErrUnconfirmed) || len(receipt.Missing) != 2 || receipt.Version == "" {
 		t.Errorf("receipt %+v, %v; want two missing and ErrUnconfirmed", receipt, err)
 	}
-	restartNATS(t, r, url[len("nats://"):])
+	r.restartNATS()
 	for i := range 50 {
 		r.refused(fmt.Sprint("during-", i))
 	}
@@ -466,6 +509,12 @@ func TestCheckDoesNotAllocate(t *testing.T) {
 // other process.
 func freeAddr(t testing.TB) string {
 	t.Helper()
+	if isVirtualTime() {
+		virtualNet.Lock()
+		defer virtualNet.Unlock()
+		return virtualAddr("")
+	}
+
 	addr, err := proc.FreeAddr()
 	if err != nil {
 		t.Fatal(err)

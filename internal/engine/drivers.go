@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"log/slog"
+	"net"
 	"time"
 
 	"rescind"
@@ -29,6 +30,16 @@ type Drivers struct {
 
 	// CheckNATS returns an error if the URL and the credentials in c cannot be used together.
 	CheckNATS func(c *NATS) error
+
+	// Listen opens the port for followers. If it is nil, the node listens for TCP.
+	Listen func(address string) (net.Listener, error)
+}
+
+func (d Drivers) listen(address string) (net.Listener, error) {
+	if d.Listen == nil {
+		return net.Listen("tcp", address)
+	}
+	return d.Listen(address)
 }
 
 // StoreKeys is what a store needs to know of the cluster's keys.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"log/slog"
-	"net"
 	"time"
 
 	"rescind"
@@ -48,12 +47,14 @@ type followerFeed struct {
 }
 
 // listen turns the feed on and starts accepting followers.
-func (f *followerFeed) listen(set *filter.Set, store storage, requests followerRequests, log *slog.Logger) error {
+func (f *followerFeed) listen(
+	d Drivers, set *filter.Set, store storage, requests followerRequests, log *slog.Logger,
+) error {
 	limits, err := f.cfg.Followers.Resolved()
 	if err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", f.cfg.Followers.Listen)
+	l, err := d.listen(f.cfg.Followers.Listen)
 	if err != nil {
 		return fmt.Errorf("listen for followers: %w", err)
 	}

@@ -154,7 +154,7 @@ func revokeImpatiently(t *testing.T, n *Node, id string, ack rescind.Ack) (recei
 func TestNATSOutageProvesNothing(t *testing.T) {
 	t.Parallel()
 	r := newReplicas(t, 1, false, true)
-	holder, good, addr := r.nodes[0], tokenOf("good"), strings.TrimPrefix(r.nats.ClientURL(), "nats://")
+	holder, good := r.nodes[0], tokenOf("good")
 	r.revoke(0, "while alone", rescind.AckDefault)
 	r.nats.Shutdown()
 	fixtures.Eventually(t, "the outage is noticed", func() bool { return !holder.state.latest().count.Alone })
@@ -167,9 +167,7 @@ func TestNATSOutageProvesNothing(t *testing.T) {
 	fixtures.Eventually(t, "the reason", func() bool { return Has(joiner.Status().Reasons, ReasonNoList) })
 	wantVerdict(t, joiner, good, rescind.Unknown)
 
-	if r.nats, err = embedded.Start(embedded.Config{Listen: addr, Logger: quiet}); err != nil {
-		t.Fatal(err)
-	}
+	r.restartNATS()
 	r.nodes = append(r.nodes, joiner)
 	r.awaitOneList()
 	wantVerdict(t, joiner, good, rescind.Valid)

@@ -83,7 +83,6 @@ func (standaloneMode) decideReady(core *gossip.Core, _ *view) ([]Reason, bool) {
 type openMode struct {
 	cfg     Config
 	state   *nodeState
-	gate    confirmGate
 	network *network
 	log     *slog.Logger
 

@@ -84,7 +84,7 @@ func (n *Node) assemble() {
 		n.network.only = &registeredOnly{database: n.state.database, state: n.state, log: n.log}
 	}
 	n.mode = n.store.mode(&openMode{
-		cfg: cfg, state: n.state, gate: newConfirmGate(cfg, n.state), network: n.network, log: n.log,
+		cfg: cfg, state: n.state, network: n.network, log: n.log,
 	})
 	n.writer = &writer{
 		name: cfg.Name, state: n.state, life: n.life, mode: n.mode, store: n.store, records: n.records,
@@ -98,6 +98,7 @@ func (n *Node) assemble() {
 		n.network.fleet = n.state.fleet
 	}
 	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, mode: n.mode}
+	n.writer.feed = n.feed
 	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}
 	n.oneTime = &oneTimeTokens{
 		state: n.state, set: n.set, replica: n.replica, records: n.records, writer: n.writer, counters: n.counters,

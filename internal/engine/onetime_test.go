@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -153,14 +151,13 @@ func TestDoubleUseIsDetected(t *testing.T) {
 	r := newRigWith(t, 3, false, true, func(c *Config) {
 		c.RevokeDoubleUsed, c.OnDoubleUse = true, reported.add
 	})
-	address := must(url.Parse(r.nats.ClientURL())).Host
 	r.nats.Shutdown()
 	token := oneTimeToken("double")
 	mustConsume(t, r.nodes[0], token, rescind.Available)
 	fixtures.Eventually(t, "a later millisecond", func() bool { return rescind.MillisOf(time.Now()) > token.IssuedAt+2 })
 	mustConsume(t, r.nodes[1], token, rescind.Available)
 	mustConsume(t, r.nodes[1], oneTimeToken("single"), rescind.Available)
-	restartNATS(t, r, address)
+	r.restartNATS()
 
 	sibling := oneTimeToken("sibling")
 	sibling.Session = token.Session
@@ -217,18 +214,6 @@ func useOf(n *Node, token *rescind.Token, at time.Time) (rescind.Record, rescind
 func digestOf(n *Node, token *rescind.Token) (rescind.Digest, error) {
 	record, _, err := useOf(n, token, time.Now())
 	return record.Digest, err
-}
-
-func restartNATS(t *testing.T, r *rig, address string) {
-	t.Helper()
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	fixtures.Eventually(t, "NATS at its old address", func() bool {
-		r.nats, err = embedded.Start(embedded.Config{Listen: net.JoinHostPort(host, port), Logger: quiet})
-		return err == nil
-	})
 }
 
 // Two nodes that first meet after one of them has restarted detect it too.

@@ -16,7 +16,6 @@ import (
 func TestStaleNodeRejects(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.RejectStale, c.MaxStaleness = true, time.Second })
-	url := r.nats.ClientURL()
 	r.revoke(0, "known", rescind.AckAll)
 	r.nats.Shutdown()
 	for i, n := range r.nodes {
@@ -31,7 +30,7 @@ func TestStaleNodeRejects(t *testing.T) {
 			t.Errorf("node %d states %+v", i, s)
 		}
 	}
-	restartNATS(t, r, url[len("nats://"):])
+	r.restartNATS()
 	for _, n := range r.nodes {
 		fixtures.Eventually(t, "fresh again", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })
 	}

@@ -58,6 +58,7 @@ type writer struct {
 	store    storage
 	records  *recordSet
 	replica  *replica.Replica
+	feed     *followerFeed
 	counters *counters
 
 	isAckConfigured atomic.Bool // The policy names an ack level, instead of leaving it to the default.

@@ -109,5 +109,5 @@ func (d Drivers) connect(n *Node) error {
 	if n.cfg.Followers == nil {
 		return nil
 	}
-	return n.feed.listen(n.set, n.store, n.followerRequests(), n.log)
+	return n.feed.listen(d, n.set, n.store, n.followerRequests(), n.log)
 }
