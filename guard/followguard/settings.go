@@ -27,7 +27,9 @@ func readSettings(environ []string) (cfg follower.Config, warnings []string, err
 	cfg.Parents = opening.Take(r, settingtext.Parents)
 	cfg.Key = opening.Take(r, settingtext.FollowKey)
 	keyFile := opening.Take(r, settingtext.FollowKeyFile)
-	cfg.RejectStale = opening.Take(r, settingtext.OnStale) == settingtext.RejectStale
+	onStale := opening.Take(r, settingtext.OnStale)
+	cfg.RejectStale = onStale == settingtext.RejectStale
+	cfg.StrictChecks = onStale == settingtext.StrictChecks
 	cfg.MaxStaleness = opening.Take(r, settingtext.MaxStaleness)
 
 	err = r.Err()

@@ -14,7 +14,7 @@ type settings struct {
 	isUnnamed      bool
 	key            []byte
 	maxRevocations int
-	rejectStale    bool
+	onStale        string
 	maxStaleness   time.Duration
 
 	warnings []string
@@ -30,7 +30,7 @@ func readSettings(environ []string) (s settings, err error) {
 	s.cluster = opening.Take(r, settingtext.ClusterName)
 	keyFile := opening.Take(r, settingtext.KeyFile)
 	s.maxRevocations = opening.Take(r, capacity)
-	s.rejectStale = opening.Take(r, settingtext.OnStale) == settingtext.RejectStale
+	s.onStale = opening.Take(r, settingtext.OnStale)
 	s.maxStaleness = opening.Take(r, settingtext.MaxStaleness)
 	s.key = r.TakeKey(keyFile != "")
 	if err := r.Err(); err != nil {

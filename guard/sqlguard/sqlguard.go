@@ -78,7 +78,8 @@ func (r *replica) Start() (guard.Node, error) {
 		TokenSecrets:     r.app.Secrets,
 		Issuers:          []string{r.app.Issuer},
 		MaxRevocations:   s.maxRevocations,
-		RejectStale:      s.rejectStale,
+		RejectStale:      s.onStale == settingtext.RejectStale,
+		StrictChecks:     s.onStale == settingtext.StrictChecks,
 		MaxStaleness:     s.maxStaleness,
 		Logger:           r.app.Logger,
 	}.WithStoredKey(r.starting)

@@ -66,6 +66,7 @@ gossip:
 # and http.tls-key-file, the probes use HTTPS.
 settings: {}
 #  checks: {on-stale: reject, max-staleness: 5s}
+# on-stale is serve, reject or strict. strict needs store.kind: sql.
 # With on-stale: reject and no member list, a pod that dies without shutting down makes the others answer 503 until
 # cluster.forget-after has passed (1h with disks, 2m with jetstream, 30s with sql).
 

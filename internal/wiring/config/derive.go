@@ -37,6 +37,7 @@ func (r *reading) derive(c *Config) {
 	r.following(c)
 	r.followerAck(c)
 	r.followerWrites(c)
+	r.strictChecks(c)
 	r.oneLogin(c)
 	r.issuing(c)
 	if !c.HasClusterKey() && r.followKeySetting(c) == "" && !c.InDatabase() {

@@ -28,8 +28,9 @@ type Checks struct {
 func checkRows(c *Config) []setting {
 	return []setting{
 		sharedRow(settingtext.OnStale, &c.Checks.OnStale, verbatim,
-			"what checks do while the node's staleness exceeds checks.max-staleness: serve (answer from local data, which "+
-				"may accept a revoked token) or reject (answer 503)", live, auto),
+			"what checks do while the node may lack a logout: serve (answer from local data, which may accept a revoked "+
+				"token), reject (answer 503 once the staleness exceeds checks.max-staleness), or strict (also answer 503 "+
+				"whenever the node has no lease, which needs a database here or at the parent)", live, auto),
 		sharedRow(settingtext.MaxStaleness, &c.Checks.MaxStaleness, settingtext.Short,
 			"how far the node may lag behind the cluster before it counts as stale; see checks.on-stale", live, auto),
 		row("checks.version-wait", replica.DefaultVersionWait,
@@ -55,6 +56,16 @@ func checkRows(c *Config) []setting {
 			"name of the header, such as Client-Cert, in which your proxy passes the client's certificate for "+
 				"certificate-bound tokens; the proxy must always overwrite it, or clients can forge it; if unset, no header "+
 				"is trusted", live),
+	}
+}
+
+// strictChecks refuses strict checks at a member that can never have a lease.
+func (r *reading) strictChecks(c *Config) {
+	mayGetLeases := c.InDatabase() || len(c.Follow.Parents) > 0
+	isStoreKnown := r.parsed("store.kind") && r.parsed("cluster.follow")
+	if c.Checks.OnStale == settingtext.StrictChecks && isStoreKnown && !mayGetLeases {
+		r.refuse(settingtext.OnStale.Key, "use reject, or keep the list in a database: strict needs leases, which only "+
+			"a database gives")
 	}
 }
 

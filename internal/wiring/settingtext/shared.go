@@ -30,11 +30,15 @@ var (
 		Key: "revocations.max", Default: rules.DefaultMaxRevocations, Parse: Number(1, Unbounded),
 	}
 
-	OnStale      = Shared[string]{Key: "checks.on-stale", Default: "serve", Parse: OneOf("serve", RejectStale)}
+	OnStale = Shared[string]{Key: "checks.on-stale", Default: "serve", Parse: OneOf("serve", RejectStale, StrictChecks)}
+
 	MaxStaleness = Shared[time.Duration]{
 		Key: "checks.max-staleness", Default: replica.DefaultMaxStaleness, Parse: Duration(Positive, Unbounded),
 	}
 )
 
-// RejectStale is the value of OnStale with which a stale node answers no checks.
-const RejectStale = "reject"
+// These values of OnStale set the fields of replica.Policy that have the same names.
+const (
+	RejectStale  = "reject"
+	StrictChecks = "strict"
+)

@@ -20,6 +20,7 @@ import (
 	"rescind/internal/engine/drivers"
 	"rescind/internal/storage/durable"
 	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/settingtext"
 )
 
 // Node is a running node: a member, which is a [cluster.Node], or a follower.
@@ -190,10 +191,14 @@ func issuerNames(cfg *config.Config, opts Options) []string {
 // because their defaults depend on the store of the running node, which a reload cannot change.
 func Policy(c *config.Config, capacity Capacity) cluster.Policy {
 	p := cluster.Policy{
-		MaxRevocations: capacity.Records, MaxBytes: capacity.Bytes, IssuerShare: issuerShare(c),
+		MaxRevocations: capacity.Records,
+		MaxBytes:       capacity.Bytes,
+		IssuerShare:    issuerShare(c),
 		RefuseIsolated: c.Revocations.Isolated == "refuse",
-		RejectStale:    c.Checks.OnStale == "reject", MaxStaleness: c.Checks.MaxStaleness,
-		VersionWait: c.Checks.VersionWait,
+		RejectStale:    c.Checks.OnStale == settingtext.RejectStale,
+		StrictChecks:   c.Checks.OnStale == settingtext.StrictChecks,
+		MaxStaleness:   c.Checks.MaxStaleness,
+		VersionWait:    c.Checks.VersionWait,
 	}
 	if c.Given("revocations.ack") {
 		p.Ack = c.Revocations.Ack

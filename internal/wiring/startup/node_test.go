@@ -9,6 +9,29 @@ import (
 	"rescind/internal/wiring/config"
 )
 
+func TestStrictChecksNeedADatabaseOrAParent(t *testing.T) {
+	for flag, isAllowed := range map[string]bool{
+		"--store.url=postgres://db/app":   true,
+		"--cluster.follow=127.0.0.1:7947": true,
+		"--store.kind=memory":             false,
+		"--store.kind=disk":               false,
+	} {
+		cfg, err := config.Loader{Args: []string{"--checks.on-stale=strict", flag}}.Load()
+		if !isAllowed {
+			if err == nil || !strings.Contains(err.Error(), "strict needs leases") {
+				t.Errorf("%s: got %v, want an error that names the cause", flag, err)
+			}
+			continue
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p := Policy(cfg, Capacity{}); !p.StrictChecks || !followPolicy(p).StrictChecks {
+			t.Errorf("%s: the policy is %+v", flag, p)
+		}
+	}
+}
+
 // A reload must not give a running node the defaults of another store, so only given values reach the node.
 func TestPolicyLeavesDefaultsToTheNode(t *testing.T) {
 	type policy struct {
