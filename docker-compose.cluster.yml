@@ -1,61 +1,14 @@
-# Three nodes and three NATS servers with JetStream on this machine:
+# Rescind's demos. docs/tutorials/compose.md says how to start and use each.
 #
-#   docker compose -f docker-compose.cluster.yml up --build
-#
-# The nodes answer on http://127.0.0.1:8081, 8082 and 8083. The one-shot service
-# "keys" builds the image and makes the secrets once: the cluster key, the admin
-# token and a demo issuer. With them:
-#
-#   docker compose -f docker-compose.cluster.yml exec node1 /rescind keys token --dir /keys --user ada --device phone
-#   docker compose -f docker-compose.cluster.yml exec node1 /rescind keys admin --dir /keys
-#
-# The profile "api" adds three replicas of examples/api, a Go service that embeds a follower,
-# on the ports 9001 to 9003. They accept the tokens of "keys token":
-#
-#   docker compose -f docker-compose.cluster.yml --profile api up --build
-#   curl -X POST 127.0.0.1:9001/logout --oauth2-bearer "$TOKEN"
-#   curl 127.0.0.1:9003/hello --oauth2-bearer "$TOKEN"
-#
-# How fast is this cluster, and does every logout hold? With the cluster up:
-#
-#   docker compose -f docker-compose.cluster.yml --profile bench run --rm window
-#   docker compose -f docker-compose.cluster.yml --profile bench run --rm load
-#
-# Flags come after the name and add to the command's own: --duration 1m. For a page
-# mount a folder that user 65532 may write, as -v "$PWD/pages:/pages", and add
-# --out /pages/load.html.
-#
-# The profile "replicas-sql" needs no nodes. It runs examples/replicas, an API whose replicas keep the logouts in
-# PostgreSQL, behind a load balancer on port 8000. Name the balancer, or the nodes start too. Users stay logged in, and
-# logouts stay in effect, when a new image replaces all replicas at once and when they scale to zero:
-#
-#   docker compose -f docker-compose.cluster.yml --profile replicas-sql up --build -d balancer-sql
-#   docker compose -f docker-compose.cluster.yml --profile replicas-sql up -d --scale replica-sql=0 replica-sql
-#   docker compose -f docker-compose.cluster.yml --profile replicas-sql up -d replica-sql
-#   docker compose -f docker-compose.cluster.yml run --rm replica-load
-#
-# That profile also has two replicas of examples/sessions, with a login form and the page "Your devices". Open
-# http://localhost:8001 in Chrome or Firefox, and log in as ada or bob, with the password "public":
-#
-#   docker compose -f docker-compose.cluster.yml --profile replicas-sql up --build -d balancer-devices
-#
-# The profile "services" runs examples/services: a login service with PostgreSQL on port 8010, and two services that
-# follow it on 8011 and 8012. The comment in examples/services/doc.go has requests to try:
-#
-#   docker compose -f docker-compose.cluster.yml --profile services up --build -d orders chat
-#
-# The profile "replicas" runs examples/replicas without a database. Its replicas keep the logouts in memory, so users
-# must log in again if all of them stop:
-#
-#   docker compose -f docker-compose.cluster.yml --profile replicas up --build -d balancer
-#   docker compose -f docker-compose.cluster.yml --profile replicas up -d --scale replica=8 replica
-#   docker compose -f docker-compose.cluster.yml run --rm replica-load
-#
-# To watch those replicas, add the profile "observe", and choose the cluster "replicas" in Grafana:
-#
-#   docker compose -f docker-compose.cluster.yml --profile observe up -d prometheus grafana
-#
-# Set NODE1_PORT, API1_PORT and so on where a port is taken.
+#   replicas-sql  an API's replicas with PostgreSQL, on port 8000; the page "Your devices", on port 8001
+#   replicas      the same API without a database
+#   replica-load  a load test of either API
+#   services      a login service and two services that follow it, on ports 8010 to 8012
+#   (no profile)  three servers with disks and three NATS servers, on ports 8081 to 8083
+#   api           three Go services that follow those servers, on ports 9001 to 9003
+#   fleet         two servers that follow them, one through a relay, on ports 8091 and 8092
+#   bench         a load test of those servers, and a measurement of their propagation window
+#   observe       Prometheus on port 9090, and Grafana on port 3000
 
 x-node: &node
   image: ${NODE_IMAGE:-rescind:local}
@@ -253,9 +206,8 @@ services:
     ports: ["127.0.0.1:${NODE3_PORT:-8083}:8080"]
     volumes: ["keys:/keys:ro", "data3:/data"]
 
-  # docker compose -f docker-compose.cluster.yml --profile fleet up: what stands beside
-  # the pods of an API. It has no folder and not the cluster's key. One is fed by a relay,
-  # as in another region.
+  # A follower runs beside the pods of an API. It has no data directory and no cluster key. A relay feeds follower2, as
+  # in another region.
   follower1:
     <<: *follower
     environment: {<<: *follows, RESCIND_NODE_NAME: follower1}
@@ -481,8 +433,7 @@ services:
     <<: *bench
     entrypoint: ["/bench", "load", "--nodes", "http://node1:8080,http://node2:8080,http://node3:8080", "--admin-token-file", "/keys/admin.token", "--signing-key-file", "/keys/issuer.jwks"]
 
-  # docker compose -f docker-compose.cluster.yml --profile observe up: alerts at
-  # http://127.0.0.1:9090/alerts, the dashboard at http://127.0.0.1:3000.
+  # The alerts are at http://127.0.0.1:9090/alerts, and the dashboard is at http://127.0.0.1:3000.
   prometheus:
     image: prom/prometheus:v3.5.0
     profiles: [observe]

@@ -5,9 +5,9 @@
 #   bench/figures.sh measure [NAME...]  takes the named runs, or all, that have not been saved since the build
 #   bench/figures.sh pages              rewrites the README, the performance pages and the plots
 #
-# "measure" takes about 20 minutes on two cores, and the machine must do nothing else meanwhile. It saves each run as
-# soon as that has finished, so an interruption costs only one. It needs Linux, root, redis-server, PostgreSQL, MariaDB,
-# iproute2, iptables and nftables.
+# "measure" takes about half an hour on two cores, and the machine must do nothing else meanwhile. It saves each run
+# as soon as that has finished, so an interruption costs only one. It needs Linux, root, redis-server, PostgreSQL,
+# MariaDB, iproute2, iptables and nftables.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 work=$root/bench/out/figures
@@ -22,6 +22,7 @@ replicas-20.json       replicas --replicas 20 --systems gossip,nats,both,floor,r
 replicas-next.json     replicas --systems gossip,nats,both,ack1,redis,database --database next --next 200 --idle 2s \
                          --rounds 0 --lossy 0 $no_failures
 compare.json           compare --rounds 5 --slice 150ms
+propagation.json       propagation --duration 4s --rounds 3
 size.json              size
 sample-propagation.txt propagation --quick --rivals=false
 sample-replicas.txt    replicas --quick --systems gossip,redis

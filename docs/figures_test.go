@@ -47,6 +47,7 @@ type savedRun struct {
 	Started  time.Time
 	Busy     bool
 	Others   *float64 `json:"others_percent_cpu"` // It is nil in runs that do not record other work.
+	Machine  struct{ CPUs int }
 	Settings map[string]any
 	Figures  map[string]float64
 	Samples  map[string][]float64 // These are the rounds of the figures that have any.

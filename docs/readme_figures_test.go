@@ -2,7 +2,7 @@
 
 package docs_test
 
-// This file writes the figures of README.md. The section "Speed" has a template. Elsewhere, a figure is followed by a
+// This file writes the figures of README.md. One section has a template. Elsewhere, a figure is followed by a
 // comment with its placeholder, as in "1.2<!--replicas.n20.gossip.p50_ms--> ms".
 
 import (
@@ -14,8 +14,8 @@ import (
 
 var markedFigure = regexp.MustCompile(`\d[\d.,]*(?: \([\d.,–]+\))?<!--([\w./@]+)-->`)
 
-// readmeConstants are the phrases of the README that state a constant of the product, and not a measurement.
-var readmeConstants = []string{"Every 20 ms", "at most 250 ms, or 400 ms with a database"}
+// speedSection is the title of the section that speed.tmpl makes.
+const speedSection = "Beside Redis"
 
 func TestPerformancePageInTheReadme(t *testing.T) {
 	runs := readRuns(t)
@@ -28,7 +28,7 @@ func TestPerformancePageInTheReadme(t *testing.T) {
 	}
 
 	speed := "\n" + fill(read(t, templateOf("speed")))
-	want := strings.Replace(read(t, "README.md"), section(t, "README.md", "Speed"), speed, 1)
+	want := strings.Replace(read(t, "README.md"), section(t, "README.md", speedSection), speed, 1)
 	want = markedFigure.ReplaceAllStringFunc(want, func(marked string) string {
 		return fill(markedFigure.ReplaceAllString(marked, "{$1}<!--$1-->"))
 	})
@@ -81,12 +81,8 @@ func TestReadmeFiguresHaveFiveRoundsOnAQuietMachine(t *testing.T) {
 }
 
 func TestNoFigureIsTypedInTheReadme(t *testing.T) {
-	text := strings.Replace(read(t, "README.md"), section(t, "README.md", "Speed"), "", 1)
+	text := strings.Replace(read(t, "README.md"), section(t, "README.md", speedSection), "", 1)
 	text = markedFigure.ReplaceAllString(text, "figure")
-	text = strings.Join(strings.Fields(text), " ")
-	for _, constant := range readmeConstants {
-		text = strings.ReplaceAll(text, constant, "constant")
-	}
 
 	for _, typed := range slices.Concat(typedInProse(text), typedInTemplate(read(t, templateOf("speed")))) {
 		t.Errorf("the README has the typed figure %q; readme_figures_test.go explains how to quote a run", typed)

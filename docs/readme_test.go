@@ -3,23 +3,56 @@
 package docs_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 )
 
+// e2e/samples, examples/replicas and the Go tutorial run this program.
 func TestReadmeShowsTheExampleService(t *testing.T) {
-	_, program, _ := strings.Cut(read(t, "examples/hello/main.go"), "\n") // without the package comment
+	_, program, _ := strings.Cut(read(t, "examples/quickstart/main.go"), "\n") // without the package comment
 	if !slices.Contains(goBlocks(read(t, "README.md")), program) {
-		t.Error("the Go program in README.md differs from examples/hello/main.go")
+		t.Error("the Go program in README.md differs from examples/quickstart/main.go")
 	}
 }
 
-// TestTutorialsInTheReadme pastes the section "Try it", which builds the README's program outside the repository.
+func TestReadmeSecondServiceCompiles(t *testing.T) {
+	const frame = `package orders
+
+import (
+	"context"
+	"log"
+	"net/http"
+
+	"rescind/guard"
+	"rescind/guard/followguard"
+)
+
+func addAPI(ctx context.Context, mux *http.ServeMux, api http.Handler, secret []byte) {
+%s}
+`
+	lines := blocksOf(read(t, "README.md"), "golang")
+	if len(lines) != 1 {
+		t.Fatalf("the README has %d fragments of Go, want the second service's", len(lines))
+	}
+	compile(t, fmt.Sprintf(frame, lines[0]))
+}
+
+// TestTutorialsInTheReadme runs the README's benchmark. TestTutorialsInTheGoGuide runs "dev", and .ci/replicas-test
+// runs the Compose cluster and its load test.
 func TestTutorialsInTheReadme(t *testing.T) {
 	t.Run("readme", func(t *testing.T) {
-		text := section(t, "README.md", "Try it")
-		tryOut(t, tutorialPort.FindAllString(text, -1), sessionOf(t, text))
+		commands := blocksOf(section(t, "README.md", "Measure the window"), "sh")
+		if len(commands) != 1 {
+			t.Fatalf("the section has %d blocks of commands, want the benchmark's", len(commands))
+		}
+		measure := step{
+			commands: strings.TrimSpace(commands[0]) + " | grep -x 'Window in ms' | uniq\n",
+			want:     "Window in ms",
+		}
+		cleanUp := step{commands: "true\n"}
+		tryOut(t, nil, []step{measure, cleanUp})
 	})
 }
 

@@ -1,4 +1,4 @@
-// Package replicas tests the README's program as replicas in memory, with a real DNS server and real NATS servers.
+// Package replicas tests examples/hello as replicas in memory, with a real DNS server and real NATS servers.
 //
 // The tests assert no durations, but log them: run "go test -v" to see how long a cold start or a logout took.
 //

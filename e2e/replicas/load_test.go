@@ -25,7 +25,7 @@ import (
 var loadFor = flag.Duration("rollouts.load", 0, "run TestAddJetStreamUnderLoad, with load for this long")
 
 // balancer spreads requests over replicas, and never retries one. It maps the routes that bench load expects to those
-// of the README's program.
+// of examples/hello.
 type balancer struct {
 	transport http.RoundTripper
 	checks    atomic.Int64
@@ -66,7 +66,7 @@ func (b *balancer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	proxy.ServeHTTP(w, r)
 }
 
-// TestAddJetStreamUnderLoad rolls the README's program from memory to JetStream while bench load verifies every
+// TestAddJetStreamUnderLoad rolls examples/hello from memory to JetStream while bench load verifies every
 // response. It then kills all replicas.
 func TestAddJetStreamUnderLoad(t *testing.T) {
 	if *loadFor == 0 {

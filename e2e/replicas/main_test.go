@@ -9,8 +9,8 @@ import (
 )
 
 var (
-	programOverride = flag.String("platform.program", "", "a build of the README's program to test instead of this tree")
-	previousProgram = flag.String("platform.previous", "", "the README's program as an earlier release builds it")
+	programOverride = flag.String("platform.program", "", "a build of examples/hello to test instead of this tree")
+	previousProgram = flag.String("platform.previous", "", "examples/hello as an earlier release builds it")
 )
 
 func TestMain(m *testing.M) { launch.Main(m, 8) }

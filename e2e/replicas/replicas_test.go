@@ -41,7 +41,7 @@ func (d deployment) logOutAndChangePassword(user string, nodes []*site.Node) {
 	})
 	d.CheckAll(nodes...)
 
-	// The README's program has no passwords. A change of password is a logout everywhere, and a login right after it.
+	// The program has no passwords. A change of password is a logout everywhere, and a login right after it.
 	laptop.Begin()
 	c.Expect("logging out everywhere", c.Send("POST /logout-everywhere"+site.Patiently, laptop.Raw), http.StatusOK)
 	c.LogInAs(user)

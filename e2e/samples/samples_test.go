@@ -36,16 +36,12 @@ type sample struct {
 
 var samples = []sample{
 	{
-		page: "deploy/database.md", function: "serveDatabase",
-		protected: "GET /me", logout: "POST /logout", readsBody: "GET /me",
-	},
-	{
-		page: "go/sessions.md", function: "serveSessions",
-		protected: "GET /api/", logout: "POST /auth/logout", readsBody: "POST /login",
-	},
-	{
-		page: "tutorials/go.md", function: "tutorial",
+		page: "README.md", function: "readme",
 		protected: "GET /hello", logout: "POST /logout", readsBody: "POST /login",
+	},
+	{
+		page: "docs/go/sessions.md", function: "serveSessions",
+		protected: "GET /api/", logout: "POST /auth/logout", readsBody: "POST /login",
 	},
 }
 
@@ -91,7 +87,7 @@ func build(t *testing.T) string {
 	t.Helper()
 	files := []string{"testdata/main.go"}
 	for _, s := range samples {
-		page, err := os.ReadFile("../../docs/" + s.page)
+		page, err := os.ReadFile("../../" + s.page)
 		launch.Must(t, err)
 		block := firstGoBlock.FindSubmatch(page)
 		if block == nil {

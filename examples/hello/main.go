@@ -1,4 +1,4 @@
-// Command hello is the README's API. Its replicas are the cluster. Its login checks no password.
+// Command hello is an API that keeps its logouts in memory. Its replicas are the cluster. Its login checks no password.
 package main
 
 import (

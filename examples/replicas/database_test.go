@@ -126,20 +126,8 @@ func TestREADMEProgramWithADatabase(t *testing.T) {
 	if !*readme {
 		t.Skip("it runs with -readme, as in .ci/step replicas")
 	}
-	source, err := os.ReadFile("../hello/main.go") // A test in docs keeps this file equal to the README's program.
-	if err != nil {
-		t.Fatal(err)
-	}
-	withDB := strings.NewReplacer(
-		"import (", `import ("database/sql"; _ "github.com/jackc/pgx/v5/stdlib"`,
-		"g, err := auto.Open(ctx, guard.Config{",
-		`db, _ := sql.Open("pgx", os.Getenv("DATABASE_URL")); g, err := auto.Open(ctx, guard.Config{DB: db, `,
-	).Replace(string(source))
-	program := filepath.Join(t.TempDir(), "hello")
-	if err := os.WriteFile(program+".go", []byte(withDB), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, program+".go")
+	program := filepath.Join(t.TempDir(), "quickstart") // A test in docs keeps its source equal to the README's program.
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "../quickstart")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}

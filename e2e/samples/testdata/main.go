@@ -18,8 +18,8 @@ import (
 var addr = os.Getenv("ADDR")
 
 func main() {
-	if os.Args[1] == "tutorial" {
-		tutorial()
+	if os.Args[1] == "readme" {
+		readme()
 		return
 	}
 
@@ -33,12 +33,7 @@ func main() {
 
 	key := []byte(os.Getenv("JWT_SECRET"))
 	echo := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) })
-	if os.Args[1] == "serveSessions" {
-		err = serveSessions(ctx, db, key, everybody{}, echo)
-	} else {
-		err = serveDatabase(ctx, db, key, echo)
-	}
-	if err != nil {
+	if err := serveSessions(ctx, db, key, everybody{}, echo); err != nil {
 		log.Fatal(err)
 	}
 }

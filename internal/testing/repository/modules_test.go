@@ -29,7 +29,7 @@ func TestLibraryRequiresNoTools(t *testing.T) {
 	}
 }
 
-// TestApplicationKeepsItsVersions adds the README's program to an application with old dependencies, and tidies the
+// TestApplicationKeepsItsVersions adds examples/hello to an application with old dependencies, and tidies the
 // application's module. The test compiles nothing, but needs a module proxy or a module cache with these versions.
 func TestApplicationKeepsItsVersions(t *testing.T) {
 	t.Chdir(root)

@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// The test builds this file beside the README's program. It sends all DNS queries to the test's server, as a change of
+// The test builds this file beside examples/hello. It sends all DNS queries to the test's server, as a change of
 // /etc/resolv.conf would. The source address tells the server which replica is asking.
 // Errors still name the server in /etc/resolv.conf, although no query goes there.
 func init() {

@@ -1,0 +1,63 @@
+// Command quickstart is the README's API, which keeps its logouts in PostgreSQL. Its login checks no password.
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"fmt"
+	"log"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	_ "github.com/jackc/pgx/v5/stdlib"
+
+	"rescind/guard"
+	"rescind/guard/auto"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+
+	db, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer db.Close()
+
+	secret := []byte(os.Getenv("JWT_SECRET"))
+	g, err := auto.Open(ctx, guard.Config{Secret: secret, Lifetime: time.Hour, DB: db})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer g.Close()
+
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) { // yours checks a password
+		now := time.Now().Unix()
+		claims := jwt.MapClaims{"sub": r.FormValue("user"), "sid": rand.Text(), "iat": now, "exp": now + 3600}
+		signed, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+		fmt.Fprintln(w, signed)
+	})
+	hello := func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, "hello") }
+	mux.Handle("GET /hello", g.Protect(http.HandlerFunc(hello)))
+	mux.HandleFunc("POST /logout", g.Logout)
+	mux.HandleFunc("POST /logout-everywhere", g.LogoutEverywhere)
+
+	server := &http.Server{Addr: os.Getenv("ADDR"), Handler: mux, ReadTimeout: time.Minute}
+	go func() {
+		if err := server.ListenAndServe(); err != http.ErrServerClosed {
+			log.Fatal(err)
+		}
+	}()
+	<-ctx.Done()
+
+	draining, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	server.Shutdown(draining) // finishes open requests before the guard closes
+}
