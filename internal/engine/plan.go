@@ -111,6 +111,10 @@ const (
 	ackQuorum
 )
 
+// leaseParties enforce a record for good once a write has waited for them, whether they have answered or not. A repeat
+// of that write need not wait for them again. For the other parties, a repeat counts the acknowledgements anew.
+const leaseParties = registeredReplicas | ownReadiness | returningFollowers
+
 func (p parties) has(party parties) bool { return p&party != 0 }
 
 // writePlan says what must be true before a write succeeds.

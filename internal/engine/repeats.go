@@ -11,20 +11,28 @@ import (
 // dedupGeneration is the capacity of each of the two maps in a dedupCache.
 const dedupGeneration = 1 << 14
 
-// dedupCache remembers the most recent revocations that this node has stored, and which peers acknowledged them. A
-// repeated request for the same record can then be answered without a write. A record that has changed, or that has
-// left the cache, is written again. The zero value is ready for concurrent use.
+// dedupCache remembers the most recent revocations that this node has stored, whom their calls waited for, and which
+// peers acknowledged them. A repeated request for the same record can then be answered without a write, if the earlier
+// call waited for as much. A record that has changed, or that has left the cache, is written again. The zero value is
+// ready for concurrent use.
 type dedupCache struct {
 	mu sync.Mutex
+
+	// lastLocal is the highest sequence number of a record that a call has stored with rescind.AckLocal. A logout with
+	// several records stores all but its last in that way, because a peer that acknowledges a record has the earlier
+	// ones too. The answer to the last record must therefore cover lastLocal, even if that record is older.
+	lastLocal uint64
 
 	// The cache consists of two maps (generations). When the recent one is full, the older one is dropped as a whole.
 	// Deleting entries one by one would leave tombstones in a Go map, which would double its size after some days.
 	recent, older map[rescind.Digest]dedupEntry
 }
 
+// dedupEntry describes the latest call that has stored a record. Its slices are immutable.
 type dedupEntry struct {
 	record   rescind.Record
-	seq      uint64            // The sequence number that this node gave the record.
+	seq      uint64            // The call waited for this node's records up to this sequence number.
+	awaited  parties           // The call waited for these.
 	origins  []gossip.Origin   // The peers that acknowledged the record.
 	by       []rescind.NodeAck // by[i] is the acknowledgement from the peer origins[i].
 	inMemory int               // How many of those peers have no storage.
@@ -37,6 +45,7 @@ func (c *dedupCache) remember(record rescind.Record, w *ackWaiter) {
 	entry := dedupEntry{
 		record:   record,
 		seq:      w.seq,
+		awaited:  w.awaits,
 		origins:  slices.Clone(w.origins),
 		by:       slices.Clone(w.by),
 		inMemory: w.inMemory,
@@ -67,30 +76,35 @@ func (c *dedupCache) findLocked(record rescind.Record) (dedupEntry, bool) {
 // acknowledgements than there are nodes, and each write lengthens a shared log.
 const maxWrites = 3
 
-// writtenEnough reports whether the record has been written maxWrites times, and returns its sequence number.
-func (c *dedupCache) writtenEnough(record rescind.Record) (seq uint64, ok bool) {
+// find returns the entry of the record, and the cache's lastLocal.
+func (c *dedupCache) find(record rescind.Record) (entry dedupEntry, lastLocal uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	entry, ok := c.findLocked(record)
-	return entry.seq, ok && entry.writes >= maxWrites
+	entry, ok = c.findLocked(record)
+	return entry, c.lastLocal, ok
 }
 
-// satisfies reports whether earlier writes of the record have fulfilled the plan of the waiter w. As a side effect, it
-// copies any cached acknowledgements into w, even if they are too few.
-func (c *dedupCache) satisfies(record rescind.Record, w *ackWaiter) bool {
+// noteLocal records that a call with rescind.AckLocal has been answered with the sequence number seq.
+func (c *dedupCache) noteLocal(seq uint64) {
 	c.mu.Lock()
-	entry, ok := c.findLocked(record)
-	c.mu.Unlock()
-	if !ok {
+	defer c.mu.Unlock()
+	c.lastLocal = max(c.lastLocal, seq)
+}
+
+// fulfils reports whether the earlier call has fulfilled the plan of the new waiter w. It copies that call's
+// acknowledgements into w, even if they are too few.
+func (e dedupEntry) fulfils(w *ackWaiter) bool {
+	if lacking := w.awaits & leaseParties &^ e.awaited; lacking != 0 {
 		return false
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.seq, w.inMemory = entry.seq, entry.inMemory
-	w.origins, w.by = slices.Clone(entry.origins), slices.Clone(entry.by)
-	for _, o := range entry.origins {
+	w.pending &^= leaseParties
+	w.seq, w.inMemory = e.seq, e.inMemory
+	w.origins, w.by = e.origins, e.by
+	for _, o := range e.origins {
 		delete(w.missing, o)
 	}
-	w.pending &^= registeredReplicas
 	return w.isComplete()
 }

@@ -2,13 +2,13 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/nodeapi"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
 	"rescind/internal/telemetry"
@@ -108,23 +108,35 @@ func (w *writer) replicate(
 ) (receipt rescind.Receipt, err error) {
 	plan := w.plan(ack, kindOfRevocation(ctx, record))
 
-	// Even a record that was already in the set may not be durable, because an earlier request may still be writing it.
-	// So write the record again, unless the cache w.dedup shows that earlier writes have fulfilled this plan.
+	// Even a record that was already in the set may not be durable, because an earlier request may still be writing it,
+	// or because a peer has sent it. Only the cache w.dedup shows what earlier calls have achieved.
+	earlier, lastLocal, isCached := w.dedup.find(record)
+	isRepeat := isCached && !changed
+	upTo := earlier.seq
+	if ack != rescind.AckLocal {
+		upTo = max(upTo, lastLocal)
+	}
+
 	waiter := w.newWaiter(start, plan)
-	if changed || !w.dedup.satisfies(record, waiter) {
-		if !changed {
-			waiter = w.newWaiter(start, plan) // Use a fresh waiter: dedup.satisfies may have modified the old one.
+	isFulfilled := isRepeat && earlier.fulfils(waiter)
+	if !isFulfilled || upTo > earlier.seq {
+		if isRepeat {
+			waiter = w.newWaiter(start, plan) // The first waiter holds the earlier call's acknowledgements.
 		}
-		if seq, ok := w.dedup.writtenEnough(record); ok && !changed {
-			w.acks.Rejoin(waiter, seq)
+		isWrittenEnough := isRepeat && earlier.writes >= maxWrites
+		if isFulfilled || isWrittenEnough {
+			w.acks.Rejoin(waiter, upTo)
 			signal(w.wantsAcks) // The earlier writes may have asked only a sample of the peers.
 		} else if err := w.propose(ctx, record, waiter); err != nil {
 			return rescind.Receipt{}, err
 		}
 		err = w.await(ctx, waiter)
-		if err == nil || errors.Is(err, rescind.ErrUnconfirmed) {
+		if nodeapi.Stored(err) {
 			w.dedup.remember(record, waiter)
 		}
+	}
+	if ack == rescind.AckLocal && nodeapi.Stored(err) {
+		w.dedup.noteLocal(waiter.Number())
 	}
 
 	receipt = waiter.Receipt()

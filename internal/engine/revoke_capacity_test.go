@@ -157,7 +157,8 @@ func TestRepeatsAreBounded(t *testing.T) {
 	w := &ackWaiter{}
 	for i := range 3*dedupGeneration + 1 {
 		r.remember(record(i), w)
-		if oldest := max(0, i+1-dedupGeneration); !r.satisfies(record(oldest), w) {
+		oldest := max(0, i+1-dedupGeneration)
+		if _, _, isCached := r.find(record(oldest)); !isCached {
 			t.Fatalf("after revocation %d, number %d is forgotten", i, oldest)
 		}
 		if n := len(r.recent) + len(r.older); n > 2*dedupGeneration {
