@@ -74,6 +74,9 @@ const (
 //		FirstByEpidemic T
 //		// MissedDeadlines counts how often a replica in memory did not acknowledge a logout within 250 ms.
 //		MissedDeadlines T
+//
+//		// ExpiredLeases counts how often this node waited for a follower's acknowledgement until the lease ran out.
+//		ExpiredLeases T
 //		// Replayed counts the messages that arrived a second time over the same transport. It also counts the messages that
 //		// were too old for this node to tell whether they had arrived before.
 //		Replayed T

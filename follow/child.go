@@ -367,12 +367,17 @@ func (c *Child) step(now Now, f Frame) error {
 	case *terms:
 		if c.state >= Loading && c.cfg.Leases != nil {
 			c.cfg.Leases.SetSettings(f.settings)
-			c.cfg.Leases.SetOffered(f.offersProofs)
+			c.cfg.Leases.SetOffered(f.offersLeases)
 			return nil
 		}
-	case *readProof:
+	case *grant:
 		if c.state == Following && c.cfg.Leases != nil {
-			return c.takeProof(now, f)
+			return c.takeGrant(now, f)
+		}
+	case *position:
+		if c.state == Following && c.cfg.Leases != nil {
+			c.ready.Send = append(c.ready.Send, f) // The caller merges Ready.Apply first.
+			return nil
 		}
 	case *Shard:
 		if c.state == Following && c.comparison.asked {
@@ -412,7 +417,7 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 		c.describe(c.announced)
 	}
 	c.parent, c.report.Path, c.version = w.Name, w.Path, w.Version
-	if c.cfg.Leases != nil && c.version < proofVersion {
+	if c.cfg.Leases != nil && c.version < leaseVersion {
 		c.cfg.Leases.SetOffered(false)
 	}
 	if w.Resumed {
@@ -464,7 +469,7 @@ func (c *Child) echo(now Now, e *Echo) error {
 	}
 	members := c.report.Members
 	c.report, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
-	if c.cfg.Leases != nil && len(e.Members) == 0 { // see prover.omitKnownMembers
+	if c.cfg.Leases != nil && len(e.Members) == 0 { // see grantor.omitKnownMembers
 		c.report.Members = members
 	}
 	c.noteBound(now, e)

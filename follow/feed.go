@@ -66,8 +66,8 @@ type Feed struct {
 	cluster   Cluster // see Describe
 	described uint64  // counts the changes of cluster
 
-	terms terms    // for the children that ask for proofs
-	log   logState // unused unless the terms offer proofs
+	terms terms    // for the children that ask for leases
+	log   logState // unused unless the terms offer leases
 
 	resendAt time.Duration // the earliest time for the next Shard frame; see resendEvery
 
@@ -125,7 +125,7 @@ func (f *Feed) Append(records ...rescind.Record) {
 func (f *Feed) Publish(held []progress.Stream, gapless bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	isWhole := gapless && !f.terms.offersProofs // no vector accounts for the rows of a database
+	isWhole := gapless && !f.terms.offersLeases // no vector accounts for the rows of a database
 	if !f.open || isWhole != f.gapless || !sameHeld(f.held, held) {
 		f.held = make(Vector, len(held))
 		for i, h := range held {
@@ -158,7 +158,7 @@ func (f *Feed) noteLocked() {
 	if n := len(f.points); n > 0 && f.points[n-1].at == f.ring.end {
 		// The existing checkpoint's older vector lets more children resume. With a database, it would instead keep
 		// the origins of former members, which new children never learn.
-		if f.terms.offersProofs {
+		if f.terms.offersLeases {
 			f.points[n-1].held = f.held
 		}
 		return
@@ -217,7 +217,7 @@ func (f *Feed) wakeLocked() {
 
 // placeLocked returns the position at which a child with the vector v can resume.
 func (f *Feed) placeLocked(v Vector) (at uint64, ok bool) {
-	if f.terms.offersProofs {
+	if f.terms.offersLeases {
 		return f.placeByRowLocked(v)
 	}
 	return f.checkpointLocked(v)

@@ -12,9 +12,9 @@ import (
 // stay supported because followers are upgraded independently of the members. Version 2 added Report, Compare, Sums
 // and Shard. Version 3 added Cluster, Inquiry and Offer. Version 4 added LegacyKey. Version 5 added Outdated.
 // Version 6 added Probe.OldBelow and Told.Counters. Version 7 allows rescind.Narrowed in a Write.
-// Version 8 added proofs of a database's reads.
+// Version 8 added leases. Version 9 added their acknowledgements.
 const (
-	Version       = 8
+	Version       = 9
 	OldestVersion = 1
 )
 

@@ -57,10 +57,13 @@ var (
 		&Outdated{},
 		&Probe{N: 7, Followers: 3, OldBelow: true},
 		&Echo{N: 7, Told: Told{Counters: true}},
-		&terms{offersProofs: true, settings: `{"i":"{}"}`},
-		&readProof{probe: 7, before: time.Millisecond, after: time.Second, last: lease.Row{Number: 3, ID: 1 << 62}},
-		&readProof{isLate: true},
+		&terms{offersLeases: true, settings: `{"i":"{}"}`},
+		&grant{probe: 7, before: time.Millisecond, after: time.Second, last: lease.Row{Number: 3, ID: 1 << 62}},
+		&grant{isLate: true},
 		&Hello{Newest: 8, Oldest: 1, Vector: (&recentRows{{Number: 3, ID: 1 << 62}}).addTo(Vector{someHeld})},
+		&grant{isLate: true, probe: 7, before: time.Millisecond, last: lease.Row{Number: 3, ID: 1 << 62}},
+		&position{at: 9},
+		&position{at: lease.End},
 	}
 )
 

@@ -9,46 +9,51 @@ import (
 	"rescind/internal/lease"
 )
 
-// A member with a database follows the records of each complete read with a readProof: "that read began D after your
-// probe N arrived". The probe arrived after it was sent, so the child then holds everything that was committed up to D
-// after it sent the probe. D may be negative, and no clocks are compared. Package internal/lease describes the purpose.
+// A member with a database follows each complete read with a grant: "that read began D after your probe N arrived". The
+// probe arrived after it was sent, so the child's lease lasts until D and freshness.Window after it sent the probe. D
+// may be negative, and no clocks are compared. Package internal/lease describes the purpose.
 //
-// A readProof does not lower Child.Staleness, which also covers members that do not write to the database.
+// A grant does not lower Child.Staleness, which also covers members that do not write to the database.
 
 const (
-	// proofVersion is the first version that has the frames terms and readProof.
-	proofVersion = 8
+	// leaseVersion is the first version that has the frames terms and grant. ackVersion is the first with position.
+	leaseVersion = 8
+	ackVersion   = 9
+
+	// grantFor is how long after a probe the parent grants leases. A frozen child thus delays logouts for under a
+	// second, even if it has nothing to acknowledge.
+	grantFor = 2 * probeEvery
 
 	// maxSettings is the size in bytes of the largest terms.settings. That is enough for thousands of issuers.
 	maxSettings = 1 << 20
 )
 
-// terms answers a child that asks for proofs. The parent sends it before its first Echo, and again after each change.
+// terms answers a child that asks for leases. The parent sends it before its first Echo, and again after each change.
 type terms struct {
-	offersProofs bool
+	offersLeases bool
 	settings     string // See lease.Feed.SetSettings.
 }
 
 func (*terms) kind() byte { return 21 }
 
 func (f *terms) code(c *coder) {
-	c.flag(&f.offersProofs)
+	c.flag(&f.offersLeases)
 	c.textUpTo(&f.settings, maxSettings)
 }
 
-// readProof dates the parent's latest read of its database. The parent sends one after each read. It also sends one
-// after each Probe, because a probe that was delayed makes every read look older than it is.
-type readProof struct {
-	isLate bool // The child should not wait for proofs. The other fields are then zero.
+// grant dates the parent's latest read of its database. The parent sends one after each read. It also sends one after
+// each Probe, because a probe that was delayed makes every read look older than it is.
+type grant struct {
+	isLate bool // The child should not wait for leases. Version 8 then ignores the other fields.
 
-	probe         uint64
+	probe         uint64        // If this is 0, the parent has no read to state.
 	before, after time.Duration // The read began this long before or after that probe arrived. One of the two is 0.
 	last          lease.Row
 }
 
-func (*readProof) kind() byte { return 22 }
+func (*grant) kind() byte { return 22 }
 
-func (f *readProof) code(c *coder) {
+func (f *grant) code(c *coder) {
 	c.flag(&f.isLate)
 	c.number(&f.probe)
 	c.span(&f.before)
@@ -57,15 +62,23 @@ func (f *readProof) code(c *coder) {
 	c.number(&f.last.ID)
 }
 
+// position follows the records that the feed has before the position at. The child merges those, and sends the frame
+// back. A child sends lease.End to give its lease back.
+type position struct{ at uint64 }
+
+func (*position) kind() byte { return 23 }
+
+func (f *position) code(c *coder) { c.number(&f.at) }
+
 // logState is what a Feed knows of its member's database. Feed.mu guards it.
 type logState struct {
 	wanted func() // See lease.Feed.OfferProofs.
+	leases *lease.Table
 	rows   rowIndex
 
 	statements uint64 // This counts the changes of the fields below.
 	isLate     bool
-	read       lease.Read // This is the latest read that is a proof.
-	readAt     uint64     // The feed has all records of that read before this position.
+	read       lease.Read // This is the latest read that gives a lease.
 }
 
 // logFeed implements lease.Feed.
@@ -74,9 +87,24 @@ type logFeed struct{ *Feed }
 func (f logFeed) OfferProofs(wanted func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.terms.offersProofs = true
 	f.log.wanted = wanted
 }
+
+func (f logFeed) OfferLeases(steady func() time.Duration, onExpiry func(holders []string)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.terms.offersLeases = true
+	f.log.leases = lease.NewTable(steady, onExpiry)
+}
+
+func (f logFeed) AfterAcks(done func()) {
+	f.mu.Lock()
+	end := f.ring.end
+	f.mu.Unlock()
+	f.log.leases.After(end, done)
+}
+
+func (f logFeed) AfterLeases(done func()) { f.log.leases.After(lease.End, done) }
 
 func (f logFeed) NoteRead(read lease.Read) {
 	f.mu.Lock()
@@ -85,7 +113,6 @@ func (f logFeed) NoteRead(read lease.Read) {
 	f.log.isLate = false
 	if read.IsProof {
 		f.log.read = read
-		f.log.readAt = f.ring.end
 		f.log.statements++
 		f.wakeLocked()
 	}
@@ -106,8 +133,8 @@ func (f logFeed) SetSettings(text string) {
 	f.wakeLocked()
 }
 
-// prover is the state of a Parent whose child asks for proofs. The zero value is for a child that does not.
-type prover struct {
+// grantor is the state of a Parent whose child asks for leases. The zero value is for a child that does not.
+type grantor struct {
 	isAsked bool
 	terms   *terms   // The child has been sent these terms. The pointer is nil before that.
 	members []string // The latest Echo has named these members.
@@ -115,76 +142,129 @@ type prover struct {
 	probe     uint64        // This is the number of the latest probe, or 0.
 	probeAt   time.Duration // That probe had arrived by this time.
 	statement uint64        // The child has been sent this statement since that probe; see logState.statements.
+
+	table   *lease.Table // The pointer is nil unless the parent offers leases.
+	lease   *lease.Lease
+	askedTo uint64 // The child has been sent this position.
 }
 
-// noteProbeLocked makes probe n, which has arrived by now, the one to which the proofs refer.
-func (p *prover) noteProbeLocked(f *Feed, n uint64, now time.Duration) {
-	p.probe = n
-	p.probeAt = now
-	p.statement = 0
-	p.requestLocked(f)
-}
-
-// omitKnownMembers leaves an unchanged list of members out of e. The names of 50 replicas would be most of an idle
-// connection's bytes.
-func (p *prover) omitKnownMembers(e *Echo) {
-	if p.isAsked && slices.Equal(e.Members, p.members) {
-		e.Members = nil
-		return
+// newGrantorLocked returns the grantor for the child that has sent h.
+func (f *Feed) newGrantorLocked(h Hello) grantor {
+	if h.Newest < leaseVersion || len(h.Vector.rows()) == 0 {
+		return grantor{}
 	}
-	p.members = e.Members
+	if f.log.wanted != nil {
+		f.log.wanted()
+	}
+	return grantor{
+		isAsked: true,
+		table:   f.log.leases,
+		lease:   &lease.Lease{Holder: h.Name, Acknowledges: h.Newest >= ackVersion},
+	}
 }
 
-// requestLocked reports to the member that the child wants proofs, if it does.
-func (p *prover) requestLocked(f *Feed) {
-	if p.isAsked && f.terms.offersProofs {
+// noteProbeLocked makes probe n, which has arrived by now, the one to which the grants refer.
+func (g *grantor) noteProbeLocked(f *Feed, n uint64, now time.Duration) {
+	g.probe = n
+	g.probeAt = now
+	g.statement = 0
+	if g.isAsked && f.log.wanted != nil {
 		f.log.wanted()
 	}
 }
 
-// nextLocked returns the terms or the proof that is due, or nil. The child has been sent the records before position
-// at.
-func (p *prover) nextLocked(f *Feed, at uint64) Frame {
+// omitKnownMembers leaves an unchanged list of members out of e. The names of 50 replicas would be most of an idle
+// connection's bytes.
+func (g *grantor) omitKnownMembers(e *Echo) {
+	if g.isAsked && slices.Equal(e.Members, g.members) {
+		e.Members = nil
+		return
+	}
+	g.members = e.Members
+}
+
+// takeAck passes the child's acknowledgement to the table of leases.
+func (g *grantor) takeAck(ack *position) error {
 	switch {
-	case !p.isAsked:
+	case g.table == nil:
+		return fmt.Errorf("%w: an acknowledgement without a lease", ErrUnexpected)
+	case ack.at > g.askedTo && ack.at != lease.End:
+		return fmt.Errorf("%w: an acknowledgement of records that were not sent", ErrUnexpected)
+	}
+	g.table.Ack(g.lease, ack.at)
+	return nil
+}
+
+// nextLocked returns the terms, the position or the grant that is due, or nil. The child has been sent the records
+// before position at.
+func (g *grantor) nextLocked(f *Feed, at uint64, now time.Duration) Frame {
+	switch {
+	case !g.isAsked:
 		return nil
-	case p.terms == nil || *p.terms != f.terms:
-		p.terms = new(f.terms)
-		return p.terms
-	case p.probe == 0 || p.statement == f.log.statements:
+	case g.terms == nil || *g.terms != f.terms:
+		g.terms = new(f.terms)
+		return g.terms
+	case g.table == nil || g.probe == 0:
 		return nil
-	case f.log.isLate:
-		p.statement = f.log.statements
-		return &readProof{isLate: true}
-	case !f.log.read.IsProof || at < f.log.readAt:
+	case g.lease.Acknowledges && g.askedTo < at:
+		g.askedTo = at
+		return &position{at: at}
+	case at < f.ring.end: // The logout of any record in the feed may have returned.
+		return nil
+	case now > g.probeAt+grantFor:
 		return nil
 	}
+	return g.grantLocked(&f.log)
+}
 
-	p.statement = f.log.statements
-	delay := f.log.read.Began - p.probeAt
-	return &readProof{
-		probe:  p.probe,
+// grantLocked returns the log's latest statement, or nil if the child has it or may not get it. A notice that the
+// parent is late also counts as a lease, so that logouts keep waiting for a child that gets their records.
+func (g *grantor) grantLocked(log *logState) Frame {
+	if g.statement == log.statements || !g.table.Grant(g.lease) {
+		return nil
+	}
+	g.statement = log.statements
+	if !log.read.IsProof {
+		return &grant{isLate: true}
+	}
+
+	delay := log.read.Began - g.probeAt
+	return &grant{
+		isLate: log.isLate,
+		probe:  g.probe,
 		before: max(-delay, 0),
 		after:  max(delay, 0).Truncate(time.Microsecond), // The coder would round up.
-		last:   f.log.read.Last,
+		last:   log.read.Last,
 	}
 }
 
-// takeProof dates p on the child's clock. The caller has merged all records that preceded p.
-func (c *Child) takeProof(now Now, p *readProof) error {
-	if p.isLate {
+// takeGrant dates g on the child's clock. The caller has merged all records that preceded g.
+func (c *Child) takeGrant(now Now, g *grant) error {
+	if g.isLate {
 		c.cfg.Leases.NoteLate()
+	}
+	if g.isLate && g.probe == 0 {
 		return nil
 	}
-	if !c.remembersProbe(p.probe) {
-		return fmt.Errorf("%w: a proof for an unknown probe", ErrUnexpected)
+	if !c.remembersProbe(g.probe) {
+		return fmt.Errorf("%w: a lease for an unknown probe", ErrUnexpected)
 	}
 
-	sinceProbe := now.since(c.sent[p.probe%maxProbes])
-	age := max(sinceProbe+longer(p.before)-shorter(p.after), 0)
+	sinceProbe := now.since(c.sent[g.probe%maxProbes])
+	age := max(sinceProbe+longer(g.before)-shorter(g.after), 0)
 	c.cfg.Leases.Prove(now.Steady - age + shorter(freshness.Window))
-	c.rows.add(p.last)
+	c.rows.add(g.last)
 	return nil
+}
+
+// ReturnLease stops using the lease, and returns the frames that give it back to the parent. The caller must then close
+// the connection, and pass no more of its frames to Step.
+func (c *Child) ReturnLease() []Frame {
+	if c.cfg.Leases == nil || c.version < ackVersion {
+		return nil
+	}
+	c.cfg.Leases.EndLease()
+	return []Frame{&position{at: lease.End}}
 }
 
 // shorter returns a lower bound on the true length of the measured duration d. See drift.

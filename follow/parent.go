@@ -56,7 +56,7 @@ type Parent struct {
 	echo      *Echo // the pending echo, which is sent once at has reached echoAt
 	echoAt    uint64
 
-	prover prover
+	grantor grantor
 
 	compare   *Compare      // the unanswered part of the child's Compare, or nil
 	resentTo  uint64        // the scan position within the shard compare.Resend[0]
@@ -88,8 +88,8 @@ func (p *Parent) endScan() {
 // Child returns the child's Hello, and the number of followers that the child has reported.
 func (p *Parent) Child() (h Hello, followers int) { return p.child, int(p.followers) }
 
-// Step processes a Hello, a Probe or a Compare from the child. It ignores Report and Outdated, which the caller
-// handles.
+// Step processes a Hello, a Probe, a Compare or an acknowledgement from the child. It ignores Report and Outdated,
+// which the caller handles.
 func (p *Parent) Step(f Frame) error {
 	switch f := f.(type) {
 	case *Hello:
@@ -112,6 +112,8 @@ func (p *Parent) Step(f Frame) error {
 		}
 		p.compare = f
 		return nil
+	case *position:
+		return p.grantor.takeAck(f)
 	case *Report, *Outdated:
 		return nil
 	}
@@ -136,8 +138,7 @@ func (p *Parent) greet() []Frame {
 	}
 	p.generation, p.taken = f.generation, true
 	f.taken++
-	p.prover.isAsked = w.Version >= proofVersion && len(h.Vector.rows()) > 0
-	p.prover.requestLocked(f)
+	p.grantor = f.newGrantorLocked(h)
 	if !w.Resumed {
 		p.snapshot, p.base = f.snapshotLocked(), f.held
 	}
@@ -201,11 +202,11 @@ func (p *Parent) afterGreeting(now time.Duration) (f Frame, again time.Duration,
 	if p.probe != nil && p.echo == nil {
 		p.echo, p.probe = &Echo{N: p.probe.N, Told: p.feed.currentReport()}, nil
 		p.echo.Counters = p.echo.Counters && !p.ServesOldFollower()
-		p.prover.omitKnownMembers(p.echo)
+		p.grantor.omitKnownMembers(p.echo)
 		p.feed.mu.Lock()
 		// Read the position after the bound, so that all records covered by the bound precede it.
 		p.echoAt = p.feed.ring.end
-		p.prover.noteProbeLocked(p.feed, p.echo.N, now)
+		p.grantor.noteProbeLocked(p.feed, p.echo.N, now)
 		p.feed.mu.Unlock()
 	}
 	if f, again, err = p.follow(now); f == nil && again == 0 && err == nil {
@@ -236,7 +237,7 @@ func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 	case p.at < f.ring.start():
 		return nil, 0, ErrSlow
 	}
-	if frame := p.prover.nextLocked(f, p.at); frame != nil {
+	if frame := p.grantor.nextLocked(f, p.at, now); frame != nil {
 		return frame, 0, nil
 	}
 	switch {

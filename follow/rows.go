@@ -10,12 +10,12 @@ import (
 )
 
 // A version vector cannot say what a child holds of a database's log, because members forget the positions of former
-// members. So a child that asks for proofs also reports the rows from the latest proofs that it has received. It
+// members. So a child that asks for leases also reports the rows from the latest grants that it has received. It
 // resumes at any parent whose feed reaches back to one of them.
 //
 // A child sends its Hello before it knows the parent's version, and older parents reject a longer Hello. The rows
 // therefore travel in Hello.Vector, as the positions of reserved origins, which those parents ignore. The presence of
-// these origins is also how a child asks for proofs.
+// these origins is also how a child asks for leases.
 
 const (
 	// helloRows is how many rows a Hello names. One would not do, because the next parent may not have read it yet.
@@ -27,7 +27,7 @@ const (
 	minIndexed = 1 << 14
 )
 
-// recentRows holds the last different rows that a child's proofs have named, the latest first.
+// recentRows holds the last different rows that a child's grants have named, the latest first.
 type recentRows [helloRows]lease.Row
 
 func (r *recentRows) add(row lease.Row) {
@@ -47,7 +47,7 @@ func (r *recentRows) addTo(v Vector) Vector {
 	return v.join(streams)
 }
 
-// rows returns the rows that the vector of a Hello names. It returns none unless the child asks for proofs.
+// rows returns the rows that the vector of a Hello names. It returns none unless the child asks for leases.
 func (v Vector) rows() (rows []lease.Row) {
 	first, _ := v.find(firstRowOrigin)
 	for _, s := range v[first:] {

@@ -125,6 +125,7 @@ func (w *databaseWorld) startMember() *databaseMember {
 	m.feed.Describe(Cluster{Traits: []uint64{1 << 60}})
 	m.log = m.feed.Log
 	if !m.isReleased {
+		m.log.OfferLeases(func() time.Duration { return m.steady.at(w.now) }, func([]string) {})
 		m.log.OfferProofs(func() { m.isWanted = true })
 	}
 

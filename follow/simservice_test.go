@@ -117,7 +117,7 @@ func (s *simService) work() {
 	}
 	for _, frame := range r.Send {
 		if h, ok := frame.(*Hello); ok && (s.isReleased || s.parent.isReleased) {
-			h.Newest = proofVersion - 1
+			h.Newest = leaseVersion - 1
 		}
 		s.link.up = append(s.link.up, moving{at: w.delay(s.link.up), frame: Append(nil, frame)})
 	}

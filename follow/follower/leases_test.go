@@ -23,7 +23,7 @@ func serve(t *testing.T) (follower.Config, lease.Feed) {
 		Set:  filter.New(filter.Options{}),
 		Tell: func() follow.Told { return follow.Told{Known: true} },
 	})
-	feed.Log.OfferProofs(func() {})
+	feed.Log.OfferLeases(replica.SteadyClock, func([]string) {})
 	feed.Publish(nil, true)
 
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -13,6 +13,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/freshness"
 )
 
 const (
@@ -46,6 +47,7 @@ type session struct {
 	since   time.Duration
 	below   atomic.Int64
 	report  atomic.Pointer[report] // the latest Report, or nil
+	isOver  atomic.Bool            // nothing is sent any more
 
 	mu     sync.Mutex // guards parent
 	parent *follow.Parent
@@ -90,16 +92,20 @@ func (s *session) run(ctx context.Context, hello *follow.Hello) error {
 	defer cancel(nil)
 	defer s.parent.Close()
 	defer s.out.stop()
-	var reading sync.WaitGroup
-	defer reading.Wait()
-	defer s.conn.Close() // unblocks the reading goroutine
+	defer s.conn.Close()
 	defer context.AfterFunc(s.server.over, func() { s.conn.Close() })()
 	if err := s.step(hello); err != nil {
 		return err
 	}
+	var reading sync.WaitGroup
 	reading.Go(func() { cancel(s.read()) })
 	err := s.write(ctx)
 	cancel(err)
+
+	// The follower answers the goodbye by giving its lease back, and then hangs up.
+	s.isOver.Store(true)
+	defer time.AfterFunc(freshness.Window, func() { s.conn.Close() }).Stop()
+	reading.Wait()
 	return err
 }
 
@@ -170,6 +176,9 @@ func (s *session) refused() error {
 
 // serve runs a follower's Write or Use in a new goroutine, and sends the receipt.
 func (s *session) serve(id uint64, wait time.Duration, do func(context.Context) *follow.Receipt) {
+	if s.isOver.Load() { // The follower would never get the receipt.
+		return
+	}
 	select {
 	case s.writes <- struct{}{}:
 	default:
@@ -261,7 +270,7 @@ func (s *session) write(ctx context.Context) error {
 }
 
 // shutDown sends the receipts of the requests in progress, and then says goodbye. Server.Close cancels those requests
-// after closeWait. Records and proofs go on meanwhile, because the follower's checks depend on them.
+// after closeWait. Records and leases go on meanwhile, because the follower's checks depend on them.
 func (s *session) shutDown() error {
 	poll := time.NewTicker(shutDownPoll)
 	defer poll.Stop()

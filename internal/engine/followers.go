@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"encoding/json"
 	"fmt"
 	"hash/fnv"
 	"log/slog"
@@ -36,12 +37,15 @@ type followerFeed struct {
 	state  *nodeState
 	mode   mode
 
+	counters *counters
+
 	set       *filter.Set
 	restarted bool // The data directory has been used before.
 	awaited   bool // awaitFollowers has run. Only the loop uses this field.
 
 	streamID     func() uint64 // streamID identifies the shared log. It is nil if the node has a disk.
 	feed         *follow.Feed
+	held         *heldAcks // The pointer is nil unless the node grants leases.
 	server       *stream.Server
 	readerTokens []string
 }
@@ -66,6 +70,7 @@ func (f *followerFeed) listen(
 		Name: f.cfg.Name, Tell: f.heartbeat, Set: set, LegacyKey: set.LegacyKey, Snapshots: limits.Snapshots,
 	})
 	if f.state.database != nil {
+		f.held = offerLeases(f.feed.Log, f.counters, log)
 		f.state.database.ProveTo(f.feed.Log)
 	}
 	keys := stream.DeriveKeys(f.cfg.Key, f.cfg.Cluster)
@@ -81,10 +86,12 @@ func (f *followerFeed) listen(
 
 func (f *followerFeed) enabled() bool { return f.feed != nil }
 
+// close sends the followers to other parents, and returns when their leases have ended.
 func (f *followerFeed) close() error {
 	if !f.enabled() {
 		return nil
 	}
+	defer f.held.awaitLeasesEnd()
 	if err := f.server.Close(); err != nil {
 		return fmt.Errorf("redirect followers: %w", err)
 	}
@@ -119,6 +126,14 @@ func (f *followerFeed) outdatedReaders() []string {
 func (f *followerFeed) append(records ...rescind.Record) {
 	if f.enabled() {
 		f.feed.Append(records...)
+	}
+}
+
+// setSettings sends the recorded settings of each issuer to the followers that ask for leases.
+func (f *followerFeed) setSettings(claims map[string]string) {
+	if f.enabled() {
+		text, _ := json.Marshal(claims) // A map of strings always has a JSON form.
+		f.feed.Log.SetSettings(string(text))
 	}
 }
 

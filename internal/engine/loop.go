@@ -504,7 +504,7 @@ func (l *loop) processReady() {
 	// record before the followers do.
 	l.announce(r.Apply)
 	for _, out := range r.Send {
-		l.network.send(out, l.soleTransport(out))
+		l.feed.held.send(l.network, out, l.soleTransport(out))
 	}
 	l.hasExpedited = false
 	if l.state.traits.inMemory && len(r.Send) > 0 && r.Send[0].To == 0 {

@@ -171,6 +171,11 @@ func (n *network) send(out gossip.Outgoing, only messageTransport) {
 	defer plaintexts.Put(buffer)
 	plain := out.Message.Append(*buffer)
 	*buffer = plain[:0]
+	n.sendEncoded(out, plain, only)
+}
+
+// sendEncoded is like send, for a message whose encoding is plain. It reads only the type of the message's body.
+func (n *network) sendEncoded(out gossip.Outgoing, plain []byte, only messageTransport) {
 	n.counters.countSent(out.Message.Body, len(plain))
 	if len(n.transports) == 0 {
 		return

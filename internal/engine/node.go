@@ -97,7 +97,7 @@ func (n *Node) assemble() {
 		}
 		n.network.fleet = n.state.fleet
 	}
-	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, mode: n.mode}
+	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, mode: n.mode, counters: n.counters}
 	n.writer.feed = n.feed
 	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}
 	n.oneTime = &oneTimeTokens{
@@ -130,7 +130,11 @@ func (n *Node) assemble() {
 
 // release closes the node's connections and its storage.
 func (n *Node) release(ctx context.Context) error {
-	err := n.network.close(ctx)
+	var err error
+	if n.database != nil { // Logouts wait for a registered node, and leaving the gossip takes a while.
+		err = n.database.Close()
+	}
+	err = errors.Join(err, n.network.close(ctx))
 	n.oneTime.close()
 	n.natsServer.close()
 	return errors.Join(err, n.store.Close())

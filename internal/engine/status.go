@@ -253,6 +253,9 @@ type Counts[T any] struct {
 	FirstByEpidemic T `json:"first_by_epidemic"`
 	// MissedDeadlines counts how often a replica in memory did not acknowledge a logout within 250 ms.
 	MissedDeadlines T `json:"missed_deadlines"`
+
+	// ExpiredLeases counts how often this node waited for a follower's acknowledgement until the lease ran out.
+	ExpiredLeases T `json:"expired_leases"`
 	// Replayed counts the messages that arrived a second time over the same transport. It also counts the messages that
 	// were too old for this node to tell whether they had arrived before.
 	Replayed T `json:"replayed"`

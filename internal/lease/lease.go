@@ -1,16 +1,29 @@
-// Package lease extends a database's promise to the direct followers of its members: once a logout has returned, the
-// next check refuses the token.
+// Package lease keeps the promise of a set-up with a database: once a logout has returned, the next check refuses the
+// token at every member, and at every direct follower of a member. One rule does that (Gray and Cheriton, "Leases: An
+// Efficient Fault-Tolerant Mechanism for Distributed File Cache Consistency", 1989):
 //
-// After each complete read of the database, a member sends its followers the records and then a proof, which says when
-// that read began. A follower's checks wait for a fresh proof, as the member's own checks wait for a fresh read.
-// Followers acknowledge nothing. Instead, every logout waits for [freshness.Window] while any member sends proofs.
+//	A node answers under a lease of [freshness.Window], and a logout returns when every lease holder has it, or
+//	that lease has run out.
 //
-// This package holds what the parts of that path say to each other:
+// A member gets its lease by reading the database while it is registered there. A writer waits for the registered
+// members, but does not know their followers. So a member that grants leases acknowledges for its followers:
 //
-//	internal/storage/sqllog/followers.go  reports rows and reads to a [Feed], and makes logouts wait
-//	follow/leases.go                      sends proofs, and dates them on the follower's clock
+//  1. After each read, the parent sends a follower every record of its feed, and then a lease, which says when that
+//     read began. A logout that the read has missed waits for the parent.
+//  2. After records, the parent sends the feed's position. The follower merges the records, and sends it back.
+//  3. The parent holds back its acknowledgements, and the answers to its own logouts, until each unexpired lease has
+//     reached the feed's end.
+//  4. A follower that leaves stops using its lease, and then gives it back. A parent that leaves stays registered
+//     until its leases have ended.
+//
+// These are the parts of that path:
+//
+//	internal/storage/sqllog/followers.go  reports rows and reads to a [Feed]
+//	follow/leases.go                      grants leases, and dates them on the follower's clock
 //	follow/rows.go                        lets a follower resume at another member
-//	[Gate]                                holds the follower's checks back
+//	[Table]                               waits for the followers' acknowledgements
+//	internal/engine/heldacks.go           holds back the parent's messages
+//	[Gate]                                holds back the follower's checks
 //
 // This package is not for applications, which use [rescind/guard]. Its released API keeps working, but does not grow.
 package lease
@@ -38,7 +51,7 @@ type Read struct {
 	IsProof bool
 }
 
-// Feed is the side of a follow.Feed that serves the followers that ask for proofs. No method blocks.
+// Feed is the side of a follow.Feed that serves the followers that ask for leases. No method blocks.
 type Feed interface {
 	// SetSettings sends those followers text, which is a JSON object with the recorded settings of each issuer.
 	SetSettings(text string)
@@ -46,6 +59,15 @@ type Feed interface {
 	// OfferProofs must precede the calls below, and the first follow.Feed.Publish. The feed calls wanted several times a
 	// second for each follower that asks for proofs. wanted must not block.
 	OfferProofs(wanted func())
+
+	// OfferLeases must precede the calls below, and the first follow.Feed.Publish. Its arguments are those of NewTable.
+	OfferLeases(steady func() time.Duration, onExpiry func(holders []string))
+
+	// AfterAcks is Table.After for all records that have been appended.
+	AfterAcks(done func())
+
+	// AfterLeases is Table.After for End. The feed must grant no lease afterwards.
+	AfterLeases(done func())
 
 	// Append is follow.Feed.Append.
 	Append(records ...rescind.Record)
@@ -60,13 +82,13 @@ type Feed interface {
 	// NoteRead reports a read whose records have all been appended.
 	NoteRead(Read)
 
-	// NoteLate tells the followers not to wait for proofs. It lasts until the next NoteRead.
+	// NoteLate tells the followers not to wait for leases. It lasts until the next NoteRead.
 	NoteLate()
 }
 
 // Receiver takes what a follow.Child learns from its parents. No method may block.
 type Receiver interface {
-	// SetOffered says whether the present parent sends proofs.
+	// SetOffered says whether the present parent grants leases.
 	SetOffered(isOffered bool)
 
 	// SetSettings takes the text that a member has passed to Feed.SetSettings.
