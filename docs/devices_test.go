@@ -9,11 +9,11 @@ import (
 )
 
 func TestDevicesPageHasTheCodesDDL(t *testing.T) {
-	page := read(t, "docs/go/sessions.md")
+	page := read(t, "docs/reference/session-rules.md")
 	both := sessionstore.Table.DDL()
 	for name, ddl := range map[string]string{"PostgreSQL": both.Postgres, "MySQL and MariaDB": both.MySQL} {
 		if block := "```sql\n-- " + name + "\n" + ddl + "```\n"; !strings.Contains(page, block) {
-			t.Errorf("go/sessions.md lacks this block:\n%s", block)
+			t.Errorf("reference/session-rules.md lacks this block:\n%s", block)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func TestNamedSettingsAndMetricsExist(t *testing.T) {
 	fileName := regexp.MustCompile(`\.(key|token|jwks|yaml|conf|log|go)$`)
 	metric := regexp.MustCompile("`(rescind_\\w+)[`{ ]")
 	helm := helmValues(t)
-	ddl := read(t, "docs/deploy/database.md") + read(t, "docs/go/sessions.md")
+	ddl := read(t, "docs/deploy/database.md") + read(t, "docs/reference/session-rules.md")
 	for _, page := range append(files(t, "docs", ".md"), "README.md", "CONTRIBUTING.md", "SECURITY.md") {
 		text := read(t, page)
 		for _, m := range setting.FindAllStringSubmatch(text, -1) {
