@@ -25,6 +25,8 @@ type ackWaiter struct {
 	// ackWaiter.stored has been closed.
 	confirmed chan struct{}
 
+	followersHaveIt <-chan struct{} // The result of followerFeed.enforced. Only the write's own goroutine uses it.
+
 	mu       sync.Mutex        // This mutex guards the fields below.
 	seq      uint64            // The sequence number that this node gave the record, or 0 until it has one.
 	pending  parties           // The parties of the plan, except those on which the write has given up.

@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/freshness"
 	"rescind/internal/rules"
-	"rescind/internal/storage/sqllog"
 )
 
 // This file decides how long a write waits. The function planWrite says for whom it waits, the table waits says until
@@ -97,6 +97,10 @@ const (
 	// A replica without gossip acknowledges nothing, and neither does a large fleet, so their logouts take the limit.
 	registeredReplicas parties = 1 << iota
 
+	// leaseHolders are this node's own followers. The wait ends when each has acknowledged the record, or its lease has
+	// run out. The followers of another parent need no party, because that parent acknowledges for them; see heldAcks.
+	leaseHolders
+
 	// ownReadiness is this node's first readiness, before which no follower can get the record from it.
 	ownReadiness
 
@@ -113,7 +117,7 @@ const (
 
 // leaseParties enforce a record for good once a write has waited for them, whether they have answered or not. A repeat
 // of that write need not wait for them again. For the other parties, a repeat counts the acknowledgements anew.
-const leaseParties = registeredReplicas | ownReadiness | returningFollowers
+const leaseParties = registeredReplicas | leaseHolders | ownReadiness | returningFollowers
 
 func (p parties) has(party parties) bool { return p&party != 0 }
 
@@ -170,7 +174,7 @@ var modeRules = [...]struct {
 	modeParent: {
 		quorum:         listedMembers,
 		isAlwaysUrgent: true,
-		logoutAwaits:   registeredReplicas | ownReadiness | returningFollowers,
+		logoutAwaits:   registeredReplicas | leaseHolders | ownReadiness | returningFollowers,
 	},
 	modeMemory: {quorum: runningReplicas},
 }
@@ -208,7 +212,8 @@ type wait struct {
 // waits lists the waits in the order in which a write goes through those of its plan. Acknowledgements arrive
 // meanwhile, so a write that all parties answer takes as long as the slowest of them.
 var waits = [...]wait{
-	{party: registeredReplicas, limit: sqllog.FreshFor, caller: cannotShorten},
+	{party: registeredReplicas, limit: freshness.Window, caller: cannotShorten},
+	{party: leaseHolders, limit: freshness.Window, caller: cannotShorten}, // These two together end within one limit.
 	{party: ownReadiness, limit: ackTimeout, caller: mayShorten, failure: errNotReadyForFollowers},
 	{party: returningFollowers, limit: followersRedialWithin, caller: cannotShorten},
 	{party: replicasInMemory, limit: gossip.UrgentFor, caller: mayShorten},
@@ -222,6 +227,11 @@ var errNotReadyForFollowers = fmt.Errorf(
 func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 	if err := w.awaitStored(ctx, waiter); err != nil {
 		return err
+	}
+
+	// A stored record is in the feed. The wait for the leases begins now, so that it overlaps the wait before it.
+	if waiter.awaits.has(leaseHolders) {
+		waiter.followersHaveIt = w.feed.enforced()
 	}
 
 	for _, step := range waits {
@@ -265,6 +275,8 @@ func (w *writer) awaitParty(ctx context.Context, step wait, waiter *ackWaiter) b
 // answerOf returns a channel that is closed when the write need not wait for the party any longer.
 func (w *writer) answerOf(party parties, waiter *ackWaiter) <-chan struct{} {
 	switch party {
+	case leaseHolders:
+		return waiter.followersHaveIt
 	case ownReadiness:
 		return w.life.firstReady
 	case returningFollowers:

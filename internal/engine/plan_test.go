@@ -40,7 +40,7 @@ type planRow struct {
 func planRows() []planRow {
 	const (
 		plain  = replicasInMemory | ackQuorum
-		parent = registeredReplicas | ownReadiness | returningFollowers
+		parent = registeredReplicas | leaseHolders | ownReadiness | returningFollowers
 	)
 	withoutDatabase := []writeMode{modeDisks, modeNamedDisks, modeSharedLog, modeMemory}
 	withOtherStore := []writeMode{modeDisks, modeNamedDisks, modeSharedLog}

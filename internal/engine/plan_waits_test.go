@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/lease"
 	"rescind/internal/rules"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/sqlmodel"
@@ -108,6 +109,37 @@ func TestAParentWaitsForItsFollowersToReturn(t *testing.T) {
 		wantWait(t, "the first logout", remaining, func() { r.revoke(0, "first", rescind.AckDefault) })
 		r.settle()
 		wantWait(t, "a later logout", 0, func() { r.revoke(0, "later", rescind.AckDefault) })
+	})
+}
+
+// slowFollowers is a feed whose lease holders acknowledge each position after a delay.
+type slowFollowers struct {
+	lease.Feed
+	delay time.Duration
+}
+
+func (s slowFollowers) AfterAcks(done func()) { time.AfterFunc(s.delay, done) }
+
+func TestALogoutWaitsForTheLeaseHolders(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		const delay = 300 * time.Millisecond
+		r := newDatabaseRig(t, 1)
+		parent := r.add(followed)
+		r.settle()
+		parent.writer.feed = &followerFeed{held: &heldAcks{feed: slowFollowers{delay: delay}}}
+
+		rev := lastingLogoutOf("a", time.Now())
+		wantWait(t, "ack=local", 0, func() { must(parent.Revoke(t.Context(), rev, rescind.AckLocal)) })
+		wantWait(t, "its repeat, by an impatient caller", delay, func() {
+			ctx, cancel := context.WithTimeout(t.Context(), roundTrips)
+			defer cancel()
+			must(parent.Revoke(ctx, rev, rescind.AckDefault))
+		})
+
+		cutOff(r.nodes[0], true)
+		wantWait(t, "a logout that also waits for a member", sqllog.FreshFor, func() {
+			r.revoke(1, "b", rescind.AckDefault)
+		})
 	})
 }
 
