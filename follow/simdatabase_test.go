@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"rescind"
 	"rescind/internal/freshness"
 	"rescind/internal/lease"
 	"rescind/internal/progress"
@@ -17,7 +16,13 @@ import (
 
 const (
 	simReadEvery = freshness.Window / 2
-	simLease     = 3 * time.Second // The real lease is ten times as long, and would never expire within a run.
+
+	// A real registration lasts ten times as long, and would never expire within a run. A member renews it after a
+	// third of this time, and relies on it for two thirds.
+	simRegistration = 3 * time.Second
+
+	simListEvery = time.Second     // A member looks this often whether its registration exists.
+	simRecovery  = 2 * time.Second // A writer waits in full for this long after it has found rows lost.
 )
 
 // simClock is a machine's steady clock. The zero value shows the true time.
@@ -36,23 +41,16 @@ func (c simClock) at(now time.Duration) time.Duration {
 
 type simDatabase struct {
 	rows           []simRow
-	followersUntil time.Duration // The followers' row expires at this time.
+	registered     map[*databaseMember]time.Duration // Each registration expires at its time.
+	followersUntil time.Duration                     // The row that parents of version 8 write for their followers expires at this time.
 	downUntil      time.Duration
+	restoredAt     time.Duration
 }
 
 type simRow struct {
 	lease.Row
-	logout *simLogout // The pointer is nil in a hello.
-}
-
-type simLogout struct {
-	rescind.Record
-	origin progress.Origin
-	seq    uint64
-
-	isInLog   bool
-	wasLost   bool          // A restore has removed its row. Vectors then overstate, among members too.
-	returnsAt time.Duration // This is set by the commit.
+	logout        *simLogout // The pointer is nil in a hello.
+	isWrittenBack bool
 }
 
 func (w *databaseWorld) appendRow(logout *simLogout) {
@@ -63,9 +61,10 @@ func (w *databaseWorld) appendRow(logout *simLogout) {
 	}
 }
 
-// restore drops the latest rows. Nothing is promised of their logouts until a member has written them back.
-func (w *databaseWorld) restore() {
-	kept := max(1, len(w.db.rows)-w.rng.IntN(30))
+// restore drops the registrations and the latest rows. Nothing is promised of their logouts until a member has
+// written them back.
+func (w *databaseWorld) restore(lostRows int) {
+	kept := max(1, len(w.db.rows)-lostRows)
 	for _, row := range w.db.rows[kept:] {
 		if row.logout != nil {
 			row.logout.isInLog = false
@@ -73,26 +72,50 @@ func (w *databaseWorld) restore() {
 		}
 	}
 	w.db.rows = slices.Clone(w.db.rows[:kept])
+	clear(w.db.registered)
+	w.db.followersUntil = 0
+	w.db.restoredAt = w.now
+}
+
+func (w *databaseWorld) writeBack(logout *simLogout) {
+	w.appendRow(logout)
+	w.db.rows[len(w.db.rows)-1].isWrittenBack = true
+	logout.promisedFrom = w.now + freshness.Window
+}
+
+func (w *databaseWorld) registeredBesides(m *databaseMember) (peers []*databaseMember) {
+	for peer, until := range w.db.registered {
+		if peer != m && w.now < until {
+			peers = append(peers, peer)
+		}
+	}
+	return peers
 }
 
 // databaseMember is one process run of a member.
 type databaseMember struct {
 	simNode
-	w          *databaseWorld
-	log        lease.Feed
-	origin     progress.Origin
-	isReleased bool          // The member speaks version 7.
-	readyAt    time.Duration // A member that is down is replaced at this time.
+	w       *databaseWorld
+	log     lease.Feed
+	origin  progress.Origin
+	version uint64        // The member behaves as the release that speaks this version of the feed.
+	readyAt time.Duration // A member that is down is replaced at this time.
 
-	positions, logged map[progress.Origin]uint64 // The set and the rows hold this many records of each member.
-	uncommitted       []*simLogout
+	positions, logged    map[progress.Origin]uint64 // The set and the rows hold this many records of each member.
+	uncommitted, waiting []*simLogout
+	heartbeatAt          time.Duration
 
 	last   lease.Row
 	read   *simRead // The pointer is nil between reads.
 	readAt time.Duration
 
-	isWanted bool          // A follower has asked for proofs since the last renewal.
-	rowUntil time.Duration // The member relies on the followers' row until this time.
+	reliesUntil  time.Duration // The member relies on its registration until this time.
+	blockedUntil time.Duration // Its renewals fail until this time, although it can read.
+	listAt       time.Duration
+	lostAt       time.Duration // The member last found its registration or rows lost at this time.
+
+	links     []*databaseLink
+	isClosing bool
 }
 
 // simRead is a read whose answer is under way.
@@ -106,30 +129,31 @@ type simRead struct {
 func (w *databaseWorld) startMember() *databaseMember {
 	w.started++
 	m := &databaseMember{
-		w:          w,
-		origin:     progress.Origin(w.started),
-		isReleased: w.isMixed && w.rng.IntN(3) == 0,
-		readyAt:    w.now,
-		positions:  map[progress.Origin]uint64{},
-		logged:     map[progress.Origin]uint64{},
+		w:         w,
+		origin:    progress.Origin(w.started),
+		version:   w.someVersion(),
+		lostAt:    -simRecovery,
+		readyAt:   w.now,
+		positions: map[progress.Origin]uint64{},
+		logged:    map[progress.Origin]uint64{},
 	}
 	m.name = fmt.Sprint("m", w.started)
 	m.set = newSet()
 	m.steady = w.newClock()
 
-	// The bound stands for a member with another store, which no proof covers.
+	// The bound stands for a member with another store, which no lease covers.
 	tell := func() Told {
 		return Told{Known: true, Bound: simBound, Members: []string{m.name}}
 	}
 	m.feed = NewFeed(FeedConfig{Name: m.name, Set: m, Snapshots: 4, ring: w.ring, Tell: tell})
 	m.feed.Describe(Cluster{Traits: []uint64{1 << 60}})
 	m.log = m.feed.Log
-	if !m.isReleased {
-		m.log.OfferLeases(func() time.Duration { return m.steady.at(w.now) }, func([]string) {})
-		m.log.OfferProofs(func() { m.isWanted = true })
+	if m.version >= leaseVersion {
+		m.log.OfferLeases(func() time.Duration { return m.steady.at(w.now) }, func([]string) { w.expiries++ })
 	}
 
 	w.appendRow(nil)
+	m.renewRegistration()
 	m.beginRead()
 	m.endRead()
 	m.publish()
@@ -138,12 +162,21 @@ func (w *databaseWorld) startMember() *databaseMember {
 
 func (m *databaseMember) step() {
 	w := m.w
-	if w.rng.IntN(10) == 0 {
+	if m.version >= ackVersion {
+		m.log.AfterAcks(func() {}) // This is the timer of the table of leases.
+	}
+	if !m.isClosing && w.rng.IntN(10) == 0 {
 		m.logOut()
 	}
 	if w.now >= w.db.downUntil && w.rng.IntN(2) == 0 {
 		m.commit()
-		m.renewFollowersRow()
+		m.renewRegistration()
+	}
+	if w.hasGossip {
+		m.gossip()
+	}
+	if w.hasGossip && w.now >= m.heartbeatAt {
+		m.sendHeartbeat()
 	}
 
 	if m.read != nil && w.now >= m.read.endsAt {
@@ -152,28 +185,27 @@ func (m *databaseMember) step() {
 	if m.read == nil && w.now >= m.readAt {
 		m.beginRead()
 	}
+	m.answerLogouts()
 	m.publish()
 }
 
-// logOut accepts a logout, and gossips it if the world has gossip.
-func (m *databaseMember) logOut() {
+// close sends the followers away, and then deletes the member's registration. Its successor starts after the pause.
+func (m *databaseMember) close(pause time.Duration) {
 	w := m.w
-	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "i", ID: fmt.Sprint(len(w.logouts))}
-	logout := &simLogout{
-		Record: rescind.Record{Digest: m.set.Digest(key), IssuedBefore: rescind.Ever, ExpiresAt: w.wall() + 3_600_000},
-		origin: m.origin,
-		seq:    m.positions[m.origin] + 1,
+	m.isClosing = true
+	for _, link := range m.links {
+		link.sayBye(w)
 	}
-	w.logouts = append(w.logouts, logout)
-	m.uncommitted = append(m.uncommitted, logout)
-	m.take(logout)
 
-	for _, peer := range w.parents {
-		isNext := peer.positions[m.origin]+1 == logout.seq
-		if w.hasGossip && isNext && w.rng.IntN(4) > 0 {
-			peer.take(logout)
-		}
+	leave := func() {
+		delete(w.db.registered, m)
+		m.stopUntil(w.now + pause)
 	}
+	if m.version < ackVersion || w.plant == leavesEarly {
+		leave()
+		return
+	}
+	m.log.AfterLeases(leave)
 }
 
 func (m *databaseMember) take(logout *simLogout) {
@@ -182,45 +214,43 @@ func (m *databaseMember) take(logout *simLogout) {
 	m.positions[logout.origin] = max(m.positions[logout.origin], logout.seq)
 }
 
-// commit stores the member's logouts. Without the followers' row, they return at once.
-func (m *databaseMember) commit() {
+// renewRegistration also renews the followers' row, if the member's version has one.
+func (m *databaseMember) renewRegistration() {
 	w := m.w
-	for _, logout := range m.uncommitted {
-		w.appendRow(logout)
-		logout.returnsAt = w.now
-		if w.now < w.db.followersUntil {
-			logout.returnsAt += freshness.Window
-		}
-		if !m.isReleased && w.plant != answersAtStart {
-			logout.returnsAt = max(logout.returnsAt, m.readyAt+time.Second)
-		}
-	}
-	m.uncommitted = nil
-}
-
-func (m *databaseMember) renewFollowersRow() {
-	w := m.w
-	isDue := m.isWanted && w.now >= m.rowUntil-simLease/3
-	m.isWanted = false
-	if !isDue {
+	isDue := w.now >= m.reliesUntil-simRegistration/3
+	if !isDue || m.down || w.now < m.blockedUntil {
 		return
 	}
-	if w.now >= m.rowUntil {
-		m.readAt = w.now
+	m.reliesUntil = w.now + simRegistration*2/3
+	w.db.registered[m] = w.now + simRegistration
+	if m.version == leaseVersion {
+		w.db.followersUntil = w.now + simRegistration
 	}
-	m.rowUntil = w.now + simLease*2/3
-	if w.plant != noFollowersRow {
-		w.db.followersUntil = w.now + simLease
+}
+
+// checkRegistration notices a registration that is missing.
+func (m *databaseMember) checkRegistration() {
+	w := m.w
+	m.listAt = w.now + simListEvery
+	if w.now >= w.db.registered[m] {
+		m.reliesUntil = 0
+		m.lostAt = w.now
 	}
 }
 
 func (m *databaseMember) beginRead() {
 	w := m.w
+	hasError := w.now < w.db.downUntil
+	if w.now >= m.listAt && !hasError {
+		m.checkRegistration()
+	}
+
+	isRegistered := w.now < m.reliesUntil || w.plant == grantsUnregistered
 	m.readAt = w.now + simReadEvery
 	m.read = &simRead{
-		Read:     lease.Read{Began: m.steady.at(w.now), IsProof: w.now < m.rowUntil},
+		Read:     lease.Read{Began: m.steady.at(w.now), IsProof: isRegistered},
 		rows:     w.db.rows,
-		hasError: w.now < w.db.downUntil,
+		hasError: hasError,
 		endsAt:   w.delay(nil),
 	}
 }
@@ -247,12 +277,18 @@ func (m *databaseMember) endRead() {
 	read.Last = m.last
 	read.Logged = streamsOf(m.logged)
 	m.log.NoteRead(read.Read)
+	if !read.IsProof {
+		m.log.NoteLate()
+	}
 }
 
 func (m *databaseMember) takeRow(row simRow) {
 	m.last = row.Row
 	if logout := row.logout; logout != nil {
-		m.take(logout)
+		isHidden := m.w.plant == hidesWriteBacks && row.isWrittenBack && m.set.Refuses(logout.Record)
+		if !isHidden {
+			m.take(logout)
+		}
 		m.logged[logout.origin] = max(m.logged[logout.origin], logout.seq)
 	}
 }
@@ -260,23 +296,24 @@ func (m *databaseMember) takeRow(row simRow) {
 // recover writes back what a restore has lost, and reads the log again.
 func (m *databaseMember) recover() {
 	w := m.w
+	m.lostAt = w.now
 	m.log.ForgetRows()
 	for _, logout := range w.logouts {
 		if logout.wasLost && !logout.isInLog && m.set.Refuses(logout.Record) {
-			w.appendRow(logout)
-			logout.returnsAt = w.now + freshness.Window
+			w.writeBack(logout)
 		}
 	}
 	for _, row := range w.db.rows {
 		m.last = row.Row
-		if row.logout != nil && !m.set.Refuses(row.logout.Record) {
+		isNew := row.logout != nil && !m.set.Refuses(row.logout.Record)
+		if isNew || row.isWrittenBack {
 			m.takeRow(row)
 		}
 	}
 	m.log.NoteRow(m.last)
 }
 
-func (m *databaseMember) publish() { m.feed.Publish(streamsOf(m.positions), !m.isReleased) }
+func (m *databaseMember) publish() { m.feed.Publish(streamsOf(m.positions), m.version >= leaseVersion) }
 
 func streamsOf(positions map[progress.Origin]uint64) (streams []progress.Stream) {
 	for _, origin := range slices.Sorted(maps.Keys(positions)) {

@@ -34,6 +34,7 @@ type simLink struct {
 	feed     *Feed
 	up, down []moving
 	cut      bool
+	isOver   bool // the parent has said goodbye, and only reads
 }
 
 // simSurvey is a survey under way: the parents answer one after the other.
@@ -290,7 +291,7 @@ func (w *world) serve(l *simLink, parent *simNode) {
 			return
 		}
 	}
-	for len(l.down) < 16 { // a socket's buffer
+	for len(l.down) < 16 && !l.isOver { // a socket's buffer
 		if p := l.parent; w.plant == loadedEarly && p.snapshot != nil {
 			p.endScan()
 			p.loaded = true

@@ -16,15 +16,15 @@ import (
 // goroutine. The time of the synctest bubble stands still, so the gate ticks only when the simulation calls it.
 type simService struct {
 	*lease.Gate
-	w          *databaseWorld
-	steady     simClock
-	set        *filter.Set
-	child      *Child
-	isReleased bool // The follower speaks version 7.
-	frozen     time.Duration
+	w       *databaseWorld
+	steady  simClock
+	set     *filter.Set
+	child   *Child
+	version uint64
+	frozen  time.Duration
 
 	parent *databaseMember
-	link   *simLink
+	link   *databaseLink
 	checks []*simCheck // These checks are waiting.
 
 	seen   int          // The service has compared this many of the world's logouts with its set.
@@ -32,15 +32,40 @@ type simService struct {
 }
 
 type simCheck struct {
-	arrived time.Duration
-	isDone  atomic.Bool
+	arrived  time.Duration
+	isLeased bool // The check's goroutine sets this field before isDone.
+	isDone   atomic.Bool
+}
+
+// databaseLink is a connection that either side may go on using after the other side has left it.
+type databaseLink struct {
+	simLink
+	isClosed bool // The follower has hung up. The parent still gets the frames that are under way.
+}
+
+func (l *databaseLink) sayBye(w *databaseWorld) {
+	l.isOver = true
+	l.down = append(l.down, moving{at: w.delay(l.down), frame: Append(nil, &Bye{Reason: "closing"})})
+}
+
+// serveLinks is the parent's side of its connections.
+func (m *databaseMember) serveLinks() {
+	m.links = slices.DeleteFunc(m.links, func(l *databaseLink) bool {
+		m.w.serve(&l.simLink, &m.simNode)
+
+		hasEnded := l.cut || l.isClosed && len(l.up) == 0
+		if hasEnded {
+			l.parent.Close()
+		}
+		return hasEnded
+	})
 }
 
 func (w *databaseWorld) startService() *simService {
-	s := &simService{w: w, steady: w.newClock(), set: newSet(), isReleased: w.isMixed && w.rng.IntN(4) == 0}
+	s := &simService{w: w, steady: w.newClock(), set: newSet(), version: w.someVersion()}
 	s.Gate = lease.NewGate(func() time.Duration { return s.now().Steady })
 	s.child = NewChild(ChildConfig{Instance: w.rng.Uint64() | 1, Rand: w.rng})
-	if !s.isReleased {
+	if s.version >= leaseVersion {
 		s.child.cfg.Leases = s
 	}
 	return s
@@ -54,7 +79,7 @@ func (s *simService) now() Now {
 }
 
 func (s *simService) stop() {
-	s.disconnect()
+	s.leave()
 	s.SetOffered(false)
 	synctest.Wait()
 }
@@ -65,7 +90,7 @@ func (s *simService) step() {
 		check := &simCheck{arrived: w.now}
 		s.checks = append(s.checks, check)
 		go func() {
-			s.Await()
+			check.isLeased = s.AwaitLease()
 			check.isDone.Store(true)
 		}()
 		s.judge()
@@ -74,13 +99,19 @@ func (s *simService) step() {
 	_ = s.Promise() // This is the gate's tick.
 	s.child.Tick(s.now())
 	s.work()
-	if s.link != nil && (s.link.cut || s.parent.down) {
-		s.disconnect()
+	if s.link != nil && s.hasNoticedLoss() {
+		s.link = nil
 		s.child.Lost(s.now())
 	}
 	for s.link != nil && len(s.link.down) > 0 && s.link.down[0].at <= w.now {
 		s.receive()
 	}
+}
+
+// hasNoticedLoss reports whether the follower finds its connection ended now. The end of a parent's process arrives
+// after the frames that the parent has sent.
+func (s *simService) hasNoticedLoss() bool {
+	return s.link.cut || s.parent.down && len(s.link.down) == 0
 }
 
 func (s *simService) receive() {
@@ -93,9 +124,9 @@ func (s *simService) receive() {
 		s.w.memberLists++
 	}
 
-	isNew := frame.kind() >= new(terms).kind()
-	if isNew && (s.isReleased || s.parent.isReleased) {
-		s.w.fail("a connection of version 7 carries a %T", frame)
+	lastKind := map[uint64]byte{7: new(Outdated).kind(), 8: new(grant).kind(), 9: new(position).kind()}
+	if version := s.sharedVersion(); frame.kind() > lastKind[version] {
+		s.w.fail("a connection of version %d carries a %T", version, frame)
 	}
 	_ = s.child.Step(s.now(), frame) // After an error, the child hangs up.
 	s.work()
@@ -110,36 +141,47 @@ func (s *simService) work() {
 	}
 	s.set.MergeAll(r.Apply, func(rescind.Record) {})
 	if r.HangUp != "" {
-		s.disconnect()
+		s.leave()
 	}
 	if r.Dial {
 		s.dial()
 	}
-	for _, frame := range r.Send {
-		if h, ok := frame.(*Hello); ok && (s.isReleased || s.parent.isReleased) {
-			h.Newest = leaseVersion - 1
-		}
-		s.link.up = append(s.link.up, moving{at: w.delay(s.link.up), frame: Append(nil, frame)})
-	}
+	s.send(r.Send)
 	s.judge()
+}
+
+func (s *simService) sharedVersion() uint64 { return min(s.version, s.parent.version) }
+
+func (s *simService) send(frames []Frame) {
+	for _, frame := range frames {
+		if h, ok := frame.(*Hello); ok {
+			h.Newest = s.sharedVersion()
+		}
+		if s.link != nil {
+			s.link.up = append(s.link.up, moving{at: s.w.delay(s.link.up), frame: Append(nil, frame)})
+		}
+	}
 }
 
 // dial connects through a balancer that knows which members are up.
 func (s *simService) dial() {
-	up := slices.DeleteFunc(slices.Clone(s.w.parents), func(m *databaseMember) bool { return m.down })
+	up := slices.DeleteFunc(slices.Clone(s.w.parents), func(m *databaseMember) bool { return m.down || m.isClosing })
 	if len(up) == 0 {
 		s.child.Lost(s.now())
 		return
 	}
 	s.parent = up[s.w.rng.IntN(len(up))]
-	s.link = &simLink{parent: NewParent(s.parent.feed), feed: s.parent.feed}
+	s.link = &databaseLink{simLink: simLink{parent: NewParent(s.parent.feed), feed: s.parent.feed}}
+	s.parent.links = append(s.parent.links, s.link)
 	s.child.Connected(s.now())
 	s.work()
 }
 
-func (s *simService) disconnect() {
+// leave gives the lease back, and hangs up.
+func (s *simService) leave() {
 	if s.link != nil {
-		s.link.parent.Close()
+		s.send(s.child.ReturnLease())
+		s.link.isClosed = true
 		s.link = nil
 	}
 }
@@ -158,7 +200,7 @@ func (s *simService) judge() {
 		if !c.isDone.Load() {
 			return false
 		}
-		s.judgeCheck(c.arrived)
+		s.judgeCheck(c)
 		return true
 	})
 
@@ -173,11 +215,17 @@ func (s *simService) judge() {
 	}
 }
 
-func (s *simService) judgeCheck(arrived time.Duration) {
+func (s *simService) judgeCheck(c *simCheck) {
 	w := s.w
-	passes := slices.ContainsFunc(s.lacked, func(l *simLogout) bool { return l.isInLog && l.returnsAt <= arrived })
+	arrived := c.arrived
+	passes := slices.ContainsFunc(s.lacked, func(l *simLogout) bool { return l.mustBeRefusedAt(arrived) })
 	if passes {
 		w.passed++
+	}
+	if !c.isLeased {
+		w.unleased++
+	} else if passes {
+		w.fail("under a lease, a token passes whose logout had returned by %v", arrived)
 	}
 
 	reason := s.Promise()

@@ -3,24 +3,31 @@ package follow
 import (
 	"errors"
 	"flag"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"rescind/internal/freshness"
 	"rescind/internal/lease"
 )
 
-// These tests run followers that ask for proofs under members with a database. The rule throughout: while a follower
-// says that the promise holds, no token passes whose logout has returned.
+// These tests run followers that ask for leases under members with a database. The rule throughout: under a lease, or
+// while a follower says that the promise holds, no token passes whose logout has returned.
 
-var proofSeeds = flag.Uint64("sim.proofs", 60, "how many seeds TestSimulationOfProofs runs, from -sim.first")
+var leaseSeeds = flag.Uint64("sim.leases", 60, "how many seeds TestSimulationOfLeases runs, from -sim.first")
 
 const (
-	noFollowersRow mistake = "a member sends proofs without making logouts wait"
-	answersAtStart mistake = "a member answers logouts before its followers have returned"
+	acksNotHeld         mistake = "a parent acknowledges a record before its followers have"
+	heartbeatsNotHeld   mistake = "a parent sends heartbeats before its followers have acknowledged"
+	ownAnswersNotHeld   mistake = "a parent answers its own logouts before its followers have acknowledged"
+	leavesEarly         mistake = "a closing parent deletes its registration before its leases have ended"
+	grantsUnregistered  mistake = "a parent grants leases without a registration"
+	forgetsLoss         mistake = "a writer trusts the registrations right after a loss of rows"
+	ignoresFollowersRow mistake = "a writer ignores the row of an older parent's followers"
+	hidesWriteBacks     mistake = "a row that is written back stays out of the feed"
+	answersAtStart      mistake = "a member answers logouts before its followers have returned"
 
 	simBound = 2 * time.Second // Every member states this staleness.
 )
@@ -30,7 +37,7 @@ type databaseWorld struct {
 	*world
 	ring      int
 	hasGossip bool
-	isMixed   bool // Some members and followers speak version 7.
+	isMixed   bool // Some members and followers speak version 7 or 8.
 
 	db       simDatabase
 	parents  []*databaseMember
@@ -45,14 +52,18 @@ type databaseWorld struct {
 type simCounts struct {
 	promised, unpromised   int // This many checks have ended with and without the promise.
 	passed                 int // This many checks have missed a logout that had returned.
+	unleased               int // This many checks have ended without a lease.
+	expiries               int // This many waits of parents have outlasted a lease.
 	snapshots, memberLists int
+	slowest                time.Duration // No logout has returned later after its commit.
 }
 
 // inDatabaseWorld runs script in a calm world that has no node yet, and returns the first broken rule.
 func inDatabaseWorld(t *testing.T, seed uint64, plant mistake, script func(*databaseWorld)) error {
 	w := &databaseWorld{
 		world:     &world{rng: rand.New(rand.NewPCG(seed, 1)), plant: plant, calm: true, storm: 1},
-		hasGossip: seed%2 == 0,
+		hasGossip: seed%4 != 1,
+		db:        simDatabase{registered: map[*databaseMember]time.Duration{}, restoredAt: -simRecovery},
 	}
 	synctest.Test(t, func(*testing.T) {
 		script(w)
@@ -61,6 +72,14 @@ func inDatabaseWorld(t *testing.T, seed uint64, plant mistake, script func(*data
 		}
 	})
 	return w.err
+}
+
+// someVersion returns the version of a process that starts.
+func (w *databaseWorld) someVersion() uint64 {
+	if w.isMixed {
+		return Version - uint64(max(w.rng.IntN(4)-1, 0))
+	}
+	return Version
 }
 
 // populate starts the members and four services, and begins to count once they have settled.
@@ -85,12 +104,10 @@ func (w *databaseWorld) runFor(d time.Duration) {
 				w.parents[i] = w.startMember()
 			case !m.down && w.now >= m.frozen:
 				m.step()
+				m.serveLinks()
 			}
 		}
 		for _, s := range w.services {
-			if s.link != nil {
-				w.serve(s.link, &s.parent.simNode)
-			}
 			if w.now >= s.frozen {
 				s.step()
 			}
@@ -102,13 +119,18 @@ func (w *databaseWorld) injectFaults() {
 	switch {
 	case w.happens(10 * time.Second):
 		w.db.downUntil = w.aWhile()
-	case w.happens(5 * time.Second):
-		w.restore()
+	case w.happens(10 * time.Second):
+		w.restore(w.rng.IntN(30))
 	}
 	for _, m := range w.parents {
 		switch {
-		case w.happens(10 * time.Second):
+		case m.down || m.isClosing:
+		case w.happens(20 * time.Second):
 			m.stopUntil(w.aWhile())
+		case w.happens(10 * time.Second):
+			m.close(w.aWhile() - w.now)
+		case w.happens(20 * time.Second):
+			m.blockedUntil = w.aWhile() + simRegistration
 		case w.happens(10 * time.Second):
 			m.frozen = w.aWhile()
 		}
@@ -122,6 +144,8 @@ func (w *databaseWorld) injectFaults() {
 			s.frozen = w.aWhile()
 		case w.happens(2*time.Second) && s.link != nil:
 			s.link.cut = true
+		case w.happens(4*time.Second) && s.link != nil:
+			s.link.sayBye(w)
 		}
 	}
 }
@@ -138,10 +162,10 @@ func (w *databaseWorld) waits() (total uint64) {
 	return total
 }
 
-// wantPromise fails unless every service that speaks version 8 with its parent gives that reason.
+// wantPromise fails unless every service that gets leases from its parent gives that reason.
 func (w *databaseWorld) wantPromise(want error) {
 	for _, s := range w.services {
-		if got := s.Promise(); !errors.Is(got, want) && !s.isReleased && !s.parent.isReleased {
+		if got := s.Promise(); !errors.Is(got, want) && s.sharedVersion() >= leaseVersion {
 			w.fail("the reason against the promise is %v, want %v", got, want)
 		}
 	}
@@ -159,10 +183,10 @@ func faults(w *databaseWorld) {
 	w.wantPromise(nil)
 }
 
-func TestSimulationOfProofs(t *testing.T) {
+func TestSimulationOfLeases(t *testing.T) {
 	t.Parallel()
 	var total simCounts
-	for seed := *simFirst; seed < *simFirst+*proofSeeds; seed++ {
+	for seed := *simFirst; seed < *simFirst+*leaseSeeds; seed++ {
 		err := inDatabaseWorld(t, seed, noMistake, func(w *databaseWorld) {
 			faults(w)
 			total.promised += w.promised
@@ -194,7 +218,7 @@ func TestNoCheckWaitsWhileAllIsHealthy(t *testing.T) {
 	runScenario(t, func(w *databaseWorld) {
 		w.populate(3)
 		before := w.waits()
-		w.runFor(3 * simLease)
+		w.runFor(3 * simRegistration)
 		if waits := w.waits() - before; waits > 0 || w.unpromised > 0 {
 			w.fail("%d checks have waited, and %d had no promise", waits, w.unpromised)
 		}
@@ -230,11 +254,6 @@ func TestRolloutKeepsThePromiseWithoutSnapshots(t *testing.T) {
 func returnFromZero(w *databaseWorld) {
 	w.populate(1)
 	w.parents[0].stopUntil(w.now + 20*time.Second)
-	for _, logout := range w.logouts {
-		if logout.returnsAt > w.now { // The member has stopped before it could answer.
-			logout.returnsAt = math.MaxInt64
-		}
-	}
 	w.runFor(2 * time.Second)
 	before := w.waits()
 	w.runFor(18 * time.Second)
@@ -259,7 +278,7 @@ func TestOutageDelaysNoCheck(t *testing.T) {
 		before := w.waits()
 		w.db.downUntil = w.now + 5*time.Second
 		w.runFor(5*time.Second + 900*time.Millisecond)
-		w.wantPromise(lease.ErrLate) // The proofs have not been fresh for a second yet.
+		w.wantPromise(lease.ErrLate) // The leases have not been fresh for a second yet.
 		w.runFor(time.Second)
 		w.wantPromise(nil)
 		if waits := w.waits() - before; waits > 0 {
@@ -275,29 +294,107 @@ func TestFrozenFollowerWakesWithThePromise(t *testing.T) {
 		w.db.downUntil = w.now + time.Second
 		w.runFor(time.Second)
 		for _, s := range w.services {
-			s.frozen = w.now + 2*simLease
+			s.frozen = w.now + 2*simRegistration
 			s.link.cut = true
 		}
 
 		w.simCounts = simCounts{}
-		w.runFor(2*simLease + time.Second)
+		w.runFor(2*simRegistration + time.Second)
 		if w.unpromised > 0 || w.promised == 0 {
 			w.fail("%d checks had the promise, and %d had not", w.promised, w.unpromised)
 		}
 	})
 }
 
-// The rules of the real code are removed by .ci/mutations. These two belong to the model of the members.
-func TestSimulationOfProofsFindsMistakes(t *testing.T) {
-	for plant, script := range map[mistake]func(*databaseWorld){noFollowersRow: faults, answersAtStart: returnFromZero} {
+func TestLogoutsReturnBeforeAnyLeaseRunsOut(t *testing.T) {
+	runScenario(t, func(w *databaseWorld) {
+		w.hasGossip = true
+		w.populate(3)
+		w.runFor(3 * time.Second)
+		if w.slowest == 0 || w.slowest > freshness.Window/2 || w.expiries > 0 {
+			w.fail("the slowest logout took %v, and %d waits have outlasted a lease", w.slowest, w.expiries)
+		}
+	})
+}
+
+func TestRollingRestartCostsNoCheckItsLease(t *testing.T) {
+	runScenario(t, func(w *databaseWorld) {
+		w.populate(2)
+		for i := range 4 {
+			w.parents[i%2].close(500 * time.Millisecond)
+			w.runFor(time.Second)
+		}
+		if w.unleased > 0 || w.expiries > 0 {
+			w.fail("%d checks had no lease, and %d waits have outlasted one", w.unleased, w.expiries)
+		}
+	})
+}
+
+func TestFrozenFollowerDelaysLogoutsForUnderASecond(t *testing.T) {
+	runScenario(t, func(w *databaseWorld) {
+		w.hasGossip = true
+		w.populate(2)
+		w.services[0].frozen = w.now + 3*time.Second
+		w.runFor(time.Second)
+		if w.expiries == 0 {
+			w.fail("no logout has waited for the frozen follower")
+		}
+
+		w.simCounts = simCounts{}
+		w.runFor(3 * time.Second)
+		if w.slowest > freshness.Window/2 || w.passed > 0 {
+			w.fail("a logout took %v, and %d checks have missed one", w.slowest, w.passed)
+		}
+	})
+}
+
+// resumeBeyondALostRow loses a row that the followers' parent has not read. The followers then move to its writer, whose
+// feed has had the record since before the rows at which they resume.
+func resumeBeyondALostRow(w *databaseWorld) {
+	w.hasGossip = false
+	w.populate(1)
+	writer := w.startMember()
+	w.parents = append(w.parents, writer)
+	w.runFor(time.Second)
+
+	writer.logOut()
+	writer.commit()
+	lost := w.logouts[len(w.logouts)-1]
+	w.restore(1)
+	w.runFor(2 * time.Second)
+
+	w.parents[0].stopUntil(w.now + time.Minute)
+	w.writeBack(lost)
+	w.runFor(2 * time.Second)
+	if w.snapshots > 0 {
+		w.fail("the followers have not resumed")
+	}
+}
+
+func TestFollowerGetsARowThatIsWrittenBack(t *testing.T) { runScenario(t, resumeBeyondALostRow) }
+
+// The rules of the real code are removed by .ci/mutations. These belong to the model of the members.
+func TestSimulationOfLeasesFindsMistakes(t *testing.T) {
+	for plant, script := range map[mistake]func(*databaseWorld){
+		acksNotHeld:         faults,
+		heartbeatsNotHeld:   faults,
+		ownAnswersNotHeld:   faults,
+		leavesEarly:         faults,
+		grantsUnregistered:  faults,
+		forgetsLoss:         faults,
+		ignoresFollowersRow: faults,
+		hidesWriteBacks:     resumeBeyondALostRow,
+		answersAtStart:      returnFromZero,
+	} {
 		t.Run(string(plant), func(t *testing.T) {
-			for seed := range uint64(100) {
+			t.Parallel()
+			for seed := range uint64(50) {
 				if err := inDatabaseWorld(t, seed, plant, script); err != nil {
 					t.Logf("seed %d: %v", seed, err)
 					return
 				}
 			}
-			t.Error("not found in 100 seeds")
+			t.Error("not found in 50 seeds")
 		})
 	}
 }
