@@ -75,25 +75,19 @@ func (s *Service) ServePresented(
 }
 
 // serve implements Serve and ServePresented. unread is the error from reading the request's places, or nil. The body
-// may have a refresh token despite that error. If the places are only empty, the logout of that token succeeds. If a
-// place is malformed, the valid tokens still end, but serve returns unread.
+// may have a refresh token despite that error, so the logout is attempted in any case.
 func (s *Service) serve(
 	w http.ResponseWriter, r *http.Request, presented token.LogoutRequest, unread error, route Route, asked Request,
 ) error {
 	status, receipt, err := s.End(w, r, presented.Tokens, route.Everywhere, asked)
-	all, unclear := route.Places.Read(r)
-	skipped := presented.Refusal(token.ErrRevoked) // This is a 403 if another site may not end a token of the request.
-	switch malformed := !errors.Is(unread, token.ErrNoToken) && token.Status(unread) != http.StatusUnauthorized; {
-	case err == sessiontoken.ErrEnded && !malformed: // The token in the body is genuine, and its answer holds.
-	case unread != nil && (token.Status(err) == http.StatusUnauthorized || err == nil && malformed):
-		status, err = 0, unread
-	case err == nil && token.Status(skipped) == http.StatusForbidden &&
-		(unclear != nil || slices.ContainsFunc(all.All(), s.refreshes)):
-		status, err = 0, skipped // The refresh token in a cookie stays valid.
+	if unread != nil {
+		err = errorDespiteUnread(err, unread)
 	}
-	// An expired token cannot log out everywhere, but can still end its session.
-	mayLiveOn := route.Everywhere && errors.Is(err, token.ErrExpired)
-	if status == http.StatusOK || token.Status(err) == http.StatusUnauthorized && !mayLiveOn {
+	if err == nil {
+		err = s.checkSkippedCookies(r, presented, route.Places)
+	}
+
+	if hasEndedForGood(status, err, route.Everywhere) {
 		if route.clearCookies != nil {
 			route.clearCookies(w, r)
 		}
@@ -103,6 +97,53 @@ func (s *Service) serve(
 		problem.WriteJSON(w, status, receipt)
 	}
 	return presented.Refusal(err)
+}
+
+// errorDespiteUnread returns the error of a logout whose places could not be read. The parameter ended is the result of
+// ending the tokens that were found, such as a refresh token in the body.
+//
+//	the result          the places are only empty   a place is malformed
+//	success             success                     unread
+//	the session ended   that 401                    unread
+//	another 401         unread                      unread
+//	any other error     that error                  that error
+func errorDespiteUnread(ended, unread error) error {
+	if ended != nil && token.Status(ended) != http.StatusUnauthorized {
+		return ended
+	}
+
+	areOnlyEmpty := errors.Is(unread, token.ErrNoToken) || token.Status(unread) == http.StatusUnauthorized
+	hasGenuineToken := ended == nil || ended == sessiontoken.ErrEnded
+	if areOnlyEmpty && hasGenuineToken {
+		return ended
+	}
+	return unread
+}
+
+// checkSkippedCookies returns a 403 if the logout has ignored the cookies of a cross-site request, and one of them may
+// hold a refresh token. That token stays valid, so the logout must not report success.
+func (s *Service) checkSkippedCookies(r *http.Request, presented token.LogoutRequest, places token.Places) error {
+	crossSite := presented.Refusal(token.ErrRevoked) // Refusal turns a 401 into a 403 if it has ignored cookies.
+	if token.Status(crossSite) != http.StatusForbidden {
+		return nil
+	}
+
+	all, unclear := places.Read(r)
+	if unclear != nil || slices.ContainsFunc(all.All(), s.refreshes) {
+		return crossSite
+	}
+	return nil
+}
+
+// hasEndedForGood reports whether no later logout needs the request's tokens, so that their cookies may be cleared.
+func hasEndedForGood(status int, err error, everywhere bool) bool {
+	if err == nil {
+		return status == http.StatusOK // After a 202, the client repeats the logout.
+	}
+
+	// An expired token cannot log out everywhere, but can still end its session.
+	mayLiveOn := everywhere && errors.Is(err, token.ErrExpired)
+	return token.Status(err) == http.StatusUnauthorized && !mayLiveOn
 }
 
 // refreshes reports whether raw is a live refresh token. A guard would log advice if ForRefresh got an access token.

@@ -16,6 +16,8 @@ import (
 //	has logged out               its session         its session, and the user's tokens that are no newer than it
 //	is valid                     its session         all tokens that the user has now
 //
+// A token that a trusted issuer has signed for another audience ends nothing either, but gets 403, because it lives on.
+//
 // An expired token ends its session because the session can still be refreshed. It may do so for one maximum token
 // lifetime. A token that has logged out stores its records again, because the first logout may be unconfirmed. Such a
 // token may be stolen, so it never ends a later login. A token that cannot be ended now but may pass later, such as one
