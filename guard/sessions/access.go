@@ -47,11 +47,9 @@ func (a accessToken) with(refresh refreshToken) Tokens {
 // so each client refreshes and gets the present result of Config.Claims. Call it after you have stored a change of the
 // user's roles. Tokens that the application has minted itself are not affected.
 //
-// ForceRefresh returns when a new token would pass, which takes up to a second. It takes one record in the list, for
+// ForceRefresh returns when the present tokens are refused. The claim iat has whole seconds, so a refresh or a login of
+// the user in the same second waits for the next one. ForceRefresh takes one record in the list, for
 // Config.AccessLifetime. Its errors are those of the guard's LogoutUser, and repeating the call is safe.
-//
-// For many users, call ForceRefresh in parallel, with up to a few thousand goroutines. Those calls share their queries
-// and their wait, whereas a loop handles only one user a second.
 func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	if err := checkUser(user); err != nil {
 		return err
@@ -71,6 +69,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	logouts := *m.host.Logouts
 	logouts.Complete = nil
 	logouts.Warnings = nil
+	logouts.AwaitNextLogin = false // Manager.mint waits, and only if the user needs a token that soon.
 	request := logout.Request{Revocation: forced, Reason: "refresh forced", Endpoint: endpoint}
 	if _, err := logouts.Revoke(rescind.AsAdministrator(ctx), request); err != nil {
 		return err

@@ -33,7 +33,7 @@ type Batch struct {
 	unconfirmed   int
 	warned        int
 	reasons       []string
-	cutoff        time.Time // the latest cutoff of a subject that is worth waiting for
+	nextLogin     time.Time // the latest time of a subject's next login that is worth waiting for
 }
 
 // NewBatch returns an empty batch. Call [Batch.Summarize] after its last logout.
@@ -69,8 +69,10 @@ func (b *Batch) count(req Request, out Outcome) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.stored[req.Scope]++
-	if at := out.IssuedBefore; req.Scope == rescind.ScopeSub && at.After(b.cutoff) && time.Until(at) < maxLoginWait {
-		b.cutoff = at
+	if req.Scope == rescind.ScopeSub && time.Until(out.IssuedBefore) < maxLoginWait {
+		if at := b.audited.nextLoginOf(req.Issuer, out.IssuedBefore); at.After(b.nextLogin) {
+			b.nextLogin = at
+		}
 	}
 	if !out.Confirmed {
 		b.unconfirmed++
@@ -106,5 +108,5 @@ func (b *Batch) Summarize(ctx context.Context, asked Request, lines int) {
 		slog.Any("scopes", scopes),
 		slog.Any("reasons", b.reasons),
 	)
-	_ = awaitNextLogin(ctx, b.cutoff, maxLoginWait) // It fails only if the client has gone.
+	_ = awaitNextLogin(ctx, b.nextLogin, maxLoginWait) // It fails only if the client has gone.
 }

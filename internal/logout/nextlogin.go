@@ -18,6 +18,17 @@ const maxLoginWait = rescind.MaxClockSkew + 2*time.Second
 // second.
 func NextLogin(cutoff time.Time) time.Time { return cutoff.Truncate(time.Second).Add(time.Second) }
 
+// nextLoginOf is NextLogin for a subject of the given issuer. It is the next millisecond if the settings say that the
+// issuer dates its tokens that precisely.
+func (s *Service) nextLoginOf(issuer string, cutoff time.Time) time.Time {
+	if s.verifier != nil {
+		if status, _ := s.verifier.Issuer(issuer); status.IssuedAtPrecision == time.Millisecond {
+			return cutoff.Add(time.Millisecond)
+		}
+	}
+	return NextLogin(cutoff)
+}
+
 // SetOwnIssuer tells s the name of the node's own issuer. That issuer dates each login after the subject's logouts, so
 // a backend's logout of one of its subjects need not wait for the next second.
 func SetOwnIssuer(s *Service, issuer string) { s.ownIssuer = issuer }
@@ -39,9 +50,9 @@ func (s *Service) loginWait(ctx context.Context, req Request) time.Duration {
 	return maxLoginWait
 }
 
-// awaitNextLogin waits until NextLogin(cutoff), unless that takes longer than limit.
-func awaitNextLogin(ctx context.Context, cutoff time.Time, limit time.Duration) error {
-	wait := time.Until(NextLogin(cutoff))
+// awaitNextLogin waits until the time nextLogin, unless that takes longer than limit.
+func awaitNextLogin(ctx context.Context, nextLogin time.Time, limit time.Duration) error {
+	wait := time.Until(nextLogin)
 	if wait <= 0 || wait > limit || retry.Pause(ctx, wait) {
 		return nil
 	}

@@ -33,7 +33,8 @@ type Service struct {
 	AckTimeout time.Duration
 
 	// AwaitNextLogin delays the answer to the logout or reinstatement of a subject until the subject's next token
-	// would pass. That takes up to a second, because most issuers round iat down to a second.
+	// would pass. That takes up to a second, because most issuers round iat down to a second. If the issuer's
+	// IssuedAtPrecision is a millisecond, it takes that long.
 	AwaitNextLogin bool
 
 	// Complete extends a revocation so that it ends everything that it names, and returns the revocations that must be
@@ -185,7 +186,7 @@ func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
 		s.markUsed(ctx, req)
 	}
 	if err == nil && req.Scope == rescind.ScopeSub && req.Action != Suspend {
-		err = awaitNextLogin(ctx, out.IssuedBefore, s.loginWait(ctx, req))
+		err = awaitNextLogin(ctx, s.nextLoginOf(req.Issuer, out.IssuedBefore), s.loginWait(ctx, req))
 	}
 	return out, err
 }
