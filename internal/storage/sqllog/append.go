@@ -84,7 +84,7 @@ func (l *Log) appendOnce(ctx context.Context, e entry) error {
 
 	began := l.cfg.Steady()
 	id := rand.Int64()
-	data := l.seal(e.encode())
+	data := l.cfg.seal(e.encode())
 	l.recovery.expectRow(id)
 	for conflicts := 0; ; conflicts++ {
 		changed, err := l.write(ctx, appendRow, id, data)
@@ -105,4 +105,11 @@ func (l *Log) appendOnce(ctx context.Context, e entry) error {
 			retry.Pause(ctx, rand.N(longest))
 		}
 	}
+}
+
+// announce tries once to append a row without records.
+func (l *Log) announce(ctx context.Context, k kind) (isDone bool) {
+	// After a loss, a row would tell starting replicas that the log is in use, before the lost rows are back.
+	mayAppend := l.Intact() && l.ReadTrouble() == nil
+	return mayAppend && l.appendOnce(ctx, entry{kind: k}) == nil
 }

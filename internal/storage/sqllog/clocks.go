@@ -23,11 +23,11 @@ const (
 )
 
 // ClocksAhead returns how far the fastest clock of the other registered replicas is ahead of this replica's, or 0.
-func (l *Log) ClocksAhead() time.Duration { return l.registry.latest.Load().ahead }
+func (r *Registry) ClocksAhead() time.Duration { return r.latest.Load().ahead }
 
 // SkewOf returns how far the peer's clock is ahead of this replica's.
-func (l *Log) SkewOf(p Peer) (skew time.Duration) {
-	l.ownRow.change(func() { skew = p.lead - l.ownRow.clock.measured })
+func (r *Registry) SkewOf(p Peer) (skew time.Duration) {
+	r.own.change(func() { skew = p.lead - r.own.clock.measured })
 	return skew
 }
 
@@ -44,14 +44,14 @@ type clockLead struct {
 }
 
 // compareClocks takes a reading of the database's clock that was made since this replica's clock showed before.
-func (l *Log) compareClocks(before, database time.Time) {
-	now := l.cfg.Steady()
-	after := l.cfg.Now()
-	own := &l.ownRow
+func (r *Registry) compareClocks(before, database time.Time) {
+	now := r.cfg.Steady()
+	after := r.cfg.Now()
+	own := &r.own
 	own.change(func() {
 		own.clock.measure(before, database, after)
 		own.clock.trackDatabase(now, database, after.Sub(before).Abs())
-		own.clock.warnIfFar(l.cfg.Logger)
+		own.clock.warnIfFar(r.cfg.Logger)
 	})
 }
 
@@ -107,12 +107,12 @@ func (c *clockLead) medianOf(peers []Peer, now time.Duration) medianClock {
 
 // ClockOff reports whether the fleet is large, and this replica's clock is proven to be more than rescind.MaxClockSkew
 // from the median of the others'. behind is negative if this replica's clock is ahead.
-func (l *Log) ClockOff() (behind time.Duration, isOff bool) {
-	median := l.registry.latest.Load().median
+func (r *Registry) ClockOff() (behind time.Duration, isOff bool) {
+	median := r.latest.Load().median
 	if median.latest.IsZero() {
 		return 0, false
 	}
-	own := l.cfg.Now().Add(-l.cfg.Steady())
+	own := r.cfg.Now().Add(-r.cfg.Steady())
 	behind = median.earliest.Sub(own)
 	return behind, behind > rescind.MaxClockSkew || own.Sub(median.latest) > rescind.MaxClockSkew
 }

@@ -48,8 +48,9 @@
 //	load.go                the start of a replica
 //	freshness.go           decides when a check waits
 //	followers.go           proves the reads to followers, and makes logouts wait for them
+//	registry.go            the type Registry, which lists the registered replicas
+//	listing.go             the result of such a listing
 //	renewal.go             keeps this replica registered
-//	peers.go, listing.go   the registered replicas
 //	largefleet.go          reads only a few registrations at a time if there are many
 //	starts.go              notices when many replicas start together
 //	clocks.go              how far the replicas' clocks differ

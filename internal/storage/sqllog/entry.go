@@ -20,13 +20,13 @@ const magic = "rsl"
 
 var errUnreadable = errors.New("the value is damaged, or this cluster did not write it")
 
-func (l *Log) seal(plain []byte) []byte {
-	header := append([]byte(magic), format, byte(l.cfg.Current))
-	ciphertext := l.cfg.Keys[l.cfg.Current].Seal(plain)
+func (c *Config) seal(plain []byte) []byte {
+	header := append([]byte(magic), format, byte(c.Current))
+	ciphertext := c.Keys[c.Current].Seal(plain)
 	return append(header, ciphertext...)
 }
 
-func (l *Log) unseal(data []byte) ([]byte, error) {
+func (c *Config) unseal(data []byte) ([]byte, error) {
 	rest, ok := bytes.CutPrefix(data, []byte(magic))
 	if !ok || len(rest) < 2 {
 		return nil, errUnreadable
@@ -35,11 +35,11 @@ func (l *Log) unseal(data []byte) ([]byte, error) {
 		return nil, errNewerFormat
 	}
 	keyIndex := int(rest[1])
-	if keyIndex >= len(l.cfg.Keys) {
+	if keyIndex >= len(c.Keys) {
 		return nil, errNewerKey
 	}
 
-	plain, err := l.cfg.Keys[keyIndex].Open(rest[2:])
+	plain, err := c.Keys[keyIndex].Open(rest[2:])
 	if err != nil {
 		return nil, errUnreadable
 	}

@@ -81,11 +81,11 @@ func (l *Log) keepFollowersRow(ctx context.Context) {
 
 func (l *Log) renewFollowersRow(ctx context.Context) {
 	var row registration // Older replicas read the row's lead as a peer's clock lead, so it must be accurate.
-	l.ownRow.change(func() { row.lead = l.ownRow.clock.measured })
+	l.Registry.own.change(func() { row.lead = l.Registry.own.clock.measured })
 
 	began := l.cfg.Steady()
 	err := l.writing.do(ctx, func() error {
-		_, err := l.db.exec(ctx, registerPeer, int64(followersNode), l.seal(row.encode()), int64(Lease.Seconds()))
+		_, err := l.db.exec(ctx, registerPeer, int64(followersNode), l.cfg.seal(row.encode()), int64(Lease.Seconds()))
 		return err
 	})
 	ended := l.cfg.Steady()

@@ -38,17 +38,17 @@ var errTooManyReplicas = sqldb.Unfit(fmt.Sprintf("this list already has %d regis
 	"counts for another %v", fleet.MaxReplicas, Lease))
 
 // IsLarge reports whether the fleet is large; see package fleet.
-func (l *Log) IsLarge() bool { return l.registry.latest.Load().isLarge }
+func (r *Registry) IsLarge() bool { return r.latest.Load().isLarge }
 
 // WasRegistered reports whether the replica's registration has ended while the fleet was large.
-func (l *Log) WasRegistered(origin uint64) bool {
-	return slices.Contains(l.registry.latest.Load().former, origin)
+func (r *Registry) WasRegistered(origin uint64) bool {
+	return slices.Contains(r.latest.Load().former, origin)
 }
 
-// checkCapacity fails if a starting replica has found the fleet full. The caller holds the lane for reading.
-func (l *Log) checkCapacity() error {
-	isJoining := !l.reader.isFollowing && !l.cfg.IsVisitor
-	if isJoining && len(l.Peers()) >= fleet.MaxReplicas {
+// checkCapacity fails if a starting replica has found the fleet full.
+func (r *Registry) checkCapacity(isStarting bool) error {
+	isJoining := isStarting && !r.cfg.IsVisitor
+	if isJoining && len(r.Peers()) >= fleet.MaxReplicas {
 		return errTooManyReplicas
 	}
 	return nil
@@ -59,8 +59,8 @@ func (p Peer) isOverdue(now time.Duration) bool {
 }
 
 // isTidier reports whether this replica deletes the expired registrations this time. That statement reads all rows.
-func (l *Log) isTidier() bool {
-	latest := l.registry.latest.Load()
+func (r *Registry) isTidier() bool {
+	latest := r.latest.Load()
 	return !latest.isLarge || rand.N(len(latest.peers)) < tidiers
 }
 
@@ -100,34 +100,35 @@ func (q *lookups) take() map[uint64]bool {
 
 // Recheck makes a replica of a large fleet read this registration within a few seconds, because it has probably begun
 // or ended.
-func (l *Log) Recheck(origin uint64) {
-	if l.IsLarge() {
-		l.registry.lookups.add(origin, false)
+func (r *Registry) Recheck(origin uint64) {
+	if r.IsLarge() {
+		r.lookups.add(origin, false)
 	}
 }
 
 // noteAuthor arranges to read the registration of another replica that has appended e, if that registration may have
-// changed. A new replica's clock and address matter at once. noteAuthor also counts the starts. The caller holds the
-// lane for reading.
-func (l *Log) noteAuthor(e entry) {
-	r := &l.registry
+// changed. A new replica's clock and address matter at once. noteAuthor also counts the starts. isNew says that
+// the row was written just now, and age is its age by its author's clock.
+func (r *Registry) noteAuthor(e entry, isNew bool, age time.Duration) {
+	if isNew {
+		age = 0
+	}
 	isHello := e.kind == kindHello || e.kind == kindRepairRequest
 	if isHello {
-		r.starts.add(l.writtenAt(e))
+		r.starts.add(momentOf(r.cfg.Steady() - age))
 	}
-	if !l.IsLarge() {
+	if !r.IsLarge() {
 		if isHello {
 			signal(r.wanted)
 		}
 		return
 	}
 
-	peer, isListed := findPeer(l.Peers(), e.origin)
+	peer, isListed := findPeer(r.Peers(), e.origin)
 	isUnknown := !isListed || peer.IsMissing()
-	isNew := l.isTakingNewRow()
 
 	// A replica may have registered after a starting one has listed the others, and before its hello.
-	mayBeNew := isNew || l.ageOf(e) < 2*Lease
+	mayBeNew := age < 2*Lease
 	if (isHello && isNew) || (isUnknown && mayBeNew) {
 		r.lookups.add(e.origin, isNew)
 		signal(r.wanted)
@@ -135,10 +136,9 @@ func (l *Log) noteAuthor(e entry) {
 }
 
 // readNextPeers reads the next page of registrations. The caller holds the lane for reading.
-func (l *Log) readNextPeers(ctx context.Context) error {
-	r := &l.registry
+func (r *Registry) readNextPeers(ctx context.Context) error {
 	first := r.nextNode
-	rows, err := l.queryPeers(ctx, readPeersFrom, first)
+	rows, err := r.queryPeers(ctx, readPeersFrom, first)
 	if err != nil {
 		return err
 	}
@@ -150,22 +150,21 @@ func (l *Log) readNextPeers(ctx context.Context) error {
 	r.nextNode = last + 1 // After the last page, this overflows to the lowest number.
 	r.listedAt = momentOf(rows.began)
 	rows.covers = func(origin uint64) bool { return first <= int64(origin) && int64(origin) <= last }
-	l.publishPeers(rows)
+	r.publishPeers(rows)
 
-	for _, peer := range l.Peers() {
+	for _, peer := range r.Peers() {
 		if peer.isOverdue(rows.began) {
 			r.lookups.add(peer.Origin, false)
 		}
 	}
-	if l.IsLarge() {
+	if r.IsLarge() {
 		signal(r.wanted)
 	}
 	return nil
 }
 
 // lookUpPeers reads up to one page of the pending lookups. The caller holds the lane for reading.
-func (l *Log) lookUpPeers(ctx context.Context) error {
-	r := &l.registry
+func (r *Registry) lookUpPeers(ctx context.Context) error {
 	wanted := r.lookups.take()
 	if len(wanted) == 0 {
 		return nil
@@ -178,7 +177,7 @@ func (l *Log) lookUpPeers(ctx context.Context) error {
 	for len(nodes) < peersPage {
 		nodes = append(nodes, nodes[0])
 	}
-	rows, err := l.queryPeers(ctx, readSomePeers, nodes...)
+	rows, err := r.queryPeers(ctx, readSomePeers, nodes...)
 	if err != nil {
 		for origin, hasWritten := range wanted {
 			r.lookups.add(origin, hasWritten)
@@ -193,7 +192,7 @@ func (l *Log) lookUpPeers(ctx context.Context) error {
 		_, isWanted := wanted[origin]
 		return isWanted
 	}
-	l.publishPeers(rows)
+	r.publishPeers(rows)
 	signal(r.wanted) // More may be pending.
 	return nil
 }
@@ -207,22 +206,19 @@ func nodeParameters() string {
 	return strings.Join(parameters, ", ")
 }
 
-// announce appends the row that makes the other replicas of a large fleet read this replica's registration, if a
+// announceIfDue appends the row that makes the other replicas of a large fleet read this replica's registration, if a
 // renewal has asked for that.
-func (l *Log) announce(ctx context.Context) {
-	o := &l.ownRow
+func (r *Registry) announceIfDue(ctx context.Context, announce func(context.Context, kind) (isDone bool)) {
+	o := &r.own
 	var due kind
 	o.change(func() {
 		due = o.announcement
 		o.announcement = 0
 	})
-	if due == 0 || !l.IsLarge() {
+	if due == 0 || !r.IsLarge() {
 		return
 	}
-
-	// After a loss, a row would tell starting replicas that the log is in use, before the lost rows are back.
-	mayAppend := l.Intact() && l.ReadTrouble() == nil
-	if !mayAppend || l.appendOnce(ctx, entry{kind: due}) != nil {
+	if !announce(ctx, due) {
 		o.change(func() { o.announcement = max(o.announcement, due) })
 	}
 }

@@ -127,7 +127,7 @@ func (l *Log) start(ctx context.Context, isAfterOutage bool) error {
 		}
 	}
 
-	unregistered := cmp.Or(l.ownRow.failure.Load(), l.registry.failure.Load())
+	unregistered := cmp.Or(l.Registry.failures())
 	switch {
 	case unregistered != nil:
 		return unregistered.cause

@@ -62,6 +62,8 @@ type List interface {
 // Log is one replica's handle on the tables. Its methods are safe for concurrent use, except that Load must return
 // before Follow is called.
 type Log struct {
+	*Registry
+
 	cfg      Config
 	db       database
 	identity durable.Identity
@@ -81,8 +83,6 @@ type Log struct {
 	failure   atomic.Pointer[failure]  // The pointer is nil while the latest read is complete.
 	freshness readFreshness
 	followers followers
-	registry  registry
-	ownRow    ownRow
 	settings  ownSettings
 	recovery  recovery
 	wake      chan struct{} // A signal makes the maintenance run at once.
@@ -118,10 +118,10 @@ func open(cfg Config, db database) *Log {
 	l.db = tableWatcher{database: db, log: l}
 	l.closed, l.close = context.WithCancelCause(context.Background())
 	l.outage.changed = make(chan struct{})
-	l.ownRow.wake = make(chan struct{}, 1)
 	l.progress.Store(&progress{})
 	l.freshness.init(cfg, db.ExplainDelay)
-	l.registry.init()
+	l.Registry = newRegistry(&l.cfg, l.db, l.writing, l.identity.Origin)
+	l.Registry.followers = &l.followers
 	l.recovery.init()
 	return l
 }
@@ -153,7 +153,7 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 		workers.Go(func() { l.maintain(ctx, list) })
 	}
 	workers.Go(func() { l.decideClaims(ctx) })
-	workers.Go(func() { l.keepRenewing(ctx) })
+	workers.Go(func() { l.Registry.keepRenewing(ctx, l.announce) })
 	workers.Go(func() { l.keepFollowersRow(ctx) })
 	l.keepReading(ctx, progressed)
 }
@@ -167,8 +167,9 @@ func (l *Log) keepReading(ctx context.Context, progressed func()) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-l.registry.wanted:
-			_ = l.reading.do(ctx, func() error { return l.readWantedPeers(ctx) }) // On error, logouts wait for FreshFor.
+		case <-l.Registry.wanted:
+			// After an error, logouts wait for FreshFor.
+			_ = l.reading.do(ctx, func() error { return l.Registry.readWantedPeers(ctx) })
 			continue
 		case <-l.freshness.wanted:
 		case <-due.C:
@@ -194,7 +195,7 @@ func (l *Log) Close() error {
 		l.close(durable.ErrClosed)
 		l.freshness.disable()
 		if l.cluster.Load() != nil && !l.cfg.IsVisitor {
-			l.unregister()
+			l.Registry.unregister()
 		}
 	})
 	return nil
@@ -245,16 +246,20 @@ func (l lane) do(ctx context.Context, f func() error) error {
 	}
 }
 
-// write runs a statement on the lane for writing. A conflict changes no row, and is no error.
-func (l *Log) write(ctx context.Context, s statement, args ...any) (changed int64, err error) {
-	err = l.writing.do(ctx, func() (err error) {
-		changed, err = l.db.exec(ctx, s, args...)
+// write runs a statement while it holds the lane. A conflict changes no row, and is no error.
+func (l lane) write(ctx context.Context, db database, s statement, args ...any) (changed int64, err error) {
+	err = l.do(ctx, func() (err error) {
+		changed, err = db.exec(ctx, s, args...)
 		return err
 	})
 	if errors.Is(err, sqldb.ErrConflict) {
 		return 0, nil
 	}
 	return changed, err
+}
+
+func (l *Log) write(ctx context.Context, s statement, args ...any) (changed int64, err error) {
+	return l.writing.write(ctx, l.db, s, args...)
 }
 
 // lookUp runs a query for one row on the lane for writing, and reports whether the row exists.

@@ -161,7 +161,7 @@ func (m *maintenance) checkExpiryClock(ctx context.Context) error {
 
 // deleteExpired deletes the expired registrations, and the claims that have expired at now.
 func (l *Log) deleteExpired(ctx context.Context, now rescind.Millis) error {
-	if l.isTidier() {
+	if l.Registry.isTidier() {
 		if _, err := l.write(ctx, deletePeers, int64(0)); err != nil {
 			return err
 		}

@@ -39,12 +39,12 @@ func (l *Log) IsReplaced() bool { return l.isReplaced.Load() }
 func (l *Log) sealClock(c durable.Clock) []byte {
 	plain := appendNumbers(nil, uint64(c.Confirmed))
 	plain = append(plain, c.Trials...)
-	return l.seal(plain)
+	return l.cfg.seal(plain)
 }
 
 // unsealClock returns the zero clock if data is unreadable. A replica then merely keeps records for longer.
 func (l *Log) unsealClock(data []byte) durable.Clock {
-	plain, _ := l.unseal(data)
+	plain, _ := l.cfg.unseal(data)
 	if len(plain) < 8 {
 		return durable.Clock{}
 	}

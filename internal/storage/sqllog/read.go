@@ -101,11 +101,8 @@ func (f *failure) lasting(now time.Duration) error {
 // ReadTrouble returns the error that has kept the replica from reading the log or from registering, or nil.
 func (l *Log) ReadTrouble() error {
 	now := l.cfg.Steady()
-	return cmp.Or(
-		l.failure.Load().lasting(now),
-		l.ownRow.failure.Load().lasting(now),
-		l.registry.failure.Load().lasting(now),
-	)
+	renewing, listing := l.Registry.failures()
+	return cmp.Or(l.failure.Load().lasting(now), renewing.lasting(now), listing.lasting(now))
 }
 
 // poll reads the log to its end.
@@ -134,7 +131,7 @@ func (l *Log) publishProgress(began time.Duration) {
 	r := &l.reader
 	l.progress.Store(&progress{
 		began:     began,
-		positions: r.positions.snapshot(l.registry.latest.Load()),
+		positions: r.positions.snapshot(l.Registry.latest.Load()),
 		bytes:     r.bytes,
 		trim:      r.trim,
 		damaged:   r.damaged,
@@ -170,14 +167,14 @@ func (l *Log) readToEnd(ctx context.Context) error {
 				return err
 			}
 			r.mustPrepare = false
-			l.ownRow.markMissing()
+			l.Registry.own.markMissing()
 			l.followers.markMissing(l.cfg.Steady())
 		}
 
 		// Register before reading. If a logout did not see this registration, and so does not wait for this replica,
 		// then that logout was committed before the read below, which finds it.
-		l.keepRegistered(ctx)
-		if err := l.checkCapacity(); err != nil {
+		l.Registry.keepRegistered(ctx, !r.isFollowing)
+		if err := l.Registry.checkCapacity(!r.isFollowing); err != nil {
 			return err
 		}
 
@@ -270,7 +267,7 @@ func (l *Log) take(row place, data []byte) error {
 }
 
 func (l *Log) decodeRow(data []byte) (entry, error) {
-	plain, err := l.unseal(data)
+	plain, err := l.cfg.unseal(data)
 	if err != nil {
 		return entry{}, err
 	}
@@ -286,7 +283,7 @@ func (l *Log) takeEntry(row place, e entry) error {
 		l.recovery.forgetRows(row.id)
 	} else {
 		r.positions.advance(e.position)
-		l.noteAuthor(e)
+		l.Registry.noteAuthor(e, l.isTakingNewRow(), l.ageOf(e))
 		if e.kind == kindWriteBack || e.kind == kindCopy {
 			l.recovery.noteOtherWriter(e, l.writtenAt(e), l.identity.Origin)
 		}

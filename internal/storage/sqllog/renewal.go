@@ -32,7 +32,7 @@ type ownRow struct {
 	clock     clockLead
 	written   *registration // This is the content of the latest renewal, or nil.
 
-	// announcement is the kind of row that Log.announce appends next, or 0. All replicas look up the author of a hello.
+	// announcement is the kind of row that announceIfDue appends next, or 0. All replicas look up the author of a hello.
 	// They look up the author of another row only if they have missed its registration.
 	announcement kind
 }
@@ -64,48 +64,47 @@ func (o *ownRow) mayBeGoneLocked(now time.Duration) bool {
 	return !o.renewedAt.isAfter(now - 2*renewEvery)
 }
 
-// keepRenewing renews the row whenever that is due, until ctx ends.
-func (l *Log) keepRenewing(ctx context.Context) {
-	for retry.PauseUnless(ctx, maxPause, l.ownRow.wake) {
-		if l.ownRow.isDue(l.cfg.Steady()) {
-			_ = l.writing.do(ctx, func() error { // The lane fails only when ctx ends.
-				l.renew(ctx)
+// keepRenewing renews the row whenever that is due, until ctx ends. announce appends a row without records to the log.
+func (r *Registry) keepRenewing(ctx context.Context, announce func(context.Context, kind) (isDone bool)) {
+	for retry.PauseUnless(ctx, maxPause, r.own.wake) {
+		if r.own.isDue(r.cfg.Steady()) {
+			_ = r.writing.do(ctx, func() error { // The lane fails only when ctx ends.
+				r.renew(ctx)
 				return nil
 			})
 		}
-		l.announce(ctx)
+		r.announceIfDue(ctx, announce)
 	}
 }
 
 // renewBeforeRead renews the row if the next read depends on that. The caller holds the lane for reading.
-func (l *Log) renewBeforeRead(ctx context.Context) {
-	now := l.cfg.Steady()
-	isStarting := !l.reader.isFollowing
-	if l.ownRow.mustPrecedeRead(now) || (isStarting && l.ownRow.isDue(now)) {
-		l.renew(ctx)
+func (r *Registry) renewBeforeRead(ctx context.Context, isStarting bool) {
+	now := r.cfg.Steady()
+	if r.own.mustPrecedeRead(now) || (isStarting && r.own.isDue(now)) {
+		r.renew(ctx)
 	}
 }
 
 // renew writes the row. The caller holds one of the lanes.
-func (l *Log) renew(ctx context.Context) {
-	if l.cfg.IsVisitor {
+func (r *Registry) renew(ctx context.Context) {
+	if r.cfg.IsVisitor {
 		return
 	}
-	o := &l.ownRow
-	began := l.cfg.Steady()
-	row := registration{address: l.cfg.Address()}
+	o := &r.own
+	began := r.cfg.Steady()
+	row := registration{address: r.cfg.Address()}
 	o.change(func() {
 		row.lead = o.clock.measured
 		o.isAsked = false
 	})
 
-	data := l.seal(row.encode())
-	_, err := l.db.exec(ctx, registerPeer, int64(l.identity.Origin), data, int64(Lease.Seconds()))
+	data := r.cfg.seal(row.encode())
+	_, err := r.db.exec(ctx, registerPeer, int64(r.origin), data, int64(Lease.Seconds()))
 	o.change(func() {
 		if err != nil {
 			// After a freeze, the first renewal may fail although the next one would work.
 			hasFailedBefore := o.failure.Load() != nil
-			o.isBlocked = hasFailedBefore || !o.mayBeGoneLocked(l.cfg.Steady())
+			o.isBlocked = hasFailedBefore || !o.mayBeGoneLocked(r.cfg.Steady())
 			first := cmp.Or(o.failure.Load(), &failure{since: began})
 			o.failure.Store(&failure{since: first.since, cause: err})
 			return
@@ -131,16 +130,16 @@ func (o *ownRow) planAnnouncementLocked(row registration, now time.Duration) {
 }
 
 // unregister deletes the row, so that logouts stop waiting for this replica.
-func (l *Log) unregister() {
+func (r *Registry) unregister() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 
 	deletion := deletePeer
-	if l.isTidier() {
+	if r.isTidier() {
 		deletion = deletePeers
 	}
-	if _, err := l.write(ctx, deletion, int64(l.identity.Origin)); err != nil {
-		l.cfg.Logger.Warn("this replica could not delete its registration, so logouts at the other replicas take "+
+	if _, err := r.writing.write(ctx, r.db, deletion, int64(r.origin)); err != nil {
+		r.cfg.Logger.Warn("this replica could not delete its registration, so logouts at the other replicas take "+
 			"400 ms for up to 30 s", "error", err)
 	}
 }

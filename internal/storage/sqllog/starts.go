@@ -41,10 +41,10 @@ func (s *recentStarts) add(start moment) {
 }
 
 // HasBurstOfStarts reports whether a burst is under way, and includes at least half of the registered replicas.
-func (l *Log) HasBurstOfStarts() bool {
-	s := &l.registry.starts
+func (r *Registry) HasBurstOfStarts() bool {
+	s := &r.starts
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isUnderWay := s.latest.isAfter(l.cfg.Steady() - burstEndsAfter)
-	return isUnderWay && s.count >= max(burstSize, len(l.Peers())/2)
+	isUnderWay := s.latest.isAfter(r.cfg.Steady() - burstEndsAfter)
+	return isUnderWay && s.count >= max(burstSize, len(r.Peers())/2)
 }

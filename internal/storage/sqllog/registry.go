@@ -20,8 +20,19 @@ const (
 // followersNode is the column node of the row by which parents announce their followers. That row is no replica.
 const followersNode = 0x666f6c6c6f776572
 
-// registry is what this replica knows of rescind_peers.
-type registry struct {
+// Registry keeps this replica's row in rescind_peers, and what the replica knows of the other rows. Its exported
+// methods are safe for concurrent use.
+//
+// The Log's reader runs the queries, between its reads of the log. That order is what lets a logout ignore the replicas
+// that it does not find; see Log.readToEnd.
+type Registry struct {
+	cfg       *Config
+	db        database
+	writing   lane // This is Log.writing.
+	origin    uint64
+	followers *followers
+
+	own     ownRow
 	wanted  chan struct{}           // A signal makes the next read of the table begin at once.
 	renewed chan struct{}           // A signal says that some peer's HasRenewed has become true.
 	begun   atomic.Uint64           // This many reads of the table have begun.
@@ -35,23 +46,36 @@ type registry struct {
 	nextNode                          int64 // The next page of a large fleet begins here.
 }
 
-func (r *registry) init() {
-	r.wanted = make(chan struct{}, 1)
-	r.renewed = make(chan struct{}, 1)
-	r.nextNode = int64(rand.Uint64())
+func newRegistry(cfg *Config, db database, writing lane, origin uint64) *Registry {
+	r := &Registry{
+		cfg:      cfg,
+		db:       db,
+		writing:  writing,
+		origin:   origin,
+		own:      ownRow{wake: make(chan struct{}, 1)},
+		wanted:   make(chan struct{}, 1),
+		renewed:  make(chan struct{}, 1),
+		nextNode: int64(rand.Uint64()),
+	}
 	r.latest.Store(&listing{replaced: make(chan struct{})})
+	return r
+}
+
+// failures returns what keeps this replica from renewing its row, and from listing the others. Each may be nil.
+func (r *Registry) failures() (renewing, listing *failure) {
+	return r.own.failure.Load(), r.failure.Load()
 }
 
 // Peers returns the other replicas that were registered a few seconds ago. In a large fleet, a replica that has stopped
 // may stay listed for minutes. The caller must not change the result.
-func (l *Log) Peers() []Peer { return l.registry.latest.Load().peers }
+func (r *Registry) Peers() []Peer { return r.latest.Load().peers }
 
 // PeerRenewed returns a channel that gets a value when a peer's HasRenewed has become true. It has one receiver.
-func (l *Log) PeerRenewed() <-chan struct{} { return l.registry.renewed }
+func (r *Registry) PeerRenewed() <-chan struct{} { return r.renewed }
 
 // IsRegistered reports whether Peers holds that replica.
-func (l *Log) IsRegistered(origin uint64) bool {
-	_, isFound := findPeer(l.Peers(), origin)
+func (r *Registry) IsRegistered(origin uint64) bool {
+	_, isFound := findPeer(r.Peers(), origin)
 	return isFound
 }
 
@@ -59,15 +83,15 @@ func (l *Log) IsRegistered(origin uint64) bool {
 // returns false if ctx ends first. It also returns false if this replica's own row is missing, because the table may
 // then have lost the rows of other replicas too. It returns false if there are followers, which acknowledge nothing,
 // and at once in a large fleet.
-func (l *Log) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
-	if latest := l.registry.latest.Load(); latest.hasFollowers || latest.isLarge {
+func (r *Registry) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
+	if latest := r.latest.Load(); latest.hasFollowers || latest.isLarge {
 		return nil, false
 	}
 
-	before := l.registry.begun.Load()
-	signal(l.registry.wanted)
+	before := r.begun.Load()
+	signal(r.wanted)
 	for {
-		latest := l.registry.latest.Load()
+		latest := r.latest.Load()
 		if latest.isLarge {
 			return nil, false
 		}
@@ -84,81 +108,79 @@ func (l *Log) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
 
 // keepRegistered makes sure that this replica is registered, and lists the others if that is due. The caller holds the
 // lane for reading. A failure does not keep the replica from reading the log.
-func (l *Log) keepRegistered(ctx context.Context) {
-	l.renewBeforeRead(ctx)
+func (r *Registry) keepRegistered(ctx context.Context, isStarting bool) {
+	r.renewBeforeRead(ctx, isStarting)
 
-	r := &l.registry
-	now := l.cfg.Steady()
-	isDue := l.awaitsRenewal(now) || !r.listedAt.isAfter(now-listEvery)
+	now := r.cfg.Steady()
+	isDue := r.awaitsRenewal(now) || !r.listedAt.isAfter(now-listEvery)
 	hasJustFailed := r.failedAt.isAfter(now - maxPause)
 	if !isDue || hasJustFailed {
 		return
 	}
 
-	if err := l.readRegistry(ctx); err != nil {
+	if err := r.readRegistry(ctx); err != nil {
 		first := cmp.Or(r.failure.Load(), &failure{since: now})
 		r.failure.Store(&failure{since: first.since, cause: err})
-		r.failedAt = momentOf(l.cfg.Steady())
+		r.failedAt = momentOf(r.cfg.Steady())
 		return
 	}
-	l.renewBeforeRead(ctx) // The listing may have shown that the row is missing.
+	r.renewBeforeRead(ctx, isStarting) // The listing may have shown that the row is missing.
 }
 
 // awaitsRenewal reports whether this replica is new, and has a peer that it may not dial yet. A replica of a small
 // fleet renews its row as soon as it sees a new peer. In a large fleet, some row changes soon enough, and one peer
 // suffices.
-func (l *Log) awaitsRenewal(now time.Duration) bool {
-	isNew := l.registry.firstListedAt.isAfter(now - meetFor)
-	if !isNew || l.cfg.Address() == "" {
+func (r *Registry) awaitsRenewal(now time.Duration) bool {
+	isNew := r.firstListedAt.isAfter(now - meetFor)
+	if !isNew || r.cfg.Address() == "" {
 		return false
 	}
-	if l.IsLarge() && slices.ContainsFunc(l.Peers(), func(p Peer) bool { return p.HasRenewed }) {
+	if r.IsLarge() && slices.ContainsFunc(r.Peers(), func(p Peer) bool { return p.HasRenewed }) {
 		return false
 	}
-	return slices.ContainsFunc(l.Peers(), func(p Peer) bool { return p.Address != "" && !p.HasRenewed })
+	return slices.ContainsFunc(r.Peers(), func(p Peer) bool { return p.Address != "" && !p.HasRenewed })
 }
 
-// readWantedPeers answers a signal on registry.wanted. The caller holds the lane for reading.
-func (l *Log) readWantedPeers(ctx context.Context) error {
-	if l.IsLarge() {
-		return l.lookUpPeers(ctx)
+// readWantedPeers answers a signal on r.wanted. The caller holds the lane for reading.
+func (r *Registry) readWantedPeers(ctx context.Context) error {
+	if r.IsLarge() {
+		return r.lookUpPeers(ctx)
 	}
-	return l.readRegistry(ctx)
+	return r.readRegistry(ctx)
 }
 
 // readRegistry reads all registrations, or the next page of a large fleet. The caller holds the lane for reading.
-func (l *Log) readRegistry(ctx context.Context) error {
-	if l.IsLarge() {
-		return l.readNextPeers(ctx)
+func (r *Registry) readRegistry(ctx context.Context) error {
+	if r.IsLarge() {
+		return r.readNextPeers(ctx)
 	}
 
-	r := &l.registry
-	rows, err := l.queryPeers(ctx, readPeers)
+	rows, err := r.queryPeers(ctx, readPeers)
 	if err != nil {
 		return err
 	}
 	r.listedAt = momentOf(rows.began)
 	r.firstListedAt = cmp.Or(r.firstListedAt, r.listedAt)
-	l.publishPeers(rows)
+	r.publishPeers(rows)
 	return nil
 }
 
 // queryPeers runs a query of rescind_peers, and compares this replica's clock with the database's.
-func (l *Log) queryPeers(ctx context.Context, s statement, args ...any) (_ *peerRows, err error) {
-	l.registry.begun.Add(1)
-	rows := &peerRows{began: l.cfg.Steady()}
+func (r *Registry) queryPeers(ctx context.Context, s statement, args ...any) (_ *peerRows, err error) {
+	r.begun.Add(1)
+	rows := &peerRows{began: r.cfg.Steady()}
 	var databaseTime int64
 	var data []byte
 
-	before := l.cfg.Now()
-	rows.count, err = l.db.query(ctx, s, args, []any{&rows.lastNode, &data, &databaseTime}, func() error {
+	before := r.cfg.Now()
+	rows.count, err = r.db.query(ctx, s, args, []any{&rows.lastNode, &data, &databaseTime}, func() error {
 		switch origin := uint64(rows.lastNode); origin {
-		case l.identity.Origin:
+		case r.origin:
 			rows.hasSelf = true
 		case followersNode:
 			rows.hasFollowers = true
 		default:
-			plain, _ := l.unseal(data) // A replica with an unreadable row still answers checks.
+			plain, _ := r.cfg.unseal(data) // A replica with an unreadable row still answers checks.
 			peer := decodeRegistration(plain)
 			rows.peers = append(rows.peers, Peer{Origin: origin, Address: peer.address, row: string(data), lead: peer.lead})
 		}
@@ -169,35 +191,34 @@ func (l *Log) queryPeers(ctx context.Context, s statement, args ...any) (_ *peer
 	}
 
 	if rows.count > 0 {
-		l.compareClocks(before, time.UnixMilli(databaseTime))
+		r.compareClocks(before, time.UnixMilli(databaseTime))
 	}
 	slices.SortFunc(rows.peers, byOrigin)
 	return rows, nil
 }
 
 // publishPeers publishes the listing that follows from a query. The caller holds the lane for reading.
-func (l *Log) publishPeers(rows *peerRows) {
-	r := &l.registry
-	own := &l.ownRow
-	now := l.cfg.Steady()
+func (r *Registry) publishPeers(rows *peerRows) {
+	own := &r.own
+	now := r.cfg.Steady()
 	previous := r.latest.Load()
 
 	hasNewPeer, hasNewRenewal := rows.compareWith(previous)
 	next := previous.after(rows, now, own.failure.Load() == nil)
 	next.number = r.begun.Load()
 	if rows.covers == nil || rows.covers(followersNode) {
-		next.hasFollowers = l.followers.noteListing(rows.hasFollowers, rows.began)
+		next.hasFollowers = r.followers.noteListing(rows.hasFollowers, rows.began)
 	}
 	own.change(func() {
 		next.ahead = own.clock.behind(next.peers)
 		if next.isLarge {
 			next.median = own.clock.medianOf(next.peers, now)
-		} else if hasNewPeer && l.cfg.Address() != "" {
+		} else if hasNewPeer && r.cfg.Address() != "" {
 			own.isAsked = true
 			signal(own.wake)
 		}
 	})
-	if !rows.hasSelf && rows.lacks(l.identity.Origin) {
+	if !rows.hasSelf && rows.lacks(r.origin) {
 		own.markMissing()
 	}
 
@@ -208,14 +229,14 @@ func (l *Log) publishPeers(rows *peerRows) {
 		signal(r.renewed)
 	}
 	if next.isLarge != previous.isLarge {
-		l.logSize(next)
+		r.logSize(next)
 	}
 }
 
-func (l *Log) logSize(latest *listing) {
+func (r *Registry) logSize(latest *listing) {
 	text := "the fleet is small, so a logout returns as soon as all replicas have acknowledged it"
 	if latest.isLarge {
 		text = "the fleet is large, so the replicas rely on the database in place of heartbeats, and a logout takes 400 ms"
 	}
-	l.cfg.Logger.Info(text, "replicas", 1+len(latest.peers))
+	r.cfg.Logger.Info(text, "replicas", 1+len(latest.peers))
 }
