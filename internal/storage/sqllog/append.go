@@ -2,6 +2,7 @@ package sqllog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -70,14 +71,11 @@ func (l *Log) append(ctx context.Context, e entry) error {
 	}
 }
 
+// checkListEvery is how many conflicts in a row make an append ask whether the list is still this replica's.
+const checkListEvery = 8
+
 // appendOnce inserts e at the highest number plus one. It repeats the insert only after a conflict.
 func (l *Log) appendOnce(ctx context.Context, e entry) error {
-	if l.hasOtherKeyOrFormat.Load() {
-		if err := l.readCluster(ctx); err != nil {
-			return err
-		}
-	}
-
 	e.origin = l.identity.Origin
 	e.own = max(e.own, l.own.Load())
 	e.at = rescind.MillisOf(l.cfg.Now())
@@ -87,7 +85,11 @@ func (l *Log) appendOnce(ctx context.Context, e entry) error {
 	data := l.cfg.seal(e.encode())
 	l.recovery.expectRow(id)
 	for conflicts := 0; ; conflicts++ {
-		changed, err := l.write(ctx, appendRow, id, data)
+		changed, err := l.write(ctx, appendRow, id, data, l.cfg.KeyCheck[:])
+		isCheckDue := (conflicts+1)%checkListEvery == 0
+		if err == nil && changed == 0 && isCheckDue {
+			err = l.checkOwnList(ctx)
+		}
 		if err != nil {
 			l.recovery.forgetRows(id)
 			return err
@@ -105,6 +107,16 @@ func (l *Log) appendOnce(ctx context.Context, e entry) error {
 			retry.Pause(ctx, rand.N(longest))
 		}
 	}
+}
+
+// checkOwnList returns an error if the cluster's row refuses this replica's appends.
+func (l *Log) checkOwnList(ctx context.Context) error {
+	err := l.readCluster(ctx)
+	if errors.Is(err, errNotReadBack) {
+		l.missesTable.Store(true) // The reader then writes the row back.
+		return errNoClusterRow
+	}
+	return err
 }
 
 // announce tries once to append a row without records.

@@ -27,7 +27,7 @@ func (r *Registry) ClocksAhead() time.Duration { return r.latest.Load().ahead }
 
 // SkewOf returns how far the peer's clock is ahead of this replica's.
 func (r *Registry) SkewOf(p Peer) (skew time.Duration) {
-	r.own.change(func() { skew = p.lead - r.own.clock.measured })
+	r.ownRow.change(func() { skew = p.lead - r.ownRow.clock.measured })
 	return skew
 }
 
@@ -47,10 +47,12 @@ type clockLead struct {
 func (r *Registry) compareClocks(before, database time.Time) {
 	now := r.cfg.Steady()
 	after := r.cfg.Now()
-	own := &r.own
+	own := &r.ownRow
 	own.change(func() {
 		own.clock.measure(before, database, after)
-		own.clock.trackDatabase(now, database, after.Sub(before).Abs())
+		if hasStepped := own.clock.trackDatabase(now, database, after.Sub(before).Abs()); hasStepped {
+			r.doubt() // Registrations may have expired early.
+		}
 		own.clock.warnIfFar(r.cfg.Logger)
 	})
 }
@@ -75,15 +77,17 @@ func (c *clockLead) behind(peers []Peer) (most time.Duration) {
 }
 
 // trackDatabase takes a reading of the database's clock that is at most age old.
-func (c *clockLead) trackDatabase(now time.Duration, database time.Time, age time.Duration) {
+func (c *clockLead) trackDatabase(now time.Duration, database time.Time, age time.Duration) (hasStepped bool) {
 	earliest := database.Add(-now)
 	latest := earliest.Add(age)
-	hasStepped := earliest.Sub(c.latest) > warnOfLead || c.earliest.Sub(latest) > warnOfLead
-	if hasStepped && !c.latest.IsZero() {
+	differs := earliest.Sub(c.latest) > warnOfLead || c.earliest.Sub(latest) > warnOfLead
+	hasStepped = differs && !c.latest.IsZero()
+	if hasStepped {
 		c.steppedAt = momentOf(now)
 	}
 	c.earliest = earliest
 	c.latest = latest
+	return hasStepped
 }
 
 // medianClock bounds what the median of the peers' clocks showed when the steady clock showed 0. It thus reveals a jump

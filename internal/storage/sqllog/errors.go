@@ -1,6 +1,7 @@
 package sqllog
 
 import (
+	"errors"
 	"fmt"
 
 	"rescind/internal/storage/durable"
@@ -29,6 +30,14 @@ const newNameCosts = "A new name starts an empty list, which gives up all logout
 	"tokens. So if the key is lost, change the secret that signs the tokens at the same time, and repeat the suspensions"
 
 var errNewerFormat = fmt.Errorf("%w: %w", sqldb.Unfit("the tables rescind_* have a newer format"), durable.ErrFormat)
+
+var errNoClusterRow = errors.New("rescind_clusters lacks the row of this list")
+
+// These errors say why a replica has no lease.
+var (
+	errNotReading   = errors.New("this replica has not loaded its list yet, or has stopped")
+	errUnregistered = errors.New("logouts may not wait for this replica, because it cannot renew its registration")
+)
 
 // NeedsOperator reports whether err is more than a database that is slow or unreachable.
 func NeedsOperator(err error) bool { return sqldb.NeedsOperator(err) }

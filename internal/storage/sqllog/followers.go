@@ -17,19 +17,13 @@ import (
 // A read is a proof only if the row was stored before the read began. A logout that has not seen the row was then
 // committed before that read, which finds it.
 
-// followersGrace is how long logouts keep waiting after the row has gone. If a restore has removed the row, the
-// replicas that send proofs notice that within this time.
-const followersGrace = listEvery + maxPause
-
 // followers is the state with which a replica proves its reads.
 type followers struct {
 	feed lease.Feed    // The feed is nil unless the replica listens for followers.
 	wake chan struct{} // A signal makes keepFollowersRow look at once.
 
 	// The lane Log.reading guards these fields.
-	ownRead   uint64 // The reader has taken this many of this replica's records.
-	wasListed bool   // The latest listing had the row.
-	goneAt    moment // A listing first lacked the row at this time.
+	ownRead uint64 // The reader has taken this many of this replica's records.
 
 	mu        sync.Mutex // mu guards the fields below.
 	wantedAt  moment     // A follower last asked for proofs at this time.
@@ -81,11 +75,12 @@ func (l *Log) keepFollowersRow(ctx context.Context) {
 
 func (l *Log) renewFollowersRow(ctx context.Context) {
 	var row registration // Older replicas read the row's lead as a peer's clock lead, so it must be accurate.
-	l.Registry.own.change(func() { row.lead = l.Registry.own.clock.measured })
+	l.Registry.ownRow.change(func() { row.lead = l.Registry.ownRow.clock.measured })
 
 	began := l.cfg.Steady()
 	err := l.writing.do(ctx, func() error {
-		_, err := l.db.exec(ctx, registerPeer, int64(followersNode), l.cfg.seal(row.encode()), int64(Lease.Seconds()))
+		data := l.cfg.seal(row.encode())
+		_, err := l.db.exec(ctx, registerPeer, int64(followersNode), data, int64(Lease.Seconds()), l.cfg.KeyCheck[:])
 		return err
 	})
 	ended := l.cfg.Steady()
@@ -114,17 +109,18 @@ func (f *followers) markMissing(at time.Duration) {
 	}
 }
 
-// noteListing records whether a read of rescind_peers has found the row, and reports whether logouts must wait for
-// followers. The caller holds the lane for reading.
-func (f *followers) noteListing(isListed bool, began time.Duration) (mustWait bool) {
+// noteListing records whether a read of rescind_peers has found the row.
+func (f *followers) noteListing(isListed bool, began time.Duration) {
 	if !isListed {
 		f.markMissing(began)
 	}
-	if f.wasListed && !isListed {
-		f.goneAt = momentOf(began)
+}
+
+// noteLate lets the followers' checks stop waiting.
+func (f *followers) noteLate() {
+	if f.feed != nil {
+		f.feed.NoteLate()
 	}
-	f.wasListed = isListed
-	return isListed || f.goneAt.isAfter(began-followersGrace)
 }
 
 // noteRewind notes that the reader starts again at the first row. The list may hold records that the log lacks, so no
@@ -145,30 +141,39 @@ func (l *Log) feedRow(row place, e entry) {
 	if isOwn {
 		f.ownRead = max(f.ownRead, e.own)
 	}
-	if f.feed == nil || l.recovery.isInProgress() {
+	if f.feed == nil {
 		return
 	}
 
-	isOwnNews := isOwn && e.kind != kindCopy
+	isOwnNews := isOwn && !l.isRepeat(e)
 	if isOwnNews || !l.reader.isFollowing {
 		f.feed.Append(e.records...)
 	}
-	f.feed.NoteRow(row.named())
+	if !l.recovery.isInProgress() {
+		f.feed.NoteRow(row.named())
+	}
 }
 
 // feedRead reports the end of a read. The caller holds the lane for reading.
-func (l *Log) feedRead(isComplete, isLate bool) {
+func (l *Log) feedRead(v verdict) {
 	f := &l.followers
-	switch {
-	case f.feed == nil:
-	case isLate || l.IsReplaced():
-		f.feed.NoteLate()
-	case isComplete:
+	if f.feed == nil {
+		return
+	}
+
+	if v.isComplete {
 		read := l.describeRead()
+		read.IsProof = read.IsProof && v.givesLease
 		if read.Last.Number > 0 && !l.recovery.isInProgress() {
 			f.feed.NoteRow(read.Last) // A recovery may have ended since the reader took this row.
 		}
 		f.feed.NoteRead(read)
+	}
+
+	// The followers must not wait for leases that do not come.
+	isUnleased := v.isComplete && !v.givesLease
+	if v.isLate || isUnleased {
+		f.feed.NoteLate()
 	}
 }
 

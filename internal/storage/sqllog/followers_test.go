@@ -25,6 +25,7 @@ func (w *world) startParent() *parentNode {
 	p := new(parentNode)
 	_, err := w.tryStart(1, func(n *node) {
 		p.node = n
+		n.onNews = func(records []rescind.Record) { p.fed = append(p.fed, records...) }
 		n.ProveTo(p)
 	})
 	if err != nil {
@@ -65,11 +66,6 @@ func (p *parentNode) askFor(d time.Duration) []lease.Read {
 		p.wanted()
 	}
 	return p.recorded().proofs[before:]
-}
-
-func (n *node) logoutWaits() bool {
-	_, isComplete := n.CurrentPeers(n.world.t.Context())
-	return !isComplete
 }
 
 func TestLogoutsWaitWhileProofsAreSent(t *testing.T) {
@@ -143,17 +139,83 @@ func TestLogoutsKeepWaitingWhenTheFollowersRowIsLost(t *testing.T) {
 	})
 }
 
+// The parent has no checks of its own.
 func TestFollowersAreToldOfAnOutage(t *testing.T) {
+	for name, spoil := range badDatabases {
+		inWorld(t, func(t *testing.T, w *world) {
+			parent := w.startParent()
+			time.Sleep(meetFor + readEvery/2)
+			if parent.recorded().isLate || parent.Promise() != nil {
+				t.Errorf("a healthy parent is late: %v", parent.Promise())
+			}
+
+			w.change(func() { spoil(parent.node) })
+			time.Sleep(time.Second)
+			if !parent.recorded().isLate || parent.Promise() == nil {
+				t.Errorf("the database has been %s for a second, and the parent is not late", name)
+			}
+
+			w.change(func() {
+				parent.failure = nil
+				parent.latency = time.Millisecond
+			})
+			time.Sleep(time.Minute)
+			if parent.recorded().isLate || parent.Promise() != nil {
+				t.Errorf("the database is no longer %s, and the parent stays late: %v", name, parent.Promise())
+			}
+		})
+	}
+}
+
+// An application that keeps its pool busy makes some reads slow. The followers' checks must not wait for those.
+func TestFollowersAreToldOfASlowReadBeforeTheirLeaseEnds(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		parent := w.startParent()
-		for _, failure := range []error{nil, errDown, nil} {
-			w.change(func() { parent.failure = failure })
-			parent.askFor(2 * maxPause)
-			if isLate := parent.recorded().isLate; isLate != (failure != nil) {
-				t.Errorf("with the error %v, the parent is late: %v", failure, isLate)
+		for round := range 5 {
+			time.Sleep(3 * time.Second)
+			thaw := parent.freeze()
+			_, readAt := parent.Held()
+			time.Sleep(readAt + leaseFor - parent.cfg.Steady())
+			if isLate := parent.recorded().isLate; isLate != (round > 0) {
+				t.Errorf("when the lease ends in round %d, the parent is late: %v", round, isLate)
 			}
+			time.Sleep(readEvery)
+			thaw()
 		}
 	})
+}
+
+// A follower may resume from a row that was appended after the loss. It then lacks what the parent had before.
+func TestWrittenBackRowsGoIntoTheFeed(t *testing.T) {
+	for _, isOwn := range []bool{true, false} {
+		inWorld(t, func(t *testing.T, w *world) {
+			parent := w.startParent()
+			other := w.start()
+			time.Sleep(time.Second)
+			dump := w.dump()
+			logout := other.commit(records(0, 1))
+			time.Sleep(time.Second)
+
+			slow := parent.node
+			if isOwn {
+				slow = other
+			}
+			thaw := slow.freeze()
+			time.Sleep(readEvery)
+			w.restore(dump)
+			w.change(func() { parent.fed = nil })
+			time.Sleep(5 * time.Second)
+			thaw()
+			time.Sleep(5 * time.Second)
+
+			if rewritten := parent.Stats().Rewritten; (rewritten > 0) != isOwn {
+				t.Fatalf("the parent has written %d records back", rewritten)
+			}
+			if fed := parent.recorded().fed; !slices.Equal(fed, logout) {
+				t.Errorf("after the loss, the feed got %v; the parent wrote the row: %v", fed, isOwn)
+			}
+		})
+	}
 }
 
 func TestFeedGetsLoadedAndOwnRows(t *testing.T) {

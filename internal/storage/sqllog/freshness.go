@@ -2,6 +2,7 @@ package sqllog
 
 import (
 	"log/slog"
+	"math"
 	"time"
 
 	"rescind/internal/freshness"
@@ -10,17 +11,28 @@ import (
 
 // A check waits for a fresh read, unless the database is late; see package freshness.
 //
-// A read is fresh if it is complete and began at most FreshFor before the check. The database becomes late when a read
+// A read is fresh if it is complete and began at most leaseFor before the check. The database becomes late when a read
 // fails, when a check has waited too long, or when a read is slow soon after other trouble. It is late until a read is
 // punctual. A read that a freeze has interrupted counts as neither slow nor failed.
+//
+// A fresh read also gives a lease, if the replica was registered throughout. A logout waits only for the replicas that
+// it finds registered, so without a lease it may return before the next read has found it.
 
 const (
-	// FreshFor is how long a complete read stays fresh, counted from its beginning.
+	// FreshFor is how long a logout waits for a replica that does not acknowledge it.
 	FreshFor = freshness.Window
+
+	// leaseFor is how long a complete read stays fresh, counted from its beginning. It allows for a writer whose clock
+	// runs faster than this replica's by a thousandth.
+	leaseFor = FreshFor - FreshFor/1000
 
 	// punctual is how long a read may take without being slow. A process that runs therefore knows that a read is slow
 	// before the previous read has stopped being fresh.
 	punctual = readEvery * 3 / 4
+
+	// hangsAfter is how long a read may take before the followers are told not to wait for it. By then a check would have
+	// given up, but a parent may have no checks of its own.
+	hangsAfter = readEvery + freshness.MaxWait
 
 	// probation is how long trouble is remembered. A database that is often slow delays checks only the first time.
 	probation = 10 * time.Second
@@ -32,24 +44,28 @@ type readFreshness struct {
 	explainDelay func() error
 	log          *slog.Logger
 	wanted       chan struct{} // A signal makes the next read begin at once.
+	onLate       func()        // This function tells the followers not to wait. It runs under the gate's lock.
 
 	// The gate's lock guards these fields.
 	read       *currentRead // The pointer is nil between reads.
 	troubleAt  moment       // The database was last slow or late at this time.
 	isReported bool         // The present lateness has been logged.
 	reports    int
+	noLease    error // This is why the latest complete read gave no lease, or nil.
+	isClosed   bool
 }
 
 // currentRead is a read that has begun.
 type currentRead struct {
-	began       time.Duration // This time is on the steady clock.
-	slowAt      time.Duration // This time is on the clock freshness.State.Ran.
-	spansFreeze bool
+	began           time.Duration // This time is on the steady clock.
+	slowAt, hangsAt time.Duration // These times are on the clock freshness.State.Ran.
+	spansFreeze     bool
 }
 
-func (f *readFreshness) init(cfg Config, explainDelay func() error) {
+func (f *readFreshness) init(cfg Config, explainDelay func() error, onLate func()) {
 	f.gate = freshness.NewGate(cfg.Steady, f)
 	f.explainDelay = explainDelay
+	f.onLate = onLate
 	f.log = cfg.Logger
 	f.wanted = make(chan struct{}, 1)
 }
@@ -58,7 +74,29 @@ func (f *readFreshness) init(cfg Config, explainDelay func() error) {
 // and does not allocate. Otherwise it waits for a read, for at most 500 ms of running time.
 func (l *Log) AwaitRead() { l.freshness.gate.Await() }
 
-// Waits returns how many calls of AwaitRead have waited.
+// AwaitLease waits as AwaitRead does, and reports whether a lease covers the call's arrival. The list then holds every
+// logout that had returned before the call.
+func (l *Log) AwaitLease() bool { return l.freshness.gate.AwaitLease() }
+
+// Promise returns nil while every check refuses the tokens whose logouts have returned, and otherwise the reason.
+func (l *Log) Promise() (err error) {
+	f := &l.freshness
+	f.gate.Change(func(s *freshness.State) {
+		switch {
+		case !s.IsEnabled:
+			err = errNotReading
+		case s.Lateness != nil:
+			err = s.Lateness
+		case f.noLease != nil:
+			err = f.noLease
+		case s.Now > s.FreshUntil+freshness.MaxWait: // An idle replica has no check that gives up.
+			err = f.explainDelay()
+		}
+	})
+	return err
+}
+
+// Waits returns how many calls of AwaitRead and AwaitLease have waited.
 func (l *Log) Waits() uint64 { return l.freshness.gate.Waits() }
 
 // enable lets checks wait from now on. The reads of a replica's start take long, so it forgets their lateness.
@@ -69,16 +107,20 @@ func (f *readFreshness) enable() {
 	})
 }
 
-// disable releases the waiting checks, and stops the ticker.
-func (f *readFreshness) disable() {
-	f.gate.Change(func(s *freshness.State) { s.IsEnabled = false })
+// close ends the lease for good, releases the waiting checks, and stops the ticker.
+func (f *readFreshness) close() {
+	f.gate.Change(func(s *freshness.State) {
+		f.isClosed = true
+		s.IsEnabled = false
+		s.LeasedUntil = 0
+	})
 }
 
 // beginRead notes that a read begins, and returns the time.
 func (f *readFreshness) beginRead() (began time.Duration) {
 	f.gate.Change(func(s *freshness.State) {
 		began = s.Now
-		f.read = &currentRead{began: began, slowAt: s.Ran + punctual}
+		f.read = &currentRead{began: began, slowAt: s.Ran + punctual, hangsAt: s.Ran + hangsAfter}
 		select {
 		case <-f.wanted: // This read is the wanted one.
 		default:
@@ -87,13 +129,27 @@ func (f *readFreshness) beginRead() (began time.Duration) {
 	return began
 }
 
-// endRead takes the result of the read that has begun, and reports whether the database is then late.
-func (f *readFreshness) endRead(err error) (isLate bool) {
+// verdict is what a read has achieved.
+type verdict struct {
+	isComplete bool
+	givesLease bool
+	isLate     bool // The database is late, now that the read has ended.
+}
+
+// endRead takes the result of the read that has begun. unregistered says why logouts may have overlooked this replica
+// during that read, or is nil.
+func (f *readFreshness) endRead(err, unregistered error) (v verdict) {
+	v.isComplete = err == nil
 	f.gate.Change(func(s *freshness.State) {
 		read := f.read
 		f.read = nil
-		if err == nil {
-			s.FreshUntil = read.began + FreshFor
+		if v.isComplete {
+			s.FreshUntil = read.began + leaseFor
+			f.noteRegistration(s, unregistered)
+			v.givesLease = unregistered == nil && !f.isClosed
+		}
+		if v.givesLease {
+			s.LeasedUntil = s.FreshUntil
 		}
 
 		switch {
@@ -105,12 +161,22 @@ func (f *readFreshness) endRead(err error) (isLate bool) {
 		default:
 			s.Lateness = nil
 		}
-		isLate = s.IsEnabled && s.Lateness != nil
+		v.isLate = s.IsEnabled && s.Lateness != nil
 	})
 	if err != nil {
 		f.gate.Wake() // The checks may want another read.
 	}
-	return isLate
+	return v
+}
+
+// noteRegistration logs when a running replica's reads stop giving leases.
+func (f *readFreshness) noteRegistration(s *freshness.State, unregistered error) {
+	hasLostLease := s.IsEnabled && f.noLease == nil && unregistered != nil
+	if hasLostLease {
+		f.log.Warn("this replica has no lease; until it has registered again, a token may pass here and at its "+
+			"followers just after its logout", "error", unregistered)
+	}
+	f.noLease = unregistered
 }
 
 // Hurry asks for a read, unless one is under way.
@@ -139,6 +205,10 @@ func (f *readFreshness) Review(s *freshness.State) (needsTicks bool) {
 	if isSlow && isOnProbation {
 		f.GiveUp(s)
 	}
+	if f.read != nil && s.Ran > f.read.hangsAt {
+		f.read.hangsAt = math.MaxInt64
+		f.onLate()
+	}
 
 	isLate := s.IsEnabled && s.Lateness != nil
 	isStaleByNextTick := s.Now+freshness.TickEvery > s.FreshUntil
@@ -151,6 +221,7 @@ func (f *readFreshness) Review(s *freshness.State) (needsTicks bool) {
 func (f *readFreshness) setLate(s *freshness.State, cause error) {
 	if s.Lateness == nil {
 		f.isReported = false
+		f.onLate()
 	}
 	s.Lateness = cause
 	f.troubleAt = momentOf(s.Now)

@@ -209,7 +209,7 @@ func nodeParameters() string {
 // announceIfDue appends the row that makes the other replicas of a large fleet read this replica's registration, if a
 // renewal has asked for that.
 func (r *Registry) announceIfDue(ctx context.Context, announce func(context.Context, kind) (isDone bool)) {
-	o := &r.own
+	o := &r.ownRow
 	var due kind
 	o.change(func() {
 		due = o.announcement

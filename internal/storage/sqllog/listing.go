@@ -34,8 +34,8 @@ type listing struct {
 	// former holds the origins that a large fleet has dropped last.
 	former []uint64
 
-	hasSelf      bool // The read has covered the whole table, and has found this replica's row.
-	hasFollowers bool // Logouts must wait for followers.
+	isWhole      bool // The read has covered the whole table.
+	hasFollowers bool // The read has found the row of followersNode.
 
 	ahead    time.Duration // The fastest clock of the peers is this far ahead of this replica's, or 0.
 	median   medianClock
@@ -94,10 +94,14 @@ func (r *peerRows) compareWith(previous *listing) (hasNewPeer, hasNewRenewal boo
 // after returns the listing that follows l after a query. canRenew is false if this replica's own renewals fail. The
 // others' then probably fail too, so a missing row does not show that its replica has stopped.
 func (l *listing) after(rows *peerRows, now time.Duration, canRenew bool) *listing {
-	next := &listing{peers: rows.peers, former: l.former, replaced: make(chan struct{})}
-	if rows.covers == nil {
-		next.hasSelf = rows.hasSelf
-	} else {
+	next := &listing{
+		peers:        rows.peers,
+		former:       l.former,
+		isWhole:      rows.covers == nil,
+		hasFollowers: rows.hasFollowers,
+		replaced:     make(chan struct{}),
+	}
+	if !next.isWhole {
 		var dropped []uint64
 		next.peers, dropped = l.peersAfter(rows, now, canRenew)
 		next.former = append(next.former, dropped...) // Earlier listings do not see the appended part.

@@ -72,12 +72,11 @@ type Log struct {
 	reading, writing lane
 	reader           reader
 
-	own                 atomic.Uint64 // The log holds this many of the records that this replica has accepted.
-	outage              outage
-	cluster             atomic.Pointer[clusterRow] // The pointer is nil until Load has read the row.
-	hasOtherKeyOrFormat atomic.Bool                // The cluster's row has changed, as after a restore.
-	isReplaced          atomic.Bool
-	missesTable         atomic.Bool // A statement has found one of LogTables missing.
+	own         atomic.Uint64 // The log holds this many of the records that this replica has accepted.
+	outage      outage
+	cluster     atomic.Pointer[clusterRow] // The pointer is nil until Load has read the row.
+	mismatch    atomic.Pointer[error]      // The pointer is nil unless that row now has another key or format.
+	missesTable atomic.Bool                // A statement has found one of LogTables missing, or the cluster's row.
 
 	progress  atomic.Pointer[progress] // The pointer is never nil.
 	failure   atomic.Pointer[failure]  // The pointer is nil while the latest read is complete.
@@ -115,11 +114,11 @@ func open(cfg Config, db database) *Log {
 		claims:   make(chan claim),
 		appends:  telemetry.NewHistogram(durable.SyncBounds),
 	}
-	l.db = tableWatcher{database: db, log: l}
+	l.db = tableGuard{database: db, log: l}
 	l.closed, l.close = context.WithCancelCause(context.Background())
 	l.outage.changed = make(chan struct{})
 	l.progress.Store(&progress{})
-	l.freshness.init(cfg, db.ExplainDelay)
+	l.freshness.init(cfg, db.ExplainDelay, l.followers.noteLate)
 	l.Registry = newRegistry(&l.cfg, l.db, l.writing, l.identity.Origin)
 	l.Registry.followers = &l.followers
 	l.recovery.init()
@@ -193,7 +192,7 @@ const maxPause = time.Second
 func (l *Log) Close() error {
 	l.closing.Do(func() {
 		l.close(durable.ErrClosed)
-		l.freshness.disable()
+		l.freshness.close()
 		if l.cluster.Load() != nil && !l.cfg.IsVisitor {
 			l.Registry.unregister()
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -387,20 +388,46 @@ func TestNewerRowStopsTheReader(t *testing.T) {
 	})
 }
 
+// A commit or a renewal may come before the replica has noticed the other installation's dump. A row of the log would
+// be unreadable there, and would stop that installation's next start.
 func TestTablesOfAnotherKeyAreLeftAlone(t *testing.T) {
+	for _, commitAfter := range []time.Duration{0, time.Second} {
+		inWorld(t, func(t *testing.T, w *world) {
+			n := w.start()
+			time.Sleep(readEvery / 2)
+			foreign := w.dump()
+			foreign.Cluster.KeyCheck = []byte("another key")
+			foreign.Log = []sqlmodel.Row{{Seq: 1, ID: 1, Data: []byte("theirs")}}
+			clear(foreign.Peers)
+			w.restore(foreign)
+
+			n.ownRow.change(func() { n.ownRow.isAsked = true })
+			signal(n.ownRow.wake)
+			time.Sleep(commitAfter)
+			ctx, cancel := context.WithTimeout(t.Context(), 5*trimAfter)
+			defer cancel()
+			err := n.Commit(ctx, durable.Batch{Records: records(0, 1)})
+			_, _, claimErr := n.Claim(t.Context(), useOf(time.Hour))
+			if !errors.Is(err, errOtherKey) || claimErr == nil || !errors.Is(n.Promise(), errOtherKey) {
+				t.Errorf("the commit ends with %v, the claim with %v, and the promise with %v", err, claimErr, n.Promise())
+			}
+			n.stop()
+			if found := w.dump(); !reflect.DeepEqual(found, foreign) {
+				t.Errorf("the tables have changed to %+v", found)
+			}
+		})
+	}
+}
+
+func TestCommitWritesTheClustersRowBack(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
-		foreign := w.dump()
-		foreign.Cluster.KeyCheck = []byte("another key")
-		foreign.Log = []sqlmodel.Row{{Seq: 1, ID: 1, Data: []byte("theirs")}}
-		w.restore(foreign)
-		time.Sleep(time.Second)
-		ctx, cancel := context.WithTimeout(t.Context(), 5*trimAfter)
-		defer cancel()
-		err := n.Commit(ctx, durable.Batch{Records: records(0, 1)})
-		if rows := len(w.dump().Log); !errors.Is(err, errOtherKey) || rows != 1 {
-			t.Errorf("the commit ends with %v, and the log has %d rows", err, rows)
+		w.change(func() { w.Cluster = sqlmodel.Cluster{} })
+		var logout []rescind.Record
+		if d := lasts(func() { logout = n.commit(records(0, 1)) }); d > time.Second {
+			t.Errorf("the commit takes %v", d)
 		}
+		w.wantStored(logout)
 	})
 }
 

@@ -63,13 +63,13 @@ func (m *maintenance) finish(ctx context.Context) {
 	if !isTrusted {
 		return
 	}
-	if m.ReadTrouble() != nil || m.hasOtherKeyOrFormat.Load() {
+	if m.ReadTrouble() != nil || m.knownMismatch() != nil {
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	_, _ = m.write(ctx, saveClock, m.sealClock(clock)) // With an older clock, records are only kept for longer.
+	_, _ = m.write(ctx, saveClock, m.sealClock(clock), m.cfg.KeyCheck[:]) // An older clock only keeps records longer.
 	m.keepKey(ctx)
 }
 
@@ -112,7 +112,7 @@ func (m *maintenance) work(ctx context.Context) error {
 
 // tidy stores the expiry clock, deletes the expired rows, and makes sure that the key is stored.
 func (m *maintenance) tidy(ctx context.Context, clock durable.Clock) error {
-	if _, err := m.write(ctx, saveClock, m.sealClock(clock)); err != nil {
+	if _, err := m.write(ctx, saveClock, m.sealClock(clock), m.cfg.KeyCheck[:]); err != nil {
 		return err
 	}
 	if err := m.deleteExpired(ctx, clock.Confirmed); err != nil {

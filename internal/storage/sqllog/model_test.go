@@ -103,6 +103,9 @@ type node struct {
 	set   storetest.Set
 	ahead time.Duration // The expiry clock is this far ahead.
 
+	// onNews takes the merged records that the engine would pass on to followers. It is called with the world locked.
+	onNews func([]rescind.Record)
+
 	blocksRenewals bool // Each renewal times out, as behind a lock.
 
 	skipped  atomic.Int64 // The steady clock has jumped this far, as it does over a freeze.
@@ -121,6 +124,9 @@ type node struct {
 
 // answerGrace is how long package sqldb lets a statement outlive its context.
 const answerGrace = time.Second
+
+// blockedFor is how long package sqldb waits for a statement that is blocked again and again.
+const blockedFor = 8 * time.Second
 
 var errDown = errors.New("the database is down")
 
@@ -142,6 +148,9 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 		err = n.failure
 		if time.Now().Before(n.world.downUntil) {
 			err = errDown
+		} else if (s == registerPeer || s == renewPeer) && n.blocksRenewals {
+			wait = blockedFor
+			err = errDown
 		} else if err == nil {
 			changed, rows, err = n.world.run(s, args)
 			n.rowsRead += len(rows)
@@ -149,10 +158,6 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 		if (s == insertClaim || s == raiseClaim) && changed > 0 && n.claimLatency > 0 {
 			wait = n.claimLatency
 			n.claimLatency = 0
-		}
-		if s == registerPeer && n.blocksRenewals {
-			wait = 8 * time.Second
-			err = errDown
 		}
 		if s == n.lose && s != createTables {
 			n.lose = createTables
@@ -215,8 +220,11 @@ func (*node) UnsafeSetting(context.Context) (string, error) { return "", nil }
 func (*node) closeSpareConnection(context.Context)          {}
 func (*node) ExplainDelay() error                           { return sqldb.ErrNoAnswer }
 
-func (n *node) Merge(records []rescind.Record, _ bool) {
+func (n *node) Merge(records []rescind.Record, isCopy bool) {
 	n.world.change(func() {
+		if !isCopy && n.onNews != nil {
+			n.onNews(records)
+		}
 		for _, r := range records {
 			n.set.Join(r)
 		}
@@ -304,7 +312,7 @@ func records(first, count int) (all []rescind.Record) {
 }
 
 func (n *node) commit(all []rescind.Record) []rescind.Record {
-	n.Merge(all, false)
+	n.Merge(all, true)
 	if err := n.Commit(n.world.t.Context(), durable.Batch{Records: all}); err != nil {
 		n.world.t.Error(err)
 	}

@@ -21,7 +21,7 @@ var mysql = map[statement]string{
 	readCluster: `SELECT format, id, key_check, clock, UNIX_TIMESTAMP() FROM rescind_clusters
 		WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
 	insertCluster: `INSERT INTO rescind_clusters (cluster, format, id, key_check, clock) VALUES ($1, $2, $3, $4, $5)`,
-	saveClock:     `UPDATE rescind_clusters SET clock = $2 WHERE cluster = $1`,
+	saveClock:     `UPDATE rescind_clusters SET clock = $2 WHERE cluster = $1 AND key_check = $3`,
 	readOtherNames: `SELECT cluster FROM rescind_clusters WHERE cluster <> $1 AND ` + sqldb.MySQLIsPrimary + `
 		ORDER BY cluster LIMIT 5`,
 
@@ -30,9 +30,9 @@ var mysql = map[statement]string{
 	lastRow: `SELECT COALESCE(MAX(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + sqldb.MySQLIsPrimary,
 	// The row that was the last one must still exist. After a compaction or a restore, the next number may be free
 	// without being the log's end. Finding that row locks no gap.
-	appendRow: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, $4 + 1, $2, $3
-		FROM (SELECT 1) AS one LEFT JOIN rescind_log AS previous ON previous.cluster = $1 AND previous.seq = $4
-		WHERE (previous.seq IS NOT NULL OR $4 = 0) AND ` + sqldb.MySQLCommits,
+	appendRow: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, $5 + 1, $2, $3
+		FROM rescind_clusters AS own LEFT JOIN rescind_log AS previous ON previous.cluster = $1 AND previous.seq = $5
+		WHERE own.cluster = $1 AND own.key_check = $4 AND (previous.seq IS NOT NULL OR $5 = 0) AND ` + sqldb.MySQLCommits,
 	readRows: `SELECT seq, id, CASE WHEN seq > $2 THEN data END FROM rescind_log
 		WHERE cluster = $1 AND seq >= $2 AND ` + sqldb.MySQLIsPrimary + ` ORDER BY seq LIMIT ` + stepText,
 	firstRow: `SELECT COALESCE(MIN(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + sqldb.MySQLIsPrimary,
@@ -40,8 +40,11 @@ var mysql = map[statement]string{
 	deleteRows: `DELETE covered FROM rescind_log AS covered JOIN rescind_log AS anchor
 		ON anchor.cluster = $1 AND anchor.seq = $3 AND anchor.id = $4 WHERE covered.cluster = $1 AND covered.seq <= $2`,
 
-	registerPeer: `INSERT INTO rescind_peers (cluster, node, data, expires) VALUES ($1, $2, $3, UNIX_TIMESTAMP() + $4)
+	registerPeer: `INSERT INTO rescind_peers (cluster, node, data, expires)
+		VALUES ((SELECT cluster FROM rescind_clusters WHERE cluster = $1 AND key_check = $5), $2, $3, UNIX_TIMESTAMP() + $4)
 		ON DUPLICATE KEY UPDATE data = $3, expires = UNIX_TIMESTAMP() + $4`,
+	renewPeer: `UPDATE rescind_peers SET data = $3, expires = UNIX_TIMESTAMP() + $4
+		WHERE cluster = $1 AND node = $2 AND expires > UNIX_TIMESTAMP()`,
 	readPeers:     mysqlReadPeers,
 	readPeersFrom: mysqlReadPeers + ` AND node >= $2 ORDER BY node LIMIT ` + peersPageText,
 	readSomePeers: mysqlReadPeers + ` AND node IN (` + nodeParameters() + `)`,

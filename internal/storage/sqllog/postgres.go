@@ -23,12 +23,13 @@ var postgres = map[statement]string{
 		WHERE cluster = $1 AND ` + sqldb.PostgresIsPrimary,
 	insertCluster: `INSERT INTO rescind_clusters (cluster, format, id, key_check, clock) VALUES ($1, $2, $3, $4, $5)
 		ON CONFLICT (cluster) DO NOTHING`,
-	saveClock: `UPDATE rescind_clusters SET clock = $2 WHERE cluster = $1`,
+	saveClock: `UPDATE rescind_clusters SET clock = $2 WHERE cluster = $1 AND key_check = $3`,
 	readOtherNames: `SELECT cluster FROM rescind_clusters WHERE cluster <> $1 AND ` + sqldb.PostgresIsPrimary + `
 		ORDER BY cluster LIMIT 5`,
 
 	appendRow: `INSERT INTO rescind_log (cluster, seq, id, data)
 		SELECT $1::text, COALESCE(MAX(seq), 0) + 1, $2::bigint, $3::bytea FROM rescind_log WHERE cluster = $1::text
+		HAVING EXISTS (SELECT FROM rescind_clusters WHERE cluster = $1::text AND key_check = $4::bytea)
 		ON CONFLICT (cluster, seq) DO NOTHING` + sqldb.PostgresDurably,
 	// The subqueries hide both numbers from the planner. It would otherwise plan each read again, and in a table without
 	// statistics it would sort all remaining rows for each step.
@@ -40,8 +41,11 @@ var postgres = map[statement]string{
 		AND EXISTS (SELECT FROM rescind_log WHERE cluster = $1 AND seq = $3 AND id = $4)`,
 
 	registerPeer: `INSERT INTO rescind_peers (cluster, node, data, expires)
-		VALUES ($1, $2, $3, ` + sqldb.PostgresNow + ` + $4)
+		SELECT cluster, $2::bigint, $3::bytea, ` + sqldb.PostgresNow + ` + $4
+		FROM rescind_clusters WHERE cluster = $1 AND key_check = $5
 		ON CONFLICT (cluster, node) DO UPDATE SET data = excluded.data, expires = excluded.expires`,
+	renewPeer: `UPDATE rescind_peers SET data = $3, expires = ` + sqldb.PostgresNow + ` + $4
+		WHERE cluster = $1 AND node = $2 AND expires > ` + sqldb.PostgresNow,
 	readPeers:     postgresReadPeers,
 	readPeersFrom: postgresReadPeers + ` AND node >= $2 ORDER BY node LIMIT (SELECT ` + peersPageText + `)`,
 	readSomePeers: postgresReadPeers + ` AND node IN (` + nodeParameters() + `)`,

@@ -34,7 +34,15 @@ func (l *Log) Clock() durable.Clock { return l.cluster.Load().clock }
 
 // IsReplaced reports whether a list with another stored key has taken the place of this replica's. The application's
 // logouts then go to that list, which this replica cannot read, so this replica must not answer checks.
-func (l *Log) IsReplaced() bool { return l.isReplaced.Load() }
+func (l *Log) IsReplaced() bool { return errors.Is(l.knownMismatch(), errReplaced) }
+
+// knownMismatch returns why the cluster's row did not suit this replica when it was last read, or nil.
+func (l *Log) knownMismatch() error {
+	if mismatch := l.mismatch.Load(); mismatch != nil {
+		return *mismatch
+	}
+	return nil
+}
 
 func (l *Log) sealClock(c durable.Clock) []byte {
 	plain := appendNumbers(nil, uint64(c.Confirmed))
@@ -168,16 +176,14 @@ func (l *Log) readCluster(ctx context.Context) error {
 		return errNotReadBack
 	}
 
-	mismatch := l.checkFormatAndKey(storedFormat, keyCheck)
-	isReplaced := errors.Is(mismatch, errReplaced)
-	wasReplaced := l.isReplaced.Swap(isReplaced)
-	if isReplaced && !wasReplaced {
-		l.cfg.Logger.Error(mismatch.Error())
-	}
-	l.hasOtherKeyOrFormat.Store(mismatch != nil)
-	if mismatch != nil {
+	if mismatch := l.checkFormatAndKey(storedFormat, keyCheck); mismatch != nil {
+		isNew := l.mismatch.Swap(&mismatch) == nil
+		if isNew && errors.Is(mismatch, errReplaced) {
+			l.cfg.Logger.Error(mismatch.Error())
+		}
 		return mismatch
 	}
+	l.mismatch.Store(nil)
 
 	c.clock = l.unsealClock(clock)
 	c.now = rescind.MillisOf(time.Unix(now, 0))
@@ -199,25 +205,33 @@ func (l *Log) checkFormatAndKey(storedFormat int64, keyCheck []byte) error {
 	return errOtherKey
 }
 
-// tableWatcher is a database that notes in Log.missesTable when a statement misses one of LogTables.
-type tableWatcher struct {
+// tableGuard is a database that stores nothing in a list which is known to have another key or format. It also notes in
+// Log.missesTable when a statement misses one of LogTables, or the cluster's row.
+type tableGuard struct {
 	database
 	log *Log
 }
 
-func (w tableWatcher) exec(ctx context.Context, s statement, args ...any) (int64, error) {
-	changed, err := w.database.exec(ctx, s, args...)
-	return changed, w.note(s, err)
+func (g tableGuard) exec(ctx context.Context, s statement, args ...any) (int64, error) {
+	if mismatch := g.log.knownMismatch(); mismatch != nil && s.addsToList() {
+		return 0, mismatch
+	}
+	changed, err := g.database.exec(ctx, s, args...)
+	if isRefused := s == registerPeer && err == nil && changed == 0; isRefused {
+		g.log.missesTable.Store(true)
+		return 0, errNoClusterRow
+	}
+	return changed, g.note(s, err)
 }
 
-func (w tableWatcher) query(ctx context.Context, s statement, args, columns []any, each func() error) (int, error) {
-	rows, err := w.database.query(ctx, s, args, columns, each)
-	return rows, w.note(s, err)
+func (g tableGuard) query(ctx context.Context, s statement, args, columns []any, each func() error) (int, error) {
+	rows, err := g.database.query(ctx, s, args, columns, each)
+	return rows, g.note(s, err)
 }
 
-func (w tableWatcher) note(s statement, err error) error {
+func (g tableGuard) note(s statement, err error) error {
 	if s.usesLogTables() && errors.Is(err, sqldb.ErrNoTable) {
-		w.log.missesTable.Store(true)
+		g.log.missesTable.Store(true)
 	}
 	return err
 }

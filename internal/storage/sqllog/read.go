@@ -27,6 +27,9 @@ type reader struct {
 	mustPrepare bool // The next read must first check the tables.
 	positions   positions
 
+	// unregistered is the result of Registry.checkRegistered before the latest page.
+	unregistered error
+
 	pass
 }
 
@@ -120,8 +123,7 @@ func (l *Log) poll(ctx context.Context) error {
 			l.failure.Store(&failure{since: since, cause: err})
 		}
 
-		isLate := l.freshness.endRead(err)
-		l.feedRead(err == nil, isLate)
+		l.feedRead(l.freshness.endRead(err, l.reader.unregistered))
 		return err
 	})
 }
@@ -162,18 +164,23 @@ func (l *Log) readToEnd(ctx context.Context) error {
 	r := &l.reader
 	expected := l.recovery.confirmedRows()
 	for {
-		if r.mustPrepare || l.missesTable.Load() {
-			if err := l.prepare(ctx); err != nil {
+		if r.mustPrepare || l.missesTable.Load() || l.knownMismatch() != nil {
+			err := l.prepare(ctx)
+			if r.isFollowing { // The tables may have lost the registrations too.
+				l.Registry.doubt()
+			}
+			if err != nil {
 				return err
 			}
 			r.mustPrepare = false
-			l.Registry.own.markMissing()
+			l.Registry.ownRow.markMissing()
 			l.followers.markMissing(l.cfg.Steady())
 		}
 
 		// Register before reading. If a logout did not see this registration, and so does not wait for this replica,
 		// then that logout was committed before the read below, which finds it.
 		l.Registry.keepRegistered(ctx, !r.isFollowing)
+		r.unregistered = l.Registry.checkRegistered()
 		if err := l.Registry.checkCapacity(!r.isFollowing); err != nil {
 			return err
 		}
@@ -291,8 +298,7 @@ func (l *Log) takeEntry(row place, e entry) error {
 
 	isInList := isOwn && r.isFollowing
 	if len(e.records) > 0 && !isInList {
-		isCopy := e.kind == kindCopy || isRecovering
-		r.merge(e.records, isCopy)
+		r.merge(e.records, l.isRepeat(e))
 	}
 	l.recovery.noteRecords(e.records)
 
@@ -312,6 +318,17 @@ func (l *Log) takeEntry(row place, e entry) error {
 		return l.takeCopyEnd(row, e)
 	}
 	return nil
+}
+
+// isRepeat reports whether the row that the reader is taking only repeats what earlier rows held.
+//
+// A row that is written back is no repeat, even if the list has its records. A follower may have resumed from a row
+// that was appended after the loss, and then lacks them.
+func (l *Log) isRepeat(e entry) bool {
+	if e.kind == kindWriteBack {
+		return false
+	}
+	return e.kind == kindCopy || l.recovery.isRereading()
 }
 
 // isTakingNewRow reports whether the row that the reader is taking was written just now.

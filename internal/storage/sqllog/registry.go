@@ -15,6 +15,9 @@ const (
 
 	// meetFor is how long after its start a replica reads that more often, while it waits for a peer's renewal.
 	meetFor = 5 * time.Second
+
+	// doubtFor is how long a replica may take to notice that its row is missing, and to write that row again.
+	doubtFor = listEvery + maxPause
 )
 
 // followersNode is the column node of the row by which parents announce their followers. That row is no replica.
@@ -32,7 +35,7 @@ type Registry struct {
 	origin    uint64
 	followers *followers
 
-	own     ownRow
+	ownRow  ownRow
 	wanted  chan struct{}           // A signal makes the next read of the table begin at once.
 	renewed chan struct{}           // A signal says that some peer's HasRenewed has become true.
 	begun   atomic.Uint64           // This many reads of the table have begun.
@@ -40,6 +43,8 @@ type Registry struct {
 	failure atomic.Pointer[failure] // The pointer is nil unless listing has failed since it last succeeded.
 	lookups lookups
 	starts  recentStarts
+
+	doubtedUntil atomic.Int64 // CurrentPeers is incomplete until this time on the steady clock.
 
 	// The lane Log.reading guards these fields.
 	firstListedAt, listedAt, failedAt moment
@@ -52,7 +57,7 @@ func newRegistry(cfg *Config, db database, writing lane, origin uint64) *Registr
 		db:       db,
 		writing:  writing,
 		origin:   origin,
-		own:      ownRow{wake: make(chan struct{}, 1)},
+		ownRow:   ownRow{wake: make(chan struct{}, 1)},
 		wanted:   make(chan struct{}, 1),
 		renewed:  make(chan struct{}, 1),
 		nextNode: int64(rand.Uint64()),
@@ -63,7 +68,7 @@ func newRegistry(cfg *Config, db database, writing lane, origin uint64) *Registr
 
 // failures returns what keeps this replica from renewing its row, and from listing the others. Each may be nil.
 func (r *Registry) failures() (renewing, listing *failure) {
-	return r.own.failure.Load(), r.failure.Load()
+	return r.ownRow.failure.Load(), r.failure.Load()
 }
 
 // Peers returns the other replicas that were registered a few seconds ago. In a large fleet, a replica that has stopped
@@ -79,12 +84,12 @@ func (r *Registry) IsRegistered(origin uint64) bool {
 	return isFound
 }
 
-// CurrentPeers is like Peers, but waits for a read that begins after the call. Concurrent calls share that read. It
-// returns false if ctx ends first. It also returns false if this replica's own row is missing, because the table may
-// then have lost the rows of other replicas too. It returns false if there are followers, which acknowledge nothing,
-// and at once in a large fleet.
+// CurrentPeers is like Peers, but waits for a read that begins after the call. Concurrent calls share that read.
+//
+// isComplete says that a logout may return as soon as these peers have acknowledged it. It is false if ctx ends first,
+// in a large fleet, and for doubtFor after a sign that the table may lack the row of a lease holder.
 func (r *Registry) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
-	if latest := r.latest.Load(); latest.hasFollowers || latest.isLarge {
+	if r.IsLarge() || r.isInDoubt() {
 		return nil, false
 	}
 
@@ -96,7 +101,7 @@ func (r *Registry) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool)
 			return nil, false
 		}
 		if latest.number > before {
-			return latest.peers, latest.hasSelf && !latest.hasFollowers
+			return latest.peers, latest.isWhole && !r.isInDoubt()
 		}
 		select {
 		case <-latest.replaced:
@@ -105,6 +110,11 @@ func (r *Registry) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool)
 		}
 	}
 }
+
+// doubt notes that a node may hold a lease without being listed.
+func (r *Registry) doubt() { r.doubtedUntil.Store(int64(r.cfg.Steady() + doubtFor)) }
+
+func (r *Registry) isInDoubt() bool { return int64(r.cfg.Steady()) < r.doubtedUntil.Load() }
 
 // keepRegistered makes sure that this replica is registered, and lists the others if that is due. The caller holds the
 // lane for reading. A failure does not keep the replica from reading the log.
@@ -199,7 +209,7 @@ func (r *Registry) queryPeers(ctx context.Context, s statement, args ...any) (_ 
 
 // publishPeers publishes the listing that follows from a query. The caller holds the lane for reading.
 func (r *Registry) publishPeers(rows *peerRows) {
-	own := &r.own
+	own := &r.ownRow
 	now := r.cfg.Steady()
 	previous := r.latest.Load()
 
@@ -207,7 +217,11 @@ func (r *Registry) publishPeers(rows *peerRows) {
 	next := previous.after(rows, now, own.failure.Load() == nil)
 	next.number = r.begun.Load()
 	if rows.covers == nil || rows.covers(followersNode) {
-		next.hasFollowers = r.followers.noteListing(rows.hasFollowers, rows.began)
+		r.followers.noteListing(rows.hasFollowers, rows.began)
+	}
+	// If the followers' row has just gone, the table may have lost it.
+	if rows.hasFollowers || previous.hasFollowers {
+		r.doubt()
 	}
 	own.change(func() {
 		next.ahead = own.clock.behind(next.peers)
@@ -219,7 +233,7 @@ func (r *Registry) publishPeers(rows *peerRows) {
 		}
 	})
 	if !rows.hasSelf && rows.lacks(r.origin) {
-		own.markMissing()
+		r.noteOwnRowLost()
 	}
 
 	r.failure.Store(nil)

@@ -1,23 +1,82 @@
 package sqllog
 
 import (
+	"math"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/sqlmodel"
 )
 
-// A table that has lost this replica's row may have lost the others too. A logout must not conclude that it is alone.
-func TestListingWithoutThisReplicaIsIncomplete(t *testing.T) {
+// logoutWaits reports whether a logout at n waits for FreshFor, whatever its peers acknowledge.
+func (n *node) logoutWaits() bool {
+	_, isComplete := n.CurrentPeers(n.world.t.Context())
+	return !isComplete
+}
+
+// Each loss takes the row of a replica that holds a lease. That replica takes seconds to notice.
+func TestLogoutsWaitForAReplicaWhoseRowIsLost(t *testing.T) {
+	for name, lose := range map[string]func(w *world, writer, holder *node){
+		"with all registrations": func(w *world, _, _ *node) { clear(w.Peers) },
+		"just before the writer's renewal": func(w *world, writer, _ *node) {
+			clear(w.Peers)
+			writer.ownRow.change(func() { writer.ownRow.isAsked = true })
+			signal(writer.ownRow.wake)
+		},
+		"with a row of the log": func(w *world, _, holder *node) {
+			delete(w.Peers, int64(holder.origin))
+			w.Log = w.Log[:len(w.Log)-1]
+		},
+		"by a jump of the database's clock": func(w *world, _, holder *node) {
+			delete(w.Peers, int64(holder.origin))
+			w.Lead = time.Minute
+		},
+	} {
+		inWorld(t, func(t *testing.T, w *world) {
+			writer := w.start()
+			holder := w.start()
+			time.Sleep(renewEvery + meetFor)
+			holder.logoutWaits() // The next listings are now as far off as they can be.
+			writer.logoutWaits()
+			writer.commit(records(0, 1))
+			w.change(func() { lose(w, writer, holder) })
+			time.Sleep(readEvery) // The writer needs a read to notice a lost row of the log.
+
+			for range 100 {
+				if peers, isComplete := writer.CurrentPeers(t.Context()); isComplete && len(peers) == 0 {
+					t.Fatalf("after a loss %s, a logout waits for nobody", name)
+				}
+				time.Sleep(50 * time.Millisecond)
+			}
+			if writer.logoutWaits() {
+				t.Errorf("5 s after a loss %s, logouts still wait", name)
+			}
+		})
+	}
+}
+
+// The followers of release 650ed6fa acknowledge nothing. Their parents keep a row, and write it again if it is lost.
+func TestLogoutsWaitForTheFollowersOfAnOlderParent(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		n := w.start()
-		w.start()
-		time.Sleep(readEvery * 3 / 2)
-		w.change(func() { clear(w.Peers) })
-		if peers, isComplete := n.CurrentPeers(t.Context()); isComplete {
-			t.Errorf("the peers %v count as complete", peers)
+		writer := w.start()
+		wantWaitsFor := func(d time.Duration) {
+			t.Helper()
+			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+				if !writer.logoutWaits() {
+					t.Fatal("a logout does not wait")
+				}
+			}
+		}
+
+		for round := range 10 {
+			w.change(func() { w.Peers[followersNode] = sqlmodel.Peer{Expires: math.MaxInt64} })
+			wantWaitsFor(2*doubtFor + time.Duration(round)*300*time.Millisecond)
+			w.change(func() { delete(w.Peers, followersNode) })
+			wantWaitsFor(doubtFor)
 		}
 		time.Sleep(2 * listEvery)
-		if peers, isComplete := n.CurrentPeers(t.Context()); !isComplete || len(peers) != 1 {
-			t.Errorf("after the replicas have registered again, the peers are %v (%v)", peers, isComplete)
+		if writer.logoutWaits() || len(writer.Peers()) > 0 {
+			t.Errorf("after the row has gone, logouts wait, or the peers are %v", writer.Peers())
 		}
 	})
 }

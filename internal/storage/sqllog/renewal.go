@@ -3,6 +3,7 @@ package sqllog
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,10 +65,24 @@ func (o *ownRow) mayBeGoneLocked(now time.Duration) bool {
 	return !o.renewedAt.isAfter(now - 2*renewEvery)
 }
 
+// checkRegistered returns nil if the row is stored, and will outlast a lease that begins now.
+func (r *Registry) checkRegistered() error {
+	o := &r.ownRow
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.mayBeGoneLocked(r.cfg.Steady()) {
+		return nil
+	}
+	if f := o.failure.Load(); f != nil {
+		return fmt.Errorf("%w: %w", errUnregistered, f.cause)
+	}
+	return errUnregistered
+}
+
 // keepRenewing renews the row whenever that is due, until ctx ends. announce appends a row without records to the log.
 func (r *Registry) keepRenewing(ctx context.Context, announce func(context.Context, kind) (isDone bool)) {
-	for retry.PauseUnless(ctx, maxPause, r.own.wake) {
-		if r.own.isDue(r.cfg.Steady()) {
+	for retry.PauseUnless(ctx, maxPause, r.ownRow.wake) {
+		if r.ownRow.isDue(r.cfg.Steady()) {
 			_ = r.writing.do(ctx, func() error { // The lane fails only when ctx ends.
 				r.renew(ctx)
 				return nil
@@ -80,7 +95,7 @@ func (r *Registry) keepRenewing(ctx context.Context, announce func(context.Conte
 // renewBeforeRead renews the row if the next read depends on that. The caller holds the lane for reading.
 func (r *Registry) renewBeforeRead(ctx context.Context, isStarting bool) {
 	now := r.cfg.Steady()
-	if r.own.mustPrecedeRead(now) || (isStarting && r.own.isDue(now)) {
+	if r.ownRow.mustPrecedeRead(now) || (isStarting && r.ownRow.isDue(now)) {
 		r.renew(ctx)
 	}
 }
@@ -90,7 +105,7 @@ func (r *Registry) renew(ctx context.Context) {
 	if r.cfg.IsVisitor {
 		return
 	}
-	o := &r.own
+	o := &r.ownRow
 	began := r.cfg.Steady()
 	row := registration{address: r.cfg.Address()}
 	o.change(func() {
@@ -98,8 +113,7 @@ func (r *Registry) renew(ctx context.Context) {
 		o.isAsked = false
 	})
 
-	data := r.cfg.seal(row.encode())
-	_, err := r.db.exec(ctx, registerPeer, int64(r.origin), data, int64(Lease.Seconds()))
+	err := r.store(ctx, row)
 	o.change(func() {
 		if err != nil {
 			// After a freeze, the first renewal may fail although the next one would work.
@@ -115,6 +129,30 @@ func (r *Registry) renew(ctx context.Context) {
 		o.isBlocked = false
 		o.failure.Store(nil)
 	})
+}
+
+// store writes the row. If the row has gone before its time, store finds that out first. Writing it blindly would hide
+// the loss from the next listing.
+func (r *Registry) store(ctx context.Context, row registration) error {
+	node := int64(r.origin)
+	data := r.cfg.seal(row.encode())
+	lifetime := int64(Lease.Seconds())
+
+	if isExpected := r.checkRegistered() == nil; isExpected {
+		changed, err := r.db.exec(ctx, renewPeer, node, data, lifetime)
+		if err != nil || changed > 0 {
+			return err
+		}
+		r.noteOwnRowLost()
+	}
+	_, err := r.db.exec(ctx, registerPeer, node, data, lifetime, r.cfg.KeyCheck[:])
+	return err
+}
+
+// noteOwnRowLost notes that the table lacks this replica's row. It may then have lost the rows of other replicas too.
+func (r *Registry) noteOwnRowLost() {
+	r.ownRow.markMissing()
+	r.doubt()
 }
 
 // planAnnouncementLocked decides whether the others must hear of a renewal that has just written row.

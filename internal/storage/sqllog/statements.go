@@ -20,16 +20,19 @@ const (
 	recreateTables           // This is createTables for a replica that has used them.
 	readCluster              // -> format, id, key check, clock, now
 	insertCluster            // format, id, key check, clock; conflicts with an existing row
-	saveClock                // clock
+	saveClock                // clock, key check; changes nothing unless the cluster's row has that check
 	readOtherNames           // -> name; a few of the other clusters
 
-	appendRow  // id, data; inserts at the highest number plus one, or conflicts
+	// Like a conflict, an append changes no row unless the cluster's row has the given key check.
+
+	appendRow  // id, data, key check; inserts at the highest number plus one, or conflicts
 	readRows   // from -> number, id, data; at most one step, in order; the row numbered from has no data
 	lastRow    // -> the highest number, or 0; only MySQL needs this
 	firstRow   // -> the lowest number, or 0
 	deleteRows // up to, anchor's number, anchor's id; deletes nothing unless the anchor exists
 
-	registerPeer  // node, data, lifetime
+	registerPeer  // node, data, lifetime, key check; changes nothing unless the cluster's row has that check
+	renewPeer     // node, data, lifetime; changes only an unexpired row
 	readPeers     // -> node, data, now in milliseconds; only unexpired rows
 	readPeersFrom // node -> the same; one page, in order, from that node on
 	readSomePeers // a page of nodes -> the same
@@ -61,3 +64,12 @@ const (
 func (s statement) sql() sqldb.SQL { return sqldb.SQL{Postgres: postgres[s], MySQL: mysql[s]} }
 
 func (s statement) usesLogTables() bool { return s < readKey }
+
+// addsToList reports whether s stores something that belongs to an existing list.
+func (s statement) addsToList() bool {
+	switch s {
+	case saveClock, appendRow, registerPeer, renewPeer, insertClaim, raiseClaim, saveSettings:
+		return true
+	}
+	return false
+}

@@ -89,7 +89,7 @@ func (t *turns) patienceOf(s statement) time.Duration {
 // isUpkeep reports whether a replica sends s now and then, without a user waiting for it.
 func (s statement) isUpkeep() bool {
 	switch s {
-	case registerPeer, deletePeer, deletePeers, deleteClaims, saveClock, readKey, readSettings, saveSettings:
+	case registerPeer, renewPeer, deletePeer, deletePeers, deleteClaims, saveClock, readKey, readSettings, saveSettings:
 		return true
 	}
 	return false

@@ -43,7 +43,10 @@ type statement struct {
 	needsTables bool
 }
 
-const renewal = `^INSERT INTO rescind_peers`
+const (
+	registration = `^INSERT INTO rescind_peers`
+	renewal      = `^UPDATE rescind_peers`
+)
 
 // statements is searched in order.
 var statements = []statement{
@@ -67,7 +70,8 @@ var statements = []statement{
 	onTables(`^SELECT COALESCE\(MIN\(seq\)`, (*Tables).firstRow),
 	onTables(`^DELETE FROM rescind_log`, (*Tables).deleteRows),
 
-	onTables(renewal, (*Tables).registerPeer),
+	onTables(registration, (*Tables).registerPeer),
+	onTables(renewal, (*Tables).renewPeer),
 	onTables(`^SELECT node, .* node >= `, (*Tables).readPeersFrom),
 	onTables(`^SELECT node, .* node IN `, (*Tables).readSomePeers),
 	onTables(`^SELECT node, `, (*Tables).readAllPeers),
@@ -122,4 +126,7 @@ func recognise(text string) *statement {
 	panic(fmt.Sprintf("sqlmodel: unknown statement %q", plain))
 }
 
-func isRenewal(text string) bool { return recognise(text).pattern == renewal }
+func isRenewal(text string) bool {
+	pattern := recognise(text).pattern
+	return pattern == registration || pattern == renewal
+}

@@ -83,12 +83,19 @@ func (t *Tables) insertCluster(a arguments) Result {
 	return Result{Changed: 1}
 }
 
+func (t *Tables) hasKeyCheck(check []byte) bool { return bytes.Equal(t.Cluster.KeyCheck, check) }
+
 func (t *Tables) saveClock(a arguments) Result {
-	t.Cluster.Clock = a.bytes(2)
+	if t.hasKeyCheck(a.bytes(3)) {
+		t.Cluster.Clock = a.bytes(2)
+	}
 	return Result{}
 }
 
 func (t *Tables) appendRow(a arguments) Result {
+	if !t.hasKeyCheck(a.bytes(4)) {
+		return Result{}
+	}
 	row := Row{Seq: 1, ID: a.number(2), Data: a.bytes(3)}
 	if len(t.Log) > 0 {
 		row.Seq = t.Log[len(t.Log)-1].Seq + 1
@@ -124,6 +131,20 @@ func (t *Tables) deleteRows(a arguments) Result {
 }
 
 func (t *Tables) registerPeer(a arguments) Result {
+	if !t.hasKeyCheck(a.bytes(5)) {
+		return Result{}
+	}
+	return t.storePeer(a)
+}
+
+func (t *Tables) renewPeer(a arguments) Result {
+	if t.Peers[a.number(2)].Expires <= now() {
+		return Result{}
+	}
+	return t.storePeer(a)
+}
+
+func (t *Tables) storePeer(a arguments) Result {
 	t.Peers[a.number(2)] = Peer{Data: a.bytes(3), Expires: now() + a.number(4)}
 	return Result{Changed: 1}
 }
@@ -230,7 +251,7 @@ func (t *Tables) insertKey(a arguments) Result {
 }
 
 func (t *Tables) replaceKey(a arguments) Result {
-	if !bytes.Equal(t.Cluster.KeyCheck, a.bytes(3)) {
+	if !t.hasKeyCheck(a.bytes(3)) {
 		return Result{}
 	}
 	t.Key = a.text(2)
