@@ -69,29 +69,6 @@ func TestBlockedWritesLeaveTheServerItsConnections(t *testing.T) {
 	}
 }
 
-func TestBlockedWritesLeaveAnIdleReplicaOneConnection(t *testing.T) {
-	if !*blockedLong {
-		t.Skip("needs -blocked.long")
-	}
-	eachServer(t, func(t *testing.T, d *sqltest.Database) {
-		db := poolOf(t, d.URL())
-		r := must(tryOpen(t, db))(t)
-		lock := blockage{statements: lockAsADump}
-		if d.Server.Kind == sqltest.Postgres {
-			lock.statements = []string{"BEGIN; LOCK rescind_peers IN SHARE MODE"}
-		} else {
-			admin(t, d, "CREATE TABLE rescind_sessions (n bigint)")
-		}
-
-		end := lock.begin(t, d)
-		fixtures.Eventually(t, "a second connection", func() bool { return db.Stats().OpenConnections == 2 })
-		end()
-		fixtures.Eventually(t, "two idle connections", func() bool { return db.Stats().Idle == 2 })
-		fixtures.Eventually(t, "one connection", func() bool { return countConnections(t, d) == 1 })
-		r.revoke(t, "token")
-	})
-}
-
 // A login that has taken its group's role does not see its own statements in pg_stat_activity.
 func TestBlockedWritesOfALoginInAGroup(t *testing.T) {
 	t.Parallel()

@@ -3,7 +3,6 @@ package sqldb
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"fmt"
 	"sync"
@@ -154,19 +153,6 @@ func (p *connections) connect(ctx context.Context, limit time.Duration) (*sql.Co
 		return nil, classifyLogin(err)
 	}
 	return conn, nil
-}
-
-// CloseSecondConnection closes an idle connection if the pool holds exactly two connections. It leaves a larger pool
-// alone, because the application must have opened the others. It never closes a pgxpool's connections, which db.Stats
-// does not count as idle. pgxpool closes idle connections itself.
-func (p *Pool) CloseSecondConnection(ctx context.Context) {
-	if stats := p.db.Stats(); stats.OpenConnections != 2 || stats.Idle == 0 {
-		return
-	}
-	closing := &call{connections: &p.connections, patience: firstPatience}
-	_ = closing.run(ctx, func(c *call) error { // After a failure, the pool merely keeps the connection.
-		return c.conn.Raw(func(any) error { return driver.ErrBadConn })
-	})
 }
 
 // isExhausted reports whether all connections are in use. It cannot see into a pgxpool.

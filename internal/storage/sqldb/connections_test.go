@@ -145,30 +145,3 @@ func TestLastingFaultOpensFewConnections(t *testing.T) {
 		})
 	}
 }
-
-func TestOnlyASecondIdleConnectionIsClosed(t *testing.T) {
-	for _, c := range []struct{ open, inUse, want int }{
-		{open: 1, want: 1},
-		{open: 2, want: 1},
-		{open: 2, inUse: 1, want: 1},
-		{open: 2, inUse: 2, want: 2},
-		{open: 3, want: 3},
-		{open: 3, inUse: 1, want: 3},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			p := afterFailover(t, new(primary), c.open)
-			for range c.inUse {
-				conn, err := p.db.Conn(t.Context())
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer conn.Close()
-			}
-
-			p.CloseSecondConnection(t.Context())
-			if got := p.db.Stats().OpenConnections; got != c.want {
-				t.Errorf("%+v: %d connections are open", c, got)
-			}
-		})
-	}
-}

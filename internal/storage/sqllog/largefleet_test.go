@@ -207,29 +207,3 @@ func TestStatementsTakeTurnsUnlessOneIsSlow(t *testing.T) {
 		}
 	})
 }
-
-func TestASecondConnectionIsSpareOnceStatementsHaveStoppedOverlapping(t *testing.T) {
-	inWorld(t, func(t *testing.T, _ *world) {
-		turns := newTurns()
-		overlap := func() {
-			release := turns.take(t.Context(), registerPeer)
-			turns.take(t.Context(), readRows)()
-			release()
-		}
-		wantSpareAfter := func(d time.Duration, want bool) {
-			t.Helper()
-			time.Sleep(d)
-			if got := turns.hasSpareConnection(); got != want {
-				t.Errorf("a connection is spare: %t, want %t", got, want)
-			}
-		}
-
-		wantSpareAfter(time.Hour, false)
-		for range 3 {
-			overlap()
-			wantSpareAfter(renewEvery, false)
-		}
-		wantSpareAfter(renewEvery, true)
-		wantSpareAfter(time.Hour, false)
-	})
-}

@@ -91,8 +91,6 @@ func (m *maintenance) work(ctx context.Context) error {
 		return nil
 	}
 
-	m.db.closeSpareConnection(ctx)
-
 	latest := m.progress.Load()
 	now := m.cfg.Steady()
 	if now >= m.tidyAt {

@@ -217,7 +217,6 @@ func (*node) RepairAccess(context.Context) (sqldb.Repair, error) {
 	return sqldb.Repair{}, nil
 }
 func (*node) UnsafeSetting(context.Context) (string, error) { return "", nil }
-func (*node) closeSpareConnection(context.Context)          {}
 func (*node) ExplainDelay() error                           { return sqldb.ErrNoAnswer }
 
 func (n *node) Merge(records []rescind.Record, isCopy bool) {

@@ -18,9 +18,6 @@ type database interface {
 
 	listsElsewhere(ctx context.Context) []string
 
-	// closeSpareConnection closes the second connection that this replica's statements have opened, if it is not needed.
-	closeSpareConnection(ctx context.Context)
-
 	// These are the methods of sqldb.Pool.
 	Server(ctx context.Context) (*sqldb.Server, error)
 	Using(ctx context.Context, t sqldb.Tables, use func() error) error
@@ -69,12 +66,6 @@ func (p pool) query(ctx context.Context, s statement, args, columns []any, each 
 	release := p.turns.take(ctx, s)
 	defer release()
 	return p.Query(ctx, s.sql(), p.withCluster(args), columns, each)
-}
-
-func (p pool) closeSpareConnection(ctx context.Context) {
-	if p.turns.hasSpareConnection() {
-		p.CloseSecondConnection(ctx)
-	}
 }
 
 func (p pool) withCluster(args []any) []any { return slices.Concat([]any{p.cluster}, args) }

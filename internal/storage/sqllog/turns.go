@@ -12,24 +12,15 @@ const (
 
 	// No statement waits while users' writes are less than busyWithin apart.
 	busyWithin = 100 * time.Millisecond
-
-	// spareAfter is the time without an overlap after which the second connection is spare. It covers two
-	// renewals, so a replica whose renewals are regularly slow keeps that connection.
-	spareAfter = 2 * renewEvery
 )
 
 // turns lets an idle replica use only one connection. A pool opens a second one as soon as two statements overlap, and
 // then keeps it. So a statement waits a moment for the one that is under way, and overlaps only with a slow one.
-// Every database is slow at times, so the replica also closes the second connection once it is spare.
 type turns struct {
 	taken chan struct{}
 	began time.Time
 
 	wroteAt, busyUntil atomic.Int64 // These are durations since began.
-
-	// spareAt is when the second connection becomes spare, as a duration since began. It is 0 if there has been no
-	// overlap since hasSpareConnection last returned true.
-	spareAt atomic.Int64
 }
 
 func newTurns() *turns {
@@ -56,15 +47,7 @@ func (t *turns) take(ctx context.Context, s statement) (release func()) {
 		case <-ctx.Done():
 		}
 	}
-	t.spareAt.Store(int64(time.Since(t.began) + spareAfter))
 	return func() {}
-}
-
-// hasSpareConnection reports whether spareAfter has passed since the last overlap. It reports each overlap only once.
-func (t *turns) hasSpareConnection() bool {
-	spareAt := t.spareAt.Load()
-	isDue := spareAt != 0 && time.Since(t.began) >= time.Duration(spareAt)
-	return isDue && t.spareAt.CompareAndSwap(spareAt, 0)
 }
 
 func (t *turns) patienceOf(s statement) time.Duration {
