@@ -23,7 +23,8 @@ const (
 	// that a lock on their rows leaves capacity for the list.
 	maxLingering = 9
 
-	// One label may take this fraction of the limit, so that one blocked table does not stop the others.
+	// One label may take this fraction of the limit, so that one blocked table does not stop the others. Writes that
+	// name their row may take all but one place, so that one locked row does not stop its table.
 	labelsPerLimit = 3
 
 	// A statement that fails sooner than this has met a connection that was already broken.
@@ -62,16 +63,16 @@ func backlogOf(db *sql.DB) *backlog {
 	return b.(*backlog)
 }
 
-// send calls work, which sends the statement. It returns errHeldBack instead if too many statements linger.
-func (b *backlog) send(c *call, s *statement, work func(*call) error) error {
-	for l, abandoned := range b.dueForRecount(s.label) {
-		if err := b.recount(c, s.server, l, abandoned); err != nil {
+// send calls work, which sends a statement with the label next, unless admit refuses that statement.
+func (b *backlog) send(c *call, server *Server, next label, work func(*call) error) error {
+	for l, abandoned := range b.dueForRecount(next) {
+		if err := b.recount(c, server, l, abandoned); err != nil {
 			return err
 		}
 	}
-	current := &sending{label: s.label, began: time.Now()}
-	if !b.admit(current, c.db) {
-		return errHeldBack
+	current := &sending{label: next, began: time.Now()}
+	if err := b.admit(current, c.db); err != nil {
+		return err
 	}
 
 	err := work(c)
@@ -81,30 +82,46 @@ func (b *backlog) send(c *call, s *statement, work func(*call) error) error {
 }
 
 // admit adds a statement to the backlog, unless it could be one too many that lingers.
-func (b *backlog) admit(next *sending, db *sql.DB) bool {
+//
+// Only one write of a row is sent at a time. The others would wait for the same lock at the server, and linger with it.
+func (b *backlog) admit(next *sending, db *sql.DB) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	var alike, competing tally
+	namesRow := next.label.row != ""
+	var ofRow, ofTable, competing tally
 	for _, s := range b.sent {
-		if s.label == next.label {
-			alike.add(s)
+		if namesRow && s.label == next.label {
+			ofRow.add(s)
+		}
+		if s.label.comment == next.label.comment {
+			ofTable.add(s)
 		}
 		if s.label.competesWith(next.label) {
 			competing.add(s)
 		}
 	}
-	if competing.hasAbandoned {
+
+	switch {
+	case ofRow.hasAbandoned:
+		return errRowBlocked
+	case ofRow.count > 0:
+		return errHeldBack
+	case competing.hasAbandoned:
 		size := cmp.Or(db.Stats().MaxOpenConnections, PgxpoolSize(db), maxLingering)
 		limit := min(size, maxLingering)
-		isLabelFull := alike.hasAbandoned && alike.count >= limit/labelsPerLimit
-		if isLabelFull || competing.count >= limit {
-			return false
+		share := limit / labelsPerLimit
+		if namesRow {
+			share = limit - 1
+		}
+		isTableFull := ofTable.hasAbandoned && ofTable.count >= share
+		if isTableFull || competing.count >= limit {
+			return errHeldBack
 		}
 	}
 
 	b.sent = append(b.sent, next)
-	return true
+	return nil
 }
 
 // tally counts statements, including those that await their answer, because they may linger too.

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"io"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -136,4 +137,57 @@ func TestSlowWriteGetsThroughBehindItsOwnCopies(t *testing.T) {
 			t.Error("no write has succeeded")
 		}
 	})
+}
+
+// Each locked row's client keeps trying, with several requests at once.
+func TestLockedRowsDoNotHoldBackTheirTable(t *testing.T) {
+	for size, locked := range map[int]int{3: 1, 4: 2, 10: 7, 0: 7} {
+		synctest.Test(t, func(t *testing.T) {
+			server, newPool := newStubborn(t, size, func(text string) time.Duration {
+				return time.Duration(strings.Count(text, "locked")) * time.Hour
+			})
+			p := newPool()
+			writeRow := func(row, condition string) error {
+				_, err := p.ExecOnRow(t.Context(), row, SQL{Postgres: "UPDATE rescind_sessions " + condition})
+				return err
+			}
+
+			var clients sync.WaitGroup
+			for i := range 5 * locked {
+				clients.Go(func() {
+					for range 10 {
+						if writeRow(strconv.Itoa(i%locked), "locked") == nil {
+							t.Error("a blocked write succeeds")
+						}
+						time.Sleep(time.Second)
+					}
+				})
+			}
+			clients.Wait()
+
+			if err := writeRow("other", "free"); err != nil || !write(t, p, time.Second) {
+				t.Errorf("with a pool of %d, a write to another row or table fails: %v", size, err)
+			}
+			if got := server.count("locked"); got != locked {
+				t.Errorf("with a pool of %d, %d writes of %d rows linger", size, got, locked)
+			}
+		})
+	}
+}
+
+func TestLockedTableLeavesOnePlaceToOthers(t *testing.T) {
+	for _, size := range []int{3, 4, maxLingering} {
+		synctest.Test(t, func(t *testing.T) {
+			server, newPool := newStubborn(t, size, func(text string) time.Duration {
+				return time.Duration(strings.Count(text, "rescind_sessions")) * time.Hour
+			})
+			p := newPool()
+			for row := range 2 * size {
+				_, _ = p.ExecOnRow(t.Context(), strconv.Itoa(row), SQL{Postgres: "UPDATE rescind_sessions"})
+			}
+			if got := server.count("rescind_sessions"); got != size-1 || !write(t, p, time.Second) {
+				t.Errorf("with a pool of %d, %d writes linger, or a write to another table fails", size, got)
+			}
+		})
+	}
 }

@@ -47,7 +47,7 @@ func (p *patience) adapt(took time.Duration, err error) {
 	switch {
 	case errors.Is(err, ErrNoAnswer):
 		p.doublings.Store(min(p.doublings.Load()+1, maxDoublings))
-	case errors.Is(err, errHeldBack): // The statement was not sent.
+	case errors.Is(err, errHeldBack), errors.Is(err, errRowBlocked): // The statement was not sent.
 	case took < firstPatience:
 		p.doublings.Store(0)
 	}

@@ -58,6 +58,10 @@ var (
 	errRolledBack = errors.New("the server's replication group has rolled the statement back")
 )
 
+// errRowBlocked is not repeated, because the caller would meanwhile keep the writes of other rows waiting.
+var errRowBlocked = errors.New("an earlier write of this row is still waiting at the server; look there for an open " +
+	"transaction")
+
 func isBlocked(err error) bool {
 	return errors.Is(err, errLocked) || errors.Is(err, errHeldBack) || errors.Is(err, errRolledBack)
 }

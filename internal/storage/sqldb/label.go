@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -15,6 +16,9 @@ import (
 type label struct {
 	comment string
 	isWrite bool
+
+	// row is the key of the row that a write changes, or "". It is not part of the comment.
+	row string
 }
 
 // competesWith reports whether statements with these labels share a limit. All writes do, because an absent standby
@@ -57,15 +61,17 @@ func (s *Server) annotate(text string, l label) string {
 	return verb + " " + comments + text[len(verb):]
 }
 
-// askForRunning counts the statements that contain $1, and have run for $2 seconds. A role needs no privilege to see
-// its own statements. After SET ROLE to a group, PostgreSQL hides the login's statements, so set_config resets the
-// role for this one statement.
+// askForRunning counts the statements that contain $1, and have run for $2 seconds. In MySQL, which shows a
+// statement's values, they must also contain $3.
+//
+// A role needs no privilege to see its own statements. After SET ROLE to a group, PostgreSQL hides the login's
+// statements, so set_config resets the role for this one statement.
 var askForRunning = SQL{
 	Postgres: `SELECT count(*) FROM pg_stat_activity WHERE (SELECT set_config('role', 'none', true)) IS NOT NULL
 		AND state = 'active' AND pid <> pg_backend_pid()
 		AND strpos(query, $1) > 0 AND query_start <= clock_timestamp() - $2::bigint * interval '1 second'`,
 	MySQL: `SELECT COUNT(*) FROM information_schema.processlist
-		WHERE LOCATE($1, CAST(info AS BINARY)) > 0 AND time >= $2`,
+		WHERE LOCATE($1, CAST(info AS BINARY)) > 0 AND LOCATE($3, CAST(info AS BINARY)) > 0 AND time >= $2`,
 }
 
 // countRunning counts statements with this label that the server is running. It includes all that were sent at least
@@ -76,8 +82,13 @@ func (s *Server) countRunning(c *call, l label, age time.Duration) (int, error) 
 		seconds = 1 // This leaves out the statements that are not blocked.
 	}
 
+	args := []any{l.comment, seconds}
+	if !s.IsPostgres {
+		args = append(args, hex.EncodeToString([]byte(l.row)))
+	}
+
 	var count int
-	text, parameters := s.bind(s.choose(askForRunning), []any{l.comment, seconds})
+	text, parameters := s.bind(s.choose(askForRunning), args)
 	_, err := c.query(text, parameters, []any{&count}, nil)
 	switch {
 	case errors.Is(err, errBroken):
