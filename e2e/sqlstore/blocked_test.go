@@ -69,6 +69,47 @@ func TestBlockedWritesLeaveTheServerItsConnections(t *testing.T) {
 	}
 }
 
+// An open transaction holds the rows of some sessions, and their clients keep refreshing, several times at once.
+func TestLockedSessionsFailAlone(t *testing.T) {
+	eachServer(t, func(t *testing.T, d *sqltest.Database) {
+		const poolSize, locked = 4, 2
+		b := blockage{kind: d.Server.Kind, statements: []string{"BEGIN"}}
+		g, _, err := openGuard(t, sized(t, b.openPool(t, d), poolSize), "RESCIND_GOSSIP_OFF=true")
+		app := sessionsOf(t, must(g, err)(t), sessions.Config{})
+		login := func(user string) sessions.Tokens {
+			return must(retrying(func() (sessions.Tokens, error) { return app.Login(t.Context(), user, sessions.Options{}) }))(t)
+		}
+
+		var held []sessions.Tokens
+		for i := range locked {
+			user := fmt.Sprint("held", i)
+			held = append(held, login(user))
+			id := app.list(t, user)[0].ID
+			lock := fmt.Sprintf("SELECT id FROM rescind_sessions WHERE cluster = 'rescind' AND id = '%s' FOR UPDATE", id)
+			b.statements = append(b.statements, lock)
+		}
+		end := b.begin(t, d)
+		atOnce(4*locked, func(i int) {
+			for range 2 {
+				if _, err := app.Refresh(t.Context(), held[i%locked].RefreshToken); err == nil {
+					t.Error("a locked session is refreshed")
+				}
+			}
+		})
+
+		for i := range 10 {
+			must(app.tryRefresh(t, login(fmt.Sprint("other", i))))(t)
+		}
+		const transaction = 1
+		fixtures.Eventually(t, "few connections", func() bool { return countConnections(t, d) <= poolSize+locked+transaction })
+
+		end()
+		for _, tokens := range held {
+			must(app.tryRefresh(t, tokens))(t)
+		}
+	})
+}
+
 // A login that has taken its group's role does not see its own statements in pg_stat_activity.
 func TestBlockedWritesOfALoginInAGroup(t *testing.T) {
 	t.Parallel()

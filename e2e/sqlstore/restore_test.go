@@ -10,12 +10,14 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
+const restorePage = "../../docs/operate/restore-database.md"
+
 // restoreCommands are the manual's commands for MySQL and MariaDB.
 type restoreCommands struct{ whileRunning, saveTables, whileStopped string }
 
 func readRestoreCommands(t *testing.T) restoreCommands {
 	var blocks []string
-	page := fixtures.ReadText(t, "../../docs/operate/restore-database.md")
+	page := fixtures.ReadText(t, restorePage)
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		if strings.Contains(block[1], "mysql") {
 			blocks = append(blocks, block[1])

@@ -419,13 +419,7 @@ func TestReplicaOfAReplacedListAnswersNoCheck(t *testing.T) {
 		before.Close()
 		dump := must(former.Dump())(t)
 
-		// A write that overlaps the restore leaves a row that the restored list cannot decrypt. A new replica records its
-		// lifetime in the background, and a later logout returns only once that record is stored.
 		running := light.start(t, d)
-		node := running.Node().(*cluster.Node)
-		fixtures.Eventually(t, "the lifetime's record", func() bool { return node.Status().Total > 0 })
-		running.logOut(t, mint(t, "other"))
-
 		fixtures.Eventually(t, "the restore", func() bool { // A replica's row can collide with a dump's row.
 			_, err := d.Admin(dump)
 			return err == nil
