@@ -87,7 +87,9 @@ func adviceFor(refusal *token.Error) string {
 		return "if you sign with several secrets, set guard.Config.RefreshSecret or OtherSecrets; " + oldRefreshSecret +
 			"; with a key for each user, " + ownParser
 	case is(token.ErrAudience):
-		return "add the token's aud to guard.Config.Issuer.Audience, if the token is meant for this application"
+		return "if this service is to accept or log out such tokens, list all their audiences in " +
+			"guard.Config.Issuer.Audience, and put token.RequireAudience with its own audience on its routes " +
+			"(Guard.Middleware), which otherwise open to the other services' tokens"
 	case is(token.ErrNotYetValid), is(token.ErrIssuedInFuture) && refusal.Advice == "":
 		return "write " + refusal.Claim + " in seconds since 1970, and check the clock of the machine that signs"
 	case refusal.Reason == problem.RefreshForAccess:

@@ -34,7 +34,7 @@ import (
 //     logged in.
 //
 // A token whose signing key or issuer is revoked is refused with ErrRevoked. If a token cannot be ended but may pass
-// later, the error's Status is 400 or 503, and never 401.
+// later or at another service, the error's Status is 400, 403 or 503, and never 401.
 func (v *Verifier) VerifyToEndSession(raw string) (*Verified, error) {
 	verified, err := v.verifyToLogOut(raw, Inspection{})
 	if err == nil && !verified.canEnd(verified.Session()) {
@@ -66,12 +66,18 @@ func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 	return verified, nil
 }
 
-// These errors refuse the logout of a token that may pass later, so their status is not 401.
+// These errors refuse the logout of a token that may pass later or elsewhere, so their status is not 401.
 var (
 	errOutlivesLogout = &problem.Error{
 		Kind: problem.Malformed,
 		Detail: "the token was not logged out: it would outlive its revocation; its exp is further ahead " +
 			"than tokens.max-lifetime (guard.Config.Lifetime in Go), so raise that setting or issue shorter-lived tokens",
+	}
+	errOtherAudience = &problem.Error{
+		Kind: problem.OtherClaim,
+		Detail: "the token was not logged out: it is meant for another audience; to log out the tokens of other " +
+			"services, list all their audiences in the issuer's audience (guard.Config.Issuer.Audience in Go), and " +
+			"require this service's own on its routes (require_aud, or token.RequireAudience in Go)",
 	}
 	errTooEarlyForSubject = &problem.Error{
 		Kind: problem.CannotKnow,
@@ -121,6 +127,8 @@ func (v *Verifier) admitToLogOut(i Inspection, verify func(verifyOptions) (*Veri
 	switch {
 	case errors.Is(err, ErrLifetime):
 		return nil, fmt.Errorf("%w: %w", errOutlivesLogout, err)
+	case errors.Is(err, ErrAudience):
+		return nil, fmt.Errorf("%w: %w", errOtherAudience, err)
 	case errors.Is(err, ErrTooLarge): // The token may be genuine, and the application may accept it.
 		return nil, notLoggedOut(err)
 	case err != nil:

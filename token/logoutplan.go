@@ -16,7 +16,8 @@ import (
 // OwnLogout is what the holder of tokens sends to log out.
 type OwnLogout struct {
 	// Tokens are all the tokens that the request carries, such as several cookies. An invalid token is skipped if
-	// another is valid.
+	// another is valid. A token for another audience is not ended, and makes the logout fail with the status 403,
+	// unless it has expired or ends together with a valid token.
 	Tokens []string
 
 	// RefreshToken returns a refresh token that ends too, or "". The refresh token suffices if Tokens is empty. If
@@ -86,6 +87,9 @@ func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
 	}
 	p.addStepsWithoutRow()
 	p.reportShortfall()
+	if slices.ContainsFunc(p.foreign, p.livesOn) {
+		p.Err = cmp.Or(p.Err, p.foreignErr)
+	}
 	if !p.succeeded {
 		p.Err = cmp.Or(p.Err, p.refusal, errNoToken)
 	}
@@ -102,6 +106,9 @@ type logoutPlanner struct {
 	holders   []*Verified // the genuine ones of OwnLogout.Tokens, or else the refresh token
 	succeeded bool        // a token has got what it asked for
 	refusal   error       // the answer if no token succeeds; a 401 only if no token may still be valid
+
+	foreign    []*Verified // the access tokens for other audiences
+	foreignErr error       // the answer if one of them lives on
 
 	withoutRow []rescind.Revocation // see endWithoutRow
 	shortfall  error                // see fallShort
@@ -128,10 +135,15 @@ func (p *logoutPlanner) addToken(raw string, everywhere bool) error {
 		return p.endWithoutRow(raw, err, everywhere)
 	}
 	if errors.Is(err, ErrType) || errors.Is(err, ErrAudience) {
-		t, err := p.verifier.verifyToLogOut(raw, anyRefreshToken)
-		if err == nil && (t.Type == TypeRefresh || t.Type == typeIncomplete) {
-			p.holders = append(p.holders, t)
-			return p.endOnlySession(t, everywhere)
+		other, otherErr := p.verifier.verifyToLogOut(raw, anyRefreshToken)
+		if otherErr == nil && (other.Type == TypeRefresh || other.Type == typeIncomplete) {
+			p.holders = append(p.holders, other)
+			return p.endOnlySession(other, everywhere)
+		}
+		if otherErr == nil {
+			p.foreign = append(p.foreign, other)
+			p.foreignErr = err
+			return ErrAudience // PlanLogout judges this token when it knows all steps.
 		}
 	}
 	if err == errSignerRevoked {
@@ -145,6 +157,19 @@ func (p *logoutPlanner) addToken(raw string, everywhere bool) error {
 		return p.endSubject(raw, t)
 	}
 	return p.endOnlySession(t, false)
+}
+
+// livesOn reports whether the logout must fail because of t, a token for another audience.
+func (p *logoutPlanner) livesOn(t *Verified) bool {
+	if !p.succeeded {
+		return true
+	}
+
+	endsToken := func(step LogoutStep) bool {
+		hasName := step.Issuer == t.Token.Issuer && step.ID != "" && step.ID == t.Token.Value(step.Scope)
+		return hasName && step.Scope != rescind.ScopeJTI && !step.limited
+	}
+	return t.lastExpiry().After(t.at) && !slices.ContainsFunc(p.Steps, endsToken)
 }
 
 // anyRefreshToken admits every token that can be a refresh token. Some issuers mark only their access tokens, or
