@@ -27,7 +27,8 @@ const endpoint = "guard"
 //
 // Logout ends every valid token in the places of Config.TokenFrom, and clears the cookies that it has read. It ignores
 // the cookies of a cross-site request and answers 403, unless Config.TrustedOrigins lists the site. It answers 429 to
-// a user whose logouts at this replica hold more than 1/32 of the list's free capacity.
+// a user whose logouts at this replica hold more than 1/32 of the list's free capacity. A token whose audience is not
+// in Config.Issuer.Audience gets 403, and stays valid.
 //
 // The answer is for an end user. It names no replica and no setting, and advice for developers goes to the log.
 //
@@ -108,11 +109,13 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 //
 // The claim iat has whole seconds, so a token minted in the second of the logout is refused too. LogoutUser therefore
 // returns only when that second is over. Mint the user's next token after it returns. If ctx ends during that wait,
-// LogoutUser returns the context's error, although the logout is stored.
+// LogoutUser returns the context's error, although the logout is stored. If your tokens' times have milliseconds, set
+// Config.Issuer.IssuedAtPrecision to time.Millisecond, and the wait is only a millisecond.
 //
-// If the guard has seen tokens and none had Config.UserClaim, LogoutUser, Suspend and Reinstate store their record but
-// return an error, because the record matches none of those tokens. LogoutUser and Suspend do the same if the guard has
-// seen refresh tokens that lack the claim, and cannot tell which are the user's.
+// If the guard has seen users' tokens and none had Config.UserClaim, LogoutUser, Suspend and Reinstate store their
+// record but return an error, because the record matches none of those tokens. LogoutUser and Suspend do the same if
+// the guard has seen refresh tokens that lack the claim, and cannot tell which are the user's. Tokens that show no sign
+// of a user, such as those of machines, cause only a warning.
 //
 // These three methods use the administrators' reserve, so they work on a full list.
 func (g *Guard) LogoutUser(ctx context.Context, user string) error {
@@ -156,7 +159,7 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	// They are an error if the application has named another claim in Config.UserClaim.
 	seen := g.status()
 	isSubEnough := g.userClaim == "" && seen.WithSubject
-	if seen.LacksUsers && !isSubEnough {
+	if seen.LacksUsers && !isSubEnough && g.mismatches.hasSeenUser.Load() {
 		return g.errNoUser("the tokens seen so far have")
 	}
 	if !complete && action != logout.Reinstate {

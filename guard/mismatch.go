@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/maphash"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,10 +20,14 @@ type mismatchLog struct {
 	log       *slog.Logger
 	namesUser bool // The application has named the claim with the user.
 
-	// These fields report whether the application has stated the lifetime by which a token without iat is dated.
+	// These fields report whether the application has stated the lifetime by which a token without iat is dated. They
+	// are also set at a follower, whose parent has to state it.
 	datesAccess, datesRefresh bool
 
 	logged sync.Map // The keys are the logged messages. No message contains text that a client has chosen.
+
+	// hasSeenUser is set once a token has seemed to be a user's. The tokens of machines need no user and no session.
+	hasSeenUser atomic.Bool
 
 	firstSub     atomic.Pointer[string] // the sub of the first access token
 	withFirstSub atomic.Int64           // the number of access tokens with firstSub
@@ -79,6 +84,10 @@ func (m *mismatchLog) noteToken(t *token.Inspected, hasIat bool) {
 			"(Claims.Session with your own parser)")
 	}
 
+	if !m.hasSeenUser.Load() && seemsOfUser((*token.Verified)(t)) {
+		m.hasSeenUser.Store(true)
+	}
+
 	if isRefresh || t.Token.Subject == "" {
 		return
 	}
@@ -88,6 +97,18 @@ func (m *mismatchLog) noteToken(t *token.Inspected, hasIat bool) {
 	if !m.namesUser && !m.subJudged.Load() {
 		m.noteSub((*token.Verified)(t))
 	}
+}
+
+// userClaims are the claims other than sub in which applications often name a user.
+var userClaims = []string{
+	"UserId", "UserID", "userId", "userID", "user_id", "uid", "id", "identity", "user", "username", "email",
+}
+
+// seemsOfUser reports whether t shows a sign of a user. A machine's token has no sub, or its client's ID in sub.
+func seemsOfUser(t *token.Verified) bool {
+	hasOwnSubject := t.Token.Subject != "" && t.Token.Subject != t.Token.ClientID
+	hasClaim := func(name string) bool { return t.Claim(name) != nil }
+	return hasOwnSubject || t.Type == token.TypeRefresh || slices.ContainsFunc(userClaims, hasClaim)
 }
 
 // noteLogin warns if the session visibly does not identify one login. A field that was never set yields zeros.

@@ -18,9 +18,9 @@ import (
 // their sessions or opaque refresh tokens in a table. Check that the session belongs to the caller, mark its row as
 // ended, and then call LogoutSession. Pass a numeric sid in decimal.
 //
-// The sid stays refused for Config.Lifetime, so never give it to another login. If the guard has seen access tokens and
-// none had a session, LogoutSession stores its record but returns a *rescind.InvalidError, because the record matches
-// none of them. Expect that error until this replica has seen a token with a session. Retrying does not help.
+// The sid stays refused for Config.Lifetime, so never give it to another login. If the guard has seen users' access
+// tokens and none had a session, LogoutSession stores its record but returns a *rescind.InvalidError, because the record
+// matches none of them. Expect that error until this replica has seen a token with a session. Retrying does not help.
 //
 // If ctx carries a token from Protect, the logout counts towards the quota of that token's user, as in Logout. The
 // other errors are those of LogoutToken.
@@ -44,7 +44,7 @@ func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 		return err
 	}
 
-	if seen := g.status(); seen.Seen && !seen.WithSession {
+	if seen := g.status(); seen.Seen && !seen.WithSession && g.mismatches.hasSeenUser.Load() {
 		return &rescind.InvalidError{Field: "sid", Problem: fmt.Sprintf("is revoked, but may match no token: the access "+
 			"tokens seen so far have no claim %s; if new tokens lack it too, add it, or set guard.Config.Issuer.SessionClaim",
 			cmp.Or(g.issuer.SessionClaim, "sid"))}
