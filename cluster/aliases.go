@@ -379,6 +379,9 @@ const (
 	// ReasonNamesDiffer means that a follower does not look tokens up by the names under which its parent files them.
 	ReasonNamesDiffer ReasonKind = engine.ReasonNamesDiffer
 
+	// ReasonTokenSettings means that a follower may judge a token differently than its parent does, or did until recently.
+	ReasonTokenSettings ReasonKind = engine.ReasonTokenSettings
+
 	// ReasonWritesPending means that a follower holds revocations that no member has stored yet.
 	ReasonWritesPending ReasonKind = engine.ReasonWritesPending
 

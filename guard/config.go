@@ -67,7 +67,8 @@ type Config struct {
 	// longer are refused. A token without iat is dated as its exp minus its assumed lifetime. That lifetime is
 	// Issuer.AccessLifetime or Issuer.RefreshLifetime if set, and otherwise Lifetime minus Issuer.RefreshWindow.
 	//
-	// A follower that followguard.Open or auto.Open starts may leave Lifetime out, and then has its parent's.
+	// A follower that followguard.Open or auto.Open starts may leave Lifetime out, and then has its parent's. With or
+	// without Lifetime, it inherits the fields of Issuer that date tokens or name their client, unless they are set.
 	Lifetime time.Duration
 
 	// RetryUntilUsed lets Rotate accept a repeat of a refresh token until a successor has been used, and not only for 10

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/token"
 )
 
@@ -52,8 +53,7 @@ func (g *Guard) explainUndated(raw string, err error) error {
 		return err
 	}
 	refused := (*token.Verified)(inspected)
-	hasIssuedAtClaim := g.issuer.IssuedAtClaim != "" && refused.Claim(g.issuer.IssuedAtClaim) != nil
-	if refused.Claim("iat") != nil || hasIssuedAtClaim {
+	if hooks.Of(g.verifier).HasTimeOfIssue(refused) {
 		return err
 	}
 

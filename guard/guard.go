@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -60,8 +59,6 @@ type Guard struct {
 
 	parserOptions []jwt.ParserOption // Config.ParserOptions
 
-	stopWatching func() // ends Verifier.WatchNames, and waits for it
-
 	mismatches *mismatchLog
 	keyless    bool // see Config.isKeyless
 	ownParser  bool // Config.OwnParser
@@ -70,7 +67,12 @@ type Guard struct {
 // New returns a Guard that keeps its revocations in node. ctx governs construction only. The caller closes the
 // guard, and then the node.
 func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
-	return newGuard(ctx, node, cfg, cfg.Lifetime)
+	g, err := newGuard(ctx, node, cfg, cfg.Lifetime)
+	if err != nil {
+		return nil, err
+	}
+	host.Of(g).Go(g.verifier.WatchNames)
+	return g, nil
 }
 
 // newGuard returns a Guard that refuses tokens that live longer than maxLifetime. If that is 0, a follower's limit
@@ -137,7 +139,6 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		rotations:     &rotations,
 		log:           log,
 		parserOptions: slices.Clone(cfg.ParserOptions),
-		stopWatching:  watchNames(verifier),
 		mismatches:    mismatches,
 		keyless:       cfg.isKeyless(),
 		ownParser:     cfg.OwnParser,
@@ -155,17 +156,6 @@ func isNil(node Node) bool {
 	return v.Kind() == reflect.Pointer && v.IsNil()
 }
 
-// watchNames runs Verifier.WatchNames in a goroutine. The function stop ends that goroutine, and waits for it.
-func watchNames(verifier *token.Verifier) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var watching sync.WaitGroup
-	watching.Go(func() { verifier.WatchNames(ctx) })
-	return func() {
-		cancel()
-		watching.Wait()
-	}
-}
-
 // checkLifetime returns an error if a token with the given lifetime could outlive its logout at node.
 func checkLifetime(lifetime time.Duration, node Node) error {
 	if kept := token.Remembers(node); lifetime > kept {
@@ -176,12 +166,11 @@ func checkLifetime(lifetime time.Duration, node Node) error {
 	return nil
 }
 
-// Close stops fetching the issuer's keys, and makes Ready answer 503. It closes a node that auto.Open has opened, and
+// Close stops fetching and rereading the issuer's keys, and makes Ready answer 503. It closes a node that auto.Open has opened, and
 // leaves open a node that was passed to New. It is safe to call twice.
 func (g *Guard) Close() error {
 	g.closed.Store(true)
 	host.Of(g).Close()
-	g.stopWatching()
 	defer g.verifier.Close()
 	if g.backend == nil {
 		return nil

@@ -1,13 +1,14 @@
 package guard
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 
 	"rescind"
+	"rescind/guard/internal/host"
+	"rescind/internal/issuertext"
 	"rescind/internal/offline"
 	"rescind/token"
 )
@@ -25,19 +26,18 @@ type Backend interface {
 	Close() error
 }
 
-// settingsRecorder is a Backend whose node may keep the guard's settings in a database, or compare them with
+// settingsRecorder is a Backend whose node may keep the guard's settings in a database, or complete them with
 // those of its parent.
 type settingsRecorder interface {
-	RecordSettings(context.Context, token.TrustedIssuer)
+	RecordSettings(context.Context, *token.Verifier, issuertext.Entry)
 }
 
 // followerBackend is a Backend whose node may be a follower, which can take Config.Lifetime from its parent.
 type followerBackend interface {
 	IsFollower() bool
 
-	// AwaitParent waits until the follower is ready. It returns the parent's settings for the issuer own, or the zero
-	// value if the parent states none.
-	AwaitParent(ctx context.Context, own token.TrustedIssuer) (token.TrustedIssuer, error)
+	// AwaitParent waits until the follower is ready.
+	AwaitParent(ctx context.Context) error
 }
 
 // Open returns a Guard that owns the node of b: Guard.Close closes b. Open checks cfg first, so that a mistake in cfg
@@ -45,7 +45,8 @@ type followerBackend interface {
 func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	ownLifetime := cfg.Lifetime
 	follower, mayFollow := b.(followerBackend)
-	inherits := ownLifetime == 0 && mayFollow && follower.IsFollower()
+	isFollower := mayFollow && follower.IsFollower()
+	inherits := isFollower && ownLifetime == 0
 	if inherits {
 		cfg.Lifetime = rescind.MaxLifetimeLimit // This stands for the parent's lifetime until that is known.
 	}
@@ -58,19 +59,25 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 		return nil, err
 	}
 	if inherits {
-		if cfg, err = cfg.withParentLifetimes(ctx, follower, node); err != nil {
+		if err := follower.AwaitParent(ctx); err != nil {
 			return nil, errors.Join(err, b.Close())
 		}
+		cfg.Lifetime = token.Remembers(node)
 	}
 	g, err := newGuard(context.WithoutCancel(ctx), node, cfg, ownLifetime)
 	if err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
 	g.backend = b
+	if isFollower {
+		g.mismatches.datesAccess = true
+		g.mismatches.datesRefresh = true
+	}
 
 	if recorder, ok := b.(settingsRecorder); ok {
-		recorder.RecordSettings(ctx, g.issuer)
+		recorder.RecordSettings(ctx, g.verifier, cfg.entry(g.issuer))
 	}
+	host.Of(g).Go(g.verifier.WatchNames) // It would warn of the settings that a follower has yet to inherit.
 	if err := b.Serve(ctx, g.verifier, g.issuer.Issuer); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
@@ -82,21 +89,14 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	return g, nil
 }
 
-// withParentLifetimes returns c with the parent's lifetimes, so that both give a token without iat the same date.
-func (c Config) withParentLifetimes(ctx context.Context, follower followerBackend, node Node) (Config, error) {
-	own, err := c.trustedIssuer()
-	if err != nil {
-		return c, err
+// entry describes issuer, the result of c.trustedIssuer. The lifetimes that derive from c.Lifetime are only defaults,
+// so a follower replaces them by its parent's.
+func (c Config) entry(issuer token.TrustedIssuer) issuertext.Entry {
+	isOwn := map[string]bool{
+		issuertext.AccessLifetime:  c.Issuer.AccessLifetime != 0,
+		issuertext.RefreshLifetime: c.Issuer.RefreshLifetime != 0,
 	}
-	parent, err := follower.AwaitParent(ctx, own)
-	if err != nil {
-		return c, err
-	}
-
-	c.Lifetime = token.Remembers(node)
-	c.Issuer.AccessLifetime = cmp.Or(c.Issuer.AccessLifetime, parent.AccessLifetime)
-	c.Issuer.RefreshLifetime = cmp.Or(c.Issuer.RefreshLifetime, parent.RefreshLifetime)
-	return c, nil
+	return issuertext.Entry{TrustedIssuer: issuer, IsOwn: isOwn}
 }
 
 // checkKeys returns the error that New would return for c with any node. It reads key files, but fetches nothing.

@@ -139,7 +139,8 @@ func (t *trust) issuerOf(c *claims) (*trusted, error) {
 			"set allow-no-iss for the issuer of such tokens")
 	}
 	return nil, refuseClaim(ErrUnknownIssuer, "issuer", "iss", "the issuer is not trusted here",
-		"it must equal a trusted issuer byte for byte, or match one of its issuer-aliases")
+		"it must equal a trusted issuer byte for byte, or match one of its issuer-aliases; a second issuer is no alias, "+
+			"because a ban of its user would hit the first issuer's user with the same ID")
 }
 
 // isMessage reports whether tokens of this type are an issuer's instructions to end sessions.

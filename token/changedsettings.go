@@ -206,6 +206,9 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 	if node == nil || len(trust.issuers) == 0 {
 		return nil
 	}
+	if v.node.Following != nil && !v.node.KnowsTime() {
+		return nil // A loading follower holds its parent's markers before it has inherited that parent's settings.
+	}
 	unclaimed := maps.Clone(node.Holdings())
 	claim := func(issuer string) rescind.Holding {
 		defer delete(unclaimed, bitsOf(node, issuer))
@@ -296,7 +299,8 @@ func lostIssuer(issuer string) NamingProblem {
 		Issuer: issuer,
 		What:   fmt.Sprintf("This node holds revocations for the issuer %q, and no entry has that name.", issuer),
 		Do: "If an entry was renamed, or another node knows it by another name, add that name to its issuer-aliases " +
-			"(in Go, TrustedIssuer.IssuerAliases). No action is needed if this node accepts no tokens of that issuer.",
+			"(in Go, TrustedIssuer.IssuerAliases). Never add the name of a second issuer, because a ban of its user would " +
+			"hit this issuer's user with the same ID. No action is needed if this node accepts no tokens of that issuer.",
 	}
 	switch issuer {
 	case "":

@@ -96,8 +96,8 @@ type TrustedIssuer struct {
 	JWKSURL string `json:"jwks-url" yaml:"jwks-url"`
 
 	// JWKSFile is the path of a file that contains a JWK Set, or public keys or certificates in PEM format.
-	// NewVerifier and SetIssuers read it. A key that cannot verify signatures is an error. PEM keys have no kid, so
-	// a token's kid is ignored for them.
+	// NewVerifier and SetIssuers read it, and a guard reads it again within two seconds of a change. A key that cannot
+	// verify signatures is an error. PEM keys have no kid, so a token's kid is ignored for them.
 	JWKSFile string `json:"jwks-file" yaml:"jwks-file"`
 
 	// JWKS is a JWK Set, treated like the content of JWKSFile.
@@ -121,7 +121,7 @@ type TrustedIssuer struct {
 	HS256Secret []byte `json:"-" yaml:"-"`
 
 	// HS256SecretFile is the path of a file that contains the secret. If the file is text, a trailing line break is
-	// ignored.
+	// ignored. It is read whenever JWKSFile would be.
 	HS256SecretFile string `json:"hs256-secret-file" yaml:"hs256-secret-file"`
 
 	// HS256MoreSecrets and HS256MoreSecretFiles are additional secrets to accept during a rotation: the previous
@@ -203,7 +203,8 @@ type TrustedIssuer struct {
 	// IssuedAtPrecision is the unit to which the issuer rounds iat down, at most 1 s. It decides what happens to
 	// tokens issued in the same second as a "log out everywhere". With 0, the verifier rejects all of them,
 	// including a token from a new login. With 1 s, it accepts all of them, including those issued just before the
-	// logout.
+	// logout. With 1 ms, the issuer promises that iat, and auth_time if AuthTime is set, have milliseconds. A logout then
+	// waits for the next millisecond instead of the next second.
 	IssuedAtPrecision time.Duration `json:"issued-at-precision" yaml:"issued-at-precision"`
 
 	// DecryptionKeys decrypt this issuer's encrypted tokens, which are signed tokens nested in a JWE. If it is

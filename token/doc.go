@@ -143,6 +143,7 @@
 //	warnings_userclaim.go warns of tokens that name no user
 //	warnings_userform.go  warns of a user's name that has another form than in the tokens
 //	changedsettings.go    finds stored revocations that the current settings do not look up
+//	inherit.go            applies the settings that a follower inherits from its parent
 //	issuerstatus.go       reports the state of each issuer
 //	seen.go               lists and records what a verifier learns from tokens
 //	sessionless.go        notices that only some users' access tokens have a session

@@ -73,7 +73,7 @@ func (v *Verifier) checkLifetime(a *signedToken, r verifyOptions, now rescind.Mi
 		return errLongerThanAccessLifetime
 	case c.issued > v.latestIssue(now, r) && c.iat != c.issued && !r.toRevoke:
 		return errNotBackdated
-	case c.exp.Add(a.refreshWindow()) > v.horizon(c.iat, now, r):
+	case c.exp.Add(a.refreshWindow()) > v.horizon(a, now, r):
 		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
 			"the time from issue to exp, plus any refresh-window, must fit within tokens.max-lifetime")
 	}
@@ -94,15 +94,21 @@ func (v *Verifier) latestIssue(now rescind.Millis, r verifyOptions) rescind.Mill
 	return now.Add(max(v.config.Leeway, rescind.MaxClockSkew) + r.early)
 }
 
-// horizon returns the latest exp that a token issued at iat may have. A token without iat
+// horizon returns the latest time until which a may be used or refreshed. A token without iat
 // counts as issued now. A token that is to be revoked (r.toRevoke) only has to expire before its revocation does,
 // because another node may accept a token that this node refuses.
-func (v *Verifier) horizon(iat, now rescind.Millis, r verifyOptions) rescind.Millis {
+func (v *Verifier) horizon(a *signedToken, now rescind.Millis, r verifyOptions) rescind.Millis {
+	iat, lifetime := a.claims.iat, v.maxLifetime()
+	if window := a.refreshWindow(); window > a.issuer.own.RefreshWindow && v.node.Following != nil {
+		// A follower's own, shorter lifetime was chosen without the window that it has inherited.
+		lifetime = min(lifetime+window, v.node.Following.ClusterLifetime())
+	}
+
 	switch {
 	case r.toRevoke:
 		return max(iat, now).Add(v.clusterLifetime())
 	case iat == 0:
-		return now.Add(v.maxLifetime())
+		return now.Add(lifetime)
 	}
-	return iat.Add(v.maxLifetime())
+	return iat.Add(lifetime)
 }

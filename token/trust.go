@@ -22,6 +22,9 @@ type trusted struct {
 	allowed       map[string]*jwks.Algorithm
 	types         []string
 
+	// own is the entry as it was configured. At a follower, TrustedIssuer also has the inherited settings.
+	own TrustedIssuer
+
 	// keys returns the current key set without waiting, or nil if none has been fetched yet.
 	keys func() *jwks.Set
 
@@ -77,6 +80,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, node *nodeapi.Abilities, old
 	t.Clock = cmp.Or(t.Clock, new(IssuerClock))
 	t.HS256Secret, t.HS256MoreSecrets, t.JWKS, t.DecryptionKeys = nil, nil, nil, nil // only the key sets keep these
 	t.OtherSecrets, t.RefreshSecrets, t.refreshKeys = nil, nil, len(c.RefreshSecrets)
+	t.own = t.TrustedIssuer
 	if err := t.findKeys(c, v, old); err != nil {
 		return nil, err
 	}

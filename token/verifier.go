@@ -19,7 +19,7 @@ import (
 )
 
 // sharedHooks is the unexported name under which a Verifier embeds what Rescind's other packages need.
-type sharedHooks = hooks.Holder[Places, Verified]
+type sharedHooks = hooks.Holder[Places, Verified, TrustedIssuer]
 
 // Verifier checks the signature, claims and revocation status of tokens. It is safe for concurrent use.
 type Verifier struct {
@@ -38,6 +38,9 @@ type Verifier struct {
 	mu      sync.Mutex // held while the issuers are replaced
 	closed  bool
 	running sync.WaitGroup // the loops of the remote key sets and the status lists
+
+	// complete adds the parent's settings to an entry. It is nil except at a follower. mu guards it.
+	complete func(TrustedIssuer) TrustedIssuer
 
 	streams streamSet // the open calls of UntilRevoked
 
@@ -78,6 +81,8 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	hooks.Of(v).ClearDead = v.clearDeadCookies
 	v.signatures, v.node, v.statedLifetime = signatures, node, statedLifetime
 	hooks.Of(v).WarnOfUnread = v.warnOfUnreadToken
+	hooks.Of(v).Inherit = v.inherit
+	hooks.Of(v).HasTimeOfIssue = func(t *Verified) bool { return t.hasIat }
 	v.shareRotations()
 	v.shareSessions()
 	v.trust.Store(&trust{})
@@ -118,6 +123,7 @@ func (v *Verifier) PrepareIssuers(issuers []TrustedIssuer) (commit func(), err e
 			return
 		}
 		old := v.trust.Load()
+		next := v.withInheritedLocked(next, old)
 		next.past = v.retire(old, next)
 		v.trust.Store(next)
 		v.follow(old, next)

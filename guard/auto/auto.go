@@ -34,6 +34,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/opening"
 	"rescind/internal/engine"
+	"rescind/internal/issuertext"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 	"rescind/token"
@@ -92,11 +93,8 @@ func (r *replica) IsFollower() bool {
 	return err != nil || len(c.Follow.Parents) > 0
 }
 
-// AwaitParent waits for a follower, and returns the parent's settings for the guard's issuer.
-func (r *replica) AwaitParent(ctx context.Context, own token.TrustedIssuer) (token.TrustedIssuer, error) {
-	err := r.awaitReady(ctx)
-	return startup.Counterpart(r.node, own), err
-}
+// AwaitParent waits for a follower.
+func (r *replica) AwaitParent(ctx context.Context) error { return r.awaitReady(ctx) }
 
 // load returns the node's settings, and logs what is doubtful about them.
 func (r *replica) load() (*config.Config, error) {
@@ -126,8 +124,8 @@ func (r *replica) load() (*config.Config, error) {
 }
 
 // RecordSettings tells the node the guard's settings.
-func (r *replica) RecordSettings(ctx context.Context, issuer token.TrustedIssuer) {
-	startup.RecordSettings(ctx, r.node, issuer)
+func (r *replica) RecordSettings(ctx context.Context, verifier *token.Verifier, entry issuertext.Entry) {
+	startup.RecordSettings(ctx, r.node, verifier, entry)
 }
 
 // Serve starts the admin server, and then waits for the node. In that order, 'rescind status' can show why a replica

@@ -38,8 +38,10 @@ import (
 // if ctx ends first, the error says what Open was waiting for. Open gives up by itself if the key is refused, or if
 // the address speaks another protocol.
 //
-// cfg.Lifetime may be 0, and the login service's lifetime then applies. The guard verifies tokens with the keys in cfg
-// alone. Open fails if cfg names the issuer, the user or the session in such a way that logouts would not apply here.
+// cfg.Lifetime may be 0, and the login service's lifetime then applies. The guard also inherits each field of
+// cfg.Issuer that dates tokens or names their client, such as AuthTime, unless cfg sets it. It never inherits keys,
+// algorithms, audiences or issuers. Open fails if cfg names the issuer, the user or the session in such a way that
+// logouts would not apply here. The guard logs a warning for any other difference from the login service.
 func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 	if cfg.DB != nil {
 		return nil, errors.New("followguard: remove guard.Config.DB, because a follower uses no database; the service " +
@@ -47,19 +49,19 @@ func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 	}
 	app, cfg := opening.Split(cfg)
 	r := &replica{
-		app:     app,
-		environ: opening.Environ(cfg.Getenv, settingtext.Variables()),
-		names:   issuertext.NewComparison(app.Logger.With("component", "rescind")),
+		app:      app,
+		environ:  opening.Environ(cfg.Getenv, settingtext.Variables()),
+		settings: issuertext.NewComparison(app.Logger.With("component", "rescind")),
 	}
 	return guard.Open(ctx, r, cfg)
 }
 
 // replica is the guard's backend.
 type replica struct {
-	app     opening.Application
-	environ []string
-	names   *issuertext.Comparison
-	node    *follower.Node // Start sets this field.
+	app      opening.Application
+	environ  []string
+	settings *issuertext.Comparison
+	node     *follower.Node // Start sets this field.
 }
 
 // Start reads the settings and starts the node.
@@ -73,7 +75,7 @@ func (r *replica) Start() (guard.Node, error) {
 	cfg.MaxLifetime = r.app.Lifetime
 	cfg.Logger = r.app.Logger
 	cfg.Leases = true
-	cfg.OnSettings = r.names.SetParent
+	cfg.OnSettings = r.settings.SetParent
 	if r.node, err = follower.Start(cfg); err != nil {
 		return nil, opening.Error("followguard", err)
 	}
@@ -83,23 +85,22 @@ func (r *replica) Start() (guard.Node, error) {
 // IsFollower lets the application leave out guard.Config.Lifetime.
 func (*replica) IsFollower() bool { return true }
 
-// AwaitParent waits for the node, and returns the parent's settings for the guard's issuer.
-func (r *replica) AwaitParent(ctx context.Context, own token.TrustedIssuer) (token.TrustedIssuer, error) {
-	err := awaitReady(ctx, r.node)
-	return r.names.Counterpart(own), opening.Error("followguard", err)
+// AwaitParent waits for the node.
+func (r *replica) AwaitParent(ctx context.Context) error {
+	return opening.Error("followguard", awaitReady(ctx, r.node))
 }
 
-// RecordSettings keeps the guard's settings for the comparison with those of each parent.
-func (r *replica) RecordSettings(_ context.Context, issuer token.TrustedIssuer) {
-	r.names.SetOwn(issuertext.Texts(issuer))
+// RecordSettings makes the verifier inherit from each parent.
+func (r *replica) RecordSettings(_ context.Context, verifier *token.Verifier, entry issuertext.Entry) {
+	r.settings.SetOwn(verifier, entry)
 }
 
 // Serve waits for the node, and checks that the parent's logouts apply to the guard's tokens.
 func (r *replica) Serve(ctx context.Context, _ *token.Verifier, _ string) error {
-	if err := awaitReady(ctx, r.node); err != nil {
-		return opening.Error("followguard", err)
+	if err := r.AwaitParent(ctx); err != nil {
+		return err
 	}
-	if err := r.names.Conflict(); err != nil {
+	if err := r.settings.Conflict(); err != nil {
 		return fmt.Errorf("followguard: logged-out tokens would pass, because %w", err)
 	}
 	return nil

@@ -95,8 +95,8 @@ func (r *replica) Start() (guard.Node, error) {
 }
 
 // RecordSettings keeps the guard's settings in the database.
-func (r *replica) RecordSettings(ctx context.Context, issuer token.TrustedIssuer) {
-	engine.RecordSettings(ctx, r.node, issuertext.Texts(issuer))
+func (r *replica) RecordSettings(ctx context.Context, _ *token.Verifier, entry issuertext.Entry) {
+	engine.RecordSettings(ctx, r.node, issuertext.Texts(entry.TrustedIssuer))
 }
 
 // Serve waits for the node.

@@ -227,6 +227,13 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		meaning:  "This follower does not find the parent's logouts and bans, so it accepts those tokens.",
 		do:       "Give this follower the parent's value. To change a name, roll it out to the followers first.",
 	},
+	cluster.ReasonTokenSettings: {
+		severity: Warning,
+		when:     "A setting that dates, names or admits tokens differs from the parent's, or the parent has changed one.",
+		meaning:  "An ended login may pass at one of the two, or a new login may get 401.",
+		do: "Leave the settings that date tokens unset on followers, which inherit them, and give the others the " +
+			"parent's value. After a deliberate change at the parent, this finding clears within 15 minutes.",
+	},
 	cluster.ReasonLifetimesDiffer: {
 		severity: Warning,
 		when:     "A live member has another maximum token lifetime.",

@@ -24,14 +24,17 @@ func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
 
 // RecordSettings makes a node with a database record how it names and dates tokens, for the commands that use only the
 // database. claims holds the text of sqllog.Settings.Claims for each issuer. With any store, a member also sends them
-// to its followers. A standby that verifies no tokens sends those that the other members have recorded.
+// to its followers. A standby that verifies no tokens sends those that the other members have recorded, so its owner
+// repeats the call. While the standby cannot read them, it sends those that it has read last.
 func RecordSettings(ctx context.Context, n *Node, claims map[string]string) {
-	n.feed.setSettings(claims)
+	isStandby := len(claims) == 0 && n.state.database != nil && n.feed.enabled()
+	if !isStandby {
+		n.feed.setSettings(claims)
+	} else if recorded, err := n.state.database.RecordedClaims(ctx); err == nil {
+		n.feed.setSettings(recorded)
+	}
 	if n.state.database == nil {
 		return
-	}
-	if len(claims) == 0 && n.feed.enabled() {
-		n.feed.setSettings(n.state.database.RecordedClaims(ctx))
 	}
 
 	var all []sqllog.Settings

@@ -51,6 +51,9 @@ const (
 	// ReasonNamesDiffer means that a follower does not look tokens up by the names under which its parent files them.
 	ReasonNamesDiffer ReasonKind = "names-differ"
 
+	// ReasonTokenSettings means that a follower may judge a token differently than its parent does, or did until recently.
+	ReasonTokenSettings ReasonKind = "token-settings"
+
 	// ReasonWritesPending means that a follower holds revocations that no member has stored yet.
 	ReasonWritesPending ReasonKind = "writes-pending"
 
@@ -95,7 +98,7 @@ func ReasonKinds() []ReasonKind {
 		ReasonNarrow, ReasonUnreachable, ReasonWritesPending, ReasonStoreUnread, ReasonStrictUnusable,
 		ReasonStoreAway, ReasonStoreFull, ReasonStoreLost, ReasonStoreUnfit, ReasonStoreRollup, ReasonStrangers,
 		ReasonMerged, ReasonNoParent, ReasonNoTransport, ReasonOtherCluster, ReasonMixedParents, ReasonLifetime,
-		ReasonLifetimesDiffer, ReasonSecretsDiffer, ReasonParentLate, ReasonNamesDiffer,
+		ReasonLifetimesDiffer, ReasonSecretsDiffer, ReasonParentLate, ReasonNamesDiffer, ReasonTokenSettings,
 		ReasonNoList, ReasonProvisional, ReasonMinority, ReasonEmptyUntil, ReasonOtherStore,
 	}
 }

@@ -1,7 +1,8 @@
 // Package hooks gives Rescind's own packages the parts of a token.Verifier that are not in its public API.
 //
 // Package token imports this package, which therefore cannot name the types of token. They are type parameters here,
-// and callers of [Of] never spell them: Places is token.Places, and Verified is token.Verified.
+// and callers of [Of] never spell them: Places is token.Places, Verified is token.Verified, and Issuer is
+// token.TrustedIssuer.
 package hooks
 
 import (
@@ -14,7 +15,7 @@ import (
 
 // Verifier is what a token.Verifier shares with its guard, package sessions, the gRPC interceptors and the HTTP API.
 // The fields are set before the verifier is shared.
-type Verifier[Places, Verified any] struct {
+type Verifier[Places, Verified, Issuer any] struct {
 	// Places apply to a route without the option TokenFrom. nil means token.Bearer alone.
 	Places Places
 
@@ -33,16 +34,23 @@ type Verifier[Places, Verified any] struct {
 	// VerifyToRotate checks a token as a refresh route does, but accepts a retired one.
 	VerifyToRotate func(raw string) (*Verified, *rotation.Token, error)
 
+	// Inherit makes a follower's verifier judge the tokens of each entry by complete(entry), also after SetIssuers.
+	// complete may change only the settings that read a token's claims. It must not block.
+	Inherit func(complete func(entry Issuer) Issuer)
+
+	// HasTimeOfIssue reports whether the token states when it was issued, in iat or in the issuer's IssuedAtClaim.
+	HasTimeOfIssue func(*Verified) bool
+
 	Rotations rotation.Shared
 	Sessions  sessiontoken.Shared
 }
 
 // Holder is embedded in token.Verifier. It adds no exported name to that type.
-type Holder[P, V any] struct{ held Verifier[P, V] }
+type Holder[P, V, I any] struct{ held Verifier[P, V, I] }
 
-func (h *Holder[P, V]) hooks() *Verifier[P, V] { return &h.held }
+func (h *Holder[P, V, I]) hooks() *Verifier[P, V, I] { return &h.held }
 
 // Of returns the hooks of a *token.Verifier.
-func Of[P, V any](verifier interface{ hooks() *Verifier[P, V] }) *Verifier[P, V] {
+func Of[P, V, I any](verifier interface{ hooks() *Verifier[P, V, I] }) *Verifier[P, V, I] {
 	return verifier.hooks()
 }

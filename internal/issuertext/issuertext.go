@@ -1,5 +1,7 @@
 // Package issuertext converts between an issuer's settings and the text that replicas keep of them in their database.
 // The text says how tokens are named and dated, which is all that a logout needs. It holds no key and no secret.
+//
+// A parent sends the same text to its followers. [Comparison] makes a follower judge tokens by it.
 package issuertext
 
 import (
@@ -30,6 +32,11 @@ type claims struct {
 	AccessLifetime    time.Duration `json:"access_lifetime_ns,omitempty"`
 	RefreshLifetime   time.Duration `json:"refresh_lifetime_ns,omitempty"`
 	RefreshWindow     time.Duration `json:"refresh_window_ns,omitempty"`
+
+	// Not every release states the members below.
+	LenientClaims bool     `json:"lenient_claims,omitempty"`
+	RequireClaims []string `json:"require_claims,omitempty"`
+	RefuseClaims  []string `json:"refuse_claims,omitempty"`
 }
 
 // Texts returns the text for each issuer, by the issuer's name.
@@ -58,6 +65,10 @@ func Texts(issuers ...token.TrustedIssuer) map[string]string {
 			AccessLifetime:    i.AccessLifetime,
 			RefreshLifetime:   i.RefreshLifetime,
 			RefreshWindow:     i.RefreshWindow,
+
+			LenientClaims: i.LenientClaims,
+			RequireClaims: i.RequireClaims,
+			RefuseClaims:  i.RefuseClaims,
 		})
 		texts[i.Issuer] = string(text)
 	}
@@ -90,5 +101,9 @@ func Issuer(name, text string) (token.TrustedIssuer, error) {
 		AccessLifetime:    c.AccessLifetime,
 		RefreshLifetime:   c.RefreshLifetime,
 		RefreshWindow:     c.RefreshWindow,
+
+		LenientClaims: c.LenientClaims,
+		RequireClaims: c.RequireClaims,
+		RefuseClaims:  c.RefuseClaims,
 	}, nil
 }

@@ -53,7 +53,10 @@ func TestModelServesAPool(t *testing.T) {
 		}
 
 		second, loaded := start()
-		claims := second.RecordedClaims(t.Context())
+		claims, err := second.RecordedClaims(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
 		if !slices.Equal(loaded, logout) || len(second.Peers()) != 1 || claims["login"] != "{}" {
 			t.Errorf("the second replica has the records %v, the peers %v and the claims %v", loaded, second.Peers(), claims)
 		}

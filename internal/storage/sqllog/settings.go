@@ -47,18 +47,17 @@ func readAllSettings(ctx context.Context, db database) (all []Settings, err erro
 	return all, err
 }
 
-// RecordedClaims returns Settings.Claims of each issuer in the table. It logs a failure to read them.
-func (l *Log) RecordedClaims(ctx context.Context) map[string]string {
+// RecordedClaims returns Settings.Claims of each issuer in the table.
+func (l *Log) RecordedClaims(ctx context.Context) (map[string]string, error) {
 	rows, err := readAllSettings(ctx, l.db)
 	if err != nil && !errors.Is(err, sqldb.ErrNoTable) {
-		l.cfg.Logger.Warn("could not read the recorded settings, so this node's followers cannot compare theirs; restart "+
-			"this node once the database answers", "error", err)
+		return nil, err
 	}
 	claims := map[string]string{}
 	for _, row := range rows {
 		claims[row.Issuer] = row.Claims
 	}
-	return claims
+	return claims, nil
 }
 
 // ownSettings is what a replica records.

@@ -21,6 +21,9 @@ import (
 type Issuer struct {
 	token.TrustedIssuer // what the verifier needs, but what its files hold
 
+	// TurnedOff lists the fields that the entry sets to false or 0. A follower does not inherit those.
+	TurnedOff []string
+
 	DecryptionKeysFile string   // empty: encrypted tokens are refused
 	PublishStatus      []string // names of the status lists published for its tokens
 
@@ -213,6 +216,7 @@ type issuerReader struct {
 // check completes the algorithms of i and reports what does not fit together.
 func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
 	r.applyPreset(key, i, n)
+	i.TurnedOff = turnedOff(i, n)
 	if line, again := r.lines[i.Issuer]; again && i.Issuer != "" {
 		r.badField(key, "issuer", i.Issuer, n, fmt.Sprintf("use each issuer once; it is already on line %d", line))
 	}
@@ -278,6 +282,18 @@ func (r *issuerReader) applyPreset(key string, i *Issuer, n *yaml.Node) {
 	i.TrustedIssuer = filled
 	readEntry(&r.entryReader, key, n, issuerFields, i)
 	i.Preset = ""
+}
+
+// turnedOff returns the fields to which the entry n gives a value, and which are zero in i nevertheless.
+func turnedOff(i *Issuer, n *yaml.Node) (off []string) {
+	for _, f := range issuerFields {
+		written := fieldOf(n, f.Name)
+		hasValue := written != n && written.Value != "" && written.ShortTag() != "!!null"
+		if hasValue && f.show(i) == nil {
+			off = append(off, f.Name)
+		}
+	}
+	return off
 }
 
 const wantAudience = "set events-audience too; without it, all events are rejected"

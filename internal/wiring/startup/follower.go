@@ -27,9 +27,9 @@ import (
 // as a restore.
 type followerAdapter struct {
 	*follower.Node
-	names   *issuertext.Comparison
-	cluster string
-	started time.Time
+	settings *issuertext.Comparison
+	cluster  string
+	started  time.Time
 }
 
 // followerConfig returns the follower that cfg describes.
@@ -51,14 +51,14 @@ func startFollower(cfg *config.Config, log *slog.Logger) (*followerAdapter, erro
 	for _, warning := range cfg.Inapplicable() {
 		log.Warn(warning)
 	}
-	names := issuertext.NewComparison(log.With("component", "rescind"))
+	settings := issuertext.NewComparison(log.With("component", "rescind"))
 	own.Leases = true
-	own.OnSettings = names.SetParent
+	own.OnSettings = settings.SetParent
 	n, err := follower.Start(own)
 	if err != nil {
 		return nil, err
 	}
-	return &followerAdapter{Node: n, names: names, cluster: cfg.Cluster.Name, started: time.Now()}, nil
+	return &followerAdapter{Node: n, settings: settings, cluster: cfg.Cluster.Name, started: time.Now()}, nil
 }
 
 // followLimits returns the limits that a member or a relay puts on its followers.
@@ -180,6 +180,9 @@ func (f *followerAdapter) Status() cluster.Status {
 	if s.Pending > 0 {
 		status.Reasons = append(status.Reasons, pendingReason(s))
 	}
+	for _, difference := range f.settings.Differences() {
+		status.Reasons = append(status.Reasons, cluster.Reason{Kind: cluster.ReasonTokenSettings, Text: difference})
+	}
 	f.describePromise(&status, s)
 	return status
 }
@@ -194,7 +197,7 @@ func (f *followerAdapter) describePromise(status *cluster.Status, s follower.Sta
 			status.Reasons = append(status.Reasons, cluster.Reason{Kind: engine.ReasonParentLate, Text: err.Error()})
 		}
 	}
-	if err := f.names.Conflict(); err != nil {
+	if err := f.settings.Conflict(); err != nil {
 		status.Follows.Promise = "this follower and its parent name tokens differently"
 		status.Reasons = append(status.Reasons, cluster.Reason{Kind: engine.ReasonNamesDiffer, Text: err.Error()})
 	}

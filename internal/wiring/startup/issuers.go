@@ -10,21 +10,16 @@ import (
 )
 
 // RecordSettings tells a node how its verifier names and dates tokens. A member keeps that in its database, and sends
-// it to its followers. A follower compares it with what its parent sends.
-func RecordSettings(ctx context.Context, node Node, issuers ...token.TrustedIssuer) {
-	texts := issuertext.Texts(issuers...)
+// it to its followers. A follower's verifier inherits from then on what its parent sends.
+func RecordSettings(ctx context.Context, node Node, verifier *token.Verifier, entries ...issuertext.Entry) {
 	switch n := node.(type) {
 	case *cluster.Node:
-		engine.RecordSettings(ctx, (*engine.Node)(n), texts)
+		var issuers []token.TrustedIssuer
+		for _, entry := range entries {
+			issuers = append(issuers, entry.TrustedIssuer)
+		}
+		engine.RecordSettings(ctx, (*engine.Node)(n), issuertext.Texts(issuers...))
 	case *followerAdapter:
-		n.names.SetOwn(texts)
+		n.settings.SetOwn(verifier, entries...)
 	}
-}
-
-// Counterpart returns the settings that a follower's parent has for the issuer own, or the zero value.
-func Counterpart(node Node, own token.TrustedIssuer) token.TrustedIssuer {
-	if f, isFollower := node.(*followerAdapter); isFollower {
-		return f.names.Counterpart(own)
-	}
-	return token.TrustedIssuer{}
 }

@@ -66,18 +66,6 @@ func (s *Service) prepareIssuers(c *config.Config) (func(), error) {
 	}, nil
 }
 
-// recordSettings tells the node its issuers, for followers and for the commands that use only the database.
-func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
-	trusted, err := TrustedIssuers(c)
-	if err != nil { // The verifier has accepted these settings, so a file has changed, and a reload follows.
-		return
-	}
-	if s.issuer != nil {
-		trusted = append(trusted, s.issuer.sessions.Trust())
-	}
-	startup.RecordSettings(ctx, s.node, trusted...)
-}
-
 func apiFiles(c *config.Config) []string {
 	return []string{
 		c.Admin.TokenFile, c.Admin.TokensFile, c.Admin.ClientCAFile, c.Admin.ClientCRLFile,

@@ -40,6 +40,7 @@ type Service struct {
 	limits  limits
 	hosts   startup.HostCheck
 	expiry  certExpiry
+	entries recordedEntries
 
 	// Each of these parts is nil if the settings do not ask for it, and in a Service from New.
 	db          *sql.DB
@@ -159,6 +160,9 @@ func (s *Service) Run(ctx context.Context, hangup <-chan os.Signal) error {
 	running.Go(func() { s.api.Run(background) })
 	if s.issuer != nil {
 		running.Go(func() { s.issuer.run(background) })
+	}
+	if s.db != nil {
+		running.Go(func() { s.passOnRecordedSettings(background) })
 	}
 	running.Go(func() {
 		select {

@@ -1,0 +1,62 @@
+package server
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"rescind/internal/issuertext"
+	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/startup"
+)
+
+// passOnEvery is how often a standby reads the settings that the other members have recorded.
+const passOnEvery = 5 * time.Second
+
+// recordedEntries holds the issuers that the node was given last.
+type recordedEntries struct {
+	mu   sync.Mutex // mu guards list, and is held while the node takes it.
+	list []issuertext.Entry
+}
+
+// recordSettings tells the node its issuers, for followers and for the commands that use only the database.
+func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
+	var entries []issuertext.Entry
+	for _, i := range c.Tokens.Issuers {
+		isOwn := map[string]bool{}
+		for _, key := range i.TurnedOff {
+			isOwn[key] = true
+		}
+		entries = append(entries, issuertext.Entry{TrustedIssuer: i.TrustedIssuer, IsOwn: isOwn})
+	}
+	if s.issuer != nil {
+		entries = append(entries, issuertext.Entry{TrustedIssuer: s.issuer.sessions.Trust()})
+	}
+
+	s.entries.mu.Lock()
+	defer s.entries.mu.Unlock()
+	s.entries.list = entries
+	startup.RecordSettings(ctx, s.node, s.verifier, entries...)
+}
+
+// passOnRecordedSettings keeps a standby's followers up to date until ctx ends. A standby has no issuers, and states
+// those of the login service, which may start or change after it.
+func (s *Service) passOnRecordedSettings(ctx context.Context) {
+	tick := time.NewTicker(passOnEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+
+		reading, cancel := context.WithTimeout(ctx, passOnEvery)
+		s.entries.mu.Lock()
+		if len(s.entries.list) == 0 {
+			startup.RecordSettings(reading, s.node, s.verifier)
+		}
+		s.entries.mu.Unlock()
+		cancel()
+	}
+}

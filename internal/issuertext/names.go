@@ -1,0 +1,96 @@
+package issuertext
+
+// This file finds out whether a follower looks tokens up by the names under which its parent files their logouts. A
+// follower inherits none of these names, because they decide whom its application takes a caller to be.
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"rescind/internal/preset"
+	"rescind/token"
+)
+
+// counterpart returns the parent's issuer whose logouts own looks up. An issuer with the same name comes first.
+func (s sides) counterpart(own token.TrustedIssuer) (token.TrustedIssuer, bool) {
+	i := slices.IndexFunc(s.parent, func(theirs token.TrustedIssuer) bool { return theirs.Issuer == own.Issuer })
+	if i < 0 {
+		i = slices.IndexFunc(s.parent, func(theirs token.TrustedIssuer) bool { return looksUpIssuer(own, theirs) })
+	}
+	if i < 0 {
+		return token.TrustedIssuer{}, false
+	}
+	return s.parent[i], true
+}
+
+// conflict needs only one shared issuer, because either side may also trust issuers that the other never sees.
+func (s sides) conflict() error {
+	sharesIssuer := false
+	var ownNames []string
+	for _, own := range s.own {
+		ownNames = append(ownNames, own.Issuer)
+		for _, theirs := range s.parent {
+			if !looksUpIssuer(own.TrustedIssuer, theirs) {
+				continue
+			}
+			sharesIssuer = true
+			for _, name := range nameSettings {
+				if name.missesLogouts(own.TrustedIssuer, theirs) {
+					return fmt.Errorf("%s; use the parent's value", name.contrast(own.TrustedIssuer, theirs))
+				}
+			}
+		}
+	}
+	if sharesIssuer || len(s.own) == 0 || len(s.parent) == 0 {
+		return nil
+	}
+
+	var theirNames []string
+	for _, theirs := range s.parent {
+		theirNames = append(theirNames, theirs.Issuer)
+	}
+	return fmt.Errorf("the issuer is %q here, but the parent files logouts under %q; if both names mean one issuer with "+
+		"the same users, give both the same guard.Config.Issuer.Issuer (in a settings file, issuer); if the login "+
+		"service has two issuers, keep their names apart, because a ban of one's user would hit the other's user with "+
+		"the same ID: open a guard for each with auto.Open and a RESCIND_FOLLOW_LISTEN of its own, and follow the one "+
+		"that has this issuer", strings.Join(ownNames, ", "), strings.Join(theirNames, ", "))
+}
+
+// looksUpIssuer reports whether reader looks every token of writer up under writer's name. The aliases of writer do not
+// help, because it files nothing under them.
+func looksUpIssuer(reader, writer token.TrustedIssuer) bool {
+	if reader.Issuer == writer.Issuer || slices.Contains(reader.IssuerAliases, writer.Issuer) {
+		return true
+	}
+
+	// A verifier also looks a token up under the token's own iss.
+	tokensCarryName := !writer.AllowNoIss && !writer.AllowAnyIss && len(writer.IssuerAliases) == 0
+	coversName := func(alias string) bool {
+		prefix, isPrefix := strings.CutSuffix(alias, "*")
+		return isPrefix && strings.HasPrefix(writer.Issuer, prefix)
+	}
+	acceptsName := reader.AllowAnyIss || slices.ContainsFunc(reader.IssuerAliases, coversName)
+	return tokensCarryName && acceptsName
+}
+
+// nameSettings each name a claim, or alternatives such as "id or userId".
+var nameSettings = []setting{
+	{key: "subject-claim", field: "SubjectClaim", standard: "sub"},
+	{key: "subject-prefix-claim", field: "SubjectPrefixClaim"},
+	{key: "session-claim", field: "SessionClaim", standard: "sid"},
+}
+
+// missesLogouts reports whether own looks up none of the claims by which theirs files logouts. A verifier looks the
+// standard claim up whatever its setting says.
+func (s setting) missesLogouts(own, theirs token.TrustedIssuer) bool {
+	filed := cmp.Or(s.in(&theirs).String(), s.standard)
+	lookedUp := slices.AppendSeq([]string{s.standard}, preset.Alternatives(s.in(&own).String()))
+	for claim := range preset.Alternatives(filed) {
+		if slices.Contains(lookedUp, claim) {
+			return false
+		}
+	}
+	return true
+}
