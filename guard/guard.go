@@ -99,6 +99,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		datesRefresh: cfg.Issuer.RefreshLifetime != 0,
 	}
 
+	keyFiles := watchKeyFiles(issuer) // This precedes the verifier's first read, so that no change is missed.
 	memory := admission.ProcessMemoryLimit()
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
 		Checker:         node,
@@ -144,6 +145,9 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		ownParser:     cfg.OwnParser,
 	}
 	g.hostSessions(cfg.Lifetime)
+	if len(keyFiles.paths) > 0 {
+		host.Of(g).Go(func(ctx context.Context) { g.rereadKeys(ctx, keyFiles) })
+	}
 	return g, nil
 }
 

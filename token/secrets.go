@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -101,6 +102,34 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 		s.set.Keys = append(s.set.Keys, &jwks.Key{Type: jwks.TypeSymmetric, Public: key})
 	}
 	return s.set, nil
+}
+
+func (c TrustedIssuer) hasSecretFiles() bool {
+	return c.HS256SecretFile != "" || len(c.HS256MoreSecretFiles) > 0
+}
+
+var errSecretCutOff = errors.New("hs256-secret-file: the new secret is only the beginning of the one in effect, so " +
+	"the file seems half written; write it again, or restart to use that secret")
+
+// isCutOff reports whether a new secret in next is the beginning of a secret in old, which may be nil. A secret has no
+// format, so nothing else shows that its file is incomplete.
+func isCutOff(next, old *jwks.Set) bool {
+	if old == nil {
+		return false
+	}
+	for _, key := range next.Keys {
+		secret, _ := key.Public.([]byte)
+		isKnown, isBeginning := false, false
+		for _, oldKey := range old.Keys {
+			oldSecret, _ := oldKey.Public.([]byte)
+			isKnown = isKnown || bytes.Equal(oldSecret, secret)
+			isBeginning = isBeginning || bytes.HasPrefix(oldSecret, secret)
+		}
+		if isBeginning && !isKnown {
+			return true
+		}
+	}
+	return false
 }
 
 // signsRefreshTokens reports whether key is one of the issuer's RefreshSecrets. Those are tried first, so a secret that

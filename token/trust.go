@@ -120,6 +120,8 @@ func (t *trusted) findKeys(c TrustedIssuer, v *VerifierConfig, old *trusted) err
 	switch {
 	case err != nil:
 		return err
+	case c.hasSecretFiles() && old != nil && isCutOff(set, old.keys()):
+		return errSecretCutOff
 	case set != nil, c.signsNothing():
 		t.keys = func() *jwks.Set { return set }
 		return nil
