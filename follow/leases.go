@@ -72,7 +72,6 @@ func (f *position) code(c *coder) { c.number(&f.at) }
 
 // logState is what a Feed knows of its member's database. Feed.mu guards it.
 type logState struct {
-	wanted func() // See lease.Feed.OfferProofs.
 	leases *lease.Table
 	rows   rowIndex
 
@@ -83,12 +82,6 @@ type logState struct {
 
 // logFeed implements lease.Feed.
 type logFeed struct{ *Feed }
-
-func (f logFeed) OfferProofs(wanted func()) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.log.wanted = wanted
-}
 
 func (f logFeed) OfferLeases(steady func() time.Duration, onExpiry func(holders []string)) {
 	f.mu.Lock()
@@ -111,7 +104,7 @@ func (f logFeed) NoteRead(read lease.Read) {
 	defer f.mu.Unlock()
 	f.log.rows.logged = read.Logged
 	f.log.isLate = false
-	if read.IsProof {
+	if read.GivesLease {
 		f.log.read = read
 		f.log.statements++
 		f.wakeLocked()
@@ -153,9 +146,6 @@ func (f *Feed) newGrantorLocked(h Hello) grantor {
 	if h.Newest < leaseVersion || len(h.Vector.rows()) == 0 {
 		return grantor{}
 	}
-	if f.log.wanted != nil {
-		f.log.wanted()
-	}
 	return grantor{
 		isAsked: true,
 		table:   f.log.leases,
@@ -163,14 +153,11 @@ func (f *Feed) newGrantorLocked(h Hello) grantor {
 	}
 }
 
-// noteProbeLocked makes probe n, which has arrived by now, the one to which the grants refer.
-func (g *grantor) noteProbeLocked(f *Feed, n uint64, now time.Duration) {
+// noteProbe makes probe n, which has arrived by now, the one to which the grants refer.
+func (g *grantor) noteProbe(n uint64, now time.Duration) {
 	g.probe = n
 	g.probeAt = now
 	g.statement = 0
-	if g.isAsked && f.log.wanted != nil {
-		f.log.wanted()
-	}
 }
 
 // omitKnownMembers leaves an unchanged list of members out of e. The names of 50 replicas would be most of an idle
@@ -224,7 +211,7 @@ func (g *grantor) grantLocked(log *logState) Frame {
 		return nil
 	}
 	g.statement = log.statements
-	if !log.read.IsProof {
+	if !log.read.GivesLease {
 		return &grant{isLate: true}
 	}
 

@@ -43,7 +43,7 @@ func (p *leasingParent) step(f Frame) {
 	}
 }
 
-func (p *leasingParent) read() { p.feed.Log.NoteRead(lease.Read{Began: p.now(), IsProof: true}) }
+func (p *leasingParent) read() { p.feed.Log.NoteRead(lease.Read{Began: p.now(), GivesLease: true}) }
 
 // sent returns the types of the frames that are due.
 func (p *leasingParent) sent() string {

@@ -206,7 +206,7 @@ func (p *Parent) afterGreeting(now time.Duration) (f Frame, again time.Duration,
 		p.feed.mu.Lock()
 		// Read the position after the bound, so that all records covered by the bound precede it.
 		p.echoAt = p.feed.ring.end
-		p.grantor.noteProbeLocked(p.feed, p.echo.N, now)
+		p.grantor.noteProbe(p.echo.N, now)
 		p.feed.mu.Unlock()
 	}
 	if f, again, err = p.follow(now); f == nil && again == 0 && err == nil {

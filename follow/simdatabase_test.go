@@ -248,7 +248,7 @@ func (m *databaseMember) beginRead() {
 	isRegistered := w.now < m.reliesUntil || w.plant == grantsUnregistered
 	m.readAt = w.now + simReadEvery
 	m.read = &simRead{
-		Read:     lease.Read{Began: m.steady.at(w.now), IsProof: isRegistered},
+		Read:     lease.Read{Began: m.steady.at(w.now), GivesLease: isRegistered},
 		rows:     w.db.rows,
 		hasError: hasError,
 		endsAt:   w.delay(nil),
@@ -277,7 +277,7 @@ func (m *databaseMember) endRead() {
 	read.Last = m.last
 	read.Logged = streamsOf(m.logged)
 	m.log.NoteRead(read.Read)
-	if !read.IsProof {
+	if !read.GivesLease {
 		m.log.NoteLate()
 	}
 }

@@ -71,7 +71,7 @@ func (f *followerFeed) listen(
 	})
 	if f.state.database != nil {
 		f.held = offerLeases(f.feed.Log, f.counters, log)
-		f.state.database.ProveTo(f.feed.Log)
+		f.state.database.ReportTo(f.feed.Log)
 	}
 	keys := stream.DeriveKeys(f.cfg.Key, f.cfg.Cluster)
 	f.readerTokens = keys.ReaderTokens()

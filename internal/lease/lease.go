@@ -47,18 +47,14 @@ type Read struct {
 	// Logged says how many of each member's records the rows up to Last hold.
 	Logged []progress.Stream
 
-	// IsProof says that every logout that the read has missed is answered freshness.Window after its commit, or later.
-	IsProof bool
+	// GivesLease says that the member was registered during the read, so a logout that the read has missed waits for it.
+	GivesLease bool
 }
 
 // Feed is the side of a follow.Feed that serves the followers that ask for leases. No method blocks.
 type Feed interface {
 	// SetSettings sends those followers text, which is a JSON object with the recorded settings of each issuer.
 	SetSettings(text string)
-
-	// OfferProofs must precede the calls below, and the first follow.Feed.Publish. The feed calls wanted several times a
-	// second for each follower that asks for proofs. wanted must not block.
-	OfferProofs(wanted func())
 
 	// OfferLeases must precede the calls below, and the first follow.Feed.Publish. Its arguments are those of NewTable.
 	OfferLeases(steady func() time.Duration, onExpiry func(holders []string))

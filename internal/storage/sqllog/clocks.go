@@ -97,7 +97,7 @@ type medianClock struct{ earliest, latest time.Time }
 // medianOf returns the median of the peers' clocks. That is unknown after the database's clock has jumped, until the
 // peers have had time to register their new leads.
 func (c *clockLead) medianOf(peers []Peer, now time.Duration) medianClock {
-	if c.steppedAt.isAfter(now - Lease) {
+	if c.steppedAt.isAfter(now - RegistrationTTL) {
 		return medianClock{}
 	}
 	leads := make([]time.Duration, len(peers))

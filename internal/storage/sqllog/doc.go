@@ -7,8 +7,10 @@
 // If the database loses rows, the running replicas write the records back.
 //
 // A replica enforces a committed record at most [FreshFor] later, even without gossip and after a freeze. It reads the
-// log twice in that time, and [Log.AwaitRead] holds checks back when a read is overdue. The guarantee is suspended
-// while the database is late, as freshness.go defines that.
+// log twice in that time, and [Log.AwaitRead] holds checks back when a read is overdue. The guarantee is off
+// while the database is late, as freshness.go defines that. [Log.AwaitLease] and [Log.Promise] report whether it holds.
+//
+// A replica stores nothing in a list with another key, such as another installation's dump.
 //
 // Every statement stands alone, without a transaction, a lock or session state. A frozen replica therefore blocks
 // nobody, and connection poolers work. A replica has at most two statements under way, except while it records its
@@ -46,8 +48,8 @@
 //	outage.go              reports that appends do not succeed
 //	positions.go           how far the log holds each replica's records
 //	load.go                the start of a replica
-//	freshness.go           decides when a check waits
-//	followers.go           proves the reads to followers, and makes logouts wait for them
+//	freshness.go           decides when a check waits, and which read gives a lease
+//	followers.go           reports the rows and the reads to the followers' feed
 //	registry.go            the type Registry, which lists the registered replicas
 //	listing.go             the result of such a listing
 //	renewal.go             keeps this replica registered

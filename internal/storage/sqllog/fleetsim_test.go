@@ -76,10 +76,10 @@ func TestSimFleetWithChurn(t *testing.T) {
 		witness := f.running()[0]
 		var statements int
 		f.change(func() { statements = -witness.statements })
-		idleRows := witness.rowsDuring(func() { time.Sleep(Lease) })
+		idleRows := witness.rowsDuring(func() { time.Sleep(RegistrationTTL) })
 		f.change(func() { statements += witness.statements })
 		t.Logf("an idle replica among %d sends %.1f statements and reads %.1f rows a second",
-			*simReplicas, float64(statements)/Lease.Seconds(), float64(idleRows)/Lease.Seconds())
+			*simReplicas, float64(statements)/RegistrationTTL.Seconds(), float64(idleRows)/RegistrationTTL.Seconds())
 
 		f.heartbeats.Store(0)
 		f.lossEvery.Store(10)
@@ -99,14 +99,14 @@ func TestSimFleetWithChurn(t *testing.T) {
 		}
 
 		rotation := listEvery * time.Duration(2+*simReplicas/peersPage)
-		time.Sleep(2*Lease + rotation)
+		time.Sleep(2*RegistrationTTL + rotation)
 		for _, r := range f.running() {
 			r.wantAll(records(0, logouts))
 			if listed := len(r.Peers()) + 1; listed != *simReplicas || r.ReadTrouble() != nil {
 				t.Fatalf("a replica counts %d replicas; its trouble: %v", listed, r.ReadTrouble())
 			}
 		}
-		if sent := f.heartbeats.Load(); sent > 0 || idleRows > 15*int(Lease.Seconds()) {
+		if sent := f.heartbeats.Load(); sent > 0 || idleRows > 15*int(RegistrationTTL.Seconds()) {
 			t.Errorf("the fleet has sent %d heartbeats, and an idle replica has read %d rows", sent, idleRows)
 		}
 	})
@@ -121,7 +121,7 @@ func TestSimHeartbeatsResumeWithoutRepeatingRecords(t *testing.T) {
 
 		rows := len(f.dump().Log)
 		f.pretend(0)
-		time.Sleep(Lease)
+		time.Sleep(RegistrationTTL)
 		f.wantAllToMeet()
 		if added := len(f.dump().Log) - rows; added > 0 {
 			t.Errorf("the replicas have appended %d rows after meeting each other", added)
@@ -141,7 +141,7 @@ func TestSimEarlierReleaseGetsHeartbeatsWhileItRuns(t *testing.T) {
 			f.wantAllToMeet()
 			f.logOut(older, i)
 			f.remove(older, isKilled)
-			time.Sleep(Lease / 2)
+			time.Sleep(RegistrationTTL / 2)
 			f.wantQuiet()
 		}
 	})
@@ -163,8 +163,8 @@ func TestSimKillOrStartKeepsThePaceOfASmallFleet(t *testing.T) {
 func TestSimLogoutDuringAnOutageSpreadsAndOutlivesItsAuthor(t *testing.T) {
 	inFleet(t, 4, fleet.LargeFrom, func(t *testing.T, f *fleetWorld) {
 		for i, isKilled := range []bool{false, true} {
-			f.change(func() { f.downUntil = time.Now().Add(2 * Lease) })
-			time.Sleep(Lease + time.Second)
+			f.change(func() { f.downUntil = time.Now().Add(2 * RegistrationTTL) })
+			time.Sleep(RegistrationTTL + time.Second)
 			author := f.running()[0]
 			logout := records(i, 1)
 			f.lossEvery.Store(1)
@@ -177,7 +177,7 @@ func TestSimLogoutDuringAnOutageSpreadsAndOutlivesItsAuthor(t *testing.T) {
 				r.wantAll(logout)
 			}
 			f.remove(author, isKilled)
-			time.Sleep(3 * Lease)
+			time.Sleep(3 * RegistrationTTL)
 			f.wantStored(logout)
 		}
 	})

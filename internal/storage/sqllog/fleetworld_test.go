@@ -65,7 +65,7 @@ func (f *fleetWorld) add(knowsFleets bool) *replica {
 		ackedBy: map[gossip.Origin]uint64{},
 	}
 	// Without a key, nothing is signed. Signatures would take most of the simulation's time.
-	cfg := gossip.Config{Origin: r.origin, Epoch: epoch, ForgetAfter: Lease, Complete: true}
+	cfg := gossip.Config{Origin: r.origin, Epoch: epoch, ForgetAfter: RegistrationTTL, Complete: true}
 	r.core = gossip.New(cfg, n.cfg.Steady(), rescind.MillisOf(time.Now()))
 	r.core.SetHurry(false)
 	r.core.MarkFirstNode()

@@ -13,11 +13,11 @@ import (
 // parentNode is a replica with a lease.Feed that records its calls. world.mu guards its fields.
 type parentNode struct {
 	*node
-	wanted func()
+	lease.Feed // This is nil. The Log calls only the methods below.
 
 	fed    []rescind.Record
 	rows   []lease.Row
-	proofs []lease.Read
+	leases []lease.Read
 	isLate bool
 }
 
@@ -26,7 +26,7 @@ func (w *world) startParent() *parentNode {
 	_, err := w.tryStart(1, func(n *node) {
 		p.node = n
 		n.onNews = func(records []rescind.Record) { p.fed = append(p.fed, records...) }
-		n.ProveTo(p)
+		n.ReportTo(p)
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -34,11 +34,9 @@ func (w *world) startParent() *parentNode {
 	return p
 }
 
-func (*parentNode) SetSettings(string)          {}
-func (p *parentNode) OfferProofs(wanted func()) { p.wanted = wanted }
-func (p *parentNode) NoteRow(row lease.Row)     { p.world.change(func() { p.rows = append(p.rows, row) }) }
-func (p *parentNode) ForgetRows()               { p.world.change(func() { p.rows = nil }) }
-func (p *parentNode) NoteLate()                 { p.world.change(func() { p.isLate = true }) }
+func (p *parentNode) NoteRow(row lease.Row) { p.world.change(func() { p.rows = append(p.rows, row) }) }
+func (p *parentNode) ForgetRows()           { p.world.change(func() { p.rows = nil }) }
+func (p *parentNode) NoteLate()             { p.world.change(func() { p.isLate = true }) }
 
 func (p *parentNode) Append(records ...rescind.Record) {
 	p.world.change(func() { p.fed = append(p.fed, records...) })
@@ -47,8 +45,8 @@ func (p *parentNode) Append(records ...rescind.Record) {
 func (p *parentNode) NoteRead(read lease.Read) {
 	p.world.change(func() {
 		p.isLate = false
-		if read.IsProof {
-			p.proofs = append(p.proofs, read)
+		if read.GivesLease {
+			p.leases = append(p.leases, read)
 		}
 	})
 }
@@ -59,82 +57,24 @@ func (p *parentNode) recorded() (state parentNode) {
 	return state
 }
 
-// askFor asks for proofs as a follower does, and returns those that have come meanwhile.
-func (p *parentNode) askFor(d time.Duration) []lease.Read {
-	before := len(p.recorded().proofs)
-	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		p.wanted()
-	}
-	return p.recorded().proofs[before:]
+// leasesDuring waits for d, and returns the reads that have given a lease meanwhile.
+func (p *parentNode) leasesDuring(d time.Duration) []lease.Read {
+	before := len(p.recorded().leases)
+	time.Sleep(d)
+	return p.recorded().leases[before:]
 }
 
-func TestLogoutsWaitWhileProofsAreSent(t *testing.T) {
+// A parent acknowledges for its followers, so writers need not know of them.
+func TestParentLetsLogoutsReturnEarly(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		writer := w.start()
 		parent := w.startParent()
-		time.Sleep(time.Second)
-		if writer.logoutWaits() || len(parent.recorded().proofs) > 0 {
-			t.Fatal("without followers, a logout waits or a read is a proof")
+		leases := parent.leasesDuring(2 * RegistrationTTL)
+		if want := int(2*RegistrationTTL/readEvery) - 1; len(leases) < want {
+			t.Errorf("%d reads have given a lease, want %d", len(leases), want)
 		}
-
-		for _, d := range []time.Duration{50 * time.Millisecond, 2 * Lease} {
-			proofs := parent.askFor(d)
-			if len(proofs) < max(1, int(d/readEvery)-1) || !writer.logoutWaits() || !parent.logoutWaits() {
-				t.Fatalf("%v have brought %d proofs, or a logout does not wait", d, len(proofs))
-			}
-		}
-		if peers := writer.Peers(); len(peers) != 1 {
-			t.Errorf("the followers count as a replica: %v", peers)
-		}
-
-		time.Sleep(2 * Lease)
-		proofs := parent.recorded().proofs
-		lastBegan := w.began.Add(proofs[len(proofs)-1].Began - time.Hour)
-		if time.Since(lastBegan) < Lease+FreshFor || writer.logoutWaits() {
-			t.Errorf("the last proof is %v old, or logouts still wait", time.Since(lastBegan))
-		}
-	})
-}
-
-// A logout may have been committed and answered between the read's beginning and the row.
-func TestReadThatBeganBeforeTheFollowersRowIsNoProof(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		parent := w.startParent()
-		thaw := parent.freeze()
-		time.Sleep(readEvery + time.Millisecond)
-		w.change(func() { parent.thaw = nil }) // Only the read stays held back.
-
-		asked := parent.cfg.Steady()
-		time.AfterFunc(100*time.Millisecond, thaw)
-		if proofs := parent.askFor(time.Second); len(proofs) == 0 || proofs[0].Began < asked {
-			t.Errorf("a follower asked at %v, and the proofs are %v", asked, proofs)
-		}
-	})
-}
-
-func TestNoProofWhileTheFollowersRowCannotBeWritten(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		parent := w.startParent()
-		w.change(func() { parent.blocksRenewals = true })
-		if proofs := parent.askFor(Lease); len(proofs) > 0 {
-			t.Errorf("%d reads are proofs", len(proofs))
-		}
-	})
-}
-
-func TestLogoutsKeepWaitingWhenTheFollowersRowIsLost(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		writer := w.start()
-		parent := w.startParent()
-		for range 10 {
-			parent.askFor(listEvery + 300*time.Millisecond)
-			w.change(func() { delete(w.Peers, followersNode) })
-			for range 60 {
-				parent.askFor(100 * time.Millisecond)
-				if !writer.logoutWaits() {
-					t.Fatal("a logout does not wait")
-				}
-			}
+		if writer.logoutWaits() || parent.logoutWaits() || len(w.dump().Peers) != 2 {
+			t.Errorf("logouts wait in full, or the table has %d rows for two replicas", len(w.dump().Peers))
 		}
 	})
 }
@@ -223,7 +163,7 @@ func TestFeedGetsLoadedAndOwnRows(t *testing.T) {
 		loaded := w.start().commit(records(0, 2))
 		parent := w.startParent()
 		own := parent.commit(records(2, 1))
-		proofs := parent.askFor(time.Second)
+		leases := parent.leasesDuring(time.Second)
 
 		var rows []lease.Row
 		for _, row := range w.dump().Log {
@@ -233,8 +173,8 @@ func TestFeedGetsLoadedAndOwnRows(t *testing.T) {
 		if !slices.Equal(parent.fed, slices.Concat(loaded, own)) || !slices.Equal(slices.Compact(parent.rows), rows) {
 			t.Errorf("the feed has the records %v and the rows %v, want the rows %v", parent.fed, parent.rows, rows)
 		}
-		if last := proofs[len(proofs)-1].Last; last != rows[len(rows)-1] {
-			t.Errorf("the proof names the row %v of %v", last, rows)
+		if last := leases[len(leases)-1].Last; last != rows[len(rows)-1] {
+			t.Errorf("the lease names the row %v of %v", last, rows)
 		}
 	})
 }
@@ -245,9 +185,9 @@ func TestAfterARestoreFollowersResumeOnlyBeyondTheWriteBack(t *testing.T) {
 		parent := w.startParent()
 		dump := w.dump()
 		parent.commit(records(0, 1))
-		parent.askFor(time.Second)
+		time.Sleep(time.Second)
 		w.restore(dump)
-		parent.askFor(5 * time.Second)
+		time.Sleep(5 * time.Second)
 
 		log := w.dump().Log
 		if rows := parent.recorded().rows; len(rows) == 0 || rows[0] != nameOf(log[len(log)-1]) {

@@ -21,7 +21,7 @@ func TestCheckAfterAFreezeWaitsForOneRead(t *testing.T) {
 			thaw := frozen.freeze()
 			time.Sleep(length)
 			logout := writer.commit(records(0, 1))
-			if peers, ok := writer.CurrentPeers(t.Context()); !ok || (len(peers) == 1) != (length < Lease) {
+			if peers, ok := writer.CurrentPeers(t.Context()); !ok || (len(peers) == 1) != (length < RegistrationTTL) {
 				t.Errorf("after %v, the peers are %v (%v)", length, peers, ok)
 			}
 			thaw()

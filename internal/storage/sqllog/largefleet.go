@@ -35,7 +35,7 @@ const (
 
 var errTooManyReplicas = sqldb.Unfit(fmt.Sprintf("this list already has %d registered replicas, which is the limit; "+
 	"run fewer, or run those that only check tokens as followers (RESCIND_CLUSTER_FOLLOW). A replica that was killed "+
-	"counts for another %v", fleet.MaxReplicas, Lease))
+	"counts for another %v", fleet.MaxReplicas, RegistrationTTL))
 
 // IsLarge reports whether the fleet is large; see package fleet.
 func (r *Registry) IsLarge() bool { return r.latest.Load().isLarge }
@@ -128,7 +128,7 @@ func (r *Registry) noteAuthor(e entry, isNew bool, age time.Duration) {
 	isUnknown := !isListed || peer.IsMissing()
 
 	// A replica may have registered after a starting one has listed the others, and before its hello.
-	mayBeNew := age < 2*Lease
+	mayBeNew := age < 2*RegistrationTTL
 	if (isHello && isNew) || (isUnknown && mayBeNew) {
 		r.lookups.add(e.origin, isNew)
 		signal(r.wanted)

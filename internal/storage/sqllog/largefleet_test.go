@@ -53,7 +53,7 @@ func TestFleetIsLargeFrom51UntilFewerThan40(t *testing.T) {
 			isLarge  bool
 		}{{50, false}, {51, true}, {40, true}, {39, false}, {50, false}, {1000, true}, {1, false}} {
 			w.pretend(step.replicas - 1)
-			time.Sleep(Lease)
+			time.Sleep(RegistrationTTL)
 			if n.IsLarge() != step.isLarge || len(n.Peers()) != step.replicas-1 {
 				t.Fatalf("among %d replicas, one lists %d peers; large: %t", step.replicas, len(n.Peers()), n.IsLarge())
 			}
@@ -96,7 +96,7 @@ func TestReplicaPastTheLimitFailsAtOnce(t *testing.T) {
 		if !errors.Is(err, errTooManyReplicas) || time.Since(began) > time.Second {
 			t.Errorf("after %v, the start returns %v", time.Since(began), err)
 		}
-		time.Sleep(Lease)
+		time.Sleep(RegistrationTTL)
 		if err := last.ReadTrouble(); err != nil {
 			t.Errorf("a running replica is affected: %v", err)
 		}
@@ -137,7 +137,7 @@ func TestLargeFleetOutlastsTroubleWithTheDatabase(t *testing.T) {
 			}
 		}
 		for _, trouble := range []func(){
-			func() { w.downUntil = time.Now().Add(Lease + time.Second) },
+			func() { w.downUntil = time.Now().Add(RegistrationTTL + time.Second) },
 			func() { clear(w.Peers) },
 			func() { w.Lead = time.Hour },
 			func() { blockRenewals(true) },

@@ -12,7 +12,6 @@ func TestNoLeaseWithoutARegistration(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		writer := w.start()
 		parent := w.startParent()
-		parent.askFor(time.Second)
 		if !parent.AwaitLease() || parent.Promise() != nil {
 			t.Fatalf("a registered replica has no lease: %v", parent.Promise())
 		}
@@ -23,7 +22,7 @@ func TestNoLeaseWithoutARegistration(t *testing.T) {
 			t.Fatal("the row has expired before the lease")
 		}
 		for range 30 {
-			granted := parent.askFor(time.Second)
+			granted := parent.leasesDuring(time.Second)
 			if parent.AwaitLease() || len(granted) > 0 || !parent.recorded().isLate {
 				t.Fatalf("the replica has a lease, or lets its followers wait; it has granted %d", len(granted))
 			}
@@ -57,7 +56,7 @@ func TestReadThatBeganBeforeTheRegistrationGivesNoLease(t *testing.T) {
 				}
 			}
 		})
-		time.Sleep(2 * Lease)
+		time.Sleep(2 * RegistrationTTL)
 		var renewsAt time.Time
 		w.change(func() {
 			n.blocksRenewals = false

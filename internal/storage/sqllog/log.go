@@ -120,7 +120,6 @@ func open(cfg Config, db database) *Log {
 	l.progress.Store(&progress{})
 	l.freshness.init(cfg, db.ExplainDelay, l.followers.noteLate)
 	l.Registry = newRegistry(&l.cfg, l.db, l.writing, l.identity.Origin)
-	l.Registry.followers = &l.followers
 	l.recovery.init()
 	return l
 }
@@ -153,7 +152,6 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	}
 	workers.Go(func() { l.decideClaims(ctx) })
 	workers.Go(func() { l.Registry.keepRenewing(ctx, l.announce) })
-	workers.Go(func() { l.keepFollowersRow(ctx) })
 	l.keepReading(ctx, progressed)
 }
 

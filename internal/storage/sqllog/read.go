@@ -174,7 +174,6 @@ func (l *Log) readToEnd(ctx context.Context) error {
 			}
 			r.mustPrepare = false
 			l.Registry.ownRow.markMissing()
-			l.followers.markMissing(l.cfg.Steady())
 		}
 
 		// Register before reading. If a logout did not see this registration, and so does not wait for this replica,

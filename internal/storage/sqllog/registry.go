@@ -20,7 +20,8 @@ const (
 	doubtFor = listEvery + maxPause
 )
 
-// followersNode is the column node of the row by which parents announce their followers. That row is no replica.
+// followersNode is the column node of the row by which parents of release 650ed6fa announce their followers. Those
+// parents do not acknowledge for their followers, so logouts must wait in full. The row is no replica.
 const followersNode = 0x666f6c6c6f776572
 
 // Registry keeps this replica's row in rescind_peers, and what the replica knows of the other rows. Its exported
@@ -29,11 +30,10 @@ const followersNode = 0x666f6c6c6f776572
 // The Log's reader runs the queries, between its reads of the log. That order is what lets a logout ignore the replicas
 // that it does not find; see Log.readToEnd.
 type Registry struct {
-	cfg       *Config
-	db        database
-	writing   lane // This is Log.writing.
-	origin    uint64
-	followers *followers
+	cfg     *Config
+	db      database
+	writing lane // This is Log.writing.
+	origin  uint64
 
 	ownRow  ownRow
 	wanted  chan struct{}           // A signal makes the next read of the table begin at once.
@@ -216,9 +216,6 @@ func (r *Registry) publishPeers(rows *peerRows) {
 	hasNewPeer, hasNewRenewal := rows.compareWith(previous)
 	next := previous.after(rows, now, own.failure.Load() == nil)
 	next.number = r.begun.Load()
-	if rows.covers == nil || rows.covers(followersNode) {
-		r.followers.noteListing(rows.hasFollowers, rows.began)
-	}
 	// If the followers' row has just gone, the table may have lost it.
 	if rows.hasFollowers || previous.hasFollowers {
 		r.doubt()

@@ -12,10 +12,13 @@ import (
 )
 
 const (
-	// Lease is how long a registration lasts, by the database's clock.
-	Lease = 30 * time.Second
+	// RegistrationTTL is how long a registration lasts, by the database's clock.
+	RegistrationTTL = 30 * time.Second
 
-	renewEvery = Lease / 3
+	// Lease is RegistrationTTL.
+	Lease = RegistrationTTL
+
+	renewEvery = RegistrationTTL / 3
 )
 
 // ownRow is the state of this replica's row in rescind_peers.
@@ -136,7 +139,7 @@ func (r *Registry) renew(ctx context.Context) {
 func (r *Registry) store(ctx context.Context, row registration) error {
 	node := int64(r.origin)
 	data := r.cfg.seal(row.encode())
-	lifetime := int64(Lease.Seconds())
+	lifetime := int64(RegistrationTTL.Seconds())
 
 	if isExpected := r.checkRegistered() == nil; isExpected {
 		changed, err := r.db.exec(ctx, renewPeer, node, data, lifetime)
