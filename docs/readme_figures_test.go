@@ -46,7 +46,11 @@ func readmeFigures(t *testing.T) []string {
 }
 
 func TestReadmeFiguresHaveTheirMethodOnThePerformancePage(t *testing.T) {
-	explained := figuresIn(read(t, templateOf("replicas")) + read(t, templateOf("database")))
+	var explained []string
+	for _, page := range performancePages {
+		explained = append(explained, figuresIn(read(t, templateOf(page)))...)
+	}
+
 	for _, name := range readmeFigures(t) {
 		if !slices.Contains(explained, name) {
 			t.Errorf("the README quotes the figure %s, which docs/performance does not show", name)
