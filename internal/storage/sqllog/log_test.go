@@ -419,6 +419,25 @@ func TestTablesOfAnotherKeyAreLeftAlone(t *testing.T) {
 	}
 }
 
+func TestTablesOfANewerFormatAreLeftAlone(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		time.Sleep(readEvery * 3 / 2)
+		newer := w.dump()
+		newer.Cluster.Format++
+		newer.Log = nil
+		w.restore(newer)
+		time.Sleep(time.Second)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		err := n.Commit(ctx, durable.Batch{Records: records(0, 1)})
+		if rows := len(w.dump().Log); !errors.Is(err, durable.ErrFormat) || rows > 0 {
+			t.Errorf("the commit ends with %v, and the log has %d rows", err, rows)
+		}
+	})
+}
+
 func TestCommitWritesTheClustersRowBack(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
