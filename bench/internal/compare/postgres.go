@@ -40,9 +40,12 @@ func newPostgres(ctx context.Context, f *fixture.Fixture, args ...string) (*fixt
 	if err != nil {
 		return nil, err
 	}
-	dir := filepath.Join(f.Dir, "postgres")
+	dir, err := os.MkdirTemp(f.Dir, "postgres")
+	if err != nil {
+		return nil, err
+	}
 	// #nosec G302 -- another user must pass through the fixture's directory
-	if err := cmp.Or(os.Chmod(f.Dir, 0o711), os.Mkdir(dir, 0o700), os.Chown(dir, uid, gid)); err != nil {
+	if err := cmp.Or(os.Chmod(f.Dir, 0o711), os.Chown(dir, uid, gid)); err != nil {
 		return nil, err
 	}
 	command := func(program string, args ...string) *exec.Cmd {

@@ -13,10 +13,17 @@ import (
 	"testing"
 	"time"
 
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
 )
 
-func (b *servicesBench) compareChecks(ctx context.Context) (err error) {
+func (b *servicesBench) compareChecks(ctx context.Context, f *fixture.Fixture) error {
+	strict := &serviceSystem{key: "strict", name: "Rescind, strict"}
+	if err := b.addLocalFollower(ctx, f, strict, "RESCIND_CHECKS_ON_STALE=strict"); err != nil {
+		return err
+	}
+	systems := []*serviceSystem{b.system(rescindKey), strict, b.system("redis"), b.system("nats")}
+
 	grid := report.Grid{
 		Title:  "A check in a verifying service",
 		Prefix: "services.*.",
@@ -32,13 +39,15 @@ func (b *servicesBench) compareChecks(ctx context.Context) (err error) {
 	sessions := make([]string, b.tokens)
 	for i := range tokens {
 		sessions[i] = sessionOf(i)
-		if tokens[i], err = logIn(b.signer, i); err != nil {
+		raw, err := logIn(b.signer, i)
+		if err != nil {
 			return err
 		}
+		tokens[i] = raw
 	}
 
 	var steps report.Steps
-	for _, s := range b.systems {
+	for _, s := range systems {
 		grid.Row(s.name, s.key)
 		steps.Add(s.name, func() error {
 			_, err := b.sampleApp("services."+s.key+".request_ns", s.app, tokens)
@@ -49,7 +58,7 @@ func (b *servicesBench) compareChecks(ctx context.Context) (err error) {
 		return err
 	}
 
-	for _, s := range b.systems {
+	for _, s := range systems {
 		prefix := "services." + s.key + "."
 		for _, kind := range []string{"check", "request"} {
 			b.r.Ratio(prefix+"speedup."+kind, "services.redis."+kind+"_ns", prefix+kind+"_ns", report.Higher)
@@ -64,6 +73,8 @@ func (b *servicesBench) compareChecks(ctx context.Context) (err error) {
 		b.r.Set(prefix+"modules", float64(modules))
 	}
 	b.r.Grid(grid)
+	b.r.Ratio("services.strict.check_ratio", "services.strict.check_ns", "services.rescind.check_ns", report.Lower)
+	b.r.Notef("A strict check takes %s times as long as the default.", b.r.Number("services.strict.check_ratio"))
 	return nil
 }
 

@@ -6,6 +6,7 @@ package compare
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"rescind"
@@ -62,7 +63,8 @@ func (b *servicesBench) measureFollowers(ctx context.Context, f *fixture.Fixture
 }
 
 func (t *followerTrial) startParent(ctx context.Context, f *fixture.Fixture) (err error) {
-	if t.parent, err = startNode(ctx, f, parentVariables(t.db, "127.0.0.1:0")); err != nil {
+	variables := slices.Concat(t.db.environ, []string{"RESCIND_GOSSIP_OFF=true", "RESCIND_FOLLOW_LISTEN=127.0.0.1:0"})
+	if t.parent, err = startNode(ctx, f, variables); err != nil {
 		return err
 	}
 	t.link.Lead(t.parent.FollowAddr())
@@ -75,11 +77,11 @@ func (t *followerTrial) startFollower(ctx context.Context, f *fixture.Fixture, a
 		return nil, err
 	}
 	f.DeferErr(node.Close)
-	return node, awaitProof(ctx, node)
+	return node, awaitLease(ctx, node)
 }
 
-// awaitProof waits until the follower has a fresh proof.
-func awaitProof(ctx context.Context, node *follower.Node) error {
+// awaitLease waits until the follower has a fresh lease.
+func awaitLease(ctx context.Context, node *follower.Node) error {
 	return measure.WaitUntil(ctx, func() bool {
 		return node.Promise() == nil && node.Check(rescind.Token{}) == rescind.Valid && node.Promise() == nil
 	})
@@ -94,13 +96,28 @@ func (t *followerTrial) measureIdle(ctx context.Context, f *fixture.Fixture) err
 	t.record("the parent's statements a second, with 1 follower", "one.statements_per_second", queries)
 
 	for range t.followers - 1 {
-		if _, err := t.startFollower(ctx, f, t.parent.FollowAddr()); err != nil {
+		if _, err := t.startFollower(ctx, f, t.link.Addr()); err != nil {
 			return err
 		}
 	}
 	_, queries = t.watch(ctx)
 	t.record(fmt.Sprintf("with %d followers", t.followers), "many.statements_per_second", queries)
-	return ctx.Err()
+	return t.measureOutage(ctx)
+}
+
+// measureOutage counts the connections with which the followers look for a better parent while the database is down.
+func (t *followerTrial) measureOutage(ctx context.Context) error {
+	before := t.link.Connections()
+	t.db.server.Crash()
+	outage := 3 * t.idle
+	measure.Sleep(ctx, outage)
+	rate := float64(t.link.Connections()-before) / outage.Seconds()
+	t.record("their connections a second, while the database is down", "outage.connections_per_second", rate)
+
+	if err := t.db.server.Start(ctx); err != nil {
+		return err
+	}
+	return awaitLease(ctx, t.follower)
 }
 
 // watch returns the link's bytes and the parent's statements, each for a second.
@@ -117,10 +134,10 @@ func (t *followerTrial) measureReconnect(ctx context.Context, f *fixture.Fixture
 	if err := t.revoke(rules.AsImport(ctx), max(records-t.revoked, 0)); err != nil {
 		return err
 	}
-	if err := t.revoke(ctx, 1); err != nil { // The next fresh proof covers this logout, and so the import.
+	if err := t.revoke(ctx, 1); err != nil { // The next fresh lease covers this logout, and so the import.
 		return err
 	}
-	if err := awaitProof(ctx, t.follower); err != nil {
+	if err := awaitLease(ctx, t.follower); err != nil {
 		return err
 	}
 
@@ -137,7 +154,7 @@ func (t *followerTrial) measureReconnect(ctx context.Context, f *fixture.Fixture
 
 	before := t.bytes()
 	t.link.Restore()
-	if err := awaitProof(ctx, t.follower); err != nil {
+	if err := awaitLease(ctx, t.follower); err != nil {
 		return err
 	}
 	label := fmt.Sprintf("bytes of a reconnect that has missed %d of %d records", missedLogouts, records)

@@ -7,18 +7,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"rescind"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 )
 
 // checksPerLogout is how many checks the follower in this process makes for each logout. They are evenly spaced.
 const checksPerLogout = 5
+
+// settleFor is how long new login replicas get to meet each other. A parent answers no logout in its first second.
+const settleFor = 3 * time.Second
 
 // serviceLoad is what happens while the next requests are counted.
 type serviceLoad struct {
@@ -35,38 +38,50 @@ func (b *servicesBench) loads() []serviceLoad {
 	}
 }
 
+var nextColumns = []report.Label{
+	{"requests", "requests"}, {"passed", "passed"}, {"logout p50, ms", "p50_ms"}, {"p99", "p99_ms"},
+	{"further checks", "checks"}, {"waited for a lease", "waits"},
+}
+
 func (b *servicesBench) compareNextRequests(ctx context.Context) error {
 	grid := report.Grid{
-		Title:  "Requests to other services, right after a logout's 200",
-		Prefix: "services.*.",
-		Columns: []report.Label{
-			{"requests", "requests"}, {"passed", "passed"}, {"logout p50, ms", "p50_ms"}, {"p99", "p99_ms"},
-			{"further checks", "checks"}, {"waited for a proof", "waits"},
-		},
+		Title:   "Requests to other services, right after a logout's 200",
+		Prefix:  "services.*.",
+		Columns: nextColumns,
 		Caption: fmt.Sprintf("%d login replicas take %d logouts a second, unless the row says otherwise. After each, "+
 			"the user asks %d other processes at once. A busy service also serves %d clients with %v of work for each "+
-			"request. Rescind's login replicas have PostgreSQL and no gossip. Redis syncs every second, and NATS is "+
-			"one server with its defaults.", loginReplicas, b.rate/2, serviceReplicas, busyClients, busyWork),
+			"request. Rescind's login replicas have PostgreSQL and gossip. One more follower, in the benchmark's "+
+			"process, makes the further checks. Without followers, the requests go to the login replicas. Redis syncs "+
+			"every second unless the row says otherwise, and NATS is one server with its defaults.",
+			loginReplicas, b.rate/2, serviceReplicas, busyClients, busyWork),
 	}
-	c := &appClient{signer: b.signer, users: b.tokens}
-	c.http = http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: b.rate}, Timeout: time.Minute}
-	defer c.http.CloseIdleConnections()
 
 	var steps report.Steps
 	for _, load := range b.loads() {
 		for _, s := range b.systems {
 			name := s.name + ", " + load.name
 			grid.Row(name, s.key+"."+load.key)
-			steps.Add(name, func() error { return b.measureNext(ctx, c, s, load) })
+			steps.Add(name, func() error { return b.measureNext(ctx, s, load) })
 		}
 	}
-	measure.Sleep(ctx, time.Second) // A parent answers no logout in its first second.
+	measure.Sleep(ctx, settleFor)
 	err := steps.Run(ctx)
 	b.r.Grid(grid)
+	b.compareLogouts()
 	return err
 }
 
-func (b *servicesBench) measureNext(ctx context.Context, c *appClient, s *serviceSystem, load serviceLoad) (err error) {
+// compareLogouts divides the median logout with followers by that of the alternatives.
+func (b *servicesBench) compareLogouts() {
+	record := b.r.List("A logout with followers takes this many times as long, at p50", "services.rescind.")
+	for _, s := range b.systems[1:] {
+		ratio := b.r.Figures["services.rescind.idle.p50_ms"] / b.r.Figures["services."+s.key+".idle.p50_ms"]
+		record(s.name, "ratio."+s.key, ratio)
+	}
+}
+
+func (b *servicesBench) measureNext(ctx context.Context, s *serviceSystem, load serviceLoad) (err error) {
+	c := b.client
 	prefix := "services." + s.key + "." + load.key + "."
 	logouts := (b.requests + serviceReplicas - 1) / serviceReplicas
 	c.addrs = s.services
@@ -99,7 +114,7 @@ func (b *servicesBench) measureNext(ctx context.Context, c *appClient, s *servic
 	}
 
 	b.r.Set(prefix+"calls", float64(logouts))
-	b.r.Set(prefix+"requests", float64(logouts*serviceReplicas))
+	b.r.Set(prefix+"requests", float64(logouts*(serviceReplicas+len(s.crowd))))
 	b.r.Set(prefix+"passed", float64(passed.Load()))
 	b.r.Better[prefix+"passed"] = report.Lower
 	b.r.Set(prefix+"p50_ms", report.Median(answers))
@@ -111,7 +126,7 @@ func (b *servicesBench) measureNext(ctx context.Context, c *appClient, s *servic
 	return nil
 }
 
-// countWaits makes checks at the given rate, and returns how many have waited for a proof.
+// countWaits makes checks at the given rate, and returns how many have waited for a lease.
 func (s *serviceSystem) countWaits(ctx context.Context, rate, checks int) (uint64, error) {
 	before := s.waits()
 	_, err := measure.OpenLoop(ctx, rate, checks, func(int, time.Time) {
@@ -137,6 +152,12 @@ func (c *appClient) logOutAndAsk(ctx context.Context, s *serviceSystem, user int
 	}
 	took := time.Since(began)
 
+	crowdPassed := 0
+	for _, node := range s.crowd {
+		if node.Check(tokenOfSession(sessionOf(user))) == rescind.Valid {
+			crowdPassed++
+		}
+	}
 	passed, err := c.ask(ctx, s.services, "/hello", raw)
-	return took, passed, err
+	return took, passed + crowdPassed, err
 }

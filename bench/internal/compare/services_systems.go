@@ -14,6 +14,7 @@ import (
 
 	"rescind"
 	"rescind/bench/internal/fixture"
+	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/guard"
 	"rescind/guard/followguard"
@@ -24,6 +25,8 @@ import (
 const (
 	loginReplicas   = 2
 	serviceReplicas = 5
+
+	syncedRedisKey = "redis_sync"
 )
 
 // serviceSystem is a running system. Each of its replicas is a process.
@@ -35,7 +38,21 @@ type serviceSystem struct {
 	// One more service runs in the benchmark's process, where its checks can be timed.
 	app       app
 	isRevoked func(ctx context.Context, session string) (bool, error)
-	waits     func() uint64 // The function is nil unless checks can wait for a proof.
+	waits     func() uint64 // The function is nil unless checks can wait for a lease.
+	ban       func(ctx context.Context, user string) error
+
+	crowd []*follower.Node // These followers also run in the benchmark's process.
+}
+
+// loginService is what further nodes need to join or follow the login replicas.
+type loginService struct {
+	db      *database
+	parents []string
+	key     string
+}
+
+func (l loginService) followerVariables() []string {
+	return []string{"RESCIND_CLUSTER_FOLLOW=" + strings.Join(l.parents, ","), "RESCIND_FOLLOW_KEY=" + l.key}
 }
 
 // startServices starts a system, which stops with f.
@@ -58,10 +75,21 @@ func (b *servicesBench) startApps(
 	return addrs, err
 }
 
-// parentVariables returns the variables of a login replica. It has no gossip, so the other replica's followers learn of
-// its logouts only through the database. That is the slowest path.
-func parentVariables(db *database, listen string) []string {
-	return append(slices.Clone(db.environ), "RESCIND_GOSSIP_OFF=true", "RESCIND_FOLLOW_LISTEN="+listen)
+// startLogins starts login replicas with gossip. They listen for followers at the addresses parents, if there are any.
+func (b *servicesBench) startLogins(
+	ctx context.Context, f *fixture.Fixture, db *database, parents []string,
+) ([]string, error) {
+	gossip, err := freeAddrs(loginReplicas)
+	if err != nil {
+		return nil, err
+	}
+	return b.startApps(ctx, f, loginReplicas, func(i int) []string {
+		args := slices.Concat([]string{rescindList, "RESCIND_GOSSIP_BIND=" + gossip[i]}, db.environ)
+		if parents != nil {
+			args = append(args, "RESCIND_FOLLOW_LISTEN="+parents[i])
+		}
+		return args
+	})
 }
 
 func followerKey(db *database) (string, error) {
@@ -101,44 +129,81 @@ func (b *servicesBench) startFollowers(ctx context.Context, f *fixture.Fixture) 
 		return nil, err
 	}
 
-	s := &serviceSystem{key: rescindKey, name: "Rescind", client: "rescind/guard/followguard"}
-	s.logins, err = b.startApps(ctx, f, loginReplicas, func(i int) []string {
-		return append([]string{rescindList}, parentVariables(db, parents[i])...)
-	})
-	if err != nil {
-		return nil, err
-	}
-	environ := []string{"RESCIND_CLUSTER_FOLLOW=" + strings.Join(parents, ","), "RESCIND_FOLLOW_KEY=" + key}
-	s.services, err = b.startApps(ctx, f, serviceReplicas, func(int) []string {
-		return append([]string{followguardList}, environ...)
-	})
-	if err != nil {
-		return nil, err
-	}
+	b.login = loginService{db: db, parents: parents, key: key}
 
-	g, err := openFollowGuard(ctx, f, b.signer, environ)
+	s := &serviceSystem{key: rescindKey, name: "Rescind"}
+	if s.logins, err = b.startLogins(ctx, f, db, parents); err != nil {
+		return nil, err
+	}
+	s.services, err = b.startApps(ctx, f, serviceReplicas, func(int) []string {
+		return append([]string{followguardList}, b.login.followerVariables()...)
+	})
 	if err != nil {
 		return nil, err
 	}
-	s.app = appOf(g)
-	s.waits = g.Node().(interface{ Waits() uint64 }).Waits
-	s.isRevoked = func(_ context.Context, session string) (bool, error) {
-		verdict := g.Node().Check(rescind.Token{Issuer: guard.DefaultIssuer, Subject: "user", Session: session})
-		return verdict != rescind.Valid, nil
+	return s, b.addLocalFollower(ctx, f, s)
+}
+
+// addLocalFollower opens the service of s that runs in the benchmark's process.
+func (b *servicesBench) addLocalFollower(
+	ctx context.Context, f *fixture.Fixture, s *serviceSystem, variables ...string,
+) error {
+	g, err := openFollowGuard(ctx, f, b.signer, append(b.login.followerVariables(), variables...))
+	if err != nil {
+		return err
 	}
+	node := g.Node().(interface{ Status() follower.Status })
+
+	s.client = "rescind/guard/followguard"
+	s.app = appOf(g)
+	s.waits = func() uint64 { return node.Status().Waits }
+	s.isRevoked = func(_ context.Context, session string) (bool, error) {
+		return g.Node().Check(tokenOfSession(session)) != rescind.Valid, nil
+	}
+	return nil
+}
+
+func tokenOfSession(session string) rescind.Token {
+	return rescind.Token{Issuer: guard.DefaultIssuer, Subject: "user", Session: session}
+}
+
+// startAlone starts a login service without followers. Its replicas also take the next requests.
+func (b *servicesBench) startAlone(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {
+	db, err := newDatabase(ctx, f, b.r)
+	if err != nil {
+		return nil, err
+	}
+	s := &serviceSystem{key: "alone", name: "Rescind without followers"}
+	if s.logins, err = b.startLogins(ctx, f, db, nil); err != nil {
+		return nil, err
+	}
+	s.services = slices.Repeat(s.logins, serviceReplicas)[:serviceReplicas]
 	return s, nil
 }
 
 func (b *servicesBench) startLookUps(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {
-	redis, err := newRedis(ctx, f)
+	s := &serviceSystem{key: "redis", name: "Redis look-up"}
+	return s, b.startWithRedis(ctx, f, s, redisConfig)
+}
+
+// startSyncedLookUps starts a Redis that syncs each write to its disk, as PostgreSQL does.
+func (b *servicesBench) startSyncedLookUps(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {
+	s := &serviceSystem{key: syncedRedisKey, name: "Redis that syncs each write"}
+	config := []string{"--appendonly", "yes", "--appendfsync", "always", "--appenddirname", "synced", "--save", ""}
+	return s, b.startWithRedis(ctx, f, s, config)
+}
+
+func (b *servicesBench) startWithRedis(ctx context.Context, f *fixture.Fixture, s *serviceSystem, config []string) error {
+	redis, err := newRedisWith(ctx, f, config)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	client := newRedisClient(f, redis.Addr)
 	noteRedisVersion(ctx, b.r, client)
 
-	s := &serviceSystem{key: "redis", name: "Redis look-up", client: "github.com/redis/go-redis/v9"}
-	return s, b.startAlike(ctx, f, s, redisKeys{client}, lookUpList, redis.Addr)
+	s.client = "github.com/redis/go-redis/v9"
+	s.ban = redisKeys{client: client}.revoke
+	return b.startAlike(ctx, f, s, redisKeys{client: client}, lookUpList, redis.Addr)
 }
 
 func (b *servicesBench) startWatchers(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {

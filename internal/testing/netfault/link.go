@@ -90,6 +90,8 @@ type Config struct {
 type Link struct {
 	There, Back Direction
 
+	accepted atomic.Int64
+
 	delay    time.Duration
 	dial     func(ctx context.Context, addr string) (net.Conn, error)
 	listener net.Listener
@@ -126,6 +128,9 @@ func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 
 // Addr is the near end, host:port.
 func (l *Link) Addr() string { return l.listener.Addr().String() }
+
+// Connections returns how many connections the link has accepted.
+func (l *Link) Connections() int64 { return l.accepted.Load() }
 
 // Lead makes new connections go to another host:port.
 func (l *Link) Lead(to string) {
@@ -179,6 +184,7 @@ func (l *Link) accept() {
 
 // connect makes the far half of a connection and carries both ways.
 func (l *Link) connect(near net.Conn) {
+	l.accepted.Add(1)
 	defer near.Close()
 	ctx, end := context.WithCancel(l.ctx)
 	defer end()
