@@ -103,12 +103,12 @@ func (f logFeed) NoteRead(read lease.Read) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.log.rows.logged = read.Logged
-	f.log.isLate = false
+	f.log.isLate = read.IsLate || !read.GivesLease
 	if read.GivesLease {
 		f.log.read = read
-		f.log.statements++
-		f.wakeLocked()
 	}
+	f.log.statements++
+	f.wakeLocked()
 }
 
 func (f logFeed) NoteLate() {

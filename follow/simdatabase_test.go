@@ -277,9 +277,6 @@ func (m *databaseMember) endRead() {
 	read.Last = m.last
 	read.Logged = streamsOf(m.logged)
 	m.log.NoteRead(read.Read)
-	if !read.GivesLease {
-		m.log.NoteLate()
-	}
 }
 
 func (m *databaseMember) takeRow(row simRow) {

@@ -84,7 +84,7 @@ func (c Config) withDefaults() (Config, error) {
 		setDefault(&c.ForgetAfter, rules.ForgetAfterInMemory)
 	}
 	if c.SQL != nil {
-		setDefault(&c.ForgetAfter, sqllog.Lease)
+		setDefault(&c.ForgetAfter, sqllog.RegistrationTTL)
 	}
 	setDefault(&c.Cluster, rules.DefaultCluster)
 	setDefault(&c.JoinTimeout, rules.DefaultJoinTimeout)

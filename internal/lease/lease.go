@@ -49,6 +49,9 @@ type Read struct {
 
 	// GivesLease says that the member was registered during the read, so a logout that the read has missed waits for it.
 	GivesLease bool
+
+	// IsLate tells the followers not to wait for further leases, as a read without a lease does.
+	IsLate bool
 }
 
 // Feed is the side of a follow.Feed that serves the followers that ask for leases. No method blocks.
