@@ -15,14 +15,11 @@ import (
 // These constants set a child's timeouts and retry delays.
 const (
 	probeEvery   = 250 * time.Millisecond
-	silentFor    = 1250 * time.Millisecond // the child leaves a parent that is silent this long
-	greetWait    = 5 * time.Second         // the timeout for a Welcome, and for each part of a snapshot
-	firstPause   = 100 * time.Millisecond  // the first limit on the pause between rounds of dialling; it doubles
-	dialPause    = 400 * time.Millisecond  // the last limit, so that a child dials at least twice a second
-	mostPause    = 10 * time.Second        // the limit on the wait that a busy parent may ask for
+	firstPause   = 100 * time.Millisecond // the first limit on the pause between rounds of dialling; it doubles
+	dialPause    = 400 * time.Millisecond // the last limit, so that a child dials at least twice a second
+	mostPause    = 10 * time.Second       // the limit on the wait that a busy parent may ask for
 	hurriedPause = 250 * time.Millisecond
-	calmAfter    = 30 * time.Second // Child.silences is reset after this long without a late echo
-	maxProbes    = 64               // the maximum number of unanswered probes
+	maxProbes    = 64 // the maximum number of unanswered probes
 	// drift allows for clocks that run at slightly different rates. Each measured duration is lengthened by 1/drift,
 	// which is more than the rates differ.
 	drift = 1000
@@ -94,11 +91,9 @@ type Child struct {
 	allBusy  time.Duration // the least value of busy in this round of dialling
 	dialAt   time.Duration
 	dialing  bool
-	hurried  bool          // see Hurry
-	until    time.Duration // the child hangs up if the parent is silent until this time
+	hurried  bool // see Hurry
 
-	silences int           // the number of parents abandoned for silence; see patience
-	lateAt   time.Duration // when a parent was last silent for silentFor or longer
+	silence silence
 
 	probes  uint64 // the number of probes that this process has sent
 	sent    [maxProbes]Now
@@ -137,7 +132,7 @@ type Ready struct {
 	Send      []Frame
 	Dial      bool    // connect to the next parent
 	HangUp    string  // if not empty, close the connection for this reason
-	Survey    *Survey // ask other parents how stale they are
+	Survey    *Survey // ask parents for their offers
 	Refused   error   // a parent was refused because of ErrOtherCluster: report it
 }
 
@@ -167,7 +162,8 @@ func (c *Child) Connected(now Now) {
 	if len(c.vector) > maxHeld/2 {
 		c.vector = nil
 	}
-	c.state, c.dialing, c.until = Greeted, false, now.Steady+greetWait
+	c.state, c.dialing = Greeted, false
+	c.silence.noteHeard(now.Steady)
 	c.announced, c.reachable = nil, 0
 	c.ready.Send = append(c.ready.Send, c.hello())
 }
@@ -195,7 +191,9 @@ func (c *Child) Lost(now Now) {
 	}
 	c.failures++
 	c.busy = 0
-	c.search.running, c.search.surveys, c.search.due, c.ready.Survey = false, 0, 0, nil
+	c.search.forgetParent()
+	c.ready.Survey = nil
+	c.silence.surveyAt = min(c.silence.surveyAt, now.Steady+urgentDialEvery)
 	c.state, c.dialing, c.dialAt = Seeking, false, now.Steady+pause
 }
 
@@ -241,22 +239,21 @@ func (c *Child) hangUp(now Now, why string) {
 	c.Lost(now)
 }
 
-// patience returns how long a parent may be silent before the child hangs up. Two parents in a row may really hang. If
-// more seem to, they are probably overloaded, and each new connection adds to the load. From the third silence on, the
-// timeout therefore doubles, up to 5 s. The staleness bound keeps growing during the wait.
-func (c *Child) patience() time.Duration { return silentFor << min(max(c.silences-2, 0), 2) }
-
 // Next returns the time on the monotonic clock at which Tick is due. Any call of another method may change it.
 func (c *Child) Next() time.Duration {
+	due := c.silence.heardAt + deadAfter
 	switch {
 	case c.dialing:
-		return c.dialAt + time.Hour // the caller calls Connected or Lost long before this
+		due = c.dialAt + time.Hour // the caller calls Connected or Lost long before this
 	case c.state == Seeking:
-		return c.dialAt
-	case c.state != Following:
-		return c.until
+		due = c.dialAt
+	case c.state == Following:
+		due = min(due, c.probeAt, c.searchDue())
 	}
-	return min(c.until, c.probeAt)
+	if c.loaded {
+		due = min(due, c.silence.surveyAt)
+	}
+	return due
 }
 
 // Tick runs the child's timers. Call it at the time that Next returns, or about every 50 ms.
@@ -268,14 +265,14 @@ func (c *Child) Tick(now Now) {
 	case c.state == Seeking && !c.dialing && now.Steady >= c.dialAt:
 		c.dialing, c.dialAt, c.ready.Dial = true, now.Steady, true
 	case c.state == Seeking:
-	case now.Steady >= c.until:
-		if c.state == Following {
-			c.silences, c.lateAt = c.silences+1, now.Steady
-		}
-		c.hangUp(now, "the parent does not answer")
+	case now.Steady >= c.silence.heardAt+deadAfter:
+		c.hangUp(now, whySilent)
 	case c.state == Following && now.Steady >= c.probeAt:
+		c.reviewParent(now)
 		c.probe(now)
 	}
+	c.surveyIfSilent(now)
+	c.surveyIfPoor(now)
 }
 
 func (c *Child) probe(now Now) {
@@ -305,6 +302,7 @@ func (c *Child) probe(now Now) {
 // Step processes a frame from the parent. After an error, the child has abandoned the connection and Ready.HangUp
 // is set.
 func (c *Child) Step(now Now, f Frame) error {
+	c.silence.noteHeard(now.Steady)
 	err := c.step(now, f)
 	if err != nil {
 		c.hangUp(now, err.Error())
@@ -350,10 +348,6 @@ func (c *Child) step(now Now, f Frame) error {
 			c.sweptAt = now.Steady + sweptWithin
 		}
 		c.ready.Loading, c.gapless = c.state == Loading, false
-		c.until = now.Steady + c.patience() // records prove that the parent is alive, even if its echoes are delayed
-		if c.state == Loading {
-			c.until = now.Steady + greetWait
-		}
 		return nil
 	case *Mark:
 		if c.state < Loading || f.Loaded != (c.state == Loading) {
@@ -381,7 +375,7 @@ func (c *Child) step(now Now, f Frame) error {
 		}
 	case *Shard:
 		if c.state == Following && c.comparison.asked {
-			c.ready.Heal, c.until = append(c.ready.Heal, f.Records...), now.Steady+c.patience()
+			c.ready.Heal = append(c.ready.Heal, f.Records...)
 			return nil
 		}
 	case *Sums:
@@ -424,7 +418,7 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 		c.follow(now)
 		return nil
 	}
-	c.state, c.until = Loading, now.Steady+greetWait
+	c.state = Loading
 	c.ready.Interrupt = true
 	c.search.transfers++
 	return nil
@@ -432,7 +426,7 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 
 // follow enters the state Following and sends the first probe immediately.
 func (c *Child) follow(now Now) {
-	c.state, c.until = Following, now.Steady+c.patience()
+	c.state = Following
 	c.comparison = comparison{due: now.Steady + c.jitter(c.cfg.compareEvery)}
 	c.probe(now)
 }
@@ -462,13 +456,8 @@ func (c *Child) echo(now Now, e *Echo) error {
 		return fmt.Errorf("%s has started to follow this node", c.parent)
 	}
 	sent, kind := c.sent[e.N%maxProbes], c.report.Kind
-	if heard := c.until - c.patience(); now.Steady-min(heard, sent.Steady) >= silentFor {
-		c.lateAt = now.Steady
-	} else if now.Steady-c.lateAt >= calmAfter {
-		c.silences = 0
-	}
 	members := c.report.Members
-	c.report, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
+	c.report, c.failures = e.Told, 0
 	if c.cfg.Leases != nil && len(e.Members) == 0 { // see grantor.omitKnownMembers
 		c.report.Members = members
 	}

@@ -73,27 +73,6 @@ func TestClockIsComparedWithWhoKnows(t *testing.T) {
 	}
 }
 
-// A parent that is still sending missing records does not count as unresponsive, however slow the network is. Otherwise
-// a child that is far behind would start over for ever.
-func TestNewsAreSignsOfLife(t *testing.T) {
-	c := followed(t)
-	now := time.Duration(0)
-	for range 5 {
-		now += silentFor - time.Millisecond
-		if err := c.Step(at(now), &Records{[]rescind.Record{someRecord}}); err != nil {
-			t.Fatal(err)
-		}
-		c.Tick(at(now))
-	}
-	if c.State() != Following {
-		t.Errorf("it is %v: %s", c.State(), c.Ready().HangUp)
-	}
-	c.Tick(at(now + silentFor))
-	if c.State() != Seeking {
-		t.Errorf("it is %v, and the parent silent", c.State())
-	}
-}
-
 // A follower outlives any number of members: its version vector must still fit in a frame.
 func TestVectorDoesNotGrowForEver(t *testing.T) {
 	c := followed(t)
@@ -139,49 +118,6 @@ func TestVectorHoldsWhatItIsTold(t *testing.T) {
 		if !v.Holds(ended) || !v.Holds(begun) {
 			t.Errorf("%v", v)
 		}
-	}
-}
-
-// A child that hung up on every slow parent would never get an echo, and would keep the parents slow.
-func TestChildOutwaitsOverloadedParents(t *testing.T) {
-	c, now, loaded := NewChild(ChildConfig{Instance: 1}), Now{}, false
-	echoes := map[time.Duration]uint64{} // by when they arrive
-	step := func(f Frame) {
-		if err := c.Step(now, f); err != nil {
-			t.Fatal(err)
-		}
-	}
-	hangUps := func(within, delay time.Duration) (n int) {
-		for end := now.Steady + within; now.Steady < end; now.Steady += 50 * time.Millisecond {
-			if probe, due := echoes[now.Steady]; due {
-				step(&Echo{N: probe})
-			}
-			c.Tick(now)
-			r := c.Ready()
-			for _, f := range r.Send {
-				if p, ok := f.(*Probe); ok {
-					echoes[now.Steady+delay] = p.N
-				}
-			}
-			if r.HangUp != "" {
-				n++
-				clear(echoes)
-			}
-			if r.Dial {
-				c.Connected(now)
-				step(&Welcome{Version: Version, Resumed: loaded})
-				step(&Mark{Loaded: !loaded})
-				loaded = true
-			}
-		}
-		return n
-	}
-	if n := hangUps(5*time.Minute, 3*time.Second); n > 4 {
-		t.Errorf("it hung up %d times on parents that answer after 3 s", n)
-	}
-	hangUps(2*calmAfter, 50*time.Millisecond)
-	if n := hangUps(silentFor+probeEvery, time.Hour); n != 1 {
-		t.Errorf("after a calm minute it hung up %d times on a parent that hangs", n)
 	}
 }
 

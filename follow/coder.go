@@ -206,14 +206,6 @@ func (f *Cluster) code(c *coder) {
 	c.in.FailIf(f.MaxLifetime > rescind.MaxLifetimeLimit || f.MaxRevocations > math.MaxInt64)
 }
 
-func (f *Offer) code(c *coder) {
-	c.text(&f.Name)
-	c.flag(&f.Known)
-	c.span(&f.Bound)
-	c.flag(&f.Busy)
-	f.Cluster.code(c)
-}
-
 // coder encodes fields or decodes them, so that one method describes both directions of a frame. While it encodes, it
 // must not assign to a field, because other goroutines may be reading the same frame.
 type coder struct {

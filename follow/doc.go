@@ -32,8 +32,8 @@
 // A member with a database also proves when it last read that database, to the children that ask (proofs.go). Such a
 // child resumes from the last row of the database that it holds (rows.go).
 //
-// While its parent's bound is 3 s or more, a child asks the other parents for theirs ([Survey]),
-// and moves to one that is fresher.
+// While its parent is silent, stale or late, a child asks the parents for their offers ([Survey]). It keeps its
+// connection until a better one has answered (silence.go and survey.go).
 //
 // Every 30 seconds, a child compares the sums of its shards with its parent's ([Compare]). It fetches any shard
 // that shows the same difference twice in a row.

@@ -254,9 +254,9 @@ func TestRolloutKeepsThePromiseWithoutSnapshots(t *testing.T) {
 func returnFromZero(w *databaseWorld) {
 	w.populate(1)
 	w.parents[0].stopUntil(w.now + 20*time.Second)
-	w.runFor(2 * time.Second)
+	w.runFor(3 * time.Second)
 	before := w.waits()
-	w.runFor(18 * time.Second)
+	w.runFor(17 * time.Second)
 	w.wantPromise(lease.ErrOverdue)
 	if w.waits() > before {
 		w.fail("checks keep waiting for a parent that is gone")

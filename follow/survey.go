@@ -1,23 +1,48 @@
 package follow
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
+
+	"rescind/internal/lease"
 )
 
-// While its parent is stale, a child surveys the other parents on separate connections. It keeps its parent until
-// another one has offered a better bound, so a survey that finds nothing costs no transfer.
+// While its parent is stale or late, a child surveys the parents on separate connections. It keeps its parent until
+// another one has made a better offer, so a survey that finds nothing costs no transfer.
+//
+// A balancer may lead a survey to the present parent again. So a search begins with quick surveys, until enough
+// different parents have answered. If none of those is better, they probably share the cause, and the surveys slow down.
 
 const (
 	// A parent is stale if its staleness bound is staleAfter or more. A healthy member on a shared log reports up to 2
 	// s.
 	staleAfter = 3 * time.Second
 
+	// A parent is late once the child has had to do without its leases for lateAfter. Shorter periods add up unless
+	// forgetLateAfter lies between them, so that a child also leaves a parent that is late again and again.
+	lateAfter       = 3 * time.Second
+	forgetLateAfter = 30 * time.Second
+
+	// A link is slow if a round trip takes slowLink or more. Leases then expire before the next one arrives.
+	slowLink = 200 * time.Millisecond
+
 	// A parent is fresher if its bound is smaller by fresherBy, and equally stale if its bound is larger by at most
 	// equalWithin. The gap between the two absorbs the jitter of heartbeats, which could make a child move back.
 	fresherBy   = 1500 * time.Millisecond
 	equalWithin = time.Second
+
+	// All children of a parent see its trouble at the same moment. They begin their searches within startWithin.
+	startWithin = time.Second
+
+	// The quick surveys end when enoughParents have answered, the present one included, or after mostQuick surveys.
+	// They also hold a new child's readiness back, but for at most about quickSettle.
+	enoughParents = 3
+	mostQuick     = 14
+	quickWait     = 50 * time.Millisecond
+	quickSettle   = time.Second
 
 	// The first survey of a stale period asks up to firstAsked parents, which covers the largest member list.
 	// Later ones ask fewer and less often, because during an outage all followers repeat them.
@@ -25,6 +50,15 @@ const (
 	laterAsked      = 4
 	firstSurveyWait = time.Second
 	mostSurveyWait  = 3 * time.Second
+
+	// A child of a late parent asks one parent every lateSurveyWait, because an outage of the database makes all parents
+	// late. A slow link and a parent that offers no leases may be intended, so the wait then doubles, up to
+	// mostLeaseDoublings times.
+	lateSurveyWait     = 4 * time.Second
+	mostLeaseDoublings = 6
+
+	// deferFor is how long a child keeps trying to reach a better parent that was busy.
+	deferFor = 5 * time.Second
 
 	// settleWithin is how long after its first proof a child becomes ready even if a fresher parent is still busy.
 	settleWithin = 30 * time.Second
@@ -37,47 +71,22 @@ const (
 	unknownBound = time.Duration(math.MaxInt64 / 2)
 )
 
-// Inquiry asks a parent for an Offer. It is the first frame of a connection, and a Hello may follow the Offer.
-// A parent of version 2 closes the connection instead.
-type Inquiry struct{ Hello }
-
-// Offer says what a parent could do for the child that sent an Inquiry.
-type Offer struct {
-	Name    string
-	Known   bool          // whether Bound is valid
-	Bound   time.Duration // the parent's staleness
-	Busy    bool          // the parent would turn the child away now
-	Cluster Cluster
-}
-
-// Survey orders the caller of a Child to send an Inquiry to other parents, all at once. The caller passes each Offer
-// to Child.Offered, and then calls Child.Surveyed. It abandons the survey when the child's connection ends.
+// Survey orders the caller of a Child to send an Inquiry to some parents, all at once. That includes the address of the
+// present parent, which may lead to another one. The caller passes each Offer to Child.Offered, and then calls
+// Child.Surveyed. Surveys may overlap each other, and a dial.
 type Survey struct {
 	Inquiry *Inquiry
-	Parents int // how many to ask at most, chosen at random
+	Parents int // how many addresses to ask at most; successive surveys should take them in turn
 }
 
-// Offer answers an Inquiry. It reserves nothing for the child.
-func (f *Feed) Offer(q *Inquiry) *Offer {
-	report := f.currentReport()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	_, resumed := f.placeLocked(q.Vector)
-	return &Offer{
-		Name: f.cfg.Name, Known: report.Known && f.refusalLocked(q.Hello, report.Path) == nil, Bound: report.Bound,
-		Busy: !resumed && f.loading >= f.cfg.Snapshots, Cluster: *f.clusterLocked(),
-	}
-}
-
-// search is a child's search for a fresher parent.
+// search is a child's search for a better parent.
 type search struct {
-	bound time.Duration // the parent's latest bound, or unknownBound
-	at    time.Duration // when the parent stated it
+	parent standing
+	rounds rounds
 
-	running  bool          // a survey is under way
-	deferred bool          // that survey has found a better parent, which is busy
-	surveys  int           // the surveys completed on this connection since the parent was last fresh
-	due      time.Duration // the earliest time for the next survey
+	running bool          // a survey is under way
+	askedAt time.Duration // when it began
+	due     time.Duration // the earliest time for the next survey
 
 	blindMoves int           // moves to a parent of unknown bound since a parent was last fresh
 	blindAt    time.Duration // the earliest time for the next such move
@@ -87,26 +96,50 @@ type search struct {
 	settleAt time.Duration // when settled becomes true at the latest; 0 before the first proof
 }
 
-// noteBound records the bound that an echo states, and starts a survey if the parent is stale and one is due.
+// standing is what the present connection has shown of its parent.
+type standing struct {
+	bound     time.Duration // The parent has last stated this bound, or unknownBound.
+	boundAt   time.Duration // It did so at this time.
+	probedAt  time.Duration // The child had sent the probe for it at this time.
+	roundTrip time.Duration // The echo took this long.
+	poorAt    time.Duration // The parent was last stale or late at this time.
+
+	lateness error         // This is why the child has no lease, or nil.
+	lateFor  time.Duration // This is the sum of the recent periods without a lease.
+	lateAt   time.Duration // The child last had no lease at this time.
+}
+
+func (p *standing) isStale() bool { return p.bound >= staleAfter }
+func (p *standing) isLate() bool  { return p.lateness != nil && p.lateFor >= lateAfter }
+func (p *standing) isPoor() bool  { return p.isStale() || p.isLate() }
+
+// rounds is what the surveys have found since the present parent became stale or late.
+type rounds struct {
+	beganAt     time.Duration
+	quick, slow int           // This many surveys have ended with each kind of pause.
+	others      []parentID    // These other parents have answered. The list is shorter than enoughParents.
+	replicas    uint64        // This is the largest Offer.replicas.
+	deferUntil  time.Duration // A better parent was busy, so the child keeps asking often until this time.
+}
+
+// noteBound records the bound that an echo states.
 func (c *Child) noteBound(now Now, e *Echo) {
 	s := &c.search
-	s.bound, s.at = boundOf(e.Known, e.Bound), now.Steady
-	if s.bound < staleAfter {
-		*s = search{bound: s.bound, at: s.at, running: s.running, due: s.due, settled: true}
-		return
-	}
-	if e.Known && s.settleAt == 0 {
+	s.parent.bound = boundOf(e.Known, e.Bound)
+	s.parent.boundAt = now.Steady
+	s.parent.probedAt = c.sent[e.N%maxProbes].Steady
+	s.parent.roundTrip = now.Steady - s.parent.probedAt
+
+	switch {
+	case !s.parent.isStale():
+		s.settled = true
+		s.blindMoves, s.blindAt, s.transfers = 0, 0, 0
+	case e.Known && s.settleAt == 0:
 		s.settleAt = now.Steady + settleWithin
 	}
-	s.settled = s.settled || e.Known && c.parents == 1
-	if s.running || now.Steady < s.due {
-		return
+	if !s.parent.isPoor() && now.Steady >= s.due {
+		s.due = now.Steady + c.jitter(startWithin)
 	}
-	c.ready.Survey = &Survey{Inquiry: &Inquiry{*c.hello()}, Parents: laterAsked}
-	if s.surveys == 0 {
-		c.ready.Survey.Parents = firstAsked
-	}
-	s.running, s.deferred = true, false
 }
 
 func boundOf(known bool, bound time.Duration) time.Duration {
@@ -116,53 +149,239 @@ func boundOf(known bool, bound time.Duration) time.Duration {
 	return bound
 }
 
-// better reports whether the child should leave its stale parent for the parent that made the offer o.
-//
-// In an open cluster, one member that is cut off makes all members equally stale. The side with more members then
-// learns of more revocations.
-func (c *Child) better(now Now, o *Offer) bool {
-	own := c.search.bound + now.Steady - c.search.at
-	reachesMore := c.reachable > 0 && o.Cluster.Reachable > c.reachable
-	return o.Known && (o.Bound+fresherBy <= own || reachesMore && o.Bound <= own+equalWithin)
+// reviewParent adds up the parent's lateness, and ends the search once the parent has recovered. The child calls it
+// every probeEvery.
+func (c *Child) reviewParent(now Now) {
+	s, p := &c.search, &c.search.parent
+	p.lateness = c.lateness()
+	switch {
+	case p.lateness != nil:
+		p.lateFor += probeEvery
+		p.lateAt = now.Steady
+	case now.Steady-p.lateAt >= forgetLateAfter:
+		p.lateFor = 0
+	}
+
+	hasRecovered := s.rounds.beganAt != 0 && now.Steady-p.poorAt >= lateAfter
+	switch {
+	case p.isPoor():
+		p.poorAt = now.Steady
+	case hasRecovered:
+		s.rounds = rounds{}
+		p.lateFor = 0
+	}
 }
 
-// Offered takes an answer to the running survey. If it returns true, the child has left its parent: the caller closes
-// that connection, takes the connection of the Offer instead, and calls Connected.
+// errSlowLink is the lateness of a parent whose leases keep the promise, but only because checks wait for them.
+var errSlowLink = errors.New("the link to the parent is slow")
+
+// lateness returns why the child lacks fresh leases. It returns nil if it has them, or cannot hope for them elsewhere.
+func (c *Child) lateness() error {
+	if c.cfg.Leases == nil {
+		return nil
+	}
+	reason := c.cfg.Leases.Promise()
+	if reason == nil && c.search.parent.roundTrip >= slowLink {
+		return errSlowLink
+	}
+	if !errors.Is(reason, lease.ErrNotOffered) {
+		return reason
+	}
+
+	// A member without a database stands for its cluster, and no balancer mixes relays with members.
+	isRelayAmongOthers := len(c.report.Path) > 0 && c.parents > 1
+	if isRelayAmongOthers || c.version < leaseVersion {
+		return reason
+	}
+	return nil
+}
+
+// searchDue returns when to survey the parents because the present one is stale or late.
+func (c *Child) searchDue() time.Duration {
+	if s := &c.search; s.parent.isPoor() && !s.running {
+		return s.due
+	}
+	return never
+}
+
+// surveyIfPoor orders the survey that is due, if any.
+func (c *Child) surveyIfPoor(now Now) {
+	s := &c.search
+	if now.Steady < c.searchDue() {
+		return
+	}
+	s.running = true
+	s.askedAt = now.Steady
+
+	isFirst := s.rounds.beganAt == 0
+	if isFirst {
+		s.rounds.beganAt = now.Steady
+	}
+	switch {
+	case c.searchesForLease():
+		c.orderSurvey(1)
+	case isFirst, now.Steady < s.rounds.deferUntil:
+		c.orderSurvey(firstAsked)
+	case s.rounds.slow == 0:
+		c.orderSurvey(1)
+	default:
+		c.orderSurvey(laterAsked)
+	}
+}
+
+// searchesForLease reports whether the child is ready, and searches mainly because it has no lease.
+func (c *Child) searchesForLease() bool {
+	p := &c.search.parent
+	hasStaleRelay := p.isStale() && errors.Is(p.lateness, lease.ErrNotOffered)
+	return c.search.settled && p.lateness != nil && !hasStaleRelay
+}
+
+func (c *Child) orderSurvey(parents int) {
+	c.ready.Survey = &Survey{Inquiry: &Inquiry{Hello: *c.hello()}, Parents: parents}
+}
+
+// Offered takes an answer to a survey. If it returns true, the child has left its parent: the caller closes that
+// connection or abandons its dial, takes the connection of the Offer instead, and calls Connected.
 func (c *Child) Offered(now Now, o *Offer) (move bool) {
 	s := &c.search
-	if !s.running || c.checkIdentity(o.Name, &o.Cluster) != nil {
+	if c.checkIdentity(o.Name, &o.Cluster) != nil {
 		return false
 	}
-	if s.bound < staleAfter || !c.better(now, o) {
+
+	switch {
+	case !o.Known || !c.isBetter(now, o):
+		c.noteAnswer(o)
 		return false
-	}
-	if o.Busy {
-		s.deferred = true
+	case o.Busy:
+		s.rounds.deferUntil = now.Steady + deferFor
 		return false
 	}
 	c.Lost(now)
 	return true
 }
 
-// Surveyed ends the running survey. unanswered is true if a parent closed the connection without an Offer. Such a
-// parent is probably of version 2, and the child can learn its bound only by following it.
-func (c *Child) Surveyed(now Now, unanswered bool) {
-	s := &c.search
-	if !s.running {
+// isBetter reports whether the child should leave its parent for the one that made the offer o.
+func (c *Child) isBetter(now Now, o *Offer) bool {
+	p := &c.search.parent
+	switch {
+	case c.isSilent(now):
+		return c.beatsSilence(now, o)
+	case p.lateness != nil && p.isPoor() && o.grantsLease && c.mayGetLease(now, o):
+		return true
+	case c.wouldLoseLease(o):
+		return false
+	case o.isLate && o.needsSnapshot:
+		return false
+	}
+	return p.isStale() && c.isFresher(now, o)
+}
+
+// keepsPromise reports whether the child's checks have a lease, or wait for one.
+func (c *Child) keepsPromise() bool { return c.cfg.Leases != nil && c.cfg.Leases.Promise() == nil }
+
+// wouldLoseLease reports whether a move to the parent that made the offer o would end that state.
+func (c *Child) wouldLoseLease(o *Offer) bool {
+	return o.isDetailed && !o.grantsLease && c.keepsPromise()
+}
+
+// mayGetLease reports whether the leases that o offers would serve the child better than its parent's.
+func (c *Child) mayGetLease(now Now, o *Offer) bool {
+	p := &c.search.parent
+	roundTrip := max(p.roundTrip, now.Steady-p.probedAt-probeEvery) // The echoes may have stopped.
+	if roundTrip >= slowLink {
+		return now.Steady-c.search.askedAt < roundTrip // A survey takes two or three round trips.
+	}
+	return !c.isParent(o)
+}
+
+// isFresher compares the offer o with the child's stale parent.
+//
+// In an open cluster, one member that is cut off makes all members equally stale. The side with more members then
+// learns of more revocations.
+func (c *Child) isFresher(now Now, o *Offer) bool {
+	p := &c.search.parent
+	own := p.bound + now.Steady - p.boundAt
+	reachesMore := c.reachable > 0 && o.Cluster.Reachable > c.reachable
+	return o.Bound+fresherBy <= own || (reachesMore && o.Bound <= own+equalWithin)
+}
+
+// isParent reports whether the present parent has made the offer o.
+func (c *Child) isParent(o *Offer) bool {
+	return idOf(o.Name, &o.Cluster) == idOf(c.parent, &c.cluster)
+}
+
+// noteAnswer records an offer that the running search has declined.
+func (c *Child) noteAnswer(o *Offer) {
+	r := &c.search.rounds
+	if !c.search.running {
 		return
 	}
-	wait := min(firstSurveyWait<<min(s.surveys, 2), mostSurveyWait)
-	s.running, s.due = false, now.Steady+wait-c.jitter(wait/4)
-	switch {
-	case s.bound < staleAfter:
-	case s.deferred && !s.settled: // readiness waits for this, so the child asks again soon
-		s.due = now.Steady + c.jitter(firstSurveyWait)
-	case unanswered && now.Steady >= s.blindAt:
-		c.moveBlindly(now)
-	default:
-		s.surveys++
-		s.settled = s.settled || s.bound != unknownBound
+	r.replicas = max(r.replicas, o.replicas)
+
+	id := idOf(o.Name, &o.Cluster)
+	if !c.isParent(o) && !slices.Contains(r.others, id) && len(r.others) < enoughParents-1 {
+		r.others = append(r.others, id)
 	}
+}
+
+// mayHaveMissedParent reports whether another quick survey is worthwhile.
+func (c *Child) mayHaveMissedParent() bool {
+	r := &c.search.rounds
+	parents := r.replicas
+	if parents == 0 { // Only gossip makes members list each other, so a list of one proves nothing.
+		parents = uint64(max(len(c.report.Members), c.parents, 2)) // #nosec G115 -- positive
+	}
+	answered := uint64(len(r.others)) + 1
+	return answered < min(parents, enoughParents) && r.quick < mostQuick
+}
+
+// Surveyed ends a survey. unanswered is true if a parent closed the connection without an Offer. Such a parent is
+// probably of version 2, and the child can learn its bound only by following it.
+func (c *Child) Surveyed(now Now, unanswered bool) {
+	s := &c.search
+	wasRunning := s.running
+	s.running = false
+
+	if c.isSilent(now) {
+		s.due = now.Steady + firstSurveyWait
+		if unanswered && c.state != Seeking && now.Steady-c.silence.heardAt >= anyOfferAfter {
+			c.hangUp(now, whySilent)
+		}
+		return
+	}
+	if !wasRunning {
+		return
+	}
+
+	mayMoveBlindly := unanswered && c.parents > 1 && now.Steady >= s.blindAt
+	hasBound := s.parent.bound != unknownBound
+	switch {
+	case now.Steady < s.rounds.deferUntil:
+		s.due = now.Steady + firstSurveyWait - c.jitter(firstSurveyWait/2)
+	case s.parent.isStale() && mayMoveBlindly:
+		c.moveBlindly(now)
+	case !unanswered && c.mayHaveMissedParent():
+		s.rounds.quick++
+		s.due = now.Steady + c.jitter(quickWait)
+		s.settled = s.settled || (hasBound && now.Steady-s.rounds.beganAt >= quickSettle)
+	default:
+		wait := c.slowWait()
+		s.rounds.slow++
+		s.due = now.Steady + wait - c.jitter(wait/4)
+		s.settled = s.settled || hasBound
+	}
+}
+
+// slowWait returns the longest pause before the next survey, once the quick ones have ended.
+func (c *Child) slowWait() time.Duration {
+	s := &c.search
+	switch {
+	case !c.searchesForLease():
+		return min(firstSurveyWait<<min(s.rounds.slow, 2), mostSurveyWait)
+	case errors.Is(s.parent.lateness, lease.ErrNotOffered), errors.Is(s.parent.lateness, errSlowLink):
+		return lateSurveyWait << min(s.rounds.slow, mostLeaseDoublings)
+	}
+	return lateSurveyWait
 }
 
 // moveBlindly leaves the parent for the next one, whose bound is unknown.
@@ -173,4 +392,12 @@ func (c *Child) moveBlindly(now Now) {
 		s.blindAt = now.Steady + blindWait<<min(s.transfers, mostBlindDoublings)
 	}
 	c.hangUp(now, fmt.Sprintf("%s is stale; another parent may be fresher", c.parent))
+}
+
+// forgetParent ends the search for a replacement of the parent, whose connection has ended.
+func (s *search) forgetParent() {
+	s.parent = standing{}
+	s.rounds = rounds{}
+	s.running = false
+	s.due = 0
 }

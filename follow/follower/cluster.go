@@ -14,6 +14,10 @@ import (
 // its parent about this often, so it sees a lasting conflict again.
 const noticeFor = 15 * time.Minute
 
+// orphanedAfter is how long a follower that has refused a parent looks for one of its own cluster before it stops
+// answering. It is below lease.MoveWait, so that no check that waits for a move is answered from the wrong list.
+const orphanedAfter = 1500 * time.Millisecond
+
 // MaxLifetime returns the longest lifetime of a token that this node accepts now: ClusterLifetime, or
 // Config.MaxLifetime if that is set and shorter. It does not block.
 func (n *Node) MaxLifetime() time.Duration {
@@ -57,16 +61,34 @@ func (n notice) recent() string {
 // conflicts holds the problems that a follower has found with its parents.
 type conflicts struct {
 	refused  notice // the latest parent of another cluster
-	orphaned bool   // no parent has been followed since that refusal
 	refusals int    // for sampling the log
 
+	ownSeenAt time.Duration // when a parent of the node's own cluster last sent a frame
+
 	changed notice // the latest change of the members' lifetime
+}
+
+// isOrphaned reports whether the parents show only another cluster's list. The node then misses every logout. A refusal
+// follows a handshake with this cluster's key, so an unauthenticated server cannot cause it.
+func (c *conflicts) isOrphaned(now time.Duration) bool {
+	return c.refused.at > c.ownSeenAt && now-c.ownSeenAt >= orphanedAfter
+}
+
+// logOrphaned logs when the node becomes orphaned, and when that ends.
+func (l *link) logOrphaned(before, s *linkState) {
+	switch {
+	case s.isOrphaned && !before.isOrphaned:
+		l.cfg.Logger.Error("the parents have another list than this follower, so it answers 503; "+
+			"restart it to load their list", "node", l.cfg.Name, "error", s.conflicts.refused.text)
+	case before.isOrphaned && !s.isOrphaned:
+		l.cfg.Logger.Info("a parent has this follower's list again", "node", l.cfg.Name, "parent", s.parent)
+	}
 }
 
 // refuse records and logs that the child has rejected a parent of another cluster.
 func (l *link) refuse(err error) {
 	c := &l.conflicts
-	c.refused, c.orphaned = notice{err.Error(), replica.SteadyClock()}, true
+	c.refused = notice{text: err.Error(), at: replica.SteadyClock()}
 	if c.refusals++; telemetry.ShouldLog(c.refusals) {
 		l.cfg.Logger.Error("refused a parent of another cluster; to move this follower there, restart it. "+
 			"If all members were rebuilt empty, this follower holds the last copy of their revocations: "+

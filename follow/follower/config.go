@@ -44,13 +44,17 @@ type Config struct {
 	MaxLifetime time.Duration
 
 	// Leases makes the node ask a parent with a database for leases. A token is then refused here as soon as its logout
-	// has returned, while [Node.Promise] returns nil. In return, a check may wait up to 500 ms for an overdue lease, and
+	// has returned, while [Node.Promise] returns nil. In return, a check may wait up to 2 s for an overdue lease, and
 	// logouts wait for this node. StrictChecks implies Leases.
 	Leases bool
 
 	// OnSettings, if not nil, receives the settings that the parent has recorded for each issuer, before the node is
 	// ready and whenever they change. It needs Leases, and must not block. The texts are for package guard to read.
 	OnSettings func(texts map[string]string)
+
+	// Conflict, if not nil, returns why the parent's logouts do not apply to this node's tokens, or nil. Promise then
+	// returns that error. It needs Leases, and must not block.
+	Conflict func() error
 
 	// Policy holds the settings that can be changed while the node is running.
 	Policy

@@ -3,15 +3,12 @@ package follower
 import (
 	"encoding/json"
 	"errors"
-	"time"
+	"log/slog"
 
 	"rescind/follow"
 	"rescind/internal/lease"
 	"rescind/internal/replica"
 )
-
-// warnOfLeasesEvery limits the warnings about a parent that is often late.
-const warnOfLeasesEvery = 10 * time.Second
 
 // leaseReceiver is the lease.Receiver of a node that asks for leases. link.mu guards the fields that change.
 type leaseReceiver struct {
@@ -20,9 +17,7 @@ type leaseReceiver struct {
 	feed       *follow.Feed                  // The pointer is nil unless the node is a relay.
 	settings   string
 
-	hasLogged bool
-	logged    error         // This result of Gate.Promise was logged last.
-	warnAt    time.Duration // This is the earliest time for the next warning.
+	logged promiseLine // The log has said this last.
 }
 
 // newLeaseReceiver returns nil unless a node with the settings cfg asks for leases.
@@ -61,40 +56,69 @@ func (n *Node) answersChecks() bool {
 // awaitLease is replica.Config.Leased.
 func (n *Node) awaitLease() bool { return n.leases != nil && n.leases.AwaitLease() }
 
-var errNotAsked = errors.New("this follower asks for no leases; set Config.Leases")
+var (
+	errNotAsked = errors.New("this follower asks for no leases; set Config.Leases")
+	errOrphaned = errors.New("the parents have another list than this follower; restart it to load their list")
+)
 
 // Promise returns nil while this node refuses every token whose logout has returned. Otherwise it returns the reason.
 func (n *Node) Promise() error {
-	if n.leases == nil {
+	switch {
+	case n.leases == nil:
 		return errNotAsked
+	case n.linkState.Load().isOrphaned:
+		return errOrphaned
 	}
-	return n.leases.Promise()
+	if err := n.leases.Promise(); err != nil || n.cfg.Conflict == nil {
+		return err
+	}
+	return n.cfg.Conflict()
 }
 
-// logPromise logs whether a logout is in effect here when it returns, if that has changed.
+// promiseLine is what the log says about the promise.
+type promiseLine struct {
+	level   slog.Level
+	message string
+	reason  string
+}
+
+// logPromise logs whether a logout is in effect here when it returns, if that has changed. It drops no change, because
+// the last line must be true. The gate limits their rate: a promise returns only after a second of fresh leases.
 func (l *link) logPromise(s *linkState) {
-	r := l.leases
-	if r == nil || !s.ready {
-		return
-	}
-	reason := r.Promise()
-	if r.hasLogged && errors.Is(reason, r.logged) {
+	if l.leases == nil || !s.ready {
 		return
 	}
 
-	const suspended = "a token may pass here after its logout has returned"
-	log := l.cfg.Logger.With("node", l.cfg.Name, "parent", s.parent)
-	switch now := replica.SteadyClock(); {
-	case reason == nil:
-		log.Info("a token is refused here as soon as its logout has returned")
-	case errors.Is(reason, lease.ErrNotOffered):
-		log.Info(suspended, "reason", reason)
-	case now >= r.warnAt:
-		log.Warn(suspended, "reason", reason)
-		r.warnAt = now + warnOfLeasesEvery
-	default:
+	line := l.describePromise(s)
+	if line == l.leases.logged {
 		return
 	}
-	r.hasLogged = true
-	r.logged = reason
+	l.leases.logged = line
+
+	attributes := []any{"node", l.cfg.Name, "parent", s.parent}
+	if line.reason != "" {
+		attributes = append(attributes, "reason", line.reason)
+	}
+	l.cfg.Logger.Log(l.alive, line.level, line.message, attributes...)
+}
+
+func (n *Node) describePromise(s *linkState) promiseLine {
+	err := n.Promise()
+	if err == nil {
+		return promiseLine{level: slog.LevelInfo, message: "a token is refused here as soon as its logout has returned"}
+	}
+
+	line := promiseLine{
+		level:   slog.LevelWarn,
+		message: "a token may pass here after its logout has returned",
+		reason:  err.Error(),
+	}
+	refusesWithoutLease := n.replica.Policy().StrictChecks && n.leases.Promise() != nil
+	switch {
+	case s.isOrphaned, refusesWithoutLease:
+		line.message = "checks get 503 here while this follower has no lease"
+	case errors.Is(err, lease.ErrNotOffered): // The cluster may have no database.
+		line.level = slog.LevelInfo
+	}
+	return line
 }

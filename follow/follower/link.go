@@ -24,11 +24,14 @@ const publishEvery = time.Second
 // goroutine that reads it from the connection, without waiting for another goroutine to be scheduled.
 type link struct {
 	*Node
-	dialer *stream.Dialer
+	dialer  *stream.Dialer
+	dialing sync.Mutex // An abandoned call of dialer.Dial must end before the next one begins.
 
 	mu    sync.Mutex // guards the fields below; see handle
 	child *follow.Child
 	conn  *stream.Conn // nil: none
+
+	abandonDial func() // ends the latest dial; nil before the first
 
 	// onlyData is true while the current event has only Records, Marks and Receipts. Such an event changes linkState only
 	// if it ends the connection, so handle saves allocating a new one.
@@ -58,6 +61,10 @@ func newLink(n *Node, d *stream.Dialer, cfg follow.ChildConfig) *link {
 
 // run handles the timer and the callers' requests until ctx ends, and then closes the connection.
 func (l *link) run(ctx context.Context) {
+	var promiseChanged <-chan struct{}
+	if l.leases != nil {
+		promiseChanged = l.leases.Changed()
+	}
 	for {
 		select {
 		case <-l.timer.C:
@@ -65,6 +72,8 @@ func (l *link) run(ctx context.Context) {
 				l.timerAt = 0
 				l.child.Tick(now)
 			})
+		case <-promiseChanged:
+			l.handle(ctx, func(follow.Now) {}) // Publishing logs the change.
 		case <-l.writes.wake:
 			l.handle(ctx, func(now follow.Now) {
 				if l.writes.draining() {
@@ -75,7 +84,7 @@ func (l *link) run(ctx context.Context) {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			l.timer.Stop()
-			l.disconnect()
+			l.leave()
 			if l.leases != nil {
 				l.leases.SetOffered(false) // releases the waiting checks
 			}
@@ -112,26 +121,43 @@ func (l *link) setTimer(now time.Duration) {
 	}
 }
 
-// dial connects to the next parent.
-func (l *link) dial(ctx context.Context) {
-	c, err := l.dialer.Dial(ctx)
-	handled := l.handle(ctx, func(now follow.Now) {
-		if err == nil {
-			l.connect(ctx, now, c)
-			return
-		}
-		l.child.SetParents(l.dialer.Parents())
-		l.failed(err)
-		l.child.Lost(now)
+// startDial begins to connect to the next parent.
+func (l *link) startDial(ctx context.Context) {
+	attempt, cancel := context.WithCancel(ctx)
+	l.abandonDial = cancel
+	l.running.Go(func() {
+		defer cancel()
+		l.dial(ctx, attempt)
 	})
-	if !handled && err == nil {
+}
+
+// dial connects to the next parent. It discards the result if attempt has ended.
+func (l *link) dial(ctx, attempt context.Context) {
+	l.dialing.Lock()
+	c, err := l.dialer.Dial(attempt)
+	parents := l.dialer.Parents()
+	l.dialing.Unlock()
+
+	isTaken := false
+	l.handle(ctx, func(now follow.Now) {
+		l.child.SetParents(parents)
+		switch {
+		case attempt.Err() != nil:
+		case err != nil:
+			l.failed(err)
+			l.child.Lost(now)
+		default:
+			l.connect(ctx, now, c)
+			isTaken = true
+		}
+	})
+	if err == nil && !isTaken {
 		c.Close()
 	}
 }
 
 // connect makes c the connection to the parent.
 func (l *link) connect(ctx context.Context, now follow.Now, c *stream.Conn) {
-	l.child.SetParents(l.dialer.Parents())
 	l.conn = c
 	l.running.Go(func() { l.read(ctx, c) })
 	l.child.Connected(now)
@@ -187,6 +213,9 @@ func (l *link) take(ctx context.Context, c *stream.Conn, frames []follow.Frame, 
 			continue
 		}
 		_ = l.child.Step(now, f) // on an error, the next Ready asks to hang up
+		if l.child.MayWrite() {
+			l.conflicts.ownSeenAt = now.Steady
+		}
 		l.work(ctx, now)
 	}
 	if ended != nil && c == l.conn {
@@ -220,12 +249,26 @@ func (l *link) failed(err error) {
 	}
 }
 
-func (l *link) disconnect() {
+// leave ends a connection that may still work, and gives its lease back.
+func (l *link) leave() {
 	if l.conn != nil {
-		l.conn.Close()
-		l.conn = nil
-		l.writes.lost()
+		l.disconnect(l.child.ReturnLease()...)
 	}
+}
+
+// disconnect abandons the connection. Another goroutine sends the last frames and closes it, because both can block
+// while the parent hangs.
+func (l *link) disconnect(last ...follow.Frame) {
+	c := l.conn
+	if c == nil {
+		return
+	}
+	l.conn = nil
+	l.writes.lost()
+	l.running.Go(func() {
+		_ = c.Send(last...) // If this fails, the lease runs out.
+		c.Close()
+	})
 }
 
 // work carries out the child's pending actions in the order that package follow requires, and sends queued requests
@@ -257,13 +300,13 @@ func (l *link) work(ctx context.Context, now follow.Now) {
 	}
 	if r.HangUp != "" {
 		l.failed(errors.New(r.HangUp))
-		l.disconnect()
+		l.leave()
 	}
 	if r.Dial {
-		l.running.Go(func() { l.dial(ctx) })
+		l.startDial(ctx)
 	}
-	if order, parent := r.Survey, l.conn; order != nil {
-		l.running.Go(func() { l.survey(ctx, order, parent) })
+	if order := r.Survey; order != nil {
+		l.running.Go(func() { l.survey(ctx, order) })
 	}
 	if l.child.MayWrite() {
 		r.Send = append(r.Send, l.child.Adapt(l.writes.due(now))...)
@@ -300,8 +343,9 @@ func (l *link) publish() {
 		s.clockOff = behind
 	}
 	if s.state == follow.Following {
-		l.trouble, l.troubles, l.conflicts.orphaned = nil, 0, false
+		l.trouble, l.troubles = nil, 0
 	}
+	s.isOrphaned = l.conflicts.isOrphaned(replica.SteadyClock())
 	s.cluster, s.conflicts = l.child.Cluster(), l.conflicts
 	if l.trouble != nil {
 		s.trouble = l.trouble.Error()
@@ -319,6 +363,7 @@ func (l *link) publish() {
 		close(l.readyCh)
 		l.cfg.Logger.Info("following", "node", l.cfg.Name, "parent", s.parent, "revocations", l.set.Len())
 	}
+	l.logOrphaned(before, s)
 	l.logPromise(s)
 	if s.clockOff != 0 && before.clockOff == 0 {
 		l.cfg.Logger.Error("this machine's clock differs too much from the parent's; no token is accepted here until "+

@@ -59,9 +59,13 @@ type linkState struct {
 	report   follow.Told
 	trouble  string // why no parent is followed, or ""
 
-	cluster   follow.Cluster
-	conflicts conflicts
+	cluster    follow.Cluster
+	conflicts  conflicts
+	isOrphaned bool // see conflicts.isOrphaned
 }
+
+// answers reports whether the node may answer checks.
+func (s *linkState) answers() bool { return s.ready && s.clockOff == 0 && !s.isOrphaned }
 
 // Open starts a node and waits until it has loaded a parent's revocations and has a staleness bound. If that parent
 // is stale, the node first tries the other parents. ctx governs only the wait. If it ends first, Open closes the
@@ -163,7 +167,7 @@ func (n *Node) currentReport() follow.Told {
 	s := n.linkState.Load()
 	report := s.report
 	report.Bound, report.Known = s.proof.Staleness(n.now())
-	report.Known = report.Known && s.ready && s.clockOff == 0
+	report.Known = report.Known && s.answers()
 	report.Counters = report.Counters && !n.feed.HasOldFollowers(time.Now())
 	return report
 }
@@ -208,10 +212,10 @@ func (n *Node) Staleness() (bound time.Duration, known bool) {
 	return n.linkState.Load().proof.Staleness(n.now())
 }
 
-// KnowsTime reports whether the node is ready and its clock agrees with its parent's.
+// KnowsTime reports whether the node is ready and its clock agrees with its parent's. A node is not ready while its
+// parents show only another cluster's list.
 func (n *Node) KnowsTime() bool {
-	s := n.linkState.Load()
-	return s.ready && s.clockOff == 0 && n.alive.Err() == nil
+	return n.linkState.Load().answers() && n.alive.Err() == nil
 }
 
 // ClocksAhead returns how far the parent's clock is known to be ahead of this machine's, up to

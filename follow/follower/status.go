@@ -27,8 +27,9 @@ type Status struct {
 	MaxRevocations int
 
 	// OtherCluster describes a parent of another cluster that the node has refused within the
-	// last 15 minutes, or is "". Orphaned says that the node has followed no parent since. If all
-	// members were rebuilt empty, the node then holds the last copy of their revocations.
+	// last 15 minutes, or is "". Orphaned says that the node reaches no parent of its own cluster.
+	// It is then not ready. If all members were rebuilt empty, it holds the last copy of their
+	// revocations.
 	OtherCluster string
 	Orphaned     bool
 
@@ -48,7 +49,8 @@ type Status struct {
 	Pending int
 	Refusal string
 
-	Waits uint64 // the checks that have waited for a lease
+	Waits         uint64 // the checks that have waited for a lease
+	LeasesOffered bool   // the present or latest parent has a database, and grants this node leases
 
 	Healed  uint64 // missing records that only anti-entropy found
 	Unsound uint64 // corrupted parts found in the in-memory set
@@ -72,7 +74,10 @@ func (n *Node) Status() Status {
 	status.Identity = s.cluster.ID
 	status.MaxRevocations = int(min(s.cluster.MaxRevocations, math.MaxInt)) // #nosec G115 -- bounded
 	status.OtherCluster = s.conflicts.refused.recent()
-	status.Orphaned = s.conflicts.orphaned && status.OtherCluster != ""
+	if s.isOrphaned {
+		status.Orphaned = true
+		status.OtherCluster = s.conflicts.refused.text
+	}
 	status.LifetimeConflict = cmp.Or(s.conflicts.changed.recent(), n.excessLifetime())
 	status.Healed, status.Unsound = n.reconciled.Load(), n.unsound.Load()
 	_, status.Pending, status.Refusal = n.writes.backlog()
@@ -82,6 +87,7 @@ func (n *Node) Status() Status {
 	}
 	if n.leases != nil {
 		status.Waits = n.leases.Waits()
+		status.LeasesOffered = n.leases.IsOffered()
 	}
 	if n.followers != nil {
 		stats := n.followers.Stats()

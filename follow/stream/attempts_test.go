@@ -94,3 +94,20 @@ func TestAddressThatIsNoParentIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckAddress(t *testing.T) {
+	for _, good := range []string{"login:7947", "dns+login:65535", "[::1]:1", "login:https"} {
+		if err := CheckAddress(good); err != nil {
+			t.Error(err)
+		}
+	}
+	for _, bad := range []string{"login", ":7947", "login:", "login:0", "login:-1", "login:79470"} {
+		if err := CheckAddress(bad); err == nil || !strings.Contains(err.Error(), bad) {
+			t.Errorf("%s gives the error %v", bad, err)
+		}
+	}
+	key := DeriveKeys(secret, "c").FollowerText()
+	if err := CheckAddress("x:" + key); err == nil || strings.Contains(err.Error(), key) {
+		t.Error("the error for a key is missing, or repeats the key")
+	}
+}

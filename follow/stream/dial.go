@@ -6,14 +6,18 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"rescind/follow"
 	"rescind/internal/network/netpolicy"
+	"rescind/internal/userfile"
 )
 
 // dialWait limits one Dial, from the DNS lookup to the end of the TLS handshake.
@@ -25,10 +29,17 @@ const dnsPrefix = "dns+"
 // CheckAddress returns an error unless address has the form host:port or dns+name:port.
 func CheckAddress(address string) error {
 	host, port, err := net.SplitHostPort(strings.TrimPrefix(address, dnsPrefix))
-	if err != nil || host == "" || port == "" || port == "0" {
-		return fmt.Errorf("%q is not a parent's address; use host:port or dns+name:port", address)
+	number, numberErr := strconv.Atoi(port)
+	isOutOfRange := !errors.Is(numberErr, strconv.ErrSyntax) && (number < 1 || number > math.MaxUint16)
+	if err == nil && host != "" && port != "" && !isOutOfRange {
+		return nil
 	}
-	return nil
+
+	shown := strconv.Quote(address)
+	if userfile.MayBeSecret(address) {
+		shown = "a value that may be a secret"
+	}
+	return fmt.Errorf("%s is not a parent's address; use host:port or dns+name:port, with a port from 1 to 65535", shown)
 }
 
 // Dialer connects to a different parent on each call of Dial. Except for Survey, its methods are not safe for
@@ -40,6 +51,7 @@ type Dialer struct {
 	round     []string // the suffix of d.all that this round has not tried yet
 	last      string   // the address of the most recently finished attempt
 	busy      busyParents
+	turn      atomic.Uint64 // counts the addresses that surveys have taken, from a random start
 }
 
 // NewDialer returns a Dialer for the parents at addresses, each of which must pass [CheckAddress].
@@ -53,7 +65,9 @@ func NewDialer(addresses []string, k Keys) (*Dialer, error) {
 		return nil, errors.New("no parent is configured; use host:port or dns+name:port")
 	}
 	settings, err := k.asChild()
-	return &Dialer{addresses: addresses, settings: settings}, err
+	d := &Dialer{addresses: addresses, settings: settings}
+	d.turn.Store(uint64(rand.Uint32()))
+	return d, err
 }
 
 // Parents returns the number of parents in the current round of attempts, or the number of configured addresses before
@@ -74,8 +88,11 @@ func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 	return a.run(ctx)
 }
 
+// dialTCP opens a connection. Tests in virtual time replace it with a network in memory.
+var dialTCP = (&net.Dialer{Control: netpolicy.NarrowSegments}).DialContext
+
 func (d *Dialer) connect(ctx context.Context, address string) (*Conn, error) {
-	tcp, err := (&net.Dialer{Control: netpolicy.NarrowSegments}).DialContext(ctx, "tcp", address)
+	tcp, err := dialTCP(ctx, "tcp", address)
 	if err != nil {
 		return nil, err // err already names the operation and the address
 	}

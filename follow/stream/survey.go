@@ -19,18 +19,20 @@ type Answer struct {
 	Conn  *Conn // the receiver closes it, or sends a Hello on it at once
 }
 
-// Survey asks for offers from parents other than the one that current is connected to. It calls answered for each
-// offer, possibly from several goroutines, and returns when all calls have returned. unanswered is the argument for
-// follow.Child.Surveyed.
-func (d *Dialer) Survey(ctx context.Context, s *follow.Survey, current *Conn, answered func(Answer)) (unanswered bool) {
+// Survey asks for offers at up to s.Parents addresses. Successive calls take the addresses in turn. The address of the
+// present connection is among them, because a balancer may stand behind it, so that connection is ignored.
+//
+// Survey calls answered for each offer, possibly from several goroutines, and returns when all calls have returned.
+// unanswered is the argument for follow.Child.Surveyed.
+func (d *Dialer) Survey(ctx context.Context, s *follow.Survey, _ *Conn, answered func(Answer)) (unanswered bool) {
 	ctx, cancel := context.WithTimeout(ctx, surveyWait)
 	defer cancel()
-	others, _ := d.resolve(ctx) // without addresses there is nobody to ask
-	others = slices.DeleteFunc(others, func(address string) bool { return address == current.address })
-	others = others[:min(len(others), s.Parents)]
-	closed := make([]bool, len(others))
+	all, _ := d.resolve(ctx) // without addresses there is nobody to ask
+	addresses := d.takeTurn(all, s.Parents)
+
+	closed := make([]bool, len(addresses))
 	var asking sync.WaitGroup
-	for i, address := range others {
+	for i, address := range addresses {
 		asking.Go(func() {
 			conn, err := d.connect(ctx, address)
 			if err != nil {
@@ -46,6 +48,16 @@ func (d *Dialer) Survey(ctx context.Context, s *follow.Survey, current *Conn, an
 	}
 	asking.Wait()
 	return slices.Contains(closed, true)
+}
+
+// takeTurn returns the next n of the addresses, or all if there are fewer. It reorders its argument.
+func (d *Dialer) takeTurn(addresses []string, n int) []string {
+	slices.Sort(addresses)
+	var taken []string
+	for range min(n, len(addresses)) {
+		taken = append(taken, addresses[d.turn.Add(1)%uint64(len(addresses))])
+	}
+	return taken
 }
 
 // inquire returns the parent's offer, or nil if the connection or ctx ends first.

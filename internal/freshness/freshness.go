@@ -42,6 +42,7 @@ type State struct {
 	// LeasedUntil is the end of the node's lease: a logout that the list lacks cannot return before this time. It is
 	// at most FreshUntil. A fresh list has no lease if writers may not know that they must wait for this node.
 	LeasedUntil time.Duration
+	ExtraWait   time.Duration // A check waits this much longer than MaxWait before it gives up.
 
 	// The Gate sets these fields.
 	Now time.Duration // This is the time on the steady clock.
@@ -124,7 +125,7 @@ func (g *Gate) wait(arrived time.Duration) {
 	defer g.mu.Unlock()
 
 	g.advanceLocked()
-	giveUpAt := g.state.Ran + MaxWait
+	giveUpAt := g.state.Ran + MaxWait + g.state.ExtraWait
 	g.waiting++
 	g.publishLocked()
 

@@ -7,33 +7,54 @@ import (
 	"rescind/internal/freshness"
 )
 
-// recoverAfter is how long proofs must have been fresh before a late parent is waited for again. Without it, a parent
-// that is often slow would delay most checks.
-const recoverAfter = time.Second
+const (
+	// MoveWait is how long checks wait while no parent sends leases. The follower moves to another parent meanwhile.
+	MoveWait = 2 * time.Second
+
+	// heardWithin is the longest gap between the leases of a parent that runs. It sends one after each probe.
+	heardWithin = 300 * time.Millisecond
+
+	// recoverAfter is how long leases must have been fresh before a late parent is waited for again. Without it, a parent
+	// that is often slow would delay most checks.
+	recoverAfter = time.Second
+)
 
 // These errors say why a follower cannot promise that it refuses every token whose logout has returned.
 var (
-	ErrNotOffered = errors.New("the parent sends no proofs, because it has no database, is a relay or needs an upgrade")
+	ErrNotOffered = errors.New("the parent grants no leases, because it has no database, is a relay or needs an upgrade")
 	ErrNoParent   = errors.New("no parent has sent its revocations yet")
 	ErrLate       = errors.New("the parent's database is slow or unavailable")
-	ErrOverdue    = errors.New("the parent is unreachable, or its proofs arrive too late")
+	ErrOverdue    = errors.New("the parent is unreachable, refuses this follower's key, or sends its leases too late")
 )
 
-// Gate makes a follower's checks wait for a fresh proof, unless the parent is late. The parent is late when it says so,
-// or when a check has waited for freshness.MaxWait. A lost connection does not make it late, so checks wait while the
-// follower moves to another parent. All methods are safe for concurrent use.
+// Gate makes a follower's checks wait for a fresh lease, unless the parent is late. The parent is late
+//
+//   - when it says so,
+//   - when it has kept sending leases for freshness.MaxWait, and the latest one has been expired for as long, or
+//   - when the latest lease has been expired for MoveWait.
+//
+// So checks wait while the follower moves away from a silent or lost parent. The rule does not depend on checks, which
+// makes Promise as true of an idle follower as of a busy one. All methods are safe for concurrent use.
 type Gate struct {
-	checks *freshness.Gate
+	checks  *freshness.Gate
+	changed chan struct{}
 
 	// The lock of checks guards these fields.
 	hasHadParent bool
-	offeredAt    time.Duration // The parents have offered proofs since this time.
-	freshSince   time.Duration // Since this time, each proof has arrived while the one before it was fresh.
+	promise      error         // This is the result of Promise.
+	offeredAt    time.Duration // The parents have offered leases since this time.
+	awakeAt      time.Duration // The latest freeze ended, or that offer came, at this time on the clock State.Ran.
+	heardAt      time.Duration // The latest lease arrived at this time.
+	heardSince   time.Duration // Leases have arrived since this time, with gaps below freshness.MaxWait.
+	freshSince   time.Duration // Since this time, each lease has arrived while the one before it was fresh.
+	toldLateAt   time.Duration // The parent last said at this time that it is late.
 }
 
 // NewGate returns a Gate at which no check waits yet. The owner's last change must be SetOffered(false).
 func NewGate(steady func() time.Duration) *Gate {
-	return &Gate{checks: freshness.NewGate(steady, parent{})}
+	g := &Gate{changed: make(chan struct{}, 1), promise: ErrNoParent}
+	g.checks = freshness.NewGate(steady, parent{Gate: g})
+	return g
 }
 
 // Await is freshness.Gate.Await.
@@ -50,15 +71,29 @@ func (g *Gate) SetOffered(isOffered bool) {
 	g.checks.Change(func(s *freshness.State) {
 		if !s.IsEnabled {
 			g.offeredAt = s.Now
+			g.awakeAt = s.Ran
+			s.Lateness = nil
+			s.ExtraWait = MoveWait - freshness.MaxWait
 		}
 		g.hasHadParent = true
 		s.IsEnabled = isOffered
 	})
 }
 
+// IsOffered returns the latest argument of SetOffered.
+func (g *Gate) IsOffered() (isOffered bool) {
+	g.checks.Change(func(s *freshness.State) { isOffered = s.IsEnabled })
+	return isOffered
+}
+
 // Prove is Receiver.Prove.
 func (g *Gate) Prove(until time.Duration) {
 	g.checks.Change(func(s *freshness.State) {
+		if s.Now-g.heardAt >= freshness.MaxWait {
+			g.heardSince = s.Now
+		}
+		g.heardAt = s.Now
+
 		if s.Now > s.FreshUntil {
 			g.freshSince = s.Now
 		}
@@ -82,6 +117,7 @@ func (g *Gate) EndLease() {
 func (g *Gate) NoteLate() {
 	g.checks.Change(func(s *freshness.State) {
 		s.Lateness = ErrLate
+		g.toldLateAt = s.Now
 		g.freshSince = s.Now
 	})
 }
@@ -89,25 +125,69 @@ func (g *Gate) NoteLate() {
 // Promise returns nil while every check refuses the tokens whose logouts have returned, and otherwise the reason.
 func (g *Gate) Promise() (err error) {
 	g.checks.Change(func(s *freshness.State) {
-		switch {
-		case !g.hasHadParent:
-			err = ErrNoParent
-		case !s.IsEnabled:
-			err = ErrNotOffered
-		case s.Lateness != nil:
-			err = s.Lateness
-		case s.Now > max(s.FreshUntil, g.offeredAt)+freshness.MaxWait: // An idle follower has no check that gives up.
-			err = ErrOverdue
-		}
+		g.judge(s)
+		err = g.promise
 	})
 	return err
 }
 
+// Changed returns a channel that gets a value when the result of Promise has changed. It has one receiver. The Gate
+// notices that a lease has expired only during a call, so its owner must call Promise at least once a second.
+func (g *Gate) Changed() <-chan struct{} { return g.changed }
+
+// judge decides whether the parent is late, and whether the promise holds.
+func (g *Gate) judge(s *freshness.State) {
+	isExplained := errors.Is(s.Lateness, ErrLate) && s.Now-g.toldLateAt < MoveWait
+	if s.IsEnabled && !isExplained && g.isOverdue(s) {
+		s.Lateness = ErrOverdue
+	}
+
+	var promise error
+	switch {
+	case !g.hasHadParent:
+		promise = ErrNoParent
+	case !s.IsEnabled:
+		promise = ErrNotOffered
+	case s.Lateness != nil:
+		promise = s.Lateness
+	case s.Now > max(s.FreshUntil, g.offeredAt)+MoveWait: // Each freeze cancels the lateness, so it may never last.
+		promise = ErrOverdue
+	}
+	if errors.Is(promise, g.promise) {
+		return
+	}
+
+	g.promise = promise
+	select {
+	case g.changed <- struct{}{}:
+	default:
+	}
+}
+
+// isOverdue reports whether checks have waited long enough, or would have if there were any.
+func (g *Gate) isOverdue(s *freshness.State) bool {
+	expiredFor := min(s.Now-s.FreshUntil, s.Ran-g.awakeAt)
+	keepsSending := s.Now-g.heardAt < heardWithin && s.Now-g.heardSince >= freshness.MaxWait
+	if keepsSending {
+		return expiredFor >= freshness.MaxWait
+	}
+	return expiredFor >= MoveWait
+}
+
 // parent is a follower's freshness.Source. It cannot be hurried, so that the database's load does not depend on the
 // number of followers.
-type parent struct{}
+type parent struct{ *Gate }
 
-func (parent) Hurry()                       {}
-func (parent) GiveUp(s *freshness.State)    { s.Lateness = ErrOverdue }
-func (parent) Forget(s *freshness.State)    { s.Lateness = nil }
-func (parent) Review(*freshness.State) bool { return false }
+func (parent) Hurry() {}
+
+func (parent) GiveUp(s *freshness.State) { s.Lateness = ErrOverdue }
+
+func (p parent) Forget(s *freshness.State) {
+	s.Lateness = nil
+	p.awakeAt = s.Ran
+}
+
+func (p parent) Review(s *freshness.State) (needsTicks bool) {
+	p.judge(s)
+	return s.Now > s.FreshUntil
+}

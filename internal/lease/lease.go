@@ -47,6 +47,9 @@ type Read struct {
 	// Logged says how many of each member's records the rows up to Last hold.
 	Logged []progress.Stream
 
+	// Replicas is the number of registered replicas, the member included. 0 means that it is unknown.
+	Replicas int
+
 	// GivesLease says that the member was registered during the read, so a logout that the read has missed waits for it.
 	GivesLease bool
 
@@ -101,4 +104,7 @@ type Receiver interface {
 
 	// NoteLate says that the parent is late.
 	NoteLate()
+
+	// Promise is Gate.Promise. The child searches for a better parent while it returns an error.
+	Promise() error
 }
