@@ -38,16 +38,24 @@ func init() {
 	}
 }
 
-func recordLogins(dir string, kind sqltest.Kind, driver string) {
+// startApplicationDatabase starts a server with an empty database, and returns the application's settings for it.
+func startApplicationDatabase(kind sqltest.Kind, driver string) (_ *sqltest.Database, _ guard.Config, stop func()) {
 	server := must(sqltest.Start(kind))
-	defer server.Stop()
 	database := must(server.NewDatabase())
 	db := must(sql.Open(driver, database.DSN()))
-	defer db.Close()
 
 	cfg := guard.Config{Secret: guardSecret, Lifetime: time.Hour, UserClaim: "uid", DB: db, Logger: quiet}
 	cfg.Issuer.Issuer = issuer
 	cfg.Getenv = func(string) string { return "" }
+	return database, cfg, func() {
+		db.Close()
+		server.Stop()
+	}
+}
+
+func recordLogins(dir string, kind sqltest.Kind, driver string) {
+	database, cfg, stop := startApplicationDatabase(kind, driver)
+	defer stop()
 	g := must(sqlguard.Open(ctx, cfg))
 	defer g.Close()
 

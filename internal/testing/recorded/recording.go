@@ -41,6 +41,8 @@ type Recording struct {
 	HasSessions    bool // The recording has what .ci/record-sessions.go describes.
 	HasDatabase    bool // The recording has what .ci/record-database.go describes.
 	HasLogins      bool // The recording has what .ci/record-logins.go describes.
+	HasRotations   bool // The recording has what .ci/record-rotations.go describes.
+	HasFeed        bool // The recording has what .ci/record-feed.go describes.
 
 	dir string
 }
@@ -68,6 +70,8 @@ func Each(t *testing.T, test func(*testing.T, *Recording)) {
 				HasSessions:    isSince("3b45b4b3"),
 				HasDatabase:    isSince("3b45b4b3"),
 				HasLogins:      isSince("567f58ba"),
+				HasRotations:   isSince("650ed6fa"),
+				HasFeed:        isSince("650ed6fa"),
 				dir:            t.TempDir(),
 			}
 			r.unpack(t, root, commit)
