@@ -7,7 +7,7 @@ export GOWORK = $(CURDIR)/go.work
 PROGRAM = rescind$(shell go env GOEXE)
 INSTALL_DIR = $(or $(GOBIN),$(shell go env GOBIN),$(shell go env GOPATH | cut -d: -f1)/bin)
 
-.PHONY: build install test lint bench
+.PHONY: build install test lint bench generate
 
 build:
 	go build -o bin/$(PROGRAM) ./cmd/node
@@ -25,3 +25,16 @@ lint:
 
 bench:
 	go run ./bench all --quick
+
+# generate rewrites every generated file. The order matters: the first two commands write sources that later ones
+# compile, and the manual's pages link to the headings of the other pages.
+generate:
+	go test ./internal/wiring/config -run '^TestReference' -update-reference
+	go test ./internal/testing/repository -run '^Test(AliasesOfCluster|API)$$' -update-api
+	go test ./cmd/node -run '^TestReferenceOf' -update-reference
+	go test ./httpapi -run '^TestMetricsAreDocumented$$' -update-metrics
+	go test ./httpapi/diagnosis -run '^TestReferencePage$$' -update-reference
+	go test ./httpapi/feed -run '^TestTokenVectors$$' -update-vectors
+	page=$$(.ci/licences) && printf '%s\n' "$$page" >docs/reference/licences.md
+	cp deploy/observe/rules.yml deploy/helm/rescind/rules.yml
+	go test ./docs -run '^Test(FrameworksPage|HTTPPage|ProblemsPage|Runbooks|PerformancePage)' -update-reference
