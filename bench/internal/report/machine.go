@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -79,20 +80,10 @@ func versions() (own string, modules []Module) {
 	if !ok {
 		return "", nil
 	}
-	own = info.Main.Version
-	dirty := ""
-	for _, s := range info.Settings {
-		switch {
-		case s.Key == "vcs.revision":
-			own = s.Value[:min(12, len(s.Value))]
-		case s.Key == "vcs.modified" && s.Value == "true":
-			dirty = " with changes"
-		}
-	}
 	for _, m := range info.Deps {
 		if slices.Contains(measured, m.Path) {
 			modules = append(modules, Module{m.Path, m.Version})
 		}
 	}
-	return own + dirty, modules
+	return cmp.Or(stampedCommit(info), commitOfGoRun(), info.Main.Version), modules
 }

@@ -19,7 +19,7 @@ type Result struct {
 	Started time.Time      `json:"started"`      // when New was called
 	Seconds float64        `json:"took_seconds"` // until Finish
 	Machine Machine        `json:"machine"`
-	Version string         `json:"version"`  // of Rescind: the commit, if the build knows it
+	Version string         `json:"version"`  // of Rescind: the commit, if the build or the checkout shows it
 	Modules []Module       `json:"versions"` // what else was measured or took part
 	Setting map[string]any `json:"settings"`
 	Noise   []string       `json:"noise"` // why the figures are to be doubted; empty on a calm machine
