@@ -127,6 +127,18 @@ func parse(paragraph string) (m mutation, err error) {
 // errTwice means that the text to replace is missing, perhaps because another mutation has changed it.
 var errTwice = errors.New("not once in the file")
 
+var errRegroups = errors.New("the new || stands beside an && outside the replaced text, and so changes the condition " +
+	"while the mutation is off; replace the whole condition, or add brackets")
+
+// regroups reports whether e turns a && b into a || MUTATED && b, or into a && MUTATED || b. That happens when a
+// condition grows after its mutation was written, and it would spoil the other mutations of the same program.
+func (e edit) regroups(text string) bool {
+	before, after, _ := strings.Cut(text, e.old)
+	endsOpen := strings.HasSuffix(e.changed, "|| MUTATED") && strings.HasPrefix(strings.TrimSpace(after), "&&")
+	beginsOpen := strings.HasPrefix(e.changed, "MUTATED ||") && strings.HasSuffix(strings.TrimSpace(before), "&&")
+	return endsOpen || beginsOpen
+}
+
 // apply puts m into the texts of files, or leaves them all as they were.
 func (m mutation) apply(texts map[string]string, number string) error {
 	changed := make(map[string]string)
@@ -144,6 +156,9 @@ func (m mutation) apply(texts map[string]string, number string) error {
 		}
 		if strings.Count(text, e.old) != 1 {
 			return fmt.Errorf("%s: %q: %w", e.file, e.old, errTwice)
+		}
+		if e.regroups(text) {
+			return fmt.Errorf("%s: %q: %w", e.file, e.old, errRegroups)
 		}
 		mutated := strings.ReplaceAll(e.changed, "MUTATED", `mutated("`+number+`")`)
 		changed[e.file] = strings.Replace(text, e.old, mutated, 1)
