@@ -1,46 +1,73 @@
 name: Nightly
 
-# The groups of .ci/nightly take turns, one a night.
+# Each group of .ci/nightly is a job. A part that cannot run fails its job.
 on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
     inputs:
       group:
-        description: A group that ".ci/nightly --groups" lists. The default is the group whose turn it is.
+        description: A group that ".ci/nightly --groups" lists. The default is all of them.
 
 permissions:
   contents: read
 
 jobs:
-  group:
+  list:
     runs-on: ubuntu-24.04
-    timeout-minutes: 100
+    timeout-minutes: 5
+    outputs:
+      groups: ${{ steps.list.outputs.groups }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        env:
+          GROUP: ${{ inputs.group }}
+        run: |
+          names=${GROUP:-$(.ci/nightly --groups | cut -d' ' -f1)}
+          echo "groups=$(jq -cRn '[inputs]' <<<"$names")" >>"$GITHUB_OUTPUT"
+
+  group:
+    name: ${{ matrix.group }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        group: ${{ fromJSON(needs.list.outputs.groups) }}
+    # The group k8s needs cgroup v1, which GitHub's own runners lack. The variable KUBERNETES_RUNNER names a Debian or
+    # Ubuntu runner that has it.
+    runs-on: ${{ matrix.group == 'k8s' && vars.KUBERNETES_RUNNER || 'ubuntu-24.04' }}
+    timeout-minutes: 150
+    env:
+      GROUP: ${{ matrix.group }}
+      NIGHTLY_NO_SKIPS: "1"
+      STARTS_CONTAINERS: ${{ contains(fromJSON('["docker", "swarm", "k8s"]'), matrix.group) }}
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # several parts build the commits in .ci/releases
           persist-credentials: false
-      - id: choose
-        env:
-          GROUP: ${{ inputs.group }}
-        run: echo "group=${GROUP:-$(.ci/nightly --tonight)}" >>"$GITHUB_OUTPUT"
+      # MySQL, PostgreSQL 18, Kubernetes and Node.js 24 come from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
 
       # The parts install Debian packages and make network namespaces, so they run in a privileged container.
-      - if: steps.choose.outputs.group != 'docker' && steps.choose.outputs.group != 'swarm'
-        env:
-          GROUP: ${{ steps.choose.outputs.group }}
-        run: >-
-          docker run --rm --init --privileged -e GROUP -v "$PWD:/src" -w /src golang:1.26-bookworm
-          sh -c 'git config --global --add safe.directory /src && .ci/nightly --group "$GROUP"'
+      - if: env.STARTS_CONTAINERS == 'false'
+        run: |
+          # shellcheck disable=SC2016 # The container's shell expands the variable.
+          docker run --rm --init --privileged -e GROUP -e NIGHTLY_NO_SKIPS -v "$PWD:/src" -w /src \
+            -v "$(command -v micromamba):/usr/local/bin/micromamba:ro" golang:1.26-bookworm \
+            sh -c 'git config --global --add safe.directory /src && .ci/nightly --group "$GROUP"'
 
-      # The groups docker and swarm start containers themselves, so they run directly on the runner.
-      - if: steps.choose.outputs.group == 'docker' || steps.choose.outputs.group == 'swarm'
+      # Groups that start containers themselves run directly on the runner.
+      - if: env.STARTS_CONTAINERS == 'true'
         uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
-      - if: steps.choose.outputs.group == 'docker' || steps.choose.outputs.group == 'swarm'
-        env:
-          GROUP: ${{ steps.choose.outputs.group }}
-        run: sudo env "PATH=$PATH" .ci/nightly --group "$GROUP"
+      - if: env.STARTS_CONTAINERS == 'true'
+        run: sudo env "PATH=$PATH" "NIGHTLY_NO_SKIPS=$NIGHTLY_NO_SKIPS" .ci/nightly --group "$GROUP"

@@ -18,8 +18,10 @@ import (
 
 var (
 	shellComment = regexp.MustCompile(`(?m)^\s*#.*`)
-	budgetedPart = regexp.MustCompile(` ([a-z_]+):\d+\b`)
+	budgetedPart = regexp.MustCompile(` ([a-z]\w*):\d+\b`)
 	calledStep   = regexp.MustCompile(`\.ci/step ([a-z_]+)`)
+	stepOfRun    = regexp.MustCompile(`\bstep \d+ (\w+)`)
+	listedStep   = regexp.MustCompile(`(?m)^  (\w+)`)
 
 	// goCommand matches a command up to the next operator of the shell, together with a "cd" just before it.
 	goCommand = regexp.MustCompile(
@@ -50,10 +52,48 @@ func TestNightlyPartsExist(t *testing.T) {
 	}
 }
 
+func TestUnknownStepListsTheSteps(t *testing.T) {
+	t.Chdir(root)
+	steps := readScript(t, ".ci/step")
+	nightly := readScript(t, ".ci/nightly")
+	used := slices.Concat(submatches(stepOfRun, readScript(t, ".ci/run")), submatches(budgetedPart, nightly))
+
+	for _, args := range [][]string{nil, {"missing"}, {"true"}, {"--help"}} {
+		out, err := exec.Command("bash", append([]string{".ci/step"}, args...)...).CombinedOutput()
+		if err == nil {
+			t.Errorf(".ci/step %v succeeds", args)
+		}
+		for _, step := range submatches(listedStep, string(out)) {
+			if !strings.Contains(steps, "\n"+step+"()") {
+				t.Errorf(".ci/step lists %s, which does not exist", step)
+			}
+		}
+		for _, step := range used {
+			isListed := regexp.MustCompile(`\b` + step + `\b`).Match(out)
+			if !isListed && !strings.Contains(nightly, "\n"+step+"()") {
+				t.Errorf(".ci/step %v does not list %s", args, step)
+			}
+		}
+	}
+}
+
+// The helper skip stands for a part whose program is missing.
+func TestSkippedPartFailsOnlyInTheWorkflow(t *testing.T) {
+	t.Chdir(root)
+	for noSkips, want := range map[string]string{"": "0 failed, 1 skipped", "1": "1 failed, 0 skipped"} {
+		nightly := exec.Command("bash", ".ci/nightly", "skip")
+		nightly.Env = append(nightly.Environ(), "NIGHTLY_NO_SKIPS="+noSkips, "CI_WHY=")
+		out, err := nightly.CombinedOutput()
+		if (err != nil) != (noSkips == "1") || !bytes.Contains(out, []byte(want)) {
+			t.Errorf("with NIGHTLY_NO_SKIPS=%s the result is %v:\n%s", noSkips, err, out)
+		}
+	}
+}
+
 func TestStepsNameExistingPackagesAndTests(t *testing.T) {
 	t.Chdir(root)
 	known := knownTests{}
-	for _, script := range []string{".ci/step", ".ci/nightly"} {
+	for _, script := range []string{".ci/step", ".ci/nightly", "Makefile"} {
 		for _, command := range goCommand.FindAllString(readScript(t, script), -1) {
 			if err := checkCommand(command, known); err != nil {
 				t.Errorf("%s: %s: %v", script, command, err)
