@@ -193,8 +193,10 @@ func (c *Child) Lost(now Now) {
 	c.busy = 0
 	c.search.forgetParent()
 	c.ready.Survey = nil
-	c.silence.surveyAt = min(c.silence.surveyAt, now.Steady+urgentDialEvery)
 	c.state, c.dialing, c.dialAt = Seeking, false, now.Steady+pause
+	if c.keepsPromise() && !c.hurried {
+		c.surveyBeforeDialing(now, pause)
+	}
 }
 
 // nextPause returns how long to wait after the connection that has just ended. The child pauses only after it has tried

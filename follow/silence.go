@@ -85,8 +85,17 @@ func (c *Child) surveyIfSilent(now Now) {
 	c.orderSurvey(1)
 }
 
+// surveyBeforeDialing lets surveys choose the successor of a lost parent. A dial takes whoever answers, and a late parent
+// would end the wait of the checks.
+func (c *Child) surveyBeforeDialing(now Now, pause time.Duration) {
+	s := &c.silence
+	s.surveyAt = min(s.surveyAt, now.Steady+min(pause, urgentDialEvery))
+	c.dialAt = max(c.dialAt, s.heardAt+anyOfferAfter)
+}
+
 // beatsSilence reports whether the child should leave its silent parent for the one that made the offer o.
 func (c *Child) beatsSilence(now Now, o *Offer) bool {
-	isSecondBest := c.wouldLoseLease(o) || o.needsSnapshot
+	mayAvoidSnapshot := o.needsSnapshot && c.state != Seeking // The parent may only be pausing.
+	isSecondBest := c.wouldLoseLease(o) || mayAvoidSnapshot
 	return !isSecondBest || now.Steady-c.silence.heardAt >= anyOfferAfter
 }

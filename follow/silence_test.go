@@ -96,14 +96,17 @@ func TestChildOutwaitsASlowLink(t *testing.T) {
 }
 
 // leaseLog records what a child reports of its parents' leases.
-type leaseLog struct{ offers []bool }
+type leaseLog struct {
+	offers  []bool
+	promise error
+}
 
 func (l *leaseLog) SetOffered(isOffered bool) { l.offers = append(l.offers, isOffered) }
 func (*leaseLog) SetSettings(string)          {}
 func (*leaseLog) Prove(time.Duration)         {}
 func (*leaseLog) EndLease()                   {}
 func (*leaseLog) NoteLate()                   {}
-func (*leaseLog) Promise() error              { return nil }
+func (l *leaseLog) Promise() error            { return l.promise }
 
 // A parent from before leases sends no terms. Checks must not wait for its leases, and nothing may be promised.
 func TestOldParentWithdrawsTheOfferOfLeases(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 // another one has made a better offer, so a survey that finds nothing costs no transfer.
 //
 // A balancer may lead a survey to the present parent again. So a search begins with quick surveys, until enough
-// different parents have answered. If none of those is better, they probably share the cause, and the surveys slow down.
+// different parents have answered. If none of those is better, they probably share the cause, and surveys slow down.
 
 const (
 	// A parent is stale if its staleness bound is staleAfter or more. A healthy member on a shared log reports up to 2
@@ -279,9 +279,11 @@ func (c *Child) isBetter(now Now, o *Offer) bool {
 // keepsPromise reports whether the child's checks have a lease, or wait for one.
 func (c *Child) keepsPromise() bool { return c.cfg.Leases != nil && c.cfg.Leases.Promise() == nil }
 
-// wouldLoseLease reports whether a move to the parent that made the offer o would end that state.
+// wouldLoseLease reports whether a move to the parent that made the offer o would end the promise. An offer without
+// details shows that only by its bound.
 func (c *Child) wouldLoseLease(o *Offer) bool {
-	return o.isDetailed && !o.grantsLease && c.keepsPromise()
+	mayGrant := o.grantsLease || (!o.isDetailed && o.Bound < staleAfter)
+	return !mayGrant && c.keepsPromise()
 }
 
 // mayGetLease reports whether the leases that o offers would serve the child better than its parent's.

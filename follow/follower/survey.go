@@ -29,7 +29,8 @@ func (l *link) survey(ctx context.Context, order *follow.Survey) {
 func (l *link) moveTo(ctx context.Context, now follow.Now, a stream.Answer) {
 	if l.conn != nil {
 		former, _ := l.child.Parent()
-		l.cfg.Logger.Info("leaving a silent, late or stale parent", "node", l.cfg.Name, "from", former, "to", a.Offer.Name)
+		l.cfg.Logger.Info("leaving a silent, late or stale parent", "node", l.cfg.Name,
+			"from", former, "to", a.Offer.Name)
 	}
 	l.abandonDial()
 	l.leave()

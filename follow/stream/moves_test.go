@@ -84,14 +84,14 @@ func TestNoTokenPassesWhenReplicasHangInTurn(t *testing.T) {
 	})
 }
 
-// The follower's first choice hangs between the handshake and the Welcome.
+// The follower's first choice hangs between its Offer and its Welcome.
 func TestNoTokenPassesIfTheNextParentHangsToo(t *testing.T) {
 	inFleet(t, func(f *fleet) {
 		first, b := f.oneReplica()
 		second, third := f.startParent("second"), f.startParent("third")
 		b.lead(inTurn(1), second, third)
 		first.kill()
-		time.AfterFunc(2500*time.Microsecond, second.hang)
+		time.AfterFunc(4500*time.Microsecond, second.hang)
 		f.wantNoneToPass(3 * time.Second)
 		f.wantAll(third, nil)
 	})
@@ -107,6 +107,24 @@ func TestMovePassesOverWorseParents(t *testing.T) {
 		first.hang()
 		f.wantNoneToPass(3 * time.Second)
 		f.wantAll(healthy, nil)
+	})
+}
+
+// Connections end in every rollout, and when they reach follow.max-age.
+func TestFollowerDoesNotReturnToAReplicaWithoutDatabase(t *testing.T) {
+	inFleet(t, func(f *fleet) {
+		healthy, b := f.oneReplica()
+		sick := f.startParent("sick")
+		sick.lacksDatabase.Store(true)
+		f.wantNoneToPass(4 * time.Second)
+
+		b.lead(inTurn(4), sick, healthy)
+		healthy.reset()
+		f.wantNoneToPass(2 * time.Second)
+		f.wantAll(healthy, nil)
+		if f.snapshots.Load() > 0 {
+			f.t.Errorf("%d snapshots were sent", f.snapshots.Load())
+		}
 	})
 }
 
