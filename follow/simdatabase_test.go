@@ -221,6 +221,9 @@ func (m *databaseMember) renewRegistration() {
 	if !isDue || m.down || w.now < m.blockedUntil {
 		return
 	}
+	if m.reliesUntil != 0 { // A renewal notices that the row has gone.
+		m.checkRegistration()
+	}
 	m.reliesUntil = w.now + simRegistration*2/3
 	w.db.registered[m] = w.now + simRegistration
 	if m.version == leaseVersion {

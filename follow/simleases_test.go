@@ -330,6 +330,17 @@ func TestRollingRestartCostsNoCheckItsLease(t *testing.T) {
 	})
 }
 
+func TestChecksWaitThroughAMoveFromAFrozenParent(t *testing.T) {
+	runScenario(t, func(w *databaseWorld) {
+		w.populate(2)
+		w.services[0].parent.frozen = w.now + time.Minute
+		w.runFor(4 * time.Second)
+		if w.unleased > 0 || w.passed > 0 {
+			w.fail("%d checks had no lease, and %d have missed a logout", w.unleased, w.passed)
+		}
+	})
+}
+
 func TestFrozenFollowerDelaysLogoutsForUnderASecond(t *testing.T) {
 	runScenario(t, func(w *databaseWorld) {
 		w.hasGossip = true
@@ -347,6 +358,20 @@ func TestFrozenFollowerDelaysLogoutsForUnderASecond(t *testing.T) {
 		}
 	})
 }
+
+// loseTheGoodbyes closes a parent whose followers hear nothing of that before their leases have run out.
+func loseTheGoodbyes(w *databaseWorld) {
+	w.hasGossip = true
+	w.populate(2)
+	parent := w.services[0].parent
+	parent.close(time.Minute)
+	for _, link := range parent.links {
+		link.down[len(link.down)-1].at += time.Second
+	}
+	w.runFor(2 * time.Second)
+}
+
+func TestClosingParentOutlastsItsLeases(t *testing.T) { runScenario(t, loseTheGoodbyes) }
 
 // resumeBeyondALostRow loses a row that the followers' parent has not read. The followers then move to its writer, whose
 // feed has had the record since before the rows at which they resume.
@@ -379,7 +404,7 @@ func TestSimulationOfLeasesFindsMistakes(t *testing.T) {
 		acksNotHeld:         faults,
 		heartbeatsNotHeld:   faults,
 		ownAnswersNotHeld:   faults,
-		leavesEarly:         faults,
+		leavesEarly:         loseTheGoodbyes,
 		grantsUnregistered:  faults,
 		forgetsLoss:         faults,
 		ignoresFollowersRow: faults,

@@ -23,12 +23,20 @@ type simService struct {
 	version uint64
 	frozen  time.Duration
 
-	parent *databaseMember
-	link   *databaseLink
-	checks []*simCheck // These checks are waiting.
+	parent  *databaseMember
+	link    *databaseLink
+	surveys []simInquiry
+	checks  []*simCheck // These checks are waiting.
 
 	seen   int          // The service has compared this many of the world's logouts with its set.
 	lacked []*simLogout // The set lacked these logouts then.
+}
+
+// simInquiry is a survey that the balancer has led to one member.
+type simInquiry struct {
+	*Inquiry
+	to       *databaseMember // The pointer is nil if no member is up.
+	answerAt time.Duration
 }
 
 type simCheck struct {
@@ -90,7 +98,7 @@ func (s *simService) step() {
 		check := &simCheck{arrived: w.now}
 		s.checks = append(s.checks, check)
 		go func() {
-			check.isLeased = s.AwaitLease()
+			check.isLeased = s.AwaitLease(s.now().Steady)
 			check.isDone.Store(true)
 		}()
 		s.judge()
@@ -99,6 +107,7 @@ func (s *simService) step() {
 	_ = s.Promise() // This is the gate's tick.
 	s.child.Tick(s.now())
 	s.work()
+	s.endSurveys()
 	if s.link != nil && s.hasNoticedLoss() {
 		s.link = nil
 		s.child.Lost(s.now())
@@ -146,6 +155,9 @@ func (s *simService) work() {
 	if r.Dial {
 		s.dial()
 	}
+	if r.Survey != nil {
+		s.surveys = append(s.surveys, simInquiry{Inquiry: r.Survey.Inquiry, to: w.balance(), answerAt: w.delay(nil)})
+	}
 	s.send(r.Send)
 	s.judge()
 }
@@ -163,14 +175,42 @@ func (s *simService) send(frames []Frame) {
 	}
 }
 
-// dial connects through a balancer that knows which members are up.
-func (s *simService) dial() {
-	up := slices.DeleteFunc(slices.Clone(s.w.parents), func(m *databaseMember) bool { return m.down || m.isClosing })
+// balance returns any member that a balancer takes for healthy, or nil. That includes a frozen one.
+func (w *databaseWorld) balance() *databaseMember {
+	up := slices.DeleteFunc(slices.Clone(w.parents), func(m *databaseMember) bool { return m.down || m.isClosing })
 	if len(up) == 0 {
-		s.child.Lost(s.now())
+		return nil
+	}
+	return up[w.rng.IntN(len(up))]
+}
+
+// endSurveys passes the offers that have arrived to the child, which may move.
+func (s *simService) endSurveys() {
+	w := s.w
+	for len(s.surveys) > 0 && s.surveys[0].answerAt <= w.now {
+		q := s.surveys[0]
+		s.surveys = s.surveys[1:]
+
+		answers := q.to != nil && !q.to.down && !q.to.isClosing && w.now >= q.to.frozen
+		if answers && s.child.Offered(s.now(), q.to.feed.Offer(q.Inquiry)) {
+			s.leave()
+			s.connect(q.to)
+		}
+		s.child.Surveyed(s.now(), false)
+		s.work()
+	}
+}
+
+func (s *simService) dial() {
+	if m := s.w.balance(); m != nil {
+		s.connect(m)
 		return
 	}
-	s.parent = up[s.w.rng.IntN(len(up))]
+	s.child.Lost(s.now())
+}
+
+func (s *simService) connect(m *databaseMember) {
+	s.parent = m
 	s.link = &databaseLink{simLink: simLink{parent: NewParent(s.parent.feed), feed: s.parent.feed}}
 	s.parent.links = append(s.parent.links, s.link)
 	s.child.Connected(s.now())

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"time"
 
 	"rescind/follow"
 	"rescind/internal/lease"
@@ -54,7 +55,14 @@ func (n *Node) answersChecks() bool {
 }
 
 // awaitLease is replica.Config.Leased.
-func (n *Node) awaitLease() bool { return n.leases != nil && n.leases.AwaitLease() }
+func (n *Node) awaitLease(maxStaleness time.Duration) bool {
+	arrived := n.now()
+	if !n.leases.AwaitLease(arrived.Steady) {
+		return false
+	}
+	bound, known := n.linkState.Load().proof.Staleness(arrived)
+	return known && bound <= maxStaleness && n.KnowsTime()
+}
 
 var (
 	errNotAsked = errors.New("this follower asks for no leases; set Config.Leases")

@@ -67,6 +67,19 @@ func TestCheckWaitsForAProofAndThenAnswers(t *testing.T) {
 	}
 }
 
+func TestStrictFollowerThatIsOfferedNoLeaseRefusesChecks(t *testing.T) {
+	cfg, _ := serve(t)
+	cfg.Listen = "127.0.0.1:0"
+	cfg.Parents = []string{open(t, cfg, nil).FollowAddr()}
+	cfg.StrictChecks = true
+	node := open(t, cfg, nil)
+
+	verdict := node.Check(rescind.Token{})
+	if verdict != rescind.Stale || !node.Status().Ready || !errors.Is(node.Promise(), lease.ErrNotOffered) {
+		t.Errorf("a check says %v: %v", verdict, node.Promise())
+	}
+}
+
 func TestRelayPassesOnSettingsButNoProofs(t *testing.T) {
 	cfg, feed := serve(t)
 	feed.SetSettings(`{"app":"first"}`)

@@ -33,7 +33,7 @@ type link struct {
 
 	abandonDial func() // ends the latest dial; nil before the first
 
-	// onlyData is true while the current event has only Records, Marks and Receipts. Such an event changes linkState only
+	// onlyData is true while the current event has neither an Echo nor a Cluster. Such an event changes linkState only
 	// if it ends the connection, so handle saves allocating a new one.
 	onlyData bool
 
@@ -228,10 +228,10 @@ func (l *link) take(ctx context.Context, c *stream.Conn, frames []follow.Frame, 
 // changesState reports whether f can change the linkState of a node that keeps following its parent.
 func changesState(f follow.Frame) bool {
 	switch f.(type) {
-	case *follow.Records, *follow.Mark, *follow.Receipt:
-		return false
+	case *follow.Echo, *follow.Cluster:
+		return true
 	}
-	return true
+	return false
 }
 
 // failed records why the node has no parent, and logs a sample of such failures. The first failure is not a

@@ -184,7 +184,12 @@ func (n *Node) wallClock() time.Time {
 
 // now reads both clocks.
 func (n *Node) now() follow.Now {
-	return follow.Now{Steady: replica.SteadyClock(), Wall: rescind.MillisOf(n.wallClock())}
+	wall := time.Now()
+	steady := replica.SteadyAt(wall)
+	if n.cfg.Now != nil {
+		wall = n.cfg.Now()
+	}
+	return follow.Now{Steady: steady, Wall: rescind.MillisOf(wall)}
 }
 
 // Check reports whether t is revoked. The caller must already have verified the token's signature and times. A

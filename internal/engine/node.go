@@ -72,7 +72,7 @@ func (n *Node) assemble() {
 	}
 	if n.database != nil {
 		n.state.database = n.database
-		checks.Leased = func() bool { return n.state.isReady() && n.database.AwaitLease() }
+		checks.Leased = n.state.awaitLease
 		checks.Ready = func() bool { return n.state.awaitRead().answersChecks() }
 		checks.Staleness = func() (time.Duration, bool) { return n.state.awaitRead().staleness() }
 	}

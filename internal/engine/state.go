@@ -233,22 +233,35 @@ func (s *nodeState) awaitRead() *nodeState {
 	return s
 }
 
+// awaitLease is replica.Config.Leased, for a node with a database.
+func (s *nodeState) awaitLease(maxStaleness time.Duration) bool {
+	arrived := steady()
+	if !s.isReady() || !s.database.AwaitLease(arrived) {
+		return false
+	}
+	bound, known := s.stalenessAt(arrived)
+	return known && bound <= maxStaleness && s.answersChecks()
+}
+
 // staleness returns how far the set may be behind the cluster. The second result is false if the node knows no upper
 // bound.
-func (s *nodeState) staleness() (bound time.Duration, known bool) {
+func (s *nodeState) staleness() (bound time.Duration, known bool) { return s.stalenessAt(steady()) }
+
+// stalenessAt is like staleness, for the given time on the monotonic clock. That time may precede the latest view.
+func (s *nodeState) stalenessAt(now time.Duration) (bound time.Duration, known bool) {
 	v := s.latest()
 	if v == nil || !v.asOfKnown || s.life.alive.Err() != nil {
 		return 0, false
 	}
 	if s.database != nil {
 		_, readAt := s.database.Held()
-		return steady() - min(v.asOf, readAt), true
+		return max(now-min(v.asOf, readAt), 0), true
 	}
 	onlyWriter := len(v.members) == 0 && !s.traits.sharedStorage
 	if !s.traits.hasPeers || onlyWriter {
 		return 0, true
 	}
-	return steady() - v.asOf, true
+	return max(now-v.asOf, 0), true
 }
 
 // checkAccepting returns nil if the node may accept a new record now, and otherwise the error for the caller.

@@ -104,10 +104,9 @@ func (g *Gate) Await() {
 	}
 }
 
-// AwaitLease waits as Await does, and reports whether a lease covers the call's arrival. The list then holds every
-// logout that had returned before the call.
-func (g *Gate) AwaitLease() bool {
-	arrived := g.steady()
+// AwaitLease waits as Await does, and reports whether a lease covers a check that has just arrived, at the given time on
+// the steady clock. The list then holds every logout that had returned by that time.
+func (g *Gate) AwaitLease(arrived time.Duration) bool {
 	if g.mustWait(arrived) {
 		g.wait(arrived)
 	}

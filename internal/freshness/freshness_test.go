@@ -48,7 +48,7 @@ func (r *gateRig) renew() {
 func (r *gateRig) wantCheck(wantWait time.Duration, wantLease bool) {
 	r.t.Helper()
 	began := time.Now()
-	hasLease := r.AwaitLease()
+	hasLease := r.AwaitLease(r.now())
 	if took := time.Since(began); took != wantWait || hasLease != wantLease {
 		r.t.Errorf("the check waits %v with a lease: %v; want %v and %v", took, hasLease, wantWait, wantLease)
 	}
@@ -96,7 +96,7 @@ func TestFreezeCancelsLateness(t *testing.T) {
 func TestCheckUnderALeaseDoesNotAllocate(t *testing.T) {
 	withGate(t, func(r *gateRig) {
 		r.renew()
-		if allocations := testing.AllocsPerRun(10, func() { r.AwaitLease() }); allocations > 0 {
+		if allocations := testing.AllocsPerRun(10, func() { r.AwaitLease(r.now()) }); allocations > 0 {
 			t.Errorf("a check allocates %v times", allocations)
 		}
 	})

@@ -61,7 +61,7 @@ func NewGate(steady func() time.Duration) *Gate {
 func (g *Gate) Await() { g.checks.Await() }
 
 // AwaitLease is freshness.Gate.AwaitLease.
-func (g *Gate) AwaitLease() bool { return g.checks.AwaitLease() }
+func (g *Gate) AwaitLease(arrived time.Duration) bool { return g.checks.AwaitLease(arrived) }
 
 // Waits returns how many calls of Await have waited.
 func (g *Gate) Waits() uint64 { return g.checks.Waits() }

@@ -37,8 +37,10 @@ type Config struct {
 	Ready     func() bool
 	Staleness func() (bound time.Duration, known bool)
 
-	// Leased is freshness.Gate.AwaitLease. It is required only for Policy.StrictChecks.
-	Leased func() bool
+	// Leased waits as Ready does. It then reports whether the node is ready, a lease covers the call's arrival, and the
+	// staleness is within the limit. One call answers all three, because reading the clock takes a good part of a check.
+	// Leased is required only for Policy.StrictChecks.
+	Leased func(maxStaleness time.Duration) bool
 
 	// Hurry asks the node to advance its staleness bound soon, because a caller of WaitFor needs that. It must not block.
 	Hurry func()
@@ -70,7 +72,7 @@ type Replica struct {
 	set       *filter.Set
 	alive     context.Context
 	ready     func() bool
-	leased    func() bool
+	leased    func(time.Duration) bool
 	staleness func() (time.Duration, bool)
 	changed   func(rescind.Record, bool)
 
@@ -104,10 +106,8 @@ func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
 	// Readiness, the start time and staleness are read before the set. The set only grows, so at the lookup it holds
 	// every record that those values promise. In the other order, the node could catch up between the two reads and
 	// vouch for a lookup that missed a revocation.
-	p := r.policy.Load()
-	lacksLease := p.StrictChecks && !r.leased()
-	ready, start := r.ready(), r.listStart.Load()
-	stale := p.RejectStale && !r.FreshWithin(p.MaxStaleness)
+	ready, stale := r.standing()
+	start := r.listStart.Load()
 	switch {
 	case r.set.Revoked(t):
 		return rescind.Revoked
@@ -115,10 +115,22 @@ func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
 		return rescind.Unknown
 	case start.isAfter(t): // This comes before Stale, because some callers accept a token with that verdict.
 		return start.verdict(t)
-	case stale || lacksLease:
+	case stale:
 		return rescind.Stale
 	}
 	return rescind.Valid
+}
+
+// standing reports whether the node is ready, and whether its policy forbids it to call a token valid.
+func (r *Replica) standing() (ready, stale bool) {
+	p := r.policy.Load()
+	switch {
+	case !p.StrictChecks:
+		return r.ready(), p.RejectStale && !r.FreshWithin(p.MaxStaleness)
+	case r.leased(p.MaxStaleness):
+		return true, false
+	}
+	return r.ready(), true
 }
 
 // CheckWithin is Check with the caller's own staleness bound in addition to the policy's.

@@ -76,7 +76,7 @@ func (l *Log) AwaitRead() { l.freshness.gate.Await() }
 
 // AwaitLease waits as AwaitRead does, and reports whether a lease covers the call's arrival. The list then holds every
 // logout that had returned before the call.
-func (l *Log) AwaitLease() bool { return l.freshness.gate.AwaitLease() }
+func (l *Log) AwaitLease(arrived time.Duration) bool { return l.freshness.gate.AwaitLease(arrived) }
 
 // Promise returns nil while every check refuses the tokens whose logouts have returned, and otherwise the reason.
 func (l *Log) Promise() (err error) {

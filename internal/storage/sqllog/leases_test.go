@@ -12,7 +12,7 @@ func TestNoLeaseWithoutARegistration(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		writer := w.start()
 		parent := w.startParent()
-		if !parent.AwaitLease() || parent.Promise() != nil {
+		if !parent.AwaitLease(parent.cfg.Steady()) || parent.Promise() != nil {
 			t.Fatalf("a registered replica has no lease: %v", parent.Promise())
 		}
 
@@ -23,7 +23,7 @@ func TestNoLeaseWithoutARegistration(t *testing.T) {
 		}
 		for range 30 {
 			granted := parent.leasesDuring(time.Second)
-			if parent.AwaitLease() || len(granted) > 0 || !parent.recorded().isLate {
+			if parent.AwaitLease(parent.cfg.Steady()) || len(granted) > 0 || !parent.recorded().isLate {
 				t.Fatalf("the replica has a lease, or lets its followers wait; it has granted %d", len(granted))
 			}
 		}
@@ -36,7 +36,7 @@ func TestNoLeaseWithoutARegistration(t *testing.T) {
 
 		w.change(func() { parent.blocksRenewals = false })
 		time.Sleep(2 * renewEvery)
-		if !parent.AwaitLease() || parent.Promise() != nil {
+		if !parent.AwaitLease(parent.cfg.Steady()) || parent.Promise() != nil {
 			t.Errorf("the lease does not return: %v", parent.Promise())
 		}
 	})
@@ -77,11 +77,11 @@ func TestReadThatBeganBeforeTheRegistrationGivesNoLease(t *testing.T) {
 
 		thaw()
 		time.Sleep(time.Millisecond + time.Microsecond)
-		if n.AwaitLease() {
+		if n.AwaitLease(n.cfg.Steady()) {
 			n.wantAll(records(0, 1))
 		}
 		time.Sleep(readEvery)
-		if !n.AwaitLease() {
+		if !n.AwaitLease(n.cfg.Steady()) {
 			t.Error("the next read gives no lease")
 		}
 	})
@@ -96,11 +96,11 @@ func TestLeaseAllowsForClockDrift(t *testing.T) {
 		_, readAt := n.Held()
 
 		time.Sleep(readAt + FreshFor - time.Millisecond - n.cfg.Steady())
-		if !n.AwaitLease() {
+		if !n.AwaitLease(n.cfg.Steady()) {
 			t.Error("the lease ends too early")
 		}
 		time.Sleep(time.Millisecond - FreshFor/1000)
-		if n.AwaitLease() {
+		if n.AwaitLease(n.cfg.Steady()) {
 			t.Error("the lease outlasts the wait of a writer whose clock is fast by a thousandth")
 		}
 	})
@@ -114,7 +114,7 @@ func TestCloseEndsTheLease(t *testing.T) {
 		w.change(func() { n.latency = 50 * time.Millisecond })
 		time.Sleep(readEvery/2 + 10*time.Millisecond) // A read is under way, and ends after Close has begun.
 		n.stop()
-		if n.AwaitLease() || n.Promise() == nil {
+		if n.AwaitLease(n.cfg.Steady()) || n.Promise() == nil {
 			t.Error("a replica that has stopped keeps its lease")
 		}
 	})
