@@ -27,6 +27,24 @@ var allowedNames = map[string]string{
 	"internal/replica.Policy.StrictChecks": "Applications set it as follower.Policy.StrictChecks.",
 }
 
+// leaseNames holds the exceptions that the plain fields follow.Feed.Log and follow.ChildConfig.Leases need. Through
+// those fields, the engine and the follower connect package follow to their leases.
+const leaseNames = `
+	follow.Child.ReturnLease follow.ChildConfig.Leases follow.Feed.Log
+
+	internal/lease.Feed internal/lease.Feed.AfterAcks internal/lease.Feed.AfterLeases internal/lease.Feed.Append
+	internal/lease.Feed.ForgetRows internal/lease.Feed.NoteLate internal/lease.Feed.NoteRead internal/lease.Feed.NoteRow
+	internal/lease.Feed.OfferLeases internal/lease.Feed.SetSettings
+
+	internal/lease.Read internal/lease.Read.Began internal/lease.Read.GivesLease internal/lease.Read.IsLate
+	internal/lease.Read.Last internal/lease.Read.Logged internal/lease.Read.Replicas
+	internal/lease.Row internal/lease.Row.ID internal/lease.Row.Number
+
+	internal/lease.Receiver internal/lease.Receiver.EndLease internal/lease.Receiver.NoteLate
+	internal/lease.Receiver.Promise internal/lease.Receiver.Prove internal/lease.Receiver.SetOffered
+	internal/lease.Receiver.SetSettings
+`
+
 // renamed maps the released name of a package or type to its current name. Programs either cannot spell the released
 // name, or that name remains as an alias.
 var renamed = map[string]string{
@@ -59,7 +77,11 @@ const (
 func TestBoundaryIsClosed(t *testing.T) {
 	t.Chdir(root)
 	current := closedNames(t, ".")
-	for _, problem := range boundaryProblems(readReleasedNames(t), current, allowedNames, renamed) {
+	allowed := maps.Clone(allowedNames)
+	for name := range strings.FieldsSeq(leaseNames) {
+		allowed[name] = "See leaseNames."
+	}
+	for _, problem := range boundaryProblems(readReleasedNames(t), current, allowed, renamed) {
 		t.Errorf("%s; see internal/testing/repository/boundary_test.go", problem)
 	}
 
