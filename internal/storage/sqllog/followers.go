@@ -59,27 +59,23 @@ func (l *Log) feedRead(v verdict) {
 		return
 	}
 
-	if v.isComplete {
-		read := l.describeRead()
-		read.GivesLease = v.givesLease
+	switch {
+	case v.isComplete:
+		read := l.describeRead(v)
 		if read.Last.Number > 0 && !l.recovery.isInProgress() {
 			f.feed.NoteRow(read.Last) // A recovery may have ended since the reader took this row.
 		}
 		f.feed.NoteRead(read)
-	}
-
-	// The followers must not wait for leases that do not come.
-	isUnleased := v.isComplete && !v.givesLease
-	if v.isLate || isUnleased {
+	case v.isLate:
 		f.feed.NoteLate()
 	}
 }
 
 // describeRead describes the complete read that has just ended. The caller holds the lane for reading.
-func (l *Log) describeRead() lease.Read {
+func (l *Log) describeRead(v verdict) lease.Read {
 	f := &l.followers
 	positions, began := l.Held()
-	read := lease.Read{Began: began}
+	read := lease.Read{Began: began, Replicas: 1 + len(l.Peers()), GivesLease: v.givesLease, IsLate: v.isLate}
 	if !l.reader.isFaulty() {
 		read.Last = l.reader.last.named()
 	}

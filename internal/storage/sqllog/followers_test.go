@@ -44,7 +44,7 @@ func (p *parentNode) Append(records ...rescind.Record) {
 
 func (p *parentNode) NoteRead(read lease.Read) {
 	p.world.change(func() {
-		p.isLate = false
+		p.isLate = read.IsLate || !read.GivesLease
 		if read.GivesLease {
 			p.leases = append(p.leases, read)
 		}
@@ -72,6 +72,9 @@ func TestParentLetsLogoutsReturnEarly(t *testing.T) {
 		leases := parent.leasesDuring(2 * RegistrationTTL)
 		if want := int(2*RegistrationTTL/readEvery) - 1; len(leases) < want {
 			t.Errorf("%d reads have given a lease, want %d", len(leases), want)
+		}
+		if replicas := leases[len(leases)-1].Replicas; replicas != 2 {
+			t.Errorf("the followers are told of %d replicas", replicas)
 		}
 		if writer.logoutWaits() || parent.logoutWaits() || len(w.dump().Peers) != 2 {
 			t.Errorf("logouts wait in full, or the table has %d rows for two replicas", len(w.dump().Peers))
