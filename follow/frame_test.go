@@ -64,6 +64,7 @@ var (
 		&grant{isLate: true, probe: 7, before: time.Millisecond, last: lease.Row{Number: 3, ID: 1 << 62}},
 		&position{at: 9},
 		&position{at: lease.End},
+		&Offer{Name: "a", isDetailed: true, grantsLease: true, needsSnapshot: true, replicas: 2},
 	}
 )
 

@@ -51,8 +51,8 @@ const (
 	firstSurveyWait = time.Second
 	mostSurveyWait  = 3 * time.Second
 
-	// A child of a late parent asks one parent every lateSurveyWait, because an outage of the database makes all parents
-	// late. A slow link and a parent that offers no leases may be intended, so the wait then doubles, up to
+	// A child of a late parent asks one parent about every lateSurveyWait, because an outage of the database makes all
+	// parents late. A slow link and a parent that offers no leases may be intended, so the wait then doubles, up to
 	// mostLeaseDoublings times.
 	lateSurveyWait     = 4 * time.Second
 	mostLeaseDoublings = 6
@@ -367,23 +367,26 @@ func (c *Child) Surveyed(now Now, unanswered bool) {
 		s.due = now.Steady + c.jitter(quickWait)
 		s.settled = s.settled || (hasBound && now.Steady-s.rounds.beganAt >= quickSettle)
 	default:
-		wait := c.slowWait()
+		s.due = now.Steady + c.slowWait()
 		s.rounds.slow++
-		s.due = now.Steady + wait - c.jitter(wait/4)
 		s.settled = s.settled || hasBound
 	}
 }
 
-// slowWait returns the longest pause before the next survey, once the quick ones have ended.
+// slowWait returns the pause before the next survey, once the quick ones have ended.
 func (c *Child) slowWait() time.Duration {
 	s := &c.search
-	switch {
-	case !c.searchesForLease():
-		return min(firstSurveyWait<<min(s.rounds.slow, 2), mostSurveyWait)
-	case errors.Is(s.parent.lateness, lease.ErrNotOffered), errors.Is(s.parent.lateness, errSlowLink):
-		return lateSurveyWait << min(s.rounds.slow, mostLeaseDoublings)
+	if !c.searchesForLease() {
+		wait := min(firstSurveyWait<<min(s.rounds.slow, 2), mostSurveyWait)
+		return wait - c.jitter(wait/4)
 	}
-	return lateSurveyWait
+
+	wait := lateSurveyWait/2 + c.jitter(lateSurveyWait) // All children began together, and must spread out.
+	mayBeIntended := errors.Is(s.parent.lateness, lease.ErrNotOffered) || errors.Is(s.parent.lateness, errSlowLink)
+	if mayBeIntended {
+		return wait << min(s.rounds.slow, mostLeaseDoublings)
+	}
+	return wait
 }
 
 // moveBlindly leaves the parent for the next one, whose bound is unknown.
