@@ -25,8 +25,9 @@ func backedUp(t *testing.T, n *Node) ([]byte, int) {
 }
 
 // A new node stores all of a backup durably, and does not take the identity of the node that made it.
-func TestRestoreIntoAnEmptyDataDir(t *testing.T) {
-	t.Parallel()
+func TestRestoreIntoAnEmptyDataDir(t *testing.T) { inVirtualTime(t, testRestoreIntoAnEmptyDataDir) }
+
+func testRestoreIntoAnEmptyDataDir(t *testing.T) {
 	old := newRig(t, 1, false, false)
 	for i := range 500 {
 		old.revoke(0, fmt.Sprint("token", i), rescind.AckLocal)
@@ -65,8 +66,9 @@ func TestRestoreIntoAnEmptyDataDir(t *testing.T) {
 }
 
 // A backup that is restored at one node of a running cluster takes effect on all nodes, and undoes nothing.
-func TestRestoreSpreads(t *testing.T) {
-	t.Parallel()
+func TestRestoreSpreads(t *testing.T) { inVirtualTime(t, testRestoreSpreads) }
+
+func testRestoreSpreads(t *testing.T) {
 	r := newRig(t, 2, true, false)
 	r.revoke(0, "old", rescind.AckAll)
 	file, _ := backedUp(t, r.nodes[1])
@@ -79,8 +81,9 @@ func TestRestoreSpreads(t *testing.T) {
 	other.refused("new")
 }
 
-func TestRestoreRefuses(t *testing.T) {
-	t.Parallel()
+func TestRestoreRefuses(t *testing.T) { inVirtualTime(t, testRestoreRefuses) }
+
+func testRestoreRefuses(t *testing.T) {
 	r := newRig(t, 1, false, false)
 	for i := range 5 {
 		r.revoke(0, fmt.Sprint("token", i), rescind.AckLocal)

@@ -14,25 +14,11 @@ import (
 	"rescind/token/signing"
 )
 
-// whileInTouch returns a result of observe from a time at which n reached all its peers. Only reachable peers vote on a
-// clock, and a busy machine can make any peer unreachable for a moment.
-func (r *rig) whileInTouch(n *Node, observe func() bool) (result bool) {
-	r.t.Helper()
-	inTouch := func() bool { return liveMembers(n) == len(r.nodes)-1 }
-	fixtures.Eventually(r.t, "all peers are reachable", func() bool {
-		if !inTouch() {
-			return false
-		}
-		result = observe()
-		return inTouch()
-	})
-	return result
-}
-
 // A node whose clock jumps by a day soon distrusts its clock. It finds no token valid, and still refuses those that it
 // knows to be revoked. It recovers once the clock is right. The other nodes never distrust their clocks.
-func TestClockInDoubt(t *testing.T) {
-	t.Parallel()
+func TestClockInDoubt(t *testing.T) { inVirtualTime(t, testClockInDoubt) }
+
+func testClockInDoubt(t *testing.T) {
 	var ahead atomic.Int64
 	r := newRigWith(t, 3, true, false, func(c *Config) {
 		if c.Name == "n2" {
@@ -54,10 +40,10 @@ func TestClockInDoubt(t *testing.T) {
 		if err := n.loop.do(t.Context(), func(*gossip.Core) error { ahead.Store(int64(by)); return nil }); err != nil {
 			t.Fatal(err)
 		}
-		if r.whileInTouch(n, n.KnowsTime) {
+		if n.KnowsTime() {
 			t.Errorf("%v: right after the jump the clock is relied upon", by)
 		}
-		if !r.whileInTouch(n, func() bool { return isRefused(everywhere) }) {
+		if !isRefused(everywhere) {
 			t.Errorf("%v: right after the jump a revocation of all tokens until now is not refused as unready", by)
 		}
 		fixtures.Eventually(t, "doubt", func() bool {
@@ -67,17 +53,15 @@ func TestClockInDoubt(t *testing.T) {
 		doubted, other := steady(), r.nodes[0]
 		fixtures.Eventually(t, "the clocks are compared again", func() bool {
 			compared := n.state.latest().lastEcho > doubted && other.state.latest().asOf > doubted
-			if !r.whileInTouch(n, func() bool {
-				return !n.KnowsTime() && n.Check(tokenOf("x")) == rescind.Unknown && n.Check(tokenOf("gone")) == rescind.Revoked
-			}) {
+			if n.KnowsTime() || n.Check(tokenOf("x")) != rescind.Unknown || n.Check(tokenOf("gone")) != rescind.Revoked {
 				t.Fatalf("%v: the clock is relied upon, or what is revoked is not", by)
 			}
-			if !r.whileInTouch(other, func() bool { return other.KnowsTime() && other.Check(tokenOf("x")) == rescind.Valid }) {
+			if !other.KnowsTime() || other.Check(tokenOf("x")) != rescind.Valid {
 				t.Fatalf("%v: one of two clocks that agree is doubted", by)
 			}
 			return compared
 		})
-		if !r.whileInTouch(n, func() bool { return isRefused(logoutOf("y")) }) {
+		if !isRefused(logoutOf("y")) {
 			t.Errorf("%v: a revocation is not refused as unready", by)
 		}
 		ahead.Store(0)
@@ -89,8 +73,9 @@ func TestClockInDoubt(t *testing.T) {
 
 // An attacker who knows the password logs in at a node whose clock is eight seconds ahead. The password is changed at
 // another node, and the session ends.
-func TestLogoutAtASlowNode(t *testing.T) {
-	t.Parallel()
+func TestLogoutAtASlowNode(t *testing.T) { inVirtualTime(t, testLogoutAtASlowNode) }
+
+func testLogoutAtASlowNode(t *testing.T) {
 	ahead := func() time.Time { return time.Now().Add(8 * time.Second) }
 	r := newRigWith(t, 2, true, false, func(c *Config) {
 		if c.Name == "n1" {

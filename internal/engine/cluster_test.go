@@ -25,8 +25,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// Hundreds of these tests wait for seconds, for heartbeats and timeouts, and compute for a tenth of a second.
-	fixtures.SetFlagDefault("test.parallel", "32")
+	// The tests that need real sockets mostly wait, for heartbeats and timeouts. The others only compute.
+	fixtures.RunInParallel(4)
 	goleak.VerifyTestMain(m, append(natstest.Leftovers,
 		// memberlist's push/pull trigger sleeps for a random time before it
 		// sees that it has been stopped.
@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 
 const (
 	iss      = "https://issuer.example"
-	deadline = 15 * time.Second
+	deadline = fixtures.Patience
 )
 
 // inVirtualTime runs a parallel test in a bubble of testing/synctest, where nodes use the network in memory. No deadline
@@ -44,6 +44,11 @@ const (
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
 	synctest.Test(t, test)
+}
+
+// runInVirtualTime is inVirtualTime for a subtest.
+func runInVirtualTime(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { inVirtualTime(t, test) })
 }
 
 // isVirtualTime reports whether the caller runs in a bubble, whose clock has no monotonic reading.
@@ -225,11 +230,21 @@ func tokenOf(id string) rescind.Token {
 	return rescind.Token{Issuer: iss, ID: id, Subject: "u", IssuedAt: rescind.MillisOf(time.Now())}
 }
 
+var transportModes = []struct {
+	name         string
+	gossip, nats bool
+}{{"memberlist+NATS", true, true}, {"memberlist", true, false}, {"NATS", false, true}}
+
+// eachMode runs test with each combination of transports, in virtual time.
 func eachMode(t *testing.T, test func(t *testing.T, gossip, nats bool)) {
-	for _, mode := range []struct {
-		name         string
-		gossip, nats bool
-	}{{"memberlist+NATS", true, true}, {"memberlist", true, false}, {"NATS", false, true}} {
+	for _, mode := range transportModes {
+		runInVirtualTime(t, mode.name, func(t *testing.T) { test(t, mode.gossip, mode.nats) })
+	}
+}
+
+// eachModeOnSockets is like eachMode, but with the real transports. The test must not depend on any deadline.
+func eachModeOnSockets(t *testing.T, test func(t *testing.T, gossip, nats bool)) {
+	for _, mode := range transportModes {
 		t.Run(mode.name, func(t *testing.T) {
 			t.Parallel()
 			test(t, mode.gossip, mode.nats)
@@ -239,7 +254,7 @@ func eachMode(t *testing.T, test func(t *testing.T, gossip, nats bool)) {
 
 func TestRevokedOnOneRefusedOnAll(t *testing.T) {
 	t.Parallel()
-	eachMode(t, func(t *testing.T, gossip, nats bool) {
+	eachModeOnSockets(t, func(t *testing.T, gossip, nats bool) {
 		r := newRig(t, 3, gossip, nats)
 		for i := range r.nodes {
 			id := fmt.Sprint("token-", i)
@@ -319,7 +334,10 @@ func TestAbsentNodeCatchesUp(t *testing.T) {
 
 // A record that one node holds outside every stream reaches the other node by anti-entropy, and is counted as Healed.
 func TestAntiEntropyRepairsWhatNumbersMiss(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testAntiEntropyRepairsWhatNumbersMiss)
+}
+
+func testAntiEntropyRepairsWhatNumbersMiss(t *testing.T) {
 	r := newRig(t, 2, true, false)
 	holder := r.nodes[0]
 	digest := holder.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "skipped"})
@@ -362,8 +380,9 @@ func TestNATSDiesInTheMiddle(t *testing.T) {
 }
 
 // With NATS as the only transport, revocations from during an outage arrive when NATS returns.
-func TestNATSAloneRepairs(t *testing.T) {
-	t.Parallel()
+func TestNATSAloneRepairs(t *testing.T) { inVirtualTime(t, testNATSAloneRepairs) }
+
+func testNATSAloneRepairs(t *testing.T) {
 	r := newRig(t, 3, false, true)
 	r.nats.Shutdown()
 	for i := range 50 {
@@ -382,8 +401,9 @@ func TestNATSAloneRepairs(t *testing.T) {
 	}
 }
 
-func TestLogoutEverywhereThenLogin(t *testing.T) {
-	t.Parallel()
+func TestLogoutEverywhereThenLogin(t *testing.T) { inVirtualTime(t, testLogoutEverywhereThenLogin) }
+
+func testLogoutEverywhereThenLogin(t *testing.T) {
 	r := newRig(t, 2, true, false)
 	old := tokenOf("old")
 	receipt, err := r.nodes[0].Revoke(t.Context(),
@@ -404,7 +424,10 @@ func TestLogoutEverywhereThenLogin(t *testing.T) {
 }
 
 func TestFullNodeRefusesAndEvictsNothing(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testFullNodeRefusesAndEvictsNothing)
+}
+
+func testFullNodeRefusesAndEvictsNothing(t *testing.T) {
 	n := alone(t, func(c *Config) { c.MaxRevocations = 3 })
 	for i := range 5 {
 		_, err := n.Revoke(t.Context(), rescind.Revocation{
@@ -436,7 +459,10 @@ func alone(t *testing.T, change func(*Config)) *Node {
 }
 
 func TestClosedNodeRefusesRevocations(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testClosedNodeRefusesRevocations)
+}
+
+func testClosedNodeRefusesRevocations(t *testing.T) {
 	n := alone(t, nil)
 	if err := errors.Join(n.Close(), n.Close()); err != nil {
 		t.Fatal(err)
@@ -469,8 +495,9 @@ func TestKeylessNodeStaysOnLoopback(t *testing.T) {
 
 // TestForeignMessagesAreIgnored: garbage, and good messages of another cluster
 // or key, change nothing.
-func TestForeignMessagesAreIgnored(t *testing.T) {
-	t.Parallel()
+func TestForeignMessagesAreIgnored(t *testing.T) { inVirtualTime(t, testForeignMessagesAreIgnored) }
+
+func testForeignMessagesAreIgnored(t *testing.T) {
 	n := alone(t, nil)
 	other, err := seal.NewSealer([32]byte{1}, "rescind")
 	if err != nil {

@@ -12,8 +12,9 @@ import (
 
 // A node leaves gracefully, and restarts where no member can reach it. It confirms no revocation and reports why, or
 // refuses with RefuseIsolated. Once a member has echoed it, it works normally.
-func TestBackOutOfReach(t *testing.T) {
-	t.Parallel()
+func TestBackOutOfReach(t *testing.T) { inVirtualTime(t, testBackOutOfReach) }
+
+func testBackOutOfReach(t *testing.T) {
 	for _, refuse := range []bool{false, true} {
 		r := newRigWith(t, 2, true, false, func(c *Config) { c.RefuseIsolated = refuse })
 		r.revoke(0, "before", rescind.AckAll)

@@ -14,15 +14,16 @@ import (
 
 // Two processes run from copies of one data directory. The superseded one never opens its copy again, however often it
 // starts, and the other keeps running.
-func TestClonedDataDirDoesNotFlap(t *testing.T) {
-	t.Parallel()
+func TestClonedDataDirDoesNotFlap(t *testing.T) { inVirtualTime(t, testClonedDataDirDoesNotFlap) }
+
+func testClonedDataDirDoesNotFlap(t *testing.T) {
 	dir, copied := t.TempDir(), filepath.Join(t.TempDir(), "copy")
 	named := func(name, dir, join string) (*Node, error) {
 		g := &Gossip{Bind: "127.0.0.1:0"}
 		if join != "" {
 			g.Join = []string{join}
 		}
-		return Start(Config{Name: name, DataDir: dir, Gossip: g, JoinTimeout: time.Second})
+		return Start(Config{Name: name, DataDir: dir, Gossip: g, JoinTimeout: time.Second, Logger: quiet})
 	}
 	start := func(dir, join string) (*Node, error) { return named("n1", dir, join) }
 	first, err := start(dir, "")
@@ -44,6 +45,7 @@ func TestClonedDataDirDoesNotFlap(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer peer.Close()
+	time.Sleep(time.Millisecond) // The time of a start is its epoch.
 	second, err := start(copied, first.GossipAddr())
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +78,10 @@ func TestClonedDataDirDoesNotFlap(t *testing.T) {
 // A node starts from an old copy of its data directory, and its next epoch is below one that the cluster has seen. The
 // node learns that, and takes a higher epoch at its next start.
 func TestRestoredWhileTheClockWasBehind(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRestoredWhileTheClockWasBehind)
+}
+
+func testRestoredWhileTheClockWasBehind(t *testing.T) {
 	other, err := Start(Config{
 		Name: "n2", DataDir: t.TempDir(), Gossip: &Gossip{Bind: "127.0.0.1:0"}, JoinTimeout: time.Second, Logger: quiet,
 	})

@@ -61,8 +61,9 @@ func (r *rig) awaitServing() {
 
 // TestSnapshotWithoutTheStep shows the condition that the guide warns of. The two running members are in exactly the
 // state that an ordinary restart would leave if "after" had never happened, and in that state they must serve.
-func TestSnapshotWithoutTheStep(t *testing.T) {
-	t.Parallel()
+func TestSnapshotWithoutTheStep(t *testing.T) { inVirtualTime(t, testSnapshotWithoutTheStep) }
+
+func testSnapshotWithoutTheStep(t *testing.T) {
 	r := restoredWhilePeerIsDown(t)
 	r.start(1)
 	r.start(2)
@@ -74,8 +75,9 @@ func TestSnapshotWithoutTheStep(t *testing.T) {
 	r.refused("after")
 }
 
-func TestSnapshotIsMovedAside(t *testing.T) {
-	t.Parallel()
+func TestSnapshotIsMovedAside(t *testing.T) { inVirtualTime(t, testSnapshotIsMovedAside) }
+
+func testSnapshotIsMovedAside(t *testing.T) {
 	r := restoredWhilePeerIsDown(t)
 	moveAside(t, r.cfgs[2].DataDir)
 	r.start(1)
@@ -101,8 +103,9 @@ func TestSnapshotIsMovedAside(t *testing.T) {
 }
 
 // TestSnapshotIsTheLastCopy loses the disk of n0 too, so that only the snapshot has the logout "before".
-func TestSnapshotIsTheLastCopy(t *testing.T) {
-	t.Parallel()
+func TestSnapshotIsTheLastCopy(t *testing.T) { inVirtualTime(t, testSnapshotIsTheLastCopy) }
+
+func testSnapshotIsTheLastCopy(t *testing.T) {
 	r := restoredWhilePeerIsDown(t)
 	snapshot := moveAside(t, r.cfgs[2].DataDir)
 	if err := os.RemoveAll(r.cfgs[0].DataDir); err != nil {

@@ -29,9 +29,6 @@ func TestALogoutIsEnforcedEverywhereWhenItReturns(t *testing.T) {
 				t.Fatal(err)
 			}
 			second := r.nodes[4].Consume(t.Context(), link, rescind.Available)
-			if r.nodes[0].Status().Counters.MissedDeadlines > 0 {
-				t.Skip("the machine is so busy that a replica has missed the deadline")
-			}
 			if !errors.Is(second, rescind.ErrConsumed) {
 				t.Errorf("a second use of a link at another replica: %v", second)
 			}
@@ -133,8 +130,7 @@ func TestALogoutFollowsChangesOfTheReplicas(t *testing.T) {
 func TestGossipAloneSpreadsALogout(t *testing.T) {
 	t.Parallel()
 	for store, change := range map[string]func(*Config){"memory": inMemory, "disk": func(*Config) {}} {
-		t.Run(store, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, store, func(t *testing.T) {
 			r := newRigWith(t, 4, true, false, change)
 			origin := r.nodes[0]
 			record, err := origin.replica.Record(logoutOf("a"), rescind.AckDefault, time.Now())
@@ -156,16 +152,14 @@ func TestGossipAloneSpreadsALogout(t *testing.T) {
 }
 
 func TestANewReplicaEnforcesEveryLogoutOnceItIsReady(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testANewReplicaEnforcesEveryLogoutOnceItIsReady)
+}
+
+func testANewReplicaEnforcesEveryLogoutOnceItIsReady(t *testing.T) {
 	r := newReplicas(t, 4, true, false)
-	began := time.Now()
 	joined := openReplica(t, seededBy(r.nodes[0]))
-	wasIntroduced := time.Since(began) < introducedWithin
-	for i, n := range r.nodes {
+	for i := range r.nodes {
 		r.revoke(i, fmt.Sprint(i), rescind.AckDefault)
-		if !wasIntroduced || n.Status().Counters.MissedDeadlines > 0 {
-			t.Skip("the machine is so busy that a replica has missed a deadline")
-		}
 		wantVerdict(t, joined, tokenOf(fmt.Sprint(i)), rescind.Revoked)
 	}
 }

@@ -11,8 +11,9 @@ import (
 )
 
 // All followers together get the share of one issuer. A follower's administrator is exempt from that share.
-func TestFollowersGetOneIssuersShare(t *testing.T) {
-	t.Parallel()
+func TestFollowersGetOneIssuersShare(t *testing.T) { inVirtualTime(t, testFollowersGetOneIssuersShare) }
+
+func testFollowersGetOneIssuersShare(t *testing.T) {
 	n := alone(t, func(c *Config) { c.MaxRevocations, c.IssuerShare = 10, 50 })
 	write := func(i int, administrator bool) error {
 		digest := n.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: fmt.Sprint(iss, i), ID: "token"})

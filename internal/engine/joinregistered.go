@@ -30,7 +30,7 @@ const (
 // fails, and logs the failure once. It dials no registration that may have come with a copy of the database.
 func (n *network) joinRegistered(ctx context.Context) {
 	planner := joinPlanner{unreached: n.unreachedReplicas, lastWithoutBurst: steady()}
-	pauses, failures := retry.Backoff(gossip.HeartbeatEvery, sqllog.Lease), 0
+	pauses, failures := retry.Backoff(gossip.HeartbeatEvery, sqllog.RegistrationTTL), 0
 	for pause := time.Duration(0); retry.PauseUnless(ctx, pause, n.fleet.PeerRenewed()); {
 		var unreached []sqllog.Peer
 		switch {

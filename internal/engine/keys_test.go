@@ -130,8 +130,9 @@ func TestKeyStatus(t *testing.T) {
 
 // After a change of key, revocations and consumed tokens stay. A node with the old key is ignored. It cannot read a
 // backup, and its own backups are restored only on request.
-func TestChangedKeyShutsOutTheOldOne(t *testing.T) {
-	t.Parallel()
+func TestChangedKeyShutsOutTheOldOne(t *testing.T) { inVirtualTime(t, testChangedKeyShutsOutTheOldOne) }
+
+func testChangedKeyShutsOutTheOldOne(t *testing.T) {
 	leaked := transportKeys(1)[0]
 	r := newRigWith(t, 1, false, false, func(c *Config) { c.Key = leaked })
 	r.revoke(0, "before", rescind.AckLocal)

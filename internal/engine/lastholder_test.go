@@ -150,13 +150,11 @@ type muted struct{ broadcastsOnly }
 func (muted) Broadcast([]byte) {}
 
 func TestAHolderThatLacksLogoutsCausesAWarning(t *testing.T) {
-	t.Parallel()
-	var warnings string
-	// On a busy machine the peer can miss its heartbeats. It then counts as dead, and the whole list as lost.
-	fixtures.Eventually(t, "a replica stops beside a live peer", func() bool {
-		warnings = stopWithAnUnsentLogout(t)
-		return !strings.Contains(warnings, lastHolderWarning)
-	})
+	inVirtualTime(t, testAHolderThatLacksLogoutsCausesAWarning)
+}
+
+func testAHolderThatLacksLogoutsCausesAWarning(t *testing.T) {
+	warnings := stopWithAnUnsentLogout(t)
 	if !strings.Contains(warnings, "logouts that the remaining replicas lack") {
 		t.Errorf("the warnings are:\n%s", warnings)
 	}
@@ -178,8 +176,9 @@ func stopWithAnUnsentLogout(t *testing.T) string {
 	return log.take()
 }
 
-func TestAStartingPeerIsNoHolder(t *testing.T) {
-	t.Parallel()
+func TestAStartingPeerIsNoHolder(t *testing.T) { inVirtualTime(t, testAStartingPeerIsNoHolder) }
+
+func testAStartingPeerIsNoHolder(t *testing.T) {
 	r, log := newLoggedReplicas(t, 1, false, true, Memory{})
 	holder := r.nodes[0]
 	if err := holder.loop.do(t.Context(), func(*gossip.Core) error {
@@ -199,15 +198,14 @@ func TestAStartingPeerIsNoHolder(t *testing.T) {
 	log.want(t, lastHolderWarning)
 
 	peer.Close()
-	// On a busy machine the holder can take so long to stop that the peer starts a list of its own.
-	hasOwnList := peer.state.latest().listStart != 0
-	if !hasOwnList && strings.Contains(peerLog.take(), lastHolderWarning) {
+	if strings.Contains(peerLog.take(), lastHolderWarning) {
 		t.Error("a replica without a list warns that the list is lost")
 	}
 }
 
-func TestAStoreKeepsTheList(t *testing.T) {
-	t.Parallel()
+func TestAStoreKeepsTheList(t *testing.T) { inVirtualTime(t, testAStoreKeepsTheList) }
+
+func testAStoreKeepsTheList(t *testing.T) {
 	r, log := newLoggedReplicas(t, 1, true, false, Memory{})
 	stored := r.cfgs[0]
 	stored.Name, stored.Memory, stored.DataDir = "stored", nil, t.TempDir()
@@ -220,7 +218,10 @@ func TestAStoreKeepsTheList(t *testing.T) {
 }
 
 func TestALoneReplicaNamesACureThatNeedsNoPeers(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testALoneReplicaNamesACureThatNeedsNoPeers)
+}
+
+func testALoneReplicaNamesACureThatNeedsNoPeers(t *testing.T) {
 	r, log := newLoggedReplicas(t, 1, false, false, Memory{EmptyUntil: time.Now().Add(-time.Minute)})
 	log.want(t)
 	r.stop(0)

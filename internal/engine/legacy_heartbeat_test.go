@@ -43,8 +43,7 @@ func runOutdated(t *testing.T, name string, to ...*Node) (stop func()) {
 func TestEmptyNodesWaitForAnOutdatedNode(t *testing.T) {
 	t.Parallel()
 	for kind, members := range map[string][]string{"open": nil, "named": threeNames} {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, kind, func(t *testing.T) {
 			r := &rig{t: t, nodes: make([]*Node, 3)}
 			for _, name := range threeNames {
 				r.cfgs = append(r.cfgs, Config{
@@ -83,7 +82,10 @@ func TestEmptyNodesWaitForAnOutdatedNode(t *testing.T) {
 }
 
 func TestReadyNodeWaitsWhileAnOutdatedNodeRuns(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testReadyNodeWaitsWhileAnOutdatedNodeRuns)
+}
+
+func testReadyNodeWaitsWhileAnOutdatedNodeRuns(t *testing.T) {
 	n := alone(t, nil)
 	stop := runOutdated(t, "old", n)
 	fixtures.Eventually(t, "not ready", func() bool { return n.Check(tokenOf("x")) == rescind.Unknown })
@@ -93,7 +95,10 @@ func TestReadyNodeWaitsWhileAnOutdatedNodeRuns(t *testing.T) {
 
 // Without the cluster key, nobody can pose as an outdated node: neither with another key nor with a recording.
 func TestOutdatedHeartbeatsMustBeAuthenticAndNew(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testOutdatedHeartbeatsMustBeAuthenticAndNew)
+}
+
+func testOutdatedHeartbeatsMustBeAuthenticAndNew(t *testing.T) {
 	n := alone(t, nil)
 	noted := func() []string {
 		return n.network.outdated.remaining(steady()+time.Hour, func(string, time.Duration) bool { return false })
@@ -131,7 +136,10 @@ func FuzzParseOutdatedHeartbeat(f *testing.F) {
 // An empty node can catch up with another one between two heartbeats of an outdated node, so it listens for longer. A
 // slow machine cannot break this lower bound.
 func TestEmptyNodesListenForOutdatedNodes(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testEmptyNodesListenForOutdatedNodes)
+}
+
+func testEmptyNodesListenForOutdatedNodes(t *testing.T) {
 	r := newRig(t, 2, true, false)
 	r.stop(1)
 	r.cfgs[1].DataDir = t.TempDir()

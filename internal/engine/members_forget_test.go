@@ -9,7 +9,10 @@ import (
 
 // A revocation right after Forget must not wait for the removed member.
 func TestForgetTakesEffectBeforeItReturns(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testForgetTakesEffectBeforeItReturns)
+}
+
+func testForgetTakesEffectBeforeItReturns(t *testing.T) {
 	r := newRig(t, 2, true, false)
 	// A node stores an idle peer only after a delay, but stores a writer before it acknowledges the record.
 	r.revoke(1, "stored", rescind.AckLocal)

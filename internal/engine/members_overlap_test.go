@@ -10,8 +10,9 @@ import (
 )
 
 // TestOverlappingListChanges edits five names to six, and to four before the first edit has reached every host.
-func TestOverlappingListChanges(t *testing.T) {
-	t.Parallel()
+func TestOverlappingListChanges(t *testing.T) { inVirtualTime(t, testOverlappingListChanges) }
+
+func testOverlappingListChanges(t *testing.T) {
 	six := []string{"n0", "n1", "n2", "n3", "n4", "n5"}
 	five, four := six[:5], six[:4]
 	r := newRigWith(t, 5, false, true, func(c *Config) { c.Members = five })

@@ -64,7 +64,7 @@ func TestNamedMajority(t *testing.T) {
 		r.stop(1)
 		stopped := time.Now()
 		fixtures.Eventually(t, "the last refuses checks", func() bool {
-			alone := time.Since(stopped) // This is measured before the check, so a slow machine cannot fail the test.
+			alone := time.Since(stopped)
 			v := r.nodes[0].Check(tokenOf("live"))
 			if alone > r.nodes[0].MaxStaleness() && v != rescind.Stale {
 				t.Fatalf("after %v without a majority, the verdict is %v", alone, v)
@@ -91,8 +91,9 @@ func TestNamedMajority(t *testing.T) {
 }
 
 // TestNamedRestartOfAll: members that were all stopped come up by themselves.
-func TestNamedRestartOfAll(t *testing.T) {
-	t.Parallel()
+func TestNamedRestartOfAll(t *testing.T) { inVirtualTime(t, testNamedRestartOfAll) }
+
+func testNamedRestartOfAll(t *testing.T) {
 	r := named(t, true, false)
 	r.revoke(0, "a", rescind.AckMajority)
 	for i := range r.nodes {
@@ -109,8 +110,9 @@ func TestNamedRestartOfAll(t *testing.T) {
 
 // A member with an empty data directory counts towards no majority until both others have reported what they hold, and
 // no timeout makes it ready.
-func TestNamedDataDirLost(t *testing.T) {
-	t.Parallel()
+func TestNamedDataDirLost(t *testing.T) { inVirtualTime(t, testNamedDataDirLost) }
+
+func testNamedDataDirLost(t *testing.T) {
 	r := named(t, false, true)
 	r.revoke(0, "a", rescind.AckAll)
 	for i := range r.nodes {
@@ -143,8 +145,9 @@ func TestNamedDataDirLost(t *testing.T) {
 
 // With two of three data directories lost, the cluster waits until an administrator accepts the loss at one of those
 // members. The cluster then holds the third member's records.
-func TestNamedAcceptLoss(t *testing.T) {
-	t.Parallel()
+func TestNamedAcceptLoss(t *testing.T) { inVirtualTime(t, testNamedAcceptLoss) }
+
+func testNamedAcceptLoss(t *testing.T) {
 	r := named(t, true, false)
 	r.revoke(0, "a", rescind.AckLocal)
 	r.refused("a")
@@ -173,8 +176,9 @@ func TestNamedAcceptLoss(t *testing.T) {
 }
 
 // A node without the member list learns who the members are, and that it should follow them. No timeout makes it ready.
-func TestNotNamed(t *testing.T) {
-	t.Parallel()
+func TestNotNamed(t *testing.T) { inVirtualTime(t, testNotNamed) }
+
+func testNotNamed(t *testing.T) {
 	r := named(t, true, false)
 	cfg := Config{
 		Name: "n3", DataDir: t.TempDir(), Logger: quiet, JoinTimeout: 200 * time.Millisecond,
@@ -199,8 +203,9 @@ func TestNotNamed(t *testing.T) {
 }
 
 // An open cluster is restarted with a member list, one node after another, and loses nothing.
-func TestOpenClusterGetsNames(t *testing.T) {
-	t.Parallel()
+func TestOpenClusterGetsNames(t *testing.T) { inVirtualTime(t, testOpenClusterGetsNames) }
+
+func testOpenClusterGetsNames(t *testing.T) {
 	r := newRig(t, 3, true, true)
 	for i := range r.nodes {
 		r.revoke(i, fmt.Sprint("a", i), rescind.AckAll)
@@ -222,8 +227,9 @@ func TestOpenClusterGetsNames(t *testing.T) {
 
 // TestNamedListGrowsAndShrinks: a name is added and removed again by restarts with
 // the new list, one node after the other.
-func TestNamedListGrowsAndShrinks(t *testing.T) {
-	t.Parallel()
+func TestNamedListGrowsAndShrinks(t *testing.T) { inVirtualTime(t, testNamedListGrowsAndShrinks) }
+
+func testNamedListGrowsAndShrinks(t *testing.T) {
 	r := newRigWith(t, 3, false, true, func(c *Config) { c.Members = threeNames })
 	r.revoke(0, "a", rescind.AckAll)
 	cfg := r.cfgs[0]
@@ -259,8 +265,9 @@ func TestNamedListGrowsAndShrinks(t *testing.T) {
 	}
 }
 
-func TestSetMembers(t *testing.T) {
-	t.Parallel()
+func TestSetMembers(t *testing.T) { inVirtualTime(t, testSetMembers) }
+
+func testSetMembers(t *testing.T) {
 	r := newRigWith(t, 4, false, true, func(c *Config) { c.Members = append(slices.Clone(threeNames), "n3") })
 	r.revoke(3, "a", rescind.AckMajority)
 	for want, names := range map[string][]string{"2 names": {"n0", "n1"}, "does not name n0": {"n1", "n2", "n3"},
@@ -312,8 +319,9 @@ func TestMembersConfig(t *testing.T) {
 }
 
 // TestNamedAlone: one name is a majority by itself.
-func TestNamedAlone(t *testing.T) {
-	t.Parallel()
+func TestNamedAlone(t *testing.T) { inVirtualTime(t, testNamedAlone) }
+
+func testNamedAlone(t *testing.T) {
 	n := alone(t, func(c *Config) { c.Name, c.Members = "a", []string{"a"} })
 	fixtures.Eventually(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}

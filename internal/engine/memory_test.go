@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -139,20 +138,16 @@ func TestLastReplicaDropsKilledPeers(t *testing.T) {
 	})
 }
 
-// revokeImpatiently revokes with a deadline of 10 ms. It tries again if the deadline passes before the node has stored
-// the record, which happens on a busy machine.
-func revokeImpatiently(t *testing.T, n *Node, id string, ack rescind.Ack) (receipt rescind.Receipt, err error) {
-	fixtures.Poll(func() bool {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-		defer cancel()
-		receipt, err = n.Revoke(ctx, logoutOf(id), ack)
-		return errors.Is(err, rescind.ErrUnconfirmed) || !errors.Is(err, context.DeadlineExceeded)
-	})
-	return receipt, err
+// revokeImpatiently revokes with a deadline of 10 ms, which suffices for the node's own store in virtual time.
+func revokeImpatiently(t *testing.T, n *Node, id string, ack rescind.Ack) (rescind.Receipt, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	return n.Revoke(ctx, logoutOf(id), ack)
 }
 
-func TestNATSOutageProvesNothing(t *testing.T) {
-	t.Parallel()
+func TestNATSOutageProvesNothing(t *testing.T) { inVirtualTime(t, testNATSOutageProvesNothing) }
+
+func testNATSOutageProvesNothing(t *testing.T) {
 	r := newReplicas(t, 1, false, true)
 	holder, good := r.nodes[0], tokenOf("good")
 	r.revoke(0, "while alone", rescind.AckDefault)
@@ -175,22 +170,20 @@ func TestNATSOutageProvesNothing(t *testing.T) {
 }
 
 // A seed that accepts connections and never answers may be a replica that hangs. A seed that refuses them is gone.
-func TestSilentSeedProvesNothing(t *testing.T) {
-	t.Parallel()
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer silent.Close()
-	n := startReplica(t, Config{Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{silent.Addr().String()}}})
+func TestSilentSeedProvesNothing(t *testing.T) { inVirtualTime(t, testSilentSeedProvesNothing) }
+
+func testSilentSeedProvesNothing(t *testing.T) {
+	silent, closeSeed := silentSeed(t)
+	n := startReplica(t, Config{Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{silent}}})
 	fixtures.Eventually(t, "the reason", func() bool { return Has(n.Status().Reasons, ReasonNoList) })
 	wantVerdict(t, n, tokenOf("a"), rescind.Unknown)
-	silent.Close()
+	closeSeed()
 	fixtures.Eventually(t, "a list", n.life.isReady)
 }
 
-func TestTwoListsMeet(t *testing.T) {
-	t.Parallel()
+func TestTwoListsMeet(t *testing.T) { inVirtualTime(t, testTwoListsMeet) }
+
+func testTwoListsMeet(t *testing.T) {
 	firstAddr, ownAddr := freeAddr(t), freeAddr(t)
 	older := openReplica(t, Config{Name: "older", Gossip: &Gossip{Bind: ownAddr, Join: []string{ownAddr, firstAddr}}})
 	good, early, late := tokenOf("good"), tokenOf("logged out early"), tokenOf("logged out late")
@@ -216,8 +209,9 @@ func TestTwoListsMeet(t *testing.T) {
 	r.refused(late.ID)
 }
 
-func TestTokensOlderThanTheList(t *testing.T) {
-	t.Parallel()
+func TestTokensOlderThanTheList(t *testing.T) { inVirtualTime(t, testTokensOlderThanTheList) }
+
+func testTokensOlderThanTheList(t *testing.T) {
 	var ahead atomic.Int64
 	n := openReplica(t, Config{
 		MaxLifetime: time.Hour, Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },
@@ -245,7 +239,10 @@ func TestTokensOlderThanTheList(t *testing.T) {
 
 // A caller may choose to accept a token with the verdict Stale, so that verdict must not hide the start time.
 func TestStaleReplicaRefusesOlderTokens(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testStaleReplicaRefusesOlderTokens)
+}
+
+func testStaleReplicaRefusesOlderTokens(t *testing.T) {
 	r := newRigWith(t, 2, false, true, func(c *Config) {
 		inMemory(c)
 		c.RejectStale, c.MaxStaleness = true, time.Nanosecond
@@ -255,8 +252,9 @@ func TestStaleReplicaRefusesOlderTokens(t *testing.T) {
 	wantVerdict(t, r.nodes[0], rescind.Token{Issuer: iss, ID: "old", IssuedAt: 1000}, rescind.Predated)
 }
 
-func TestEmptyUntil(t *testing.T) {
-	t.Parallel()
+func TestEmptyUntil(t *testing.T) { inVirtualTime(t, testEmptyUntil) }
+
+func testEmptyUntil(t *testing.T) {
 	old := rescind.Token{Issuer: iss, ID: "old", IssuedAt: rescind.MillisOf(time.Now().Add(-time.Hour))}
 	first := openReplica(t, Config{Memory: &Memory{EmptyUntil: time.Now().Add(time.Hour)}})
 	wantVerdict(t, first, old, rescind.Valid)
@@ -272,7 +270,10 @@ func TestEmptyUntil(t *testing.T) {
 }
 
 func TestReceiptsWarnOfWhatARestartForgets(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testReceiptsWarnOfWhatARestartForgets)
+}
+
+func testReceiptsWarnOfWhatARestartForgets(t *testing.T) {
 	n := openReplica(t, Config{})
 	warns := func(receipt rescind.Receipt, err error) bool {
 		if err != nil {

@@ -13,7 +13,10 @@ import (
 )
 
 func TestAReplicaPastTheLimitFailsWithTheCure(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testAReplicaPastTheLimitFailsWithTheCure)
+}
+
+func testAReplicaPastTheLimitFailsWithTheCure(t *testing.T) {
 	r := newRigWith(t, 2, true, false, func(c *Config) {
 		inMemory(c)
 		c.MaxMembers = 2
@@ -21,7 +24,7 @@ func TestAReplicaPastTheLimitFailsWithTheCure(t *testing.T) {
 	surplus := startReplica(t, seededBy(r.nodes[0]))
 	fixtures.Eventually(t, "the start ends", func() bool { return surplus.Err() != nil || surplus.life.isReady() })
 	if surplus.Err() == nil {
-		t.Skip("the machine is so busy that a member has counted as gone")
+		t.Fatal("the surplus replica has become ready")
 	}
 	if !strings.Contains(surplus.Err().Error(), cureSize) {
 		t.Errorf("the error is %v", surplus.Err())

@@ -12,8 +12,9 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-func TestAProvisionalListSaysSo(t *testing.T) {
-	t.Parallel()
+func TestAProvisionalListSaysSo(t *testing.T) { inVirtualTime(t, testAProvisionalListSaysSo) }
+
+func testAProvisionalListSaysSo(t *testing.T) {
 	seed := freeAddr(t)
 	n := openReplica(t, Config{Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{seed}}})
 	older := rescind.Token{Issuer: iss, ID: "older", IssuedAt: 1000}

@@ -18,8 +18,7 @@ func TestBootstrapWarnsIfMembersMayExist(t *testing.T) {
 		"unreachable seed": {[]string{"127.0.0.1:1"}, true},
 		"no seeds":         {nil, false},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, name, func(t *testing.T) {
 			log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 			if err != nil {
 				t.Fatal(err)

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport/embedded"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -37,7 +37,7 @@ func usedDataDir(t *testing.T) string {
 // checks.on-stale. It never depends only on how long the node has waited.
 func TestNobodyReached(t *testing.T) {
 	t.Parallel()
-	silent := silentSeed(t)
+	const silent = "a silent seed" // Each subtest replaces this with an address.
 	for name, c := range map[string]struct {
 		change func(*Config)
 		used   bool
@@ -63,13 +63,15 @@ func TestNobodyReached(t *testing.T) {
 		"empty, NATS that can't be reached": {func(c *Config) { c.NATS = &NATS{URL: "nats://127.0.0.1:1"} }, false,
 			false, false, "no peer reached, and this node's data directory is empty"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, name, func(t *testing.T) {
 			cfg := Config{Name: "lonely", DataDir: t.TempDir(), Logger: quiet, JoinTimeout: 300 * time.Millisecond}
 			if c.used {
 				cfg.DataDir = usedDataDir(t)
 			}
 			c.change(&cfg)
+			if cfg.Gossip != nil && slices.Contains(cfg.Gossip.Join, silent) {
+				cfg.Gossip.Join[0], _ = silentSeed(t)
+			}
 			n, err := Start(cfg)
 			if err != nil {
 				t.Fatal(err)
@@ -106,15 +108,24 @@ func bootstrap(c *Config) { c.Bootstrap = true }
 
 func both(a, b func(*Config)) func(*Config) { return func(c *Config) { a(c); b(c) } }
 
-// silentSeed returns an address that accepts connections and never answers.
-func silentSeed(t *testing.T) string {
+// silentSeed returns an address that accepts connections and never answers. After a call of stop, it refuses them.
+func silentSeed(t *testing.T) (address string, stop func()) {
 	t.Helper()
+	if isVirtualTime() {
+		mute := must(openVirtualGossip(Endpoint{}, MemberlistOptions{})).(*virtualGossip)
+		withVirtualNet(func() { mute.isCut = true })
+		stop = func() { mute.Close(t.Context()) }
+		t.Cleanup(stop)
+		return mute.Addr(), stop
+	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { l.Close() })
-	return l.Addr().String()
+	stop = func() { l.Close() }
+	t.Cleanup(stop)
+	return l.Addr().String(), stop
 }
 
 // If every seed is this node, the node is alone.
@@ -126,7 +137,7 @@ func TestSeedThatIsOneself(t *testing.T) {
 		Gossip: &Gossip{Bind: addr, Join: []string{addr, "dns+localhost:" + addr[strings.LastIndexByte(addr, ':')+1:]}},
 	})
 	if err != nil {
-		t.Skip("the port was taken meanwhile:", err)
+		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.Close() })
 	fixtures.Eventually(t, "ready", n.life.isReady)
@@ -136,13 +147,10 @@ func TestSeedThatIsOneself(t *testing.T) {
 }
 
 // A working connection to a NATS server, over which no heartbeat arrives, proves that the node is alone.
-func TestFirstByNATS(t *testing.T) {
-	t.Parallel()
-	server, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { server.Shutdown() })
+func TestFirstByNATS(t *testing.T) { inVirtualTime(t, testFirstByNATS) }
+
+func testFirstByNATS(t *testing.T) {
+	server := startNATS(t, freeAddr(t))
 	n, err := Start(Config{
 		Name: "first", DataDir: t.TempDir(), Logger: quiet, JoinTimeout: 300 * time.Millisecond,
 		NATS: &NATS{URL: server.ClientURL()},
@@ -164,7 +172,6 @@ func TestKeyThatDoesNotFit(t *testing.T) {
 		r.revoke(0, "x", rescind.AckAll)
 		cfg := r.cfgs[0]
 		cfg.Name, cfg.DataDir, cfg.Key = "stranger", t.TempDir(), bytes.Repeat([]byte{2}, 32)
-		// The node rightly bootstraps if it reaches no peer within the timeout, so a busy machine needs a long one.
 		cfg.JoinTimeout, cfg.Bootstrap = 5*time.Second, true
 		if gossip {
 			cfg.Gossip = &Gossip{Bind: "127.0.0.1:0", Join: []string{r.nodes[0].GossipAddr()}}
@@ -193,8 +200,9 @@ func TestKeyThatDoesNotFit(t *testing.T) {
 
 // A node meets a peer, which stops before it has sent everything. The node stays unready however long that lasts, and
 // becomes ready when the peer returns.
-func TestPeerMetIsNotAlone(t *testing.T) {
-	t.Parallel()
+func TestPeerMetIsNotAlone(t *testing.T) { inVirtualTime(t, testPeerMetIsNotAlone) }
+
+func testPeerMetIsNotAlone(t *testing.T) {
 	r := newRigWith(t, 1, true, false, func(c *Config) { c.JoinTimeout = 100 * time.Millisecond })
 	for i := range 50 {
 		r.revoke(0, fmt.Sprint(i), rescind.AckLocal)

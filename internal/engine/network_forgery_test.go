@@ -13,8 +13,9 @@ import (
 
 // A holder of the cluster key sends every node one message in a member's name, or about that member. No node stops, and
 // every node still counts that member.
-func TestRogueMessageStopsNobody(t *testing.T) {
-	t.Parallel()
+func TestRogueMessageStopsNobody(t *testing.T) { inVirtualTime(t, testRogueMessageStopsNobody) }
+
+func testRogueMessageStopsNobody(t *testing.T) {
 	r := newRig(t, 3, true, false)
 	fixtures.Eventually(t, "all to count", func() bool {
 		for _, n := range r.nodes {

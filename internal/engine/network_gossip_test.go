@@ -93,8 +93,9 @@ func TestTwoNodesOfOneName(t *testing.T) {
 
 // The first node of a cluster has no seeds and no peer to send to. It confirms revocations, no queue grows, and a node
 // that joins later gets every record.
-func TestLoneNode(t *testing.T) {
-	t.Parallel()
+func TestLoneNode(t *testing.T) { inVirtualTime(t, testLoneNode) }
+
+func testLoneNode(t *testing.T) {
 	r := &rig{t: t, dir: t.TempDir(), nodes: make([]*Node, 2)}
 	for i := range r.nodes {
 		r.cfgs = append(r.cfgs, Config{

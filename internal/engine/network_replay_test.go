@@ -26,8 +26,9 @@ func recorded(n *Node, from gossip.Origin, ago time.Duration, b gossip.Body) []b
 // A recorded heartbeat of a former member changes nothing at a node that has started since, over either transport. A
 // repeated message is dropped, and the copy that a second transport delivers is counted separately. A heartbeat with a
 // current timestamp is accepted, so the test would fail if no message got through.
-func TestReplayedMessages(t *testing.T) {
-	t.Parallel()
+func TestReplayedMessages(t *testing.T) { inVirtualTime(t, testReplayedMessages) }
+
+func testReplayedMessages(t *testing.T) {
 	r := newRigWith(t, 2, true, false, func(c *Config) { c.RejectStale, c.MaxStaleness = true, 2*time.Second })
 	n := r.nodes[0]
 	before := n.Status().Counters

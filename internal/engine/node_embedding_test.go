@@ -30,21 +30,17 @@ func TestKeyFromAFile(t *testing.T) {
 }
 
 // TestOpenSaysWhatItWaitedFor, in the words of Config.
-func TestOpenSaysWhatItWaitedFor(t *testing.T) {
-	t.Parallel()
-	for wait := time.Second; ; wait *= 2 { // a busy machine may still be loading
-		ctx, cancel := context.WithTimeout(t.Context(), wait)
-		_, err := Open(ctx, Config{
-			DataDir: t.TempDir(), NATS: &NATS{URL: "nats://127.0.0.1:1"}, JoinTimeout: 1, Logger: quiet,
-		})
-		cancel()
-		says := func(words string) bool { return strings.Contains(err.Error(), words) }
-		if errors.Is(err, context.DeadlineExceeded) && says("Config.Bootstrap") && says("no transport is connected") {
-			return
-		}
-		if wait > 10*time.Second {
-			t.Fatalf("it names neither the reason nor the way on: %v", err)
-		}
+func TestOpenSaysWhatItWaitedFor(t *testing.T) { inVirtualTime(t, testOpenSaysWhatItWaitedFor) }
+
+func testOpenSaysWhatItWaitedFor(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	_, err := Open(ctx, Config{
+		DataDir: t.TempDir(), NATS: &NATS{URL: "nats://127.0.0.1:1"}, JoinTimeout: 1, Logger: quiet,
+	})
+	says := func(words string) bool { return strings.Contains(fmt.Sprint(err), words) }
+	if !errors.Is(err, context.DeadlineExceeded) || !says("Config.Bootstrap") || !says("no transport is connected") {
+		t.Errorf("it names neither the reason nor the way on: %v", err)
 	}
 }
 

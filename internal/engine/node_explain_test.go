@@ -9,8 +9,9 @@ import (
 
 // TestExplainAgreesWithCheck revokes each claim in turn, on a node of its own:
 // Explain must blame exactly that one wherever Check refuses.
-func TestExplainAgreesWithCheck(t *testing.T) {
-	t.Parallel()
+func TestExplainAgreesWithCheck(t *testing.T) { inVirtualTime(t, testExplainAgreesWithCheck) }
+
+func testExplainAgreesWithCheck(t *testing.T) {
 	token := rescind.Token{
 		Issuer: iss, ID: "t", Session: "s", Subject: "u", ClientID: "c", KeyID: "k",
 		IssuedAt: rescind.MillisOf(time.Now().Add(-time.Minute)), ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour)),

@@ -66,8 +66,9 @@ func TestNoValidWhileLoading(t *testing.T) {
 
 // A node that has seeds but has met no peer knows no member that could acknowledge. An empty member list confirms
 // nothing.
-func TestNobodyIsNotAll(t *testing.T) {
-	t.Parallel()
+func TestNobodyIsNotAll(t *testing.T) { inVirtualTime(t, testNobodyIsNotAll) }
+
+func testNobodyIsNotAll(t *testing.T) {
 	n, err := Start(Config{
 		Name: "new", DataDir: t.TempDir(), Logger: quiet,
 		Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{"127.0.0.1:1"}}, JoinTimeout: time.Hour,
@@ -92,8 +93,9 @@ func TestNobodyIsNotAll(t *testing.T) {
 }
 
 // A revocation with ack all, at a node that is joining four others, is confirmed only if all four have acknowledged it.
-func TestAllOfAJoiningNode(t *testing.T) {
-	t.Parallel()
+func TestAllOfAJoiningNode(t *testing.T) { inVirtualTime(t, testAllOfAJoiningNode) }
+
+func testAllOfAJoiningNode(t *testing.T) {
 	dir := t.TempDir()
 	var seeds []string
 	start := func(name string) *Node {

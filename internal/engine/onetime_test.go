@@ -44,8 +44,9 @@ func refuses(t *testing.T, n *Node, token rescind.Token, mode rescind.Mode, want
 
 // A used token is a revoked token: on this node at once, on others when the use
 // arrives, and after a restart.
-func TestUsedTokenIsRefused(t *testing.T) {
-	t.Parallel()
+func TestUsedTokenIsRefused(t *testing.T) { inVirtualTime(t, testUsedTokenIsRefused) }
+
+func testUsedTokenIsRefused(t *testing.T) {
 	r := newRig(t, 2, true, false)
 	token := oneTimeToken("link")
 	mustConsume(t, r.nodes[0], token, rescind.Available)
@@ -66,8 +67,9 @@ func TestUsedTokenIsRefused(t *testing.T) {
 	}
 }
 
-func TestConsumeRefuses(t *testing.T) {
-	t.Parallel()
+func TestConsumeRefuses(t *testing.T) { inVirtualTime(t, testConsumeRefuses) }
+
+func testConsumeRefuses(t *testing.T) {
 	r := newRig(t, 1, false, false)
 	n := r.nodes[0]
 	revoked := oneTimeToken("revoked")
@@ -145,8 +147,9 @@ func (d *doubles) all() []DoubleUse {
 
 // Two concurrent uses are detected when their records meet. Both nodes report that once, however often the records
 // arrive again, and the session ends.
-func TestDoubleUseIsDetected(t *testing.T) {
-	t.Parallel()
+func TestDoubleUseIsDetected(t *testing.T) { inVirtualTime(t, testDoubleUseIsDetected) }
+
+func testDoubleUseIsDetected(t *testing.T) {
 	var reported doubles
 	r := newRigWith(t, 3, false, true, func(c *Config) {
 		c.RevokeDoubleUsed, c.OnDoubleUse = true, reported.add
@@ -217,8 +220,9 @@ func digestOf(n *Node, token *rescind.Token) (rescind.Digest, error) {
 }
 
 // Two nodes that first meet after one of them has restarted detect it too.
-func TestDoubleUseFromBeforeARestart(t *testing.T) {
-	t.Parallel()
+func TestDoubleUseFromBeforeARestart(t *testing.T) { inVirtualTime(t, testDoubleUseFromBeforeARestart) }
+
+func testDoubleUseFromBeforeARestart(t *testing.T) {
 	var reported doubles
 	r := &rig{t: t, dir: t.TempDir()}
 	token := oneTimeToken("apart")
@@ -503,8 +507,9 @@ func TestDoubleUsesInABurst(t *testing.T) {
 }
 
 // A session that cannot be ended because the node is full ends once the node has capacity.
-func TestDoubleUseOnAFullNode(t *testing.T) {
-	t.Parallel()
+func TestDoubleUseOnAFullNode(t *testing.T) { inVirtualTime(t, testDoubleUseOnAFullNode) }
+
+func testDoubleUseOnAFullNode(t *testing.T) {
 	var reported doubles
 	n := alone(t, func(c *Config) { c.RevokeDoubleUsed, c.MaxRevocations, c.OnDoubleUse = true, 1, reported.add })
 	token := oneTimeToken("double")

@@ -72,7 +72,10 @@ func TestDeferredMessagesWakeTheLoopOnlyForAWaiter(t *testing.T) {
 }
 
 func TestALoosenedPolicyAllowsSlowHeartbeatsAgain(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testALoosenedPolicyAllowsSlowHeartbeatsAgain)
+}
+
+func testALoosenedPolicyAllowsSlowHeartbeatsAgain(t *testing.T) {
 	n := openReplica(t, Config{Name: "alone"})
 	for _, change := range []func(*Policy){
 		func(p *Policy) { p.RejectStale = true },

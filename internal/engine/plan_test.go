@@ -144,7 +144,10 @@ func TestTheKindOfARevocation(t *testing.T) {
 }
 
 func TestTheCallOrThePolicyNamesALevel(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testTheCallOrThePolicyNamesALevel)
+}
+
+func testTheCallOrThePolicyNamesALevel(t *testing.T) {
 	n := openReplica(t, Config{})
 	waitsForReplicas := func(ack rescind.Ack) bool { return n.writer.plan(ack, logoutWrite).awaits.has(replicasInMemory) }
 	if !waitsForReplicas(rescind.AckDefault) {

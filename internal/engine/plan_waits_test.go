@@ -72,29 +72,27 @@ func TestHowLongAWriteWaitsWithADatabase(t *testing.T) {
 			want: 2 * ackTimeout, wantErr: rescind.ErrUnconfirmed, isEnforced: true,
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T) {
-				r := newDatabaseRig(t, 3)
-				c.fleet(r)
-				ctx := t.Context()
-				if c.mark != nil {
-					ctx = c.mark(ctx)
-				}
-				if c.deadline != 0 {
-					var cancel context.CancelFunc
-					ctx, cancel = context.WithTimeout(ctx, c.deadline)
-					defer cancel()
-				}
+		runInVirtualTime(t, name, func(t *testing.T) {
+			r := newDatabaseRig(t, 3)
+			c.fleet(r)
+			ctx := t.Context()
+			if c.mark != nil {
+				ctx = c.mark(ctx)
+			}
+			if c.deadline != 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, c.deadline)
+				defer cancel()
+			}
 
-				wantWait(t, "the write", c.want, func() {
-					if _, err := r.nodes[0].Revoke(ctx, logoutOf("a"), c.ack); !errors.Is(err, c.wantErr) {
-						t.Errorf("got %v, want %v", err, c.wantErr)
-					}
-				})
-				if c.isEnforced {
-					r.wantRefusedAtOnce(tokenOf("a"))
+			wantWait(t, "the write", c.want, func() {
+				if _, err := r.nodes[0].Revoke(ctx, logoutOf("a"), c.ack); !errors.Is(err, c.wantErr) {
+					t.Errorf("got %v, want %v", err, c.wantErr)
 				}
 			})
+			if c.isEnforced {
+				r.wantRefusedAtOnce(tokenOf("a"))
+			}
 		})
 	}
 }

@@ -11,8 +11,9 @@ import (
 )
 
 // Each part of a policy holds for the calls after SetPolicy.
-func TestSetPolicy(t *testing.T) {
-	t.Parallel()
+func TestSetPolicy(t *testing.T) { inVirtualTime(t, testSetPolicy) }
+
+func testSetPolicy(t *testing.T) {
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.MaxRevocations = 1 })
 	n := r.nodes[0]
 	revoke := func(id string) error {
@@ -73,8 +74,9 @@ func TestSetPolicy(t *testing.T) {
 }
 
 // A lower ForgetAfter removes a dead member without a restart, and no other member.
-func TestAMemberIsRemoved(t *testing.T) {
-	t.Parallel()
+func TestAMemberIsRemoved(t *testing.T) { inVirtualTime(t, testAMemberIsRemoved) }
+
+func testAMemberIsRemoved(t *testing.T) {
 	r := newRigWith(t, 3, false, true, func(c *Config) { c.RejectStale, c.MaxStaleness = true, 3*time.Second })
 	n := r.nodes[0]
 	fixtures.Eventually(t, "all are fresh", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })

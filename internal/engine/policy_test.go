@@ -13,8 +13,9 @@ import (
 
 // A node that is cut off and configured to reject answers "revoked" for the tokens that it knows to be revoked, and
 // "stale" for all others. It answers normally once its peers return.
-func TestStaleNodeRejects(t *testing.T) {
-	t.Parallel()
+func TestStaleNodeRejects(t *testing.T) { inVirtualTime(t, testStaleNodeRejects) }
+
+func testStaleNodeRejects(t *testing.T) {
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.RejectStale, c.MaxStaleness = true, time.Second })
 	r.revoke(0, "known", rescind.AckAll)
 	r.nats.Shutdown()
@@ -37,8 +38,9 @@ func TestStaleNodeRejects(t *testing.T) {
 }
 
 // With RefuseIsolated, a node that reaches no peer for ForgetAfter stops acknowledging.
-func TestIsolatedNodeRefuses(t *testing.T) {
-	t.Parallel()
+func TestIsolatedNodeRefuses(t *testing.T) { inVirtualTime(t, testIsolatedNodeRefuses) }
+
+func testIsolatedNodeRefuses(t *testing.T) {
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.ForgetAfter = time.Second })
 	r.revoke(0, "before", rescind.AckAll)
 	for _, n := range r.nodes {
@@ -58,8 +60,9 @@ func TestIsolatedNodeRefuses(t *testing.T) {
 
 // When a node runs from a copy of another's data directory, the older of the two stops, so that the stream stays
 // consistent.
-func TestClonedDataDirIsNoticed(t *testing.T) {
-	t.Parallel()
+func TestClonedDataDirIsNoticed(t *testing.T) { inVirtualTime(t, testClonedDataDirIsNoticed) }
+
+func testClonedDataDirIsNoticed(t *testing.T) {
 	r := newRig(t, 2, false, true)
 	r.revoke(0, "before", rescind.AckAll)
 	r.stop(0)
@@ -89,8 +92,9 @@ func TestClonedDataDirIsNoticed(t *testing.T) {
 
 // TestWipedNodeFillsItself: a node that lost its disk, and with it its
 // identity, gets everything from its peers.
-func TestWipedNodeFillsItself(t *testing.T) {
-	t.Parallel()
+func TestWipedNodeFillsItself(t *testing.T) { inVirtualTime(t, testWipedNodeFillsItself) }
+
+func testWipedNodeFillsItself(t *testing.T) {
 	r := newRig(t, 3, true, true)
 	for i := range 30 {
 		r.revoke(i%3, string(rune('a'+i)), rescind.AckAll)

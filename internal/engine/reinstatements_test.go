@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport/embedded"
 	"rescind/internal/recordfmt"
 	"rescind/internal/testing/fixtures"
 )
@@ -96,27 +95,21 @@ func TestReinstatementLastsOnlyIfItLiftsASuspension(t *testing.T) {
 func TestReinstatementWaitsForAMemberThatIsCutOff(t *testing.T) {
 	t.Parallel()
 	for name, members := range map[string][]string{"open": nil, "named": threeNames} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			server, err := embedded.Start(embedded.Config{Listen: freeAddr(t), Logger: quiet})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { server.Shutdown() })
+		runInVirtualTime(t, name, func(t *testing.T) {
 			var ahead atomic.Int64
-			r, wire := newWiredRig(t, 3, server.ClientURL(), func(c *Config) {
+			r := newRigWith(t, 3, false, true, func(c *Config) {
 				c.Members, c.Now = members, func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 			})
-			here, cutOff := r.nodes[0], r.nodes[1]
+			here, away := r.nodes[0], r.nodes[1]
 			lagBehindAll := (&liftKeeper{state: here.state}).lagBehindAll
 			fixtures.Eventually(t, "every member is heard", func() bool {
 				_, known := lagBehindAll()
 				return known
 			})
-			wire.Silence()
+			cutOff(away, true)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			_, err = cutOff.Suspend(ctx, rescind.Suspension{Issuer: iss, Subject: "banned"}, rescind.AckLocal)
+			_, err := away.Suspend(ctx, rescind.Suspension{Issuer: iss, Subject: "banned"}, rescind.AckLocal)
 			if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
 				t.Fatal(err)
 			}
@@ -133,7 +126,7 @@ func TestReinstatementWaitsForAMemberThatIsCutOff(t *testing.T) {
 				return held.ExpiresAt > here.state.nowMillis()
 			})
 			sweepIn(here, 0)
-			wire.Restore()
+			cutOff(away, false)
 			for _, n := range r.nodes {
 				awaitLastingLift(t, n, "banned")
 				sweepIn(n, 2*time.Hour)
@@ -149,7 +142,10 @@ func TestReinstatementWaitsForAMemberThatIsCutOff(t *testing.T) {
 }
 
 func TestReinstatementIsRenewedOnlyWhileNeeded(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testReinstatementIsRenewedOnlyWhileNeeded)
+}
+
+func testReinstatementIsRenewedOnlyWhileNeeded(t *testing.T) {
 	var ahead atomic.Int64
 	n := alone(t, func(c *Config) {
 		c.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
@@ -169,7 +165,10 @@ func TestReinstatementIsRenewedOnlyWhileNeeded(t *testing.T) {
 
 // The second reinstatement finds the first one only just overtaken by its suspension.
 func TestRepeatedReinstatementEndsNoLogin(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRepeatedReinstatementEndsNoLogin)
+}
+
+func testRepeatedReinstatementEndsNoLogin(t *testing.T) {
 	n := alone(t, func(*Config) {})
 	arrive := suspensionInTransit(t, n, "u")
 	reinstate(t, n, "u")
@@ -180,7 +179,10 @@ func TestRepeatedReinstatementEndsNoLogin(t *testing.T) {
 }
 
 func TestReinstatementsLeaveCapacityForLogouts(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testReinstatementsLeaveCapacityForLogouts)
+}
+
+func testReinstatementsLeaveCapacityForLogouts(t *testing.T) {
 	for name, ctx := range map[string]context.Context{
 		"client": t.Context(), "administrator": rescind.AsAdministrator(t.Context()),
 	} {

@@ -68,24 +68,22 @@ func TestARepeatWaitsUnlessAnEarlierCallHasWaitedForAsMuch(t *testing.T) {
 			return nil
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T) {
-				r := newDatabaseRig(t, 2)
-				r.add(withoutGossip)
-				rev := lastingLogoutOf("a", time.Now())
-				if err := write(r, rev); err != nil {
-					t.Fatal(err)
-				}
+		runInVirtualTime(t, name, func(t *testing.T) {
+			r := newDatabaseRig(t, 2)
+			r.add(withoutGossip)
+			rev := lastingLogoutOf("a", time.Now())
+			if err := write(r, rev); err != nil {
+				t.Fatal(err)
+			}
 
-				repeat := func() {
-					if err := revoke(t.Context(), r.nodes[0], rev, rescind.AckDefault); err != nil {
-						t.Error(err)
-					}
+			repeat := func() {
+				if err := revoke(t.Context(), r.nodes[0], rev, rescind.AckDefault); err != nil {
+					t.Error(err)
 				}
-				wantWait(t, "the first repeat", sqllog.FreshFor, repeat)
-				r.wantRefusedAtOnce(tokenOf("a"))
-				wantWait(t, "the second repeat", 0, repeat)
-			})
+			}
+			wantWait(t, "the first repeat", sqllog.FreshFor, repeat)
+			r.wantRefusedAtOnce(tokenOf("a"))
+			wantWait(t, "the second repeat", 0, repeat)
 		})
 	}
 }
@@ -143,22 +141,20 @@ func TestARepeatWaitsForTheOtherRecordsOfItsLogout(t *testing.T) {
 func TestARepeatIsUnconfirmedWhileTheOtherRecordsOfItsLogoutAre(t *testing.T) {
 	t.Parallel()
 	for store, change := range map[string]func(*Config){"memory": inMemory, "disk": func(*Config) {}} {
-		t.Run(store, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T) {
-				r := newRigWith(t, 2, true, false, change)
-				n := r.nodes[0]
-				before, main := lastingLogoutOf("before", time.Now()), lastingLogoutOf("main", time.Now())
-				must(n.Revoke(t.Context(), main, 1))
+		runInVirtualTime(t, store, func(t *testing.T) {
+			r := newRigWith(t, 2, true, false, change)
+			n := r.nodes[0]
+			before, main := lastingLogoutOf("before", time.Now()), lastingLogoutOf("main", time.Now())
+			must(n.Revoke(t.Context(), main, 1))
 
-				cutOff(r.nodes[1], true)
-				if _, err := nodeapi.Store(t.Context(), n, 1, main, before); !errors.Is(err, rescind.ErrUnconfirmed) {
-					t.Errorf("while the peer lacks a record: %v, want ErrUnconfirmed", err)
-				}
+			cutOff(r.nodes[1], true)
+			if _, err := nodeapi.Store(t.Context(), n, 1, main, before); !errors.Is(err, rescind.ErrUnconfirmed) {
+				t.Errorf("while the peer lacks a record: %v, want ErrUnconfirmed", err)
+			}
 
-				cutOff(r.nodes[1], false)
-				must(nodeapi.Store(t.Context(), n, 1, main, before))
-				r.wantRefusedAtOnce(tokenOf("before"))
-			})
+			cutOff(r.nodes[1], false)
+			must(nodeapi.Store(t.Context(), n, 1, main, before))
+			r.wantRefusedAtOnce(tokenOf("before"))
 		})
 	}
 }

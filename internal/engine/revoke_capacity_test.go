@@ -17,8 +17,9 @@ func revocationOf(scope rescind.Scope, issuer, id string) rescind.Revocation {
 
 // A full node still lets an operator revoke the key that was used to fill it, that key's issuer, or any session. It
 // also takes the records that other nodes have accepted.
-func TestAFullNodeTakesTheBrake(t *testing.T) {
-	t.Parallel()
+func TestAFullNodeTakesTheBrake(t *testing.T) { inVirtualTime(t, testAFullNodeTakesTheBrake) }
+
+func testAFullNodeTakesTheBrake(t *testing.T) {
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.MaxRevocations = 3 })
 	full := func(id string) {
 		t.Helper()
@@ -57,8 +58,9 @@ func TestAFullNodeTakesTheBrake(t *testing.T) {
 }
 
 // One issuer's tokens cannot fill the capacity that the other issuers need.
-func TestOneIssuerTakesItsShareOnly(t *testing.T) {
-	t.Parallel()
+func TestOneIssuerTakesItsShareOnly(t *testing.T) { inVirtualTime(t, testOneIssuerTakesItsShareOnly) }
+
+func testOneIssuerTakesItsShareOnly(t *testing.T) {
 	n := alone(t, func(c *Config) { c.MaxRevocations, c.IssuerShare = 10, 30 })
 	revoke := func(issuer, id string) error {
 		_, err := n.Revoke(t.Context(), revocationOf(rescind.ScopeSID, issuer, id), rescind.AckLocal)
@@ -106,8 +108,9 @@ func TestAShareIsGivenBack(t *testing.T) {
 
 // Revoking the same token or session again costs no write, and returns the first receipt if that has enough
 // acknowledgements.
-func TestTheSameAgainIsNoNewRecord(t *testing.T) {
-	t.Parallel()
+func TestTheSameAgainIsNoNewRecord(t *testing.T) { inVirtualTime(t, testTheSameAgainIsNoNewRecord) }
+
+func testTheSameAgainIsNoNewRecord(t *testing.T) {
 	r := newRig(t, 3, false, true)
 	n := r.nodes[0]
 	for _, rev := range []rescind.Revocation{
@@ -169,7 +172,10 @@ func TestRepeatsAreBounded(t *testing.T) {
 
 // A token's holder can repeat its logout with an ack that no cluster meets.
 func TestUnconfirmedRepeatsAreNotWrittenForEver(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testUnconfirmedRepeatsAreNotWrittenForEver)
+}
+
+func testUnconfirmedRepeatsAreNotWrittenForEver(t *testing.T) {
 	n := newRig(t, 2, false, true).nodes[0]
 	rev, versions := revocationOf(rescind.ScopeJTI, iss, "token"), map[string]bool{}
 	rev.ExpiresAt = time.Now().Add(time.Hour)

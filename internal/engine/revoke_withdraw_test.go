@@ -15,7 +15,10 @@ import (
 // An issuer has filled the nodes and is withdrawn. All its tokens are refused, and its capacity is free on every node,
 // including one that restarts with the records on its disk and one that joins later.
 func TestAWithdrawnIssuerFreesCapacity(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testAWithdrawnIssuerFreesCapacity)
+}
+
+func testAWithdrawnIssuerFreesCapacity(t *testing.T) {
 	const most, rogue = 40, "https://rogue.example"
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.MaxRevocations = most })
 	for i := range most {

@@ -177,7 +177,7 @@ func TestStoreCopiesTheListOfAReplicaBehindAFailingSeed(t *testing.T) {
 		"new": dns.RcodeServerFailure, "used": dns.RcodeRefused, "rolled back": dns.RcodeNameError,
 	} {
 		t.Run(past, func(t *testing.T) {
-			eachStore(t, func(t *testing.T, withoutKey func(string, ...string) Config) {
+			eachStoreOnSockets(t, func(t *testing.T, withoutKey func(string, ...string) Config) {
 				key := bytes.Repeat([]byte{7}, 32) // A seed name needs a key.
 				member := func(name string, seeds ...string) Config {
 					cfg := withoutKey(name, seeds...)
@@ -234,7 +234,7 @@ func TestSearchExpectsAHeartbeatOnlyJustAfterAnAnswer(t *testing.T) {
 
 // A replica answers at its address a moment before its first heartbeat arrives. This test prolongs that moment.
 func TestNewStoreWaitsForANodeThatAnswers(t *testing.T) {
-	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
+	eachStoreOnSockets(t, func(t *testing.T, member func(string, ...string) Config) {
 		mute, err := transport.NewMemberlist(transport.MemberlistConfig{
 			Cluster: rules.DefaultCluster, Name: "mute", Node: 1, Bind: "127.0.0.1:0", Handler: func(string, []byte) {},
 			Logger: quiet,
@@ -253,12 +253,8 @@ func TestUsedStoreStartsBesideADeadSeed(t *testing.T) {
 		fixtures.Eventually(t, "ready", a.life.isReady)
 		(&rig{t: t, nodes: []*Node{a}}).revoke(0, "logged out", rescind.AckLocal)
 		a.Close()
-		silent, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer silent.Close()
-		a = startNode(t, member("a", silent.Addr().String()))
+		silent, _ := silentSeed(t)
+		a = startNode(t, member("a", silent))
 		fixtures.Eventually(t, "ready", a.life.isReady)
 		wantVerdict(t, a, tokenOf("logged out"), rescind.Revoked)
 	})

@@ -2,199 +2,92 @@ package engine
 
 import (
 	"fmt"
-	"net"
 	"slices"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/network/delivery"
 	"rescind/internal/rules"
-	"rescind/internal/testing/fixtures"
-	"rescind/internal/testing/natstest"
-	"rescind/internal/testing/netfault"
 )
-
-// gossipProxy listens at a node's advertised address, and forwards UDP and TCP to the node.
-type gossipProxy struct {
-	tcp   *netfault.Link
-	udp   net.PacketConn
-	drops atomic.Bool
-}
-
-func newGossipProxy(t testing.TB, to string) *gossipProxy {
-	p := new(gossipProxy)
-	for p.udp == nil { // The port that is free for TCP may be taken for UDP.
-		p.tcp = natstest.NewLink(t, to)
-		p.udp, _ = net.ListenPacket("udp", p.tcp.Addr())
-	}
-	node, err := net.ResolveUDPAddr("udp", to)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var forwarding sync.WaitGroup
-	forwarding.Go(func() {
-		for buf := make([]byte, 64<<10); ; {
-			n, _, err := p.udp.ReadFrom(buf)
-			if err != nil {
-				return
-			}
-			if !p.drops.Load() {
-				_, _ = p.udp.WriteTo(buf[:n], node)
-			}
-		}
-	})
-	t.Cleanup(func() { p.udp.Close(); forwarding.Wait() })
-	return p
-}
-
-func (p *gossipProxy) drop()   { p.drops.Store(true); p.tcp.Silence() }
-func (p *gossipProxy) refuse() { p.udp.Close(); p.tcp.Break() }
-
-// standbyRig is three nodes with both transports, each of which can be made to fail. Node 0 makes the logouts.
-type standbyRig struct {
-	*rig
-	proxies []*gossipProxy
-	links   []*netfault.Link // to NATS
-	ack     rescind.Ack      // With this level, a logout waits for all nodes.
-	logouts int
-
-	toOrigin, toAll atomic.Int64 // These count the messages on NATS.
-}
-
-// newStandbyRig starts the nodes. natsDelay is the time that a message takes between a node and NATS.
-func newStandbyRig(t testing.TB, store func(*Config), natsDelay time.Duration) *standbyRig {
-	s := &standbyRig{ack: rescind.AckAll}
-	var url string
-	s.rig = newRigWith(t, 3, true, true, func(c *Config) {
-		if store(c); c.Memory != nil {
-			s.ack = rescind.AckDefault
-		}
-		url, c.Gossip.Bind = c.NATS.URL, freeAddr(t)
-		link, err := netfault.NewLink(netfault.Config{To: strings.TrimPrefix(url, "nats://"), Delay: natsDelay})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(link.Close)
-		proxy := newGossipProxy(t, c.Gossip.Bind)
-		c.Gossip.Advertise, c.NATS.URL = proxy.tcp.Addr(), "nats://"+link.Addr()
-		s.proxies, s.links = append(s.proxies, proxy), append(s.links, link)
-		c.Gossip.Join = []string{s.proxies[0].tcp.Addr()}
-	})
-	s.awaitOneList()
-	tap, err := nats.Connect(url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(tap.Close)
-	_, err = tap.Subscribe("rescind.>", func(m *nats.Msg) {
-		switch {
-		case strings.HasSuffix(m.Subject, delivery.Node(s.nodes[0].network.self).String()):
-			s.toOrigin.Add(1)
-		case strings.HasSuffix(m.Subject, ".all"):
-			s.toAll.Add(1)
-		}
-	})
-	if err != nil || tap.Flush() != nil {
-		t.Fatal("subscribe: ", err)
-	}
-	fixtures.Eventually(t, "ten logouts in a row need no message of their own on NATS", func() bool {
-		before := s.toOrigin.Load() + s.toAll.Load()
-		s.logOut(10, s.ack)
-		return tap.Flush() == nil && s.toOrigin.Load()+s.toAll.Load()-before < 5 // A few are heartbeats.
-	})
-	return s
-}
-
-// logOut makes n logouts, one after the other, and returns their durations in ascending order. Each must be enforced by
-// all nodes when it returns, unless the machine is so busy that a replica misses the deadline.
-func (s *standbyRig) logOut(n int, ack rescind.Ack) (took []time.Duration) {
-	s.t.Helper()
-	for range n {
-		s.logouts++
-		id, began := fmt.Sprint(s.logouts), time.Now()
-		s.revoke(0, id, ack)
-		took = append(took, time.Since(began))
-		for i, node := range s.nodes {
-			if node.Check(tokenOf(id)) != rescind.Revoked && s.nodes[0].counters.MissedDeadlines.Load() == 0 {
-				s.t.Fatalf("node %d accepts the token of logout %s", i, id)
-			}
-		}
-	}
-	slices.Sort(took)
-	return took
-}
-
-func each[T any](all []T, do func(T)) {
-	for _, one := range all {
-		do(one)
-	}
-}
-
-var transportFaults = []struct {
-	name       string
-	inject     func(*standbyRig)
-	acksByNATS bool
-}{
-	{"gossip drops", func(s *standbyRig) { each(s.proxies, (*gossipProxy).drop) }, true},
-	{"gossip refuses", func(s *standbyRig) { each(s.proxies, (*gossipProxy).refuse) }, true},
-	{"gossip to the origin drops", func(s *standbyRig) { s.proxies[0].drop() }, true},
-	{"gossip to one peer drops", func(s *standbyRig) { s.proxies[2].drop() }, true},
-	{"NATS drops", func(s *standbyRig) { each(s.links, (*netfault.Link).Silence) }, false},
-	{"NATS refuses", func(s *standbyRig) { each(s.links, (*netfault.Link).Break) }, false},
-}
-
-var standbyStores = map[string]func(*Config){"memory": inMemory, "disk": func(*Config) {}}
 
 // Heartbeats and repair would hide a missing repeat or acknowledgement, at the cost of up to 250 ms. The test therefore
 // counts the messages that did the work.
 func TestEachTransportCoversTheOther(t *testing.T) {
 	t.Parallel()
-	const logouts = 10
-	for store, change := range standbyStores {
-		for _, fault := range transportFaults {
-			t.Run(store+"/"+fault.name, func(t *testing.T) {
-				t.Parallel()
-				// With the delay, a node acknowledges a batch over gossip before the batch's copy arrives over NATS.
-				s := newStandbyRig(t, change, 2*time.Millisecond)
-				fault.inject(s)
-				for _, ack := range []rescind.Ack{s.ack, 2} { // In memory, a logout with an ack level is not repeated.
-					acks, repairs := s.toOrigin.Load(), s.nodes[2].counters.Repairs.Load()
-					s.logOut(logouts, ack)
-					if n := s.nodes[2].counters.Repairs.Load() - repairs; n > logouts/2 {
-						t.Errorf("ack %v: %d of %d logouts needed a repair", ack, n, logouts)
+	deafenGossip := func(nodes ...int) func(*rig) {
+		return func(r *rig) {
+			for _, i := range nodes {
+				withVirtualNet(func() { r.nodes[i].network.memberlist.(*virtualGossip).isDeaf = true })
+			}
+		}
+	}
+	deafenNATS := func(r *rig) {
+		for _, n := range r.nodes {
+			withVirtualNet(func() { n.network.nats.(*virtualNATS).isDeaf = true })
+		}
+	}
+	for store, c := range map[string]struct {
+		change     func(*Config)
+		waitForAll rescind.Ack
+	}{
+		"memory": {change: inMemory, waitForAll: rescind.AckDefault},
+		"disk":   {change: func(*Config) {}, waitForAll: rescind.AckAll},
+	} {
+		for name, fault := range map[string]struct {
+			inject     func(*rig)
+			acksByNATS bool
+		}{
+			"gossip drops":               {inject: deafenGossip(0, 1, 2), acksByNATS: true},
+			"gossip to the origin drops": {inject: deafenGossip(0), acksByNATS: true},
+			"gossip to one peer drops":   {inject: deafenGossip(2), acksByNATS: true},
+			"NATS drops":                 {inject: deafenNATS},
+			"NATS refuses":               {inject: func(r *rig) { r.nats.Shutdown() }},
+		} {
+			runInVirtualTime(t, store+"/"+name, func(t *testing.T) {
+				r := newRigWith(t, 3, true, true, c.change)
+				r.awaitOneList()
+				// A node acknowledges a batch over gossip before the batch's copy arrives over NATS.
+				for _, n := range r.nodes {
+					withVirtualNet(func() { n.network.nats.(*virtualNATS).latency = 4 * time.Millisecond })
+				}
+				time.Sleep(time.Second)
+				if _, acks := r.logOutTen("healthy", c.waitForAll); acks >= 5 {
+					t.Errorf("without a fault, NATS carried %d messages to the origin", acks)
+				}
+
+				fault.inject(r)
+				for _, ack := range []rescind.Ack{c.waitForAll, 2} { // In memory, a logout with an ack level is not repeated.
+					repairs, acks := r.logOutTen(fmt.Sprint("ack ", ack), ack)
+					if repairs > 5 {
+						t.Errorf("ack %v: %d of ten logouts needed a repair", ack, repairs)
 					}
-					fixtures.Eventually(t, "NATS carries the acknowledgements", func() bool {
-						return !fault.acksByNATS || s.toOrigin.Load()-acks > logouts/2
-					})
+					if fault.acksByNATS && acks <= 5 {
+						t.Errorf("ack %v: NATS carried %d acknowledgements of ten logouts", ack, acks)
+					}
 				}
 			})
 		}
 	}
 }
 
-// BenchmarkTransportFault reports by how much a fault delays logouts, from the moment at which it begins:
-//
-//	go test ./internal/engine -run '^$' -bench TransportFault -benchtime 200x
-func BenchmarkTransportFault(b *testing.B) {
-	for _, fault := range transportFaults {
-		b.Run(fault.name, func(b *testing.B) {
-			s := newStandbyRig(b, inMemory, 0)
-			healthy := s.logOut(b.N, s.ack)[b.N/2]
-			fault.inject(s)
-			b.ResetTimer()
-			took := s.logOut(b.N, s.ack)
-			b.ReportMetric((took[b.N/2]-healthy).Seconds()*1000, "ms-more-p50")
-			b.ReportMetric((took[b.N-1]-healthy).Seconds()*1000, "ms-more-max")
-			b.ReportMetric(float64(took[b.N/2])/float64(healthy), "times-healthy")
-		})
+// logOutTen makes ten logouts at node 0, each of which all nodes must enforce when it returns. It returns how many
+// repairs node 2 needed, and how many messages NATS carried to node 0 alone.
+func (r *rig) logOutTen(prefix string, ack rescind.Ack) (repairs, natsUnicasts int) {
+	r.t.Helper()
+	count := func() (repairs, unicasts int) {
+		withVirtualNet(func() { unicasts = r.nodes[0].network.nats.(*virtualNATS).unicasts })
+		return int(r.nodes[2].counters.Repairs.Load()), unicasts
 	}
+
+	repairsBefore, unicastsBefore := count()
+	for i := range 10 {
+		id := fmt.Sprint(prefix, " ", i)
+		r.revoke(0, id, ack)
+		r.wantRefusedAtOnce(tokenOf(id))
+	}
+	repairs, natsUnicasts = count()
+	return repairs - repairsBefore, natsUnicasts - unicastsBefore
 }
 
 func TestAnAcknowledgementFollowsItsBatchOntoNATS(t *testing.T) {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -41,7 +40,7 @@ func TestUsedStoreKeepsItsSessionsWhenTheMembersInMemoryStop(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
 		s := newUsedStore(t, member("a"))
 		cfg := member("a", s.replica.GossipAddr())
-		cfg.JoinTimeout = 15 * time.Second // On a busy machine, the node must not give up before it meets the replica.
+		cfg.JoinTimeout = 15 * time.Second // The node must not give up before it meets the replica.
 		a := startNode(t, cfg)
 		staysUnready(t, "other services, stop them, and make them followers", a)
 
@@ -114,30 +113,39 @@ func TestRunningStoreWarnsOfALaterStartTime(t *testing.T) {
 }
 
 func TestLogoutAtAStoreWaitsForMembersInMemory(t *testing.T) {
-	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
-		a := startNode(t, member("a"))
-		fixtures.Eventually(t, "ready", a.life.isReady)
-		replica := openReplica(t, Config{Name: "replica", Gossip: joining(a.GossipAddr())})
-		fixtures.Eventually(t, "the store knows the replica", func() bool {
-			return slices.ContainsFunc(a.state.members(), func(m gossip.Member) bool { return m.Synced })
-		})
+	t.Parallel()
+	for store, start := range map[string]func(*testing.T) *Node{
+		"disk": func(t *testing.T) *Node { return startNode(t, diskMembers(t)("a")) },
+		"database": func(t *testing.T) *Node {
+			seedsItself := func(c *Config) {
+				address := freeAddr(t)
+				c.Gossip = &Gossip{Bind: address, Join: []string{address}}
+			}
+			return newDatabaseRig(t, 0).add(seedsItself)
+		},
+	} {
+		runInVirtualTime(t, store, func(t *testing.T) {
+			a := start(t)
+			fixtures.Eventually(t, "ready", a.life.isReady)
+			replica := openReplica(t, Config{Name: "replica", Key: a.cfg.Key, Gossip: joining(a.GossipAddr())})
+			fixtures.Eventually(t, "the store knows the replica", func() bool {
+				return slices.ContainsFunc(a.state.members(), func(m gossip.Member) bool { return m.Synced })
+			})
 
-		for i := range 20 {
-			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(i)}
-			receipt, err := a.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckDefault)
-			if errors.Is(err, rescind.ErrUnavailable) {
-				t.Skip("the machine is so busy that the store has not answered")
+			r := &rig{t: t, nodes: []*Node{a, replica}}
+			for i := range 20 {
+				if receipt := r.revoke(0, fmt.Sprint(i), rescind.AckDefault); len(receipt.Missing) > 0 {
+					t.Fatalf("the logout did not wait for %v", receipt.Missing)
+				}
+				wantVerdict(t, replica, tokenOf(fmt.Sprint(i)), rescind.Revoked)
 			}
-			if err != nil {
-				t.Fatal(err)
+
+			cutOff(replica, true)
+			began := time.Now()
+			receipt := r.revoke(0, "cut off", rescind.AckDefault)
+			if took := time.Since(began); took < gossip.UrgentFor || !slices.Equal(receipt.Missing, []string{"replica"}) {
+				t.Errorf("with the replica cut off, a logout took %v and lists %v as missing", took, receipt.Missing)
 			}
-			if a.Status().Counters.MissedDeadlines > 0 {
-				t.Skip("the machine is so busy that the replica has missed the deadline")
-			}
-			if len(receipt.Missing) > 0 {
-				t.Fatalf("the logout did not wait for %v", receipt.Missing)
-			}
-			wantVerdict(t, replica, tokenOf(fmt.Sprint(i)), rescind.Revoked)
-		}
-	})
+		})
+	}
 }

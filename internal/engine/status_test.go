@@ -72,8 +72,9 @@ func TestGapsAreTimed(t *testing.T) {
 	}
 }
 
-func TestRefusedAndWhy(t *testing.T) {
-	t.Parallel()
+func TestRefusedAndWhy(t *testing.T) { inVirtualTime(t, testRefusedAndWhy) }
+
+func testRefusedAndWhy(t *testing.T) {
 	n := alone(t, func(c *Config) { c.MaxRevocations = 2 })
 	revoke := func(id string) {
 		n.Revoke(t.Context(), rescind.Revocation{

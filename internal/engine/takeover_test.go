@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -73,8 +72,9 @@ func startNode(t *testing.T, cfg Config) *Node {
 	return n
 }
 
-func TestBackupCarriesTheStartTime(t *testing.T) {
-	t.Parallel()
+func TestBackupCarriesTheStartTime(t *testing.T) { inVirtualTime(t, testBackupCarriesTheStartTime) }
+
+func testBackupCarriesTheStartTime(t *testing.T) {
 	old := openReplica(t, Config{Issuers: []string{iss}})
 	h := makeHistory(t, old)
 	var backup bytes.Buffer
@@ -96,28 +96,55 @@ func TestBackupCarriesTheStartTime(t *testing.T) {
 	h.check(t, startNode(t, disk))
 }
 
-// eachStore runs test with a function that configures a member with a store, which joins the given seeds.
-func eachStore(t *testing.T, test func(t *testing.T, member func(name string, seeds ...string) Config)) {
+// storeTest gets a function that configures a member with a store, which joins the given seeds.
+type storeTest = func(t *testing.T, member func(name string, seeds ...string) Config)
+
+// eachStore runs test with disks in virtual time, and with a real JetStream server.
+func eachStore(t *testing.T, test storeTest) {
 	t.Parallel()
-	for _, store := range []string{"disk", "jetstream"} {
-		t.Run(store, func(t *testing.T) {
-			t.Parallel()
-			dir := t.TempDir()
-			server, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", StoreDir: t.TempDir(), Logger: quiet})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(server.Shutdown)
-			test(t, func(name string, seeds ...string) Config {
-				cfg := Config{Name: name, Gossip: joining(seeds...), JoinTimeout: 100 * time.Millisecond}
-				if store == "disk" {
-					cfg.DataDir = filepath.Join(dir, name)
-				} else {
-					cfg.NATS, cfg.SharedLog = &NATS{URL: server.ClientURL()}, &SharedLog{}
-				}
-				return cfg
-			})
-		})
+	runInVirtualTime(t, "disk", func(t *testing.T) { test(t, diskMembers(t)) })
+	t.Run("jetstream", func(t *testing.T) {
+		t.Parallel()
+		test(t, jetStreamMembers(t))
+	})
+}
+
+// eachStoreOnSockets is like eachStore, for a test that needs DNS or the real memberlist.
+func eachStoreOnSockets(t *testing.T, test storeTest) {
+	t.Parallel()
+	t.Run("disk", func(t *testing.T) {
+		t.Parallel()
+		test(t, diskMembers(t))
+	})
+	t.Run("jetstream", func(t *testing.T) {
+		t.Parallel()
+		test(t, jetStreamMembers(t))
+	})
+}
+
+func storeMember(name string, seeds []string) Config {
+	return Config{Name: name, Gossip: joining(seeds...), JoinTimeout: 100 * time.Millisecond}
+}
+
+func diskMembers(t *testing.T) func(string, ...string) Config {
+	dir := t.TempDir()
+	return func(name string, seeds ...string) Config {
+		cfg := storeMember(name, seeds)
+		cfg.DataDir = filepath.Join(dir, name)
+		return cfg
+	}
+}
+
+func jetStreamMembers(t *testing.T) func(string, ...string) Config {
+	server, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", StoreDir: t.TempDir(), Logger: quiet})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(server.Shutdown)
+	return func(name string, seeds ...string) Config {
+		cfg := storeMember(name, seeds)
+		cfg.NATS, cfg.SharedLog = &NATS{URL: server.ClientURL()}, &SharedLog{}
+		return cfg
 	}
 }
 
@@ -244,18 +271,14 @@ func (c *warningCounter) Write(line []byte) (int, error) {
 
 func TestNewStoresWaitWhileASeedFails(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
-		silent, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer silent.Close()
+		silent, closeSeed := silentSeed(t)
 		var warnings warningCounter
-		cfg := member("a", silent.Addr().String())
+		cfg := member("a", silent)
 		cfg.Logger = slog.New(slog.NewTextHandler(&warnings, nil))
 		a := startNode(t, cfg)
-		b := startNode(t, member("b", silent.Addr().String(), a.GossipAddr()))
-		staysUnready(t, "may be running: "+silent.Addr().String(), a, b)
-		silent.Close()
+		b := startNode(t, member("b", silent, a.GossipAddr()))
+		staysUnready(t, "may be running: "+silent, a, b)
+		closeSeed()
 		fixtures.Eventually(t, "ready", func() bool { return a.life.isReady() && b.life.isReady() })
 		if a.Close(); warnings.Load() != 1 {
 			t.Errorf("got %d warnings about the empty store, want 1", warnings.Load())
@@ -293,8 +316,9 @@ func TestNamedMembersNameTheOrderThatWorks(t *testing.T) {
 	})
 }
 
-func TestMemoryIsNoDisk(t *testing.T) {
-	t.Parallel()
+func TestMemoryIsNoDisk(t *testing.T) { inVirtualTime(t, testMemoryIsNoDisk) }
+
+func testMemoryIsNoDisk(t *testing.T) {
 	replica := openReplica(t, Config{Name: "replica", Gossip: joining()})
 	a := startNode(t, Config{Name: "a", DataDir: t.TempDir(), Gossip: joining(replica.GossipAddr())})
 	fixtures.Eventually(t, "ready", a.life.isReady)

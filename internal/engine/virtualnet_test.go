@@ -62,8 +62,10 @@ type virtualPort struct {
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 
-	status delivery.Status // Only the counters are kept here.
-	isCut  bool            // Every message to or from the port is lost; see cutOff.
+	status  delivery.Status // Only the counters are kept here.
+	isCut   bool            // Every message to or from the port is lost; see cutOff.
+	isDeaf  bool            // Every message to the port is lost.
+	latency time.Duration   // A message to the port takes this long.
 }
 
 type virtualMessage struct {
@@ -73,7 +75,7 @@ type virtualMessage struct {
 }
 
 func (p *virtualPort) open(e Endpoint) {
-	p.Endpoint = e
+	p.Endpoint, p.latency = e, virtualLatency
 	p.arrivals = make(chan virtualMessage, 4096)
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.running.Go(p.deliver)
@@ -92,16 +94,16 @@ func (p *virtualPort) deliver() {
 	}
 }
 
-// sendTo loses the message if either port is cut off, or the receiver's queue is full. The caller holds the mutex.
+// sendTo loses the message if a port has a fault, or the receiver's queue is full. The caller holds the mutex.
 func (p *virtualPort) sendTo(to *virtualPort, via string, msg []byte) {
 	p.status.Sent++
 	p.status.SentBytes += uint64(len(msg))
-	if p.isCut || to.isCut {
+	if p.isCut || to.isCut || to.isDeaf {
 		return
 	}
 
 	select {
-	case to.arrivals <- virtualMessage{via: via, bytes: bytes.Clone(msg), due: time.Now().Add(virtualLatency)}:
+	case to.arrivals <- virtualMessage{via: via, bytes: bytes.Clone(msg), due: time.Now().Add(to.latency)}:
 		to.status.Received++
 		to.status.ReceivedBytes += uint64(len(msg))
 	default:
@@ -156,7 +158,12 @@ func (g *virtualGossip) keepJoined() {
 		for _, seed := range g.seeds {
 			err = errors.Join(err, g.Contact(g.ctx, seed))
 		}
-		withVirtualNet(func() { g.hasTriedSeeds, g.foundNoMember = true, err == nil && len(g.live()) == 0 })
+		withVirtualNet(func() {
+			g.hasTriedSeeds, g.foundNoMember = true, err == nil && len(g.live()) == 0
+			if err != nil {
+				g.status.LastError = err.Error()
+			}
+		})
 	}
 }
 
@@ -177,6 +184,8 @@ func (g *virtualGossip) Contact(ctx context.Context, address string) error {
 		return context.DeadlineExceeded
 	case !g.sharesKeyWith(other):
 		g.otherKeyAt, g.status.ForeignAt, other.status.ForeignAt = time.Now(), time.Now(), time.Now()
+		g.status.Foreign++
+		other.status.Foreign++
 		return errors.New("the seed has another key")
 	}
 
@@ -363,9 +372,11 @@ func originAt(address string) (origin gossip.Origin) {
 	return origin
 }
 
-// Close announces that the member leaves. The messages that it has sent still arrive.
-func (g *virtualGossip) Close(context.Context) error {
+// Close announces that the member leaves, which takes a round of gossip. The messages that it has sent still arrive.
+func (g *virtualGossip) Close(ctx context.Context) error {
+	var hasPeers bool
 	withVirtualNet(func() {
+		hasPeers = len(g.live()) > 0
 		g.stop()
 		if virtualNet.gossip[g.address] == g {
 			delete(virtualNet.gossip, g.address)
@@ -376,6 +387,9 @@ func (g *virtualGossip) Close(context.Context) error {
 		clear(g.peers)
 	})
 	g.running.Wait()
+	if hasPeers {
+		retry.Pause(ctx, epidemicDelay)
+	}
 	return nil
 }
 
@@ -420,6 +434,7 @@ type virtualNATS struct {
 	server      *virtualNATSServer // The pointer is nil while the client is disconnected.
 	serverID    uint32
 	connectedAt time.Time
+	unicasts    int // This many messages were addressed to this client alone.
 }
 
 func openVirtualNATS(e Endpoint, url string, _ *NATS) (NATSClient, error) {
@@ -459,6 +474,9 @@ func (c *virtualNATS) Send(to delivery.Node, msg []byte) bool {
 		isAddressed := to == 0 || other.Node == to
 		if other != c && other.Cluster == c.Cluster && isAddressed {
 			c.sendTo(&other.virtualPort, c.Name(), msg)
+			if to != 0 {
+				other.unicasts++
+			}
 		}
 	}
 	return true

@@ -60,7 +60,10 @@ func TestVersionOfAForgottenOrigin(t *testing.T) {
 
 // A fleet in memory slows its heartbeats, and must speed them up if its staleness bound is to advance within the wait.
 func TestOnlyAnUnknownOriginHurriesTheHeartbeats(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testOnlyAnUnknownOriginHurriesTheHeartbeats)
+}
+
+func testOnlyAnUnknownOriginHurriesTheHeartbeats(t *testing.T) {
 	r := newReplicas(t, 2, true, false)
 	n := r.nodes[0]
 	known := r.revoke(1, "known", rescind.AckAll).Version

@@ -61,8 +61,9 @@ func TestWatchTokenByEveryScope(t *testing.T) {
 	}
 }
 
-func TestWatchTokenStop(t *testing.T) {
-	t.Parallel()
+func TestWatchTokenStop(t *testing.T) { inVirtualTime(t, testWatchTokenStop) }
+
+func testWatchTokenStop(t *testing.T) {
 	r := newRig(t, 1, false, false)
 	n := r.nodes[0]
 	stop := n.WatchToken(watched("a"), func() { t.Error("told after the end") })

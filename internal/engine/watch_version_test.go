@@ -15,7 +15,7 @@ import (
 func TestReadYourRevocation(t *testing.T) {
 	t.Parallel()
 	eachMode(t, func(t *testing.T, gossip, nats bool) {
-		r := newRigWith(t, 3, gossip, nats, func(c *Config) { c.VersionWait = deadline })
+		r := newRigWith(t, 3, gossip, nats, func(c *Config) { c.VersionWait = time.Second })
 		for i := range 100 {
 			id := fmt.Sprint("token-", i)
 			receipt := r.revoke(i%3, id, rescind.AckLocal)
@@ -33,9 +33,10 @@ func TestReadYourRevocation(t *testing.T) {
 
 // An earlier receipt's version is still held after its origin and its reader have restarted, even by a node that has
 // lost its disk.
-func TestVersionsOutliveRestarts(t *testing.T) {
-	t.Parallel()
-	r := newRigWith(t, 2, true, false, func(c *Config) { c.VersionWait = deadline })
+func TestVersionsOutliveRestarts(t *testing.T) { inVirtualTime(t, testVersionsOutliveRestarts) }
+
+func testVersionsOutliveRestarts(t *testing.T) {
+	r := newRigWith(t, 2, true, false, func(c *Config) { c.VersionWait = time.Second })
 	before := r.revoke(0, "before", rescind.AckAll).Version
 	for i := range r.nodes {
 		r.stop(i)
@@ -57,8 +58,9 @@ func TestVersionsOutliveRestarts(t *testing.T) {
 	}
 }
 
-func TestCheckWithin(t *testing.T) {
-	t.Parallel()
+func TestCheckWithin(t *testing.T) { inVirtualTime(t, testCheckWithin) }
+
+func testCheckWithin(t *testing.T) {
 	r := newRig(t, 2, false, true)
 	r.revoke(0, "known", rescind.AckAll)
 	n := r.nodes[1]
@@ -90,7 +92,10 @@ func TestCheckWithin(t *testing.T) {
 
 // TestUnknownStalenessMeetsNoBound: however generous.
 func TestUnknownStalenessMeetsNoBound(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testUnknownStalenessMeetsNoBound)
+}
+
+func testUnknownStalenessMeetsNoBound(t *testing.T) {
 	n, err := Start(Config{
 		Name: "lonely", DataDir: usedDataDir(t), Logger: quiet, JoinTimeout: 50 * time.Millisecond,
 		Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{"127.0.0.1:1"}},
