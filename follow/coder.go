@@ -131,7 +131,7 @@ func (f *Echo) code(c *coder) {
 	c.instant(&f.Lapsing)
 	each(c, &f.Path, maxPath, 1, c.number)
 	each(c, &f.Members, maxNames, 1, c.text)
-	c.lastFlag(&f.Counters)
+	c.lastFlag(&f.Counters, &f.LogoutsOnly)
 }
 
 func (f *Write) code(c *coder) {

@@ -11,6 +11,9 @@ import (
 // counterVersion is the first version whose followers read counters.
 const counterVersion = 6
 
+// logoutsOnlyVersion is the first version whose followers read Told.LogoutsOnly.
+const logoutsOnlyVersion = 9
+
 // oldChildren holds a deadline. Until then, the feed assumes that a direct or indirect follower cannot read counters.
 type oldChildren struct {
 	mu    sync.Mutex
@@ -37,10 +40,26 @@ func (f *Feed) HasOldFollowers(now time.Time) bool {
 // meaningful once Step has processed the child's Hello.
 func (p *Parent) ServesOldFollower() bool { return p.child.Newest < counterVersion || p.oldBelow }
 
-// lastFlag codes a flag at the end of a frame. It omits false, which keeps the frame readable for earlier versions.
-func (c *coder) lastFlag(v *bool) {
-	if c.writes && *v || !c.writes && c.in.Len() > 0 {
-		c.flag(v)
-		c.in.FailIf(!*v)
+// lastFlag codes flags at the end of a frame, as the bits of one number. It omits the number if all flags are false,
+// which keeps the frame readable for earlier versions.
+func (c *coder) lastFlag(flags ...*bool) {
+	var bits uint64
+	for i, flag := range flags {
+		if *flag {
+			bits |= 1 << i
+		}
+	}
+	isOmitted := (c.writes && bits == 0) || (!c.writes && c.in.Len() == 0)
+	if isOmitted {
+		return
+	}
+
+	c.number(&bits)
+	if c.writes {
+		return
+	}
+	c.in.FailIf(bits == 0 || bits>>len(flags) != 0)
+	for i, flag := range flags {
+		*flag = bits&(1<<i) != 0
 	}
 }

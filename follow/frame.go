@@ -12,7 +12,7 @@ import (
 // stay supported because followers are upgraded independently of the members. Version 2 added Report, Compare, Sums
 // and Shard. Version 3 added Cluster, Inquiry and Offer. Version 4 added LegacyKey. Version 5 added Outdated.
 // Version 6 added Probe.OldBelow and Told.Counters. Version 7 allows rescind.Narrowed in a Write.
-// Version 8 added leases. Version 9 added their acknowledgements.
+// Version 8 added leases. Version 9 added their acknowledgements, and Told.LogoutsOnly.
 const (
 	Version       = 9
 	OldestVersion = 1
@@ -109,6 +109,9 @@ type Told struct {
 	Members []string       // names of the members
 
 	Counters bool // every member and follower of the cluster reads a rescind.Counter
+
+	// LogoutsOnly says that this node, or one between it and the member, accepts only logouts from its followers.
+	LogoutsOnly bool
 }
 
 // Echo answers a Probe. It is sent after all records that its Bound covers.

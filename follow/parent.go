@@ -202,6 +202,7 @@ func (p *Parent) afterGreeting(now time.Duration) (f Frame, again time.Duration,
 	if p.probe != nil && p.echo == nil {
 		p.echo, p.probe = &Echo{N: p.probe.N, Told: p.feed.currentReport()}, nil
 		p.echo.Counters = p.echo.Counters && !p.ServesOldFollower()
+		p.echo.LogoutsOnly = p.echo.LogoutsOnly && p.child.Newest >= logoutsOnlyVersion
 		p.grantor.omitKnownMembers(p.echo)
 		p.feed.mu.Lock()
 		// Read the position after the bound, so that all records covered by the bound precede it.

@@ -169,6 +169,7 @@ func (n *Node) currentReport() follow.Told {
 	report.Bound, report.Known = s.proof.Staleness(n.now())
 	report.Known = report.Known && s.answers()
 	report.Counters = report.Counters && !n.feed.HasOldFollowers(time.Now())
+	report.LogoutsOnly = report.LogoutsOnly || n.cfg.Limits.LogoutsOnly
 	return report
 }
 

@@ -33,7 +33,7 @@ type pendingWrite struct {
 	invalid  bool // a member has rejected the record as invalid
 	done     bool // removed from the outbox
 
-	isForbidden bool // The parent accepts no writes, so only another call sends the record again.
+	isForbidden bool // The parent accepts no such write, so only another call sends the record again.
 
 	refusals int
 	retryAt  time.Duration // on the steady clock
@@ -171,8 +171,8 @@ func (o *outbox) refused(p *pendingWrite, err error, now time.Duration) {
 	}
 }
 
-// forbidsWrites reports whether err comes from a parent with follow.writes set to refuse. That refusal has no code of
-// its own, but every release names the setting in this way.
+// forbidsWrites reports whether err comes from a parent whose follow.writes forbids the write. That refusal has no code
+// of its own, but every release names the setting in this way.
 func forbidsWrites(err error) bool { return strings.Contains(err.Error(), "(follow.writes)") }
 
 func (o *outbox) setForbidden(p *pendingWrite, isForbidden bool) {

@@ -29,6 +29,9 @@ const memberWait = 5 * time.Second
 // as long as the process runs, unless the parent refuses all writes (follow.writes). Once 65,536 revocations are
 // pending, further ones have no effect and fail with rescind.ErrUnavailable.
 //
+// The revocation of a client, a key or an issuer needs a node that is ready. It fails without any effect if the parent
+// accepts only logouts; see stream.Limits.
+//
 // Calling Revoke again is always safe, and repeats the work.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	receipt, err := n.revoke(ctx, rev, ack)
@@ -51,6 +54,11 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
+	if !n.replica.IsLogout(record, n.now().Wall) {
+		if err := n.checkMayExceedLogout(ctx); err != nil {
+			return rescind.Receipt{}, err
+		}
+	}
 	if rules.IsRotation(ctx) && !n.replica.AdmitsRotation(record, n.FreeCapacity()) {
 		return rescind.Receipt{}, replica.ErrRotationShare
 	}
@@ -62,6 +70,27 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 		n.feed.Append(record)
 	}
 	return receipt, err
+}
+
+// checkMayExceedLogout returns an error if the parent has last stated that it accepts only logouts. The node must know
+// that before it applies a record, because it cannot take one back. A node that is starting waits for the statement.
+func (n *Node) checkMayExceedLogout(ctx context.Context) error {
+	ctx, cancel, _ := bounded(ctx)
+	defer cancel()
+	select {
+	case <-n.readyCh:
+	case <-ctx.Done():
+	case <-n.alive.Done():
+	}
+
+	switch s := n.linkState.Load(); {
+	case s.report.LogoutsOnly:
+		return replica.ErrLogoutsOnly
+	case !s.ready:
+		return fmt.Errorf("%w: no parent has stated yet whether followers may revoke a client, a key or an issuer%s",
+			rescind.ErrNotReady, n.why())
+	}
+	return nil
 }
 
 // write sends q to a member and waits for the receipt. For apply, see writes.add.
@@ -185,7 +214,7 @@ func bounded(ctx context.Context) (context.Context, context.CancelFunc, time.Dur
 		deadline = time.Now().Add(memberWait)
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
-	return ctx, cancel, time.Until(deadline)
+	return ctx, cancel, min(time.Until(deadline), rescind.MaxLifetimeLimit) // Callers compute with the duration.
 }
 
 // membersShare returns how much of the caller's remaining time a member may take. The rest lets the member's answer
@@ -214,12 +243,18 @@ func (n *Node) ask(ctx context.Context, q *request, apply func()) (*follow.Recei
 type relayForwarder struct{ n *Node }
 
 func (f relayForwarder) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
+	if f.n.cfg.Limits.LogoutsOnly && !f.n.replica.IsLogout(w.Record, f.n.now().Wall) {
+		return follow.Outcome(replica.ErrLogoutsOnly)
+	}
 	up := *w
 	up.Ack = f.n.replica.Ack(w.Ack)
 	return follow.ReceiptOf(f.n.write(ctx, &request{write: &up}, nil))
 }
 
 func (f relayForwarder) Use(ctx context.Context, u *follow.Use) *follow.Receipt {
+	if f.n.cfg.Limits.LogoutsOnly && !f.n.replica.IsPlainUse(u.Digests, u.Session) {
+		return follow.Outcome(replica.ErrLogoutsOnly)
+	}
 	up := *u
 	r, err := f.n.use(ctx, &up)
 	if err != nil {

@@ -2,7 +2,6 @@ package stream
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"crypto/tls"
@@ -11,11 +10,9 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"strings"
 	"time"
 
 	"rescind/internal/keys"
-	"rescind/internal/userfile"
 )
 
 // These prefixes start the text form of a key, so that people and secret scanners can recognise it.
@@ -35,13 +32,17 @@ type Keys struct {
 
 	// also holds the other keys that a parent accepts during a rotation of the cluster key.
 	also []Keys
+
+	// isOutgoing says that the next step of the rotation retires the key in also. Only DeriveKeys knows that.
+	isOutgoing bool
 }
 
 // DeriveKeys returns the keys of a cluster, for followers, relays and members. key is
 // cluster.Config.Key.
 func DeriveKeys(key []byte, cluster string) Keys {
 	var all []Keys
-	for _, secret := range keys.RingOf(key).Accepted() {
+	ring := keys.RingOf(key)
+	for _, secret := range ring.Accepted() {
 		own := keys.Derive(secret, "feed parent of "+cluster)
 		all = append(all, Keys{
 			Digests: keys.OfDigests(key, cluster),
@@ -51,6 +52,7 @@ func DeriveKeys(key []byte, cluster string) Keys {
 		})
 	}
 	all[0].also = all[1:]
+	all[0].isOutgoing = ring.Due() == "retire"
 	return all[0]
 }
 
@@ -80,40 +82,6 @@ func (k Keys) ReaderTokens() (tokens []string) {
 		tokens = append(tokens, base64.RawURLEncoding.EncodeToString(token[:]))
 	}
 	return tokens
-}
-
-// ParseKeys parses the output of FollowerText or RelayText. Errors never quote the input.
-func ParseKeys(text string) (Keys, error) {
-	text = userfile.Value(text)
-	first, second, two := strings.Cut(text, "\n"+relayPrefix)
-	if !two || strings.TrimSpace(first) == "" {
-		return parseKey(text)
-	}
-	k, err := parseKey(first)
-	other, otherErr := parseKey(relayPrefix + second)
-	k.also = []Keys{other}
-	return k, cmp.Or(err, otherErr)
-}
-
-func parseKey(text string) (Keys, error) {
-	text = strings.TrimSpace(text)
-	encoded, relay := strings.CutPrefix(text, relayPrefix)
-	if !relay {
-		var follower bool
-		if encoded, follower = strings.CutPrefix(text, followerPrefix); !follower {
-			return Keys{}, errors.New("this is not a follower key; 'rescind keys follower' derives one from the cluster key")
-		}
-	}
-	b, err := base64.StdEncoding.Strict().DecodeString(encoded)
-	if err != nil || len(b) != 96 {
-		return Keys{}, errors.New("this follower's key is damaged or cut off; 'rescind keys follower' prints it again")
-	}
-	k := Keys{Digests: [32]byte(b), child: [32]byte(b[32:]), parent: b[64:]}
-	if relay {
-		k.own = b[64:]
-		k.parent = ed25519.NewKeyFromSeed(k.own).Public().(ed25519.PublicKey)
-	}
-	return k, nil
 }
 
 // CanListen reports whether a node with these keys can be a parent.
@@ -168,6 +136,11 @@ func (k Keys) settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error)
 func (k Keys) serverName() string {
 	sum := sha256.Sum256(k.parent)
 	return fmt.Sprintf("%x.rescind.invalid", sum[:8])
+}
+
+// willRetire reports whether the next step of a rotation shuts out the child that has sent serverName.
+func (k Keys) willRetire(serverName string) bool {
+	return k.isOutgoing && serverName == k.also[0].serverName()
 }
 
 func (k Keys) asChild() (*tls.Config, error) {

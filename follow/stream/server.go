@@ -52,6 +52,10 @@ type Limits struct {
 	// total rate, and each follower may use a quarter of it. 0 means no limit.
 	ReadOnly        bool
 	WritesPerSecond int
+
+	// LogoutsOnly lets followers consume one-time tokens, and end a token, a session or a user's present tokens. They
+	// cannot suspend or reinstate a user, or revoke a client, a key or an issuer. ReadOnly takes precedence.
+	LogoutsOnly bool
 }
 
 // Resolved returns l with defaults in place of zero values, or an error if l is invalid.
@@ -62,6 +66,7 @@ func (l Limits) Resolved() (Limits, error) {
 	l.Max = cmp.Or(l.Max, rules.DefaultFollowers)
 	l.Snapshots = cmp.Or(l.Snapshots, runtime.GOMAXPROCS(0))
 	l.MaxAge = cmp.Or(l.MaxAge, rules.DefaultFollowerAge)
+	l.MaxAge = min(max(l.MaxAge, time.Millisecond), rescind.MaxLifetimeLimit) // Sessions compute with thirds of it.
 	return l, nil
 }
 
@@ -210,6 +215,9 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 		s.say("a follower did not complete the handshake", errors.Join(err, ctx.Err()))
 		return nil, nil
 	}
+	if s.cfg.Keys.willRetire(conn.ConnectionState().ServerName) {
+		s.warnOfOldKey(hello.Name)
+	}
 	child := newSession(s, c, socket, hello)
 	if !s.enter(child) {
 		s.turnedAway.Add(1)
@@ -257,6 +265,13 @@ func limiter(n int) *rate.Limiter {
 
 func (s *Server) say(what string, err error) {
 	s.logLimit.Do(time.Now(), "", func(muted int) { s.log.Warn(what, "error", err, "muted", muted) })
+}
+
+func (s *Server) warnOfOldKey(follower string) {
+	s.logLimit.Do(time.Now(), "old key of "+follower, func(int) {
+		s.log.Warn("a follower still has the old key; restart it with the new follower.key before 'rescind keys cluster "+
+			"retire', or it will miss all logouts", "follower", follower)
+	})
 }
 
 // Follower describes a connected follower.

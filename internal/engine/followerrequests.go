@@ -25,12 +25,15 @@ type followerRequests struct {
 	suspensions *suspender
 	oneTime     *oneTimeTokens
 	counters    *counters
+
+	logoutsOnly bool // See stream.Limits.
 }
 
 func (n *Node) followerRequests() followerRequests {
 	return followerRequests{
 		state: n.state, set: n.set, replica: n.replica, writer: n.writer,
 		suspensions: n.suspensions, oneTime: n.oneTime, counters: n.counters,
+		logoutsOnly: n.cfg.Followers != nil && n.cfg.Followers.LogoutsOnly,
 	}
 }
 
@@ -52,6 +55,9 @@ func (f followerRequests) validateAndSubmit(ctx context.Context, w *follow.Write
 	}
 	if err := w.Ack.Validate(); err != nil {
 		return rescind.Receipt{}, err
+	}
+	if f.logoutsOnly && !f.replica.IsLogout(w.Record, f.state.nowMillis()) {
+		return rescind.Receipt{}, replica.ErrLogoutsOnly
 	}
 	if w.Administrator {
 		ctx = rescind.AsAdministrator(ctx)
@@ -76,7 +82,7 @@ func isValidDecision(r rescind.Record) bool {
 func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 	retention := f.replica.Retention(rescind.MillisOf(now.Add(-2 * rescind.MaxClockSkew))) // The follower may lag.
 	// recordfmt.RoundExpiry can extend a lifetime by this much.
-	rounded := retention * 721 / 720
+	rounded := retention + retention/720
 	latest := rescind.MillisOf(now.Add(rounded + 2*rescind.MaxLeeway + rescind.MaxClockSkew))
 	switch {
 	case !r.Digest.Scope().Valid():
@@ -124,6 +130,9 @@ func (f followerRequests) validateAndConsume(ctx context.Context, u *follow.Use)
 			Field:   "mode",
 			Problem: "or the token's identifier is unknown to this member; upgrade it",
 		}
+	}
+	if f.logoutsOnly && !f.replica.IsPlainUse(u.Digests, u.Session) {
+		return rescind.Record{}, replica.ErrLogoutsOnly
 	}
 	if err := f.oneTime.checkAccepting(u.Mode); err != nil {
 		return rescind.Record{}, err

@@ -192,5 +192,6 @@ func (f *followerFeed) heartbeat() (report follow.Told) {
 	}
 	report.Members, report.Kind = f.mode.memberList()
 	report.Counters = f.keepsCounters(f.set)
+	report.LogoutsOnly = f.cfg.Followers.LogoutsOnly
 	return report
 }
