@@ -284,7 +284,8 @@ func (c *listClaims) schedule(list *statuslist.List, now rescind.Millis) *fetche
 	}
 	if c.exp != 0 {
 		h.until = min(h.until, c.exp)
-		h.due = min(h.due, time.Duration(c.exp-now)*time.Millisecond*9/10)
+		left := time.Duration(h.until-now) * time.Millisecond // Unlike exp, until is never too far for a Duration.
+		h.due = min(h.due, left*9/10)
 	}
 	h.due = max(h.due, statusTTLMin)
 	return h

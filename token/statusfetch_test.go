@@ -4,6 +4,8 @@ import (
 	"io"
 	"testing"
 	"testing/synctest"
+
+	"rescind"
 )
 
 // A list that is served from a file often ends in a newline.
@@ -19,5 +21,15 @@ func TestListInWhiteSpace(t *testing.T) {
 				t.Errorf("%q: %v", around, err)
 			}
 		})
+	}
+}
+
+func TestListWithADistantExpiryIsFetchedAfterItsTTL(t *testing.T) {
+	now := rescind.MillisOf(epoch)
+	for years := 1; years < 8000; years += 13 {
+		c := listClaims{iat: now, exp: rescind.MillisOf(epoch.AddDate(years, 0, 0))}
+		if due := c.schedule(nil, now).due; due != statusTTL {
+			t.Fatalf("a list that expires in %d years is due after %v", years, due)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"rescind/internal/problem"
 	"strings"
@@ -174,5 +175,15 @@ func TestTheKeyThatSignsHasNoEnd(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestTheLongestKeepKeepsTheOldKey(t *testing.T) {
+	keys := must(Generate())
+	r := Rotation{Keep: math.MaxInt64}
+	must(keys.RotateNow(epoch, r))
+	must(keys.RotateNow(epoch.Add(time.Hour), r))
+	if kept := len(keys.Public().Keys); kept != 3 {
+		t.Errorf("%d of 3 keys are left", kept)
 	}
 }
