@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"rescind/internal/network/netpolicy"
+	"rescind/internal/wiring/settingtext"
 )
 
 const (
@@ -46,6 +47,18 @@ func listenAddr(s string) (string, error) {
 		return "", errors.New("host:port, such as 127.0.0.1:8080 or 0.0.0.0:8080")
 	}
 	return s, nil
+}
+
+// followListen does not suggest loopback, because followers usually run on other machines.
+func followListen(s string) (string, error) {
+	if address(s, true) {
+		return s, nil
+	}
+	want := ":port for all interfaces, such as :7947, or host:port"
+	if mistake := settingtext.AddressMistake(s); mistake != "" {
+		want += "; " + mistake
+	}
+	return "", errors.New(want)
 }
 
 func gossipListen(s string) (string, error) {

@@ -98,7 +98,7 @@ func (r *reading) databaseStore(c *Config) {
 		return
 	}
 	if !c.Given("cluster.forget-after") { // This value is for Print, as in memoryStore.
-		c.Cluster.ForgetAfter = sqllog.Lease
+		c.Cluster.ForgetAfter = sqllog.RegistrationTTL
 	}
 	for _, s := range c.differences(defaults()) {
 		if s.is(ofStream) && r.parsed(s.Key) {

@@ -159,7 +159,8 @@ var issuerFields = []field[Issuer]{
 	in("issued-at-precision", func(i *Issuer) any { return &i.IssuedAtPrecision },
 		"set to 1s if the issuer writes iat in whole seconds and users log in again within a second of \"log out "+
 			"everywhere\"; all tokens issued in the second of the logout are then accepted, even those issued before it; "+
-			"if unset, they are all rejected"),
+			"if unset, they are all rejected; set to 1ms if iat has milliseconds, and the logout of a user then does not "+
+			"wait for the next second"),
 }
 
 // maxIssuers bounds tokens.issuers. Each issuer costs memory for its keys, and often a loop that fetches them.

@@ -30,8 +30,9 @@ func followRows(c *Config) []setting {
 	return []setting{
 		row("cluster.follow", "", listOf(&c.Follow.Parents, "host:port and dns+name:port", each(settingtext.Parent)),
 			"members or relays to follow, each host:port or dns+name:port, as a list, comma-separated or in repeated flags; "+
-				"this makes the node a follower, which holds revocations in memory and needs no data directory"),
-		row("follow.listen", "", text(&c.Follow.Listen, optional(listenAddr)),
+				"this makes the node a follower, which holds revocations in memory and needs no data directory; with "+
+				"guard/followguard only, none gives the guard an empty list of its own, for development"),
+		row("follow.listen", "", text(&c.Follow.Listen, optional(followListen)),
 			"host:port (TCP) on which this node accepts followers; if unset, it accepts none", perNode),
 		row("follow.key", "", single(&c.Follow.Key, hidden, optional(settingtext.FollowKey.Parse)),
 			"a follower's key itself, from 'rescind keys follower', in place of follow.key-file; it is never printed",
@@ -45,9 +46,10 @@ func followRows(c *Config) []setting {
 			"maximum number of followers that receive a full snapshot at the same time; 0 means one per CPU"),
 		row("follow.max-age", rules.DefaultFollowerAge, duration(&c.Follow.MaxAge, time.Second, unbounded),
 			"approximate time after which a follower chooses its parent again, so that followers spread to new members"),
-		row("follow.writes", "allow", choice(&c.Follow.Writes, "allow", "refuse"),
-			"whether followers may revoke and consume tokens: allow or refuse; the default is refuse if the database "+
-				"stores the cluster key"),
+		row("follow.writes", "allow", choice(&c.Follow.Writes, "allow", "logouts", "refuse"),
+			"what followers may write: allow (everything), logouts (they may consume one-time tokens and end a token, a "+
+				"session or a user's present tokens, but not suspend, reinstate, or revoke a client, key or issuer), or "+
+				"refuse (nothing); the default is refuse if the database stores the cluster key"),
 		row("follow.writes-per-second", 0, number(&c.Follow.WritesPerSecond, 0, unbounded),
 			"maximum writes per second that this node accepts from all followers together; one follower may use a quarter "+
 				"of it; 0 means no limit"),

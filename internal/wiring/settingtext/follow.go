@@ -20,10 +20,25 @@ var (
 // hostAndPort keeps out a key, which also has one colon, and which a failed dial would log.
 var hostAndPort = regexp.MustCompile(`^[\w.+:%\[\]-]+:(\d{1,5}|[a-z][a-z\d-]{0,14})$`)
 
+// IsNoParent reports whether text is the value of Parents with which package followguard opens a guard without one.
+func IsNoParent(text string) bool { return strings.EqualFold(userfile.Value(text), "none") }
+
 // Parent accepts the address of one parent.
 func Parent(address string) (string, error) {
+	const want = "the members' follow.listen addresses, each host:port or dns+name:port"
+	mistake := AddressMistake(address)
+	switch {
+	case IsNoParent(address):
+		mistake = "none works only with package guard/followguard, and only as the whole value"
+	case isNumber(strings.TrimPrefix(address, ":")):
+		mistake = "this is only a port, so put the login service's host before it, as in login:7947"
+	}
+
+	if mistake != "" {
+		return "", fmt.Errorf("%s; %s", want, mistake)
+	}
 	if !hostAndPort.MatchString(address) || stream.CheckAddress(address) != nil {
-		return "", errors.New("the members' follow.listen addresses, each host:port or dns+name:port")
+		return "", errors.New(want)
 	}
 	return address, nil
 }

@@ -20,6 +20,8 @@ func KeyFromVariable(text, keyFileSource string) ([]byte, []Problem) {
 	switch {
 	case keyFileSource != "":
 		problem.Want = "set either this or cluster.key-file (" + keyFileSource + ")"
+	case err != nil && wrapping(text) != "":
+		problem.Want = "the value " + wrapping(text)
 	case err != nil:
 		problem.Want = "use 32 random bytes in base64 or hex, as `openssl rand -base64 32` prints them, or the content " +
 			"of a key file; the path of a file belongs in " + Variable(KeyFile.Key)
@@ -37,10 +39,25 @@ func KeyFromFile(path string, read func(path string) ([]byte, error)) ([]byte, e
 		return nil, err
 	}
 	key, err := keys.FromFile([]byte(userfile.Value(string(b))))
+	if err != nil && wrapping(string(b)) != "" {
+		return nil, fmt.Errorf("%s: %s does not hold a key; its content %s", KeyFile.Key, path, wrapping(string(b)))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s does not hold a key; %w", KeyFile.Key, path, err)
 	}
 	return key, nil
+}
+
+// wrapping says what a copy from an env file or a Kubernetes Secret has left around a cluster key, or returns "".
+func wrapping(text string) string {
+	if userfile.HasAssignment([]byte(text)) {
+		return "begins with a variable's name; remove everything up to the first ="
+	}
+	decoded, _ := keys.DecodeHMACSecret([]byte(userfile.Value(text)), keys.Base64)
+	if _, err := keys.FromFile(decoded); err == nil {
+		return "is a key in a second layer of base64, as in the data of a Kubernetes Secret; decode it once"
+	}
+	return ""
 }
 
 // Secret reads the file of the setting key without the white space around its

@@ -54,6 +54,7 @@ func startFollower(cfg *config.Config, log *slog.Logger) (*followerAdapter, erro
 	settings := issuertext.NewComparison(log.With("component", "rescind"))
 	own.Leases = true
 	own.OnSettings = settings.SetParent
+	own.Conflict = settings.Conflict
 	n, err := follower.Start(own)
 	if err != nil {
 		return nil, err
@@ -68,6 +69,7 @@ func followLimits(f config.Follow) stream.Limits {
 		Snapshots:       f.Snapshots,
 		MaxAge:          f.MaxAge,
 		ReadOnly:        f.Writes == "refuse",
+		LogoutsOnly:     f.Writes == "logouts",
 		WritesPerSecond: f.WritesPerSecond,
 	}
 }
@@ -160,8 +162,8 @@ func (f *followerAdapter) Status() cluster.Status {
 	case s.Orphaned:
 		status.Reasons = append(status.Reasons, cluster.Reason{
 			Kind: cluster.ReasonOtherCluster,
-			Text: fmt.Sprintf("not connected to any parent: %s; if all members were rebuilt empty, this follower holds "+
-				"the last copy of %d revocations: save them with 'rescind backup'",
+			Text: fmt.Sprintf("not connected to any parent: %s; this follower answers 503 until it is restarted; if all "+
+				"members were rebuilt empty, it holds the last copy of %d revocations: save them with 'rescind backup'",
 				s.OtherCluster, status.Total),
 		})
 	case s.Trouble != "":
@@ -190,16 +192,17 @@ func (f *followerAdapter) Status() cluster.Status {
 // describePromise adds to status whether the next request after a logout gets 401.
 func (f *followerAdapter) describePromise(status *cluster.Status, s follower.Status) {
 	status.Follows.Promise = "holds"
+	conflict := f.settings.Conflict()
 	if err := f.Promise(); err != nil {
 		status.Follows.Promise = err.Error()
 		isConnected := s.Ready && s.Trouble == ""
-		if isConnected && !errors.Is(err, lease.ErrNotOffered) {
+		if isConnected && !errors.Is(err, lease.ErrNotOffered) && !errors.Is(err, conflict) {
 			status.Reasons = append(status.Reasons, cluster.Reason{Kind: engine.ReasonParentLate, Text: err.Error()})
 		}
 	}
-	if err := f.settings.Conflict(); err != nil {
+	if conflict != nil {
 		status.Follows.Promise = "this follower and its parent name tokens differently"
-		status.Reasons = append(status.Reasons, cluster.Reason{Kind: engine.ReasonNamesDiffer, Text: err.Error()})
+		status.Reasons = append(status.Reasons, cluster.Reason{Kind: engine.ReasonNamesDiffer, Text: conflict.Error()})
 	}
 }
 
