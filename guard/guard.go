@@ -66,7 +66,13 @@ type Guard struct {
 
 // New returns a Guard that keeps its revocations in node. ctx governs construction only. The caller closes the
 // guard, and then the node.
+//
+// The node of package rescindtest takes on cfg.Lifetime, which may then be 0 for the longest possible one.
 func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
+	if extender, ok := node.(interface{ ExtendLifetime(time.Duration) }); ok && !isNil(node) {
+		cfg.Lifetime = cmp.Or(cfg.Lifetime, rescind.MaxLifetimeLimit)
+		extender.ExtendLifetime(cfg.Lifetime)
+	}
 	g, err := newGuard(ctx, node, cfg, cfg.Lifetime)
 	if err != nil {
 		return nil, err

@@ -3,7 +3,7 @@ package rescindtest
 import "rescind"
 
 // MayHold implements token.HoldingsChecker.
-func (n *Node) MayHold(issuer string) func() bool { return n.replica.MayHold(issuer) }
+func (n *Node) MayHold(issuer string) func() bool { return n.lone.MayHold(issuer) }
 
 // Holdings implements token.HoldingsChecker.
-func (n *Node) Holdings() map[uint32]rescind.Holding { return n.replica.Holdings(n.now()) }
+func (n *Node) Holdings() map[uint32]rescind.Holding { return n.lone.Holdings() }

@@ -3,15 +3,11 @@ package rescindtest
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"rescind"
-	"rescind/filter"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
 	"rescind/internal/sessionstore"
@@ -34,14 +30,10 @@ type Node struct {
 	//lint:ignore U1000 sessionstore.Of reaches this field.
 	sessionRows
 
-	now     func() time.Time
-	replica *replica.Replica
+	lone    *replica.Lone
 	trouble atomic.Pointer[Trouble] // never nil
-	alive   context.Context
-	end     context.CancelCauseFunc
 
-	mu      sync.Mutex // guards version, and is held while the set changes
-	version uint64
+	extending sync.Mutex // ExtendLifetime holds it.
 }
 
 // sessionRows is the unexported name under which a Node embeds its table of sessions.
@@ -61,14 +53,14 @@ var _ interface {
 
 // NewNode returns an empty node that uses now as its clock.
 func NewNode(now func() time.Time) *Node {
-	n := &Node{now: now}
-	n.alive, n.end = context.WithCancelCause(context.Background())
+	n := new(Node)
 	n.SetTrouble(Trouble{})
 	sessionstore.Set(n, sessionstore.NewMemory())
-	n.replica = replica.New(replica.Config{
-		Set: filter.New(filter.Options{}), Alive: n.alive, Ready: n.KnowsTime,
-		Staleness:   func() (time.Duration, bool) { return 0, n.KnowsTime() && !n.trouble.Load().Stale },
-		MaxLifetime: token.DefaultMaxLifetime, Policy: replica.Policy{RejectStale: true},
+	n.lone = replica.NewLone(replica.LoneConfig{
+		Now:         now,
+		MaxLifetime: token.DefaultMaxLifetime,
+		IsUnready:   func() bool { return n.trouble.Load().NotReady },
+		IsStale:     func() bool { return n.trouble.Load().Stale },
 	})
 	return n
 }
@@ -77,81 +69,52 @@ func NewNode(now func() time.Time) *Node {
 func (n *Node) SetTrouble(t Trouble) { n.trouble.Store(&t) }
 
 // Check implements token.Checker.
-func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
+func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.lone.Check(t) }
 
 // Revoke implements token.Revoker.
-func (n *Node) Revoke(_ context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	var receipt rescind.Receipt
-	r, err := n.replica.Record(rev, ack, n.now())
-	if err = cmp.Or(n.refusal(), err); err == nil {
-		receipt, err = n.store(r, ack)
+func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	return n.write(rev.Key, func() (rescind.Receipt, error) { return n.lone.Revoke(ctx, rev, ack) })
+}
+
+// write calls store, and adds the faults of Trouble to its outcome.
+func (n *Node) write(key rescind.Key, store func() (rescind.Receipt, error)) (rescind.Receipt, error) {
+	if err := n.refusal(); err != nil {
+		return rescind.Receipt{Warnings: key.Warnings()}, err
 	}
-	receipt.Warnings = rev.Key.Warnings()
+	receipt, err := store()
+	if err == nil && n.trouble.Load().Unconfirmed {
+		err = rescind.ErrUnconfirmed
+	}
 	return receipt, err
 }
 
-// store merges r into the set and returns its receipt.
-func (n *Node) store(r rescind.Record, ack rescind.Ack) (receipt rescind.Receipt, _ error) {
-	defer n.replica.Watches.Flush()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	r = n.replica.Merge(r, true)
-	n.version++
-	receipt.Digest, receipt.Version = r.Digest, fmt.Sprint(n.version)
-	receipt.IssuedBefore, receipt.ExpiresAt = r.IssuedBefore.Time(), r.ExpiresAt.Time()
-	if n.trouble.Load().Unconfirmed {
-		return receipt, rescind.ErrUnconfirmed
-	}
-	return receipt, nil
-}
-
 // Consume implements token.Consumer. With one node both modes are the same.
-func (n *Node) Consume(_ context.Context, t rescind.Token, mode rescind.Mode) error {
-	_, badMode := rescind.ParseMode(mode.String())
-	r, err := n.replica.UseRecord(&t, rescind.Use{At: rescind.MillisOf(n.now())})
-	if err = cmp.Or(badMode, n.refusal(), err); err != nil {
+func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
+	if err := n.refusal(); err != nil && mode.Valid() {
 		return err
 	}
-	defer n.replica.Watches.Flush()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if err := n.replica.Usable(&t, r.Digest); err != nil {
-		return err
-	}
-	n.replica.Merge(r, true)
-	return nil
+	return n.lone.Consume(ctx, t, mode)
 }
 
 // refusal returns why the node accepts no revocation or use, or nil.
-func (n *Node) refusal() error { return cmp.Or(context.Cause(n.alive), n.trouble.Load().Refusal) }
+func (n *Node) refusal() error { return cmp.Or(context.Cause(n.Alive()), n.trouble.Load().Refusal) }
 
 // WatchToken implements token.Watcher.
 func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
-	defer n.replica.Watches.Flush()
-	return n.replica.WatchToken(t, revoked)
+	return n.lone.WatchToken(t, revoked)
 }
 
 // WaitFor implements token.FreshChecker. It does not wait, and returns rescind.ErrBehind for a version that this
 // node has not issued.
-func (n *Node) WaitFor(_ context.Context, versions string) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for text := range strings.SplitSeq(versions, ",") {
-		switch version, err := strconv.ParseUint(strings.TrimSpace(text), 10, 64); {
-		case err != nil:
-			return &rescind.InvalidError{Field: "version", Problem: "is not that of a receipt"}
-		case version > n.version:
-			return rescind.ErrBehind
-		}
-	}
-	return nil
+func (n *Node) WaitFor(ctx context.Context, versions string) error {
+	return n.lone.WaitFor(ctx, versions)
 }
 
 // FreshWithin implements token.FreshChecker.
-func (n *Node) FreshWithin(most time.Duration) bool { return n.replica.FreshWithin(most) }
+func (n *Node) FreshWithin(most time.Duration) bool { return n.lone.FreshWithin(most) }
 
 // KnowsTime implements token.ClockChecker.
-func (n *Node) KnowsTime() bool { return n.alive.Err() == nil && !n.trouble.Load().NotReady }
+func (n *Node) KnowsTime() bool { return n.lone.KnowsTime() }
 
 // ClocksAhead implements token.PeersChecker.
 func (*Node) ClocksAhead() time.Duration { return 0 }
@@ -162,20 +125,25 @@ func (*Node) FreeCapacity() int { return rules.DefaultMaxRevocations }
 // RecentPause reports that the process was not frozen.
 func (*Node) RecentPause() (began, ended time.Duration, ok bool) { return 0, 0, false }
 
-// MaxLifetime implements token.LifetimeChecker, with the default of a real node.
-func (*Node) MaxLifetime() time.Duration { return token.DefaultMaxLifetime }
+// MaxLifetime implements token.LifetimeChecker. It is the default of a real node, until ExtendLifetime raises it.
+func (n *Node) MaxLifetime() time.Duration { return n.lone.MaxLifetime() }
+
+// ExtendLifetime raises MaxLifetime to lifetime, or to rescind.MaxLifetimeLimit if that is less. guard.New calls it, so
+// a guard on a Node takes any Config.Lifetime.
+func (n *Node) ExtendLifetime(lifetime time.Duration) {
+	n.extending.Lock()
+	defer n.extending.Unlock()
+	n.lone.SetMaxLifetime(max(n.MaxLifetime(), min(lifetime, rescind.MaxLifetimeLimit)))
+}
 
 // Explain implements token.Explainer.
-func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.replica.Explain(t) }
+func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.lone.Explain(t) }
 
 // Digest implements token.Digester.
-func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k) }
+func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.lone.Digest(k) }
 
 // Alive implements token.AliveWatcher.
-func (n *Node) Alive() context.Context { return n.alive }
+func (n *Node) Alive() context.Context { return n.lone.Alive() }
 
 // Close makes the node behave like a closed node. It may be called more than once, and never fails.
-func (n *Node) Close() error {
-	n.end(rescind.ErrClosed)
-	return nil
-}
+func (n *Node) Close() error { return n.lone.Close() }

@@ -68,6 +68,9 @@ func New(t testing.TB, others ...token.TrustedIssuer) *Kit {
 		Checker: k.Node, Revoker: k.Node, Now: k.Clock.Now, Logger: log,
 	})
 	k.must(err)
+	for _, other := range others {
+		k.Node.ExtendLifetime(max(other.AccessLifetime, other.RefreshLifetime) + other.RefreshWindow)
+	}
 	k.Verifier, err = token.NewVerifier(t.Context(), token.VerifierConfig{
 		Issuers: append(slices.Clip(others), k.Issuer.Trust()), Checker: k.Node, Now: k.Clock.Now, Logger: log,
 	})

@@ -9,8 +9,9 @@
 //	mux.Handle("/api/", g.Protect(api))
 //
 // The guard keeps a copy of the login service's list in memory. After a logout, a ban or a role change has returned
-// there, the next request gets 401 here. In return, such a call takes 400 ms, and a check may wait up to 500 ms when
-// the login service becomes unreachable. A guard that is cut off logs that, and keeps answering from its copy.
+// there, the next request gets 401 here. In return, such a call waits until this guard has the logout, and a check may
+// wait up to 2 s when the login service becomes unreachable. A guard that is cut off logs that, and keeps answering from
+// its copy.
 // docs/deploy/services.md describes the set-up.
 //
 // The guard is the one that [rescind/guard/auto] opens with the same variables, in a much smaller program. Open reads
@@ -19,6 +20,9 @@
 //   - RESCIND_CLUSTER_FOLLOW, the host:port at which the login service has RESCIND_FOLLOW_LISTEN
 //   - RESCIND_FOLLOW_KEY or RESCIND_FOLLOW_KEY_FILE, with the key that 'rescind keys follower' prints
 //   - optionally RESCIND_CHECKS_ON_STALE, RESCIND_CHECKS_MAX_STALENESS and RESCIND_NODE_NAME
+//
+// On a laptop or in a unit test, set RESCIND_CLUSTER_FOLLOW=none. The guard then needs no parent and no key, and has an
+// empty list of its own, which no other service's logout reaches. RESCIND_CHECKS_ON_STALE must be serve or unset.
 package followguard
 
 import (
@@ -48,9 +52,14 @@ func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 			"that has the database opens its guard with package guard/auto")
 	}
 	app, cfg := opening.Split(cfg)
+	environ := opening.Environ(cfg.Getenv, settingtext.Variables())
+	if isAlone(environ) {
+		return openAlone(ctx, app, environ, cfg)
+	}
+
 	r := &replica{
 		app:      app,
-		environ:  opening.Environ(cfg.Getenv, settingtext.Variables()),
+		environ:  environ,
 		settings: issuertext.NewComparison(app.Logger.With("component", "rescind")),
 	}
 	return guard.Open(ctx, r, cfg)
@@ -76,6 +85,7 @@ func (r *replica) Start() (guard.Node, error) {
 	cfg.Logger = r.app.Logger
 	cfg.Leases = true
 	cfg.OnSettings = r.settings.SetParent
+	cfg.Conflict = r.settings.Conflict
 	if r.node, err = follower.Start(cfg); err != nil {
 		return nil, opening.Error("followguard", err)
 	}

@@ -7,13 +7,16 @@ import (
 	"rescind/internal/wiring/settingtext"
 )
 
+const nodeName = "node.name"
+
 // readSettings returns the follower that environ describes, or an error that lists every problem with the variables.
 func readSettings(environ []string) (cfg follower.Config, warnings []string, err error) {
 	r := opening.NewReading(environ)
 	hasKey := r.Has(settingtext.FollowKey.Key)
 	hasKeyFile := r.Has(settingtext.FollowKeyFile.Key)
 	if !r.Has(settingtext.Parents.Key) {
-		r.Refuse(settingtext.Parents.Key, "set it to the host:port at which the login service has follow.listen")
+		r.Refuse(settingtext.Parents.Key, "set it to the host:port at which the login service has follow.listen, or to "+
+			"none to run this service alone during development")
 	}
 	switch {
 	case hasKey && hasKeyFile:
@@ -22,7 +25,7 @@ func readSettings(environ []string) (cfg follower.Config, warnings []string, err
 		r.Refuse(settingtext.FollowKey.Key, "set it to the key that 'rescind keys follower --database URL' prints")
 	}
 
-	name := settingtext.Shared[string]{Key: "node.name", Default: opening.UniqueName(), Parse: settingtext.AnyText}
+	name := settingtext.Shared[string]{Key: nodeName, Default: opening.UniqueName(), Parse: settingtext.AnyText}
 	cfg.Name = opening.Take(r, name)
 	cfg.Parents = opening.Take(r, settingtext.Parents)
 	cfg.Key = opening.Take(r, settingtext.FollowKey)
@@ -37,4 +40,22 @@ func readSettings(environ []string) (cfg follower.Config, warnings []string, err
 		cfg.Key, err = settingtext.FollowKeyFromFile(userfile.Locate(keyFile, ""))
 	}
 	return cfg, r.Warnings("followguard"), err
+}
+
+// checkAloneSettings returns the problems with environ for a guard without a parent. That guard accepts a follower's
+// other variables and does not use them, so that one variable switches between the two.
+func checkAloneSettings(environ []string) (warnings []string, err error) {
+	r := opening.NewReading(environ)
+	for _, key := range []string{settingtext.Parents.Key, settingtext.FollowKey.Key, settingtext.FollowKeyFile.Key} {
+		r.TakeText(settingtext.Variable(key))
+	}
+	r.TakeText(settingtext.Variable(nodeName))
+	opening.Take(r, settingtext.MaxStaleness)
+
+	switch opening.Take(r, settingtext.OnStale) {
+	case settingtext.RejectStale, settingtext.StrictChecks:
+		r.Refuse(settingtext.OnStale.Key, "set it to serve, or set cluster.follow to the login service's host:port: with "+
+			"none, the guard misses every other service's logouts")
+	}
+	return r.Warnings("followguard"), r.Err()
 }
