@@ -1,13 +1,17 @@
 package main
 
 import (
+	"bytes"
+	"encoding/hex"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"rescind/cmd/node/internal/client"
+	"rescind/follow/stream"
 )
 
 // TestStepsOfTheClusterKey: a step out of turn or for another cluster is refused, the files of
@@ -48,5 +52,31 @@ func TestStepsOfTheClusterKey(t *testing.T) {
 	}
 	if info, err := os.Stat(key); err != nil || info.Mode().Perm() != 0o640 {
 		t.Errorf("cluster.key has lost its mode: %v", err)
+	}
+}
+
+// A team that keeps the key in a variable has no key files.
+func TestRotationBeginsWithTheMembersVariables(t *testing.T) {
+	present := bytes.Repeat([]byte("k"), 32)
+	t.Setenv("RESCIND_CLUSTER_KEY", hex.EncodeToString(present))
+	t.Setenv("RESCIND_CLUSTER_NAME", "shop")
+	dir := filepath.Join(t.TempDir(), "keys")
+	before := stream.DeriveKeys(present, "shop")
+
+	for _, step := range []string{"add", "use", "retire"} {
+		var said strings.Builder
+		code := run(t.Context(), []string{"keys", "cluster", step, "--dir", dir}, nil, io.Discard, &said)
+		if code != client.ExitOK || !strings.Contains(said.String(), "RESCIND_FOLLOW_") {
+			t.Fatalf("%s: exit code %d, and the advice %q", step, code, &said)
+		}
+
+		text, _ := os.ReadFile(filepath.Join(dir, "follower.key"))
+		got, err := stream.ParseKeys(string(text))
+		if err != nil || got.Digests != before.Digests {
+			t.Fatalf("after %s, follower.key is not a key of the cluster: %v", step, err)
+		}
+		if isNew := got.FollowerText() != before.FollowerText(); isNew != (step != "add") {
+			t.Errorf("after %s, the followers' key is new: %t", step, isNew)
+		}
 	}
 }
