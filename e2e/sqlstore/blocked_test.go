@@ -101,7 +101,8 @@ func TestLockedSessionsFailAlone(t *testing.T) {
 			must(app.tryRefresh(t, login(fmt.Sprint("other", i))))(t)
 		}
 		const transaction = 1
-		fixtures.Eventually(t, "few connections", func() bool { return countConnections(t, d) <= poolSize+locked+transaction })
+		most := poolSize + locked + transaction
+		fixtures.Eventually(t, "few connections", func() bool { return countConnections(t, d) <= most })
 
 		end()
 		for _, tokens := range held {

@@ -9,7 +9,8 @@
 // application a connection.
 //
 // A write that is given up may go on at the server, and keep a connection there. Such writes never outnumber the
-// pool's connections, because further ones are held back.
+// pool's connections, because further ones are held back. A locked row holds back only the writes that name it; see
+// [Pool.ExecOnRow].
 //
 // Connections that a failover has left broken, read-only or silent are removed from the pool. No error holds a
 // password.
