@@ -368,6 +368,7 @@ func (c *Child) step(now Now, f Frame) error {
 		}
 	case *grant:
 		if c.state == Following && c.cfg.Leases != nil {
+			c.search.parent.noteGrant(now, f)
 			return c.takeGrant(now, f)
 		}
 	case *position:

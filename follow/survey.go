@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"rescind/internal/freshness"
 	"rescind/internal/lease"
 )
 
@@ -107,11 +108,21 @@ type standing struct {
 	lateness error         // This is why the child has no lease, or nil.
 	lateFor  time.Duration // This is the sum of the recent periods without a lease.
 	lateAt   time.Duration // The child last had no lease at this time.
+
+	// isPunctual says that the leases come on time. Lateness outlasts its cause by a second, and a move in that second
+	// would only shuffle the children after each outage.
+	isPunctual bool
+	grantAt    time.Duration // The latest grant arrived at this time.
 }
 
 func (p *standing) isStale() bool { return p.bound >= staleAfter }
-func (p *standing) isLate() bool  { return p.lateness != nil && p.lateFor >= lateAfter }
+func (p *standing) isLate() bool  { return p.lateness != nil && p.lateFor >= lateAfter && !p.isPunctual }
 func (p *standing) isPoor() bool  { return p.isStale() || p.isLate() }
+
+func (p *standing) noteGrant(now Now, g *grant) {
+	p.grantAt = now.Steady
+	p.isPunctual = !g.isLate && p.roundTrip < slowLink && g.before < freshness.Window
+}
 
 // rounds is what the surveys have found since the present parent became stale or late.
 type rounds struct {
@@ -153,6 +164,9 @@ func boundOf(known bool, bound time.Duration) time.Duration {
 // every probeEvery.
 func (c *Child) reviewParent(now Now) {
 	s, p := &c.search, &c.search.parent
+	if now.Steady-p.grantAt >= silentAfter {
+		p.isPunctual = false
+	}
 	p.lateness = c.lateness()
 	switch {
 	case p.lateness != nil:
@@ -263,10 +277,11 @@ func (c *Child) Offered(now Now, o *Offer) (move bool) {
 // isBetter reports whether the child should leave its parent for the one that made the offer o.
 func (c *Child) isBetter(now Now, o *Offer) bool {
 	p := &c.search.parent
+	lacksLease := p.lateness != nil && !p.isPunctual
 	switch {
 	case c.isSilent(now):
 		return c.beatsSilence(now, o)
-	case p.lateness != nil && p.isPoor() && o.grantsLease && c.mayGetLease(now, o):
+	case lacksLease && p.isPoor() && o.grantsLease && c.mayGetLease(now, o):
 		return true
 	case c.wouldLoseLease(o):
 		return false

@@ -264,6 +264,19 @@ func TestLostDatabaseAfterAnOutageIsSearchedQuicklyAgain(t *testing.T) {
 	})
 }
 
+func TestFollowersStayWhenAnOutageEnds(t *testing.T) {
+	inFleet(t, func(f *fleet) {
+		first, second := f.twoReplicas(4, inTurn(1))
+		first.lacksDatabase.Store(true)
+		second.lacksDatabase.Store(true)
+		time.Sleep(2200 * time.Millisecond) // The promise returns after over 3 s.
+		first.lacksDatabase.Store(false)
+		second.lacksDatabase.Store(false)
+		time.Sleep(5 * time.Second)
+		f.wantAll(first, nil)
+	})
+}
+
 func TestHealthyFollowerNeverDials(t *testing.T) {
 	inFleet(t, func(f *fleet) {
 		sick, _ := f.twoReplicas(1, f.atRandom)

@@ -194,8 +194,8 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 	cluster.ReasonOtherCluster: {
 		severity: Critical,
 		when:     "This follower reaches only parents of another cluster.",
-		meaning: "This follower receives no new revocations, and delivers none. If all members were rebuilt empty, " +
-			"it holds the last copy of their revocations.",
+		meaning: "This follower receives no new revocations, so it is not ready, and answers 503. If all members " +
+			"were rebuilt empty, it holds the last copy of their revocations.",
 		do: "If cluster.follow points to the wrong cluster, correct the address. If the members were rebuilt, run " +
 			"'rescind backup' against this follower before it stops, and restore the file into a member. A restart " +
 			"moves the follower to the new cluster: see docs/operate/backup.md.",

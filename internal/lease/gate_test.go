@@ -71,7 +71,7 @@ func TestGatePromisesNothingWithoutAnOffer(t *testing.T) {
 		t.Errorf("before the first parent: %v", err)
 	}
 	g.SetOffered(false)
-	if err := g.Promise(); !errors.Is(err, ErrNotOffered) || g.IsOffered() || g.AwaitLease() || g.Waits() > 0 {
+	if err := g.Promise(); !errors.Is(err, ErrNotOffered) || g.IsOffered() || g.AwaitLease(time.Hour) || g.Waits() > 0 {
 		t.Errorf("under a parent without leases: %v, after %d waits", err, g.Waits())
 	}
 }
@@ -80,7 +80,7 @@ func TestGateDelaysNoCheckUnderALease(t *testing.T) {
 	withGate(t, func(g *gateRig) {
 		for range 20 {
 			g.grantFor(probeEvery, 0)
-			if !g.AwaitLease() || g.Waits() > 0 {
+			if !g.AwaitLease(g.now()) || g.Waits() > 0 {
 				g.t.Fatalf("a check has no lease, or %d have waited", g.Waits())
 			}
 		}
@@ -105,7 +105,7 @@ func TestGateWaitsOnceForASilentParent(t *testing.T) {
 	withGate(t, func(g *gateRig) {
 		time.Sleep(freshness.Window + time.Millisecond)
 		first, second := g.check(), g.check()
-		if first < MoveWait-freshness.TickEvery || first > MoveWait || second > 0 || g.AwaitLease() {
+		if first < MoveWait-freshness.TickEvery || first > MoveWait || second > 0 || g.AwaitLease(g.now()) {
 			g.t.Errorf("the checks have waited for %v and %v", first, second)
 		}
 		g.want(ErrOverdue)
@@ -179,7 +179,7 @@ func TestGateWaitsAgainAfterAFreeze(t *testing.T) {
 		g.frozen.Add(int64(time.Minute))
 		g.want(ErrOverdue)
 		time.AfterFunc(time.Second, func() { g.Prove(g.now() + freshness.Window) })
-		if !g.AwaitLease() {
+		if !g.AwaitLease(g.now()) {
 			g.t.Error("the first check has not waited for a lease")
 		}
 		g.want(nil)
@@ -206,7 +206,7 @@ func TestGateUsesNoLeaseThatHasEnded(t *testing.T) {
 	withGate(t, func(g *gateRig) {
 		g.EndLease()
 		time.Sleep(time.Millisecond)
-		if g.AwaitLease() || g.Waits() != 1 {
+		if g.AwaitLease(g.now()) || g.Waits() != 1 {
 			g.t.Errorf("a check has a lease, or %d have waited", g.Waits())
 		}
 	})
