@@ -2,8 +2,11 @@ package guard_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"testing"
+	"time"
 
+	"rescind"
 	"rescind/guard"
 	"rescind/token"
 )
@@ -32,4 +35,28 @@ func TestLogoutsWorkAfterOnlyMachinesWereChecked(t *testing.T) {
 			})
 		})
 	}
+}
+
+// docs/deploy/services.md gives this advice for a job that runs after its token has expired.
+func TestAQueuedJobChecksItsStoredToken(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		ctx := t.Context()
+		queue := map[string][]byte{}
+		for _, user := range []string{"ada", "bob", "eve", "joe"} {
+			caller := must(g.Check(ctx, mint(claims{"sub": user, "sid": "phone of " + user})))
+			queue[user] = must(json.Marshal(caller.Token))
+		}
+		wantErr(t, g.LogoutSession(ctx, "phone of bob"), nil)
+		wantErr(t, g.LogoutUser(ctx, "joe"), nil)
+		time.Sleep(61*time.Minute + rescind.MaxLeeway)
+		wantErr(t, g.Suspend(ctx, "eve"), nil)
+
+		for user, job := range queue {
+			var stored rescind.Token
+			wantErr(t, json.Unmarshal(job, &stored), nil)
+			if got := g.Node().Check(stored); (got == rescind.Valid) != (user == "ada") {
+				t.Errorf("the job of %s is %v", user, got)
+			}
+		}
+	})
 }

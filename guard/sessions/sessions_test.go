@@ -233,7 +233,7 @@ func TestForceRefresh(t *testing.T) {
 			t.Errorf("the record is reported as %v", problems)
 		}
 
-		// A client that gets its 401 refreshes while ForceRefresh is still waiting.
+		// A client that gets its 401 refreshes in the same second.
 		go a.ForceRefresh(ctx, "ada")
 		synctest.Wait()
 		wantIs(t, a.check(renewed), token.ErrExpired)

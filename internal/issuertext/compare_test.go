@@ -106,6 +106,7 @@ func TestDifferencesThatRemain(t *testing.T) {
 		"no required claims": {parent: issuer{RequireClaims: []string{"kind:access"}}, want: "require-claims"},
 		"no refused claims":  {parent: issuer{RefuseClaims: []string{"purpose"}}, want: "refuse-claims"},
 		"an own preset":      {own: issuer{Preset: "echo-jwt", AccessLifetime: time.Hour}, want: "access-lifetime"},
+		"no status list":     {parent: issuer{PublishedLists: []string{"https://app.example/1"}}, want: "status list"},
 		"fewer alternatives": {
 			own: issuer{SubjectClaim: "id"}, parent: issuer{SubjectClaim: "id or uid"}, want: `"id" here, but "id or uid"`,
 		},

@@ -151,11 +151,19 @@ func differencesOf(own, theirs token.TrustedIssuer) (found []string) {
 			report(other.contrast(own, theirs), "give both the same value")
 		}
 	}
+	if checksStatus(theirs) && !checksStatus(own) {
+		report("the parent refuses the tokens that a status list revokes, and this follower reads no such list",
+			"set guard.Config.Issuer.StatusLists (in a settings file, status-lists or publish-status)")
+	}
 	if !looksUpIssuer(theirs, own) {
 		report(fmt.Sprintf("a logout at this follower is filed under %q, where the parent may not look", own.Issuer),
 			"if this follower takes logouts, give both the same guard.Config.Issuer.Issuer (in a settings file, issuer)")
 	}
 	return found
+}
+
+func checksStatus(issuer token.TrustedIssuer) bool {
+	return len(issuer.StatusLists) > 0 || len(issuer.PublishedLists) > 0
 }
 
 // changesSince describes the inherited settings that have changed since the follower had the parent in before.

@@ -37,6 +37,9 @@ type claims struct {
 	LenientClaims bool     `json:"lenient_claims,omitempty"`
 	RequireClaims []string `json:"require_claims,omitempty"`
 	RefuseClaims  []string `json:"refuse_claims,omitempty"`
+
+	StatusLists    []string `json:"status_lists,omitempty"`
+	PublishedLists []string `json:"published_lists,omitempty"`
 }
 
 // Texts returns the text for each issuer, by the issuer's name.
@@ -69,6 +72,9 @@ func Texts(issuers ...token.TrustedIssuer) map[string]string {
 			LenientClaims: i.LenientClaims,
 			RequireClaims: i.RequireClaims,
 			RefuseClaims:  i.RefuseClaims,
+
+			StatusLists:    i.StatusLists,
+			PublishedLists: i.PublishedLists,
 		})
 		texts[i.Issuer] = string(text)
 	}
@@ -105,5 +111,8 @@ func Issuer(name, text string) (token.TrustedIssuer, error) {
 		LenientClaims: c.LenientClaims,
 		RequireClaims: c.RequireClaims,
 		RefuseClaims:  c.RefuseClaims,
+
+		StatusLists:    c.StatusLists,
+		PublishedLists: c.PublishedLists,
 	}, nil
 }

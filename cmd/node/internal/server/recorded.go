@@ -27,7 +27,7 @@ func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
 		for _, key := range i.TurnedOff {
 			isOwn[key] = true
 		}
-		entries = append(entries, issuertext.Entry{TrustedIssuer: i.TrustedIssuer, IsOwn: isOwn})
+		entries = append(entries, issuertext.Entry{TrustedIssuer: withPublishedLists(c, i), IsOwn: isOwn})
 	}
 	if s.issuer != nil {
 		entries = append(entries, issuertext.Entry{TrustedIssuer: s.issuer.sessions.Trust()})

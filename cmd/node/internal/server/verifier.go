@@ -49,10 +49,7 @@ func verifierConfig(cfg *config.Config, c token.Checker, log *slog.Logger) token
 func TrustedIssuers(cfg *config.Config) ([]token.TrustedIssuer, error) {
 	issuers := make([]token.TrustedIssuer, len(cfg.Tokens.Issuers))
 	for i, c := range cfg.Tokens.Issuers {
-		issuers[i] = c.TrustedIssuer
-		for _, name := range c.PublishStatus {
-			issuers[i].PublishedLists = append(issuers[i].PublishedLists, statuslist.URI(cfg.OAuth.Issuer, name))
-		}
+		issuers[i] = withPublishedLists(cfg, c)
 		if c.DecryptionKeysFile == "" {
 			continue
 		}
@@ -63,6 +60,15 @@ func TrustedIssuers(cfg *config.Config) ([]token.TrustedIssuer, error) {
 		issuers[i].DecryptionKeys = keys
 	}
 	return issuers, nil
+}
+
+// withPublishedLists returns an entry of tokens.issuers with the URIs of the status lists that the node publishes.
+func withPublishedLists(cfg *config.Config, entry config.Issuer) token.TrustedIssuer {
+	issuer := entry.TrustedIssuer
+	for _, name := range entry.PublishStatus {
+		issuer.PublishedLists = append(issuer.PublishedLists, statuslist.URI(cfg.OAuth.Issuer, name))
+	}
+	return issuer
 }
 
 // AudienceWarnings returns a warning for each issuer whose tokens the node accepts with any audience.

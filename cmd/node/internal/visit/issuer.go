@@ -70,6 +70,7 @@ func newVerifier(ctx context.Context, row sqllog.Settings, node token.Checker) (
 		return nil, sqldb.Unfit(err.Error())
 	}
 	issuer.AllowAnyIss = false // Otherwise every misspelt name would be an alias.
+	issuer.StatusLists = nil   // The verifier would fetch them.
 	issuer.Algorithms = []string{"HS256"}
 	issuer.HS256Secret = []byte(rand.Text() + rand.Text()) // A verifier needs a key. This one has signed nothing.
 
