@@ -106,9 +106,14 @@ func TestKeyFilesAreReread(t *testing.T) {
 				mount(t, dir, second.content)
 				wantKeys("a swap", second, first, 0)
 
-				for damage, content := range map[string]string{
+				damages := map[string]string{
 					"emptying": "", "blanking": "\n", "half a write": second.content[:len(second.content)/2],
-				} {
+				}
+				if format == "PEM" {
+					damages["a cut in the second BEGIN line"] = first.content + second.content[:8]
+					damages["a cut in the second key"] = first.content + second.content[:50]
+				}
+				for damage, content := range damages {
 					wantErr(t, os.WriteFile(path, []byte(content), 0o600), nil)
 					wantKeys(damage, second, first, 1)
 				}

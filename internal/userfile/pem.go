@@ -1,6 +1,7 @@
 package userfile
 
 import (
+	"bytes"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -57,6 +58,9 @@ func PEM(text []byte) ([]byte, error) {
 	}
 	lines := "\n" + clean.String()
 	started := max(strings.Count(lines, "\n-----BEGIN "), strings.Count(lines, "\n-----END "))
+	if last := text[bytes.LastIndexByte(text, '\n')+1:]; isCutMarker(string(last)) {
+		started++
+	}
 	intact := 0
 	for block, rest := pem.Decode([]byte(lines)); block != nil; block, rest = pem.Decode(rest) {
 		intact++
@@ -66,4 +70,9 @@ func PEM(text []byte) ([]byte, error) {
 			"its END line", intact, started)
 	}
 	return []byte(clean.String()), nil
+}
+
+// isCutMarker reports whether line is only the start of a BEGIN line. Three dashes are YAML's separator instead.
+func isCutMarker(line string) bool {
+	return line != "" && line != "---" && strings.HasPrefix("-----BEGIN ", line)
 }
