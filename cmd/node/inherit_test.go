@@ -19,11 +19,13 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
+	"rescind/cmd/node/internal/database"
 	"rescind/follow/stream"
 	"rescind/guard"
 	"rescind/guard/auto"
 	"rescind/guard/followguard"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/sqltest"
 	"rescind/token"
 )
 
@@ -285,5 +287,73 @@ func TestAWrittenFalseIsAFollowersOwnValue(t *testing.T) {
 				t.Errorf("with %q, %s is: %s", field, where, text)
 			}
 		}
+	}
+}
+
+// openOnDatabase opens a guard of the login service on d.
+func openOnDatabase(t *testing.T, d *sqltest.Database, issuer token.TrustedIssuer, env map[string]string) *guard.Guard {
+	db, err := database.Open(d.URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+
+	env["RESCIND_CLUSTER_KEY"] = base64.StdEncoding.EncodeToString(loginKey)
+	env["RESCIND_GOSSIP_OFF"] = "true"
+	return openGuard(t, auto.Open, guard.Config{Issuer: issuer, Lifetime: 24 * time.Hour, DB: db}, env)
+}
+
+func TestAStandbyPassesOnSettingsThatAreRecordedAfterItsStart(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	standby := &loginService{t: t, addr: freePorts(t, 1)[0]}
+	keyFile := filepath.Join(t.TempDir(), "key")
+	put(t, keyFile, base64.StdEncoding.EncodeToString(loginKey))
+	serveIn(t, fmt.Sprintf("store: {url: %q}\ncluster: {key-file: %q}\nfollow: {listen: %q}\n"+
+		"gossip: {off: true}\ntokens: {max-lifetime: 24h}", d.URL(), keyFile, standby.addr))
+
+	follower := openGuard(t, followguard.Open, guard.Config{}, standby.followerEnv())
+	raw := signAtLogin(t, jwt.MapClaims{"sub": "ada", "iat": time.Now().Unix()})
+	if _, err := follower.Check(t.Context(), raw); !errors.Is(err, token.ErrClaims) {
+		t.Fatalf("before the login service has started, a token without exp gets %v", err)
+	}
+
+	openOnDatabase(t, d, token.TrustedIssuer{AllowNoExp: true}, map[string]string{})
+	fixtures.Eventually(t, "the follower has inherited AllowNoExp", func() bool {
+		_, err := follower.Check(t.Context(), raw)
+		return err == nil
+	})
+}
+
+// This follows the advice of the error that a follower gets from a parent with another issuer.
+func TestABanAtOneOfTwoIssuersSparesTheOthersUser(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	parents, followers := map[string]*guard.Guard{}, map[string]*guard.Guard{}
+	for _, name := range []string{"staff", "shop"} {
+		issuer := token.TrustedIssuer{Issuer: name}
+		addr := freePorts(t, 1)[0]
+		parents[name] = openOnDatabase(t, d, issuer, map[string]string{
+			"RESCIND_CLUSTER_NAME":  name,
+			"RESCIND_FOLLOW_LISTEN": addr,
+		})
+		followers[name] = openGuard(t, followguard.Open, guard.Config{Issuer: issuer}, map[string]string{
+			"RESCIND_CLUSTER_FOLLOW": addr,
+			"RESCIND_FOLLOW_KEY":     stream.DeriveKeys(loginKey, name).FollowerText(),
+		})
+	}
+	check := func(name string) error {
+		now := time.Now().Unix()
+		raw := signAtLogin(t, jwt.MapClaims{"iss": name, "sub": "7", "iat": now, "exp": now + 3600})
+		_, err := followers[name].Check(t.Context(), raw)
+		return err
+	}
+
+	if err := parents["shop"].Suspend(t.Context(), "7"); err != nil {
+		t.Fatal(err)
+	}
+	fixtures.Eventually(t, "the shop's user is banned", func() bool { return errors.Is(check("shop"), token.ErrSuspended) })
+	if err := check("staff"); err != nil {
+		t.Errorf("the other issuer's user gets %v", err)
 	}
 }

@@ -12,12 +12,14 @@ import (
 
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
+	"rescind/internal/testing/sqltest"
 )
 
 // These tests call the command within their own process. Those that start it as a process are in e2e/server.
 
 func TestMain(m *testing.M) {
 	fixtures.RunInParallel(6) // These tests mostly wait for heartbeats and timeouts.
+	defer sqltest.StopShared()
 	m.Run()
 }
 

@@ -54,8 +54,9 @@ func (s sides) conflict() error {
 	return fmt.Errorf("the issuer is %q here, but the parent files logouts under %q; if both names mean one issuer with "+
 		"the same users, give both the same guard.Config.Issuer.Issuer (in a settings file, issuer); if the login "+
 		"service has two issuers, keep their names apart, because a ban of one's user would hit the other's user with "+
-		"the same ID: open a guard for each with auto.Open and a RESCIND_FOLLOW_LISTEN of its own, and follow the one "+
-		"that has this issuer", strings.Join(ownNames, ", "), strings.Join(theirNames, ", "))
+		"the same ID: open a guard for each with auto.Open, each with its own RESCIND_CLUSTER_NAME and "+
+		"RESCIND_FOLLOW_LISTEN, and follow the one that has this issuer",
+		strings.Join(ownNames, ", "), strings.Join(theirNames, ", "))
 }
 
 // looksUpIssuer reports whether reader looks every token of writer up under writer's name. The aliases of writer do not
