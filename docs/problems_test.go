@@ -31,7 +31,7 @@ var meanings = map[string]string{
 	"feed-token-needed": "The request lacks a valid token for the [feed](../any-language/backends.md#read-the-feed).",
 	"full": "The revocation list, an issuer's share of it, or the JetStream stream is full, or 8 issuers are " +
 		"withdrawn.",
-	"insufficient-claims":   "The token is valid, but lacks a required claim.",
+	"insufficient-claims":   "The token is valid, but lacks a required claim, or at a logout has another audience.",
 	"insufficient-scope":    "The token is valid, but lacks a required scope.",
 	"internal":              "An unexpected error occurred. The node's log has the cause.",
 	"invalid-field":         "The field or parameter named in `field` is invalid.",
