@@ -15,9 +15,6 @@ const (
 	// RegistrationTTL is how long a registration lasts, by the database's clock.
 	RegistrationTTL = 30 * time.Second
 
-	// Lease is RegistrationTTL.
-	Lease = RegistrationTTL
-
 	renewEvery = RegistrationTTL / 3
 )
 
