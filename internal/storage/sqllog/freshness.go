@@ -174,7 +174,7 @@ func (f *readFreshness) noteRegistration(s *freshness.State, unregistered error)
 	hasLostLease := s.IsEnabled && f.noLease == nil && unregistered != nil
 	if hasLostLease {
 		f.log.Warn("this replica has no lease; until it has registered again, a token may pass here and at its "+
-			"followers just after its logout", "error", unregistered)
+			"followers just after its logout, or checks get 503 where they are strict", "error", unregistered)
 	}
 	f.noLease = unregistered
 }
@@ -233,6 +233,7 @@ func (f *readFreshness) report(cause error) {
 	f.reports++
 	if telemetry.ShouldLog(f.reports) {
 		f.log.Warn("reads are slow or failing, so checks do not wait for the database; until it recovers, a "+
-			"token may pass here after its logout, unless gossip delivers that logout", "error", cause, "so_far", f.reports)
+			"token may pass here after its logout, unless gossip delivers that logout, or checks get 503 if they are strict",
+			"error", cause, "so_far", f.reports)
 	}
 }
