@@ -36,5 +36,4 @@ generate:
 	go test ./httpapi/diagnosis -run '^TestReferencePage$$' -update-reference
 	go test ./httpapi/feed -run '^TestTokenVectors$$' -update-vectors
 	page=$$(.ci/licences) && printf '%s\n' "$$page" >docs/reference/licences.md
-	cp deploy/observe/rules.yml deploy/helm/rescind/rules.yml
 	go test ./docs -run '^Test(FrameworksPage|HTTPPage|ProblemsPage|Runbooks|PerformancePage)' -update-reference
