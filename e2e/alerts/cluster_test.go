@@ -245,7 +245,7 @@ func isolated(f *fixture) (fault, fix func()) {
 	return func() { way.Break(); b.keepRevoking() }, way.Restore
 }
 
-// parentLost also shows that healthy followers raise no alert that is meant for members.
+// parentLost also shows that healthy followers raise no alert that is meant for members, or for followers with leases.
 func parentLost(f *fixture) (fault, fix func()) {
 	feed := launch.FreeAddr(f)
 	f.alone(object{"follow.listen": feed})

@@ -50,6 +50,9 @@ var matrix = []drill{
 	}, majorityLost},
 	{"isolated", advice{"RescindRefuses": "restore its peers or the network"}, isolated},
 	{"parent lost", advice{"RescindStale": "restore its connection to a parent"}, parentLost},
+	{"followers cut off", advice{"RescindNextRequestNotGuaranteed": "restore its connection"}, followersCutOff},
+	{"followers far away", advice{"RescindNextRequestNotGuaranteed": "move it closer"}, followersFarAway},
+	{"database lost", advice{"RescindNextRequestNotGuaranteed": "fix the database"}, databaseLost},
 	{"cloned folder", advice{"RescindIdentityConflict": "Rebuild the stopped node"}, clonedDataDir},
 	{"wrong key", advice{
 		"RescindMembersInconsistent": "Rebuild a node that ran with the wrong",
