@@ -88,6 +88,55 @@ tests:
       - expr: count(ALERTS{alertname="RescindStale", alertstate="firing"})
         eval_time: 5m
         exp_samples: []
+  - name: RescindNextRequestNotGuaranteed fires for each way of lacking a lease
+    interval: 15s
+    input_series:
+      - {series: 'rescind_next_request_guaranteed{job="orders",instance="cut-off"}', values: '1x8 0x24'}
+      - {series: 'rescind_ready{job="orders",instance="cut-off"}', values: '1x32'}
+      - {series: 'rescind_revocations_pending{job="orders",instance="cut-off"}', values: '0x32'}
+      - {series: 'rescind_store_check_waits_total{job="orders",instance="cut-off"}', values: '0x32'}
+      - {series: 'rescind_next_request_guaranteed{job="orders",instance="far"}', values: '0x32'}
+      - {series: 'rescind_ready{job="orders",instance="far"}', values: '1x32'}
+      - {series: 'rescind_revocations_pending{job="orders",instance="far"}', values: '0x32'}
+      - {series: 'rescind_store_check_waits_total{job="orders",instance="far"}', values: '0x32'}
+      - {series: 'rescind_next_request_guaranteed{job="orders",instance="flapping"}', values: '0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1'}
+      - {series: 'rescind_ready{job="orders",instance="flapping"}', values: '1x32'}
+      - {series: 'rescind_revocations_pending{job="orders",instance="flapping"}', values: '0x32'}
+      - {series: 'rescind_store_check_waits_total{job="orders",instance="flapping"}', values: '0x32'}
+      - {series: 'rescind_next_request_guaranteed{job="orders",instance="moved-to-a-relay"}', values: '1x4 0x28'}
+      - {series: 'rescind_ready{job="orders",instance="moved-to-a-relay"}', values: '1x32'}
+      - {series: 'rescind_revocations_pending{job="orders",instance="moved-to-a-relay"}', values: '0x32'}
+      - {series: 'rescind_store_check_waits_total{job="orders",instance="moved-to-a-relay"}', values: '0x4 stale'}
+      - {series: 'rescind_next_request_guaranteed{job="orders",instance="none"}', values: '0x32'}
+      - {series: 'rescind_next_request_guaranteed{job="login",instance="late"}', values: '1x8 0x24'}
+      - {series: 'rescind_ready{job="login",instance="late"}', values: '1x32'}
+      - {series: 'rescind_store_check_waits_total{job="login",instance="late"}', values: '0x32'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindNextRequestNotGuaranteed", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{}', value: 6}]
+  - name: RescindNextRequestNotGuaranteed is silent through a rollout, and for a node that never had the guarantee
+    interval: 15s
+    input_series:
+      - {series: 'rescind_next_request_guaranteed{job="orders",instance="moving"}', values: '1x8 0 1x2 0 1x20'}
+      - {series: 'rescind_ready{job="orders",instance="moving"}', values: '1x32'}
+      - {series: 'rescind_revocations_pending{job="orders",instance="moving"}', values: '0x32'}
+      - {series: 'rescind_store_check_waits_total{job="orders",instance="moving"}', values: '0x32'}
+      - {series: 'rescind_next_request_guaranteed{job="orders",instance="stopping"}', values: '1x8 0 stale'}
+      - {series: 'rescind_ready{job="orders",instance="stopping"}', values: '1x9 stale'}
+      - {series: 'rescind_revocations_pending{job="orders",instance="stopping"}', values: '0x9 stale'}
+      - {series: 'rescind_store_check_waits_total{job="orders",instance="stopping"}', values: '0x9 stale'}
+      - {series: 'rescind_next_request_guaranteed{job="orders",instance="starting"}', values: '0x16 1x16'}
+      - {series: 'rescind_ready{job="orders",instance="starting"}', values: '0x15 1x17'}
+      - {series: 'rescind_revocations_pending{job="orders",instance="starting"}', values: '0x32'}
+      - {series: 'rescind_store_check_waits_total{job="orders",instance="starting"}', values: '0x32'}
+      - {series: 'rescind_next_request_guaranteed{job="orders",instance="below-a-disk"}', values: '0x32'}
+      - {series: 'rescind_ready{job="orders",instance="below-a-disk"}', values: '1x32'}
+      - {series: 'rescind_revocations_pending{job="orders",instance="below-a-disk"}', values: '0x32'}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="RescindNextRequestNotGuaranteed", alertstate="firing"}[8m])
+        eval_time: 8m
+        exp_samples: []
   - name: RescindMembersInconsistent fires
     interval: 15s
     input_series:

@@ -12,11 +12,19 @@ import (
 )
 
 // Of returns a collector of n's metrics for the caller to register. Each scrape calls n.Status once. Package
-// token/tokenmetrics provides the metrics of verifiers and issuers.
-func Of(n *follower.Node) prometheus.Collector { return promtable.Of(n.Status, ofFollower) }
+// token/tokenmetrics provides the metrics of verifiers and issuers, and package guard/guardmetrics all those of a guard.
+func Of(n *follower.Node) prometheus.Collector {
+	look := func() status { return status{Status: n.Status(), promise: n.Promise()} }
+	return promtable.Of(look, ofFollower)
+}
+
+// status is a follower's state at the moment of a scrape.
+type status struct {
+	follower.Status
+	promise error
+}
 
 type (
-	status = follower.Status
 	metric promtable.Row[status]
 	put    = promtable.Put
 )
@@ -26,6 +34,14 @@ var ofFollower = []metric{
 		func(s status, put put) { put(s.Ready) }},
 	{"staleness_bound_seconds", "Upper bound on how far the node is behind the members; +Inf if unknown.", "",
 		func(s status, put put) { put(promtable.Age(s.Staleness, s.Known)) }},
+	{"next_request_guaranteed", "1 while a token is refused here as soon as its logout has returned.", "",
+		func(s status, put put) { put(s.promise == nil) }},
+	{"store_check_waits_total", "Checks that waited for a lease; absent unless the parent has a database.", "",
+		func(s status, put put) {
+			if s.LeasesOffered {
+				put(s.Waits)
+			}
+		}},
 	{"revocations", "Unexpired revocations on this node.", "scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {

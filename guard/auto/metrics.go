@@ -3,9 +3,8 @@ package auto
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"rescind/follow/follower"
-	"rescind/follow/followermetrics"
 	"rescind/guard"
+	"rescind/guard/guardmetrics"
 	"rescind/httpapi/metrics"
 	"rescind/token/tokenmetrics"
 )
@@ -18,8 +17,8 @@ func Metrics(g *guard.Guard) prometheus.Collector {
 	switch node := g.Node().(type) {
 	case metrics.Node:
 		all.MustRegister(metrics.OfNode(node))
-	case *follower.Node:
-		all.MustRegister(followermetrics.Of(node))
+	case interface{ Promise() error }:
+		return guardmetrics.OfFollower(g)
 	}
 	return all
 }

@@ -87,6 +87,30 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
+func TestMetricsOfLeases(t *testing.T) {
+	r := apitest.New(t)
+	if text := apitest.Scrape(t, r); strings.Contains(text, "guaranteed") || strings.Contains(text, "check_waits") {
+		t.Error("a member without a database has the metrics of leases")
+	}
+
+	r.Node.State.Follows = &cluster.Following{}
+	text := apitest.Scrape(t, r)
+	apitest.WantLines(t, text, `rescind_next_request_guaranteed 0`)
+	if strings.Contains(text, "check_waits") {
+		t.Error("a follower that is offered no leases counts waits, so the alert would not ignore it")
+	}
+
+	member := &r.Node.State
+	member.Follows = nil
+	member.Followers = &cluster.FollowStats{}
+	member.Store = cluster.StoreStats{SQL: true, CheckWaits: 3}
+	member.UsesLeases = true
+	member.Guaranteed = true
+	member.Counters.ExpiredLeases = 4
+	apitest.WantLines(t, apitest.Scrape(t, r), `rescind_next_request_guaranteed 1`,
+		`rescind_store_check_waits_total 3`, `rescind_followers_leases_expired_total 4`)
+}
+
 func TestMetricsOfANodeThatDrains(t *testing.T) {
 	r := apitest.New(t)
 	r.API.Drain()

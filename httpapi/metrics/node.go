@@ -36,6 +36,15 @@ var ofNode = []metric[status]{
 			"(without cluster.members: any known member) acknowledged longer ago than this.",
 		"",
 		func(s status, put put) { put(promtable.Age(s.Staleness.Bound, s.Staleness.Known)) }},
+	{
+		"next_request_guaranteed",
+		"1 while a token is refused here as soon as its logout has returned; absent on a member without a database.",
+		"",
+		func(s status, put put) {
+			if s.UsesLeases || s.Follows != nil {
+				put(s.Guaranteed)
+			}
+		}},
 	{"members_needed", "Number of members that form a majority of cluster.members.", "",
 		func(s status, put put) {
 			if s.Quorum != nil {
@@ -166,6 +175,15 @@ var ofNode = []metric[status]{
 		func(s status, put put) {
 			if f := s.Followers; f != nil && f.Oldest.Name != "" {
 				put(f.Oldest.Behind.Seconds())
+			}
+		}},
+	{
+		"followers_leases_expired_total",
+		"Times that a logout waited for a follower until its lease had expired. The log names the follower.",
+		"",
+		func(s status, put put) {
+			if s.Followers != nil && s.Store.SQL {
+				put(s.Counters.ExpiredLeases)
 			}
 		}},
 	{"followers_refused_total", "Followers that were rejected or disconnected.", "reason",
@@ -330,10 +348,10 @@ var ofStore = []metric[status]{
 		}},
 	{
 		"store_check_waits_total",
-		"Checks that waited for a read of the database, as after a freeze; absent unless store.kind is sql.",
+		"Checks that waited for a lease, as after a freeze; absent unless the node or its parent has a database.",
 		"",
 		func(s status, put put) {
-			if s.Store.SQL {
+			if s.UsesLeases {
 				put(s.Store.CheckWaits)
 			}
 		}},

@@ -42,6 +42,8 @@ func (n *Node) Status() Status {
 	s.Counters.WaitsRefused = n.replica.Versions.Refused.Load()
 	if database := n.state.database; database != nil {
 		s.Store.SQL, s.Store.CheckWaits = true, database.Waits()
+		s.UsesLeases = true
+		s.Guaranteed = database.Promise() == nil
 	}
 	for scope := range s.InForce {
 		s.InForce[scope] = n.events.inForce[scope].Load()

@@ -6,7 +6,7 @@
 # This file is the source of docs/runbooks.md. A comment "Section:" gives that page a heading, and the path of a page
 # becomes a link. After a change, run:
 #
-#   go test ./docs -update-reference
+#   make generate
 #   promtool test rules deploy/observe/rules_test.yml
 groups:
   - name: rescind
@@ -119,6 +119,37 @@ groups:
 
             - For a follower, restore its connection to a parent.
           runbook_url: docs/runbooks.md#rescindstale
+      - alert: RescindNextRequestNotGuaranteed
+        # The average catches a lease that comes and goes. The last line leaves out the followers that never had the
+        # guarantee: only followers export pending revocations, and they count waits only under a parent with a database.
+        expr: |
+          avg_over_time(rescind_next_request_guaranteed[2m]) < 0.5
+          and rescind_next_request_guaranteed
+          unless rescind_ready == 0
+          unless (rescind_revocations_pending unless last_over_time(rescind_store_check_waits_total[1d]))
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A token may pass at Rescind on {{ $labels.instance }} after its logout has returned"
+          description: >-
+            For most of the last minutes, a member with a database or one of its followers has had no lease. It may
+            accept a token after its logout has returned, or answers 503 if `checks.on-stale` is `strict`. Its log gives
+            the reason. The alert ignores followers of a relay or of a member without a database, unless they had a
+            parent with a database within the last day. See docs/evaluate/next-request.md.
+          do: >-
+            Look at the members first, because their followers depend on them.
+
+            - At a member: restart nothing, and fix the database. If it is healthy, check whether the application
+            exhausts the pool. See docs/operate/database-outage.md.
+
+            - At a follower that is cut off: restore its connection to a parent, and check that its key is current.
+
+            - At a follower that is connected: give it more CPU, or move it closer to its parent. A lease must arrive
+            before it has expired.
+
+            - After a change of `cluster.follow`: point the follower at a member with a database, and not at a relay
+            or at `none`.
+          runbook_url: docs/runbooks.md#rescindnextrequestnotguaranteed
       - alert: RescindStoreSlow
         expr: 'histogram_quantile(0.99, sum by (job, instance, le) (rate(rescind_store_sync_seconds_bucket[10m]))) > 0.5 or increase(rescind_store_slow_operations_total[10m]) > 0'
         for: 5m
@@ -158,7 +189,7 @@ groups:
             - With a database: logouts still reach every running replica through the database, so no action is urgent.
           runbook_url: docs/runbooks.md#rescindmemberunreachable
       - alert: RescindMembersInconsistent
-        # Replicas with a database need not reach each other. Only they export the metric of checks that waited.
+        # Replicas with a database need not reach each other. No other members export the metric of checks that waited.
         expr: |
           rescind_members{state="alive"} != on (job) group_left () (count by (job) (rescind_members{state="alive"}) - 1)
           unless on (job, instance) rescind_store_check_waits_total
@@ -262,7 +293,7 @@ groups:
           summary: "Rescind on {{ $labels.instance }} reaches no peer over {{ $labels.transport }}"
           description: >-
             Gossip or NATS reaches no peer. If the node has both, the other transport works without redundancy. With a
-            database, logouts still arrive, but take 400 ms. Otherwise, logouts stay on this node. The alert ignores
+            database, logouts still arrive, but take longer. Otherwise, logouts stay on this node. The alert ignores
             gossip on replicas with a database, and on the only replica in memory of a job.
           do: >-
             `rescind status` shows the last error. Bring the NATS servers back, or open the port of `gossip.bind` for

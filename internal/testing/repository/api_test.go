@@ -42,8 +42,8 @@ var (
 
 	embeddersImport = []string{
 		"rescind", "rescind/cluster", "rescind/follow/follower", "rescind/follow/followermetrics",
-		"rescind/gossip/transport/embedded", "rescind/guard/followguard", "rescind/guard/sqlguard",
-		"rescind/httpapi", "rescind/httpapi/extauthz", "rescind/httpapi/metrics",
+		"rescind/gossip/transport/embedded", "rescind/guard/followguard", "rescind/guard/guardmetrics",
+		"rescind/guard/sqlguard", "rescind/httpapi", "rescind/httpapi/extauthz", "rescind/httpapi/metrics",
 		"rescind/rescindtest", "rescind/token/issuer", "rescind/token/jwe", "rescind/token/jwks",
 		"rescind/token/signing", "rescind/token/statuslist", "rescind/token/tokengrpc", "rescind/token/tokenmetrics",
 	}

@@ -28,6 +28,7 @@ var layers = map[string][]string{
 	"guard":                  {"token"},
 	"guard/auto":             {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"guard/followguard":      {"filter", "follow", "token"},
+	"guard/guardmetrics":     {"filter", "follow", "token"},
 	"guard/internal/opening": {"filter", "follow", "token"},
 	"guard/sqlguard":         {"filter", "gossip", "follow", "token"},
 	"cmd":                    {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
@@ -133,6 +134,8 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 		{"package sessions", []string{"./guard/sessions"}, 6, []string{"rescind/cluster", "rescind/internal/engine"}},
 		{"a follower", []string{"./follow/follower", "./token", "./guard"}, 12,
 			[]string{"pebble", "memberlist", "nats", "rescind/gossip"}},
+		{"a follower with metrics", []string{"./guard/followguard", "./guard/guardmetrics"}, 20,
+			[]string{"pebble", "memberlist", "nats", "rescind/gossip", "rescind/internal/engine", "rescind/httpapi"}},
 	} {
 		args := []string{"list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}"}
 		list := exec.Command("go", append(args, c.args...)...)

@@ -204,6 +204,10 @@ func (f *followerAdapter) describePromise(status *cluster.Status, s follower.Sta
 		status.Follows.Promise = "this follower and its parent name tokens differently"
 		status.Reasons = append(status.Reasons, cluster.Reason{Kind: engine.ReasonNamesDiffer, Text: conflict.Error()})
 	}
+
+	status.Guaranteed = status.Follows.Promise == "holds"
+	status.UsesLeases = s.LeasesOffered
+	status.Store.CheckWaits = s.Waits
 }
 
 // pendingReason describes the revocations that a follower could not hand to a member.
