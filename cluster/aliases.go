@@ -503,6 +503,11 @@ type Staleness = engine.Staleness
 //
 //		Store StoreStats
 //
+//		// UsesLeases reports that the node has a database, or follows a member that has one. Guaranteed reports that it
+//		// refuses a token as soon as the token's logout has returned, which needs a lease.
+//		UsesLeases bool
+//		Guaranteed bool
+//
 //		InMemory    bool      // Config.Memory is set
 //		ListStart   time.Time // see [Node.ListStart]
 //		Provisional bool      // the list in memory is provisional, so revocations are not confirmed; see [Memory]
@@ -536,7 +541,7 @@ type Status = engine.Status
 //		Strangers   uint64 // messages in the shared log that no member of this cluster wrote
 //
 //		SQL        bool   // Config.SQL is set, so the shared log is in a database
-//		CheckWaits uint64 // checks that waited for a read of that database
+//		CheckWaits uint64 // checks that waited for a read of that database or, on a follower, for a lease
 //
 //		SlowOperations   uint64 // disk operations that took longer than five seconds
 //		BackgroundErrors uint64 // failed background flushes or compactions in the storage engine
