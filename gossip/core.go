@@ -334,11 +334,8 @@ func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
 			c.learn(now, p, v)
 		}
 	}
-	if c.cfg.Memory != nil {
-		c.peers.buryDeparted(now, vector)
-	}
+	c.membership.snapshotInstalled(now, finished.listStart, vector)
 	c.antiEntropy.snapshotInstalled(now, source.origin)
-	c.membership.snapshotInstalled(finished.listStart)
 }
 
 // matchedPeer is called when anti-entropy has proven that this node holds all of p's records. With dynamic membership,

@@ -97,6 +97,11 @@ func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
 	if d.isAtMaxMembers(now, o) {
 		return nil
 	}
+	return d.addPeer(now, o)
+}
+
+// addPeer is admit without the limit Config.MaxMembers.
+func (d *dynamicMembership) addPeer(now time.Duration, o Origin) *peer {
 	if p := d.peers.add(now, o, false); p != nil {
 		return p
 	}
@@ -112,11 +117,10 @@ func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
 // isAtMaxMembers reports whether this node has to refuse the unknown node o because the cluster has Config.MaxMembers
 // members. A former member is never refused for this reason. Neither is a node that another member has admitted and
 // reported, because such a node is already in the peer table. Only directly reachable peers count towards the limit,
-// because reports about other peers can be forged. A starting replica in memory refuses nobody; see memory_limit.go.
+// because reports about other peers can be forged.
 func (d *dynamicMembership) isAtMaxMembers(now time.Duration, o Origin) bool {
 	limit := d.core.cfg.MaxMembers
-	isStartingReplica := d.core.cfg.Memory != nil && !d.core.Synced()
-	if _, known := d.peers.tombstoneOf(o); known || limit == 0 || isStartingReplica {
+	if _, known := d.peers.tombstoneOf(o); known || limit == 0 {
 		return false
 	}
 	alive := 1 // this node
@@ -126,6 +130,10 @@ func (d *dynamicMembership) isAtMaxMembers(now time.Duration, o Origin) bool {
 		}
 	}
 	return alive >= limit
+}
+
+func (d *dynamicMembership) lacksPlace(now time.Duration) bool {
+	return d.core.readiness.wasRefused(now)
 }
 
 func (d *dynamicMembership) capacity() int {
@@ -216,6 +224,8 @@ func (d *dynamicMembership) fillVector(now time.Duration, receiver Origin, b *He
 	}
 }
 
+func (d *dynamicMembership) needsFastHeartbeats() bool { return false }
+
 func (d *dynamicMembership) afterBroadcast(now time.Duration) { d.advertiser.guide(now) }
 
 func (d *dynamicMembership) trustsPrevious(*Heartbeat) bool { return true }
@@ -293,7 +303,8 @@ func (d *dynamicMembership) observeAck(*peer, uint64, *MemberConfig) bool { retu
 
 func (d *dynamicMembership) advance(time.Duration) {}
 
-func (d *dynamicMembership) snapshotInstalled(rescind.Millis) {}
+func (d *dynamicMembership) snapshotInstalled(time.Duration, rescind.Millis, map[Origin]VectorEntry) {
+}
 
 func (d *dynamicMembership) needsAdvance() bool { return !d.core.readiness.hasCaughtUp() }
 

@@ -14,8 +14,9 @@ import (
 //   - storeMembership is a dynamicMembership for nodes with storage, which take such a list over.
 //   - staticMembership has a configured list of names, and works with majorities of that list.
 //
-// The protocol code never asks which implementation it has. Only the exported methods that apply to a single kind of
-// membership do so. The methods of the interface are grouped by their caller.
+// Only the exported methods that apply to a single kind of membership ask which implementation they have. Several other
+// parts of the protocol do ask whether Config.Memory is set, chiefly the pace of heartbeats (pace.go) and the sampling
+// of acknowledgements (confirm.go). The methods of the interface are grouped by their caller.
 type membership interface {
 	admissionPolicy
 	heartbeatPolicy
@@ -32,6 +33,9 @@ type admissionPolicy interface {
 	// admit adds origin o to the peer table, after a recent signed message from o has arrived. It returns the new peer,
 	// or nil if the table is full.
 	admit(now time.Duration, o Origin) *peer
+
+	// lacksPlace reports whether the cluster is full, and does not admit this starting node.
+	lacksPlace(now time.Duration) bool
 
 	// capacity returns the maximum number of other members that this node can track.
 	capacity() int
@@ -56,6 +60,9 @@ type heartbeatPolicy interface {
 
 	// fillVector sets the version vector of the outgoing heartbeat b. receiver is 0 if b goes to all peers.
 	fillVector(now time.Duration, receiver Origin, b *Heartbeat)
+
+	// needsFastHeartbeats reports whether the membership keeps this node from slowing its heartbeats down.
+	needsFastHeartbeats() bool
 
 	// afterBroadcast is called after each periodic heartbeat, and may send additional heartbeats.
 	afterBroadcast(now time.Duration)
@@ -85,8 +92,8 @@ type progressPolicy interface {
 	advance(now time.Duration)
 
 	// snapshotInstalled is called when a snapshot download is complete. listStart is the start time of the list that
-	// the snapshot was taken from, or 0 if a source held no list.
-	snapshotInstalled(listStart rescind.Millis)
+	// the snapshot was taken from, or 0 if a source held no list. vector is the version vector that came with it.
+	snapshotInstalled(now time.Duration, listStart rescind.Millis, vector map[Origin]VectorEntry)
 
 	// needsAdvance reports whether the Core has to call the advance method after every message. If the result is false,
 	// calling advance at the next Tick is soon enough.

@@ -129,7 +129,10 @@ func (m *memoryMembership) observeAck(_ *peer, seq uint64, _ *MemberConfig) bool
 	return true
 }
 
-func (m *memoryMembership) snapshotInstalled(listStart rescind.Millis) {
+func (m *memoryMembership) snapshotInstalled(
+	now time.Duration, listStart rescind.Millis, vector map[Origin]VectorEntry,
+) {
+	m.peers.buryDeparted(now, vector)
 	if m.wantsStart(listStart) {
 		m.copied = listStart
 	}

@@ -28,6 +28,14 @@ func (m *memoryMembership) isSurplus(now time.Duration) bool {
 	return ahead >= cfg.MaxMembers
 }
 
+// admit refuses nobody while this replica is starting.
+func (m *memoryMembership) admit(now time.Duration, o Origin) *peer {
+	if !m.core.Synced() {
+		return m.addPeer(now, o)
+	}
+	return m.dynamicMembership.admit(now, o)
+}
+
 // lacksPlace reports whether this starting replica is surplus, or whether a peer has refused it and no holder has
 // admitted it. One holder is enough, because the other holders learn of the replica from that one. While there is no
 // holder, any peer is enough.

@@ -64,8 +64,8 @@ func (m *memoryMembership) wasFrozen(now time.Duration) bool {
 	return now-m.runningAt > frozenAfter && !m.core.readiness.isFirstNode()
 }
 
-// mayHaveMissedReplicas reports whether this node is cut off from the majority, or has yet to catch up with it.
-func (m *memoryMembership) mayHaveMissedReplicas() bool {
+// needsFastHeartbeats reports whether this node is cut off from the majority, or has yet to catch up with it.
+func (m *memoryMembership) needsFastHeartbeats() bool {
 	return !m.decisions.Majority || m.absentAt != 0
 }
 

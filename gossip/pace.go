@@ -74,7 +74,7 @@ func (p *pace) isPatient() bool {
 	if p.hurried || !c.Synced() || c.cfg.ForgetAfter < minRelaxedForgetAfter {
 		return false
 	}
-	if m, ok := c.membership.(*memoryMembership); ok && m.mayHaveMissedReplicas() {
+	if c.membership.needsFastHeartbeats() {
 		return false
 	}
 	return !slices.ContainsFunc(c.peers.all(), func(q *peer) bool {

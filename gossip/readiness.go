@@ -134,11 +134,7 @@ func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
 		return StateSynced
 	}
 
-	isFull := c.readiness.wasRefused(now)
-	if m, ok := c.membership.(*memoryMembership); ok {
-		isFull = m.lacksPlace(now)
-	}
-	if isFull {
+	if c.membership.lacksPlace(now) {
 		return StateFull
 	}
 

@@ -86,6 +86,10 @@ func (s *staticMembership) admit(now time.Duration, o Origin) *peer {
 	return s.peers.add(now, o, false)
 }
 
+func (s *staticMembership) lacksPlace(now time.Duration) bool {
+	return s.core.readiness.wasRefused(now)
+}
+
 func (s *staticMembership) capacity() int { return s.core.cfg.MaxPeers }
 
 func (s *staticMembership) peerLeft(*peer) {}
@@ -153,6 +157,8 @@ func (s *staticMembership) fillVector(now time.Duration, receiver Origin, b *Hea
 		lowerToStartup(b.Views, &s.core.cfg)
 	}
 }
+
+func (s *staticMembership) needsFastHeartbeats() bool { return false }
 
 func (s *staticMembership) afterBroadcast(time.Duration) {}
 
@@ -256,7 +262,7 @@ func (s *staticMembership) staleness(now time.Duration) (asOf time.Duration, kno
 	return s.tally.staleness(now)
 }
 
-func (s *staticMembership) snapshotInstalled(rescind.Millis) {}
+func (s *staticMembership) snapshotInstalled(time.Duration, rescind.Millis, map[Origin]VectorEntry) {}
 
 func (s *staticMembership) needsAdvance() bool { return true }
 

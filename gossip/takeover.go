@@ -228,7 +228,7 @@ func (s *storeMembership) observeHeartbeat(now time.Duration, p *peer, b receive
 	}
 }
 
-func (s *storeMembership) snapshotInstalled(listStart rescind.Millis) {
+func (s *storeMembership) snapshotInstalled(_ time.Duration, listStart rescind.Millis, _ map[Origin]VectorEntry) {
 	s.needsSnapshot = s.needsSnapshot && (listStart == 0 || listStart > s.target)
 }
 

@@ -38,7 +38,7 @@ func membersReadCounters(v *view, set *filter.Set, traits modeTraits) bool {
 	unheard := false
 	for _, m := range v.members {
 		switch {
-		case m.Left && v.quorum == nil: // Only a named member is expected to return.
+		case v.hasLeftForGood(m):
 		case m.Protocol == 0:
 			unheard = true
 		case !m.ReadsCounters:

@@ -105,13 +105,14 @@ func (m *databaseMode) keepOrphans(core *gossip.Core) {
 	m.registered = registered
 }
 
-// withLogged adds to held the positions of the replicas that this node knows only from the log. The core tracks only a
-// few such replicas, and without gossip the node knows every other replica only from the log.
+// positions adds to the core's positions those of the replicas that this node knows only from the log. The core tracks
+// only a few such replicas, and without gossip the node knows every other replica only from the log.
 //
-// withLogged leaves out the replicas of which neither source shows a record. Such a replica may have been frozen for so
+// positions leaves out the replicas of which neither source shows a record. Such a replica may have been frozen for so
 // long that a compaction has dropped its position. WaitFor would then never reach the versions of its earlier records.
-func (m *databaseMode) withLogged(held []gossip.StreamProgress) []gossip.StreamProgress {
-	held = slices.DeleteFunc(held, func(h gossip.StreamProgress) bool { return h.At.Seq == 0 && m.isLogged(h.Origin) })
+func (m *databaseMode) positions(core *gossip.Core) []gossip.StreamProgress {
+	hasNoRecord := func(h gossip.StreamProgress) bool { return h.At.Seq == 0 && m.isLogged(h.Origin) }
+	held := slices.DeleteFunc(core.Held(), hasNoRecord)
 
 	byOrigin := func(h gossip.StreamProgress, o gossip.Origin) int { return cmp.Compare(h.Origin, o) }
 	merged := make([]gossip.StreamProgress, 0, len(held)+len(m.written))

@@ -67,6 +67,8 @@ func (*staticMode) completeAsOf(core *gossip.Core, v *view) (time.Duration, bool
 	return core.Staleness(v.at)
 }
 
+func (*staticMode) positions(core *gossip.Core) []gossip.StreamProgress { return core.Held() }
+
 func (m *staticMode) decideReady(_ *gossip.Core, v *view) (reasons []Reason, ready bool) {
 	switch q := v.quorum; {
 	case q.Blocked != "":

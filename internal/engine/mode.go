@@ -34,7 +34,7 @@ type mode interface {
 	// listID is a hash of the names. Otherwise listID is 0.
 	memberList() (names []string, listID uint64)
 
-	// Only the loop's goroutine calls newCore, decideReady and completeAsOf.
+	// Only the loop's goroutine calls the remaining methods.
 
 	// newCore adds the mode's own settings to cfg, and creates the protocol core.
 	newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error)
@@ -46,6 +46,9 @@ type mode interface {
 	// completeAsOf returns the time up to which this node's set is complete: the set holds every record that was
 	// acknowledged before that time. The second result is false if the node knows no such time.
 	completeAsOf(core *gossip.Core, v *view) (asOf time.Duration, known bool)
+
+	// positions returns how far this node holds the records of each node, sorted by origin.
+	positions(core *gossip.Core) []gossip.StreamProgress
 }
 
 // modeTraits are the properties of the node's mode that never change while it runs. They are plain fields, so that
@@ -113,6 +116,8 @@ func (m *openMode) newCore(cfg gossip.Config, _ *filter.Set) (*gossip.Core, erro
 func (*openMode) completeAsOf(core *gossip.Core, v *view) (time.Duration, bool) {
 	return core.Staleness(v.at)
 }
+
+func (*openMode) positions(core *gossip.Core) []gossip.StreamProgress { return core.Held() }
 
 func (m *openMode) decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool) {
 	if reasons := m.excluded(core); reasons != nil {

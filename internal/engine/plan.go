@@ -21,6 +21,9 @@ import (
 //     that does not answer delays the write up to a limit, and does not make it fail.
 //   - Durability: as many other nodes have stored the record as the ack level requires. Without them, the write fails
 //     with rescind.ErrUnconfirmed.
+//
+// A repeated write skips its waits only if an earlier call has fulfilled the same plan; see dedupEntry.fulfils. Above
+// the engine, package logout may then wait until a user's next token would pass.
 
 // writeMode is what a plan needs to know of the node's mode.
 type writeMode uint8

@@ -92,10 +92,7 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 // publishPositions reports to the callers of WaitFor and the followers up to which sequence number this node holds each
 // member's records. Those records must already be in the set and in the followers' feed.
 func (p *publisher) publishPositions(core *gossip.Core, v *view) {
-	held := core.Held()
-	if m, ok := p.mode.(*databaseMode); ok {
-		held = m.withLogged(held)
-	}
+	held := p.mode.positions(core)
 	p.replica.Versions.Publish(held)
 	p.feed.publish(held, core.Gapless(), v)
 }

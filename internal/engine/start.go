@@ -44,9 +44,6 @@ func (d Drivers) Start(cfg Config) (*Node, error) {
 		cfg: cfg, log: cfg.Logger.With("component", "rescind", "node", cfg.Name), started: steady(),
 		counters: new(counters),
 	}
-	if cfg.SQL != nil {
-		sessionstore.Set(n, sessionstore.NewSQL(cfg.SQL, cfg.Cluster))
-	}
 	cfg.logKeyRotation(n.log)
 	if err := d.openStorage(n); err != nil {
 		n.natsServer.close()
@@ -74,6 +71,7 @@ func (d Drivers) openStorage(n *Node) (err error) {
 	case cfg.Memory != nil:
 		n.store = newMemoryStorage(cfg)
 	case cfg.SQL != nil:
+		sessionstore.Set(n, sessionstore.NewSQL(cfg.SQL, cfg.Cluster))
 		n.database, err = openDatabaseStorage(cfg, n.log)
 		n.store = n.database
 	case cfg.SharedLog != nil:

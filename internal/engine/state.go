@@ -159,6 +159,9 @@ type view struct {
 // lists always counts, even after it has stopped.
 func (v *view) counts(m gossip.Member) bool { return v.quorum != nil || m.Counts && !m.Left }
 
+// hasLeftForGood reports whether the member m has stopped and is not expected to return, as a named member would be.
+func (v *view) hasLeftForGood(m gossip.Member) bool { return m.Left && v.quorum == nil }
+
 // confirmsLike reports whether a waiting call of Revoke needs the same acknowledgements in the views v and w.
 func (v *view) confirmsLike(w *view) bool {
 	return v.metPeer == w.metPeer && v.counted == w.counted && v.count == w.count

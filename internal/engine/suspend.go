@@ -133,9 +133,7 @@ func (s *suspender) outdatedNodes() (found NotEnforcing) {
 	for _, m := range v.members {
 		switch {
 		case m.Protocol == 0: // No heartbeat has arrived from the member, so its release is unknown.
-		case m.Left && v.quorum == nil:
-			// Skip a member that has left a cluster with dynamic membership (v.quorum is nil). With a fixed member
-			// list, a member that has left is expected to return, so its release still matters.
+		case v.hasLeftForGood(m):
 		case !m.EnforcesSuspensions:
 			found.Members = append(found.Members, m.Name)
 		case m.FeedsOutdated:
