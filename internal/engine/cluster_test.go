@@ -39,8 +39,8 @@ const (
 	deadline = fixtures.Patience
 )
 
-// inVirtualTime runs a parallel test in a bubble of testing/synctest, where nodes use the network in memory. No deadline
-// is then missed because the machine is busy. The test cannot open a socket, use JetStream or attach a follower.
+// inVirtualTime runs a parallel test in a bubble of testing/synctest, where nodes use the network in memory. A busy
+// machine then misses no deadline. The test cannot open a socket, use JetStream or attach a follower.
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
 	synctest.Test(t, test)
@@ -49,6 +49,18 @@ func inVirtualTime(t *testing.T, test func(*testing.T)) {
 // runInVirtualTime is inVirtualTime for a subtest.
 func runInVirtualTime(t *testing.T, name string, test func(*testing.T)) {
 	t.Run(name, func(t *testing.T) { inVirtualTime(t, test) })
+}
+
+// runVirtuallyIf runs a parallel subtest, in virtual time if it can be. Otherwise the subtest uses real sockets.
+func runVirtuallyIf(t *testing.T, canBeVirtual bool, name string, test func(*testing.T)) {
+	if canBeVirtual {
+		runInVirtualTime(t, name, test)
+		return
+	}
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		test(t)
+	})
 }
 
 // isVirtualTime reports whether the caller runs in a bubble, whose clock has no monotonic reading.

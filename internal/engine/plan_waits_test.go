@@ -150,7 +150,8 @@ func TestAWriteWaitsForItsOwnDatabaseBeyondItsDeadline(t *testing.T) {
 		defer cancel()
 
 		wantWait(t, "the logout", roundTrips+storageGrace, func() {
-			if _, err := r.nodes[0].Revoke(ctx, logoutOf("a"), rescind.AckDefault); !errors.Is(err, context.DeadlineExceeded) {
+			_, err := r.nodes[0].Revoke(ctx, logoutOf("a"), rescind.AckDefault)
+			if !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("got %v, want the context's error", err)
 			}
 		})

@@ -61,8 +61,7 @@ func TestReinstatementLastsOnlyIfItLiftsASuspension(t *testing.T) {
 		"jetstream": func(t *testing.T) *rig { return newLogRig(t, 2, func(*Config) {}).rig },
 		"memory":    func(t *testing.T) *rig { return newReplicas(t, 2, true, false) },
 	} {
-		t.Run(store, func(t *testing.T) {
-			t.Parallel()
+		runVirtuallyIf(t, store != "jetstream", store, func(t *testing.T) {
 			r := start(t)
 			arrive := suspensionInTransit(t, r.nodes[1], "banned")
 			for _, subject := range []string{"banned", "a", "b", "c"} {

@@ -1,17 +1,25 @@
 package engine
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/logout"
 	"rescind/internal/nodeapi"
 	"rescind/internal/rules"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"
+	"rescind/token"
 )
 
 // lastingLogoutOf gives the same record whenever it is made.
@@ -84,6 +92,60 @@ func TestARepeatWaitsUnlessAnEarlierCallHasWaitedForAsMuch(t *testing.T) {
 			wantWait(t, "the first repeat", sqllog.FreshFor, repeat)
 			r.wantRefusedAtOnce(tokenOf("a"))
 			wantWait(t, "the second repeat", 0, repeat)
+		})
+	}
+}
+
+// A token that has logged out may get 401 for its repeat, which clients also read as "logged out everywhere".
+func TestATokensRepeatedLogoutWaitsAfterOneWithAckLocal(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		everywhere bool
+		revokesKey bool // An administrator has revoked the token's key with ack=local, in place of the first logout.
+		wantStatus int
+	}{
+		"a logout":      {wantStatus: http.StatusOK},
+		"everywhere":    {everywhere: true, wantStatus: http.StatusOK},
+		"a revoked key": {revokesKey: true, wantStatus: http.StatusUnauthorized},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			r := newDatabaseRig(t, 1)
+			r.add(withoutGossip)
+			n, secret := r.nodes[0], bytes.Repeat([]byte("0123456789abcdef"), 2)
+			issuer := token.TrustedIssuer{
+				Issuer: iss, Audience: []string{"api"}, Algorithms: []string{"HS256"}, HS256Secret: secret,
+			}
+			verifier := must(token.NewVerifier(t.Context(), token.VerifierConfig{
+				Checker: n, Issuers: []token.TrustedIssuer{issuer}, Logger: quiet,
+			}))
+			defer verifier.Close()
+			service := logout.New(n, verifier, quiet)
+			service.Repeats = new(logout.AnnouncedLogouts)
+
+			unsigned := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
+				"iss": iss, "aud": "api", "sub": "u", "sid": "s", "iat": time.Now().Unix(), "exp": time.Now().Unix() + 600,
+			})
+			unsigned.Header["kid"] = "k"
+			raw := must(unsigned.SignedString(secret))
+			held := must(verifier.Verify(raw)).Token
+			logOut := func(query string) int {
+				request := httptest.NewRequest(http.MethodPost, "/logout"+query, nil)
+				status, _, err := service.End(httptest.NewRecorder(), request, []string{raw}, c.everywhere, logout.Request{})
+				return cmp.Or(status, token.Status(err))
+			}
+
+			if c.revokesKey {
+				rev := revocationOf(rescind.ScopeKID, iss, held.Value(rescind.ScopeKID))
+				rev.ExpiresAt = time.Now().Add(time.Hour)
+				must(n.Revoke(t.Context(), rev, rescind.AckLocal))
+			} else {
+				logOut("?ack=local")
+			}
+			began := time.Now()
+			if status := logOut(""); status != c.wantStatus || time.Since(began) < sqllog.FreshFor {
+				t.Errorf("the repeat got %d after %v, want %d after the lease", status, time.Since(began), c.wantStatus)
+			}
+			r.wantRefusedAtOnce(held)
 		})
 	}
 }

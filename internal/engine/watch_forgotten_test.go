@@ -47,8 +47,7 @@ func TestVersionOfAForgottenOrigin(t *testing.T) {
 		"shared log":    func(t *testing.T) *Node { return newLogRig(t, 2, followed).nodes[0] },
 		"memory":        func(t *testing.T) *Node { return newReplicas(t, 2, true, false).nodes[0] },
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runVirtuallyIf(t, name == "memory", name, func(t *testing.T) { // The others have a follower.
 			for role, n := range withItsFollower(t, start(t)) {
 				fixtures.Eventually(t, "the "+role+" holds the version", func() bool {
 					return n.WaitFor(t.Context(), forgottenVersion) == nil
@@ -81,21 +80,20 @@ func testOnlyAnUnknownOriginHurriesTheHeartbeats(t *testing.T) {
 func TestVersionFromBehindAPartitionWaits(t *testing.T) {
 	t.Parallel()
 	for name, store := range map[string]func(*Config){"disks": followed, "memory": inMemory} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runVirtuallyIf(t, name == "memory", name, func(t *testing.T) { // The others have a follower.
 			r := newRigWith(t, 2, false, true, func(c *Config) {
 				store(c)
 				c.Key = bytes.Repeat([]byte{7}, 32)
 				c.ForgetAfter = 3 * time.Second
 			})
-			member, cutOff := r.nodes[0], r.nodes[1]
+			member, away := r.nodes[0], r.nodes[1]
 			nodes := withItsFollower(t, member)
 			before := r.revoke(1, "before", rescind.AckAll).Version
 			for _, n := range nodes {
 				fixtures.Eventually(t, "the version arrives", func() bool { return n.WaitFor(t.Context(), before) == nil })
 			}
 
-			must(0, cutOff.SetTransportKeys([][]byte{bytes.Repeat([]byte{8}, 32)}))
+			must(0, away.SetTransportKeys([][]byte{bytes.Repeat([]byte{8}, 32)}))
 			fixtures.Eventually(t, "the member is forgotten", func() bool { return len(member.state.members()) == 0 })
 			behind := r.revoke(1, "behind", rescind.AckLocal).Version
 			for role, n := range nodes {
