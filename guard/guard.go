@@ -176,8 +176,8 @@ func checkLifetime(lifetime time.Duration, node Node) error {
 	return nil
 }
 
-// Close stops fetching and rereading the issuer's keys, and makes Ready answer 503. It closes a node that auto.Open has opened, and
-// leaves open a node that was passed to New. It is safe to call twice.
+// Close stops fetching and rereading the issuer's keys, and makes Ready answer 503. It closes a node that auto.Open has
+// opened, and leaves open a node that was passed to New. It is safe to call twice.
 func (g *Guard) Close() error {
 	g.closed.Store(true)
 	host.Of(g).Close()

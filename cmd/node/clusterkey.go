@@ -24,27 +24,29 @@ var rotationSteps = []struct{ name, short, then string }{
 	{
 		name:  "add",
 		short: "Step 1: add a new key, which nodes accept but do not use yet",
-		then: `Restart each member with all lines of cluster.key (RESCIND_CLUSTER_KEY or its file), and each relay with relay.key.
-If the database has stored the key so far, also set RESCIND_FOLLOW_WRITES on members that have followers: its default
-changes from refuse to allow. Then run 'rescind keys cluster use'.`,
+		then: `Restart each member with all lines of cluster.key (RESCIND_CLUSTER_KEY or its file), and each relay
+with relay.key. If the database has stored the key so far, also set RESCIND_FOLLOW_WRITES on members that have
+followers: its default changes from refuse to allow. Then run 'rescind keys cluster use'.`,
 	},
 	{
 		name:  "use",
 		short: "Step 2: use the new key, and still accept the old one",
-		then: `Restart each member with cluster.key, and each relay with relay.key. The followers' key has changed too: restart
-each follower with follower.key (RESCIND_FOLLOW_KEY or its file). Then run 'rescind keys cluster retire'.`,
+		then: `Restart each member with cluster.key, and each relay with relay.key. The followers' key has changed
+too: restart each follower with follower.key (RESCIND_FOLLOW_KEY or its file). Then run 'rescind keys cluster
+retire'.`,
 	},
 	{
 		name:  "retire",
 		short: "Step 3: stop accepting the old key",
-		then: `First check that every follower runs with follower.key (RESCIND_FOLLOW_KEY or its file), or it will miss all logouts.
-Restart each member with cluster.key, and each relay with relay.key. Then delete a stored key from the table
-rescind_keys, and take a new backup.`,
+		then: `First check that every follower runs with follower.key (RESCIND_FOLLOW_KEY or its file), or it will
+miss all logouts. Restart each member with cluster.key, and each relay with relay.key. Then delete a stored
+key from the table rescind_keys, and take a new backup.`,
 	},
 }
 
-const rotationFiles = `The command writes cluster.key and follower.key in --dir, and renews relay.key if that exists. If cluster.key is
-missing, the command takes the present key from the members' RESCIND_* variables, or from the database in --database.`
+const rotationFiles = `The command writes cluster.key and follower.key in --dir, and renews relay.key if that exists.
+If cluster.key is missing, the command takes the present key from the members' RESCIND_* variables, or from
+the database in --database.`
 
 func keysClusterCommand() *cobra.Command {
 	steps := group("cluster", "Rotate the cluster key in three steps: add, use, retire")

@@ -14,9 +14,9 @@ func keysFollowerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "follower",
 		Short: "Print the key for followers, which cannot be used to act as a member",
-		Long: `Prints the key for follow.key, follow.key-file or follower.Config.Key. It is derived from the cluster's key and
-name, so it changes only with 'rescind keys cluster use'. Anyone who has it can read the digests of all revocations,
-and can write what follow.writes allows.
+		Long: `Prints the key for follow.key, follow.key-file or follower.Config.Key. It is derived from the cluster's key
+and name, so it changes only with 'rescind keys cluster use'. Anyone who has it can read the digests of all
+revocations, and can write what follow.writes allows.
 
 Run the command with the members' RESCIND_* variables. It takes the cluster key from the first of these: --dir;
 RESCIND_CLUSTER_KEY or RESCIND_CLUSTER_KEY_FILE; the database in --database, --database-file or RESCIND_STORE_URL; the

@@ -73,7 +73,8 @@ func TestGuardWithoutAParent(t *testing.T) {
 func TestGuardOnTheTestKitTakesAnyLifetime(t *testing.T) {
 	for configured, lifetime := range lifetimes {
 		synctest.Test(t, func(t *testing.T) {
-			g, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), guard.Config{Secret: secret, Lifetime: configured})
+			cfg := guard.Config{Secret: secret, Lifetime: configured}
+			g, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)
 			must(t, err)
 			defer g.Close()
 			playLogouts(t, g, lifetime)

@@ -25,6 +25,13 @@ var allowedNames = map[string]string{
 
 	"follow/follower.Config.StrictChecks":  "Applications choose strict checks with it.",
 	"internal/replica.Policy.StrictChecks": "Applications set it as follower.Policy.StrictChecks.",
+
+	"follow/stream.Limits.LogoutsOnly":       "Applications set it in cluster.Followers and follower.Config.",
+	"follow/stream.ServerConfig.LogoutsOnly": "The struct embeds Limits.",
+	"cluster.Followers.LogoutsOnly":          "The struct embeds Limits.",
+	"follow.Told.LogoutsOnly":                "A follower must know its parent's rule before it applies a write.",
+	"follow.Echo.LogoutsOnly":                "The struct embeds Told.",
+	"follow.Reading.LogoutsOnly":             "The struct embeds Told.",
 }
 
 // leaseNames holds the exceptions that the plain fields follow.Feed.Log and follow.ChildConfig.Leases need. Through
