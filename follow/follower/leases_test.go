@@ -18,7 +18,10 @@ import (
 )
 
 // serve starts a parent that offers proofs and sends none. It returns the settings of a follower.
-func serve(t *testing.T) (follower.Config, lease.Feed) {
+func serve(t *testing.T) (follower.Config, lease.Feed) { return serveWith(t, nil) }
+
+// serveWith is like serve, for a parent that passes requests on to members.
+func serveWith(t *testing.T, members stream.Members) (follower.Config, lease.Feed) {
 	feed := follow.NewFeed(follow.FeedConfig{
 		Set:  filter.New(filter.Options{}),
 		Tell: func() follow.Told { return follow.Told{Known: true} },
@@ -33,11 +36,12 @@ func serve(t *testing.T) (follower.Config, lease.Feed) {
 	keys := stream.DeriveKeys(make([]byte, 32), "c")
 	quiet := slog.New(slog.DiscardHandler)
 	server, err := stream.Serve(listener, stream.ServerConfig{
-		Feed:   feed,
-		Keys:   keys,
-		Steady: replica.SteadyClock,
-		Wall:   func() rescind.Millis { return rescind.MillisOf(time.Now()) },
-		Logger: quiet,
+		Feed:    feed,
+		Keys:    keys,
+		Members: members,
+		Steady:  replica.SteadyClock,
+		Wall:    func() rescind.Millis { return rescind.MillisOf(time.Now()) },
+		Logger:  quiet,
 	})
 	if err != nil {
 		t.Fatal(err)

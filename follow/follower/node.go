@@ -30,6 +30,7 @@ type Node struct {
 	linkState atomic.Pointer[linkState] // never nil
 	events    replica.Hub[Event]
 	writes    *writes
+	uncovered uncovered
 	stamps    replica.Stamps
 	pauses    replica.Pauses
 	leases    *leaseReceiver // nil unless the node asks for leases

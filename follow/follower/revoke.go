@@ -93,8 +93,8 @@ func (n *Node) checkMayExceedLogout(ctx context.Context) error {
 	return nil
 }
 
-// write sends q to a member and waits for the receipt. For apply, see writes.add.
-func (n *Node) write(ctx context.Context, q *request, apply func()) (rescind.Receipt, error) {
+// send sends q to a member and waits for the receipt. For apply, see writes.add.
+func (n *Node) send(ctx context.Context, q *request, apply func()) (rescind.Receipt, error) {
 	ctx, cancel, remaining := bounded(ctx)
 	defer cancel()
 	q.deadline = n.now().Steady + remaining
@@ -145,6 +145,11 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}
 	if err := key.Validate(); err != nil {
 		return err
+	}
+	if n.replica.Policy().StrictChecks { // The member may have another policy.
+		if err := n.replica.Usable(&t, n.Digest(key)); err != nil {
+			return err
+		}
 	}
 	session := n.replica.SessionRecord(&t, n.wallClock())
 	u := &follow.Use{IssuedAt: t.IssuedAt, ExpiresAt: t.ExpiresAt, Mode: mode, Session: session}
