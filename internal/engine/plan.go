@@ -13,17 +13,19 @@ import (
 )
 
 // This file decides how long a write waits. The function planWrite says for whom it waits, the table waits says until
-// when, and writer.await does the waiting. No other file of the engine delays the answer to a write that is queued.
+// when, and writer.await does the waiting. Before that, a write waits only if the loop's queue is full, and then until
+// its context ends; see writer.propose.
 //
-// Every write first waits for this node's own storage. After that, a write may wait for two things:
+// Every queued write waits for this node's own storage. After that, a write may wait for two things:
 //
 //   - Enforcement: other nodes refuse the token, so that the client's next request gets 401 wherever it arrives. A node
 //     that does not answer delays the write up to a limit, and does not make it fail.
 //   - Durability: as many other nodes have stored the record as the ack level requires. Without them, the write fails
 //     with rescind.ErrUnconfirmed.
 //
-// A repeated write skips its waits only if an earlier call has fulfilled the same plan; see dedupEntry.fulfils. Above
-// the engine, package logout may then wait until a user's next token would pass.
+// A repeated write waits like a new one, unless an earlier call has waited for as much and no call has used
+// rescind.AckLocal since; see dedupCache. After the logout of a user, package internal/logout adds the wait for the
+// next second.
 
 // writeMode is what a plan needs to know of the node's mode.
 type writeMode uint8
@@ -49,9 +51,9 @@ const (
 	announcementWrite                  // The record that names the node's JetStream buckets.
 )
 
-// kindOfRevocation classifies a write that has an ack level. A write that a follower forwards loses the mark of a
-// refresh, so every counter is treated as a refresh. The exception is rescind.MaxCounter, by which an issuer ends a
-// session when the list is full.
+// kindOfRevocation classifies a write that has an ack level. A write that a follower forwards loses the marks of an
+// import and of a refresh, and so counts as a logout. A counter needs no mark to count as a refresh. The exception is
+// rescind.MaxCounter, by which an issuer ends a session when the list is full.
 func kindOfRevocation(ctx context.Context, record rescind.Record) writeKind {
 	value, isCounter := record.Counter()
 	switch {
@@ -65,7 +67,8 @@ func kindOfRevocation(ctx context.Context, record rescind.Record) writeKind {
 	return logoutWrite
 }
 
-// ackLevel is the ack level of one write.
+// ackLevel is the ack level of one write. The default is rescind.AckMajority with Config.Members, and in memory with
+// RejectStale. Otherwise it is one peer in memory, and rescind.AckLocal with any store.
 type ackLevel struct {
 	ack     rescind.Ack // This is never rescind.AckDefault.
 	isNamed bool        // The call or the policy names the level. Otherwise it is the default of the node's mode.
@@ -97,7 +100,10 @@ const (
 	// registeredReplicas are the replicas that have a row in the database. The wait ends when all have acknowledged the
 	// record. Otherwise every lease that began before the commit has run out at the limit, so each replica has read the
 	// record, or delays its checks until it has. A replica that registers later reads the record before its first check.
-	// A replica without gossip acknowledges nothing, and neither does a large fleet, so their logouts take the limit.
+	//
+	// A logout always takes the limit if a replica has no gossip, and in a large fleet. It also does while the table may
+	// lack a lease holder: for 4 s after this node has found its own row missing, rows lost, a step of the database's
+	// clock, or the row by which an older parent announces its followers.
 	registeredReplicas parties = 1 << iota
 
 	// leaseHolders are this node's own followers. The wait ends when each has acknowledged the record, or its lease has
@@ -213,7 +219,8 @@ type wait struct {
 }
 
 // waits lists the waits in the order in which a write goes through those of its plan. Acknowledgements arrive
-// meanwhile, so a write that all parties answer takes as long as the slowest of them.
+// meanwhile, so a write that all parties answer takes as long as the slowest of them. The length of a lease,
+// freshness.Window, is 400 ms, and gossip.UrgentFor is 250 ms.
 var waits = [...]wait{
 	{party: registeredReplicas, limit: freshness.Window, caller: cannotShorten},
 	{party: leaseHolders, limit: freshness.Window, caller: cannotShorten}, // These two together end within one limit.
