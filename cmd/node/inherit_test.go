@@ -121,18 +121,24 @@ func oneOf[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values
 // drawnStep divides all drawn times. No token then expires or becomes valid between two answers.
 const drawnStep = 10 * time.Minute
 
+// usually returns value, or sometimes the zero value.
+func usually[T any](r *rand.Rand, value T) T {
+	var zero T
+	return oneOf(r, zero, value, value)
+}
+
 func drawSettings(r *rand.Rand, preset string) token.TrustedIssuer {
 	return token.TrustedIssuer{
 		Preset:            preset,
-		AuthTime:          oneOf(r, false, true),
-		IssuedAtClaim:     oneOf(r, "", "orig_iat"),
-		IssuedAtOffset:    oneOf(r, 0, drawnStep),
-		IssuedAtPrecision: oneOf(r, 0, time.Second),
-		AccessLifetime:    oneOf(r, 0, 3*drawnStep, 6*drawnStep),
-		RefreshLifetime:   oneOf(r, 0, 6*drawnStep),
-		RefreshWindow:     oneOf(r, 0, 12*time.Hour),
-		AllowNoExp:        oneOf(r, false, true),
-		ClientClaim:       oneOf(r, "", "app_id"),
+		AuthTime:          usually(r, true),
+		IssuedAtClaim:     usually(r, "orig_iat"),
+		IssuedAtOffset:    usually(r, drawnStep),
+		IssuedAtPrecision: usually(r, time.Second),
+		AccessLifetime:    usually(r, oneOf(r, 3*drawnStep, 6*drawnStep)),
+		RefreshLifetime:   usually(r, 6*drawnStep),
+		RefreshWindow:     usually(r, 12*time.Hour),
+		AllowNoExp:        usually(r, true),
+		ClientClaim:       usually(r, "app_id"),
 	}
 }
 
@@ -158,25 +164,26 @@ func drawClaims(r *rand.Rand, now time.Time) jwt.MapClaims {
 	sometimes(60, "sid", fmt.Sprint(user, r.IntN(8)))
 	sometimes(30, "client_id", oneOf(r, drawnClients...))
 	sometimes(30, "app_id", oneOf[any](r, "web", 7))
-	sometimes(20, "token_type", "refresh")
+	sometimes(30, "token_type", "refresh")
 	return claims
 }
 
 // drawLogouts ends some of the tokens at the given entrances, and some users and a client at the parent.
 func drawLogouts(t *testing.T, r *rand.Rand, parent *guard.Guard, entrances []*guard.Guard, tokens []string) {
-	for range len(tokens) / 10 {
+	for range len(tokens) / 20 {
 		err := oneOf(r, entrances...).LogoutToken(t.Context(), oneOf(r, tokens...))
 		if status := token.Status(err); status >= http.StatusInternalServerError {
 			t.Fatal(err)
 		}
 	}
 
-	for _, key := range []rescind.Key{
-		{Scope: rescind.ScopeSub, Issuer: "app", ID: oneOf(r, drawnUsers...)},
-		{Scope: rescind.ScopeSub, Issuer: "app", ID: oneOf(r, drawnUsers...)},
-		{Scope: rescind.ScopeClientID, Issuer: "app", ID: oneOf(r, drawnClients...)},
+	for key, ago := range map[rescind.Key]time.Duration{
+		{Scope: rescind.ScopeSub, Issuer: "app", ID: "ada"}:                          0,
+		{Scope: rescind.ScopeSub, Issuer: "app", ID: "bob"}:                          drawnStep / 2,
+		{Scope: rescind.ScopeSub, Issuer: "app", ID: "eve"}:                          2 * drawnStep,
+		{Scope: rescind.ScopeClientID, Issuer: "app", ID: oneOf(r, drawnClients...)}: oneOf(r, 0, 2*drawnStep),
 	} {
-		cutoff := time.Now().Add(-oneOf(r, 0, drawnStep/2, 2*drawnStep))
+		cutoff := time.Now().Add(-ago)
 		completed, before := parent.Verifier().Complete(rescind.Revocation{Key: key, IssuedBefore: cutoff})
 		for _, revocation := range append(before, completed) {
 			if _, err := parent.Node().Revoke(t.Context(), revocation, rescind.AckLocal); err != nil {
@@ -222,7 +229,7 @@ func TestFollowersJudgeAsTheirParent(t *testing.T) {
 				now := time.Now()
 				drawn := map[string]jwt.MapClaims{}
 				var tokens []string
-				for range 120 {
+				for range 200 {
 					claims := drawClaims(r, now)
 					raw := signAtLogin(t, claims)
 					drawn[raw] = claims
