@@ -17,11 +17,11 @@ const (
 	deadAfter = 5 * time.Second
 
 	// After a silence of anyOfferAfter, the child also moves to a parent that is late or must send a snapshot.
-	anyOfferAfter = 1250 * time.Millisecond
+	anyOfferAfter = 900 * time.Millisecond
 
 	// urgentDialEvery is the mean time between dials while checks wait. If a balancer chooses between two parents at
 	// random, that is about one chance in 100,000 to miss the healthy one within lease.MoveWait.
-	urgentDialEvery = 100 * time.Millisecond
+	urgentDialEvery = 50 * time.Millisecond
 
 	// calmAfter is how long a parent must send without a pause before earlier silences are forgotten.
 	calmAfter = 2 * time.Second

@@ -16,7 +16,7 @@ const noticeFor = 15 * time.Minute
 
 // orphanedAfter is how long a follower that has refused a parent looks for one of its own cluster before it stops
 // answering. It is below lease.MoveWait, so that no check that waits for a move is answered from the wrong list.
-const orphanedAfter = 1500 * time.Millisecond
+const orphanedAfter = 900 * time.Millisecond
 
 // MaxLifetime returns the longest lifetime of a token that this node accepts now: ClusterLifetime, or
 // Config.MaxLifetime if that is set and shorter. It does not block.

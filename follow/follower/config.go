@@ -44,7 +44,7 @@ type Config struct {
 	MaxLifetime time.Duration
 
 	// Leases makes the node ask a parent with a database for leases. A token is then refused here as soon as its logout
-	// has returned, while [Node.Promise] returns nil. In return, a check may wait up to 2 s for an overdue lease, and
+	// has returned, while [Node.Promise] returns nil. In return, a check may wait up to 1.1 s for an overdue lease, and
 	// logouts wait for this node. StrictChecks implies Leases.
 	Leases bool
 

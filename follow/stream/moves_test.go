@@ -132,7 +132,7 @@ func TestPauseOfTheOnlyParentLetsNoTokenPass(t *testing.T) {
 	inFleet(t, func(f *fleet) {
 		p, _ := f.oneReplica()
 		p.hang()
-		time.AfterFunc(1500*time.Millisecond, p.resume)
+		time.AfterFunc(time.Second, p.resume)
 		f.wantNoneToPass(3 * time.Second)
 		f.wantAll(p, nil)
 	})
@@ -149,7 +149,7 @@ func TestChecksWaitOnceForAParentThatIsGone(t *testing.T) {
 				began := time.Now()
 				f.check(token, rescind.Valid)
 				f.check(token, rescind.Valid)
-				if waited := time.Since(began); waited < time.Second || waited > lease.MoveWait {
+				if waited := time.Since(began); waited < freshness.MaxWait || waited > lease.MoveWait {
 					f.t.Errorf("two checks have waited for %v", waited)
 				}
 				f.wantAll(p, lease.ErrOverdue)

@@ -10,7 +10,7 @@
 //
 // The guard keeps a copy of the login service's list in memory. After a logout, a ban or a role change has returned
 // there, the next request gets 401 here. In return, such a call waits until this guard has the logout, and a check may
-// wait up to 2 s when the login service becomes unreachable. A guard that is cut off logs that, and keeps answering
+// wait up to 1.1 s when the login service becomes unreachable. A guard that is cut off logs that, and keeps answering
 // from its copy.
 // docs/deploy/services.md describes the set-up.
 //

@@ -9,7 +9,9 @@ import (
 
 const (
 	// MoveWait is how long checks wait while no parent sends leases. The follower moves to another parent meanwhile.
-	MoveWait = 2 * time.Second
+	// The proxies in deploy/recipes give up on a check after 1.2 s, so a longer wait would turn an outage of all parents
+	// into failed requests.
+	MoveWait = 1100 * time.Millisecond
 
 	// heardWithin is the longest gap between the leases of a parent that runs. It sends one after each probe.
 	heardWithin = 300 * time.Millisecond
