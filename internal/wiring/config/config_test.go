@@ -105,9 +105,12 @@ tokens:
 				HS256SecretFile: "s",
 			},
 		},
-		{TrustedIssuer: token.TrustedIssuer{
-			Issuer: "c", Algorithms: []string{"ES512"}, JWKSFile: "f", Types: []string{"at+jwt"}, AuthTime: true,
-		}},
+		{
+			TrustedIssuer: token.TrustedIssuer{
+				Issuer: "c", Algorithms: []string{"ES512"}, JWKSFile: "f", Types: []string{"at+jwt"}, AuthTime: true,
+			},
+			TurnedOff: []string{"allow-no-exp"},
+		},
 	}
 	if !reflect.DeepEqual(c.Tokens.Issuers, want) {
 		t.Errorf("%+v\nwant %+v", c.Tokens.Issuers, want)

@@ -200,11 +200,28 @@ func issuerList(c *Config) codec {
 		show: func() any {
 			all := &yaml.Node{Kind: yaml.SequenceNode}
 			for _, i := range c.Tokens.Issuers {
-				all.Content = append(all.Content, shown(i, issuerFields))
+				all.Content = append(all.Content, shownIssuer(i))
 			}
 			return all
 		},
 	}
+}
+
+// shownIssuer also shows the fields that the entry turns off, because a follower would inherit them otherwise.
+func shownIssuer(i Issuer) *yaml.Node {
+	n := shown(i, issuerFields)
+	for _, f := range issuerFields {
+		if !slices.Contains(i.TurnedOff, f.Name) {
+			continue
+		}
+		switch f.at(&i).(type) {
+		case *bool:
+			n.Content = append(n.Content, scalar(f.Name), scalar("false"))
+		case *time.Duration:
+			n.Content = append(n.Content, scalar(f.Name), scalar("0s"))
+		}
+	}
+	return n
 }
 
 // issuerReader checks the entries of one list.
