@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"rescind"
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/sqltest"
 )
@@ -70,7 +71,8 @@ func changeClusterKey(s *shop) {
 	logins := []*service{s.newLogin("login-1"), s.newLogin("login-2")}
 	serve(logins...)
 	followers := s.newFollowers(logins...)
-	forgotten := s.newService("forgotten", "followguard", append(s.following(logins...), "RESCIND_NODE_NAME=forgotten")...)
+	forgotten := s.newService("forgotten", "followguard", s.following(logins...)...)
+	forgotten.env = append(forgotten.env, "RESCIND_NODE_NAME=forgotten")
 	serve(append(followers, forgotten)...)
 	honest, before := logins[0].logIn(), logins[0].logIn()
 	logins[0].end(before, "logout")
@@ -204,5 +206,47 @@ func TestMoveFollowersToAnotherCluster(t *testing.T) {
 
 		awaitRefusal(banned, append(followers, rebuilt)...)
 		wantFollowing(rebuilt, followers)
+	})
+}
+
+// Each kind of follower takes logouts as a gateway, while the login service has the longest lifetime that it accepts.
+func TestGatewaysMayOnlyLogOut(t *testing.T) {
+	eachDatabase(t, func(s *shop) {
+		login := s.newLogin("login", "RESCIND_FOLLOW_WRITES=logouts")
+		login.args = append(login.args, "-lifetime", rescind.MaxLifetimeLimit.String())
+		serve(login)
+		followers := s.newFollowers(login)
+		guards, sidecar := followers[:2], followers[2]
+		token := s.write("admin.token", rand.Text())
+		sidecar.env = append(sidecar.env, "RESCIND_ADMIN_TOKEN_FILE="+token)
+		serve(followers...)
+		all := append([]*service{login}, followers...)
+		honest, banned := login.logIn(), login.logIn()
+		login.end(banned, "ban")
+
+		for _, gateway := range guards {
+			for _, action := range []string{"logout", "everywhere"} {
+				u := login.logIn()
+				gateway.end(u, action)
+				awaitRefusal(u, all...)
+			}
+			for _, route := range []string{"POST /ban/" + honest.name, "POST /reinstate/" + banned.name} {
+				if got := gateway.send(route, ""); !strings.Contains(got.body, "follow.writes") {
+					s.Errorf("%s answers %s with %v", gateway.name, route, got)
+				}
+			}
+		}
+
+		u := login.logIn()
+		if got := sidecar.send("DELETE /v1/session", u.Raw); got.status != http.StatusOK {
+			s.Errorf("the sidecar answers a logout with %v", got)
+		}
+		awaitRefusal(u, all...)
+
+		revoke := s.command("revoke", "--scope", "iss", "--addr", sidecar.addr, "--admin-token-file", token)
+		if got := launch.Try(s, revoke); got.Code == 0 || !strings.Contains(got.Stderr, "follow.writes") {
+			s.Errorf("the sidecar answers the revocation of the issuer with %+v", got)
+		}
+		check(honest, all...)
 	})
 }
