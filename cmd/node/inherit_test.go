@@ -359,7 +359,7 @@ func TestABanAtOneOfTwoIssuersSparesTheOthersUser(t *testing.T) {
 	if err := parents["shop"].Suspend(t.Context(), "7"); err != nil {
 		t.Fatal(err)
 	}
-	fixtures.Eventually(t, "the shop's user is banned", func() bool { return errors.Is(check("shop"), token.ErrSuspended) })
+	fixtures.Eventually(t, "the ban has arrived", func() bool { return errors.Is(check("shop"), token.ErrSuspended) })
 	if err := check("staff"); err != nil {
 		t.Errorf("the other issuer's user gets %v", err)
 	}
