@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/coder/websocket"
@@ -19,6 +20,9 @@ import (
 )
 
 var npm = flag.String("npm", "", "the absolute path of a directory in which npm has installed express")
+
+// gauge begins the line of the metrics that says whether the next request after a logout gets 401.
+const gauge = "\nrescind_next_request_guaranteed"
 
 func TestShop(t *testing.T) {
 	s := startShop(t)
@@ -49,6 +53,22 @@ func TestShop(t *testing.T) {
 		expect(t, http.StatusNoContent, "POST", s.login+"/users/eve/ban", s.logIn(t, "ada"))
 		s.expectRefused(t, eve)
 		expectClosed(t, socket)
+	})
+
+	t.Run("metrics", func(t *testing.T) {
+		for _, addr := range []string{s.login, s.orders, s.chat} {
+			fixtures.Eventually(t, "the gauge is 1", func() bool {
+				return strings.Contains(expect(t, http.StatusOK, "GET", addr+"/metrics", ""), gauge+" 1")
+			})
+		}
+	})
+
+	t.Run("alone", func(t *testing.T) {
+		alone := s.startService(t, "orders", "RESCIND_CLUSTER_FOLLOW=none")
+		expect(t, http.StatusOK, "GET", alone+"/orders", s.logIn(t, "bob"))
+		if !strings.Contains(expect(t, http.StatusOK, "GET", alone+"/metrics", ""), gauge+" 0") {
+			t.Error("the gauge of a service that runs alone is not 0")
+		}
 	})
 
 	t.Run("express", func(t *testing.T) {

@@ -1,7 +1,7 @@
 // Command chat echoes the messages of a WebSocket at GET /chat, and closes the socket when its token ends. GET /me
 // names the caller. Browsers cannot set headers on a WebSocket, so the token may also be in the query, as ?token=.
 //
-//	RESCIND_CLUSTER_FOLLOW  the login service's address for followers, such as login:7947
+//	RESCIND_CLUSTER_FOLLOW  the login service's address for followers, such as login:7947, or none to run alone
 //	RESCIND_FOLLOW_KEY      the output of "rescind keys follower --database URL"
 package main
 
@@ -15,6 +15,7 @@ import (
 	"rescind/examples/services/internal/service"
 	"rescind/guard"
 	"rescind/guard/followguard"
+	"rescind/guard/guardmetrics"
 	"rescind/token"
 )
 
@@ -37,8 +38,9 @@ func run(ctx context.Context) error {
 
 	mux := http.NewServeMux()
 	mux.Handle("GET /chat", g.Protect(chat{guard: g}))
-	mux.Handle("GET /me", g.Protect(http.HandlerFunc(me)))
+	mux.Handle("GET /me", g.Protect(http.HandlerFunc(service.Me)))
 	mux.HandleFunc("GET /ready", g.Ready)
+	mux.Handle("GET /metrics", service.Metrics(guardmetrics.OfFollower(g)))
 	return service.Serve(ctx, mux)
 }
 
@@ -74,10 +76,4 @@ func (c chat) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-}
-
-func me(w http.ResponseWriter, r *http.Request) {
-	caller, _ := token.FromContext(r.Context())
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	fmt.Fprintln(w, caller.Token.Subject)
 }

@@ -1,22 +1,22 @@
 // Command login is the only service of the shop with a database and the private key. It keeps the sessions and the
-// revocation list in PostgreSQL, and the other services follow it.
+// revocation list in PostgreSQL or MySQL, and the other services follow it.
 //
-//	DATABASE_URL           a postgres:// database
+//	DATABASE_URL           a postgres:// or mysql:// database
 //	PRIVATE_KEY            the key that signs tokens: the output of "openssl genpkey -algorithm ed25519"
 //	PASSWORD               the password of every user; ada is the admin
+//	LIFETIME               how long a login lasts; the default is 720h
 //	RESCIND_FOLLOW_LISTEN  the address for the other services, such as :7947
 package main
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"os"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
-	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"rescind/examples/services/internal/service"
 	"rescind/guard"
@@ -24,16 +24,18 @@ import (
 	"rescind/guard/sessions"
 )
 
-// lifetime is how long a login lasts.
-const lifetime = 30 * 24 * time.Hour
+const poolSize = 10
 
 func main() { service.Main(run) }
 
 func run(ctx context.Context) error {
-	databaseURL := os.Getenv("DATABASE_URL")
 	password := os.Getenv("PASSWORD")
-	if databaseURL == "" || password == "" {
-		return errors.New("set DATABASE_URL to a postgres:// URL, and PASSWORD to the users' password")
+	if password == "" {
+		return errors.New("set PASSWORD to the users' password")
+	}
+	lifetime, err := time.ParseDuration(cmp.Or(os.Getenv("LIFETIME"), "720h"))
+	if err != nil {
+		return fmt.Errorf("set LIFETIME to a duration such as 24h: %w", err)
 	}
 	key, err := jwt.ParseEdPrivateKeyFromPEM([]byte(os.Getenv("PRIVATE_KEY")))
 	if err != nil {
@@ -44,12 +46,13 @@ func run(ctx context.Context) error {
 		return err
 	}
 
-	db, err := sql.Open("pgx", databaseURL)
+	db, err := openDatabase(os.Getenv("DATABASE_URL"))
 	if err != nil {
 		return err
 	}
 	defer db.Close()
-	db.SetMaxOpenConns(10)
+	db.SetMaxOpenConns(poolSize)
+	db.SetMaxIdleConns(poolSize) // The default of 2 would open and close connections all the time.
 
 	g, err := auto.Open(ctx, guard.Config{Issuer: issuer, Lifetime: lifetime, DB: db})
 	if err != nil {

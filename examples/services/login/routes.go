@@ -6,7 +6,9 @@ import (
 	"net/http"
 	"time"
 
+	"rescind/examples/services/internal/service"
 	"rescind/guard"
+	"rescind/guard/auto"
 	"rescind/guard/sessions"
 	"rescind/token"
 )
@@ -25,8 +27,10 @@ func (a app) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /login", a.login)
 	mux.Handle("/auth/", http.StripPrefix("/auth", a.sessions.Handler())) // refreshes, logouts and the list of devices
+	mux.Handle("GET /me", a.guard.Protect(http.HandlerFunc(service.Me)))
 	mux.Handle("POST /users/{name}/ban", adminOnly(http.HandlerFunc(a.ban)))
 	mux.HandleFunc("GET /ready", a.guard.Ready)
+	mux.Handle("GET /metrics", service.Metrics(auto.Metrics(a.guard)))
 	return mux
 }
 

@@ -1,4 +1,5 @@
-// Package service holds what the shop's services have in common: whose tokens they trust, and how they start and stop.
+// Package service holds what the shop's services have in common: whose tokens they trust, how they export metrics,
+// and how they start and stop.
 package service
 
 import (
@@ -14,6 +15,9 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"rescind/token"
 )
@@ -31,6 +35,24 @@ func Issuer() (token.TrustedIssuer, error) {
 		Algorithms: []string{"EdDSA"},
 		PublicKeys: []crypto.PublicKey{key},
 	}, nil
+}
+
+// Metrics serves the guard's metrics and those of the process to Prometheus. Block its route at your load balancer.
+func Metrics(ofGuard prometheus.Collector) http.Handler {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(
+		ofGuard,
+		collectors.NewGoCollector(collectors.WithGoCollectorRuntimeMetrics(collectors.MetricsGC)),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
+	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
+}
+
+// Me names the caller of a protected route.
+func Me(w http.ResponseWriter, r *http.Request) {
+	caller, _ := token.FromContext(r.Context())
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	fmt.Fprintln(w, caller.Token.Subject)
 }
 
 // Main calls run with a context that ends at SIGTERM or an interrupt.
