@@ -40,6 +40,34 @@ func (b *balancer) play(action string, honest user) {
 	b.played.Add(1)
 }
 
+// roll restarts the services one after another, while users log in and out. prepare sees each before its start.
+func (b *balancer) roll(s *shop, services []*service, prepare func(*service)) {
+	honest := b.logins[0].logIn()
+	defer func() { check(b.logins[0].refresh(honest), b.followers...) }()
+
+	var users sync.WaitGroup
+	defer users.Wait()
+	ctx, stop := context.WithCancel(s.Context())
+	defer stop()
+	for _, action := range slices.Repeat(actions, 2) {
+		users.Go(func() {
+			for ctx.Err() == nil {
+				b.play(action, honest)
+			}
+		})
+	}
+
+	for _, v := range services {
+		b.drain(v)
+		v.Stop()
+		prepare(v)
+		serve(v)
+		b.drain(nil)
+		enough := b.played.Load() + 24
+		fixtures.Eventually(s, "more users have played", func() bool { return b.played.Load() >= enough })
+	}
+}
+
 func TestRolloutOfEachService(t *testing.T) {
 	onlyLong(t)
 	eachDatabase(t, func(s *shop) {
@@ -52,33 +80,39 @@ func TestRolloutOfEachService(t *testing.T) {
 			s.newServer("sidecar", follow...),
 		}
 		serve(b.followers...)
-		honest := b.logins[0].logIn()
-
-		var users sync.WaitGroup
-		defer users.Wait()
-		ctx, stop := context.WithCancel(s.Context())
-		defer stop()
-		for _, action := range slices.Repeat(actions, 2) {
-			users.Go(func() {
-				for ctx.Err() == nil {
-					b.play(action, honest)
-				}
-			})
-		}
-
-		for _, v := range slices.Concat(b.logins, b.followers, b.logins) {
-			b.drain(v)
-			v.Stop()
-			serve(v)
-			b.drain(nil)
-			enough := b.played.Load() + 24
-			fixtures.Eventually(s, "more users have played", func() bool { return b.played.Load() >= enough })
-		}
-		check(b.logins[0].refresh(honest), b.followers...)
+		b.roll(s, slices.Concat(b.logins, b.followers, b.logins), func(*service) {})
 	})
 }
 
-// The promise needs a parent and a follower of this release. The replica that takes the logout may be older.
+// TestRolloutFromTheLastRelease upgrades and rolls back, first with the login service ahead, and then with the
+// followers ahead. Each release is thus the writer, the parent and the follower of the other.
+func TestRolloutFromTheLastRelease(t *testing.T) {
+	if *released == "" {
+		t.Skip("the test needs -services.released")
+	}
+	eachDatabase(t, func(s *shop) {
+		b := &balancer{logins: []*service{s.newLogin("login-1"), s.newLogin("login-2")}}
+		other := map[string]string{b.logins[0].program: *released, *released: b.logins[0].program}
+		swap := func(v *service) { v.program = other[v.program] }
+		for _, v := range b.logins {
+			swap(v)
+		}
+		serve(b.logins...)
+
+		follow := s.following(b.logins...)
+		b.followers = []*service{s.newService("orders", "auto", follow...), s.newService("chat", "auto", follow...)}
+		for _, v := range b.followers {
+			swap(v)
+		}
+		serve(b.followers...)
+
+		loginsFirst := slices.Concat(b.logins, b.followers)
+		followersFirst := slices.Concat(b.followers, b.logins)
+		b.roll(s, slices.Concat(loginsFirst, loginsFirst, followersFirst, followersFirst), swap)
+	})
+}
+
+// The promise needs a parent and a follower that have leases. The replica that takes the logout may be older.
 func TestBesidePreviousRelease(t *testing.T) {
 	if *previous == "" {
 		t.Skip("the test needs -services.previous")

@@ -21,9 +21,19 @@ func TestNextRequestGets401InEveryService(t *testing.T) {
 		orders := s.newService("orders", "followguard", follow...)
 		chat := s.newService("chat", "auto", follow...)
 		followers := []*service{orders, chat, s.newServer("sidecar", follow...)}
+		for _, v := range []*service{s.newService("strict", "followguard"), s.newServer("strict sidecar")} {
+			v.env = slices.Concat(v.env, follow, []string{"RESCIND_CHECKS_ON_STALE=strict"})
+			v.isStrict = true
+			followers = append(followers, v)
+		}
 		serve(followers...)
 		honest := parent.logIn()
 		awaitPromise(honest, orders, chat)
+		for _, v := range followers {
+			v.Await(v.name+" accepts a good token", func() bool {
+				return v.send("GET /v1/check", honest.Raw).status == http.StatusOK
+			})
+		}
 
 		parent.playAll(followers...)
 		other.playAll(followers...)
@@ -132,14 +142,14 @@ func TestBanAfterTheLoginServiceWasAtZero(t *testing.T) {
 		login := s.newLogin("login")
 		serve(login)
 		orders := s.newService("orders", "followguard", s.following(login)...)
-		strict := s.newService("strict", "followguard",
+		rejecting := s.newService("rejecting", "followguard",
 			append(s.following(login), "RESCIND_CHECKS_ON_STALE=reject", "RESCIND_CHECKS_MAX_STALENESS=20s")...)
-		serve(orders, strict)
+		serve(orders, rejecting)
 		u := login.logIn()
 
 		login.Stop()
-		strict.Await("the strict follower refuses", func() bool {
-			return strict.send("GET /v1/check", u.Raw).status == http.StatusServiceUnavailable
+		rejecting.Await("the stale follower refuses", func() bool {
+			return rejecting.send("GET /v1/check", u.Raw).status == http.StatusServiceUnavailable
 		})
 		if orders.check(u) {
 			s.Error("a follower without a parent gives the promise")
@@ -147,7 +157,7 @@ func TestBanAfterTheLoginServiceWasAtZero(t *testing.T) {
 
 		serve(login)
 		login.end(u, "ban")
-		check(u, orders, strict)
+		check(u, orders, rejecting)
 	})
 }
 
@@ -237,7 +247,7 @@ func TestFrozenFollowerHoldsNobodyUp(t *testing.T) {
 		login.playAll(orders)
 		login.end(u, "logout")
 		if !orders.check(honest) {
-			s.Error("the other follower's proofs are late")
+			s.Error("the other follower's lease has expired")
 		}
 		frozen.Thaw()
 		check(u, frozen)

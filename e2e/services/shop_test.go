@@ -23,6 +23,7 @@ import (
 var (
 	isLong   = flag.Bool("services.long", false, "run all scenarios, on both databases, and excuse no late follower")
 	previous = flag.String("services.previous", "", "program/main.go, as release 567f58ba builds it")
+	released = flag.String("services.released", "", "program/main.go, as the last release builds it")
 )
 
 func TestMain(m *testing.M) { launch.Main(m, 2) }
@@ -76,6 +77,7 @@ type service struct {
 	feed      string // A parent accepts followers here.
 	program   string
 	args, env []string
+	isStrict  bool // The service may answer 503, and nothing excuses a logged-out token that passes.
 }
 
 func (s *shop) newService(name, pkg string, env ...string) *service {

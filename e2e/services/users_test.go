@@ -65,14 +65,15 @@ func check(u user, services ...*service) {
 }
 
 func (v *service) check(u user) (isPromised bool) {
-	answer := judge.Answer{Token: u.Token, Node: v.name, Process: v.Process, Asked: time.Now(), MustKnow: true}
+	answer := judge.Answer{Token: u.Token, Node: v.name, Process: v.Process, Asked: time.Now()}
 	got := v.send("GET /v1/check", u.Raw)
 	answer.Answered = time.Now()
 	answer.Status = got.status
 	answer.Body = got.body
+	answer.MustKnow = !v.isStrict
 
 	isPromised = got.body == "promised"
-	if !isPromised && !*isLong {
+	if !isPromised && !*isLong && !v.isStrict {
 		answer.Lag = judge.AnyLag
 	}
 	v.shop.judge.Hear(answer)
