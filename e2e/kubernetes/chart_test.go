@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestChartWithADatabase(t *testing.T) {
@@ -112,8 +111,7 @@ func TestUpgradeFromTheLastRelease(t *testing.T) {
 
 			r.source = *previous
 			r.install("image.repository=localhost/previous", "store.kind="+store, withGivenKey, withFollowers)
-			// That release's followers dial stopped members for as long as DNS caches their addresses.
-			users := r.startTraffic(45*time.Second, r.members, r.followers)
+			users := r.startTraffic(spreadsWithin, r.members, r.followers)
 
 			r.source = root
 			r.upgrade("image.repository=localhost/current")

@@ -1,7 +1,7 @@
 // Package kubernetes runs the manifests and the Helm chart of deploy on a real cluster, while users log in and out.
 //
 // The tests never use the current context of kubectl. They need -kubeconfig, and what .ci/kubernetes/one-node provides:
-// the command import-image, the variable NODE_IP, and a route to pods and Services. As root:
+// the command import-image, the variables NODE_IP and NODE_DIR, and a route to pods and Services. As root:
 //
 //	.ci/step kubernetes -run TestReplicasInMemory
 package kubernetes

@@ -13,15 +13,17 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-// database is a PostgreSQL server of one test, outside the cluster.
+// database is the server of one test, outside the cluster.
 type database struct {
 	server *sqltest.Server
 	url    string // Pods can reach this URL.
 }
 
-func startDatabase(t *testing.T) database {
+func startDatabase(t *testing.T) database { return startDatabaseOf(t, sqltest.Postgres) }
+
+func startDatabaseOf(t *testing.T, kind sqltest.Kind) database {
 	t.Helper()
-	server, err := sqltest.Start(sqltest.Postgres)
+	server, err := sqltest.Start(kind)
 	launch.Must(t, err)
 	created, err := server.NewDatabase()
 	var forwarding sync.WaitGroup

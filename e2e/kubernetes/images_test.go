@@ -54,16 +54,26 @@ func buildReplica(t *testing.T) string {
 	return launch.BuildFiles(t, "replica", files...)
 }
 
-// buildService builds a program of examples/services.
-func buildService(t *testing.T, name string) string {
+// importServices loads the programs of a source tree's examples/services. name tells the trees apart.
+func importServices(t *testing.T, name, source string) (image string) {
 	t.Helper()
-	return launch.BuildWith(t, name, "./services/"+name, "-C", root+"/examples", "-tags=rescind_nodisk", "-ldflags=-s -w")
+	var programs []string
+	for _, service := range []string{"login", "orders", "chat"} {
+		programs = append(programs, launch.BuildWith(t, filepath.Join(name, service), "./services/"+service,
+			"-C", filepath.Join(source, "examples"), "-tags=rescind_nodisk", "-ldflags=-s -w"))
+	}
+	return importImage(t, name+"-services", "{}", programs...)
 }
 
-// manifestWith returns a file of deploy/kubernetes, with an image that holds these programs.
-func manifestWith(t *testing.T, file string, programs ...string) string {
+// manifestWith returns a file of deploy/kubernetes, with an image that holds the program.
+func manifestWith(t *testing.T, file, program string) string {
 	t.Helper()
-	image := importImage(t, filepath.Base(programs[0]), "{}", programs...)
+	return manifestOf(t, file, importImage(t, filepath.Base(program), "{}", program))
+}
+
+// manifestOf returns a file of deploy/kubernetes, with that image.
+func manifestOf(t *testing.T, file, image string) string {
+	t.Helper()
 	text := fixtures.ReadText(t, filepath.Join(root, "deploy/kubernetes", file))
 	return regexp.MustCompile(`registry\.example\.com/\S+`).ReplaceAllString(text, image)
 }

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -55,7 +56,8 @@ func send(address, route, token, form string) (status int, body string) {
 
 // application says how users log in and out.
 type application struct {
-	workloads []workload                  // All of them check tokens. The first takes the logins and logouts.
+	workloads []workload                  // All of them check tokens.
+	loginAt   string                      // This address takes logins and logouts. The default is the first workload.
 	logIn     func(address string) string // It returns a token of a new user, or "" if the login has failed.
 	logout    string                      // This route logs a token out.
 	lag       time.Duration               // A logged-out token may pass for this long.
@@ -65,11 +67,12 @@ type application struct {
 type traffic struct {
 	application
 	in        namespace
-	addresses []string // Each workload has one.
+	addresses []string     // Each workload has one.
+	entrance  atomic.Value // Logins and logouts go to this address, which a scenario may change.
 	judge     judge.Judge
 
-	// Both flags are false unless the scenario injects a fault that excuses the failure.
-	logoutsMayFail, checksMayFail atomic.Bool
+	// These flags are false unless the scenario injects a fault that excuses the failure.
+	logoutsMayFail, checksMayFail, tokensMayPass atomic.Bool
 
 	mu     sync.Mutex // mu guards the fields below.
 	tokens []*judge.Token
@@ -82,6 +85,7 @@ func startTraffic(a application) *traffic {
 	for _, w := range a.workloads {
 		u.addresses = append(u.addresses, w.address())
 	}
+	u.entrance.Store(cmp.Or(a.loginAt, u.addresses[0]))
 
 	var running sync.WaitGroup
 	u.in.t.Cleanup(func() {
@@ -133,7 +137,7 @@ func (u *traffic) visit() {
 		u.checkEverywhere(earlier[rand.N(len(earlier))])
 	}
 
-	raw := u.logIn(u.addresses[0])
+	raw := u.logIn(u.entrance.Load().(string))
 	if raw == "" {
 		if !u.logoutsMayFail.Load() {
 			u.judge.Violate("a login has failed")
@@ -156,7 +160,7 @@ func (u *traffic) visit() {
 func (u *traffic) logOut(token *judge.Token) {
 	token.Begin()
 	for try := 1; ; try++ {
-		status, body := send(u.addresses[0], u.logout, token.Raw, "")
+		status, body := send(u.entrance.Load().(string), u.logout, token.Raw, "")
 		isSpreading := status == http.StatusAccepted && u.lag > 0
 		hadEnded := status == http.StatusUnauthorized && try > 1
 		switch {
@@ -183,6 +187,9 @@ func (u *traffic) checkEverywhere(token *judge.Token) {
 
 func (u *traffic) check(token *judge.Token, name, address, route string) {
 	answer := judge.Answer{Token: token, Node: name, Asked: time.Now(), Lag: u.lag}
+	if u.tokensMayPass.Load() {
+		answer.Lag = judge.AnyLag
+	}
 	answer.Status, answer.Body = send(address, route, token.Raw, "")
 	answer.Answered = time.Now()
 	answer.MustKnow = !u.checksMayFail.Load()

@@ -39,6 +39,7 @@ type pod struct {
 }
 
 type container struct {
+	ContainerID  string
 	Started      bool // The process runs, and has passed its startup probe.
 	Ready        bool
 	RestartCount int
