@@ -23,6 +23,7 @@
 //	javascript  the manual's recipes, in real JavaScript libraries
 //	alerts      the alert rules in deploy/observe: a fault and its runbook for each
 //	services    a login service with a database, and the services that follow it
+//	shop        examples/services behind HAProxy: a sick login replica, random faults, a new key, and a soak
 //	kubernetes  the chart and the manifests on a real cluster, under traffic
 //
 // They share three packages in internal. Package launch builds programs and starts processes. Package site describes
@@ -71,7 +72,7 @@
 //
 // Nodes need at least one of Gossip, NATS and Database to share a list. There are three programs:
 //
-//	site.Hello   the README's program; it keeps its list in memory, and cannot have a Database
+//	site.Hello   examples/hello; it keeps its list in memory, and cannot have a Database
 //	site.API     an embedded guard, which keeps its list in the Database, or else in memory
 //	site.Server  "rescind serve"; it keeps its list in the Database, or else on a disk that outlasts Kill
 //

@@ -15,3 +15,9 @@ func Example(t testing.TB, name string) string {
 		return goBuild(out, []string{"-ldflags=-s -w"}, files...)
 	})
 }
+
+// Service is like Build, for a program of examples/services.
+func Service(t testing.TB, name string) string {
+	t.Helper()
+	return BuildWith(t, name, "./services/"+name, "-C", "../../examples", "-tags=rescind_nodisk", "-ldflags=-s -w")
+}

@@ -29,6 +29,7 @@ type Node struct {
 
 	// Start reads these fields.
 	Name     string
+	Program  *Program // nil means the program of the site.
 	Dir      string   // This is the program's working directory.
 	Env      []string // These variables override those of the site.
 	Args     []string
@@ -119,7 +120,7 @@ func (n *Node) Logged(parts ...string) []string { return n.Process().Logged(part
 func (n *Node) Start() {
 	s := n.Site
 	s.T.Helper()
-	program := s.Program
+	program := *cmp.Or(n.Program, &s.Program)
 	if program.Path == "" {
 		program.Path = program.build(s.T)
 	}
@@ -129,7 +130,11 @@ func (n *Node) Start() {
 
 	cmd := n.Command(slices.Concat(n.Wrapper, []string{program.Path}, program.args, n.Args)...)
 	cmd.Dir = n.Dir
-	cmd.Env = slices.Concat(program.env(n), n.gossipEnv(), s.Env, n.Env)
+	cmd.Env = program.env(n)
+	if !program.follows {
+		cmd.Env = append(cmd.Env, n.gossipEnv()...)
+	}
+	cmd.Env = slices.Concat(cmd.Env, s.Env, n.Env)
 	_ = os.Remove(n.socket) // A killed process leaves its socket behind.
 	n.latest.Store(&run{Process: s.StartProcess(n.String(), cmd), program: program})
 

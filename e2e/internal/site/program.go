@@ -34,10 +34,11 @@ type Program struct {
 
 	needsIssuer bool // The program accepts only tokens of Issuer.
 	usesDNS     bool // The program sends its DNS queries to the site's server.
+	follows     bool // The program can only be a follower, and has no settings for gossip.
 	measures    bool // The program listens on a Unix socket, and answers with an api.Reply.
 }
 
-// Hello is the README's program. It keeps its logouts in memory, and reads the RESCIND_* variables.
+// Hello is examples/hello. It keeps its logouts in memory, and reads the RESCIND_* variables.
 var Hello = Program{
 	build: func(t testing.TB) string {
 		return launch.BuildFiles(t, "hello", "../../examples/hello/main.go", "../internal/site/testdata/resolver.go")

@@ -1,0 +1,93 @@
+package shop
+
+import (
+	"flag"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind/cmd/node/e2e/internal/site"
+	"rescind/internal/testing/sqltest"
+)
+
+var soakFor = flag.Duration("shop.soak", 0, "how long TestSoak runs; from an hour on, it judges growth")
+
+const (
+	warmUp    = 30 * time.Minute
+	maxGrowth = 0.1
+
+	// A soak has this many periods. Each begins with a restart, and has samplesPerPeriod samples.
+	periods          = 36
+	samplesPerPeriod = 10
+)
+
+// TestSoak restarts some services again and again, and watches the resources of the others and of the database.
+func TestSoak(t *testing.T) {
+	if *soakFor == 0 {
+		t.Skip("the test needs -shop.soak")
+	}
+	s := open(t, setUp{database: sqltest.Postgres, env: []string{"LIFETIME=2m"}})
+	restarted := []*site.Node{s.logins[1], s.followers[0], s.followers[3]}
+	watched := slices.DeleteFunc(s.services(), func(n *site.Node) bool { return slices.Contains(restarted, n) })
+	s.Steady = true
+	users := s.send(&traffic{nodes: s.services(), perSecond: 100})
+
+	period := *soakFor / periods
+	began := time.Now()
+	samples := map[string][]float64{}
+	for i := range periods * samplesPerPeriod {
+		if i%samplesPerPeriod == 0 {
+			s.restart(restarted[i/samplesPerPeriod%len(restarted)])
+		}
+		s.Observe(time.Until(began.Add(time.Duration(i+1) * period / samplesPerPeriod)))
+		for name, value := range s.resources(watched) {
+			samples[name] = append(samples[name], value)
+		}
+	}
+	users.report("the soak")
+
+	// A window spans one restart of each restarted service, so that both windows see the same load.
+	window := len(restarted) * samplesPerPeriod
+	warm := int(min(warmUp, *soakFor/2) * samplesPerPeriod / period)
+	for _, name := range slices.Sorted(maps.Keys(samples)) {
+		all := samples[name]
+		early := median(all[max(0, warm-window):warm])
+		late := median(all[len(all)-window:])
+		t.Logf("%-44s %10.0f %10.0f", name, early, late)
+
+		hasGrown := late > early && late >= early*(1+maxGrowth)
+		if hasGrown && *soakFor >= 2*warmUp {
+			t.Errorf("%s has grown from %.0f to %.0f", name, early, late)
+		}
+	}
+}
+
+// resources returns what the nodes and the database hold now.
+func (s *shop) resources(nodes []*site.Node) map[string]float64 {
+	held := map[string]float64{}
+	for _, n := range nodes {
+		for _, name := range []string{"go_gc_heap_live_bytes", "go_goroutines", "process_open_fds"} {
+			value := metric(n, name)
+			if value < 0 {
+				s.T.Fatalf("%v does not report %s", n, name)
+			}
+			held[n.Name+" "+name] = value
+		}
+	}
+
+	count := func(rows string) float64 {
+		value, err := strconv.ParseFloat(strings.TrimSpace(s.Database.SQL("SELECT count(*) FROM "+rows)), 64)
+		s.Must(err)
+		return value
+	}
+	held["database connections"] = count("pg_stat_activity WHERE usename = '" + sqltest.User + "'")
+	for table := range strings.FieldsSeq(s.Database.SQL("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")) {
+		held["rows of "+table] = count(table)
+	}
+	return held
+}
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
