@@ -244,7 +244,7 @@ func TestQuickClientsStayDuringARollout(t *testing.T) {
 		old := pick(w, thisRelease, release3b45b4b3, release3b45b4b3, release915036f3)
 		w.setAll(old)
 		if old == release3b45b4b3 && w.dating == undeclaredIat && w.skew() > grace {
-			w.agreeOnTime() // docs/operate/upgrade.md asks for IssuedAtOffset before this rollout.
+			w.agreeOnTime() // docs/operate/upgrade-older.md asks for IssuedAtOffset before this rollout.
 		}
 		slowest := pick(w, time.Second, 15*time.Second, 45*time.Second, 2*time.Minute)
 
