@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
@@ -49,7 +50,7 @@ func main() {
 	mux.HandleFunc("POST /logout", g.Logout)
 	mux.HandleFunc("POST /logout-everywhere", g.LogoutEverywhere)
 
-	server := &http.Server{Addr: os.Getenv("ADDR"), Handler: mux, ReadTimeout: time.Minute}
+	server := &http.Server{Addr: cmp.Or(os.Getenv("ADDR"), "localhost:9001"), Handler: mux, ReadTimeout: time.Minute}
 	go func() {
 		if err := server.ListenAndServe(); err != http.ErrServerClosed {
 			log.Fatal(err)

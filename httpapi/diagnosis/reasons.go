@@ -217,8 +217,8 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 	},
 	engine.ReasonParentLate: {
 		severity: Warning,
-		when:     "This follower's parent does not prove in time that it has sent every logout.",
-		meaning:  "Checks do not wait for those proofs, so a token may still pass just after its logout.",
+		when:     "This follower gets no lease from its parent in time.",
+		meaning:  "Checks do not wait for one. Unless they are strict, a token may pass just after its logout.",
 		do:       "Check the parent's database, its load and the network. See docs/deploy/services.md.",
 	},
 	engine.ReasonNamesDiffer: {
