@@ -29,8 +29,8 @@
 // it sent the probe. The bound uses only durations, so it does not depend on synchronised clocks. Each hop adds its
 // round-trip time.
 //
-// A member with a database also proves when it last read that database, to the children that ask (proofs.go). Such a
-// child resumes from the last row of the database that it holds (rows.go).
+// A member with a database also grants leases to the children that ask for them (leases.go). A lease says when the
+// member last read that database. Such a child resumes from the last row of the database that it holds (rows.go).
 //
 // While its parent is silent, stale or late, a child asks the parents for their offers ([Survey]). It keeps its
 // connection until a better one has answered (silence.go and survey.go).

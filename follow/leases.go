@@ -10,13 +10,14 @@ import (
 )
 
 // A member with a database follows each complete read with a grant: "that read began D after your probe N arrived". The
-// probe arrived after it was sent, so the child's lease lasts until D and freshness.Window after it sent the probe. D
+// probe arrived after it was sent, so the child's lease ends D + freshness.Window after the child sent the probe. D
 // may be negative, and no clocks are compared. Package internal/lease describes the purpose.
 //
 // A grant does not lower Child.Staleness, which also covers members that do not write to the database.
 
 const (
-	// leaseVersion is the first version that has the frames terms and grant. ackVersion is the first with position.
+	// leaseVersion is the first version that has the "terms" and "grant" frames. ackVersion is the first version that
+	// has the "position" frame.
 	leaseVersion = 8
 	ackVersion   = 9
 
@@ -62,8 +63,8 @@ func (f *grant) code(c *coder) {
 	c.number(&f.last.ID)
 }
 
-// position follows the records that the feed has before the position at. The child merges those, and sends the frame
-// back. A child sends lease.End to give its lease back.
+// position is a frame that the parent sends after all records before the feed's position at. The child merges those
+// records, and sends the frame back as its acknowledgement. A child sends lease.End to give its lease back.
 type position struct{ at uint64 }
 
 func (*position) kind() byte { return 23 }
@@ -204,8 +205,8 @@ func (g *grantor) nextLocked(f *Feed, at uint64, now time.Duration) Frame {
 	return g.grantLocked(&f.log)
 }
 
-// grantLocked returns the log's latest statement, or nil if the child has it or may not get it. A notice that the
-// parent is late also counts as a lease, so that logouts keep waiting for a child that gets their records.
+// grantLocked returns the log's latest statement, or nil if the child has it or may not get it. The table also counts a
+// notice of lateness as a lease, so that logouts keep waiting for a child that still receives their records.
 func (g *grantor) grantLocked(log *logState) Frame {
 	if g.statement == log.statements || !g.table.Grant(g.lease) {
 		return nil

@@ -20,7 +20,7 @@ const (
 	anyOfferAfter = 900 * time.Millisecond
 
 	// urgentDialEvery is the mean time between dials while checks wait. If a balancer chooses between two parents at
-	// random, that is about one chance in 100,000 to miss the healthy one within lease.MoveWait.
+	// random, the chance that all dials within lease.MoveWait miss the healthy one is about 1 in 100,000.
 	urgentDialEvery = 50 * time.Millisecond
 
 	// calmAfter is how long a parent must send without a pause before earlier silences are forgotten.
@@ -42,7 +42,7 @@ type silence struct {
 
 // patience returns how long the parent may be silent before the child dials again. Two parents in a row may really
 // hang. If more seem to, they are probably overloaded, or the link needs that long for one frame, and new connections
-// make both worse. From the third silence on, the time therefore doubles, until it exceeds deadAfter.
+// make both worse. The third silence and each later one therefore double the time, until it exceeds deadAfter.
 func (s *silence) patience() time.Duration { return silentAfter << min(max(s.count-2, 0), 4) }
 
 // noteHeard records a sign of life.
@@ -58,7 +58,7 @@ func (s *silence) noteHeard(now time.Duration) {
 	s.surveyAt = now + s.patience()
 }
 
-// isSilent reports whether the child has a set, and no parent that keeps the set up to date.
+// isSilent reports whether the child has loaded its set, but has no parent that keeps the set up to date.
 func (c *Child) isSilent(now Now) bool {
 	return c.loaded && (c.state == Seeking || now.Steady-c.silence.heardAt >= c.silence.patience())
 }
@@ -85,8 +85,8 @@ func (c *Child) surveyIfSilent(now Now) {
 	c.orderSurvey(1)
 }
 
-// surveyBeforeDialing lets surveys choose the successor of a lost parent. A dial takes whoever answers, and a late parent
-// would end the wait of the checks.
+// surveyBeforeDialing lets surveys choose the successor of a lost parent. A dial takes whichever parent answers. If
+// that parent were late, the waiting checks would go on without a lease.
 func (c *Child) surveyBeforeDialing(now Now, pause time.Duration) {
 	s := &c.silence
 	s.surveyAt = min(s.surveyAt, now.Steady+min(pause, urgentDialEvery))

@@ -23,7 +23,7 @@ const (
 	staleAfter = 3 * time.Second
 
 	// A parent is late once the child has had to do without its leases for lateAfter. Shorter periods add up unless
-	// forgetLateAfter lies between them, so that a child also leaves a parent that is late again and again.
+	// they are at least forgetLateAfter apart, so that a child also leaves a parent that is late again and again.
 	lateAfter       = 3 * time.Second
 	forgetLateAfter = 30 * time.Second
 
@@ -39,7 +39,7 @@ const (
 	startWithin = time.Second
 
 	// The quick surveys end when enoughParents have answered, the present one included, or after mostQuick surveys.
-	// They also hold a new child's readiness back, but for at most about quickSettle.
+	// A new child is not ready while they run, but it waits for them no longer than about quickSettle.
 	enoughParents = 3
 	mostQuick     = 14
 	quickWait     = 50 * time.Millisecond
@@ -109,8 +109,8 @@ type standing struct {
 	lateFor  time.Duration // This is the sum of the recent periods without a lease.
 	lateAt   time.Duration // The child last had no lease at this time.
 
-	// isPunctual says that the leases come on time. Lateness outlasts its cause by a second, and a move in that second
-	// would only shuffle the children after each outage.
+	// isPunctual says that the leases come on time. A parent still counts as late for a second after it has recovered.
+	// If children moved in that second, each outage would shuffle them for no gain.
 	isPunctual bool
 	grantAt    time.Duration // The latest grant arrived at this time.
 }
@@ -186,10 +186,12 @@ func (c *Child) reviewParent(now Now) {
 	}
 }
 
-// errSlowLink is the lateness of a parent whose leases keep the promise, but only because checks wait for them.
+// errSlowLink is the lateness of a parent behind a slow link. Checks miss no logout there, but they have to wait for
+// leases.
 var errSlowLink = errors.New("the link to the parent is slow")
 
-// lateness returns why the child lacks fresh leases. It returns nil if it has them, or cannot hope for them elsewhere.
+// lateness returns why the child lacks fresh leases. It returns nil if the child has them, or if no other parent is
+// likely to grant them.
 func (c *Child) lateness() error {
 	if c.cfg.Leases == nil {
 		return nil
@@ -202,7 +204,8 @@ func (c *Child) lateness() error {
 		return reason
 	}
 
-	// A member without a database stands for its cluster, and no balancer mixes relays with members.
+	// If one member has no database, no member of its cluster has one. A relay's address leads only to relays, so only
+	// another address can lead to a member.
 	isRelayAmongOthers := len(c.report.Path) > 0 && c.parents > 1
 	if isRelayAmongOthers || c.version < leaseVersion {
 		return reason
@@ -294,8 +297,8 @@ func (c *Child) isBetter(now Now, o *Offer) bool {
 // keepsPromise reports whether the child's checks have a lease, or wait for one.
 func (c *Child) keepsPromise() bool { return c.cfg.Leases != nil && c.cfg.Leases.Promise() == nil }
 
-// wouldLoseLease reports whether a move to the parent that made the offer o would end the promise. An offer without
-// details shows that only by its bound.
+// wouldLoseLease reports whether a move to the parent that made the offer o would leave the child's checks without a
+// lease. If the offer has no details, only its bound can show that.
 func (c *Child) wouldLoseLease(o *Offer) bool {
 	mayGrant := o.grantsLease || (!o.isDetailed && o.Bound < staleAfter)
 	return !mayGrant && c.keepsPromise()

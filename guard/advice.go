@@ -89,7 +89,7 @@ func adviceFor(refusal *token.Error) string {
 	case is(token.ErrAudience):
 		return "if this service is to accept or log out such tokens, list all their audiences in " +
 			"guard.Config.Issuer.Audience, and put token.RequireAudience with its own audience on its routes " +
-			"(Guard.Middleware), which otherwise open to the other services' tokens"
+			"(Guard.Middleware), or they will accept the other services' tokens"
 	case is(token.ErrNotYetValid), is(token.ErrIssuedInFuture) && refusal.Advice == "":
 		return "write " + refusal.Claim + " in seconds since 1970, and check the clock of the machine that signs"
 	case refusal.Reason == problem.RefreshForAccess:

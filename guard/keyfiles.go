@@ -16,7 +16,7 @@ import (
 // Kubernetes swaps a directory of symbolic links.
 const rereadEvery = 2 * time.Second
 
-// keyFiles are the files from which a guard has its keys.
+// keyFiles are the files from which a guard reads its keys.
 type keyFiles struct {
 	paths  []string
 	loaded []fileVersion // The keys in effect come from these versions.

@@ -77,7 +77,7 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	if recorder, ok := b.(settingsRecorder); ok {
 		recorder.RecordSettings(ctx, g.verifier, cfg.entry(g.issuer))
 	}
-	host.Of(g).Go(g.verifier.WatchNames) // It would warn of the settings that a follower has yet to inherit.
+	host.Of(g).Go(g.verifier.WatchNames) // Any earlier, it would warn of settings that are yet to be inherited.
 	if err := b.Serve(ctx, g.verifier, g.issuer.Issuer); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}

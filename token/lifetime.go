@@ -100,7 +100,7 @@ func (v *Verifier) latestIssue(now rescind.Millis, r verifyOptions) rescind.Mill
 func (v *Verifier) horizon(a *signedToken, now rescind.Millis, r verifyOptions) rescind.Millis {
 	iat, lifetime := a.claims.iat, v.maxLifetime()
 	if window := a.refreshWindow(); window > a.issuer.own.RefreshWindow && v.node.Following != nil {
-		// A follower's own, shorter lifetime was chosen without the window that it has inherited.
+		// A follower's own lifetime does not allow for a refresh window that it has inherited, so add that window.
 		lifetime = min(lifetime+window, v.node.Following.ClusterLifetime())
 	}
 

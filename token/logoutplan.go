@@ -108,7 +108,7 @@ type logoutPlanner struct {
 	refusal   error       // the answer if no token succeeds; a 401 only if no token may still be valid
 
 	foreign    []*Verified // the access tokens for other audiences
-	foreignErr error       // the answer if one of them lives on
+	foreignErr error       // the answer if one of them stays valid
 
 	withoutRow []rescind.Revocation // see endWithoutRow
 	shortfall  error                // see fallShort

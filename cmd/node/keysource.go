@@ -60,7 +60,8 @@ func (s keySource) find(ctx context.Context, e client.Env, isInDir bool) (key []
 	return key, cfg.Cluster.Name, nil
 }
 
-// keyVariables returns the variables that find needs. The others may suit only a program with package guard/auto.
+// keyVariables returns the variables that find needs. It leaves out the others, which may be valid only in a program
+// with package guard/auto.
 func keyVariables(isInDir bool) []string {
 	needed := []string{"RESCIND_CLUSTER_NAME"}
 	switch {

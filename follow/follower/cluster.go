@@ -68,8 +68,8 @@ type conflicts struct {
 	changed notice // the latest change of the members' lifetime
 }
 
-// isOrphaned reports whether the parents show only another cluster's list. The node then misses every logout. A refusal
-// follows a handshake with this cluster's key, so an unauthenticated server cannot cause it.
+// isOrphaned reports whether the only parents that the node reaches hold another cluster's list. The node then misses
+// every logout. A refusal follows a handshake with this cluster's key, so an unauthenticated server cannot cause it.
 func (c *conflicts) isOrphaned(now time.Duration) bool {
 	return c.refused.at > c.ownSeenAt && now-c.ownSeenAt >= orphanedAfter
 }
@@ -78,7 +78,7 @@ func (c *conflicts) isOrphaned(now time.Duration) bool {
 func (l *link) logOrphaned(before, s *linkState) {
 	switch {
 	case s.isOrphaned && !before.isOrphaned:
-		l.cfg.Logger.Error("the parents have another list than this follower, so it answers 503; "+
+		l.cfg.Logger.Error("the parents have a different list from this follower, so it answers 503; "+
 			"restart it to load their list", "node", l.cfg.Name, "error", s.conflicts.refused.text)
 	case before.isOrphaned && !s.isOrphaned:
 		l.cfg.Logger.Info("a parent has this follower's list again", "node", l.cfg.Name, "parent", s.parent)

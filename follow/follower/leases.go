@@ -18,7 +18,7 @@ type leaseReceiver struct {
 	feed       *follow.Feed                  // The pointer is nil unless the node is a relay.
 	settings   string
 
-	logged promiseLine // The log has said this last.
+	logged promiseLine // This is the line that was logged last.
 }
 
 // newLeaseReceiver returns nil unless a node with the settings cfg asks for leases.
@@ -66,7 +66,7 @@ func (n *Node) awaitLease(maxStaleness time.Duration) bool {
 
 var (
 	errNotAsked = errors.New("this follower asks for no leases; set Config.Leases")
-	errOrphaned = errors.New("the parents have another list than this follower; restart it to load their list")
+	errOrphaned = errors.New("the parents have a different list from this follower; restart it to load their list")
 )
 
 // Promise returns nil while this node refuses every token whose logout has returned. Otherwise it returns the reason.
@@ -83,7 +83,7 @@ func (n *Node) Promise() error {
 	return n.cfg.Conflict()
 }
 
-// promiseLine is what the log says about the promise.
+// promiseLine is a log line that reports the result of Node.Promise.
 type promiseLine struct {
 	level   slog.Level
 	message string
@@ -91,7 +91,8 @@ type promiseLine struct {
 }
 
 // logPromise logs whether a logout is in effect here when it returns, if that has changed. It drops no change, because
-// the last line must be true. The gate limits their rate: a promise returns only after a second of fresh leases.
+// the last line must be true. The gate limits the rate of changes, because a late parent counts as recovered only after
+// a second of fresh leases.
 func (l *link) logPromise(s *linkState) {
 	if l.leases == nil || !s.ready {
 		return

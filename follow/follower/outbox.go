@@ -33,7 +33,7 @@ type pendingWrite struct {
 	invalid  bool // a member has rejected the record as invalid
 	done     bool // removed from the outbox
 
-	isForbidden bool // The parent accepts no such write, so only another call sends the record again.
+	isForbidden bool // The parent forbids this write, so the outbox does not retry it; only a new call does.
 
 	refusals int
 	retryAt  time.Duration // on the steady clock

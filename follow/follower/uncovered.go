@@ -78,7 +78,7 @@ func (n *Node) write(ctx context.Context, q *request, apply func()) (rescind.Rec
 	return receipt, err
 }
 
-// cover repeats, with the level ack, those of the writes that another than the given member has stored.
+// cover repeats, with the level ack, each of the writes that was stored by a member other than the given one.
 func (n *Node) cover(ctx context.Context, writes []*localWrite, member string, ack rescind.Ack) error {
 	errs := make([]error, len(writes))
 	var sending sync.WaitGroup

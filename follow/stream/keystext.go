@@ -29,8 +29,8 @@ func ParseKeys(text string) (Keys, error) {
 	return k, cmp.Or(err, otherErr)
 }
 
-// unwrapKey removes what a copy from an env file or a Secret leaves around a key. The key's prefix shows whether a step
-// has found the key, so no step can change a valid one.
+// unwrapKey removes what a copy from an env file or a Secret leaves around a key. Each step looks for the key's prefix,
+// so no step can change a valid key.
 func unwrapKey(text string) string {
 	text = withoutName(text)
 	decoded, err := keys.DecodeHMACSecret([]byte(text), keys.Base64)

@@ -66,7 +66,7 @@ func (l Limits) Resolved() (Limits, error) {
 	l.Max = cmp.Or(l.Max, rules.DefaultFollowers)
 	l.Snapshots = cmp.Or(l.Snapshots, runtime.GOMAXPROCS(0))
 	l.MaxAge = cmp.Or(l.MaxAge, rules.DefaultFollowerAge)
-	l.MaxAge = min(max(l.MaxAge, time.Millisecond), rescind.MaxLifetimeLimit) // Sessions compute with thirds of it.
+	l.MaxAge = min(max(l.MaxAge, time.Millisecond), rescind.MaxLifetimeLimit) // A session may last a third longer.
 	return l, nil
 }
 

@@ -19,8 +19,8 @@ type Answer struct {
 	Conn  *Conn // the receiver closes it, or sends a Hello on it at once
 }
 
-// Survey asks for offers at up to s.Parents addresses. Successive calls take the addresses in turn. The address of the
-// present connection is among them, because a balancer may stand behind it, so that connection is ignored.
+// Survey asks for offers at up to s.Parents addresses. Successive calls take the addresses in turn. Survey ignores the
+// present connection, and asks its address too, because a balancer there may lead to another parent.
 //
 // Survey calls answered for each offer, possibly from several goroutines, and returns when all calls have returned.
 // unanswered is the argument for follow.Child.Surveyed.

@@ -54,5 +54,5 @@ func (n loneNode) Start() (guard.Node, error) { return n, nil }
 // Serve has nothing to wait for.
 func (loneNode) Serve(context.Context, *token.Verifier, string) error { return nil }
 
-// Promise is like that of a follower, and never returns nil.
+// Promise is like follower.Node.Promise, but never returns nil.
 func (loneNode) Promise() error { return errAlone }

@@ -55,7 +55,7 @@ type quorumCount struct {
 	isGated bool
 }
 
-// begin notes which members count for w. A member that joins during the call does not.
+// begin notes which members count for w. A member that joins during the call does not count.
 func (g confirmGate) begin(w *ackWaiter) {
 	g.listMembers(w)
 	w.beganUnready = !g.state.isReady() && g.expectsPeers

@@ -25,7 +25,7 @@ func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
 // RecordSettings makes a node with a database record how it names and dates tokens, for the commands that use only the
 // database. claims holds the text of sqllog.Settings.Claims for each issuer. With any store, a member also sends them
 // to its followers. A standby that verifies no tokens sends those that the other members have recorded, so its owner
-// repeats the call. While the standby cannot read them, it sends those that it has read last.
+// must repeat the call to pass changes on. While the standby cannot read them, it sends those that it has read last.
 func RecordSettings(ctx context.Context, n *Node, claims map[string]string) {
 	isStandby := len(claims) == 0 && n.state.database != nil && n.feed.enabled()
 	if !isStandby {

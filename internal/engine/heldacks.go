@@ -11,12 +11,12 @@ import (
 )
 
 // A parent with a database acknowledges for its followers, because a writer waits only for the registered replicas.
-// The parent therefore holds back whatever says that it has a record, until each follower with a lease has that record
-// too. Package lease has the rule.
+// The parent therefore holds back every message and answer that acknowledges a record, until each follower with a lease
+// has that record too. Package lease has the rule.
 
 const (
-	// maxHeldMessages limits the messages that wait for followers. A peer repeats a record whose acknowledgement is
-	// dropped, and its logout returns when the leases have run out.
+	// maxHeldMessages limits the messages that wait for followers. Further messages are dropped. A peer repeats a
+	// record whose acknowledgement is dropped, and its logout returns when the leases have run out.
 	maxHeldMessages = 4096
 
 	warnOfExpiryEvery = 10 * time.Second
@@ -86,7 +86,7 @@ func (f *followerFeed) enforced() <-chan struct{} {
 }
 
 // awaitLeasesEnd returns when all leases have been given back or have run out. The feed must have closed its
-// connections. No logout waits for a node that has deleted its registration, so that must come afterwards.
+// connections. The node must delete its registration only afterwards, because no logout waits for an unregistered node.
 func (h *heldAcks) awaitLeasesEnd() {
 	if h == nil {
 		return

@@ -12,9 +12,9 @@ import (
 	"rescind/internal/rules"
 )
 
-// This file decides how long a write waits. The function planWrite says for whom it waits, the table waits says until
-// when, and writer.await does the waiting. Before that, a write waits only if the loop's queue is full, and then until
-// its context ends; see writer.propose.
+// This file decides how long a write waits. The function planWrite says for whom it waits, the array named waits sets
+// the time limits, and writer.await does the waiting. Before that, a write waits only if the loop's queue is full, and
+// then until its context ends; see writer.propose.
 //
 // Every queued write waits for this node's own storage. After that, a write may wait for two things:
 //
@@ -23,9 +23,9 @@ import (
 //   - Durability: as many other nodes have stored the record as the ack level requires. Without them, the write fails
 //     with rescind.ErrUnconfirmed.
 //
-// A repeated write waits like a new one, unless an earlier call has waited for as much and no call has used
-// rescind.AckLocal since; see dedupCache. After the logout of a user, package internal/logout adds the wait for the
-// next second.
+// A repeated write waits like a new one, unless an earlier call has waited for everything that it requires, and no call
+// has used rescind.AckLocal since; see dedupCache. After the logout of a user, package internal/logout adds the wait
+// for the next second, or millisecond if the issuer's times are that precise.
 
 // writeMode is what a plan needs to know of the node's mode.
 type writeMode uint8
@@ -52,8 +52,8 @@ const (
 )
 
 // kindOfRevocation classifies a write that has an ack level. A write that a follower forwards loses the marks of an
-// import and of a refresh, and so counts as a logout. A counter needs no mark to count as a refresh. The exception is
-// rescind.MaxCounter, by which an issuer ends a session when the list is full.
+// import and of a refresh, and so counts as a logout. A counter record counts as a refresh even without the mark. The
+// exception is rescind.MaxCounter, by which an issuer ends a session when the list is full.
 func kindOfRevocation(ctx context.Context, record rescind.Record) writeKind {
 	value, isCounter := record.Counter()
 	switch {
@@ -67,8 +67,9 @@ func kindOfRevocation(ctx context.Context, record rescind.Record) writeKind {
 	return logoutWrite
 }
 
-// ackLevel is the ack level of one write. The default is rescind.AckMajority with Config.Members, and in memory with
-// RejectStale. Otherwise it is one peer in memory, and rescind.AckLocal with any store.
+// ackLevel is the ack level of one write. The default is rescind.AckMajority for a node with Config.Members, and for a
+// replica in memory with RejectStale. It is one peer for any other replica in memory, and rescind.AckLocal for any
+// other node with a store.
 type ackLevel struct {
 	ack     rescind.Ack // This is never rescind.AckDefault.
 	isNamed bool        // The call or the policy names the level. Otherwise it is the default of the node's mode.
@@ -98,12 +99,14 @@ type parties uint8
 
 const (
 	// registeredReplicas are the replicas that have a row in the database. The wait ends when all have acknowledged the
-	// record. Otherwise every lease that began before the commit has run out at the limit, so each replica has read the
-	// record, or delays its checks until it has. A replica that registers later reads the record before its first check.
+	// record. Otherwise it ends at its limit, when every lease that began before the commit has run out. Each replica
+	// has then read the record, or delays its checks until it has. A replica that registers later reads the record
+	// before its first check.
 	//
-	// A logout always takes the limit if a replica has no gossip, and in a large fleet. It also does while the table may
-	// lack a lease holder: for 4 s after this node has found its own row missing, rows lost, a step of the database's
-	// clock, or the row by which an older parent announces its followers.
+	// A logout always waits until the limit if a replica has no gossip, or if the fleet is large. It also does so while
+	// the table may lack a lease holder. That lasts for 4 s after this node has noticed one of these signs: its own row
+	// is missing, rows are lost, the database's clock has jumped, or an older parent has announced its followers in a
+	// row.
 	registeredReplicas parties = 1 << iota
 
 	// leaseHolders are this node's own followers. The wait ends when each has acknowledged the record, or its lease has
@@ -113,8 +116,8 @@ const (
 	// ownReadiness is this node's first readiness, before which no follower can get the record from it.
 	ownReadiness
 
-	// returningFollowers may have had no parent, and have then kept answering from their old list. The wait ends when
-	// this node has been ready for followersRedialWithin.
+	// returningFollowers are followers that may have had no parent before this node became ready, and so still answer
+	// from their old list. The wait ends when this node has been ready for followersRedialWithin.
 	returningFollowers
 
 	// replicasInMemory are the members that hold the list and have no store to read it from; see awaitedReplicas.
@@ -124,8 +127,9 @@ const (
 	ackQuorum
 )
 
-// leaseParties enforce a record for good once a write has waited for them, whether they have answered or not. A repeat
-// of that write need not wait for them again. For the other parties, a repeat counts the acknowledgements anew.
+// leaseParties are the parties that are certain to enforce a record once a write has waited for them, whether they have
+// answered or not. A repeat of that write need not wait for them again. For the other parties, a repeat counts the
+// acknowledgements anew.
 const leaseParties = registeredReplicas | leaseHolders | ownReadiness | returningFollowers
 
 func (p parties) has(party parties) bool { return p&party != 0 }
@@ -218,7 +222,7 @@ type wait struct {
 	failure error // The write fails with this error if the wait ends without the party. If it is nil, the write goes on.
 }
 
-// waits lists the waits in the order in which a write goes through those of its plan. Acknowledgements arrive
+// waits lists all waits in order. A write goes through those that its plan names. Acknowledgements arrive
 // meanwhile, so a write that all parties answer takes as long as the slowest of them. The length of a lease,
 // freshness.Window, is 400 ms, and gossip.UrgentFor is 250 ms.
 var waits = [...]wait{

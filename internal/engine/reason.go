@@ -45,7 +45,7 @@ const (
 	ReasonMixedParents ReasonKind = "mixed-parents" // some of a follower's parents belong to another cluster
 	ReasonLifetime     ReasonKind = "lifetime"      // a follower's maximum token lifetime differs from the members'
 
-	// ReasonParentLate means that a follower's checks do not wait for its parent's proofs, because those are late.
+	// ReasonParentLate means that a follower's checks do not wait for its parent's leases, because those are late.
 	ReasonParentLate ReasonKind = "parent-late"
 
 	// ReasonNamesDiffer means that a follower does not look tokens up by the names under which its parent files them.

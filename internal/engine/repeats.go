@@ -13,8 +13,8 @@ const dedupGeneration = 1 << 14
 
 // dedupCache remembers the most recent revocations that this node has stored, whom their calls waited for, and which
 // peers acknowledged them. A repeated request for the same record can then be answered without a write, if the earlier
-// call waited for as much. A record that has changed, or that has left the cache, is written again. The zero value is
-// ready for concurrent use.
+// call waited for everything that the new one requires. A record that has changed, or that has left the cache, is
+// written again. The zero value is ready for concurrent use.
 type dedupCache struct {
 	mu sync.Mutex
 

@@ -113,7 +113,7 @@ func (g *Gate) AwaitLease(arrived time.Duration) bool {
 	return int64(arrived) < g.leasedUntil.Load()
 }
 
-// Waits returns how many calls of Await have waited.
+// Waits returns how many calls of Await and AwaitLease have waited.
 func (g *Gate) Waits() uint64 { return g.waits.Load() }
 
 func (g *Gate) mustWait(arrived time.Duration) bool { return int64(arrived) > g.deadline.Load() }

@@ -13,8 +13,8 @@ import (
 	"rescind/token"
 )
 
-// reportChangeFor is how long Differences reports that a parent has changed an inherited setting. A follower changes
-// its parent about this often, so it keeps reporting parents that disagree with each other.
+// reportChangeFor is how long Differences reports that a parent has changed an inherited setting. A follower moves to
+// another parent about this often, so the report stays on while the parents disagree with each other.
 const reportChangeFor = 15 * time.Minute
 
 // Entry is an issuer that a node trusts.

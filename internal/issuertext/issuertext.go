@@ -33,7 +33,7 @@ type claims struct {
 	RefreshLifetime   time.Duration `json:"refresh_lifetime_ns,omitempty"`
 	RefreshWindow     time.Duration `json:"refresh_window_ns,omitempty"`
 
-	// Not every release states the members below.
+	// A node of an older release omits the fields below.
 	LenientClaims bool     `json:"lenient_claims,omitempty"`
 	RequireClaims []string `json:"require_claims,omitempty"`
 	RefuseClaims  []string `json:"refuse_claims,omitempty"`

@@ -1,7 +1,7 @@
 package issuertext
 
 // This file finds out whether a follower looks tokens up by the names under which its parent files their logouts. A
-// follower inherits none of these names, because they decide whom its application takes a caller to be.
+// follower inherits none of these names, because they decide how its application identifies a caller.
 
 import (
 	"cmp"
@@ -25,7 +25,8 @@ func (s sides) counterpart(own token.TrustedIssuer) (token.TrustedIssuer, bool) 
 	return s.parent[i], true
 }
 
-// conflict needs only one shared issuer, because either side may also trust issuers that the other never sees.
+// conflict requires only that the two sides share one issuer, because either side may also trust issuers that the other
+// never sees.
 func (s sides) conflict() error {
 	sharesIssuer := false
 	var ownNames []string

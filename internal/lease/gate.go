@@ -13,7 +13,7 @@ const (
 	// into failed requests.
 	MoveWait = 1100 * time.Millisecond
 
-	// heardWithin is the longest gap between the leases of a parent that runs. It sends one after each probe.
+	// heardWithin is the longest gap between the leases of a running parent, which sends one after each probe.
 	heardWithin = 300 * time.Millisecond
 
 	// recoverAfter is how long leases must have been fresh before a late parent is waited for again. Without it, a parent
@@ -35,8 +35,8 @@ var (
 //   - when it has kept sending leases for freshness.MaxWait, and the latest one has been expired for as long, or
 //   - when the latest lease has been expired for MoveWait.
 //
-// So checks wait while the follower moves away from a silent or lost parent. The rule does not depend on checks, which
-// makes Promise as true of an idle follower as of a busy one. All methods are safe for concurrent use.
+// So checks wait while the follower moves away from a silent or lost parent. The rule does not depend on whether checks
+// arrive, so Promise is also correct at an idle follower. All methods are safe for concurrent use.
 type Gate struct {
 	checks  *freshness.Gate
 	changed chan struct{}
@@ -45,7 +45,7 @@ type Gate struct {
 	hasHadParent bool
 	promise      error         // This is the result of Promise.
 	offeredAt    time.Duration // The parents have offered leases since this time.
-	awakeAt      time.Duration // The latest freeze ended, or that offer came, at this time on the clock State.Ran.
+	awakeAt      time.Duration // This is the later of offeredAt and the last freeze's end, on the clock State.Ran.
 	heardAt      time.Duration // The latest lease arrived at this time.
 	heardSince   time.Duration // Leases have arrived since this time, with gaps below freshness.MaxWait.
 	freshSince   time.Duration // Since this time, each lease has arrived while the one before it was fresh.
@@ -65,7 +65,7 @@ func (g *Gate) Await() { g.checks.Await() }
 // AwaitLease is freshness.Gate.AwaitLease.
 func (g *Gate) AwaitLease(arrived time.Duration) bool { return g.checks.AwaitLease(arrived) }
 
-// Waits returns how many calls of Await have waited.
+// Waits returns how many calls of Await and AwaitLease have waited.
 func (g *Gate) Waits() uint64 { return g.checks.Waits() }
 
 // SetOffered is Receiver.SetOffered.
@@ -152,7 +152,7 @@ func (g *Gate) judge(s *freshness.State) {
 		promise = ErrNotOffered
 	case s.Lateness != nil:
 		promise = s.Lateness
-	case s.Now > max(s.FreshUntil, g.offeredAt)+MoveWait: // Each freeze cancels the lateness, so it may never last.
+	case s.Now > max(s.FreshUntil, g.offeredAt)+MoveWait: // Repeated freezes can keep clearing s.Lateness.
 		promise = ErrOverdue
 	}
 	if errors.Is(promise, g.promise) {

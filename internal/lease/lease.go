@@ -1,6 +1,6 @@
-// Package lease keeps the promise of a set-up with a database: once a logout has returned, the next check refuses the
-// token at every member, and at every direct follower of a member. One rule does that (Gray and Cheriton, "Leases: An
-// Efficient Fault-Tolerant Mechanism for Distributed File Cache Consistency", 1989):
+// Package lease provides the guarantee of a cluster with a database: once a logout has returned, the next check refuses
+// the token at every member, and at every direct follower of a member. One rule does that (Gray and Cheriton, "Leases:
+// An Efficient Fault-Tolerant Mechanism for Distributed File Cache Consistency", 1989):
 //
 //	A node answers under a lease of [freshness.Window], and a logout returns when every lease holder has it, or
 //	that lease has run out.
@@ -10,9 +10,10 @@
 //
 //  1. After each read, the parent sends a follower every record of its feed, and then a lease, which says when that
 //     read began. A logout that the read has missed waits for the parent.
-//  2. After records, the parent sends the feed's position. The follower merges the records, and sends it back.
-//  3. The parent holds back its acknowledgements, and the answers to its own logouts, until each unexpired lease has
-//     reached the feed's end.
+//  2. After records, the parent sends the feed's position. The follower merges the records, and sends the position
+//     back.
+//  3. The parent holds back its acknowledgements, and the answers to its own logouts, until each holder of an unexpired
+//     lease has acknowledged the feed's end.
 //  4. A follower that leaves stops using its lease, and then gives it back. A parent that leaves stays registered
 //     until its leases have ended.
 //
@@ -53,13 +54,13 @@ type Read struct {
 	// GivesLease says that the member was registered during the read, so a logout that the read has missed waits for it.
 	GivesLease bool
 
-	// IsLate tells the followers not to wait for further leases, as a read without a lease does.
+	// IsLate tells the followers not to wait for further leases. A read that gives no lease has the same effect.
 	IsLate bool
 }
 
 // Feed is the side of a follow.Feed that serves the followers that ask for leases. No method blocks.
 type Feed interface {
-	// SetSettings sends those followers text, which is a JSON object with the recorded settings of each issuer.
+	// SetSettings sends text to those followers. The text is a JSON object with the recorded settings of each issuer.
 	SetSettings(text string)
 
 	// OfferLeases must precede the calls below, and the first follow.Feed.Publish. Its arguments are those of NewTable.
@@ -96,7 +97,8 @@ type Receiver interface {
 	// SetSettings takes the text that a member has passed to Feed.SetSettings.
 	SetSettings(text string)
 
-	// Prove says that the set holds every logout that is answered by the time until, on the child's steady clock.
+	// Prove extends the lease to the time until, on the child's steady clock. The set holds every logout that returns
+	// by that time.
 	Prove(until time.Duration)
 
 	// EndLease withdraws all calls of Prove, for the checks that arrive from now on.

@@ -23,11 +23,12 @@ type Lease struct {
 	// because it counts from the beginning of the parent's read.
 	until time.Duration
 
-	// The follower has merged the feed's records before the position acked. It never decreases.
+	// The follower has merged the feed's records before the position acked, which never decreases.
 	acked uint64
 
-	// owed is the position of the latest wait that this lease has delayed to its end. The follower gets no further
-	// lease before it has acknowledged that position, so a follower that acknowledges nothing harms only itself.
+	// owed is the position of the latest wait that ended without this lease's acknowledgement. The follower gets no
+	// further lease before it has acknowledged that position, so a follower that acknowledges nothing harms only
+	// itself.
 	owed uint64
 
 	isListed bool // The lease is in Table.leases.
@@ -35,8 +36,9 @@ type Lease struct {
 
 // Table lets a parent acknowledge records on behalf of its followers. It is safe for concurrent use.
 //
-// It relies on one rule of the feed: a follower receives a lease after every record that the feed had at the grant. So
-// only the leases that were granted before a record matter to that record, and those end within freshness.Window.
+// It relies on one rule of the feed: a follower receives a lease only after all records that the feed had at the time
+// of the grant. So only the leases that were granted before a record matter to that record, and those end within
+// freshness.Window.
 type Table struct {
 	steady   func() time.Duration
 	onExpiry func(holders []string)
@@ -53,8 +55,8 @@ type Table struct {
 	// earlier one. Without this, a follower that cannot acknowledge would delay all of its parent's heartbeats.
 	settled uint64
 
-	// The first wait cannot end before the lease blocker is acknowledged, or the timer fires. Other acknowledgements
-	// then cost no pass over the leases. blocker is nil while there is no wait.
+	// blocker is a lease that holds up the first wait. That wait cannot end until blocker's holder acknowledges it, or
+	// the timer fires. Other acknowledgements then cost no pass over the leases. blocker is nil while there is no wait.
 	blocker *Lease
 	timer   *time.Timer
 }
@@ -159,7 +161,8 @@ func (t *Table) blockerLocked(w wait, now time.Duration) *Lease {
 	return nil
 }
 
-// endFor returns when w stops waiting for l. Each grant since w began has followed the records that w is about.
+// endFor returns when w stops waiting for l. Later grants do not extend the wait, because the follower receives them
+// after the records that w waits for.
 func (w wait) endFor(l *Lease) time.Duration { return min(l.until, w.began+freshness.Window) }
 
 // settleLocked notes that w is over, and reports the holders that have not acknowledged it.

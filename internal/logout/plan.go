@@ -16,7 +16,8 @@ import (
 //	has logged out               its session         its session, and the user's tokens that are no newer than it
 //	is valid                     its session         all tokens that the user has now
 //
-// A token that a trusted issuer has signed for another audience ends nothing either, but gets 403, because it lives on.
+// A token that a trusted issuer has signed for another audience ends nothing either, but gets 403, because it stays
+// valid.
 //
 // An expired token ends its session because the session can still be refreshed. It may do so for one maximum token
 // lifetime. A token that has logged out stores its records again, because the first logout may be unconfirmed. Such a

@@ -11,7 +11,7 @@ import (
 var ErrLogoutsOnly = fmt.Errorf("%w: followers may only log out a token, a session or a user (follow.writes); suspend "+
 	"and reinstate users, and revoke clients, keys and issuers, at a member", rescind.ErrUnavailable)
 
-// IsLogout reports whether record ends no more than a token, a session, or the tokens that a user has at now.
+// IsLogout reports whether record ends no more than a token, a session, or the tokens that a user has at the time now.
 func (r *Replica) IsLogout(record rescind.Record, now rescind.Millis) bool {
 	switch record.Digest.Scope() {
 	case rescind.ScopeJTI:

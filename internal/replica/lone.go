@@ -18,8 +18,8 @@ type LoneConfig struct {
 	Now         func() time.Time
 	MaxLifetime time.Duration
 
-	// MaxRevocations limits the list, which then drops its expired records. With 0, the list has no limit and drops
-	// nothing, so the clock may move back.
+	// MaxRevocations limits the size of the list. A limited list drops its expired records. With 0, the list has no
+	// limit and drops nothing, so the caller may move the clock back.
 	MaxRevocations int
 
 	// IsUnready and IsStale simulate faults. nil means that the node never has that fault.
@@ -93,7 +93,7 @@ func (n *Lone) decide(
 	return receipt, err
 }
 
-// Consume uses up a one-time token. With one node, both modes are the same.
+// Consume consumes a one-time token. With one node, both modes are the same.
 func (n *Lone) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
 	_, badMode := rescind.ParseMode(mode.String())
 	record, err := n.UseRecord(&t, rescind.Use{At: rescind.MillisOf(n.cfg.Now())})

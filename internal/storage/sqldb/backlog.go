@@ -23,7 +23,7 @@ const (
 	// that a lock on their rows leaves capacity for the list.
 	maxLingering = 9
 
-	// One label may take this fraction of the limit, so that one blocked table does not stop the others. Writes that
+	// One label may take 1/labelsPerLimit of the limit, so that one blocked table does not stop the others. Writes that
 	// name their row may take all but one place, so that one locked row does not stop its table.
 	labelsPerLimit = 3
 

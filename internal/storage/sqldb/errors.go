@@ -58,7 +58,8 @@ var (
 	errRolledBack = errors.New("the server's replication group has rolled the statement back")
 )
 
-// errRowBlocked is not repeated, because the caller would meanwhile keep the writes of other rows waiting.
+// A write that fails with errRowBlocked is not retried, because its caller would meanwhile keep the writes of other
+// rows waiting.
 var errRowBlocked = errors.New("an earlier write of this row is still waiting at the server; look there for an open " +
 	"transaction")
 

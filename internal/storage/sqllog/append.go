@@ -71,7 +71,7 @@ func (l *Log) append(ctx context.Context, e entry) error {
 	}
 }
 
-// checkListEvery is how many conflicts in a row make an append ask whether the list is still this replica's.
+// checkListEvery is how many consecutive conflicts make an append ask whether the list is still this replica's.
 const checkListEvery = 8
 
 // appendOnce inserts e at the highest number plus one. It repeats the insert only after a conflict.
@@ -121,7 +121,8 @@ func (l *Log) checkOwnList(ctx context.Context) error {
 
 // announce tries once to append a row without records.
 func (l *Log) announce(ctx context.Context, k kind) (isDone bool) {
-	// After a loss, a row would tell starting replicas that the log is in use, before the lost rows are back.
+	// After a loss, announce appends nothing until the lost rows are back. A new row would tell starting replicas that
+	// the log is in use.
 	mayAppend := l.Intact() && l.ReadTrouble() == nil
 	return mayAppend && l.appendOnce(ctx, entry{kind: k}) == nil
 }

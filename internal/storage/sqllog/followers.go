@@ -5,7 +5,7 @@ import (
 	stream "rescind/internal/progress"
 )
 
-// followers reports the replica's rows and reads to the feed, which passes its lease on to followers.
+// followers reports the replica's rows and reads to the feed, which passes the replica's lease on to followers.
 type followers struct {
 	feed    lease.Feed // The feed is nil unless the replica listens for followers.
 	ownRead uint64     // The reader has taken this many of this replica's records. The lane Log.reading guards it.

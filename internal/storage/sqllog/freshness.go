@@ -136,8 +136,8 @@ type verdict struct {
 	isLate     bool // The database is late, now that the read has ended.
 }
 
-// endRead takes the result of the read that has begun. unregistered says why logouts may have overlooked this replica
-// during that read, or is nil.
+// endRead takes the result of the read that has begun. The error unregistered says why logouts may have overlooked this
+// replica during that read, or is nil.
 func (f *readFreshness) endRead(err, unregistered error) (v verdict) {
 	v.isComplete = err == nil
 	f.gate.Change(func(s *freshness.State) {

@@ -321,7 +321,7 @@ func (l *Log) takeEntry(row place, e entry) error {
 
 // isRepeat reports whether the row that the reader is taking only repeats what earlier rows held.
 //
-// A row that is written back is no repeat, even if the list has its records. A follower may have resumed from a row
+// A row that is written back is not a repeat, even if the list has its records. A follower may have resumed from a row
 // that was appended after the loss, and then lacks them.
 func (l *Log) isRepeat(e entry) bool {
 	if e.kind == kindWriteBack {

@@ -20,8 +20,9 @@ const (
 	doubtFor = listEvery + maxPause
 )
 
-// followersNode is the column node of the row by which parents of release 650ed6fa announce their followers. Those
-// parents do not acknowledge for their followers, so logouts must wait in full. The row is no replica.
+// followersNode is the value of the column "node" in the row by which parents of release 650ed6fa announce their
+// followers. Those parents do not acknowledge for their followers, so logouts must wait in full. The row does not stand
+// for a replica.
 const followersNode = 0x666f6c6c6f776572
 
 // Registry keeps this replica's row in rescind_peers, and what the replica knows of the other rows. Its exported
@@ -216,7 +217,7 @@ func (r *Registry) publishPeers(rows *peerRows) {
 	hasNewPeer, hasNewRenewal := rows.compareWith(previous)
 	next := previous.after(rows, now, own.failure.Load() == nil)
 	next.number = r.begun.Load()
-	// If the followers' row has just gone, the table may have lost it.
+	// If the row of followersNode has just disappeared, the table may have lost it.
 	if rows.hasFollowers || previous.hasFollowers {
 		r.doubt()
 	}

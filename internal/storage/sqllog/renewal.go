@@ -131,8 +131,8 @@ func (r *Registry) renew(ctx context.Context) {
 	})
 }
 
-// store writes the row. If the row has gone before its time, store finds that out first. Writing it blindly would hide
-// the loss from the next listing.
+// store writes the row. If the row should still exist, store first tries to renew it, and so notices if it has been
+// lost. An unconditional write would hide the loss from the next listing.
 func (r *Registry) store(ctx context.Context, row registration) error {
 	node := int64(r.origin)
 	data := r.cfg.seal(row.encode())

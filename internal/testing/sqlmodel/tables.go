@@ -22,7 +22,7 @@ type Tables struct {
 	Claims  map[string]Claim
 	Key     string
 
-	// Lead is how far the clock is ahead that replicas compare with theirs.
+	// Lead is how far the database's clock is ahead, as the replicas see it when they compare it with their own.
 	Lead time.Duration
 
 	settings map[string][]any // The key is the issuer.

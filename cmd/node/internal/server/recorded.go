@@ -39,8 +39,8 @@ func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
 	startup.RecordSettings(ctx, s.node, s.verifier, entries...)
 }
 
-// passOnRecordedSettings keeps a standby's followers up to date until ctx ends. A standby has no issuers, and states
-// those of the login service, which may start or change after it.
+// passOnRecordedSettings keeps a standby's followers up to date until ctx ends. A standby has no issuers of its own,
+// and sends those of the login service. That service may start, or change its issuers, after the standby has started.
 func (s *Service) passOnRecordedSettings(ctx context.Context) {
 	tick := time.NewTicker(passOnEvery)
 	defer tick.Stop()
