@@ -15,7 +15,7 @@ promises:
       TestFollowersGetOneIssuersShare, TestFollowersWriteWithinBounds, TestOneIssuerTakesItsShareOnly, TestRateLimits,
       TestAnonymousRate, TestDecisionsAreRateLimited]
   - promise: While a follower says that its promise holds, no token passes there whose logout has returned
-    tests: [TestSimulationOfProofs, TestNoLeaseWithoutARegistration, TestRolloutKeepsThePromiseWithoutSnapshots]
+    tests: [TestSimulationOfLeases, TestNoLeaseWithoutARegistration, TestRolloutKeepsThePromiseWithoutSnapshots]
   - promise: A node that is not named is directed to follow
     tests: [TestNotNamed]
   - promise: No timeout makes a node ready once it has met a member or begun a transfer
