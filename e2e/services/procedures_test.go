@@ -219,6 +219,12 @@ func TestGatewaysMayOnlyLogOut(t *testing.T) {
 		guards, sidecar := followers[:2], followers[2]
 		token := s.write("admin.token", rand.Text())
 		sidecar.env = append(sidecar.env, "RESCIND_ADMIN_TOKEN_FILE="+token)
+		if *released != "" {
+			old := s.newService("old", "auto", s.following(login)...)
+			old.program = *released
+			guards = []*service{followers[0], followers[1], old}
+			followers = append(followers, old)
+		}
 		serve(followers...)
 		all := append([]*service{login}, followers...)
 		honest, banned := login.logIn(), login.logIn()
