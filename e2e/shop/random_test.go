@@ -54,10 +54,12 @@ func playRandomFaults(s *shop, isLenient bool) counts {
 
 	random := rand.New(rand.NewPCG(*seed, 0))
 	isEnough := func(rounds int) bool {
-		if site.IsLong() {
-			return rounds >= longRound && users.peek().next.answered() >= *nextRequests
+		if !site.IsLong() {
+			return rounds >= shortRounds
 		}
-		return rounds >= shortRounds
+		soFar := users.peek()
+		hasResult := soFar.next.answered() >= *nextRequests || len(soFar.passed) > 0
+		return rounds >= longRound && hasResult
 	}
 
 	rounds := 0
