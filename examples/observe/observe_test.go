@@ -168,9 +168,9 @@ func TestEveryAlertSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// scrapeNodes returns the labels of every metric that four kinds of node export. The nodes of 'dev' have peers and an
+// scrapeNodes returns the labels of every metric that five kinds of node export. The nodes of 'dev' have peers and an
 // issuer. One node has settings, a certificate, keys and status lists at a URL, and security events both ways. One
-// keeps its list in memory, and one waits for its database.
+// keeps its list in memory, one waits for its database, and one for its parent.
 func scrapeNodes(t *testing.T) map[string]map[string]bool {
 	dir := t.TempDir()
 	rescind := filepath.Join(dir, "rescind")
@@ -205,6 +205,11 @@ func scrapeNodes(t *testing.T) map[string]map[string]bool {
 	withDatabase := start(t, rescind, "serve", "--store.url", "postgres://app@127.0.0.1:1/app", "--store.kind", "sql",
 		"--cluster.key-file", filepath.Join(dir, "cluster.key"), "--gossip.off=true", "--http.addr", "127.0.0.1:0")
 	scrape(t, http.DefaultClient, "http://"+withDatabase, found)
+	noParent := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(noParent.Close)
+	follower := start(t, rescind, "serve", "--cluster.follow", noParent.Listener.Addr().String(),
+		"--cluster.key-file", filepath.Join(dir, "cluster.key"), "--http.addr", "127.0.0.1:0")
+	scrape(t, http.DefaultClient, "http://"+follower, found)
 	return found
 }
 
