@@ -2,8 +2,8 @@
 //
 //	registry.MustRegister(guardmetrics.OfFollower(g))
 //
-// The metrics have the same names as in 'rescind serve', so the same alerts apply. The package links no code of a
-// member, and is separate from followguard so that only its users compile the client library.
+// The metrics have the same names as in 'rescind serve', so the same alerts apply. The package links none of a member's
+// code. It is separate from followguard, so that only programs that import it compile the Prometheus client library.
 package guardmetrics
 
 import (
@@ -18,9 +18,9 @@ import (
 	"rescind/token/tokenmetrics"
 )
 
-var errNoFollower = errors.New("guardmetrics: this guard is no follower; use auto.Metrics for it")
+var errNoFollower = errors.New("guardmetrics: this guard is not a follower; use auto.Metrics for it")
 
-// OfFollower returns the metrics of g and its node. If g is no follower, registering the result fails.
+// OfFollower returns the metrics of g and its node. If g is not a follower, registering the result fails.
 func OfFollower(g *guard.Guard) prometheus.Collector {
 	all := prometheus.NewRegistry() // A registry is also a collector.
 	all.MustRegister(tokenmetrics.OfVerifier(g.Verifier()))

@@ -179,7 +179,7 @@ var ofNode = []metric[status]{
 		}},
 	{
 		"followers_leases_expired_total",
-		"Times that a logout waited for a follower until its lease had expired. The log names the follower.",
+		"Times that this node waited for a follower until its lease expired. The log names the follower.",
 		"",
 		func(s status, put put) {
 			if s.Followers != nil && s.Store.SQL {

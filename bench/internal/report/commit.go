@@ -30,8 +30,8 @@ func stampedCommit(info *debug.BuildInfo) string {
 	return describeCommit(settings["vcs.revision"], settings["vcs.modified"] == "true")
 }
 
-// commitOfGoRun returns the commit of the working directory if 'go run' has started the program, and otherwise "". That
-// command records no commit, but has just compiled the checkout. Any other program may be older than the checkout.
+// commitOfGoRun returns the commit of the working directory if 'go run' has started the program, and otherwise "". 'go
+// run' records no commit, but has just compiled the checkout. Any other program may be older than the checkout.
 var commitOfGoRun = sync.OnceValue(func() string {
 	program, err := os.Executable()
 	if err != nil {
