@@ -12,7 +12,8 @@ import (
 )
 
 // Of returns a collector of n's metrics for the caller to register. Each scrape calls n.Status once. Package
-// token/tokenmetrics provides the metrics of verifiers and issuers, and package guard/guardmetrics all those of a guard.
+// token/tokenmetrics provides the metrics of verifiers and issuers. Package guard/guardmetrics provides all metrics of
+// a guard.
 func Of(n *follower.Node) prometheus.Collector {
 	look := func() status { return status{Status: n.Status(), promise: n.Promise()} }
 	return promtable.Of(look, ofFollower)
