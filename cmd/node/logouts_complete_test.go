@@ -149,6 +149,8 @@ var revokingPackages = []string{
 	"httpapi/ssf", // It keeps the settings of streams in records.
 	"token",       // It keeps the markers of issuers' settings in records.
 
+	"rescindtest", // It forwards its node's method to a list in memory.
+
 	"internal/testing/natstest", "token/internal/tokentest", "e2e/internal/api/program", // They help tests.
 }
 
