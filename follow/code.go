@@ -104,6 +104,9 @@ type remoteError struct {
 }
 
 func (e *remoteError) Error() string {
+	if strings.Contains(e.problem, "(follow.writes)") { // A setting has refused the write, and no store has failed.
+		return e.problem
+	}
 	if strings.HasPrefix(e.problem, " (") || strings.HasPrefix(e.problem, "; ") { // already starts with a separator
 		return e.error.Error() + e.problem
 	}

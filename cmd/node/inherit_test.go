@@ -297,6 +297,28 @@ func TestAWrittenFalseIsAFollowersOwnValue(t *testing.T) {
 	}
 }
 
+func TestAFollowerReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
+	t.Parallel()
+	parent := newLoginService(t, guard.Config{})
+	now := time.Now().Unix()
+
+	for field, failing := range map[string]string{"session-claim": "/v1/session", "subject-claim": "/v1/sessions"} {
+		follower := parent.serveFollower(field + ": other")
+		for _, route := range []string{"/v1/session", "/v1/sessions"} {
+			id := field + route
+			raw := signAtLogin(t, jwt.MapClaims{"sub": id, "sid": id, "other": "o" + id, "iat": now, "exp": now + 3600})
+			status, body := follower.ask("DELETE", route, raw, "")
+			if route == failing {
+				if status != http.StatusServiceUnavailable || !strings.Contains(body+follower.log.String(), "has filed") {
+					t.Errorf("with %s, %s answers %d: %s", field, route, status, body)
+				}
+			} else if _, err := parent.Check(t.Context(), raw); status != http.StatusOK || !errors.Is(err, token.ErrRevoked) {
+				t.Errorf("with %s, %s answers %d, and the parent %v", field, route, status, err)
+			}
+		}
+	}
+}
+
 // openOnDatabase opens a guard of the login service on d.
 func openOnDatabase(t *testing.T, d *sqltest.Database, issuer token.TrustedIssuer, env map[string]string) *guard.Guard {
 	db, err := database.Open(d.URL())

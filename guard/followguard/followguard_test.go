@@ -79,20 +79,23 @@ type parent struct {
 	addr, dir string
 }
 
-func newParent(t *testing.T, cfg guard.Config) *parent {
+func newParent(t *testing.T, cfg guard.Config, more ...string) *parent {
 	t.Helper()
 	addr, err := proc.FreeAddr()
 	must(t, err)
 	p := &parent{addr: addr, dir: t.TempDir()}
 	cfg.Lifetime = time.Hour
-	p.start(t, cfg)
+	p.start(t, cfg, more...)
 	return p
 }
 
-func (p *parent) start(t *testing.T, cfg guard.Config) {
+func (p *parent) start(t *testing.T, cfg guard.Config, more ...string) {
 	t.Helper()
-	p.Guard = mustOpen(t, auto.Open, cfg, "DATA_DIR="+p.dir, "FOLLOW_LISTEN="+p.addr, "FOLLOW_WRITES=refuse",
-		"CLUSTER_KEY="+base64.StdEncoding.EncodeToString(clusterKey))
+	variables := []string{
+		"DATA_DIR=" + p.dir, "FOLLOW_LISTEN=" + p.addr, "FOLLOW_WRITES=refuse",
+		"CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(clusterKey),
+	}
+	p.Guard = mustOpen(t, auto.Open, cfg, append(variables, more...)...)
 }
 
 // follow returns a follower's variables.
@@ -222,7 +225,11 @@ func TestRefusedWritesNameTheSetting(t *testing.T) {
 	g := mustOpen(t, followguard.Open, guard.Config{}, p.follow()...)
 	wantError(t, g.Reinstate(t.Context(), "ada"), "(follow.writes)")
 	wantError(t, g.Suspend(t.Context(), "ada"), "(follow.writes)")
-	wantError(t, g.LogoutUser(t.Context(), "ada"), "(follow.writes)")
+	err := g.LogoutUser(t.Context(), "ada")
+	wantError(t, err, "(follow.writes)")
+	if !errors.Is(err, rescind.ErrUnavailable) || strings.HasPrefix(err.Error(), rescind.ErrUnavailable.Error()) {
+		t.Errorf("got %v, want ErrUnavailable with the cause first", err)
+	}
 }
 
 func TestAccidentsWork(t *testing.T) {

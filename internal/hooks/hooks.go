@@ -9,12 +9,13 @@ import (
 	"net/http"
 	"sync/atomic"
 
+	"rescind"
 	"rescind/internal/rotation"
 	"rescind/internal/sessiontoken"
 )
 
 // Verifier is what a token.Verifier shares with its guard, package sessions, the gRPC interceptors and the HTTP API.
-// The fields are set before the verifier is shared.
+// The fields that are not atomic are set before the verifier is shared.
 type Verifier[Places, Verified, Issuer any] struct {
 	// Places apply to a route without the option TokenFrom. nil means token.Bearer alone.
 	Places Places
@@ -37,6 +38,10 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// Inherit makes a follower's verifier judge the tokens of each entry by complete(entry), also after SetIssuers.
 	// complete may change only the settings that read a token's claims. It must not block.
 	Inherit func(complete func(entry Issuer) Issuer)
+
+	// CheckFiling returns an error if a follower's parent does not look tokens up by the name in key. It is nil at a
+	// member.
+	CheckFiling atomic.Pointer[func(key rescind.Key) error]
 
 	// HasTimeOfIssue reports whether the token states when it was issued, in iat or in the issuer's IssuedAtClaim.
 	HasTimeOfIssue func(*Verified) bool

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"rescind"
 	"rescind/internal/hooks"
 	"rescind/token"
 )
@@ -29,13 +31,13 @@ type Entry struct {
 // Comparison makes a follower judge tokens as its present parent does. It gives the follower's verifier the settings
 // that it inherits, and logs the differences that remain. It is safe for concurrent use.
 type Comparison struct {
-	log *slog.Logger
+	log      *slog.Logger
+	conflict atomic.Pointer[error] // Strict checks read it without a lock. Only applyLocked writes it.
 
 	mu       sync.Mutex      // mu guards the fields below, and orders the changes of the verifier.
-	verifier *token.Verifier // The pointer is nil until SetOwn is called.
+	verifier *token.Verifier // The pointer is nil until SetOwn gets a verifier.
 	sides    sides
 
-	conflict    error
 	differences []string
 
 	changes   []string // These sentences describe the latest change of inherited settings.
@@ -52,7 +54,8 @@ type sides struct {
 // NewComparison returns a Comparison that knows neither side yet.
 func NewComparison(log *slog.Logger) *Comparison { return &Comparison{log: log} }
 
-// SetOwn takes the follower's verifier, and the issuers that it trusts.
+// SetOwn takes the follower's verifier, and the issuers that it trusts. The verifier may be nil while the follower
+// starts. From then on, a logout through the verifier fails if the parent would not look it up.
 func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 	var own []Entry
 	for _, entry := range entries {
@@ -60,6 +63,10 @@ func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 			entry.TrustedIssuer = resolved
 			own = append(own, entry)
 		}
+	}
+
+	if verifier != nil {
+		hooks.Of(verifier).CheckFiling.Store(new(c.checkFiling))
 	}
 
 	c.mu.Lock()
@@ -97,8 +104,8 @@ func (c *Comparison) applyLocked() {
 		hooks.Of(c.verifier).Inherit(c.sides.complete)
 	}
 
-	if conflict := c.sides.conflict(); fmt.Sprint(conflict) != fmt.Sprint(c.conflict) {
-		c.conflict = conflict
+	if conflict := c.sides.conflict(); fmt.Sprint(conflict) != fmt.Sprint(c.Conflict()) {
+		c.conflict.Store(&conflict)
 		if conflict != nil {
 			c.log.Warn("logged-out tokens would pass at this follower", "cause", conflict)
 		}
@@ -114,11 +121,19 @@ func (c *Comparison) applyLocked() {
 }
 
 // Conflict returns an error if the follower does not look tokens up by the names under which its parent files their
-// logouts. The error names both sides' values. It is nil while one side is unknown.
+// logouts. The error names both sides' values. It is nil while one side is unknown. Conflict takes no lock, and does
+// not allocate.
 func (c *Comparison) Conflict() error {
+	if conflict := c.conflict.Load(); conflict != nil {
+		return *conflict
+	}
+	return nil
+}
+
+func (c *Comparison) checkFiling(key rescind.Key) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.conflict
+	return c.sides.checkFiling(key)
 }
 
 // Differences describes the other settings by which the two sides may judge a token differently, and any recent change

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"rescind"
 	"rescind/token"
 )
 
@@ -21,6 +22,8 @@ type setting struct {
 	key      string // This is the name in a settings file.
 	field    string
 	standard string // If the field names a claim, the empty value means this claim.
+
+	scope rescind.Scope // For nameSettings, the claim names the revocations of this scope.
 
 	// If isOneWay is set, the two sides differ only if the parent has a value and the follower has none.
 	isOneWay bool

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"rescind"
 	"rescind/internal/preset"
 	"rescind/token"
 )
@@ -52,11 +53,10 @@ func (s sides) conflict() error {
 	for _, theirs := range s.parent {
 		theirNames = append(theirNames, theirs.Issuer)
 	}
-	return fmt.Errorf("the issuer is %q here, but the parent files logouts under %q; if both names mean one issuer with "+
-		"the same users, give both the same guard.Config.Issuer.Issuer (in a settings file, issuer); if the login "+
-		"service has two issuers, keep their names apart, because a ban of one's user would hit the other's user with "+
-		"the same ID: open a guard for each with auto.Open, each with its own RESCIND_CLUSTER_NAME and "+
-		"RESCIND_FOLLOW_LISTEN, and follow the one that has this issuer",
+	return fmt.Errorf("the issuer is %q here, but the parent files logouts under %q. If both names mean one issuer, "+
+		"give both services the same guard.Config.Issuer.Issuer (in a settings file, issuer). If the login service has "+
+		"two issuers, keep their names apart, or a ban would hit both issuers' users with that ID. Open a guard for "+
+		"each there, with its own RESCIND_CLUSTER_NAME and RESCIND_FOLLOW_LISTEN, and follow the one with this issuer",
 		strings.Join(ownNames, ", "), strings.Join(theirNames, ", "))
 }
 
@@ -69,26 +69,25 @@ func looksUpIssuer(reader, writer token.TrustedIssuer) bool {
 
 	// A verifier also looks a token up under the token's own iss.
 	tokensCarryName := !writer.AllowNoIss && !writer.AllowAnyIss && len(writer.IssuerAliases) == 0
-	coversName := func(alias string) bool {
-		prefix, isPrefix := strings.CutSuffix(alias, "*")
-		return isPrefix && strings.HasPrefix(writer.Issuer, prefix)
-	}
-	acceptsName := reader.AllowAnyIss || slices.ContainsFunc(reader.IssuerAliases, coversName)
-	return tokensCarryName && acceptsName
+	return tokensCarryName && coversName(reader, writer.Issuer)
 }
 
 // nameSettings each name a claim, or alternatives such as "id or userId".
 var nameSettings = []setting{
-	{key: "subject-claim", field: "SubjectClaim", standard: "sub"},
-	{key: "subject-prefix-claim", field: "SubjectPrefixClaim"},
-	{key: "session-claim", field: "SessionClaim", standard: "sid"},
+	{key: "subject-claim", field: "SubjectClaim", standard: "sub", scope: rescind.ScopeSub},
+	{key: "subject-prefix-claim", field: "SubjectPrefixClaim", scope: rescind.ScopeSub},
+	{key: "session-claim", field: "SessionClaim", standard: "sid", scope: rescind.ScopeSID},
 }
 
-// missesLogouts reports whether own looks up none of the claims by which theirs files logouts. A verifier looks the
-// standard claim up whatever its setting says.
+// lookedUpBy returns the claims that reader looks up. A verifier looks the standard claim up whatever its setting says.
+func (s setting) lookedUpBy(reader token.TrustedIssuer) []string {
+	return slices.AppendSeq([]string{s.standard}, preset.Alternatives(s.in(&reader).String()))
+}
+
+// missesLogouts reports whether own looks up none of the claims by which theirs files logouts.
 func (s setting) missesLogouts(own, theirs token.TrustedIssuer) bool {
 	filed := cmp.Or(s.in(&theirs).String(), s.standard)
-	lookedUp := slices.AppendSeq([]string{s.standard}, preset.Alternatives(s.in(&own).String()))
+	lookedUp := s.lookedUpBy(own)
 	for claim := range preset.Alternatives(filed) {
 		if slices.Contains(lookedUp, claim) {
 			return false

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
 	"rescind/token"
 )
@@ -255,11 +256,26 @@ func (s *Service) Run(
 	}
 	s.audit(ctx, req, receipt, err)
 	out, err := req.Protocol.answer(receipt, err)
+	if err == nil {
+		err = s.checkFiling(req.Key)
+	}
 	if err == nil && s.Announce != nil &&
 		(!req.ByToken || s.Repeats == nil || s.Repeats.shouldAnnounce(receipt, time.Now())) {
 		s.Announce(req.Revocation, receipt, req.Origin)
 	}
 	return out, err
+}
+
+// checkFiling returns an error if this node is a follower whose parent does not look key up. It runs after the record
+// is stored, because the record still ends the tokens here, and because a starting follower knows its parent by then.
+func (s *Service) checkFiling(key rescind.Key) error {
+	if s.verifier == nil {
+		return nil
+	}
+	if check := hooks.Of(s.verifier).CheckFiling.Load(); check != nil {
+		return (*check)(key)
+	}
+	return nil
 }
 
 // markUsed stores req.Used. A failure does not fail the logout, and at worst allows a replay. Reporting it would

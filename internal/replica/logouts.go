@@ -1,15 +1,20 @@
 package replica
 
-import (
-	"fmt"
-
-	"rescind"
-)
+import "rescind"
 
 // ErrLogoutsOnly refuses a follower's write for which IsLogout is false. The text "(follow.writes)" is part of the
 // protocol: it keeps followers from sending the write again.
-var ErrLogoutsOnly = fmt.Errorf("%w: followers may only log out a token, a session or a user (follow.writes); suspend "+
-	"and reinstate users, and revoke clients, keys and issuers, at a member", rescind.ErrUnavailable)
+var ErrLogoutsOnly error = logoutsOnlyError{}
+
+// logoutsOnlyError matches rescind.ErrUnavailable, but lacks its text, because no store has failed.
+type logoutsOnlyError struct{}
+
+func (logoutsOnlyError) Error() string {
+	return "followers may only log out a token, a session or a user (follow.writes); suspend and reinstate users, and " +
+		"revoke clients, keys and issuers, at a member"
+}
+
+func (logoutsOnlyError) Unwrap() error { return rescind.ErrUnavailable }
 
 // IsLogout reports whether record ends no more than a token, a session, or the tokens that a user has at the time now.
 func (r *Replica) IsLogout(record rescind.Record, now rescind.Millis) bool {

@@ -1,0 +1,92 @@
+package followguard_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind"
+	"rescind/guard"
+	"rescind/token"
+)
+
+// A logout at a gateway either ends the token at the login service, or fails and names the setting.
+func TestAGatewayReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
+	t.Parallel()
+	const iss = "https://login.example"
+	login := token.TrustedIssuer{Issuer: iss}
+	p := newParent(t, guard.Config{Issuer: login}, "FOLLOW_WRITES=allow")
+
+	ofSessions := []string{"Logout", "LogoutToken", "LogoutSession"}
+	ofUsers := []string{"LogoutEverywhere", "LogoutUser", "Suspend"}
+	for setting, c := range map[string]struct {
+		own   guard.Config
+		fails []string
+	}{
+		"none":          {own: guard.Config{Issuer: login}},
+		"Issuer.Issuer": {fails: slices.Concat(ofSessions, ofUsers)},
+		"UserClaim":     {own: guard.Config{Issuer: login, UserClaim: "uid"}, fails: ofUsers},
+		"SessionClaim": {
+			own:   guard.Config{Issuer: token.TrustedIssuer{Issuer: iss, SessionClaim: "session_id"}},
+			fails: ofSessions,
+		},
+	} {
+		for name, open := range bothImports {
+			t.Run(setting+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				g := mustOpen(t, open, c.own, p.follow()...)
+				for _, way := range slices.Concat(ofSessions, ofUsers) {
+					id := t.Name() + way
+					raw := sign(t, time.Minute, jwt.MapClaims{
+						"iss": iss, "iat": time.Now().Unix(), "sub": id, "sid": id, "uid": "u" + id, "session_id": "s" + id,
+					})
+					fails := slices.Contains(c.fails, way)
+					status, err := logOutBy(t, g, way, raw)
+					switch {
+					case !fails:
+						must(t, err)
+						awaitCheck(t, p.Guard, raw, rescind.ErrRevoked)
+					case err != nil:
+						wantError(t, err, setting)
+					}
+					if fails != (status == http.StatusServiceUnavailable) {
+						t.Errorf("%s answers %d", way, status)
+					}
+				}
+			})
+		}
+	}
+}
+
+// logOutBy ends raw with the handler or method that way names. A handler returns only a status.
+func logOutBy(t *testing.T, g *guard.Guard, way, raw string) (status int, err error) {
+	t.Helper()
+	ctx := t.Context()
+	caller, err := g.Check(ctx, raw)
+	must(t, err)
+
+	handlers := map[string]http.HandlerFunc{"Logout": g.Logout, "LogoutEverywhere": g.LogoutEverywhere}
+	if handler := handlers[way]; handler != nil {
+		request := httptest.NewRequest(http.MethodPost, "/", nil)
+		request.Header.Set("Authorization", "Bearer "+raw)
+		answer := httptest.NewRecorder()
+		handler(answer, request)
+		return answer.Code, nil
+	}
+
+	switch way {
+	case "LogoutToken":
+		err = g.LogoutToken(ctx, raw)
+	case "LogoutSession":
+		err = g.LogoutSession(ctx, caller.Token.Session)
+	case "LogoutUser":
+		err = g.LogoutUser(ctx, caller.Token.Subject)
+	case "Suspend":
+		err = g.Suspend(ctx, caller.Token.Subject)
+	}
+	return token.Status(err), err
+}
