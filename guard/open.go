@@ -27,7 +27,7 @@ type Backend interface {
 }
 
 // settingsRecorder is a Backend whose node may keep the guard's settings in a database, or complete them with
-// those of its parent.
+// those of its parent. A follower first gets them without a verifier.
 type settingsRecorder interface {
 	RecordSettings(context.Context, *token.Verifier, issuertext.Entry)
 }
@@ -58,6 +58,11 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
+	recorder, records := b.(settingsRecorder)
+	if records && isFollower { // The follower's first report of its promise must allow for a conflict with its parent.
+		issuer, _ := cfg.trustedIssuer() // checkKeys has returned any error.
+		recorder.RecordSettings(ctx, nil, cfg.entry(issuer))
+	}
 	if inherits {
 		if err := follower.AwaitParent(ctx); err != nil {
 			return nil, errors.Join(err, b.Close())
@@ -74,7 +79,7 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 		g.mismatches.datesRefresh = true
 	}
 
-	if recorder, ok := b.(settingsRecorder); ok {
+	if records {
 		recorder.RecordSettings(ctx, g.verifier, cfg.entry(g.issuer))
 	}
 	host.Of(g).Go(g.verifier.WatchNames) // Any earlier, it would warn of settings that are yet to be inherited.

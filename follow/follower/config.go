@@ -53,7 +53,8 @@ type Config struct {
 	OnSettings func(texts map[string]string)
 
 	// Conflict, if not nil, returns why the parent's logouts do not apply to this node's tokens, or nil. Promise then
-	// returns that error. It needs Leases, and must not block.
+	// returns that error, and under StrictChecks, Check returns rescind.Stale. It needs Leases. Each strict check calls
+	// it, so it must not take a lock or allocate.
 	Conflict func() error
 
 	// Policy holds the settings that can be changed while the node is running.

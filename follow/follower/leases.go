@@ -54,10 +54,10 @@ func (n *Node) answersChecks() bool {
 	return n.KnowsTime()
 }
 
-// awaitLease is replica.Config.Leased.
+// awaitLease is replica.Config.Leased. A lease is worthless while the parent's logouts do not apply here.
 func (n *Node) awaitLease(maxStaleness time.Duration) bool {
 	arrived := n.now()
-	if !n.leases.AwaitLease(arrived.Steady) {
+	if !n.leases.AwaitLease(arrived.Steady) || n.conflict() != nil {
 		return false
 	}
 	bound, known := n.linkState.Load().proof.Staleness(arrived)
@@ -77,8 +77,15 @@ func (n *Node) Promise() error {
 	case n.linkState.Load().isOrphaned:
 		return errOrphaned
 	}
-	if err := n.leases.Promise(); err != nil || n.cfg.Conflict == nil {
+	if err := n.leases.Promise(); err != nil {
 		return err
+	}
+	return n.conflict()
+}
+
+func (n *Node) conflict() error {
+	if n.cfg.Conflict == nil {
+		return nil
 	}
 	return n.cfg.Conflict()
 }
@@ -122,9 +129,13 @@ func (n *Node) describePromise(s *linkState) promiseLine {
 		message: "a token may pass here after its logout has returned",
 		reason:  err.Error(),
 	}
-	refusesWithoutLease := n.replica.Policy().StrictChecks && n.leases.Promise() != nil
+	isStrict := n.replica.Policy().StrictChecks
 	switch {
-	case s.isOrphaned, refusesWithoutLease:
+	case s.isOrphaned:
+		line.message = "checks get 503 here while the parents have a different list"
+	case isStrict && errors.Is(err, n.conflict()):
+		line.message = "checks get 503 here while this follower and its parent name tokens differently"
+	case isStrict:
 		line.message = "checks get 503 here while this follower has no lease"
 	case errors.Is(err, lease.ErrNotOffered): // The cluster may have no database.
 		line.level = slog.LevelInfo
