@@ -5,8 +5,10 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"rescind"
 	"rescind/follow"
@@ -17,6 +19,9 @@ import (
 
 // publishEvery is the longest time between two events. The log then reports overdue leases even while a dial hangs.
 const publishEvery = time.Second
+
+// maxCauses bounds the failures that are logged for their new cause while the node has no parent.
+const maxCauses = 8
 
 // link holds the node's connection to its parent, or its search for a parent.
 //
@@ -45,6 +50,8 @@ type link struct {
 
 	trouble  error // why there is no parent
 	troubles int   // consecutive failures since the node last had a parent
+
+	causes []string // the distinct causes of those failures; see isNewCause
 
 	warnAt time.Duration // when warnOfMissingBound logs next, on the steady clock; 0 if no warning is due
 }
@@ -234,8 +241,8 @@ func changesState(f follow.Frame) bool {
 	return false
 }
 
-// failed records why the node has no parent, and logs a sample of such failures. The first failure is not a
-// warning, because parents routinely send their followers elsewhere.
+// failed records why the node has no parent, and logs each new cause and a sample of the other failures. The first
+// failure is not a warning, because parents routinely send their followers elsewhere.
 func (l *link) failed(err error) {
 	l.trouble = err
 	l.troubles++
@@ -243,10 +250,20 @@ func (l *link) failed(err error) {
 	if l.troubles > 1 {
 		level = slog.LevelWarn
 	}
-	if telemetry.ShouldLog(l.troubles) {
+	if l.isNewCause(err) || telemetry.ShouldLog(l.troubles) {
 		l.cfg.Logger.Log(l.alive, level, "not connected to any parent; trying again",
 			"node", l.cfg.Name, "error", err, "attempts", l.troubles)
 	}
+}
+
+// isNewCause returns true once for each cause. It ignores digits, because addresses and ports vary between attempts.
+func (l *link) isNewCause(err error) bool {
+	cause := strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "")
+	if len(l.causes) == maxCauses || slices.Contains(l.causes, cause) {
+		return false
+	}
+	l.causes = append(l.causes, cause)
+	return true
 }
 
 // leave ends a connection that may still work, and gives its lease back.
@@ -344,6 +361,7 @@ func (l *link) publish() {
 	}
 	if s.state == follow.Following {
 		l.trouble, l.troubles = nil, 0
+		l.causes = nil
 	}
 	s.isOrphaned = l.conflicts.isOrphaned(replica.SteadyClock())
 	s.cluster, s.conflicts = l.child.Cluster(), l.conflicts

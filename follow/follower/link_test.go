@@ -2,9 +2,11 @@ package follower
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -101,5 +103,26 @@ func TestLinkPublishesItsStateUnlessOnlyDataArrives(t *testing.T) {
 	}
 	if n.set.Len() != 1 {
 		t.Errorf("the set has %d records, want 1", n.set.Len())
+	}
+}
+
+func TestANewCauseOfFailureIsLoggedAtOnceWithinABound(t *testing.T) {
+	var log strings.Builder
+	l := &link{Node: &Node{cfg: Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}, alive: t.Context()}}
+	lines := func() int { return strings.Count(log.String(), "\n") }
+
+	for port := range 64 {
+		l.failed(fmt.Errorf("dial tcp 127.0.0.1:%d: connection refused", port))
+	}
+	l.failed(stream.ErrForeign)
+	if lines() != 8 || !strings.Contains(log.String(), "attempts=65") {
+		t.Errorf("want the attempts 1, 2, 4 ... 64 and 65, got:\n%s", &log)
+	}
+
+	for i := range 50 {
+		l.failed(fmt.Errorf("cause %s", strings.Repeat("x", i)))
+	}
+	if want := 8 + maxCauses - 2; lines() != want {
+		t.Errorf("the log has %d lines, want %d", lines(), want)
 	}
 }
