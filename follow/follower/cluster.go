@@ -91,8 +91,8 @@ func (l *link) refuse(err error) {
 	c.refused = notice{text: err.Error(), at: replica.SteadyClock()}
 	if c.refusals++; telemetry.ShouldLog(c.refusals) {
 		l.cfg.Logger.Error("refused a parent of another cluster; to move this follower there, restart it. "+
-			"If all members were rebuilt empty, this follower holds the last copy of their revocations: "+
-			"run 'rescind backup' first",
+			"If all members were rebuilt empty, this follower holds the last copy of their revocations, and a restart "+
+			"loses it. If it serves the admin API, which followguard does not, run 'rescind backup' first",
 			"node", l.cfg.Name, "error", err, "revocations", l.set.Len(), "refusals", c.refusals)
 	}
 }

@@ -78,7 +78,8 @@ func RefuseVerdict(verdict rescind.Verdict) error {
 	case rescind.Stale:
 		return RefusedStale
 	default:
-		return Refuse(ErrNotReady, "revocation", "this node has not loaded its revocations yet")
+		return Refuse(ErrNotReady, "revocation",
+			"this node is not ready: it is still loading its revocations, or its log names another cause")
 	}
 }
 
