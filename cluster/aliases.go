@@ -373,7 +373,7 @@ const (
 	ReasonMixedParents ReasonKind = engine.ReasonMixedParents // some of a follower's parents belong to another cluster
 	ReasonLifetime     ReasonKind = engine.ReasonLifetime     // a follower's maximum token lifetime differs from the members'
 
-	// ReasonParentLate means that a follower's checks do not wait for its parent's proofs, because those are late.
+	// ReasonParentLate means that a follower's checks do not wait for its parent's leases, because those are late.
 	ReasonParentLate ReasonKind = engine.ReasonParentLate
 
 	// ReasonNamesDiffer means that a follower does not look tokens up by the names under which its parent files them.

@@ -61,6 +61,7 @@ func (t *trusted) assignNames(v *Verified, c *claims, headerType string) error {
 			"the subject is too long with its prefix", "together they may have 1024 bytes")
 	}
 	v.prefixed = prefix != "" && bare != ""
+	t.seen.noteNames(tok, &standard)
 
 	set := nameSet{issuers: t.issuerNamesWith(c.iss), ids: append(make([]name, 0, 1), name{Token: *tok})}
 	set.replaced = rescind.Token{

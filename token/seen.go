@@ -40,6 +40,10 @@ type seen struct {
 	prefixed atomic.Bool // a token had the SubjectPrefixClaim
 	predated atomic.Bool // a token with iat was older than the revocation list
 
+	// otherSubject and otherSession are set once the settings gave a token another subject than its sub, or another
+	// session than its sid.
+	otherSubject, otherSession atomic.Bool
+
 	// tokenKinds is set once a token was marked as a refresh token or as an access token.
 	tokenKinds atomic.Bool
 
@@ -75,6 +79,28 @@ func (s *seen) noteRefusal(err error) {
 }
 
 func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scope) != 0 }
+
+// noteNames records whether a signed token's names differ from those in its standard claims.
+func (s *seen) noteNames(named, standard *rescind.Token) {
+	if named.Subject != standard.Subject && !s.otherSubject.Load() {
+		s.otherSubject.Store(true)
+	}
+	if named.Session != standard.Session && !s.otherSession.Load() {
+		s.otherSession.Store(true)
+	}
+}
+
+// hasSeenOtherName implements hooks.Verifier.HasSeenOtherName.
+func (v *Verifier) hasSeenOtherName(key rescind.Key) bool {
+	t := v.trust.Load().names.find(key.Issuer)
+	switch {
+	case t == nil:
+		return false
+	case key.Scope == rescind.ScopeSID:
+		return t.seen.otherSession.Load()
+	}
+	return key.Scope == rescind.ScopeSub && t.seen.otherSubject.Load()
+}
 
 // noteSigned records the doubts that the token a raises, even if a check refuses that token. It writes only when
 // something changes, because a write invalidates the cache line for every processor that reads it.

@@ -82,6 +82,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	v.signatures, v.node, v.statedLifetime = signatures, node, statedLifetime
 	hooks.Of(v).WarnOfUnread = v.warnOfUnreadToken
 	hooks.Of(v).Inherit = v.inherit
+	hooks.Of(v).HasSeenOtherName = v.hasSeenOtherName
 	hooks.Of(v).HasTimeOfIssue = func(t *Verified) bool { return t.hasIat }
 	v.shareRotations()
 	v.shareSessions()

@@ -30,6 +30,7 @@ func TestAGatewayReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
 		"none":          {own: guard.Config{Issuer: login}},
 		"Issuer.Issuer": {fails: slices.Concat(ofSessions, ofUsers)},
 		"UserClaim":     {own: guard.Config{Issuer: login, UserClaim: "uid"}, fails: ofUsers},
+		"a copy of sub": {own: guard.Config{Issuer: login, UserClaim: "user"}},
 		"SessionClaim": {
 			own:   guard.Config{Issuer: token.TrustedIssuer{Issuer: iss, SessionClaim: "session_id"}},
 			fails: ofSessions,
@@ -43,6 +44,7 @@ func TestAGatewayReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
 					id := t.Name() + way
 					raw := sign(t, time.Minute, jwt.MapClaims{
 						"iss": iss, "iat": time.Now().Unix(), "sub": id, "sid": id, "uid": "u" + id, "session_id": "s" + id,
+						"user": id,
 					})
 					fails := slices.Contains(c.fails, way)
 					status, err := logOutBy(t, g, way, raw)

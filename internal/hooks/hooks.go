@@ -43,6 +43,10 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// member.
 	CheckFiling atomic.Pointer[func(key rescind.Key) error]
 
+	// HasSeenOtherName reports whether the settings have named a token's user or session, whichever key revokes,
+	// differently from that token's standard claim.
+	HasSeenOtherName func(key rescind.Key) bool
+
 	// HasTimeOfIssue reports whether the token states when it was issued, in iat or in the issuer's IssuedAtClaim.
 	HasTimeOfIssue func(*Verified) bool
 

@@ -133,7 +133,7 @@ func (c *Comparison) Conflict() error {
 func (c *Comparison) checkFiling(key rescind.Key) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.sides.checkFiling(key)
+	return c.sides.checkFiling(key, hooks.Of(c.verifier).HasSeenOtherName(key))
 }
 
 // Differences describes the other settings by which the two sides may judge a token differently, and any recent change

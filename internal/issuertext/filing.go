@@ -14,7 +14,8 @@ import (
 )
 
 // checkFiling returns an error if the parent may accept a token that the follower's revocation of key is meant to end.
-func (s sides) checkFiling(key rescind.Key) error {
+// Every parent looks the standard claims up, so another claim matters only once a token has shown another value in it.
+func (s sides) checkFiling(key rescind.Key, hasSeenOtherName bool) error {
 	i := slices.IndexFunc(s.own, func(own Entry) bool { return own.Issuer == key.Issuer })
 	if i < 0 {
 		return nil
@@ -25,7 +26,7 @@ func (s sides) checkFiling(key rescind.Key) error {
 		if s.missesIssuer(own, theirs) {
 			return errMisfiled(setting{key: "issuer", field: "Issuer"}.contrast(own, theirs))
 		}
-		if !looksUpIssuer(theirs, own) {
+		if !hasSeenOtherName || !looksUpIssuer(theirs, own) {
 			continue
 		}
 		for _, name := range nameSettings {

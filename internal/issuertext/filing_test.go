@@ -51,7 +51,7 @@ func TestFilingFailsExactlyWhereTheParentDoesNotLook(t *testing.T) {
 	} {
 		s := sides{own: []Entry{{TrustedIssuer: c.own}}, parent: c.parent}
 		for _, scope := range rescind.Scopes() {
-			err := s.checkFiling(rescind.Key{Scope: scope, Issuer: c.own.Issuer, ID: "x"})
+			err := s.checkFiling(rescind.Key{Scope: scope, Issuer: c.own.Issuer, ID: "x"}, true)
 			hitsScope := c.scope == 0 || c.scope == scope
 			fails := c.want != "" && hitsScope
 			if (err != nil) != fails || (fails && !strings.Contains(err.Error(), c.want)) {
