@@ -77,8 +77,8 @@ func TestSeveralServices(t *testing.T) {
 	users.audit()
 }
 
-// TestServicesFromTheLastRelease upgrades examples/services, and rolls it back. The login service goes first both times,
-// so that each release follows the other.
+// TestServicesFromTheLastRelease upgrades examples/services, and rolls it back. The login service goes first both
+// times, so that each release follows the other.
 func TestServicesFromTheLastRelease(t *testing.T) {
 	n := newSoleNamespace(t)
 	if *previous == "" {

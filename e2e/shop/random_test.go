@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	seed         = flag.Uint64("shop.seed", 1, "the seed of the random faults, which fixes their order but not their timing")
+	seed         = flag.Uint64("shop.seed", 1, "the seed that fixes the random faults, but not their timing")
 	nextRequests = flag.Int("shop.checks", 100_000, "with -faults long, how many next requests must be answered")
 )
 

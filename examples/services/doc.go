@@ -15,8 +15,8 @@
 //	curl 127.0.0.1:8010/auth/logout --oauth2-bearer "$TOKEN" -X POST
 //	curl 127.0.0.1:8011/orders --oauth2-bearer "$TOKEN" # 401
 //
-// Each Go service exports metrics at GET /metrics. The gauge rescind_next_request_guaranteed is 1 while the next request
-// after a logout gets 401 there:
+// Each Go service exports metrics at GET /metrics. The gauge rescind_next_request_guaranteed is 1 while the next
+// request after a logout gets 401 there:
 //
 //	curl -s 127.0.0.1:8011/metrics | grep ^rescind_next_request_guaranteed
 //
