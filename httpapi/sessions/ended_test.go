@@ -243,7 +243,7 @@ func TestRefreshTokenForAnotherAudienceEndsOnlyItsSession(t *testing.T) {
 	for path, status := range map[string]int{"/v1/session": 200, "/v1/sessions": 400} {
 		r := apitest.New(t)
 		e := entrance{Handler: r.Handler}
-		apitest.WantStatus(t, e.logOut(path, "Authorization: Bearer "+apitest.AccessToken(t, "aud", "other"), ""), 401)
+		apitest.WantStatus(t, e.logOut(path, "Authorization: Bearer "+apitest.AccessToken(t, "aud", "other"), ""), 403)
 		apitest.WantStatus(t, e.logOut(path, "Authorization: Bearer "+apitest.RefreshToken(t, "aud", "other"), ""), status)
 		apitest.WantStatus(t, r.Ask("/v1/check", apitest.AccessToken(t)), 401)
 		apitest.WantStatus(t, r.Ask("/v1/check", apitest.AccessToken(t, "sid", "other")), 200)

@@ -60,7 +60,7 @@ func (r *databaseRig) settle() {
 	for _, n := range gossiping {
 		fixtures.Eventually(r.t, "the members meet", func() bool { return len(n.state.ackMembers()) == len(gossiping)-1 })
 	}
-	time.Sleep(5 * time.Second)
+	time.Sleep(routedWithin)
 }
 
 func withoutGossip(c *Config) { c.Gossip = nil }

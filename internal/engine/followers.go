@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"log/slog"
+	"sync"
 	"time"
 
 	"rescind"
@@ -48,6 +49,9 @@ type followerFeed struct {
 	held         *heldAcks // The pointer is nil unless the node grants leases.
 	server       *stream.Server
 	readerTokens []string
+
+	findReachable sync.Once // The first call of reachableSince sets reachableAt.
+	reachableAt   time.Duration
 }
 
 // listen turns the feed on and starts accepting followers.
@@ -96,6 +100,26 @@ func (f *followerFeed) close() error {
 		return fmt.Errorf("redirect followers: %w", err)
 	}
 	return nil
+}
+
+// reachableSince returns since when followers can reach this node, which became ready at readyAt. A balancer sends
+// nothing here before its next probe. So the node counts from its first follower or its first logout, which is the
+// first call, unless that comes later than routedWithin.
+func (f *followerFeed) reachableSince(readyAt time.Duration) time.Duration {
+	f.findReachable.Do(func() {
+		now := steady()
+		f.reachableAt = readyAt
+		if now-readyAt >= routedWithin {
+			return
+		}
+
+		var longest time.Duration
+		for _, follower := range f.server.Stats().Followers {
+			longest = max(longest, follower.Since)
+		}
+		f.reachableAt = max(readyAt, now-longest)
+	})
+	return f.reachableAt
 }
 
 func (f *followerFeed) addr() string {
@@ -192,6 +216,6 @@ func (f *followerFeed) heartbeat() (report follow.Told) {
 	}
 	report.Members, report.Kind = f.mode.memberList()
 	report.Counters = f.keepsCounters(f.set)
-	report.LogoutsOnly = f.cfg.Followers.LogoutsOnly
+	report.LogoutsOnly = f.enabled() && f.cfg.Followers.LogoutsOnly
 	return report
 }

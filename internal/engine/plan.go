@@ -117,7 +117,7 @@ const (
 	ownReadiness
 
 	// returningFollowers are followers that may have had no parent before this node became ready, and so still answer
-	// from their old list. The wait ends when this node has been ready for followersRedialWithin.
+	// from their old list. The wait ends when followers have been able to reach this node for followersRedialWithin.
 	returningFollowers
 
 	// replicasInMemory are the members that hold the list and have no store to read it from; see awaitedReplicas.
@@ -202,6 +202,10 @@ const (
 
 	// followersRedialWithin is how long followers take to find a member that has become ready. They dial twice a second.
 	followersRedialWithin = time.Second
+
+	// routedWithin is how long a balancer may take to notice that a member is ready; see followerFeed.reachableSince.
+	// Kubernetes probes every 10 s by default.
+	routedWithin = 15 * time.Second
 )
 
 // callerRole says what the caller's context does to a wait.
@@ -294,7 +298,7 @@ func (w *writer) answerOf(party parties, waiter *ackWaiter) <-chan struct{} {
 	case ownReadiness:
 		return w.life.firstReady
 	case returningFollowers:
-		return closedAt(w.life.readyAt + followersRedialWithin)
+		return closedAt(w.feed.reachableSince(w.life.readyAt) + followersRedialWithin)
 	default:
 		return waiter.confirmed // All parties that acknowledge share this channel, so the caller wakes only once.
 	}

@@ -100,11 +100,11 @@ func TestHowLongAWriteWaitsWithADatabase(t *testing.T) {
 func TestAParentWaitsForItsFollowersToReturn(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		r := newDatabaseRig(t, 0)
-		parent := r.add(followed)
+		r.add(followed)
 		wantWait(t, "a logout with ack=local", 0, func() { r.revoke(0, "local", rescind.AckLocal) })
 
-		remaining := parent.life.readyAt + followersRedialWithin - steady()
-		wantWait(t, "the first logout", remaining, func() { r.revoke(0, "first", rescind.AckDefault) })
+		time.Sleep(3 * time.Second) // The balancer's probe comes only now.
+		wantWait(t, "the first logout", followersRedialWithin, func() { r.revoke(0, "first", rescind.AckDefault) })
 		r.settle()
 		wantWait(t, "a later logout", 0, func() { r.revoke(0, "later", rescind.AckDefault) })
 	})
