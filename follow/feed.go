@@ -36,7 +36,7 @@ type FeedConfig struct {
 	LegacyKey func() (key [32]byte, needed bool)
 
 	Snapshots int           // the maximum number of concurrent snapshot transfers; 0 means 1
-	Flush     time.Duration // the upper limit of the batching delay under load; 0 means 5 ms
+	Flush     time.Duration // the upper limit of the batching delay, apart from leases; 0 means 5 ms
 
 	ring int // for tests
 }

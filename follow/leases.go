@@ -171,6 +171,8 @@ func (g *grantor) omitKnownMembers(e *Echo) {
 	g.members = e.Members
 }
 
+func (g *grantor) acknowledges() bool { return g.table != nil && g.lease.Acknowledges }
+
 // takeAck passes the child's acknowledgement to the table of leases.
 func (g *grantor) takeAck(ack *position) error {
 	switch {

@@ -48,7 +48,7 @@ type Parent struct {
 	at      uint64        // the number of the next feed record to send
 	sent    Vector        // the positions that Marks have reported to the child
 	gapless bool          // the latest Mark had Whole set, and no record has followed it
-	sentAt  time.Duration // when records were last sent
+	batchAt time.Duration // the earliest time for the next records
 
 	probe     *Probe // the latest unanswered probe, or nil
 	followers uint64
@@ -227,6 +227,19 @@ func (p *Parent) scan() Frame {
 	return &Records{records[:min(len(records), maxRecords)]}
 }
 
+// maxStretch limits how many times longer the batching delay becomes for a child that acknowledges records.
+const maxStretch = 6
+
+// batchDelayLocked returns how long to collect records after a frame with that many. An acknowledgement makes a frame
+// several times as costly, so the delay grows while records arrive faster than one a frame. A single logout is not
+// delayed by that.
+func (p *Parent) batchDelayLocked(records int) time.Duration {
+	if p.grantor.acknowledges() {
+		return p.feed.flushLocked() * time.Duration(min(records, maxStretch))
+	}
+	return p.feed.flushLocked()
+}
+
 // follow returns the next frame for a child that is not receiving a snapshot. Its results are those of Next.
 func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 	f := p.feed
@@ -259,11 +272,12 @@ func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 		return m, 0, nil
 	case p.at == f.ring.end:
 		return nil, 0, nil
-	case now < p.sentAt+f.flushLocked() && p.echo == nil:
-		return nil, p.sentAt + f.flushLocked(), nil
+	case now < p.batchAt && p.echo == nil:
+		return nil, p.batchAt, nil
 	}
 	records := f.ring.from(p.at, maxSent)
 	p.at += uint64(len(records))
-	p.sentAt, p.gapless = now, false
+	p.batchAt = now + p.batchDelayLocked(len(records))
+	p.gapless = false
 	return &Records{records}, 0, nil
 }
