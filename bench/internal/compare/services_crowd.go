@@ -43,7 +43,7 @@ func (b *servicesBench) compareBans(ctx context.Context, f *fixture.Fixture) err
 
 // measureCrowd adds followers in this process until the login service has b.followers, and repeats the logouts.
 func (b *servicesBench) measureCrowd(ctx context.Context, f *fixture.Fixture) error {
-	s := *b.system(rescindKey)
+	s := serviceSystem{key: rescindKey, logins: b.system(rescindKey).logins}
 	for i := range b.followers - serviceReplicas - 1 {
 		parent := b.login.parents[i%loginReplicas]
 		cfg := follower.Config{Parents: []string{parent}, Key: b.login.key, Leases: true, Logger: fixture.Quiet}
@@ -61,8 +61,9 @@ func (b *servicesBench) measureCrowd(ctx context.Context, f *fixture.Fixture) er
 	grid := report.Grid{
 		Title:   fmt.Sprintf("The same with %d followers", b.followers),
 		Prefix:  "services.rescind.*.",
-		Columns: nextColumns,
-		Caption: "The further followers share the benchmark's process, and each checks the token after every logout.",
+		Columns: nextColumns[:4],
+		Caption: "The further followers share the benchmark's process. Their checks of the token after each logout take " +
+			"the place of the requests over HTTP.",
 	}
 	for _, load := range b.crowdLoads() {
 		grid.Row(load.name, load.key)

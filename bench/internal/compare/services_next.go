@@ -114,7 +114,7 @@ func (b *servicesBench) measureNext(ctx context.Context, s *serviceSystem, load 
 	}
 
 	b.r.Set(prefix+"calls", float64(logouts))
-	b.r.Set(prefix+"requests", float64(logouts*(serviceReplicas+len(s.crowd))))
+	b.r.Set(prefix+"requests", float64(logouts*(len(s.services)+len(s.crowd))))
 	b.r.Set(prefix+"passed", float64(passed.Load()))
 	b.r.Better[prefix+"passed"] = report.Lower
 	b.r.Set(prefix+"p50_ms", report.Median(answers))
@@ -142,8 +142,10 @@ func (c *appClient) logOutAndAsk(ctx context.Context, s *serviceSystem, user int
 	if err != nil {
 		return 0, 0, err
 	}
-	if err := c.mustPass(ctx, []string{s.services[user%serviceReplicas]}, "/hello", raw); err != nil {
-		return 0, 0, err
+	if len(s.services) > 0 {
+		if err := c.mustPass(ctx, []string{s.services[user%serviceReplicas]}, "/hello", raw); err != nil {
+			return 0, 0, err
+		}
 	}
 
 	began := time.Now()
