@@ -134,9 +134,7 @@ func (t *followerTrial) measureReconnect(ctx context.Context, f *fixture.Fixture
 	if err := t.revoke(rules.AsImport(ctx), max(records-t.revoked, 0)); err != nil {
 		return err
 	}
-	if err := t.revoke(ctx, 1); err != nil { // The next fresh lease covers this logout, and so the import.
-		return err
-	}
+	measure.Sleep(ctx, time.Second) // The follower gets a lease that names the import's last row.
 	if err := awaitLease(ctx, t.follower); err != nil {
 		return err
 	}
