@@ -310,12 +310,11 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 
 // reasons reports the node's own reasons that no other rule covers.
 func reasons(v View) (found []Problem) {
-	if !v.Ready {
-		return nil // the readiness rule reports it
-	}
 	for _, r := range v.Reasons {
 		a, ok := reasonAdvice[r.Kind]
 		switch {
+		case !v.Ready && r.Kind != cluster.ReasonOtherCluster:
+			// The readiness rule reports the reason. Operators watch for the finding other-cluster by its name.
 		case a.reportedAs != "":
 		case ok:
 			found = append(found, a.problem(string(r.Kind)).describe("This node reports: %s.", r.Text))
