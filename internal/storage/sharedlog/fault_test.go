@@ -418,6 +418,11 @@ func TestThreeServers(t *testing.T) {
 		c := cfg
 		c.URL = servers.URLs(int(i))
 		l, _ := loaded(t, c)
+		defer func() {
+			if _, cause := l.Trouble(); t.Failed() {
+				t.Logf("node %d has this trouble after %d commits of all: %v", i, acked.Load(), cause)
+			}
+		}()
 		running.Go(func() {
 			for n := i; ctx.Err() == nil; n += nodes {
 				r := storetest.Record(n, storetest.Far+rescind.Millis(n)*1e5)
