@@ -92,6 +92,19 @@ func TestLeaseFollowsTheRecordsAndTheirPosition(t *testing.T) {
 	}
 }
 
+func TestPositionCoversOnlyTheRecordsThatWereSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newLeasingParent(t, Version)
+		p.feed.Append(rescind.Record{})
+		records, _, _ := p.Next(p.now())
+		p.feed.Append(rescind.Record{})
+		next, _, _ := p.Next(p.now())
+		if got, ok := next.(*position); !ok || got.at != 1 {
+			t.Errorf("%+v is followed by %+v, want the position 1", records, next)
+		}
+	})
+}
+
 func TestLeaseNeedsARecentProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newLeasingParent(t, Version)

@@ -16,12 +16,13 @@ import (
 // goroutine. The time of the synctest bubble stands still, so the gate ticks only when the simulation calls it.
 type simService struct {
 	*lease.Gate
-	w       *databaseWorld
-	steady  simClock
-	set     *filter.Set
-	child   *Child
-	version uint64
-	frozen  time.Duration
+	w        *databaseWorld
+	steady   simClock
+	set      *filter.Set
+	child    *Child
+	version  uint64
+	isStrict bool
+	frozen   time.Duration
 
 	parent  *databaseMember
 	link    *databaseLink
@@ -71,6 +72,7 @@ func (m *databaseMember) serveLinks() {
 
 func (w *databaseWorld) startService() *simService {
 	s := &simService{w: w, steady: w.newClock(), set: newSet(), version: w.someVersion()}
+	s.isStrict = len(w.services) != 1 // One service of the first four has the default.
 	s.Gate = lease.NewGate(func() time.Duration { return s.now().Steady })
 	s.child = NewChild(ChildConfig{Instance: w.rng.Uint64() | 1, Rand: w.rng})
 	if s.version >= leaseVersion {
@@ -98,7 +100,11 @@ func (s *simService) step() {
 		check := &simCheck{arrived: w.now}
 		s.checks = append(s.checks, check)
 		go func() {
-			check.isLeased = s.AwaitLease(s.now().Steady)
+			if s.isStrict {
+				check.isLeased = s.AwaitLease(s.now().Steady)
+			} else {
+				s.Await()
+			}
 			check.isDone.Store(true)
 		}()
 		s.judge()
@@ -262,9 +268,10 @@ func (s *simService) judgeCheck(c *simCheck) {
 	if passes {
 		w.passed++
 	}
-	if !c.isLeased {
+	if s.isStrict && !c.isLeased {
 		w.unleased++
-	} else if passes {
+	}
+	if c.isLeased && passes {
 		w.fail("under a lease, a token passes whose logout had returned by %v", arrived)
 	}
 
