@@ -7,9 +7,11 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -65,10 +67,30 @@ func mount(t *testing.T, dir, content string) {
 	wantErr(t, os.Rename(filepath.Join(dir, "..next"), filepath.Join(dir, "..data")), nil)
 }
 
+// sharedLog is a log that the test reads while the guard's goroutine runs.
+type sharedLog struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *sharedLog) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(line)
+}
+
+// take returns what has been logged since the last call.
+func (l *sharedLog) take() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	defer l.text.Reset()
+	return l.text.String()
+}
+
 func TestKeyFilesAreReread(t *testing.T) {
 	for _, format := range []string{"key set", "PEM", "secret"} {
 		t.Run(format, func(t *testing.T) {
-			log, dir := captureLog(t), t.TempDir()
+			log, dir := new(sharedLog), t.TempDir()
 			first, second := newFileKey(format), newFileKey(format)
 			path := filepath.Join(dir, "key")
 			mount(t, dir, first.content)
@@ -82,7 +104,8 @@ func TestKeyFilesAreReread(t *testing.T) {
 			}
 
 			synctest.Test(t, func(t *testing.T) {
-				g := must(guard.New(t.Context(), rescindtest.NewNode(time.Now), guard.Config{Issuer: issuer, Lifetime: lifetime}))
+				cfg := guard.Config{Issuer: issuer, Lifetime: lifetime, Logger: slog.New(slog.NewTextHandler(log, nil))}
+				g := must(guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg))
 				defer g.Close()
 				wantKeys := func(after string, good, bad fileKey, warnings int) {
 					t.Helper()
@@ -94,12 +117,11 @@ func TestKeyFilesAreReread(t *testing.T) {
 					if _, err := g.Check(t.Context(), bad.sign()); token.Status(err) != 401 {
 						t.Errorf("after %s, the other key gets %v", after, err)
 					}
-					text := log.String()
+					text := log.take()
 					repeatsKey := strings.Contains(text, first.part) || strings.Contains(text, second.part)
 					if strings.Count(text, "previous keys stay in effect") != warnings || repeatsKey {
 						t.Errorf("after %s, want %d warnings without a key: %s", after, warnings, text)
 					}
-					log.Reset()
 				}
 
 				wantKeys("the start", first, second, 0)
