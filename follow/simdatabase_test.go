@@ -42,7 +42,7 @@ func (c simClock) at(now time.Duration) time.Duration {
 type simDatabase struct {
 	rows           []simRow
 	registered     map[*databaseMember]time.Duration // Each registration expires at its time.
-	followersUntil time.Duration                     // The row that parents of version 8 write for their followers expires at this time.
+	followersUntil time.Duration                     // The followers' row of version 8 expires at this time.
 	downUntil      time.Duration
 	restoredAt     time.Duration
 }

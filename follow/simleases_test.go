@@ -373,8 +373,8 @@ func loseTheGoodbyes(w *databaseWorld) {
 
 func TestClosingParentOutlastsItsLeases(t *testing.T) { runScenario(t, loseTheGoodbyes) }
 
-// resumeBeyondALostRow loses a row that the followers' parent has not read. The followers then move to its writer, whose
-// feed has had the record since before the rows at which they resume.
+// resumeBeyondALostRow loses a row that the followers' parent has not read. The followers then move to its writer,
+// whose feed has had the record since before the rows at which they resume.
 func resumeBeyondALostRow(w *databaseWorld) {
 	w.hasGossip = false
 	w.populate(1)

@@ -144,7 +144,9 @@ func (c *Child) noteBound(now Now, e *Echo) {
 	switch {
 	case !s.parent.isStale():
 		s.settled = true
-		s.blindMoves, s.blindAt, s.transfers = 0, 0, 0
+		s.blindMoves = 0
+		s.blindAt = 0
+		s.transfers = 0
 	case e.Known && s.settleAt == 0:
 		s.settleAt = now.Steady + settleWithin
 	}

@@ -129,7 +129,7 @@ const (
 
 // leaseParties are the parties that are certain to enforce a record once a write has waited for them, whether they have
 // answered or not. A repeat of that write need not wait for them again. For the other parties, a repeat counts the
-// acknowledgements anew.
+// acknowledgements again.
 const leaseParties = registeredReplicas | leaseHolders | ownReadiness | returningFollowers
 
 func (p parties) has(party parties) bool { return p&party != 0 }

@@ -104,8 +104,8 @@ func (g *Gate) Await() {
 	}
 }
 
-// AwaitLease waits as Await does, and reports whether a lease covers a check that has just arrived, at the given time on
-// the steady clock. The list then holds every logout that had returned by that time.
+// AwaitLease waits as Await does, and reports whether a lease covers a check that has just arrived, at the given time
+// on the steady clock. The list then holds every logout that had returned by that time.
 func (g *Gate) AwaitLease(arrived time.Duration) bool {
 	if g.mustWait(arrived) {
 		g.wait(arrived)

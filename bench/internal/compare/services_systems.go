@@ -193,7 +193,9 @@ func (b *servicesBench) startSyncedLookUps(ctx context.Context, f *fixture.Fixtu
 	return s, b.startWithRedis(ctx, f, s, config)
 }
 
-func (b *servicesBench) startWithRedis(ctx context.Context, f *fixture.Fixture, s *serviceSystem, config []string) error {
+func (b *servicesBench) startWithRedis(
+	ctx context.Context, f *fixture.Fixture, s *serviceSystem, config []string,
+) error {
 	redis, err := newRedisWith(ctx, f, config)
 	if err != nil {
 		return err
