@@ -43,8 +43,12 @@ func TestSoak(t *testing.T) {
 			s.restart(restarted[i/samplesPerPeriod%len(restarted)])
 		}
 		s.Observe(time.Until(began.Add(time.Duration(i+1) * period / samplesPerPeriod)))
-		for name, value := range s.resources(watched) {
+		held := s.resources(watched)
+		for name, value := range held {
 			samples[name] = append(samples[name], value)
+		}
+		if (i+1)%samplesPerPeriod == 0 {
+			s.Note("so far: %v; held: %v", users.peek(), held)
 		}
 	}
 	users.report("the soak")
