@@ -60,7 +60,7 @@ func file(t *testing.T, format string, args ...any) string {
 func start(t *testing.T, ready, name string, args ...string) {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
-		t.Skipf("%s is not on the PATH; .ci/providers builds it", name)
+		t.Skipf("%s is not on the PATH; .ci/step providers installs it", name)
 	}
 	var said bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), name, args...)
