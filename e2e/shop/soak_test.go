@@ -29,11 +29,12 @@ func TestSoak(t *testing.T) {
 	if *soakFor == 0 {
 		t.Skip("the test needs -shop.soak")
 	}
-	s := open(t, setUp{database: sqltest.Postgres, env: []string{"LIFETIME=2m"}})
+	// Seven services share the machine. With a thread for each processor, they would spend much of it looking for work.
+	s := open(t, setUp{database: sqltest.Postgres, env: []string{"LIFETIME=2m", "GOMAXPROCS=1"}})
 	restarted := []*site.Node{s.logins[1], s.followers[0], s.followers[3]}
 	watched := slices.DeleteFunc(s.services(), func(n *site.Node) bool { return slices.Contains(restarted, n) })
 	s.Steady = true
-	users := s.send(&traffic{nodes: s.services(), perSecond: 100})
+	users := s.send(&traffic{nodes: s.services(), perSecond: 100, isSparse: true})
 
 	period := *soakFor / periods
 	began := time.Now()

@@ -34,6 +34,10 @@ type traffic struct {
 	perSecond int          // This many users end their token in a second, half of them at each login replica.
 	bans      bool         // Some users are banned, which leaves a record for good.
 
+	// isSparse sends the next request to one random node, and fewer of the other checks. The checks would otherwise
+	// take more of two processors than the logouts.
+	isSparse bool
+
 	// isLenient makes the judge excuse a logged-out token that passes. The scenario then judges counts.passed.
 	isLenient bool
 
@@ -90,6 +94,9 @@ func (s *shop) send(u *traffic) *traffic {
 	for _, login := range s.logins {
 		u.repeat(ctx, 2*interval, func() { u.ifFree(u.visits[login], func() { u.visit(login) }) })
 		u.repeat(ctx, 20*interval, func() { u.ifFree(u.visits[login], func() { u.stay(login) }) })
+	}
+	if u.isSparse {
+		interval *= 5
 	}
 	u.repeat(ctx, interval, u.checkAtRandom)
 	return u
@@ -175,7 +182,7 @@ func (u *traffic) visit(login *site.Node) {
 		return
 	}
 	token.Confirm()
-	for _, n := range u.nodes {
+	for _, n := range u.nextNodes() {
 		u.check(n, token, func(c *counts, status int) { c.next[status]++ })
 	}
 
@@ -184,6 +191,16 @@ func (u *traffic) visit(login *site.Node) {
 	u.counts.logouts++
 	u.ended = append(u.ended[max(0, len(u.ended)-remembered):], token)
 }
+
+// nextNodes returns the nodes that get the next request after a logout.
+func (u *traffic) nextNodes() []*site.Node {
+	if u.isSparse {
+		return []*site.Node{u.randomNode()}
+	}
+	return u.nodes
+}
+
+func (u *traffic) randomNode() *site.Node { return u.nodes[rand.N(len(u.nodes))] }
 
 // end usually logs the session out. Some users log out everywhere, or are banned.
 func (u *traffic) end(login *site.Node, user string, token *judge.Token) site.Reply {
@@ -198,7 +215,7 @@ func (u *traffic) end(login *site.Node, user string, token *judge.Token) site.Re
 }
 
 func (u *traffic) checkAtRandom() {
-	n := u.nodes[rand.N(len(u.nodes))]
+	n := u.randomNode()
 	u.check(n, u.honest.Load(), func(c *counts, status int) { c.good[status]++ })
 
 	u.mu.Lock()
