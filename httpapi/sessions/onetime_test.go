@@ -32,22 +32,20 @@ func TestConsume(t *testing.T) {
 }
 
 func TestConsumeByTheBearer(t *testing.T) {
+	raw := apitest.AccessToken(t)
 	for name, body := range map[string]string{
 		"in the header only": `{"mode":"available"}`,
-		"in both":            `{"mode":"available","token":"` + apitest.AccessToken(t) + `"}`,
+		"in both":            `{"mode":"available","token":"` + raw + `"}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := apitest.New(t)
-			apitest.WantStatus(t, r.Do("POST", apitest.ConsumePath, apitest.AccessToken(t), "application/json", body),
-				http.StatusOK)
-			apitest.WantProblem(t, r.Do("POST", apitest.ConsumePath, apitest.AccessToken(t), "application/json", body),
-				problem.Consumed, "")
+			apitest.WantStatus(t, r.Do("POST", apitest.ConsumePath, raw, "application/json", body), http.StatusOK)
+			apitest.WantProblem(t, r.Do("POST", apitest.ConsumePath, raw, "application/json", body), problem.Consumed, "")
 		})
 	}
 	r := apitest.New(t)
 	other := `{"mode":"available","token":"` + apitest.AccessToken(t, "jti", "of-somebody-else") + `"}`
-	apitest.WantProblem(t, r.Do("POST", apitest.ConsumePath, apitest.AccessToken(t), "application/json", other),
-		problem.Admin, "")
+	apitest.WantProblem(t, r.Do("POST", apitest.ConsumePath, raw, "application/json", other), problem.Admin, "")
 	apitest.WantProblem(t, r.Do("POST", apitest.ConsumePath, "", "application/json", other), problem.Admin, "")
 	if used := len(r.Node.Records); used != 0 {
 		t.Errorf("%d tokens were used up by who does not have them", used)
