@@ -17,12 +17,15 @@
 // A token's jti, sid and sub are hashed together. A negative result for its client_id, kid and issuer is cached until
 // the next revocation in one of those scopes.
 //
+// A digest has 93 bits that depend on the identifier. With 100 million records of one issuer, a look-up matches the
+// wrong record with a probability of 2^-66.
+//
 // # Memory
 //
 // A record's table entry has 20 bytes if it covers tokens regardless of their issue time, as revocations of tokens
 // and sessions do, and 32 bytes otherwise. Tables are at most 7/8 full, and the Bloom filter has 16 bits for each
 // record that they have capacity for. Neither contains pointers, so the garbage collector does not scan them.
-// docs/performance/replicas.md gives the measured memory per record and the time of a check.
+// docs/performance/checks.md gives the measured memory per record and the time of a check.
 //
 // # How it changes
 //

@@ -98,6 +98,15 @@ package gossip
 //   - A node whose snapshot download is stuck becomes ready through anti-entropy only when no record is in transit, and
 //     may wait 20 minutes for a bucket to expire.
 //
+// A holder of the cluster key can disturb the membership in these ways; docs/internals/threat-model.md has its other
+// attacks:
+//
+//   - It invents members up to Config.MaxMembers, which keeps new members out.
+//   - It takes the name of a named member that is down, as a machine with a new disk would. The real member reports the
+//     conflict when it returns.
+//   - It keeps a starting named member from voting, if it also has another member's data directory.
+//   - It answers once and disappears. An open cluster then counts it as an unreachable member for Config.ForgetAfter.
+//
 // Clocks and repair have these limits:
 //
 //   - Two lone nodes whose clocks differ by more than 30 s both answer 503.

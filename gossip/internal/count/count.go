@@ -1,13 +1,3 @@
-// Package count answers one question for a replica in memory: who else is running?
-//
-// This package is not for applications, which use [rescind/guard]. Its released API keeps working, but does not grow.
-//
-// Missing heartbeats prove nothing, because the network may have failed. So the transports survey the seeds and the
-// missing peers, and a [Count] sorts each replica into reached, gone or silent (tally.go). From that it decides when
-// a list starts and how long it is provisional (this file), which side of a partition is the majority (members.go),
-// and what confirms a logout (decisions.go). The more a wrong decision costs, the more evidence it needs.
-//
-// docs/internals/membership.md states the same rules. The package does no I/O and reads no clock.
 package count
 
 import (

@@ -56,6 +56,17 @@
 //	servers lose power                  nothing is lost if they sync each write, which NATS does not by
 //	                                    default; Load returns ErrMayNotSync unless told that they do
 //
+// # Other users of the NATS account
+//
+// No permission lets a tenant of the account read or create a record. The permissions have these effects:
+//
+//   - Subscribe or consume: the tenant sees when and how much is revoked, and the hour of expiry. It can exhaust the
+//     account's consumers, so that starting nodes wait.
+//   - Publish to the log's subjects: the tenant can fill the stream.
+//   - Publish to _INBOX.>: the tenant can delay commits. Nodes notice a forged acknowledgement, and write again.
+//   - Purge, delete messages or update the stream: running nodes notice within seconds, and write the records back.
+//   - Delete the stream: running nodes stop acknowledging, and the records are lost once all nodes have restarted.
+//
 // # Cost
 //
 // If all its records expire within one bucket, a commit is one message of 93 bytes plus 32 bytes per record.

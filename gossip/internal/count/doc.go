@@ -1,0 +1,44 @@
+// Package count answers one question for a replica in memory: who else is running?
+//
+// This package is not for applications, which use [rescind/guard]. Its released API keeps working, but does not grow.
+//
+// Missing heartbeats prove nothing, because the network may have failed. So the transports survey the seeds, the
+// missing peers and whoever has joined this replica, and a [Count] draws the conclusions. The more a wrong decision
+// costs, the more evidence it needs. The package does no I/O and reads no clock. docs/internals/membership.md describes
+// what an operator sees of these rules, and decisions.go says what confirms a logout.
+//
+// # Reached, gone or silent (tally.go)
+//
+// A replica is reached if its heartbeats arrive. Otherwise it is silent, unless one of these signs makes it gone:
+//
+//   - The peer has announced its shutdown.
+//   - Another cluster, with its own name and key, answers at the address.
+//   - DNS lists this replica, but has dropped the unreachable peer. If the answer may be truncated, that takes 60 s.
+//   - A connection is refused at a fixed seed or at a known replica's address. Before store.empty-until, a refusal at
+//     any address counts, because the previous deployment has no Rescind.
+//   - NATS is the only transport and works, but the peer's heartbeats have stopped. With Input.RejectStale, both
+//     replicas must have used the same NATS server.
+//
+// # Starting a list (count.go)
+//
+// Gossip counts as working if DNS returns a seed's addresses, or NXDOMAIN. If no reached replica holds a list, the wait
+// before a new list depends on what this replica sees:
+//
+//	every transport works, and no replica is silent                             about 3 s
+//	a transport works, and more than half are reached or all others refuse      15 s
+//	a transport works, and exactly half are reached                             60 s
+//	fewer are reached, no transport works, or a silent replica answers          for ever
+//	a node has another key or version, or a seed has this key but another name  for ever
+//
+// While a seed's name leads to no replica, not even to this one, the wait is at least 45 s, unless NATS works. Swarm's
+// dns+tasks.SERVICE is exempt.
+//
+// # The majority (members.go)
+//
+// A side of a partition is the majority if it reaches more than half of the members that are not gone. The oldest
+// member's side wins a tie, unless it has lost its seeds or its only transport.
+//
+// A minority becomes the majority when DNS drops the missing members. If DNS lists a new address that does not answer,
+// the minority keeps waiting, because those members' replacements may run there. With Input.RejectStale, it also waits
+// while DNS lists an address that has stopped answering.
+package count
