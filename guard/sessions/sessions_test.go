@@ -460,6 +460,23 @@ func TestSweepDeletesEndedRowsInSteps(t *testing.T) {
 	})
 }
 
+func TestSweepKeepsUpWithLogouts(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		const perMinute = 120
+		a := newApp(t, sessions.Config{AccessLifetime: time.Minute})
+		for i := range 30 * perMinute {
+			tokens := a.login(fmt.Sprint("user", i))
+			wantNil(t, a.guard.LogoutSession(t.Context(), tokens.SessionID))
+			time.Sleep(time.Minute / perMinute)
+		}
+
+		// A row is needed for two and a half minutes: until its access token has expired at every replica.
+		if rows, most := len(a.rows()), 4*perMinute; rows > most {
+			t.Errorf("the table has %d rows, want at most %d", rows, most)
+		}
+	})
+}
+
 func TestChangedSettings(t *testing.T) {
 	withLifetime := func(d time.Duration) func(*guard.Config) { return func(c *guard.Config) { c.Lifetime = d } }
 	for name, test := range map[string]func(*testing.T, app, sessions.Tokens){

@@ -13,15 +13,14 @@ import (
 )
 
 // Most logouts write only the list, so no query can find the rows of ended sessions. Each replica therefore walks
-// through the table in small steps, and asks the list about each row. It walks faster while it finds much to delete.
+// through the table in small steps, and asks the list about each row. The more it deletes, the faster it walks.
 const (
 	sweepRows = 512 // One step reads this many rows.
-	manySpent = sweepRows / 8
 
-	firstSweepPause = 10 * time.Second // Some processes do not live much longer.
-	busySweepPause  = time.Second      // This pause follows a step that has deleted manySpent rows.
-	usualSweepPause = time.Minute
-	finalSweepPause = time.Hour // This pause follows the end of the table.
+	firstSweepPause    = 10 * time.Second // Some processes do not live much longer.
+	shortestSweepPause = time.Second
+	usualSweepPause    = time.Minute
+	longestSweepPause  = time.Hour
 )
 
 // sweepUntilClosed deletes spent rows until ctx ends. It begins at a random place, so that replicas share the work.
@@ -37,10 +36,11 @@ func (m *Manager) sweepUntilClosed(ctx context.Context) {
 
 		cursor = next
 		switch {
-		case deleted >= manySpent:
-			pause = busySweepPause
+		case deleted > 0:
+			pause = max(usualSweepPause/time.Duration(deleted), shortestSweepPause)
 		case err == nil && cursor == "":
-			pause = finalSweepPause
+			// The pause grows slowly, because the last step of a busy table may have had few rows to look at.
+			pause = min(2*pause, longestSweepPause)
 		default:
 			pause = usualSweepPause
 		}

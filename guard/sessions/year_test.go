@@ -67,8 +67,8 @@ func TestAYearOfSessions(t *testing.T) {
 			t.Errorf("the list has grown to %d records, want at most %d", most, limit)
 		}
 
-		// The row of an ended session stays until its access token has expired and the hourly sweep has come. The
-		// sweep's pause is random, and in a short month those rows are many.
+		// The row of an ended session stays until its access token has expired and the sweep has come, which
+		// can take an hour in so small a table. In a short month, those rows are many.
 		const lingers = 2 * time.Hour
 		lingering := int(loginsPerUser * users * lingers.Hours() / month.Hours())
 		if most, limit := slices.Max(rows), 3*users+max(lingering, users/2); most > limit {
