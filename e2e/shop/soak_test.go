@@ -54,13 +54,14 @@ func TestSoak(t *testing.T) {
 	}
 	users.report("the soak")
 
-	// A window spans one restart of each restarted service, so that both windows see the same load.
+	// A window spans one restart of each restarted service, so that both windows see the same load. It also spans
+	// several compactions, between which the log grows.
 	window := len(restarted) * samplesPerPeriod
 	warm := int(min(warmUp, *soakFor/2) * samplesPerPeriod / period)
 	for _, name := range slices.Sorted(maps.Keys(samples)) {
 		all := samples[name]
-		early := median(all[max(0, warm-window):warm])
-		late := median(all[len(all)-window:])
+		early := mean(all[max(0, warm-window):warm])
+		late := mean(all[len(all)-window:])
 		t.Logf("%-44s %10.0f %10.0f", name, early, late)
 
 		hasGrown := late > early && late >= early*(1+maxGrowth)
@@ -95,4 +96,10 @@ func (s *shop) resources(nodes []*site.Node) map[string]float64 {
 	return held
 }
 
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+func mean(values []float64) float64 {
+	var sum float64
+	for _, value := range values {
+		sum += value
+	}
+	return sum / float64(len(values))
+}
