@@ -148,24 +148,22 @@ func TestBackupWhileRevoking(t *testing.T) {
 	}()
 	fixtures.Eventually(t, "some revocations", func() bool { return r.nodes[0].Status().Total > 20 })
 	before := r.nodes[0].Status().Counters.Commits
-	var files [][]byte
-	var least []int
-	for r.nodes[0].Status().Counters.Commits < before+20 {
-		least = append(least, int(r.nodes[0].state.latest().durable))
-		file, _ := backedUp(t, r.nodes[0])
-		files = append(files, file)
+	var file []byte
+	var least int
+	for file == nil || r.nodes[0].Status().Counters.Commits < before+20 {
+		least = int(r.nodes[0].state.latest().durable)
+		file, _ = backedUp(t, r.nodes[0])
 	}
 	stop()
 	<-acked
+
 	fresh := newRig(t, 1, false, false)
-	for i, file := range files[len(files)-1:] {
-		if _, err := fresh.nodes[0].Restore(t.Context(), bytes.NewReader(file)); err != nil {
-			t.Fatal(err)
-		}
-		for n := range least[len(files)-1+i] {
-			if v := fresh.nodes[0].Check(rescind.Token{Issuer: iss, ID: fmt.Sprint("token", n)}); v != rescind.Revoked {
-				t.Fatalf("token %d of %d is %v", n, least[len(files)-1], v)
-			}
+	if _, err := fresh.nodes[0].Restore(t.Context(), bytes.NewReader(file)); err != nil {
+		t.Fatal(err)
+	}
+	for n := range least {
+		if v := fresh.nodes[0].Check(rescind.Token{Issuer: iss, ID: fmt.Sprint("token", n)}); v != rescind.Revoked {
+			t.Fatalf("token %d of %d is %v", n, least, v)
 		}
 	}
 }

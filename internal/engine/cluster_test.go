@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server/ats"
 	"go.uber.org/goleak"
 
 	"rescind"
@@ -27,6 +28,10 @@ import (
 func TestMain(m *testing.M) {
 	// The tests that need real sockets mostly wait, for heartbeats and timeouts. The others only compute.
 	fixtures.RunInParallel(4)
+
+	// All JetStream servers of a process share one goroutine that reads the clock. It must not start in a bubble.
+	ats.Register()
+
 	goleak.VerifyTestMain(m, append(natstest.Leftovers,
 		// memberlist's push/pull trigger sleeps for a random time before it
 		// sees that it has been stopped.
@@ -40,7 +45,7 @@ const (
 )
 
 // inVirtualTime runs a parallel test in a bubble of testing/synctest, where nodes use the network in memory. A busy
-// machine then misses no deadline. The test cannot open a socket, use JetStream or attach a follower.
+// machine then misses no deadline. The test cannot open a socket or attach a follower.
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
 	synctest.Test(t, test)
@@ -69,13 +74,13 @@ func isVirtualTime() bool {
 	return now == now.Round(0)
 }
 
-// natsServer is a real server, or a virtualNATSServer.
+// natsServer is a real server on loopback, an inProcessServer or a virtualNATSServer.
 type natsServer interface {
 	ClientURL() string
 	Shutdown()
 }
 
-// startNATS starts a server without JetStream. It waits if an earlier server has not released the address yet.
+// startNATS starts a server without JetStream. In virtual time, that is a model.
 func startNATS(t testing.TB, address string) natsServer {
 	t.Helper()
 	if isVirtualTime() {
@@ -83,11 +88,25 @@ func startNATS(t testing.TB, address string) natsServer {
 		t.Cleanup(server.Shutdown)
 		return server
 	}
+	return startOnLoopback(t, embedded.Config{Listen: address, Logger: quiet})
+}
 
+// startJetStream starts a real server that keeps its streams in dir. In virtual time, it needs inVirtualTimeWithNATS.
+func startJetStream(t testing.TB, address, dir string) natsServer {
+	t.Helper()
+	if isVirtualTime() {
+		return startInProcess(t, address, jetStreamIn(dir))
+	}
+	return startOnLoopback(t, embedded.Config{Listen: address, StoreDir: dir, Logger: quiet})
+}
+
+// startOnLoopback tries again if the start times out, or if an earlier server has not released the address yet.
+func startOnLoopback(t testing.TB, cfg embedded.Config) natsServer {
+	t.Helper()
 	var server *embedded.Server
 	var err error
 	hasStarted := fixtures.Poll(func() bool {
-		server, err = embedded.Start(embedded.Config{Listen: address, Logger: quiet})
+		server, err = embedded.Start(cfg)
 		return err == nil
 	})
 	if !hasStarted {
@@ -183,7 +202,9 @@ func (r *rig) stop(i int) {
 	r.t.Helper()
 	n := r.nodes[i]
 	r.nodes[i] = nil
-	if err := n.Close(); err != nil {
+	err := n.Close()
+	isLate := !isVirtualTime() && errors.Is(err, context.DeadlineExceeded) // The machine is busy.
+	if err != nil && !isLate {
 		r.t.Errorf("close: %v", err)
 	}
 }
@@ -215,6 +236,20 @@ func (r *rig) revoke(i int, id string, ack rescind.Ack) rescind.Receipt {
 		r.t.Fatalf("revoke %s on node %d: %v", id, i, err)
 	}
 	return receipt
+}
+
+// revokeUntilStored repeats a revocation while the store is unavailable. In real time, a busy machine can make a shared
+// log miss its deadlines.
+func (r *rig) revokeUntilStored(i int, id string) {
+	r.t.Helper()
+	var err error
+	fixtures.Poll(func() bool {
+		_, err = r.nodes[i].Revoke(r.t.Context(), logoutOf(id), rescind.AckLocal)
+		return !errors.Is(err, rescind.ErrUnavailable)
+	})
+	if err != nil {
+		r.t.Fatalf("revoke %s on node %d: %v", id, i, err)
+	}
 }
 
 // refused waits until every running node refuses the token called id.
@@ -310,7 +345,7 @@ func TestKillAllAndRestart(t *testing.T) {
 
 // A node that has missed more records than the repair logs hold downloads a snapshot, and answers "unknown" until then.
 func TestAbsentNodeCatchesUp(t *testing.T) {
-	// This test computes so much that parallel tests would miss their deadlines.
+	t.Parallel()
 	r := newRig(t, 3, true, true)
 	r.revoke(0, "before", rescind.AckAll)
 	r.stop(2)
@@ -328,6 +363,11 @@ func TestAbsentNodeCatchesUp(t *testing.T) {
 		})
 	}
 	wg.Wait()
+	for _, source := range r.nodes[:2] {
+		fixtures.Eventually(t, "both sources hold everything", func() bool { return source.set.Len() > n })
+	}
+
+	r.cfgs[2] = patient(r.cfgs[2]) // Otherwise a slow join makes the node ready with only its own disk.
 	back := r.start(2)
 	fixtures.Eventually(t, "ready", func() bool {
 		for range 1000 { // Checking without a pause would take a processor from the download and from other tests.

@@ -5,4 +5,4 @@ import (
 	"rescind/internal/engine/drivers"
 )
 
-func init() { engine.UseDrivers(drivers.All) }
+func init() { engine.UseDrivers(drivers.WithNATSTemplate) }

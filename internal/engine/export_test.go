@@ -1,18 +1,35 @@
 package engine
 
-import "context"
+import (
+	"context"
 
-// allDrivers is drivers.All. That package imports this one, so only the external test package can supply the value.
-var allDrivers Drivers
+	"github.com/nats-io/nats.go"
+)
 
-// UseDrivers sets the drivers with which the tests start nodes.
-func UseDrivers(d Drivers) { allDrivers = d }
+// allDrivers is drivers.All, and virtualDrivers are the same drivers with NATS clients that dial the virtual network.
+// Package drivers imports this one, so only the external test package can supply the values.
+var allDrivers, virtualDrivers Drivers
 
-// testDrivers returns the real drivers. In virtual time, it replaces the transports with those of virtualnet_test.go.
+// UseDrivers sets the drivers with which the tests start nodes. Its argument is drivers.WithNATSTemplate.
+func UseDrivers(withNATSTemplate func(*nats.Conn) Drivers) {
+	allDrivers = withNATSTemplate(nil)
+	virtualDrivers = withNATSTemplate(virtualNATSTemplate)
+}
+
+// testDrivers returns the real drivers. In virtual time, it replaces the transports with those of virtualnet_test.go,
+// except that a real NATS server gets the real client.
 func testDrivers() Drivers {
-	d := allDrivers
-	if isVirtualTime() {
-		d.OpenMemberlist, d.OpenNATS, d.Listen = openVirtualGossip, openVirtualNATS, listenIdly
+	if !isVirtualTime() {
+		return allDrivers
+	}
+
+	d := virtualDrivers
+	d.OpenMemberlist, d.Listen = openVirtualGossip, listenIdly
+	d.OpenNATS = func(e Endpoint, url string, c *NATS) (NATSClient, error) {
+		if realServerAt(url) != nil {
+			return virtualDrivers.OpenNATS(e, url, c)
+		}
+		return openVirtualNATS(e, url, c)
 	}
 	return d
 }

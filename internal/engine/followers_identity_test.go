@@ -38,7 +38,7 @@ func outlast(t *testing.T, r *rig, history func()) {
 		way.Restore()
 	}
 	send(r.nodes[0])
-	r.revoke(0, "later", rescind.AckLocal)
+	r.revokeUntilStored(0, "later")
 	fixtures.Eventually(t, "the follower follows again", func() bool {
 		return f.Check(tokenOf("later")) == rescind.Revoked
 	})

@@ -31,8 +31,13 @@ func TestRotateKeysUnderTraffic(t *testing.T) {
 	for _, c := range []struct {
 		name         string
 		gossip, nats bool
-	}{{"gossip", true, false}, {"nats", false, true}} {
-		t.Run(c.name, func(t *testing.T) {
+		isVirtual    bool
+	}{
+		{name: "gossip", gossip: true, isVirtual: true},
+		{name: "nats", nats: true, isVirtual: true},
+		{name: "the real memberlist", gossip: true},
+	} {
+		runVirtuallyIf(t, c.isVirtual, c.name, func(t *testing.T) {
 			r := newRigWith(t, 3, c.gossip, c.nats, func(cfg *Config) { cfg.Key, cfg.TransportKeys = key, transportKeys(1) })
 			ctx, stop := context.WithCancel(t.Context())
 			var traffic sync.WaitGroup
@@ -67,7 +72,8 @@ func TestRotateKeysUnderTraffic(t *testing.T) {
 				}
 			}
 			for i, n := range r.nodes {
-				if refused := n.Status().Counters.Refused; refused != 0 {
+				// In real time, a message can wait in a queue until its key has been removed.
+				if refused := n.Status().Counters.Refused; refused != 0 && c.isVirtual {
 					t.Errorf("node %d refused %d messages", i, refused)
 				}
 			}
@@ -166,7 +172,10 @@ func testChangedKeyShutsOutTheOldOne(t *testing.T) {
 // TestChangedKeyAndTheSharedLog: what the old key wrote into the stream before it was retired
 // is read, and what it writes afterwards is not, nor after a restart.
 func TestChangedKeyAndTheSharedLog(t *testing.T) {
-	t.Parallel()
+	inVirtualTimeWithNATS(t, testChangedKeyAndTheSharedLog)
+}
+
+func testChangedKeyAndTheSharedLog(t *testing.T) {
 	leaked := transportKeys(1)[0]
 	r := newLogRig(t, 0, nil)
 	r.nodes, r.cfgs = []*Node{nil}, []Config{{

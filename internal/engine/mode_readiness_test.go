@@ -3,7 +3,6 @@ package engine
 import (
 	"bytes"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -108,24 +107,14 @@ func bootstrap(c *Config) { c.Bootstrap = true }
 
 func both(a, b func(*Config)) func(*Config) { return func(c *Config) { a(c); b(c) } }
 
-// silentSeed returns an address that accepts connections and never answers. After a call of stop, it refuses them.
+// silentSeed returns a virtual address that accepts connections and never answers. After stop, it refuses them.
 func silentSeed(t *testing.T) (address string, stop func()) {
 	t.Helper()
-	if isVirtualTime() {
-		mute := must(openVirtualGossip(Endpoint{}, MemberlistOptions{})).(*virtualGossip)
-		withVirtualNet(func() { mute.isCut = true })
-		stop = func() { mute.Close(t.Context()) }
-		t.Cleanup(stop)
-		return mute.Addr(), stop
-	}
-
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop = func() { l.Close() }
+	mute := must(openVirtualGossip(Endpoint{}, MemberlistOptions{})).(*virtualGossip)
+	withVirtualNet(func() { mute.isCut = true })
+	stop = func() { mute.Close(t.Context()) }
 	t.Cleanup(stop)
-	return l.Addr().String(), stop
+	return mute.Addr(), stop
 }
 
 // If every seed is this node, the node is alone.
@@ -140,10 +129,7 @@ func TestSeedThatIsOneself(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.Close() })
-	fixtures.Eventually(t, "ready", n.life.isReady)
-	if v := n.Check(tokenOf("x")); v != rescind.Valid {
-		t.Errorf("check: %v", v)
-	}
+	fixtures.Eventually(t, "a token passes", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })
 }
 
 // A working connection to a NATS server, over which no heartbeat arrives, proves that the node is alone.

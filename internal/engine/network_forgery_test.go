@@ -64,8 +64,9 @@ func testRogueMessageStopsNobody(t *testing.T) {
 
 // A holder of the cluster key sends a permanent record that names another store for one-time tokens. Each token can
 // still be used, and only once.
-func TestRogueNamesAStore(t *testing.T) {
-	t.Parallel()
+func TestRogueNamesAStore(t *testing.T) { inVirtualTimeWithNATS(t, testRogueNamesAStore) }
+
+func testRogueNamesAStore(t *testing.T) {
 	r := strictRig(t, 2)
 	use := func(id string) {
 		t.Helper()

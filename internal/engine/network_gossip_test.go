@@ -57,9 +57,7 @@ func TestGossipFlood(t *testing.T) {
 			return !slices.ContainsFunc(n.Status().Members, func(m Member) bool { return m.State != MemberAlive })
 		})
 	}
-	if n := r.nodes[1].Status().Counters.Refused; n == 0 {
-		t.Error("not one packet of the flood was counted")
-	}
+	fixtures.Eventually(t, "the flood is counted", func() bool { return r.nodes[1].Status().Counters.Refused > 0 })
 }
 
 // A name is only a label. Two nodes with the same name are two members, and both count.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport/embedded"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 )
@@ -22,12 +21,8 @@ type split struct {
 }
 
 func newSplit(t testing.TB, records int) split {
-	embedded, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { embedded.Shutdown() })
-	r, wire := newWiredRig(t, 2, embedded.ClientURL(), func(c *Config) { c.MaxRevocations = 4*records + 1000 })
+	server := startNATS(t, freeAddr(t))
+	r, wire := newWiredRig(t, 2, server.ClientURL(), func(c *Config) { c.MaxRevocations = 4*records + 1000 })
 	return split{r, wire}
 }
 
@@ -71,7 +66,7 @@ func (s split) checks(ctx context.Context, records int) (p50, p99 time.Duration,
 	n, pause := s.nodes[0], time.NewTicker(200*time.Microsecond)
 	defer pause.Stop()
 	var took []time.Duration
-	for i := 0; ctx.Err() == nil; i++ {
+	for i := 0; i == 0 || ctx.Err() == nil; i++ {
 		own, other := tokenOf(splitID(0, i*7919%records)), tokenOf("nobody's")
 		began := time.Now()
 		refused := n.Check(own)
@@ -101,7 +96,7 @@ func (s split) during(records int, f func()) (p50, p99 time.Duration, wrong int)
 // Two halves that both kept revoking hold the same records soon after they reconnect, and answer checks correctly
 // meanwhile.
 func TestHealedSplit(t *testing.T) {
-	// This test computes so much that parallel tests would miss their deadlines.
+	t.Parallel()
 	records := 30_000
 	if testing.Short() {
 		records = 3000 // the race detector makes this ten times slower

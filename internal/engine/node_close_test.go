@@ -109,7 +109,10 @@ func TestOneTerminalState(t *testing.T) {
 
 // Closing a node whose store never answered ends its watches.
 func TestWatchEndsWhereNothingWasLoaded(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testWatchEndsWhereNothingWasLoaded)
+}
+
+func testWatchEndsWhereNothingWasLoaded(t *testing.T) {
 	n, err := Start(Config{
 		Name: "a", DataDir: t.TempDir(), NATS: &NATS{URL: "nats://127.0.0.1:1"},
 		SharedLog: &SharedLog{DangerouslyAssumeSync: true}, Logger: quiet,

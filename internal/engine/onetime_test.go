@@ -13,7 +13,6 @@ import (
 	"rescind"
 	"rescind/gossip/transport/embedded"
 	"rescind/internal/testing/fixtures"
-	"rescind/internal/testing/natstest"
 )
 
 func oneTimeToken(id string) rescind.Token {
@@ -25,19 +24,14 @@ func oneTimeToken(id string) rescind.Token {
 
 func mustConsume(t *testing.T, n *Node, token rescind.Token, mode rescind.Mode) {
 	t.Helper()
-	if err := natstest.DecideAlone(func() error { return n.Consume(t.Context(), token, mode) }); err != nil {
+	if err := n.Consume(t.Context(), token, mode); err != nil {
 		t.Fatalf("first use: %v", err)
 	}
 }
 
-// consumeStrictly presents a token until the store decides; see natstest.Decide.
-func consumeStrictly(t *testing.T, n *Node, token rescind.Token) (mayHaveWon bool, err error) {
-	return natstest.Decide(func() error { return n.Consume(t.Context(), token, rescind.Strict) })
-}
-
 func refuses(t *testing.T, n *Node, token rescind.Token, mode rescind.Mode, want error) {
 	t.Helper()
-	if _, err := natstest.Decide(func() error { return n.Consume(t.Context(), token, mode) }); !errors.Is(err, want) {
+	if err := n.Consume(t.Context(), token, mode); !errors.Is(err, want) {
 		t.Fatalf("%v, want %v", err, want)
 	}
 }
@@ -251,32 +245,21 @@ func testDoubleUseFromBeforeARestart(t *testing.T) {
 
 func strictRig(t *testing.T, nodes int) *rig {
 	t.Helper()
-	server, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet, StoreDir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(server.Shutdown)
+	server := startJetStream(t, freeAddr(t), t.TempDir())
 	return newRigWith(t, nodes, true, false, func(c *Config) {
-		c.NATS, c.OneTime = &NATS{URL: server.ClientURL()}, &OneTime{Buckets: 2} // Each new bucket costs several syncs.
+		c.NATS, c.OneTime = &NATS{URL: server.ClientURL()}, &OneTime{Buckets: 2}
 	})
 }
 
 // All requests arrive at once, so most of them pass the limit while the others still wait for JetStream.
 func TestStrictUsesLeaveCapacityForLogouts(t *testing.T) {
-	t.Parallel()
+	inVirtualTimeWithNATS(t, testStrictUsesLeaveCapacityForLogouts)
+}
+
+func testStrictUsesLeaveCapacityForLogouts(t *testing.T) {
 	r := strictRig(t, 2)
 	n := r.nodes[0]
-	var answerLost sync.Map
-	firstUse := func(id string) error {
-		mayHaveWon, err := consumeStrictly(t, n, oneTimeToken(id))
-		if mayHaveWon {
-			answerLost.Store(id, true)
-		}
-		if _, lost := answerLost.Load(id); lost && errors.Is(err, rescind.ErrConsumed) {
-			return nil
-		}
-		return err
-	}
+	firstUse := func(id string) error { return n.Consume(t.Context(), oneTimeToken(id), rescind.Strict) }
 	n.set.SetLimits(20, 0)
 	if err := firstUse("first"); err != nil {
 		t.Fatal(err)
@@ -308,21 +291,21 @@ func TestStrictUsesLeaveCapacityForLogouts(t *testing.T) {
 	mustConsume(t, n, oneTimeToken("last"), rescind.Available)
 }
 
-func TestStrictHasOneWinner(t *testing.T) {
-	t.Parallel()
+func TestStrictHasOneWinner(t *testing.T) { inVirtualTimeWithNATS(t, testStrictHasOneWinner) }
+
+func testStrictHasOneWinner(t *testing.T) {
 	r := strictRig(t, 3)
 	const tokens = 20
-	won, answerLost := make([]int, tokens), make([]bool, tokens)
+	won := make([]int, tokens)
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for i := range tokens {
 		token := oneTimeToken(string(rune('a' + i)))
 		for _, n := range r.nodes {
 			wg.Go(func() {
-				mayHaveWon, err := consumeStrictly(t, n, token)
+				err := n.Consume(t.Context(), token, rescind.Strict)
 				mu.Lock()
 				defer mu.Unlock()
-				answerLost[i] = answerLost[i] || mayHaveWon
 				if err == nil {
 					won[i]++
 				} else if !errors.Is(err, rescind.ErrConsumed) {
@@ -333,7 +316,7 @@ func TestStrictHasOneWinner(t *testing.T) {
 	}
 	wg.Wait()
 	for i, w := range won {
-		if w > 1 || w == 0 && !answerLost[i] {
+		if w != 1 {
 			t.Errorf("token %d has %d winners", i, w)
 		}
 	}
@@ -349,19 +332,18 @@ func TestStrictHasOneWinner(t *testing.T) {
 
 // Nodes that use two separate stores let no token be used twice, and report why.
 func TestTwoServersThatAreNoCluster(t *testing.T) {
-	t.Parallel()
+	inVirtualTimeWithNATS(t, testTwoServersThatAreNoCluster)
+}
+
+func testTwoServersThatAreNoCluster(t *testing.T) {
 	var urls []string
 	for range 2 {
-		server, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet, StoreDir: t.TempDir()})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(server.Shutdown)
-		urls = append(urls, server.ClientURL())
+		urls = append(urls, startJetStream(t, freeAddr(t), t.TempDir()).ClientURL())
 	}
 	r := newRigWith(t, 2, true, false, func(c *Config) {
 		c.NATS, c.OneTime = &NATS{URL: urls[0]}, &OneTime{Buckets: 2}
 		urls = append(urls[1:], urls[0])
+		time.Sleep(time.Millisecond) // Stores differ by their time of creation, and a start takes no virtual time.
 	})
 	fixtures.Eventually(t, "members", func() bool {
 		return len(r.nodes[0].state.ackMembers()) == 1 && len(r.nodes[1].state.ackMembers()) == 1
@@ -390,8 +372,9 @@ func TestTwoServersThatAreNoCluster(t *testing.T) {
 }
 
 // Without the shared store nobody wins, and revocations go on.
-func TestStrictFailsClosed(t *testing.T) {
-	t.Parallel()
+func TestStrictFailsClosed(t *testing.T) { inVirtualTime(t, testStrictFailsClosed) }
+
+func testStrictFailsClosed(t *testing.T) {
 	n, err := Open(t.Context(), Config{
 		Name: "a", DataDir: t.TempDir(), Logger: quiet, JoinTimeout: 10 * time.Millisecond, Bootstrap: true,
 		NATS: &NATS{URL: "nats://127.0.0.1:1"}, OneTime: &OneTime{},
@@ -431,14 +414,15 @@ func TestOneTimeNeedsOneStore(t *testing.T) {
 }
 
 // A node that embeds the server keeps the claims in its own data directory.
-func TestStrictEmbedded(t *testing.T) {
-	t.Parallel()
+func TestStrictEmbedded(t *testing.T) { inVirtualTimeWithNATS(t, testStrictEmbedded) }
+
+func testStrictEmbedded(t *testing.T) {
 	dir := t.TempDir()
 	token := oneTimeToken("kept")
 	for i := range 2 {
 		n, err := Open(t.Context(), Config{
 			Name: "alone", DataDir: dir, Logger: quiet, JoinTimeout: 10 * time.Millisecond,
-			NATS: &NATS{Embed: embedded.At("127.0.0.1:0")}, OneTime: &OneTime{Buckets: 2},
+			NATS: &NATS{Embed: embeddedInProcess{t: t}}, OneTime: &OneTime{Buckets: 2},
 		})
 		if err != nil {
 			t.Fatal(err)

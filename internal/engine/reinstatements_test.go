@@ -55,39 +55,39 @@ func awaitLastingLift(t *testing.T, n *Node, subject string) {
 }
 
 func TestReinstatementLastsOnlyIfItLiftsASuspension(t *testing.T) {
-	t.Parallel()
-	for store, start := range map[string]func(*testing.T) *rig{
-		"disk":      func(t *testing.T) *rig { return newRig(t, 2, true, false) },
-		"jetstream": func(t *testing.T) *rig { return newLogRig(t, 2, func(*Config) {}).rig },
-		"memory":    func(t *testing.T) *rig { return newReplicas(t, 2, true, false) },
-	} {
-		runVirtuallyIf(t, store != "jetstream", store, func(t *testing.T) {
-			r := start(t)
-			arrive := suspensionInTransit(t, r.nodes[1], "banned")
-			for _, subject := range []string{"banned", "a", "b", "c"} {
-				if lasts := time.Until(reinstate(t, r.nodes[0], subject).ExpiresAt); lasts > 16*time.Minute {
-					t.Fatalf("the reinstatement of %s is kept for %v", subject, lasts)
-				}
-			}
-			arrive()
-			for _, n := range r.nodes {
-				awaitLastingLift(t, n, "banned")
-			}
-			r.stop(0)
-			if store != "memory" {
-				r.stop(1)
-				r.start(1)
-			}
-			n := r.start(0)
-			fixtures.Eventually(t, "ready", n.life.isReady)
-			sweepIn(n, 20*time.Minute)
-			if _, suspended := n.SuspendedUntil(iss, "banned"); suspended {
-				t.Error("the suspension is back after the reinstatement has expired")
-			}
-			if held := n.set.Len(); held != 2 {
-				t.Errorf("%d records remain, want the suspension's logout and the decision", held)
-			}
-		})
+	runInVirtualTime(t, "disk", func(t *testing.T) { reinstateAndRestart(t, newRig(t, 2, true, false)) })
+	runInVirtualTime(t, "memory", func(t *testing.T) { reinstateAndRestart(t, newReplicas(t, 2, true, false)) })
+	t.Run("jetstream", func(t *testing.T) {
+		inVirtualTimeWithNATS(t, func(t *testing.T) { reinstateAndRestart(t, newLogRig(t, 2, func(*Config) {}).rig) })
+	})
+}
+
+// reinstateAndRestart reinstates four subjects, of which one was suspended, and checks what a restarted node keeps.
+func reinstateAndRestart(t *testing.T, r *rig) {
+	arrive := suspensionInTransit(t, r.nodes[1], "banned")
+	for _, subject := range []string{"banned", "a", "b", "c"} {
+		if lasts := time.Until(reinstate(t, r.nodes[0], subject).ExpiresAt); lasts > 16*time.Minute {
+			t.Fatalf("the reinstatement of %s is kept for %v", subject, lasts)
+		}
+	}
+	arrive()
+	for _, n := range r.nodes {
+		awaitLastingLift(t, n, "banned")
+	}
+
+	r.stop(0)
+	if !r.nodes[1].InMemory() {
+		r.stop(1)
+		r.start(1)
+	}
+	n := r.start(0)
+	fixtures.Eventually(t, "ready", n.life.isReady)
+	sweepIn(n, 20*time.Minute)
+	if _, suspended := n.SuspendedUntil(iss, "banned"); suspended {
+		t.Error("the suspension is back after the reinstatement has expired")
+	}
+	if held := n.set.Len(); held != 2 {
+		t.Errorf("%d records remain, want the suspension's logout and the decision", held)
 	}
 }
 

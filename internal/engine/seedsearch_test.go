@@ -2,22 +2,13 @@ package engine
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"net"
-	"net/netip"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/miekg/dns"
-
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/transport"
 	"rescind/internal/rules"
 	"rescind/internal/testing/fixtures"
 )
@@ -132,52 +123,22 @@ func TestANewStoreRemembersANodeThatItNeverHeard(t *testing.T) {
 	}
 }
 
-// responseCodes maps each name that failingSeed has made to its DNS response code. No other name exists.
-var (
-	responseCodes sync.Map
-	seedNames     atomic.Int64
-)
-
-func init() {
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		client, server := net.Pipe()
-		go answerQuery(&dns.Conn{Conn: server}) // It ends when the resolver closes the connection.
-		return client, nil
-	}}
-}
-
-func answerQuery(conn *dns.Conn) {
-	defer conn.Close()
-	query, err := conn.ReadMsg()
-	if err != nil {
-		return
+// failingSeed returns a dns+ seed whose lookups fail with err. If err is nil, the name does not exist. After a call of
+// repair, the seed leads to n.
+func failingSeed(n *Node, err error) (seed string, repair func()) {
+	address := n.GossipAddr()
+	seed = "dns+seed-of-" + address
+	withVirtualNet(func() { virtualNet.names[seed] = virtualName{err: err} })
+	return seed, func() {
+		withVirtualNet(func() { virtualNet.names[seed] = virtualName{addresses: []string{address}} })
 	}
-	question, reply := query.Question[0], new(dns.Msg).SetRcode(query, dns.RcodeNameError)
-	if code, ok := responseCodes.Load(question.Name); ok {
-		reply.Rcode = code.(int)
-	}
-	if reply.Authoritative = true; reply.Rcode == dns.RcodeSuccess && question.Qtype == dns.TypeA {
-		record, _ := dns.NewRR(question.Name + " A 127.0.0.1")
-		reply.Answer = []dns.RR{record}
-	}
-	_ = conn.WriteMsg(reply) // The resolver may have given up.
-}
-
-// failingSeed returns a seed whose lookups fail with the code. After a call of repair, the seed leads to n.
-func failingSeed(n *Node, code int) (seed string, repair func()) {
-	name := fmt.Sprintf("seed-%d.rescind.test.", seedNames.Add(1))
-	responseCodes.Store(name, code)
-	seed = fmt.Sprintf("dns+%s:%d", name, netip.MustParseAddrPort(n.GossipAddr()).Port())
-	return seed, func() { responseCodes.Store(name, dns.RcodeSuccess) }
 }
 
 func TestStoreCopiesTheListOfAReplicaBehindAFailingSeed(t *testing.T) {
-	t.Parallel()
-	for past, code := range map[string]int{
-		"new": dns.RcodeServerFailure, "used": dns.RcodeRefused, "rolled back": dns.RcodeNameError,
-	} {
+	misbehaves := errors.New("server misbehaving")
+	for past, lookupErr := range map[string]error{"new": misbehaves, "used": misbehaves, "rolled back": nil} {
 		t.Run(past, func(t *testing.T) {
-			eachStoreOnSockets(t, func(t *testing.T, withoutKey func(string, ...string) Config) {
+			eachStore(t, func(t *testing.T, withoutKey func(string, ...string) Config) {
 				key := bytes.Repeat([]byte{7}, 32) // A seed name needs a key.
 				member := func(name string, seeds ...string) Config {
 					cfg := withoutKey(name, seeds...)
@@ -199,7 +160,7 @@ func TestStoreCopiesTheListOfAReplicaBehindAFailingSeed(t *testing.T) {
 					h.logOut(t, replica, "after the rollback")
 				}
 
-				seed, repair := failingSeed(replica, code)
+				seed, repair := failingSeed(replica, lookupErr)
 				cfg := member("a", seed)
 				cfg.JoinTimeout = logSettleTime
 				a := startNode(t, cfg)
@@ -234,15 +195,12 @@ func TestSearchExpectsAHeartbeatOnlyJustAfterAnAnswer(t *testing.T) {
 
 // A replica answers at its address a moment before its first heartbeat arrives. This test prolongs that moment.
 func TestNewStoreWaitsForANodeThatAnswers(t *testing.T) {
-	eachStoreOnSockets(t, func(t *testing.T, member func(string, ...string) Config) {
-		mute, err := transport.NewMemberlist(transport.MemberlistConfig{
-			Cluster: rules.DefaultCluster, Name: "mute", Node: 1, Bind: "127.0.0.1:0", Handler: func(string, []byte) {},
-			Logger: quiet,
-		})
-		if err != nil {
-			t.Fatal(err)
+	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
+		endpoint := Endpoint{
+			Cluster: rules.DefaultCluster, Name: "mute", Node: 1, Handler: func(string, []byte) {}, OnChange: func() {},
 		}
-		defer mute.Close(context.Background())
+		mute := must(openVirtualGossip(endpoint, MemberlistOptions{}))
+		defer mute.Close(t.Context())
 		staysUnready(t, answers, startNode(t, member("a", mute.Addr())))
 	})
 }

@@ -30,7 +30,6 @@ func newLogRig(t *testing.T, n int, change func(*Config)) *logRig {
 	t.Helper()
 	r := &logRig{rig: &rig{t: t}, dir: t.TempDir(), listen: freeAddr(t)}
 	r.serve()
-	t.Cleanup(func() { r.nats.Shutdown() })
 	for i := range n {
 		cfg := Config{
 			Name: fmt.Sprint("n", i), Logger: quiet,
@@ -48,11 +47,7 @@ func newLogRig(t *testing.T, n int, change func(*Config)) *logRig {
 // serve starts the server, again with what it had.
 func (r *logRig) serve() {
 	r.t.Helper()
-	server, err := embedded.Start(embedded.Config{Listen: r.listen, StoreDir: r.dir, Logger: quiet})
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	r.nats = server
+	r.nats = startJetStream(r.t, r.listen, r.dir)
 }
 
 func (r *logRig) startAll() {
@@ -82,8 +77,9 @@ func (r *logRig) kill(i int) {
 
 // After all nodes without disks have stopped at once, new nodes know everything that was acknowledged, and answer no
 // check before they have read it.
-func TestAllNodesGone(t *testing.T) {
-	t.Parallel()
+func TestAllNodesGone(t *testing.T) { inVirtualTimeWithNATS(t, testAllNodesGone) }
+
+func testAllNodesGone(t *testing.T) {
 	r := newLogRig(t, 3, func(*Config) {})
 	var ids []string
 	for i := range 60 {
@@ -137,8 +133,9 @@ func TestAllNodesGone(t *testing.T) {
 
 // TestOneCopyInTheLog: a revocation that three nodes acknowledge is in the stream
 // once.
-func TestOneCopyInTheLog(t *testing.T) {
-	t.Parallel()
+func TestOneCopyInTheLog(t *testing.T) { inVirtualTimeWithNATS(t, testOneCopyInTheLog) }
+
+func testOneCopyInTheLog(t *testing.T) {
 	r := newLogRig(t, 3, func(*Config) {})
 	ghost := r.ghost()
 	copies := func(prefix string) (n int) {
@@ -174,7 +171,7 @@ func (r *logRig) ghost() *Node {
 		r.t.Fatal(err)
 	}
 	n := &Node{cfg: cfg, log: quiet, set: filter.New(filter.Options{Key: keys.OfDigests(cfg.Key, "rescind"), Max: 1000})}
-	if n.store, err = allDrivers.openLogStorage(cfg, cfg.NATS.URL, quiet); err != nil {
+	if n.store, err = testDrivers().openLogStorage(cfg, cfg.NATS.URL, quiet); err != nil {
 		r.t.Fatal(err)
 	}
 	r.t.Cleanup(func() { n.store.Close() })
@@ -187,7 +184,10 @@ func logOf(n *Node) *logStorage { return n.store.(*logStorage) }
 // The records that a node wrote to the log before it died silently take effect on the running nodes, which do not count
 // it as a member.
 func TestLogReachesWhomGossipDoesNot(t *testing.T) {
-	t.Parallel()
+	inVirtualTimeWithNATS(t, testLogReachesWhomGossipDoesNot)
+}
+
+func testLogReachesWhomGossipDoesNot(t *testing.T) {
 	r := newLogRig(t, 2, func(*Config) {})
 	ghost := r.ghost()
 	if _, err := logOf(ghost).Load(t.Context(), 0, func(rescind.Record) {}); err != nil {
@@ -213,8 +213,9 @@ func TestLogReachesWhomGossipDoesNot(t *testing.T) {
 
 // TestStreamGoneForAWhile: without the servers nothing is acknowledged and checks
 // go on; what was not acknowledged is kept once they are back.
-func TestStreamGoneForAWhile(t *testing.T) {
-	t.Parallel()
+func TestStreamGoneForAWhile(t *testing.T) { inVirtualTimeWithNATS(t, testStreamGoneForAWhile) }
+
+func testStreamGoneForAWhile(t *testing.T) {
 	r := newLogRig(t, 2, func(*Config) {})
 	r.revoke(0, "before", rescind.AckAll)
 	r.nats.Shutdown()
@@ -260,8 +261,9 @@ func TestStreamGoneForAWhile(t *testing.T) {
 
 // TestStreamOfAnotherCluster: a node with another key fails, and does not serve
 // from an empty set.
-func TestStreamOfAnotherCluster(t *testing.T) {
-	t.Parallel()
+func TestStreamOfAnotherCluster(t *testing.T) { inVirtualTimeWithNATS(t, testStreamOfAnotherCluster) }
+
+func testStreamOfAnotherCluster(t *testing.T) {
 	r := newLogRig(t, 1, func(c *Config) { c.JoinTimeout = time.Millisecond })
 	r.revoke(0, "x", rescind.AckLocal)
 	r.kill(0)
@@ -295,8 +297,9 @@ func TestSharedLogSettings(t *testing.T) {
 
 // A node that reaches no peer becomes ready once it has read the stream, even under reject. It states a bound that the
 // stream alone proves.
-func TestAloneWithTheLog(t *testing.T) {
-	t.Parallel()
+func TestAloneWithTheLog(t *testing.T) { inVirtualTimeWithNATS(t, testAloneWithTheLog) }
+
+func testAloneWithTheLog(t *testing.T) {
 	r := newLogRig(t, 2, func(c *Config) { c.RejectStale = true })
 	r.revoke(0, "before", rescind.AckAll)
 	for i := range r.nodes {
@@ -332,7 +335,10 @@ func TestAloneWithTheLog(t *testing.T) {
 // TestRestartBesideAPeerAfterAPurge: the stream is purged under two nodes, and one
 // of them is started again at once. It is not ready before it knows everything.
 func TestRestartBesideAPeerAfterAPurge(t *testing.T) {
-	t.Parallel()
+	inVirtualTimeWithNATS(t, testRestartBesideAPeerAfterAPurge)
+}
+
+func testRestartBesideAPeerAfterAPurge(t *testing.T) {
 	r := newLogRig(t, 2, func(*Config) {})
 	var ids []string
 	for i := range 20 {
@@ -365,7 +371,7 @@ func TestRestartBesideAPeerAfterAPurge(t *testing.T) {
 // purge empties the log's stream, as an operator may.
 func purge(t *testing.T, url string) {
 	t.Helper()
-	conn, err := nats.Connect(url)
+	conn, err := nats.Connect(url, nats.SetCustomDialer(virtualDialer{}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -399,15 +405,12 @@ func TestLogWithoutQuorum(t *testing.T) {
 		})
 	}
 	r.startAll()
-	r.revoke(0, "before", rescind.AckAll)
-	revoke := func(id string) error {
-		key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}
-		_, err := r.nodes[0].Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckLocal)
-		return err
-	}
+	r.revokeUntilStored(0, "before")
+	r.refused("before")
 	servers.Kill(1)
 	servers.Kill(2)
-	if err := revoke("meanwhile"); !errors.Is(err, rescind.ErrUnavailable) {
+	_, err := r.nodes[0].Revoke(t.Context(), logoutOf("meanwhile"), rescind.AckLocal)
+	if !errors.Is(err, rescind.ErrUnavailable) {
 		t.Errorf("revoke without a quorum: %v", err)
 	}
 	r.refused("meanwhile")
@@ -419,7 +422,7 @@ func TestLogWithoutQuorum(t *testing.T) {
 	}
 	servers.Start(1)
 	servers.Start(2)
-	fixtures.Eventually(t, "revocations again", func() bool { return revoke("after") == nil })
+	r.revokeUntilStored(0, "after")
 	fixtures.Eventually(t, "no reason any more", func() bool {
 		return !Has(r.nodes[0].Status().Reasons, ReasonStoreAway)
 	})

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
@@ -52,38 +53,46 @@ func goldenRig(t *testing.T, dir string, n int, at time.Time) *rig {
 func TestGoldenFolderAndBackup(t *testing.T) {
 	t.Parallel()
 	fixtures.GoldenStored(t, func(t *testing.T, dir string) {
-		r := goldenRig(t, dir, 3, goldenDay)
-		mustConsume(t, r.nodes[0], goldenOneTime, rescind.Available)
-		for scope, token := range goldenTokens {
-			key := rescind.Key{Scope: scope, Issuer: token.Issuer}
-			if scope != rescind.ScopeIss {
-				key.ID = token.Value(scope)
-			}
-			must(r.nodes[0].Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckLocal))
-		}
-		file, _ := backedUp(t, r.nodes[0])
-		for i := range r.nodes {
-			r.stop(i)
-		}
-		must(0, os.WriteFile(filepath.Join(dir, "backup"), file, 0o600))
-		must(0, os.RemoveAll(filepath.Join(dir, "n2")))
+		synctest.Test(t, func(t *testing.T) { writeGolden(t, dir) })
 	}, func(t *testing.T, dir string) {
-		later := goldenDay.Add(10 * time.Minute)
-		restored := goldenRig(t, t.TempDir(), 1, later).nodes[0]
-		if _, err := restored.Restore(t.Context(), bytes.NewReader(must(os.ReadFile(dir+"/backup")))); err != nil {
-			t.Fatal(err)
-		}
-		for from, n := range map[string]*Node{"backup": restored, "folder": goldenRig(t, dir, 2, later).nodes[0]} {
-			for scope, token := range goldenTokens {
-				if token.IssuedAt = rescind.MillisOf(goldenDay); n.Check(token) != rescind.Revoked {
-					t.Errorf("from the %s, the revocation of scope %v is missing", from, scope)
-				}
-			}
-			again := rescind.Token{Issuer: iss, Subject: "alice", IssuedAt: rescind.MillisOf(later)}
-			if v := n.Check(again); v != rescind.Valid {
-				t.Errorf("from the %s, a later login is %v", from, v)
-			}
-			refuses(t, n, goldenOneTime, rescind.Available, rescind.ErrConsumed)
-		}
+		synctest.Test(t, func(t *testing.T) { readGolden(t, dir) })
 	})
+}
+
+func writeGolden(t *testing.T, dir string) {
+	r := goldenRig(t, dir, 3, goldenDay)
+	mustConsume(t, r.nodes[0], goldenOneTime, rescind.Available)
+	for scope, token := range goldenTokens {
+		key := rescind.Key{Scope: scope, Issuer: token.Issuer}
+		if scope != rescind.ScopeIss {
+			key.ID = token.Value(scope)
+		}
+		must(r.nodes[0].Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckLocal))
+	}
+	file, _ := backedUp(t, r.nodes[0])
+	for i := range r.nodes {
+		r.stop(i)
+	}
+	must(0, os.WriteFile(filepath.Join(dir, "backup"), file, 0o600))
+	must(0, os.RemoveAll(filepath.Join(dir, "n2")))
+}
+
+func readGolden(t *testing.T, dir string) {
+	later := goldenDay.Add(10 * time.Minute)
+	restored := goldenRig(t, t.TempDir(), 1, later).nodes[0]
+	if _, err := restored.Restore(t.Context(), bytes.NewReader(must(os.ReadFile(dir+"/backup")))); err != nil {
+		t.Fatal(err)
+	}
+	for from, n := range map[string]*Node{"backup": restored, "folder": goldenRig(t, dir, 2, later).nodes[0]} {
+		for scope, token := range goldenTokens {
+			if token.IssuedAt = rescind.MillisOf(goldenDay); n.Check(token) != rescind.Revoked {
+				t.Errorf("from the %s, the revocation of scope %v is missing", from, scope)
+			}
+		}
+		again := rescind.Token{Issuer: iss, Subject: "alice", IssuedAt: rescind.MillisOf(later)}
+		if v := n.Check(again); v != rescind.Valid {
+			t.Errorf("from the %s, a later login is %v", from, v)
+		}
+		refuses(t, n, goldenOneTime, rescind.Available, rescind.ErrConsumed)
+	}
 }

@@ -55,7 +55,7 @@ func revokeBriefly(t *testing.T, n *Node, id string) error {
 }
 
 func TestFullListIsPrunedAcrossRestarts(t *testing.T) {
-	// This test computes so much that parallel tests would miss their deadlines.
+	t.Parallel()
 	for name, c := range map[string]struct {
 		runs  int
 		lasts time.Duration
@@ -126,9 +126,12 @@ func TestRestartDoesNotConfirmAJump(t *testing.T) {
 }
 
 // TestSharedLogCarriesTheClock checks that a node without a disk continues a trial from the stream, writes its
-// progress back, and prunes when the trial ends. NATS needs real time, so the test writes most of the hour itself.
+// progress back, and prunes when the trial ends. To be quick, the test writes most of the hour itself.
 func TestSharedLogCarriesTheClock(t *testing.T) {
-	t.Parallel()
+	inVirtualTimeWithNATS(t, testSharedLogCarriesTheClock)
+}
+
+func testSharedLogCarriesTheClock(t *testing.T) {
 	const ahead = 24 * time.Hour
 	r := newLogRig(t, 1, func(c *Config) {
 		c.Gossip, c.MaxRevocations, c.JoinTimeout = nil, 10, time.Second
@@ -166,7 +169,7 @@ func storeInLog(t *testing.T, cfg Config, trial gossip.ClockTrial) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := must(allDrivers.openLogStorage(cfg, cfg.NATS.URL, quiet))
+	log := must(testDrivers().openLogStorage(cfg, cfg.NATS.URL, quiet))
 	defer log.Close()
 	if err := log.KeepClock(durable.Clock{Trials: string(gossip.ClockTrials{trial}.Encode())}); err != nil {
 		t.Fatal(err)

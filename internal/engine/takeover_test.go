@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport/embedded"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -99,26 +98,11 @@ func testBackupCarriesTheStartTime(t *testing.T) {
 // storeTest gets a function that configures a member with a store, which joins the given seeds.
 type storeTest = func(t *testing.T, member func(name string, seeds ...string) Config)
 
-// eachStore runs test with disks in virtual time, and with a real JetStream server.
+// eachStore runs test in virtual time, with disks and with JetStream. t must not be parallel.
 func eachStore(t *testing.T, test storeTest) {
-	t.Parallel()
 	runInVirtualTime(t, "disk", func(t *testing.T) { test(t, diskMembers(t)) })
 	t.Run("jetstream", func(t *testing.T) {
-		t.Parallel()
-		test(t, jetStreamMembers(t))
-	})
-}
-
-// eachStoreOnSockets is like eachStore, for a test that needs DNS or the real memberlist.
-func eachStoreOnSockets(t *testing.T, test storeTest) {
-	t.Parallel()
-	t.Run("disk", func(t *testing.T) {
-		t.Parallel()
-		test(t, diskMembers(t))
-	})
-	t.Run("jetstream", func(t *testing.T) {
-		t.Parallel()
-		test(t, jetStreamMembers(t))
+		inVirtualTimeWithNATS(t, func(t *testing.T) { test(t, jetStreamMembers(t)) })
 	})
 }
 
@@ -136,11 +120,7 @@ func diskMembers(t *testing.T) func(string, ...string) Config {
 }
 
 func jetStreamMembers(t *testing.T) func(string, ...string) Config {
-	server, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", StoreDir: t.TempDir(), Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(server.Shutdown)
+	server := startJetStream(t, freeAddr(t), t.TempDir())
 	return func(name string, seeds ...string) Config {
 		cfg := storeMember(name, seeds)
 		cfg.NATS, cfg.SharedLog = &NATS{URL: server.ClientURL()}, &SharedLog{}
@@ -342,8 +322,9 @@ func testMemoryIsNoDisk(t *testing.T) {
 	})
 }
 
-func TestReplicasWaitForTheStore(t *testing.T) {
-	t.Parallel()
+func TestReplicasWaitForTheStore(t *testing.T) { inVirtualTimeWithNATS(t, testReplicasWaitForTheStore) }
+
+func testReplicasWaitForTheStore(t *testing.T) {
 	r := newLogRig(t, 1, func(c *Config) { c.Gossip, c.JoinTimeout = joining(), time.Millisecond })
 	replica := openReplica(t, Config{Name: "replica", Gossip: joining(r.nodes[0].GossipAddr())})
 	r.nodes = append(r.nodes, replica, openReplica(t, Config{Name: "other", Gossip: joining(replica.GossipAddr())}))

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 	"rescind/internal/retry"
 )
 
-// This file models memberlist and NATS in memory, for nodes in a bubble of testing/synctest. The models
+// This file models memberlist, DNS and NATS in memory, for nodes in a bubble of testing/synctest. The models
 // keep the contracts of the interfaces Memberlist and NATSClient, and say nothing about the real transports.
 
 // virtualNet is the network of all bubbles. Every address is unique in the process, so no test reaches another's nodes.
@@ -26,9 +27,14 @@ var virtualNet = struct {
 	addresses  int
 	gossip     map[string]*virtualGossip
 	servers    map[string]*virtualNATSServer
+	names      map[string]virtualName // The keys are dns+ seeds.
+
+	realServers map[string]func() (net.Conn, error) // The keys are URLs; see routeNATS.
 }{
-	gossip:  map[string]*virtualGossip{},
-	servers: map[string]*virtualNATSServer{},
+	names:       map[string]virtualName{},
+	realServers: map[string]func() (net.Conn, error){},
+	gossip:      map[string]*virtualGossip{},
+	servers:     map[string]*virtualNATSServer{},
 }
 
 const (
@@ -52,6 +58,22 @@ func virtualAddr(address string) string {
 	}
 	virtualNet.addresses++
 	return fmt.Sprintf("127.0.%d.%d:7946", 1+virtualNet.addresses/250, 1+virtualNet.addresses%250)
+}
+
+// virtualName is the answer of DNS for a seed. A name that does not exist has neither addresses nor an error.
+type virtualName struct {
+	addresses []string
+	err       error
+}
+
+// lookUpVirtually resolves a seed. isDynamic is false for a seed that is an address.
+func lookUpVirtually(seed string) (answer virtualName, isDynamic bool) {
+	if !strings.HasPrefix(seed, "dns+") {
+		return virtualName{addresses: []string{seed}}, false
+	}
+	virtualNet.Lock()
+	defer virtualNet.Unlock()
+	return virtualNet.names[seed], true
 }
 
 // virtualPort is the part that both transports share: it passes arriving messages to the node, in order.
@@ -156,15 +178,27 @@ func (g *virtualGossip) keepJoined() {
 	for pause := time.Duration(0); retry.Pause(g.ctx, pause); pause = min(2*pause+virtualRetry, 5*time.Second) {
 		var err error
 		for _, seed := range g.seeds {
-			err = errors.Join(err, g.Contact(g.ctx, seed))
+			err = errors.Join(err, g.joinSeed(seed))
 		}
 		withVirtualNet(func() {
 			g.hasTriedSeeds, g.foundNoMember = true, err == nil && len(g.live()) == 0
 			if err != nil {
+				g.status.Errors++
 				g.status.LastError = err.Error()
 			}
 		})
 	}
+}
+
+func (g *virtualGossip) joinSeed(seed string) (err error) {
+	answer, _ := lookUpVirtually(seed)
+	if len(answer.addresses) == 0 {
+		return fmt.Errorf("the seed %s has no address", seed)
+	}
+	for _, address := range answer.addresses {
+		err = errors.Join(err, g.Contact(g.ctx, address))
+	}
+	return err
 }
 
 func (g *virtualGossip) Contact(ctx context.Context, address string) error {
@@ -325,8 +359,10 @@ func (g *virtualGossip) Survey(ctx context.Context, reached, missing []gossip.Or
 	s.Seeds = slices.Grow(s.Seeds, len(g.seeds))[:len(g.seeds)]
 	addresses := []string{g.address}
 	for i, seed := range g.seeds {
-		s.Seeds[i].Name, s.Seeds[i].Addresses = seed, []string{seed}
-		addresses = append(addresses, seed)
+		answer, isDynamic := lookUpVirtually(seed)
+		s.Seeds[i].Name, s.Seeds[i].Dynamic = seed, isDynamic
+		s.Seeds[i].Addresses, s.Seeds[i].Error = answer.addresses, answer.err
+		addresses = append(addresses, answer.addresses...)
 	}
 
 	lastAt := map[string]delivery.Peer{}

@@ -84,7 +84,6 @@ func TestVersionFromBehindAPartitionWaits(t *testing.T) {
 			r := newRigWith(t, 2, false, true, func(c *Config) {
 				store(c)
 				c.Key = bytes.Repeat([]byte{7}, 32)
-				c.ForgetAfter = 3 * time.Second
 			})
 			member, away := r.nodes[0], r.nodes[1]
 			nodes := withItsFollower(t, member)
@@ -94,6 +93,9 @@ func TestVersionFromBehindAPartitionWaits(t *testing.T) {
 			}
 
 			must(0, away.SetTransportKeys([][]byte{bytes.Repeat([]byte{8}, 32)}))
+			policy := *member.state.currentPolicy()
+			policy.ForgetAfter = 3 * time.Second // Before the partition, a busy machine could exceed this.
+			must(0, member.SetPolicy(policy))
 			fixtures.Eventually(t, "the member is forgotten", func() bool { return len(member.state.members()) == 0 })
 			behind := r.revoke(1, "behind", rescind.AckLocal).Version
 			for role, n := range nodes {
@@ -111,7 +113,10 @@ func TestVersionFromBehindAPartitionWaits(t *testing.T) {
 // The protocol keeps the positions of only a few forgotten members, and a partition can cut off more. A node with a
 // shared log needs no such positions, because the log has the records of every member.
 func TestOnlyANodeWithoutASharedLogRemembersFormerOrigins(t *testing.T) {
-	t.Parallel()
+	inVirtualTimeWithNATS(t, testOnlyANodeWithoutASharedLogRemembersFormerOrigins)
+}
+
+func testOnlyANodeWithoutASharedLogRemembersFormerOrigins(t *testing.T) {
 	former := gossip.StreamProgress{Origin: 0xff, At: gossip.Position{Epoch: 1, Seq: 7}, Based: true}
 	version := replica.Version{Origin: former.Origin, At: former.At}.String()
 	for n, wantsHeld := range map[*Node]bool{alone(t, nil): true, newLogRig(t, 1, followed).nodes[0]: false} {

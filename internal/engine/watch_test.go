@@ -23,13 +23,10 @@ func watched(id string) rescind.Token {
 // covers its token.
 func TestWatchTokenByEveryScope(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 2, true, false)
 	for _, scope := range rescind.Scopes() {
-		t.Run(scope.String(), func(t *testing.T) {
-			// Everything that two tokens may share is named after the scope, so
-			// that one scope's revocations don't end the next one's tokens.
+		runInVirtualTime(t, scope.String(), func(t *testing.T) {
+			r := newRig(t, 2, true, false)
 			token := watched(scope.String())
-			token.Issuer += "/" + scope.String()
 			newer, stranger := token, token
 			newer.ID, newer.IssuedAt = "newer", rescind.MillisOf(time.Now().Add(time.Hour))
 			stranger.Issuer = "https://other.example"
@@ -114,8 +111,9 @@ func TestWatchTokenWhileItIsRevoked(t *testing.T) {
 	}
 }
 
-func TestWatch(t *testing.T) {
-	t.Parallel()
+func TestWatch(t *testing.T) { inVirtualTime(t, testWatch) }
+
+func testWatch(t *testing.T) {
 	r := newRig(t, 3, true, false)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -160,9 +158,11 @@ func TestWatch(t *testing.T) {
 	}
 	// Closing the node ends its watches.
 	all = r.nodes[1].Watch(t.Context())
-	go r.nodes[1].Close()
+	var closing sync.WaitGroup
+	closing.Go(func() { r.stop(1) })
 	for range all {
 	}
+	closing.Wait()
 }
 
 // BenchmarkCheckBesideWatches shows what 100,000 watched tokens cost: a check
