@@ -100,7 +100,7 @@ func (n *Node) Ask(token *judge.Token, raw string, headers ...string) (judge.Ans
 		Answered: time.Now(),
 		Status:   reply.Status,
 		Body:     reply.Body,
-		MustKnow: n.Site.Steady && hasServed && !r.IsEnding(),
+		MustKnow: !n.Site.hasJumped() && n.Site.Steady && hasServed && !r.IsEnding(),
 	}
 	if n.latest.Load() == r {
 		answer.Process = r.Process

@@ -71,6 +71,7 @@ type Site struct {
 	// Steady means that no fault keeps a serving node from deciding, so that the judge accepts no 503. Change it only
 	// while no other goroutine checks tokens.
 	Steady bool
+	clock  clockWatch
 
 	gossips              bool
 	httpPort, gossipPort string
