@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"rescind/follow"
 )
@@ -41,44 +42,45 @@ func dialerOf(t *testing.T, addresses ...string) *Dialer {
 
 func TestDialsOfOneAddressOverlap(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server, err := Serve(&deadFirst{Listener: l, t: t}, newSite(t, nil).server.cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer server.Close()
-
-	c, err := dialerOf(t, l.Addr().String()).Dial(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.Close()
-}
-
-func TestBusyParentIsLeftOutOfTheRounds(t *testing.T) {
-	busy := newSite(t, nil).server.Addr().String()
-	d := dialerOf(t, busy, newSite(t, nil).server.Addr().String())
-	refusals := 0
-	for range 8 {
-		c, err := d.Dial(t.Context())
+	synctest.Test(t, func(t *testing.T) {
+		l := listenInMemory(t)
+		server, err := Serve(&deadFirst{Listener: l, t: t}, newSite(t, nil).server.cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c.address == busy {
-			refusals++
-			if err := c.Send(&follow.Hello{}); err != nil { // No parent speaks version 0.
-				t.Fatal(err)
-			}
-			await[*follow.Busy](t, c)
+		defer server.Close()
+
+		c, err := dialerOf(t, l.Addr().String()).Dial(t.Context())
+		if err != nil {
+			t.Fatal(err)
 		}
 		c.Close()
-	}
-	if refusals != 1 {
-		t.Errorf("the busy parent was dialled %d times", refusals)
-	}
+	})
+}
+
+func TestBusyParentIsLeftOutOfTheRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		busy := newSite(t, nil).server.Addr().String()
+		d := dialerOf(t, busy, newSite(t, nil).server.Addr().String())
+		refusals := 0
+		for range 8 {
+			c, err := d.Dial(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if c.address == busy {
+				refusals++
+				if err := c.Send(&follow.Hello{}); err != nil { // No parent speaks version 0.
+					t.Fatal(err)
+				}
+				await[*follow.Busy](t, c)
+			}
+			c.Close()
+		}
+		if refusals != 1 {
+			t.Errorf("the busy parent was dialled %d times", refusals)
+		}
+	})
 }
 
 func TestAddressThatIsNoParentIsNamed(t *testing.T) {

@@ -17,12 +17,9 @@ import (
 
 func socketPair(t *testing.T) (near, far net.Conn) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l := listenOnLoopback(t)
+	near, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	if near, err = net.Dial("tcp", l.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { near.Close() })
@@ -202,7 +199,7 @@ func TestPushLeavesAntiEntropyToFlush(t *testing.T) {
 
 // There are enough followers for two fan-out groups. Records arrive singly and in bursts.
 func TestEveryFollowerGetsEveryRecordInOrder(t *testing.T) {
-	s, key := newSite(t, nil), DeriveKeys(secret, "c").FollowerText()
+	s, key := newSiteAt(t, listenOnLoopback(t), nil), DeriveKeys(secret, "c").FollowerText()
 	conns := make([]*Conn, fanOutGroup+3)
 	for i := range conns {
 		c, _, err := connect(t, s.server.Addr().String(), key)
