@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"sync"
 	"testing"
 	"time"
 
@@ -53,7 +54,7 @@ func TestBucketsStayWhereTheyAre(t *testing.T) {
 func TestBucketIsAKeyValueBucket(t *testing.T) {
 	t.Parallel()
 	s := openStore(t, serverIn(t, "").ClientURL(), 1, 1)
-	if err := s.Probe(t.Context()); err != nil {
+	if err := patiently(func() error { return s.Probe(t.Context()) }); err != nil {
 		t.Fatal(err)
 	}
 	js, name := s.js.Load().API(), s.bucketName(0)
@@ -86,7 +87,7 @@ func TestBucketIsAKeyValueBucket(t *testing.T) {
 func TestLostAnswerMayHaveConsumed(t *testing.T) {
 	t.Parallel()
 	s := openStore(t, serverIn(t, "").ClientURL(), 1, 1)
-	if err := s.Probe(t.Context()); err != nil {
+	if err := patiently(func() error { return s.Probe(t.Context()) }); err != nil {
 		t.Fatal(err)
 	}
 	silent := s.newBucket(s.bucketName(0))
@@ -94,9 +95,21 @@ func TestLostAnswerMayHaveConsumed(t *testing.T) {
 	if _, err := s.js.Load().API().UpdateStream(t.Context(), silent); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), attemptTimeout)
-	defer cancel()
-	_, err := s.Claim(ctx, digest(1), rescind.Use{At: 1}, rescind.MillisOf(time.Now().Add(time.Hour)))
+	stream, err := s.js.Load().API().Stream(t.Context(), silent.Name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { // The caller gives up once the claim is stored.
+		defer cancel()
+		fixtures.Poll(func() bool {
+			_, err := stream.GetLastMsgForSubject(ctx, "$KV."+s.bucketName(0)+"."+digest(1).String())
+			return err == nil
+		})
+	})
+	_, err = s.Claim(ctx, digest(1), rescind.Use{At: 1}, in(time.Hour))
 	if !errors.Is(err, rescind.ErrUndecided) || errors.Is(err, rescind.ErrNotConsumed) {
 		t.Errorf("the claim returned %v", err)
 	}

@@ -108,10 +108,12 @@ func TestNeverTwoWinners(t *testing.T) {
 	fixtures.Eventually(t, "the buckets", func() bool {
 		return h.claim(stores[0], 0, -1) != unknown && h.claim(stores[0], 0, -2) != unknown
 	})
+	c.AwaitHealthy()
 
-	ctx, stop := context.WithTimeout(t.Context(), *faultFor)
-	defer stop()
 	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
 	for i, s := range stores {
 		wg.Go(func() {
 			r := rand.New(rand.NewPCG(seed, uint64(i)))
@@ -129,37 +131,40 @@ func TestNeverTwoWinners(t *testing.T) {
 			}
 		})
 	}
-	faults := torment(ctx, c, rand.New(rand.NewPCG(seed, 99)))
+	faults, r := 0, rand.New(rand.NewPCG(seed, 99))
+	for began := time.Now(); faults < 2 || time.Since(began) < *faultFor; faults++ {
+		disturb(ctx, c, r)
+	}
+	fixtures.Eventually(t, "enough tokens are won", func() bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.count[won] >= 20
+	})
+	stop()
 	wg.Wait()
 	fixtures.Eventually(t, "a decision after the faults", func() bool { return h.claim(stores[0], 0, -3) != unknown })
 
 	model := firstUse.ToModel()
-	result := porcupine.CheckOperationsTimeout(model, h.ops, time.Minute)
+	result := porcupine.CheckOperationsTimeout(model, h.ops, fixtures.Patience)
 	t.Logf("%d faults; %d won, %d lost, %d unknown: %s", faults, h.count[won], h.count[lost], h.count[unknown], result)
 	if result != porcupine.Ok {
 		t.Errorf("the history is not linearizable: %s", result)
 	}
-	if h.count[won] < 20 || faults < 2 {
-		t.Error("too little happened for this to say anything")
-	}
 }
 
-// torment kills or cuts off one server after the other until ctx ends, and then restores them all.
-func torment(ctx context.Context, c *natstest.Trio, r *rand.Rand) (faults int) {
-	for retry.Pause(ctx, time.Duration(r.IntN(1500))*time.Millisecond) {
-		i := r.IntN(3)
-		faults++
-		if r.IntN(2) == 0 {
-			c.Kill(i)
-			retry.Pause(ctx, time.Duration(r.IntN(3000))*time.Millisecond)
-			c.Start(i)
-			continue
-		}
-		c.Isolate(i, true)
-		retry.Pause(ctx, time.Duration(1000+r.IntN(4000))*time.Millisecond)
-		c.Isolate(i, false)
+// disturb pauses, kills or cuts off one server for a while, and restores it.
+func disturb(ctx context.Context, c *natstest.Trio, r *rand.Rand) {
+	retry.Pause(ctx, time.Duration(r.IntN(1500))*time.Millisecond)
+	i := r.IntN(3)
+	if r.IntN(2) == 0 {
+		c.Kill(i)
+		retry.Pause(ctx, time.Duration(r.IntN(3000))*time.Millisecond)
+		c.Start(i)
+		return
 	}
-	return faults
+	c.Isolate(i, true)
+	retry.Pause(ctx, time.Duration(1000+r.IntN(4000))*time.Millisecond)
+	c.Isolate(i, false)
 }
 
 // The checker finds two winners, and accepts a history that a lost answer explains.
@@ -199,6 +204,7 @@ func TestNoQuorumNoWinner(t *testing.T) {
 	fixtures.Eventually(t, "the same bucket elsewhere", func() bool {
 		return h.claim(alone, 0, 0) == lost && h.claim(others, 0, 0) == lost
 	})
+	c.AwaitHealthy()
 	c.Isolate(0, true)
 	fixtures.Eventually(t, "a majority of two", func() bool { return h.claim(others, 1, 1) != unknown })
 	if out := h.claim(alone, 2, 1); out == won {

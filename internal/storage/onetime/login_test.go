@@ -1,7 +1,6 @@
 package onetime
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -19,9 +18,7 @@ import (
 // claimed tries one claim and returns why it was not decided.
 func claimed(t *testing.T, s *Store, n int) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	_, err := s.Claim(ctx, digest(n), use(1), in(time.Hour))
+	_, err := s.Claim(t.Context(), digest(n), use(1), in(time.Hour))
 	return err
 }
 
@@ -98,12 +95,12 @@ func TestRights(t *testing.T) {
 		defer second.Close()
 		for n := range 16 { // in both buckets
 			for _, one := range []*Store{first, second} { // the second asks for what is there
-				if err := claimed(t, one, n); err != nil {
+				if err := patiently(func() error { return claimed(t, one, n) }); err != nil {
 					return err
 				}
 			}
 		}
-		return first.Probe(t.Context())
+		return patiently(func() error { return first.Probe(t.Context()) })
 	}
 	if err := try(nodeRights()); err != nil {
 		t.Error(err)

@@ -1,7 +1,6 @@
 package onetime
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"sync"
@@ -104,9 +103,7 @@ func TestServersThatMayNotSyncAreRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		_, err = store.Claim(ctx, digest(len(name)), use(1), in(time.Hour))
-		cancel()
+		err = patiently(func() error { return claimed(t, store, len(name)) })
 		store.Close()
 		if !errors.Is(err, want) || want != nil && !errors.Is(err, rescind.ErrUndecided) {
 			t.Errorf("server name %q: %v", name, err)
@@ -146,7 +143,9 @@ func TestClosedConnectionIsReplaced(t *testing.T) {
 func TestKeysOutliveTheirTokens(t *testing.T) {
 	s := single(t, "one")
 	store := openStore(t, s.ClientURL(), 1, 1)
-	if _, err := claim(t, store, digest(1), use(1), in(time.Minute)); err != nil {
+	now := time.Now()
+	store.cfg.Now = func() time.Time { return now }
+	if _, err := claim(t, store, digest(1), use(1), rescind.MillisOf(now.Add(time.Minute))); err != nil {
 		t.Fatal(err)
 	}
 	stream, err := store.js.Load().API().Stream(t.Context(), "KV_rescind-onetime-test-0")
@@ -161,7 +160,7 @@ func TestKeysOutliveTheirTokens(t *testing.T) {
 	if least := time.Minute + rescind.RetentionMargin; err != nil || ttl < least || ttl > least+3*time.Second {
 		t.Errorf("TTL %v, %v", ttl, err)
 	}
-	if got := store.keyTTL(in(-time.Hour)); got < time.Second {
+	if got := store.keyTTL(rescind.MillisOf(now.Add(-time.Hour))); got < time.Second {
 		t.Errorf("a lapsed token has a TTL of %v, which NATS takes for none", got)
 	}
 }

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"testing"
-	"time"
 
 	"rescind"
 	"rescind/internal/testing/fixtures"
 )
 
-const deadline = 60 * time.Second
+const deadline = fixtures.Patience
 
 // openStore opens a client of url, with three replicas.
 func openStore(t testing.TB, url string, buckets, replicas int) *Store {
@@ -34,4 +33,13 @@ func claim(t *testing.T, s *Store, d rescind.Digest, use rescind.Use, expires re
 		return !errors.Is(err, rescind.ErrNotConsumed) || NeedsOperator(err)
 	})
 	return out, err
+}
+
+// patiently repeats a request until it succeeds or needs an operator, because a busy machine can exceed its timeout.
+func patiently(request func() error) (err error) {
+	fixtures.Poll(func() bool {
+		err = request()
+		return err == nil || NeedsOperator(err)
+	})
+	return err
 }

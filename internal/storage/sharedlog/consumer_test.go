@@ -64,14 +64,18 @@ func TestAbandonedConsumerExpires(t *testing.T) {
 	t.Parallel()
 	s := inProcess(t, func(*server.Options) {})
 	first, _ := loaded(t, config(s.ClientURL()))
-	if err := first.reconfigure(t.Context(), first.stream.Load(), func(c *jetstream.StreamConfig) bool {
+	shorten := func(c *jetstream.StreamConfig) bool {
 		c.ConsumerLimits.InactiveThreshold = time.Second
 		return true
-	}); err != nil {
+	}
+	if err := patiently(func() error { return first.reconfigure(t.Context(), first.stream.Load(), shorten) }); err != nil {
 		t.Fatal(err)
 	}
 	second, _ := loaded(t, config(s.ClientURL()))
-	if _, err := second.createConsumer(t.Context(), second.stream.Load(), 1); err != nil {
+	if err := patiently(func() error {
+		_, err := second.createConsumer(t.Context(), second.stream.Load(), 1)
+		return err
+	}); err != nil {
 		t.Fatal(err)
 	}
 	fixtures.Eventually(t, "no consumer", func() bool { return consumersOn(t, s) == 0 })
@@ -85,7 +89,11 @@ func TestLostDeliveryIsNotSkipped(t *testing.T) {
 	storetest.Commit(t, l, batch(1))
 	storetest.Commit(t, l, batch(2))
 	l.stream.Load().inactiveThreshold = time.Hour
-	c, err := l.consume(t.Context(), l.stream.Load())
+	var c *consumer
+	err := patiently(func() (err error) {
+		c, err = l.consume(t.Context(), l.stream.Load())
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

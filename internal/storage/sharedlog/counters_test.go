@@ -95,7 +95,10 @@ func TestSlowLoadFindsCompactedCounters(t *testing.T) {
 	found, want := storetest.Set{}, counter(1, 7)
 	_, err := openLog(t, cfg).Load(t.Context(), 0, func(r rescind.Record) {
 		if found.Join(r); stalled.Swap(int64(2*defaultPurgeDelay)) == 0 {
-			if _, _, err := writer.writeCopy(t.Context(), writer.stream.Load(), []rescind.Record{want}); err != nil {
+			if err := patiently(func() error {
+				_, _, err := writer.writeCopy(t.Context(), writer.stream.Load(), []rescind.Record{want})
+				return err
+			}); err != nil {
 				t.Error(err)
 			}
 		}

@@ -3,13 +3,16 @@ package sharedlog
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -35,12 +38,12 @@ func loaded(t testing.TB, cfg Config) (*Log, storetest.Set) {
 // admin is a client that may do to the stream what it likes.
 func admin(t testing.TB, url string) jetstream.JetStream {
 	t.Helper()
-	conn, err := nats.Connect(url)
+	conn, err := nats.Connect(url, nats.Timeout(fixtures.Patience))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(conn.Close)
-	js, err := jetstream.New(conn)
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(fixtures.Patience))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -414,6 +417,8 @@ func TestThreeServers(t *testing.T) {
 	)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
+	// Each commit takes a permit. Otherwise the nodes would fill the stream while the test waits for a slow server.
+	permits := make(chan struct{}, 300)
 	for i := range uint64(nodes) {
 		c := cfg
 		c.URL = servers.URLs(int(i))
@@ -424,7 +429,12 @@ func TestThreeServers(t *testing.T) {
 			}
 		}()
 		running.Go(func() {
-			for n := i; ctx.Err() == nil; n += nodes {
+			for n := i; ; n += nodes {
+				select {
+				case <-permits:
+				case <-ctx.Done():
+					return
+				}
 				r := storetest.Record(n, storetest.Far+rescind.Millis(n)*1e5)
 				if l.Commit(ctx, durable.Batch{Records: []rescind.Record{r}, Own: n/nodes + 1}) == nil {
 					mu.Lock()
@@ -435,26 +445,26 @@ func TestThreeServers(t *testing.T) {
 			}
 		})
 	}
-	for i := range 3 {
+	awaitCommits := func(what string) {
 		before := acked.Load()
-		fixtures.Eventually(t, "commits", func() bool { return acked.Load() > before+20 })
-		servers.Kill(i)
-		before = acked.Load()
-		fixtures.Eventually(t, "commits without one server", func() bool { return acked.Load() > before+20 })
-		servers.Start(i)
-		fixtures.Eventually(t, "all replicas current", func() bool {
-			s, err := admin(t, servers.URLs(0)).Stream(t.Context(), "rescind-log-test")
-			if err != nil || s.CachedInfo().Cluster == nil {
-				return false
-			}
-			for _, r := range s.CachedInfo().Cluster.Replicas {
-				if !r.Current {
-					return false
-				}
-			}
-			return s.CachedInfo().Cluster.Leader != ""
-		})
+		for range cap(permits) - len(permits) {
+			permits <- struct{}{}
+		}
+		fixtures.Eventually(t, what, func() bool { return acked.Load() > before+20 })
 	}
+	for i := range 3 {
+		fixtures.Eventually(t, "the stream on all servers", func() bool {
+			return !slices.ContainsFunc(servers.Servers[:], func(s *server.Server) bool {
+				return !s.JetStreamIsStreamCurrent(server.DEFAULT_GLOBAL_ACCOUNT, "rescind-log-test")
+			})
+		})
+		servers.AwaitHealthy()
+		awaitCommits("commits")
+		servers.Kill(i)
+		awaitCommits(fmt.Sprint("commits without server ", i))
+		servers.Start(i)
+	}
+	servers.AwaitHealthy()
 	stop()
 	running.Wait()
 	_, got := loaded(t, cfg)

@@ -42,11 +42,11 @@ func TestFormatFollowsLegacyRecords(t *testing.T) {
 
 	other, _ := loaded(t, cfg)
 	end := recordfmt.LegacyUntil(b.Records).Add(rescind.RetentionMargin)
-	if err := other.Drop(t.Context(), end); err != nil {
+	if err := patiently(func() error { return other.Drop(t.Context(), end) }); err != nil {
 		t.Fatal(err)
 	}
 	expect("before the expiry", legacyFormat, 2)
-	if err := other.Drop(t.Context(), end+1); err != nil {
+	if err := patiently(func() error { return other.Drop(t.Context(), end+1) }); err != nil {
 		t.Fatal(err)
 	}
 	expect("after the expiry", "", 1)

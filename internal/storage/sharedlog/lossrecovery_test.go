@@ -248,12 +248,12 @@ func TestJoinerAfterAPurge(t *testing.T) {
 	if err := s.Purge(t.Context(), jetstream.WithPurgeSubject(writer.stream.Load().prefix+"r.*")); err != nil {
 		t.Fatal(err)
 	}
-	mark := func() {
-		if _, err := writer.mark(t.Context(), writer.stream.Load(), writer.reader.sending(0)); err != nil {
-			t.Fatal(err)
-		}
+	if err := patiently(func() error {
+		_, err := writer.mark(t.Context(), writer.stream.Load(), writer.reader.sending(0))
+		return err
+	}); err != nil {
+		t.Fatal(err)
 	}
-	mark()
 	joiner, got := loaded(t, cfg)
 	if positions, _ := joiner.Held(); len(got) != 0 || joiner.Intact() || len(positions) != 0 {
 		t.Errorf("%d records, whole: %v, positions %v", len(got), joiner.Intact(), positions)
@@ -298,8 +298,11 @@ func TestIDsOfOthers(t *testing.T) {
 	}
 	id := newID()
 	for range 2 { // the same message again is what it says
-		m.Header = nil
-		if _, err := l.send(t.Context(), s, m, jetstream.WithMsgID(id)); err != nil {
+		if err := patiently(func() error {
+			m.Header = nil
+			_, err := l.send(t.Context(), s, m, jetstream.WithMsgID(id))
+			return err
+		}); err != nil {
 			t.Error(err)
 		}
 	}
@@ -361,7 +364,7 @@ func TestTenant(t *testing.T) {
 	stop := make(chan struct{})
 	var tenant sync.WaitGroup
 	var heard sync.Map
-	conn, err := nats.Connect(s.process.url())
+	conn, err := nats.Connect(s.process.url(), nats.Timeout(fixtures.Patience))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -461,7 +464,7 @@ func TestForgedAnswers(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 2)
 	s.revoke(10)
-	conn, err := nats.Connect(s.process.url())
+	conn, err := nats.Connect(s.process.url(), nats.Timeout(fixtures.Patience))
 	if err != nil {
 		t.Fatal(err)
 	}

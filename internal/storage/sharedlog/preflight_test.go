@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -33,7 +32,7 @@ func inProcess(t testing.TB, change func(*server.Options)) *server.Server {
 	}
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(20 * time.Second) {
+	if !s.ReadyForConnections(fixtures.Patience) {
 		t.Fatal("the server is not ready")
 	}
 	return s
@@ -49,7 +48,7 @@ func waitsFor(t testing.TB, cfg Config) error {
 	var why error
 	fixtures.Eventually(t, "a reason", func() bool {
 		why = troubled(l)
-		return why != nil && !strings.Contains(why.Error(), "no connection")
+		return needsOperator(why) // On a busy machine, a timeout may come first.
 	})
 	cancel()
 	<-done
@@ -92,7 +91,7 @@ func TestRights(t *testing.T) {
 	for n := range uint64(40) { // earlier marks are removed, too
 		storetest.Commit(t, l, batch(n+1))
 	}
-	if err := l.compareOnce(t.Context(), l.stream.Load()); err != nil {
+	if err := patiently(func() error { return l.compareOnce(t.Context(), l.stream.Load()) }); err != nil {
 		t.Error(err)
 	}
 	if err := l.Drop(t.Context(), storetest.Far*2); err != nil {

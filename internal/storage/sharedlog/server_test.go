@@ -2,6 +2,7 @@ package sharedlog
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +20,7 @@ import (
 
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
+	"rescind/internal/testing/proc"
 	"rescind/internal/testing/storetest"
 )
 
@@ -50,7 +52,7 @@ func serve() {
 		os.Exit(1)
 	}
 	s.Start()
-	if !s.ReadyForConnections(20 * time.Second) {
+	if !s.ReadyForConnections(fixtures.Patience) {
 		fmt.Println("not ready")
 		os.Exit(1)
 	}
@@ -63,9 +65,6 @@ func serve() {
 const syncing = "test-syncing"
 
 func portOf(listen string) int {
-	if listen == "" {
-		return server.RANDOM_PORT
-	}
 	var port int
 	fmt.Sscanf(listen[strings.LastIndex(listen, ":")+1:], "%d", &port)
 	return port
@@ -80,7 +79,11 @@ type process struct {
 
 func newProcess(t storetest.T, dir string) *process {
 	t.Helper()
-	p := &process{dir: dir}
+	listen, err := proc.FreeAddr() // No other connection takes this port while the server is stopped.
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &process{dir: dir, listen: listen}
 	p.start(t)
 	t.Cleanup(p.kill)
 	return p
@@ -100,7 +103,6 @@ func (p *process) start(t storetest.T) {
 	if _, _, bad := net.SplitHostPort(strings.TrimSpace(line)); err != nil || bad != nil {
 		t.Fatalf("the server says %q, %v", line, err)
 	}
-	p.listen = strings.TrimSpace(line)
 }
 
 // kill is kill -9.
@@ -154,3 +156,12 @@ func openLog(t storetest.T, cfg Config) *Log {
 }
 
 func storeDir(t testing.TB) string { return filepath.Join(t.TempDir(), "nats") }
+
+// patiently repeats a single request that has timed out, as the log's own loops do.
+func patiently(request func() error) (err error) {
+	fixtures.Poll(func() bool {
+		err = request()
+		return !errors.Is(err, context.DeadlineExceeded)
+	})
+	return err
+}

@@ -22,6 +22,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"rescind/internal/network/natsconn"
+	"rescind/internal/testing/fixtures"
 )
 
 // Wrong is a generation that no Door accepts.
@@ -96,7 +97,7 @@ func start(t testing.TB, o *server.Options) *server.Server {
 	}
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(30 * time.Second) {
+	if !s.ReadyForConnections(fixtures.Patience) {
 		t.Fatal("the NATS server does not start")
 	}
 	return s

@@ -32,6 +32,7 @@ func TestOneOfThreeServersDies(t *testing.T) {
 			cfg := nodeConfig(cluster.NATS{URL: servers.URLs(0)}, 3)
 			nodes := []*cluster.Node{start(t, cfg, "a"), start(t, cfg, "b"), start(t, cfg, "c")}
 			awaitHealthy(t, nodes...)
+			servers.AwaitHealthy()
 			victim := -1
 			fixtures.Eventually(t, name, func() bool {
 				victim = slices.IndexFunc(servers.Servers[:], isVictim)

@@ -97,7 +97,7 @@ func leaf(config string) site {
 func trio(t *testing.T) cluster.NATS { return cluster.NATS{URL: natstest.NewTrio(t).URLs(0)} }
 
 func connect(t *testing.T, url string) *nats.Conn {
-	conn := must(nats.Connect(url))
+	conn := must(nats.Connect(url, nats.Timeout(fixtures.Patience)))
 	t.Cleanup(conn.Close)
 	return conn
 }

@@ -3,18 +3,18 @@ package natstest
 
 import (
 	"fmt"
-	"net"
+	"net/netip"
 	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"go.uber.org/goleak"
 
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
+	"rescind/internal/testing/proc"
 )
 
 // Trio is a JetStream cluster of three servers in this process.
@@ -46,11 +46,11 @@ func NewTrio(t testing.TB) *Trio {
 			}
 		}
 		c.options[i] = &server.Options{
-			ServerName: fmt.Sprint("s", i), Host: "127.0.0.1", Port: server.RANDOM_PORT,
+			ServerName: fmt.Sprint("s", i), Host: "127.0.0.1", Port: freePort(t),
 			// The addresses that the servers advertise to each other are unreachable, so all traffic passes through a
 			// wire.
 			Cluster: server.ClusterOpts{
-				Name: "trio", Host: "127.0.0.1", Port: server.RANDOM_PORT, Advertise: "127.0.0.1:1",
+				Name: "trio", Host: "127.0.0.1", Port: freePort(t), Advertise: "127.0.0.1:1",
 				NoAdvertise: true, PoolSize: -1,
 			},
 			Routes:    routes,
@@ -72,30 +72,46 @@ func NewTrio(t testing.TB) *Trio {
 		}
 		return false
 	})
+	c.AwaitHealthy()
 	return c
+}
+
+// AwaitHealthy waits until any two servers could go on without the third.
+//
+// Only a server's own health check shows that. A stream's leader calls a replica current when the replica has the Raft
+// log, although it may still be fetching the messages of a snapshot. Such a replica cannot stand for election, and
+// refuses its vote to a replica with a shorter log.
+func (c *Trio) AwaitHealthy() {
+	c.t.Helper()
+	for _, s := range c.Servers {
+		fixtures.Eventually(c.t, s.Name()+" is healthy and has both routes", func() bool {
+			return s.NumRoutes() == 2 && s.Healthz(nil).Error == ""
+		})
+	}
+}
+
+// freePort returns a port that no other connection takes while its server is stopped.
+func freePort(t testing.TB) int {
+	t.Helper()
+	addr, err := proc.FreeAddr()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return int(netip.MustParseAddrPort(addr).Port())
 }
 
 // Start starts server i, again at the ports that it had.
 func (c *Trio) Start(i int) {
 	c.t.Helper()
-	o := c.options[i]
-	var s *server.Server
-	fixtures.Eventually(c.t, "the server's ports", func() bool {
-		var err error
-		if s, err = server.NewServer(o.Clone()); err != nil {
-			c.t.Fatal(err)
-		}
-		s.Start()
-		if s.ReadyForConnections(5 * time.Second) {
-			return true
-		}
-		s.Shutdown()
-		s.WaitForShutdown()
-		return false
-	})
+	s, err := server.NewServer(c.options[i].Clone())
+	if err != nil {
+		c.t.Fatal(err)
+	}
 	c.Servers[i] = s
-	o.Port = s.Addr().(*net.TCPAddr).Port
-	o.Cluster.Port = s.ClusterAddr().Port
+	s.Start()
+	if !s.ReadyForConnections(fixtures.Patience) {
+		c.t.Fatalf("%s does not start", s.Name())
+	}
 	for j := range c.wires {
 		if w := c.wires[j][i]; w != nil {
 			w.Lead(s.ClusterAddr().String())
