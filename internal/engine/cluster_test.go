@@ -345,7 +345,7 @@ func TestKillAllAndRestart(t *testing.T) {
 
 // A node that has missed more records than the repair logs hold downloads a snapshot, and answers "unknown" until then.
 func TestAbsentNodeCatchesUp(t *testing.T) {
-	t.Parallel()
+	// The test computes for seconds in real time, so it runs alone to stay well within fixtures.Patience.
 	r := newRig(t, 3, true, true)
 	r.revoke(0, "before", rescind.AckAll)
 	r.stop(2)

@@ -96,7 +96,7 @@ func (s split) during(records int, f func()) (p50, p99 time.Duration, wrong int)
 // Two halves that both kept revoking hold the same records soon after they reconnect, and answer checks correctly
 // meanwhile.
 func TestHealedSplit(t *testing.T) {
-	t.Parallel()
+	// The test computes for seconds in real time, so it runs alone to stay well within fixtures.Patience.
 	records := 30_000
 	if testing.Short() {
 		records = 3000 // the race detector makes this ten times slower
