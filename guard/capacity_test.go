@@ -13,6 +13,7 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/guard"
+	"rescind/internal/testing/fixtures"
 )
 
 // logOutInALoop logs a user in and out until the guard refuses with 429, and returns the last token.
@@ -20,11 +21,11 @@ func logOutInALoop(t *testing.T, g *guard.Guard, user, claim string, run int) st
 	t.Helper()
 	for i := 0; ; i++ {
 		raw := mint(claims{"sub": user, claim: fmt.Sprint(user, run, i)})
-		if got := call(g.Logout, "/", raw); got.Code != 200 {
+		if got := call(g.Logout, patiently, raw); got.Code != 200 {
 			want(t, got, 429, "log out everywhere")
 			return raw
 		}
-		want(t, call(g.Logout, "/", raw), 200, "") // A repeat is free.
+		want(t, call(g.Logout, patiently, raw), 200, "") // A repeat is free.
 	}
 }
 
@@ -64,14 +65,15 @@ func TestUserMethodsWorkOnAFullList(t *testing.T) {
 	guards := []*guard.Guard{newGuard(t, member, guard.Config{}), newGuard(t, following, guard.Config{})}
 	logOutInALoop(t, guards[1], "eve", "sid", 0)
 	for user := range member.FreeCapacity() {
-		wantErr(t, guards[0].LogoutToken(t.Context(), mint(claims{"sub": user})), nil)
+		want(t, call(guards[0].Logout, patiently, mint(claims{"sub": user})), 200, "")
 	}
 	for i, g := range guards {
 		ada, bob := fmt.Sprint("ada", i), fmt.Sprint("bob", i)
 		raw := mint(claims{"sub": ada, "iat": time.Now().Unix() - 1})
-		wantErr(t, g.LogoutToken(t.Context(), mint(claims{"sub": "joe"})), rescind.ErrFull)
-		wantErr(t, g.LogoutUser(t.Context(), ada), nil)
-		wantErr(t, g.Suspend(t.Context(), bob), nil)
+		joe := mint(claims{"sub": "joe"})
+		wantErr(t, fixtures.UntilConfirmed(func() error { return g.LogoutToken(t.Context(), joe) }), rescind.ErrFull)
+		wantErr(t, fixtures.UntilConfirmed(func() error { return g.LogoutUser(t.Context(), ada) }), nil)
+		wantErr(t, fixtures.UntilConfirmed(func() error { return g.Suspend(t.Context(), bob) }), nil)
 		want(t, call(me(guards[0]), "/", raw), 401, "revoked")
 		want(t, call(me(guards[0]), "/", mint(claims{"sub": bob})), 401, "suspended")
 	}

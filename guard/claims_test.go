@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
@@ -99,20 +100,22 @@ func TestBadClaimsNameTheField(t *testing.T) {
 }
 
 func TestOneUserCannotFillTheListWithLinksOrLogouts(t *testing.T) {
-	captureLog(t)
-	g := newGuard(t, openMember(t, cluster.Config{DataDir: t.TempDir(), MaxRevocations: 500}), guard.Config{})
-	for user, spend := range map[string]func(string) error{
-		"uses":     func(raw string) error { return g.UseOnce(t.Context(), own(raw)) },
-		"logs out": func(raw string) error { return g.LogoutClaims(t.Context(), own(raw)) },
-	} {
-		var err error
-		for n := 0; n < 100 && err == nil; n++ {
-			err = spend(mint(claims{"sub": user, "jti": fmt.Sprint(user, n), "token_type": "refresh"}))
+	synctest.Test(t, func(t *testing.T) {
+		captureLog(t)
+		g := newGuard(t, openMember(t, cluster.Config{DataDir: t.TempDir(), MaxRevocations: 500}), guard.Config{})
+		for user, spend := range map[string]func(string) error{
+			"uses":     func(raw string) error { return g.UseOnce(t.Context(), own(raw)) },
+			"logs out": func(raw string) error { return g.LogoutClaims(t.Context(), own(raw)) },
+		} {
+			var err error
+			for n := 0; n < 100 && err == nil; n++ {
+				err = spend(mint(claims{"sub": user, "jti": fmt.Sprint(user, n), "token_type": "refresh"}))
+			}
+			if token.Status(err) != 429 {
+				t.Errorf("the user who %s gets %v", user, err)
+			}
 		}
-		if token.Status(err) != 429 {
-			t.Errorf("the user who %s gets %v", user, err)
-		}
-	}
+	})
 }
 
 func TestLogoutOfTokenForOwnParserIsNot401(t *testing.T) {

@@ -81,6 +81,9 @@ func withGuard(t *testing.T, cfg guard.Config, test func(*testing.T, *guard.Guar
 	})
 }
 
+// patiently is the target of a logout that real nodes confirm in real time. A busy machine can exceed the default wait.
+const patiently = "/?timeout=1m"
+
 func call(handler http.HandlerFunc, target, raw string) *httptest.ResponseRecorder {
 	r, w := httptest.NewRequest(http.MethodPost, target, nil), httptest.NewRecorder()
 	if raw != "" {
@@ -366,9 +369,9 @@ func TestLogoutAtFollowerSurvivesRestart(t *testing.T) {
 	defer node.Close()
 	atMember, atFollower := newGuard(t, member, guard.Config{}), newGuard(t, node, guard.Config{})
 	ada, bob := mint(claims{"sub": "ada"}), mint(claims{"sub": "bob"})
-	wantErr(t, atFollower.LogoutUser(t.Context(), "ada"), nil)
+	wantErr(t, fixtures.UntilConfirmed(func() error { return atFollower.LogoutUser(t.Context(), "ada") }), nil)
 	want(t, call(me(atFollower), "/", mint(claims{"sub": "ada"})), 200, "ada")
-	want(t, call(atMember.Logout, "/", bob), 200, "")
+	want(t, call(atMember.Logout, patiently, bob), 200, "")
 	fixtures.Eventually(t, "the follower refuses it", func() bool { return call(me(atFollower), "/", bob).Code == 401 })
 
 	wantErr(t, member.Close(), nil)

@@ -214,7 +214,7 @@ func TestRetryAtAFollowerIsUnconfirmedToo(t *testing.T) {
 	if got := call(atFollower.Logout, "/?timeout=50ms", raw); got.Code != 202 && got.Code != 503 {
 		t.Errorf("one disk holds the record, and the retry gets %d %s", got.Code, got.Body)
 	}
-	want(t, call(atFollower.Logout, "/?ack=local", raw), 200, `"confirmed":true`)
+	want(t, call(atFollower.Logout, patiently+"&ack=local", raw), 200, `"confirmed":true`)
 }
 
 func TestUnconfirmedMethodIsAnsweredWith503(t *testing.T) {

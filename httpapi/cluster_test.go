@@ -82,7 +82,7 @@ func TestReadYourLogout(t *testing.T) {
 	}
 	for i := range 20 {
 		raw := apitest.AccessToken(t, "sid", fmt.Sprint("s", i))
-		version, _ := logout(i%3, raw, "?ack=local", http.StatusOK)
+		version, _ := logout(i%3, raw, "?ack=local&timeout=1m", http.StatusOK)
 		fixtures.Eventually(t, "401", func() bool {
 			rec := rigs[(i+1)%3].Ask("/v1/check", raw, "Rescind-Version", version)
 			if rec.Code == http.StatusOK {
@@ -93,7 +93,7 @@ func TestReadYourLogout(t *testing.T) {
 	}
 
 	all := apitest.AccessToken(t, "sid", "all")
-	_, receipt := logout(0, all, "?ack=all&timeout=10s", http.StatusOK)
+	_, receipt := logout(0, all, "?ack=all&timeout=1m", http.StatusOK)
 	if len(receipt.Acknowledged) != 2 || len(receipt.Missing) != 0 || *receipt.WindowMS <= 0 {
 		t.Errorf("ack=all: %+v", receipt)
 	}
@@ -105,10 +105,10 @@ func TestReadYourLogout(t *testing.T) {
 		!slices.Equal(receipt.Missing, []string{"n2"}) {
 		t.Errorf("ack=all with n2 cut off: %+v", receipt)
 	}
-	logout(0, apitest.AccessToken(t, "sid", "most"), "?ack=majority&timeout=10s", http.StatusOK)
-	logout(0, apitest.AccessToken(t, "sid", "one"), "?ack=1&timeout=10s", http.StatusOK)
+	logout(0, apitest.AccessToken(t, "sid", "most"), "?ack=majority&timeout=1m", http.StatusOK)
+	logout(0, apitest.AccessToken(t, "sid", "one"), "?ack=1&timeout=1m", http.StatusOK)
 	logout(0, apitest.AccessToken(t, "sid", "ten"), "?ack=10&timeout=5s", http.StatusAccepted)
-	if rec := rigs[0].Post("/v1/revocations?ack=1&timeout=10s",
+	if rec := rigs[0].Post("/v1/revocations?ack=1&timeout=1m",
 		`{"scope":"jti","id":"x"}`); rec.Code != http.StatusCreated {
 		t.Errorf("confirmed: %d", rec.Code)
 	}

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
@@ -118,20 +119,22 @@ func TestSignIn(t *testing.T) {
 }
 
 func TestSignInIsLimited(t *testing.T) {
-	r := apitest.New(t)
-	limited := 0
-	for range 20 {
-		if rec := r.Page("POST", "/dashboard/sign-in", "",
-			url.Values{"token": {"guess-guess-guess-guess"}}); rec.Code == http.StatusTooManyRequests {
-			limited++
+	synctest.Test(t, func(t *testing.T) {
+		r := apitest.New(t)
+		limited := 0
+		for range 20 {
+			if rec := r.Page("POST", "/dashboard/sign-in", "",
+				url.Values{"token": {"guess-guess-guess-guess"}}); rec.Code == http.StatusTooManyRequests {
+				limited++
+			}
 		}
-	}
-	if limited < 14 {
-		t.Errorf("of 20 attempts at once, %d were stopped", limited)
-	}
-	if !strings.Contains(r.Log.String(), "admin request refused") {
-		t.Error("guessing does not show in the log")
-	}
+		if limited < 14 {
+			t.Errorf("of 20 attempts at once, %d were stopped", limited)
+		}
+		if !strings.Contains(r.Log.String(), "admin request refused") {
+			t.Error("guessing does not show in the log")
+		}
+	})
 }
 
 // TestAWithdrawnTokenEndsItsSession.

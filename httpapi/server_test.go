@@ -15,12 +15,14 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
+	"rescind/internal/testing/fixtures"
 )
 
 // serve runs a hardened server on a loopback port until the test ends.
 func serve(t *testing.T, r *apitest.Rig, change func(*http.Server)) string {
 	t.Helper()
 	srv := httpapi.NewServer("", r.API.Handler(), slog.New(slog.NewTextHandler(r.Log, nil)))
+	srv.ReadHeaderTimeout, srv.ReadTimeout = time.Hour, time.Hour // A test that is about one of them sets it.
 	if change != nil {
 		change(srv)
 	}
@@ -55,7 +57,7 @@ func talk(t *testing.T, addr, text string) string {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(20 * time.Second))
+	conn.SetDeadline(time.Now().Add(fixtures.Patience))
 	// The server may hang up before it has read everything.
 	io.WriteString(conn, text)
 	answer, _ := io.ReadAll(conn)
@@ -87,7 +89,7 @@ func TestServerClosesSlowClients(t *testing.T) {
 	if got := talk(t, addr, "GET /v1/check HTTP/1.1\r\nHost: x\r\nX-Slow: "); strings.Contains(got, "200") {
 		t.Errorf("unfinished headers got %q", got)
 	}
-	addr = serve(t, r, func(s *http.Server) { s.ReadTimeout = 2 * time.Second }) // it counts from the connection on
+	addr = serve(t, r, func(s *http.Server) { s.ReadTimeout = 50 * time.Millisecond })
 	head := "POST /v1/revocations HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: " +
 		"100\r\nAuthorization: Bearer " + apitest.AdminToken + "\r\n\r\n{"
 	if got := talk(t, addr, head); !strings.HasPrefix(got, "HTTP/1.1 408 ") || !strings.Contains(got, "body-timeout") {
@@ -132,7 +134,7 @@ func TestServerAnswersACheckBeforeItsBody(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(20 * time.Second))
+	conn.SetDeadline(time.Now().Add(fixtures.Patience))
 	fmt.Fprintf(conn,
 		"PUT /v1/check/upload HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000000\r\nAuthorization: Bearer %s\r\n\r\n",
 		apitest.AccessToken(t))

@@ -12,6 +12,7 @@ import (
 
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestAttackBodiesNobodyMaySend asks every endpoint without the right to, and never
@@ -81,7 +82,7 @@ func refusedAtOnce(t *testing.T, addr, head string) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(8 * time.Second)) // ReadTimeout is 15 s
+	conn.SetDeadline(time.Now().Add(fixtures.Patience)) // The server would wait for an hour.
 	if _, err := io.WriteString(conn, head); err != nil {
 		t.Fatal(err)
 	}

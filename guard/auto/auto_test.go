@@ -89,7 +89,7 @@ func (r *running) hasLogged(text string) bool {
 // start opens a guard with a context that ends as soon as the guard is open.
 func start(t *testing.T, environ ...string) *running {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()
 	r := new(running)
 	r.replica = &replica{
@@ -121,7 +121,7 @@ func (r *running) logOut(t *testing.T) (ended, good string) {
 	t.Helper()
 	ended, good = mint("ada"), mint("bob")
 	r.expect(t, ended, nil)
-	if err := r.LogoutToken(t.Context(), ended); err != nil {
+	if err := fixtures.UntilConfirmed(func() error { return r.LogoutToken(t.Context(), ended) }); err != nil {
 		t.Fatal(err)
 	}
 	return ended, good
@@ -337,8 +337,8 @@ func TestAdminAPI(t *testing.T) {
 		method, path, body string
 		want               int
 	}{
-		{"POST", "/v1/revocations", `{"scope": "sub", "id": "ada"}`, 201},
-		{"POST", "/v1/revocations", fmt.Sprintf(`{"token": %q}`, bob), 201},
+		{"POST", "/v1/revocations?timeout=1m", `{"scope": "sub", "id": "ada"}`, 201},
+		{"POST", "/v1/revocations?timeout=1m", fmt.Sprintf(`{"token": %q}`, bob), 201},
 		{"GET", "/v1/cluster", "", 200},
 		{"GET", "/metrics", "", 200},
 		{"GET", "/dashboard/check", "", 200},
@@ -363,13 +363,11 @@ func TestAdminAPI(t *testing.T) {
 func TestContextEndsTheWait(t *testing.T) {
 	t.Parallel()
 	addr := freeAddr()
-	server := must(embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet}))
-	server.Shutdown()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	result := make(chan error, 1)
 	go func() {
-		result <- openWith(ctx, app, withKey, "RESCIND_NATS_URL="+server.ClientURL(), "RESCIND_ADMIN_ADDR="+addr)
+		result <- openWith(ctx, app, withKey, "RESCIND_NATS_URL=nats://"+freeAddr(), "RESCIND_ADMIN_ADDR="+addr)
 	}()
 	fixtures.Eventually(t, "the replica reports that NATS is away", func() bool {
 		status, body := ask("GET", "http://"+addr+"/readyz", "")

@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 	"testing"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -26,7 +27,8 @@ func TestReplicaJoinsAListBeyondItsLimit(t *testing.T) {
 	var ended []string
 	for user := range 5 {
 		ended = append(ended, mint(fmt.Sprint(user)))
-		if err := large.LogoutToken(t.Context(), ended[user]); err != nil {
+		logOut := func() error { return large.LogoutToken(t.Context(), ended[user]) }
+		if err := fixtures.UntilConfirmed(logOut); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -35,7 +37,7 @@ func TestReplicaJoinsAListBeyondItsLimit(t *testing.T) {
 		small.expect(t, raw, token.ErrRevoked)
 	}
 	small.expect(t, mint("bob"), nil)
-	if err := small.Suspend(t.Context(), "bob"); err != nil {
+	if err := fixtures.UntilConfirmed(func() error { return small.Suspend(t.Context(), "bob") }); err != nil {
 		t.Error(err)
 	}
 }

@@ -80,7 +80,7 @@ func TestCountersSurviveATotalRestart(t *testing.T) {
 // A 503 for a token that is retired would make the client retry, and a late retry ends the session.
 func TestRotateSucceedsWhileJetStreamIsDown(t *testing.T) {
 	t.Parallel()
-	server := must(embedded.Start(embedded.Config{Listen: "127.0.0.1:0", StoreDir: t.TempDir(), Logger: quiet}))
+	server := must(embedded.Start(embedded.Config{Listen: freeAddr(), StoreDir: t.TempDir(), Logger: quiet}))
 	defer server.Shutdown()
 	r := start(t, withKey, "RESCIND_NATS_URL="+server.ClientURL(), "RESCIND_STORE_KIND=jetstream",
 		"RESCIND_CLUSTER_JOIN_TIMEOUT=100ms", "RESCIND_CHECKS_ON_STALE=serve")

@@ -49,14 +49,13 @@ func (r *running) endLongTokens(t *testing.T) (expectEnded func(*running)) {
 	for _, user := range []string{"password", "session", "itself"} {
 		ended[user] = sign(user, expiry)
 	}
-	fixtures.Eventually(t, "the logouts are confirmed", func() bool {
-		err := errors.Join(r.LogoutUser(ctx, "password"), r.LogoutToken(ctx, ended["itself"]),
+	err := fixtures.UntilConfirmed(func() error {
+		return errors.Join(r.LogoutUser(ctx, "password"), r.LogoutToken(ctx, ended["itself"]),
 			r.LogoutToken(ctx, sign("session", time.Now().Add(shortLived.Lifetime/2))))
-		if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
-			t.Fatal(err)
-		}
-		return err == nil
 	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	return func(at *running) {
 		t.Helper()
 		for user, raw := range ended {

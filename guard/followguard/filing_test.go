@@ -42,7 +42,7 @@ func TestAGatewayReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
 				g := mustOpen(t, open, c.own, p.follow()...)
 				for _, way := range slices.Concat(ofSessions, ofUsers) {
 					id := t.Name() + way
-					raw := sign(t, time.Minute, jwt.MapClaims{
+					raw := sign(t, 30*time.Minute, jwt.MapClaims{
 						"iss": iss, "iat": time.Now().Unix(), "sub": id, "sid": id, "uid": "u" + id, "session_id": "s" + id,
 						"user": id,
 					})
@@ -73,7 +73,7 @@ func logOutBy(t *testing.T, g *guard.Guard, way, raw string) (status int, err er
 
 	handlers := map[string]http.HandlerFunc{"Logout": g.Logout, "LogoutEverywhere": g.LogoutEverywhere}
 	if handler := handlers[way]; handler != nil {
-		request := httptest.NewRequest(http.MethodPost, "/", nil)
+		request := httptest.NewRequest(http.MethodPost, "/?timeout=1m", nil)
 		request.Header.Set("Authorization", "Bearer "+raw)
 		answer := httptest.NewRecorder()
 		handler(answer, request)

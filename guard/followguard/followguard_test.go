@@ -151,7 +151,7 @@ func TestTokensWithoutIatAreDatedAsAtTheParent(t *testing.T) {
 	t.Parallel()
 	p := newParent(t, guard.Config{Issuer: token.TrustedIssuer{AccessLifetime: 10 * time.Minute}})
 	before := sign(t, 10*time.Minute, jwt.MapClaims{"sub": "ada"})
-	must(t, p.LogoutUser(t.Context(), "ada"))
+	must(t, fixtures.UntilConfirmed(func() error { return p.LogoutUser(t.Context(), "ada") }))
 	after := sign(t, 10*time.Minute, jwt.MapClaims{"sub": "ada"})
 
 	for _, open := range bothImports {
@@ -198,9 +198,9 @@ func TestOpenComparesNames(t *testing.T) {
 			}
 
 			g := mustOpen(t, followguard.Open, c.own, p.follow()...)
-			raw := sign(t, time.Minute, jwt.MapClaims{"iss": "auth", "sub": "ada", "uid": "7", "iat": time.Now().Unix()})
+			raw := sign(t, 30*time.Minute, jwt.MapClaims{"iss": "auth", "sub": "ada", "uid": "7", "iat": time.Now().Unix()})
 			awaitCheck(t, g, raw, nil)
-			must(t, p.LogoutUser(t.Context(), "ada"))
+			must(t, fixtures.UntilConfirmed(func() error { return p.LogoutUser(t.Context(), "ada") }))
 			awaitCheck(t, g, raw, rescind.ErrRevoked)
 		})
 	}

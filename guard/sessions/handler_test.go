@@ -54,20 +54,22 @@ func form(tokens sessions.Tokens) string   { return "refresh_token=" + tokens.Re
 const crossSite = "Sec-Fetch-Site: cross-site"
 
 func TestRefreshRoute(t *testing.T) {
-	a := newApp(t, sessions.Config{})
-	tokens := a.login("ada")
+	inVirtualTime(t, func(t *testing.T) {
+		a := newApp(t, sessions.Config{})
+		tokens := a.login("ada")
 
-	a.request("POST /refresh", "grant_type=refresh_token&"+form(tokens)).decode(&tokens)
-	var fields map[string]any
-	a.request("POST /refresh", `{"refresh_token": "`+tokens.RefreshToken+`"}`).decode(&fields)
-	if fields["token_type"] != "Bearer" || fields["expires_in"] != 900.0 || fields["refresh_token"] == nil {
-		t.Errorf("got the answer %v", fields)
-	}
-	a.wantLive(tokens)
+		a.request("POST /refresh", "grant_type=refresh_token&"+form(tokens)).decode(&tokens)
+		var fields map[string]any
+		a.request("POST /refresh", `{"refresh_token": "`+tokens.RefreshToken+`"}`).decode(&fields)
+		if fields["token_type"] != "Bearer" || fields["expires_in"] != 900.0 || fields["refresh_token"] == nil {
+			t.Errorf("got the answer %v", fields)
+		}
+		a.wantLive(tokens)
 
-	a.request("POST /refresh", "").wantStatus(http.StatusUnauthorized)
-	a.request("POST /refresh", `{"refresh_token": 1`).wantStatus(http.StatusBadRequest)
-	a.request("GET /refresh", "").wantStatus(http.StatusMethodNotAllowed)
+		a.request("POST /refresh", "").wantStatus(http.StatusUnauthorized)
+		a.request("POST /refresh", `{"refresh_token": 1`).wantStatus(http.StatusBadRequest)
+		a.request("GET /refresh", "").wantStatus(http.StatusMethodNotAllowed)
+	})
 }
 
 func TestDeviceRoutes(t *testing.T) {

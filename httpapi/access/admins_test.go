@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"rescind"
 	"rescind/httpapi"
@@ -57,29 +58,31 @@ func TestNamedAdmins(t *testing.T) {
 }
 
 func TestRateLimits(t *testing.T) {
-	r := apitest.New(t, func(c *httpapi.Config) { c.AdminRate, c.ClientRate = 1, 1 })
-	if err := r.API.SetAdmins([]httpapi.Admin{{Name: "alice",
-		SHA256: apitest.Digest("token-of-alice-0123456789")}}); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 {
-		apitest.WantStatus(t, r.Do("GET", "/v1/cluster", apitest.AdminToken, "", ""), http.StatusOK)
-		apitest.WantStatus(t, r.Do("DELETE", "/v1/session", apitest.AccessToken(t), "", ""), http.StatusOK)
-		r.Node.Forget()
-	}
-	rec := r.Do("GET", "/v1/cluster", apitest.AdminToken, "", "")
-	if rec.Header().Get("Retry-After") == "" {
-		t.Error("no Retry-After")
-	}
-	apitest.WantProblem(t, rec, problem.TooMany, "")
-	apitest.WantStatus(t, r.Do("GET", "/v1/cluster", "token-of-alice-0123456789", "", ""),
-		http.StatusOK) // has a rate of her own
-	apitest.WantProblem(t, r.Form("/oauth2/revoke", "", "token="+apitest.AccessToken(t)), problem.TooMany, "")
-	apitest.WantStatus(t, r.Do("GET", "/v1/check", apitest.AccessToken(t), "", ""), http.StatusOK) // checks cost nothing
-	other := apitest.NewRequest(t, "POST", "/oauth2/revoke", "token="+apitest.AccessToken(t),
-		"application/x-www-form-urlencoded")
-	other.RemoteAddr = "198.51.100.1:1"
-	apitest.WantStatus(t, r.Send(other), http.StatusOK)
+	synctest.Test(t, func(t *testing.T) {
+		r := apitest.New(t, func(c *httpapi.Config) { c.AdminRate, c.ClientRate = 1, 1 })
+		if err := r.API.SetAdmins([]httpapi.Admin{{Name: "alice",
+			SHA256: apitest.Digest("token-of-alice-0123456789")}}); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			apitest.WantStatus(t, r.Do("GET", "/v1/cluster", apitest.AdminToken, "", ""), http.StatusOK)
+			apitest.WantStatus(t, r.Do("DELETE", "/v1/session", apitest.AccessToken(t), "", ""), http.StatusOK)
+			r.Node.Forget()
+		}
+		rec := r.Do("GET", "/v1/cluster", apitest.AdminToken, "", "")
+		if rec.Header().Get("Retry-After") == "" {
+			t.Error("no Retry-After")
+		}
+		apitest.WantProblem(t, rec, problem.TooMany, "")
+		apitest.WantStatus(t, r.Do("GET", "/v1/cluster", "token-of-alice-0123456789", "", ""),
+			http.StatusOK) // has a rate of her own
+		apitest.WantProblem(t, r.Form("/oauth2/revoke", "", "token="+apitest.AccessToken(t)), problem.TooMany, "")
+		apitest.WantStatus(t, r.Do("GET", "/v1/check", apitest.AccessToken(t), "", ""), http.StatusOK) // checks cost nothing
+		other := apitest.NewRequest(t, "POST", "/oauth2/revoke", "token="+apitest.AccessToken(t),
+			"application/x-www-form-urlencoded")
+		other.RemoteAddr = "198.51.100.1:1"
+		apitest.WantStatus(t, r.Send(other), http.StatusOK)
+	})
 }
 
 func TestAdminsByScope(t *testing.T) {

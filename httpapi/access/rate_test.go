@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"rescind/cluster"
 	"rescind/filter"
@@ -15,53 +16,55 @@ import (
 
 // The used share of a limit is measured by count or by bytes, whichever is greater.
 func TestUsedRatio(t *testing.T) {
-	r := apitest.New(t, func(c *httpapi.Config) { c.AdminRate = 1 })
-	for _, c := range []struct {
-		total, max, bytes, maxBytes int
-		want                        []string
-	}{
-		{40, 100, 10, 0, []string{"rescind_revocations_used_ratio 0.4\n"}},
-		{40, 100, 80, 100, []string{"rescind_revocations_used_ratio 0.8\n", "rescind_revocations_bytes_limit 100\n"}},
-		{90, 100, 80, 100, []string{"rescind_revocations_used_ratio 0.9\n"}},
-	} {
-		r.Node.State = cluster.Status{Total: c.total, Max: c.max, MaxBytes: c.maxBytes,
-			Filter: filter.Stats{Bytes: c.bytes}}
-		page := r.Do("GET", "/metrics", "", "", "").Body.String()
-		for _, want := range c.want {
-			if !strings.Contains(page, want) {
-				t.Errorf("%+v: the metrics lack %s", c, want)
+	synctest.Test(t, func(t *testing.T) {
+		r := apitest.New(t, func(c *httpapi.Config) { c.AdminRate = 1 })
+		for _, c := range []struct {
+			total, max, bytes, maxBytes int
+			want                        []string
+		}{
+			{40, 100, 10, 0, []string{"rescind_revocations_used_ratio 0.4\n"}},
+			{40, 100, 80, 100, []string{"rescind_revocations_used_ratio 0.8\n", "rescind_revocations_bytes_limit 100\n"}},
+			{90, 100, 80, 100, []string{"rescind_revocations_used_ratio 0.9\n"}},
+		} {
+			r.Node.State = cluster.Status{Total: c.total, Max: c.max, MaxBytes: c.maxBytes,
+				Filter: filter.Stats{Bytes: c.bytes}}
+			page := r.Do("GET", "/metrics", "", "", "").Body.String()
+			for _, want := range c.want {
+				if !strings.Contains(page, want) {
+					t.Errorf("%+v: the metrics lack %s", c, want)
+				}
+			}
+			if strings.Contains(page, "rescind_revocations_bytes_limit ") != (c.maxBytes > 0) {
+				t.Errorf("%+v: a limit of bytes", c)
 			}
 		}
-		if strings.Contains(page, "rescind_revocations_bytes_limit ") != (c.maxBytes > 0) {
-			t.Errorf("%+v: a limit of bytes", c)
+		r.Node.State = cluster.Status{Total: 6, Max: 1000, Store: cluster.StoreStats{SharedBytes: 950, SharedLimit: 1000}}
+		full := r.Do("GET", "/metrics", "", "", "").Body.String()
+		for _, want := range []string{
+			"rescind_revocations_used_ratio 0.95\n", "rescind_store_stream_bytes 950\n",
+			"rescind_store_stream_limit_bytes 1000\n",
+		} {
+			if !strings.Contains(full, want) {
+				t.Errorf("of a stream that is nearly full the metrics lack %s", want)
+			}
 		}
-	}
-	r.Node.State = cluster.Status{Total: 6, Max: 1000, Store: cluster.StoreStats{SharedBytes: 950, SharedLimit: 1000}}
-	full := r.Do("GET", "/metrics", "", "", "").Body.String()
-	for _, want := range []string{
-		"rescind_revocations_used_ratio 0.95\n", "rescind_store_stream_bytes 950\n",
-		"rescind_store_stream_limit_bytes 1000\n",
-	} {
-		if !strings.Contains(full, want) {
-			t.Errorf("of a stream that is nearly full the metrics lack %s", want)
+		for range 5 {
+			r.Do("GET", "/v1/cluster", apitest.AdminToken, "", "")
 		}
-	}
-	for range 5 {
-		r.Do("GET", "/v1/cluster", apitest.AdminToken, "", "")
-	}
-	page := r.Do("GET", "/metrics", "", "", "").Body.String()
-	for limit, want := range map[string]int{"admin": 3, "client": 0, "secret": 0} {
-		if line := fmt.Sprintf("rescind_rate_limited_total{limit=%q} %d\n", limit, want); !strings.Contains(page, line) {
-			t.Errorf("the metrics lack %s", line)
+		page := r.Do("GET", "/metrics", "", "", "").Body.String()
+		for limit, want := range map[string]int{"admin": 3, "client": 0, "secret": 0} {
+			if line := fmt.Sprintf("rescind_rate_limited_total{limit=%q} %d\n", limit, want); !strings.Contains(page, line) {
+				t.Errorf("the metrics lack %s", line)
+			}
 		}
-	}
+	})
 }
 
 // By default, only callers that present nothing but tokens are rate-limited. Checks, administrators and authenticated
 // clients are not, nor are callers that may share an address.
 func TestAnonymousRate(t *testing.T) {
 	r := apitest.New(t, func(c *httpapi.Config) {
-		c.AnonymousRate = 1
+		c.AnonymousRate = 0.001 // one request, and the next after 1,000 s
 		c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("198.51.100.77/32")}
 		c.Clients = []httpapi.Client{{ID: "backend", SecretHash: apitest.SecretHash(t, "secret")}, {ID: "spa"}}
 	})

@@ -13,13 +13,14 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi/internal/apitest"
 	"rescind/internal/recordfmt"
+	"rescind/internal/testing/fixtures"
 )
 
 func TestEvents(t *testing.T) {
 	r := apitest.New(t)
 	server := httptest.NewServer(r.API.Handler())
 	defer server.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, "GET", server.URL+"/v1/events", nil)
 	if err != nil {

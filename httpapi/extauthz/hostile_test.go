@@ -101,9 +101,9 @@ func (s *stranger) begin(method string, more ...hpack.HeaderField) (stream uint3
 }
 
 // ended reads until the server ends the stream.
-func (s *stranger) ended(t *testing.T, stream uint32, within time.Duration) {
+func (s *stranger) ended(t *testing.T, stream uint32) {
 	t.Helper()
-	s.conn.SetReadDeadline(time.Now().Add(within))
+	s.conn.SetReadDeadline(time.Now().Add(fixtures.Patience))
 	for {
 		f, err := s.framer.ReadFrame()
 		if err != nil {
@@ -175,7 +175,7 @@ func TestAttackCallsWithoutMessage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.ended(t, stream, 5*time.Second)
+		s.ended(t, stream)
 	}
 }
 
@@ -188,7 +188,7 @@ func TestAttackCallsOfOneConnection(t *testing.T) {
 	for range maxStreams + 1 {
 		last, _, _ = s.begin(checkMethod)
 	}
-	s.ended(t, last, 10*time.Second)
+	s.ended(t, last)
 	fixtures.Eventually(t, "the calls wait", func() bool { return limiter.Stats().Used == maxStreams })
 	s.conn.Close()
 	fixtures.Eventually(t, "the calls end", func() bool { return limiter.Stats().Used == 0 })
@@ -222,7 +222,7 @@ func TestAttackRefusedCallsWithADeadline(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.ended(t, stream, 30*time.Second)
+			s.ended(t, stream)
 		}
 		if each := (heap() - before) / refused; each > 100 {
 			t.Errorf("each call that was refused (%s) has left %d bytes", why, each)
@@ -235,7 +235,7 @@ func TestAttackRefusedCallsWithADeadline(t *testing.T) {
 
 // TestAttackAbsurdCalls: what is kept of a call's headers is small whatever they are.
 func TestAttackAbsurdCalls(t *testing.T) {
-	server := newGRPCServer(readyAPI{}, NewCallLimiter(100, nil), time.Minute, nil)
+	server := newGRPCServer(readyAPI{}, NewCallLimiter(100, nil), time.Hour, nil)
 	addr := listen(t, server.Serve, server.Stop)
 	many := make([]hpack.HeaderField, 100)
 	for i := range many {
@@ -263,7 +263,7 @@ func TestAttackAbsurdCalls(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.ended(t, stream, 5*time.Second)
+			s.ended(t, stream)
 		})
 	}
 }
@@ -290,7 +290,7 @@ func TestAttackClientThatTakesNoAnswers(t *testing.T) {
 	serving.Go(func() { server.Serve(pacedListener{l, 2 * time.Second}) })
 	conn, theirs := net.Pipe()
 	l <- theirs
-	conn.SetDeadline(time.Now().Add(30 * time.Second))
+	conn.SetDeadline(time.Now().Add(fixtures.Patience))
 	must(conn.Read(make([]byte, 1<<10))) // the server's settings
 	s := newStranger(t, conn)
 	must(conn.Read(make([]byte, 1))) // its next write is under way, and stays so

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -178,66 +179,68 @@ func TestClientSecretsAreRemembered(t *testing.T) {
 // Guessing is bounded for each network, at both endpoints together, and keeps nobody
 // out whose secret was right before; a change of the clients forgets neither.
 func TestGuessingSecretsIsBounded(t *testing.T) {
-	var list []httpapi.Client
-	r := apitest.New(t, apitest.WithClients(t), func(c *httpapi.Config) { list = c.Clients })
-	const (
-		server   = "https://rs.example/a b"
-		tryBurst = 20
-	)
-	introspect := func(id, secret, from string) int {
-		req := apitest.NewRequest(t, "POST", "/oauth2/introspect", "token=x", "application/x-www-form-urlencoded")
-		req.Header.Set("Authorization", apitest.BasicAuth(id, secret))
-		req.RemoteAddr = from
-		return r.Send(req).Code
-	}
-	const here, there = "192.0.2.7:1", "192.0.2.8:1"
-	if got := introspect(server, apitest.GuestSecret, here); got != http.StatusOK {
-		t.Fatal(got)
-	}
-	refused := 0
-	for refused < tryBurst+10 {
-		switch got := introspect(server, "guess", here); got {
-		case http.StatusUnauthorized:
-			if refused++; refused > tryBurst+5 {
-				t.Fatal("guessing is not bounded")
+	synctest.Test(t, func(t *testing.T) {
+		var list []httpapi.Client
+		r := apitest.New(t, apitest.WithClients(t), func(c *httpapi.Config) { list = c.Clients })
+		const (
+			server   = "https://rs.example/a b"
+			tryBurst = 20
+		)
+		introspect := func(id, secret, from string) int {
+			req := apitest.NewRequest(t, "POST", "/oauth2/introspect", "token=x", "application/x-www-form-urlencoded")
+			req.Header.Set("Authorization", apitest.BasicAuth(id, secret))
+			req.RemoteAddr = from
+			return r.Send(req).Code
+		}
+		const here, there = "192.0.2.7:1", "192.0.2.8:1"
+		if got := introspect(server, apitest.GuestSecret, here); got != http.StatusOK {
+			t.Fatal(got)
+		}
+		refused := 0
+		for refused < tryBurst+10 {
+			switch got := introspect(server, "guess", here); got {
+			case http.StatusUnauthorized:
+				if refused++; refused > tryBurst+5 {
+					t.Fatal("guessing is not bounded")
+				}
+				continue
+			case http.StatusTooManyRequests:
+			default:
+				t.Fatalf("a guess is answered by %d", got)
 			}
-			continue
-		case http.StatusTooManyRequests:
-		default:
-			t.Fatalf("a guess is answered by %d", got)
+			break
 		}
-		break
-	}
-	for _, c := range []struct { // in this order: the third is remembered from then on
-		name, id, secret, from string
-		want                   int
-	}{
-		{"remembered", server, apitest.GuestSecret, here, 200},
-		{"not remembered", "app", apitest.AppSecret, here, 429},
-		{"from elsewhere", "app", apitest.AppSecret, there, 403}, // may not introspect
-		{"nobody", "nobody", "guess", here, 429},
-		{"nobody elsewhere", "nobody", "guess", there, 401},
-	} {
-		if got := introspect(c.id, c.secret, c.from); got != c.want {
-			t.Errorf("%s: %d, want %d", c.name, got, c.want)
+		for _, c := range []struct { // in this order: the third is remembered from then on
+			name, id, secret, from string
+			want                   int
+		}{
+			{"remembered", server, apitest.GuestSecret, here, 200},
+			{"not remembered", "app", apitest.AppSecret, here, 429},
+			{"from elsewhere", "app", apitest.AppSecret, there, 403}, // may not introspect
+			{"nobody", "nobody", "guess", here, 429},
+			{"nobody elsewhere", "nobody", "guess", there, 401},
+		} {
+			if got := introspect(c.id, c.secret, c.from); got != c.want {
+				t.Errorf("%s: %d, want %d", c.name, got, c.want)
+			}
 		}
-	}
-	if err := r.API.SetClients(append(list, httpapi.Client{ID: "more"})); err != nil {
-		t.Fatal(err)
-	}
-	if got := introspect(server, apitest.GuestSecret, here); got != http.StatusOK {
-		t.Errorf("after a change of others: %d", got)
-	}
-	if got := introspect(server, "guess", here); got != http.StatusTooManyRequests {
-		t.Errorf("a guess after a change: %d", got)
-	}
-	if err := r.API.SetClients([]httpapi.Client{{ID: server, SecretHash: apitest.SecretHash(t, "another"),
-		Introspect: true}}); err != nil {
-		t.Fatal(err)
-	}
-	if got := introspect(server, apitest.GuestSecret, there); got != http.StatusUnauthorized {
-		t.Errorf("the old secret after a change of it: %d", got)
-	}
+		if err := r.API.SetClients(append(list, httpapi.Client{ID: "more"})); err != nil {
+			t.Fatal(err)
+		}
+		if got := introspect(server, apitest.GuestSecret, here); got != http.StatusOK {
+			t.Errorf("after a change of others: %d", got)
+		}
+		if got := introspect(server, "guess", here); got != http.StatusTooManyRequests {
+			t.Errorf("a guess after a change: %d", got)
+		}
+		if err := r.API.SetClients([]httpapi.Client{{ID: server, SecretHash: apitest.SecretHash(t, "another"),
+			Introspect: true}}); err != nil {
+			t.Fatal(err)
+		}
+		if got := introspect(server, apitest.GuestSecret, there); got != http.StatusUnauthorized {
+			t.Errorf("the old secret after a change of it: %d", got)
+		}
+	})
 }
 
 func TestClientsThatCannotBe(t *testing.T) {

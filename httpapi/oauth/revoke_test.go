@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
@@ -107,13 +108,15 @@ func TestOAuthRevokeIsSilentAboutTokensItCannotRevoke(t *testing.T) {
 
 // A verifier elsewhere may still accept a token that has just expired here.
 func TestOAuthRevokeTakesATokenWithinTheLeeway(t *testing.T) {
-	r := apitest.New(t)
-	apitest.WantStatus(t, r.Form("/oauth2/revoke", "", "token="+
-		apitest.AccessToken(t, "exp", time.Now().Add(-20*time.Second).Unix())),
-		http.StatusOK)
-	if len(r.Node.Calls()) != 1 {
-		t.Error("nothing was revoked")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := apitest.New(t)
+		apitest.WantStatus(t, r.Form("/oauth2/revoke", "", "token="+
+			apitest.AccessToken(t, "exp", time.Now().Add(-20*time.Second).Unix())),
+			http.StatusOK)
+		if len(r.Node.Calls()) != 1 {
+			t.Error("nothing was revoked")
+		}
+	})
 }
 
 // A 200 would promise that the token never works; it would in an hour.

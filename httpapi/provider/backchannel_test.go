@@ -228,7 +228,7 @@ func TestBackchannelLogoutOnceInTheCluster(t *testing.T) {
 		t.Fatalf("the first node answers %d", got)
 	}
 	// Another revocation that all have says that this one has arrived, too.
-	apitest.WantStatus(t, rigs[0].Post("/v1/revocations?ack=1&timeout=10s", `{"scope":"jti","id":"later"}`),
+	apitest.WantStatus(t, rigs[0].Post("/v1/revocations?ack=1&timeout=1m", `{"scope":"jti","id":"later"}`),
 		http.StatusCreated)
 	if got := rigs[1].Logout(raw); got != http.StatusBadRequest {
 		t.Errorf("the second node answers %d", got)

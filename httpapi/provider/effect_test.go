@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind/httpapi"
@@ -15,7 +16,6 @@ import (
 
 func providerRig(t *testing.T) *apitest.Rig {
 	return apitest.New(t, func(c *httpapi.Config) {
-		c.AckTimeout = 5 * time.Millisecond
 		c.Providers = map[string]provider.Settings{
 			apitest.Issuer: {EventAudience: []string{apitest.EventAudience}, LogoutAudience: []string{apitest.RelyingParty}},
 		}
@@ -46,14 +46,16 @@ func TestProviderCanRetryUntilItsLogoutIsConfirmed(t *testing.T) {
 	t.Parallel()
 	for name, m := range providerMessages {
 		t.Run(name, func(t *testing.T) {
-			r, issued := providerRig(t), time.Now()
-			r.Node.Hang = true
-			for range 2 {
-				apitest.WantStatus(t, m.send(r, issued), http.StatusServiceUnavailable)
-			}
-			r.WantCheck(apitest.AccessToken(t, "sid", "another"), http.StatusUnauthorized)
-			r.Node.Hang = false
-			apitest.WantStatus(t, m.send(r, issued), m.success)
+			synctest.Test(t, func(t *testing.T) {
+				r, issued := providerRig(t), time.Now()
+				r.Node.Hang = true
+				for range 2 {
+					apitest.WantStatus(t, m.send(r, issued), http.StatusServiceUnavailable)
+				}
+				r.WantCheck(apitest.AccessToken(t, "sid", "another"), http.StatusUnauthorized)
+				r.Node.Hang = false
+				apitest.WantStatus(t, m.send(r, issued), m.success)
+			})
 		})
 	}
 }
@@ -61,11 +63,13 @@ func TestProviderCanRetryUntilItsLogoutIsConfirmed(t *testing.T) {
 func TestProviderLogsOutByItsOwnClock(t *testing.T) {
 	for name, m := range providerMessages {
 		t.Run(name, func(t *testing.T) {
-			r, issued := providerRig(t), time.Now().Add(20*time.Second)
-			apitest.WantStatus(t, m.send(r, issued), m.success)
-			r.WantCheck(apitest.AccessToken(t, "sid", "older", "iat", issued.Unix()), http.StatusUnauthorized)
-			r.WantCheck(apitest.AccessToken(t, "sid", "newer", "iat", issued.Unix()+2), http.StatusOK)
-			apitest.WantStatus(t, m.send(providerRig(t), issued.Add(38*time.Second)), http.StatusServiceUnavailable)
+			synctest.Test(t, func(t *testing.T) {
+				r, issued := providerRig(t), time.Now().Add(20*time.Second)
+				apitest.WantStatus(t, m.send(r, issued), m.success)
+				r.WantCheck(apitest.AccessToken(t, "sid", "older", "iat", issued.Unix()), http.StatusUnauthorized)
+				r.WantCheck(apitest.AccessToken(t, "sid", "newer", "iat", issued.Unix()+2), http.StatusOK)
+				apitest.WantStatus(t, m.send(providerRig(t), issued.Add(38*time.Second)), http.StatusServiceUnavailable)
+			})
 		})
 	}
 }
@@ -74,9 +78,11 @@ func TestProviderLogsOutAfterAllItsUsersWereLoggedOut(t *testing.T) {
 	t.Parallel()
 	for name, m := range providerMessages {
 		t.Run(name, func(t *testing.T) {
-			r := providerRig(t)
-			apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"iss"}`), http.StatusCreated)
-			apitest.WantStatus(t, m.send(r, time.Now()), m.success)
+			synctest.Test(t, func(t *testing.T) {
+				r := providerRig(t)
+				apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"iss"}`), http.StatusCreated)
+				apitest.WantStatus(t, m.send(r, time.Now()), m.success)
+			})
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -195,19 +196,21 @@ func TestSecurityEventsAreValidated(t *testing.T) {
 // An event from a transmitter whose clock is ahead by the allowed skew applies immediately, and ends the tokens that
 // the transmitter had issued by then.
 func TestSecurityEventsOfAFastClock(t *testing.T) {
-	for _, ahead := range []time.Duration{2 * time.Second, 15 * time.Second, 30 * time.Second} {
-		r := eventRig(t)
-		before := time.Now()
-		apitest.WantStatus(t, r.Pushed(apitest.Event(apitest.AccountDisabled, apitest.BySub, "iat",
-			before.Add(ahead).Unix())), http.StatusAccepted)
-		calls := r.Node.Calls()
-		if len(calls) != 1 {
-			t.Fatalf("%v ahead: revoked %+v", ahead, calls)
+	synctest.Test(t, func(t *testing.T) {
+		for _, ahead := range []time.Duration{2 * time.Second, 15 * time.Second, 30 * time.Second} {
+			r := eventRig(t)
+			before := time.Now()
+			apitest.WantStatus(t, r.Pushed(apitest.Event(apitest.AccountDisabled, apitest.BySub, "iat",
+				before.Add(ahead).Unix())), http.StatusAccepted)
+			calls := r.Node.Calls()
+			if len(calls) != 1 {
+				t.Fatalf("%v ahead: revoked %+v", ahead, calls)
+			}
+			if at := calls[0].Rev.IssuedBefore; at.Unix() != before.Add(ahead).Unix() {
+				t.Errorf("%v ahead: revokes up to %v; it is %v", ahead, at, before)
+			}
 		}
-		if at := calls[0].Rev.IssuedBefore; at.Unix() != before.Add(ahead).Unix() {
-			t.Errorf("%v ahead: revokes up to %v; it is %v", ahead, at, before)
-		}
-	}
+	})
 }
 
 func TestSecurityEventsThatCannotBeKept(t *testing.T) {

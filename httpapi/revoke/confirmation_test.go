@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
@@ -37,25 +38,26 @@ func TestMutationsSendTheVersion(t *testing.T) {
 }
 
 func TestAckAndTimeout(t *testing.T) {
-	for query, want := range map[string]apitest.Call{
-		"":                           {Ack: rescind.AckDefault, Timeout: 2 * time.Second},
-		"?ack=local":                 {Ack: rescind.AckLocal, Timeout: logout.LocalWait},
-		"?ack=all":                   {Ack: rescind.AckAll, Timeout: 2 * time.Second},
-		"?ack=majority&timeout=1.5":  {Ack: rescind.AckMajority, Timeout: 1500 * time.Millisecond},
-		"?ack=2&timeout=2250ms":      {Ack: 2, Timeout: 2250 * time.Millisecond},
-		"?timeout=60":                {Ack: rescind.AckDefault, Timeout: time.Minute},
-		"?timeout=1m":                {Ack: rescind.AckDefault, Timeout: time.Minute},
-		"?ack=local&timeout=3s":      {Ack: rescind.AckLocal, Timeout: 3 * time.Second},
-		"?%61ck=all&timeout=%31%30s": {Ack: rescind.AckAll, Timeout: 10 * time.Second},
-	} {
-		r := apitest.New(t)
-		apitest.WantStatus(t, r.Do("DELETE", "/v1/session"+query, apitest.AccessToken(t), "", ""), http.StatusOK)
-		calls := r.Node.Calls()
-		if len(calls) != 1 || calls[0].Ack != want.Ack || calls[0].Timeout > want.Timeout ||
-			calls[0].Timeout < want.Timeout-time.Second {
-			t.Errorf("%q: %+v, want %+v", query, calls, want)
+	synctest.Test(t, func(t *testing.T) {
+		for query, want := range map[string]apitest.Call{
+			"":                           {Ack: rescind.AckDefault, Timeout: 2 * time.Second},
+			"?ack=local":                 {Ack: rescind.AckLocal, Timeout: logout.LocalWait},
+			"?ack=all":                   {Ack: rescind.AckAll, Timeout: 2 * time.Second},
+			"?ack=majority&timeout=1.5":  {Ack: rescind.AckMajority, Timeout: 1500 * time.Millisecond},
+			"?ack=2&timeout=2250ms":      {Ack: 2, Timeout: 2250 * time.Millisecond},
+			"?timeout=60":                {Ack: rescind.AckDefault, Timeout: time.Minute},
+			"?timeout=1m":                {Ack: rescind.AckDefault, Timeout: time.Minute},
+			"?ack=local&timeout=3s":      {Ack: rescind.AckLocal, Timeout: 3 * time.Second},
+			"?%61ck=all&timeout=%31%30s": {Ack: rescind.AckAll, Timeout: 10 * time.Second},
+		} {
+			r := apitest.New(t)
+			apitest.WantStatus(t, r.Do("DELETE", "/v1/session"+query, apitest.AccessToken(t), "", ""), http.StatusOK)
+			calls := r.Node.Calls()
+			if len(calls) != 1 || calls[0].Ack != want.Ack || calls[0].Timeout != want.Timeout {
+				t.Errorf("%q: %+v, want %+v", query, calls, want)
+			}
 		}
-	}
+	})
 }
 
 func TestBadAckAndTimeout(t *testing.T) {

@@ -135,32 +135,34 @@ func passwordChanged(t *testing.T, r *apitest.Rig) {
 
 // A link for one purpose serves no other, and the attempt does not consume it.
 func TestOneTimeTokenHasAPurpose(t *testing.T) {
-	r := apitest.NewIssuingRig(t, issuer.AnyNumber)
-	rec := json(r,
-		"/v1/one-time-tokens",
-		"Bearer "+apitest.AdminToken,
-		`{"sub":"alice","purpose":"password-reset","lifetime":"5m","claims":{"mail":"a@example.org"}}`,
-	)
-	apitest.WantStatus(t, rec, http.StatusOK)
-	link := apitest.Decode[sessions.OneTimeToken](t, rec.Body)
-	if link.ExpiresIn != 300 {
-		t.Errorf("%d s", link.ExpiresIn)
-	}
-	use := func(purpose string) *httptest.ResponseRecorder {
-		return json(r, "/v1/tokens/consume", "Bearer "+link.Token, `{"mode":"available"`+purpose+`}`)
-	}
-	apitest.WantProblem(t, use(""), problem.OtherClaim, "purpose")
-	apitest.WantProblem(t, use(`,"purpose":"download"`), problem.OtherClaim, "purpose")
-	first := use(`,"purpose":"password-reset"`)
-	apitest.WantStatus(t, first, http.StatusOK)
-	if used := apitest.Decode[struct {
-		Claims struct {
-			Mail string `json:"mail"`
-		} `json:"claims"`
-	}](t, first.Body); used.Claims.Mail != "a@example.org" {
-		t.Errorf("%+v", used)
-	}
-	apitest.WantProblem(t, use(`,"purpose":"password-reset"`), problem.Consumed, "")
+	synctest.Test(t, func(t *testing.T) {
+		r := apitest.NewIssuingRig(t, issuer.AnyNumber)
+		rec := json(r,
+			"/v1/one-time-tokens",
+			"Bearer "+apitest.AdminToken,
+			`{"sub":"alice","purpose":"password-reset","lifetime":"5m","claims":{"mail":"a@example.org"}}`,
+		)
+		apitest.WantStatus(t, rec, http.StatusOK)
+		link := apitest.Decode[sessions.OneTimeToken](t, rec.Body)
+		if link.ExpiresIn != 300 {
+			t.Errorf("%d s", link.ExpiresIn)
+		}
+		use := func(purpose string) *httptest.ResponseRecorder {
+			return json(r, "/v1/tokens/consume", "Bearer "+link.Token, `{"mode":"available"`+purpose+`}`)
+		}
+		apitest.WantProblem(t, use(""), problem.OtherClaim, "purpose")
+		apitest.WantProblem(t, use(`,"purpose":"download"`), problem.OtherClaim, "purpose")
+		first := use(`,"purpose":"password-reset"`)
+		apitest.WantStatus(t, first, http.StatusOK)
+		if used := apitest.Decode[struct {
+			Claims struct {
+				Mail string `json:"mail"`
+			} `json:"claims"`
+		}](t, first.Body); used.Claims.Mail != "a@example.org" {
+			t.Errorf("%+v", used)
+		}
+		apitest.WantProblem(t, use(`,"purpose":"password-reset"`), problem.Consumed, "")
+	})
 }
 
 // TestLogoutAtANodeThatDoesNotIssue ends sessions that are dated ahead of the clock, too.

@@ -16,6 +16,7 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/ssf"
+	"rescind/internal/testing/fixtures"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )
@@ -114,7 +115,7 @@ func TestStreamManagement(t *testing.T) {
 		if event["credential_type"] != "password" || event["change_type"] != "update" || event["reason_admin"] == nil {
 			t.Errorf("the event is %v", set)
 		}
-	case <-time.After(time.Minute):
+	case <-time.After(fixtures.Patience):
 		t.Fatal("nothing is pushed")
 	}
 }

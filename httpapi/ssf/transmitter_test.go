@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestWhatWaitsSurvivesARestart, with its name.
@@ -51,7 +53,7 @@ func TestWhatWaitsSurvivesARestart(t *testing.T) {
 	}
 	select {
 	case <-done:
-	case <-time.After(20 * time.Second):
+	case <-time.After(fixtures.Patience):
 		t.Fatal("not delivered")
 	}
 	tried, _ := down.all()

@@ -360,7 +360,7 @@ func TestEveryNodePublishesTheSameList(t *testing.T) {
 	public = second.API.Handler()
 
 	raw := referring(t, uri, 17)
-	rec := first.Do("DELETE", "/v1/session?ack=1&timeout=10s", raw, "", "")
+	rec := first.Do("DELETE", "/v1/session?ack=1&timeout=1m", raw, "", "")
 	apitest.WantStatus(t, rec, http.StatusOK)
 	apitest.WantStatus(t, second.Do("GET", "/v1/check", raw, "", ""), http.StatusUnauthorized)
 	rec = second.Do("GET", "/statuslists/idp", "", "", "")

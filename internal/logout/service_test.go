@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
@@ -23,7 +24,7 @@ type node struct {
 
 func (n *node) Revoke(ctx context.Context, rev rescind.Revocation, _ rescind.Ack) (rescind.Receipt, error) {
 	until, _ := ctx.Deadline()
-	n.asked, n.waits = append(n.asked, rev.ID), append(n.waits, time.Until(until).Round(time.Second))
+	n.asked, n.waits = append(n.asked, rev.ID), append(n.waits, time.Until(until))
 	if ctx.Err() != nil {
 		return rescind.Receipt{}, ctx.Err()
 	}
@@ -37,56 +38,58 @@ func session(id string) rescind.Revocation {
 // The node's answer decides whether a revocation is announced and logged. The records that must precede it are stored
 // first.
 func TestRevoke(t *testing.T) {
-	for name, c := range map[string]struct {
-		fails              map[string]error
-		confirmed, stands  bool
-		asked, lines       []string
-		ack                rescind.Ack
-		timeout, wantsWait time.Duration
-	}{
-		"stands": {
-			confirmed: true, stands: true, asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"},
-			wantsWait: 2 * time.Second,
-		},
-		"stands, unconfirmed": {
-			fails: map[string]error{"secret": rescind.ErrUnconfirmed}, stands: true,
-			asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"}, timeout: time.Minute,
-			wantsWait: time.Minute,
-		},
-		"refused": {
-			fails: map[string]error{"secret": rescind.ErrFull}, asked: []string{"first", "secret"},
-			lines: []string{"revoked", "revocation not accepted"}, ack: rescind.AckLocal, wantsWait: LocalWait,
-		},
-		"refused before": {
-			fails: map[string]error{"first": rescind.ErrFull}, asked: []string{"first", "secret"},
-			lines: []string{"revocation not accepted", "revocation not accepted"}, wantsWait: 2 * time.Second,
-		},
-	} {
-		var log bytes.Buffer
-		n, told := &node{fails: c.fails}, 0
-		s := &Service{Node: n, AckTimeout: 2 * time.Second, Log: slog.New(slog.NewTextHandler(&log, nil)),
-			Announce: func(_ rescind.Revocation, _ rescind.Receipt, from Origin) {
-				if told++; from.Txn != "t" {
-					t.Errorf("%s: the origin is %+v", name, from)
-				}
-			}}
-		gone, cancel := context.WithCancel(t.Context())
-		cancel() // the client has hung up, and is logged out all the same
-		out, err := s.Revoke(gone, Request{
-			Revocation: session("secret"), Before: []rescind.Revocation{session("first")}, Ack: c.ack, Timeout: c.timeout,
-			Reason: "why", Caller: "who", Remote: "where", Endpoint: "how", Origin: Origin{Txn: "t"}, Protocol: Session,
-		})
-		if (err == nil) != c.stands || out.Confirmed != c.confirmed || (told == 1) != c.stands {
-			t.Errorf("%s: %+v, %v, told %d times", name, out, err, told)
+	synctest.Test(t, func(t *testing.T) {
+		for name, c := range map[string]struct {
+			fails              map[string]error
+			confirmed, stands  bool
+			asked, lines       []string
+			ack                rescind.Ack
+			timeout, wantsWait time.Duration
+		}{
+			"stands": {
+				confirmed: true, stands: true, asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"},
+				wantsWait: 2 * time.Second,
+			},
+			"stands, unconfirmed": {
+				fails: map[string]error{"secret": rescind.ErrUnconfirmed}, stands: true,
+				asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"}, timeout: time.Minute,
+				wantsWait: time.Minute,
+			},
+			"refused": {
+				fails: map[string]error{"secret": rescind.ErrFull}, asked: []string{"first", "secret"},
+				lines: []string{"revoked", "revocation not accepted"}, ack: rescind.AckLocal, wantsWait: LocalWait,
+			},
+			"refused before": {
+				fails: map[string]error{"first": rescind.ErrFull}, asked: []string{"first", "secret"},
+				lines: []string{"revocation not accepted", "revocation not accepted"}, wantsWait: 2 * time.Second,
+			},
+		} {
+			var log bytes.Buffer
+			n, told := &node{fails: c.fails}, 0
+			s := &Service{Node: n, AckTimeout: 2 * time.Second, Log: slog.New(slog.NewTextHandler(&log, nil)),
+				Announce: func(_ rescind.Revocation, _ rescind.Receipt, from Origin) {
+					if told++; from.Txn != "t" {
+						t.Errorf("%s: the origin is %+v", name, from)
+					}
+				}}
+			gone, cancel := context.WithCancel(t.Context())
+			cancel() // the client has hung up, and is logged out all the same
+			out, err := s.Revoke(gone, Request{
+				Revocation: session("secret"), Before: []rescind.Revocation{session("first")}, Ack: c.ack, Timeout: c.timeout,
+				Reason: "why", Caller: "who", Remote: "where", Endpoint: "how", Origin: Origin{Txn: "t"}, Protocol: Session,
+			})
+			if (err == nil) != c.stands || out.Confirmed != c.confirmed || (told == 1) != c.stands {
+				t.Errorf("%s: %+v, %v, told %d times", name, out, err, told)
+			}
+			if !c.stands && !errors.Is(err, rescind.ErrFull) {
+				t.Errorf("%s: %v", name, err)
+			}
+			if !slices.Equal(n.asked, c.asked) || n.waits[0] != c.wantsWait {
+				t.Errorf("%s: the node was asked for %v, within %v", name, n.asked, n.waits)
+			}
+			checkLog(t, name, log.String(), c.lines)
 		}
-		if !c.stands && !errors.Is(err, rescind.ErrFull) {
-			t.Errorf("%s: %v", name, err)
-		}
-		if !slices.Equal(n.asked, c.asked) || n.waits[0] != c.wantsWait {
-			t.Errorf("%s: the node was asked for %v, within %v", name, n.asked, n.waits)
-		}
-		checkLog(t, name, log.String(), c.lines)
-	}
+	})
 }
 
 func checkLog(t *testing.T, name, log string, want []string) {

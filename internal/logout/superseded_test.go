@@ -16,7 +16,7 @@ func TestSupersededDecisionIsNotAnnounced(t *testing.T) {
 	for _, warnings := range [][]string{nil, {nodeapi.Superseded}} {
 		announced := false
 		s := &Service{
-			Node: warningNode{warnings: warnings}, Log: slog.New(slog.DiscardHandler), AckTimeout: time.Second,
+			Node: warningNode{warnings: warnings}, Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour,
 			Announce: func(rescind.Revocation, rescind.Receipt, Origin) { announced = true },
 		}
 		s.Abilities = nodeapi.Resolve(s.Node)

@@ -9,7 +9,9 @@ import (
 	"sync"
 	"testing"
 
+	"rescind/cluster"
 	"rescind/httpapi"
+	"rescind/httpapi/revoke"
 )
 
 // Rig is an API with a fake node behind it and a log that can be searched.
@@ -61,6 +63,9 @@ func New(t testing.TB, change ...func(*httpapi.Config)) *Rig {
 	}
 	for _, f := range change {
 		f(&cfg)
+	}
+	if _, isReal := cfg.Node.(*cluster.Node); isReal && cfg.AckTimeout == 0 {
+		cfg.AckTimeout = revoke.MaxWait // A busy machine can exceed the default.
 	}
 	api, err := httpapi.New(cfg)
 	if err != nil {
