@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/testing/fixtures"
 )
 
 // A field that forEngine leaves out would be ignored in silence.
@@ -78,10 +79,7 @@ func TestNATSOfTheProgram(t *testing.T) {
 		defer n.Close()
 		nodes = append(nodes, n)
 	}
-	for tick, end := time.Tick(10*time.Millisecond),
-		time.Now().Add(time.Minute); len(nodes[0].Status().Members) == 0; <-tick {
-		if time.Now().After(end) {
-			t.Fatalf("they do not meet: %v, %v", nodes[0].Status().Reasons, nodes[1].Status().Reasons)
-		}
+	if !fixtures.Poll(func() bool { return len(nodes[0].Status().Members) > 0 }) {
+		t.Fatalf("they do not meet: %v, %v", nodes[0].Status().Reasons, nodes[1].Status().Reasons)
 	}
 }

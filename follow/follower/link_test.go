@@ -17,6 +17,7 @@ import (
 	"rescind/gossip"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
+	"rescind/internal/testing/fixtures"
 )
 
 // parentOf starts a parent that serves set, and returns its address.
@@ -48,7 +49,7 @@ func TestFollowerIsReadyOnlyWithEveryPartOfTheSnapshot(t *testing.T) {
 	}
 	keys := stream.DeriveKeys(make([]byte, 32), "rescind")
 	parents := []string{parentOf(t, set, keys)}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()
 	n, err := Open(ctx, Config{Parents: parents, Key: keys.FollowerText(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"rescind/internal/testing/fixtures"
 )
 
 func address(n int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(n)}) }
@@ -154,7 +156,7 @@ func TestListenerRefusesAtOnce(t *testing.T) {
 			return nil, err
 		}
 		t.Cleanup(func() { conn.Close() })
-		conn.SetDeadline(time.Now().Add(5 * time.Second))
+		conn.SetDeadline(time.Now().Add(fixtures.Patience))
 		_, err = io.ReadFull(conn, make([]byte, 5))
 		return conn, err
 	}

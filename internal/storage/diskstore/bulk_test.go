@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // part is a part of a transfer that becomes a table. Its watermark claims its records.
@@ -139,10 +139,6 @@ func TestCompactionsArePostponed(t *testing.T) {
 			addTable()
 			addTable()
 		}
-		for end := time.Now().Add(10 * time.Second); !compacts(); <-time.After(time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("%s: no compaction has begun", how)
-			}
-		}
+		fixtures.Eventually(t, how+": a compaction begins", compacts)
 	}
 }

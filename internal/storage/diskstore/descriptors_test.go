@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestTooManyFilesPass: that the process can't open a file for a while is not a dead
@@ -54,11 +55,7 @@ func TestTooManyFilesPass(t *testing.T) {
 					}
 					done <- nil
 				}()
-				for end := time.Now().Add(20 * time.Second); s.Stats().Crowded == 0; time.Sleep(time.Millisecond) {
-					if time.Now().After(end) {
-						t.Fatal("no file was to be opened")
-					}
-				}
+				fixtures.Eventually(t, "a file is to be opened", func() bool { return s.Stats().Crowded > 0 })
 				disk.broken.Store(false) // somebody has closed a connection
 				if err := <-done; err != nil || s.Stats().Failed != nil {
 					t.Fatalf("%v, %v", err, s.Stats().Failed)
@@ -102,7 +99,7 @@ func TestTooManyFilesEndWithTheStore(t *testing.T) {
 	go func() { defer close(closed); s.Close() }()
 	select {
 	case <-closed:
-	case <-time.After(30 * time.Second):
+	case <-time.After(fixtures.Patience):
 		t.Fatal("Close waits for ever")
 	}
 }
@@ -142,11 +139,8 @@ func TestTooManyFilesOfThisProcess(t *testing.T) {
 		}
 		done <- s.Commit(Batch{Records: []rescind.Record{record(1e9, far)}})
 	}()
-	for end := time.Now().Add(20 * time.Second); s.Stats().Crowded == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Error("no file was to be opened")
-			break
-		}
+	if !fixtures.Poll(func() bool { return s.Stats().Crowded > 0 }) {
+		t.Error("no file was to be opened")
 	}
 	for _, f := range taken {
 		f.Close()

@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // faulty is a disk on which the operations that fail picks return an error from
@@ -254,11 +254,10 @@ func TestUnreadableDisk(t *testing.T) {
 	}
 	disk.broken.Store(false)
 	// Pebble also opens tables in the background. A load shares the error of such an attempt that is under way.
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
-		if _, _, err := contents(s); !errors.Is(err, syscall.EIO) {
-			break
-		}
-	}
+	fixtures.Eventually(t, "the disk can be read", func() bool {
+		_, _, err := contents(s)
+		return !errors.Is(err, syscall.EIO)
+	})
 	if got := load(t, s); len(got) != 2000 {
 		t.Errorf("%d records", len(got))
 	}

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 const far = 80 * time.Millisecond
@@ -89,7 +91,7 @@ func open(t *testing.T, l *Link) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	if err := c.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(fixtures.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	return c
@@ -192,7 +194,7 @@ func TestSilenceKeeps(t *testing.T) {
 	if _, err := c.Read(make([]byte, 1)); err == nil {
 		t.Error("something came through a silent link")
 	}
-	if err := c.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(fixtures.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	l.Restore()

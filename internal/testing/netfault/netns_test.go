@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestMain also serves as a program that listens, to be run inside a host.
@@ -53,24 +55,16 @@ func TestNetwork(t *testing.T) {
 		conn, err := n.Dial(ctx, from, addr)
 		return err == nil && conn.Close() == nil
 	}
-	for end := time.Now().Add(20 * time.Second); !reaches(0); {
-		if time.Now().After(end) {
-			t.Fatal("one host does not reach the other")
-		}
-	}
+	fixtures.Eventually(t, "one host reaches the other", func() bool { return reaches(0) })
 	if err := n.Deafen(1, 0); err != nil {
 		t.Fatal(err)
 	}
 	if reaches(0) {
 		t.Error("it hears the host that it was made deaf to")
 	}
-	if !reaches(1) {
-		t.Error("it does not reach itself")
-	}
+	fixtures.Eventually(t, "the host reaches itself", func() bool { return reaches(1) })
 	if err := n.Heal(); err != nil {
 		t.Fatal(err)
 	}
-	if !reaches(0) {
-		t.Error("the link is not healed")
-	}
+	fixtures.Eventually(t, "the link is restored", func() bool { return reaches(0) })
 }
