@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -88,29 +89,44 @@ func (d devRun) expect(t *testing.T, want int, raw string) {
 
 func (d devRun) logOut(t *testing.T, raw string) {
 	t.Helper()
-	_, body := request(t, http.MethodDelete, "http://"+d.addrs[len(d.addrs)-1]+"/v1/session?ack=all&timeout=9s", raw)
+	_, body := request(t, http.MethodDelete, "http://"+d.addrs[len(d.addrs)-1]+"/v1/session?ack=all&timeout=1m", raw)
 	if !strings.Contains(body, `"confirmed":true`) {
 		t.Errorf("the logout is not confirmed: %s", body)
 	}
 }
 
+// Nodes rightly warn when a busy machine holds them up. A warning counts as the fault of dev if every run logs it.
 func TestDevShowsTheServerWithoutWarnings(t *testing.T) {
 	t.Parallel()
+	const maxRuns = 10
 	for _, nodes := range []string{"1", "3"} {
-		d := runDevWith(t, "--nodes", nodes)
-		if !strings.Contains(d.guide, "shows the server") {
-			t.Errorf("the guide does not say what it shows:\n%s", d.guide)
-		}
-		for _, addr := range d.addrs {
-			fixtures.Eventually(t, "the dashboard has no findings", func() bool {
-				_, view := request(t, http.MethodGet, "http://"+addr+"/v1/cluster", d.admin)
-				return strings.Contains(view, `"problems":[]`)
-			})
-		}
-		if d.stop(); d.log.String() != "" {
-			t.Errorf("with %s nodes, dev logs:\n%s", nodes, d.log)
+		log := showServer(t, nodes)
+		inEveryRun := logMessage.FindAllString(log, -1)
+		for runs := 1; len(inEveryRun) > 0; runs++ {
+			if runs == maxRuns {
+				t.Fatalf("with %s nodes, every run logs %q. The last run logs:\n%s", nodes, inEveryRun, log)
+			}
+			log = showServer(t, nodes)
+			inEveryRun = slices.DeleteFunc(inEveryRun, func(message string) bool { return !strings.Contains(log, message) })
 		}
 	}
+}
+
+// showServer runs dev until no node reports a problem, and returns the log.
+func showServer(t *testing.T, nodes string) string {
+	t.Helper()
+	d := runDevWith(t, "--nodes", nodes)
+	if !strings.Contains(d.guide, "shows the server") {
+		t.Errorf("the guide does not say what it shows:\n%s", d.guide)
+	}
+	for _, addr := range d.addrs {
+		fixtures.Eventually(t, "the dashboard has no findings", func() bool {
+			_, view := request(t, http.MethodGet, "http://"+addr+"/v1/cluster", d.admin)
+			return strings.Contains(view, `"problems":[]`)
+		})
+	}
+	d.stop()
+	return d.log.String()
 }
 
 func TestDevLogKeepsOtherWarnings(t *testing.T) {

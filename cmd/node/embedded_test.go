@@ -21,7 +21,7 @@ import (
 func expectOutput(t *testing.T, line, stdin string, code int, says string) {
 	t.Helper()
 	var out lockedBuffer
-	got := run(t.Context(), strings.Fields(line), strings.NewReader(stdin), &out, &out)
+	got := run(t.Context(), patientCommand(strings.Fields(line)), strings.NewReader(stdin), &out, &out)
 	if got != code || !strings.Contains(out.String(), says) {
 		t.Errorf("rescind %s: got %d, want %d and %q:\n%s", line, got, code, says, &out)
 	}

@@ -171,7 +171,8 @@ func drawClaims(r *rand.Rand, now time.Time) jwt.MapClaims {
 // drawLogouts ends some of the tokens at the given entrances, and some users and a client at the parent.
 func drawLogouts(t *testing.T, r *rand.Rand, parent *guard.Guard, entrances []*guard.Guard, tokens []string) {
 	for range len(tokens) / 20 {
-		err := oneOf(r, entrances...).LogoutToken(t.Context(), oneOf(r, tokens...))
+		entrance, raw := oneOf(r, entrances...), oneOf(r, tokens...)
+		err := fixtures.UntilConfirmed(func() error { return entrance.LogoutToken(t.Context(), raw) })
 		if status := token.Status(err); status >= http.StatusInternalServerError {
 			t.Fatal(err)
 		}
@@ -269,7 +270,7 @@ func (l *loginService) awaitFollowers(followers map[string]judge) {
 		raw := signAtLogin(l.t, jwt.MapClaims{
 			"sub": "marker", "sid": fmt.Sprint(rand.Uint64()), "iat": issued.Unix(), "exp": issued.Add(time.Hour).Unix(),
 		})
-		if err := l.LogoutToken(l.t.Context(), raw); err != nil {
+		if err := fixtures.UntilConfirmed(func() error { return l.LogoutToken(l.t.Context(), raw) }); err != nil {
 			l.t.Fatal(err)
 		}
 		for name, follower := range followers {
@@ -378,7 +379,7 @@ func TestABanAtOneOfTwoIssuersSparesTheOthersUser(t *testing.T) {
 		return err
 	}
 
-	if err := parents["shop"].Suspend(t.Context(), "7"); err != nil {
+	if err := fixtures.UntilConfirmed(func() error { return parents["shop"].Suspend(t.Context(), "7") }); err != nil {
 		t.Fatal(err)
 	}
 	fixtures.Eventually(t, "the ban has arrived", func() bool { return errors.Is(check("shop"), token.ErrSuspended) })

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -55,7 +56,7 @@ func clustersAtOnce() int {
 	if ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		return 2
 	}
-	return 14
+	return 7 * runtime.GOMAXPROCS(0)
 }
 
 // logoutRole is the role of the node that receives the logouts.

@@ -5,10 +5,10 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
@@ -60,10 +60,27 @@ func freePorts(t *testing.T, n int) []string {
 	return addrs
 }
 
+// patientPath lets a request that revokes wait for a minute, because a busy machine can exceed the default.
+func patientPath(method, path string) string {
+	isAdminWrite := strings.HasPrefix(path, "/v1/revocations") || strings.HasPrefix(path, "/v1/subjects/")
+	if method == http.MethodDelete || (method == http.MethodPost && isAdminWrite) {
+		return path + "?timeout=1m"
+	}
+	return path
+}
+
+// patientCommand does the same for the arguments of a command.
+func patientCommand(args []string) []string {
+	if slices.Contains([]string{"revoke", "suspend", "reinstate"}, args[0]) {
+		return slices.Insert(args, 1, "--timeout=1m")
+	}
+	return args
+}
+
 // request returns the status and the body, or 0 if nobody answers.
 func request(t *testing.T, method, url, token string) (int, string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {

@@ -72,10 +72,6 @@ func (s *appSite) token(kind string, user any, more ...jwt.MapClaims) string {
 // expect runs a command as an administrator. Its output must contain each of want, or lack those that start with "!".
 func (s *appSite) expect(code int, stdin, line string, want ...string) {
 	s.t.Helper()
-	switch command, rest, _ := strings.Cut(line, " "); command {
-	case "revoke", "suspend", "reinstate": // A busy machine can take longer to write than the default of two seconds.
-		line = command + " --timeout 1m " + rest
-	}
 	expectCommand(s.t, code, stdin,
 		line+" --addr "+s.addr+" --admin-token-file "+filepath.Join(s.dir, "admin.token"), want...)
 }
@@ -83,7 +79,7 @@ func (s *appSite) expect(code int, stdin, line string, want ...string) {
 func expectCommand(t *testing.T, code int, stdin, line string, want ...string) {
 	t.Helper()
 	var out strings.Builder
-	got := run(t.Context(), strings.Fields(line), strings.NewReader(stdin), &out, &out)
+	got := run(t.Context(), patientCommand(strings.Fields(line)), strings.NewReader(stdin), &out, &out)
 	if got != code {
 		t.Errorf("%s: exit code %d, want %d:\n%s", line, got, code, &out)
 	}
@@ -114,6 +110,7 @@ func TestCheckARefreshToken(t *testing.T) {
 // call sends a request as an administrator, and checks the status and a part of the answer.
 func (s *appSite) call(method, path, body string, status int, want string) {
 	s.t.Helper()
+	path = patientPath(method, path)
 	req, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.addr+path, strings.NewReader(body))
 	if err != nil {
 		s.t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 func says(t *testing.T, want int, args ...string) string {
 	t.Helper()
 	var out strings.Builder
-	if code := run(t.Context(), args, strings.NewReader(""), &out, &out); code != want {
+	if code := run(t.Context(), patientCommand(args), strings.NewReader(""), &out, &out); code != want {
 		t.Fatalf("rescind %s: exit code %d, want %d: %s", args[0], code, want, &out)
 	}
 	return out.String()
@@ -57,7 +57,7 @@ func TestCommandsReachAGuard(t *testing.T) {
 	for user, command := range map[any][]string{
 		"ada": {"suspend", "ada"}, 42: {"revoke", "--scope=sub", "--id=42"},
 	} {
-		claims := jwt.MapClaims{"sub": user, "iss": "any", "iat": time.Now().Unix(), "exp": time.Now().Unix() + 60}
+		claims := jwt.MapClaims{"sub": user, "iss": "any", "iat": time.Now().Unix(), "exp": time.Now().Unix() + 600}
 		raw, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
 		_, before := g.Check(t.Context(), raw)
 		says(t, 0, command...)

@@ -76,6 +76,7 @@ func (s *served) change(more string) {
 }
 
 func (s *served) ask(method, path, bearer, body string) (int, string) {
+	path = patientPath(method, path)
 	req, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.addr+path, strings.NewReader(body))
 	if err != nil {
 		s.t.Error(err)
