@@ -180,7 +180,7 @@ func TestDevTakesFollowersAtAFreePort(t *testing.T) {
 	}
 	d := runDevWith(t, "--nodes", "1")
 	ada := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: demoIssuer, ID: "ada"}}
-	if _, err := d.follow(t).Revoke(t.Context(), ada, rescind.AckMajority); err != nil {
+	if _, err := d.follow(t).Revoke(fixtures.PatientContext(t), ada, rescind.AckMajority); err != nil {
 		t.Error(err)
 	}
 }

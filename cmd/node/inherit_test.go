@@ -187,7 +187,7 @@ func drawLogouts(t *testing.T, r *rand.Rand, parent *guard.Guard, entrances []*g
 		cutoff := time.Now().Add(-ago)
 		completed, before := parent.Verifier().Complete(rescind.Revocation{Key: key, IssuedBefore: cutoff})
 		for _, revocation := range append(before, completed) {
-			if _, err := parent.Node().Revoke(t.Context(), revocation, rescind.AckLocal); err != nil {
+			if _, err := parent.Node().Revoke(fixtures.PatientContext(t), revocation, rescind.AckLocal); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -27,11 +27,11 @@ func startLoneMember(t *testing.T, settings string) *logoutCluster {
 func TestIssuerShareCountsTheOwnIssuer(t *testing.T) {
 	t.Parallel()
 	c := startLoneMember(t, "revocations: {max: 10}")
-	accepted := 0
+	ctx, accepted := fixtures.PatientContext(t), 0
 	fill := func() int {
 		for {
 			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: providerIssuer, ID: fmt.Sprint(accepted)}
-			if _, err := c.entry.Node().Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckLocal); err != nil {
+			if _, err := c.entry.Node().Revoke(ctx, rescind.Revocation{Key: key}, rescind.AckLocal); err != nil {
 				return accepted
 			}
 			accepted++
@@ -46,7 +46,7 @@ func TestIssuerShareCountsTheOwnIssuer(t *testing.T) {
 		t.Errorf("after a reload, the other issuer has stored %d of 20 records, want 10", accepted)
 	}
 	own := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: backendIssuer, ID: "phone"}}
-	if _, err := c.entry.Node().Revoke(t.Context(), own, rescind.AckLocal); err != nil {
+	if _, err := c.entry.Node().Revoke(ctx, own, rescind.AckLocal); err != nil {
 		t.Errorf("a logout of the node's own issuer: %v", err)
 	}
 }

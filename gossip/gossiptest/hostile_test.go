@@ -13,6 +13,7 @@ import (
 	"rescind/gossip"
 	"rescind/internal/identity"
 	"rescind/internal/recordfmt"
+	"rescind/internal/testing/fixtures"
 )
 
 // victim is a node that receives messages that no correct member would send. It processes the core's output as
@@ -70,7 +71,7 @@ func (v *victim) work() {
 
 // ends aborts the test run if f does not return, because a stuck goroutine cannot be stopped.
 func ends(what func() string, f func()) {
-	watchdog := time.AfterFunc(30*time.Second, func() { panic("this is never done with: " + what()) })
+	watchdog := time.AfterFunc(fixtures.Patience, func() { panic("this is never done with: " + what()) })
 	defer watchdog.Stop()
 	f()
 }

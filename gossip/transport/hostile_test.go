@@ -51,18 +51,13 @@ func TestAttackStrangersStreams(t *testing.T) {
 	if took := liveHeap() - before; took > 40<<20 {
 		t.Errorf("strangers take %d MiB", took>>20)
 	}
-	if m.Status().Refused == 0 {
-		t.Error("none was refused")
-	}
+	fixtures.Eventually(t, "a stream is refused", func() bool { return m.Status().Refused > 0 })
 	for _, conn := range open {
 		conn.Close()
 	}
-	for end := time.Now().Add(10 * time.Second); m.transport.bytes.Stats().Used+
-		m.transport.inbound.Stats().Used > 0; runtime.Gosched() {
-		if time.Now().After(end) {
-			t.Fatalf("not given back: %+v, %+v", m.transport.bytes.Stats(), m.transport.inbound.Stats())
-		}
-	}
+	fixtures.Eventually(t, "the memory and the connections are released", func() bool {
+		return m.transport.bytes.Stats().Used+m.transport.inbound.Stats().Used == 0
+	})
 }
 
 // liveHeap returns the size of the live objects. Whatever is allocated during a collection survives it, so liveHeap

@@ -15,8 +15,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// patience is how long a test waits for an expected event. Only a failing test waits that long.
-const patience = 30 * time.Second
+const patience = fixtures.Patience
 
 // TestMain checks that no goroutine is left. memberlist.Shutdown does not wait
 // for a probe under way, which ends by its own time-out: one second, times up
@@ -26,7 +25,7 @@ func TestMain(m *testing.M) {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: dialNameServer}
 	fixtures.RunInParallel(8)
 	code := m.Run()
-	deadline := time.Now().Add(15 * time.Second)
+	deadline := time.Now().Add(patience)
 	for err := goleak.Find(); err != nil && code == 0; err = goleak.Find() {
 		if time.Now().After(deadline) {
 			fmt.Fprintln(os.Stderr, err)
@@ -79,7 +78,7 @@ func (in inbox) drain() (all [][]byte) {
 type closer interface{ Close(context.Context) error }
 
 func closeNow(c closer) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	return c.Close(ctx)
 }

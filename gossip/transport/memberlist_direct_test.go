@@ -57,7 +57,7 @@ func TestLargeMessagesPassMemberlistBy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	listener.SetDeadline(time.Now().Add(streamTimeout))
+	listener.SetDeadline(time.Now().Add(patience))
 	msg := big(MaxDatagram + 1)
 	to := &member{node: a.roster.find(2).node, addr: listener.Addr().(*net.TCPAddr).AddrPort()}
 	if err := a.sendStream(to, [][]byte{msg}); err != nil {

@@ -99,19 +99,27 @@ func TestNATSLogin(t *testing.T) {
 // A JWT that expires while the node is connected is reported as expired, unless its file is renewed in time.
 func TestNATSCredentialsExpire(t *testing.T) {
 	t.Parallel()
-	d := natstest.CredsDoor(t, 3*time.Second, nil)
+	const lifetime = 3 * time.Second
+	written := time.Now()
+	d := natstest.CredsDoor(t, lifetime, nil)
 	n := startNATS(t, d.URL(), 1, func(c *NATSConfig) { c.Login = d.Login })
-	fixtures.Eventually(t, "connected", func() bool { return n.Status().Connected })
+	// On a busy machine, credentials can expire before the node has used them.
+	renewUntilConnected := func() bool {
+		if time.Since(written) > lifetime {
+			written = time.Now()
+			d.Write(1)
+		}
+		s := n.Status()
+		return s.Connected && s.Refusal == ""
+	}
+	fixtures.Eventually(t, "connected", renewUntilConnected)
 	fixtures.Eventually(t, "the end of the credentials is told", func() bool {
 		return !n.Status().Connected && strings.Contains(n.Status().Refusal, "nats.creds-file")
 	})
 	if s := n.Status(); !strings.Contains(s.Refusal, "expired") {
 		t.Errorf("it does not say that they have expired: %s", s.Refusal)
 	}
-	d.Write(1)
-	fixtures.Eventually(t, "renewed credentials are used", func() bool {
-		return n.Status().Connected && n.Status().Refusal == ""
-	})
+	fixtures.Eventually(t, "renewed credentials are used", renewUntilConnected)
 }
 
 // Missing credentials and mismatched TLS are reported with the name of the missing setting.

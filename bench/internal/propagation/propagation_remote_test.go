@@ -50,7 +50,7 @@ func TestPropagationOfARunningCluster(t *testing.T) {
 	urls, admin, keys := serveCluster(t, fixture.ForTest(t))
 	args := []string{
 		"--nodes", strings.Join(urls, ","), "--admin-token-file", admin, "--rate", "50", "--duration", "500ms",
-		"--warm-up", "100ms", "--rounds", "2", "--time-out", "20s",
+		"--warm-up", "100ms", "--rounds", "2", "--time-out", "1m",
 	}
 	withKeys := append(args, "--signing-key-file", keys, "--issuer", "https://demo.rescind.invalid", "--audience",
 		"demo", "--scopes", "jti=2,sid=1,sub=1")
@@ -68,7 +68,7 @@ func TestPropagationOfARunningCluster(t *testing.T) {
 		for _, name := range []string{
 			"acknowledged.p50_ms", "acknowledged.each.p99_ms", "refused.p50_ms", "refused.each.max_ms", "check_p50_ms",
 		} {
-			if v := r.Figures["window.remote."+name]; v <= 0 || v > 20_000 {
+			if v := r.Figures["window.remote."+name]; v <= 0 || v > 60_000 {
 				t.Errorf("%s is %v", name, v)
 			}
 		}

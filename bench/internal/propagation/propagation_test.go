@@ -6,6 +6,7 @@ import (
 
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestABenchThatIsLateSaysSo: the times begin with the call, so a call that comes
@@ -23,7 +24,7 @@ func TestABenchThatIsLateSaysSo(t *testing.T) {
 
 // Each message of the floors reaches every other node, and the warm-up does not count.
 func TestAlternativesDeliver(t *testing.T) {
-	l := Workload{Rate: 1000, WarmUp: 2 * time.Millisecond, Duration: 5 * time.Millisecond, Timeout: 30 * time.Second}
+	l := Workload{Rate: 1000, WarmUp: 2 * time.Millisecond, Duration: 5 * time.Millisecond, Timeout: fixtures.Patience}
 	for _, key := range []string{"raw_nats", "bare_udp"} {
 		s := newSubject(key, 3, l)
 		if err := s.measure(t.Context()); err != nil {

@@ -104,7 +104,7 @@ func checkCrossing(t *testing.T, r *regionCluster, from int) {
 		refused[to] = refusal(t, n, token)
 	}
 	began := time.Now()
-	if err := fixture.Revoke(t.Context(), r.nodes[from], token.ID); err != nil {
+	if err := fixture.Revoke(fixtures.PatientContext(t), r.nodes[from], token.ID); err != nil {
 		t.Fatal(err)
 	}
 	for to := range r.nodes {
@@ -128,7 +128,7 @@ func checkRecovery(t *testing.T, r *regionCluster, how linkFailure) {
 	how.begin(last)
 	began := time.Now()
 	for n, token := range map[*cluster.Node]rescind.Token{near: here, far: there} {
-		if err := fixture.Revoke(t.Context(), n, token.ID); err != nil {
+		if err := fixture.Revoke(fixtures.PatientContext(t), n, token.ID); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -142,7 +142,7 @@ func checkRecovery(t *testing.T, r *regionCluster, how linkFailure) {
 		<-poll.C
 	}
 	for _, n := range []*cluster.Node{near, far} {
-		if s, since := n.Staleness(), time.Since(began); s.Known && s.Bound < since/2 {
+		if since, s := time.Since(began), n.Staleness(); s.Known && s.Bound < since/2 {
 			t.Errorf("%s: cut off for %v, a node claims to be %v behind", how.name, since, s.Bound)
 		}
 	}

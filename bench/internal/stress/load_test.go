@@ -1,6 +1,7 @@
 package stress
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -9,15 +10,17 @@ import (
 	"testing"
 	"time"
 
+	"rescind"
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
+	"rescind/cluster"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 	"rescind/token/signing"
 )
 
-// TestMain lets all tests wait for their windows at once.
+// TestMain lets the tests wait for their clusters at once.
 func TestMain(m *testing.M) {
 	fixtures.RunInParallel(4)
 	m.Run()
@@ -36,7 +39,7 @@ func TestParseLoadMix(t *testing.T) {
 	}
 }
 
-const testWindow = 2 * time.Second
+const testWindow = 100 * time.Millisecond
 
 // busyMix ends many sessions.
 var busyMix = map[string]float64{opCheck: 0.5, opLogin: 0.2, opRefresh: 0.1, opLogout: 0.14, opEverywhere: 0.06}
@@ -49,6 +52,13 @@ func siteOf(t *testing.T, c localCluster) *loadSite {
 			t.Fatal(err)
 		}
 	}
+	tamper := c.tamper
+	c.tamper = func(i int, h http.Handler) http.Handler {
+		if tamper != nil {
+			h = tamper(i, h)
+		}
+		return withPatientLogouts(h)
+	}
 	s, err := c.site(t.Context(), fixture.ForTest(t))
 	if err != nil {
 		t.Fatal(err)
@@ -56,34 +66,61 @@ func siteOf(t *testing.T, c localCluster) *loadSite {
 	return s
 }
 
-func drive(t *testing.T, s *loadSite, window time.Duration) *driver {
+// withPatientLogouts lets each logout wait for a minute, because a busy machine can exceed the default.
+func withPatientLogouts(api http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			r.URL.RawQuery = "timeout=1m"
+		}
+		api.ServeHTTP(w, r)
+	})
+}
+
+// drive puts load on s. No answer counts as late until the logouts have spread, so the machine's speed does not matter.
+func drive(t *testing.T, s *loadSite, awaitSpread func()) *driver {
 	t.Helper()
-	d := newDriver(s, window, busyMix, 20)
+	d := newDriver(s, time.Hour, busyMix, 20)
 	if err := d.logInAll(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.run(t.Context(), 300, 150); err != nil {
-		t.Fatal(err)
-	}
+	fixtures.Eventually(t, "enough answers and logouts", func() bool {
+		if _, err := d.run(t.Context(), 300, 150); err != nil {
+			t.Fatal(err)
+		}
+		return d.tally.Total() >= 80 && len(d.tokens.ended) >= 5
+	})
+
+	awaitSpread()
+	d.window = testWindow
 	if err := d.sweep(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if d.tally.Total() < 80 {
-		t.Fatalf("only %d answers", d.tally.Total())
-	}
 	return d
+}
+
+// spread returns a function that waits until each receiver holds everything that the senders have accepted.
+func spread(t *testing.T, senders []*cluster.Node, receivers ...*cluster.Node) func() {
+	return func() {
+		for i, sender := range senders {
+			marker := rescind.Key{Scope: rescind.ScopeJTI, Issuer: demoIssuer, ID: fmt.Sprint("marker-", i)}
+			receipt, err := sender.Revoke(fixtures.PatientContext(t), rescind.Revocation{Key: marker}, rescind.AckLocal)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, n := range receivers {
+				fixtures.Eventually(t, "the logouts arrive", func() bool { return n.WaitFor(t.Context(), receipt.Version) == nil })
+			}
+		}
+	}
 }
 
 // A healthy cluster gives no wrong answer, and there were logouts to get wrong.
 func TestLoadOfAHealthyCluster(t *testing.T) {
 	t.Parallel()
 	s := siteOf(t, localCluster{ClusterConfig: fixture.ClusterConfig{Transports: "gossip", Nodes: 3}})
-	d := drive(t, s, 2*time.Second)
+	d := drive(t, s, spread(t, s.nodes, s.nodes...))
 	if d.tally.Wrong() != 0 || d.first != nil {
 		t.Errorf("%d wrong answers: %v; first failure: %v", d.tally.Wrong(), d.tally.Examples(), d.first)
-	}
-	if n := len(d.tokens.ended); n < 5 {
-		t.Errorf("only %d tokens were logged out", n)
 	}
 }
 
@@ -93,7 +130,7 @@ func TestLoadSeesANodeThatIsCutOff(t *testing.T) {
 	t.Parallel()
 	s := siteOf(t, localCluster{ClusterConfig: fixture.ClusterConfig{Transports: "nats", Nodes: 3, Lossy: true}})
 	s.link.Back.Set(netfault.Drop)
-	d := drive(t, s, testWindow)
+	d := drive(t, s, spread(t, s.nodes, s.nodes[0], s.nodes[2]))
 	if d.tally.Of(measure.WronglyAccepted) == 0 {
 		t.Error("no revoked token got through, or none was seen to")
 	}
@@ -136,7 +173,7 @@ func TestLoadCountsWrongAnswers(t *testing.T) {
 						h.ServeHTTP(w, r)
 					})
 				}})
-			d := drive(t, s, testWindow)
+			d := drive(t, s, spread(t, s.nodes, s.nodes...))
 			if d.tally.Of(c.want) == 0 || d.tally.Wrong() < d.tally.Of(c.want) || answered.Load() == 0 {
 				t.Errorf("%d of %d answers are called wrong, %d of them as %v",
 					d.tally.Wrong(), d.tally.Total(), d.tally.Of(c.want), c.want)
@@ -175,7 +212,7 @@ func TestLoadOfARunningCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := drive(t, here, 2*time.Second)
+	d := drive(t, here, spread(t, there.nodes, there.nodes...))
 	if d.tally.Wrong() != 0 || d.first != nil {
 		t.Errorf("%d wrong answers: %v; first failure: %v", d.tally.Wrong(), d.tally.Examples(), d.first)
 	}

@@ -78,7 +78,7 @@ func TestLimitsComeFromTheMembers(t *testing.T) {
 		if (s.LifetimeConflict != "") != (own > day) {
 			t.Errorf("with %v it reports %q", own, s.LifetimeConflict)
 		}
-		must(n.Revoke(t.Context(), revocation(own.String()), rescind.AckLocal))
+		must(n.Revoke(patient(t), revocation(own.String()), rescind.AckLocal))
 		lasts(t, member, own.String(), day)
 	}
 	if err := member.SetPolicy(cluster.Policy{MaxRevocations: 6000}); err != nil {
@@ -100,7 +100,7 @@ func TestRevocationsBeforeTheFirstParent(t *testing.T) {
 		limited.ExpiresAt = time.Now().Add(time.Hour)
 		revokeInVain(t, n, limited)
 		limited.ExpiresAt = time.Now().Add(60 * day)
-		if _, err := n.Revoke(t.Context(), limited, rescind.AckLocal); !errors.Is(err, rescind.ErrNotReady) {
+		if _, err := n.Revoke(patient(t), limited, rescind.AckLocal); !errors.Is(err, rescind.ErrNotReady) {
 			t.Errorf("an expiry that the members may or may not allow: %v", err)
 		}
 		member := single(t, t.TempDir(), lifetime)
@@ -132,7 +132,7 @@ func TestLifetimeChangesAtTheMembers(t *testing.T) {
 func TestFollowerRefusesAnotherCluster(t *testing.T) {
 	t.Parallel()
 	blue, green := single(t, t.TempDir(), day), single(t, t.TempDir(), time.Hour)
-	must(green.Revoke(t.Context(), revocation("green"), rescind.AckLocal))
+	must(green.Revoke(patient(t), revocation("green"), rescind.AckLocal))
 	way := balancer(t, blue.FollowAddr())
 	n := open(t, nil, way.Addr())
 
@@ -164,7 +164,7 @@ func TestFollowersAvoidAStaleParent(t *testing.T) {
 	attached := open(t, nil, relay.FollowAddr(), spare.Addr())
 	way.Break()
 	redirect(spare, member)
-	must(member.Revoke(t.Context(), revocation("missed"), rescind.AckLocal))
+	must(member.Revoke(patient(t), revocation("missed"), rescind.AckLocal))
 	refusesTruthfully(t, attached, "missed")
 
 	fixtures.Eventually(t, "the relay is stale", func() bool { return !relay.FreshWithin(3 * time.Second) })

@@ -147,7 +147,7 @@ func wakeAndDrain(t *testing.T, f *freezer, member *cluster.Node) {
 		return accepted(member) > before
 	})
 	for i := range 2 { // A decision has up to two records, and each waits for a commit.
-		must(member.Revoke(t.Context(), revocation(fmt.Sprint("commit ", i)), rescind.AckAll))
+		must(member.Revoke(patient(t), revocation(fmt.Sprint("commit ", i)), rescind.AckAll))
 	}
 }
 
@@ -163,15 +163,15 @@ func TestLateCopyUndoesNoDecision(t *testing.T) {
 					parents[0] = open(t, asRelay, parents[0]).FollowAddr()
 				}
 				pod, link, f := followThrough(t, parents[0], nil)
-				must(decide(t.Context(), pod, !suspendFirst))
+				must(decide(patient(t), pod, !suspendFirst))
 				done := f.freezeWith(t, func() {
-					if _, err := decide(t.Context(), pod, suspendFirst); err != nil {
+					if _, err := decide(patient(t), pod, suspendFirst); err != nil {
 						t.Error(err)
 					}
 				})
 				redirect(link, nodes[1])
 				done()
-				last := must(decide(t.Context(), pod, !suspendFirst))
+				last := must(decide(patient(t), pod, !suspendFirst))
 				login := tokenAt(last.IssuedBefore.Add(time.Millisecond))
 				fixtures.Eventually(t, "the login lies in the past", func() bool {
 					return !suspendFirst || time.Since(login.IssuedAt.Time()) > 0
@@ -179,7 +179,7 @@ func TestLateCopyUndoesNoDecision(t *testing.T) {
 
 				wakeAndDrain(t, f, nodes[0])
 				for i, n := range nodes { // Every node then has what the members have stored so far.
-					must(n.Revoke(t.Context(), revocation(fmt.Sprint(i)), rescind.AckAll))
+					must(n.Revoke(patient(t), revocation(fmt.Sprint(i)), rescind.AckAll))
 					fixtures.Eventually(t, "the follower has caught up", func() bool {
 						return pod.Check(rescind.Token{Issuer: "iss", ID: fmt.Sprint(i)}) == rescind.Revoked
 					})
@@ -205,12 +205,12 @@ func TestDelayedDecisionLosesToALaterOne(t *testing.T) {
 				member := loneMember(t, nil)
 				pod, _, f := followThrough(t, member.FollowAddr(), clockOffBy(off))
 				done := f.freezeWith(t, func() {
-					receipt, err := decide(t.Context(), pod, suspendFirst)
+					receipt, err := decide(patient(t), pod, suspendFirst)
 					if err != nil || !slices.Contains(receipt.Warnings, nodeapi.Superseded) {
 						t.Errorf("warnings %q, %v", receipt.Warnings, err)
 					}
 				})
-				must(decide(t.Context(), member, !suspendFirst))
+				must(decide(patient(t), member, !suspendFirst))
 				f.wake()
 				done()
 				if isSuspended(member) == suspendFirst || isSuspended(pod) == suspendFirst {
@@ -238,12 +238,12 @@ func TestDecisionFollowsAnUnseenOne(t *testing.T) {
 				pod := open(t, clockOffBy(c.follower), link.Addr())
 				link.Back.Set(netfault.Hold)
 				wall.advance(c.otherMember)
-				must(decide(t.Context(), member, suspendFirst))
+				must(decide(patient(t), member, suspendFirst))
 				wall.advance(-c.otherMember)
 				before := link.There.Bytes()
 				var deciding sync.WaitGroup
 				deciding.Go(func() {
-					if receipt, err := decide(t.Context(), pod, !suspendFirst); err != nil || len(receipt.Warnings) > 0 {
+					if receipt, err := decide(patient(t), pod, !suspendFirst); err != nil || len(receipt.Warnings) > 0 {
 						t.Errorf("warnings %q, %v", receipt.Warnings, err)
 					}
 				})
@@ -265,7 +265,7 @@ func TestFailedDecisionStaysTheEarlierOne(t *testing.T) {
 	nodes, parents := members(t, 2)
 	member := nodes[0]
 	pod, link, f := followThrough(t, parents[0], func(c *follower.Config) { c.Now = wall.now })
-	ctx, giveUp := context.WithCancel(t.Context())
+	ctx, giveUp := context.WithCancel(patient(t))
 	wall.advance(10 * time.Second)
 	done := f.freezeWith(t, func() {
 		if _, err := decide(ctx, pod, false); !errors.Is(err, rescind.ErrUnavailable) {
@@ -276,7 +276,7 @@ func TestFailedDecisionStaysTheEarlierOne(t *testing.T) {
 	done()
 	wall.advance(-10 * time.Second)
 	redirect(link, nodes[1])
-	must(pod.Suspend(t.Context(), suspendU, rescind.AckAll))
+	must(pod.Suspend(patient(t), suspendU, rescind.AckAll))
 	wakeAndDrain(t, f, member)
 	if !isSuspended(member) {
 		t.Error("the failed reinstatement has undone the suspension")
@@ -306,13 +306,13 @@ func TestMemberRefusesAnOldDecision(t *testing.T) {
 	member := loneMember(t, func(c *cluster.Config) { c.Now = wall.now })
 	pod, _, f := followThrough(t, member.FollowAddr(), nil)
 	done := f.freezeWith(t, func() {
-		if _, err := decide(t.Context(), pod, true); !errors.Is(err, rescind.ErrUnavailable) {
+		if _, err := decide(patient(t), pod, true); !errors.Is(err, rescind.ErrUnavailable) {
 			t.Errorf("got %v, want ErrUnavailable", err)
 		}
 	})
 	wall.advance(3 * time.Minute)
 	fixtures.Eventually(t, "the member accepts writes", func() bool {
-		_, err := member.Revoke(t.Context(), revocation(fmt.Sprint(time.Now())), rescind.AckLocal)
+		_, err := member.Revoke(patient(t), revocation(fmt.Sprint(time.Now())), rescind.AckLocal)
 		return err == nil
 	})
 	f.wake()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/internal/testing/fixtures"
@@ -71,7 +72,7 @@ func TestParentHangsOrDies(t *testing.T) {
 			n := open(t, nil, addr, spare.Addr())
 			fault(relay)
 			spare.Lead(parents[0])
-			must(nodes[0].Revoke(t.Context(), revocation("meanwhile"), rescind.AckLocal))
+			must(nodes[0].Revoke(patient(t), revocation("meanwhile"), rescind.AckLocal))
 			refusesTruthfully(t, n, "meanwhile")
 			fixtures.Eventually(t, "it follows the member", func() bool { return n.Status().Parent == "m1" })
 		})
@@ -94,7 +95,7 @@ func TestBalancerResets(t *testing.T) {
 		if _, err := n.Revoke(gone, revocation(up), rescind.AckLocal); err == nil {
 			t.Fatal("there is a receipt, and no member has answered")
 		}
-		must(nodes[0].Revoke(t.Context(), revocation(down), rescind.AckLocal))
+		must(nodes[0].Revoke(patient(t), revocation(down), rescind.AckLocal))
 		balancer.Break()
 		balancer.Restore()
 		refusesTruthfully(t, n, down)
@@ -102,14 +103,12 @@ func TestBalancerResets(t *testing.T) {
 	}
 }
 
-// However many followers start at once, none is ready before it holds every record, and no member counts them.
+// More followers start at once than the member sends snapshots to. None is ready before it holds every record, and the
+// member counts none of them. Package stream starts a large herd in virtual time.
 func TestHerd(t *testing.T) {
-	nodes, parents := members(t, 1)
-	must(nodes[0].Revoke(t.Context(), revocation("before"), rescind.AckLocal))
-	herd := make([]*follower.Node, 500)
-	if testing.Short() {
-		herd = herd[:50]
-	}
+	member := loneMember(t, func(c *cluster.Config) { c.Followers.Snapshots = 2 })
+	must(member.Revoke(patient(t), revocation("before"), rescind.AckLocal))
+	herd, parents := make([]*follower.Node, 20), []string{member.FollowAddr()}
 	key := stream.DeriveKeys(secret, "rescind").FollowerText()
 	for i := range herd {
 		herd[i] = must(follower.Start(follower.Config{Parents: parents, Key: key, Logger: quiet}))
@@ -118,15 +117,15 @@ func TestHerd(t *testing.T) {
 	for _, n := range herd {
 		select {
 		case <-n.Ready():
-		case <-time.After(5 * patience):
+		case <-time.After(patience):
 			t.Fatalf("a follower is not ready: %+v", n.Status())
 		}
 		if v := n.Check(tokenOf("before")); v != rescind.Revoked {
 			t.Fatalf("a ready follower says %v", v)
 		}
 	}
-	receipt := must(nodes[0].Revoke(t.Context(), revocation("after"), rescind.AckAll))
-	if len(receipt.Acknowledged)+len(receipt.Missing)+len(nodes[0].Status().Members) > 0 {
+	receipt := must(member.Revoke(patient(t), revocation("after"), rescind.AckAll))
+	if len(receipt.Acknowledged)+len(receipt.Missing)+len(member.Status().Members) > 0 {
 		t.Errorf("followers are counted: %+v", receipt)
 	}
 	for _, n := range herd {

@@ -86,7 +86,7 @@ func TestLegacyRecordsArriveWhileRunning(t *testing.T) {
 		if n.Check(used) != rescind.Revoked || n.Check(revoked) != rescind.Revoked {
 			t.Errorf("%s: the verdicts are %v and %v", name, n.Check(used), n.Check(revoked))
 		}
-		if err := n.Consume(t.Context(), used, rescind.Available); !errors.Is(err, rescind.ErrConsumed) {
+		if err := n.Consume(patient(t), used, rescind.Available); !errors.Is(err, rescind.ErrConsumed) {
 			t.Errorf("%s: the second use gives %v", name, err)
 		}
 	}
@@ -98,13 +98,13 @@ func TestLegacyRecordsArriveWhileRunning(t *testing.T) {
 		defer n.WatchToken(used, func() { fired <- name })()
 		defer n.WatchToken(revoked, func() { fired <- name })()
 	}
-	if _, err := member.Restore(t.Context(), firstReleaseBackup(t, used, revoked)); err != nil {
+	if _, err := member.Restore(patient(t), firstReleaseBackup(t, used, revoked)); err != nil {
 		t.Fatal(err)
 	}
 	for range cap(fired) {
 		select {
 		case <-fired:
-		case <-time.After(time.Minute):
+		case <-time.After(patience):
 			t.Fatal("a watch has not fired")
 		}
 	}
@@ -123,7 +123,7 @@ func TestLegacyRecordsArriveWhileRunning(t *testing.T) {
 			t.Errorf("the backup has version %d, want %d", got, version)
 		}
 		restored := openLegacyMember(t)
-		if _, err := restored.Restore(t.Context(), file); err != nil {
+		if _, err := restored.Restore(patient(t), file); err != nil {
 			t.Fatal(err)
 		}
 		check("restored member", restored)

@@ -25,13 +25,13 @@ func TestLongestDurationsWorkInEveryRole(t *testing.T) {
 				c.MaxStaleness = rescind.MaxLifetimeLimit
 				c.Followers.MaxAge = forever
 			})
-			patient := func(c *follower.Config) {
+			withoutLimits := func(c *follower.Config) {
 				c.MaxStaleness = forever
 				c.VersionWait = forever
 				c.Limits.MaxAge = forever
 			}
-			relay := open(t, func(c *follower.Config) { patient(c); asRelay(c) }, member.FollowAddr())
-			leaf := open(t, patient, relay.FollowAddr())
+			relay := open(t, func(c *follower.Config) { withoutLimits(c); asRelay(c) }, member.FollowAddr())
+			leaf := open(t, withoutLimits, relay.FollowAddr())
 
 			ctx, cancel := context.WithTimeout(t.Context(), forever)
 			defer cancel()

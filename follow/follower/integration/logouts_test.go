@@ -83,7 +83,7 @@ func TestFollowersMayOnlyLogOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx := t.Context()
+			ctx := patient(t)
 			member, parent := start(t)
 			way := balancer(t, parent)
 			n := open(t, nil, way.Addr())
@@ -193,5 +193,5 @@ func TestNoIssuerIsRevokedBeforeTheFirstParent(t *testing.T) {
 
 	redirect(way, loneMember(t, nil))
 	<-n.Ready()
-	must(n.Revoke(t.Context(), rev, rescind.AckLocal))
+	must(n.Revoke(patient(t), rev, rescind.AckLocal))
 }

@@ -39,7 +39,10 @@ var _ interface {
 	token.Revoker
 } = (*follower.Node)(nil)
 
-const patience = 20 * time.Second // that only a failing test needs
+const patience = fixtures.Patience
+
+// Nearly every test here writes, so this fixture gets a short name.
+var patient = fixtures.PatientContext
 
 var quiet = slog.New(slog.DiscardHandler)
 
@@ -122,7 +125,7 @@ func refuses(t *testing.T, n checker, id string) {
 func TestFollower(t *testing.T) {
 	t.Parallel()
 	nodes, parents := members(t, 2)
-	if _, err := nodes[0].Revoke(t.Context(), revocation("before"), rescind.AckAll); err != nil {
+	if _, err := nodes[0].Revoke(patient(t), revocation("before"), rescind.AckAll); err != nil {
 		t.Fatal(err)
 	}
 	n := open(t, nil, parents...)
@@ -135,7 +138,7 @@ func TestFollower(t *testing.T) {
 	if bound, known := n.Staleness(); !known || bound > patience {
 		t.Errorf("staleness %v, %v", bound, known)
 	}
-	receipt, err := nodes[1].Revoke(t.Context(), revocation("after"), rescind.AckLocal)
+	receipt, err := nodes[1].Revoke(patient(t), revocation("after"), rescind.AckLocal)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +150,7 @@ func TestFollower(t *testing.T) {
 		t.Errorf("once the version is there, the token is %v", v)
 	}
 
-	receipt, err = n.Revoke(t.Context(), revocation("here"), rescind.AckAll)
+	receipt, err = n.Revoke(patient(t), revocation("here"), rescind.AckAll)
 	if err != nil || len(receipt.Acknowledged) != 1 || receipt.Version == "" {
 		t.Errorf("revoked at a follower: %+v, %v", receipt, err)
 	}
@@ -161,20 +164,20 @@ func TestFollowerConsumes(t *testing.T) {
 	t.Parallel()
 	nodes, parents := members(t, 1)
 	one, other := open(t, nil, parents...), open(t, nil, parents...)
-	if err := one.Consume(t.Context(), tokenOf("link"), rescind.Available); err != nil {
+	if err := one.Consume(patient(t), tokenOf("link"), rescind.Available); err != nil {
 		t.Fatal(err)
 	}
 	for name, again := range map[string]interface {
 		Consume(context.Context, rescind.Token, rescind.Mode) error
 	}{"the same follower": one, "another one": other, "the member": nodes[0]} {
-		if err := again.Consume(t.Context(), tokenOf("link"), rescind.Available); !errors.Is(err, rescind.ErrConsumed) {
+		if err := again.Consume(patient(t), tokenOf("link"), rescind.Available); !errors.Is(err, rescind.ErrConsumed) {
 			t.Errorf("used again at %s: %v", name, err)
 		}
 	}
 	if one.Check(tokenOf("link")) != rescind.Revoked {
 		t.Error("a check accepts a token that was used here")
 	}
-	if err := one.Consume(t.Context(), tokenOf("strict"), rescind.Strict); !errors.Is(err, rescind.ErrStrictOff) {
+	if err := one.Consume(patient(t), tokenOf("strict"), rescind.Strict); !errors.Is(err, rescind.ErrStrictOff) {
 		t.Errorf("strict, which no member offers: %v", err)
 	}
 }
@@ -195,7 +198,7 @@ func TestFollowerChangesParent(t *testing.T) {
 			break
 		}
 	}
-	if _, err := nodes[0].Revoke(t.Context(), revocation("later"), rescind.AckLocal); err != nil {
+	if _, err := nodes[0].Revoke(patient(t), revocation("later"), rescind.AckLocal); err != nil {
 		t.Fatal(err)
 	}
 	refuses(t, n, "later")
@@ -224,11 +227,11 @@ func TestRelay(t *testing.T) {
 		c.Name, c.Listen, c.Key = "relay", "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").RelayText()
 	}, parents...)
 	leaf := open(t, nil, relay.FollowAddr())
-	if _, err := nodes[0].Revoke(t.Context(), revocation("above"), rescind.AckLocal); err != nil {
+	if _, err := nodes[0].Revoke(patient(t), revocation("above"), rescind.AckLocal); err != nil {
 		t.Fatal(err)
 	}
 	refuses(t, leaf, "above")
-	if _, err := leaf.Revoke(t.Context(), revocation("below"), rescind.AckLocal); err != nil {
+	if _, err := leaf.Revoke(patient(t), revocation("below"), rescind.AckLocal); err != nil {
 		t.Fatal(err)
 	}
 	refuses(t, nodes[0], "below")
@@ -251,7 +254,7 @@ func TestRelay(t *testing.T) {
 	if most := sealed.Status().Followers.Most; most != 7 {
 		t.Errorf("it takes %d followers, want 7", most)
 	}
-	if _, err := open(t, nil, sealed.FollowAddr()).Revoke(t.Context(), revocation("refused"),
+	if _, err := open(t, nil, sealed.FollowAddr()).Revoke(patient(t), revocation("refused"),
 		rescind.AckLocal); !errors.Is(
 		err,
 		rescind.ErrUnavailable,
@@ -302,7 +305,7 @@ func TestFollowerUsesNothingRevoked(t *testing.T) {
 	if _, err := n.Revoke(ctx, revocation("link"), rescind.AckLocal); !errors.Is(err, rescind.ErrUnavailable) {
 		t.Errorf("revoked without a member: %v", err)
 	}
-	if err := n.Consume(t.Context(), tokenOf("link"), rescind.Available); !errors.Is(err, rescind.ErrRevoked) {
+	if err := n.Consume(patient(t), tokenOf("link"), rescind.Available); !errors.Is(err, rescind.ErrRevoked) {
 		t.Errorf("a use of what is revoked here: %v", err)
 	}
 }

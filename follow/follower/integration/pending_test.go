@@ -77,15 +77,15 @@ func TestUnconfirmedAlongThePath(t *testing.T) {
 		t.Fatal("Policy.Ack was ignored")
 	}
 	refuses(t, relay, "t")
-	must(n.Revoke(t.Context(), revocation("t"), rescind.AckLocal))
+	must(n.Revoke(patient(t), revocation("t"), rescind.AckLocal))
 	if revoke("t", rescind.AckDefault) == nil {
 		t.Error("a repeat confirms a record that only one disk has")
 	}
-	must(n.Revoke(t.Context(), revocation("t"), rescind.AckAll))
+	must(n.Revoke(patient(t), revocation("t"), rescind.AckAll))
 	if err := n.SetPolicy(follower.Policy{}); err != nil {
 		t.Fatal(err)
 	}
-	must(n.Revoke(t.Context(), revocation("durable"), rescind.AckDefault))
+	must(n.Revoke(patient(t), revocation("durable"), rescind.AckDefault))
 	refuses(t, relay, "durable")
 	if revoke("durable", 1) == nil {
 		t.Fatal("a lone member met an ack of one other node")
@@ -98,7 +98,7 @@ func TestRevokeWarnsOnEveryNode(t *testing.T) {
 	for _, revoke := range []func(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error){
 		member.Revoke, open(t, nil, member.FollowAddr()).Revoke, kit.Revoke,
 	} {
-		if receipt := must(revoke(t.Context(), revocation("id\r"), rescind.AckLocal)); len(receipt.Warnings) != 1 {
+		if receipt := must(revoke(patient(t), revocation("id\r"), rescind.AckLocal)); len(receipt.Warnings) != 1 {
 			t.Errorf("warnings: %q", receipt.Warnings)
 		}
 	}
@@ -108,10 +108,10 @@ func TestRevokeWarnsOnEveryNode(t *testing.T) {
 func TestRefusedWriteStaysPending(t *testing.T) {
 	t.Parallel()
 	member, log := loneMember(t, func(c *cluster.Config) { c.MaxRevocations = 1 }), new(logBuffer)
-	must(member.Revoke(t.Context(), revocation("first"), rescind.AckLocal))
+	must(member.Revoke(patient(t), revocation("first"), rescind.AckLocal))
 	n := open(t, func(c *follower.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) }, member.FollowAddr())
 	for range 3 {
-		if _, err := n.Revoke(t.Context(), revocation("t"), rescind.AckDefault); !errors.Is(err, rescind.ErrFull) {
+		if _, err := n.Revoke(patient(t), revocation("t"), rescind.AckDefault); !errors.Is(err, rescind.ErrFull) {
 			t.Fatalf("a full member: %v", err)
 		}
 	}
@@ -189,7 +189,7 @@ func TestCloseHandsOver(t *testing.T) {
 func TestBackupOfTheLastCopy(t *testing.T) {
 	t.Parallel()
 	member, log := loneMember(t, nil), new(logBuffer)
-	must(member.Revoke(t.Context(), revocation("stored"), rescind.AckLocal))
+	must(member.Revoke(patient(t), revocation("stored"), rescind.AckLocal))
 	n := open(t, func(c *follower.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) }, member.FollowAddr())
 	member.Close()
 	if _, err := n.Revoke(impatient(t), revocation("pending"), rescind.AckDefault); !errors.Is(err, rescind.ErrPending) {
@@ -206,12 +206,12 @@ func TestBackupOfTheLastCopy(t *testing.T) {
 	ring := keys.RingOf(secret)
 	for step := range 4 { // unchanged, added, used, retired
 		rebuilt := loneMember(t, func(c *cluster.Config) { c.Key = ring.Text() })
-		done, err := rebuilt.Restore(t.Context(), bytes.NewReader(file.Bytes()))
+		done, err := rebuilt.Restore(patient(t), bytes.NewReader(file.Bytes()))
 		if step == 3 {
 			if !errors.Is(err, backup.ErrRetired) {
 				t.Fatalf("a backup under a retired key: %v", err)
 			}
-			done, err = rebuilt.RestoreRetired(t.Context(), bytes.NewReader(file.Bytes()))
+			done, err = rebuilt.RestoreRetired(patient(t), bytes.NewReader(file.Bytes()))
 		}
 		if err != nil || !done.FromFollower || rebuilt.Check(tokenOf("stored")) != rescind.Revoked ||
 			rebuilt.Check(tokenOf("pending")) != rescind.Revoked {
@@ -223,11 +223,11 @@ func TestBackupOfTheLastCopy(t *testing.T) {
 	const versionAt = 8
 	relabelled := bytes.Clone(file.Bytes())
 	relabelled[versionAt] = 1
-	if _, err := loneMember(t, nil).Restore(t.Context(), bytes.NewReader(relabelled)); !errors.Is(err, backup.ErrForged) {
+	if _, err := loneMember(t, nil).Restore(patient(t), bytes.NewReader(relabelled)); !errors.Is(err, backup.ErrForged) {
 		t.Errorf("a follower's backup passes for a member's: %v", err)
 	}
 	other := loneMember(t, func(c *cluster.Config) { c.Cluster = "other" })
-	if _, err := other.Restore(t.Context(), &file); !errors.Is(err, backup.ErrOtherCluster) {
+	if _, err := other.Restore(patient(t), &file); !errors.Is(err, backup.ErrOtherCluster) {
 		t.Errorf("restored into another cluster: %v", err)
 	}
 }
@@ -256,7 +256,7 @@ func TestCallerLearnsThatItsExpiryWasCutShort(t *testing.T) {
 	rev.ExpiresAt = time.Now().Add(6 * day)
 	done := make(chan error, 1)
 	go func() {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		_, err := n.Revoke(ctx, rev, rescind.AckLocal)
 		done <- err

@@ -45,11 +45,11 @@ func issuerAt(t *testing.T, n issuingNode, strict bool) *issuer.Issuer {
 // refreshed logs a user in, refreshes the session n times, and returns all its tokens.
 func refreshed(t *testing.T, i *issuer.Issuer, user string, n int) []issuer.Pair {
 	t.Helper()
-	chain := []issuer.Pair{must(i.Login(t.Context(), user, issuer.LoginOptions{}))}
+	chain := []issuer.Pair{must(i.Login(patient(t), user, issuer.LoginOptions{}))}
 	for k := range n {
 		var next issuer.Pair
 		_, err := natstest.Decide(func() (err error) {
-			next, err = i.Refresh(t.Context(), chain[k].RefreshToken)
+			next, err = i.Refresh(patient(t), chain[k].RefreshToken)
 			return err
 		})
 		if err != nil {
@@ -65,14 +65,14 @@ func refreshed(t *testing.T, i *issuer.Issuer, user string, n int) []issuer.Pair
 func wantRetryAndReuse(t *testing.T, i *issuer.Issuer, chain []issuer.Pair) {
 	t.Helper()
 	last := len(chain) - 1
-	again, err := i.Refresh(t.Context(), chain[last-1].RefreshToken)
+	again, err := i.Refresh(patient(t), chain[last-1].RefreshToken)
 	if err != nil || again.RefreshToken != chain[last].RefreshToken {
 		t.Errorf("a retry got another successor, or %v", err)
 	}
-	if _, err := i.Refresh(t.Context(), chain[last-2].RefreshToken); !errors.Is(err, token.ErrReused) {
+	if _, err := i.Refresh(patient(t), chain[last-2].RefreshToken); !errors.Is(err, token.ErrReused) {
 		t.Errorf("an older token: %v", err)
 	}
-	if _, err := i.Refresh(t.Context(), chain[last].RefreshToken); !errors.Is(err, token.ErrRevoked) {
+	if _, err := i.Refresh(patient(t), chain[last].RefreshToken); !errors.Is(err, token.ErrRevoked) {
 		t.Errorf("the newest token, after a reuse: %v", err)
 	}
 }
@@ -149,11 +149,11 @@ func TestSessionIsRefreshedWhileTheListIsFull(t *testing.T) {
 	t.Parallel()
 	member := loneMember(t, func(c *cluster.Config) { c.MaxRevocations = 1 })
 	p := refreshed(t, issuerAt(t, member, false), "alice", 1)[1]
-	if _, err := member.Revoke(t.Context(), revocation("one more"), rescind.AckLocal); !errors.Is(err, rescind.ErrFull) {
+	if _, err := member.Revoke(patient(t), revocation("one more"), rescind.AckLocal); !errors.Is(err, rescind.ErrFull) {
 		t.Fatalf("the list is not full: %v", err)
 	}
 	for _, n := range []issuingNode{member, open(t, nil, member.FollowAddr())} {
-		p = must(issuerAt(t, n, false).Refresh(t.Context(), p.RefreshToken))
+		p = must(issuerAt(t, n, false).Refresh(patient(t), p.RefreshToken))
 	}
 }
 
@@ -167,15 +167,15 @@ func TestReuseStopsRefreshesWhileTheListIsFull(t *testing.T) {
 		if atFollower {
 			asked = issuerAt(t, open(t, nil, member.FollowAddr()), false)
 		}
-		_, err := asked.Refresh(t.Context(), chain[0].RefreshToken)
+		_, err := asked.Refresh(patient(t), chain[0].RefreshToken)
 		if !errors.Is(err, token.ErrReused) || !errors.Is(err, rescind.ErrFull) {
 			t.Fatalf("an older token: %v", err)
 		}
-		if _, err := i.Refresh(t.Context(), chain[2].RefreshToken); !errors.Is(err, token.ErrReused) {
+		if _, err := i.Refresh(patient(t), chain[2].RefreshToken); !errors.Is(err, token.ErrReused) {
 			t.Errorf("the newest token, after a reuse (at a follower: %v): %v", atFollower, err)
 		}
 		must(0, member.SetPolicy(cluster.Policy{MaxRevocations: 10}))
-		_, err = asked.Refresh(t.Context(), chain[0].RefreshToken)
+		_, err = asked.Refresh(patient(t), chain[0].RefreshToken)
 		if n := member.Status().Revocations[rescind.ScopeSID]; n != 2 || errors.Is(err, rescind.ErrFull) {
 			t.Errorf("an older token, once there is room: %v; the session has %d records", err, n)
 		}
@@ -228,7 +228,7 @@ func TestStrictRefreshHappensOnce(t *testing.T) {
 			both.Go(func() {
 				var err error
 				fixtures.Poll(func() bool {
-					next[k], err = i.Refresh(t.Context(), p.RefreshToken)
+					next[k], err = i.Refresh(patient(t), p.RefreshToken)
 					return !errors.Is(err, token.ErrUndecided)
 				})
 				if err != nil {
@@ -255,11 +255,11 @@ func TestReuseIsNoticedAfterARestore(t *testing.T) {
 	var older, newer bytes.Buffer
 	must(source.Backup(t.Context(), &older))
 	for k := 1; k < 4; k++ {
-		chain = append(chain, must(i.Refresh(t.Context(), chain[k].RefreshToken)))
+		chain = append(chain, must(i.Refresh(patient(t), chain[k].RefreshToken)))
 	}
 	must(source.Backup(t.Context(), &newer))
-	must(target.Restore(t.Context(), &newer))
-	must(target.Restore(t.Context(), &older))
+	must(target.Restore(patient(t), &newer))
+	must(target.Restore(patient(t), &older))
 	wantRetryAndReuse(t, issuerAt(t, target, false), chain)
 }
 

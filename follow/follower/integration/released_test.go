@@ -124,7 +124,7 @@ func (r *recording) wantSuspensions(member *cluster.Node) {
 
 func (r *recording) restore(member *cluster.Node, backup string) {
 	r.t.Helper()
-	if _, err := member.Restore(r.t.Context(), bytes.NewReader(r.Read(r.t, backup))); err != nil {
+	if _, err := member.Restore(patient(r.t), bytes.NewReader(r.Read(r.t, backup))); err != nil {
 		r.t.Fatalf("restore %s: %v", backup, err)
 	}
 }
@@ -142,7 +142,7 @@ func (r *recording) wantStrictUses(member *cluster.Node) {
 	}
 	if r.HasCounters {
 		_, err := natstest.Decide(func() error {
-			return member.Consume(r.t.Context(), r.CounterAt(recorded.Counter), rescind.Strict)
+			return member.Consume(patient(r.t), r.CounterAt(recorded.Counter), rescind.Strict)
 		})
 		if !errors.Is(err, rescind.ErrConsumed) && !errors.Is(err, rescind.ErrRevoked) {
 			r.t.Errorf("a second claim of the counter's value returns %v", err)
@@ -221,7 +221,7 @@ func TestReleasedBuckets(t *testing.T) {
 
 		cfg.Key = bytes.Repeat([]byte{8}, 32)
 		token := r.Dated(rescind.Token{Issuer: recorded.Issuer, ID: "strict 0"})
-		err := r.member(cfg).Consume(t.Context(), token, rescind.Strict)
+		err := r.member(cfg).Consume(patient(t), token, rescind.Strict)
 		if !errors.Is(err, rescind.ErrUndecided) || !strings.Contains(err.Error(), "another cluster key") {
 			t.Errorf("with another key a use returns %v", err)
 		}

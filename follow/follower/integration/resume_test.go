@@ -15,7 +15,7 @@ func TestFollowerGoesOnAtAnotherMember(t *testing.T) {
 	t.Parallel()
 	nodes, parents := members(t, 3)
 	for _, n := range nodes {
-		if _, err := n.Revoke(t.Context(), revocation(n.Status().Name), rescind.AckAll); err != nil {
+		if _, err := n.Revoke(patient(t), revocation(n.Status().Name), rescind.AckAll); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -140,7 +140,7 @@ func (h *streamHost) openStreams(t *testing.T, raw string) (wantEnd func(want en
 
 	return func(want ending) {
 		t.Helper()
-		timeout, cancel := context.WithTimeout(ctx, 2*patience)
+		timeout, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 		for kind, end := range ended {
 			select {

@@ -154,7 +154,7 @@ func TestStreamsOutliveReloadsUntilRevoked(t *testing.T) {
 	wantEndOfB(endsInvalid(token.ErrUnknownIssuer))
 
 	user := rescind.Key{Scope: rescind.ScopeSub, Issuer: usualIssuer.Issuer, ID: "7"}
-	must(member.Revoke(t.Context(), rescind.Revocation{Key: user}, rescind.AckLocal))
+	must(member.Revoke(patient(t), rescind.Revocation{Key: user}, rescind.AckLocal))
 	wantEnd(endsRevoked)
 }
 

@@ -43,7 +43,7 @@ func TestSuspendThroughARelay(t *testing.T) {
 	feed.NoteOutdated("a reader", time.Now().Add(time.Hour))
 	timed := suspendU
 	timed.Until = time.Now().Add(time.Hour).Truncate(time.Second)
-	receipt, err := pod.Suspend(t.Context(), timed, rescind.AckAll)
+	receipt, err := pod.Suspend(patient(t), timed, rescind.AckAll)
 	if err != nil || !receipt.IssuedBefore.Equal(timed.Until) || receipt.Digest != pod.Digest(timed.Key()) {
 		t.Fatalf("%+v, %v", receipt, err)
 	}
@@ -53,18 +53,18 @@ func TestSuspendThroughARelay(t *testing.T) {
 			t.Errorf("node %d: a token that is issued during the suspension is %v", i, v)
 		}
 	}
-	if err := nodes[0].Consume(t.Context(), later, rescind.Available); !errors.Is(err, rescind.ErrRevoked) {
+	if err := nodes[0].Consume(patient(t), later, rescind.Available); !errors.Is(err, rescind.ErrRevoked) {
 		t.Errorf("a one-time token of the suspended subject: %v", err)
 	}
 	fixtures.Eventually(t, "the other member reports the reader", func() bool {
 		return nodes[1].Status().NotEnforcing != nil
 	})
-	receipt, err = pod.Suspend(t.Context(), suspendU, rescind.AckAll)
+	receipt, err = pod.Suspend(patient(t), suspendU, rescind.AckAll)
 	if err != nil || !strings.Contains(strings.Join(receipt.Warnings, " "), "of the relay relay") {
 		t.Errorf("warnings %q, %v", receipt.Warnings, err)
 	}
 
-	receipt, err = pod.Reinstate(t.Context(), reinstateU, rescind.AckAll)
+	receipt, err = pod.Reinstate(patient(t), reinstateU, rescind.AckAll)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,9 +105,9 @@ func TestDecisionsSurviveBackupsAndRestarts(t *testing.T) {
 	}
 	var suspended, reinstated bytes.Buffer
 	source, dir, later := member(t.TempDir()), t.TempDir(), tokenAt(time.Now().Add(time.Minute))
-	must(source.Suspend(t.Context(), suspendU, rescind.AckLocal))
+	must(source.Suspend(patient(t), suspendU, rescind.AckLocal))
 	must(source.Backup(t.Context(), &suspended))
-	last := tokenAt(must(source.Reinstate(t.Context(), reinstateU, rescind.AckLocal)).IssuedBefore)
+	last := tokenAt(must(source.Reinstate(patient(t), reinstateU, rescind.AckLocal)).IssuedBefore)
 	must(source.Backup(t.Context(), &reinstated))
 
 	for i, step := range []struct {
@@ -115,7 +115,7 @@ func TestDecisionsSurviveBackupsAndRestarts(t *testing.T) {
 		want   rescind.Verdict
 	}{{suspended.Bytes(), rescind.Revoked}, {reinstated.Bytes(), rescind.Valid}, {suspended.Bytes(), rescind.Valid}} {
 		n := member(dir)
-		must(n.Restore(t.Context(), bytes.NewReader(step.backup)))
+		must(n.Restore(patient(t), bytes.NewReader(step.backup)))
 		n.Close()
 		n = member(dir)
 		if n.Check(later) != step.want || n.Check(last) != rescind.Revoked {
@@ -131,7 +131,7 @@ func TestSuspensionInASharedLog(t *testing.T) {
 		cfg := r.sharedLog("shared-log")
 		member, later := r.member(cfg), tokenAt(r.Now().Add(time.Hour))
 		pod := r.withFollower(member)["follower"].(*follower.Node)
-		if receipt := must(pod.Suspend(t.Context(), suspendU, rescind.AckDefault)); len(receipt.Warnings) > 0 {
+		if receipt := must(pod.Suspend(patient(t), suspendU, rescind.AckDefault)); len(receipt.Warnings) > 0 {
 			t.Errorf("warnings: %q", receipt.Warnings)
 		}
 		member.Close()
@@ -139,7 +139,7 @@ func TestSuspensionInASharedLog(t *testing.T) {
 		if v := member.Check(later); v != rescind.Revoked {
 			t.Errorf("after a restart, a token of the suspended subject is %v", v)
 		}
-		must(member.Reinstate(t.Context(), reinstateU, rescind.AckDefault))
+		must(member.Reinstate(patient(t), reinstateU, rescind.AckDefault))
 		member.Close()
 		if v := r.member(cfg).Check(later); v != rescind.Valid {
 			t.Errorf("after a restart, a token of the reinstated subject is %v", v)
@@ -152,9 +152,9 @@ func TestReinstatementCanBeRepeatedWhenTheListIsFull(t *testing.T) {
 	t.Parallel()
 	member := loneMember(t, func(c *cluster.Config) { c.MaxRevocations = 2 })
 	pod := open(t, nil, member.FollowAddr())
-	must(member.Suspend(t.Context(), suspendU, rescind.AckLocal)) // It stores a decision and a logout.
+	must(member.Suspend(patient(t), suspendU, rescind.AckLocal)) // It stores a decision and a logout.
 	for attempt := range 3 {
-		if _, err := pod.Reinstate(t.Context(), reinstateU, rescind.AckDefault); err != nil {
+		if _, err := pod.Reinstate(patient(t), reinstateU, rescind.AckDefault); err != nil {
 			t.Fatalf("attempt %d: %v", attempt, err)
 		}
 	}
@@ -162,7 +162,7 @@ func TestReinstatementCanBeRepeatedWhenTheListIsFull(t *testing.T) {
 		t.Errorf("the subject is suspended until %v", until)
 	}
 	neverSuspended := rescind.Reinstatement{Issuer: "iss", Subject: "other"}
-	if _, err := pod.Reinstate(t.Context(), neverSuspended, rescind.AckDefault); !errors.Is(err, rescind.ErrFull) {
+	if _, err := pod.Reinstate(patient(t), neverSuspended, rescind.AckDefault); !errors.Is(err, rescind.ErrFull) {
 		t.Errorf("the reinstatement of a subject that was never suspended returns %v, want ErrFull", err)
 	}
 }

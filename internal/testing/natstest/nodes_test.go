@@ -71,7 +71,7 @@ func token(id string) rescind.Token {
 func revoke(t *testing.T, n *cluster.Node, id string) {
 	t.Helper()
 	revocation := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: issuer, ID: id}}
-	if _, err := n.Revoke(t.Context(), revocation, rescind.AckLocal); err != nil {
+	if _, err := n.Revoke(fixtures.PatientContext(t), revocation, rescind.AckLocal); err != nil {
 		t.Fatal(err)
 	}
 }
