@@ -50,7 +50,7 @@
 // # What it costs
 //
 // The signature check is most of the cost of a new token. A verifier caches the tokens that it sees most, and
-// remembers the good signatures of many more, which it then only parses again. docs/performance/replicas.md has
+// remembers the good signatures of many more, which it then only parses again. docs/performance/checks.md has
 // measurements. At most [VerifierConfig].MaxTokenBytes are decoded before the signature is verified. They are decoded
 // once, without building maps.
 //

@@ -17,7 +17,7 @@ const (
 	// buffers, verified tokens, requests, and at most 32 MiB of gossip's repair logs.
 	memoryReserve = 128 << 20
 
-	// recordBytes is the memory for one revocation of a token or a session. See docs/performance/replicas.md.
+	// recordBytes is the memory for one revocation of a token or a session. See docs/performance/checks.md.
 	recordBytes = 28
 
 	// signatureBytes is the memory for one entry of the verifier's signature cache.
