@@ -246,9 +246,7 @@ func TestFrozenFollowerHoldsNobodyUp(t *testing.T) {
 		frozen.Freeze()
 		login.playAll(orders)
 		login.end(u, "logout")
-		if !orders.check(honest) {
-			s.Error("the other follower's lease has expired")
-		}
+		awaitPromise(honest, orders)
 		frozen.Thaw()
 		check(u, frozen)
 	})
