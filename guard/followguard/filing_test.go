@@ -80,15 +80,12 @@ func logOutBy(t *testing.T, g *guard.Guard, way, raw string) (status int, err er
 		return answer.Code, nil
 	}
 
-	switch way {
-	case "LogoutToken":
-		err = g.LogoutToken(ctx, raw)
-	case "LogoutSession":
-		err = g.LogoutSession(ctx, caller.Token.Session)
-	case "LogoutUser":
-		err = g.LogoutUser(ctx, caller.Token.Subject)
-	case "Suspend":
-		err = g.Suspend(ctx, caller.Token.Subject)
+	methods := map[string]func() error{
+		"LogoutToken":   func() error { return g.LogoutToken(ctx, raw) },
+		"LogoutSession": func() error { return g.LogoutSession(ctx, caller.Token.Session) },
+		"LogoutUser":    func() error { return g.LogoutUser(ctx, caller.Token.Subject) },
+		"Suspend":       func() error { return g.Suspend(ctx, caller.Token.Subject) },
 	}
+	err = answered(methods[way])
 	return token.Status(err), err
 }

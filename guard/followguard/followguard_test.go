@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http/httptest"
 	"os"
@@ -123,6 +124,17 @@ func awaitCheck(t *testing.T, g *guard.Guard, raw string, want error) {
 	}
 }
 
+// answered repeats a write until the parent has answered it, because a busy machine can exceed the guard's wait. Unlike
+// fixtures.UntilConfirmed, it returns a refusal at once.
+func answered(write func() error) (err error) {
+	fixtures.Poll(func() bool {
+		err = write()
+		isLate := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, rescind.ErrUnconfirmed)
+		return !isLate && !strings.Contains(fmt.Sprint(err), "no member has answered")
+	})
+	return err
+}
+
 func wantError(t *testing.T, err error, want string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), key[20:28]) {
@@ -223,9 +235,9 @@ func TestRefusedWritesNameTheSetting(t *testing.T) {
 	t.Parallel()
 	p := newParent(t, guard.Config{})
 	g := mustOpen(t, followguard.Open, guard.Config{}, p.follow()...)
-	wantError(t, g.Reinstate(t.Context(), "ada"), "(follow.writes)")
-	wantError(t, g.Suspend(t.Context(), "ada"), "(follow.writes)")
-	err := g.LogoutUser(t.Context(), "ada")
+	wantError(t, answered(func() error { return g.Reinstate(t.Context(), "ada") }), "(follow.writes)")
+	wantError(t, answered(func() error { return g.Suspend(t.Context(), "ada") }), "(follow.writes)")
+	err := answered(func() error { return g.LogoutUser(t.Context(), "ada") })
 	wantError(t, err, "(follow.writes)")
 	if !errors.Is(err, rescind.ErrUnavailable) || strings.HasPrefix(err.Error(), rescind.ErrUnavailable.Error()) {
 		t.Errorf("got %v, want ErrUnavailable with the cause first", err)

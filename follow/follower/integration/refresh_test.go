@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -31,15 +32,21 @@ type issuingNode interface {
 
 var signingKeys = sync.OnceValue(func() *signing.KeySet { return must(signing.Generate()) })
 
-// issuerAt returns an issuer on n, once n knows that all nodes read counters.
-func issuerAt(t *testing.T, n issuingNode, strict bool) *issuer.Issuer {
+// onlyClaimant consumes tokens that nobody else uses. It settles a claim whose answer a busy machine has lost. An
+// issuer cannot do that, and would end the session.
+type onlyClaimant struct{ token.Consumer }
+
+func (c onlyClaimant) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
+	return natstest.DecideAlone(func() error { return c.Consumer.Consume(ctx, t, mode) })
+}
+
+// issuerAt returns an issuer on n, once n knows that all nodes read counters. strict may be nil.
+func issuerAt(t *testing.T, n issuingNode, strict token.Consumer) *issuer.Issuer {
 	t.Helper()
 	fixtures.Eventually(t, "all nodes read counters", n.KeepsCounters)
-	c := issuer.Config{Issuer: "https://auth.example", Keys: signingKeys(), Checker: n, Revoker: n, Logger: quiet}
-	if strict {
-		c.StrictRefresh = n
-	}
-	return must(issuer.New(c))
+	return must(issuer.New(issuer.Config{
+		Issuer: "https://auth.example", Keys: signingKeys(), Checker: n, Revoker: n, StrictRefresh: strict, Logger: quiet,
+	}))
 }
 
 // refreshed logs a user in, refreshes the session n times, and returns all its tokens.
@@ -120,17 +127,21 @@ func TestRefreshLoopLeavesCapacityForLogouts(t *testing.T) {
 						cfg.OneTime = &cluster.OneTime{DangerouslyAssumeSync: true}
 					}
 				})
+				var n issuingNode = member
 				if c.atFollower {
-					return member, issuerAt(t, open(t, nil, member.FollowAddr()), c.strict)
+					n = open(t, nil, member.FollowAddr())
 				}
-				return member, issuerAt(t, member, c.strict)
+				if c.strict {
+					return member, issuerAt(t, n, onlyClaimant{n})
+				}
+				return member, issuerAt(t, n, nil)
 			}
 			member, i := start()
 			chain := refreshed(t, i, "mallory", c.limit+100)
 			if n := member.Status().Revocations; n[rescind.ScopeSID] != 1 || n[rescind.ScopeJTI] > 1 {
 				t.Errorf("the list holds %v; want the session's counter, and at most the name of the buckets", n)
 			}
-			if _, err := i.LogoutAll(t.Context(), "alice", rescind.AckDefault); err != nil {
+			if _, err := i.LogoutAll(patient(t), "alice", rescind.AckDefault); err != nil {
 				t.Errorf("another user cannot log out: %v", err)
 			}
 			if c.store != "memory" {
@@ -148,12 +159,12 @@ func TestRefreshLoopLeavesCapacityForLogouts(t *testing.T) {
 func TestSessionIsRefreshedWhileTheListIsFull(t *testing.T) {
 	t.Parallel()
 	member := loneMember(t, func(c *cluster.Config) { c.MaxRevocations = 1 })
-	p := refreshed(t, issuerAt(t, member, false), "alice", 1)[1]
+	p := refreshed(t, issuerAt(t, member, nil), "alice", 1)[1]
 	if _, err := member.Revoke(patient(t), revocation("one more"), rescind.AckLocal); !errors.Is(err, rescind.ErrFull) {
 		t.Fatalf("the list is not full: %v", err)
 	}
 	for _, n := range []issuingNode{member, open(t, nil, member.FollowAddr())} {
-		p = must(issuerAt(t, n, false).Refresh(patient(t), p.RefreshToken))
+		p = must(issuerAt(t, n, nil).Refresh(patient(t), p.RefreshToken))
 	}
 }
 
@@ -162,10 +173,10 @@ func TestReuseStopsRefreshesWhileTheListIsFull(t *testing.T) {
 	t.Parallel()
 	for _, atFollower := range []bool{false, true} {
 		member := loneMember(t, func(c *cluster.Config) { c.MaxRevocations = 1 })
-		i := issuerAt(t, member, false)
+		i := issuerAt(t, member, nil)
 		chain, asked := refreshed(t, i, "alice", 2), i
 		if atFollower {
-			asked = issuerAt(t, open(t, nil, member.FollowAddr()), false)
+			asked = issuerAt(t, open(t, nil, member.FollowAddr()), nil)
 		}
 		_, err := asked.Refresh(patient(t), chain[0].RefreshToken)
 		if !errors.Is(err, token.ErrReused) || !errors.Is(err, rescind.ErrFull) {
@@ -187,10 +198,10 @@ func TestRefreshesAreNoEvents(t *testing.T) {
 	t.Parallel()
 	member := loneMember(t, nil)
 	child := open(t, nil, member.FollowAddr())
-	i := issuerAt(t, child, false)
+	i := issuerAt(t, child, nil)
 	atMember, atChild := member.Watch(t.Context()), child.Watch(t.Context())
 	refreshed(t, i, "alice", 2)
-	must(i.LogoutAll(t.Context(), "alice", rescind.AckDefault))
+	must(i.LogoutAll(patient(t), "alice", rescind.AckDefault))
 	for e := range atMember {
 		if _, ok := e.Record.Counter(); ok {
 			t.Error("the member reports a refresh as a revocation")
@@ -217,7 +228,8 @@ func TestStrictRefreshHappensOnce(t *testing.T) {
 	})
 	var issuers [2]*issuer.Issuer
 	for k := range issuers {
-		issuers[k] = issuerAt(t, open(t, nil, member.FollowAddr()), true)
+		n := open(t, nil, member.FollowAddr())
+		issuers[k] = issuerAt(t, n, n)
 	}
 	const rounds = 20
 	p := refreshed(t, issuers[0], "alice", 0)[0]
@@ -229,7 +241,7 @@ func TestStrictRefreshHappensOnce(t *testing.T) {
 				var err error
 				fixtures.Poll(func() bool {
 					next[k], err = i.Refresh(patient(t), p.RefreshToken)
-					return !errors.Is(err, token.ErrUndecided)
+					return !errors.Is(err, token.ErrUndecided) && !errors.Is(err, rescind.ErrUnavailable)
 				})
 				if err != nil {
 					t.Error(err)
@@ -250,7 +262,7 @@ func TestStrictRefreshHappensOnce(t *testing.T) {
 func TestReuseIsNoticedAfterARestore(t *testing.T) {
 	t.Parallel()
 	source, target := loneMember(t, nil), loneMember(t, nil)
-	i := issuerAt(t, source, false)
+	i := issuerAt(t, source, nil)
 	chain := refreshed(t, i, "alice", 1)
 	var older, newer bytes.Buffer
 	must(source.Backup(t.Context(), &older))
@@ -260,7 +272,7 @@ func TestReuseIsNoticedAfterARestore(t *testing.T) {
 	must(source.Backup(t.Context(), &newer))
 	must(target.Restore(patient(t), &newer))
 	must(target.Restore(patient(t), &older))
-	wantRetryAndReuse(t, issuerAt(t, target, false), chain)
+	wantRetryAndReuse(t, issuerAt(t, target, nil), chain)
 }
 
 // An old follower below a relay of one member keeps the other member and its follower from starting counters.

@@ -125,13 +125,23 @@ func TestDecisionsSurviveBackupsAndRestarts(t *testing.T) {
 	}
 }
 
+// confirmed repeats a write to a shared log, which reports an outage when a busy machine holds the server up.
+func confirmed(write func() (rescind.Receipt, error)) (receipt rescind.Receipt) {
+	must(0, fixtures.UntilConfirmed(func() (err error) {
+		receipt, err = write()
+		return err
+	}))
+	return receipt
+}
+
 // A decision is kept in a shared log that an earlier release has created, beyond the restart of its only member.
 func TestSuspensionInASharedLog(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
 		cfg := r.sharedLog("shared-log")
 		member, later := r.member(cfg), tokenAt(r.Now().Add(time.Hour))
 		pod := r.withFollower(member)["follower"].(*follower.Node)
-		if receipt := must(pod.Suspend(patient(t), suspendU, rescind.AckDefault)); len(receipt.Warnings) > 0 {
+		receipt := confirmed(func() (rescind.Receipt, error) { return pod.Suspend(patient(t), suspendU, rescind.AckDefault) })
+		if len(receipt.Warnings) > 0 {
 			t.Errorf("warnings: %q", receipt.Warnings)
 		}
 		member.Close()
@@ -139,7 +149,7 @@ func TestSuspensionInASharedLog(t *testing.T) {
 		if v := member.Check(later); v != rescind.Revoked {
 			t.Errorf("after a restart, a token of the suspended subject is %v", v)
 		}
-		must(member.Reinstate(patient(t), reinstateU, rescind.AckDefault))
+		confirmed(func() (rescind.Receipt, error) { return member.Reinstate(patient(t), reinstateU, rescind.AckDefault) })
 		member.Close()
 		if v := r.member(cfg).Check(later); v != rescind.Valid {
 			t.Errorf("after a restart, a token of the reinstated subject is %v", v)

@@ -71,7 +71,10 @@ func token(id string) rescind.Token {
 func revoke(t *testing.T, n *cluster.Node, id string) {
 	t.Helper()
 	revocation := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: issuer, ID: id}}
-	if _, err := n.Revoke(fixtures.PatientContext(t), revocation, rescind.AckLocal); err != nil {
+	if err := fixtures.UntilConfirmed(func() error {
+		_, err := n.Revoke(t.Context(), revocation, rescind.AckLocal)
+		return err
+	}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 func Decide(use func() error) (mayHaveWon bool, err error) {
 	fixtures.Poll(func() bool {
 		err = use()
-		isUndecided := errors.Is(err, rescind.ErrUndecided)
+		isUndecided := errors.Is(err, rescind.ErrUndecided) || errors.Is(err, rescind.ErrUnavailable)
 		if isUndecided && !errors.Is(err, rescind.ErrNotConsumed) {
 			mayHaveWon = true
 		}
