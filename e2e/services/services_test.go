@@ -246,7 +246,7 @@ func TestFrozenFollowerHoldsNobodyUp(t *testing.T) {
 		frozen.Freeze()
 		login.playAll(orders)
 		login.end(u, "logout")
-		awaitPromise(honest, orders)
+		awaitPromise(honest, orders) // The other follower gets leases, although the frozen one acknowledges nothing.
 		frozen.Thaw()
 		check(u, frozen)
 	})

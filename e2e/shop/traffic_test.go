@@ -34,8 +34,8 @@ type traffic struct {
 	perSecond int          // This many users end their token in a second, half of them at each login replica.
 	bans      bool         // Some users are banned, which leaves a record for good.
 
-	// isSparse sends the next request to one random node, and fewer of the other checks. The checks would otherwise
-	// take more of two processors than the logouts.
+	// With isSparse, the next request goes to one random node instead of all, and the other checks are five times
+	// rarer. That saves about half a processor.
 	isSparse bool
 
 	// isLenient makes the judge excuse a logged-out token that passes. The scenario then judges counts.passed.

@@ -39,7 +39,7 @@ func (m *Manager) sweepUntilClosed(ctx context.Context) {
 		case deleted > 0:
 			pause = max(usualSweepPause/time.Duration(deleted), shortestSweepPause)
 		case err == nil && cursor == "":
-			// The pause grows slowly, because the last step of a busy table may have had few rows to look at.
+			// A busy table can also end with a step that deletes nothing. So only repeats lead to a long pause.
 			pause = min(2*pause, longestSweepPause)
 		default:
 			pause = usualSweepPause

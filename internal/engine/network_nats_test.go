@@ -84,7 +84,7 @@ func TestNATSPendingLimitOfOne(t *testing.T) {
 	fixtures.Eventually(t, "a connection after the drops", func() bool { return r.natsOf(1).Connected })
 }
 
-// cloggableConn stops reading from when isClogged is set until unclogged is closed.
+// cloggableConn is a connection whose reads block once isClogged is set. They go on when unclogged is closed.
 type cloggableConn struct {
 	net.Conn
 	isClogged *atomic.Bool

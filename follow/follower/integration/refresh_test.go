@@ -32,8 +32,8 @@ type issuingNode interface {
 
 var signingKeys = sync.OnceValue(func() *signing.KeySet { return must(signing.Generate()) })
 
-// onlyClaimant consumes tokens that nobody else uses. It settles a claim whose answer a busy machine has lost. An
-// issuer cannot do that, and would end the session.
+// onlyClaimant consumes tokens that nobody else uses, so it may repeat a claim that has timed out. A real issuer must
+// take the repeat for a theft, and would end the session.
 type onlyClaimant struct{ token.Consumer }
 
 func (c onlyClaimant) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {

@@ -27,7 +27,7 @@
 //	every transport works, and no replica is silent                             about 3 s
 //	a transport works, and more than half are reached or all others refuse      15 s
 //	a transport works, and exactly half are reached                             60 s
-//	fewer are reached, no transport works, or a silent replica answers          for ever
+//	fewer are reached, no transport works, or a silent replica answers probes   for ever
 //	a node has another key or version, or a seed has this key but another name  for ever
 //
 // While a seed's name leads to no replica, not even to this one, the wait is at least 45 s, unless NATS works. Swarm's

@@ -62,9 +62,10 @@
 //
 //   - Subscribe or consume: the tenant sees when and how much is revoked, and the hour of expiry. It can exhaust the
 //     account's consumers, so that starting nodes wait.
-//   - Publish to the log's subjects: the tenant can fill the stream.
+//   - Publish to the log's subjects: the tenant can fill the stream, and logouts then get 503.
 //   - Publish to _INBOX.>: the tenant can delay commits. Nodes notice a forged acknowledgement, and write again.
 //   - Purge, delete messages or update the stream: running nodes notice within seconds, and write the records back.
+//     The records are lost if all nodes stop first.
 //   - Delete the stream: running nodes stop acknowledging, and the records are lost once all nodes have restarted.
 //
 // # Cost
