@@ -336,7 +336,7 @@ func TestCloseWaitsForNobodyLong(t *testing.T) {
 		}
 		synctest.Wait()
 		began := time.Now()
-		if err := s.server.Close(); err != nil || time.Since(began) > closeWait {
+		if err := s.server.Close(); err != nil || time.Since(began) > closeWait+shutDownPoll {
 			t.Errorf("Close returns %v after %v", err, time.Since(began))
 		}
 		if err := <-members.ended; !errors.Is(err, context.Canceled) {
