@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/sqltest"
 )
@@ -33,24 +34,24 @@ func TestRandomFaults(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, kind sqltest.Kind) {
 		t.Run("strict", func(t *testing.T) {
 			s := open(t, setUp{database: kind, env: []string{strict}})
-			playRandomFaults(s, false)
+			playRandomFaults(s, 0)
 		})
 		t.Run("serve", func(t *testing.T) {
 			site.OnlyLong(t)
 			s := open(t, setUp{database: kind})
-			if total := playRandomFaults(s, true); len(total.passed) == 0 {
+			if total := playRandomFaults(s, judge.AnyLag); len(total.passed) == 0 {
 				t.Error("no logged-out token has passed, so the faults are too mild")
 			}
 		})
 	})
 }
 
-func playRandomFaults(s *shop, isLenient bool) counts {
+func playRandomFaults(s *shop, excusedLag time.Duration) counts {
 	perSecond := 30
 	if site.IsLong() {
 		perSecond = 100
 	}
-	users := s.send(&traffic{nodes: s.services(), perSecond: perSecond, bans: true, isLenient: isLenient})
+	users := s.send(&traffic{nodes: s.services(), perSecond: perSecond, bans: true, excusedLag: excusedLag})
 
 	random := rand.New(rand.NewPCG(*seed, 0))
 	isEnough := func(rounds int) bool {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/sqltest"
 )
@@ -58,7 +59,7 @@ func TestSickLoginReplica(t *testing.T) {
 // playSicknesses injects each fault twice, so that the followers also return to a replica that they have left.
 func playSicknesses(s *shop) {
 	s.Steady = true
-	users := s.send(&traffic{nodes: s.followers, perSecond: 50, bans: true, isLenient: true})
+	users := s.send(&traffic{nodes: s.followers, perSecond: 50, bans: true, excusedLag: judge.AnyLag})
 
 	// The site stops a test that has failed. So the failures are reported at the end, and the other faults still run.
 	var failures []error

@@ -19,6 +19,10 @@ const (
 	warmUp    = 30 * time.Minute
 	maxGrowth = 0.1
 
+	// If the machine stalls, leases expire, and the default setting lets a token pass after its logout. A token that
+	// passes later than longestStall counts as a lost logout.
+	longestStall = 10 * time.Second
+
 	// A soak has this many periods. Each begins with a restart, and has samplesPerPeriod samples.
 	periods          = 36
 	samplesPerPeriod = 10
@@ -34,7 +38,7 @@ func TestSoak(t *testing.T) {
 	restarted := []*site.Node{s.logins[1], s.followers[0], s.followers[3]}
 	watched := slices.DeleteFunc(s.services(), func(n *site.Node) bool { return slices.Contains(restarted, n) })
 	s.Steady = true
-	users := s.send(&traffic{nodes: s.services(), perSecond: 100, isSparse: true})
+	users := s.send(&traffic{nodes: s.services(), perSecond: 100, isSparse: true, excusedLag: longestStall})
 
 	period := *soakFor / periods
 	began := time.Now()

@@ -38,8 +38,8 @@ type traffic struct {
 	// rarer. That saves about half a processor.
 	isSparse bool
 
-	// isLenient makes the judge excuse a logged-out token that passes. The scenario then judges counts.passed.
-	isLenient bool
+	// The judge excuses a token that passes within excusedLag of its logout. counts.passed still counts it.
+	excusedLag time.Duration
 
 	shop           *shop
 	running        sync.WaitGroup
@@ -231,9 +231,7 @@ func (u *traffic) check(n *site.Node, token *judge.Token, note func(c *counts, s
 	u.ifFree(u.checks[n], func() {
 		hadEnded := token.IsEnded()
 		answer, _ := n.Ask(token, token.Raw)
-		if u.isLenient {
-			answer.Lag = judge.AnyLag
-		}
+		answer.Lag = max(answer.Lag, u.excusedLag)
 		u.shop.Judge.Hear(answer)
 
 		u.count(func(c *counts) {
