@@ -52,7 +52,8 @@ func run(ctx context.Context) error {
 	}
 	defer db.Close()
 	db.SetMaxOpenConns(poolSize)
-	db.SetMaxIdleConns(poolSize) // The default of 2 would open and close connections all the time.
+	db.SetMaxIdleConns(poolSize)       // The default of 2 would open and close connections all the time.
+	db.SetConnMaxIdleTime(time.Minute) // Without it, the pool keeps the connections of its busiest moment.
 
 	g, err := auto.Open(ctx, guard.Config{Issuer: issuer, Lifetime: lifetime, DB: db})
 	if err != nil {
