@@ -104,6 +104,9 @@ func (s *staticMembership) bootstrapReason(now time.Duration) string {
 	missing = slices.DeleteFunc(missing, func(name string) bool {
 		return name == s.state.self || slices.ContainsFunc(electors, func(p *peer) bool { return p.name == name })
 	})
+	if len(missing) == 0 {
+		return "all members are reachable and have new data directories; they are bootstrapping the cluster"
+	}
 	return fmt.Sprintf("all reachable members have new data directories, and %s must be reachable before this node "+
 		"can join or bootstrap the cluster: start them with the same cluster.members, and check the network",
 		strings.Join(missing, ","))

@@ -150,6 +150,27 @@ func TestTwoChanges(t *testing.T) {
 	}
 }
 
+// A new member names the members that it waits for, and asks for nobody while all of them vote.
+func TestStatusOfABootstrap(t *testing.T) {
+	t.Parallel()
+	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
+	s.down(2)
+	s.run(3 * time.Second)
+	if why := s.quorum(0).Blocked; !strings.Contains(why, "and n2 must be reachable") {
+		t.Errorf("without n2: %s", why)
+	}
+
+	s.up(2)
+	var reasons string
+	for !s.quorum(0).Whole {
+		s.run(time.Nanosecond)
+		reasons += s.quorum(0).Blocked + "\n"
+	}
+	if !strings.Contains(reasons, "they are bootstrapping") {
+		t.Errorf("with all members:\n%s", reasons)
+	}
+}
+
 // A data directory is rolled back to when it was intact but not yet a voter. A process run during which the member
 // is unreachable must not hide the rollback.
 func TestCopyFromTheFounding(t *testing.T) {
