@@ -33,25 +33,33 @@ const (
 //	{NAME}          the figure of bench with that name, from the newest run that has it
 //	{NAME/DIVISOR}  the same in a larger unit
 //	{NAME@RATE}     a p99 whose run does not count its calls, and made RATE of them a second
-//	{runs}          links to the runs that have supplied figures since the last {runs}
+//	{runs}          links to the runs that have supplied figures since the last {runs}, with their processors' makers
 //	{given TEXT}    TEXT, which must be an input of the measurement, such as a rate, and not a result
 var (
 	placeholder = regexp.MustCompile(`\{([\w.]+)(?:/(\d+))?(?:@(\d+))?\}`)
 	givenInput  = regexp.MustCompile(`\{given ([^{}]+)\}`)
 )
 
+var firstWord = regexp.MustCompile(`\w+`)
+
 // savedRun is a JSON file in docs/figures.
 type savedRun struct {
 	file string
 
 	Started  time.Time
+	Version  string
 	Busy     bool
 	Others   *float64 `json:"others_percent_cpu"` // It is nil in runs that do not record other work.
-	Machine  struct{ CPUs int }
+	Machine  machine
 	Settings map[string]any
 	Figures  map[string]float64
 	Samples  map[string][]float64 // These are the rounds of the figures that have any.
 	Blocks   json.RawMessage      // "bench publish" leaves them out.
+}
+
+type machine struct {
+	CPU  string
+	CPUs int
 }
 
 // savedRuns is sorted from the newest run to the oldest.
@@ -116,10 +124,15 @@ func (runs savedRuns) fill(template string) (string, error) {
 			err = run.checkTail(name, rate)
 		}
 		failures = append(failures, err)
-		links[fmt.Sprintf("[%s](../figures/%[1]s)", run.file)] = true
+		links[run.link()] = true
 		return run.format(name, divisor)
 	})
 	return givenInput.ReplaceAllString(page, "$1"), errors.Join(failures...)
+}
+
+// link returns a link to the run, and the maker of its processor.
+func (r savedRun) link() string {
+	return fmt.Sprintf("[%s](../figures/%[1]s) on %s", r.file, firstWord.FindString(r.Machine.CPU))
 }
 
 // checkTail fails if the figure is a p99 of too few calls.
@@ -152,10 +165,11 @@ func (r savedRun) format(figure string, divisor float64) string {
 
 	lowest := slices.Min(rounds)
 	highest := slices.Max(rounds)
-	if highest-lowest <= widestSpread*math.Abs(value) {
+	from, to := roundFigure(lowest/divisor), roundFigure(highest/divisor)
+	if from == to || highest-lowest <= widestSpread*math.Abs(value) {
 		return text
 	}
-	return fmt.Sprintf("%s (%s–%s)", text, roundFigure(lowest/divisor), roundFigure(highest/divisor))
+	return fmt.Sprintf("%s (%s–%s)", text, from, to)
 }
 
 // roundFigure keeps two digits below 10, and otherwise three. It keeps at most three decimals.
@@ -201,21 +215,22 @@ func TestBusyAndRawRunsAreRefused(t *testing.T) {
 func TestFillFigures(t *testing.T) {
 	runs, err := runsOf(map[string]string{
 		"old.json": `{"started": "2020-01-01T00:00:00Z", "settings": {"duration": "2s", "rounds": 3},
+			"machine": {"cpu": "AMD EPYC"},
 			"figures": {"a.ns": 1, "a.p99_ms": 5, "a.calls": 2000, "fleet.p99_ms": 7}}`,
-		"recent.json": `{"started": "2021-01-01T00:00:00Z",
+		"recent.json": `{"started": "2021-01-01T00:00:00Z", "machine": {"cpu": "Intel(R) Xeon(R)"},
 			"figures": {"a.ns": 12345, "a.p99_ms": 6, "a.calls": 1999, "b.p99_ms": 0.456, "b.calls": 2000,
-				"wide": 860, "narrow": 100, "rare": 0},
-			"samples": {"wide": [1930, 640, 860], "narrow": [90, 100, 115], "rare": [0, 0, 3]}}`,
+				"wide": 860, "narrow": 100, "rare": 0, "tiny": 0},
+			"samples": {"wide": [1930, 640, 860], "narrow": [90, 100, 115], "rare": [0, 0, 3], "tiny": [0, 0.0001]}}`,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	for template, want := range map[string]string{
-		"{a.ns} {a.ns/1000} {runs}":          "12,300 12.3 [recent.json](../figures/recent.json)",
+		"{a.ns} {a.ns/1000} {runs}":          "12,300 12.3 [recent.json](../figures/recent.json) on Intel",
 		"{b.p99_ms} at {given 200 a second}": "0.46 at 200 a second",
-		"{wide/1000} {narrow} {rare}":        "0.86 (0.64–1.9) 100 0 (0–3)",
-		"{fleet.p99_ms@1000} {runs}{runs}":   "7 [old.json](../figures/old.json)",
+		"{wide/1000} {narrow} {rare} {tiny}": "0.86 (0.64–1.9) 100 0 (0–3) 0",
+		"{fleet.p99_ms@1000} {runs}{runs}":   "7 [old.json](../figures/old.json) on AMD",
 	} {
 		if got, err := runs.fill(template); got != want || err != nil {
 			t.Errorf("%s gives %q and %v, want %q", template, got, err, want)

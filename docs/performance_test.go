@@ -65,6 +65,15 @@ func TestPerformancePages(t *testing.T) {
 	}
 }
 
+func TestRunsNameTheirCommit(t *testing.T) {
+	commit := regexp.MustCompile(`^[0-9a-f]{12}$`)
+	for _, run := range readRuns(t) {
+		if !commit.MatchString(run.Version) {
+			t.Errorf("docs/figures/%s has the version %q; repeat the run on a clean commit", run.file, run.Version)
+		}
+	}
+}
+
 func TestRunsHoldNoLocalPath(t *testing.T) {
 	localPath := regexp.MustCompile(`/(tmp|home|root|Users)/\S*`)
 	for _, file := range files(t, "docs/figures", ".json", ".txt") {
