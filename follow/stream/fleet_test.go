@@ -93,11 +93,12 @@ func (f *fleet) startParent(name string, changes ...func(*parent)) *parent {
 	f.running.Go(p.keepReading)
 
 	server, err := stream.Serve(p.host, stream.ServerConfig{
-		Feed:   p.feed,
-		Keys:   p.keys,
-		Steady: replica.SteadyClock,
-		Wall:   func() rescind.Millis { return rescind.MillisOf(time.Now()) },
-		Logger: slog.New(slog.DiscardHandler),
+		Feed:    p.feed,
+		Keys:    p.keys,
+		Steady:  replica.SteadyClock,
+		Wall:    func() rescind.Millis { return rescind.MillisOf(time.Now()) },
+		Members: database{f},
+		Logger:  slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		f.t.Fatal(err)
@@ -170,6 +171,20 @@ func (f *fleet) logOut() rescind.Token {
 
 	time.Sleep(freshness.Window)
 	return token
+}
+
+// database commits the revocations that followers send to a parent.
+type database struct{ *fleet }
+
+func (d database) Write(_ context.Context, w *follow.Write) *follow.Receipt {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.rows = append(d.rows, w.Record)
+	return follow.Outcome(nil)
+}
+
+func (database) Use(context.Context, *follow.Use) *follow.Receipt {
+	return follow.Outcome(rescind.ErrStrictOff)
 }
 
 // balancer is one address in front of some parents.

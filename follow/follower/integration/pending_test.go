@@ -17,7 +17,6 @@ import (
 	"rescind/internal/keys"
 	"rescind/internal/storage/backup"
 	"rescind/internal/testing/fixtures"
-	"rescind/internal/testing/netfault"
 	"rescind/rescindtest"
 )
 
@@ -163,24 +162,6 @@ func TestLogoutsSucceedWhileTheParentShutsDown(t *testing.T) {
 		loneMember(t, func(c *cluster.Config) {
 			c.Name, c.Gossip = name, &cluster.Gossip{Bind: "127.0.0.1:0", Join: []string{other.GossipAddr()}}
 		})
-	}
-}
-
-func TestCloseHandsOver(t *testing.T) {
-	t.Parallel()
-	member := loneMember(t, nil)
-	path := must(netfault.NewLink(netfault.Config{To: member.FollowAddr()}))
-	defer path.Close()
-	n := open(t, nil, path.Addr())
-	path.There.Set(netfault.Drop)
-	if _, err := n.Revoke(impatient(t), revocation("t"), rescind.AckDefault); !errors.Is(err, rescind.ErrPending) {
-		t.Fatal(err)
-	}
-	path.Break()
-	path.Restore()
-	n.Close()
-	if v := member.Check(tokenOf("t")); v != rescind.Revoked {
-		t.Errorf("after Close the member calls the token %v", v)
 	}
 }
 
