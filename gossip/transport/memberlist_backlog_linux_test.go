@@ -1,33 +1,99 @@
 package transport
 
 import (
+	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
+
+// backlogDelay is longer than a path check waits for a datagram at an empty socket.
+const backlogDelay = 2 * pathPings * pathPause
 
 // A backlog in the socket of either node is not mistaken for a blocked path.
 func TestBacklogIsNotABlockedPath(t *testing.T) {
 	t.Parallel()
-	stalled, resume := make(chan struct{}), make(chan struct{})
-	a := startGossip(t, 1, nil)
-	b := startGossip(t, 2, func(c *MemberlistConfig) {
-		c.Handler = func(string, []byte) {
-			close(stalled)
-			<-resume
+	for role, seesLateDatagram := range map[string]func(*testing.T, *Memberlist) bool{
+		"initiator": initiatorSeesLateEcho,
+		"responder": responderSeesLatePing,
+	} {
+		for _, hasBacklog := range []bool{true, false} {
+			m := unreadMember(t, hasBacklog)
+			synctest.Test(t, func(t *testing.T) {
+				if works := seesLateDatagram(t, m); works != hasBacklog {
+					t.Errorf("the %s says that UDP works: %t; it has a backlog: %t", role, works, hasBacklog)
+				}
+			})
 		}
-	}, a.Addr())
-	awaitMembers(t, 1, a, b)
-	a.Send(2, []byte("slow work"))
-	<-stalled
-	time.AfterFunc(2*pathPings*pathPause, func() { close(resume) })
-	var checks sync.WaitGroup
-	for _, ends := range [][2]peerNode{{a, b}, {b, a}} {
-		checks.Go(func() {
-			if path, err := ends[0].checkPath(t.Context(), ends[1].Addr()); err != nil || !path.Works() {
-				t.Errorf("%s misses %v: %v", ends[0].cfg.Name, path.Missing(), err)
-			}
-		})
 	}
-	checks.Wait()
+}
+
+// unreadMember returns a member whose socket nobody reads, so that virtual time can advance. The member has no address,
+// so each dial of a path check fails at once.
+func unreadMember(t *testing.T, hasBacklog bool) *Memberlist {
+	socket, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { socket.Close() })
+	ring, err := NewRing("prod", pathKeys([][]byte{testKey}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &Memberlist{paths: newPaths(ring), transport: &transport{udp: socket}}
+	m.present.Store(new(presence))
+
+	if hasBacklog {
+		if _, err := socket.WriteTo([]byte("unread"), socket.LocalAddr()); err != nil {
+			t.Fatal(err)
+		}
+		fixtures.Eventually(t, "the socket has a backlog", m.transport.backlogged)
+	}
+	return m
+}
+
+func initiatorSeesLateEcho(t *testing.T, m *Memberlist) bool {
+	var path Path
+	var checking sync.WaitGroup
+	checking.Go(func() {
+		var err error
+		if path, err = m.checkPath(t.Context(), ""); err != nil {
+			t.Error(err)
+		}
+	})
+
+	time.Sleep(backlogDelay)
+	echo := pathMessage{Kind: pathEcho}
+	m.paths.mu.Lock()
+	for nonce := range m.paths.waiting {
+		echo.Nonce = nonce
+	}
+	m.paths.mu.Unlock()
+	m.pathDatagram(m.paths.seal(echo))
+
+	checking.Wait()
+	return path.UDPIn
+}
+
+func responderSeesLatePing(t *testing.T, m *Memberlist) bool {
+	initiator, responder := net.Pipe()
+	var responding sync.WaitGroup
+	responding.Go(func() { m.pathConn(t.Context(), responder) })
+	defer responding.Wait()
+	defer initiator.Close()
+	if err := m.paths.write(initiator, pathMessage{Kind: pathCheck, Nonce: 1}); err != nil {
+		t.Fatal(err)
+	}
+
+	time.Sleep(backlogDelay)
+	m.pathDatagram(m.paths.seal(pathMessage{Kind: pathPing, Nonce: 1}))
+
+	report, err := m.paths.read(initiator)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return report.SawUDP
 }

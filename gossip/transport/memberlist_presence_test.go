@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"net/netip"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind/internal/testing/fixtures"
@@ -73,34 +73,31 @@ func TestAddressBeforeTheWay(t *testing.T) {
 	awaitMembers(t, 1, moves, stays)
 }
 
-// Close does not wait for a hanging DNS lookup of the member's own name.
+// The first step of Close does not wait for a hanging DNS lookup of the member's own name. The member has no sockets,
+// because they would stop virtual time.
 func TestCloseWaitsForNoResolver(t *testing.T) {
-	looksUp, ended := make(chan struct{}, 100), make(chan error, 100)
-	var hangs atomic.Bool
-	useResolver(t, func(ctx context.Context) (net.Conn, error) {
-		if !hangs.Load() {
-			ours, theirs := net.Pipe()
-			go answerDNS(theirs, netip.MustParseAddrPort("127.0.0.1:0"))
-			return ours, nil
+	// At its first lookup, package net makes channels for the whole process. They must not belong to the bubble.
+	_, _ = lookUpHost(t.Context(), net.DefaultResolver, "first.rescind.invalid")
+
+	synctest.Test(t, func(t *testing.T) {
+		var isLookingUp atomic.Bool
+		useResolver(t, func(ctx context.Context) (net.Conn, error) {
+			isLookingUp.Store(true)
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		m := &Memberlist{cfg: MemberlistConfig{Advertise: "hangs.rescind.invalid:0"}, cancelAddressWatch: cancel}
+		m.present.Store(new(presence))
+		m.addressWatch.Go(func() { m.watchAddress(ctx) })
+		fixtures.Eventually(t, "the member looks its name up", isLookingUp.Load)
+
+		began := time.Now()
+		m.stopWatchingAddress()
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("the member has waited for %v", waited)
 		}
-		looksUp <- struct{}{}
-		select {
-		case <-ctx.Done():
-			ended <- nil
-		case <-time.After(resolveTimeout * 9 / 10):
-			ended <- errors.New("nobody ends it")
-		}
-		return nil, io.ErrUnexpectedEOF
 	})
-	m := startGossip(t, 1, func(c *MemberlistConfig) { c.Advertise = "pod.rescind.invalid:0" })
-	hangs.Store(true)
-	<-looksUp
-	if err := m.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-ended; err != nil {
-		t.Errorf("the look-up: %v", err)
-	}
 }
 
 // A member that is closing does not wait for an address that may never answer.
