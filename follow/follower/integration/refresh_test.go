@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -231,31 +233,57 @@ func TestStrictRefreshHappensOnce(t *testing.T) {
 		n := open(t, nil, member.FollowAddr())
 		issuers[k] = issuerAt(t, n, n)
 	}
-	const rounds = 20
+	consumed := func() uint64 { return issuers[0].Stats().Refreshed + issuers[1].Stats().Refreshed }
+
 	p := refreshed(t, issuers[0], "alice", 0)[0]
-	for range rounds {
-		var next [2]issuer.Pair
-		var both sync.WaitGroup
-		for k, i := range issuers {
-			both.Go(func() {
-				var err error
-				fixtures.Poll(func() bool {
-					next[k], err = i.Refresh(patient(t), p.RefreshToken)
-					return !errors.Is(err, token.ErrUndecided) && !errors.Is(err, rescind.ErrUnavailable)
-				})
-				if err != nil {
-					t.Error(err)
+	for range 20 {
+		fixtures.Eventually(t, "both followers answer", func() bool {
+			before := consumed()
+			next, isLate := refreshAtBoth(t, issuers, p)
+			if n := consumed() - before; n > 1 || (n == 0 && !isLate) {
+				t.Fatalf("one token was consumed %d times", n)
+			}
+			if isLate { // A claim that has timed out may have won, and then nobody can refresh the session.
+				p = refreshed(t, issuers[0], "alice", 0)[0]
+				return false
+			}
+			if next[0].RefreshToken != next[1].RefreshToken {
+				t.Fatal("one token has two successors")
+			}
+			p = next[0]
+			return true
+		})
+	}
+}
+
+// refreshAtBoth refreshes p at two issuers at once. Each tries again while the other is using the token. If a node
+// misses a deadline, both give up, and isLate is true.
+func refreshAtBoth(t *testing.T, issuers [2]*issuer.Issuer, p issuer.Pair) (next [2]issuer.Pair, isLate bool) {
+	var hasTimedOut atomic.Bool
+	var both sync.WaitGroup
+	for k, i := range issuers {
+		both.Go(func() {
+			var err error
+			fixtures.Poll(func() bool {
+				next[k], err = i.Refresh(patient(t), p.RefreshToken)
+				isContested := err != nil && strings.Contains(err.Error(), "being used on another node")
+				if !isContested && isTimeout(err) {
+					hasTimedOut.Store(true)
 				}
+				return !isContested || hasTimedOut.Load()
 			})
-		}
-		if both.Wait(); next[0].RefreshToken != next[1].RefreshToken {
-			t.Fatal("one token has two successors")
-		}
-		p = next[0]
+			if err != nil && !isTimeout(err) {
+				t.Error(err)
+			}
+		})
 	}
-	if n := issuers[0].Stats().Refreshed + issuers[1].Stats().Refreshed; n != rounds {
-		t.Errorf("%d tokens were consumed %d times", rounds, n)
-	}
+	both.Wait()
+	return next, hasTimedOut.Load()
+}
+
+func isTimeout(err error) bool {
+	return errors.Is(err, token.ErrUndecided) || errors.Is(err, rescind.ErrUnavailable) ||
+		errors.Is(err, rescind.ErrUnconfirmed) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // A backup brings a session's counter, and an older backup does not move it back.
