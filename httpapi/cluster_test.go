@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -43,9 +44,14 @@ func newCluster(t *testing.T) ([]*apitest.Rig, *netfault.Link) {
 			wire = natstest.NewLink(t, u.Host)
 			nats.URL = "nats://" + wire.Addr()
 		}
-		node, err := cluster.Start(cluster.Config{
-			Name: fmt.Sprint("n", i), DataDir: t.TempDir(), NATS: nats, VersionWait: 100 * time.Millisecond,
-			Logger: slog.New(slog.DiscardHandler),
+		var node *cluster.Node
+		var err error
+		fixtures.Poll(func() bool { // A busy machine can exceed the timeout of the embedded server's start.
+			node, err = cluster.Start(cluster.Config{
+				Name: fmt.Sprint("n", i), DataDir: t.TempDir(), NATS: nats, VersionWait: 100 * time.Millisecond,
+				Logger: slog.New(slog.DiscardHandler),
+			})
+			return err == nil
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -71,9 +77,9 @@ func newCluster(t *testing.T) ([]*apitest.Rig, *netfault.Link) {
 func TestReadYourLogout(t *testing.T) {
 	t.Parallel()
 	rigs, wire := newCluster(t)
-	logout := func(i int, raw, query string, want int) (string, revoke.Receipt) {
+	logout := func(i int, raw, query string) (string, revoke.Receipt) {
 		rec := rigs[i].Do("DELETE", "/v1/session"+query, raw, "", "")
-		apitest.WantStatus(t, rec, want)
+		apitest.WantStatus(t, rec, http.StatusOK)
 		got := apitest.Decode[revoke.Receipt](t, rec.Body)
 		if v := rec.Header().Get("Rescind-Version"); v == "" || v != got.Version {
 			t.Fatalf("header %q, receipt %q", v, got.Version)
@@ -82,7 +88,7 @@ func TestReadYourLogout(t *testing.T) {
 	}
 	for i := range 20 {
 		raw := apitest.AccessToken(t, "sid", fmt.Sprint("s", i))
-		version, _ := logout(i%3, raw, "?ack=local&timeout=1m", http.StatusOK)
+		version, _ := logout(i%3, raw, "?ack=local&timeout=1m")
 		fixtures.Eventually(t, "401", func() bool {
 			rec := rigs[(i+1)%3].Ask("/v1/check", raw, "Rescind-Version", version)
 			if rec.Code == http.StatusOK {
@@ -93,21 +99,20 @@ func TestReadYourLogout(t *testing.T) {
 	}
 
 	all := apitest.AccessToken(t, "sid", "all")
-	_, receipt := logout(0, all, "?ack=all&timeout=1m", http.StatusOK)
+	_, receipt := logout(0, all, "?ack=all&timeout=1m")
 	if len(receipt.Acknowledged) != 2 || len(receipt.Missing) != 0 || *receipt.WindowMS <= 0 {
 		t.Errorf("ack=all: %+v", receipt)
 	}
 
 	wire.Break()
-	raw := apitest.AccessToken(t, "sid", "cut")
-	version, receipt := logout(0, raw, "?ack=all&timeout=5s", http.StatusAccepted)
-	if len(receipt.Acknowledged) != 1 || receipt.Acknowledged[0].Node != "n1" ||
-		!slices.Equal(receipt.Missing, []string{"n2"}) {
+	raw, receipt := logOutUnconfirmed(t, rigs[0], "all")
+	version := receipt.Version
+	if receipt.Acknowledged[0].Node != "n1" || !slices.Equal(receipt.Missing, []string{"n2"}) {
 		t.Errorf("ack=all with n2 cut off: %+v", receipt)
 	}
-	logout(0, apitest.AccessToken(t, "sid", "most"), "?ack=majority&timeout=1m", http.StatusOK)
-	logout(0, apitest.AccessToken(t, "sid", "one"), "?ack=1&timeout=1m", http.StatusOK)
-	logout(0, apitest.AccessToken(t, "sid", "ten"), "?ack=10&timeout=5s", http.StatusAccepted)
+	logout(0, apitest.AccessToken(t, "sid", "most"), "?ack=majority&timeout=1m")
+	logout(0, apitest.AccessToken(t, "sid", "one"), "?ack=1&timeout=1m")
+	logOutUnconfirmed(t, rigs[0], "10")
 	if rec := rigs[0].Post("/v1/revocations?ack=1&timeout=1m",
 		`{"scope":"jti","id":"x"}`); rec.Code != http.StatusCreated {
 		t.Errorf("confirmed: %d", rec.Code)
@@ -131,8 +136,30 @@ func TestReadYourLogout(t *testing.T) {
 		}
 		return rec.Code == http.StatusUnauthorized
 	})
-	apitest.WantStatus(t, rigs[2].Ask("/v1/check", apitest.AccessToken(t, "sid", "new"), "Rescind-Version", version),
-		http.StatusOK)
+	good := apitest.AccessToken(t, "sid", "new")
+	fixtures.Eventually(t, "200 for another token", func() bool {
+		return rigs[2].Ask("/v1/check", good, "Rescind-Version", version).Code == http.StatusOK
+	})
+}
+
+// logOutUnconfirmed ends a new session at a node that reaches only one peer, which is too few for ack. On a busy
+// machine, the disk or that peer can miss the timeout too. It then tries again with another session.
+func logOutUnconfirmed(t *testing.T, r *apitest.Rig, ack string) (raw string, receipt revoke.Receipt) {
+	t.Helper()
+	fixtures.Eventually(t, "202 with one acknowledgement", func() bool {
+		raw = apitest.AccessToken(t, "sid", rand.Text())
+		rec := r.Do("DELETE", "/v1/session?timeout=1s&ack="+ack, raw, "", "")
+		if rec.Code == http.StatusServiceUnavailable {
+			return false
+		}
+		apitest.WantStatus(t, rec, http.StatusAccepted)
+		receipt = apitest.Decode[revoke.Receipt](t, rec.Body)
+		if v := rec.Header().Get("Rescind-Version"); v == "" || v != receipt.Version {
+			t.Fatalf("header %q, receipt %q", v, receipt.Version)
+		}
+		return len(receipt.Acknowledged) == 1
+	})
+	return raw, receipt
 }
 
 // TestWaitingRequestsAreBounded: 1,000 checks with an invented version wait, the

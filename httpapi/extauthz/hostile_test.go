@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -280,8 +281,21 @@ func (p pipes) Accept() (net.Conn, error) {
 func (p pipes) Close() error   { close(p); return nil }
 func (p pipes) Addr() net.Addr { return &net.UnixAddr{} }
 
+// untimedConn ignores deadlines, so that the test decides when one begins to apply.
+type untimedConn struct {
+	net.Conn
+	writeDeadline atomic.Pointer[time.Time]
+}
+
+func (*untimedConn) SetDeadline(time.Time) error { return nil }
+
+func (c *untimedConn) SetWriteDeadline(deadline time.Time) error {
+	c.writeDeadline.Store(&deadline)
+	return nil
+}
+
 // TestAttackClientThatTakesNoAnswers: it begins calls, fills them and resets them. grpc-go keeps each until its stuck
-// writer has got to it.
+// writer has got to it. The test cannot run in virtual time, because the server's reader waits for a mutex.
 func TestAttackClientThatTakesNoAnswers(t *testing.T) {
 	server, l := NewGRPCServer(readyAPI{}, nil), make(pipes)
 	var serving sync.WaitGroup
@@ -289,11 +303,17 @@ func TestAttackClientThatTakesNoAnswers(t *testing.T) {
 	defer server.Stop()
 	serving.Go(func() { server.Serve(pacedListener{l, 2 * time.Second}) })
 	conn, theirs := net.Pipe()
-	l <- theirs
+	untimed := &untimedConn{Conn: theirs}
+	l <- untimed
 	conn.SetDeadline(time.Now().Add(fixtures.Patience))
 	must(conn.Read(make([]byte, 1<<10))) // the server's settings
 	s := newStranger(t, conn)
 	must(conn.Read(make([]byte, 1))) // its next write is under way, and stays so
+	deadline := untimed.writeDeadline.Load()
+	if deadline == nil {
+		t.Fatal("the server's write has no deadline")
+	}
+	theirs.SetWriteDeadline(*deadline) // Any earlier, the deadline could have interrupted the handshake.
 
 	data, taken := make([]byte, 8<<10), 0
 	var err error

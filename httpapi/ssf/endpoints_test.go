@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -181,22 +182,24 @@ func TestSSFConfiguration(t *testing.T) {
 // TestALongPollOutlastsTheServersDeadlines, and ends when the node drains.
 func TestALongPollOutlastsTheServersDeadlines(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testALongPollOutlastsTheServersDeadlines)
+}
+
+func testALongPollOutlastsTheServersDeadlines(t *testing.T) {
 	r := apitest.NewTransmittingRig(t)
-	server := httptest.NewUnstartedServer(r.API.Handler())
-	server.Config = httpapi.NewServer("", r.API.Handler(), nil)
-	server.Config.ReadTimeout, server.Config.WriteTimeout = 1500*time.Millisecond, 1500*time.Millisecond
-	server.Start()
-	defer server.Close()
+	server := httpapi.NewServer("", r.API.Handler(), nil)
+	server.ReadTimeout, server.WriteTimeout = 1500*time.Millisecond, 1500*time.Millisecond
+	client := apitest.ServeInMemory(t, server)
 	ask := func() <-chan string {
 		answer := make(chan string, 1)
-		req, err := http.NewRequest("POST", server.URL+ssf.PollPath, strings.NewReader(`{}`))
+		req, err := http.NewRequest("POST", "http://node"+ssf.PollPath, strings.NewReader(`{}`))
 		if err != nil {
 			t.Fatal(err)
 		}
 		req.Header.Set("Authorization", "Bearer "+apitest.ReceiverToken)
 		req.Header.Set("Content-Type", "application/json")
 		go func() {
-			resp, err := server.Client().Do(req)
+			resp, err := client.Do(req)
 			if err != nil {
 				answer <- err.Error()
 				return
@@ -220,6 +223,7 @@ func TestALongPollOutlastsTheServersDeadlines(t *testing.T) {
 	ids, _ := json.Marshal(map[string]any{"maxEvents": 0, "ack": keysOf(offered(r, 1))})
 	pollAs(r, apitest.ReceiverToken, string(ids))
 	polled = ask()
+	synctest.Wait() // The poll is open.
 	r.API.Drain()
 	select {
 	case got := <-polled:

@@ -4,7 +4,6 @@ import (
 	"encoding/hex"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -144,6 +143,14 @@ const (
 	ReceiverToken   = "token-of-the-receiver-that-polls"
 )
 
+// unavailable answers every request with 503. It needs no socket, so a Rig can run in virtual time.
+type unavailable struct{}
+
+// RoundTrip is part of http.RoundTripper.
+func (unavailable) RoundTrip(r *http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: http.StatusServiceUnavailable, Body: http.NoBody, Request: r}, r.Body.Close()
+}
+
 // NewTransmittingRig returns a Rig that transmits security events to three receivers: "poller", "origin", which is
 // [Issuer] itself, and "pushed", whose server is always unavailable.
 func NewTransmittingRig(t testing.TB, change ...func(*httpapi.Config)) *Rig {
@@ -156,17 +163,14 @@ func NewTransmittingRig(t testing.TB, change ...func(*httpapi.Config)) *Rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	unavailable := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusServiceUnavailable)
-	}))
-	t.Cleanup(unavailable.Close)
 	tx, err := ssf.NewTransmitter(ssf.TransmitterConfig{
 		Issuer: TransmitterName, Signer: keys, Log: log, Logger: slog.New(slog.DiscardHandler),
+		Client: &http.Client{Transport: unavailable{}},
 		Receivers: []ssf.Receiver{
 			{Name: "poller", Audience: EventAudience, SHA256: Digest(ReceiverToken)},
 			{Name: "origin", Audience: EventAudience, SHA256: strings.Repeat("00", 32), Issuer: Issuer},
 			{
-				Name: "pushed", Audience: EventAudience, Push: unavailable.URL,
+				Name: "pushed", Audience: EventAudience, Push: "https://pushed.invalid",
 				SHA256: hex.EncodeToString(make([]byte, 31)) + "07",
 			},
 		},
