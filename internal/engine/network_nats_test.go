@@ -222,6 +222,25 @@ func TestLeafNodeFlaps(t *testing.T) {
 	}
 }
 
+// A node that reaches its server but no peer, as behind a broken leaf node, keeps its connection.
+func TestUnreachablePeersCauseNoReconnect(t *testing.T) {
+	inVirtualTimeWithNATS(t, testUnreachablePeersCauseNoReconnect)
+}
+
+func testUnreachablePeersCauseNoReconnect(t *testing.T) {
+	s := startInProcess(t, freeAddr(t), server.Options{})
+	r := newRigWith(t, 2, false, false, func(c *Config) { c.NATS = &NATS{URL: s.ClientURL()} })
+	r.kill(0)
+	time.Sleep(time.Minute)
+
+	if staleness := r.nodes[1].Staleness(); staleness.Known && staleness.Bound < time.Minute {
+		t.Errorf("the node claims to be at most %v behind", staleness.Bound)
+	}
+	if status := r.natsOf(1); !status.Connected || status.Reconnects != 0 {
+		t.Errorf("the node has not kept its connection: %+v", status)
+	}
+}
+
 // The server accepts messages of at most 64 KB. A joining node still gets 20,000 revocations, and is not ready before
 // it has them all.
 func TestSmallMaxPayload(t *testing.T) { inVirtualTimeWithNATS(t, testSmallMaxPayload) }
