@@ -2,8 +2,6 @@ package sessions_test
 
 import (
 	"bufio"
-	"context"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -17,53 +15,17 @@ import (
 	"rescind/internal/problem"
 )
 
-// pipes is a listener without a network, so that a server runs in virtual time.
-type pipes struct {
-	conns chan net.Conn
-	done  context.Context
-	close context.CancelFunc
-}
-
-func newPipes(t *testing.T) pipes {
-	ctx, cancel := context.WithCancel(t.Context())
-	return pipes{make(chan net.Conn), ctx, cancel}
-}
-
-func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
-
-func (p pipes) Close() error { p.close(); return nil }
-
-func (p pipes) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.conns:
-		return c, nil
-	case <-p.done.Done():
-		return nil, net.ErrClosed
-	}
-}
-
-func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
-	here, there := net.Pipe()
-	p.conns <- there
-	return here, nil
-}
-
 // streamOf returns the events of a stream, read until the server ends it. meanwhile is
 // called once the stream stands.
 func streamOf(t *testing.T, r *apitest.Rig, path, raw string, meanwhile func()) (events []string) {
 	t.Helper()
-	p := newPipes(t)
-	server := r.API.NewServer("", r.API.Handler())
-	go server.Serve(p)
-	defer server.Close()
-	transport := &http.Transport{DialContext: p.dial}
-	defer transport.CloseIdleConnections()
+	client := apitest.ServeInMemory(t, r.API.NewServer("", r.API.Handler()))
 	req, err := http.NewRequestWithContext(t.Context(), "GET", "http://node"+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	req.Header.Set("Authorization", "Bearer "+raw)
-	resp, err := transport.RoundTrip(req)
+	resp, err := client.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
