@@ -146,6 +146,28 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.picture("signed-out")
 }
 
+// A node sees frozen members as it would see the other side of a partition.
+func TestDashboardOfAPartitionInABrowser(t *testing.T) {
+	c := startDashboardCluster(t)
+	b := newBrowser(t, "http://"+c.nodes[0].Addr())
+	b.signIn(site.AdminToken)
+	b.reads("#live-problems", "No current problems")
+
+	c.nodes[2].Freeze()
+	defer c.nodes[2].Thaw()
+	for range 20 {
+		c.nodes[0].TryLogOut(c.newSession("user"), "?ack=1")
+	}
+	b.reads("#live-problems", "node3 has been unreachable")
+	b.picture("partitioned")
+
+	c.nodes[1].Freeze()
+	defer c.nodes[1].Thaw()
+	b.reads("#live-problems", "this node reaches 1 and needs 2")
+	b.reads("#live-problems", "node2 has been unreachable")
+	b.picture("stale")
+}
+
 // TestDashboardWithoutJavaScript: everything is there, and works.
 func TestDashboardWithoutJavaScript(t *testing.T) {
 	c := startDashboardCluster(t)
