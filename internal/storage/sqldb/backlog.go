@@ -148,7 +148,8 @@ func (b *backlog) removeLocked(ended ...*sending) {
 	b.sent = slices.DeleteFunc(b.sent, func(s *sending) bool { return slices.Contains(ended, s) })
 }
 
-// dueForRecount returns the abandoned statements that could hold back one with the given label, oldest first.
+// dueForRecount returns the abandoned statements that could hold back one with the given label, oldest first. Of
+// several simultaneous callers, only the first gets them.
 func (b *backlog) dueForRecount(next label) (due map[label][]*sending) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -161,6 +162,7 @@ func (b *backlog) dueForRecount(next label) (due map[label][]*sending) {
 			due = make(map[label][]*sending)
 		}
 		due[s.label] = append(due[s.label], s)
+		s.recountAt = time.Now().Add(recountEvery)
 	}
 	return due
 }
@@ -176,9 +178,6 @@ func (b *backlog) recount(c *call, server *Server, l label, abandoned []*sending
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, s := range abandoned {
-		s.recountAt = time.Now().Add(recountEvery)
-	}
 	ended := max(0, len(abandoned)-running)
 	b.removeLocked(abandoned[:ended]...)
 	return nil

@@ -191,3 +191,17 @@ func TestLockedTableLeavesOnePlaceToOthers(t *testing.T) {
 		})
 	}
 }
+
+func TestSimultaneousWritesShareOneRecount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		write := label{comment: "writes", isWrite: true}
+		b := &backlog{sent: []*sending{{label: write, isAbandoned: true}}}
+		for range 3 {
+			first, second := b.dueForRecount(write), b.dueForRecount(write)
+			if len(first) != 1 || len(second) != 0 {
+				t.Errorf("the first caller recounts %d labels, and the second %d; want 1 and 0", len(first), len(second))
+			}
+			time.Sleep(recountEvery)
+		}
+	})
+}

@@ -62,7 +62,8 @@ func (s *Server) annotate(text string, l label) string {
 }
 
 // askForRunning counts the statements that contain $1, and have run for $2 seconds. In MySQL, which shows a
-// statement's values, they must also contain $3.
+// statement's values, they must also contain $3. While another client looks at a connection, MariaDB calls it Busy and
+// hides its statement, so such a connection counts too.
 //
 // A role needs no privilege to see its own statements. After SET ROLE to a group, PostgreSQL hides the login's
 // statements, so set_config resets the role for this one statement.
@@ -71,7 +72,8 @@ var askForRunning = SQL{
 		AND state = 'active' AND pid <> pg_backend_pid()
 		AND strpos(query, $1) > 0 AND query_start <= clock_timestamp() - $2::bigint * interval '1 second'`,
 	MySQL: `SELECT COUNT(*) FROM information_schema.processlist
-		WHERE LOCATE($1, CAST(info AS BINARY)) > 0 AND LOCATE($3, CAST(info AS BINARY)) > 0 AND time >= $2`,
+		WHERE time >= $2
+		AND (command = 'Busy' OR (LOCATE($1, CAST(info AS BINARY)) > 0 AND LOCATE($3, CAST(info AS BINARY)) > 0))`,
 }
 
 // countRunning counts statements with this label that the server is running. It includes all that were sent at least
