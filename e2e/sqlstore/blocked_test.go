@@ -33,6 +33,7 @@ type blockage struct {
 
 	blocksServer  bool
 	sparesTheList bool
+	reads         int // Each pool may leave this many reads on the server, beside its writes.
 }
 
 var (
@@ -41,6 +42,11 @@ var (
 	lockAsAMigration = []string{"LOCK TABLES rescind_log WRITE, rescind_sessions WRITE"}
 )
 
+var postgresMigration = blockage{
+	name: "migration", kind: sqltest.Postgres, statements: []string{"BEGIN; LOCK rescind_sessions"},
+	sparesTheList: true, reads: 3,
+}
+
 var blockages = []blockage{
 	{name: "dump", kind: sqltest.MariaDB, statements: lockAsADump},
 	{name: "migration", kind: sqltest.MariaDB, statements: lockAsAMigration},
@@ -48,7 +54,7 @@ var blockages = []blockage{
 	{name: "driver's timeout", kind: sqltest.MariaDB, statements: lockSessions, parameters: "&readTimeout=500ms"},
 	{name: "snapshot", kind: sqltest.MariaDB, statements: []string{"FLUSH TABLES WITH READ LOCK"}, blocksServer: true},
 	{name: "absent standby", kind: sqltest.MariaDB, blocksServer: true},
-	{name: "migration", kind: sqltest.Postgres, statements: []string{"BEGIN; LOCK rescind_sessions"}, sparesTheList: true},
+	postgresMigration,
 	{name: "absent standby", kind: sqltest.Postgres, blocksServer: true},
 }
 
@@ -118,7 +124,7 @@ func TestBlockedWritesOfALoginInAGroup(t *testing.T) {
 	admin(t, d, fmt.Sprintf(`CREATE ROLE the_group ROLE %[1]s;
 		GRANT ALL ON SCHEMA public TO the_group;
 		ALTER ROLE %[1]s SET role = the_group`, sqltest.User))
-	blockage{kind: sqltest.Postgres, statements: []string{"BEGIN; LOCK rescind_sessions"}}.test(t, d)
+	postgresMigration.test(t, d)
 }
 
 func (b blockage) test(t *testing.T, d *sqltest.Database) {
@@ -155,11 +161,11 @@ func (b blockage) test(t *testing.T, d *sqltest.Database) {
 	var count int
 	isBounded := fixtures.Poll(func() bool {
 		count = countConnections(t, d) - min(len(b.statements), 1)
-		return count <= 2*poolSize*len(apps)
+		return count <= (2*poolSize+b.reads)*len(apps)
 	})
 	t.Logf("the server has %d connections from pools of %d in all", count, poolSize*len(apps))
 	if !isBounded {
-		t.Error("that is more than twice their size")
+		t.Errorf("that is more than twice their size, and %d reads for each", b.reads)
 	}
 
 	logOut := func(app sessionApp) {
