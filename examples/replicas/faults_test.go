@@ -29,8 +29,8 @@ const (
 // TestDatabaseFaults takes three replicas under load through a dump by a read-only role, a freeze and a failover.
 //
 // The long form also freezes a replica for long, and makes a second failover, which leaves the pooled connections
-// silent. It demands that every replica refuses a token as soon as its logout is confirmed. The short form shares its
-// machine with other tests, so it lets a replica lag and does not limit the time of a recovery.
+// silent. Its checks are strict, so every replica must refuse a token as soon as its logout is confirmed, however busy
+// the machine is. The short form lets a replica lag, and does not limit the time of a recovery.
 func TestDatabaseFaults(t *testing.T) {
 	t.Parallel()
 	kinds := []sqltest.Kind{sqltest.Postgres}
@@ -40,6 +40,9 @@ func TestDatabaseFaults(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(string(kind), func(t *testing.T) {
 			s := newSite(t, kind)
+			if *longFaults {
+				s.makeChecksStrict()
+			}
 			s.start()
 			s.users = startUsers(t, s.addrs, *longFaults)
 			defer s.users.stop()
@@ -77,6 +80,11 @@ func newSite(t *testing.T, kind sqltest.Kind) *site {
 	s.publish(database)
 	s.url = strings.Replace(database.URL(), server.Addr, s.address.Addr(), 1)
 	return s
+}
+
+func (s *site) makeChecksStrict() {
+	others := s.variables
+	s.variables = func(addr string) []string { return append(others(addr), "RESCIND_CHECKS_ON_STALE=strict") }
 }
 
 func (s *site) must(err error) {
