@@ -125,7 +125,8 @@ func (a *remoteAPI) show(r *report.Result) error {
 	}
 	r.Table(t)
 	if all := a.requests.Load(); sum*100 > all*maxUnavailablePercent {
-		return fmt.Errorf("%d of %d requests got no verdict, so the run shows too little; see the logs of the API", sum, all)
+		return fmt.Errorf("%d of %d requests got no verdict, so the run shows too little; see the logs of the API, "+
+			"or lower --rate if the machine is overloaded", sum, all)
 	}
 	return nil
 }
