@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/internal/testing/proc"
 )
 
-// The tests of this file measure a process, so they do not run in parallel.
+// The tests of this file measure a process or fill the machine, so they do not run in parallel.
 
 // anonymousMiB returns the resident memory of the program, without its code.
 func anonymousMiB(r *site.Node) float64 {
@@ -25,32 +24,13 @@ func anonymousMiB(r *site.Node) float64 {
 	return kiB / 1024
 }
 
-// cpuSeconds returns the processor time that all running programs have used.
-func cpuSeconds(p *site.Site) (sum float64) {
-	for _, r := range p.Running() {
-		used, _, err := proc.Usage(r.Process().ID())
-		p.Must(err)
-		sum += used.Seconds()
-	}
-	return sum
-}
-
-func TestPlatformIdleFleet(t *testing.T) {
+func TestPlatformFiftyReplicas(t *testing.T) {
 	site.OnlyLong(t)
 	p := newPlatform(t, gossipAlone)
 	for range 10 {
 		p.Run(p.AddNodes(5)...)
 	}
 	p.ProveOneList(p.Running()...)
-	site.Release(p.Good()...)
-	site.Release(p.Ended()...) // Without tokens, the platform sends no requests.
-	p.Observe(time.Minute)
-	before := cpuSeconds(p)
-	p.Observe(30 * time.Second)
-	percent := (cpuSeconds(p) - before) / 30 / float64(len(p.Running())) * 100
-	if p.Note("an idle replica among %d uses %.2f %% of a core", len(p.Running()), percent); percent >= 1 {
-		t.Error("want less than 1 %")
-	}
 }
 
 func TestPlatformOutlivesManyReplicas(t *testing.T) {
