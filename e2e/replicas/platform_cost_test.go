@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"rescind/cmd/node/e2e/internal/site"
 )
