@@ -162,7 +162,7 @@ func TestStatusOfABootstrap(t *testing.T) {
 
 	s.up(2)
 	var reasons string
-	for !s.quorum(0).Whole {
+	for s.now < time.Minute && !s.quorum(0).Whole {
 		s.run(time.Nanosecond)
 		reasons += s.quorum(0).Blocked + "\n"
 	}
