@@ -313,7 +313,7 @@ func TestAttackClientThatTakesNoAnswers(t *testing.T) {
 	if deadline == nil {
 		t.Fatal("the server's write has no deadline")
 	}
-	theirs.SetWriteDeadline(*deadline) // Any earlier, the deadline could have interrupted the handshake.
+	theirs.SetWriteDeadline(*deadline) // The deadline applies only now, so it cannot interrupt the handshake.
 
 	data, taken := make([]byte, 8<<10), 0
 	var err error

@@ -62,8 +62,8 @@ func (s *Server) annotate(text string, l label) string {
 }
 
 // askForRunning counts the statements that contain $1, and have run for $2 seconds. In MySQL, which shows a
-// statement's values, they must also contain $3. While another client looks at a connection, MariaDB calls it Busy and
-// hides its statement, so such a connection counts too.
+// statement's values, they must also contain $3. MariaDB reports a connection as Busy, without its statement, while
+// another client inspects it. The query counts those connections too.
 //
 // A role needs no privilege to see its own statements. After SET ROLE to a group, PostgreSQL hides the login's
 // statements, so set_config resets the role for this one statement.
