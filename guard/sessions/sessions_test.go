@@ -213,10 +213,11 @@ func TestForceRefresh(t *testing.T) {
 		stream, stop := a.guard.UntilLogout(ctx, must(a.guard.Check(ctx, old.AccessToken)))
 		defer stop()
 
-		// The role changes after the refresh has read it.
+		// The role changes after the refresh has read it, and the refresh goes on in the next second.
 		roles.next = func() {
 			roles.role = "reader"
 			wantNil(t, a.ForceRefresh(ctx, "ada"))
+			time.Sleep(time.Second)
 		}
 		renewed := a.refresh(old)
 		if role := string(must(a.guard.Check(ctx, renewed.AccessToken)).Claim("role")); role != `"reader"` {
