@@ -38,6 +38,9 @@ func backUp(t *testing.T, from *sqltest.Database) (restore func(into *sqltest.Da
 		command := exec.Command("sh", "-c", script)
 		command.Dir = dir
 		command.Env = append(os.Environ(), "DATABASE_URL="+d.URL())
+		if programs := os.Getenv("SQLTEST_POSTGRES"); programs != "" { // pg_dump refuses a server newer than itself.
+			command.Env = append(command.Env, "PATH="+programs+":"+os.Getenv("PATH"))
+		}
 		command.Stderr = t.Output()
 		return command.Run()
 	}
