@@ -105,8 +105,19 @@ func TestStalledFollowerHoldsUpOnlyItsOwnChecks(t *testing.T) {
 
 		waits := stalled.Status().Waits
 		stalled.link.Back.Set(netfault.Hold) // Its probes still arrive.
+
+		// The checks begin at once, because a follower that has been cut off for long lets no check wait.
+		var checking sync.WaitGroup
+		defer checking.Wait()
+		checking.Go(func() {
+			fixtures.Poll(func() bool {
+				stalled.Check(tokenOf("live"))
+				return stalled.Status().Waits > waits
+			})
+		})
 		healthy.wantEnforced(t, p.replica, "here")
 		healthy.wantEnforced(t, open(t, d), "elsewhere")
+		checking.Wait()
 
 		verdict := stalled.Check(tokenOf("live"))
 		if verdict != rescind.Valid || stalled.Status().Waits == waits || !errors.Is(stalled.Promise(), lease.ErrOverdue) {
