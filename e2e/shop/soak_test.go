@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/sqltest"
 )
@@ -45,7 +46,10 @@ func TestSoak(t *testing.T) {
 	samples := map[string][]float64{}
 	for i := range periods * samplesPerPeriod {
 		if i%samplesPerPeriod == 0 {
-			s.restart(restarted[i/samplesPerPeriod%len(restarted)])
+			n := restarted[i/samplesPerPeriod%len(restarted)]
+			ended := users.latestEnded()
+			s.restart(n)
+			s.audit(ended, n)
 		}
 		s.Observe(time.Until(began.Add(time.Duration(i+1) * period / samplesPerPeriod)))
 		held := s.resources(watched)
@@ -57,6 +61,7 @@ func TestSoak(t *testing.T) {
 		}
 	}
 	users.report("the soak")
+	s.audit(users.latestEnded(), s.services()...)
 
 	// A window spans one restart of each restarted service, so that both windows see the same load. It also spans
 	// several compactions, between which the log grows.
@@ -73,6 +78,18 @@ func TestSoak(t *testing.T) {
 			t.Errorf("%s has grown from %.0f to %.0f", name, early, late)
 		}
 	}
+}
+
+// audit asks each node about each ended token. No lag excuses a token that passes.
+func (s *shop) audit(ended []*judge.Token, nodes ...*site.Node) {
+	for _, token := range ended {
+		for _, n := range nodes {
+			answer, _ := n.Ask(token, token.Raw)
+			answer.IsAudit = true
+			s.Judge.Hear(answer)
+		}
+	}
+	s.Note("audited %d logouts at %v", len(ended), nodes)
 }
 
 // resources returns what the nodes and the database hold now.

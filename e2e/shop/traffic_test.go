@@ -54,7 +54,7 @@ type traffic struct {
 // counts describes the traffic of a period.
 type counts struct {
 	logouts, failedLogouts int
-	next, good             statuses
+	logins, next, good     statuses       // logins includes the refreshes.
 	passed                 map[string]int // This counts, by node, the logged-out tokens that have passed.
 }
 
@@ -65,13 +65,15 @@ func (s statuses) answered() int {
 	return s[http.StatusOK] + s[http.StatusUnauthorized] + s[http.StatusServiceUnavailable]
 }
 
-func newCounts() counts { return counts{next: statuses{}, good: statuses{}, passed: map[string]int{}} }
+func newCounts() counts {
+	return counts{logins: statuses{}, next: statuses{}, good: statuses{}, passed: map[string]int{}}
+}
 
 func (c counts) String() string {
 	refused := float64(c.good[http.StatusServiceUnavailable]) / float64(max(1, c.good.answered()))
-	return fmt.Sprintf("%d logouts, and %d that failed; %d next requests %v; passed: %v; %d good requests %v, "+
-		"of which %.2f %% got 503",
-		c.logouts, c.failedLogouts, c.next.answered(), c.next, c.passed, c.good.answered(), c.good, 100*refused)
+	return fmt.Sprintf("logins %v; %d logouts, and %d that failed; %d next requests %v; passed: %v; "+
+		"%d good requests %v, of which %.2f %% got 503",
+		c.logins, c.logouts, c.failedLogouts, c.next.answered(), c.next, c.passed, c.good.answered(), c.good, 100*refused)
 }
 
 // send starts the traffic, which lasts until the test ends.
@@ -139,6 +141,7 @@ func (u *traffic) ifFree(slots chan struct{}, do func()) {
 // requestTokens posts a form, and returns the tokens in the answer. A replica may fail, but must not refuse the user.
 func (u *traffic) requestTokens(login *site.Node, path string, form url.Values) (tokens sessions.Tokens, ok bool) {
 	got := login.SendBody("POST "+path, "", []byte(form.Encode()), "Content-Type", "application/x-www-form-urlencoded")
+	u.count(func(c *counts) { c.logins[got.Status]++ })
 	switch got.Status {
 	case http.StatusOK:
 		err := json.Unmarshal([]byte(got.Body), &tokens)
@@ -218,12 +221,15 @@ func (u *traffic) checkAtRandom() {
 	n := u.randomNode()
 	u.check(n, u.honest.Load(), func(c *counts, status int) { c.good[status]++ })
 
-	u.mu.Lock()
-	ended := u.ended
-	u.mu.Unlock()
-	if len(ended) > 0 {
+	if ended := u.latestEnded(); len(ended) > 0 {
 		u.check(n, ended[rand.N(len(ended))], func(*counts, int) {})
 	}
+}
+
+func (u *traffic) latestEnded() []*judge.Token {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.ended
 }
 
 // check asks a node in the background, and passes the status to note.
@@ -253,6 +259,7 @@ func (u *traffic) count(change func(*counts)) {
 func (u *traffic) peek() (c counts) {
 	u.count(func(present *counts) {
 		c = *present
+		c.logins = maps.Clone(c.logins)
 		c.next = maps.Clone(c.next)
 		c.good = maps.Clone(c.good)
 		c.passed = maps.Clone(c.passed)
