@@ -117,9 +117,6 @@ func ask[T any](b *browser, action chromedp.Action[T]) T {
 	ctx, cancel := context.WithTimeout(b.ctx, within)
 	defer cancel()
 	v, err := chromedp.Run(ctx, action)
-	for replaced(ctx, err) {
-		v, err = chromedp.Run(ctx, action)
-	}
 	if err != nil {
 		page, _ := chromedp.Run(b.ctx, chromedp.Text(chromedp.CSS("body")))
 		b.t.Fatalf("%v; the page says:\n%s", err, page)
@@ -127,11 +124,10 @@ func ask[T any](b *browser, action chromedp.Action[T]) T {
 	return v
 }
 
-// replaced reports whether an action failed because the page, which is live, put
-// something else in the place of an element between its being found and its being
-// used. Nothing has been done to it then.
-func replaced(ctx context.Context, err error) bool {
-	return err != nil && ctx.Err() == nil && strings.Contains(err.Error(), "No node with given id found")
+// withElement evaluates an expression in which e is the first element that matches the selector, or null. A live page
+// replaces its elements at any time, so one script must both find an element and use it.
+func withElement[T any](selector, expression string) chromedp.Action[T] {
+	return chromedp.Evaluate[T](fmt.Sprintf(`(e => %s)(document.querySelector(%q))`, expression, selector))
 }
 
 // open loads a page.
@@ -140,10 +136,10 @@ func (b *browser) open(path string) {
 	ask(b, chromedp.Steps(chromedp.Navigate(b.base+path), chromedp.WaitReady(chromedp.CSS("footer"))))
 }
 
-// text returns what is to be read in an element.
+// text returns what is to be read in an element. That is nothing if the element is missing or hidden.
 func (b *browser) text(selector string) string {
 	b.t.Helper()
-	return ask(b, chromedp.Text(chromedp.CSS(selector)))
+	return ask(b, withElement[string](selector, `e?.checkVisibility() ? e.innerText : ""`))
 }
 
 // reads waits until an element says something, without loading the page again.
@@ -165,13 +161,12 @@ func (b *browser) reads(selector, want string) {
 // submit presses a button that leads to another page.
 func (b *browser) submit(button string) {
 	b.t.Helper()
+	if !ask(b, withElement[bool](button, `e?.checkVisibility() ?? false`)) {
+		b.t.Fatalf("%s is missing or hidden; the page says:\n%s", button, b.text("body"))
+	}
 	ctx, cancel := context.WithTimeout(b.ctx, within)
 	defer cancel()
-	_, err := chromedp.RunResponse(ctx, chromedp.Click(chromedp.CSS(button)))
-	for replaced(ctx, err) {
-		_, err = chromedp.RunResponse(ctx, chromedp.Click(chromedp.CSS(button)))
-	}
-	if err != nil {
+	if _, err := chromedp.RunResponse(ctx, withElement[chromedp.Void](button, `e.click()`)); err != nil {
 		b.t.Fatalf("press %s: %v", button, err)
 	}
 	ask(b, chromedp.WaitReady(chromedp.CSS("footer")))
