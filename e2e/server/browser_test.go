@@ -136,7 +136,7 @@ func (b *browser) open(path string) {
 	ask(b, chromedp.Steps(chromedp.Navigate(b.base+path), chromedp.WaitReady(chromedp.CSS("footer"))))
 }
 
-// text returns what is to be read in an element. That is nothing if the element is missing or hidden.
+// text returns an element's visible text, or an empty string.
 func (b *browser) text(selector string) string {
 	b.t.Helper()
 	return ask(b, withElement[string](selector, `e?.checkVisibility() ? e.innerText : ""`))

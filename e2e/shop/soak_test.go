@@ -80,7 +80,7 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-// audit asks each node about each ended token. No lag excuses a token that passes.
+// audit asks each node about each ended token. A token that passes fails the test, however recent its logout.
 func (s *shop) audit(ended []*judge.Token, nodes ...*site.Node) {
 	for _, token := range ended {
 		for _, n := range nodes {
