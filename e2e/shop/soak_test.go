@@ -3,6 +3,7 @@ package shop
 import (
 	"flag"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,7 +61,10 @@ func TestSoak(t *testing.T) {
 			s.Note("so far: %v; held: %v", users.peek(), held)
 		}
 	}
-	users.report("the soak")
+	total := users.report("the soak")
+	if refused := total.logins[http.StatusServiceUnavailable]; refused > 0 {
+		t.Errorf("%d logins and refreshes got 503", refused)
+	}
 	s.audit(users.latestEnded(), s.services()...)
 
 	// A window spans one restart of each restarted service, so that both windows see the same load. It also spans
@@ -80,16 +84,25 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-// audit asks each node about each ended token. A token that passes fails the test, however recent its logout.
+// audit asks each node about each ended token. A token that passes fails the test, however recent its logout. The
+// answer about an expired token proves nothing, so audit does not count it.
 func (s *shop) audit(ended []*judge.Token, nodes ...*site.Node) {
+	audited := 0
 	for _, token := range ended {
 		for _, n := range nodes {
 			answer, _ := n.Ask(token, token.Raw)
-			answer.IsAudit = true
+			answer.IsAudit = !token.IsExpiredAt(answer.Answered)
 			s.Judge.Hear(answer)
+			if answer.IsAudit {
+				audited++
+			}
 		}
 	}
-	s.Note("audited %d logouts at %v", len(ended), nodes)
+
+	s.Note("audited %d answers about %d logouts at %v", audited, len(ended), nodes)
+	if audited == 0 && len(ended) > 0 {
+		s.T.Errorf("all %d tokens had expired before their audit at %v", len(ended), nodes)
+	}
 }
 
 // resources returns what the nodes and the database hold now.

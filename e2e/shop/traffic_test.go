@@ -173,11 +173,13 @@ func (u *traffic) stay(login *site.Node) (ok bool) {
 // visit lets a user log in, ends the token, and sends the next requests.
 func (u *traffic) visit(login *site.Node) {
 	user := cryptorand.Text()
+	asked := time.Now().Truncate(time.Second) // The claim exp has whole seconds.
 	tokens, ok := u.logIn(login, user)
 	if !ok {
 		return
 	}
-	token := u.shop.Judge.NewToken(user, tokens.AccessToken, time.Time{})
+	expires := asked.Add(time.Duration(tokens.ExpiresIn) * time.Second)
+	token := u.shop.Judge.NewToken(user, tokens.AccessToken, expires)
 
 	token.Begin()
 	if got := u.end(login, user, token); got.Status != http.StatusOK && got.Status != http.StatusNoContent {

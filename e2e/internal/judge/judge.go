@@ -103,7 +103,6 @@ func (j *Judge) Hear(a Answer) {
 // objectLocked returns what is wrong with an answer, or "".
 func (j *Judge) objectLocked(a Answer) (kind Kind, why string) {
 	t := a.Token
-	isExpired := !t.expires.IsZero() && !a.Answered.Before(t.expires)
 	switch {
 	case t.isRelapseLocked(a):
 		return Wrong, "but the same process has accepted the token after refusing it"
@@ -111,7 +110,7 @@ func (j *Judge) objectLocked(a Answer) (kind Kind, why string) {
 		return Wrong, "although it must answer"
 	case t.isReleased:
 		return "", ""
-	case a.IsAudit && isExpired:
+	case a.IsAudit && t.IsExpiredAt(a.Answered):
 		return Wrong, "but the token had expired, so its audit proves nothing"
 	}
 
