@@ -81,6 +81,14 @@ func (w workload) settle() {
 			w.in.t.Errorf("%s was restarted:\n%s", p.Metadata.Name, w.in.kubectl("logs", "--previous", p.Metadata.Name))
 		}
 	}
+	w.keepLogs()
+}
+
+// keepLogs follows the logs of the present pods, because Kubernetes deletes a log with its pod. A test that fails shows
+// the end of those logs.
+func (w workload) keepLogs() {
+	follow := w.in.command("kubectl", "logs", w.selector(), "--follow", "--prefix", "--max-log-requests=20")
+	launch.Start(w.in.t, w.String(), follow)
 }
 
 func (w workload) roll() {
