@@ -56,7 +56,7 @@ var proxies = []proxy{
 		},
 	},
 	{
-		name: "traefik", title: "Traefik", version: "3.7.1", silent: true,
+		name: "traefik", title: "Traefik", version: "3.7.13", silent: true,
 		files: []string{"traefik-static.yaml", "traefik.yaml"},
 		args: func(dir string) []string {
 			return []string{"--configFile=" + filepath.Join(dir, "traefik-static.yaml")}
