@@ -219,6 +219,7 @@ type rowCopier struct {
 
 // newRowCopier takes the only row of table as its model.
 func newRowCopier(ctx context.Context, db *sessionsDatabase, table string, users int) (*rowCopier, error) {
+	// #nosec G202 -- the benchmark names its own tables
 	if _, err := db.pool.ExecContext(ctx, "CREATE TABLE model AS SELECT * FROM "+table); err != nil {
 		return nil, err
 	}

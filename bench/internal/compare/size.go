@@ -83,6 +83,7 @@ func overlayWithAuto(source, dir string) (string, error) {
 		return "", err
 	}
 	changed := filepath.Join(dir, "main.go")
+	// #nosec G703 -- the benchmark has created dir
 	if err := os.WriteFile(changed, bytes.ReplaceAll(text, []byte("sqlguard"), []byte("auto")), 0o600); err != nil {
 		return "", err
 	}

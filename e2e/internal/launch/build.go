@@ -101,6 +101,7 @@ func copyInto(dir string, files []string) (copies []string, err error) {
 			return nil, err
 		}
 		path := filepath.Join(dir, filepath.Base(file))
+		// #nosec G703 -- a test names the files
 		if err := os.WriteFile(path, source, 0o600); err != nil {
 			return nil, err
 		}

@@ -16,7 +16,7 @@ import (
 const (
 	Issuer     = "https://login.rescind.invalid" // The site signs its tokens as this issuer.
 	Audience   = "site"                          // Logout tokens and security events must have this audience.
-	AdminToken = "an-admin-token-for-tests-only"
+	AdminToken = "an-admin-token-for-tests-only" // #nosec G101 -- only tests use this token
 )
 
 // Program is what a node runs. Use the zero value if the test starts its own processes.

@@ -87,7 +87,7 @@ func run(ctx context.Context) (err error) {
 		}
 	})
 
-	server := &http.Server{Addr: *addr, Handler: mux}
+	server := &http.Server{Addr: *addr, Handler: mux} // #nosec G112 -- only a test connects
 	context.AfterFunc(ctx, func() { server.Close() })
 	if err := server.ListenAndServe(); ctx.Err() == nil {
 		return err

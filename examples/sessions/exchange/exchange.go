@@ -117,6 +117,7 @@ func (a *App) tryLogin(ctx context.Context, old Old, raw string, options session
 	if err := a.checkCutoff(ctx, old); err != nil { // EndOthers may have run during the login.
 		return errors.Join(err, a.Guard.LogoutToken(ctx, tokens.RefreshToken))
 	}
+	// #nosec G407 -- the cipher chooses a random nonce
 	return a.fillRow(ctx, old, cipherOf(raw).Seal(nil, nil, []byte(tokens.RefreshToken), nil))
 }
 

@@ -71,6 +71,7 @@ func (b *Standby) TakeOver() error {
 	}
 	after := strings.Replace(string(before), "port="+b.primary.port(), "port="+b.server.port(), 1)
 	after += "server_login_retry = 1\n" // By default, PgBouncer waits for 15 s after it has missed the primary.
+	// #nosec G703 -- the file is in the test's own directory
 	if err := os.WriteFile(file, []byte(after), 0); err != nil {
 		return err
 	}

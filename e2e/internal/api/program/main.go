@@ -85,6 +85,7 @@ func serve(settings string) (err error) {
 	if err != nil {
 		return err
 	}
+	// #nosec G112 -- only a test connects
 	server := &http.Server{Handler: a.measured(a.routes())}
 	go server.Serve(listener) // It ends with server.Close.
 	for ticker := time.Tick(tick); ctx.Err() == nil && os.Getppid() == test; <-ticker {
