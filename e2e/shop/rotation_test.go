@@ -11,12 +11,13 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-// TestKeyRotation replaces the key that the database has stored. A busy machine can let a lease expire at any time, so
-// each subtest demands only what its setting promises even then. After each restart, all services must get a lease.
+// TestKeyRotation replaces the key that the database has stored. On a busy machine, a lease can expire at any time.
+// Each subtest therefore demands only what its setting guarantees without a lease. In both subtests, all services must
+// get a lease after each restart, and no logout may be lost.
 func TestKeyRotation(t *testing.T) {
 	site.OnlyLong(t)
 	eachDatabase(t, func(t *testing.T, kind sqltest.Kind) {
-		t.Run("no token passes under strict", func(t *testing.T) {
+		t.Run("no logged-out token passes under strict", func(t *testing.T) {
 			s := open(t, setUp{database: kind, env: []string{strict}})
 			rotateKey(s, s.send(&traffic{nodes: s.services(), perSecond: 50, bans: true}))
 		})
@@ -52,6 +53,10 @@ func rotateKey(s *shop, users *traffic) {
 	s.restart(s.logins[0], s.followers[0])
 	users.awaitLogouts(50)
 	users.report("the rotation")
+
+	ended := users.latestEnded()
+	s.awaitCalm() // A service that holds a lease has those logouts.
+	s.audit(ended, s.services()...)
 
 	s.write(s.followerKey, oldKey)
 	outdated := s.add("outdated", &site.OrdersService, s.followers[0].Env...)

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/sqltest"
 )
@@ -81,27 +80,6 @@ func TestSoak(t *testing.T) {
 		if hasGrown && *soakFor >= 2*warmUp {
 			t.Errorf("%s has grown from %.0f to %.0f", name, early, late)
 		}
-	}
-}
-
-// audit asks each node about each ended token. A token that passes fails the test, however recent its logout. The
-// answer about an expired token proves nothing, so audit does not count it.
-func (s *shop) audit(ended []*judge.Token, nodes ...*site.Node) {
-	audited := 0
-	for _, token := range ended {
-		for _, n := range nodes {
-			answer, _ := n.Ask(token, token.Raw)
-			answer.IsAudit = !token.IsExpiredAt(answer.Answered)
-			s.Judge.Hear(answer)
-			if answer.IsAudit {
-				audited++
-			}
-		}
-	}
-
-	s.Note("audited %d answers about %d logouts at %v", audited, len(ended), nodes)
-	if audited == 0 && len(ended) > 0 {
-		s.T.Errorf("all %d tokens had expired before their audit at %v", len(ended), nodes)
 	}
 }
 

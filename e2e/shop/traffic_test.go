@@ -283,3 +283,24 @@ func (u *traffic) awaitLogouts(count int) {
 	enough := u.peek().logouts + count
 	u.shop.Await("more users have logged out", func() bool { return u.peek().logouts >= enough })
 }
+
+// audit asks each node about each ended token. A token that passes fails the test, however recent its logout. An
+// expired token gets 401 even if its logout was lost, so audit does not count that answer.
+func (s *shop) audit(ended []*judge.Token, nodes ...*site.Node) {
+	audited := 0
+	for _, token := range ended {
+		for _, n := range nodes {
+			answer, _ := n.Ask(token, token.Raw)
+			answer.IsAudit = !token.IsExpiredAt(answer.Answered)
+			s.Judge.Hear(answer)
+			if answer.IsAudit {
+				audited++
+			}
+		}
+	}
+
+	s.Note("audited %d answers about %d logouts at %v", audited, len(ended), nodes)
+	if audited == 0 && len(ended) > 0 {
+		s.T.Errorf("all %d tokens had expired before their audit at %v", len(ended), nodes)
+	}
+}
