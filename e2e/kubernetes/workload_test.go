@@ -84,10 +84,11 @@ func (w workload) settle() {
 	w.keepLogs()
 }
 
-// keepLogs follows the logs of the present pods, because Kubernetes deletes a log with its pod. A test that fails shows
-// the end of those logs.
+// keepLogs streams the current pods' logs to a file, because Kubernetes deletes a pod's log with the pod. A test that
+// fails shows the end of that file.
 func (w workload) keepLogs() {
-	follow := w.in.command("kubectl", "logs", w.selector(), "--follow", "--prefix", "--max-log-requests=20")
+	follow := w.in.command("kubectl", "logs", w.selector(),
+		"--follow", "--prefix", "--tail=-1", "--max-log-requests=20")
 	launch.Start(w.in.t, w.String(), follow)
 }
 
