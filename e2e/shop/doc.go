@@ -14,6 +14,6 @@
 //	TestRandomFaults          no logged-out token passes a strict check, whatever fails
 //	TestSoak                  memory, goroutines, files, connections and rows stay flat
 //
-// TestKeyRotation and TestRandomFaults must pass on a busy machine too. The other tests need a machine that is not
-// overloaded, because a check waits for only about a second. So all tests run one after another.
+// The tests run one after another, because a check waits for only about a second. TestKeyRotation and TestRandomFaults
+// must also pass on a busy machine. The other tests need a machine that is not overloaded.
 package shop

@@ -173,7 +173,7 @@ func (u *traffic) stay(login *site.Node) (ok bool) {
 // visit lets a user log in, ends the token, and sends the next requests.
 func (u *traffic) visit(login *site.Node) {
 	user := cryptorand.Text()
-	asked := time.Now().Truncate(time.Second) // The claim exp has whole seconds.
+	asked := time.Now().Truncate(time.Second) // The exp claim is rounded down to a whole second.
 	tokens, ok := u.logIn(login, user)
 	if !ok {
 		return

@@ -78,7 +78,7 @@ func (t *Token) IsGood() bool {
 // IsEnded reports whether every node must refuse the token.
 func (t *Token) IsEnded() bool { return !t.ConfirmedAt().IsZero() }
 
-// IsExpiredAt reports whether a node may refuse the token at that time only because the token has expired.
+// IsExpiredAt reports whether the token may have expired by that time.
 func (t *Token) IsExpiredAt(at time.Time) bool { return !t.expires.IsZero() && !at.Before(t.expires) }
 
 // ConfirmedAt returns when the logout was confirmed. It returns zero if the logout was not, or the token is released.
