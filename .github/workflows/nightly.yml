@@ -40,7 +40,7 @@ jobs:
     # The group k8s needs cgroup v1, which GitHub's own runners lack. The variable KUBERNETES_RUNNER names a Debian or
     # Ubuntu runner that has it.
     runs-on: ${{ matrix.group == 'k8s' && vars.KUBERNETES_RUNNER || 'ubuntu-24.04' }}
-    timeout-minutes: ${{ matrix.group == 'endurance' && 300 || 150 }}
+    timeout-minutes: ${{ contains(fromJSON('["endurance", "year"]'), matrix.group) && 300 || 150 }}
     env:
       GROUP: ${{ matrix.group }}
       NIGHTLY_NO_SKIPS: "1"
