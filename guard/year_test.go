@@ -55,6 +55,9 @@ func (f fleet) expectedRecords() int {
 func TestAYearOfRefreshes(t *testing.T) {
 	f := fleet{devices: 50, maxRecords: 500, month: 4 * time.Hour, runs: 14 * time.Hour}
 	if *yearDays > 0 {
+		if *yearDays < 90 {
+			t.Fatal("this run is too short to show that the list levels off; set -year.days to at least 90")
+		}
 		f = fleet{devices: 1000, month: 30 * 24 * time.Hour, runs: time.Duration(*yearDays) * 24 * time.Hour}
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(128 << 20)) // The guard fits its caches to that limit.
 		f.maxRecords = admission.ProcessMemoryLimit().Records(rules.DefaultMaxRevocations)

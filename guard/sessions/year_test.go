@@ -36,6 +36,9 @@ func TestAYearOfSessions(t *testing.T) {
 	month := 4 * time.Hour
 	months := 4
 	if *yearDays > 0 {
+		if *yearDays < 120 {
+			t.Fatal("this run is too short to show that the list levels off; set -year.days to at least 120")
+		}
 		month = 30 * 24 * time.Hour
 		months = *yearDays / 30
 	}
