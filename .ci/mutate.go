@@ -204,7 +204,7 @@ func runTogether(all []mutation) (left []mutation, missed int, err error) {
 	if out, err := build.CombinedOutput(); err != nil {
 		return left, 0, fmt.Errorf("%s with mutations: %w\n%s", dir, err, out)
 	}
-	flags := []string{"-test.short", "-test.timeout=5m"}
+	flags := []string{"-test.short", "-test.failfast", "-test.timeout=5m"}
 	usage, _ := exec.Command(program, "-help").CombinedOutput()
 	if strings.Contains(string(usage), "rapid.nofailfile") {
 		flags = append(flags, "-rapid.nofailfile") // else it keeps what it found, in the working tree

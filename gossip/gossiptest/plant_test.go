@@ -149,7 +149,8 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 		t.Run(strings.ReplaceAll(bug.name, " ", "_"), func(t *testing.T) {
 			wrong := overlay(t, filepath.Join(root, bug.file), bug.planted(t, root))
 			test := func(args ...string) ([]byte, error) {
-				return exec.Command("go", append([]string{"test", "-overlay", wrong, "."}, args...)...).CombinedOutput()
+				args = append([]string{"test", "-failfast", "-overlay", wrong, "."}, args...)
+				return exec.Command("go", args...).CombinedOutput()
 			}
 			out, err := test("..", "-run", "^Test(Rule.*|TwoChanges|ExpiryClock|ReplayOfTheDead|LogoutsOutlive.*)$")
 			if err == nil {
