@@ -111,6 +111,7 @@ type databaseMember struct {
 
 	reliesUntil  time.Duration // The member relies on its registration until this time.
 	blockedUntil time.Duration // Its renewals fail until this time, although it can read.
+	isCutOff     bool          // The member cannot reach the database, although the other members can.
 	listAt       time.Duration
 	lostAt       time.Duration // The member last found its registration or rows lost at this time.
 
@@ -168,7 +169,7 @@ func (m *databaseMember) step() {
 	if !m.isClosing && w.rng.IntN(10) == 0 {
 		m.logOut()
 	}
-	if w.now >= w.db.downUntil && w.rng.IntN(2) == 0 {
+	if m.reachesDatabase() && w.rng.IntN(2) == 0 {
 		m.commit()
 		m.renewRegistration()
 	}
@@ -188,6 +189,8 @@ func (m *databaseMember) step() {
 	m.answerLogouts()
 	m.publish()
 }
+
+func (m *databaseMember) reachesDatabase() bool { return !m.isCutOff && m.w.now >= m.w.db.downUntil }
 
 // close sends the followers away, and then deletes the member's registration. Its successor starts after the pause.
 func (m *databaseMember) close(pause time.Duration) {
@@ -243,7 +246,7 @@ func (m *databaseMember) checkRegistration() {
 
 func (m *databaseMember) beginRead() {
 	w := m.w
-	hasError := w.now < w.db.downUntil
+	hasError := !m.reachesDatabase()
 	if w.now >= m.listAt && !hasError {
 		m.checkRegistration()
 	}

@@ -341,6 +341,30 @@ func TestChecksWaitThroughAMoveFromAFrozenParent(t *testing.T) {
 	})
 }
 
+func TestChecksWaitThroughAMoveFromAKilledParent(t *testing.T) {
+	runScenario(t, func(w *databaseWorld) {
+		w.populate(2)
+		w.services[0].parent.stopUntil(w.now + time.Minute)
+		w.runFor(4 * time.Second)
+		w.wantPromise(nil)
+		if w.unleased > 0 || w.passed > 0 {
+			w.fail("%d checks had no lease, and %d have missed a logout", w.unleased, w.passed)
+		}
+	})
+}
+
+func TestFollowersLeaveAParentWithoutItsDatabase(t *testing.T) {
+	runScenario(t, func(w *databaseWorld) {
+		w.populate(2)
+		w.services[0].parent.isCutOff = true
+		w.runFor(10 * time.Second)
+		w.wantPromise(nil)
+		if w.unpromised == 0 {
+			w.fail("no check has noticed the fault")
+		}
+	})
+}
+
 func TestFrozenFollowerDelaysLogoutsForUnderASecond(t *testing.T) {
 	runScenario(t, func(w *databaseWorld) {
 		w.hasGossip = true

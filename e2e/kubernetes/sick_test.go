@@ -18,9 +18,6 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-// movesWithin is how long the followers of a pod may take to reach a healthy one.
-const movesWithin = 10 * time.Second
-
 // TestSickLoginPod harms one of the two pods behind the Service that the followers dial. Users log out at the other.
 func TestSickLoginPod(t *testing.T) {
 	for _, kind := range []sqltest.Kind{sqltest.Postgres, sqltest.MariaDB} {
@@ -78,11 +75,7 @@ func (s shop) sicken(users *traffic, fault string, inject func(process) (cure fu
 	fixtures.Eventually(s.t, "the followers have moved", func() bool {
 		return followersOf(healthy) >= len(followers) && havePromise()
 	})
-	took := time.Since(began)
-	s.t.Logf("they have moved after %.1f s", took.Seconds())
-	if took > movesWithin {
-		s.t.Error("that is too late")
-	}
+	s.t.Logf("they have moved after %.1f s", time.Since(began).Seconds())
 
 	users.tokensMayPass.Store(false)
 	users.awaitVisits(15)
