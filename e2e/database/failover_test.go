@@ -10,19 +10,12 @@ import (
 	"rescind/cmd/node/e2e/internal/api"
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/retry"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )
 
-const (
-	// maxRecovery is how long after a failover a replica may take to use the new primary.
-	maxRecovery = 20 * time.Second
-
-	// giveUpAfter is far beyond maxRecovery, so that a failure shows whether the replica is slow or stuck.
-	giveUpAfter = time.Minute
-
-	// electionTakes is how long a slow failover has no primary.
-	electionTakes = 10 * time.Second
-)
+// electionTakes is how long a slow failover has no primary.
+const electionTakes = 10 * time.Second
 
 // failoverPools holds the size of each replica's pool. At the failover, the pools are full of idle connections.
 var failoverPools = [fleetSize]int{api.DefaultPoolSize, 10, 32}
@@ -156,20 +149,16 @@ func (r *run) confirmsLogout(at *site.Node) bool {
 	return confirms(r.users.logOut(at, r.NewToken()))
 }
 
-// expectRecovery demands that hasRecovered returns true within maxRecovery. Any goroutine may call it.
+// expectRecovery waits until hasRecovered returns true, and logs the time. Package sqldb tests the limit on that time
+// with a virtual clock. Any goroutine may call expectRecovery.
 func (r *run) expectRecovery(what string, began time.Time, hasRecovered func() bool) {
 	for !hasRecovered() {
-		if time.Since(began) > giveUpAfter || !retry.Pause(r.T.Context(), 100*time.Millisecond) {
-			r.T.Errorf("did not happen within %v of the failover: %s", giveUpAfter, what)
+		if time.Since(began) > fixtures.Patience || !retry.Pause(r.T.Context(), 100*time.Millisecond) {
+			r.T.Errorf("did not happen within %v of the failover: %s", fixtures.Patience, what)
 			return
 		}
 	}
-
-	took := time.Since(began)
-	r.T.Logf("recovery: %s after %.1f s", what, took.Seconds())
-	if took > maxRecovery {
-		r.T.Errorf("did not happen within %v of the failover: %s", maxRecovery, what)
-	}
+	r.T.Logf("recovery: %s after %.1f s", what, time.Since(began).Seconds())
 }
 
 // stopChecked demands that the replicas refuse a new logout's token, and that they then close their guard and pool.

@@ -18,19 +18,14 @@ import (
 
 var longFaults = flag.Bool("faults.long", false, "run TestDatabaseFaults at full length, and also with MariaDB")
 
-const (
-	// maxRecovery is how long after a failover the long form lets a replica refuse logouts.
-	maxRecovery = 20 * time.Second
-
-	// longFreeze outlasts a replica's registration in the database.
-	longFreeze = 35 * time.Second
-)
+// longFreeze outlasts a replica's registration in the database.
+const longFreeze = 35 * time.Second
 
 // TestDatabaseFaults takes three replicas under load through a dump by a read-only role, a freeze and a failover.
 //
 // The long form also freezes a replica for long, and makes a second failover, which leaves the pooled connections
 // silent. Its checks are strict, so every replica must refuse a token as soon as its logout is confirmed, however busy
-// the machine is. The short form lets a replica lag, and does not limit the time of a recovery.
+// the machine is. The short form lets a replica lag.
 func TestDatabaseFaults(t *testing.T) {
 	t.Parallel()
 	kinds := []sqltest.Kind{sqltest.Postgres}
@@ -168,9 +163,6 @@ func (s *site) failOver(former formerPrimary) {
 	}
 	took := time.Since(began)
 	s.Logf("recovery: with a %s former primary, all replicas confirm logouts after %.1f s", former, took.Seconds())
-	if *longFaults && took > maxRecovery {
-		s.Errorf("logouts did not work within %v of the failover", maxRecovery)
-	}
 	s.users.awaitMore()
 }
 
