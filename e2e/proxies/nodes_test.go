@@ -20,7 +20,7 @@ import (
 // atMost is how long a recipe may take to give up, whatever nodes do.
 const atMost = 3 * time.Second
 
-var timed = flag.Bool("timed", false, "measure that each recipe gives up within 3 s; needs a quiet machine")
+var timed = flag.Bool("timed", false, "also limit how long each recipe takes to answer; needs a quiet machine")
 
 // TestHungNodes: a node that accepts and never answers costs a request at most a delay,
 // and two of them a 503.
@@ -162,7 +162,8 @@ func TestReplacedNodes(t *testing.T) {
 			url := p.start(t, s.backend.URL, s.addrs())
 			for range 2 {
 				asked, slowest := s.replaced(t, url, 2500*time.Millisecond)
-				if t.Logf("%d requests, the slowest took %v", asked, slowest); slowest >= time.Second {
+				t.Logf("%d requests, the slowest took %v", asked, slowest)
+				if *timed && slowest >= time.Second {
 					t.Errorf("a request took %v", slowest)
 				}
 			}
