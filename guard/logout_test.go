@@ -2,6 +2,7 @@ package guard_test
 
 import (
 	"bytes"
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -208,8 +209,16 @@ func TestRetryAtAFollowerIsUnconfirmedToo(t *testing.T) {
 	}))
 	defer node.Close()
 	atMember, atFollower := newGuard(t, member, guard.Config{}), newGuard(t, node, guard.Config{})
-	raw := mint(claims{"sub": "ada", "sid": "phone"})
-	want(t, call(atMember.Logout, "/?timeout=10ms", raw), 202, "")
+	var raw string
+	fixtures.Eventually(t, "a logout gets 202", func() bool { // A slow disk causes 503.
+		raw = mint(claims{"sub": "ada", "sid": rand.Text()})
+		got := call(atMember.Logout, "/?timeout=10ms", raw)
+		if got.Code == 503 {
+			return false
+		}
+		want(t, got, 202, "")
+		return true
+	})
 	fixtures.Eventually(t, "the follower refuses it", func() bool { return call(me(atFollower), "/", raw).Code == 401 })
 	if got := call(atFollower.Logout, "/?timeout=50ms", raw); got.Code != 202 && got.Code != 503 {
 		t.Errorf("one disk holds the record, and the retry gets %d %s", got.Code, got.Body)

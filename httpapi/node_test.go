@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"testing"
+	"testing/synctest"
 
 	"rescind/cluster"
 	"rescind/httpapi"
@@ -17,6 +18,10 @@ var _ httpapi.Node = (*cluster.Node)(nil)
 // TestOnARealNode logs out through a node with a disk of its own, alone.
 func TestOnARealNode(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testOnARealNode)
+}
+
+func testOnARealNode(t *testing.T) {
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
 	node, err := cluster.Open(t.Context(), cluster.Config{Name: "a", DataDir: t.TempDir(), Logger: quiet})
 	if err != nil {

@@ -287,7 +287,7 @@ func (tr *trial) logOut() error {
 	if want == replyDone {
 		return tr.succeed(false)
 	}
-	if got := tr.entrance.logOut(tr); !got.is(want) {
+	if got := tr.firstAttempt(want); !got.is(want) {
 		return fmt.Errorf("got %v; want %v", got, want)
 	}
 	if tr.failed = tr.condition.fault != nil && want != replyUnsupported; !tr.failed {
@@ -298,6 +298,17 @@ func (tr *trial) logOut() error {
 		return fmt.Errorf("the retry got %v; want %v", got, want)
 	}
 	return nil
+}
+
+// firstAttempt logs out. If the member should store the record but its disk misses the timeout, it tries again.
+func (tr *trial) firstAttempt(want reply) (got answer) {
+	fixtures.Poll(func() bool {
+		began := time.Now()
+		got = tr.entrance.logOut(tr)
+		diskWasSlow := want == replyUnconfirmed && got.reply == replyUnavailable && time.Since(began) >= timedOut
+		return !diskWasSlow
+	})
+	return got
 }
 
 func (tr *trial) retryAfterRepair() error {

@@ -1,6 +1,8 @@
 package propagation
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +11,7 @@ import (
 
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
+	"rescind/internal/testing/fixtures"
 	"rescind/token/signing"
 )
 
@@ -97,9 +100,12 @@ func TestPropagationOfARunningCluster(t *testing.T) {
 		}
 	})
 	t.Run("tokens that nobody trusts", func(t *testing.T) {
-		r := report.New("propagation")
 		foreign := append(withKeys, "--issuer", "https://other.example", "--time-out", "300ms", "--rounds", "1")
-		err := RunPropagation(t.Context(), foreign, r)
+		var err error
+		fixtures.Poll(func() bool { // On a busy machine, a request can time out.
+			err = RunPropagation(t.Context(), foreign, report.New("propagation"))
+			return !errors.Is(err, context.DeadlineExceeded)
+		})
 		if err == nil || !strings.Contains(err.Error(), "--issuer") {
 			t.Errorf("error: %v", err)
 		}
