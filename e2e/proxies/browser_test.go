@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 const page = "https://app.example" // an origin that the nodes know
@@ -81,7 +83,7 @@ func upgrades(t *testing.T, url, raw string) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		conn.SetDeadline(time.Now().Add(10 * time.Second))
+		conn.SetDeadline(time.Now().Add(fixtures.Patience))
 		fmt.Fprintf(conn, "GET /socket HTTP/1.1\r\nHost: api\r\nConnection: Upgrade\r\nUpgrade: %s\r\n"+
 			"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nCookie: %s\r\n\r\n",
 			c.protocol, c.cookie)

@@ -6,10 +6,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // forgeries are spellings of X-Auth-Subject that some backend takes for it: CGI, PHP and
@@ -86,9 +89,12 @@ func raw(t *testing.T, addr, request string) (int, []string) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	conn.SetDeadline(time.Now().Add(fixtures.Patience))
 	fmt.Fprintf(conn, "%s\r\nHost: api\r\nConnection: close\r\n\r\n", request)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if os.IsTimeout(err) {
+		t.Fatal(err)
+	}
 	if err != nil {
 		return 0, nil // closed without a word: refused
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/internal/testing/fixtures"
 )
 
 // pictures is where the tests of the dashboard leave what they have seen.
@@ -40,7 +41,7 @@ func newBrowser(t *testing.T, base string) *browser {
 	t.Helper()
 	path := launch.Chromium(t)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
-		chromedp.WindowSize(1280, 900))
+		chromedp.WindowSize(1280, 900), chromedp.WSURLReadTimeout(fixtures.Patience))
 	allocated, stop := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(stop)
 	ctx, cancel := chromedp.NewContext(allocated)
@@ -96,13 +97,10 @@ func (b *browser) watch(event any) {
 	}
 }
 
-// within bounds everything that is asked of the browser.
-const within = 20 * time.Second
-
 // call runs a command of the DevTools protocol.
 func call[P, R any](b *browser, command cdp.Command[P, R], params P) R {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, within)
+	ctx, cancel := context.WithTimeout(b.ctx, fixtures.Patience)
 	defer cancel()
 	r, err := chromedp.Call(ctx, command, params)
 	if err != nil {
@@ -114,7 +112,7 @@ func call[P, R any](b *browser, command cdp.Command[P, R], params P) R {
 // ask runs one action and returns what it gives.
 func ask[T any](b *browser, action chromedp.Action[T]) T {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, within)
+	ctx, cancel := context.WithTimeout(b.ctx, fixtures.Patience)
 	defer cancel()
 	v, err := chromedp.Run(ctx, action)
 	if err != nil {
@@ -145,7 +143,7 @@ func (b *browser) text(selector string) string {
 // reads waits until an element says something, without loading the page again.
 func (b *browser) reads(selector, want string) {
 	b.t.Helper()
-	end := time.Now().Add(within)
+	end := time.Now().Add(fixtures.Patience)
 	poll := time.NewTicker(50 * time.Millisecond)
 	defer poll.Stop()
 	for got := ""; ; <-poll.C {
@@ -164,7 +162,7 @@ func (b *browser) submit(button string) {
 	if !ask(b, withElement[bool](button, `e?.checkVisibility() ?? false`)) {
 		b.t.Fatalf("%s is missing or hidden; the page says:\n%s", button, b.text("body"))
 	}
-	ctx, cancel := context.WithTimeout(b.ctx, within)
+	ctx, cancel := context.WithTimeout(b.ctx, fixtures.Patience)
 	defer cancel()
 	if _, err := chromedp.RunResponse(ctx, withElement[chromedp.Void](button, `e.click()`)); err != nil {
 		b.t.Fatalf("press %s: %v", button, err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -62,7 +63,7 @@ func TestFollowerWithPendingWrites(t *testing.T) {
 	follower := p.serveFollower(own...)
 
 	session := logIn(t, p.member, p.adminToken())
-	if got := send(t, p.follower, "DELETE /v1/session", session.Access); got.Status != http.StatusServiceUnavailable {
+	if got := send(t, p.follower, "DELETE /v1/session"+site.Patiently, session.Access); got.Status != http.StatusServiceUnavailable {
 		t.Fatalf("a logout that the member refuses gets %d %s", got.Status, got.Body)
 	}
 	const finding = "1 revocation is in effect only at this follower"
@@ -127,7 +128,7 @@ func TestFollowerKnowsItsCluster(t *testing.T) {
 	member := p.serveMember("blue", "--tokens.max-lifetime", "24h")
 	p.serveFollower()
 	session := logIn(t, p.follower, p.adminToken())
-	if got := send(t, p.follower, "DELETE /v1/sessions", session.Access); got.Status != http.StatusOK {
+	if got := send(t, p.follower, "DELETE /v1/sessions"+site.Patiently, session.Access); got.Status != http.StatusOK {
 		t.Fatalf("a logout at the follower gets %d %s", got.Status, got.Body)
 	}
 	awaitCheck(t, http.StatusUnauthorized, session.Access, p.member)

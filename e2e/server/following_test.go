@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -50,7 +51,7 @@ func TestServeFollows(t *testing.T) {
 	for _, addr := range addrs {
 		raw := w.keys("token", "--user", "ada")
 		awaitCheck(t, http.StatusOK, raw, addrs...)
-		if got := send(t, addr, "DELETE /v1/session", raw); got.Status/100 != 2 {
+		if got := send(t, addr, "DELETE /v1/session"+site.Patiently, raw); got.Status/100 != 2 {
 			t.Fatalf("a logout at %s gets %d %s", addr, got.Status, got.Body)
 		}
 		if got := check(t, addr, raw); got != http.StatusUnauthorized {
@@ -64,7 +65,7 @@ func TestServeFollows(t *testing.T) {
 	if check(t, pod, ada.Access) != http.StatusOK {
 		t.Error("a follower does not accept a session of a member")
 	}
-	if got := send(t, pod, "DELETE /v1/sessions", ada.Access); got.Status/100 != 2 {
+	if got := send(t, pod, "DELETE /v1/sessions"+site.Patiently, ada.Access); got.Status/100 != 2 {
 		t.Errorf("a logout from everywhere at a follower gets %d %s", got.Status, got.Body)
 	}
 	awaitCheck(t, http.StatusUnauthorized, ada.Access, member)

@@ -40,7 +40,6 @@ func TestAbandonedRequestsAtAFrozenNode(t *testing.T) {
 			bob.Begin()
 
 			freeze(t, frozen.Process())
-			impatient := &http.Client{Transport: &http.Transport{}, Timeout: 500 * time.Millisecond}
 			for _, r := range []request{
 				{addr: addr, route: "DELETE /v1/sessions", bearer: alice.Raw},
 				{
@@ -50,8 +49,9 @@ func TestAbandonedRequestsAtAFrozenNode(t *testing.T) {
 				ofSubject("banned/reinstate"),
 				ofSubject("innocent/suspend"),
 			} {
-				frozen.Expect(r.route+" at the frozen node", r.sendBy(t, impatient), 0)
+				r.sendAndHangUp(t)
 			}
+			expectSilence(t, frozen, 2*time.Second)
 			later := []*judge.Token{frozen.LogInAs("alice"), frozen.LogInAs("bob")}
 
 			frozen.Thaw()
@@ -104,8 +104,7 @@ func TestAbandonedUsesAtAFrozenNode(t *testing.T) {
 	use := postJSON(addr, "/v1/tokens/consume", link.Token, `{"mode":"available","purpose":"p"}`)
 
 	freeze(t, frozen.Process())
-	impatient := &http.Client{Transport: &http.Transport{}, Timeout: time.Second}
-	frozen.Expect("a request to the frozen node", request{addr: addr, route: "GET /healthz"}.sendBy(t, impatient), 0)
+	expectSilence(t, frozen, time.Second)
 	answers := []func() int{refreshRequest(addr, first.Refresh).sendAndHangUp(t), use.sendAndHangUp(t)}
 	frozen.Thaw()
 	for k, answer := range answers {
@@ -116,6 +115,13 @@ func TestAbandonedUsesAtAFrozenNode(t *testing.T) {
 
 	refresh(latest)
 	frozen.Expect("the repeated use", use.send(t), http.StatusOK)
+}
+
+// expectSilence demands that the node answers nothing for that long.
+func expectSilence(t *testing.T, n *site.Node, length time.Duration) {
+	t.Helper()
+	impatient := &http.Client{Transport: &http.Transport{}, Timeout: length}
+	n.Expect("a request to the frozen node", request{addr: n.Addr(), route: "GET /healthz"}.sendBy(t, impatient), 0)
 }
 
 // sendAndHangUp sends a request and closes the sending half of its connection. To the node, the caller has given up.

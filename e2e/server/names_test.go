@@ -8,6 +8,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // TestServeKeepsRevocationsAcrossChangesOfNames logs out at a member and at its follower, and restarts both with other
@@ -54,15 +55,15 @@ func TestServeKeepsRevocationsAcrossChangesOfNames(t *testing.T) {
 
 	restart("issuer: app, " + claims)
 	for role := range nodes {
-		want(role, "a logout", 200, "DELETE /v1/session", mint("sid", role))
+		want(role, "a logout", 200, "DELETE /v1/session"+site.Patiently, mint("sid", role))
 		admin(role, "suspend", "banned-"+role)
 		want(role, "a suspended user", 401, "GET /v1/check", mint("uid", "banned-"+role))
 
-		want(role, "a logout everywhere", 200, "DELETE /v1/sessions", mint("sub", role, "uid", "7"+role))
+		want(role, "a logout everywhere", 200, "DELETE /v1/sessions"+site.Patiently, mint("sub", role, "uid", "7"+role))
 		want(role, "a refresh token without uid", 401, "GET /v1/check?require_type=refresh",
 			mint("sub", role, "type", "refresh"))
 
-		want(role, "a logout without a tenant", 200, "DELETE /v1/sessions", mint("sub", role+":1"))
+		want(role, "a logout without a tenant", 200, "DELETE /v1/sessions"+site.Patiently, mint("sub", role+":1"))
 		want(role, "the tenant's user", 200, "GET /v1/check", mint("sub", "1", "tenant", role))
 	}
 

@@ -9,6 +9,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 )
 
 // TestStatusLists runs two services that know nothing of each other but a list:
@@ -45,7 +46,7 @@ func TestStatusLists(t *testing.T) {
 	awaitCheck(t, http.StatusOK, revoked, home, away)
 	awaitCheck(t, http.StatusOK, other, home, away)
 
-	if got := send(t, home, "DELETE /v1/session", revoked); got.Status != http.StatusOK {
+	if got := send(t, home, "DELETE /v1/session"+site.Patiently, revoked); got.Status != http.StatusOK {
 		t.Fatalf("the logout gets %d %s", got.Status, got.Body)
 	}
 	if got := check(t, home, revoked); got != http.StatusUnauthorized {

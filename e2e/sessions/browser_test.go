@@ -24,8 +24,9 @@ func (f *fleet) openPage() page {
 	server := httptest.NewServer(mux)
 	f.t.Cleanup(server.Close)
 
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(launch.Chromium(f.t)))
-	allocated, stop := chromedp.NewExecAllocator(f.t.Context(), append(options, chromedp.NoSandbox)...)
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(launch.Chromium(f.t)),
+		chromedp.NoSandbox, chromedp.WSURLReadTimeout(fixtures.Patience))
+	allocated, stop := chromedp.NewExecAllocator(f.t.Context(), options...)
 	f.t.Cleanup(stop)
 	ctx, closeTab := chromedp.NewContext(allocated)
 	f.t.Cleanup(closeTab)

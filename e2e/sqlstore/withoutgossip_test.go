@@ -33,18 +33,20 @@ func TestReplicaThatCannotReadBecomesStale(t *testing.T) {
 func TestDeadlineDoesNotShortenTheWaitForReplicas(t *testing.T) {
 	t.Parallel()
 	replicas := openTogether(t, sqltest.New(t, sqltest.Postgres), 2)
-	for i, confirmed := 0, 0; confirmed < 6; i++ {
-		id := fmt.Sprint(i)
+	var attempts, confirmed int
+	fixtures.Eventually(t, "six logouts are confirmed", func() bool {
+		attempts++
+		id := fmt.Sprint(attempts)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-		_, err := replicas[0].tryRevoke(ctx, id)
-		cancel()
-		if err == nil {
-			confirmed++
-			replicas[1].wantEnforced(t, id)
-		} else if i > 30 { // A busy machine can delay some commits for too long.
-			t.Fatal(err)
+		defer cancel()
+		if _, err := replicas[0].tryRevoke(ctx, id); err != nil {
+			t.Log(err) // A busy machine can delay some commits for too long.
+			return false
 		}
-	}
+		confirmed++
+		replicas[1].wantEnforced(t, id)
+		return confirmed == 6
+	})
 }
 
 func TestLogoutOfAUserCoversAFastClock(t *testing.T) {

@@ -4,6 +4,7 @@ package feed_test
 import (
 	"bufio"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http/httptest"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/stream"
 	"rescind/httpapi"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -228,19 +230,10 @@ func TestReaderInPython(t *testing.T) {
 
 func awaitRefusal(t *testing.T, r *reader, header, claims map[string]any) {
 	t.Helper()
-	end := time.After(30 * time.Second)
-	poll := time.NewTicker(10 * time.Millisecond)
-	defer poll.Stop()
-	for {
-		if refuses, _ := r.ask(header, claims); refuses {
-			return
-		}
-		select {
-		case <-poll.C:
-		case <-end:
-			t.Fatalf("it never refuses %v", claims)
-		}
-	}
+	fixtures.Eventually(t, fmt.Sprint("the reader refuses ", claims), func() bool {
+		refuses, _ := r.ask(header, claims)
+		return refuses
+	})
 }
 
 // endsSessions: the reader knows the further names of sessions that Rescind issues.
@@ -262,11 +255,7 @@ func endsSessions(t *testing.T, r *reader, node *cluster.Node) {
 	first, second := login("bob", issuer.OnePerClient), login("bob", issuer.OnePerClient)
 	other, kept := login("ada", issuer.AnyNumber), login("ada", issuer.AnyNumber)
 	own.PasswordChangedExcept(t.Context(), "ada", kept.SessionID, time.Time{}, rescind.AckLocal)
-	for end := time.Now().Add(30 * time.Second); !refuses(first) || !refuses(other); {
-		if time.Now().After(end) {
-			t.Fatal("a session that has ended is not refused")
-		}
-	}
+	fixtures.Eventually(t, "the ended sessions are refused", func() bool { return refuses(first) && refuses(other) })
 	if refuses(second) || refuses(kept) {
 		t.Error("a session that goes on is refused")
 	}

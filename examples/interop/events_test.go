@@ -16,6 +16,7 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi"
 	"rescind/httpapi/ssf"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/signing"
 )
@@ -58,7 +59,7 @@ func TestGoOIDCTakesOurEvents(t *testing.T) {
 	}
 	select {
 	case events["https://push.example"] = <-pushed:
-	case <-time.After(10 * time.Second):
+	case <-time.After(fixtures.Patience):
 		t.Fatal("no event is pushed")
 	}
 	keys := oidc.NewRemoteKeySet(t.Context(), meta.JWKSURI)

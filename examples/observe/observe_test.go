@@ -24,6 +24,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // rules is a file of alerts.
@@ -274,7 +276,7 @@ func scrape(t *testing.T, client *http.Client, base string, found map[string]map
 	t.Helper()
 	poll := time.NewTicker(20 * time.Millisecond)
 	defer poll.Stop()
-	for end := time.Now().Add(30 * time.Second); ; {
+	for end := time.Now().Add(fixtures.Patience); ; {
 		resp, err := client.Get(base + "/metrics")
 		if err == nil {
 			page, err := io.ReadAll(resp.Body)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"rescind/internal/testing/fixtures"
 )
 
 var pictures = flag.String("pictures", "", "a directory for screenshots of the page; none if empty")
@@ -41,6 +43,7 @@ func newProfile(t *testing.T, userAgent string) tab {
 		chromedp.ExecPath(findChromium(t)),
 		chromedp.NoSandbox,
 		chromedp.UserAgent(userAgent),
+		chromedp.WSURLReadTimeout(fixtures.Patience),
 	})
 	browser, stop := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(stop)

@@ -106,10 +106,10 @@ func (n *Node) LogOut(token *judge.Token) {
 	n.Expect("a logout", n.TryLogOut(token, Patiently), http.StatusOK)
 }
 
-// LogInAndOut logs a new user in and out. The node has ten seconds to answer the logout with 200.
+// LogInAndOut logs a new user in and out.
 func (n *Node) LogInAndOut() *judge.Token {
 	n.Site.T.Helper()
 	token := n.LogIn()
-	n.Expect("a logout", n.TryLogOut(token, "?timeout=10s"), http.StatusOK)
+	n.LogOut(token)
 	return token
 }

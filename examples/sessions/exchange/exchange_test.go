@@ -25,6 +25,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/sessions"
 	"rescind/guard/sqlguard"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -161,7 +162,7 @@ var scenarios = map[string]func(r *rig){
 	},
 
 	"the session lives from the exchange": func(r *rig) {
-		tokens := r.refresh(r.a, r.oldToken(oldLifetime-8*time.Second), http.StatusOK)
+		tokens := r.refresh(r.a, r.oldToken(oldLifetime-5*time.Minute), http.StatusOK)
 		if tokens.ExpiresIn != int(SessionsConfig.AccessLifetime.Seconds()) {
 			r.Errorf("the access token lives %d s", tokens.ExpiresIn)
 		}
@@ -181,6 +182,7 @@ var scenarios = map[string]func(r *rig){
 
 		r.failingUsers.Store(r.user, true)
 		r.refresh(r.a, old, http.StatusServiceUnavailable)
+		r.wantNoClaim(old)
 		r.failingUsers.Delete(r.user)
 		r.refresh(r.b, old, http.StatusOK)
 		r.wantSessions(1)
@@ -400,6 +402,16 @@ func (r *rig) setClaim(raw string, at time.Time) {
 	check(r, err)
 }
 
+func (r *rig) wantNoClaim(raw string) {
+	r.Helper()
+	const release = "UPDATE exchanges SET claimed_at = 0 WHERE id = $1 AND claimed_at <> 0"
+	wasClaimed, err := r.a.exec(r.Context(), release, r.idOf(raw))
+	check(r, err)
+	if wasClaimed {
+		r.Error("the token is still claimed, so the next exchange has to wait")
+	}
+}
+
 // logOutAsOf stores the record of a LogoutUser that was called at an earlier time.
 func (r *rig) logOutAsOf(at time.Time) {
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: guard.DefaultIssuer, ID: r.user}
@@ -416,7 +428,7 @@ func (r *rig) verify(access string) rescind.Token {
 
 func (r *rig) refresh(app App, raw string, status int) sessions.Tokens {
 	r.Helper()
-	ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second) // This is less than a claim lasts.
+	ctx, cancel := context.WithTimeout(r.Context(), fixtures.Patience)
 	defer cancel()
 	tokens, err := app.Refresh(ctx, raw, sessions.Options{})
 	if got := token.Status(err); got != status {
