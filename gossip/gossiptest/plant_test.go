@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var plant = flag.Bool("sim.plant", false, "plant bugs and see whether TestSim finds them; some ten seconds each")
+var plant = flag.Bool("sim.plant", false, "plant bugs and see whether TestSim finds them; half a minute each")
 
 // namedBugs holds one-line bugs that each break a rule of named members. gossip/rules.go defines the rules.
 var namedBugs = []bug{
@@ -53,7 +53,7 @@ var replicaBugs = []bug{
 	{"the start time is taken before catching up", "gossip/memory.go", "*last = now",
 		"*last = now; if isEarlier(b.ListStart, m.start) { m.start, m.copied = b.ListStart, 0 }"},
 	{"a version vector stands in for the snapshot", "gossip/memory.go", "*last = now",
-		"*last = now; m.snapshotInstalled(b.ListStart)"},
+		"*last = now; m.snapshotInstalled(now, b.ListStart, nil)"},
 	{"two lists keep their start times", "gossip/memory.go", "return p.hasEchoed() &&",
 		"return m.start == 0 && p.hasEchoed() &&"},
 	{"a new list reaches into the past", "gossip/memory.go", "wall%1000 + 1000", "wall%1000 - 4000"},
@@ -139,35 +139,45 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, bug := range slices.Concat(bugs, namedBugs, replicaBugs) {
-		days := []string{"-run", "^TestSim$", "-sim.seeds", "400"}
-		switch {
-		case slices.Contains(namedBugs, bug):
-			days = []string{"-run", "^TestSimNamed$", "-sim.named", "400"}
-		case slices.Contains(replicaBugs, bug):
-			days = []string{"-run", "^TestSim(Replicas|Platforms)$", "-sim.replicas", "400", "-sim.platforms", "60"}
-		}
 		t.Run(strings.ReplaceAll(bug.name, " ", "_"), func(t *testing.T) {
 			wrong := overlay(t, filepath.Join(root, bug.file), bug.planted(t, root))
-			test := func(args ...string) ([]byte, error) {
-				args = append([]string{"test", "-failfast", "-overlay", wrong, "."}, args...)
-				return exec.Command("go", args...).CombinedOutput()
+			for _, search := range bug.searches() {
+				args := append([]string{"test", "-failfast", "-overlay", wrong, "."}, search...)
+				if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+					reportFinding(t, string(out))
+					return
+				}
 			}
-			out, err := test("..", "-run", "^Test(Rule.*|TwoChanges|ExpiryClock|ReplayOfTheDead|LogoutsOutlive.*)$")
-			if err == nil {
-				out, err = test(days...)
-			}
-			switch {
-			case err == nil:
-				t.Error("not found within 400 seeds")
-			case !strings.Contains(string(out), "--- FAIL") || strings.Contains(string(out), "panic:"):
-				t.Errorf("failed for another reason: %s", out)
-			default:
-				_, found, _ := strings.Cut(string(out), "_test.go:")
-				line, _, _ := strings.Cut(found, "\n")
-				t.Log("found:", line)
-			}
+			t.Error("no scenario and no seed finds the bug")
 		})
 	}
+}
+
+// searches returns the arguments for each run of go test that may find the bug. The quickest run comes first.
+func (b bug) searches() [][]string {
+	scenarios := []string{"..", "-run", "^Test(Rule.*|TwoChanges|ExpiryClock.*|ReplayOfTheDead|LogoutsOutlive.*)$"}
+	switch {
+	case slices.Contains(namedBugs, b):
+		return [][]string{scenarios, {"-run", "^TestSimNamed$", "-sim.named", "400"}}
+	case slices.Contains(replicaBugs, b):
+		return [][]string{
+			scenarios,
+			{"-run", "^TestSimPlatforms$", "-sim.platforms", "60"},
+			{"-run", "^TestSimReplicas$", "-sim.replicas", "400"},
+		}
+	}
+	return [][]string{scenarios, {"-run", "^TestSim$", "-sim.seeds", "400"}}
+}
+
+// reportFinding logs the first failure in the output of go test. A panic or a compiler error fails t.
+func reportFinding(t *testing.T, out string) {
+	t.Helper()
+	if !strings.Contains(out, "--- FAIL") || strings.Contains(out, "panic:") {
+		t.Fatalf("failed for another reason: %s", out)
+	}
+	_, found, _ := strings.Cut(out, "_test.go:")
+	line, _, _ := strings.Cut(found, "\n")
+	t.Log("found:", line)
 }
 
 // overlay writes a file for the -overlay flag of the go command, which replaces the content of path with text.
