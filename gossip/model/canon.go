@@ -127,6 +127,9 @@ func (q *Quorum) renamed(s *State, places *[5]int) State {
 func (q *Quorum) moved(p process, places *[5]int, one func(uint8) uint8) process {
 	p.Knows, p.Said = q.movedKnown(p.Knows, places), q.movedKnown(p.Said, places)
 	for _, set := range [...]*slots{&p.Told, &p.Agreed, &p.Olds, &p.Caughts, &p.Heard} {
+		if *set == 0 {
+			continue
+		}
 		var moved slots
 		for name := range q.Names {
 			moved |= *set >> (name * q.Gens) & (1<<q.Gens - 1) << (places[name] * q.Gens)

@@ -51,20 +51,20 @@ func (r Result) String() string {
 // states reaches the parameter most.
 func Explore[S comparable](sys System[S], most int) Result {
 	v := visited{seed: maphash.MakeSeed()}
-	var start S
-	sys.Canon(sys.Start(), func(s S) bool { start = s; return false })
+	canonical := canonicalizer(sys)
+	start := canonical(sys.Start())
 	v.add(maphash.Comparable(v.seed, start), 0)
 	layer, first := []S{start}, uint32(0)
 	for depth := 0; ; depth++ {
 		var next []S
 		for i, s := range layer {
 			id, full := first+uint32(i), false
-			if sys.Violated(&s) {
+			if sys.Violated(&layer[i]) {
 				trace := retrace(sys, &v, id)
 				return Result{States: len(v.prints), Depth: depth, Violated: true, Trace: trace}
 			}
 			sys.Next(s, func(_ Step, t S) {
-				sys.Canon(t, func(c S) bool { t = c; return false })
+				t = canonical(t)
 				full = full || len(v.prints) >= most
 				if !full && v.add(maphash.Comparable(v.seed, t), id) {
 					next = append(next, t)
@@ -79,6 +79,20 @@ func Explore[S comparable](sys System[S], most int) Result {
 		}
 		first += uint32(len(layer))
 		layer = next
+	}
+}
+
+// canonicalizer returns a function that maps a state to its representative. All calls share one callback, because a new
+// callback for each state would move that state to the heap.
+func canonicalizer[S comparable](sys System[S]) func(S) S {
+	var first S
+	keepFirst := func(s S) (more bool) {
+		first = s
+		return false
+	}
+	return func(s S) S {
+		sys.Canon(s, keepFirst)
+		return first
 	}
 }
 
