@@ -6,9 +6,12 @@ import (
 	"time"
 )
 
+// maxStates limits a search. Each state takes 19 bytes, and about 300 more while it waits for its turn.
+const maxStates = 40_000_000
+
 var (
 	full = flag.Bool("model.full", false, "also explore the configurations that take minutes and gigabytes")
-	most = flag.Int("model.most", 40_000_000, "states of a configuration at most: 19 bytes each, 250 while it waits")
+	most = flag.Int("model.most", maxStates, "how many states to visit in each search that may be too large to finish")
 )
 
 // These are the reconfigurations to explore: adding a member, removing one, and two concurrent or consecutive
@@ -32,6 +35,14 @@ const (
 	slow             // explored completely with -model.full
 	huge             // explored with -model.full, but may exceed -model.most
 )
+
+// limit returns how many states a search of that size may visit.
+func (s size) limit() int {
+	if s == huge {
+		return *most
+	}
+	return maxStates
+}
 
 // configurations keep every rule, and must have no violation.
 var configurations = []struct {
@@ -95,7 +106,7 @@ func TestHolds(t *testing.T) {
 				t.Skip("takes minutes; run it with -model.full")
 			}
 			began := time.Now()
-			r := Explore(&c.sys, *most)
+			r := Explore(&c.sys, c.size.limit())
 			t.Logf("%v, %v", r, time.Since(began).Round(time.Millisecond))
 			switch {
 			case r.Violated || !r.Whole && c.size != huge:
@@ -176,7 +187,7 @@ func TestPlants(t *testing.T) {
 				t.Skip("takes minutes; run it with -model.full")
 			}
 			began := time.Now()
-			r := Explore(&c.sys, *most)
+			r := Explore(&c.sys, maxStates)
 			t.Logf("%v, %v", r, time.Since(began).Round(time.Millisecond))
 			if !r.Violated {
 				t.Error("nothing breaks without this rule")
@@ -216,7 +227,7 @@ func TestStreamsPlants(t *testing.T) {
 			if c.slow && !*full {
 				t.Skip("takes a minute; run it with -model.full")
 			}
-			r := Explore(&c.sys, *most)
+			r := Explore(&c.sys, maxStates)
 			if t.Log(r); !r.Violated {
 				t.Error("nothing breaks without this rule")
 			}

@@ -30,7 +30,7 @@ func TestOverlapsHold(t *testing.T) {
 			if c.size != fast && !*full {
 				t.Skip("takes minutes; run it with -model.full")
 			}
-			r := Explore(&c.sys, *most)
+			r := Explore(&c.sys, c.size.limit())
 			if t.Log(r); r.Violated || !r.Whole && c.size != huge {
 				t.Fail()
 			}
@@ -56,7 +56,7 @@ func TestOverlapsFindInjectedBugs(t *testing.T) {
 			if c.slow && !*full {
 				t.Skip("takes a minute; run it with -model.full")
 			}
-			r := Explore(&c.sys, *most)
+			r := Explore(&c.sys, maxStates)
 			if t.Log(r); !r.Violated {
 				t.Error("nothing breaks without this rule")
 			}
