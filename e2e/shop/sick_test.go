@@ -43,7 +43,7 @@ func (s *shop) kill(n *site.Node) (cure func()) {
 
 // TestSickLoginReplica demands that the followers move to the healthy replica, and that no logged-out token passes a
 // strict check. It only logs how long a move takes and how many checks get 503, because both depend on the machine's
-// load. Package follow tests those limits in virtual time.
+// load. Package follow tests in virtual time that followers move within 10 s, and that checks wait through a move.
 func TestSickLoginReplica(t *testing.T) {
 	site.OnlyLong(t)
 	eachDatabase(t, func(t *testing.T, kind sqltest.Kind) {
@@ -58,7 +58,7 @@ func TestSickLoginReplica(t *testing.T) {
 
 // playSicknesses injects each fault twice, so that the followers also return to a replica that they have left.
 func playSicknesses(s *shop) {
-	users := s.send(&traffic{nodes: s.followers, perSecond: 50, bans: true})
+	users := s.send(&traffic{nodes: s.services(), perSecond: 50, bans: true})
 	for _, fault := range sicknesses {
 		for range 2 {
 			users.awaitLogouts(50)

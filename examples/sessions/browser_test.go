@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-
-	"rescind/internal/testing/fixtures"
 )
 
 var pictures = flag.String("pictures", "", "a directory for screenshots of the page; none if empty")
@@ -43,7 +41,7 @@ func newProfile(t *testing.T, userAgent string) tab {
 		chromedp.ExecPath(findChromium(t)),
 		chromedp.NoSandbox,
 		chromedp.UserAgent(userAgent),
-		chromedp.WSURLReadTimeout(fixtures.Patience),
+		chromedp.WSURLReadTimeout(patience),
 	})
 	browser, stop := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(stop)

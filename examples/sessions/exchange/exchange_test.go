@@ -193,6 +193,11 @@ var scenarios = map[string]func(r *rig){
 		_, err := r.a.exec(r.Context(), "INSERT INTO exchanges (id) VALUES ($1)", r.idOf(old))
 		check(r, err)
 		r.setClaim(old, time.Now().Add(-20*time.Second))
+
+		checked, err := r.b.CheckOld(r.Context(), old)
+		check(r, err)
+		check(r, r.b.tryLogin(r.Context(), checked, old, sessions.Options{}))
+		r.wantSessions(1)
 		r.refresh(r.b, old, http.StatusOK)
 	},
 
@@ -404,10 +409,10 @@ func (r *rig) setClaim(raw string, at time.Time) {
 
 func (r *rig) wantNoClaim(raw string) {
 	r.Helper()
-	const release = "UPDATE exchanges SET claimed_at = 0 WHERE id = $1 AND claimed_at <> 0"
-	wasClaimed, err := r.a.exec(r.Context(), release, r.idOf(raw))
-	check(r, err)
-	if wasClaimed {
+	const count = "SELECT count(*) FROM exchanges WHERE id = $1 AND claimed_at <> 0"
+	var claims int
+	check(r, r.a.DB.QueryRowContext(r.Context(), r.a.sql(count), r.idOf(raw)).Scan(&claims))
+	if claims > 0 {
 		r.Error("the token is still claimed, so the next exchange has to wait")
 	}
 }
