@@ -360,7 +360,7 @@ func TestFollowersLeaveAParentWithoutItsDatabase(t *testing.T) {
 		w.runFor(10 * time.Second)
 		w.wantPromise(nil)
 		if w.unpromised == 0 {
-			w.fail("no check has noticed the fault")
+			w.fail("every check kept its guarantee, so the fault had no effect")
 		}
 	})
 }

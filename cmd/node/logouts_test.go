@@ -287,7 +287,7 @@ func (tr *trial) logOut() error {
 	if want == replyDone {
 		return tr.succeed(false)
 	}
-	if got := tr.firstAttempt(want); !got.is(want) {
+	if got := tr.logOutDespiteSlowDisk(want); !got.is(want) {
 		return fmt.Errorf("got %v; want %v", got, want)
 	}
 	if tr.failed = tr.condition.fault != nil && want != replyUnsupported; !tr.failed {
@@ -300,8 +300,9 @@ func (tr *trial) logOut() error {
 	return nil
 }
 
-// firstAttempt logs out. If the member should store the record but its disk misses the timeout, it tries again.
-func (tr *trial) firstAttempt(want reply) (got answer) {
+// logOutDespiteSlowDisk logs out. It repeats the logout if the test expects an unconfirmed reply, but the member's
+// disk write times out.
+func (tr *trial) logOutDespiteSlowDisk(want reply) (got answer) {
 	fixtures.Poll(func() bool {
 		began := time.Now()
 		got = tr.entrance.logOut(tr)

@@ -19,6 +19,6 @@
 //	TestDatabaseFaultsFailover               pooled connections stay at a former primary, with each driver
 //	TestDatabaseFaultsFrozenBetweenRequests  replicas run only during requests, with each driver
 //
-// These run one after another, and before the random faults. The last one needs a machine that is not overloaded,
-// because most reads must take under 500 ms.
+// These run one after another, and before the random faults. TestDatabaseFaultsFrozenBetweenRequests needs an idle
+// machine, because most reads must take under 500 ms.
 package database

@@ -149,8 +149,8 @@ func (r *run) confirmsLogout(at *site.Node) bool {
 	return confirms(r.users.logOut(at, r.NewToken()))
 }
 
-// expectRecovery waits until hasRecovered returns true, and logs the time. Package sqldb tests the limit on that time
-// with a virtual clock. Any goroutine may call expectRecovery.
+// expectRecovery waits until hasRecovered returns true, and logs how long the recovery took. Any goroutine may call it.
+// Package sqldb tests in virtual time that a pool of dead connections costs one timeout.
 func (r *run) expectRecovery(what string, began time.Time, hasRecovered func() bool) {
 	for !hasRecovered() {
 		if time.Since(began) > fixtures.Patience || !retry.Pause(r.T.Context(), 100*time.Millisecond) {

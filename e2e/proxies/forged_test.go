@@ -93,7 +93,7 @@ func raw(t *testing.T, addr, request string) (int, []string) {
 	fmt.Fprintf(conn, "%s\r\nHost: api\r\nConnection: close\r\n\r\n", request)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if os.IsTimeout(err) {
-		t.Fatal(err)
+		t.Fatalf("the proxy neither answered nor closed the connection: %v", err)
 	}
 	if err != nil {
 		return 0, nil // closed without a word: refused

@@ -20,7 +20,7 @@ import (
 // atMost is how long a recipe may take to give up, whatever nodes do.
 const atMost = 3 * time.Second
 
-var timed = flag.Bool("timed", false, "also limit how long each recipe takes to answer; needs a quiet machine")
+var timed = flag.Bool("timed", false, "fail if a proxy answers too slowly; needs an idle machine")
 
 // TestHungNodes: a node that accepts and never answers costs a request at most a delay,
 // and two of them a 503.

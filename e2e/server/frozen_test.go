@@ -51,7 +51,7 @@ func TestAbandonedRequestsAtAFrozenNode(t *testing.T) {
 			} {
 				r.sendAndHangUp(t)
 			}
-			expectSilence(t, frozen, 2*time.Second)
+			expectSilence(t, frozen, 2*time.Second) // The next logins must be clearly later than the abandoned logouts.
 			later := []*judge.Token{frozen.LogInAs("alice"), frozen.LogInAs("bob")}
 
 			frozen.Thaw()
@@ -117,7 +117,7 @@ func TestAbandonedUsesAtAFrozenNode(t *testing.T) {
 	frozen.Expect("the repeated use", use.send(t), http.StatusOK)
 }
 
-// expectSilence demands that the node answers nothing for that long.
+// expectSilence sends a health check, and fails the test if the node answers within length.
 func expectSilence(t *testing.T, n *site.Node, length time.Duration) {
 	t.Helper()
 	impatient := &http.Client{Transport: &http.Transport{}, Timeout: length}

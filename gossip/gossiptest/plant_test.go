@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var plant = flag.Bool("sim.plant", false, "plant bugs and see whether TestSim finds them; half a minute each")
+var plant = flag.Bool("sim.plant", false, "inject bugs and check that the tests find them; takes about 30 s per bug")
 
 // namedBugs holds one-line bugs that each break a rule of named members. gossip/rules.go defines the rules.
 var namedBugs = []bug{
@@ -173,7 +173,7 @@ func (b bug) searches() [][]string {
 func reportFinding(t *testing.T, out string) {
 	t.Helper()
 	if !strings.Contains(out, "--- FAIL") || strings.Contains(out, "panic:") {
-		t.Fatalf("failed for another reason: %s", out)
+		t.Fatalf("go test panicked or did not compile: %s", out)
 	}
 	_, found, _ := strings.Cut(out, "_test.go:")
 	line, _, _ := strings.Cut(found, "\n")

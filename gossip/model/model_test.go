@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// maxStates limits a search. Each state takes 19 bytes, and about 300 more while it waits for its turn.
+// maxStates is how many states a search may visit. A visited state takes 19 bytes, and a queued one about 300 more.
 const maxStates = 40_000_000
 
 var (
