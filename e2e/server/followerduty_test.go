@@ -63,7 +63,7 @@ func TestFollowerWithPendingWrites(t *testing.T) {
 	follower := p.serveFollower(own...)
 
 	session := logIn(t, p.member, p.adminToken())
-	if got := send(t, p.follower, "DELETE /v1/session"+site.Patiently, session.Access); got.Status != http.StatusServiceUnavailable {
+	if got := send(t, p.follower, "DELETE /v1/session", session.Access); got.Status != http.StatusServiceUnavailable {
 		t.Fatalf("a logout that the member refuses gets %d %s", got.Status, got.Body)
 	}
 	const finding = "1 revocation is in effect only at this follower"
