@@ -12,7 +12,7 @@ import (
 	"rescind/internal/storage/durable"
 )
 
-func streamConfig(t *testing.T, js jetstream.JetStream) jetstream.StreamConfig {
+func streamConfig(t testing.TB, js jetstream.JetStream) jetstream.StreamConfig {
 	t.Helper()
 	s, err := js.Stream(t.Context(), "rescind-log-test")
 	if err != nil {

@@ -478,12 +478,38 @@ func TestForgedAnswers(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+	if err := conn.FlushTimeout(fixtures.Patience); err != nil {
+		t.Fatal(err)
+	}
+
+	// The server stays silent at first, so that a forged answer wins however the goroutines are scheduled.
+	s.setNoAck(true)
+	committed := make(chan error, 1)
+	s.next++
+	go func() { committed <- s.members[0].revoke(t.Context(), s.next) }()
+	fixtures.Eventually(t, "a member notices a forged answer", func() bool {
+		noticed, _ := s.losses()
+		return noticed > 0
+	})
+	s.setNoAck(false)
+	if err := <-committed; err != nil {
+		t.Fatal(err)
+	}
+
 	s.revoke(60)
 	fixtures.Eventually(t, "the end of the attack", func() bool { return answered.Load() > 60 })
 	s.revoke(20)
 	s.awaitIntact()
-	if noticed, _ := s.losses(); noticed == 0 {
-		t.Error("no forged answer was the first")
+}
+
+// setNoAck sets whether the stream stores messages without acknowledging them.
+func (s *site) setNoAck(noAck bool) {
+	s.t.Helper()
+	js := admin(s.t, s.process.url())
+	c := streamConfig(s.t, js)
+	c.NoAck = noAck
+	if _, err := js.UpdateStream(s.t.Context(), c); err != nil {
+		s.t.Fatal(err)
 	}
 }
 
