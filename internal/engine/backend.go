@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -89,9 +90,8 @@ type writeRules interface {
 	// clocksAhead returns how far the clocks of the replicas that only the store knows are ahead of this node's.
 	clocksAhead() time.Duration
 
-	// assumesUpgraded reports whether the node may assume that a member understands counters, although it has not heard
-	// from that member since its own start.
-	assumesUpgraded() bool
+	// membersReadCounters reports whether all other members in v, and their followers, understand counters.
+	membersReadCounters(v *view) bool
 }
 
 // loopRules are a backend's part in driving the protocol. Only the loop calls the methods.
@@ -103,8 +103,8 @@ type loopRules interface {
 	// postponeTick may leave the tick after a batch or an acknowledgement to a timer, and reports whether it did.
 	postponeTick() bool
 
-	// soleTransport returns the transport that suffices for a message, or nil.
-	soleTransport(out gossip.Outgoing) messageTransport
+	// send gives a message to the network.
+	send(out gossip.Outgoing)
 
 	// beginCommit starts storing r.Commit, if there is one. isStored means that the commit has finished already.
 	beginCommit(r gossip.Ready) (isStored bool)
@@ -112,17 +112,18 @@ type loopRules interface {
 	// completeAsOf returns a time such that the set holds every record that was acknowledged before it.
 	completeAsOf(core *gossip.Core, v *view) (asOf time.Duration, known bool)
 
-	// positions returns how far this node holds the records of each node, sorted by origin.
-	positions(core *gossip.Core) []gossip.StreamProgress
+	// positions returns how far this node holds the records of each node, sorted by origin. If isGapless,
+	// followers can resume from such a position.
+	positions(core *gossip.Core) (_ []gossip.StreamProgress, isGapless bool)
 
 	// judgeClock reports whether this node's clock differs too much from the others', and by how much.
 	judgeClock(core *gossip.Core, now time.Duration) (behind time.Duration, isOff bool)
 
-	// holdsRecordsOfStopped reports whether the store has the records of a node that has stopped.
-	holdsRecordsOfStopped() bool
+	// awaitsUpgradeOf reports whether a starting node must wait for a stopped node of the first release; see upgradeGate.
+	awaitsUpgradeOf(name string, stoppedFor time.Duration, v *view) bool
 
-	// peerWarnings returns the problems between this node and its peers.
-	peerWarnings(core *gossip.Core, now time.Duration) []Reason
+	// warnings returns the problems that this node has with its peers and its store.
+	warnings(core *gossip.Core, v *view) []Reason
 }
 
 // reporting is what operators and other programs learn from a backend. The methods are safe for concurrent use.
@@ -159,7 +160,6 @@ type backendDefaults struct {
 
 func (b backendDefaults) connect(d Drivers) error { return b.node.connect(d, b.node.network.decode) }
 func (b backendDefaults) answersChecks() bool     { return b.node.state.isServing() }
-func (b backendDefaults) assumesUpgraded() bool   { return b.node.set.HoldsCounters() }
 
 func (backendDefaults) prepareFeed(*followerFeed)                                   {}
 func (backendDefaults) leave(context.Context) error                                 { return nil }
@@ -170,9 +170,8 @@ func (backendDefaults) clocksAhead() time.Duration                              
 func (backendDefaults) reportProgress(*gossip.Core)                                 {}
 func (backendDefaults) beforeTick(*gossip.Core, time.Duration)                      {}
 func (backendDefaults) postponeTick() bool                                          { return false }
-func (backendDefaults) positions(core *gossip.Core) []gossip.StreamProgress         { return core.Held() }
-func (backendDefaults) holdsRecordsOfStopped() bool                                 { return false }
-func (backendDefaults) fillStatus(*Status)                                          {}
+func (backendDefaults) outage() (<-chan struct{}, error)                            { return nil, nil }
+func (backendDefaults) recordSuperseded(bool, uint64) error                         { return nil }
 func (backendDefaults) restartWarnings(string) []string                             { return nil }
 func (backendDefaults) beginBackup(*view) ([]rescind.Record, error)                 { return nil, nil }
 func (backendDefaults) recordedSettings(context.Context) (map[string]string, error) { return nil, nil }
@@ -209,6 +208,23 @@ func (backendDefaults) awaited(members []gossip.Member) (replicas []gossip.Membe
 	return replicas
 }
 
+// membersReadCounters allows for a member that has been down since this node started, and so may run any release. It
+// counts as upgraded if the list holds a counter, because it was upgraded when that counter began.
+func (b backendDefaults) membersReadCounters(v *view) bool {
+	allRead, hasUnheard := b.node.state.heardMembersReadCounters(v)
+	return allRead && (!hasUnheard || b.node.set.HoldsCounters())
+}
+
+// awaitsUpgradeOf waits until the node has returned under the same name, and this node has fetched its revocations. The
+// wait also ends once Config.ForgetAfter has passed.
+func (b backendDefaults) awaitsUpgradeOf(name string, stoppedFor time.Duration, v *view) bool {
+	isFetched := func(m gossip.Member) bool { return m.Name == name && m.Known }
+	return !slices.ContainsFunc(v.members, isFetched) && stoppedFor <= b.node.state.currentPolicy().ForgetAfter
+}
+
+func (b backendDefaults) send(out gossip.Outgoing) { b.node.network.send(out, b.soleTransport(out)) }
+
+// soleTransport returns the transport that suffices for a message, or nil.
 func (b backendDefaults) soleTransport(out gossip.Outgoing) messageTransport {
 	if b.node.loop.gossipSuffices(out) {
 		return b.node.network.memberlist
@@ -231,6 +247,10 @@ func (b backendDefaults) beginCommit(r gossip.Ready) (isStored bool) {
 	return false
 }
 
+func (backendDefaults) positions(core *gossip.Core) ([]gossip.StreamProgress, bool) {
+	return core.Held(), core.Gapless()
+}
+
 func (backendDefaults) completeAsOf(core *gossip.Core, v *view) (time.Duration, bool) {
 	return core.Staleness(v.at)
 }
@@ -239,6 +259,6 @@ func (backendDefaults) judgeClock(core *gossip.Core, now time.Duration) (time.Du
 	return core.ClockOff(now)
 }
 
-func (b backendDefaults) peerWarnings(core *gossip.Core, now time.Duration) []Reason {
-	return append(b.node.network.warnings(now), b.node.monitor.recentMerge(core, now)...)
+func (b backendDefaults) warnings(core *gossip.Core, v *view) []Reason {
+	return append(b.node.network.warnings(v.at), b.node.monitor.recentMerge(core, v.at)...)
 }

@@ -166,7 +166,7 @@ func newRigWith(t testing.TB, n int, gossip, nats bool, change func(*Config)) *r
 			return n.Staleness().Known && len(n.state.ackMembers()) == len(r.nodes)-1
 		})
 
-		// A node with a disk that a test cuts off before this would confirm no revocation; see confirmGate.
+		// A node with a disk that a test cuts off before this would confirm no revocation; see openDisks.
 		if _, hasDisk := n.backend.(*diskBackend); hasDisk && n.state.hasPeers {
 			fixtures.Eventually(t, "a peer counts the node", func() bool { return n.state.latest().counted })
 		}

@@ -124,3 +124,5 @@ func (c Config) hasStoredKey() bool { return c.SQLSetup.StoredKey != nil }
 func (c Config) needsDataDir() bool {
 	return c.Memory == nil && c.SQL == nil && (c.SharedLog == nil || c.NATS != nil && c.NATS.Embed != nil)
 }
+
+func (c Config) usesJetStream() bool { return c.OneTime != nil || c.SharedLog != nil }

@@ -10,7 +10,7 @@ func (n *Node) KeepsCounters() bool { return n.feed.keepsCounters() }
 // keepsCounters implements Node.KeepsCounters. The feed passes the result on to the followers.
 func (f *followerFeed) keepsCounters() bool {
 	v := f.state.latest()
-	return v != nil && v.synced && !f.hasOldFollowers() && membersReadCounters(v, f.backend)
+	return v != nil && v.synced && !f.hasOldFollowers() && f.backend.membersReadCounters(v)
 }
 
 // hasOldFollowers reports whether a follower below this node may be too old to read counters.
@@ -31,19 +31,17 @@ func (f *followerFeed) awaitFollowers() {
 	}
 }
 
-// membersReadCounters reports whether all other members in v, and their followers, read counters.
-func membersReadCounters(v *view, rules writeRules) bool {
-	unheard := false
+// heardMembersReadCounters reports whether the other members in v, and their followers, read counters. It leaves out
+// those that this node has not heard since its own start, and reports whether there are any.
+func (s *nodeState) heardMembersReadCounters(v *view) (allRead, hasUnheard bool) {
 	for _, m := range v.members {
 		switch {
-		case v.hasLeftForGood(m):
+		case s.hasLeftForGood(m):
 		case m.Protocol == 0:
-			unheard = true
+			hasUnheard = true
 		case !m.ReadsCounters:
-			return false
+			return false, hasUnheard
 		}
 	}
-	// A member that has been down since this node started may run any release. It counts as upgraded if the list holds
-	// a counter, because it was upgraded when that counter began.
-	return !unheard || rules.assumesUpgraded()
+	return true, hasUnheard
 }

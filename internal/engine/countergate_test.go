@@ -29,8 +29,9 @@ func TestCountersWaitForEveryMember(t *testing.T) {
 		}
 		set.Merge(record)
 		v := &view{members: []gossip.Member{upgraded, c.member}}
-		disks := &diskBackend{backendDefaults: backendDefaults{node: &Node{set: set}}}
-		if got := membersReadCounters(v, disks); got != c.start {
+		n := &Node{set: set, state: new(nodeState)}
+		n.state.backend = &diskBackend{membership: newOpenDisks(n), backendDefaults: backendDefaults{node: n}}
+		if got := n.state.backend.membersReadCounters(v); got != c.start {
 			t.Errorf("a member that is %s: counters start: %v", name, got)
 		}
 	}

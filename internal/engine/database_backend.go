@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"rescind/follow"
 	"rescind/gossip"
 	"rescind/internal/replica"
 	"rescind/internal/sessionstore"
@@ -29,7 +30,6 @@ import (
 type databaseBackend struct {
 	*sqllog.Log
 	*openCluster
-	newIDAtStart
 	backendDefaults
 
 	fleet   *fleetReplica
@@ -66,18 +66,21 @@ func openDatabaseBackend(n *Node) (*databaseBackend, error) {
 
 func (d *databaseBackend) connect(drivers Drivers) error {
 	d.node.oneTime.strict = databaseClaims{log: d.Log, writer: d.node.writer, logger: d.log}
-	return d.node.connect(d.withGossip(drivers.forReplicas()), d.admission())
+	return d.node.connect(d.withOwnSubjects(d.withGossip(drivers.forReplicas())), d.admission())
 }
 
 func (d *databaseBackend) prepareFeed(f *followerFeed) {
-	f.streamID = d.StreamID
 	f.held = offerLeases(f.feed.Log, f.counters, d.log)
 	d.ReportTo(f.feed.Log)
 }
 
+func (d *databaseBackend) describeCluster(c *follow.Cluster) {
+	c.Traits = append(c.Traits, d.StreamID())
+}
+
 func (d *databaseBackend) startWorkers(ctx context.Context, workers *sync.WaitGroup) {
 	workers.Go(func() { d.Follow(ctx, databaseList{node: d.node}, func() { signal(d.node.loop.progress) }) })
-	workers.Go(func() { d.node.takeover.search(ctx) })
+	workers.Go(func() { d.searchForMemory(ctx) })
 	if d.network.memberlist != nil {
 		workers.Go(func() { d.fleet.joinRegistered(ctx) })
 	}
@@ -146,20 +149,27 @@ func (d *databaseBackend) registered(ctx context.Context) (origins []gossip.Orig
 // isIsolated is false, because the peers read this node's records from the database.
 func (*databaseBackend) isIsolated(*view) bool { return false }
 
-func (*databaseBackend) holdsRecordsOfStopped() bool  { return true }
+// awaitsUpgradeOf is false, because the log holds the records of a node that has stopped.
+func (*databaseBackend) awaitsUpgradeOf(string, time.Duration, *view) bool { return false }
+
+func (d *databaseBackend) send(out gossip.Outgoing) {
+	d.node.feed.held.send(d.network, out, d.soleTransport(out))
+}
+
 func (d *databaseBackend) clocksAhead() time.Duration { return d.ClocksAhead() }
 
-// peerWarnings leaves most warnings of the network out, because the replicas need no gossip. They also share one list
+// warnings leaves most warnings of the network out, because the replicas need no gossip. They also share one list
 // before gossip connects them, so a late merge is worth a warning only if seeds or NATS may lead to other nodes.
-func (d *databaseBackend) peerWarnings(core *gossip.Core, now time.Duration) []Reason {
-	reasons := slices.DeleteFunc(d.network.warnings(now), func(r Reason) bool { return r.Kind != ReasonOtherVersion })
+func (d *databaseBackend) warnings(core *gossip.Core, v *view) []Reason {
+	reasons := slices.DeleteFunc(d.network.warnings(v.at), func(r Reason) bool { return r.Kind != ReasonOtherVersion })
 	if d.cfg.expectsPeers() {
-		reasons = append(reasons, d.node.monitor.recentMerge(core, now)...)
+		reasons = append(reasons, d.node.monitor.recentMerge(core, v.at)...)
 	}
-	return reasons
+	return append(reasons, d.storageWarnings()...)
 }
 
 func (d *databaseBackend) fillStatus(s *Status) {
+	s.Store = storeStatsOf(d.Stats())
 	s.Store.SQL = true
 	s.Store.CheckWaits = d.Waits()
 	s.UsesLeases = true

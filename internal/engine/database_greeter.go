@@ -19,17 +19,21 @@ import (
 // sender only once the sender has greeted it, and greets only those that it knows from its own database. The original's
 // replicas never know the copy's, so they neither greet nor admit them.
 
-// natsGroup returns the name of this node's NATS subjects, or "" for the cluster's usual ones.
+// withOwnSubjects returns drivers that use other NATS subjects than the cluster's usual ones, if the key is stored.
 //
 // An operator may have copied the stored key into RESCIND_CLUSTER_KEY. Such a node admits every holder of the key, so
 // replicas with the stored key must use other subjects. The key's fingerprint also separates the applications that have
 // the same cluster name in different databases.
-func (c Config) natsGroup() string {
-	if !c.hasStoredKey() {
-		return ""
+func (d *databaseBackend) withOwnSubjects(drivers Drivers) Drivers {
+	if !d.cfg.hasStoredKey() {
+		return drivers
 	}
-	check := c.keyCheck()
-	return fmt.Sprintf("db-%x", check[:8])
+	open, check := drivers.OpenNATS, d.cfg.keyCheck()
+	drivers.OpenNATS = func(e Endpoint, url string, c *NATS) (NATSClient, error) {
+		e.NATSGroup = fmt.Sprintf("db-%x", check[:8])
+		return open(e, url, c)
+	}
+	return drivers
 }
 
 // admitByGreeting is the admission of a message that may come from a copy of the database. A message that cannot be

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -29,15 +30,9 @@ type loggedWriters struct {
 }
 
 func (d *databaseBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
-	takeover := d.node.takeover
-	takeover.quietPeers = d.fleet.reachedByGossip
-	takeover.gate.commandFlags = " --database URL"
-	if !d.cfg.expectsPeers() { // There are no seeds to search.
-		takeover.obstacle.Store(new(""))
-	}
-
 	cfg.MaxMembers = 0 // The database limits the replicas.
-	core, err := d.reader.newCore(cfg, !d.isBlank)
+	store := takingStore{isNew: d.isBlank, skipsSearch: !d.cfg.expectsPeers(), commandFlags: " --database URL"}
+	core, err := d.reader.newCore(cfg, store)
 	if err != nil {
 		return nil, err
 	}
@@ -45,6 +40,15 @@ func (d *databaseBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
 	fleet.Attach(core, d.fleet)
 	d.reportProgress(core)
 	return core, nil
+}
+
+// searchForMemory looks for replicas in memory, whose list the database must take over.
+func (d *databaseBackend) searchForMemory(ctx context.Context) {
+	nats := d.network.nats
+	if d.cfg.hasStoredKey() {
+		nats = nil // No replica in memory uses this node's subjects.
+	}
+	d.node.takeover.search(ctx, nats, d.fleet.reachedByGossip)
 }
 
 func (d *databaseBackend) reportProgress(core *gossip.Core) {
@@ -106,7 +110,7 @@ func (d *databaseBackend) keepOrphans(core *gossip.Core) {
 //
 // positions leaves out the replicas of which neither source shows a record. Such a replica may have been frozen for so
 // long that a compaction has dropped its position. WaitFor would then never reach the versions of its earlier records.
-func (d *databaseBackend) positions(core *gossip.Core) []gossip.StreamProgress {
+func (d *databaseBackend) positions(core *gossip.Core) ([]gossip.StreamProgress, bool) {
 	hasNoRecord := func(h gossip.StreamProgress) bool { return h.At.Seq == 0 && d.isLogged(h.Origin) }
 	held := slices.DeleteFunc(core.Held(), hasNoRecord)
 
@@ -121,7 +125,7 @@ func (d *databaseBackend) positions(core *gossip.Core) []gossip.StreamProgress {
 		}
 		rest = rest[i:]
 	}
-	return append(merged, rest...)
+	return append(merged, rest...), core.Gapless()
 }
 
 // completeAsOf considers only the members that use another store. stalenessOf also limits the result by the time of
@@ -156,8 +160,7 @@ func (d *databaseBackend) decideReady(core *gossip.Core, v *view) ([]Reason, boo
 		if d.cfg.expectsPeers() && !v.synced && v.at-d.searchedAt < listenInLargeFleet {
 			return []Reason{because(ReasonLooking, "listening for members with another store")}, false
 		}
-		d.reader.readyFromLog = true
-		core.MarkFirstNode()
+		d.reader.relyOnLog(core)
 	}
 	return d.reader.decideReady(core, v)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 
-	"rescind/internal/keys"
 	"rescind/internal/rules"
 	"rescind/internal/storage/sqllog"
 )
@@ -66,8 +65,4 @@ func (d *databaseBackend) recordSettings(ctx context.Context, settings IssuerSet
 
 func (d *databaseBackend) recordedSettings(ctx context.Context) (map[string]string, error) {
 	return d.RecordedClaims(ctx)
-}
-
-func (c Config) fingerprints() keys.Fingerprints {
-	return keys.FingerprintsOf(c.TokenSecrets, c.Key, c.Cluster)
 }

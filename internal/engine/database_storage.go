@@ -36,7 +36,7 @@ func (d *databaseBackend) load(
 
 func (d *databaseBackend) loadingReason() Reason {
 	if err := d.ReadTrouble(); err != nil {
-		return because(d.OutageKind(err), "waiting for the database: %v", err)
+		return because(d.outageKind(err), "waiting for the database: %v", err)
 	}
 	return Reason{ReasonLoading, "reading the revocations from the database"}
 }
@@ -46,16 +46,27 @@ func (d *databaseBackend) commit(ctx context.Context, b durable.Batch) error { r
 // Blank reports whether the log held no record when it was loaded.
 func (d *databaseBackend) Blank() bool { return d.isBlank }
 
-func (*databaseBackend) OutageKind(outage error) ReasonKind {
+func (d *databaseBackend) outage() (<-chan struct{}, error) {
+	changed, err := d.Trouble()
+	if err != nil {
+		err = fmt.Errorf("%w: %w", rescind.ErrUnavailable, err)
+	}
+	return changed, err
+}
+
+func (*databaseBackend) outageKind(outage error) ReasonKind {
 	if sqllog.NeedsOperator(outage) {
 		return ReasonStoreUnfit
 	}
 	return ReasonStoreAway
 }
 
-func (d *databaseBackend) readWarnings(outageReported bool) (reasons []Reason) {
-	if err := d.ReadTrouble(); err != nil && !outageReported {
-		reasons = append(reasons, because(d.OutageKind(err), "it cannot use the database: %v", err))
+func (d *databaseBackend) storageWarnings() (reasons []Reason) {
+	if _, err := d.Trouble(); err != nil {
+		reasons = append(reasons, outageWarning(d.outageKind(err), err))
+	}
+	if err := d.ReadTrouble(); err != nil && !Has(reasons, ReasonStoreAway) {
+		reasons = append(reasons, because(d.outageKind(err), "it cannot use the database: %v", err))
 	}
 	if !d.Intact() {
 		reasons = append(reasons, because(ReasonStoreLost, "the database has lost rows, and this node is writing them back"))

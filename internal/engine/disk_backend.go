@@ -21,8 +21,9 @@ import (
 type diskBackend struct {
 	Disk
 	membership
-	local
 	backendDefaults
+
+	isNew bool // The directory has never held the list of a cluster. The method newCore sets the field.
 
 	clock diskClock // The method load initialises this field. Afterwards only the method maintain uses it.
 }
@@ -34,7 +35,7 @@ func (d Drivers) openDiskBackend(n *Node) (*diskBackend, error) {
 		return nil, fmt.Errorf("open the revocations in %s: %w", cfg.DataDir, err)
 	}
 
-	b := &diskBackend{Disk: disk, membership: newOpenCluster(n), backendDefaults: backendDefaults{node: n}}
+	b := &diskBackend{Disk: disk, membership: newOpenDisks(n), backendDefaults: backendDefaults{node: n}}
 	if b.isNamed() {
 		b.membership = &namedCluster{cfg: cfg, state: n.state, set: n.set, disk: disk, log: n.log}
 	}
@@ -56,7 +57,8 @@ func (d *diskBackend) configureChecks(checks *replica.Config) {
 }
 
 func (d *diskBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
-	cfg.Store = d.node.takeover.configure(!cfg.Complete)
+	d.isNew = !cfg.Complete
+	cfg.Store = d.node.takeover.configure(takingStore{isNew: d.isNew})
 	return d.membership.newCore(cfg)
 }
 
@@ -68,8 +70,8 @@ func (d *diskBackend) startWorkers(ctx context.Context, workers *sync.WaitGroup)
 	})
 
 	// Named members never share a list with replicas in memory, so they search only before their first start.
-	if takeover := d.node.takeover; takeover.store.New || !d.isNamed() {
-		workers.Go(func() { takeover.search(ctx) })
+	if d.isNew || !d.isNamed() {
+		workers.Go(func() { d.node.takeover.search(ctx, d.node.network.nats, noQuietPeers) })
 	}
 }
 
@@ -80,7 +82,7 @@ func (d *diskBackend) pendingHandOver(_ context.Context, since time.Duration) st
 	return "they are on disk and will replicate when the node returns"
 }
 
-// obstacle holds a write back until a peer counts this node, and for some levels until it has met one; see confirmGate.
+// obstacle holds a write back until a peer counts this node, and for some levels until it has met one; see openDisks.
 func (d *diskBackend) obstacle(level rescind.Ack) string {
 	v := d.node.state.latest()
 	mustMeetPeer := d.node.cfg.expectsPeers() && !d.node.cfg.Bootstrap
@@ -94,6 +96,27 @@ func (d *diskBackend) obstacle(level rescind.Ack) string {
 		return "this node has not met another member yet, so it cannot confirm ack all or majority"
 	}
 	return ""
+}
+
+func (d *diskBackend) warnings(core *gossip.Core, v *view) []Reason {
+	reasons := d.backendDefaults.warnings(core, v)
+	if d.isNamed() {
+		for _, note := range v.quorum.Notes {
+			reasons = append(reasons, Reason{ReasonMembers, note})
+		}
+	}
+	return reasons
+}
+
+func (d *diskBackend) fillStatus(s *Status) {
+	s.Store = storeStatsOf(d.Stats())
+	if !d.isNamed() {
+		return
+	}
+	s.Bound = BoundMajority
+	if v := d.node.state.latest(); v != nil {
+		s.Quorum = quorumOf(v.quorum)
+	}
 }
 
 func (d *diskBackend) load(
@@ -123,6 +146,16 @@ func (*diskBackend) loadingReason() Reason {
 }
 
 func (d *diskBackend) commit(_ context.Context, b durable.Batch) error { return d.Commit(b) }
+
+// recordSuperseded marks the directory if another process runs from a copy of it. Without the mark, this node would
+// take a higher epoch at its next start, and the other process would fail in turn. A directory that was restored from
+// an old copy starts next with an epoch above the one that the peers have seen.
+func (d *diskBackend) recordSuperseded(isCopy bool, epoch uint64) error {
+	if isCopy {
+		return d.Supersede()
+	}
+	return d.BeginAbove(epoch)
+}
 
 // maintain periodically stores the expiry clock, which is the time that decides which records have expired. While that
 // clock is trusted, it also deletes from disk the records that expired at least diskLag ago.

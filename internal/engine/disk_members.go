@@ -7,10 +7,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"rescind"
 	"rescind/filter"
+	"rescind/follow"
 	"rescind/gossip"
 )
 
@@ -27,6 +29,10 @@ type namedCluster struct {
 	quorum   *gossip.Quorum // The cached result of Core.Quorum.
 	quorumAt time.Duration  // When the cached result was computed, on the monotonic clock.
 
+	// This node numbers its own records in sequence. A majority of Config.Members has stored every record up to
+	// storedByMajority, and all have stored every record up to storedByAll. Only the event loop writes them.
+	storedByMajority, storedByAll atomic.Uint64
+
 	log     *slog.Logger
 	unready episode
 }
@@ -34,11 +40,14 @@ type namedCluster struct {
 // quorumEvery is how often a ready node recomputes the quorum state that Status shows.
 const quorumEvery = 100 * time.Millisecond
 
-func (*namedCluster) boundKind() BoundKind { return BoundMajority }
+// counts is true even for a member that has stopped.
+func (*namedCluster) counts(gossip.Member) bool { return true }
+
+func (*namedCluster) describeCluster(c *follow.Cluster) { c.Named = true }
 
 func (m *namedCluster) memberList() (names []string, listID uint64) {
 	names = m.cfg.Members
-	if v := m.state.latest(); v != nil && v.quorum != nil {
+	if v := m.state.latest(); v != nil {
 		names = v.quorum.Names
 	}
 	return names, max(1, hashOf(strings.Join(names, "\x00")))
@@ -98,21 +107,31 @@ func (m *namedCluster) logUnready(why Reason, q *gossip.Quorum) {
 			"remove fewer than half of them at a time")
 }
 
+func (m *namedCluster) hasQuorum(w *ackWaiter) bool {
+	switch w.level {
+	case rescind.AckMajority:
+		return m.storedByMajority.Load() >= w.seq
+	case rescind.AckAll:
+		return m.storedByAll.Load() >= w.seq
+	}
+	return len(w.by) >= int(w.level)
+}
+
 // trackStored refreshes storedByMajority and storedByAll, which say how far the members have stored this node's
 // records. It reports whether either number has changed.
 func (m *namedCluster) trackStored(core *gossip.Core) (changed bool) {
 	majority, all := core.Majority()
-	changed = m.state.storedByMajority.Swap(majority) != majority
-	return m.state.storedByAll.Swap(all) != all || changed
+	changed = m.storedByMajority.Swap(majority) != majority
+	return m.storedByAll.Swap(all) != all || changed
 }
 
-// currentQuorum returns the quorum state. While the node is ready, the result can be up to quorumEvery old.
-func (m *namedCluster) currentQuorum(core *gossip.Core, now time.Duration) *gossip.Quorum {
-	if m.quorum == nil || now-m.quorumAt >= quorumEvery || !m.state.isReady() {
-		q, _ := core.Quorum(now)
-		m.quorum, m.quorumAt = &q, now
+// observe sets the view's quorum state. While the node is ready, that state can be up to quorumEvery old.
+func (m *namedCluster) observe(core *gossip.Core, v *view) {
+	if m.quorum == nil || v.at-m.quorumAt >= quorumEvery || !m.state.isReady() {
+		q, _ := core.Quorum(v.at)
+		m.quorum, m.quorumAt = &q, v.at
 	}
-	return m.quorum
+	v.quorum = m.quorum
 }
 
 // Quorum is a node's view of the members that Config.Members lists.
@@ -128,23 +147,11 @@ type Quorum struct {
 }
 
 func quorumOf(q *gossip.Quorum) *Quorum {
-	if q == nil {
-		return nil
-	}
 	return &Quorum{
 		List: q.List, Names: q.Names, Before: q.Before, Size: q.Size, Need: q.Need,
 		Reached: q.Reached, Missing: q.Missing, Whole: q.Whole,
 	}
 }
-
-// BoundKind says which revocations a staleness bound covers. A bound of 2 s means that the node holds every covered
-// revocation that was acknowledged more than 2 s ago.
-type BoundKind string
-
-const (
-	BoundMajority BoundKind = "majority" // Revocations that a majority of Config.Members has acknowledged.
-	BoundListed   BoundKind = "listed"   // Revocations that any member in this node's member list has acknowledged.
-)
 
 // AcceptLoss implements [rescind/cluster.Node.AcceptLoss].
 func (n *Node) AcceptLoss(ctx context.Context) error {

@@ -3,7 +3,6 @@ package engine
 import (
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"rescind/gossip"
 )
@@ -12,18 +11,6 @@ import (
 //
 // A logout waits only for the replicas that are known to hold the list. So a new replica becomes ready only once every
 // peer knows that, and once it holds the records that those peers wrote before they knew.
-
-// introducedWithin limits how long a new replica waits for that. A peer may be frozen, or hear nothing. On an
-// overloaded machine, a healthy fleet needs several seconds.
-const introducedWithin = 10 * time.Second
-
-// isIntroduced reports whether this replica, whose heartbeats have announced its list since the given time, may become
-// ready. A member's staleness bound reaches that time when the member has echoed such a heartbeat, and this replica
-// holds what the member had written by then.
-func (v *view) isIntroduced(since time.Duration) bool {
-	mayBeUnaware := func(m gossip.Member) bool { return m.Alive && (!m.Known || v.at-m.Staleness < since) }
-	return !slices.ContainsFunc(v.members, mayBeUnaware) || v.at-since >= introducedWithin
-}
 
 // awaitedReplicas is the set of replicas that logouts wait for. All waiting logouts share it, so a logout also waits
 // for a replica that this node meets during the call.

@@ -44,10 +44,7 @@ type followerFeed struct {
 	restarted bool // The data directory has been used before.
 	awaited   bool // awaitFollowers has run. Only the loop uses this field.
 
-	// The backend may set these fields in prepareFeed.
-	streamID    func() uint64 // streamID identifies the log that all members share.
-	held        *heldAcks     // The pointer is nil unless the node grants leases.
-	isUnordered bool          // Records arrive in no particular order, so followers cannot resume from a position.
+	held *heldAcks // A backend that grants leases sets the field in prepareFeed.
 
 	feed         *follow.Feed
 	server       *stream.Server
@@ -165,26 +162,24 @@ func (f *followerFeed) describe(v *view) {
 }
 
 // publish reports the feed's position in each member's stream to the followers. The parameters held and gapless are the
-// results of the core's methods Held and Gapless. Only the loop calls it.
+// results of the backend's method positions. Only the loop calls it.
 func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *view) {
 	if f.enabled() && v.synced {
-		f.feed.Publish(held, gapless && !f.isUnordered)
+		f.feed.Publish(held, gapless)
 	}
 }
 
 // describeCluster returns the cluster's identity and limits, which followers adopt.
 func (f *followerFeed) describeCluster(v *view) follow.Cluster {
 	c := follow.Cluster{
-		ID: v.clusterID, Named: f.backend.boundKind() == BoundMajority, Traits: []uint64{f.origin}, Reachable: 1,
+		ID: v.clusterID, Traits: []uint64{f.origin}, Reachable: 1,
 		MaxLifetime:    f.cfg.MaxLifetime,
 		MaxRevocations: uint64(f.state.currentPolicy().MaxRevocations), // #nosec G115 -- positive
 	}
 	if v.clusterID != "" {
 		c.Traits = append(c.Traits, hashOf(v.clusterID))
 	}
-	if f.streamID != nil {
-		c.Traits = append(c.Traits, f.streamID())
-	}
+	f.backend.describeCluster(&c)
 	for _, m := range v.members {
 		if stateOf(m) == MemberAlive {
 			c.Reachable++

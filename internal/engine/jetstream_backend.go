@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
+	"rescind/follow"
 	"rescind/gossip"
 	"rescind/internal/replica"
 	"rescind/internal/storage/durable"
@@ -30,7 +31,6 @@ type SharedLog struct {
 type jetStreamBackend struct {
 	Stream
 	*openCluster
-	newIDAtStart
 	backendDefaults
 
 	reader logReader
@@ -56,22 +56,29 @@ func (d Drivers) openJetStreamBackend(n *Node) (*jetStreamBackend, error) {
 
 func (*jetStreamBackend) writeMode() writeMode               { return modeSharedLog }
 func (*jetStreamBackend) configureChecks(*replica.Config)    {}
-func (*jetStreamBackend) holdsRecordsOfStopped() bool        { return true }
+func (l *jetStreamBackend) fillStatus(s *Status)             { s.Store = storeStatsOf(l.Stats()) }
 func (l *jetStreamBackend) isIsolated(v *view) bool          { return l.state.mayBeForgotten(v) }
 func (l *jetStreamBackend) reportProgress(core *gossip.Core) { l.reader.reportProgress(core) }
 
-func (l *jetStreamBackend) prepareFeed(f *followerFeed) {
-	f.streamID = l.StreamID
-	f.isUnordered = true
+func (l *jetStreamBackend) describeCluster(c *follow.Cluster) {
+	c.Traits = append(c.Traits, l.StreamID())
+}
+
+// positions are never gapless, because the stream's records arrive in no particular order.
+func (*jetStreamBackend) positions(core *gossip.Core) ([]gossip.StreamProgress, bool) {
+	return core.Held(), false
 }
 
 func (l *jetStreamBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
-	return l.reader.newCore(cfg, l.isUsed)
+	return l.reader.newCore(cfg, takingStore{isNew: !l.isUsed})
 }
 
 func (l *jetStreamBackend) decideReady(core *gossip.Core, v *view) ([]Reason, bool) {
 	return l.reader.decideReady(core, v)
 }
+
+// awaitsUpgradeOf is false, because the stream holds the records of a node that has stopped.
+func (*jetStreamBackend) awaitsUpgradeOf(string, time.Duration, *view) bool { return false }
 
 func (l *jetStreamBackend) pendingHandOver(ctx context.Context, since time.Duration) string {
 	return l.reader.pendingHandOver(ctx, since)
@@ -138,7 +145,7 @@ func (l *jetStreamBackend) startWorkers(ctx context.Context, workers *sync.WaitG
 	workers.Go(func() { l.Follow(ctx, merge, n.records.all, func() { signal(n.loop.progress) }) })
 	workers.Go(func() { l.shareClock(ctx) })
 	workers.Go(func() { _ = dropPeriodically(ctx, dropExpired) })
-	workers.Go(func() { n.takeover.search(ctx) })
+	workers.Go(func() { n.takeover.search(ctx, n.network.nats, noQuietPeers) })
 }
 
 // shareClock periodically writes this node's expiry clock to the shared log, until ctx ends. The expiry clock is the
@@ -158,8 +165,23 @@ func (l *jetStreamBackend) shareClock(ctx context.Context) {
 	}
 }
 
-func (l *jetStreamBackend) readWarnings(outageReported bool) (reasons []Reason) {
-	if err := l.ReadTrouble(); err != nil && !outageReported {
+func (l *jetStreamBackend) outage() (<-chan struct{}, error) {
+	changed, err := l.Trouble()
+	switch {
+	case err == nil:
+		return changed, nil
+	case l.OutageKind(err) == ReasonStoreFull:
+		return changed, fmt.Errorf("%w: %w: %w", rescind.ErrFull, rescind.ErrStoreFull, err)
+	}
+	return changed, fmt.Errorf("%w: %w", rescind.ErrUnavailable, err)
+}
+
+func (l *jetStreamBackend) warnings(core *gossip.Core, v *view) []Reason {
+	reasons := l.backendDefaults.warnings(core, v)
+	if _, err := l.Trouble(); err != nil {
+		reasons = append(reasons, outageWarning(l.OutageKind(err), err))
+	}
+	if err := l.ReadTrouble(); err != nil && !Has(reasons, ReasonStoreAway) {
 		reasons = append(reasons, because(ReasonStoreUnread, "it cannot read the stream of revocations: %v", err))
 	}
 	s := l.Stats()

@@ -95,16 +95,6 @@ func (s *strictClaims) claimCounter(ctx context.Context, counter rescind.Record)
 	return err
 }
 
-// keepFirstUse stores the use that has won a claim at another node, unless this node knows that use.
-func (w *writer) keepFirstUse(ctx context.Context, use rescind.Record, log *slog.Logger) {
-	if _, changed := w.records.merge(use); changed {
-		if err := w.persist(ctx, time.Now(), use, localWrite); err != nil {
-			log.Warn("could not store locally that a one-time token was used on another node; its claim still refuses "+
-				"further uses", "error", err)
-		}
-	}
-}
-
 func (s *strictClaims) close() { s.buckets.Close() }
 
 // claimDigests marks a one-time token as used in the JetStream buckets, under the token's digest. Rescind's first

@@ -235,7 +235,7 @@ func testStreamGoneForAWhile(t *testing.T) {
 		}
 	}
 	fixtures.Eventually(t, "a reason", func() bool {
-		_, outage := r.nodes[1].backend.Trouble()
+		_, outage := r.nodes[1].backend.outage()
 		return Has(r.nodes[0].Status().Reasons, ReasonStoreAway) && outage != nil
 	})
 	if err := revoke("retried elsewhere"); !errors.Is(err, rescind.ErrUnavailable) {

@@ -170,17 +170,11 @@ type upgradeGate struct {
 // blockedBy returns a reason if outdated nodes keep this node from being ready, or nil. An outdated node is one that
 // runs Rescind's first release.
 //
-// An outdated node that has stopped is probably being upgraded, and its revocations are still missing here. If this
-// node has never been ready, it therefore waits until the stopped node has returned under the same name and this node
-// has fetched those revocations. The wait also ends once Config.ForgetAfter has passed. With a shared log, this node
-// need not wait, because the log holds the outdated node's revocations.
+// An outdated node that has stopped is probably being upgraded, and its revocations may still be missing here. If this
+// node has never been ready, its backend decides how long it waits for them.
 func (g *upgradeGate) blockedBy(v *view, wasReady bool) []Reason {
 	names := g.outdated.remaining(v.at, func(name string, stoppedFor time.Duration) bool {
-		if wasReady || g.state.backend.holdsRecordsOfStopped() || name == g.cfg.Name {
-			return true
-		}
-		caughtUp := func(m gossip.Member) bool { return m.Name == name && m.Known }
-		return slices.ContainsFunc(v.members, caughtUp) || stoppedFor > g.state.currentPolicy().ForgetAfter
+		return wasReady || name == g.cfg.Name || !g.state.backend.awaitsUpgradeOf(name, stoppedFor, v)
 	})
 	if len(names) == 0 {
 		return nil

@@ -38,9 +38,10 @@ type sharedStream interface {
 // reader can tell whether the log has lost any.
 const logSettleTime = 3 * rules.MarkEvery
 
-// newCore creates the core of a node that has loaded the log. isUsed reports whether the log held a record.
-func (m *logReader) newCore(cfg gossip.Config, isUsed bool) (*gossip.Core, error) {
-	cfg.Store = m.node.takeover.configure(!cfg.Complete && !isUsed)
+// newCore creates the core of a node that has loaded the log.
+func (m *logReader) newCore(cfg gossip.Config, store takingStore) (*gossip.Core, error) {
+	store.isNew = store.isNew && !cfg.Complete
+	cfg.Store = m.node.takeover.configure(store)
 	cfg.Complete = true
 	core, err := m.cluster.newCore(cfg)
 	if err == nil {
@@ -76,8 +77,7 @@ func (m *logReader) decideReady(core *gossip.Core, v *view) ([]Reason, bool) {
 		return reasons, m.node.state.isReady()
 	}
 	if !m.readyFromLog && m.logSuffices(v) {
-		m.readyFromLog = true
-		core.MarkFirstNode()
+		m.relyOnLog(core)
 	}
 	switch {
 	case m.readyFromLog:
@@ -88,6 +88,12 @@ func (m *logReader) decideReady(core *gossip.Core, v *view) ([]Reason, bool) {
 			"one of those nodes is writing them back"}}, false
 	}
 	return m.cluster.decideReady(core, v)
+}
+
+// relyOnLog makes the node ready without a peer.
+func (m *logReader) relyOnLog(core *gossip.Core) {
+	m.readyFromLog = true
+	core.MarkFirstNode()
 }
 
 // logSuffices reports whether reading the shared log has given this node every acknowledged record. Three conditions

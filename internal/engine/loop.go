@@ -270,7 +270,7 @@ func (l *loop) tick() error {
 	case l.core.Superseded():
 		if copied, known := l.core.Copied(now); known {
 			l.processReady() // Send the core's last messages to the peers.
-			return l.recordSuperseded(copied)
+			return errors.Join(supersededError(copied), l.backend.recordSuperseded(copied, l.core.Reached()))
 		}
 	case l.core.Replaced():
 		return fmt.Errorf("a node with another data directory has taken the name %s, and a majority of the members "+
@@ -302,23 +302,15 @@ func (l *loop) publish() {
 	}
 }
 
-// recordSuperseded is called when the peers have seen an epoch (process run number) for this data directory that is
-// higher than the epoch of this process. It returns the error with which the node fails.
-//
-// The parameter copied is true if another process runs from a copy of the data directory. recordSuperseded then marks
-// this node's directory as superseded. Without the mark, this node would take a higher epoch at its next start, and the
-// other process would fail in turn. If copied is false, this node's directory was restored from an old copy. The next
-// start then uses an epoch above the one that the peers have seen.
-func (l *loop) recordSuperseded(copied bool) error {
+// supersededError returns the error with which the node fails if the peers have seen an epoch (process run number) for
+// its ID that is higher than the epoch of this process. isCopy means that the other process still runs.
+func supersededError(isCopy bool) error {
 	const prefix = "the cluster knows a later epoch of this data directory: "
-	if copied {
-		err := l.backend.Supersede()
-		return errors.Join(errors.New(prefix+"another process runs from a copy of it; give each node a data "+
-			"directory of its own"), err)
+	if isCopy {
+		return errors.New(prefix + "another process runs from a copy of it; give each node a data directory of its own")
 	}
-	err := l.backend.BeginAbove(l.core.Reached())
-	return errors.Join(errors.New(prefix+"it was restored from an old copy while the clock was behind; restart "+
-		"this node, and it will continue with a higher epoch"), err)
+	return errors.New(prefix + "it was restored from an old copy while the clock was behind; restart this node, and it " +
+		"will continue with a higher epoch")
 }
 
 // advance handles a finished write to the storage, and wakes the callers of Revoke whose records are now durable.
@@ -466,7 +458,7 @@ func (l *loop) processReady() {
 	// record before the followers do.
 	l.announce(r.Apply)
 	for _, out := range r.Send {
-		l.feed.held.send(l.network, out, l.backend.soleTransport(out))
+		l.backend.send(out)
 	}
 	l.hasExpedited = false
 	isStored := l.backend.beginCommit(r)

@@ -25,8 +25,6 @@ import (
 // start.
 type memoryBackend struct {
 	*openCluster
-	local
-	newIDAtStart
 	backendDefaults
 
 	id       durable.Identity
@@ -91,14 +89,16 @@ func (m *memoryBackend) load(context.Context, *filter.Set, func(rescind.Record))
 func (m *memoryBackend) Identity() durable.Identity                    { return m.id }
 func (*memoryBackend) loadingReason() Reason                           { return Reason{ReasonLoading, "starting"} }
 func (*memoryBackend) commit(context.Context, durable.Batch) error     { return nil }
-func (*memoryBackend) Stats() durable.Stats                            { return durable.Stats{} }
 func (*memoryBackend) Close() error                                    { return nil }
 func (*memoryBackend) writeMode() writeMode                            { return modeMemory }
 func (*memoryBackend) configureChecks(checks *replica.Config)          { checks.KeepsFormer = true }
 func (*memoryBackend) awaited(members []gossip.Member) []gossip.Member { return members }
 
-// assumesUpgraded is true, because every release with a list in memory reads counters.
-func (*memoryBackend) assumesUpgraded() bool { return true }
+// membersReadCounters need not hear every member, because every release with a list in memory reads counters.
+func (m *memoryBackend) membersReadCounters(v *view) bool {
+	allRead, _ := m.state.heardMembersReadCounters(v)
+	return allRead
+}
 
 func (m *memoryBackend) connect(d Drivers) error {
 	m.network.stepNow = m.stepNow
@@ -118,6 +118,10 @@ func (m *memoryBackend) obstacle(level rescind.Ack) string {
 	return ""
 }
 
+func (m *memoryBackend) hasQuorum(w *ackWaiter) bool {
+	return m.state.latest().count.Confirms(w.level, w.origins)
+}
+
 // ackMembers counts only the live members.
 func (m *memoryBackend) ackMembers(rescind.Ack) map[gossip.Origin]string {
 	names := m.state.ackMembers()
@@ -134,6 +138,9 @@ func (m *memoryBackend) fillStatus(s *Status) {
 	if v := m.state.latest(); v != nil {
 		s.Provisional = v.count.Provisional
 		s.Minority = v.count.Minority
+		if v.count.AcksByMajority {
+			s.Bound = BoundMajority
+		}
 	}
 }
 

@@ -9,24 +9,13 @@ import (
 	"rescind/gossip"
 )
 
-const (
-	// unreadyEvery is how often a replica logs why it holds no list. A healthy start takes less time.
-	unreadyEvery = 10 * time.Second
-
-	// lastingAfter is how long a problem that a platform may cause briefly must last before it is an error. It is also
-	// how often the log repeats a lasting problem.
-	lastingAfter = time.Minute
-
-	// refusedFor is how long a replica waits for a place in a full cluster. A killed replica frees its place sooner.
-	refusedFor = 8 * time.Second
-)
+// refusedFor is how long a replica waits for a place in a full cluster. A killed replica frees its place sooner.
+const refusedFor = 8 * time.Second
 
 const (
 	cureSeeds = "RESCIND_GOSSIP_JOIN must list every running replica, this one included (on Kubernetes, name a headless " +
 		"Service), and every replica must reach the others by TCP and UDP at the addresses that they advertise " +
 		"(RESCIND_GOSSIP_ADVERTISE); if RESCIND_NATS_URL is set, that server must be reachable"
-	cureKey = "give all replicas of one application the same RESCIND_CLUSTER_NAME and RESCIND_CLUSTER_KEY, and give " +
-		"each application and environment its own name and key"
 	cureSize = "give the replicas a database (guard.Config.DB, or store.url for 'rescind serve'), or run fewer; raising " +
 		"RESCIND_CLUSTER_MAX_MEMBERS also works, but each replica adds load on all others"
 )
@@ -107,28 +96,4 @@ func (p *replicaProblems) warnIfNearlyFull(v *view, limit int) {
 		p.log.Warn("the replicas in memory are close to their limit, beyond which a new one fails to start",
 			"replicas", replicas, "limit", limit, "cure", cureSize)
 	}
-}
-
-// episode is an unbroken period in which a problem exists. The zero value means that there is no problem.
-type episode struct{ began, loggedAt time.Duration }
-
-// lasted notes whether the problem exists now, and returns how long it has existed.
-func (e *episode) lasted(now time.Duration, exists bool) time.Duration {
-	if !exists {
-		*e = episode{}
-		return 0
-	}
-	if e.began == 0 {
-		e.began = now
-	}
-	return now - e.began
-}
-
-// isDue reports whether to log the problem now. It is true once in each interval.
-func (e *episode) isDue(now, interval time.Duration) bool {
-	if e.loggedAt != 0 && now-e.loggedAt < interval {
-		return false
-	}
-	e.loggedAt = now
-	return true
 }

@@ -17,12 +17,7 @@ func (m *memoryBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
 	return core, err
 }
 
-func (m *memoryBackend) boundKind() BoundKind {
-	if v := m.state.latest(); v != nil && v.count.AcksByMajority {
-		return BoundMajority
-	}
-	return BoundListed
-}
+func (*memoryBackend) observe(core *gossip.Core, v *view) { v.count = core.Decisions() }
 
 // beforeTick gives the core the facts for its next count.
 func (m *memoryBackend) beforeTick(core *gossip.Core, now time.Duration) {
@@ -52,6 +47,7 @@ func (m *memoryBackend) decideReady(core *gossip.Core, v *view) (reasons []Reaso
 		}
 		return []Reason{reason}, false
 	}
+	v.awaitsOlderList = v.count.AwaitsOlderList
 	m.logListStart(v)
 	now := m.state.now()
 	if !m.state.isReady() && rescind.MillisOf(now) < v.listStart {
@@ -67,6 +63,18 @@ func (m *memoryBackend) decideReady(core *gossip.Core, v *view) (reasons []Reaso
 			"replicas undoes logouts", until.UTC().Format(time.RFC3339)))
 	}
 	return reasons, true
+}
+
+// introducedWithin limits how long a new replica waits until its peers include it in their logouts; see everywhere.go.
+// A peer may be frozen, or hear nothing. On an overloaded machine, a healthy fleet needs several seconds.
+const introducedWithin = 10 * time.Second
+
+// isIntroduced reports whether this replica, whose heartbeats have announced its list since the given time, may become
+// ready. A member's staleness bound reaches that time when the member has echoed such a heartbeat, and this replica
+// holds what the member had written by then.
+func (v *view) isIntroduced(since time.Duration) bool {
+	mayBeUnaware := func(m gossip.Member) bool { return m.Alive && (!m.Known || v.at-m.Staleness < since) }
+	return !slices.ContainsFunc(v.members, mayBeUnaware) || v.at-since >= introducedWithin
 }
 
 // whyNoList explains why this node holds no list yet.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"rescind"
@@ -12,6 +13,7 @@ import (
 	"rescind/internal/network/delivery"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
+	"rescind/internal/storage/durable"
 	"rescind/internal/telemetry"
 )
 
@@ -21,11 +23,11 @@ func (n *Node) Status() Status {
 	s := Status{
 		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Key: n.cfg.keyStatus(),
 		Origin: gossip.Origin(id.Origin).String(), Epoch: id.Epoch, Uptime: steady() - n.started,
-		Ready: n.backend.answersChecks(), Staleness: n.Staleness(), Bound: n.backend.boundKind(),
+		Ready: n.backend.answersChecks(), Staleness: n.Staleness(), Bound: BoundListed,
 		Revocations: countByScope(n.set), Total: n.set.Len(), Filter: n.set.Stats(),
 		Max: policy.MaxRevocations, MaxBytes: policy.MaxBytes,
 		Counters: n.counters.snapshot(), Accepted: n.counters.acceptedByScope(), Refused: n.counters.refused(),
-		InboxBytes: n.network.inbox.bytes.Load(), Transports: n.network.statuses(), Store: storeStatsOf(n.backend),
+		InboxBytes: n.network.inbox.bytes.Load(), Transports: n.network.statuses(),
 		Followers: n.feed.stats(), NotEnforcing: n.suspensions.notEnforcing(),
 		ListStart: n.ListStart(),
 		Queues: []Queue{
@@ -181,18 +183,7 @@ func (m *monitor) warnings(core *gossip.Core, v *view, skew time.Duration) []Rea
 			"this machine's clock is %v off from most of its peers' clocks, and the limit is %v; synchronise the clocks",
 			telemetry.FormatDuration(skew.Abs()), telemetry.FormatDuration(rescind.MaxClockSkew)))
 	}
-	reasons = append(reasons, m.backend.peerWarnings(core, v.at)...)
-	if _, outage := m.backend.Trouble(); outage != nil {
-		reasons = append(reasons, because(m.backend.OutageKind(outage),
-			"revocations are not acknowledged, because they can't be made durable: %v", outage))
-	}
-	if v.quorum != nil {
-		for _, note := range v.quorum.Notes {
-			reasons = append(reasons, Reason{ReasonMembers, note})
-		}
-	}
-	reasons = append(reasons, m.oneTime.warnings()...)
-	return append(reasons, m.backend.readWarnings(Has(reasons, ReasonStoreAway))...)
+	return slices.Concat(reasons, m.backend.warnings(core, v), m.oneTime.warnings())
 }
 
 // stalledTransfer returns a warning if this node is fetching a snapshot of a peer's revocations and the peer has
@@ -243,7 +234,6 @@ func (m *monitor) fillStatus(s *Status, delays map[gossip.Origin]rescind.Histogr
 		return
 	}
 	s.Identity, s.Reasons = v.clusterID, v.reasons
-	s.Quorum = quorumOf(v.quorum)
 	s.Comparisons, s.Room = v.stats.compared, v.stats.capacity
 
 	c, refused := &s.Counters, v.stats.refused
@@ -302,8 +292,7 @@ func countByScope(set *filter.Set) map[rescind.Scope]int {
 	return held
 }
 
-func storeStatsOf(s storage) StoreStats {
-	st := s.Stats()
+func storeStatsOf(st durable.Stats) StoreStats {
 	return StoreStats{
 		DiskBytes: st.DiskBytes, LogBytes: st.LogBytes, FreeBytes: st.FreeBytes, Capacity: st.Capacity, Syncs: st.Syncs,
 		SharedBytes: st.SharedBytes, SharedLimit: st.SharedLimit, Losses: st.Losses, Rewritten: st.Rewritten,

@@ -99,7 +99,6 @@ func (n *network) open(d Drivers, self delivery.Node, natsURL string) (err error
 	endpoint := Endpoint{
 		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
 		Handler: n.receive, OnChange: func() { signal(n.changed) }, Logger: n.log,
-		NATSGroup: n.cfg.natsGroup(),
 	}
 	if g := n.cfg.Gossip; g != nil {
 		options := MemberlistOptions{Gossip: *g}
@@ -280,6 +279,9 @@ func (n *network) decode(p packet) (_ gossip.Message, isAdmitted bool) {
 	return m, err == nil
 }
 
+const cureKey = "give all replicas of one application the same RESCIND_CLUSTER_NAME and RESCIND_CLUSTER_KEY, and " +
+	"give each application and environment its own name and key"
+
 // handleUndecryptable counts and logs a message that could not be decrypted.
 func (n *network) handleUndecryptable(err error) {
 	if errors.Is(err, seal.ErrForged) {
@@ -443,7 +445,7 @@ func startEmbeddedNATS(cfg Config, log *slog.Logger) (embeddedNATS, error) {
 		return embeddedNATS{}, nil
 	}
 	var storeDir string
-	if cfg.OneTime != nil || cfg.SharedLog != nil {
+	if cfg.usesJetStream() {
 		// JetStream keeps all its data here, including the stream of Config.SharedLog. The name "one-time" is too
 		// narrow, but must stay because existing installations have their data under it.
 		storeDir = filepath.Join(cfg.DataDir, "one-time")

@@ -146,6 +146,16 @@ func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 	return err
 }
 
+// keepFirstUse stores the use that has won a claim at another node, unless this node knows that use.
+func (w *writer) keepFirstUse(ctx context.Context, use rescind.Record, log *slog.Logger) {
+	if _, changed := w.records.merge(use); changed {
+		if err := w.persist(ctx, time.Now(), use, localWrite); err != nil {
+			log.Warn("could not store locally that a one-time token was used on another node; its claim still refuses "+
+				"further uses", "error", err)
+		}
+	}
+}
+
 var errTooManyUses = fmt.Errorf("%w for one-time tokens, DPoP proofs and client assertions, because any remaining "+
 	"capacity is kept for logouts; the token has not been consumed", rescind.ErrFull)
 

@@ -5,22 +5,24 @@ import (
 	"strings"
 	"time"
 
+	"rescind/follow"
 	"rescind/gossip"
 )
 
-// membership is the part of a backend that decides who the members are, and when the node has caught up with them. It
-// is an openCluster, except on disks with Config.Members.
+// membership is the part of a backend that decides who the members are, and when the node has caught up with them. Most
+// backends use an openCluster.
 type membership interface {
-	// boundKind and memberList are safe for concurrent use.
+	// counts reports whether the member m counts towards the ack levels "all" and "majority".
+	counts(m gossip.Member) bool
 
-	// boundKind returns which acknowledged revocations the staleness bound covers.
-	boundKind() BoundKind
+	// hasQuorum reports whether as many nodes have stored w's record as its ack level requires. The caller holds w.mu.
+	hasQuorum(w *ackWaiter) bool
 
 	// memberList returns the member names to send to followers, including this node's name. If Config.Members is set,
 	// listID is a hash of the names. Otherwise listID is 0.
 	memberList() (names []string, listID uint64)
 
-	// Only the loop calls the remaining methods.
+	// Only the loop calls the remaining methods. Those above are safe for concurrent use.
 
 	// newCore adds the backend's own settings to cfg, and creates the protocol core.
 	newCore(cfg gossip.Config) (*gossip.Core, error)
@@ -29,10 +31,12 @@ type membership interface {
 	// out to have no peer to catch up with, decideReady also marks the node as caught up by setting v.synced.
 	decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool)
 
-	// currentQuorum returns the state of the majority of Config.Members, or nil.
-	currentQuorum(core *gossip.Core, now time.Duration) *gossip.Quorum
+	// observe adds what only this backend reads to a new view, and describeCluster adds what followers compare.
+	observe(core *gossip.Core, v *view)
+	describeCluster(c *follow.Cluster)
 
-	// trackStored notes how far that majority has stored this node's records, and reports whether that has changed.
+	// trackStored notes how far the members have stored this node's records, and reports whether that may change the
+	// result of hasQuorum.
 	trackStored(core *gossip.Core) (changed bool)
 }
 
@@ -55,14 +59,16 @@ func newOpenCluster(n *Node) *openCluster {
 	return &openCluster{cfg: n.cfg, state: n.state, network: n.network, log: n.log}
 }
 
-func (*openCluster) boundKind() BoundKind                                     { return BoundListed }
-func (*openCluster) currentQuorum(*gossip.Core, time.Duration) *gossip.Quorum { return nil }
-func (*openCluster) trackStored(*gossip.Core) bool                            { return false }
+func (*openCluster) counts(m gossip.Member) bool     { return m.Counts && !m.Left }
+func (*openCluster) hasQuorum(w *ackWaiter) bool     { return w.gate.isOnListedMembers(w) }
+func (*openCluster) observe(*gossip.Core, *view)     {}
+func (*openCluster) describeCluster(*follow.Cluster) {}
+func (*openCluster) trackStored(*gossip.Core) bool   { return false }
 
 func (m *openCluster) memberList() (names []string, listID uint64) {
 	names = []string{m.cfg.Name}
 	for _, member := range m.state.members() {
-		if member.Counts && !member.Left {
+		if m.counts(member) {
 			names = append(names, member.Name)
 		}
 	}

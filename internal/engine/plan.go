@@ -84,7 +84,7 @@ const (
 	listedMembers quorum = iota
 
 	// listedDisks are like listedMembers, but a replica in memory cannot stand in for a disk. Even rescind.AckLocal
-	// waits until the members know that this node is running; see confirmGate.
+	// waits until the members know that this node is running; see openDisks.
 	listedDisks
 
 	// namedMembers are those of Config.Members, whether they run or not.
@@ -329,14 +329,14 @@ func (w *writer) awaitStored(ctx context.Context, waiter *ackWaiter) error {
 		defer cancel()
 	}
 	for {
-		changed, outage := w.backend.Trouble()
+		changed, outage := w.backend.outage()
 		if outage != nil {
 			select {
 			case <-waiter.stored:
 				return nil
 			default:
 				w.acks.Leave(waiter)
-				return outageError(w.backend, outage)
+				return outage
 			}
 		}
 		select {

@@ -43,12 +43,11 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	v := &view{
 		at: now, wallAhead: wallAhead, members: core.Members(now), durable: core.Durable(),
 		synced: standalone || core.Synced(), metPeer: core.Met(), counted: core.Counted(), clusterID: core.Identity(),
-		count: core.Decisions(),
 	}
 	v.lastEcho = p.trackEchoes(now, v.members)
 	p.acks.Meet(v.members)
 	p.acks.SetReplicas(p.backend.awaited(v.members))
-	v.quorum = p.backend.currentQuorum(core, now)
+	p.backend.observe(core, v)
 	p.monitor.observe(core, v)
 
 	reasons, ready := p.decideReady(core, v)
@@ -71,7 +70,7 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	}
 	stored := p.replica.StoredStart()
 	if v.listStart = max(v.listStart, stored); v.listStart != 0 {
-		p.replica.SetListStart(v.listStart, v.listStart > stored && v.count.AwaitsOlderList, p.state.now())
+		p.replica.SetListStart(v.listStart, v.listStart > stored && v.awaitsOlderList, p.state.now())
 	}
 	p.feed.describe(v)
 	p.publishPositions(core, v)
@@ -90,9 +89,9 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 // publishPositions reports to the callers of WaitFor and the followers up to which sequence number this node holds each
 // member's records. Those records must already be in the set and in the followers' feed.
 func (p *publisher) publishPositions(core *gossip.Core, v *view) {
-	held := p.backend.positions(core)
+	held, isGapless := p.backend.positions(core)
 	p.replica.Versions.Publish(held)
-	p.feed.publish(held, core.Gapless(), v)
+	p.feed.publish(held, isGapless, v)
 }
 
 // trackEchoes returns the last time at which a peer is known to have received this node's heartbeat. Only the peer's

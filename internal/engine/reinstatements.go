@@ -102,7 +102,7 @@ func (k *liftKeeper) lagBehindAll() (lag time.Duration, known bool) {
 	}
 	v := k.state.latest()
 	for _, m := range v.members {
-		if v.counts(m) {
+		if k.state.backend.counts(m) {
 			lag, known = max(lag, m.Staleness+steady()-v.at), known && m.Known
 		}
 	}

@@ -202,9 +202,9 @@ func (w *writer) propose(ctx context.Context, record rescind.Record, waiter *ack
 			return nil
 		default:
 		}
-		changed, outage := w.backend.Trouble()
+		changed, outage := w.backend.outage()
 		if outage != nil {
-			return outageError(w.backend, outage)
+			return outage
 		}
 		select {
 		case w.proposals <- p:

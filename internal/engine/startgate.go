@@ -23,7 +23,7 @@ type startGate struct {
 	set     *filter.Set
 	replica *replica.Replica
 
-	commandFlags string // The backend sets the flags with which a command reaches its store.
+	commandFlags string // See takingStore.
 
 	// isInUse is true if the store held a list when this node started, or this node has joined members with a store.
 	isInUse bool

@@ -133,8 +133,7 @@ type view struct {
 
 	clusterID string
 	members   []gossip.Member
-	quorum    *gossip.Quorum // The quorum state of Config.Members; nil if Config.Members is empty.
-	durable   uint64         // This node's own records are stored up to this sequence number.
+	durable   uint64 // This node's own records are stored up to this sequence number.
 	reasons   []Reason
 
 	synced    bool          // The node has caught up with the cluster, or has no peers to catch up with.
@@ -144,8 +143,12 @@ type view struct {
 	metPeer   bool          // A message from another member has arrived since the node started.
 	counted   bool          // The peers know that this node is running, so they will notice if they lack its records.
 
-	listStart rescind.Millis    // The start time of the list; see Node.ListStart.
-	count     *gossip.Decisions // What follows from the count of the running replicas; nil without Config.Memory.
+	listStart       rescind.Millis // The start time of the list; see Node.ListStart.
+	awaitsOlderList bool           // A list with an earlier start time may still appear.
+
+	// Only the backend that sets one of these in its method observe looks into it.
+	quorum *gossip.Quorum    // This is the quorum state of Config.Members.
+	count  *gossip.Decisions // This follows from the count of the running replicas in memory.
 
 	clockOff      bool           // This machine's wall clock differs too much from the clocks of most members.
 	expiryTime    rescind.Millis // The current time for the purpose of expiring records.
@@ -154,13 +157,6 @@ type view struct {
 
 	stats coreStats
 }
-
-// counts reports whether the member m counts towards the ack levels "all" and "majority". A member that Config.Members
-// lists always counts, even after it has stopped.
-func (v *view) counts(m gossip.Member) bool { return v.quorum != nil || m.Counts && !m.Left }
-
-// hasLeftForGood reports whether the member m has stopped and is not expected to return, as a named member would be.
-func (v *view) hasLeftForGood(m gossip.Member) bool { return m.Left && v.quorum == nil }
 
 // confirmsLike reports whether a waiting call of Revoke needs the same acknowledgements in the views v and w.
 func (v *view) confirmsLike(w *view) bool {
@@ -182,10 +178,6 @@ type nodeState struct {
 	view   atomic.Pointer[view]   // The pointer is nil until the storage is loaded.
 	// A copy of view.clockOff, so that Check need not load the view and test it for nil.
 	clockOff atomic.Bool
-
-	// This node numbers its own records in sequence. A majority of Config.Members has stored every record up to
-	// storedByMajority, and all have stored every record up to storedByAll. Only the event loop writes them.
-	storedByMajority, storedByAll atomic.Uint64
 }
 
 func newNodeState(cfg Config, life *lifecycle) *nodeState {
@@ -258,6 +250,9 @@ func (s *nodeState) mayBeForgotten(v *view) bool {
 	return steady()-v.lastEcho > s.currentPolicy().ForgetAfter
 }
 
+// hasLeftForGood reports whether the member m has stopped and is not expected to return.
+func (s *nodeState) hasLeftForGood(m gossip.Member) bool { return m.Left && !s.backend.counts(m) }
+
 // ackMembers returns the members that count for the ack levels "all" and "majority", as a map from ID to name.
 func (s *nodeState) ackMembers() map[gossip.Origin]string {
 	v := s.latest()
@@ -269,7 +264,7 @@ func (s *nodeState) ackMembers() map[gossip.Origin]string {
 		switch {
 		case m.Origin == 0: // This member has never been reached, so its ID is unknown. Use a placeholder.
 			names[gossip.Origin(i+1)] = m.Name
-		case v.counts(m) && (m.Alive || !m.InMemory):
+		case s.backend.counts(m) && (m.Alive || !m.InMemory):
 			names[m.Origin] = m.Name
 		}
 	}
@@ -284,6 +279,6 @@ func (s *nodeState) isAcknowledged(since time.Duration) bool {
 		return true
 	}
 	return v.at > since && !slices.ContainsFunc(v.members, func(m gossip.Member) bool {
-		return stateOf(m) == MemberAlive && v.counts(m) && m.Acked < v.durable
+		return stateOf(m) == MemberAlive && s.backend.counts(m) && m.Acked < v.durable
 	})
 }

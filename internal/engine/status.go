@@ -83,6 +83,15 @@ type Status struct {
 	Carriers []TransportStatus `json:"-"`
 }
 
+// BoundKind says which revocations a staleness bound covers. A bound of 2 s means that the node holds every covered
+// revocation that was acknowledged more than 2 s ago.
+type BoundKind string
+
+const (
+	BoundMajority BoundKind = "majority" // Revocations that a majority of Config.Members has acknowledged.
+	BoundListed   BoundKind = "listed"   // Revocations that any member in this node's member list has acknowledged.
+)
+
 // KeyStatus reports a member's progress in rotating the cluster key.
 type KeyStatus struct {
 	Change int    // the number of the rotation, starting at 1

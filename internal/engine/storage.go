@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"rescind"
@@ -18,7 +17,6 @@ import (
 // even if every node is killed in between. The exception is memoryBackend, which keeps nothing.
 type storage interface {
 	Identity() durable.Identity
-	Stats() durable.Stats
 	Close() error
 
 	// load merges the stored records into the given set, and returns the rest of the stored state. It calls changed for
@@ -32,56 +30,19 @@ type storage interface {
 	// commit stores a batch durably.
 	commit(ctx context.Context, b durable.Batch) error
 
-	remoteState
-	epochKeeper
+	// outage returns the error for a write while commits are stalled, or nil. Such a write is in effect, and is stored
+	// when the outage ends, unless all nodes that know it stop first. The channel is closed when the answer may have
+	// changed.
+	outage() (changed <-chan struct{}, err error)
+
+	// recordSuperseded makes the next start safe after another process has used this node's ID. isCopy means that this
+	// process still runs. Otherwise it had reached the given epoch (process run number).
+	recordSuperseded(isCopy bool, epoch uint64) error
 }
 
-// remoteState is the state of a storage on other machines, which can be unavailable for a while and then recover. Any
-// other storage embeds local.
-type remoteState interface {
-	// Trouble returns an error that explains why commits are currently stalled, or nil. The returned channel is closed
-	// when that answer may have changed.
-	Trouble() (changed <-chan struct{}, err error)
-
-	// OutageKind classifies an error from Trouble for Status.
-	OutageKind(outage error) ReasonKind
-
-	// readWarnings returns the problems that the node has found while reading the storage. The caller sets
-	// outageReported if Node.Status already reports the storage as unreachable, so that the outage is not reported
-	// twice.
-	readWarnings(outageReported bool) []Reason
-}
-
-// local is the remoteState of a storage on this machine, which has no temporary outages.
-type local struct{}
-
-func (local) Trouble() (<-chan struct{}, error) { return nil, nil }
-func (local) OutageKind(error) ReasonKind       { return ReasonStoreAway }
-func (local) readWarnings(bool) []Reason        { return nil }
-
-// epochKeeper is the part of a storage that keeps the node's ID across restarts. If the storage is copied, two
-// processes can run with the same ID. A storage that keeps no ID embeds newIDAtStart.
-type epochKeeper interface {
-	// Supersede records durably that another process is running from a copy of this storage.
-	Supersede() error
-
-	// BeginAbove makes the next start of the node use an epoch (process run number) above the given one.
-	BeginAbove(epoch uint64) error
-}
-
-// newIDAtStart is the epochKeeper of a node that gets a new ID at every start, and so has nothing to record.
-type newIDAtStart struct{}
-
-func (newIDAtStart) Supersede() error        { return nil }
-func (newIDAtStart) BeginAbove(uint64) error { return nil }
-
-// outageError returns the error for a revocation that is in effect but cannot be stored during an outage of s. The
-// revocation is stored when the outage ends, unless all nodes that know it stop first.
-func outageError(s storage, outage error) error {
-	if s.OutageKind(outage) == ReasonStoreFull {
-		return fmt.Errorf("%w: %w: %w", rescind.ErrFull, rescind.ErrStoreFull, outage)
-	}
-	return fmt.Errorf("%w: %w", rescind.ErrUnavailable, outage)
+// outageWarning returns the warning for an outage that stalls the commits.
+func outageWarning(kind ReasonKind, outage error) Reason {
+	return because(kind, "revocations are not acknowledged, because they can't be made durable: %v", outage)
 }
 
 // storedState is what a storage holds besides the records.

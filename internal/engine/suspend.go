@@ -133,7 +133,7 @@ func (s *suspender) outdatedNodes() (found NotEnforcing) {
 	for _, m := range v.members {
 		switch {
 		case m.Protocol == 0: // No heartbeat has arrived from the member, so its release is unknown.
-		case v.hasLeftForGood(m):
+		case s.state.hasLeftForGood(m):
 		case !m.EnforcesSuspensions:
 			found.Members = append(found.Members, m.Name)
 		case m.FeedsOutdated:

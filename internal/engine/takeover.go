@@ -25,9 +25,6 @@ type takeover struct {
 	store   gossip.Store
 	gate    startGate
 
-	// quietPeers returns the running replicas that send no heartbeats. A backend replaces the function if it has any.
-	quietPeers func() map[gossip.Origin]string
-
 	// obstacle says why this node must not become ready without a running peer, and is empty if it may. It is nil
 	// before the first survey, and while seedSearch expects a heartbeat.
 	obstacle atomic.Pointer[string]
@@ -38,12 +35,12 @@ type takeover struct {
 
 func newTakeover(n *Node) *takeover {
 	t := &takeover{cfg: n.cfg, state: n.state, network: n.network, log: n.log}
-	t.quietPeers = func() map[gossip.Origin]string { return nil }
 	t.gate = startGate{cfg: n.cfg, set: n.set, replica: n.replica}
 	t.store = gossip.Store{
-		IsReady:      n.life.hasBeenReady,
-		StartRecords: t.gate.startRecords,
-		StoredStart:  n.replica.StoredStart,
+		IsReady:       n.life.hasBeenReady,
+		StartRecords:  t.gate.startRecords,
+		StoredStart:   n.replica.StoredStart,
+		MayStartEmpty: t.mayStartEmpty,
 	}
 	return t
 }
@@ -55,26 +52,37 @@ const (
 	logTakeoverEvery = 10 * time.Second
 )
 
-// configure returns the core's Config.Store, or nil if this node has no transport. memoryBackend does not call it.
-func (t *takeover) configure(isNew bool) *gossip.Store {
-	t.store.New = isNew
+// takingStore is a backend's description of the store that would take a list over.
+type takingStore struct {
+	isNew        bool   // The store has never held the list of a cluster.
+	skipsSearch  bool   // The node need not wait for a first survey.
+	commandFlags string // A command reaches the store with these flags.
+}
+
+// configure returns the core's Config.Store, or nil if this node has no transport.
+func (t *takeover) configure(s takingStore) *gossip.Store {
+	t.store.New = s.isNew
 	if !t.state.hasPeers {
 		return nil
 	}
-	t.gate.isInUse = !t.store.New
-	t.store.MayStartEmpty = func() bool {
-		obstacle := t.obstacle.Load()
-		return obstacle != nil && (*obstacle == "" || t.cfg.Bootstrap)
+	t.gate.isInUse = !s.isNew
+	t.gate.commandFlags = s.commandFlags
+	if s.skipsSearch {
+		t.obstacle.Store(new(""))
 	}
 	return &t.store
 }
 
-// search surveys the seeds until the node is ready or ctx ends.
-func (t *takeover) search(ctx context.Context) {
-	nats := t.network.nats
-	if t.cfg.hasStoredKey() {
-		nats = nil // No replica in memory uses this node's subjects.
-	}
+func (t *takeover) mayStartEmpty() bool {
+	obstacle := t.obstacle.Load()
+	return obstacle != nil && (*obstacle == "" || t.cfg.Bootstrap)
+}
+
+func noQuietPeers() map[gossip.Origin]string { return nil }
+
+// search surveys the seeds until the node is ready or ctx ends. It also listens on nats, unless that is nil.
+// quietPeers returns the running replicas that send no heartbeats.
+func (t *takeover) search(ctx context.Context, nats NATSClient, quietPeers func() map[gossip.Origin]string) {
 	if !t.state.hasPeers || (nats != nil && !retry.Pause(ctx, min(listenOnNATS, t.cfg.JoinTimeout))) {
 		return
 	}
@@ -84,7 +92,7 @@ func (t *takeover) search(ctx context.Context) {
 	for pauses := retry.Backoff(gossip.HeartbeatEvery/4, gossip.SurveyEvery); !t.state.isReady(); {
 		// A node that has joined a large fleet hears every member that the fleet hears. That proves nothing while the
 		// store is new, because the whole fleet may still be waiting for the seeds.
-		quiet := slices.Collect(maps.Keys(t.quietPeers()))
+		quiet := slices.Collect(maps.Keys(quietPeers()))
 		if len(quiet) > 0 && !t.store.New {
 			t.obstacle.Store(new(""))
 			return

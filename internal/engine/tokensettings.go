@@ -18,6 +18,10 @@ func (c Config) tokenSettings() gossip.TokenSettings {
 	return gossip.TokenSettings{Lifetime: c.MaxLifetime.Truncate(time.Millisecond), Secrets: uint64(c.fingerprints())}
 }
 
+func (c Config) fingerprints() keys.Fingerprints {
+	return keys.FingerprintsOf(c.TokenSecrets, c.Key, c.Cluster)
+}
+
 // usualRollout is how long lifetimes may differ before the log warns of it.
 const usualRollout = 15 * time.Minute
 
