@@ -329,8 +329,7 @@ type Quorum = engine.Quorum
 //		Text string // a human-readable description
 //	}
 //
-//	// String returns r.Text, reworded for programs that embed a node: where the text names a setting of 'rescind serve',
-//	// the result names the corresponding field of Config.
+//	// String returns r.Text.
 //	func (r Reason) String() string
 type Reason = engine.Reason
 

@@ -82,7 +82,8 @@ func (ro *roster) accepts(now time.Duration, p *peer, m Message) bool {
 		ro.candidates[b.Name] = now
 		delete(ro.refused, b.Name)
 	case outsider:
-		ro.refuse(b.Name, "it is not in cluster.members; to run it as a follower, set cluster.follow on it")
+		ro.refuse(b.Name, "it is not in cluster.members; to run it as a follower, set cluster.follow on it "+
+			"(in Go: Config.Members, package follower)")
 	default:
 		delete(ro.refused, b.Name)
 		return true

@@ -22,8 +22,8 @@ const (
 )
 
 var (
-	errOtherCluster = errors.New("the node belongs to another cluster, with its own cluster.name and key")
-	errOtherName    = errors.New("the node has this cluster's key, but a different cluster.name")
+	errOtherCluster = errors.New("the node belongs to another cluster, with its own name and key")
+	errOtherName    = errors.New("the node has this cluster's key, but a different cluster.name (in Go: Config.Cluster)")
 )
 
 func fingerprint(r *Ring) []byte {

@@ -214,7 +214,7 @@ func (m *monitor) recentMerge(core *gossip.Core, now time.Duration) []Reason {
 		return nil
 	}
 	r := because(ReasonMerged, "this cluster (bootstrapped by %v) has merged with another that has the same "+
-		"cluster.name and key (bootstrapped by %v); %s reported the other cluster",
+		"cluster name and key (bootstrapped by %v); %s reported the other cluster",
 		merge.Ours, merge.Theirs, merge.Name)
 	if m.loggedMergeAt != at {
 		m.loggedMergeAt = at

@@ -39,7 +39,8 @@ func testOpenSaysWhatItWaitedFor(t *testing.T) {
 		DataDir: t.TempDir(), NATS: &NATS{URL: "nats://127.0.0.1:1"}, JoinTimeout: 1, Logger: quiet,
 	})
 	says := func(words string) bool { return strings.Contains(fmt.Sprint(err), words) }
-	if !errors.Is(err, context.DeadlineExceeded) || !says("Config.Bootstrap") || !says("no transport is connected") {
+	namesTheWayOn := says("cluster.bootstrap") && says("Config.Bootstrap")
+	if !errors.Is(err, context.DeadlineExceeded) || !namesTheWayOn || !says("no transport is connected") {
 		t.Errorf("it names neither the reason nor the way on: %v", err)
 	}
 }
@@ -67,10 +68,23 @@ func TestVirtualTime(t *testing.T) {
 	})
 }
 
-func TestFieldNamesLeaveTheUsersWordsAlone(t *testing.T) {
-	const users = "nats.users.svc, nats://nats.url:4222 and /srv/data.dir"
-	if got := withFieldNames("nats.url: " + users + "; set nats.user."); got != "Config.NATS.URL: "+users+
-		"; set Config.NATS.User." {
-		t.Error(got)
+func TestOpenNamesASettingForBothKindsOfUser(t *testing.T) {
+	const host = "nats.url" // An error must repeat this text of the user unchanged.
+	for _, c := range []struct {
+		cfg  Config
+		want []string
+	}{
+		{Config{NATS: &NATS{URL: "nats://127.0.0.1:1", User: "node"}},
+			[]string{"nats.password-file", "Config.NATS.User"}},
+		{Config{NATS: &NATS{URL: "nats://127.0.0.1:1", CAFile: "/missing/" + host}},
+			[]string{"nats.tls-ca-file", "Config.NATS.CAFile", "/missing/" + host}},
+	} {
+		c.cfg.Key, c.cfg.DataDir, c.cfg.Logger = bytes.Repeat([]byte{0xfb}, 32), t.TempDir(), quiet
+		_, err := testDrivers().Open(t.Context(), c.cfg)
+		for _, want := range c.want {
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("the error lacks %q: %v", want, err)
+			}
+		}
 	}
 }

@@ -8,6 +8,9 @@ type Reason struct {
 	Text string // a human-readable description
 }
 
+// String returns r.Text.
+func (r Reason) String() string { return r.Text }
+
 // ReasonKind is the machine-readable code of a Reason. The codes are stable across releases, whereas the text of a
 // Reason may change.
 type ReasonKind string

@@ -14,17 +14,17 @@ import (
 func (d Drivers) Open(ctx context.Context, cfg Config) (*Node, error) {
 	n, err := d.Start(cfg)
 	if err != nil {
-		return nil, inGoTerms{err}
+		return nil, err
 	}
 	select {
 	case <-n.Ready():
 		return n, nil
 	case <-n.Failed():
-		return nil, errors.Join(inGoTerms{n.Err()}, n.Close())
+		return nil, errors.Join(n.Err(), n.Close())
 	case <-ctx.Done():
 		why := strings.Join(Words(n.Status().Reasons), "; ")
 		err := fmt.Errorf("wait until node %s is ready: %w: %s", n.cfg.Name, context.Cause(ctx), why)
-		return nil, errors.Join(inGoTerms{err}, n.Close())
+		return nil, errors.Join(err, n.Close())
 	}
 }
 

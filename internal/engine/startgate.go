@@ -80,8 +80,9 @@ func (g *startGate) reason() Reason {
 	start := g.refused.Time().UTC().Format(time.RFC3339)
 	return because(ReasonOtherStore, "members in memory hold a list that started at %s, and this node's store is "+
 		"already in use; it does not take that start time, which would end every older session. If those members are "+
-		"other services, stop them, and make them followers with cluster.follow. If they have served this store's users, "+
-		"as after a rollback, the store may lack logouts: end the older tokens with %s", start, g.command())
+		"other services, stop them, and make them followers with cluster.follow (in Go: package follower). If they have "+
+		"served this store's users, as after a rollback, the store may lack logouts: end the older tokens with %s",
+		start, g.command())
 }
 
 func (g *startGate) command() string {

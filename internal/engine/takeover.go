@@ -163,7 +163,7 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 	case isRefused && core.OtherStoreIsNamed():
 		return because(ReasonOtherStore, "this node and %.80q ignore each other, because named members cannot share a "+
 			"list with replicas in memory: first run the members without cluster.members, then replace the replicas, and "+
-			"set cluster.members only when no replica in memory is left", name)
+			"set cluster.members only when no replica in memory is left (in Go: Config.Members)", name)
 	case isRefused:
 		return because(ReasonOtherStore, "this node and %.80q ignore each other, because that node has another kind of "+
 			"store and runs an earlier release: upgrade first, and change the store in a second rollout", name)
@@ -172,7 +172,7 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 	case wait == gossip.WaitsForSettledList && t.gate.isInUse:
 		return because(ReasonSynchronising, "waiting for the replicas in memory: they have no list yet, or it is "+
 			"provisional, or an older list may still appear; see their logs. If they are other services, stop them, make "+
-			"them followers with cluster.follow, and restart this node")
+			"them followers with cluster.follow, and restart this node (in Go: package follower)")
 	case wait == gossip.WaitsForLostList && t.gate.isInUse:
 		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list. If no user has "+
 			"logged out at those replicas, restart this node. Otherwise start one replica in memory, and follow the advice "+
@@ -187,13 +187,16 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 			"logged-out tokens: start one replica in memory, and stop it only when this node is ready")
 	case wait == gossip.WaitsForSearch && obstacle != nil && !t.store.New:
 		return because(ReasonLooking, "looking for replicas in memory, whose logouts this node's store would lack: %s. "+
-			"Fix that, or set cluster.bootstrap for this start only if no replica in memory is running", *obstacle)
+			"Fix that, or set cluster.bootstrap for this start only if no replica in memory is running "+
+			"(in Go: Config.Bootstrap)", *obstacle)
 	case wait == gossip.WaitsForSearch && obstacle != nil && (t.cfg.Gossip == nil || len(t.cfg.Gossip.Join) == 0):
 		return because(ReasonEmpty, "no peer reached, and this node's data directory is empty or incomplete: %s. Fix "+
-			"nats.url, or set cluster.bootstrap for this start only if the cluster is new", *obstacle)
+			"nats.url, or set cluster.bootstrap for this start only if the cluster is new "+
+			"(in Go: Config.NATS.URL, Config.Bootstrap)", *obstacle)
 	case wait == gossip.WaitsForSearch && obstacle != nil:
 		return because(ReasonEmpty, "no peer reached that holds a list, and this node's store is empty; one may be "+
-			"running: %s. Fix gossip.join, or set cluster.bootstrap for this start only if the cluster is new", *obstacle)
+			"running: %s. Fix gossip.join, or set cluster.bootstrap for this start only if the cluster is new "+
+			"(in Go: Config.Gossip.Join, Config.Bootstrap)", *obstacle)
 	case wait == gossip.WaitsForSearch:
 		return because(ReasonLooking, "looking for a peer")
 	}

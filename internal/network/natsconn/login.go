@@ -39,13 +39,17 @@ func (l Login) Check(urls string) error {
 	case l.TLS != nil && l.CAFile+l.CertFile != "":
 		return errors.New("with TLS, leave out CAFile and CertFile")
 	case len(ways) > 1:
-		return fmt.Errorf("%s are both set; use only one NATS authentication method", strings.Join(ways, " and "))
+		return fmt.Errorf("%s are both set; use only one NATS authentication method "+
+			"(in Go: Config.NATS)", strings.Join(ways, " and "))
 	case len(ways) == 1 && strings.Contains(urls, "@"):
-		return fmt.Errorf("%s is set and nats.url holds a user; use only one NATS authentication method", ways[0])
+		return fmt.Errorf("%s is set and nats.url holds a user; use only one NATS authentication method "+
+			"(in Go: Config.NATS)", ways[0])
 	case (l.User == "") != (l.PasswordFile == ""):
-		return errors.New("set both nats.user and nats.password-file, or neither")
+		return errors.New("set both nats.user and nats.password-file, or neither " +
+			"(in Go: Config.NATS.User and PasswordFile)")
 	case (l.CertFile == "") != (l.KeyFile == ""):
-		return errors.New("set both nats.tls-cert-file and nats.tls-key-file, or neither")
+		return errors.New("set both nats.tls-cert-file and nats.tls-key-file, or neither " +
+			"(in Go: Config.NATS.CertFile and KeyFile)")
 	}
 	return l.read()
 }
@@ -60,22 +64,29 @@ func (l Login) Methods() (settings []string) {
 	return settings
 }
 
-type way struct{ setting, value string }
+// way is a setting, with its field in Go and its value.
+type way struct{ setting, field, value string }
+
+// failure returns err under both names of the setting.
+func (w way) failure(err error) error {
+	return fmt.Errorf("%s: %w (in Go: Config.NATS.%s)", w.setting, err, w.field)
+}
 
 // ways lists the login methods, of which a node uses one.
 func (l Login) ways() []way {
 	return []way{
-		{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile},
-		{"nats.user", l.User},
+		{"nats.creds-file", "CredsFile", l.CredsFile}, {"nats.nkey-file", "NKeyFile", l.NKeyFile},
+		{"nats.token-file", "TokenFile", l.TokenFile}, {"nats.user", "User", l.User},
 	}
 }
 
 // files returns the files in use, with the names of their settings.
 func (l Login) files() (used []way) {
 	for _, f := range []way{
-		{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile},
-		{"nats.password-file", l.PasswordFile},
-		{"nats.tls-ca-file", l.CAFile}, {"nats.tls-cert-file", l.CertFile}, {"nats.tls-key-file", l.KeyFile},
+		{"nats.creds-file", "CredsFile", l.CredsFile}, {"nats.nkey-file", "NKeyFile", l.NKeyFile},
+		{"nats.token-file", "TokenFile", l.TokenFile}, {"nats.password-file", "PasswordFile", l.PasswordFile},
+		{"nats.tls-ca-file", "CAFile", l.CAFile}, {"nats.tls-cert-file", "CertFile", l.CertFile},
+		{"nats.tls-key-file", "KeyFile", l.KeyFile},
 	} {
 		if f.value != "" {
 			used = append(used, f)
@@ -88,27 +99,29 @@ func (l Login) files() (used []way) {
 func (l Login) read() error {
 	for _, f := range l.files() {
 		if _, err := readFile(f.value); err != nil {
-			return fmt.Errorf("%s: %w", f.setting, err)
+			return f.failure(err)
 		}
 	}
 	if l.CredsFile != "" {
 		if err := checkCreds(l.CredsFile); err != nil {
 			return fmt.Errorf("nats.creds-file: the file must hold a user's JWT and seed, "+
-				"as `nsc generate creds` writes them: %w", err)
+				"as `nsc generate creds` writes them: %w (in Go: Config.NATS.CredsFile)", err)
 		}
 	}
 	if l.NKeyFile != "" {
 		if _, err := userKey(l.NKeyFile); err != nil {
 			return fmt.Errorf("nats.nkey-file: the file must hold the seed of a user (SU...), "+
-				"as `nk -gen user` writes it: %w", err)
+				"as `nk -gen user` writes it: %w (in Go: Config.NATS.NKeyFile)", err)
 		}
 	}
-	for _, f := range []way{{"nats.token-file", l.TokenFile}, {"nats.password-file", l.PasswordFile}} {
+	for _, f := range []way{
+		{"nats.token-file", "TokenFile", l.TokenFile}, {"nats.password-file", "PasswordFile", l.PasswordFile},
+	} {
 		if f.value == "" {
 			continue
 		}
 		if _, err := Secret(f.value); err != nil {
-			return fmt.Errorf("%s: %w", f.setting, err)
+			return f.failure(err)
 		}
 	}
 	if l.CAFile != "" {
@@ -168,11 +181,11 @@ func Secret(path string) (string, error) {
 func (l Login) authorities() (*x509.CertPool, error) {
 	b, err := userfile.ReadPEM(l.CAFile, userfile.MaxBytes)
 	if err != nil {
-		return nil, fmt.Errorf("nats.tls-ca-file: %w", err)
+		return nil, fmt.Errorf("nats.tls-ca-file: %w (in Go: Config.NATS.CAFile)", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(b) {
-		return nil, errors.New("nats.tls-ca-file: the file holds no certificate in PEM")
+		return nil, errors.New("nats.tls-ca-file: the file holds no certificate in PEM (in Go: Config.NATS.CAFile)")
 	}
 	return pool, nil
 }
@@ -180,7 +193,8 @@ func (l Login) authorities() (*x509.CertPool, error) {
 func (l Login) certificate() (tls.Certificate, error) {
 	pair, err := userfile.KeyPair(l.CertFile, l.KeyFile)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("nats.tls-cert-file and nats.tls-key-file: %w", err)
+		return tls.Certificate{}, fmt.Errorf("nats.tls-cert-file and nats.tls-key-file: %w "+
+			"(in Go: Config.NATS.CertFile and KeyFile)", err)
 	}
 	return pair, nil
 }

@@ -36,8 +36,8 @@ func (l Login) Explain(err error) error {
 		// A server that requires a client certificate sends an error and closes the connection, so the error may be
 		// lost.
 		return fmt.Errorf("the NATS server closed the connection before answering; either it requires a client "+
-			"certificate (set nats.tls-cert-file and nats.tls-key-file), or max_connections of the server or the account "+
-			"is reached: %w", err)
+			"certificate (set nats.tls-cert-file and nats.tls-key-file; in Go: Config.NATS.CertFile and KeyFile), or "+
+			"max_connections of the server or the account is reached: %w", err)
 	case errors.Is(err, syscall.EPIPE), errors.Is(err, syscall.ECONNRESET), errors.Is(err, io.EOF):
 		return fmt.Errorf("the NATS server closed the connection before answering; either max_connections of the server "+
 			"or the account is reached, or the server is not NATS: %w", err)
@@ -46,24 +46,25 @@ func (l Login) Explain(err error) error {
 }
 
 func (l Login) refusal(err error) string {
+	setting, inGo := l.name()
 	switch {
 	case errors.Is(err, nats.ErrAuthExpired):
-		return "the NATS server says that the credentials in " + l.name() +
-			" have expired; renew them (the node reloads the file within seconds)"
+		return "the NATS server says that the credentials in " + setting +
+			" have expired; renew them (the node reloads the file within seconds)" + inGo
 	case errors.Is(err, nats.ErrAccountAuthExpired):
 		return "the NATS server says that the account of this node's user has expired; renew the account's JWT there"
 	case errors.Is(err, nats.ErrAuthRevoked):
-		return "the NATS server says that the credentials in " + l.name() +
-			" have been revoked; replace them (the node reloads the file within seconds)"
-	case errors.Is(err, nats.ErrAuthorization) && l.name() == "":
+		return "the NATS server says that the credentials in " + setting +
+			" have been revoked; replace them (the node reloads the file within seconds)" + inGo
+	case errors.Is(err, nats.ErrAuthorization) && setting == "":
 		return "the NATS server refuses the login in nats.url, or that URL has none; correct it, or set nats.creds-file, " +
-			"nats.nkey-file, nats.token-file, nats.user and nats.password-file, or nats.tls-cert-file"
+			"nats.nkey-file, nats.token-file, nats.user and nats.password-file, or nats.tls-cert-file (in Go: Config.NATS)"
 	case errors.Is(err, nats.ErrAuthorization):
-		return "the NATS server refuses the credentials in " + l.name() +
-			": they are wrong, expired or revoked; replace them (the node reloads the file within seconds)"
+		return "the NATS server refuses the credentials in " + setting +
+			": they are wrong, expired or revoked; replace them (the node reloads the file within seconds)" + inGo
 	case errors.Is(err, nats.ErrSecureConnWanted):
 		return "nats.tls-ca-file, nats.tls-cert-file or nats.url requires TLS, but the NATS server does not offer it; " +
-			"nothing is sent to it"
+			"nothing is sent to it (in Go: Config.NATS.CAFile, CertFile and URL)"
 	}
 	return l.tlsRefusal(err)
 }
@@ -75,9 +76,10 @@ func (l Login) tlsRefusal(err error) string {
 	switch {
 	case errors.As(err, &authority):
 		return "the NATS server's certificate is signed by a CA that this node does not trust; set nats.tls-ca-file to " +
-			"that CA's certificate"
+			"that CA's certificate (in Go: Config.NATS.CAFile)"
 	case errors.As(err, &host):
-		return fmt.Sprintf("the NATS server's certificate is not for the name in nats.url (%v)", host)
+		return fmt.Sprintf("the NATS server's certificate is not for the name in nats.url (%v) "+
+			"(in Go: Config.NATS.URL)", host)
 	case errors.As(err, &invalid):
 		return fmt.Sprintf("the NATS server's certificate can't be accepted (%v)", invalid)
 	}
@@ -87,26 +89,27 @@ func (l Login) tlsRefusal(err error) string {
 	}
 	if l.CertFile == "" {
 		return fmt.Sprintf("the NATS server asks for a client certificate (%s); "+
-			"set nats.tls-cert-file and nats.tls-key-file", text)
+			"set nats.tls-cert-file and nats.tls-key-file (in Go: Config.NATS.CertFile and KeyFile)", text)
 	}
-	return fmt.Sprintf("the NATS server refuses the client certificate in nats.tls-cert-file (%s)", text)
+	return fmt.Sprintf("the NATS server refuses the client certificate in nats.tls-cert-file (%s) "+
+		"(in Go: Config.NATS.CertFile)", text)
 }
 
-// name is the setting that holds the credentials, or "".
-func (l Login) name() string {
+// name returns the setting that holds the credentials, or "". inGo ends a message with the same in the terms of Go.
+func (l Login) name() (setting, inGo string) {
 	for _, w := range l.ways() {
 		switch {
 		case w.value == "":
 		case w.setting == "nats.user":
-			return "nats.user and nats.password-file"
+			return "nats.user and nats.password-file", " (in Go: Config.NATS.User and PasswordFile)"
 		default:
-			return w.setting
+			return w.setting, " (in Go: Config.NATS." + w.field + ")"
 		}
 	}
 	if l.CertFile != "" {
-		return "nats.tls-cert-file"
+		return "nats.tls-cert-file", " (in Go: Config.NATS.CertFile)"
 	}
-	return ""
+	return "", ""
 }
 
 // The user part of a URL may hold a password or a token, and url.Parse and

@@ -60,7 +60,8 @@ func (s *Store) parseFormat(value []byte) (f format, err error) {
 		return f, fmt.Errorf("its key %q is damaged; delete only that key, and a node writes it again", formatKey)
 	case f.KeyCheck != hex.EncodeToString(s.cfg.KeyCheck[:]):
 		return f, errors.New("it was written with another cluster key, so this node would not find the consumed " +
-			"tokens; use that cluster.key-file, or another cluster.name for a new cluster")
+			"tokens; use that cluster.key-file, or another cluster.name for a new cluster " +
+			"(in Go: Config.Key, Config.Cluster)")
 	}
 	return f, nil
 }
