@@ -17,16 +17,16 @@ import (
 	"log/slog"
 	"time"
 
-	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
 	"rescind/httpapi/revoke"
+	"rescind/internal/engine"
 )
 
 // Node is the part of a node that the admin endpoints need. *cluster.Node implements it. Some endpoints need
 // further methods, such as those of [Archive].
 type Node interface {
-	Status() cluster.Status
-	Watch(ctx context.Context) iter.Seq[cluster.Event]
+	Status() engine.Status
+	Watch(ctx context.Context) iter.Seq[engine.Event]
 }
 
 // Endpoints holds the handlers for one version of the settings. Its fields must not change once it is in use.

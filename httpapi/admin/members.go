@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"strings"
 
-	"rescind/cluster"
 	"rescind/httpapi/access"
+	"rescind/internal/engine"
 	"rescind/internal/problem"
 )
 
-// quorumJSON is a [cluster.Quorum]; null in a cluster whose members are not named.
+// quorumJSON is a [rescind/cluster.Quorum]; null in a cluster whose members are not named.
 type quorumJSON struct {
 	List    uint64   `json:"list"`
 	Names   []string `json:"names"`
@@ -23,7 +23,7 @@ type quorumJSON struct {
 	Whole   bool     `json:"whole"`
 }
 
-func newQuorum(q *cluster.Quorum) *quorumJSON {
+func newQuorum(q *engine.Quorum) *quorumJSON {
 	if q == nil {
 		return nil
 	}

@@ -24,18 +24,18 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
+	"rescind/internal/engine"
 	"rescind/token"
 )
 
 // Node is the node that the dashboard shows. *cluster.Node implements it. Its methods must be safe for concurrent
 // use.
 type Node interface {
-	Status() cluster.Status
+	Status() engine.Status
 
 	// Watch yields the node's events from the time of the call until ctx ends or the node closes.
-	Watch(ctx context.Context) iter.Seq[cluster.Event]
+	Watch(ctx context.Context) iter.Seq[engine.Event]
 }
 
 // Operator is an administrator who has signed in.
@@ -206,7 +206,7 @@ func (d *Dashboard) Run(ctx context.Context) {
 // Problems returns the node's current problems.
 func (d *Dashboard) Problems() []diagnosis.Problem { return d.problems(d.cfg.Node.Status()) }
 
-func (d *Dashboard) problems(st cluster.Status) []diagnosis.Problem {
+func (d *Dashboard) problems(st engine.Status) []diagnosis.Problem {
 	v := diagnosis.View{Status: st, Draining: d.cfg.Draining(), Now: time.Now()}
 	if d.cfg.Certificates != nil {
 		v.Certificates = d.cfg.Certificates()

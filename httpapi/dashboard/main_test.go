@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"rescind"
-	"rescind/cluster"
+	"rescind/internal/engine"
 	"rescind/token"
 )
 
@@ -20,34 +20,34 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // fakeNode shows a status, and the events that the test gives it.
 type fakeNode struct {
 	mu     sync.Mutex // guards status
-	status cluster.Status
+	status engine.Status
 
-	events  chan cluster.Event
+	events  chan engine.Event
 	watched chan struct{} // gets one for each Watch
 }
 
 func newFakeNode() *fakeNode {
 	return &fakeNode{
-		status: cluster.Status{Name: "a", Ready: true, Staleness: cluster.Staleness{Known: true}},
-		events: make(chan cluster.Event, 1000), watched: make(chan struct{}, 100),
+		status: engine.Status{Name: "a", Ready: true, Staleness: engine.Staleness{Known: true}},
+		events: make(chan engine.Event, 1000), watched: make(chan struct{}, 100),
 	}
 }
 
-func (n *fakeNode) Status() cluster.Status {
+func (n *fakeNode) Status() engine.Status {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.status
 }
 
-func (n *fakeNode) change(f func(*cluster.Status)) {
+func (n *fakeNode) change(f func(*engine.Status)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f(&n.status)
 }
 
-func (n *fakeNode) Watch(ctx context.Context) iter.Seq[cluster.Event] {
+func (n *fakeNode) Watch(ctx context.Context) iter.Seq[engine.Event] {
 	n.watched <- struct{}{}
-	return func(yield func(cluster.Event) bool) {
+	return func(yield func(engine.Event) bool) {
 		for {
 			select {
 			case e := <-n.events:

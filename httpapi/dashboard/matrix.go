@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"rescind/cluster"
+	"rescind/internal/engine"
 )
 
 // maxMatrix bounds the other members in the matrix. Those with a problem are shown first.
@@ -24,10 +24,10 @@ type matrixRow struct {
 
 type cell struct{ Text, Class string } // zero where a node meets itself
 
-func matrixOf(st cluster.Status) matrix {
-	left := func(m cluster.Member) bool { return m.State == cluster.MemberLeft }
-	present := func(ms []cluster.Member) []cluster.Member { return slices.DeleteFunc(slices.Clone(ms), left) }
-	members := present(st.Members[:min(len(st.Members), cluster.MaxLagged)])
+func matrixOf(st engine.Status) matrix {
+	left := func(m engine.Member) bool { return m.State == engine.MemberLeft }
+	present := func(ms []engine.Member) []engine.Member { return slices.DeleteFunc(slices.Clone(ms), left) }
+	members := present(st.Members[:min(len(st.Members), engine.MaxLagged)])
 	if len(members) == 0 || st.Follows != nil {
 		return matrix{}
 	}
@@ -36,13 +36,13 @@ func matrixOf(st cluster.Status) matrix {
 	}
 	own := matrixRow{Name: st.Name, Cells: []cell{{}}}
 	for _, m := range members {
-		own.Cells = append(own.Cells, cellOf(cluster.Lag{Records: m.Behind, Unheard: !inTouch(st, m)}))
+		own.Cells = append(own.Cells, cellOf(engine.Lag{Records: m.Behind, Unheard: !inTouch(st, m)}))
 	}
 	rows := []matrixRow{own}
 	for i, m := range members {
 		row := matrixRow{Name: m.Name}
 		if inTouch(st, m) {
-			row.Cells = []cell{cellOf(cluster.Lag{Records: m.Unacked})}
+			row.Cells = []cell{cellOf(engine.Lag{Records: m.Unacked})}
 			for _, of := range members {
 				c := cellOf(m.Lags[of.Origin])
 				if of.Epoch == 0 { // a named member whose stream this node has never seen
@@ -58,10 +58,10 @@ func matrixOf(st cluster.Status) matrix {
 }
 
 // inTouch reports whether m and this node hear each other, so that what it has said is recent.
-func inTouch(st cluster.Status, m cluster.Member) bool { return rowOf(st, m).Class == "alive" }
+func inTouch(st engine.Status, m engine.Member) bool { return rowOf(st, m).Class == "alive" }
 
 // mostTroubled returns the maxMatrix members with the most broken links. It reorders members.
-func mostTroubled(st cluster.Status, members []cluster.Member) []cluster.Member {
+func mostTroubled(st engine.Status, members []engine.Member) []engine.Member {
 	broken := map[string]int{}
 	for _, m := range members {
 		if !inTouch(st, m) {
@@ -75,13 +75,13 @@ func mostTroubled(st cluster.Status, members []cluster.Member) []cluster.Member 
 			}
 		}
 	}
-	slices.SortStableFunc(members, func(a, b cluster.Member) int {
+	slices.SortStableFunc(members, func(a, b engine.Member) int {
 		return cmp.Compare(broken[b.Origin], broken[a.Origin])
 	})
 	return members[:maxMatrix]
 }
 
-func cellOf(lag cluster.Lag) cell {
+func cellOf(lag engine.Lag) cell {
 	behind := showCount(lag.Records) + " behind"
 	switch {
 	case lag.Unheard && lag.Records > 0:

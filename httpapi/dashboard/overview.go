@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/cluster"
 	"rescind/gossip/transport"
 	"rescind/httpapi/diagnosis"
+	"rescind/internal/engine"
 	"rescind/internal/telemetry"
 )
 
@@ -64,7 +64,7 @@ type state struct {
 	Health     health
 	Tiles      []tile
 	Internals  []tile
-	Follows    *cluster.Following
+	Follows    *engine.Following
 	Fleet      *fleet // nil: nobody may follow this node
 	Map        clusterMap
 	Members    []memberRow
@@ -97,7 +97,7 @@ func healthOf(ready bool, problems []diagnosis.Problem) health {
 type tile struct{ Name, Value, Note string }
 
 type memberRow struct {
-	cluster.Member
+	engine.Member
 	Class string
 	Bar   float64 // of the staleness, of 100
 }
@@ -151,9 +151,9 @@ func lastMinute(rates []bin, scope rescind.Scope) string {
 	return showNumber(float64(n) / 60)
 }
 
-func rowOf(st cluster.Status, m cluster.Member) memberRow {
+func rowOf(st engine.Status, m engine.Member) memberRow {
 	row := memberRow{Member: m, Class: string(m.State)}
-	if m.State == cluster.MemberAlive && (!m.Known || m.Staleness > diagnosis.StaleLimit(st)) {
+	if m.State == engine.MemberAlive && (!m.Known || m.Staleness > diagnosis.StaleLimit(st)) {
 		row.Class = "one-way"
 	}
 	if m.Known {
@@ -163,7 +163,7 @@ func rowOf(st cluster.Status, m cluster.Member) memberRow {
 }
 
 // tiles returns the figures that matter most, and the others.
-func tiles(st cluster.Status) (first, internals []tile) {
+func tiles(st engine.Status) (first, internals []tile) {
 	note := "this node has not synchronised with any peer"
 	if len(st.Members) > 0 {
 		note = "some members have not answered this node yet"
@@ -208,7 +208,7 @@ func tiles(st cluster.Status) (first, internals []tile) {
 }
 
 // listTile shows the start time of a list that is kept in memory.
-func listTile(st cluster.Status) tile {
+func listTile(st engine.Status) tile {
 	const name = "List in memory since"
 	switch start := st.ListStart.UTC(); {
 	case st.Provisional:
@@ -223,7 +223,7 @@ func listTile(st cluster.Status) tile {
 
 // reachTile shows which nodes this node reaches: its parent, or the number of members. For named members it also shows
 // how many are needed.
-func reachTile(st cluster.Status) tile {
+func reachTile(st engine.Status) tile {
 	q := st.Quorum
 	switch {
 	case st.Follows != nil:
@@ -232,7 +232,7 @@ func reachTile(st cluster.Status) tile {
 		n := countByState(st.Members)
 		return tile{
 			"Other members reached",
-			showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberUnreachable]) + " unreachable",
+			showCount(n[engine.MemberAlive]), showCount(n[engine.MemberUnreachable]) + " unreachable",
 		}
 	}
 	note := fmt.Sprintf("%d are needed", q.Need)

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"rescind/cluster"
 	"rescind/follow"
 	feed "rescind/follow/stream"
+	"rescind/internal/engine"
 )
 
 // TestOverviewShowsTheQuorum: people see how many of the named members are reached and needed, and
@@ -19,8 +19,8 @@ func TestOverviewShowsTheQuorum(t *testing.T) {
 	if strings.Contains(strings.Join(d.render(now), "\n"), "Members reached") {
 		t.Error("the page of an open cluster shows a quorum")
 	}
-	n.change(func(st *cluster.Status) {
-		st.Quorum = &cluster.Quorum{Names: []string{"a", "b", "c"}, Size: 3, Need: 2, Reached: 1, Missing: []string{"b", "c"}}
+	n.change(func(st *engine.Status) {
+		st.Quorum = &engine.Quorum{Names: []string{"a", "b", "c"}, Size: 3, Need: 2, Reached: 1, Missing: []string{"b", "c"}}
 	})
 	page := strings.Join(d.render(now.Add(liveEvery)), "\n")
 	for _, want := range []string{"Members reached", "1 of 3", "2 are needed; not reached: b, c"} {
@@ -33,9 +33,9 @@ func TestOverviewShowsTheQuorum(t *testing.T) {
 // TestOverviewOfARelay shows its place in the tree, and does not call it alone.
 func TestOverviewOfARelay(t *testing.T) {
 	n := newFakeNode()
-	n.change(func(st *cluster.Status) {
+	n.change(func(st *engine.Status) {
 		st.Members, st.Transports = nil, nil
-		st.Follows = &cluster.Following{Parent: "member-b"}
+		st.Follows = &engine.Following{Parent: "member-b"}
 		st.Followers = &feed.Stats{Most: 1000, Below: 7, Followers: append(
 			make([]feed.Follower, 2*maxRows), feed.Follower{Name: "<relay>", Below: 7},
 			feed.Follower{Name: "slow-relay", Below: 1, Known: true, Oldest: follow.Oldest{Name: "pod", Behind: time.Minute}},

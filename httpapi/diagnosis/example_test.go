@@ -4,22 +4,15 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 
-	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
+	"rescind/internal/engine"
 )
 
 // This is the dashboard's verdict on a node that is shutting down.
 func ExampleProblems() {
-	dir, err := os.MkdirTemp("", "rescind-example-")
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer os.RemoveAll(dir)
-	node, err := cluster.Open(context.Background(),
-		cluster.Config{Name: "api-1", DataDir: dir, Logger: slog.New(slog.DiscardHandler)})
+	node, err := engine.Drivers{}.Open(context.Background(),
+		engine.Config{Name: "api-1", Memory: &engine.Memory{}, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		fmt.Println(err)
 		return
