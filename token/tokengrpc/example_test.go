@@ -3,12 +3,11 @@ package tokengrpc_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"os"
+	"time"
 
 	"google.golang.org/grpc"
 
-	"rescind/cluster"
+	"rescind/rescindtest"
 	"rescind/token"
 	"rescind/token/tokengrpc"
 )
@@ -17,17 +16,7 @@ import (
 // right now, but for its health service. Streams end with their token.
 func Example() {
 	ctx := context.Background()
-	dir, err := os.MkdirTemp("", "rescind-example-")
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer os.RemoveAll(dir)
-	node, err := cluster.Open(ctx, cluster.Config{Name: "api-1", DataDir: dir, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
+	node := rescindtest.NewNode(time.Now) // A program calls cluster.Open or follower.Open instead.
 	defer node.Close()
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
 		Checker: node,
