@@ -20,8 +20,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/cluster"
 	"rescind/guard"
+	"rescind/internal/engine"
 	"rescind/token"
 )
 
@@ -91,7 +91,7 @@ func BenchmarkVerifyES256(b *testing.B) {
 
 func benchGuard(b *testing.B, cfg guard.Config) *guard.Guard {
 	cfg.Lifetime, cfg.Logger = lifetime, slog.New(slog.DiscardHandler)
-	node := must(cluster.Open(b.Context(), cluster.Config{DataDir: b.TempDir(), Logger: cfg.Logger}))
+	node := must(drivers.Open(b.Context(), engine.Config{DataDir: b.TempDir(), Logger: cfg.Logger}))
 	g := must(guard.New(b.Context(), node, cfg))
 	b.Cleanup(func() { g.Close(); node.Close() })
 	return g

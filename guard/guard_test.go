@@ -19,11 +19,10 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/cluster"
 	"rescind/follow/follower"
-	"rescind/follow/stream"
 	"rescind/guard"
-	"rescind/internal/testing/fixtures"
+	"rescind/internal/engine"
+	"rescind/internal/testing/storetest"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -65,9 +64,16 @@ func newGuard(t *testing.T, node guard.Node, cfg guard.Config) *guard.Guard {
 	return g
 }
 
-func openMember(t *testing.T, cfg cluster.Config) *cluster.Node {
+// drivers start real members whose disks store nothing. Package auto has the tests of a restart.
+var drivers = engine.Drivers{
+	OpenDisk: func(cfg engine.Config, _ engine.StoreKeys, _ *slog.Logger) (engine.Disk, error) {
+		return storetest.OpenBlankDisk(cfg.DataDir)
+	},
+}
+
+func openMember(t *testing.T, cfg engine.Config) *engine.Node {
 	cfg.Logger = slog.New(slog.DiscardHandler)
-	node := must(cluster.Open(t.Context(), cfg))
+	node := must(drivers.Open(t.Context(), cfg))
 	t.Cleanup(func() { node.Close() })
 	return node
 }
@@ -77,7 +83,7 @@ func withGuard(t *testing.T, cfg guard.Config, test func(*testing.T, *guard.Guar
 	log, dir := captureLog(t), t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(300 * time.Millisecond)
-		test(t, newGuard(t, openMember(t, cluster.Config{DataDir: dir}), cfg), log)
+		test(t, newGuard(t, openMember(t, engine.Config{DataDir: dir}), cfg), log)
 	})
 }
 
@@ -294,7 +300,7 @@ func TestErrorsNameTheCure(t *testing.T) {
 			t.Errorf("the log names the secret's length %d times, want once: %s", n, log)
 		}
 	})
-	for _, node := range []guard.Node{nil, (*cluster.Node)(nil), (*follower.Node)(nil)} {
+	for _, node := range []guard.Node{nil, (*engine.Node)(nil), (*follower.Node)(nil)} {
 		_, err := guard.New(t.Context(), node, guard.Config{Secret: secret, Lifetime: lifetime})
 		wantText(t, err, "the node is nil")
 	}
@@ -344,7 +350,7 @@ func TestTokensWithoutTheUserClaimAreNoticed(t *testing.T) {
 func TestUnconfirmedLogoutIsNoSuccess(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		g := newGuard(t, openMember(t, cluster.Config{DataDir: dir, Ack: 1}), guard.Config{})
+		g := newGuard(t, openMember(t, engine.Config{DataDir: dir, Ack: 1}), guard.Config{})
 		raw := mint(claims{"sub": "ada"})
 		for range 2 {
 			want(t, call(g.Logout, "/", raw), 202, "")
@@ -357,28 +363,6 @@ func TestUnconfirmedLogoutIsNoSuccess(t *testing.T) {
 			t.Errorf("got the error %v, want one to retry", err)
 		}
 	})
-}
-
-func TestLogoutAtFollowerSurvivesRestart(t *testing.T) {
-	t.Parallel()
-	key, dir := bytes.Repeat([]byte{7}, 32), t.TempDir()
-	member := openMember(t, cluster.Config{DataDir: dir, Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
-	node := must(follower.Open(t.Context(), follower.Config{
-		Parents: []string{member.FollowAddr()}, Key: stream.DeriveKeys(key, "rescind").FollowerText(),
-	}))
-	defer node.Close()
-	atMember, atFollower := newGuard(t, member, guard.Config{}), newGuard(t, node, guard.Config{})
-	ada, bob := mint(claims{"sub": "ada"}), mint(claims{"sub": "bob"})
-	wantErr(t, fixtures.UntilConfirmed(func() error { return atFollower.LogoutUser(t.Context(), "ada") }), nil)
-	want(t, call(me(atFollower), "/", mint(claims{"sub": "ada"})), 200, "ada")
-	want(t, call(atMember.Logout, patiently, bob), 200, "")
-	fixtures.Eventually(t, "the follower refuses it", func() bool { return call(me(atFollower), "/", bob).Code == 401 })
-
-	wantErr(t, member.Close(), nil)
-	want(t, call(atMember.Ready, "/", ""), 503, "")
-	restarted := newGuard(t, openMember(t, cluster.Config{DataDir: dir, Key: key}), guard.Config{})
-	want(t, call(me(restarted), "/", ada), 401, "revoked")
-	want(t, call(me(restarted), "/", bob), 401, "revoked")
 }
 
 func TestReady(t *testing.T) {
@@ -394,7 +378,7 @@ func TestReady(t *testing.T) {
 }
 
 func TestBadSettingsNameTheField(t *testing.T) {
-	node := openMember(t, cluster.Config{DataDir: t.TempDir(), MaxLifetime: lifetime})
+	node := openMember(t, engine.Config{DataDir: t.TempDir(), MaxLifetime: lifetime})
 	for _, c := range []struct {
 		cfg  guard.Config
 		text string

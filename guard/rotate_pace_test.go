@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/cluster"
 	"rescind/guard"
+	"rescind/internal/engine"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -33,8 +33,8 @@ func withAndWithoutRetries(t *testing.T, test func(*testing.T, guard.Config)) {
 func TestClientsThatRefreshAfter50SecondsDoNotFillTheList(t *testing.T) {
 	const devices = 25
 	withAndWithoutRetries(t, func(t *testing.T, cfg guard.Config) {
-		node := must(cluster.Open(t.Context(), cluster.Config{
-			Memory: &cluster.Memory{}, MaxRevocations: 400, Logger: slog.Default(),
+		node := must(drivers.Open(t.Context(), engine.Config{
+			Memory: &engine.Memory{}, MaxRevocations: 400, Logger: slog.Default(),
 		}))
 		defer node.Close()
 		g := newGuard(t, node, cfg)
@@ -61,41 +61,6 @@ func TestClientsThatRefreshAfter50SecondsDoNotFillTheList(t *testing.T) {
 			wantErr(t, errOf(g.CheckRefresh(t.Context(), used[device])), token.ErrReused)
 			wantErr(t, errOf(g.Rotate(t.Context(), usedBefore[device])), token.ErrReused)
 		}
-	})
-}
-
-// Each restart gives the user a new quota, so only the list itself can bound the loop.
-func TestALoopAcrossRestartsTakesFewRecords(t *testing.T) {
-	const pace = 200 * time.Millisecond
-	withAndWithoutRetries(t, func(t *testing.T, cfg guard.Config) {
-		dir := t.TempDir()
-		tokens := []string{refreshToken("phone")}
-		var g *guard.Guard
-		var node *cluster.Node
-		for run := range 4 {
-			if run > 0 {
-				wantErr(t, g.Close(), nil)
-				wantErr(t, node.Close(), nil)
-			}
-			node = openMember(t, cluster.Config{DataDir: dir, MaxRevocations: 400})
-			g = newGuard(t, node, cfg)
-			for range 200 {
-				time.Sleep(pace)
-				wantErr(t, errOf(g.Rotate(t.Context(), tokens[len(tokens)-1])), nil)
-				tokens = append(tokens, refreshToken("phone"))
-			}
-		}
-
-		usedBefore := func(ago time.Duration) []string { return tokens[:len(tokens)-int(ago/pace)-1] }
-		for _, raw := range usedBefore(90 * time.Second) {
-			wantErr(t, errOf(g.CheckRefresh(t.Context(), raw)), token.ErrReused)
-		}
-		if n := records(g); n > maxSessionRecords {
-			t.Errorf("the session takes %d records", n)
-		}
-		stolen := usedBefore(71 * time.Second)
-		wantErr(t, errOf(g.Rotate(t.Context(), stolen[len(stolen)-1])), token.ErrReused)
-		wantErr(t, errOf(g.Rotate(t.Context(), tokens[len(tokens)-1])), token.ErrRevoked)
 	})
 }
 

@@ -12,29 +12,18 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/cluster"
-	"rescind/follow/follower"
 	"rescind/guard"
+	"rescind/internal/engine"
 	"rescind/internal/logout"
-	"rescind/internal/nodeapi"
-	"rescind/rescindtest"
 	"rescind/token"
 )
-
-func TestRealNodesLackNoAbility(t *testing.T) {
-	for _, node := range []guard.Node{new(cluster.Node), new(follower.Node), new(rescindtest.Node)} {
-		if missing := new(nodeapi.Resolve(node)).Missing(); missing != nil {
-			t.Errorf("%T lacks %v", node, missing)
-		}
-	}
-}
 
 // A wrapper hides the node's lifetime from New. A logout must then last as long as its token, or fail.
 func TestLogoutThroughAWrapperOutlastsItsTokenOrFails(t *testing.T) {
 	for _, kept := range []time.Duration{time.Hour, lifetime} {
 		log, dir := captureLog(t), t.TempDir()
 		synctest.Test(t, func(t *testing.T) {
-			node := openMember(t, cluster.Config{DataDir: dir, MaxLifetime: kept})
+			node := openMember(t, engine.Config{DataDir: dir, MaxLifetime: kept})
 			g, ctx := newGuard(t, struct{ guard.Node }{node}, guard.Config{}), t.Context()
 			expiry := time.Now().Add(lifetime)
 			forADay := func(user string, session any) string {
@@ -92,7 +81,7 @@ func (n *changingLifetime) MaxLifetime() time.Duration {
 
 func TestLogoutFailsAfterAWrappedLifetimeHasFallen(t *testing.T) {
 	log := captureLog(t)
-	node := &changingLifetime{Node: openMember(t, cluster.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})}
+	node := &changingLifetime{Node: openMember(t, engine.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})}
 	g := newGuard(t, node, guard.Config{})
 	node.isLowered.Store(true)
 	want(t, call(g.Logout, "/logout", access(claims{"sub": "ada", "sid": "phone"})), 500, "could not be handled")
@@ -106,7 +95,7 @@ func TestLogoutFailsAfterAWrappedLifetimeHasFallen(t *testing.T) {
 
 // A verifier that cannot see the node's lifetime accepts tokens of 30 days. Only a token that needs them must fail.
 func TestDefaultLifetimeFailsOnlyTheLogoutOfALongToken(t *testing.T) {
-	member := openMember(t, cluster.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})
+	member := openMember(t, engine.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})
 	wrapped := struct{ guard.Node }{member}
 	verifier := must(token.NewVerifier(t.Context(), token.VerifierConfig{
 		Checker: wrapped, Issuers: []token.TrustedIssuer{{

@@ -11,7 +11,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// ClusterStatus is the response of GET /v1/cluster, made from a [rescind/cluster.Status]. Durations have their unit in their
+// ClusterStatus is the response of GET /v1/cluster, made from a [engine.Status]. Durations have their unit in their
 // names, and are null where nothing has been measured.
 type ClusterStatus struct {
 	Cluster     string          `json:"cluster"`

@@ -11,7 +11,7 @@ import (
 	"rescind/internal/problem"
 )
 
-// Event is one event of GET /v1/events, made from a [rescind/cluster.Event].
+// Event is one event of GET /v1/events, made from a [engine.Event].
 type Event struct {
 	At           time.Time  `json:"at"`
 	Scope        string     `json:"scope,omitempty"`

@@ -11,7 +11,7 @@ import (
 	"rescind/internal/problem"
 )
 
-// quorumJSON is a [rescind/cluster.Quorum]; null in a cluster whose members are not named.
+// quorumJSON is a [engine.Quorum]; null in a cluster whose members are not named.
 type quorumJSON struct {
 	List    uint64   `json:"list"`
 	Names   []string `json:"names"`

@@ -1,5 +1,5 @@
 // Package storetest is the conformance suite for a node's durable storage. The data directory and the shared log both
-// run it.
+// run it. The package also has [BlankDisk], for tests that need a member but no storage.
 package storetest
 
 import (
