@@ -1,7 +1,6 @@
 package guardmetrics_test
 
 import (
-	"encoding/base64"
 	"log/slog"
 	"strings"
 	"testing"
@@ -11,10 +10,10 @@ import (
 
 	"rescind/follow/stream"
 	"rescind/guard"
-	"rescind/guard/auto"
 	"rescind/guard/followguard"
 	"rescind/guard/guardmetrics"
-	"rescind/internal/testing/proc"
+	"rescind/internal/engine"
+	"rescind/internal/testing/storetest"
 )
 
 // These tests have no database. Package e2e/alerts shows that the gauge follows a lease.
@@ -60,7 +59,7 @@ func gauges(t *testing.T, c prometheus.Collector) map[string]float64 {
 // wantNoGuarantee checks both collectors of g.
 func wantNoGuarantee(t *testing.T, g *guard.Guard, others ...string) {
 	t.Helper()
-	for _, collector := range []prometheus.Collector{guardmetrics.OfFollower(g), auto.Metrics(g)} {
+	for _, collector := range []prometheus.Collector{guardmetrics.OfFollower(g), guardmetrics.Of(g)} {
 		values := gauges(t, collector)
 		for _, name := range append(others, guaranteed, "rescind_checks_total") {
 			if _, isExported := values[name]; !isExported {
@@ -74,17 +73,25 @@ func wantNoGuarantee(t *testing.T, g *guard.Guard, others ...string) {
 }
 
 func TestFollowerOfAMemberWithADisk(t *testing.T) {
-	address, err := proc.FreeAddr()
+	drivers := engine.Drivers{
+		OpenDisk: func(cfg engine.Config, _ engine.StoreKeys, _ *slog.Logger) (engine.Disk, error) {
+			return storetest.OpenBlankDisk(cfg.DataDir)
+		},
+	}
+	member, err := drivers.Open(t.Context(), engine.Config{
+		DataDir:     t.TempDir(),
+		Key:         clusterKey,
+		MaxLifetime: time.Hour,
+		Followers:   &engine.Followers{Listen: "127.0.0.1:0"},
+		Logger:      slog.New(slog.DiscardHandler),
+	})
 	check(t, err)
-	parent, err := auto.Open(t.Context(), settings(map[string]string{
-		"DATA_DIR":      t.TempDir(),
-		"FOLLOW_LISTEN": address,
-		"CLUSTER_KEY":   base64.StdEncoding.EncodeToString(clusterKey),
-	}))
+	defer member.Close()
+	parent, err := guard.New(t.Context(), member, settings(nil))
 	check(t, err)
 	defer parent.Close()
 	g, err := followguard.Open(t.Context(), settings(map[string]string{
-		"CLUSTER_FOLLOW": address,
+		"CLUSTER_FOLLOW": member.FollowAddr(),
 		"FOLLOW_KEY":     stream.DeriveKeys(clusterKey, "rescind").FollowerText(),
 	}))
 	check(t, err)
@@ -92,7 +99,7 @@ func TestFollowerOfAMemberWithADisk(t *testing.T) {
 
 	wantNoGuarantee(t, g, "rescind_ready", "rescind_revocations_pending")
 
-	if _, isExported := gauges(t, auto.Metrics(parent))[guaranteed]; isExported {
+	if _, isExported := gauges(t, guardmetrics.Of(parent))[guaranteed]; isExported {
 		t.Errorf("a member without a database exports %s", guaranteed)
 	}
 	err = prometheus.NewRegistry().Register(guardmetrics.OfFollower(parent))

@@ -10,7 +10,7 @@ import (
 
 	"rescind/cmd/node/internal/database"
 	"rescind/guard"
-	"rescind/guard/auto"
+	"rescind/guard/gossipguard"
 	"rescind/guard/sessions"
 	"rescind/guard/sqlguard"
 	"rescind/internal/testing/fixtures"
@@ -66,12 +66,13 @@ func (r replica) refresh(t *testing.T, tokens sessions.Tokens) error {
 	})
 }
 
-// TestSessionsOnThreeReplicas takes the product through a logout and a total restart, on each database and with both
-// imports. It belongs here because the library's module has no driver. The directory e2e/sqlstore has the details.
+// TestSessionsOnThreeReplicas takes the product through a logout and a total restart, on each database, with and
+// without gossip. It belongs here because the library's module has no driver. The directory e2e/sqlstore has the
+// details, and the same for package auto.
 func TestSessionsOnThreeReplicas(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		var replicas []replica
-		for _, open := range []openFunc{auto.Open, auto.Open, sqlguard.Open} {
+		for _, open := range []openFunc{gossipguard.Open, gossipguard.Open, sqlguard.Open} {
 			replicas = append(replicas, startReplica(t, d, open))
 		}
 		phone := replicas[0].logIn(t)
@@ -91,7 +92,7 @@ func TestSessionsOnThreeReplicas(t *testing.T) {
 		for _, r := range replicas {
 			r.Close()
 		}
-		restarted := startReplica(t, d, auto.Open)
+		restarted := startReplica(t, d, gossipguard.Open)
 		if _, err := restarted.Check(t.Context(), phone.AccessToken); !errors.Is(err, token.ErrRevoked) {
 			t.Errorf("after the restart, the check of the phone's token gives %v", err)
 		}
