@@ -110,7 +110,8 @@ type seen struct {
 
 func newSeen(st engine.Status, problems []diagnosis.Problem) *seen {
 	s := &seen{
-		ready: st.Ready, members: map[string]engine.Member{}, transports: map[string]bool{}, problems: map[string]string{},
+		ready: st.Ready, members: map[string]engine.Member{}, transports: map[string]bool{},
+		problems: map[string]string{},
 	}
 	for _, m := range st.Members {
 		s.members[m.Origin] = m

@@ -20,7 +20,9 @@ func TestOverviewShowsTheQuorum(t *testing.T) {
 		t.Error("the page of an open cluster shows a quorum")
 	}
 	n.change(func(st *engine.Status) {
-		st.Quorum = &engine.Quorum{Names: []string{"a", "b", "c"}, Size: 3, Need: 2, Reached: 1, Missing: []string{"b", "c"}}
+		st.Quorum = &engine.Quorum{
+			Names: []string{"a", "b", "c"}, Size: 3, Need: 2, Reached: 1, Missing: []string{"b", "c"},
+		}
 	})
 	page := strings.Join(d.render(now.Add(liveEvery)), "\n")
 	for _, want := range []string{"Members reached", "1 of 3", "2 are needed; not reached: b, c"} {

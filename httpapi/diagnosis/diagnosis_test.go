@@ -14,8 +14,9 @@ import (
 // healthy is a node of three, with nothing wrong.
 func healthy() View {
 	return View{Status: engine.Status{
-		Name: "a", Ready: true, Uptime: time.Hour, Staleness: engine.Staleness{Known: true, Bound: 300 * time.Millisecond},
-		Total: 10, Max: 1000,
+		Name: "a", Ready: true, Uptime: time.Hour,
+		Staleness: engine.Staleness{Known: true, Bound: 300 * time.Millisecond},
+		Total:     10, Max: 1000,
 		Members: []engine.Member{
 			{Name: "b", State: engine.MemberAlive, Known: true, Staleness: 200 * time.Millisecond},
 			{
@@ -25,7 +26,9 @@ func healthy() View {
 			{Name: "b", State: engine.MemberLeft},
 		},
 		Transports: []transport.Status{{Name: "gossip", Connected: true, Members: 2}, {Name: "nats", Connected: true}},
-		Counters:   engine.Counters{Revoked: 5, Applied: 5, Commits: 4, Refused: 3, Healed: 2, DoubleUses: 1, Dropped: 9},
+		Counters: engine.Counters{
+			Revoked: 5, Applied: 5, Commits: 4, Refused: 3, Healed: 2, DoubleUses: 1, Dropped: 9,
+		},
 	}, Before: engine.Counters{Refused: 3, Healed: 2, DoubleUses: 1, Dropped: 9}}
 }
 

@@ -166,3 +166,60 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 		}
 	}
 }
+
+// linkPebble lists the packages whose tests may link Pebble, which slows down every run of them. A path that ends in
+// "/..." includes the packages below it.
+var linkPebble = []struct {
+	reason   string
+	packages []string
+}{
+	{"They test the data directory, or what a member does with it.", []string{
+		"internal/storage/diskstore", "internal/engine", "gossip/gossiptest",
+	}},
+	{"They test the code that offers every store.", []string{
+		"cluster", "guard/auto", "internal/wiring/startup", "cmd/node", "cmd/node/internal/server",
+	}},
+	{"They restart a follower's parent on its disk.", []string{"follow/follower/integration", "guard/followguard"}},
+	{"They run members with disks and with JetStream against NATS servers.", []string{"internal/testing/natstest"}},
+	{"They measure members or commits on real disks.", []string{"bench/...", "internal/storage/sharedlog"}},
+	{"They test the outbox of security events on a disk.", []string{"httpapi/ssf"}},
+	{"They import httpapi, whose released Config names package ssf, and ssf.OpenLog opens Pebble.", []string{
+		"httpapi", "httpapi/access", "httpapi/admin", "httpapi/extauthz", "httpapi/forwardauth", "httpapi/metrics",
+		"httpapi/oauth", "httpapi/provider", "httpapi/revoke", "httpapi/sessions", "httpapi/statuslist",
+	}},
+}
+
+// testsThatLink returns the directories of the packages whose test binary links a package of module.
+func testsThatLink(t *testing.T, module string) (dirs []string) {
+	out, err := exec.Command("go", "list", "-test", "-f", `{{.ImportPath}} {{join .Deps " "}}`, "work").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	for line := range strings.Lines(string(out)) {
+		fields := strings.Fields(line)
+		path, isTest := strings.CutSuffix(fields[0], ".test")
+		if isTest && slices.ContainsFunc(fields[1:], func(dep string) bool { return within(dep, module) }) {
+			dirs = append(dirs, strings.TrimPrefix(path, "rescind/"))
+		}
+	}
+	return dirs
+}
+
+func TestFewTestsLinkPebble(t *testing.T) {
+	t.Chdir(root)
+	unlisted := testsThatLink(t, "github.com/cockroachdb/pebble")
+	for _, row := range linkPebble {
+		for _, pattern := range row.packages {
+			tree, isTree := strings.CutSuffix(pattern, "/...")
+			matches := func(dir string) bool { return dir == pattern || (isTree && within(dir, tree)) }
+			if !slices.ContainsFunc(unlisted, matches) {
+				t.Errorf("the tests of %s link no Pebble; remove them from linkPebble (%s)", pattern, row.reason)
+			}
+			unlisted = slices.DeleteFunc(unlisted, matches)
+		}
+	}
+	for _, dir := range unlisted {
+		t.Errorf("the tests of %s link Pebble; start their members with engine.Drivers, in memory or on a "+
+			"storetest.BlankDisk, or give the reason in linkPebble", dir)
+	}
+}
