@@ -83,7 +83,7 @@ func (ro *roster) accepts(now time.Duration, p *peer, m Message) bool {
 		delete(ro.refused, b.Name)
 	case outsider:
 		ro.refuse(b.Name, "it is not in cluster.members; to run it as a follower, set cluster.follow on it "+
-			"(in Go: Config.Members, package follower)")
+			"(in Go: cluster.Config.Members, package follower)")
 	default:
 		delete(ro.refused, b.Name)
 		return true

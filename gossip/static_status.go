@@ -80,11 +80,12 @@ func (s *staticMembership) bootstrapReason(now time.Duration) string {
 	if p := s.election.establishedPeer(now); p != nil {
 		if p.config() == nil {
 			return p.name + " is running without cluster.members: restart it with the same list as this node " +
-				"(in Go: Config.Members)"
+				"(in Go: cluster.Config.Members)"
 		}
 		if names, _ := p.config().Lists(); !slices.Equal(names, s.state.pending.Names) {
 			return fmt.Sprintf("this data directory is new, and cluster.members is %s here, but %s reports that the "+
-				"list is %s: set the same list on all members, and wait until they have loaded it (in Go: Config.Members)",
+				"list is %s: set the same list on all members, and wait until they have loaded it "+
+				"(in Go: cluster.Config.Members)",
 				strings.Join(s.state.pending.Names, ","), p.name, strings.Join(names, ","))
 		}
 	}
@@ -111,7 +112,7 @@ func (s *staticMembership) bootstrapReason(now time.Duration) string {
 	}
 	return fmt.Sprintf("all reachable members have new data directories, and %s must be reachable before this node "+
 		"can join or bootstrap the cluster: start them with the same cluster.members, and check the network "+
-		"(in Go: Config.Members)",
+		"(in Go: cluster.Config.Members)",
 		strings.Join(missing, ","))
 }
 
@@ -134,7 +135,7 @@ func (s *staticMembership) waitingFor(now time.Duration) string {
 			reasons = append(reasons, s.roster.nameConflictNote(now, p))
 		case !s.state.hasCompatibleList(p, p.config()):
 			reasons = append(reasons, name+" has another list of members: set the same cluster.members on all members "+
-				"(in Go: Config.Members)")
+				"(in Go: cluster.Config.Members)")
 		case p.vectorProof == nil:
 			reasons = append(reasons, name+" has revocations that have not arrived here yet")
 		}
@@ -149,13 +150,14 @@ func (s *staticMembership) notes(now time.Duration) (notes []string) {
 	}
 	if !slices.Equal(s.state.pending.Configured, s.state.pending.Names) && !s.state.hasNoCluster() {
 		notes = append(notes, fmt.Sprintf("the setting cluster.members is %s, but the cluster's active list is %s "+
-			"(number %d)%s (in Go: Config.Members)",
+			"(number %d)%s (in Go: cluster.Config.Members)",
 			strings.Join(s.state.pending.Configured, ","), strings.Join(s.state.pending.Names, ","), s.state.pending.List,
 			s.settingNote()))
 	}
 	if s.recovery.bootstrap && s.state.pending.Whole {
 		notes = append(notes, "cluster.bootstrap is ignored, because the cluster already exists; remove the "+
-			"setting, or a member that loses its data directory could bootstrap a second cluster (in Go: Config.Bootstrap)")
+			"setting, or a member that loses its data directory could bootstrap a second cluster "+
+			"(in Go: cluster.Config.Bootstrap)")
 	}
 	for _, p := range s.peers.all() {
 		if note := s.roster.nameConflictNote(now, p); note != "" && len(notes) < 2*MaxMembers {

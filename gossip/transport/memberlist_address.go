@@ -119,11 +119,12 @@ func advertiseAddress(ctx context.Context, bound netip.AddrPort, advertise strin
 	if advertise != "" {
 		addrs, err := resolve(ctx, net.DefaultResolver, advertise)
 		if err != nil {
-			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: %w (in Go: Config.Gossip.Advertise)", advertise, err)
+			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: %w "+
+				"(in Go: cluster.Config.Gossip.Advertise)", advertise, err)
 		}
 		if addrs[0].Addr().IsUnspecified() {
 			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: other nodes cannot reach this address "+
-				"(in Go: Config.Gossip.Advertise)", advertise)
+				"(in Go: cluster.Config.Gossip.Advertise)", advertise)
 		}
 		return netip.AddrPortFrom(addrs[0].Addr(), cmp.Or(addrs[0].Port(), bound.Port())), nil
 	}
@@ -133,7 +134,7 @@ func advertiseAddress(ctx context.Context, bound netip.AddrPort, advertise strin
 	found, err := candidates()
 	if err != nil {
 		return netip.AddrPort{}, fmt.Errorf("gossip.advertise is not set, and the interfaces can't be listed: %w "+
-			"(in Go: Config.Gossip.Advertise)", err)
+			"(in Go: cluster.Config.Gossip.Advertise)", err)
 	}
 	addr, err := choose(found, outgoing(found), bound.Addr().Is6())
 	return netip.AddrPortFrom(addr, bound.Port()), err
@@ -197,7 +198,7 @@ func choose(found []candidate, out netip.Addr, allow6 bool) (netip.Addr, error) 
 	return netip.Addr{},
 		errors.New("gossip.advertise is not set and can't be derived, since gossip.bind names every interface and " +
 			describe(found, len(private)) + "; set gossip.advertise to the host:port at which other members reach this " +
-			"node (in Go: Config.Gossip.Advertise)")
+			"node (in Go: cluster.Config.Gossip.Advertise)")
 }
 
 func describe(found []candidate, private int) string {

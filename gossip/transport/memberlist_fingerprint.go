@@ -23,7 +23,8 @@ const (
 
 var (
 	errOtherCluster = errors.New("the node belongs to another cluster, with its own name and key")
-	errOtherName    = errors.New("the node has this cluster's key, but a different cluster.name (in Go: Config.Cluster)")
+	errOtherName    = errors.New("the node has this cluster's key, but a different cluster.name " +
+		"(in Go: cluster.Config.Cluster)")
 )
 
 func fingerprint(r *Ring) []byte {

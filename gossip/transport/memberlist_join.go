@@ -36,16 +36,17 @@ const (
 func checkSeed(seed string) error {
 	if name, srv := strings.CutPrefix(seed, srvPrefix); srv {
 		if name == "" || strings.ContainsAny(name, ":/ ") {
-			return fmt.Errorf("gossip.join %q: use dnssrv+name without a port (in Go: Config.Gossip.Join)", seed)
+			return fmt.Errorf("gossip.join %q: use dnssrv+name without a port (in Go: cluster.Config.Gossip.Join)", seed)
 		}
 		return nil
 	}
 	host, port, err := splitHostPort(strings.TrimPrefix(seed, dnsPrefix))
 	if err != nil {
-		return fmt.Errorf("gossip.join %q: %w (in Go: Config.Gossip.Join)", seed, err)
+		return fmt.Errorf("gossip.join %q: %w (in Go: cluster.Config.Gossip.Join)", seed, err)
 	}
 	if host == "" || port == 0 {
-		return fmt.Errorf("gossip.join %q: use host:port, dns+name:port or dnssrv+name (in Go: Config.Gossip.Join)", seed)
+		return fmt.Errorf("gossip.join %q: use host:port, dns+name:port or dnssrv+name "+
+			"(in Go: cluster.Config.Gossip.Join)", seed)
 	}
 	return nil
 }
@@ -239,7 +240,7 @@ func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 	case !path.TCPIn && !path.UDPIn:
 		text := fmt.Sprintf("%s can't reach this node at %s, which is the address that it advertises: %s; "+
 			"set gossip.advertise to the address at which the others reach it "+
-			"(in Go: Config.Gossip.Advertise)", addr, m.Advertised(), path.Why)
+			"(in Go: cluster.Config.Gossip.Advertise)", addr, m.Advertised(), path.Why)
 		m.unreached.Store(&text)
 		return errors.New(text)
 	default:
@@ -252,7 +253,8 @@ func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 			m.otherKeyAt.Store(time.Now().UnixNano())
 		}
 		if strings.HasSuffix(err.Error(), "EOF") || strings.Contains(err.Error(), "EOF\n") {
-			return fmt.Errorf("%s closed the connection: it may have a different cluster.name (in Go: Config.Cluster), "+
+			return fmt.Errorf("%s closed the connection: it may have a different cluster.name "+
+				"(in Go: cluster.Config.Cluster), "+
 				"or too many connections: %w", addr, err)
 		}
 		return err

@@ -27,12 +27,12 @@ const maxUniqueName = maxName + 1 + 16 + 1 + 8
 func (m *Memberlist) listen(ctx context.Context) error {
 	bind, err := bindAddress("gossip.bind", m.cfg.Bind)
 	if err != nil {
-		return fmt.Errorf("%w (in Go: Config.Gossip.Bind)", err)
+		return fmt.Errorf("%w (in Go: cluster.Config.Gossip.Bind)", err)
 	}
 	plain := len(m.cfg.Keys) == 0
 	if plain && !bind.Addr().IsLoopback() {
 		return fmt.Errorf("without a key only loopback addresses are allowed, and gossip.bind %s is not one "+
-			"(in Go: Config.Gossip.Bind)", bind)
+			"(in Go: cluster.Config.Gossip.Bind)", bind)
 	}
 	if m.keys, err = keyring(m.cfg.Keys); err != nil {
 		return fmt.Errorf("prepare the keys: %w", err)
@@ -44,7 +44,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	m.paths = newPaths(ring)
 	m.listLog = debugLog(m.log, m.counters.countUnknownKey)
 	if m.transport, err = newTransport(ctx, bind, plain, m.cfg.MaxStreamBytes, m.log, m.receive); err != nil {
-		return fmt.Errorf("listen at gossip.bind %s: %w (in Go: Config.Gossip.Bind)", bind, err)
+		return fmt.Errorf("listen at gossip.bind %s: %w (in Go: cluster.Config.Gossip.Bind)", bind, err)
 	}
 	if !plain {
 		m.transport.envelopes = newEnvelopes(m.cfg.Cluster, &m.counters)
@@ -61,7 +61,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	if plain && !advertise.Addr().IsLoopback() {
 		err = fmt.Errorf(
 			"without a key only loopback addresses are allowed, and gossip.advertise %s is not one "+
-				"(in Go: Config.Gossip.Advertise)",
+				"(in Go: cluster.Config.Gossip.Advertise)",
 			advertise,
 		)
 		return errors.Join(err, m.transport.Shutdown())

@@ -60,7 +60,7 @@ func (c *NATSConfig) validate() error {
 		return err
 	}
 	if c.URL == "" && c.InProcess == nil {
-		return errors.New("nats.url is empty (in Go: Config.NATS.URL)")
+		return errors.New("nats.url is empty (in Go: cluster.Config.NATS.URL)")
 	}
 	return c.Login.Check(c.URL)
 }

@@ -232,9 +232,9 @@ func (s *strictClaims) checkAnnounced(id rescind.Millis) error {
 	if !found || held.IssuedBefore == id || held.ExpiresAt < rescind.MillisOf(s.now()) {
 		return nil
 	}
-	return fmt.Errorf("another node uses a different JetStream store (%x; this node uses %x): nats.url (in Go: "+
-		"Config.NATS.URL) must name the same server or NATS cluster on all nodes; if the buckets were recreated, wait "+
-		"for %v",
+	return fmt.Errorf("another node uses a different JetStream store (%x; this node uses %x): nats.url "+
+		"(in Go: cluster.Config.NATS.URL) must name the same server or NATS cluster on all nodes; if the buckets were "+
+		"recreated, wait for %v",
 		held.IssuedBefore, id, announcementLifetime)
 }
 

@@ -46,7 +46,7 @@ func (p *replicaProblems) withoutList(now time.Duration, why Reason, isBlockedOn
 	cure := cures[why.Kind]
 	isRefused := why.Kind == ReasonNoRoom
 	if p.refused.lasted(now, isRefused) >= refusedFor {
-		return fmt.Errorf("the cluster has reached cluster.max-members (in Go: Config.MaxMembers): %s", cure)
+		return fmt.Errorf("the cluster has reached cluster.max-members (in Go: cluster.Config.MaxMembers): %s", cure)
 	}
 	if isRefused && p.refused.isDue(now, refusedFor) {
 		p.log.Warn("not ready: "+why.Text, "cure", cure)

@@ -60,7 +60,7 @@ func (m *memoryBackend) decideReady(core *gossip.Core, v *view) (reasons []Reaso
 	reasons = m.problems.withList(v.at, v.count)
 	if until := m.cfg.Memory.EmptyUntil; now.Before(until) {
 		reasons = append(reasons, because(ReasonEmptyUntil, "store.empty-until is set: until %s, a restart of all "+
-			"replicas undoes logouts (in Go: Config.Memory.EmptyUntil)", until.UTC().Format(time.RFC3339)))
+			"replicas undoes logouts (in Go: cluster.Config.Memory.EmptyUntil)", until.UTC().Format(time.RFC3339)))
 	}
 	return reasons, true
 }
@@ -82,7 +82,7 @@ func (m *memoryBackend) whyNoList(core *gossip.Core, v *view) Reason {
 	switch evidence := v.count.Evidence(); {
 	case core.Standing(v.at, gossip.ReadinessInput{}) == gossip.StateFull:
 		return because(ReasonNoRoom, "the cluster has reached cluster.max-members and has no place for this replica: "+
-			"start fewer replicas, or raise cluster.max-members (in Go: Config.MaxMembers)")
+			"start fewer replicas, or raise cluster.max-members (in Go: cluster.Config.MaxMembers)")
 	case v.count.ReachesHolder:
 		return m.reasonFor(gossip.StateSynchronising)
 	case v.count.Blocked && (m.network.hearsOtherKey() || m.network.seedHasOtherKey()):

@@ -144,11 +144,11 @@ func (m *openCluster) reasonFor(s gossip.State) Reason {
 		return because(ReasonSynchronising, "synchronising with a peer; the node stays unready until this completes")
 	case gossip.StateFull:
 		return because(ReasonNoRoom, "the cluster has reached cluster.max-members and ignores this node: run it as a "+
-			"follower with cluster.follow, or start fewer members (in Go: Config.MaxMembers, package follower)")
+			"follower with cluster.follow, or start fewer members (in Go: cluster.Config.MaxMembers, package follower)")
 	case gossip.StateForeign:
 		return because(ReasonForeignKey,
 			"a peer uses a different key: compare cluster.key-file, cluster.transport-keys-file and cluster.name on all "+
-				"nodes (in Go: Config.Key, TransportKeys and Cluster)")
+				"nodes (in Go: cluster.Config.Key, TransportKeys and Cluster)")
 	case gossip.StateLooking:
 		return because(ReasonLooking, "looking for a peer")
 	case gossip.StateEmpty:
@@ -156,10 +156,10 @@ func (m *openCluster) reasonFor(s gossip.State) Reason {
 			"no peer reached, and this node's data directory is empty or incomplete; an unreachable seed may hold "+
 				"revocations that are missing here. If this is the first node of a new cluster, set cluster.bootstrap: true "+
 				"for this start only. If gossip.join is a DNS name, it must also list nodes that are not ready yet "+
-				"(in Go: Config.Bootstrap, Config.Gossip.Join)")
+				"(in Go: cluster.Config.Bootstrap, Config.Gossip.Join)")
 	case gossip.StateOwnDiskOnly:
 		return because(ReasonNoPeer, "no peer reached; this node has only the revocations on its own disk, and "+
-			"checks.on-stale is reject (in Go: Config.RejectStale)")
+			"checks.on-stale is reject (in Go: cluster.Config.RejectStale)")
 	default:
 		return because(ReasonNoPeer,
 			"no peer reached; this node has only the revocations on its own disk, its staleness is unknown, and it "+

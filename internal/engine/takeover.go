@@ -163,7 +163,7 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 	case isRefused && core.OtherStoreIsNamed():
 		return because(ReasonOtherStore, "this node and %.80q ignore each other, because named members cannot share a "+
 			"list with replicas in memory: first run the members without cluster.members, then replace the replicas, and "+
-			"set cluster.members only when no replica in memory is left (in Go: Config.Members)", name)
+			"set cluster.members only when no replica in memory is left (in Go: cluster.Config.Members)", name)
 	case isRefused:
 		return because(ReasonOtherStore, "this node and %.80q ignore each other, because that node has another kind of "+
 			"store and runs an earlier release: upgrade first, and change the store in a second rollout", name)
@@ -188,15 +188,15 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 	case wait == gossip.WaitsForSearch && obstacle != nil && !t.store.New:
 		return because(ReasonLooking, "looking for replicas in memory, whose logouts this node's store would lack: %s. "+
 			"Fix that, or set cluster.bootstrap for this start only if no replica in memory is running "+
-			"(in Go: Config.Bootstrap)", *obstacle)
+			"(in Go: cluster.Config.Bootstrap)", *obstacle)
 	case wait == gossip.WaitsForSearch && obstacle != nil && (t.cfg.Gossip == nil || len(t.cfg.Gossip.Join) == 0):
 		return because(ReasonEmpty, "no peer reached, and this node's data directory is empty or incomplete: %s. Fix "+
 			"nats.url, or set cluster.bootstrap for this start only if the cluster is new "+
-			"(in Go: Config.NATS.URL, Config.Bootstrap)", *obstacle)
+			"(in Go: cluster.Config.NATS.URL, Config.Bootstrap)", *obstacle)
 	case wait == gossip.WaitsForSearch && obstacle != nil:
 		return because(ReasonEmpty, "no peer reached that holds a list, and this node's store is empty; one may be "+
 			"running: %s. Fix gossip.join, or set cluster.bootstrap for this start only if the cluster is new "+
-			"(in Go: Config.Gossip.Join, Config.Bootstrap)", *obstacle)
+			"(in Go: cluster.Config.Gossip.Join, Config.Bootstrap)", *obstacle)
 	case wait == gossip.WaitsForSearch:
 		return because(ReasonLooking, "looking for a peer")
 	}

@@ -102,7 +102,8 @@ func (js *JetStream) Explain(ctx context.Context, err error) error {
 			where += ", in the domain " + js.domain
 		}
 		return fmt.Errorf("%w at the NATS server %s; enable it (jetstream {}), or set store.domain if it is in a "+
-			"domain behind a leaf node (in Go: Domain of Config.SharedLog or OneTime) (%w)", ErrOff, where, err)
+			"domain behind a leaf node "+
+			"(in Go: Domain of cluster.Config.SharedLog or OneTime) (%w)", ErrOff, where, err)
 	}
 	if advice := js.advice(Code(err)); advice != "" {
 		return fmt.Errorf("%w: %s (%w)", ErrQuota, advice, err)

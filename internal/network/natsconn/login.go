@@ -40,16 +40,16 @@ func (l Login) Check(urls string) error {
 		return errors.New("with TLS, leave out CAFile and CertFile")
 	case len(ways) > 1:
 		return fmt.Errorf("%s are both set; use only one NATS authentication method "+
-			"(in Go: Config.NATS)", strings.Join(ways, " and "))
+			"(in Go: cluster.Config.NATS)", strings.Join(ways, " and "))
 	case len(ways) == 1 && strings.Contains(urls, "@"):
 		return fmt.Errorf("%s is set and nats.url holds a user; use only one NATS authentication method "+
-			"(in Go: Config.NATS)", ways[0])
+			"(in Go: cluster.Config.NATS)", ways[0])
 	case (l.User == "") != (l.PasswordFile == ""):
 		return errors.New("set both nats.user and nats.password-file, or neither " +
-			"(in Go: Config.NATS.User and PasswordFile)")
+			"(in Go: cluster.Config.NATS.User and PasswordFile)")
 	case (l.CertFile == "") != (l.KeyFile == ""):
 		return errors.New("set both nats.tls-cert-file and nats.tls-key-file, or neither " +
-			"(in Go: Config.NATS.CertFile and KeyFile)")
+			"(in Go: cluster.Config.NATS.CertFile and KeyFile)")
 	}
 	return l.read()
 }
@@ -69,7 +69,7 @@ type way struct{ setting, field, value string }
 
 // failure returns err under both names of the setting.
 func (w way) failure(err error) error {
-	return fmt.Errorf("%s: %w (in Go: Config.NATS.%s)", w.setting, err, w.field)
+	return fmt.Errorf("%s: %w (in Go: cluster.Config.NATS.%s)", w.setting, err, w.field)
 }
 
 // ways lists the login methods, of which a node uses one.
@@ -105,13 +105,13 @@ func (l Login) read() error {
 	if l.CredsFile != "" {
 		if err := checkCreds(l.CredsFile); err != nil {
 			return fmt.Errorf("nats.creds-file: the file must hold a user's JWT and seed, "+
-				"as `nsc generate creds` writes them: %w (in Go: Config.NATS.CredsFile)", err)
+				"as `nsc generate creds` writes them: %w (in Go: cluster.Config.NATS.CredsFile)", err)
 		}
 	}
 	if l.NKeyFile != "" {
 		if _, err := userKey(l.NKeyFile); err != nil {
 			return fmt.Errorf("nats.nkey-file: the file must hold the seed of a user (SU...), "+
-				"as `nk -gen user` writes it: %w (in Go: Config.NATS.NKeyFile)", err)
+				"as `nk -gen user` writes it: %w (in Go: cluster.Config.NATS.NKeyFile)", err)
 		}
 	}
 	for _, f := range []way{
@@ -181,11 +181,11 @@ func Secret(path string) (string, error) {
 func (l Login) authorities() (*x509.CertPool, error) {
 	b, err := userfile.ReadPEM(l.CAFile, userfile.MaxBytes)
 	if err != nil {
-		return nil, fmt.Errorf("nats.tls-ca-file: %w (in Go: Config.NATS.CAFile)", err)
+		return nil, fmt.Errorf("nats.tls-ca-file: %w (in Go: cluster.Config.NATS.CAFile)", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(b) {
-		return nil, errors.New("nats.tls-ca-file: the file holds no certificate in PEM (in Go: Config.NATS.CAFile)")
+		return nil, errors.New("nats.tls-ca-file: the file holds no certificate in PEM (in Go: cluster.Config.NATS.CAFile)")
 	}
 	return pool, nil
 }
@@ -194,7 +194,7 @@ func (l Login) certificate() (tls.Certificate, error) {
 	pair, err := userfile.KeyPair(l.CertFile, l.KeyFile)
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("nats.tls-cert-file and nats.tls-key-file: %w "+
-			"(in Go: Config.NATS.CertFile and KeyFile)", err)
+			"(in Go: cluster.Config.NATS.CertFile and KeyFile)", err)
 	}
 	return pair, nil
 }

@@ -36,7 +36,8 @@ func (l Login) Explain(err error) error {
 		// A server that requires a client certificate sends an error and closes the connection, so the error may be
 		// lost.
 		return fmt.Errorf("the NATS server closed the connection before answering; either it requires a client "+
-			"certificate (set nats.tls-cert-file and nats.tls-key-file; in Go: Config.NATS.CertFile and KeyFile), or "+
+			"certificate (set nats.tls-cert-file and nats.tls-key-file; "+
+			"in Go: cluster.Config.NATS.CertFile and KeyFile), or "+
 			"max_connections of the server or the account is reached: %w", err)
 	case errors.Is(err, syscall.EPIPE), errors.Is(err, syscall.ECONNRESET), errors.Is(err, io.EOF):
 		return fmt.Errorf("the NATS server closed the connection before answering; either max_connections of the server "+
@@ -58,13 +59,14 @@ func (l Login) refusal(err error) string {
 			" have been revoked; replace them (the node reloads the file within seconds)" + inGo
 	case errors.Is(err, nats.ErrAuthorization) && setting == "":
 		return "the NATS server refuses the login in nats.url, or that URL has none; correct it, or set nats.creds-file, " +
-			"nats.nkey-file, nats.token-file, nats.user and nats.password-file, or nats.tls-cert-file (in Go: Config.NATS)"
+			"nats.nkey-file, nats.token-file, nats.user and nats.password-file, or nats.tls-cert-file " +
+			"(in Go: cluster.Config.NATS)"
 	case errors.Is(err, nats.ErrAuthorization):
 		return "the NATS server refuses the credentials in " + setting +
 			": they are wrong, expired or revoked; replace them (the node reloads the file within seconds)" + inGo
 	case errors.Is(err, nats.ErrSecureConnWanted):
 		return "nats.tls-ca-file, nats.tls-cert-file or nats.url requires TLS, but the NATS server does not offer it; " +
-			"nothing is sent to it (in Go: Config.NATS.CAFile, CertFile and URL)"
+			"nothing is sent to it (in Go: cluster.Config.NATS.CAFile, CertFile and URL)"
 	}
 	return l.tlsRefusal(err)
 }
@@ -76,10 +78,10 @@ func (l Login) tlsRefusal(err error) string {
 	switch {
 	case errors.As(err, &authority):
 		return "the NATS server's certificate is signed by a CA that this node does not trust; set nats.tls-ca-file to " +
-			"that CA's certificate (in Go: Config.NATS.CAFile)"
+			"that CA's certificate (in Go: cluster.Config.NATS.CAFile)"
 	case errors.As(err, &host):
 		return fmt.Sprintf("the NATS server's certificate is not for the name in nats.url (%v) "+
-			"(in Go: Config.NATS.URL)", host)
+			"(in Go: cluster.Config.NATS.URL)", host)
 	case errors.As(err, &invalid):
 		return fmt.Sprintf("the NATS server's certificate can't be accepted (%v)", invalid)
 	}
@@ -89,10 +91,10 @@ func (l Login) tlsRefusal(err error) string {
 	}
 	if l.CertFile == "" {
 		return fmt.Sprintf("the NATS server asks for a client certificate (%s); "+
-			"set nats.tls-cert-file and nats.tls-key-file (in Go: Config.NATS.CertFile and KeyFile)", text)
+			"set nats.tls-cert-file and nats.tls-key-file (in Go: cluster.Config.NATS.CertFile and KeyFile)", text)
 	}
 	return fmt.Sprintf("the NATS server refuses the client certificate in nats.tls-cert-file (%s) "+
-		"(in Go: Config.NATS.CertFile)", text)
+		"(in Go: cluster.Config.NATS.CertFile)", text)
 }
 
 // name returns the setting that holds the credentials, or "". inGo ends a message with the same in the terms of Go.
@@ -101,13 +103,13 @@ func (l Login) name() (setting, inGo string) {
 		switch {
 		case w.value == "":
 		case w.setting == "nats.user":
-			return "nats.user and nats.password-file", " (in Go: Config.NATS.User and PasswordFile)"
+			return "nats.user and nats.password-file", " (in Go: cluster.Config.NATS.User and PasswordFile)"
 		default:
-			return w.setting, " (in Go: Config.NATS." + w.field + ")"
+			return w.setting, " (in Go: cluster.Config.NATS." + w.field + ")"
 		}
 	}
 	if l.CertFile != "" {
-		return "nats.tls-cert-file", " (in Go: Config.NATS.CertFile)"
+		return "nats.tls-cert-file", " (in Go: cluster.Config.NATS.CertFile)"
 	}
 	return "", ""
 }

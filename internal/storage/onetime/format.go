@@ -61,7 +61,7 @@ func (s *Store) parseFormat(value []byte) (f format, err error) {
 	case f.KeyCheck != hex.EncodeToString(s.cfg.KeyCheck[:]):
 		return f, errors.New("it was written with another cluster key, so this node would not find the consumed " +
 			"tokens; use that cluster.key-file, or another cluster.name for a new cluster " +
-			"(in Go: Config.Key, Config.Cluster)")
+			"(in Go: cluster.Config.Key, Config.Cluster)")
 	}
 	return f, nil
 }

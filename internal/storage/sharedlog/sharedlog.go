@@ -22,12 +22,12 @@ import (
 var (
 	// ErrFull means that the stream has reached its size limit and refuses new messages.
 	ErrFull = errors.New("the stream of revocations is full; raise its limit (nats stream edit) and store.max-bytes, " +
-		"or wait for revocations to expire (in Go: Config.SharedLog.MaxBytes)")
+		"or wait for revocations to expire (in Go: cluster.Config.SharedLog.MaxBytes)")
 
 	// ErrMayNotSync means that the NATS servers are not known to sync a write to disk before they acknowledge it.
 	ErrMayNotSync = errors.New("a node cannot check that the NATS servers sync each write, and without that a power " +
 		"failure can lose acknowledged revocations; set sync_interval: always on every server, then set " +
-		"store.dangerously-assume-sync (in Go: Config.SharedLog.DangerouslyAssumeSync)")
+		"store.dangerously-assume-sync (in Go: cluster.Config.SharedLog.DangerouslyAssumeSync)")
 
 	// ErrWrongStream means that the stream's configuration cannot guarantee that acknowledged revocations are kept.
 	ErrWrongStream = errors.New("the stream's configuration is unsuitable")
@@ -180,8 +180,8 @@ func Open(cfg Config) (*Log, error) {
 	l.reader.reset(false)
 	l.trouble.init()
 	l.js, err = link.JetStream(cfg.Domain, natsconn.Settings{
-		Replicas: "store.replicas (in Go: Config.SharedLog.Replicas)",
-		Size:     "store.max-bytes (in Go: Config.SharedLog.MaxBytes)",
+		Replicas: "store.replicas (in Go: cluster.Config.SharedLog.Replicas)",
+		Size:     "store.max-bytes (in Go: cluster.Config.SharedLog.MaxBytes)",
 	})
 	if err != nil {
 		l.Close()
