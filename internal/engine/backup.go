@@ -97,16 +97,11 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 		err = n.loop.do(ctx, func(*gossip.Core) error { return nil })
 	}
 	if err == nil && last != (rescind.Record{}) {
-		err = n.writer.confirmStream(ctx, last)
+		// Wait as a logout with the default ack level does. Acknowledgements are cumulative, so a peer that acknowledges
+		// this repeat of the last record also has all earlier records.
+		err = n.writer.persist(ctx, time.Now(), last, logoutWrite)
 	}
 	return Restored{Taken: at.Time(), Records: int(count), Lapsed: expired, FromFollower: fromFollower}, err
-}
-
-// confirmStream waits for every record that this node has accepted, as a logout with the default ack level waits for
-// its own. To do so, it replicates the given record once more, although the set already holds that record.
-// Acknowledgements are cumulative, so a peer that acknowledges the repeated record also has all earlier records.
-func (w *writer) confirmStream(ctx context.Context, record rescind.Record) error {
-	return w.persist(ctx, time.Now(), record, logoutWrite)
 }
 
 // readmit adds records from a backup to the in-memory set and replicates them like new revocations. It waits until this

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"time"
 
 	"rescind"
@@ -10,6 +11,20 @@ import (
 
 // steady reads a monotonic clock that keeps running while the machine is suspended.
 func steady() time.Duration { return replica.SteadyClock() }
+
+// every calls f at the given interval until ctx ends.
+func every(ctx context.Context, interval time.Duration, f func()) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			f()
+		}
+	}
+}
 
 // KnowsTime implements [rescind/cluster.Node.KnowsTime].
 func (n *Node) KnowsTime() bool {

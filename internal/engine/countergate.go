@@ -26,7 +26,8 @@ func (f *followerFeed) awaitFollowers() {
 		return
 	}
 	f.awaited = true
-	if (f.restarted || f.set.Len() > 0) && !f.set.HoldsCounters() {
+	hasRunBefore := f.backend.Identity().Previous.Epoch != 0
+	if (hasRunBefore || f.set.Len() > 0) && !f.set.HoldsCounters() {
 		f.feed.ExpectOldFollowers(time.Now())
 	}
 }

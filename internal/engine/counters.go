@@ -46,15 +46,6 @@ func (c *counters) countFirstDelivery(via string, records int) {
 	}
 }
 
-// acceptedByScope returns the number of revocations that this node has accepted in each scope.
-func (c *counters) acceptedByScope() map[rescind.Scope]uint64 {
-	accepted := make(map[rescind.Scope]uint64, recordfmt.NumScopes)
-	for _, scope := range rescind.Scopes() {
-		accepted[scope] = c.accepted[scope].Load()
-	}
-	return accepted
-}
-
 // countSent updates the counters for an outgoing message. Only requests for missing records, requests for snapshots and
 // anti-entropy messages are counted.
 func (c *counters) countSent(b gossip.Body, bytes int) {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -54,7 +53,7 @@ func (r *registeredOnly) knows(sender gossip.Origin) bool {
 	if r.isRegistered(sender) || r.database.WasRegistered(uint64(sender)) {
 		return true
 	}
-	return slices.ContainsFunc(r.state.members(), func(m gossip.Member) bool { return m.Origin == sender })
+	return isListed(sender, r.state.members())
 }
 
 func (r *registeredOnly) isRegistered(sender gossip.Origin) bool {

@@ -119,10 +119,3 @@ func (c databaseClaims) claimCounter(ctx context.Context, counter rescind.Record
 }
 
 func (databaseClaims) storesUses() bool { return true }
-
-// The storage already watches the database and reports its problems, so the following methods do nothing.
-
-func (databaseClaims) probeContinuously(context.Context) {}
-func (databaseClaims) probeSoon()                        {}
-func (databaseClaims) warnings() []Reason                { return nil }
-func (databaseClaims) close()                            {}

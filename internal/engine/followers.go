@@ -22,7 +22,12 @@ type Followers struct {
 }
 
 // FollowAddr returns the address that followers connect to, or "" if Config.Followers is nil.
-func (n *Node) FollowAddr() string { return n.feed.addr() }
+func (n *Node) FollowAddr() string {
+	if !n.feed.enabled() {
+		return ""
+	}
+	return n.feed.server.Addr().String()
+}
 
 // Feed implements [rescind/cluster.Node.Feed].
 func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed.feed, n.feed.readerTokens }
@@ -40,9 +45,8 @@ type followerFeed struct {
 
 	counters *counters
 
-	set       *filter.Set
-	restarted bool // The data directory has been used before.
-	awaited   bool // awaitFollowers has run. Only the loop uses this field.
+	set     *filter.Set
+	awaited bool // awaitFollowers has run. Only the loop uses this field.
 
 	held *heldAcks // A backend that grants leases sets the field in prepareFeed.
 
@@ -64,7 +68,7 @@ func (f *followerFeed) listen(d Drivers, set *filter.Set, requests followerReque
 	if err != nil {
 		return fmt.Errorf("listen for followers: %w", err)
 	}
-	f.set, f.restarted = set, f.backend.Identity().Previous.Epoch != 0
+	f.set = set
 	f.feed = follow.NewFeed(follow.FeedConfig{
 		Name: f.cfg.Name, Tell: f.heartbeat, Set: set, LegacyKey: set.LegacyKey, Snapshots: limits.Snapshots,
 	})
@@ -112,13 +116,6 @@ func (f *followerFeed) reachableSince(readyAt time.Duration) time.Duration {
 		f.reachableAt = max(readyAt, now-longest)
 	})
 	return f.reachableAt
-}
-
-func (f *followerFeed) addr() string {
-	if !f.enabled() {
-		return ""
-	}
-	return f.server.Addr().String()
 }
 
 func (f *followerFeed) stats() *FollowStats {

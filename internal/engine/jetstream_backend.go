@@ -130,7 +130,7 @@ func (l *jetStreamBackend) commit(ctx context.Context, b durable.Batch) error {
 func (l *jetStreamBackend) startWorkers(ctx context.Context, workers *sync.WaitGroup) {
 	n := l.node
 	merge := func(r rescind.Record) {
-		n.records.mergeFromLog(r)
+		n.records.mergeAll([]rescind.Record{r})
 		n.feed.append(r)
 	}
 	dropExpired := func(time.Duration) error {
@@ -143,26 +143,17 @@ func (l *jetStreamBackend) startWorkers(ctx context.Context, workers *sync.WaitG
 	}
 
 	workers.Go(func() { l.Follow(ctx, merge, n.records.all, func() { signal(n.loop.progress) }) })
-	workers.Go(func() { l.shareClock(ctx) })
+	workers.Go(func() { every(ctx, replica.SweepEvery, l.shareClock) })
 	workers.Go(func() { _ = dropPeriodically(ctx, dropExpired) })
 	workers.Go(func() { n.takeover.search(ctx, n.network.nats, noQuietPeers) })
 }
 
-// shareClock periodically writes this node's expiry clock to the shared log, until ctx ends. The expiry clock is the
-// time that decides which records have expired. Starting nodes rely on the stored time, so shareClock stores nothing
-// while this node's clock is not trusted.
-func (l *jetStreamBackend) shareClock(ctx context.Context) {
-	ticker := time.NewTicker(replica.SweepEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		c, _ := l.state.expiryClock()
-		_ = l.KeepClock(c) // KeepClock does no I/O and never fails.
-	}
+// shareClock writes this node's expiry clock to the shared log. The expiry clock is the time that decides which records
+// have expired. Starting nodes rely on the stored time, so shareClock stores nothing while this node's clock is not
+// trusted.
+func (l *jetStreamBackend) shareClock() {
+	c, _ := l.state.expiryClock()
+	_ = l.KeepClock(c) // KeepClock does no I/O and never fails.
 }
 
 func (l *jetStreamBackend) outage() (<-chan struct{}, error) {

@@ -259,11 +259,16 @@ func (s *strictClaims) warnings() []Reason {
 	return nil
 }
 
-// probeContinuously checks that the JetStream buckets work, until ctx ends. The probes start before any one-time token
-// is presented, for two reasons. First, the initial read of existing buckets can take longer than a request may wait.
-// Second, if the buckets hold tokens from Rescind's first release, followers need that release's hash key in advance,
-// and a probe causes the key to be sent.
-func (s *strictClaims) probeContinuously(ctx context.Context) {
+// probeContinuously checks that the JetStream buckets work, from when ready is closed until ctx ends. The probes start
+// before any one-time token is presented, for two reasons. First, the initial read of existing buckets can take longer
+// than a request may wait. Second, if the buckets hold tokens from Rescind's first release, followers need that
+// release's hash key in advance, and a probe causes the key to be sent.
+func (s *strictClaims) probeContinuously(ctx context.Context, ready <-chan struct{}) {
+	select {
+	case <-ready:
+	case <-ctx.Done():
+		return
+	}
 	for lastWorked := steady(); ; {
 		err := s.probe(ctx)
 		switch {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,7 +61,7 @@ func openReplica(t *testing.T, cfg Config) *Node {
 
 func startReplica(t *testing.T, cfg Config) *Node {
 	t.Helper()
-	setDefault(&cfg.Memory, &Memory{})
+	cfg.Memory = cmp.Or(cfg.Memory, &Memory{})
 	cfg.Logger = quiet
 	n, err := Start(cfg)
 	if err != nil {
@@ -307,7 +308,7 @@ func TestMemoryConflicts(t *testing.T) {
 		"Config.NATS.Embed": {OneTime: &OneTime{}, NATS: &NATS{Embed: embedded.At("127.0.0.1:0")}},
 		"seven days":        {Memory: &Memory{EmptyUntil: time.Now().Add(8 * 24 * time.Hour)}},
 	} {
-		setDefault(&cfg.Memory, &Memory{})
+		cfg.Memory = cmp.Or(cfg.Memory, &Memory{})
 		if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), field) {
 			t.Errorf("got %v, want an error that names %s", err, field)
 		}

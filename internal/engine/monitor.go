@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
 	"rescind"
-	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/network/delivery"
 	"rescind/internal/recordfmt"
@@ -20,13 +20,14 @@ import (
 // Status returns this node's view of itself and its cluster.
 func (n *Node) Status() Status {
 	id, policy := n.backend.Identity(), n.state.currentPolicy()
+	accepted := func(scope rescind.Scope) uint64 { return n.counters.accepted[scope].Load() }
 	s := Status{
 		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Key: n.cfg.keyStatus(),
 		Origin: gossip.Origin(id.Origin).String(), Epoch: id.Epoch, Uptime: steady() - n.started,
 		Ready: n.backend.answersChecks(), Staleness: n.Staleness(), Bound: BoundListed,
-		Revocations: countByScope(n.set), Total: n.set.Len(), Filter: n.set.Stats(),
+		Revocations: byScope(n.set.Held), Total: n.set.Len(), Filter: n.set.Stats(),
 		Max: policy.MaxRevocations, MaxBytes: policy.MaxBytes,
-		Counters: n.counters.snapshot(), Accepted: n.counters.acceptedByScope(), Refused: n.counters.refused(),
+		Counters: n.counters.snapshot(), Accepted: byScope(accepted), Refused: n.counters.refused(),
 		InboxBytes: n.network.inbox.bytes.Load(), Transports: n.network.statuses(),
 		Followers: n.feed.stats(), NotEnforcing: n.suspensions.notEnforcing(),
 		ListStart: n.ListStart(),
@@ -260,17 +261,7 @@ type gaps map[gossip.Origin]time.Duration
 // update measures how long records from each peer stay missing. It notes when this node falls behind a peer. Once this
 // node has caught up, it adds the elapsed time to gapLengths. If the peer is removed first, no sample is taken.
 func (g gaps) update(now time.Duration, members []gossip.Member, gapLengths *telemetry.Histogram) {
-	if len(g) > 0 {
-		listed := make(map[gossip.Origin]bool, len(members))
-		for _, m := range members {
-			listed[m.Origin] = true
-		}
-		for o := range g {
-			if !listed[o] {
-				delete(g, o)
-			}
-		}
-	}
+	maps.DeleteFunc(g, func(o gossip.Origin, _ time.Duration) bool { return !isListed(o, members) })
 	for _, m := range members {
 		since, open := g[m.Origin]
 		switch {
@@ -283,13 +274,13 @@ func (g gaps) update(now time.Duration, members []gossip.Member, gapLengths *tel
 	}
 }
 
-// countByScope returns the number of records in set for each scope.
-func countByScope(set *filter.Set) map[rescind.Scope]int {
-	held := make(map[rescind.Scope]int, recordfmt.NumScopes)
+// byScope returns the count of each scope.
+func byScope[N any](count func(rescind.Scope) N) map[rescind.Scope]N {
+	counts := make(map[rescind.Scope]N, recordfmt.NumScopes)
 	for _, scope := range rescind.Scopes() {
-		held[scope] = set.Held(scope)
+		counts[scope] = count(scope)
 	}
-	return held
+	return counts
 }
 
 func storeStatsOf(st durable.Stats) StoreStats {

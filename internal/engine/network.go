@@ -142,13 +142,6 @@ func (n *network) setKeys(keys [][]byte) error {
 	return n.sealer.Set(sealKeys(keys))
 }
 
-func (n *network) gossipAddr() string {
-	if n.memberlist == nil {
-		return ""
-	}
-	return n.memberlist.Addr()
-}
-
 // plaintexts is a pool of empty buffers for unencrypted messages.
 var plaintexts = sync.Pool{New: func() any { return new([]byte) }}
 

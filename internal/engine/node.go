@@ -113,7 +113,7 @@ func (n *Node) assemble(b backend) {
 			feed: n.feed, monitor: n.monitor, log: n.log,
 			tokens: &tokenComparer{
 				own: cfg.tokenSettings(), remember: cfg.RememberLifetime, state: n.state, replica: n.replica,
-				writer: n.writer, log: n.log, due: make(chan struct{}, 1), warnAt: map[ReasonKind]time.Duration{},
+				writer: n.writer, log: n.log, due: make(chan struct{}, 1),
 			},
 			takeover: n.takeover,
 			upgrade:  upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},
@@ -151,11 +151,14 @@ func (n *Node) run(ctx context.Context) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	n.backend.startWorkers(ctx, &workers)
-	workers.Go(func() { n.records.sweep(ctx) })
+	workers.Go(func() { every(ctx, replica.SweepEvery, n.records.sweep) })
 	workers.Go(func() { n.loop.publisher.tokens.run(ctx, n.Ready()) })
 	workers.Go(func() { n.pauses.Run(ctx) })
-	workers.Go(func() { (&liftKeeper{state: n.state, set: n.set, writer: n.writer}).run(ctx) })
-	workers.Go(func() { n.oneTime.monitorStrictMode(ctx, n.Ready()) })
+	lifts := &liftKeeper{state: n.state, set: n.set, writer: n.writer}
+	workers.Go(func() { every(ctx, replica.SweepEvery, func() { lifts.step(ctx) }) })
+	if buckets := n.oneTime.buckets; buckets != nil {
+		workers.Go(func() { buckets.probeContinuously(ctx, n.Ready()) })
+	}
 	n.loop.run(ctx)
 }
 
@@ -212,7 +215,12 @@ func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.replica.Exp
 func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k) }
 
 // GossipAddr returns the address that other nodes can use to join this node, or "" if gossip is off.
-func (n *Node) GossipAddr() string { return n.network.gossipAddr() }
+func (n *Node) GossipAddr() string {
+	if n.network.memberlist == nil {
+		return ""
+	}
+	return n.network.memberlist.Addr()
+}
 
 // NATSURL returns the URL of the embedded NATS server, or "" if there is none.
 func (n *Node) NATSURL() string { return n.natsServer.url }

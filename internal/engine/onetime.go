@@ -39,7 +39,8 @@ type oneTimeTokens struct {
 	node             uint32 // This node's ID, as stored in the record of a consumed one-time token.
 	revokeDoubleUsed bool   // A copy of Config.RevokeDoubleUsed.
 
-	strict   claimStore // This is nil if strict mode is off.
+	strict   claimStore    // This is nil if strict mode is off.
+	buckets  *strictClaims // This is strict again if Config.OneTime is set. Buckets must be watched and closed.
 	reporter *doubleUseReporter
 
 	pending atomic.Int64 // The number of uses that have asked for capacity and are not in the set yet.
@@ -54,12 +55,6 @@ type claimStore interface {
 
 	// storesUses reports whether a successful claim has stored the use for all nodes.
 	storesUses() bool
-
-	// The remaining methods watch and release the store. Only strictClaims has work to do in them.
-	probeContinuously(ctx context.Context)
-	probeSoon()
-	warnings() []Reason
-	close()
 }
 
 // pendingUse is a validated request to consume a token.
@@ -192,8 +187,8 @@ func (o *oneTimeTokens) countResult(err error) error {
 	case errors.Is(err, rescind.ErrConsumed), errors.Is(err, rescind.ErrRevoked), errors.Is(err, rescind.ErrPredated):
 		o.counters.ConsumeRefused.Add(1)
 	case errors.Is(err, rescind.ErrUndecided):
-		if o.strict != nil {
-			o.strict.probeSoon()
+		if o.buckets != nil {
+			o.buckets.probeSoon()
 		}
 		if c := o.counters.ConsumeUndecided.Add(1); telemetry.ShouldLog(c) {
 			o.log.Warn("could not decide whether a strict one-time token was already used", "error", err, "so_far", c)
@@ -202,29 +197,16 @@ func (o *oneTimeTokens) countResult(err error) error {
 	return err
 }
 
-// monitorStrictMode checks the health of the claimStore until ctx ends. It starts once the given channel is closed. It
-// returns early if strict mode is off, or if the claims are in a database, which the storage already watches.
-func (o *oneTimeTokens) monitorStrictMode(ctx context.Context, ready <-chan struct{}) {
-	if o.strict == nil {
-		return
-	}
-	select {
-	case <-ready:
-		o.strict.probeContinuously(ctx)
-	case <-ctx.Done():
-	}
-}
-
-// warnings returns a reason if strict mode is configured but does not work.
+// warnings returns a reason while the health probes of the buckets fail.
 func (o *oneTimeTokens) warnings() []Reason {
-	if o.strict == nil {
+	if o.buckets == nil {
 		return nil
 	}
-	return o.strict.warnings()
+	return o.buckets.warnings()
 }
 
 func (o *oneTimeTokens) close() {
-	if o.strict != nil {
-		o.strict.close()
+	if o.buckets != nil {
+		o.buckets.close()
 	}
 }

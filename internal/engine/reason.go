@@ -1,6 +1,9 @@
 package engine
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Reason describes a condition that an operator should know about, such as why the node is not ready.
 type Reason struct {
@@ -122,10 +125,5 @@ func Words(reasons []Reason) []string {
 
 // Has reports whether any of the reasons has the given kind.
 func Has(reasons []Reason, kind ReasonKind) bool {
-	for _, r := range reasons {
-		if r.Kind == kind {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(reasons, func(r Reason) bool { return r.Kind == kind })
 }

@@ -29,7 +29,8 @@ type recordSet struct {
 	counters *counters
 	log      *slog.Logger
 
-	quota issuerQuota
+	quota  issuerQuota
+	legacy legacyReport // Only sweep uses this field.
 }
 
 // add adds a record that originates on this node, subject to the size limits. If the set already has a record with the
@@ -162,13 +163,6 @@ func (s *recordSet) mergeAll(records []rescind.Record) (changed int) {
 	return changed
 }
 
-// mergeFromLog merges a record that another node has written to the shared log.
-func (s *recordSet) mergeFromLog(r rescind.Record) {
-	if _, changed := s.merge(r); changed {
-		s.counters.Applied.Add(1)
-	}
-}
-
 // mergeRepairs merges records that this node was missing, and passes them on to the followers. The node finds such
 // records by comparing its set with a peer's (anti-entropy). It skips expired records, which a member with a slow clock
 // may still hold.
@@ -203,32 +197,22 @@ func (s *recordSet) all(yield func(rescind.Record) bool) {
 // a second, so checking the whole set takes about four minutes.
 const auditShards = 1
 
-// sweep removes expired records from memory, a few at a time, until ctx ends. It also checks the set against its
-// checksums, and logs when records from Rescind's first release appear or have all expired.
-func (s *recordSet) sweep(ctx context.Context) {
-	ticker := time.NewTicker(replica.SweepEvery)
-	defer ticker.Stop()
-	var reported legacyReport
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		reported.update(s.set, s.state.members(), s.log)
-		now, trusted := s.state.expiryTime()
-		if !trusted {
-			// The clock is not trusted, so pass the time 0, at which no record has expired. Sweep then deletes only the
-			// records of withdrawn issuers, whose tokens are all revoked anyway. The peers delete those records too.
-			now = 0
-		}
-		swept, corrupted := s.replica.Sweep(now, auditShards)
-		s.counters.Swept.Add(uint64(swept))
-		s.replica.WarnOfFill(s.log, s.set.Free())
-		if corrupted > 0 {
-			s.counters.Unsound.Add(uint64(corrupted))
-			s.log.Error("part of the revocation set in memory is corrupted; it will be repaired from the peers")
-		}
+// sweep removes some expired records from memory. It also checks the set against its checksums, and logs when records
+// from Rescind's first release appear or have all expired. Only one goroutine may call it.
+func (s *recordSet) sweep() {
+	s.legacy.update(s.set, s.state.members(), s.log)
+	now, trusted := s.state.expiryTime()
+	if !trusted {
+		// The clock is not trusted, so pass the time 0, at which no record has expired. Sweep then deletes only the
+		// records of withdrawn issuers, whose tokens are all revoked anyway. The peers delete those records too.
+		now = 0
+	}
+	swept, corrupted := s.replica.Sweep(now, auditShards)
+	s.counters.Swept.Add(uint64(swept))
+	s.replica.WarnOfFill(s.log, s.set.Free())
+	if corrupted > 0 {
+		s.counters.Unsound.Add(uint64(corrupted))
+		s.log.Error("part of the revocation set in memory is corrupted; it will be repaired from the peers")
 	}
 }
 

@@ -45,20 +45,7 @@ type liftKeeper struct {
 	caughtUpWall rescind.Millis
 }
 
-// run does a step every second until ctx ends.
-func (k *liftKeeper) run(ctx context.Context) {
-	ticker := time.NewTicker(replica.SweepEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			k.step(ctx)
-		}
-	}
-}
-
+// step visits the next shards. The node calls it every replica.SweepEvery.
 func (k *liftKeeper) step(ctx context.Context) {
 	now := k.state.nowMillis()
 	// Two calls compute slightly different times from the same echo, which is no progress.

@@ -75,7 +75,7 @@ func (n *Node) connect(d Drivers, admit admitFunc) error {
 		if err != nil {
 			return err
 		}
-		n.oneTime.strict = buckets
+		n.oneTime.strict, n.oneTime.buckets = buckets, buckets
 	}
 	if n.cfg.Followers == nil {
 		return nil

@@ -50,14 +50,7 @@ func (l *lifecycle) beginClosing()   { l.closing.Store(true) }
 func (l *lifecycle) markStopped()    { close(l.stopped) }
 
 // hasBeenReady reports whether the node has been ready at any time since it started.
-func (l *lifecycle) hasBeenReady() bool {
-	select {
-	case <-l.firstReady:
-		return true
-	default:
-		return false
-	}
-}
+func (l *lifecycle) hasBeenReady() bool { return isClosed(l.firstReady) }
 
 // markReady makes the node ready unless it is closed or has failed, and reports whether that was a change.
 func (l *lifecycle) markReady() bool {
@@ -98,12 +91,10 @@ func (l *lifecycle) terminate(cause error) {
 
 // err returns the error that made the node fail, or nil.
 func (l *lifecycle) err() error {
-	select {
-	case <-l.failed:
+	if isClosed(l.failed) {
 		return l.failure
-	default:
-		return nil
 	}
+	return nil
 }
 
 // unavailable returns the error for requests to a failed node. It wraps rescind.ErrUnavailable, which tells callers
@@ -206,6 +197,10 @@ func (s *nodeState) members() []gossip.Member {
 		return v.members
 	}
 	return nil
+}
+
+func isListed(o gossip.Origin, members []gossip.Member) bool {
+	return slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Origin == o })
 }
 
 // isServing reports whether the node is ready, and its clock is not known to be wrong.

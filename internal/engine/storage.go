@@ -8,6 +8,7 @@ import (
 	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/keys"
+	"rescind/internal/retry"
 	"rescind/internal/storage/durable"
 )
 
@@ -174,13 +175,8 @@ func (c *committer) batchOf(commit *gossip.Commit) durable.Batch {
 func withGracePeriod(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		t := time.NewTimer(grace)
-		defer t.Stop()
-		select {
-		case <-t.C:
-			cancel()
-		case <-longer.Done():
-		}
+		retry.Pause(longer, grace)
+		cancel()
 	})
 	return longer, func() { stop(); cancel() }
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,7 +63,7 @@ func (h *history) check(t *testing.T, n *Node) {
 
 func startNode(t *testing.T, cfg Config) *Node {
 	t.Helper()
-	setDefault(&cfg.Logger, quiet)
+	cfg.Logger = cmp.Or(cfg.Logger, quiet)
 	n, err := Start(cfg)
 	if err != nil {
 		t.Fatal(err)

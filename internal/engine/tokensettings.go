@@ -37,8 +37,7 @@ type tokenComparer struct {
 	due      chan struct{} // compare signals to run that the lifetime record must be stored
 	storing  sync.Mutex    // held during store
 
-	// warnAt holds when each current difference is logged next. Only compare uses it.
-	warnAt map[ReasonKind]time.Duration
+	secretsDiffer, lifetimesDiffer episode // Only compare uses these fields.
 }
 
 // compare returns the differences from the live peers in v. The loop calls it before it publishes v, so a joining node
@@ -70,22 +69,17 @@ func (c *tokenComparer) compare(v *view) (reasons []Reason) {
 	if _, isDue := c.replica.DueLifetime(now); isDue {
 		signal(c.due)
 	}
-	c.warnAfter(0, ReasonSecretsDiffer, reasons, v.at)
-	c.warnAfter(usualRollout, ReasonLifetimesDiffer, reasons, v.at)
+	c.warnAfter(&c.secretsDiffer, 0, ReasonSecretsDiffer, reasons, v.at)
+	c.warnAfter(&c.lifetimesDiffer, usualRollout, ReasonLifetimesDiffer, reasons, v.at)
 	return reasons
 }
 
 // warnAfter logs the reason of this kind once it has lasted for delay, and then every hour.
-func (c *tokenComparer) warnAfter(delay time.Duration, kind ReasonKind, reasons []Reason, now time.Duration) {
-	i := slices.IndexFunc(reasons, func(r Reason) bool { return r.Kind == kind })
-	switch at, isKnown := c.warnAt[kind]; {
-	case i < 0:
-		delete(c.warnAt, kind)
-	case !isKnown:
-		c.warnAt[kind] = now + delay
-	case now >= at:
-		c.warnAt[kind] = now + time.Hour
-		c.log.Warn(reasons[i].Text)
+func (c *tokenComparer) warnAfter(e *episode, delay time.Duration, kind ReasonKind, all []Reason, now time.Duration) {
+	i := slices.IndexFunc(all, func(r Reason) bool { return r.Kind == kind })
+	hasLasted := e.lasted(now, i >= 0) > delay
+	if hasLasted && e.isDue(now, time.Hour) {
+		c.log.Warn(all[i].Text)
 	}
 }
 

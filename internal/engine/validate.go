@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -77,24 +78,25 @@ func (c Config) withDefaults() (Config, error) {
 	c.RejectStale = c.RejectStale || c.StrictChecks
 	c.Members = sorted(c.Members)
 	if len(c.Members) > 0 || c.Memory != nil && c.RejectStale {
-		setDefault(&c.Ack, rescind.AckMajority)
+		c.Ack = cmp.Or(c.Ack, rescind.AckMajority)
 	}
 	if c.Memory != nil {
-		setDefault(&c.Ack, rules.AckInMemory)
-		setDefault(&c.ForgetAfter, rules.ForgetAfterInMemory)
+		c.Ack = cmp.Or(c.Ack, rules.AckInMemory)
+		c.ForgetAfter = cmp.Or(c.ForgetAfter, rules.ForgetAfterInMemory)
 	}
 	if c.SQL != nil {
-		setDefault(&c.ForgetAfter, sqllog.RegistrationTTL)
+		c.ForgetAfter = cmp.Or(c.ForgetAfter, sqllog.RegistrationTTL)
 	}
-	setDefault(&c.Cluster, rules.DefaultCluster)
-	setDefault(&c.JoinTimeout, rules.DefaultJoinTimeout)
-	setDefault(&c.ForgetAfter, rules.DefaultForgetAfter)
-	setDefault(&c.MaxLifetime, rules.DefaultMaxLifetime)
-	setDefault(&c.MaxRevocations, rules.DefaultMaxRevocations)
-	setDefault(&c.MaxMembers, rules.DefaultMaxMembers)
-	setDefault(&c.Ack, rescind.AckLocal)
-	setDefault(&c.MaxStaleness, replica.DefaultMaxStaleness)
-	setDefault(&c.VersionWait, replica.DefaultVersionWait)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
+	c.Cluster = cmp.Or(c.Cluster, rules.DefaultCluster)
+	c.JoinTimeout = cmp.Or(c.JoinTimeout, rules.DefaultJoinTimeout)
+	c.ForgetAfter = cmp.Or(c.ForgetAfter, rules.DefaultForgetAfter)
+	c.MaxLifetime = cmp.Or(c.MaxLifetime, rules.DefaultMaxLifetime)
+	c.MaxRevocations = cmp.Or(c.MaxRevocations, rules.DefaultMaxRevocations)
+	c.MaxMembers = cmp.Or(c.MaxMembers, rules.DefaultMaxMembers)
+	c.Ack = cmp.Or(c.Ack, rescind.AckLocal)
+	c.MaxStaleness = cmp.Or(c.MaxStaleness, replica.DefaultMaxStaleness)
+	c.VersionWait = cmp.Or(c.VersionWait, replica.DefaultVersionWait)
 	if err := c.checkNumbers(); err != nil {
 		return c, err
 	}
@@ -103,9 +105,6 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if err := c.Ack.Validate(); err != nil {
 		return c, fmt.Errorf("cluster: Config.Ack: %w", err)
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
 	}
 	return c, nil
 }
@@ -154,13 +153,6 @@ func (c Config) checkNumbers() error {
 		}
 	}
 	return nil
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 // checkLoopback refuses addresses other than loopback if there is no cluster key.
@@ -220,11 +212,7 @@ func (c Config) checkMembers() error {
 	return nil
 }
 
-func sorted(names []string) []string {
-	names = slices.Clone(names)
-	slices.Sort(names)
-	return names
-}
+func sorted(names []string) []string { return slices.Sorted(slices.Values(names)) }
 
 func (c Config) checkFollowers() error {
 	f := c.Followers

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"iter"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -109,7 +108,7 @@ func (s memberStates) publishChanges(h *hub, members []gossip.Member) {
 		return
 	}
 	for origin, m := range s {
-		if !slices.ContainsFunc(members, func(listed gossip.Member) bool { return listed.Origin == origin }) {
+		if !isListed(origin, members) {
 			delete(s, origin)
 			h.publish(Event{Kind: EventMember, Member: m.Name, State: MemberRemoved})
 		}
