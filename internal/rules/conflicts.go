@@ -80,7 +80,7 @@ func (m Member) Conflicts() []Conflict {
 		{named && m.Name != "" && !slices.Contains(m.Members, m.Name), "cluster.members",
 			"add this node (" + m.Name + ") to the list; to run it as a follower instead, remove this setting and set " +
 				"cluster.follow",
-			"Config.Members does not name " + m.Name + ", this node: add it, or use package follower"},
+			"Config.Members does not name " + m.Name + ", this node: add it, or set cluster.follow (in Go: package follower)"},
 		{named && m.SharedLog, "cluster.members", "remove it when store.kind is jetstream: JetStream provides the quorum",
 			"Config.Members cannot be combined with SharedLog, where JetStream provides the quorum; remove one of them"},
 		{named && m.RefuseIsolated, "revocations.isolated",
