@@ -46,8 +46,12 @@ type peerConfirmations struct {
 
 // ProposeSampled is like [Core.Propose], but asks only two peers to acknowledge the records at once. If neither does so
 // within 50 ms, the Core asks all peers. Use it for records that need at most one acknowledgement. Without
-// Config.Memory, it is the same as Propose.
+// Config.Memory, it is the same as Propose, except that a large fleet with a database sends no acknowledgements.
 func (c *Core) ProposeSampled(now time.Duration, records []rescind.Record) (last uint64) {
+	if c.quiet.isQuiet {
+		return c.quiet.propose(records, false)
+	}
+
 	sample := c.confirmer.choose(now)
 	last = c.propose(records, sample)
 	if f := c.confirmer; sample != nil {
@@ -63,6 +67,7 @@ func (c *Core) ProposeSampled(now time.Duration, records []rescind.Record) (last
 // broadcasts the last record again, which also shows a gap to any peer that has missed records. A second call sends
 // nothing unless there is a new record. RequestAcks has no effect without Config.Memory.
 func (c *Core) RequestAcks() {
+	c.asker.expectWaiter()
 	f, last := c.confirmer, c.own.received
 	f.unconfirmed, f.askAllAt = 0, 0
 	if records, _ := c.own.slice(last, last); c.cfg.Memory != nil && len(records) > 0 && last > f.requestedTo {

@@ -87,9 +87,10 @@ type Core struct {
 	confirmer  *confirmer
 	resender   *resender
 
-	quiet   *quietMode
-	logAcks *logAcks
-	orphans *orphans
+	quiet    *quietMode
+	asker    *asker
+	answerer *answerer
+	orphans  *orphans
 }
 
 // New returns a Core, given the current readings of the monotonic clock and the wall clock.
@@ -106,7 +107,8 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	c.confirmer = &confirmer{core: c}
 	c.resender = &resender{core: c}
 	c.quiet = &quietMode{core: c, needsAny: true}
-	c.logAcks = &logAcks{core: c, owed: map[Origin]owedAck{}}
+	c.asker = &asker{core: c}
+	c.answerer = &answerer{core: c, owed: map[Origin]owedAck{}, ahead: map[Origin]*aheadOfLog{}}
 	c.orphans = &orphans{core: c, unlogged: map[Origin]unlogged{}}
 	c.buildReplication(now)
 	c.heartbeats = newHeartbeater(c, now)
@@ -143,13 +145,15 @@ func (c *Core) buildReplication(now time.Duration) {
 
 // Propose appends new records to this node's stream and returns the sequence number of the last one. The caller must
 // already have merged the records into its set.
-func (c *Core) Propose(records []rescind.Record) (last uint64) { return c.propose(records, nil) }
+func (c *Core) Propose(records []rescind.Record) (last uint64) {
+	if c.quiet.isQuiet {
+		return c.quiet.propose(records, true)
+	}
+	return c.propose(records, nil)
+}
 
 func (c *Core) propose(records []rescind.Record, confirmers []Origin) (last uint64) {
 	capacity := c.out.batchCapacity(len(c.peers.all()))
-	if c.quiet.isQuiet {
-		capacity = min(capacity, quietBatch) // A larger message would take a connection to each replica.
-	}
 	for part := range slices.Chunk(records, capacity) {
 		first := c.own.received + 1
 		c.own.extend(part)
@@ -358,7 +362,7 @@ func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.tickedAt = now
 	c.observeWall(now, wall)
 	c.quiet.tick(now)
-	c.logAcks.tick(now)
+	c.asker.tick(now)
 	c.heartbeats.tick(now)
 	c.confirmer.tick(now)
 	c.resender.tick(now)
@@ -384,7 +388,7 @@ func (c *Core) observeWall(now time.Duration, wall rescind.Millis) {
 // as a reply, the result is at most [TickWithin] after the last Tick. Otherwise it is at most [HeartbeatEvery] after
 // the last Tick, so an idle cluster uses almost no processor time.
 func (c *Core) Next() time.Duration {
-	busy := c.snapshot.isActive() || c.antiEntropy.isBusy() || c.repair.hasGaps()
+	busy := c.snapshot.isActive() || c.antiEntropy.isBusy() || c.repair.hasGaps() || c.asker.isBusy
 	next := min(c.heartbeats.due(), c.tickedAt+HeartbeatEvery)
 	if busy || !c.Synced() {
 		next = min(next, c.tickedAt+TickWithin)

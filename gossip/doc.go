@@ -118,6 +118,7 @@
 //	heartbeat.go    heartbeater       sends and processes heartbeats; staleness.go derives the bound
 //	pace.go         pace              slows the heartbeats of nodes in memory or with a database
 //	quiet.go        quietMode         stops the heartbeats in a large fleet with a database; also see quiet_*.go
+//	quiet_asker.go  asker             collects the acknowledgements of such a fleet
 //	confirm.go      confirmer         asks only a sample of the nodes in memory for acknowledgements
 //	relay.go        heartbeatRelay    forwards heartbeats around broken links
 //	readiness.go    readiness         tracks whether this node has caught up

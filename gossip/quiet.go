@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"rescind"
 	"rescind/gossip/internal/wire"
 	"rescind/internal/fleet"
 )
@@ -15,7 +16,8 @@ const (
 	// lookedUpWithin is how long a replica of a large fleet allows itself to read a new replica's registration.
 	lookedUpWithin = 5 * time.Second
 
-	// quietBatch is how many records fit into a datagram without MACs.
+	// quietBatch is how many records fit into a datagram without MACs. A larger message would take a connection to each
+	// replica.
 	quietBatch = 32
 
 	// repeatAfter is how long a record may wait for the shared log before a quiet node sends it a second time.
@@ -27,8 +29,9 @@ type fleetLink = fleet.Link
 
 // quietMode keeps the cost of a replica in a large fleet independent of the fleet's size; see package internal/fleet.
 //
-// A quiet node has no peers, and sends no periodic heartbeats. It broadcasts its records, and applies those of others.
-// The shared log does the rest: it repairs losses, and bounds the staleness.
+// A quiet node has no peers, and sends no periodic heartbeats. It broadcasts its records, applies those of others,
+// and acknowledges the ones for which a write waits; see asker. The shared log does the rest: it repairs losses, and
+// bounds the staleness.
 //
 // A node is quiet only while it receives nothing from a node that needs heartbeats. Such nodes are the members with
 // another store, the members of earlier releases, and the replicas that count the fleet as small. While there are any,
@@ -113,6 +116,23 @@ func (q *quietMode) dropPeers(now time.Duration) {
 	}
 }
 
+// propose is Core.propose for a quiet node. If asksAll is true, every replica acknowledges the records.
+func (q *quietMode) propose(records []rescind.Record, asksAll bool) (last uint64) {
+	c := q.core
+	last = c.own.received + uint64(len(records))
+	for part := range slices.Chunk(records, min(quietBatch, c.out.batchCapacity(1))) {
+		first := c.own.received + 1
+		c.own.extend(part)
+		b := &Batch{First: first, Head: c.own.head, Records: part}
+		if asksAll && b.Last() == last { // An acknowledgement also covers the earlier batches.
+			wire.AskForReply(b)
+		}
+		c.out.broadcast(b)
+	}
+	c.commits.add(records)
+	return last
+}
+
 // repeatUnstored resends the records that the shared log has not stored in time. The log cannot repair their loss
 // during an outage.
 func (q *quietMode) repeatUnstored(now time.Duration) {
@@ -148,10 +168,10 @@ func (q *quietMode) step(now time.Duration, m Message, isFresh bool) (isDone boo
 	case *Heartbeat:
 		switch purpose := wire.PurposeOf(b); {
 		case purpose == wire.AckRequest:
-			c.logAcks.stepRequest(now, m.From, b)
+			c.answerer.stepRequest(now, m.From, b)
 			return true
 		case purpose == wire.AckReply:
-			c.logAcks.stepReply(m.From, b)
+			c.asker.stepReply(m.From, b)
 			return true
 		case purpose != wire.ForOthers, !replica.IsRegistered(uint64(m.From)):
 			if isFresh {
@@ -159,9 +179,11 @@ func (q *quietMode) step(now time.Duration, m Message, isFresh bool) (isDone boo
 			}
 		}
 	case *Batch:
-		if q.isQuiet {
+		if q.isQuiet || wire.AsksForReply(b) {
 			c.out.apply(b.Records)
 			c.orphans.note(now, m.From, b.Last())
+			c.answerer.stepBatch(now, m.From, b)
+			return true
 		}
 	case *Leave:
 		c.orphans.noteLeave(now, m.From)

@@ -133,6 +133,7 @@ func (c *Core) Advance() {
 		return
 	}
 	c.membership.committed(done)
+	c.asker.expectWaiter()
 	c.watermarksStored(done.Watermarks)
 	if c.peers.peersStored(done.Notes) {
 		c.heartbeats.sendBy(0) // Send a heartbeat now: a peer that has come back is waiting for this node to echo it.

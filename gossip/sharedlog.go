@@ -31,7 +31,7 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 	c.loggedAsOf = asOf
 	if fleet.Of(c) != nil {
 		c.logged = positions
-		c.logAcks.answer(now)
+		c.answerer.noteRead(now)
 		c.orphans.settle(now)
 		for _, p := range c.peers.all() {
 			c.vouchIfLogged(now, p)

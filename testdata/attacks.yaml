@@ -474,7 +474,8 @@ attacks:
     tests: [TestKeylessNodeStaysOnLoopback]
   - attack: "a member that speaks in another's name: heartbeats, leaves, acknowledgements, records, goodbyes"
     outcome: it speaks for itself alone
-    tests: [TestOnlyItsOriginSpeaks, TestForgedAcknowledgements, TestForgedBatch, TestSaidToBeGone]
+    tests: [TestOnlyItsOriginSpeaks, TestForgedAcknowledgements, TestForgedBatch, TestSaidToBeGone,
+      TestForgedBatchIsNotAcknowledgedInALargeFleet]
   - attack: a forged greeting of a NATS server, before TLS, that names other servers
     outcome: they are not dialled
     tests: [TestAttackServersNamedBeforeTLS]

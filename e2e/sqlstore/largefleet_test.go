@@ -71,7 +71,7 @@ func TestLargeFleetWorksWithoutHeartbeats(t *testing.T) {
 
 		receipt := a.revoke(t, "plain")
 		b.wantEnforced(t, "plain")
-		if len(receipt.Acknowledged)+len(receipt.Missing) > 0 {
+		if len(receipt.Missing) > 0 {
 			t.Errorf("a logout without an ack level has the receipt %+v", receipt)
 		}
 		for ack, want := range map[rescind.Ack]int{1: 1, rescind.AckMajority: 1, rescind.AckAll: 2} {

@@ -18,7 +18,7 @@ type ackWaiter struct {
 	gate     *confirmGate
 	replicas *awaitedReplicas
 
-	needsSeveral bool // The write may need the acknowledgements of more than one peer.
+	asksAll bool // This is the result of the function asksAll.
 
 	stored chan struct{} // This channel is closed when this node has stored the record.
 	// This channel is closed when isComplete becomes true. ackTracker.Durable assigns the field, so do not read it until
@@ -38,16 +38,16 @@ type ackWaiter struct {
 	requests ackRequests       // Only a replica of a large fleet sends requests.
 	quorumCount
 
-	registered      []gossip.Origin // The other replicas that were registered after the record was stored.
-	knowsRegistered bool            // The field registered is set.
+	// registered holds the other replicas that were registered after the record was stored, and have not acknowledged
+	// it yet. It is nil until this node knows them.
+	registered map[gossip.Origin]bool
 }
 
 // isComplete reports whether every pending party that acknowledges records has done so. The caller holds w.mu.
 func (w *ackWaiter) isComplete() bool {
-	if w.pending.has(registeredReplicas) {
-		if !w.knowsRegistered || slices.ContainsFunc(w.registered, w.lacksAckFrom) {
-			return false
-		}
+	allRegisteredHaveIt := w.registered != nil && len(w.registered) == 0
+	if w.pending.has(registeredReplicas) && !allRegisteredHaveIt {
+		return false
 	}
 	if w.pending.has(replicasInMemory) && slices.ContainsFunc(w.replicas.all(), w.lacksAckOf) {
 		return false
@@ -55,8 +55,7 @@ func (w *ackWaiter) isComplete() bool {
 	return !w.pending.has(ackQuorum) || w.gate.isDurable(w)
 }
 
-func (w *ackWaiter) lacksAckFrom(o gossip.Origin) bool { return !slices.Contains(w.origins, o) }
-func (w *ackWaiter) lacksAckOf(r awaitedReplica) bool  { return w.lacksAckFrom(r.origin) }
+func (w *ackWaiter) lacksAckOf(r awaitedReplica) bool { return !slices.Contains(w.origins, r.origin) }
 
 // settle closes the channel w.confirmed once enough peers have acknowledged the record. The caller holds w.mu.
 func (w *ackWaiter) settle() {
@@ -169,6 +168,7 @@ func (t *ackTracker) markStoredLocked(w *ackWaiter) {
 			t.waiting = map[*ackWaiter]bool{}
 		}
 		t.waiting[w], w.confirmed = true, make(chan struct{})
+		w.requests.idleSince = time.Now()
 	}
 	w.mu.Unlock()
 	close(w.stored)
@@ -319,6 +319,8 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
 		w.inMemory++
 	}
 	w.by = append(w.by, rescind.NodeAck{Node: a.Name, After: now.Sub(w.start)})
+	w.requests.idleSince = now
+	delete(w.registered, a.Origin)
 	delete(w.missing, a.Origin)
 	if w.quorum == namedMembers { // A member that has never been reached is listed under a placeholder ID.
 		maps.DeleteFunc(w.missing, func(_ gossip.Origin, name string) bool { return name == a.Name })
@@ -333,7 +335,15 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
 
 // SetRegistered names the registered replicas that w waits for. This node must have stored w's record.
 func (t *ackTracker) SetRegistered(w *ackWaiter, registered []gossip.Origin) {
-	t.change(w, func() { w.registered, w.knowsRegistered = registered, true })
+	t.change(w, func() {
+		w.registered = make(map[gossip.Origin]bool, len(registered))
+		for _, origin := range registered {
+			w.registered[origin] = true
+		}
+		for _, origin := range w.origins {
+			delete(w.registered, origin)
+		}
+	})
 }
 
 // GiveUp ends w's wait for one party. If that is replicasInMemory, it returns how many of them have not acknowledged.

@@ -139,6 +139,10 @@ func (d *databaseBackend) writeMode() writeMode {
 
 // registered reads which replicas are registered now.
 func (d *databaseBackend) registered(ctx context.Context) (origins []gossip.Origin, isComplete bool) {
+	if d.IsLarge() && len(d.network.transports) == 0 {
+		return nil, false // No acknowledgement can arrive, so the long read would be in vain.
+	}
+
 	peers, isComplete := d.CurrentPeers(ctx)
 	for _, p := range peers {
 		origins = append(origins, gossip.Origin(p.Origin))

@@ -8,23 +8,33 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/storage/sqllog"
 )
 
-// The replicas of a large fleet acknowledge a record only on request. This file chooses whom a write asks.
+// The replicas of a large fleet acknowledge a record at once if its write asks all of them, and otherwise only on
+// request. This file chooses whom a write asks, and when. Package gossip has the messages, in quiet_asker.go.
 
 const (
+	// askAfter is how long a write waits for a further acknowledgement before its first request. The time counts from the
+	// latest acknowledgement, because a large fleet's answers can take longer than that to arrive.
+	askAfter = 10 * time.Millisecond
+
+	// Each round of requests multiplies the pause and the sample by four, up to maxRounds times.
+	maxRounds = 4
+
 	// spareAcks is how many more replicas a write asks than it needs, so that a killed one does not delay it.
 	spareAcks = 2
-
-	// maxDoublings limits the growth of the pause between a write's requests.
-	maxDoublings = 4
 )
 
 // ackRequests is the progress of one write's requests. The mutex of its ackWaiter guards it.
 type ackRequests struct {
-	rounds int
-	dueAt  time.Duration
+	rounds    int
+	idleSince time.Time // The record was stored, acknowledged or requested at this time, whichever is latest.
+}
+
+func (r ackRequests) growth() int { return 1 << (2 * r.rounds) }
+
+func (r ackRequests) isDue(now time.Time) bool {
+	return now.Sub(r.idleSince) >= askAfter*time.Duration(r.growth())
 }
 
 // acknowledgers returns the running replicas that this node's messages can reach.
@@ -55,29 +65,34 @@ func (d *databaseBackend) ackMembers(level rescind.Ack) map[gossip.Origin]string
 	return members
 }
 
-// Unacknowledged returns the replicas that the waiting writes ask now. A write asks again after a pause that doubles,
-// and then asks four times as many replicas.
-func (f *fleetReplica) Unacknowledged() (origins []gossip.Origin) {
-	now := steady()
+// Unacknowledged returns the replicas that the waiting writes ask now.
+func (f *fleetReplica) Unacknowledged() (_ []gossip.Origin, hasWaiters bool) {
+	now := time.Now()
 	sample := 0
 	asked := map[gossip.Origin]bool{}
 	f.acks.eachWaiting(func(w *ackWaiter) {
+		hasWaiters = true
 		r := &w.requests
-		if w.level == rescind.AckLocal || now < r.dueAt {
+		isListing := w.pending.has(registeredReplicas) && w.registered == nil
+		if isListing || !r.isDue(now) {
 			return
+		}
+
+		if w.pending.has(registeredReplicas) {
+			maps.Copy(asked, w.registered)
 		}
 		if dependsOnMembers(w.level) {
 			for origin := range w.missing {
 				asked[origin] = true
-				if r.rounds > 1 { // The replica may have been killed.
+				if r.rounds == maxRounds { // The replica may have been killed.
 					f.Recheck(uint64(origin))
 				}
 			}
 		} else if len(w.by) < int(w.level) {
-			sample = max(sample, (int(w.level)+spareAcks)<<(2*r.rounds))
+			sample = max(sample, (int(w.level)+spareAcks)*r.growth())
 		}
-		r.dueAt = now + sqllog.FreshFor<<r.rounds
-		r.rounds = min(r.rounds+1, maxDoublings)
+		r.idleSince = now
+		r.rounds = min(r.rounds+1, maxRounds)
 	})
 
 	if sample > 0 {
@@ -86,7 +101,7 @@ func (f *fleetReplica) Unacknowledged() (origins []gossip.Origin) {
 			asked[all[i]] = true
 		}
 	}
-	return slices.Collect(maps.Keys(asked))
+	return slices.Collect(maps.Keys(asked)), hasWaiters
 }
 
 // eachWaiting calls visit for each stored write that still waits, with that waiter's mutex held.

@@ -373,7 +373,7 @@ func (l *loop) proposeBatch() {
 	l.proposed = append(l.proposed, records...)
 	var last uint64
 	isUrgent := slices.ContainsFunc(l.batch, func(p proposal) bool { return p.waiter.isUrgent })
-	if isUrgent || slices.ContainsFunc(l.batch, func(p proposal) bool { return p.waiter.needsSeveral }) {
+	if slices.ContainsFunc(l.batch, func(p proposal) bool { return p.waiter.asksAll }) {
 		last = l.core.Propose(records)
 	} else {
 		last = l.core.ProposeSampled(steady(), records)

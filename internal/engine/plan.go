@@ -103,10 +103,10 @@ const (
 	// has then read the record, or delays its checks until it has. A replica that registers later reads the record
 	// before its first check.
 	//
-	// A logout always waits until the limit if a replica has no gossip, or if the fleet is large. It also does so while
-	// the table may lack a lease holder. That lasts for 4 s after this node has noticed one of these signs: its own row
-	// is missing, rows are lost, the database's clock has jumped, or an older parent has announced its followers in a
-	// row.
+	// A logout always waits until the limit if a replica has neither gossip nor NATS. It also does so while the table may
+	// lack a lease holder. That lasts for 4 s, or 12 s among 40 or more replicas, after this node has noticed one of these
+	// signs: its own row is missing, rows are lost, the database's clock has jumped, or an older parent has announced its
+	// followers in a row.
 	registeredReplicas parties = 1 << iota
 
 	// leaseHolders are this node's own followers. The wait ends when each has acknowledged the record, or its lease has
@@ -170,6 +170,16 @@ func planWrite(mode writeMode, level ackLevel, kind writeKind) writePlan {
 		plan.awaits |= rule.logoutAwaits
 	}
 	return plan
+}
+
+// asksAll reports whether every peer should acknowledge the record at once. Otherwise replicas in memory ask a sample,
+// and those of a large fleet ask only as many as the level needs. Other nodes acknowledge every record.
+func asksAll(mode writeMode, plan writePlan) bool {
+	exceedsSample := plan.isUrgent || plan.level > rules.AckInMemory
+	if mode == modeMemory && exceedsSample {
+		return true
+	}
+	return plan.awaits.has(registeredReplicas) || dependsOnMembers(plan.level)
 }
 
 // modeRules holds the part of a plan that depends on the node's store.

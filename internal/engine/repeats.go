@@ -8,8 +8,12 @@ import (
 	"rescind/gossip"
 )
 
-// dedupGeneration is the capacity of each of the two maps in a dedupCache.
-const dedupGeneration = 1 << 14
+// Each of the two maps in a dedupCache holds at most this many records, and about this many acknowledgements. In a
+// large fleet, one record can have thousands.
+const (
+	dedupGeneration = 1 << 14
+	maxDedupAcks    = 1 << 18
+)
 
 // dedupCache remembers the most recent revocations that this node has stored, whom their calls waited for, and which
 // peers acknowledged them. A repeated request for the same record can then be answered without a write, if the earlier
@@ -27,6 +31,7 @@ type dedupCache struct {
 	// The cache consists of two maps (generations). When the recent one is full, the older one is dropped as a whole.
 	// Deleting entries one by one would leave tombstones in a Go map, which would double its size after some days.
 	recent, older map[rescind.Digest]dedupEntry
+	recentAcks    int // This many acknowledgements have gone into recent.
 }
 
 // dedupEntry describes the latest call that has stored a record. Its slices are immutable.
@@ -58,9 +63,11 @@ func (c *dedupCache) remember(record rescind.Record, w *ackWaiter) {
 	if earlier, ok := c.findLocked(record); ok {
 		entry.writes += earlier.writes
 	}
-	if c.recent == nil || len(c.recent) == dedupGeneration {
+	if c.recent == nil || len(c.recent) == dedupGeneration || c.recentAcks >= maxDedupAcks {
 		c.recent, c.older = map[rescind.Digest]dedupEntry{}, c.recent
+		c.recentAcks = 0
 	}
+	c.recentAcks += len(entry.by)
 	c.recent[record.Digest] = entry
 }
 

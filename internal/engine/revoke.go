@@ -10,7 +10,6 @@ import (
 	"rescind/gossip"
 	"rescind/internal/nodeapi"
 	"rescind/internal/replica"
-	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
@@ -182,8 +181,8 @@ func (w *writer) newWaiter(start time.Time, plan writePlan) *ackWaiter {
 		replicas:  &w.acks.replicas,
 		stored:    make(chan struct{}),
 		pending:   plan.awaits,
+		asksAll:   asksAll(w.backend.writeMode(), plan),
 	}
-	waiter.needsSeveral = dependsOnMembers(plan.level) || plan.level > rules.AckInMemory
 	if plan.awaits.has(ackQuorum) {
 		w.gate.begin(waiter)
 	}

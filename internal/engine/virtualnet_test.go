@@ -88,6 +88,7 @@ type virtualPort struct {
 	isCut   bool            // Every message to or from the port is lost; see cutOff.
 	isDeaf  bool            // Every message to the port is lost.
 	latency time.Duration   // A message to the port takes this long.
+	loses   func() bool     // This function decides whether a message to the port is lost, unless it is nil.
 }
 
 type virtualMessage struct {
@@ -121,6 +122,9 @@ func (p *virtualPort) sendTo(to *virtualPort, via string, msg []byte) {
 	p.status.Sent++
 	p.status.SentBytes += uint64(len(msg))
 	if p.isCut || to.isCut || to.isDeaf {
+		return
+	}
+	if to.loses != nil && to.loses() {
 		return
 	}
 
@@ -223,10 +227,11 @@ func (g *virtualGossip) Contact(ctx context.Context, address string) error {
 		return errors.New("the seed has another key")
 	}
 
-	members := slices.Concat([]*virtualGossip{g, other}, g.live(), other.live())
-	for _, a := range members {
-		for _, b := range members {
+	theirs := append(other.live(), other)
+	for _, a := range append(g.live(), g) {
+		for _, b := range theirs {
 			a.note(b, delivery.PeerAlive)
+			b.note(a, delivery.PeerAlive)
 		}
 	}
 	return nil

@@ -2,7 +2,8 @@
 //
 // Members send heartbeats to all members, so their cost grows with the square of their number. With a database, the log
 // already gives repair, readiness and a staleness bound. The replicas of a large fleet therefore rely on the log alone,
-// and only send each new record at once. In return, a logout waits until every replica must have read it.
+// and exchange messages only about new records: a writer sends each record at once, and the replicas acknowledge the
+// records of logouts.
 //
 // Three packages each play a part:
 //
@@ -52,6 +53,7 @@ type Replica interface {
 	// RequestCopy makes the log take the records that only the replicas' memory holds.
 	RequestCopy()
 
-	// Unacknowledged returns the replicas whose acknowledgements should be requested now.
-	Unacknowledged() []progress.Origin
+	// Unacknowledged returns the replicas whose acknowledgements should be requested now. hasWaiters reports whether a
+	// stored write still waits, so that a later call may return more.
+	Unacknowledged() (_ []progress.Origin, hasWaiters bool)
 }

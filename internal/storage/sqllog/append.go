@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"rescind"
@@ -37,16 +38,16 @@ func (l *Log) Commit(ctx context.Context, b durable.Batch) error {
 		}
 	}
 
-	l.raiseOwn(b.Own)
+	raise(&l.own, b.Own)
 	l.counters.commits.Add(1)
 	return nil
 }
 
-// raiseOwn sets l.own to stored, unless l.own is already higher.
-func (l *Log) raiseOwn(stored uint64) {
+// raise sets n to least, unless n is already higher.
+func raise(n *atomic.Uint64, least uint64) {
 	for {
-		own := l.own.Load()
-		if own >= stored || l.own.CompareAndSwap(own, stored) {
+		old := n.Load()
+		if old >= least || n.CompareAndSwap(old, least) {
 			return
 		}
 	}

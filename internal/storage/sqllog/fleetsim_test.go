@@ -27,25 +27,26 @@ func inFleet(t *testing.T, running, pretended int, test func(*testing.T, *fleetW
 	})
 }
 
-// logOut makes logout number i at a replica. No replica may claim to be current without it, and the next request must
-// be refused everywhere.
-func (f *fleetWorld) logOut(at *replica, i int) {
+// logOut makes logout number i at a replica, and returns how long that has waited after its commit. The next request
+// must be refused everywhere, and no replica may claim to be current without the logout.
+func (f *fleetWorld) logOut(at *replica, i int) (waited time.Duration) {
 	f.t.Helper()
 	logout := records(i, 1)
+	at.isWaiting.Store(true)
+	defer at.isWaiting.Store(false)
 	<-at.propose(logout)
 	storedAt := at.cfg.Steady()
-	for range 2 {
-		for _, r := range f.running() {
-			if _, asOf := r.Held(); asOf > storedAt && !r.holds(logout) {
-				f.t.Fatalf("a replica understates its staleness, and lacks logout %d", i)
-			}
-		}
-		time.Sleep(FreshFor / 2)
-	}
+	at.awaitEnforcement()
+	waited = at.cfg.Steady() - storedAt
+
 	for _, r := range f.running() {
+		if _, asOf := r.Held(); asOf > storedAt && !r.holds(logout) {
+			f.t.Fatalf("a replica understates its staleness, and lacks logout %d", i)
+		}
 		r.AwaitRead()
 		r.wantAll(logout)
 	}
+	return waited
 }
 
 func (f *fleetWorld) heartbeatsDuring(d time.Duration) int64 {
@@ -85,6 +86,13 @@ func TestSimFleetWithChurn(t *testing.T) {
 		f.lossEvery.Store(10)
 		random := rand.New(rand.NewPCG(3, 4))
 		logouts := 0
+		for range 10 {
+			writer := f.running()[random.IntN(len(f.running()))]
+			if waited := f.logOut(writer, logouts); waited >= FreshFor {
+				t.Errorf("logout %d has waited for the leases, although all replicas run", logouts)
+			}
+			logouts++
+		}
 		for old := range slices.Chunk(f.running()[1:], *simReplicas/10) {
 			for range old {
 				f.add(true)
@@ -187,7 +195,8 @@ func TestSimQuietReplicaAcknowledgesOnlyOnRequest(t *testing.T) {
 	inFleet(t, 3, fleet.LargeFrom, func(t *testing.T, f *fleetWorld) {
 		writer := f.running()[0]
 		asked := f.running()[1]
-		f.logOut(writer, 0)
+		writer.do(func() { writer.core.ProposeSampled(writer.cfg.Steady(), records(0, 1)) })
+		time.Sleep(time.Second)
 		writer.do(func() { writer.asking = append(writer.asking, asked.origin) })
 		time.Sleep(time.Second)
 		writer.do(func() {
@@ -196,5 +205,15 @@ func TestSimQuietReplicaAcknowledgesOnlyOnRequest(t *testing.T) {
 			}
 		})
 		f.wantQuiet()
+	})
+}
+
+// The writer has not read the new replica's hello yet, and that replica has a lease already.
+func TestSimLogoutWaitsForAReplicaThatHasJustStarted(t *testing.T) {
+	inFleet(t, fleet.LargeFrom, 0, func(t *testing.T, f *fleetWorld) {
+		for i := range 5 {
+			f.add(true)
+			f.logOut(f.running()[0], i)
+		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/fleet"
+	"rescind/internal/retry"
 	"rescind/internal/storage/durable"
 )
 
@@ -34,6 +35,8 @@ type replica struct {
 	events chan func()
 	halt   func()
 
+	isWaiting atomic.Bool // A logout is under way.
+
 	// Only the replica's own goroutine uses these fields.
 	core    *gossip.Core
 	stored  map[uint64]chan struct{} // The channel is closed when the record with this number is in the log.
@@ -41,10 +44,40 @@ type replica struct {
 	ackedBy map[gossip.Origin]uint64
 }
 
-func (r *replica) Unacknowledged() []gossip.Origin {
+func (r *replica) Unacknowledged() (_ []gossip.Origin, hasWaiters bool) {
 	asking := r.asking
 	r.asking = nil
-	return asking
+	return asking, r.isWaiting.Load()
+}
+
+// askAfter is how long a logout waits for acknowledgements before it asks the missing replicas again.
+const askAfter = 10 * time.Millisecond
+
+// awaitEnforcement waits as a logout does after its commit: until every registered replica has acknowledged the
+// replica's records, or else for FreshFor.
+func (r *replica) awaitEnforcement() {
+	ctx, cancel := context.WithTimeout(context.Background(), FreshFor)
+	defer cancel()
+	peers, isComplete := r.CurrentPeers(ctx)
+	if !isComplete {
+		<-ctx.Done()
+		return
+	}
+
+	for pause := askAfter; retry.Pause(ctx, pause); pause *= 2 {
+		var missing []gossip.Origin
+		r.do(func() {
+			for _, peer := range peers {
+				if origin := gossip.Origin(peer.Origin); r.ackedBy[origin] < r.core.Durable() {
+					missing = append(missing, origin)
+				}
+			}
+			r.asking = missing
+		})
+		if len(missing) == 0 {
+			return
+		}
+	}
 }
 
 func (f *fleetWorld) running() []*replica {
@@ -116,6 +149,7 @@ func (r *replica) do(f func()) {
 func (r *replica) run(ctx context.Context, workers *sync.WaitGroup) {
 	tick := time.NewTimer(0)
 	defer tick.Stop()
+	var tickedAt time.Duration
 	r.vouch()
 	for {
 		select {
@@ -127,8 +161,9 @@ func (r *replica) run(ctx context.Context, workers *sync.WaitGroup) {
 			r.vouch()
 		case <-tick.C:
 			r.core.Tick(r.cfg.Steady(), rescind.MillisOf(time.Now()))
-			tick.Reset(max(r.core.Next()-r.cfg.Steady(), gossip.TickWithin))
+			tickedAt = r.cfg.Steady()
 		}
+		tick.Reset(max(r.core.Next(), tickedAt+gossip.TickWithin) - r.cfg.Steady())
 
 		ready := r.core.Ready(r.cfg.Steady())
 		r.Merge(ready.Apply, false)
@@ -136,7 +171,7 @@ func (r *replica) run(ctx context.Context, workers *sync.WaitGroup) {
 			r.send(out)
 		}
 		for _, ack := range ready.Acks {
-			r.ackedBy[ack.Origin] = ack.Seq
+			r.ackedBy[ack.Origin] = max(r.ackedBy[ack.Origin], ack.Seq)
 		}
 		if ready.Commit != nil {
 			workers.Go(func() { r.store(ctx, ready.Commit) })
@@ -170,7 +205,8 @@ func (r *replica) store(ctx context.Context, commit *gossip.Commit) {
 
 func (r *replica) send(out gossip.Outgoing) {
 	f := r.fleet
-	_, isHeartbeat := out.Message.Body.(*gossip.Heartbeat)
+	b, isHeartbeat := out.Message.Body.(*gossip.Heartbeat)
+	isHeartbeat = isHeartbeat && !isRequestOrReply(out, b)
 	for _, to := range f.running() {
 		if to == r || (out.To != 0 && out.To != to.origin) {
 			continue
@@ -185,6 +221,11 @@ func (r *replica) send(out gossip.Outgoing) {
 			to.events <- func() { to.core.Step(to.cfg.Steady(), out.Message) }
 		}
 	}
+}
+
+// isRequestOrReply reports whether the heartbeat b belongs to an acknowledgement. Any other has its sender's own entry.
+func isRequestOrReply(out gossip.Outgoing, b *gossip.Heartbeat) bool {
+	return !slices.ContainsFunc(b.Views, func(v gossip.VectorEntry) bool { return v.Origin == out.Message.From })
 }
 
 // propose begins a logout. The result is closed when the log holds it.

@@ -14,11 +14,12 @@ import (
 	"rescind/internal/storage/sqldb"
 )
 
-// A replica of a large fleet reads all registrations only when it starts. After that, it reads one page of them in each
-// listEvery, which finds the replicas that have stopped. Whatever matters sooner comes through the log: a replica
-// appends a row when it starts, returns or changes its registration, and the others then look up that registration.
+// A replica of a large fleet reads all registrations only when it starts, and for its own logouts. Otherwise it reads
+// one page of them in each listEvery, which finds the replicas that have stopped. Whatever matters sooner comes through
+// the log: a replica appends a row when it starts, returns or changes its registration, and the others then look up
+// that registration.
 //
-// Nothing here affects when a logout is enforced, because a logout in a large fleet waits for FreshFor.
+// The pages and the lookups do not affect for whom a logout waits; see Registry.CurrentPeers.
 
 const (
 	// peersPage is how many registrations one statement reads in a large fleet.
@@ -64,8 +65,10 @@ func (r *Registry) isTidier() bool {
 	return !latest.isLarge || rand.N(len(latest.peers)) < tidiers
 }
 
-// lookups is the set of replicas whose registrations are read next. The zero value is ready for concurrent use.
+// lookups is the set of replicas whose registrations are read next. It is safe for concurrent use.
 type lookups struct {
+	wanted chan struct{} // A signal makes the next lookup begin at once.
+
 	mu sync.Mutex // mu guards pending.
 
 	// The value is true if the replica has just appended a row, which proves that it uses this database.
@@ -75,9 +78,6 @@ type lookups struct {
 func (q *lookups) add(origin uint64, hasWritten bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.pending == nil {
-		q.pending = map[uint64]bool{}
-	}
 	if len(q.pending) < fleet.MaxProcesses {
 		q.pending[origin] = q.pending[origin] || hasWritten
 	}
@@ -131,7 +131,7 @@ func (r *Registry) noteAuthor(e entry, isNew bool, age time.Duration) {
 	mayBeNew := age < 2*RegistrationTTL
 	if (isHello && isNew) || (isUnknown && mayBeNew) {
 		r.lookups.add(e.origin, isNew)
-		signal(r.wanted)
+		signal(r.lookups.wanted)
 	}
 }
 
@@ -157,16 +157,14 @@ func (r *Registry) readNextPeers(ctx context.Context) error {
 			r.lookups.add(peer.Origin, false)
 		}
 	}
-	if r.IsLarge() {
-		signal(r.wanted)
-	}
+	signal(r.lookups.wanted)
 	return nil
 }
 
 // lookUpPeers reads up to one page of the pending lookups. The caller holds the lane for reading.
 func (r *Registry) lookUpPeers(ctx context.Context) error {
 	wanted := r.lookups.take()
-	if len(wanted) == 0 {
+	if len(wanted) == 0 || !r.IsLarge() {
 		return nil
 	}
 
@@ -193,7 +191,7 @@ func (r *Registry) lookUpPeers(ctx context.Context) error {
 		return isWanted
 	}
 	r.publishPeers(rows)
-	signal(r.wanted) // More may be pending.
+	signal(r.lookups.wanted) // More may be pending.
 	return nil
 }
 

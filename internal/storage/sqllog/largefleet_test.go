@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -57,8 +58,8 @@ func TestFleetIsLargeFrom51UntilFewerThan40(t *testing.T) {
 			if n.IsLarge() != step.isLarge || len(n.Peers()) != step.replicas-1 {
 				t.Fatalf("among %d replicas, one lists %d peers; large: %t", step.replicas, len(n.Peers()), n.IsLarge())
 			}
-			if _, isComplete := n.CurrentPeers(t.Context()); isComplete == step.isLarge {
-				t.Errorf("among %d replicas, a logout may return early: %t", step.replicas, isComplete)
+			if peers, isComplete := n.CurrentPeers(t.Context()); !isComplete || len(peers) != step.replicas-1 {
+				t.Errorf("among %d replicas, a logout waits for %d; complete: %t", step.replicas, len(peers), isComplete)
 			}
 		}
 	})
@@ -76,7 +77,6 @@ func TestRowsReadDoNotGrowWithTheFleet(t *testing.T) {
 					if !n.IsRegistered(other.identity.Origin) {
 						t.Errorf("among %d replicas, a new one is not listed in time", replicas)
 					}
-					n.CurrentPeers(t.Context())
 					time.Sleep(10 * time.Second)
 					other.stop()
 				}
@@ -85,6 +85,87 @@ func TestRowsReadDoNotGrowWithTheFleet(t *testing.T) {
 	}
 	if rows[1000] > 2*rows[10] {
 		t.Errorf("the rows read, by the fleet's size: %v", rows)
+	}
+}
+
+func TestLogoutsOfALargeFleetShareOneReadOfTheRegistrations(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		const replicas = 1000
+		n := w.startAmong(replicas - 1)
+		rows := n.rowsDuring(func() {
+			var logouts sync.WaitGroup
+			for range 20 {
+				logouts.Go(func() { n.CurrentPeers(t.Context()) })
+			}
+			logouts.Wait()
+		})
+		if rows < replicas || rows > 2*replicas+peersPage { // A call may miss the beginning of the first read.
+			t.Errorf("20 logouts have read %d rows", rows)
+		}
+	})
+}
+
+// A large fleet keeps listing a replica whose row has gone, but that replica has no lease.
+func TestLogoutOfALargeFleetWaitsForTheReplicasOfThatMoment(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		writer := w.startAmong(1000)
+		awaits := func(n *node) bool {
+			peers, isComplete := writer.CurrentPeers(t.Context())
+			_, isFound := findPeer(peers, n.origin)
+			return isFound || !isComplete
+		}
+
+		other := w.start()
+		if !awaits(other) {
+			t.Error("a logout does not wait for a replica that has just started")
+		}
+		other.stop()
+		if awaits(other) {
+			t.Error("a logout waits for a replica that has stopped")
+		}
+	})
+}
+
+// Each logout competes with the lookup of one registration.
+func TestLogoutOfALargeFleetIgnoresPartialReads(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		const others = 1000
+		n := w.startAmong(others)
+		for range 20 {
+			n.Recheck(1)
+			signal(n.lookups.wanted)
+			if peers, _ := n.CurrentPeers(t.Context()); len(peers) != others {
+				t.Fatalf("a logout waits for %d replicas", len(peers))
+			}
+		}
+	})
+}
+
+// A replica of a large fleet notices the loss of its row only when it renews that row.
+func TestLogoutsOfALargeFleetWaitForAReplicaWhoseRowIsLost(t *testing.T) {
+	for _, others := range []int{fleet.SmallBelow, 1000} {
+		inWorld(t, func(t *testing.T, w *world) {
+			holder := w.startAmong(1000)
+			w.pretend(others) // Among 40, the holder still counts the fleet as large, and the writer counts it as small.
+			writer := w.start()
+			time.Sleep(meetFor)
+			holder.ownRow.change(func() { holder.ownRow.isAsked = true })
+			time.Sleep(maxPause)
+			w.change(func() {
+				delete(w.Peers, int64(holder.origin))
+				delete(w.Peers, int64(writer.origin))
+			})
+
+			for end := time.Now().Add(missingFor + time.Second); time.Now().Before(end); time.Sleep(readEvery) {
+				peers, isComplete := writer.CurrentPeers(t.Context())
+				if _, isAwaited := findPeer(peers, holder.origin); isComplete && !isAwaited {
+					t.Fatalf("among %d, a logout does not wait for the holder of a lease", others)
+				}
+			}
+			if writer.logoutWaits() {
+				t.Errorf("among %d, logouts still wait after the rows are back", others)
+			}
+		})
 	}
 }
 

@@ -27,14 +27,17 @@ func (p Peer) IsMissing() bool { return p.missedAt.isSet }
 
 // listing is what a replica knows of rescind_peers after a read. It is immutable once it is published.
 type listing struct {
-	number  uint64
 	peers   []Peer // The peers are sorted by their origins.
 	isLarge bool
 
 	// former holds the origins that a large fleet has dropped last.
 	former []uint64
 
-	isWhole      bool // The read has covered the whole table.
+	// current holds the peers that the latest read of the whole table has found, and currentRead is that read's number.
+	// In a large fleet, peers differs: it includes later reads of parts of the table, and keeps missing rows for a while.
+	current     []Peer
+	currentRead uint64
+
 	hasFollowers bool // The read has found the row of followersNode.
 
 	ahead    time.Duration // The fastest clock of the peers is this far ahead of this replica's, or 0.
@@ -57,6 +60,7 @@ type peerRows struct {
 	peers                 []Peer // These are the other replicas with unexpired rows, sorted by their origins.
 	hasSelf, hasFollowers bool
 
+	number   uint64 // The queries are numbered in the order in which they begin.
 	began    time.Duration
 	count    int   // This is the number of all rows.
 	lastNode int64 // This is the column node of the last row.
@@ -97,11 +101,17 @@ func (l *listing) after(rows *peerRows, now time.Duration, canRenew bool) *listi
 	next := &listing{
 		peers:        rows.peers,
 		former:       l.former,
-		isWhole:      rows.covers == nil,
+		current:      l.current,
+		currentRead:  l.currentRead,
 		hasFollowers: rows.hasFollowers,
 		replaced:     make(chan struct{}),
 	}
-	if !next.isWhole {
+	isWhole := rows.covers == nil
+	if isWhole {
+		next.current = rows.peers
+		next.currentRead = rows.number
+	}
+	if l.isLarge || !isWhole {
 		var dropped []uint64
 		next.peers, dropped = l.peersAfter(rows, now, canRenew)
 		next.former = append(next.former, dropped...) // Earlier listings do not see the appended part.
@@ -111,7 +121,7 @@ func (l *listing) after(rows *peerRows, now time.Duration, canRenew bool) *listi
 	return next
 }
 
-// peersAfter merges the result of a query for a part of the table with the peers of l.
+// peersAfter merges the result of a query with the peers of l.
 func (l *listing) peersAfter(rows *peerRows, now time.Duration, canRenew bool) (peers []Peer, dropped []uint64) {
 	peers = make([]Peer, 0, len(l.peers)+len(rows.peers))
 	for _, peer := range l.peers {

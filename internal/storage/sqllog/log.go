@@ -166,7 +166,11 @@ func (l *Log) keepReading(ctx context.Context, progressed func()) {
 			return
 		case <-l.Registry.wanted:
 			// After an error, logouts wait for FreshFor.
-			_ = l.reading.do(ctx, func() error { return l.Registry.readWantedPeers(ctx) })
+			_ = l.reading.do(ctx, func() error { return l.Registry.readAllPeers(ctx) })
+			continue
+		case <-l.Registry.lookups.wanted:
+			// After an error, the lookups stay pending.
+			_ = l.reading.do(ctx, func() error { return l.Registry.lookUpPeers(ctx) })
 			continue
 		case <-l.freshness.wanted:
 		case <-due.C:

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"rescind/internal/fleet"
 )
 
 const (
@@ -16,7 +18,8 @@ const (
 	// meetFor is how long after its start a replica reads that more often, while it waits for a peer's renewal.
 	meetFor = 5 * time.Second
 
-	// doubtFor is how long a replica may take to notice that its row is missing, and to write that row again.
+	// doubtFor is how long a replica of a small fleet may take to notice that its row is missing, and to write that row
+	// again. A replica of a large fleet may take missingFor.
 	doubtFor = listEvery + maxPause
 )
 
@@ -37,7 +40,7 @@ type Registry struct {
 	origin  uint64
 
 	ownRow  ownRow
-	wanted  chan struct{}           // A signal makes the next read of the table begin at once.
+	wanted  chan struct{}           // A signal makes a read of the whole table begin at once.
 	renewed chan struct{}           // A signal says that some peer's HasRenewed has become true.
 	begun   atomic.Uint64           // This many reads of the table have begun.
 	latest  atomic.Pointer[listing] // The pointer is never nil.
@@ -45,7 +48,7 @@ type Registry struct {
 	lookups lookups
 	starts  recentStarts
 
-	doubtedUntil atomic.Int64 // CurrentPeers is incomplete until this time on the steady clock.
+	doubtedUntil atomic.Uint64 // CurrentPeers is incomplete until this time on the steady clock.
 
 	// The lane Log.reading guards these fields.
 	firstListedAt, listedAt, failedAt moment
@@ -61,6 +64,7 @@ func newRegistry(cfg *Config, db database, writing lane, origin uint64) *Registr
 		ownRow:   ownRow{wake: make(chan struct{}, 1)},
 		wanted:   make(chan struct{}, 1),
 		renewed:  make(chan struct{}, 1),
+		lookups:  lookups{wanted: make(chan struct{}, 1), pending: map[uint64]bool{}},
 		nextNode: int64(rand.Uint64()),
 	}
 	r.latest.Store(&listing{replaced: make(chan struct{})})
@@ -85,12 +89,13 @@ func (r *Registry) IsRegistered(origin uint64) bool {
 	return isFound
 }
 
-// CurrentPeers is like Peers, but waits for a read that begins after the call. Concurrent calls share that read.
+// CurrentPeers returns the other replicas that a read of the whole table finds. That read begins after the call, and
+// concurrent calls share it.
 //
 // isComplete says that a logout may return as soon as these peers have acknowledged it. It is false if ctx ends first,
-// in a large fleet, and for doubtFor after a sign that the table may lack the row of a lease holder.
+// and for some seconds after a sign that the table may lack the row of a lease holder; see doubt.
 func (r *Registry) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
-	if r.IsLarge() || r.isInDoubt() {
+	if r.isInDoubt() {
 		return nil, false
 	}
 
@@ -98,11 +103,8 @@ func (r *Registry) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool)
 	signal(r.wanted)
 	for {
 		latest := r.latest.Load()
-		if latest.isLarge {
-			return nil, false
-		}
-		if latest.number > before {
-			return latest.peers, latest.isWhole && !r.isInDoubt()
+		if latest.currentRead > before {
+			return latest.current, !r.isInDoubt()
 		}
 		select {
 		case <-latest.replaced:
@@ -112,10 +114,17 @@ func (r *Registry) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool)
 	}
 }
 
-// doubt notes that a node may hold a lease without being listed.
-func (r *Registry) doubt() { r.doubtedUntil.Store(int64(r.cfg.Steady() + doubtFor)) }
+// doubt notes that a node may hold a lease without being listed, until it has had time to write its row again.
+func (r *Registry) doubt() {
+	length := doubtFor
+	// A peer may count the fleet as large although this replica does not.
+	if mayBeLarge := fleet.IsLarge(1+len(r.Peers()), true); mayBeLarge {
+		length = missingFor
+	}
+	raise(&r.doubtedUntil, uint64(r.cfg.Steady()+length))
+}
 
-func (r *Registry) isInDoubt() bool { return int64(r.cfg.Steady()) < r.doubtedUntil.Load() }
+func (r *Registry) isInDoubt() bool { return uint64(r.cfg.Steady()) < r.doubtedUntil.Load() }
 
 // keepRegistered makes sure that this replica is registered, and lists the others if that is due. The caller holds the
 // lane for reading. A failure does not keep the replica from reading the log.
@@ -152,20 +161,16 @@ func (r *Registry) awaitsRenewal(now time.Duration) bool {
 	return slices.ContainsFunc(r.Peers(), func(p Peer) bool { return p.Address != "" && !p.HasRenewed })
 }
 
-// readWantedPeers answers a signal on r.wanted. The caller holds the lane for reading.
-func (r *Registry) readWantedPeers(ctx context.Context) error {
-	if r.IsLarge() {
-		return r.lookUpPeers(ctx)
-	}
-	return r.readRegistry(ctx)
-}
-
 // readRegistry reads all registrations, or the next page of a large fleet. The caller holds the lane for reading.
 func (r *Registry) readRegistry(ctx context.Context) error {
 	if r.IsLarge() {
 		return r.readNextPeers(ctx)
 	}
+	return r.readAllPeers(ctx)
+}
 
+// readAllPeers reads all registrations. The caller holds the lane for reading.
+func (r *Registry) readAllPeers(ctx context.Context) error {
 	rows, err := r.queryPeers(ctx, readPeers)
 	if err != nil {
 		return err
@@ -178,8 +183,7 @@ func (r *Registry) readRegistry(ctx context.Context) error {
 
 // queryPeers runs a query of rescind_peers, and compares this replica's clock with the database's.
 func (r *Registry) queryPeers(ctx context.Context, s statement, args ...any) (_ *peerRows, err error) {
-	r.begun.Add(1)
-	rows := &peerRows{began: r.cfg.Steady()}
+	rows := &peerRows{number: r.begun.Add(1), began: r.cfg.Steady()}
 	var databaseTime int64
 	var data []byte
 
@@ -216,7 +220,6 @@ func (r *Registry) publishPeers(rows *peerRows) {
 
 	hasNewPeer, hasNewRenewal := rows.compareWith(previous)
 	next := previous.after(rows, now, own.failure.Load() == nil)
-	next.number = r.begun.Load()
 	// If the row of followersNode has just disappeared, the table may have lost it.
 	if rows.hasFollowers || previous.hasFollowers {
 		r.doubt()
@@ -246,9 +249,9 @@ func (r *Registry) publishPeers(rows *peerRows) {
 }
 
 func (r *Registry) logSize(latest *listing) {
-	text := "the fleet is small, so a logout returns as soon as all replicas have acknowledged it"
+	text := "the fleet is small, so the replicas exchange heartbeats"
 	if latest.isLarge {
-		text = "the fleet is large, so the replicas rely on the database in place of heartbeats, and a logout takes 400 ms"
+		text = "the fleet is large, so the replicas rely on the database in place of heartbeats"
 	}
 	r.cfg.Logger.Info(text, "replicas", 1+len(latest.peers))
 }

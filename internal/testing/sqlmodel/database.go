@@ -16,8 +16,16 @@ import (
 
 // Database is one server. The zero value has no tables, and is ready for concurrent use.
 type Database struct {
-	mu     sync.Mutex // mu guards tables, and the faults of each Client.
-	tables Tables
+	mu       sync.Mutex // mu guards the fields below, and the faults of each Client.
+	tables   Tables
+	rowsRead int
+}
+
+// RowsRead returns how many rows the queries of all clients have returned. It leaves out the pages of registrations
+// that a large fleet reads in the background, because each replica begins those at a random row.
+func (d *Database) RowsRead() (rows int) {
+	d.Change(func(*Tables) { rows = d.rowsRead })
+	return rows
 }
 
 // Dump returns a copy of the tables.
@@ -76,6 +84,9 @@ func (c *Client) run(ctx context.Context, text string, args []any) (result Resul
 			err = errDown
 		} else if !isSilent {
 			result, err = t.Run(text, args)
+		}
+		if recognise(text).pattern != pageOfPeers {
+			c.database.rowsRead += len(result.Rows)
 		}
 	})
 

@@ -46,6 +46,7 @@ type statement struct {
 const (
 	registration = `^INSERT INTO rescind_peers`
 	renewal      = `^UPDATE rescind_peers`
+	pageOfPeers  = `^SELECT node, .* node >= `
 )
 
 // statements is searched in order.
@@ -72,7 +73,7 @@ var statements = []statement{
 
 	onTables(registration, (*Tables).registerPeer),
 	onTables(renewal, (*Tables).renewPeer),
-	onTables(`^SELECT node, .* node >= `, (*Tables).readPeersFrom),
+	onTables(pageOfPeers, (*Tables).readPeersFrom),
 	onTables(`^SELECT node, .* node IN `, (*Tables).readSomePeers),
 	onTables(`^SELECT node, `, (*Tables).readAllPeers),
 	onTables(`^DELETE FROM rescind_peers .* OR expires`, (*Tables).deletePeers),
