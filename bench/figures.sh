@@ -5,9 +5,9 @@
 #   bench/figures.sh measure [NAME...]  takes the named runs, or all, that have not been saved since the build
 #   bench/figures.sh pages              rewrites the README, the performance pages and the plots
 #
-# "measure" takes about half an hour on two cores, and the machine must do nothing else meanwhile. It saves each run
+# "measure" takes about 45 minutes on two cores, and the machine must do nothing else meanwhile. It saves each run
 # as soon as that has finished, so an interruption costs only one. It needs Linux, root, redis-server, PostgreSQL,
-# MariaDB, iproute2, iptables and nftables.
+# MariaDB, iproute2, iptables, nftables, and a clone with the project's history.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 work=$root/bench/out/figures
@@ -16,6 +16,7 @@ saved=$root/docs/figures
 # Each line names a file in docs/figures, and the command that makes it. The README's runs come first, and then the
 # samples of bench/README.md. A p99 needs 2,000 logouts.
 no_failures="--kill=false --records 0"
+large="--systems database --database large --baseline 9800316c --next 2000"
 runs="\
 replicas-20.json       replicas --replicas 20 --systems gossip,nats,both,floor,redis --rate 100 --rounds 5 --idle 1s \
                          --next 0 --lossy 0 $no_failures
@@ -29,6 +30,8 @@ sample-propagation.txt propagation --quick --rivals=false
 sample-replicas.txt    replicas --quick --systems gossip,redis
 sample-load.txt        load --quick
 replicas-lossy.json    replicas --replicas 20 --systems gossip,both,redis --idle 1s --rounds 0 --next 0 $no_failures
+replicas-large-54.json  replicas $large --fleet 54
+replicas-large-100.json replicas $large --fleet 100
 verify.json            verify --quick --active 0
 services.json          services
 imports.json           imports

@@ -105,6 +105,7 @@ func commands() []command {
 		{"faults-nats", fixture.RunNATS, never, ""},
 		{"replicas-one", compare.ServeReplica, never, ""},
 		{"replicas-lossy", compare.LossyReplicas, never, ""},
+		{"replicas-large", compare.LargeReplicas, never, ""},
 		{"fleet-nats", compare.ServeJetStream, never, ""},
 		{"front-ours", compare.ServeFront, never, ""},
 		{"front-rival", compare.ServeFront, never, ""},

@@ -7,7 +7,7 @@
 //   - bench replicas ([Replicas]) follows a logout through API replicas that are separate processes and have no disks,
 //     for Rescind's memory store and for Redis. It also measures the next request after a logout, packet loss,
 //     idle replicas, a killed process, and joining. Further trials use PostgreSQL as the store, beside a
-//     blacklist table.
+//     blacklist table, or a large fleet beside one of another build.
 //   - bench services ([Services]) compares followers of a login service with a Redis look-up and a NATS KV watch: the
 //     next request after a logout, and a check. It also measures what followers cost the network and the database.
 //   - bench contention ([Contention]) lets replicas log out at a high rate into one MariaDB or PostgreSQL, beside

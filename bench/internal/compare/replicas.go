@@ -47,6 +47,7 @@ type replicasBench struct {
 	stored         report.Numbers // records in the database when replicas start
 	refreshes      int
 	fleet          int // replicas of a large fleet
+	large          largeSettings
 
 	random  *rand.Rand // chooses where a logout enters
 	logouts uint64     // the number of token IDs used so far
@@ -77,6 +78,9 @@ func Replicas(ctx context.Context, args []string, r *report.Result) error {
 	}
 	if lost := r.Figures[lostFigure]; lost > 0 {
 		return fmt.Errorf("%.0f acknowledged logouts did not reach every living replica", lost)
+	}
+	if slices.Contains(b.databaseTrials, largeTrial) {
+		return b.compareLargeFleets(ctx, args)
 	}
 	return nil
 }
@@ -143,6 +147,7 @@ func (b *replicasBench) parse(ctx context.Context, args []string) error {
 	trials := fs.String("database", usualDatabaseTrials,
 		"the `trials` of the system database, which is PostgreSQL; those for large fleets are "+fleetTrials)
 	fs.IntVar(&b.fleet, "fleet", 100, "replicas in the trials for large fleets")
+	b.large.addFlags(fs)
 	b.stored = report.Numbers{1_000_000, 10_000_000}
 	fs.Var(&b.stored, "stored", "`numbers` of revocations in the database at a start; idle replicas have the smallest")
 	fs.IntVar(&b.refreshes, "refreshes", 1_000_000, "refreshes of 10,000 sessions in the database")
@@ -171,6 +176,9 @@ func (b *replicasBench) parse(ctx context.Context, args []string) error {
 		return errors.New("use --stored from 1 to 100,000,000")
 	case b.refreshes < 1 || b.refreshes%refreshSessions != 0:
 		return fmt.Errorf("use a positive multiple of %d for --refreshes", refreshSessions)
+	}
+	if err := b.large.validate(); err != nil {
+		return err
 	}
 	keys := strings.Split(*systems, ",")
 	if err := b.selectSystems(ctx, keys); err != nil || !slices.Contains(keys, databaseKey) {

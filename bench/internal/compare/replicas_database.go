@@ -17,13 +17,19 @@ import (
 const (
 	databaseKey         = "database" // This value of --systems selects the trials.
 	usualDatabaseTrials = "next,logout,burst,idle,start,refresh"
-	fleetTrials         = "fleet,kill,rows,deploy,deploy_memory"
+	fleetTrials         = "fleet,kill,rows,deploy,deploy_memory," + largeTrial
 	allDatabaseTrials   = usualDatabaseTrials + "," + fleetTrials
 	databasePrefix      = "replicas.database."
 
 	burstReplicas, idleReplicas = 20, 50
 	burstFactor                 = 10   // A burst has this many times --rate.
 	smallLog                    = 1000 // records
+)
+
+// These queries read the counters of PostgreSQL. Each statement of a replica is a transaction.
+const (
+	statementsRun = "SELECT sum(xact_commit + xact_rollback) FROM pg_stat_database"
+	rowsRead      = "SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"
 )
 
 // clientsWithoutGossip is how many users log out at once where each logout waits for the other replicas' next read of
@@ -57,6 +63,9 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 	memory := replicaSystem{key: "memory", name: "Rescind, in memory", start: inMemory(rescindList, true, false)}
 	atMost := func(n int) int { return min(n, slices.Max(b.sizes)) }
 	for _, trial := range b.databaseTrials {
+		if trial == largeTrial { // Its processes have steps of their own.
+			continue
+		}
 		grid := report.Grid{Prefix: databasePrefix + trial + ".*."}
 		add := func(name, key string, run func(f *fixture.Fixture, prefix string) error) {
 			if !slices.Contains(grid.Rows, report.Label{name, key}) {
@@ -219,7 +228,7 @@ func (b *replicasBench) measureIdle(
 		r.at = time.Now()
 		r.database, _ = proc.CPU(d.database.server.ID()) // The result is 0 if the system does not report it.
 		r.replicas, _ = d.cpu()
-		r.statements, err = d.database.number(ctx, "SELECT sum(xact_commit + xact_rollback) FROM pg_stat_database")
+		r.statements, err = d.database.number(ctx, statementsRun)
 		if err != nil {
 			return err
 		}

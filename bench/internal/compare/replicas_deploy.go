@@ -23,15 +23,16 @@ import (
 const (
 	deployUsers = 4                      // This many users log out at once.
 	deployPause = 200 * time.Millisecond // A user waits this long between two logouts.
-	deployAsked = 5                      // The next requests go to this many replicas, and to all that are starting.
+	deployAsked = 5                      // This is the usual value of rollout.asked.
 
 	// The first fleet starts in groups of this size, so that its start does not overload a small machine.
 	startBatchSize = 10
 )
 
-// rollout is the load balancer and the users of a deploy.
+// rollout is the load balancer and the users of a fleet, which a deploy may be replacing.
 type rollout struct {
 	client *appClient
+	asked  int // The next requests go to this many replicas, and to all that are starting.
 
 	// A user holds the read lock for a whole visit, so that a replica stops only after its requests have ended.
 	mu                sync.RWMutex
@@ -41,6 +42,10 @@ type rollout struct {
 
 	delaysMu sync.Mutex      // delaysMu guards delays.
 	delays   []time.Duration // This is how long each successful logout has taken.
+}
+
+func newRollout(client *appClient) *rollout {
+	return &rollout{client: client, asked: deployAsked, serving: slices.Clone(client.addrs)}
 }
 
 // addDeployTrial deploys a fleet of each size.
@@ -59,7 +64,7 @@ func (b *replicasBench) addDeployTrial(
 	}
 }
 
-// measureDeploy kills one of n replicas, and then replaces them a tenth at a time. In memory, the seeds stay.
+// measureDeploy starts n replicas, and replaces them.
 func (b *replicasBench) measureDeploy(
 	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, n int,
 ) error {
@@ -77,8 +82,12 @@ func (b *replicasBench) measureDeploy(
 		}
 	}
 	measure.Sleep(ctx, 3*b.idle) // Let the fleet settle, because a burst of starts postpones gossip for up to 10 s.
+	return b.replaceFleet(ctx, prefix, d, client)
+}
 
-	r := &rollout{client: client, serving: slices.Clone(client.addrs)}
+// replaceFleet kills one replica, and replaces all a tenth at a time, while users log out. In memory, the seeds stay.
+func (b *replicasBench) replaceFleet(ctx context.Context, prefix string, d *deployment, client *appClient) error {
+	r := newRollout(client)
 	var users errgroup.Group
 	var isOver atomic.Bool
 	for range deployUsers {
@@ -91,19 +100,27 @@ func (b *replicasBench) measureDeploy(
 		})
 	}
 	began := time.Now()
-	err = r.replaceAll(ctx, d)
+	err := r.replaceAll(ctx, d)
 	isOver.Store(true)
 	err = errors.Join(err, users.Wait())
 
 	b.r.Set(prefix+"s", time.Since(began).Seconds())
-	b.r.Set(prefix+"calls", float64(r.logouts.Load()))
-	b.r.Set(prefix+"failed", float64(r.failed.Load()))
-	b.r.Set(prefix+"requests", float64(r.requests.Load()))
-	b.r.Set(prefix+"passed", float64(r.passed.Load()))
-	b.r.Set(prefix+"p50_ms", measure.Millis(report.Quantile(r.delays, 0.5)))
-	b.r.Set(prefix+"p99_ms", measure.Millis(report.Quantile(r.delays, 0.99)))
-	b.r.Better[prefix+"passed"] = report.Lower
-	return err
+	return errors.Join(err, r.record(b.r, prefix))
+}
+
+// record records the counts and the times of all visits, which must have ended.
+func (r *rollout) record(result *report.Result, prefix string) error {
+	if len(r.delays) == 0 {
+		return fmt.Errorf("cannot measure: none of %d logouts has succeeded", r.logouts.Load())
+	}
+	result.Set(prefix+"calls", float64(r.logouts.Load()))
+	result.Set(prefix+"failed", float64(r.failed.Load()))
+	result.Set(prefix+"requests", float64(r.requests.Load()))
+	result.Set(prefix+"passed", float64(r.passed.Load()))
+	result.Set(prefix+"p50_ms", measure.Millis(report.Quantile(r.delays, 0.5)))
+	result.Set(prefix+"p99_ms", measure.Millis(report.Quantile(r.delays, 0.99)))
+	result.Better[prefix+"passed"] = report.Lower
+	return nil
 }
 
 func (r *rollout) replaceAll(ctx context.Context, d *deployment) error {
@@ -120,7 +137,7 @@ func (r *rollout) replaceAll(ctx context.Context, d *deployment) error {
 		r.mu.Lock()
 		r.starting = r.client.addrs[len(r.client.addrs)-len(old):]
 		r.mu.Unlock()
-		if _, err := startReplicas(ctx, d.f, args); err != nil {
+		if _, err := startReplicas(ctx, d.f, args, d.programs...); err != nil {
 			return err
 		}
 
@@ -147,20 +164,17 @@ func (r *rollout) visit(ctx context.Context) error {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	c := r.client
-	raw, err := logIn(c.signer, int(r.logouts.Add(1)))
+	raw, err := c.logIn()
 	if err != nil {
 		return err
 	}
 	asked := slices.Clone(r.serving)
 	rand.Shuffle(len(asked), func(i, j int) { asked[i], asked[j] = asked[j], asked[i] })
-	began := time.Now()
-	if c.mustPass(ctx, asked[:1], c.logoutPath, raw) != nil {
-		r.failed.Add(1)
+	if !r.logOut(ctx, asked[0], raw) {
 		return ctx.Err()
 	}
-	r.noteDelay(time.Since(began))
 
-	asked = slices.Concat(r.starting, asked[1:min(len(asked), 1+deployAsked)])
+	asked = slices.Concat(r.starting, asked[1:min(len(asked), 1+r.asked)])
 	return measure.Parallel(ctx, len(asked), len(asked), func(i int) error {
 		passed, err := c.ask(ctx, asked[i:i+1], "/hello", raw)
 		if i < len(r.starting) && errors.Is(err, syscall.ECONNREFUSED) {
@@ -172,8 +186,18 @@ func (r *rollout) visit(ctx context.Context) error {
 	})
 }
 
-func (r *rollout) noteDelay(d time.Duration) {
+// logOut counts and times one logout, and reports whether it has succeeded.
+func (r *rollout) logOut(ctx context.Context, addr, raw string) bool {
+	r.logouts.Add(1)
+	began := time.Now()
+	if r.client.mustPass(ctx, []string{addr}, r.client.logoutPath, raw) != nil {
+		r.failed.Add(1)
+		return false
+	}
+	took := time.Since(began)
+
 	r.delaysMu.Lock()
 	defer r.delaysMu.Unlock()
-	r.delays = append(r.delays, d)
+	r.delays = append(r.delays, took)
+	return true
 }

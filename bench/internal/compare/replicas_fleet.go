@@ -125,11 +125,8 @@ func (b *replicasBench) measureKilledTraffic(
 // measureRows records how many rows the server reads for one idle replica, among few registrations and among many. The
 // other registrations are inserted, and belong to no process.
 func (b *replicasBench) measureRows(ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem) error {
-	const (
-		register = `INSERT INTO rescind_peers SELECT 'rescind', hashint8extended(n, 0), '', 1e12
-			FROM generate_series(2, %d) AS n ON CONFLICT DO NOTHING; ANALYZE rescind_peers`
-		rowsRead = "SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"
-	)
+	const register = `INSERT INTO rescind_peers SELECT 'rescind', hashint8extended(n, 0), '', 1e12
+		FROM generate_series(2, %d) AS n ON CONFLICT DO NOTHING; ANALYZE rescind_peers`
 	d, err := s.start(ctx, f, 1)
 	if err != nil {
 		return err

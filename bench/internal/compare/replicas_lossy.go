@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -24,6 +25,9 @@ const (
 
 	// lossyLead is planLead for a network that also loses the packets of a plan.
 	lossyLead = time.Second
+
+	// lossTable is a table of nftables that exists only in the namespaces of runInNamespace.
+	lossTable = "rescind_bench_loss"
 
 	// dropOnePercent drops packets on arrival, so that their senders get no error.
 	dropOnePercent = "chain input {\ntype filter hook input priority 0\nnumgen random mod 100 0 drop\n}"
@@ -44,40 +48,52 @@ func (b *replicasBench) lossySystems() []replicaSystem {
 
 // measureLossy runs [LossyReplicas] in a new network namespace whose loopback loses packets, and copies its figures.
 func (b *replicasBench) measureLossy(ctx context.Context, f *fixture.Fixture, args []string) error {
-	why := netfault.Missing()
-	if _, err := exec.LookPath("nft"); err != nil && why == "" {
-		why = "needs nft"
-	}
-	if why != "" {
+	if why := whyNoLoss(); why != "" {
 		b.r.Doubt("Left out: packet loss: " + why)
 		return nil
 	}
-	network, err := netfault.NewNetwork(1)
+	stderr := new(bytes.Buffer)
+	inside, err := runInNamespace(ctx, f, dropOnePercent, slices.Concat([]string{"replicas-lossy"}, args), stderr)
 	if err != nil {
-		return err
-	}
-	f.DeferErr(network.Close)
-	if err := network.SetTable(0, "loss", dropOnePercent); err != nil {
-		return err
-	}
-	file, stderr := filepath.Join(f.Dir, "lossy.json"), new(bytes.Buffer)
-	args = slices.Concat(fixture.Self("replicas-lossy").Args, args, []string{"--out=", "--json", file})
-	cmd := network.Command(0, args...)
-	cmd.Stderr = stderr
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(os.Interrupt) })() // It may have ended already.
-	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("%w: %s", err, stderr)
-	}
-	inside, err := report.Read(file)
-	if err != nil {
-		return err
 	}
 	inside.Figures[lostFigure] += b.r.Figures[lostFigure]
 	maps.Copy(b.r.Figures, inside.Figures)
 	return nil
+}
+
+// whyNoLoss returns what this machine lacks for runInNamespace, or "".
+func whyNoLoss() string {
+	why := netfault.Missing()
+	if _, err := exec.LookPath("nft"); err != nil && why == "" {
+		why = "needs nft"
+	}
+	return why
+}
+
+// runInNamespace runs a command of bench in a new network namespace, in which lossTable has the given chains.
+func runInNamespace(
+	ctx context.Context, f *fixture.Fixture, chains string, args []string, stderr io.Writer,
+) (*report.Result, error) {
+	network, err := netfault.NewNetwork(1)
+	if err != nil {
+		return nil, err
+	}
+	f.DeferErr(network.Close)
+	if err := network.SetTable(0, lossTable, chains); err != nil {
+		return nil, err
+	}
+	file := filepath.Join(f.Dir, "inside.json")
+	cmd := network.Command(0, slices.Concat(fixture.Self(args...).Args, []string{"--out=", "--json", file})...)
+	cmd.Stderr = stderr
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(os.Interrupt) })() // It may have ended already.
+	if err := cmd.Wait(); err != nil {
+		return nil, err
+	}
+	return report.Read(file)
 }
 
 // LossyReplicas is the part of bench replicas that runs inside the namespace, with the same flags. The trial is long

@@ -156,9 +156,12 @@ type appClient struct {
 	signer     *fixture.Signer
 	addrs      []string
 	logoutPath string
-	clients    int // how many users log out at once; 0 means 1
-	users      int // the number of users so far
+	clients    int          // how many users log out at once; 0 means 1
+	users      atomic.Int64 // the number of users so far
 }
+
+// logIn returns the token of a new user.
+func (c *appClient) logIn() (string, error) { return logIn(c.signer, int(c.users.Add(1))) }
 
 // keepBusy loads the first replica until stop is called.
 func (c *appClient) keepBusy(ctx context.Context) (stop func() error) {
@@ -187,7 +190,7 @@ func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string
 		if i < clients { // The logouts then fall at all times between two reads of a database.
 			measure.Sleep(ctx, time.Duration(i)*sqllog.FreshFor/time.Duration(clients))
 		}
-		raw, err := logIn(c.signer, c.users+1+i)
+		raw, err := c.logIn()
 		if err != nil {
 			return err
 		}
@@ -207,7 +210,6 @@ func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string
 	if err != nil {
 		return err
 	}
-	c.users += n
 	r.Sample(prefix+"acknowledged_ms", report.Median(answers))
 
 	// The share pools all rounds, because a median would hide the requests that passed in only one or two of them.
@@ -231,23 +233,32 @@ func (c *appClient) mustPass(ctx context.Context, addrs []string, path, raw stri
 func (c *appClient) ask(ctx context.Context, addrs []string, path, raw string) (int, error) {
 	var passed atomic.Int64
 	err := measure.Parallel(ctx, len(addrs), len(addrs), func(i int) error {
-		request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addrs[i]+path, nil)
+		status, body, err := c.post(ctx, addrs[i], path, raw)
 		if err != nil {
 			return err
 		}
-		request.Header.Set("Authorization", "Bearer "+raw)
-		response, err := c.http.Do(request)
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		body, err := io.ReadAll(response.Body)
-		if response.StatusCode == http.StatusOK {
+		if status == http.StatusOK {
 			passed.Add(1)
-		} else if response.StatusCode != http.StatusUnauthorized {
-			return fmt.Errorf("%s answers %s: %s", path, response.Status, body)
+		} else if status != http.StatusUnauthorized {
+			return fmt.Errorf("%s answers %d: %s", path, status, body)
 		}
-		return err
+		return nil
 	})
 	return int(passed.Load()), err
+}
+
+// post sends one request with a token.
+func (c *appClient) post(ctx context.Context, addr, path, raw string) (status int, body []byte, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+path, nil)
+	if err != nil {
+		return 0, nil, err
+	}
+	request.Header.Set("Authorization", "Bearer "+raw)
+	response, err := c.http.Do(request)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer response.Body.Close()
+	body, err = io.ReadAll(response.Body)
+	return response.StatusCode, body, err
 }

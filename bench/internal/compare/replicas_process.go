@@ -10,6 +10,7 @@ import (
 	"net/rpc"
 	"os"
 	"os/exec"
+	"runtime/pprof"
 	"slices"
 	"time"
 
@@ -146,6 +147,8 @@ type Replica struct {
 	ctx   context.Context
 	list  localList // list is nil for noList and appList.
 	ready time.Time
+
+	profile *os.File // profile is nil before StartProfile.
 }
 
 // Logout is one logout that a replica is to make. The replica fills in the result.
@@ -204,6 +207,20 @@ func (r *Replica) Accepted(ids []string, n *int) error {
 	return nil
 }
 
+// StartProfile starts to write a CPU profile to a file.
+func (r *Replica) StartProfile(path string, _ *struct{}) (err error) {
+	if r.profile, err = os.Create(path); err != nil {
+		return err
+	}
+	return pprof.StartCPUProfile(r.profile)
+}
+
+// StopProfile completes the file of StartProfile.
+func (r *Replica) StopProfile(_ struct{}, _ *struct{}) error {
+	pprof.StopCPUProfile()
+	return r.profile.Close()
+}
+
 // checkRate is how many checks a second TimeChecks makes.
 const checkRate = 1000
 
@@ -224,8 +241,11 @@ type replicaProcess struct {
 	startup time.Duration // from the start of the process until its list was ready
 }
 
-// startReplicas starts one replica for each list of arguments, all at once, and waits until all are ready.
-func startReplicas(ctx context.Context, f *fixture.Fixture, args [][]string) ([]*replicaProcess, error) {
+// startReplicas starts one replica for each list of arguments, all at once, and waits until all are ready. The
+// replicas run the given builds of bench in turn, or else this one.
+func startReplicas(
+	ctx context.Context, f *fixture.Fixture, args [][]string, programs ...string,
+) ([]*replicaProcess, error) {
 	addrs, err := freeAddrs(len(args))
 	if err != nil {
 		return nil, err
@@ -237,6 +257,9 @@ func startReplicas(ctx context.Context, f *fixture.Fixture, args [][]string) ([]
 			Name: fmt.Sprint("replica ", i), Addr: addrs[i],
 			Command: func(addr string) *exec.Cmd {
 				cmd := fixture.Self(append([]string{"replicas-one", addr}, args[i]...)...)
+				if len(programs) > 0 {
+					cmd = exec.Command(programs[i%len(programs)], cmd.Args[1:]...)
+				}
 				cmd.Env = append(os.Environ(), "TMPDIR="+f.Dir) // A killed replica cannot clean up.
 				return cmd
 			},

@@ -46,6 +46,7 @@ type deployment struct {
 	servers  []*fixture.Service // The first is the one that replicas connect to.
 	database *database          // It is nil unless the replicas use PostgreSQL.
 	replicas []*replicaProcess
+	programs []string // New replicas run these builds of bench, as in startReplicas.
 
 	// nextArgs returns the kind of list and its arguments for one more replica.
 	nextArgs func() ([]string, error)
@@ -68,9 +69,20 @@ func (d *deployment) add(ctx context.Context, n int) (added []*replicaProcess, e
 	if err != nil {
 		return nil, err
 	}
-	added, err = startReplicas(ctx, d.f, args)
+	added, err = startReplicas(ctx, d.f, args, d.programs...)
 	d.replicas = append(d.replicas, added...)
 	return added, err
+}
+
+// addNATS starts a NATS server, and returns the variable that connects a replica to it.
+func (d *deployment) addNATS(ctx context.Context) (variable string, _ error) {
+	command := func(addr string) *exec.Cmd { return fixture.Self("faults-nats", addr) }
+	server, err := d.f.Service(ctx, fixture.Service{Name: "NATS", Command: command})
+	if err != nil {
+		return "", err
+	}
+	d.servers = append(d.servers, server)
+	return "RESCIND_NATS_URL=nats://" + server.Addr, nil
 }
 
 // recommended is the key of the transports that the README shows.
@@ -115,12 +127,11 @@ func inMemory(list string, gossip, nats bool) startSystem {
 		rand.Read(key)
 		shared := []string{list, "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key)}
 		if nats {
-			command := func(addr string) *exec.Cmd { return fixture.Self("faults-nats", addr) }
-			server, err := f.Service(ctx, fixture.Service{Name: "NATS", Command: command})
+			variable, err := d.addNATS(ctx)
 			if err != nil {
 				return nil, err
 			}
-			d.servers, shared = append(d.servers, server), append(shared, "RESCIND_NATS_URL=nats://"+server.Addr)
+			shared = append(shared, variable)
 		}
 		seeds, err := freeAddrs(gossipSeeds)
 		started := 0

@@ -89,7 +89,8 @@ func (b *servicesBench) parse(args []string) error {
 
 // compare runs the trials in which all systems take part.
 func (b *servicesBench) compare(ctx context.Context, f *fixture.Fixture) error {
-	b.client = &appClient{signer: b.signer, users: b.tokens}
+	b.client = &appClient{signer: b.signer}
+	b.client.users.Store(int64(b.tokens))
 	b.client.http = http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: b.rate}, Timeout: time.Minute}
 	defer b.client.http.CloseIdleConnections()
 

@@ -103,12 +103,11 @@ func (b *servicesBench) measureNext(ctx context.Context, s *serviceSystem, load 
 	answers := make([]float64, logouts)
 	errs := make([]error, logouts)
 	_, err = measure.OpenLoop(ctx, load.rate, logouts, func(i int, _ time.Time) {
-		took, late, err := c.logOutAndAsk(ctx, s, c.users+i)
+		took, late, err := c.logOutAndAsk(ctx, s, int(c.users.Add(1)))
 		answers[i] = measure.Millis(took)
 		passed.Add(int64(late))
 		errs[i] = err
 	})
-	c.users += logouts
 	if err := cmp.Or(checking.Wait(), err, cmp.Or(errs...)); err != nil {
 		return err
 	}
