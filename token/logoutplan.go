@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/duration"
 	"rescind/internal/problem"
 )
 
@@ -360,17 +361,11 @@ func (p *logoutPlanner) add(step LogoutStep) {
 	held.Before, held.TokenLasts = append(held.Before, step.Before...), max(held.TokenLasts, step.TokenLasts)
 	switch {
 	case held.limited == step.limited:
-		held.IssuedBefore, held.ExpiresAt = later(held.IssuedBefore, step.IssuedBefore), later(held.ExpiresAt, step.ExpiresAt)
+		held.IssuedBefore = duration.Later(held.IssuedBefore, step.IssuedBefore)
+		held.ExpiresAt = duration.Later(held.ExpiresAt, step.ExpiresAt)
 	case held.limited:
 		held.Revocation, held.limited = step.Revocation, false
 	}
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }
 
 func (p *logoutPlanner) addWarnings() {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/duration"
 	"rescind/token/internal/checkers"
 	"rescind/token/internal/names"
 )
@@ -301,5 +302,5 @@ func (v *Verified) siblingsCutoff() time.Time {
 	}
 
 	currentSecond := v.verifier.cutoff(v.issuer, v.at).Truncate(time.Second)
-	return later(cutoff, currentSecond.Add(-time.Millisecond))
+	return duration.Later(cutoff, currentSecond.Add(-time.Millisecond))
 }

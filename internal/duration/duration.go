@@ -1,5 +1,6 @@
 // Package duration parses the durations that people write: in settings, flags, requests and forms. The syntax is that
-// of [time.ParseDuration] with one more unit, d, for a day of 24 hours.
+// of [time.ParseDuration] with one more unit, d, for a day of 24 hours. The package also has [Later], which package
+// time lacks.
 package duration
 
 import (
@@ -59,3 +60,11 @@ func ParseOrSeconds(s string) (time.Duration, error) {
 }
 
 func isNumber(s string) bool { return strings.Trim(s, "0123456789.") == "" }
+
+// Later returns the later of two times.
+func Later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"rescind/internal/duration"
 	"rescind/internal/retry"
 	"rescind/internal/rules"
 )
@@ -55,14 +56,7 @@ func lastMoment(ctx context.Context, req Request) (time.Time, bool) {
 	if req.Remote != "" {
 		return deadline.Add(-answerWithin), hasDeadline
 	}
-	return later(deadline, time.Now().Add(restOfSecond)), hasDeadline
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
+	return duration.Later(deadline, time.Now().Add(restOfSecond)), hasDeadline
 }
 
 // awaitNextLogin waits until the time nextLogin, unless that takes longer than limit. The logout is in effect already,

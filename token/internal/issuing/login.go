@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/duration"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
 	"rescind/token/internal/checkers"
@@ -347,7 +348,7 @@ func (i *Issuer) LogoutAll(ctx context.Context, subject string, ack rescind.Ack)
 	if i.checkSuspended(subject) != nil { // the search has found the end of the suspension, not the date of a session
 		at = i.now()
 	}
-	return i.endLogins(ctx, subject, latest(at.Time(), i.latest()), ack)
+	return i.endLogins(ctx, subject, duration.Later(at.Time(), i.latest()), ack)
 }
 
 // endLogins ends the sessions of subject that began at or before at, also those that are
@@ -367,13 +368,6 @@ func (i *Issuer) latest() time.Time { return i.Config.Now().Add(i.ahead()) }
 // accepted tokens have shown it. A follower that issues tokens is not among the clocks that the Checker knows.
 func (i *Issuer) ahead() time.Duration {
 	return min(max(i.Node.ClocksAhead(), i.Verifier.Ahead(i.Config.Now())), rescind.MaxClockSkew)
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // derivedKey returns the key of a name from package names.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/duration"
 	"rescind/internal/nodeapi"
 	"rescind/token/internal/names"
 )
@@ -96,11 +97,11 @@ func (i *Issuer) exception(subject string) rescind.Token {
 // reach. If at is zero, the result covers every login of subject so far.
 func (i *Issuer) changedAt(subject string, at time.Time) time.Time {
 	if at.IsZero() {
-		return latest(i.nextLogin(subject).Time(), i.latest().Truncate(time.Millisecond))
+		return duration.Later(i.nextLogin(subject).Time(), i.latest().Truncate(time.Millisecond))
 	}
 	now := i.Config.Now()
 	// A future at gets the offset too, but only as much as leaves an issue time for the next login.
-	limit := latest(i.latest(), now.Add(MaxAhead-time.Second))
+	limit := duration.Later(i.latest(), now.Add(MaxAhead-time.Second))
 	ahead := min(i.ahead(), max(0, limit.Sub(at)))
 	return at.Add(ahead).Truncate(time.Millisecond) // as sessions are dated; a revocation would round up
 }
