@@ -34,6 +34,10 @@ type Revocation struct {
 	// jti, but a token.Verifier refuses only those that further records name; see token.Verified.ByHolder. It has an
 	// effect only with ScopeJTI and a zero IssuedBefore.
 	Narrowed bool
+
+	// Purpose is for Rescind's own packages, which set it on records that are no logout, such as those of a refresh. A
+	// wrapper of a node must pass it on. Leave it zero, or the call may return before all nodes refuse the token.
+	Purpose uint8 `json:"-"`
 }
 
 // Times applies the defaults to IssuedBefore and ExpiresAt and returns both. It returns an [*InvalidError] if the

@@ -139,13 +139,14 @@ func (g *Guard) retire(ctx context.Context, r plannedRotation) error {
 		return nil
 	}
 
-	storing, cancel := context.WithTimeout(rules.AsRotation(context.WithoutCancel(ctx)), rotationWait)
+	storing, cancel := context.WithTimeout(context.WithoutCancel(ctx), rotationWait)
 	defer cancel()
 
 	// The record that retires the token is stored last, and only its result matters. An error from storing Before may
 	// mean only that the store is slow, and rotation.Token.Plan tolerates a missing record of Before.
-	_ = nodeapi.StoreBefore(storing, g.node, r.Before)
-	_, err := g.node.Revoke(storing, *r.Retire, rescind.AckDefault)
+	node := nodeapi.WithPurpose(g.node, rules.ForRotation)
+	_ = nodeapi.StoreBefore(storing, node, r.Before)
+	_, err := node.Revoke(storing, *r.Retire, rescind.AckDefault)
 	switch {
 	case nodeapi.Stored(err) || g.isInEffect(r):
 		return nil

@@ -39,7 +39,8 @@ func competeForLog(t *testing.T, replicas ...replica) (stop func() []string) {
 		clients.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "app", ID: fmt.Sprint(i, "-", n)}
-				if _, err := r.Revoke(rules.AsImport(ctx), rescind.Revocation{Key: key}, rescind.AckDefault); err == nil {
+				row := rescind.Revocation{Key: key, Purpose: rules.ForImport}
+				if _, err := r.Revoke(ctx, row, rescind.AckDefault); err == nil {
 					ids[i] = append(ids[i], key.ID)
 				}
 				retry.Pause(ctx, 10*time.Millisecond)

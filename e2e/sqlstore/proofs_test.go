@@ -88,7 +88,7 @@ func (r replica) fill(t *testing.T, count int) {
 		writing.Go(func() {
 			for i := first; i < count; i += writers {
 				fixtures.Poll(func() bool {
-					_, err := r.tryRevoke(rules.AsImport(t.Context()), fmt.Sprint("filled", i))
+					_, err := r.tryImport(t.Context(), fmt.Sprint("filled", i))
 					return err == nil
 				})
 			}

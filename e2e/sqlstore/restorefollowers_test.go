@@ -113,15 +113,21 @@ func TestFollowersNeedTheKeyOfARestoredList(t *testing.T) {
 	})
 }
 
+// tryImport is tryRevoke for a row of an import, which does not wait for the other replicas.
+func (r replica) tryImport(ctx context.Context, id string) (rescind.Receipt, error) {
+	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "app", ID: id}
+	return r.Revoke(ctx, rescind.Revocation{Key: key, Purpose: rules.ForImport}, rescind.AckDefault)
+}
+
 // keepLoggingOut writes to the log as fast as it can, until the result is called.
 func keepLoggingOut(t *testing.T, r replica) (stop func()) {
-	ctx, cancel := context.WithCancel(rules.AsImport(t.Context()))
+	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		pace := time.Tick(time.Millisecond)
 		for ctx.Err() == nil {
-			_, _ = r.tryRevoke(ctx, (<-pace).String()) // The logouts fail from the restore on.
+			_, _ = r.tryImport(ctx, (<-pace).String()) // The logouts fail from the restore on.
 		}
 	}()
 	return func() {

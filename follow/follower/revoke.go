@@ -59,7 +59,7 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 			return rescind.Receipt{}, err
 		}
 	}
-	if rules.IsRotation(ctx) && !n.replica.AdmitsRotation(record, n.FreeCapacity()) {
+	if rev.Purpose == rules.ForRotation && !n.replica.AdmitsRotation(record, n.FreeCapacity()) {
 		return rescind.Receipt{}, replica.ErrRotationShare
 	}
 	w := &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}

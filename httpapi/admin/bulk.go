@@ -16,7 +16,6 @@ import (
 	"rescind/httpapi/wire"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
-	"rescind/internal/rules"
 	"rescind/internal/userfile"
 )
 
@@ -200,7 +199,7 @@ func (b *bulk) revoke(n int, line []byte) bulkLine {
 	}
 	req.Ack, req.Timeout = b.asked.Ack, b.asked.Timeout
 	req.Caller, req.Remote, req.Endpoint = b.asked.Caller, b.asked.Remote, b.asked.Endpoint
-	done, err := b.batch.Revoke(rules.AsImport(b.r.Context()), req)
+	done, err := logout.Import(b.r.Context(), b.batch, req)
 	if err != nil {
 		return b.refuse(n, describeWithdrawal(req, err))
 	}

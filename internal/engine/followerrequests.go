@@ -68,7 +68,7 @@ func (f followerRequests) validateAndSubmit(ctx context.Context, w *follow.Write
 	if err := f.checkRecord(w.Record, f.state.now()); err != nil {
 		return rescind.Receipt{}, err
 	}
-	return f.writer.submit(ctx, start, followersIssuer, w.Record, w.Ack)
+	return f.writer.submit(ctx, w.Record, submission{start: start, issuer: followersIssuer, ack: w.Ack})
 }
 
 // isValidDecision reports whether r is a suspension or a reinstatement that uses no digest in the first release's

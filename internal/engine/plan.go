@@ -44,24 +44,24 @@ type writeKind uint8
 
 const (
 	logoutWrite       writeKind = iota // A revocation, a suspension or a reinstatement for which a user waits.
-	refreshWrite                       // The record of a refresh, which ends no session; see rules.AsRefresh.
+	refreshWrite                       // The record of a refresh, which ends no session; see rules.ForRefresh.
 	importWrite                        // A row of an import, for which no user waits.
 	urgentUseWrite                     // The use of a one-time token that is marked by rules.AsUrgentUse.
 	localWrite                         // Any other use, a restored record, or a record that the node itself initiates.
 	announcementWrite                  // The record that names the node's JetStream buckets.
 )
 
-// kindOfRevocation classifies a write that has an ack level. A write that a follower forwards loses the marks of an
-// import and of a refresh, and so counts as a logout. A counter record counts as a refresh even without the mark. The
-// exception is rescind.MaxCounter, by which an issuer ends a session when the list is full.
-func kindOfRevocation(ctx context.Context, record rescind.Record) writeKind {
+// kindOfRevocation classifies a write that has an ack level. A counter record counts as a refresh whatever its purpose,
+// because a follower forwards no purpose. The exception is rescind.MaxCounter, by which an issuer ends a session when
+// the list is full.
+func kindOfRevocation(purpose rules.Purpose, record rescind.Record) writeKind {
 	value, isCounter := record.Counter()
 	switch {
-	case rules.IsImport(ctx):
+	case purpose == rules.ForImport:
 		return importWrite
 	case isCounter && value == rescind.MaxCounter:
 		return logoutWrite
-	case isCounter || rules.IsRefresh(ctx):
+	case isCounter || purpose == rules.ForRefresh || purpose == rules.ForRotation:
 		return refreshWrite
 	}
 	return logoutWrite

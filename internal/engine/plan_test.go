@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"slices"
 	"testing"
 
@@ -124,20 +123,20 @@ func TestEachPartyHasOneWait(t *testing.T) {
 }
 
 func TestTheKindOfARevocation(t *testing.T) {
-	ctx := t.Context()
 	for name, c := range map[string]struct {
-		ctx    context.Context
-		record rescind.Record
-		want   writeKind
+		purpose rules.Purpose
+		record  rescind.Record
+		want    writeKind
 	}{
-		"a revocation":         {ctx: ctx, want: logoutWrite},
-		"an imported one":      {ctx: rules.AsImport(ctx), want: importWrite},
-		"a refresh":            {ctx: rules.AsRefresh(ctx), want: refreshWrite},
-		"a rotation":           {ctx: rules.AsRotation(ctx), want: refreshWrite},
-		"a forwarded counter":  {ctx: ctx, record: counterRecord(1), want: refreshWrite},
-		"an exhausted counter": {ctx: rules.AsRefresh(ctx), record: counterRecord(rescind.MaxCounter), want: logoutWrite},
+		"a revocation":         {want: logoutWrite},
+		"an imported one":      {purpose: rules.ForImport, want: importWrite},
+		"a refresh":            {purpose: rules.ForRefresh, want: refreshWrite},
+		"an unknown purpose":   {purpose: 200, want: logoutWrite},
+		"a rotation":           {purpose: rules.ForRotation, want: refreshWrite},
+		"a forwarded counter":  {record: counterRecord(1), want: refreshWrite},
+		"an exhausted counter": {purpose: rules.ForRefresh, record: counterRecord(rescind.MaxCounter), want: logoutWrite},
 	} {
-		if got := kindOfRevocation(c.ctx, c.record); got != c.want {
+		if got := kindOfRevocation(c.purpose, c.record); got != c.want {
 			t.Errorf("%s has the kind %d, want %d", name, got, c.want)
 		}
 	}

@@ -46,7 +46,7 @@ func TestHowLongAWriteWaitsWithADatabase(t *testing.T) {
 	for name, c := range map[string]struct {
 		fleet    func(*databaseRig)
 		ack      rescind.Ack
-		mark     func(context.Context) context.Context
+		purpose  rules.Purpose
 		deadline time.Duration
 
 		want       time.Duration
@@ -61,8 +61,8 @@ func TestHowLongAWriteWaitsWithADatabase(t *testing.T) {
 		"a level that is met":    {fleet: oneIsCutOff, ack: 1, want: sqllog.FreshFor, isEnforced: true},
 		"an impatient caller":    {fleet: oneIsCutOff, deadline: roundTrips, want: sqllog.FreshFor, isEnforced: true},
 		"ack=local":              {fleet: oneIsCutOff, ack: rescind.AckLocal},
-		"an import":              {fleet: oneIsCutOff, mark: rules.AsImport},
-		"the write of a refresh": {fleet: oneIsCutOff, mark: rules.AsRefresh},
+		"an import":              {fleet: oneIsCutOff, purpose: rules.ForImport},
+		"the write of a refresh": {fleet: oneIsCutOff, purpose: rules.ForRefresh},
 		"a level that is not met": {
 			fleet: oneIsCutOff, ack: rescind.AckAll,
 			want: sqllog.FreshFor + ackTimeout, wantErr: rescind.ErrUnconfirmed, isEnforced: true,
@@ -76,9 +76,8 @@ func TestHowLongAWriteWaitsWithADatabase(t *testing.T) {
 			r := newDatabaseRig(t, 3)
 			c.fleet(r)
 			ctx := t.Context()
-			if c.mark != nil {
-				ctx = c.mark(ctx)
-			}
+			rev := logoutOf("a")
+			rev.Purpose = c.purpose
 			if c.deadline != 0 {
 				var cancel context.CancelFunc
 				ctx, cancel = context.WithTimeout(ctx, c.deadline)
@@ -86,7 +85,7 @@ func TestHowLongAWriteWaitsWithADatabase(t *testing.T) {
 			}
 
 			wantWait(t, "the write", c.want, func() {
-				if _, err := r.nodes[0].Revoke(ctx, logoutOf("a"), c.ack); !errors.Is(err, c.wantErr) {
+				if _, err := r.nodes[0].Revoke(ctx, rev, c.ack); !errors.Is(err, c.wantErr) {
 					t.Errorf("got %v, want %v", err, c.wantErr)
 				}
 			})

@@ -46,12 +46,12 @@ func (s *recordSet) add(r rescind.Record) (joined rescind.Record, err error) {
 // addForIssuer is like add, but also applies the issuer's quota. An administrator is exempt from the quota, and may
 // exceed the set's size limit by a small reserve. Provisional reinstatements have a limit of their own, and do not
 // consume the quota that the issuer's logouts need. Rotations leave a quarter of the set and of the quota to logouts.
-func (s *recordSet) addForIssuer(ctx context.Context, issuer string, r rescind.Record) (
+func (s *recordSet) addForIssuer(ctx context.Context, r rescind.Record, by submission) (
 	joined rescind.Record, changed bool, err error,
 ) {
 	p, administrator := s.state.currentPolicy(), rescind.ByAdministrator(ctx)
 	limit := p.MaxRevocations * p.IssuerShare / 100
-	if rules.IsRotation(ctx) {
+	if by.purpose == rules.ForRotation {
 		if !s.replica.AdmitsRotation(r, s.set.Free()) {
 			return r, false, replica.ErrRotationShare
 		}
@@ -62,7 +62,7 @@ func (s *recordSet) addForIssuer(ctx context.Context, issuer string, r rescind.R
 		_, known := s.set.Lookup(r.Digest)
 		counted = !known
 	}
-	if counted && !s.quota.allows(issuer, s.state.nowMillis(), limit) {
+	if counted && !s.quota.allows(by.issuer, s.state.nowMillis(), limit) {
 		return r, false, fmt.Errorf("%w for this issuer, which may use %d%% of it", rescind.ErrFull, p.IssuerShare)
 	}
 	if administrator {
@@ -71,7 +71,7 @@ func (s *recordSet) addForIssuer(ctx context.Context, issuer string, r rescind.R
 		joined, changed, err = s.set.Add(r)
 	}
 	if err == nil && counted {
-		s.quota.count(issuer, joined.ExpiresAt)
+		s.quota.count(by.issuer, joined.ExpiresAt)
 	}
 	if changed {
 		s.replica.Notify(joined, true)

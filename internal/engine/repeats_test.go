@@ -42,10 +42,12 @@ func TestARepeatWaitsUnlessAnEarlierCallHasWaitedForAsMuch(t *testing.T) {
 			return revoke(r.t.Context(), r.nodes[0], rev, rescind.AckLocal)
 		},
 		"an import": func(r *databaseRig, rev rescind.Revocation) error {
-			return revoke(rules.AsImport(r.t.Context()), r.nodes[0], rev, rescind.AckAll)
+			rev.Purpose = rules.ForImport
+			return revoke(r.t.Context(), r.nodes[0], rev, rescind.AckAll)
 		},
 		"a refresh": func(r *databaseRig, rev rescind.Revocation) error {
-			return revoke(rules.AsRefresh(r.t.Context()), r.nodes[0], rev, rescind.AckDefault)
+			rev.Purpose = rules.ForRefresh
+			return revoke(r.t.Context(), r.nodes[0], rev, rescind.AckDefault)
 		},
 		"a follower's outbox": func(r *databaseRig, rev rescind.Revocation) error {
 			record := must(r.nodes[0].replica.Record(rev, rescind.AckLocal, time.Now()))
@@ -66,8 +68,9 @@ func TestARepeatWaitsUnlessAnEarlierCallHasWaitedForAsMuch(t *testing.T) {
 			return nil
 		},
 		"as many writes as a record gets": func(r *databaseRig, rev rescind.Revocation) error {
+			rev.Purpose = rules.ForImport
 			for range maxWrites {
-				ctx, cancel := context.WithTimeout(rules.AsImport(r.t.Context()), roundTrips)
+				ctx, cancel := context.WithTimeout(r.t.Context(), roundTrips)
 				defer cancel()
 				if err := revoke(ctx, r.nodes[0], rev, 9); !errors.Is(err, rescind.ErrUnconfirmed) {
 					return err

@@ -10,6 +10,7 @@ import (
 	"rescind/gossip"
 	"rescind/internal/nodeapi"
 	"rescind/internal/replica"
+	"rescind/internal/rules"
 	"rescind/internal/telemetry"
 )
 
@@ -23,7 +24,8 @@ func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 		record, err = n.replica.Record(rev, ack, n.cfg.Now())
 	}
 	if err == nil {
-		receipt, err = n.writer.submit(ctx, start, rev.Issuer, record, ack)
+		s := submission{start: start, issuer: rev.Issuer, ack: ack, purpose: rev.Purpose}
+		receipt, err = n.writer.submit(ctx, record, s)
 	}
 	n.counters.countRevokeError(err)
 	receipt.Warnings = rev.Key.Warnings()
@@ -67,23 +69,27 @@ type writer struct {
 	dedup     dedupCache
 }
 
-// submit adds a record to the set, and waits until the record is as durable as the ack level requires. The record
-// counts towards the given issuer's quota. The parameter start is the time of the request, from which the propagation
-// delay is measured.
-func (w *writer) submit(
-	ctx context.Context, start time.Time, issuer string, record rescind.Record, ack rescind.Ack,
-) (rescind.Receipt, error) {
+// submission is what a caller of writer.submit knows besides the record.
+type submission struct {
+	start   time.Time // The propagation delay is measured from this time of the request.
+	issuer  string    // The record counts towards this issuer's quota.
+	ack     rescind.Ack
+	purpose rules.Purpose
+}
+
+// submit adds a record to the set, and waits until the record is as durable as the ack level requires.
+func (w *writer) submit(ctx context.Context, record rescind.Record, s submission) (rescind.Receipt, error) {
 	if w.records.exceedsWithdrawals(record) {
 		return rescind.Receipt{}, fmt.Errorf(
 			"%w: %w (the limit is %d); revoke this issuer without withdrawing it, or wait for a withdrawal to expire",
 			rescind.ErrFull, rescind.ErrTooManyWithdrawals, maxWithdrawn)
 	}
-	joined, changed, err := w.records.addForIssuer(ctx, issuer, record)
+	joined, changed, err := w.records.addForIssuer(ctx, record, s)
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
 	telemetry.MarkStage(w.name, telemetry.Merged)
-	return w.replicate(ctx, start, joined, changed, ack)
+	return w.replicate(ctx, joined, changed, s)
 }
 
 // submitInternal is like submit, but for a revocation that the node itself initiates, such as ending a session after
@@ -102,11 +108,11 @@ func (w *writer) submitInternal(ctx context.Context, record rescind.Record) erro
 // replicate stores a record and waits as its plan requires. The record must already be in the set. The parameter
 // changed is false if the set held the same record before this request.
 func (w *writer) replicate(
-	ctx context.Context, start time.Time, record rescind.Record, changed bool, ack rescind.Ack,
+	ctx context.Context, record rescind.Record, changed bool, s submission,
 ) (receipt rescind.Receipt, err error) {
-	kind := kindOfRevocation(ctx, record)
-	plan := w.plan(ack, kind)
-	reliesOnLaterWrite := ack == rescind.AckLocal || kind == importWrite // See dedupCache.lastLocal.
+	kind := kindOfRevocation(s.purpose, record)
+	plan := w.plan(s.ack, kind)
+	reliesOnLaterWrite := s.ack == rescind.AckLocal || kind == importWrite // See dedupCache.lastLocal.
 
 	// Even a record that was already in the set may not be durable, because an earlier request may still be writing it,
 	// or because a peer has sent it. Only the cache w.dedup shows what earlier calls have achieved.
@@ -117,11 +123,11 @@ func (w *writer) replicate(
 		upTo = max(upTo, lastLocal)
 	}
 
-	waiter := w.newWaiter(start, plan)
+	waiter := w.newWaiter(s.start, plan)
 	isFulfilled := isRepeat && earlier.fulfils(waiter)
 	if !isFulfilled || upTo > earlier.seq {
 		if isRepeat {
-			waiter = w.newWaiter(start, plan) // The first waiter holds the earlier call's acknowledgements.
+			waiter = w.newWaiter(s.start, plan) // The first waiter holds the earlier call's acknowledgements.
 		}
 		isWrittenEnough := isRepeat && earlier.writes >= maxWrites
 		if isFulfilled || isWrittenEnough {

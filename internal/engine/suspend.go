@@ -112,7 +112,7 @@ func (s *suspender) decide(
 				return rescind.Receipt{}, errTooManyProvisional
 			}
 		}
-		return s.writer.submit(ctx, start, issuer, r, ack)
+		return s.writer.submit(ctx, r, submission{start: start, issuer: issuer, ack: ack})
 	}
 	receipt, err := s.replica.Decide(request, ack, s.state.now(), submit)
 	if suspends && len(outdated.Followers) > 0 {

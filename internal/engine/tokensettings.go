@@ -113,7 +113,7 @@ func (c *tokenComparer) store(ctx context.Context) {
 
 	ctx, cancel := context.WithTimeout(rescind.AsAdministrator(ctx), storageGrace)
 	defer cancel()
-	if _, err := c.writer.submit(ctx, time.Now(), "", record, rescind.AckLocal); err != nil {
+	if _, err := c.writer.submit(ctx, record, submission{start: time.Now(), ack: rescind.AckLocal}); err != nil {
 		c.log.Warn("could not store the longest token lifetime; do not lower the lifetime until this is fixed", "error", err)
 	}
 }

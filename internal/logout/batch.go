@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/nodeapi"
+	"rescind/internal/rules"
 )
 
 const (
@@ -53,6 +54,12 @@ func (b *Batch) Revoke(ctx context.Context, req Request) (Outcome, error) {
 		b.count(req, out)
 	}
 	return out, err
+}
+
+// Import is b.Revoke for a line that does not wait for the other nodes. Call [AwaitEnforced] after the last line.
+func Import(ctx context.Context, b *Batch, req Request) (Outcome, error) {
+	req.purpose = rules.ForImport
+	return b.Revoke(ctx, req)
 }
 
 func (b *Batch) serviceFor(scope rescind.Scope) *Service {

@@ -34,13 +34,15 @@ func SetOwnIssuer(s *Service, issuer string) { s.ownIssuer = issuer }
 // A backend or an administrator waits for as long as a guard's caller does. Some requests do not wait, because their
 // senders deliver many in a row and mint no token afterwards: those are the lines of a [Batch], which waits once at its
 // end, and a provider's events and logout tokens.
-func (s *Service) loginWait(ctx context.Context, req Request) time.Duration {
+func (s *Service) loginWait(req Request) time.Duration {
 	switch {
 	case s.AwaitNextLogin:
 		return maxLoginWait
 	case req.AwaitNextLogin, req.Protocol == GlobalRevocation: // A proxy or a provider would time out.
 		return restOfSecond
-	case req.Remote == "", req.ByToken, req.Issuer == s.ownIssuer, rules.IsImport(ctx), req.Origin.Issuer != "":
+	case req.Remote == "", req.ByToken, req.Issuer == s.ownIssuer, req.Origin.Issuer != "":
+		return 0
+	case req.purpose == rules.ForImport:
 		return 0
 	}
 	return maxLoginWait

@@ -12,6 +12,7 @@ import (
 	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
+	"rescind/internal/rules"
 	"rescind/token"
 )
 
@@ -144,6 +145,9 @@ type Request struct {
 	//
 	// Deprecated: A logout without those records can leave tokens valid.
 	AsItIs bool
+
+	// purpose replaces the Purpose of each revocation that is stored, so a caller cannot shorten a logout's wait.
+	purpose rules.Purpose
 }
 
 // Origin identifies the security event that caused a revocation, so that the revocation is not sent back to the event's
@@ -183,7 +187,7 @@ func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
 	}
 	if err == nil && req.Scope == rescind.ScopeSub && req.Action != Suspend {
 		nextLogin := s.nextLoginOf(req.Issuer, out.IssuedBefore)
-		if isCutShort := awaitNextLogin(ctx, req, nextLogin, s.loginWait(ctx, req)); isCutShort {
+		if isCutShort := awaitNextLogin(ctx, req, nextLogin, s.loginWait(req)); isCutShort {
 			out.Warnings = append(out.Warnings, problem.LoginTooSoon)
 		}
 	}
@@ -210,6 +214,7 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		if req.Announced == (rescind.Key{}) {
 			node = beforeAuditor{s, req}
 		}
+		node = nodeapi.WithPurpose(node, req.purpose)
 		failure := nodeapi.StoreBefore(ctx, node, req.Before)
 		if failure != nil && req.ByToken && !s.inEffect(req.Before) {
 			return rescind.Receipt{}, failure

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"rescind"
+	"rescind/internal/rules"
 )
 
 // Revoker holds revocations. *cluster.Node and *follower.Node implement it.
@@ -69,3 +70,18 @@ const Superseded = "A later suspension or reinstatement of the subject is in eff
 
 // MaxVersions is how many versions a check accepts in one header.
 const MaxVersions = 8
+
+// WithPurpose returns a Revoker that sets the given purpose on each revocation, and then passes it to n.
+func WithPurpose(n Revoker, purpose rules.Purpose) Revoker {
+	return withPurpose{node: n, purpose: purpose}
+}
+
+type withPurpose struct {
+	node    Revoker
+	purpose rules.Purpose
+}
+
+func (w withPurpose) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	rev.Purpose = w.purpose
+	return w.node.Revoke(ctx, rev, ack)
+}

@@ -98,10 +98,10 @@ func refresh(ctx context.Context, node *cluster.Node, session int, at time.Time)
 	if plan.Retire == nil {
 		return errors.New("a new refresh token counts as used")
 	}
-	ctx = rules.AsRotation(ctx)
-	if err := nodeapi.StoreBefore(ctx, node, plan.Before); err != nil {
+	rotator := nodeapi.WithPurpose(node, rules.ForRotation)
+	if err := nodeapi.StoreBefore(ctx, rotator, plan.Before); err != nil {
 		return err
 	}
-	_, err := node.Revoke(ctx, *plan.Retire, rescind.AckDefault)
+	_, err := rotator.Revoke(ctx, *plan.Retire, rescind.AckDefault)
 	return err
 }

@@ -131,7 +131,7 @@ func (t *followerTrial) watch(ctx context.Context) (bytes, queries float64) {
 
 // measureReconnect grows the list, and then replaces the parent by one that has just started.
 func (t *followerTrial) measureReconnect(ctx context.Context, f *fixture.Fixture, key string, records int) error {
-	if err := t.revoke(rules.AsImport(ctx), max(records-t.revoked, 0)); err != nil {
+	if err := t.revoke(ctx, rules.ForImport, max(records-t.revoked, 0)); err != nil {
 		return err
 	}
 	measure.Sleep(ctx, time.Second) // The follower gets a lease that names the import's last row.
@@ -140,7 +140,7 @@ func (t *followerTrial) measureReconnect(ctx context.Context, f *fixture.Fixture
 	}
 
 	t.link.Break()
-	if err := t.revoke(ctx, missedLogouts); err != nil {
+	if err := t.revoke(ctx, rules.ForLogout, missedLogouts); err != nil {
 		return err
 	}
 	if err := t.parent.Close(); err != nil {
@@ -165,12 +165,12 @@ func (t *followerTrial) measureReconnect(ctx context.Context, f *fixture.Fixture
 	return nil
 }
 
-func (t *followerTrial) revoke(ctx context.Context, count int) error {
+func (t *followerTrial) revoke(ctx context.Context, purpose rules.Purpose, count int) error {
 	first := t.revoked
 	t.revoked += count
 	return measure.Parallel(ctx, 1024, count, func(i int) error {
 		key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: fixture.Issuer, ID: fixture.TokenID(uint64(first + i))}
-		_, err := t.parent.Revoke(ctx, rescind.Revocation{Key: key}, rescind.AckDefault)
+		_, err := t.parent.Revoke(ctx, rescind.Revocation{Key: key, Purpose: purpose}, rescind.AckDefault)
 		return err
 	})
 }

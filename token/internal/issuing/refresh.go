@@ -118,7 +118,9 @@ func (i *Issuer) consume(ctx context.Context, v *Verified, s session) error {
 	if err := i.claim(ctx, v, &s); err != nil {
 		return err
 	}
-	if err := i.revoke(rules.AsRefresh(ctx), i.useRecord(v, &s)); err != nil {
+	use := i.useRecord(v, &s)
+	use.Purpose = rules.ForRefresh
+	if err := i.revoke(ctx, use); err != nil {
 		return fmt.Errorf("issuer: consuming the refresh token: %w", err)
 	}
 	i.unclaim(v)

@@ -1,0 +1,46 @@
+package logout
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/internal/rules"
+)
+
+// purposeRecorder is a node that notes the purpose of each revocation.
+type purposeRecorder struct{ purposes []rules.Purpose }
+
+func (r *purposeRecorder) Revoke(_ context.Context, rev rescind.Revocation, _ rescind.Ack) (rescind.Receipt, error) {
+	r.purposes = append(r.purposes, rev.Purpose)
+	return rescind.Receipt{}, nil
+}
+
+func TestOnlyAnImportSkipsTheWaitOfALogout(t *testing.T) {
+	t.Parallel()
+	node := new(purposeRecorder)
+	s := &Service{Node: node, Log: slog.New(slog.DiscardHandler), AckTimeout: time.Minute}
+	batch := s.NewBatch()
+	req := Request{
+		Revocation: rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: "iss", ID: "session"}},
+		Before:     []rescind.Revocation{{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: "iss", ID: "token"}}},
+	}
+	wantPurposes := func(what string, err error, want ...rules.Purpose) {
+		t.Helper()
+		if err != nil || !slices.Equal(node.purposes, want) {
+			t.Errorf("%s has stored the purposes %v, want %v; error: %v", what, node.purposes, want, err)
+		}
+		node.purposes = nil
+	}
+
+	_, err := Import(t.Context(), batch, req)
+	wantPurposes("an import", err, rules.ForImport, rules.ForImport)
+	wantPurposes("the wait after the import", AwaitEnforced(t.Context(), batch, Request{}), rules.ForLogout)
+
+	req.Purpose = rules.ForRefresh
+	_, err = s.Revoke(t.Context(), req)
+	wantPurposes("a logout that names a purpose", err, rules.ForLogout, rules.ForLogout)
+}
