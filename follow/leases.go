@@ -98,7 +98,13 @@ func (f logFeed) AfterAcks(done func()) {
 	f.log.leases.After(end, done)
 }
 
-func (f logFeed) AfterLeases(done func()) { f.log.leases.After(lease.End, done) }
+func (f logFeed) AfterLeases(done func()) {
+	if f.log.leases == nil { // The feed has offered none.
+		done()
+		return
+	}
+	f.log.leases.After(lease.End, done)
+}
 
 func (f logFeed) NoteRead(read lease.Read) {
 	f.mu.Lock()

@@ -33,6 +33,7 @@ type databaseBackend struct {
 	backendDefaults
 
 	fleet   *fleetReplica
+	held    *heldAcks
 	isBlank bool // The log held no record when it was loaded.
 
 	// Only the loop uses the fields below.
@@ -70,7 +71,7 @@ func (d *databaseBackend) connect(drivers Drivers) error {
 }
 
 func (d *databaseBackend) prepareFeed(f *followerFeed) {
-	f.held = offerLeases(f.feed.Log, f.counters, d.log)
+	d.held = offerLeases(f.feed.Log, f.counters, d.log)
 	d.ReportTo(f.feed.Log)
 }
 
@@ -157,7 +158,7 @@ func (*databaseBackend) isIsolated(*view) bool { return false }
 func (*databaseBackend) awaitsUpgradeOf(string, time.Duration, *view) bool { return false }
 
 func (d *databaseBackend) send(out gossip.Outgoing) {
-	d.node.feed.held.send(d.network, out, d.soleTransport(out))
+	d.held.send(d.network, out, d.soleTransport(out))
 }
 
 func (d *databaseBackend) clocksAhead() time.Duration { return d.ClocksAhead() }

@@ -22,8 +22,8 @@ const (
 	warnOfExpiryEvery = 10 * time.Second
 )
 
-// heldAcks holds back a parent's acknowledgements. A nil pointer holds nothing back. All methods are safe for
-// concurrent use.
+// heldAcks holds back a parent's acknowledgements. A replica without followers has a nil pointer, which holds nothing
+// back. All methods are safe for concurrent use.
 type heldAcks struct {
 	feed     lease.Feed
 	messages atomic.Int64 // This many messages are being held.
@@ -71,27 +71,4 @@ func acknowledges(m gossip.Message) bool {
 		return true
 	}
 	return false
-}
-
-// enforced returns a channel that is closed when every follower with a lease has the records that the feed has now, or
-// that lease has run out.
-func (f *followerFeed) enforced() <-chan struct{} {
-	done := make(chan struct{})
-	if f.held == nil {
-		close(done)
-		return done
-	}
-	f.held.feed.AfterAcks(func() { close(done) })
-	return done
-}
-
-// awaitLeasesEnd returns when all leases have been given back or have run out. The feed must have closed its
-// connections. The node must delete its registration only afterwards, because no logout waits for an unregistered node.
-func (h *heldAcks) awaitLeasesEnd() {
-	if h == nil {
-		return
-	}
-	done := make(chan struct{})
-	h.feed.AfterLeases(func() { close(done) })
-	<-done
 }

@@ -48,8 +48,6 @@ type followerFeed struct {
 	set     *filter.Set
 	awaited bool // awaitFollowers has run. Only the loop uses this field.
 
-	held *heldAcks // A backend that grants leases sets the field in prepareFeed.
-
 	feed         *follow.Feed
 	server       *stream.Server
 	readerTokens []string
@@ -86,16 +84,28 @@ func (f *followerFeed) listen(d Drivers, set *filter.Set, requests followerReque
 
 func (f *followerFeed) enabled() bool { return f.feed != nil }
 
-// close sends the followers to other parents, and returns when their leases have ended.
+// close sends the followers to other parents, and returns when all leases have been given back or have run out. The
+// node must end its registration only afterwards, because no logout waits for an unregistered node.
 func (f *followerFeed) close() error {
 	if !f.enabled() {
 		return nil
 	}
-	defer f.held.awaitLeasesEnd()
-	if err := f.server.Close(); err != nil {
+	err := f.server.Close()
+	ended := make(chan struct{})
+	f.feed.Log.AfterLeases(func() { close(ended) })
+	<-ended
+	if err != nil {
 		return fmt.Errorf("redirect followers: %w", err)
 	}
 	return nil
+}
+
+// enforced returns a channel that is closed when every follower with a lease has the records that the feed has now, or
+// that lease has run out. The feed must offer leases.
+func (f *followerFeed) enforced() <-chan struct{} {
+	done := make(chan struct{})
+	f.feed.Log.AfterAcks(func() { close(done) })
+	return done
 }
 
 // reachableSince returns since when followers can reach this node, which became ready at readyAt. A balancer sends

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/follow"
 	"rescind/internal/lease"
 	"rescind/internal/rules"
 	"rescind/internal/storage/sqllog"
@@ -123,7 +124,7 @@ func TestALogoutWaitsForTheLeaseHolders(t *testing.T) {
 		r := newDatabaseRig(t, 1)
 		parent := r.add(followed)
 		r.settle()
-		parent.writer.feed = &followerFeed{held: &heldAcks{feed: slowFollowers{delay: delay}}}
+		parent.writer.feed = &followerFeed{feed: &follow.Feed{Log: slowFollowers{delay: delay}}}
 
 		rev := lastingLogoutOf("a", time.Now())
 		wantWait(t, "ack=local", 0, func() { must(parent.Revoke(t.Context(), rev, rescind.AckLocal)) })
