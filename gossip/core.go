@@ -87,10 +87,11 @@ type Core struct {
 	confirmer  *confirmer
 	resender   *resender
 
-	quiet    *quietMode
-	asker    *asker
-	answerer *answerer
-	orphans  *orphans
+	quiet     *quietMode
+	asker     *asker
+	answerer  *answerer
+	fleetKeys *fleetKeys
+	orphans   *orphans
 }
 
 // New returns a Core, given the current readings of the monotonic clock and the wall clock.
@@ -108,6 +109,7 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	c.resender = &resender{core: c}
 	c.quiet = &quietMode{core: c, needsAny: true}
 	c.asker = &asker{core: c}
+	c.fleetKeys = &fleetKeys{core: c, keys: map[Origin]*wire.MACKey{}}
 	c.answerer = &answerer{core: c, owed: map[Origin]owedAck{}, ahead: map[Origin]*aheadOfLog{}}
 	c.orphans = &orphans{core: c, unlogged: map[Origin]unlogged{}}
 	c.buildReplication(now)

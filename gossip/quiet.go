@@ -16,7 +16,7 @@ const (
 	// lookedUpWithin is how long a replica of a large fleet allows itself to read a new replica's registration.
 	lookedUpWithin = 5 * time.Second
 
-	// quietBatch is how many records fit into a datagram without MACs. A larger message would take a connection to each
+	// quietBatch is how many records fit into a datagram with few MACs. A larger message would take a connection to each
 	// replica.
 	quietBatch = 32
 
@@ -120,12 +120,12 @@ func (q *quietMode) dropPeers(now time.Duration) {
 func (q *quietMode) propose(records []rescind.Record, asksAll bool) (last uint64) {
 	c := q.core
 	last = c.own.received + uint64(len(records))
-	for part := range slices.Chunk(records, min(quietBatch, c.out.batchCapacity(1))) {
+	for part := range slices.Chunk(records, min(quietBatch, c.out.batchCapacity(wire.AskingCodes))) {
 		first := c.own.received + 1
 		c.own.extend(part)
 		b := &Batch{First: first, Head: c.own.head, Records: part}
 		if asksAll && b.Last() == last { // An acknowledgement also covers the earlier batches.
-			wire.AskForReply(b)
+			wire.AskFleet(b, c.cfg.Key.Public())
 		}
 		c.out.broadcast(b)
 	}
@@ -179,10 +179,15 @@ func (q *quietMode) step(now time.Duration, m Message, isFresh bool) (isDone boo
 			}
 		}
 	case *Batch:
-		if q.isQuiet || wire.AsksForReply(b) {
+		if _, asks := wire.AsksFleet(b); asks || q.isQuiet {
 			c.out.apply(b.Records)
 			c.orphans.note(now, m.From, b.Last())
-			c.answerer.stepBatch(now, m.From, b)
+			c.answerer.stepBatch(m.From, b)
+			return true
+		}
+	case *Ack:
+		if wire.FleetAckOf(b) != nil {
+			c.asker.stepAck(m, b)
 			return true
 		}
 	case *Leave:

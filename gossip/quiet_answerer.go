@@ -20,7 +20,7 @@ const (
 )
 
 // answerer acknowledges the records of the other replicas of a large fleet; asker describes the exchange. Only
-// registered replicas have entries in its maps.
+// registered replicas have entries in its maps. All replicas with a database have the same epoch.
 type answerer struct {
 	core  *Core
 	owed  map[Origin]owedAck
@@ -56,9 +56,9 @@ func (h *aheadOfLog) add(b *Batch) {
 	h.records = append(h.records, unlogged[replaced:replaced+added]...)
 }
 
-// stepBatch notes a batch whose records the caller has applied. It replies if the batch asks for that, and this node
-// holds all records of the writer up to the batch's last.
-func (a *answerer) stepBatch(now time.Duration, writer Origin, b *Batch) {
+// stepBatch notes a batch whose records the caller has applied. It acknowledges the batch if that asks for it, and
+// this node holds all records of the writer up to the batch's last.
+func (a *answerer) stepBatch(writer Origin, b *Batch) {
 	c := a.core
 	if len(b.Records) == 0 || !fleet.Of(c).IsRegistered(uint64(writer)) {
 		return
@@ -70,9 +70,19 @@ func (a *answerer) stepBatch(now time.Duration, writer Origin, b *Batch) {
 	}
 	held.add(b)
 
-	if wire.AsksForReply(b) && held.last() >= b.Last() {
-		unlogged := max(b.Last(), held.logged) - held.logged
-		a.reply(now, writer, held.logged, held.records[:unlogged])
+	public, asks := wire.AsksFleet(b)
+	if !asks || held.last() < b.Last() {
+		return
+	}
+	last := max(b.Last(), held.logged)
+	ack := wire.NewFleetAck(Position{Epoch: c.cfg.Epoch, Seq: last}, wire.FleetAck{
+		Public:   c.cfg.Key.Public(),
+		Name:     c.cfg.Name,
+		Logged:   held.logged,
+		Checksum: wire.ChecksumOf(held.records[:last-held.logged]),
+	})
+	if c.fleetKeys.addMAC(writer, public, ack) {
+		c.out.forward(writer, Message{From: c.cfg.Origin, Epoch: c.cfg.Epoch, Body: ack})
 	}
 }
 
@@ -87,9 +97,9 @@ func (a *answerer) noteRead(now time.Duration) {
 	c := a.core
 	for _, writer := range slices.Sorted(maps.Keys(a.owed)) {
 		owed := a.owed[writer]
-		if logged := c.logged[writer].Seq; logged > owed.sent {
-			a.reply(now, writer, logged, nil)
-			owed.sent = logged
+		if at := c.logged[writer]; at.Seq > owed.sent {
+			c.out.forward(writer, c.signedHeartbeat(now, wire.AckReply, []VectorEntry{{Origin: writer, At: at, Based: true}}))
+			owed.sent = at.Seq
 			a.owed[writer] = owed
 		}
 		if owed.sent >= owed.wanted || now > owed.until {
@@ -106,16 +116,4 @@ func (a *answerer) noteRead(now time.Duration) {
 			held.logged = logged
 		}
 	}
-}
-
-// reply acknowledges the writer's records up to the sequence number logged, and the unlogged ones that follow.
-func (a *answerer) reply(now time.Duration, writer Origin, logged uint64, unlogged []rescind.Record) {
-	c := a.core
-	b := c.fleetHeartbeat(now, wire.AckReply)
-	at := Position{Epoch: c.cfg.Epoch, Seq: logged} // All replicas with a database have the same epoch.
-	b.Views = []VectorEntry{{Origin: writer, At: at, Based: true}}
-	if len(unlogged) > 0 {
-		wire.SetUnlogged(b, wire.Unlogged{Last: logged + uint64(len(unlogged)), Checksum: wire.ChecksumOf(unlogged)})
-	}
-	c.out.forward(writer, c.signedHeartbeat(b))
 }

@@ -18,16 +18,17 @@ const (
 
 // asker collects the acknowledgements of this node's records in a large fleet. An answerer sends them.
 //
-// Quiet nodes share no MAC keys, so the exchange differs from that of other peers:
+// Quiet nodes are not each other's peers, so the exchange differs from that of a small fleet:
 //
-//  1. The writer broadcasts a batch, which is marked if a write waits for all replicas; see quietMode.propose.
-//  2. Each replica that holds all earlier records of the writer replies with a signed heartbeat. The reply states the
-//     replica's position in the shared log, and a checksum of the later records that it has received.
-//  3. The writer believes the position, and believes the rest only if the checksum matches its own records. A forged
-//     batch can therefore delay an acknowledgement, but cannot cause one.
-//  4. If a reply is missing, the writer sends that replica its recent records again, which repairs a lost batch or a
-//     lost reply. It adds a signed request, which the replica answers after its next read of the shared log. That
-//     covers a longer gap, and the releases that do not reply to batches.
+//  1. The writer broadcasts a batch without MACs. If a write waits for all replicas, the batch asks for
+//     acknowledgements; see quietMode.propose.
+//  2. Each replica that holds all earlier records of the writer acknowledges the batch. It states its position in the
+//     shared log, and a checksum of the later records that it has received; see wire.FleetAck.
+//  3. The writer counts the acknowledgement only if the checksum matches its own records. A forged batch can therefore
+//     delay a logout, but cannot make it return early.
+//  4. If an acknowledgement is missing, the writer sends that replica its recent records again, which repairs a lost
+//     batch or a lost acknowledgement. It adds a signed request, which the replica answers after its next read of the
+//     shared log. That covers a longer gap, and the releases that do not acknowledge batches.
 type asker struct {
 	core *Core
 
@@ -76,7 +77,7 @@ func (a *asker) ask(now time.Duration, replicas []Origin) {
 	}
 
 	recent := a.recentBatch()
-	request := c.signedHeartbeat(c.fleetHeartbeat(now, wire.AckRequest))
+	request := c.signedHeartbeat(now, wire.AckRequest, nil)
 	for _, replica := range replicas {
 		c.out.sendTo(replica, recent)
 		c.out.forward(replica, request)
@@ -93,49 +94,55 @@ func (a *asker) recentBatch() *Batch {
 	records, _ := own.slice(first, own.received)
 
 	b := &Batch{First: first, Head: own.head, Records: records}
-	wire.AskForReply(b)
+	wire.AskFleet(b, a.core.cfg.Key.Public())
 	return b
 }
 
+// stepAck processes the acknowledgement of a batch.
+func (a *asker) stepAck(m Message, ack *Ack) {
+	c := a.core
+	part := wire.FleetAckOf(ack)
+	if a.isOwn(ack.At) && c.fleetKeys.verifyMAC(m, part.Public, ack) && a.hasChecksum(ack.At.Seq, part) {
+		c.out.reportAck(PeerAck{Origin: m.From, Name: part.Name, Seq: ack.At.Seq, Unasked: true})
+	}
+}
+
+// isOwn reports whether this node has written the records up to the position.
+func (a *asker) isOwn(at Position) bool {
+	return at.Epoch == a.core.cfg.Epoch && at.Seq <= a.core.own.received
+}
+
+// hasChecksum reports whether the replica's unlogged records, up to the sequence number last, are this node's.
+func (a *asker) hasChecksum(last uint64, part *wire.FleetAck) bool {
+	if last <= part.Logged {
+		return true
+	}
+	if last-part.Logged > maxAheadOfLog {
+		return false
+	}
+	records, isKept := a.core.own.slice(part.Logged+1, last)
+	return isKept && wire.ChecksumOf(records) == part.Checksum
+}
+
+// stepReply processes the answer to a signed request.
 func (a *asker) stepReply(from Origin, b *Heartbeat) {
 	c := a.core
 	if len(b.Views) != 1 || !fleet.Of(c).IsRegistered(uint64(from)) {
 		return
 	}
-	logged := b.Views[0]
-	isOwnStream := logged.Origin == c.cfg.Origin && logged.At.Epoch == c.cfg.Epoch
-	if !isOwnStream || logged.At.Seq > c.own.received {
-		return
+	if logged := b.Views[0]; logged.Origin == c.cfg.Origin && a.isOwn(logged.At) {
+		c.out.reportAck(PeerAck{Origin: from, Name: b.Name, Seq: logged.At.Seq, Unasked: true})
 	}
-
-	heldTo := logged.At.Seq
-	if unlogged := wire.UnloggedOf(b); a.matchesOwnRecords(heldTo+1, unlogged) {
-		heldTo = unlogged.Last
-	}
-	c.out.reportAck(PeerAck{Origin: from, Name: b.Name, Seq: heldTo, Unasked: true})
 }
 
-// matchesOwnRecords reports whether u has the checksum of this node's records from first to u.Last.
-func (a *asker) matchesOwnRecords(first uint64, u wire.Unlogged) bool {
-	own := &a.core.own
-	if u.Last < first || u.Last > own.received || u.Last-first >= maxAheadOfLog {
-		return false
-	}
-	records, isKept := own.slice(first, u.Last)
-	return isKept && wire.ChecksumOf(records) == u.Checksum
-}
-
-// fleetHeartbeat returns a heartbeat that is only a request or a reply.
-func (c *Core) fleetHeartbeat(now time.Duration, purpose wire.Purpose) *Heartbeat {
+// signedHeartbeat returns a heartbeat that is only a request or a reply.
+func (c *Core) signedHeartbeat(now time.Duration, purpose wire.Purpose, views []VectorEntry) Message {
 	b := c.heartbeats.blank(now)
 	b.Living = true   // The heartbeat does not carry the version vector.
 	b.Patient = false // The receiver must not hold the heartbeat back; see CanWait.
+	b.Views = views
 	wire.SetPurpose(b, purpose)
-	return b
-}
 
-// signedHeartbeat signs b once, so that it can go to many receivers.
-func (c *Core) signedHeartbeat(b *Heartbeat) Message {
 	m := Message{From: c.cfg.Origin, Epoch: c.cfg.Epoch, Clock: max(b.Clock, 1), Body: b}
 	c.auth.sign(&m)
 	return m

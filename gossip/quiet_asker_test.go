@@ -109,7 +109,7 @@ func (p *quietPair) readLog(seq uint64) {
 // forge sends the reader a batch in the writer's name.
 func (p *quietPair) forge(first uint64, records []rescind.Record) {
 	b := &Batch{First: first, Head: first + uint64(len(records)) - 1, Records: records}
-	wire.AskForReply(b)
+	wire.AskFleet(b, p.writer.cfg.Key.Public())
 	p.reader.Step(p.now, Message{From: p.writer.cfg.Origin, Epoch: 1, Body: b})
 }
 
@@ -188,10 +188,36 @@ func TestForgedBatchIsNotAcknowledgedInALargeFleet(t *testing.T) {
 	}
 }
 
+// A holder of the cluster key has seen the batch, and knows both public keys.
+func TestForgedAcknowledgementDoesNotCountInALargeFleet(t *testing.T) {
+	forger := identity.New()
+	for name, publicOf := range map[string]func(*quietPair) [identity.PublicSize]byte{
+		"with the replica's key": func(p *quietPair) [identity.PublicSize]byte { return p.reader.cfg.Key.Public() },
+		"with the forger's key":  func(*quietPair) [identity.PublicSize]byte { return forger.Public() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newQuietPair(t)
+			for seq := uint64(1); seq <= 2; seq++ { // In the second round, the writer knows the replica's key.
+				p.lose(numbered(int(seq), 1))
+				ack := wire.NewFleetAck(Position{Epoch: 1, Seq: seq}, wire.FleetAck{Public: publicOf(p), Logged: seq})
+				hash := new(wire.Hasher).Sum(p.reader.cfg.Origin, 1, ack)
+				wire.NewMACKey(forger, p.writer.cfg.Key.Public()).Add(hash, ack)
+				p.writer.Step(p.now, Message{From: p.reader.cfg.Origin, Epoch: 1, Body: ack})
+				if acks := p.writer.Ready(p.now).Acks; len(acks) > 0 {
+					t.Errorf("the writer counts %v", acks)
+				}
+
+				p.askAgain()
+				p.wantAcknowledged(seq)
+			}
+		})
+	}
+}
+
 func TestBatchesOfUnregisteredNodesLeaveNoState(t *testing.T) {
 	p := newQuietPair(t)
 	b := &Batch{First: 1, Head: 1, Records: numbered(0, 1)}
-	wire.AskForReply(b)
+	wire.AskFleet(b, identity.New().Public())
 	p.reader.Step(p.now, Message{From: unknownReplica, Epoch: 1, Body: b})
 	if ready := p.reader.Ready(p.now); len(ready.Send) > 0 || len(p.reader.answerer.ahead) > 0 {
 		t.Errorf("the reader has sent %d messages, and tracks %d writers", len(ready.Send), len(p.reader.answerer.ahead))

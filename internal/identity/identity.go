@@ -8,6 +8,7 @@
 package identity
 
 import (
+	"crypto/ecdh"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
@@ -24,6 +25,7 @@ const (
 // Key is a data directory's signing key. The zero value means no key.
 type Key struct {
 	private ed25519.PrivateKey
+	x25519  *ecdh.PrivateKey // This is the same key for Shared.
 	public  [PublicSize]byte
 	origin  uint64
 }
@@ -41,7 +43,7 @@ func New() Key {
 
 // Of returns the key that is made from a seed.
 func Of(seed [SeedSize]byte) Key {
-	k := Key{private: ed25519.NewKeyFromSeed(seed[:])}
+	k := Key{private: ed25519.NewKeyFromSeed(seed[:]), x25519: x25519Of(seed)}
 	k.public = [PublicSize]byte(k.private.Public().(ed25519.PublicKey))
 	k.origin = OriginOf(k.public)
 	return k

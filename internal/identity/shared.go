@@ -11,21 +11,22 @@ import (
 // X25519 of the two. An Ed25519 key is one of X25519 in other coordinates, as in age
 // and libsodium.
 func (k Key) Shared(public [PublicSize]byte) ([]byte, error) {
-	seed := k.Seed()
-	h := sha512.Sum512(seed[:])
-	private, err := ecdh.X25519().NewPrivateKey(h[:32])
-	if err != nil {
-		return nil, fmt.Errorf("read the data directory's key: %w", err)
-	}
 	peer, err := ecdh.X25519().NewPublicKey(montgomery(public))
 	if err != nil {
 		return nil, fmt.Errorf("read a member's key: %w", err)
 	}
-	secret, err := private.ECDH(peer)
+	secret, err := k.x25519.ECDH(peer)
 	if err != nil {
 		return nil, fmt.Errorf("agree on a key with a member: %w", err) // a point of low order
 	}
 	return secret, nil
+}
+
+// x25519Of returns the X25519 key of a seed. That takes as long as the rest of Shared, so a Key keeps the result.
+func x25519Of(seed [SeedSize]byte) *ecdh.PrivateKey {
+	h := sha512.Sum512(seed[:])
+	private, _ := ecdh.X25519().NewPrivateKey(h[:32]) // Every key of 32 bytes is valid.
+	return private
 }
 
 // prime is 2^255 - 19.

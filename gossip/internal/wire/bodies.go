@@ -42,8 +42,7 @@ func (*Heartbeat) kind() byte { return kindHeartbeat }
 
 func (m *Heartbeat) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, m.N)
-	name := m.Name[:min(len(m.Name), maxName)]
-	b = append(append(b, byte(len(name))), name...)
+	b = appendName(b, m.Name)
 	b = appendBool(binary.AppendUvarint(b, m.Head), m.Synced)
 	b = binary.AppendUvarint(appendPosition(b, m.Previous), uint64(m.Clock))
 	b = binary.BigEndian.AppendUint64(b, uint64(m.After))
@@ -58,7 +57,7 @@ func (m *Heartbeat) append(b []byte) []byte {
 
 func (m *Heartbeat) read(r *reader) {
 	m.N = r.Uvarint()
-	m.Name = string(r.Take(int(r.Byte())))
+	m.Name = r.name()
 	m.Head = r.Uvarint()
 	m.Synced = r.Bool()
 	m.Previous = r.position()
@@ -76,10 +75,22 @@ func (m *Heartbeat) read(r *reader) {
 	m.Founder = r.origin()
 }
 
-func (*Ack) kind() byte { return kindAck }
+func appendName(b []byte, name string) []byte {
+	name = name[:min(len(name), maxName)]
+	return append(append(b, byte(len(name))), name...)
+}
+
+func (r *reader) name() string { return string(r.Take(int(r.Byte()))) }
+
+func (m *Ack) kind() byte {
+	if m.fleet != nil {
+		return kindFleetAck
+	}
+	return kindAck
+}
 
 func (m *Ack) appendMACInput(b []byte) []byte {
-	return appendMemberConfig(appendPosition(b, m.At), m.Roll)
+	return appendMemberConfig(appendPosition(m.fleet.append(b), m.At), m.Roll)
 }
 
 func (m *Ack) tag() *[MACSize]byte { return &m.Tag }
@@ -87,6 +98,7 @@ func (m *Ack) tag() *[MACSize]byte { return &m.Tag }
 func (m *Ack) append(b []byte) []byte { return append(m.appendMACInput(b), m.Tag[:]...) }
 
 func (m *Ack) read(r *reader) {
+	m.fleet.read(r)
 	m.At = r.position()
 	m.Roll = r.memberConfig()
 	copy(m.Tag[:], r.Take(len(m.Tag)))

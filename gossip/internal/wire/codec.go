@@ -37,6 +37,7 @@ const (
 	kindSupply
 	kindFull
 	kindSampledBatch
+	kindFleetAck
 )
 
 func newBody(kind byte) Body {
@@ -49,6 +50,8 @@ func newBody(kind byte) Body {
 		return new(Heartbeat)
 	case kindAck:
 		return new(Ack)
+	case kindFleetAck:
+		return &Ack{fleet: new(FleetAck)}
 	case kindRangeRequest:
 		return new(RangeRequest)
 	case kindRangeReply:

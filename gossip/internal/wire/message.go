@@ -133,6 +133,8 @@ type Ack struct {
 	At   Position
 	Roll *MemberConfig // the sender's member configuration; nil if there is no fixed member list
 	Tag  [MACSize]byte // the MAC under the key that sender and receiver share
+
+	fleet *FleetAck // This is nil outside a large fleet.
 }
 
 // RangeRequest asks for the records with sequence numbers From through To in one epoch of an origin.

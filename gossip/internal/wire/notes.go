@@ -19,7 +19,6 @@ const (
 	noteColdStart = 5
 	notePurpose   = 6
 	noteUsedDisk  = 7
-	noteUnlogged  = 8
 
 	// MaxDisputed is how many entries of Heartbeat.Answers are left for disputed epochs.
 	MaxDisputed = 2
@@ -27,16 +26,6 @@ const (
 
 func (b *Heartbeat) addNote(kind, first, second uint64) {
 	b.Answers = append(slices.Clip(b.Answers), Answer{Epoch: first<<noteKindBits | kind, N: second})
-}
-
-// findNote returns the values of the first note of the given kind, or zeros.
-func (b *Heartbeat) findNote(kind uint64) (first, second uint64) {
-	for _, a := range b.Answers {
-		if a.Origin == 0 && a.Epoch%(1<<noteKindBits) == kind {
-			return a.Epoch >> noteKindBits, a.N
-		}
-	}
-	return 0, 0
 }
 
 // takeNote removes the last entry of b.Answers and returns its values, if that entry is a note of the given kind. Notes

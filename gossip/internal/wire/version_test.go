@@ -38,7 +38,8 @@ func everyMessage(older bool) []Message {
 func TestGoldenMessages(t *testing.T) {
 	for _, older := range []bool{false, true} {
 		var wire [][]byte
-		kinds := map[byte]bool{kindSampledBatch: true} // memory_test.go has its encoding.
+		// memory_test.go and fleetack_test.go have the encodings of these kinds.
+		kinds := map[byte]bool{kindSampledBatch: true, kindFleetAck: true}
 		for _, m := range everyMessage(older) {
 			b := m.Append(nil)
 			if got, err := Decode(b); err != nil || !reflect.DeepEqual(got, m) {

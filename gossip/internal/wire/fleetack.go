@@ -1,0 +1,87 @@
+package wire
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+
+	"rescind"
+	"rescind/internal/identity"
+)
+
+// The replicas of a large fleet exchange no heartbeats, so they do not know each other's public keys. A batch that asks
+// for acknowledgements therefore carries its writer's key, and each acknowledgement carries its sender's.
+
+// The Codes of such a batch are ackWanted, and then the key. Earlier releases take them for the MACs of other
+// receivers, and send no acknowledgement. So they never receive a FleetAck from an honest node either.
+const (
+	ackWanted = 1
+	keyCodes  = identity.PublicSize / BatchMACSize
+
+	// AskingCodes is the number of those codes.
+	AskingCodes = 1 + keyCodes
+)
+
+// AskFleet makes b ask each receiver for a FleetAck. It replaces the MACs of b.
+func AskFleet(b *Batch, writer [identity.PublicSize]byte) {
+	b.Codes = []uint64{ackWanted}
+	for i := range keyCodes {
+		b.Codes = append(b.Codes, binary.BigEndian.Uint64(writer[i*BatchMACSize:]))
+	}
+}
+
+// AsksFleet reports whether AskFleet has marked b, and returns the key that b states.
+func AsksFleet(b *Batch) (writer [identity.PublicSize]byte, asks bool) {
+	if len(b.Codes) != AskingCodes || b.Codes[0] != ackWanted {
+		return writer, false
+	}
+	for i, code := range b.Codes[1:] {
+		binary.BigEndian.PutUint64(writer[i*BatchMACSize:], code)
+	}
+	return writer, true
+}
+
+// FleetAck is the part of an Ack that only a large fleet sends. The MAC of the Ack covers it.
+type FleetAck struct {
+	Public [identity.PublicSize]byte // the sender's public key
+	Name   string                    // the sender's display name
+
+	// The sender has read the receiver's records up to Logged in the shared log. It has received the later ones, up to
+	// Ack.At, only in batches, which any holder of the cluster key can forge. Checksum covers those later records, so
+	// that the receiver can compare them with its own.
+	Logged   uint64
+	Checksum uint64
+}
+
+// NewFleetAck returns an Ack of the records up to at.
+func NewFleetAck(at Position, f FleetAck) *Ack { return &Ack{At: at, fleet: &f} }
+
+// FleetAckOf returns what NewFleetAck has put into a, or nil.
+func FleetAckOf(a *Ack) *FleetAck { return a.fleet }
+
+// ChecksumOf returns FleetAck.Checksum for the records.
+func ChecksumOf(records []rescind.Record) uint64 {
+	sum := sha256.Sum256(appendRecords(nil, records))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// append appends nothing if f is nil.
+func (f *FleetAck) append(b []byte) []byte {
+	if f == nil {
+		return b
+	}
+	b = append(b, f.Public[:]...)
+	b = appendName(b, f.Name)
+	b = binary.AppendUvarint(b, f.Logged)
+	return binary.BigEndian.AppendUint64(b, f.Checksum)
+}
+
+// read reads nothing if f is nil.
+func (f *FleetAck) read(r *reader) {
+	if f == nil {
+		return
+	}
+	copy(f.Public[:], r.Take(len(f.Public)))
+	f.Name = r.name()
+	f.Logged = r.Uvarint()
+	f.Checksum = r.Uint64()
+}
