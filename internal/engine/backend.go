@@ -96,12 +96,13 @@ type writeRules interface {
 
 // loopRules are a backend's part in driving the protocol. Only the loop calls the methods.
 type loopRules interface {
+	// hasManyAcks reports whether batches and acknowledgements are so frequent that the loop should avoid a wake-up and a
+	// tick for each. Any goroutine may call this method.
+	hasManyAcks() bool
+
 	// reportProgress runs when the backend has signalled loop.progress, and beforeTick runs before each tick.
 	reportProgress(core *gossip.Core)
 	beforeTick(core *gossip.Core, now time.Duration)
-
-	// postponeTick may leave the tick after a batch or an acknowledgement to a timer, and reports whether it did.
-	postponeTick() bool
 
 	// send gives a message to the network.
 	send(out gossip.Outgoing)
@@ -169,7 +170,7 @@ func (backendDefaults) registered(context.Context) ([]gossip.Origin, bool)      
 func (backendDefaults) clocksAhead() time.Duration                                  { return 0 }
 func (backendDefaults) reportProgress(*gossip.Core)                                 {}
 func (backendDefaults) beforeTick(*gossip.Core, time.Duration)                      {}
-func (backendDefaults) postponeTick() bool                                          { return false }
+func (backendDefaults) hasManyAcks() bool                                           { return false }
 func (backendDefaults) outage() (<-chan struct{}, error)                            { return nil, nil }
 func (backendDefaults) recordSuperseded(bool, uint64) error                         { return nil }
 func (backendDefaults) restartWarnings(string) []string                             { return nil }

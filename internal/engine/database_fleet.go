@@ -29,6 +29,8 @@ type fleetReplica struct {
 // isQuiet reports whether this node belongs to a large fleet, and exchanges heartbeats with nobody.
 func (d *databaseBackend) isQuiet() bool { return d.IsLarge() && len(d.state.members()) == 0 }
 
+func (d *databaseBackend) hasManyAcks() bool { return d.isQuiet() }
+
 // soleTransport prefers NATS in a large fleet, where one message replaces a datagram to each replica. A record that
 // the core repeats uses both transports.
 func (d *databaseBackend) soleTransport(out gossip.Outgoing) messageTransport {

@@ -230,13 +230,43 @@ func (l *loop) handleEvents(ctx context.Context) error {
 		}
 		handle()
 		l.processReady()
-		if onlyRecords && l.backend.postponeTick() {
+		if onlyRecords && l.backend.hasManyAcks() && l.postponeTick() {
 			continue
 		}
 		if err := l.tick(); err != nil {
 			return err
 		}
 	}
+}
+
+// postponeTick leaves the next tick to the core's own deadline, because a tick would cost more than an acknowledgement.
+// It reports whether it did.
+func (l *loop) postponeTick() bool {
+	if !l.life.isReady() || l.life.isClosing() {
+		return false
+	}
+	if next := l.core.Next(); next < l.tickAt {
+		l.setTickTimer(next)
+	}
+	return true
+}
+
+// stepNow may process a batch or an acknowledgement on the goroutine that has received it, and reports whether it did.
+// It does so only while the loop is idle. Waking the loop's goroutine would cost as much as the work.
+func (l *loop) stepNow(message gossip.Message) bool {
+	mayBypassInbox := isAboutRecords(message) && len(l.network.inbox.messages) == 0
+	if !mayBypassInbox || !l.backend.hasManyAcks() || !l.turn.TryLock() {
+		return false
+	}
+	defer l.turn.Unlock()
+
+	l.stepDeferred()
+	l.stepCore(steady(), message)
+	l.processReady()
+	if !l.postponeTick() {
+		signal(l.network.inbox.wake)
+	}
+	return true
 }
 
 func (l *loop) setTickTimer(at time.Duration) {

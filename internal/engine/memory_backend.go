@@ -101,7 +101,6 @@ func (m *memoryBackend) membersReadCounters(v *view) bool {
 }
 
 func (m *memoryBackend) connect(d Drivers) error {
-	m.network.stepNow = m.stepNow
 	return m.node.connect(d.forReplicas(), m.network.decode)
 }
 

@@ -36,35 +36,7 @@ func (m *memoryBackend) needsTightBound() bool {
 	return byPolicy || steady() < time.Duration(m.tightUntil.Load())
 }
 
-// postponeTick leaves the next tick to the core's own deadline, because a tick would cost more than an acknowledgement.
-func (m *memoryBackend) postponeTick() bool {
-	l := m.node.loop
-	if !l.life.isReady() || l.life.isClosing() {
-		return false
-	}
-	if next := l.core.Next(); next < l.tickAt {
-		l.setTickTimer(next)
-	}
-	return true
-}
-
-// stepNow processes a batch or an acknowledgement on the goroutine that has received it, and reports whether it did.
-// It does so only while the loop is idle. Waking the loop's goroutine would cost as much as the work.
-func (m *memoryBackend) stepNow(message gossip.Message) bool {
-	l := m.node.loop
-	if !isAboutRecords(message) || len(m.network.inbox.messages) > 0 || !l.turn.TryLock() {
-		return false
-	}
-	defer l.turn.Unlock()
-
-	l.stepDeferred()
-	l.stepCore(steady(), message)
-	l.processReady()
-	if !m.postponeTick() {
-		signal(m.network.inbox.wake)
-	}
-	return true
-}
+func (*memoryBackend) hasManyAcks() bool { return true }
 
 // beginCommit has nothing to write.
 func (*memoryBackend) beginCommit(r gossip.Ready) (isStored bool) {

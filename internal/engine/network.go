@@ -85,7 +85,7 @@ type admitFunc func(packet) (_ gossip.Message, isAdmitted bool)
 
 func newNetwork(cfg Config, c *counters, log *slog.Logger) *network {
 	return &network{
-		cfg: cfg, counters: c, log: log, stepNow: func(gossip.Message) bool { return false },
+		cfg: cfg, counters: c, log: log,
 		inbox: newInbox(), changed: make(chan struct{}, 1),
 	}
 }

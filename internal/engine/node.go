@@ -119,6 +119,7 @@ func (n *Node) assemble(b backend) {
 			upgrade:  upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},
 		},
 	}
+	n.network.stepNow = n.loop.stepNow
 	n.loop.turn.Lock()
 }
 
