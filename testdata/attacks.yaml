@@ -475,7 +475,7 @@ attacks:
   - attack: "a member that speaks in another's name: heartbeats, leaves, acknowledgements, records, goodbyes"
     outcome: it speaks for itself alone
     tests: [TestOnlyItsOriginSpeaks, TestForgedAcknowledgements, TestForgedBatch, TestSaidToBeGone,
-      TestForgedBatchIsNotAcknowledgedInALargeFleet]
+      TestForgedBatchIsNotAcknowledgedInALargeFleet, TestForgedAcknowledgementDoesNotCountInALargeFleet]
   - attack: a forged greeting of a NATS server, before TLS, that names other servers
     outcome: they are not dialled
     tests: [TestAttackServersNamedBeforeTLS]
