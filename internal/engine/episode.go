@@ -1,6 +1,9 @@
 package engine
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
 	// unreadyEvery is how often a node logs why it is not ready. A healthy start takes less time.
@@ -20,9 +23,7 @@ func (e *episode) lasted(now time.Duration, exists bool) time.Duration {
 		*e = episode{}
 		return 0
 	}
-	if e.began == 0 {
-		e.began = now
-	}
+	e.began = cmp.Or(e.began, now)
 	return now - e.began
 }
 

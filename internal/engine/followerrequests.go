@@ -103,10 +103,10 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 	}
 	scope := r.Digest.Scope()
 	ever := r.IssuedBefore == rescind.Ever && scope != rescind.ScopeSub // Every scope but sub may be revoked for ever.
-	_, used := r.Use()
 	_, counts := r.Counter()
 	narrowed := r.IssuedBefore == rescind.Narrowed && scope == rescind.ScopeJTI
-	if !used && !counts && !ever && !narrowed && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
+	isTime := !isUse(r) && !counts && !ever && !narrowed
+	if isTime && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
 		return &rescind.InvalidError{
 			Field:   "issued_before",
 			Problem: "is in the future, which would also revoke the tokens of later logins",

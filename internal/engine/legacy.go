@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -192,9 +193,7 @@ func (g *upgradeGate) isListening(v *view) bool {
 	if !v.metPeer {
 		return false
 	}
-	if g.metPeerAt == 0 {
-		g.metPeerAt = v.at
-	}
+	g.metPeerAt = cmp.Or(g.metPeerAt, v.at)
 	mayBeUpgrade := g.set.Len() == 0 || g.set.LegacyUntil() != 0
 	return mayBeUpgrade && v.at-g.metPeerAt < min(listenForOutdated, g.cfg.JoinTimeout)
 }

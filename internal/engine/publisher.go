@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 
@@ -98,9 +99,7 @@ func (p *publisher) publishPositions(core *gossip.Core, v *view) {
 // confirmation of a heartbeat proves that. Any other message from the peer does not, because the link may work in one
 // direction only.
 func (p *publisher) trackEchoes(now time.Duration, members []gossip.Member) time.Duration {
-	if p.lastEcho == 0 {
-		p.lastEcho = now
-	}
+	p.lastEcho = cmp.Or(p.lastEcho, now)
 	for _, m := range members {
 		if m.Known && !m.Left {
 			p.lastEcho = max(p.lastEcho, now-m.Staleness)

@@ -9,6 +9,7 @@ import (
 	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/recordfmt"
+	"rescind/internal/retry"
 )
 
 const (
@@ -113,16 +114,13 @@ func (r *readers) serve(ctx context.Context, queue chan *read, restRatio time.Du
 		one.execute()
 		owed := max(0, restUntil.Sub(start)) + restRatio*time.Since(start)
 		restUntil = time.Now().Add(owed)
-		pause := time.NewTimer(owed - maxDeferredRest)
 		select {
 		case <-ctx.Done():
 			return
 		case r.done <- one:
 		}
-		select {
-		case <-ctx.Done():
+		if !retry.Pause(ctx, time.Until(restUntil)-maxDeferredRest) {
 			return
-		case <-pause.C:
 		}
 	}
 }
