@@ -104,7 +104,7 @@ const (
 	// before its first check.
 	//
 	// A logout always waits until the limit if a replica has neither gossip nor NATS. It also does so while the table may
-	// lack a lease holder. That lasts for 4 s, or 12 s among 40 or more replicas, after this node has noticed one of these
+	// lack a lease holder. That lasts for 4 s, or 20 s among 40 or more replicas, after this node has noticed one of these
 	// signs: its own row is missing, rows are lost, the database's clock has jumped, or an older parent has announced its
 	// followers in a row.
 	registeredReplicas parties = 1 << iota
@@ -172,8 +172,9 @@ func planWrite(mode writeMode, level ackLevel, kind writeKind) writePlan {
 	return plan
 }
 
-// asksAll reports whether every peer should acknowledge the record at once. Otherwise replicas in memory ask a sample,
-// and those of a large fleet ask only as many as the level needs. Other nodes acknowledge every record.
+// asksAll reports whether every peer should acknowledge the record at once. If it is false, a writer in memory asks a
+// sample, and a writer in a large fleet asks as many replicas as the level needs. In other clusters, peers acknowledge
+// every record anyway.
 func asksAll(mode writeMode, plan writePlan) bool {
 	exceedsSample := plan.isUrgent || plan.level > rules.AckInMemory
 	if mode == modeMemory && exceedsSample {

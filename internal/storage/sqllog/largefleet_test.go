@@ -141,7 +141,7 @@ func TestLogoutOfALargeFleetIgnoresPartialReads(t *testing.T) {
 	})
 }
 
-// A replica of a large fleet notices the loss of its row only when it renews that row.
+// A replica of a large fleet notices the loss of its row only when it renews that row, and here its renewals fail.
 func TestLogoutsOfALargeFleetWaitForAReplicaWhoseRowIsLost(t *testing.T) {
 	for _, others := range []int{fleet.SmallBelow, 1000} {
 		inWorld(t, func(t *testing.T, w *world) {
@@ -154,16 +154,18 @@ func TestLogoutsOfALargeFleetWaitForAReplicaWhoseRowIsLost(t *testing.T) {
 			w.change(func() {
 				delete(w.Peers, int64(holder.origin))
 				delete(w.Peers, int64(writer.origin))
+				holder.blocksRenewals = true
 			})
 
-			for end := time.Now().Add(missingFor + time.Second); time.Now().Before(end); time.Sleep(readEvery) {
+			for end := time.Now().Add(RegistrationTTL); time.Now().Before(end); time.Sleep(readEvery) {
 				peers, isComplete := writer.CurrentPeers(t.Context())
-				if _, isAwaited := findPeer(peers, holder.origin); isComplete && !isAwaited {
+				_, isAwaited := findPeer(peers, holder.origin)
+				if hasLease := holder.Promise() == nil; hasLease && isComplete && !isAwaited {
 					t.Fatalf("among %d, a logout does not wait for the holder of a lease", others)
 				}
 			}
 			if writer.logoutWaits() {
-				t.Errorf("among %d, logouts still wait after the rows are back", others)
+				t.Errorf("among %d, logouts still wait after the lease has ended", others)
 			}
 		})
 	}

@@ -19,8 +19,12 @@ const (
 	meetFor = 5 * time.Second
 
 	// doubtFor is how long a replica of a small fleet may take to notice that its row is missing, and to write that row
-	// again. A replica of a large fleet may take missingFor.
+	// again.
 	doubtFor = listEvery + maxPause
+
+	// largeDoubtFor is how long a replica of a large fleet may hold leases without its row. It rarely lists that row, so
+	// only a renewal notices the loss. If its renewals fail, its leases go on until Registry.checkRegistered ends them.
+	largeDoubtFor = 2*renewEvery + FreshFor
 )
 
 // followersNode is the value of the column "node" in the row by which parents of release 650ed6fa announce their
@@ -114,12 +118,13 @@ func (r *Registry) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool)
 	}
 }
 
-// doubt notes that a node may hold a lease without being listed, until it has had time to write its row again.
+// doubt notes that a node may hold a lease without being listed, until that node has written its row again, or has
+// stopped taking leases.
 func (r *Registry) doubt() {
 	length := doubtFor
 	// A peer may count the fleet as large although this replica does not.
 	if mayBeLarge := fleet.IsLarge(1+len(r.Peers()), true); mayBeLarge {
-		length = missingFor
+		length = largeDoubtFor
 	}
 	raise(&r.doubtedUntil, uint64(r.cfg.Steady()+length))
 }
