@@ -110,7 +110,7 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	c.quiet = &quietMode{core: c, needsAny: true}
 	c.asker = &asker{core: c}
 	c.fleetKeys = &fleetKeys{core: c, keys: map[Origin]*wire.MACKey{}}
-	c.answerer = &answerer{core: c, owed: map[Origin]owedAck{}, ahead: map[Origin]*aheadOfLog{}}
+	c.answerer = &answerer{core: c, owed: map[Origin]owedAck{}, ahead: map[Origin]aheadOfLog{}}
 	c.orphans = &orphans{core: c, unlogged: map[Origin]unlogged{}}
 	c.buildReplication(now)
 	c.heartbeats = newHeartbeater(c, now)

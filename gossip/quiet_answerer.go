@@ -24,7 +24,7 @@ const (
 type answerer struct {
 	core  *Core
 	owed  map[Origin]owedAck
-	ahead map[Origin]*aheadOfLog
+	ahead map[Origin]aheadOfLog
 }
 
 // owedAck is a request that the shared log has not fully answered yet.
@@ -33,53 +33,60 @@ type owedAck struct {
 	until        time.Duration
 }
 
-// aheadOfLog holds the records that follow a writer's position in the shared log, as far as they have arrived without
-// a gap. The set has all of them, but their numbers may be forged.
-type aheadOfLog struct {
-	logged  uint64 // This is the sequence number before the first record.
-	records []rescind.Record
-}
+// aheadOfLog holds the records of one writer that have arrived in batches, and that follow its position in the shared
+// log. The keys are their sequence numbers. The set has all of these records, but their numbers may be forged.
+type aheadOfLog map[uint64]rescind.Record
 
-func (h *aheadOfLog) last() uint64 { return h.logged + uint64(len(h.records)) }
-
-// add takes the records of b, unless they follow a gap. A record replaces the one with its number, so that the writer's
-// repeat corrects a forgery.
-func (h *aheadOfLog) add(b *Batch) {
-	if b.First > h.last()+1 || b.Last() <= h.logged {
-		return
+// add takes the records of b that lie at most maxAheadOfLog after the position logged. A record replaces the one with
+// its number, so that the writer's repeat corrects a forgery.
+func (h aheadOfLog) add(b *Batch, logged uint64) {
+	for i, record := range b.Records {
+		if seq := b.First + uint64(i); seq > logged && seq-logged <= maxAheadOfLog {
+			h[seq] = record
+		}
 	}
-	first := max(b.First, h.logged+1)
-	unlogged := b.Records[first-b.First:]
-
-	replaced := copy(h.records[first-h.logged-1:], unlogged)
-	added := min(len(unlogged)-replaced, maxAheadOfLog-len(h.records))
-	h.records = append(h.records, unlogged[replaced:replaced+added]...)
 }
 
-// stepBatch notes a batch whose records the caller has applied. It acknowledges the batch if that asks for it, and
-// this node holds all records of the writer up to the batch's last.
+// upTo returns the records that follow the position logged, up to the sequence number last.
+func (h aheadOfLog) upTo(last, logged uint64) (records []rescind.Record, isComplete bool) {
+	for seq := logged + 1; seq <= last; seq++ {
+		record, isHeld := h[seq]
+		if !isHeld {
+			return nil, false
+		}
+		records = append(records, record)
+	}
+	return records, true
+}
+
+// stepBatch notes a batch whose records the caller has applied. If the batch asks for an acknowledgement, stepBatch
+// sends one, provided that this node holds all earlier records of the writer.
 func (a *answerer) stepBatch(writer Origin, b *Batch) {
 	c := a.core
-	if len(b.Records) == 0 || !fleet.Of(c).IsRegistered(uint64(writer)) {
+	if !fleet.Of(c).IsRegistered(uint64(writer)) {
 		return
 	}
-	held := a.ahead[writer]
-	if held == nil {
-		held = &aheadOfLog{logged: c.logged[writer].Seq}
-		a.ahead[writer] = held
+	if a.ahead[writer] == nil {
+		a.ahead[writer] = aheadOfLog{}
 	}
-	held.add(b)
+	logged := c.logged[writer].Seq
+	a.ahead[writer].add(b, logged)
 
 	public, asks := wire.AsksFleet(b)
-	if !asks || held.last() < b.Last() {
+	if !asks {
 		return
 	}
-	last := max(b.Last(), held.logged)
-	ack := wire.NewFleetAck(Position{Epoch: c.cfg.Epoch, Seq: last}, wire.FleetAck{
+	unlogged, isComplete := a.ahead[writer].upTo(b.Last(), logged)
+	if !isComplete {
+		return
+	}
+
+	at := Position{Epoch: c.cfg.Epoch, Seq: logged + uint64(len(unlogged))}
+	ack := wire.NewFleetAck(at, wire.FleetAck{
 		Public:   c.cfg.Key.Public(),
 		Name:     c.cfg.Name,
-		Logged:   held.logged,
-		Checksum: wire.ChecksumOf(held.records[:last-held.logged]),
+		Logged:   logged,
+		Checksum: wire.ChecksumOf(unlogged),
 	})
 	if c.fleetKeys.addMAC(writer, public, ack) {
 		c.out.forward(writer, Message{From: c.cfg.Origin, Epoch: c.cfg.Epoch, Body: ack})
@@ -109,11 +116,9 @@ func (a *answerer) noteRead(now time.Duration) {
 
 	for writer, held := range a.ahead {
 		logged := c.logged[writer].Seq
-		if logged >= held.last() || !fleet.Of(c).IsRegistered(uint64(writer)) {
+		maps.DeleteFunc(held, func(seq uint64, _ rescind.Record) bool { return seq <= logged })
+		if len(held) == 0 || !fleet.Of(c).IsRegistered(uint64(writer)) {
 			delete(a.ahead, writer)
-		} else if logged > held.logged {
-			held.records = held.records[logged-held.logged:]
-			held.logged = logged
 		}
 	}
 }

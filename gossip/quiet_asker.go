@@ -28,7 +28,8 @@ const (
 //     delay a logout, but cannot make it return early.
 //  4. If an acknowledgement is missing, the writer sends that replica its recent records again, which repairs a lost
 //     batch or a lost acknowledgement. It adds a signed request, which the replica answers after its next read of the
-//     shared log. That covers a longer gap, and the releases that do not acknowledge batches.
+//     shared log. The request covers a gap that is longer than one batch, and the replicas of releases that do not
+//     acknowledge batches.
 type asker struct {
 	core *Core
 
@@ -43,7 +44,7 @@ type asker struct {
 // expectWaiter notes that a write may have begun to wait for acknowledgements.
 func (a *asker) expectWaiter() { a.isBusy = fleet.InLarge(a.core) }
 
-// tick asks the replicas that the caller waits for.
+// tick requests the acknowledgements that waiting writes still lack.
 func (a *asker) tick(now time.Duration) {
 	c := a.core
 	if now >= a.readAt {
@@ -79,7 +80,9 @@ func (a *asker) ask(now time.Duration, replicas []Origin) {
 	recent := a.recentBatch()
 	request := c.signedHeartbeat(now, wire.AckRequest, nil)
 	for _, replica := range replicas {
-		c.out.sendTo(replica, recent)
+		if !c.quiet.needsAny { // Otherwise an earlier release would take a batch without MACs for a forgery.
+			c.out.sendTo(replica, recent)
+		}
 		c.out.forward(replica, request)
 	}
 	a.askAt = now + time.Duration(len(replicas))*pausePerRequest
@@ -103,7 +106,7 @@ func (a *asker) stepAck(m Message, ack *Ack) {
 	c := a.core
 	part := wire.FleetAckOf(ack)
 	if a.isOwn(ack.At) && c.fleetKeys.verifyMAC(m, part.Public, ack) && a.hasChecksum(ack.At.Seq, part) {
-		c.out.reportAck(PeerAck{Origin: m.From, Name: part.Name, Seq: ack.At.Seq, Unasked: true})
+		c.out.reportAck(PeerAck{Origin: m.From, Name: part.Name, Seq: ack.At.Seq})
 	}
 }
 

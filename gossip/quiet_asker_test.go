@@ -136,6 +136,18 @@ func TestQuietReplicaAcknowledgesNothingBeyondAGap(t *testing.T) {
 	p.wantAcknowledged(2)
 }
 
+// The writer repeats only its latest records, so the reader must keep those that have followed the gap.
+func TestReadOfTheLogClosesAGapBehindABusyWriter(t *testing.T) {
+	p := newQuietPair(t)
+	p.lose(numbered(0, 1))
+	p.writer.ProposeSampled(p.now, numbered(1, 3*quietBatch))
+	p.wantAcknowledged(0)
+
+	p.readLog(1)
+	p.writer.Propose(numbered(1000, 1))
+	p.wantAcknowledged(2 + 3*quietBatch)
+}
+
 func TestSharedLogClosesALongGap(t *testing.T) {
 	for name, fallBehind := range map[string]func(*quietPair, []rescind.Record){
 		"lost":     (*quietPair).lose,
