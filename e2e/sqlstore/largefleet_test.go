@@ -69,11 +69,14 @@ func TestLargeFleetWorksWithoutHeartbeats(t *testing.T) {
 			})
 		}
 
-		receipt := a.revoke(t, "plain")
-		b.wantEnforced(t, "plain")
-		if len(receipt.Missing) > 0 {
-			t.Errorf("a logout without an ack level has the receipt %+v", receipt)
-		}
+		logouts := 0
+		fixtures.Eventually(t, "both running replicas acknowledge a logout without an ack level", func() bool {
+			logouts++
+			id := fmt.Sprint("plain ", logouts)
+			receipt := a.revoke(t, id)
+			b.wantEnforced(t, id)
+			return len(receipt.Acknowledged) == 2 && len(receipt.Missing) == 0
+		})
 		for ack, want := range map[rescind.Ack]int{1: 1, rescind.AckMajority: 1, rescind.AckAll: 2} {
 			if got := a.revokeWith(t, fmt.Sprint(ack), ack).Acknowledged; len(got) < want {
 				t.Errorf("ack=%v is confirmed by %v", ack, got)

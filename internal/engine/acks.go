@@ -18,7 +18,7 @@ type ackWaiter struct {
 	gate     *confirmGate
 	replicas *awaitedReplicas
 
-	asksAll bool // This is the result of the function asksAll.
+	asksAll bool // Every peer should acknowledge the record at once; see the function asksAll.
 
 	stored chan struct{} // This channel is closed when this node has stored the record.
 	// This channel is closed when isComplete becomes true. ackTracker.Durable assigns the field, so do not read it until
@@ -32,7 +32,7 @@ type ackWaiter struct {
 	pending  parties           // The parties of the plan, except those on which the write has given up.
 	done     bool              // The wait is over: the record is confirmed, or the caller gave up.
 	by       []rescind.NodeAck // The peers' acknowledgements that have arrived so far.
-	origins  []gossip.Origin   // origins[i] is the ID of the peer that sent the acknowledgement by[i].
+	origins  []gossip.Origin   // The IDs of those peers, sorted, because a large fleet searches them often.
 	inMemory int               // How many of those peers have no storage.
 	late     []awaitedReplica  // These replicas in memory had not acknowledged when the wait for them ended.
 	requests ackRequests       // Only a replica of a large fleet sends requests.
@@ -93,11 +93,11 @@ func (w *ackWaiter) Receipt() rescind.Receipt {
 // ackTracker wakes the callers of Revoke as their records become durable on this node and on peers. It also
 // measures the propagation delay, using only this node's clock.
 //
-// A call of Revoke is never confirmed before its record is on this node's disk. When a member is removed, the tracker
+// A call of Revoke is never confirmed before this node has stored its record. When a member is removed, the tracker
 // drops that member's delay measurements, so memory stays bounded as members come and go.
 type ackTracker struct {
 	mu       sync.Mutex
-	unsaved  []*ackWaiter // waiters whose records are not on this node's disk yet, by sequence number
+	unsaved  []*ackWaiter // waiters whose records this node has not stored yet, by sequence number
 	waiting  map[*ackWaiter]bool
 	replicas awaitedReplicas
 	latest   map[gossip.Origin]gossip.PeerAck // each peer's latest acknowledgement
@@ -147,7 +147,7 @@ func (t *ackTracker) Rejoin(w *ackWaiter, seq uint64) {
 	t.markStoredLocked(w)
 }
 
-// Durable records that all sequence numbers up to seq are on this node's disk, and wakes their waiters.
+// Durable records that this node has stored all sequence numbers up to seq, and wakes their waiters.
 func (t *ackTracker) Durable(seq uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -158,7 +158,7 @@ func (t *ackTracker) Durable(seq uint64) {
 	t.unsaved = slices.Delete(t.unsaved, 0, i)
 }
 
-// markStoredLocked wakes w, whose record is on this node's disk, and keeps tracking w if it still needs peers.
+// markStoredLocked wakes w, whose record this node has stored, and keeps tracking w if it still needs peers.
 func (t *ackTracker) markStoredLocked(w *ackWaiter) {
 	w.mu.Lock()
 	if w.done = w.done || w.isComplete(); w.done {
@@ -203,13 +203,21 @@ func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 	}
 	t.latest[a.Origin] = a
 	now := time.Now()
-	for _, w := range t.unsaved {
-		w.acked(a, now) // the peer may have stored the record before this node has
-	}
-	for w := range t.waiting {
-		if w.acked(a, now) {
+	_, isMember := t.measured[a.Origin]
+	deliver := func(w *ackWaiter) {
+		isNew, done := w.acked(a, now)
+		if done {
 			delete(t.waiting, w)
 		}
+		if isNew && !isMember && !a.Unasked { // A large fleet has no members, so only its waiting writes are measured.
+			window.Observe(now.Sub(w.start))
+		}
+	}
+	for _, w := range t.unsaved {
+		deliver(w) // the peer may have stored the record before this node has
+	}
+	for w := range t.waiting {
+		deliver(w)
 	}
 	t.measure(a, now, window)
 }
@@ -308,13 +316,15 @@ func (t *ackTracker) WindowsOf() map[gossip.Origin]rescind.Histogram {
 	return windows
 }
 
-func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
+// acked takes an acknowledgement. isNew reports whether it is the peer's first that covers w's record.
+func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (isNew, done bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if a.Seq < w.seq || slices.Contains(w.origins, a.Origin) {
-		return w.done
+	i, isKnown := slices.BinarySearch(w.origins, a.Origin)
+	if a.Seq < w.seq || isKnown {
+		return false, w.done
 	}
-	w.origins = append(w.origins, a.Origin)
+	w.origins = slices.Insert(w.origins, i, a.Origin)
 	if a.InMemory {
 		w.inMemory++
 	}
@@ -330,7 +340,7 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
 		w.settle()
 	default: // This node has not stored the record yet. ackTracker.Durable confirms w later.
 	}
-	return w.done
+	return true, w.done
 }
 
 // SetRegistered names the registered replicas that w waits for. This node must have stored w's record.

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/storage/sqllog"
 )
 
 // The replicas of a large fleet acknowledge a record at once if its write asks all of them, and otherwise only on
@@ -18,7 +19,8 @@ const (
 	// latest acknowledgement, because a large fleet's answers can take longer than that to arrive.
 	askAfter = 10 * time.Millisecond
 
-	// Each round of requests multiplies the pause and the sample by four, up to maxRounds times.
+	// Each round of requests quadruples the pause, and the number of replicas that a numeric ack level asks. That happens
+	// at most maxRounds times.
 	maxRounds = 4
 
 	// spareAcks is how many more replicas a write asks than it needs, so that a killed one does not delay it.
@@ -28,7 +30,7 @@ const (
 // ackRequests is the progress of one write's requests. The mutex of its ackWaiter guards it.
 type ackRequests struct {
 	rounds    int
-	idleSince time.Time // The record was stored, acknowledged or requested at this time, whichever is latest.
+	idleSince time.Time // This is the time of the latest commit, acknowledgement or request.
 }
 
 func (r ackRequests) growth() int { return 1 << (2 * r.rounds) }
@@ -84,7 +86,7 @@ func (f *fleetReplica) Unacknowledged() (_ []gossip.Origin, hasWaiters bool) {
 		if dependsOnMembers(w.level) {
 			for origin := range w.missing {
 				asked[origin] = true
-				if r.rounds == maxRounds { // The replica may have been killed.
+				if now.Sub(w.start) > sqllog.FreshFor { // The replica may have been killed.
 					f.Recheck(uint64(origin))
 				}
 			}

@@ -202,6 +202,15 @@ func testLogoutAfterOtherWrites(r *databaseRig) {
 	}
 }
 
+func TestLargeFleetMeasuresThePropagationOfLogouts(t *testing.T) {
+	inLargeFleet(t, func(r *databaseRig) {
+		receipt := r.revoke(0, "measured", rescind.AckDefault)
+		if samples := r.nodes[0].Status().Window.Count(); samples != 2 || len(receipt.Acknowledged) != 2 {
+			r.t.Errorf("the writer has %d samples, and the receipt %+v", samples, receipt)
+		}
+	})
+}
+
 func testConcurrentLogouts(r *databaseRig) {
 	var logouts sync.WaitGroup
 	for i := range 40 {

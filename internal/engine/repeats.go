@@ -39,8 +39,8 @@ type dedupEntry struct {
 	record   rescind.Record
 	seq      uint64            // The call waited for this node's records up to this sequence number.
 	awaited  parties           // The call waited for these.
-	origins  []gossip.Origin   // The peers that acknowledged the record.
-	by       []rescind.NodeAck // by[i] is the acknowledgement from the peer origins[i].
+	origins  []gossip.Origin   // The peers that acknowledged the record, sorted.
+	by       []rescind.NodeAck // Their acknowledgements.
 	inMemory int               // How many of those peers have no storage.
 	writes   int               // How many calls have stored the record or waited for it.
 }
