@@ -208,12 +208,16 @@ func TestSimQuietReplicaAcknowledgesOnlyOnRequest(t *testing.T) {
 	})
 }
 
-// The writer has not read the new replica's hello yet, and that replica has a lease already.
+// The writer has not read the new replica's hello yet. That replica has a lease already, but gossip does not reach it.
 func TestSimLogoutWaitsForAReplicaThatHasJustStarted(t *testing.T) {
 	inFleet(t, fleet.LargeFrom, 0, func(t *testing.T, f *fleetWorld) {
 		for i := range 5 {
-			f.add(true)
-			f.logOut(f.running()[0], i)
+			started := f.add(true)
+			started.isDeaf.Store(true)
+			time.Sleep(readEvery / 10) // Its first reads are over.
+			writer := slices.IndexFunc(f.running(), func(r *replica) bool { return !r.IsRegistered(uint64(started.origin)) })
+			f.logOut(f.running()[writer], i)
+			started.isDeaf.Store(false)
 		}
 	})
 }

@@ -36,6 +36,7 @@ type replica struct {
 	halt   func()
 
 	isWaiting atomic.Bool // A logout is under way.
+	isDeaf    atomic.Bool // The network drops every message to this replica.
 
 	// Only the replica's own goroutine uses these fields.
 	core    *gossip.Core
@@ -217,7 +218,7 @@ func (r *replica) send(out gossip.Outgoing) {
 		count := f.sent.Add(1)
 		isLost := f.lossEvery.Load() > 0 && count%f.lossEvery.Load() == 0
 		isAdmitted := to.IsRegistered(uint64(r.origin)) || to.WasRegistered(uint64(r.origin))
-		if isAdmitted && !isLost {
+		if isAdmitted && !isLost && !to.isDeaf.Load() {
 			to.events <- func() { to.core.Step(to.cfg.Steady(), out.Message) }
 		}
 	}
