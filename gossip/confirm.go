@@ -46,7 +46,8 @@ type peerConfirmations struct {
 
 // ProposeSampled is like [Core.Propose], but asks only two peers to acknowledge the records at once. If neither does so
 // within 50 ms, the Core asks all peers. Use it for records that need at most one acknowledgement. Without
-// Config.Memory, it is the same as Propose, except that a large fleet with a database sends no acknowledgements.
+// Config.Memory, it is the same as Propose, except that a large fleet with a database acknowledges the records only on
+// request.
 func (c *Core) ProposeSampled(now time.Duration, records []rescind.Record) (last uint64) {
 	if c.quiet.isQuiet {
 		return c.quiet.propose(records, false)
@@ -65,7 +66,8 @@ func (c *Core) ProposeSampled(now time.Duration, records []rescind.Record) (last
 
 // RequestAcks asks all peers to acknowledge this node's records at once, including those of [Core.ProposeSampled]. It
 // broadcasts the last record again, which also shows a gap to any peer that has missed records. A second call sends
-// nothing unless there is a new record. RequestAcks has no effect without Config.Memory.
+// nothing unless there is a new record. Without Config.Memory, RequestAcks only makes the Core of a large fleet tick
+// often enough to send its own requests.
 func (c *Core) RequestAcks() {
 	c.asker.expectWaiter()
 	f, last := c.confirmer, c.own.received

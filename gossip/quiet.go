@@ -16,8 +16,8 @@ const (
 	// lookedUpWithin is how long a replica of a large fleet allows itself to read a new replica's registration.
 	lookedUpWithin = 5 * time.Second
 
-	// quietBatch is how many records fit into a datagram with few MACs. A larger message would take a connection to each
-	// replica.
+	// quietBatch is how many records fit into a datagram together with the writer's key. A larger message would take a
+	// connection to each replica.
 	quietBatch = 32
 
 	// repeatAfter is how long a record may wait for the shared log before a quiet node sends it a second time.
@@ -27,7 +27,7 @@ const (
 // fleetLink is the unexported name under which a Core embeds its link to a replica with a database.
 type fleetLink = fleet.Link
 
-// quietMode keeps the cost of a replica in a large fleet independent of the fleet's size; see package internal/fleet.
+// quietMode keeps the cost of an idle replica independent of the size of a large fleet; see package internal/fleet.
 //
 // A quiet node has no peers, and sends no periodic heartbeats. It broadcasts its records, applies those of others,
 // and acknowledges the ones for which a write waits; see asker. The shared log does the rest: it repairs losses, and

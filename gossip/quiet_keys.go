@@ -10,9 +10,9 @@ import (
 
 // fleetKeys is the authenticator for the acknowledgements of a large fleet, whose replicas are not in the peer table.
 //
-// A MAC is far cheaper than a signature, and a writer verifies one for each replica in each logout. A message states its
-// sender's public key, which counts if it hashes to the origin of a registered replica. If this node has no key,
-// fleetKeys adds no MACs and accepts every registered replica.
+// A MAC is far cheaper than a signature, and a writer verifies one for each replica in each logout. A message states
+// its sender's public key. This node trusts that key only if it hashes to the origin of a registered replica. If this
+// node has no key, fleetKeys adds no MACs and accepts every registered replica.
 type fleetKeys struct {
 	core *Core
 	keys map[Origin]*wire.MACKey

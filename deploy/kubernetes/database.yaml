@@ -12,7 +12,7 @@ kind: Deployment
 metadata:
   name: api
 spec:
-  # Any number up to 50 works, zero included.
+  # Any number works, zero included, if the database has two connections for each.
   replicas: 3
   selector:
     matchLabels: {app.kubernetes.io/name: api}

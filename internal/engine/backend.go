@@ -209,8 +209,8 @@ func (backendDefaults) awaited(members []gossip.Member) (replicas []gossip.Membe
 	return replicas
 }
 
-// membersReadCounters allows for a member that has been down since this node started, and so may run any release. It
-// counts as upgraded if the list holds a counter, because it was upgraded when that counter began.
+// A member that has been down since this node started may run any release. That member counts as upgraded if the list
+// holds a counter, because all members were upgraded when that counter began.
 func (b backendDefaults) membersReadCounters(v *view) bool {
 	allRead, hasUnheard := b.node.state.heardMembersReadCounters(v)
 	return allRead && (!hasUnheard || b.node.set.HoldsCounters())

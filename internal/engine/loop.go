@@ -34,7 +34,7 @@ const (
 // the core returns.
 //
 // It guarantees that one goroutine at a time touches the core, and that this goroutine never waits for the storage or
-// the network. That is the loop's own goroutine, except in network.stepNow. Other goroutines read the views that the
+// the network. That is the loop's own goroutine, except in loop.stepNow. Other goroutines read the views that the
 // loop publishes, or send it a command with do.
 type loop struct {
 	cfg      Config

@@ -40,7 +40,7 @@ type oneTimeTokens struct {
 	revokeDoubleUsed bool   // A copy of Config.RevokeDoubleUsed.
 
 	strict   claimStore    // This is nil if strict mode is off.
-	buckets  *strictClaims // This is strict again if Config.OneTime is set. Buckets must be watched and closed.
+	buckets  *strictClaims // This is the same store as strict if Config.OneTime is set, and otherwise nil.
 	reporter *doubleUseReporter
 
 	pending atomic.Int64 // The number of uses that have asked for capacity and are not in the set yet.

@@ -31,9 +31,8 @@ type membership interface {
 	// out to have no peer to catch up with, decideReady also marks the node as caught up by setting v.synced.
 	decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool)
 
-	// observe adds what only this backend reads to a new view, and describeCluster adds what followers compare.
-	observe(core *gossip.Core, v *view)
-	describeCluster(c *follow.Cluster)
+	observe(core *gossip.Core, v *view) // observe fills in the backend's own fields of a new view.
+	describeCluster(c *follow.Cluster)  // describeCluster adds the traits by which followers recognise the cluster.
 
 	// trackStored notes how far the members have stored this node's records, and reports whether that may change the
 	// result of hasQuorum.

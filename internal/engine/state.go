@@ -137,7 +137,7 @@ type view struct {
 	listStart       rescind.Millis // The start time of the list; see Node.ListStart.
 	awaitsOlderList bool           // A list with an earlier start time may still appear.
 
-	// Only the backend that sets one of these in its method observe looks into it.
+	// A backend sets these fields in its method observe, and only that backend reads them.
 	quorum *gossip.Quorum    // This is the quorum state of Config.Members.
 	count  *gossip.Decisions // This follows from the count of the running replicas in memory.
 

@@ -36,8 +36,8 @@ type storage interface {
 	// changed.
 	outage() (changed <-chan struct{}, err error)
 
-	// recordSuperseded makes the next start safe after another process has used this node's ID. isCopy means that this
-	// process still runs. Otherwise it had reached the given epoch (process run number).
+	// recordSuperseded makes the next start safe after another process has used this node's ID. isCopy means that the
+	// other process still runs. Otherwise the other process had reached the given epoch (process run number).
 	recordSuperseded(isCopy bool, epoch uint64) error
 }
 

@@ -172,7 +172,7 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 	case wait == gossip.WaitsForSettledList && t.gate.isInUse:
 		return because(ReasonSynchronising, "waiting for the replicas in memory: they have no list yet, or it is "+
 			"provisional, or an older list may still appear; see their logs. If they are other services, stop them, make "+
-			"them followers with cluster.follow, and restart this node (in Go: package follower)")
+			"them followers with cluster.follow (in Go: package follower), and restart this node")
 	case wait == gossip.WaitsForLostList && t.gate.isInUse:
 		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list. If no user has "+
 			"logged out at those replicas, restart this node. Otherwise start one replica in memory, and follow the advice "+

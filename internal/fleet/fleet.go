@@ -7,7 +7,7 @@
 //
 // Three packages each play a part:
 //
-//	internal/storage/sqllog  counts the registrations, and reads only a few of them at a time (largefleet.go)
+//	internal/storage/sqllog  counts the registrations, and reads all of them only for a logout (largefleet.go)
 //	gossip                   stops the heartbeats, and resumes them for members that need them (quiet.go)
 //	internal/engine          connects the two, and reports the fleet's status (database_fleet.go)
 package fleet

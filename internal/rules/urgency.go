@@ -6,7 +6,8 @@ import "context"
 // MaxResentMembers peers.
 const MaxResent, MaxResentMembers = 16, 64
 
-// Purpose is the type of rescind.Revocation.Purpose. It is an alias, because that package imports no other of Rescind.
+// Purpose is the type of rescind.Revocation.Purpose. It is an alias, because package rescind imports no other package
+// of this module.
 type Purpose = uint8
 
 const (

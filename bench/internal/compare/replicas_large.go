@@ -45,17 +45,17 @@ var phasesOfFleet = map[string][]string{
 	mixedFleet:    {calmPhase, frozenPhase},
 }
 
-// largeSettings holds the flags that only the trial large has.
+// largeSettings holds the flags that only the large-fleet trial has.
 type largeSettings struct {
 	baseline, transport, phases, profiles string
 }
 
 func (s *largeSettings) addFlags(fs *flag.FlagSet) {
-	fs.StringVar(&s.baseline, "baseline", "", "for the trial large: a `commit` to compare with, or its program bench")
-	fs.StringVar(&s.transport, "transport", recommended, "for the trial large: gossip, nats or both")
-	fs.StringVar(&s.phases, "phases", allPhases, "for the trial large: what each fleet goes through")
+	fs.StringVar(&s.baseline, "baseline", "", "for --database large: a `commit` to compare with, or its program bench")
+	fs.StringVar(&s.transport, "transport", recommended, "for --database large: gossip, nats or both")
+	fs.StringVar(&s.phases, "phases", allPhases, "for --database large: what each fleet goes through")
 	fs.StringVar(&s.profiles, "profiles", "",
-		"for the trial large: write each replica's CPU profiles of calm and lossy into this `directory`")
+		"for --database large: write each replica's CPU profiles of calm and lossy into this `directory`")
 }
 
 func (s *largeSettings) validate() error {
@@ -89,7 +89,7 @@ func (b *replicasBench) largePrefix() string {
 	return fmt.Sprintf("%slarge.n%d.%s.", databasePrefix, b.fleet, b.large.transport)
 }
 
-// compareLargeFleets is the trial large. A run that fails shows the fleets that it has measured.
+// compareLargeFleets is the large-fleet trial. A run that fails shows the fleets that it has measured.
 func (b *replicasBench) compareLargeFleets(ctx context.Context, args []string) error {
 	err := fixture.With("", func(f *fixture.Fixture) error { return b.measureLargeFleets(ctx, f, args) })
 	b.showLargeFleets()

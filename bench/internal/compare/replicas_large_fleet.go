@@ -1,6 +1,6 @@
 package compare
 
-// This file takes one fleet of the trial large through its phases.
+// This file takes one fleet of the large-fleet trial through its phases.
 
 import (
 	"context"

@@ -24,8 +24,8 @@
 //   - batch: first number, head, records, MACs 8 each. A sampled batch begins with one to eight origins, 8 each.
 //   - heartbeat: number, name, head, caught up, end of the previous epoch, wall clock, interval of origins 16, omits
 //     those that left, vector entries, answers, member configuration, identity 8.
-//   - ack: position, member configuration, MAC 16. In a large fleet, it begins with public key 32, name, the number
-//     of the last logged record, checksum 8.
+//   - ack: position, member configuration, MAC 16. In a large fleet, these fields precede the position: public key
+//     32, name, the number of the last logged record, checksum 8.
 //   - range request: origin 8, epoch, from, to.
 //   - range reply: origin 8, epoch, from, gone, records, MAC 16.
 //   - state request: cursor 16, page size.

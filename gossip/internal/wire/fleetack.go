@@ -12,7 +12,7 @@ import (
 // for acknowledgements therefore carries its writer's key, and each acknowledgement carries its sender's.
 
 // The Codes of such a batch are ackWanted, and then the key. Earlier releases take them for the MACs of other
-// receivers, and send no acknowledgement. So they never receive a FleetAck from an honest node either.
+// receivers, and send no acknowledgement. Their own batches never ask, so no honest node sends them a FleetAck.
 const (
 	ackWanted = 1
 	keyCodes  = identity.PublicSize / BatchMACSize

@@ -46,6 +46,9 @@ type At string
 // Addr returns the host:port.
 func (at At) Addr() string { return string(at) }
 
+// inGo names the field by which a Go program sets nats.embedded.
+const inGo = " (in Go: cluster.Config.NATS.Embed)"
+
 // Start starts a server at this address, and returns its client URL and a function that stops it. The arguments
 // correspond to the fields of [Config].
 func (at At) Start(storeDir string, allowRemote bool, log *slog.Logger) (url string, stop func(), err error) {
@@ -84,11 +87,11 @@ func Start(cfg Config) (*Server, error) {
 	if cfg.Listen != "" {
 		bind, err := net.ResolveTCPAddr("tcp", cfg.Listen)
 		if err != nil {
-			return nil, fmt.Errorf("nats.embedded %q: %w", cfg.Listen, err)
+			return nil, fmt.Errorf("nats.embedded %q%s: %w", cfg.Listen, inGo, err)
 		}
 		if !bind.IP.IsLoopback() && !cfg.AllowRemote {
 			return nil, fmt.Errorf("nats.embedded %s is not a loopback address, and the server would let everybody "+
-				"in; allow it explicitly, or run a NATS server with authentication", bind)
+				"in; allow it explicitly, or run a NATS server with authentication%s", bind, inGo)
 		}
 		// NATS would interpret port 0 as its default port.
 		opts.Port = cmp.Or(bind.Port, server.RANDOM_PORT)
@@ -98,7 +101,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s, err := server.NewServer(opts)
 	if err != nil {
-		return nil, fmt.Errorf("nats.embedded %s: %w", cfg.Listen, err)
+		return nil, fmt.Errorf("nats.embedded %s%s: %w", cfg.Listen, inGo, err)
 	}
 	logs := newServerLog(cmp.Or(cfg.Logger, slog.Default()))
 	s.SetLoggerV2(logs, false, false, false)
@@ -106,7 +109,7 @@ func Start(cfg Config) (*Server, error) {
 	if err := awaitStart(s, logs); err != nil {
 		s.Shutdown()
 		s.WaitForShutdown()
-		return nil, fmt.Errorf("nats.embedded %s: %w", cfg.Listen, err)
+		return nil, fmt.Errorf("nats.embedded %s%s: %w", cfg.Listen, inGo, err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	e := &Server{server: s, url: clientURL(s), stop: stop}

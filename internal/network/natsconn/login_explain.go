@@ -97,7 +97,8 @@ func (l Login) tlsRefusal(err error) string {
 		"(in Go: cluster.Config.NATS.CertFile)", text)
 }
 
-// name returns the setting that holds the credentials, or "". inGo ends a message with the same in the terms of Go.
+// name returns the setting that holds the credentials, or "". inGo is a suffix for messages that names the matching
+// field in Go.
 func (l Login) name() (setting, inGo string) {
 	for _, w := range l.ways() {
 		switch {

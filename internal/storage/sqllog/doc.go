@@ -54,7 +54,7 @@
 //	registry.go            the type Registry, which lists the registered replicas
 //	listing.go             the result of such a listing
 //	renewal.go             keeps this replica registered
-//	largefleet.go          reads only a few registrations at a time if there are many
+//	largefleet.go          reads only a few registrations at a time if there are many, except for a logout
 //	starts.go              notices when many replicas start together
 //	clocks.go              how far the replicas' clocks differ
 //	maintenance.go         schedules recovery, compaction and the deletion of expired rows

@@ -34,7 +34,8 @@ type listing struct {
 	former []uint64
 
 	// current holds the peers that the latest read of the whole table has found, and currentRead is that read's number.
-	// In a large fleet, peers differs: it includes later reads of parts of the table, and keeps missing rows for a while.
+	// In a large fleet, the field peers can differ from current: it includes later reads of parts of the table, and keeps
+	// missing rows for a while.
 	current     []Peer
 	currentRead uint64
 
