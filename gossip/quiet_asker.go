@@ -1,7 +1,9 @@
 package gossip
 
 import (
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"rescind/gossip/internal/wire"
@@ -27,7 +29,8 @@ const (
 //  3. The writer counts the acknowledgement only if the checksum matches its own records. A forged batch can therefore
 //     delay a logout, but cannot make it return early.
 //  4. If an acknowledgement is missing, the writer sends that replica its recent records again, which repairs a lost
-//     batch or a lost acknowledgement. It adds a signed request, which the replica answers after its next read of the
+//     batch or a lost acknowledgement.
+//  5. If that has not helped, the writer adds a signed request, which the replica answers after its next read of the
 //     shared log. The request covers a gap that is longer than one batch, and the replicas of releases that do not
 //     acknowledge batches.
 type asker struct {
@@ -60,32 +63,39 @@ func (a *asker) tick(now time.Duration) {
 		return
 	}
 
-	var targets []Origin
-	targets, a.isBusy = fleet.Of(c).Unacknowledged()
-	a.ask(now, slices.DeleteFunc(targets, a.acknowledgesEveryBatch))
+	missing, hasWaiters := fleet.Of(c).Unacknowledged()
+	a.isBusy = hasWaiters
+	if len(missing) > 0 && c.own.received > 0 {
+		a.ask(now, missing)
+	}
+}
+
+// ask takes the replicas that fleet.Replica.Unacknowledged has returned.
+func (a *asker) ask(now time.Duration, isOverdue map[Origin]bool) {
+	c := a.core
+	recent := a.recentBatch()
+	request := sync.OnceValue(func() Message { return c.signedHeartbeat(now, wire.AckRequest, nil) })
+
+	// If this node needs heartbeats, an earlier release would take its batch without MACs for a forgery.
+	mayRepeat := !c.quiet.needsAny
+	for _, replica := range slices.Sorted(maps.Keys(isOverdue)) {
+		if a.acknowledgesEveryBatch(replica) {
+			continue
+		}
+		if mayRepeat {
+			c.out.sendTo(replica, recent)
+		}
+		if !mayRepeat || isOverdue[replica] {
+			c.out.forward(replica, request())
+		}
+	}
+	a.askAt = now + time.Duration(len(isOverdue))*pausePerRequest
 }
 
 // acknowledgesEveryBatch reports whether the replica is a peer that runs the whole protocol.
 func (a *asker) acknowledgesEveryBatch(replica Origin) bool {
 	p := a.core.peers.get(replica)
 	return p != nil && p.current.claims.hasHeartbeat() && !p.mayBeQuiet()
-}
-
-func (a *asker) ask(now time.Duration, replicas []Origin) {
-	c := a.core
-	if len(replicas) == 0 || c.own.received == 0 {
-		return
-	}
-
-	recent := a.recentBatch()
-	request := c.signedHeartbeat(now, wire.AckRequest, nil)
-	for _, replica := range replicas {
-		if !c.quiet.needsAny { // Otherwise an earlier release would take a batch without MACs for a forgery.
-			c.out.sendTo(replica, recent)
-		}
-		c.out.forward(replica, request)
-	}
-	a.askAt = now + time.Duration(len(replicas))*pausePerRequest
 }
 
 // recentBatch returns one datagram with the latest records that a replica may not have read yet, and at least the last

@@ -16,7 +16,7 @@ type quietPair struct {
 	t              *testing.T
 	writer, reader *Core
 	now            time.Duration
-	asked          []Origin // The writer asks these replicas at its next tick.
+	asked          map[Origin]bool // The writer asks these replicas at its next tick.
 }
 
 // askingFleet is a large fleet in which a write waits for pair.asked.
@@ -25,7 +25,7 @@ type askingFleet struct {
 	pair *quietPair
 }
 
-func (f askingFleet) Unacknowledged() ([]Origin, bool) {
+func (f askingFleet) Unacknowledged() (map[Origin]bool, bool) {
 	asked := f.pair.asked
 	f.pair.asked = nil
 	return asked, true
@@ -95,9 +95,11 @@ func (p *quietPair) lose(records []rescind.Record) {
 	p.writer.Ready(p.now)
 }
 
-func (p *quietPair) askAgain() {
+func (p *quietPair) askAgain() { p.ask(false) }
+
+func (p *quietPair) ask(isOverdue bool) {
 	p.now += TickWithin
-	p.asked = []Origin{p.reader.cfg.Origin}
+	p.asked = map[Origin]bool{p.reader.cfg.Origin: isOverdue}
 	p.writer.Tick(p.now, p.wallClock())
 }
 
@@ -157,7 +159,7 @@ func TestSharedLogClosesALongGap(t *testing.T) {
 			p := newQuietPair(t)
 			const count = maxAheadOfLog + 1
 			fallBehind(p, numbered(0, count))
-			p.askAgain()
+			p.ask(true)
 			p.wantAcknowledged(0)
 
 			p.readLog(count)

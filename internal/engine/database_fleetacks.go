@@ -67,11 +67,10 @@ func (d *databaseBackend) ackMembers(level rescind.Ack) map[gossip.Origin]string
 	return members
 }
 
-// Unacknowledged returns the replicas that the waiting writes ask now.
-func (f *fleetReplica) Unacknowledged() (_ []gossip.Origin, hasWaiters bool) {
+// Unacknowledged implements fleet.Replica.
+func (f *fleetReplica) Unacknowledged() (isOverdue map[gossip.Origin]bool, hasWaiters bool) {
 	now := time.Now()
-	sample := 0
-	asked := map[gossip.Origin]bool{}
+	isOverdue = map[gossip.Origin]bool{}
 	f.acks.eachWaiting(func(w *ackWaiter) {
 		hasWaiters = true
 		r := &w.requests
@@ -80,30 +79,35 @@ func (f *fleetReplica) Unacknowledged() (_ []gossip.Origin, hasWaiters bool) {
 			return
 		}
 
-		if w.pending.has(registeredReplicas) {
-			maps.Copy(asked, w.registered)
-		}
-		if dependsOnMembers(w.level) {
-			for origin := range w.missing {
-				asked[origin] = true
-				if now.Sub(w.start) > sqllog.FreshFor { // The replica may have been killed.
-					f.Recheck(uint64(origin))
-				}
-			}
-		} else if len(w.by) < int(w.level) {
-			sample = max(sample, (int(w.level)+spareAcks)*r.growth())
+		for _, origin := range f.missingFrom(w) {
+			isOverdue[origin] = isOverdue[origin] || r.rounds > 0
 		}
 		r.idleSince = now
 		r.rounds = min(r.rounds+1, maxRounds)
 	})
+	return isOverdue, hasWaiters
+}
 
-	if sample > 0 {
+// missingFrom returns the replicas that w asks in its next round. The caller holds w.mu.
+func (f *fleetReplica) missingFrom(w *ackWaiter) (origins []gossip.Origin) {
+	switch {
+	case w.pending.has(registeredReplicas) && len(w.registered) > 0:
+		return slices.Collect(maps.Keys(w.registered))
+	case dependsOnMembers(w.level):
+		for origin := range w.missing {
+			origins = append(origins, origin)
+			if time.Since(w.start) > sqllog.FreshFor { // The replica may have been killed.
+				f.Recheck(uint64(origin))
+			}
+		}
+	case len(w.by) < int(w.level):
 		all := f.acknowledgers()
-		for _, i := range rand.Perm(len(all))[:min(sample, len(all))] {
-			asked[all[i]] = true
+		sample := min((int(w.level)+spareAcks)*w.requests.growth(), len(all))
+		for _, i := range rand.Perm(len(all))[:sample] {
+			origins = append(origins, all[i])
 		}
 	}
-	return slices.Collect(maps.Keys(asked)), hasWaiters
+	return origins
 }
 
 // eachWaiting calls visit for each stored write that still waits, with that waiter's mutex held.

@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/internal/fleet"
+	"rescind/internal/rules"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"
@@ -200,6 +201,31 @@ func testLogoutAfterOtherWrites(r *databaseRig) {
 		r.logOutWithin(0, fmt.Sprint("second ", round), oneRepeat)
 		r.wantRefusedAtOnce(tokenOf(lost))
 	}
+}
+
+// Only a logout asks all replicas in its batch. A refresh asks as many as its level needs.
+func TestLargeFleetAcknowledgesARefreshOnRequest(t *testing.T) {
+	inLargeFleet(t, func(r *databaseRig) {
+		for ack, want := range map[rescind.Ack]int{rescind.AckDefault: 0, 1: 1, rescind.AckAll: 2} {
+			refresh := logoutOf(fmt.Sprint("refresh ", ack))
+			refresh.Purpose = rules.ForRefresh
+			began := time.Now()
+			receipt, err := r.nodes[0].Revoke(r.t.Context(), refresh, ack)
+			if took := time.Since(began); err != nil || len(receipt.Acknowledged) < want || took > oneRepeat {
+				r.t.Errorf("ack=%v took %v, and returned %+v, %v", ack, took, receipt, err)
+			}
+		}
+
+		time.Sleep(time.Second)
+		before := r.costSoFar()
+		refresh := logoutOf("plain refresh")
+		refresh.Purpose = rules.ForRefresh
+		_, err := r.nodes[0].Revoke(r.t.Context(), refresh, rescind.AckDefault)
+		time.Sleep(time.Second)
+		if sent := r.costSoFar().minus(before).messages; err != nil || sent != len(r.nodes)-1 {
+			r.t.Errorf("a refresh took %d messages, and returned %v", sent, err)
+		}
+	})
 }
 
 func TestLargeFleetMeasuresThePropagationOfLogouts(t *testing.T) {

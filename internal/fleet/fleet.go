@@ -53,7 +53,8 @@ type Replica interface {
 	// RequestCopy makes the log take the records that only the replicas' memory holds.
 	RequestCopy()
 
-	// Unacknowledged returns the replicas whose acknowledgements should be requested now. hasWaiters reports whether a
-	// stored write still waits, so that a later call may return more.
-	Unacknowledged() (_ []progress.Origin, hasWaiters bool)
+	// Unacknowledged returns the replicas whose acknowledgements should be requested now. The value for a replica is true
+	// if an earlier request has not helped. hasWaiters reports whether a stored write still waits, so that a later call
+	// may return more replicas.
+	Unacknowledged() (isOverdue map[progress.Origin]bool, hasWaiters bool)
 }

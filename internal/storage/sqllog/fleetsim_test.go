@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rescind/gossip"
 	"rescind/internal/fleet"
 )
 
@@ -197,7 +198,7 @@ func TestSimQuietReplicaAcknowledgesOnlyOnRequest(t *testing.T) {
 		asked := f.running()[1]
 		writer.do(func() { writer.core.ProposeSampled(writer.cfg.Steady(), records(0, 1)) })
 		time.Sleep(time.Second)
-		writer.do(func() { writer.asking = append(writer.asking, asked.origin) })
+		writer.do(func() { writer.asking = map[gossip.Origin]bool{asked.origin: false} })
 		time.Sleep(time.Second)
 		writer.do(func() {
 			if len(writer.ackedBy) != 1 || writer.ackedBy[asked.origin] != 1 {

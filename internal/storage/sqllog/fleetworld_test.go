@@ -41,11 +41,11 @@ type replica struct {
 	// Only the replica's own goroutine uses these fields.
 	core    *gossip.Core
 	stored  map[uint64]chan struct{} // The channel is closed when the record with this number is in the log.
-	asking  []gossip.Origin
+	asking  map[gossip.Origin]bool
 	ackedBy map[gossip.Origin]uint64
 }
 
-func (r *replica) Unacknowledged() (_ []gossip.Origin, hasWaiters bool) {
+func (r *replica) Unacknowledged() (_ map[gossip.Origin]bool, hasWaiters bool) {
 	asking := r.asking
 	r.asking = nil
 	return asking, r.isWaiting.Load()
@@ -66,11 +66,11 @@ func (r *replica) awaitEnforcement() {
 	}
 
 	for pause := askAfter; retry.Pause(ctx, pause); pause *= 2 {
-		var missing []gossip.Origin
+		missing := map[gossip.Origin]bool{}
 		r.do(func() {
 			for _, peer := range peers {
 				if origin := gossip.Origin(peer.Origin); r.ackedBy[origin] < r.core.Durable() {
-					missing = append(missing, origin)
+					missing[origin] = pause > askAfter
 				}
 			}
 			r.asking = missing
