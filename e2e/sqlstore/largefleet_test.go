@@ -75,7 +75,7 @@ func TestLargeFleetWorksWithoutHeartbeats(t *testing.T) {
 			id := fmt.Sprint("plain ", logouts)
 			receipt := a.revoke(t, id)
 			b.wantEnforced(t, id)
-			return len(receipt.Acknowledged) == 2 && len(receipt.Missing) == 0
+			return len(receipt.Acknowledged) == 2 && len(receipt.Missing) == pretended
 		})
 		for ack, want := range map[rescind.Ack]int{1: 1, rescind.AckMajority: 1, rescind.AckAll: 2} {
 			if got := a.revokeWith(t, fmt.Sprint(ack), ack).Acknowledged; len(got) < want {

@@ -86,6 +86,11 @@ func (w *ackWaiter) Receipt() rescind.Receipt {
 			r.Missing = append(r.Missing, replica.name)
 		}
 	}
+	for origin := range w.registered { // A registration holds no name.
+		if _, isListed := w.missing[origin]; !isListed {
+			r.Missing = append(r.Missing, origin.String())
+		}
+	}
 	slices.Sort(r.Missing)
 	return r
 }

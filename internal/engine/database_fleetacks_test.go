@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -226,6 +227,25 @@ func TestLargeFleetAcknowledgesARefreshOnRequest(t *testing.T) {
 			r.t.Errorf("a refresh took %d messages, and returned %v", sent, err)
 		}
 	})
+}
+
+func TestReceiptNamesTheReplicaThatSlowsALogout(t *testing.T) {
+	for name, silence := range map[string]func(*databaseRig) *Node{
+		"without a transport": func(r *databaseRig) *Node { return r.add(withoutGossip) },
+		"cut off in a large fleet": func(r *databaseRig) *Node {
+			r.surge()
+			cutOff(r.nodes[2], true)
+			return r.nodes[2]
+		},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			r := newDatabaseRig(t, 3)
+			want := []string{silence(r).Status().Origin}
+			if receipt := r.revoke(0, "slow", rescind.AckDefault); !slices.Equal(receipt.Missing, want) {
+				t.Errorf("the receipt lists %v as missing, want %v", receipt.Missing, want)
+			}
+		})
+	}
 }
 
 func TestLargeFleetMeasuresThePropagationOfLogouts(t *testing.T) {
