@@ -107,11 +107,12 @@ func TestLargeFleetSendsARecordOnceOverNATS(t *testing.T) {
 	b := open(t, d, withGossip(), withNATS)
 	fixtures.Eventually(t, "gossip connects", func() bool { return a.Status().Transports[0].Members == 1 })
 
-	logouts := 0
-	fixtures.Eventually(t, "a logout that takes one message", func() bool { // A slow commit causes a repeat.
-		logouts++
+	// A slow commit causes a repeat. So would a write that waited for the replicas that do not run.
+	records := 0
+	fixtures.Eventually(t, "a record that takes one message", func() bool {
+		records++
 		before := a.Status().Transports
-		a.revoke(t, fmt.Sprint(logouts))
+		a.revokeWith(t, fmt.Sprint(records), rescind.AckLocal)
 		after := a.Status().Transports
 		return after[0].Sent == before[0].Sent && after[1].Sent == before[1].Sent+1 && b.Status().Counters.FirstByNATS > 0
 	})
@@ -158,7 +159,9 @@ func TestLargeFleetKeepsAReplicaThatHasLostTheDatabase(t *testing.T) {
 		return len(first.Status().Members) == fleet.LargeFrom
 	})
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "app", ID: "all"}
-	if receipt, err := first.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckAll); err == nil {
+	receipt, err := first.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckAll)
+	hasAcknowledged := len(receipt.Acknowledged) == 1 && cutOff.Check(tokenOf("all")) == rescind.Revoked
+	if err == nil && !hasAcknowledged {
 		t.Errorf("ack=all succeeds without the replica that is cut off: %+v", receipt)
 	}
 

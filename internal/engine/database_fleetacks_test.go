@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -225,6 +226,25 @@ func TestLargeFleetAcknowledgesARefreshOnRequest(t *testing.T) {
 		time.Sleep(time.Second)
 		if sent := r.costSoFar().minus(before).messages; err != nil || sent != len(r.nodes)-1 {
 			r.t.Errorf("a refresh took %d messages, and returned %v", sent, err)
+		}
+	})
+}
+
+// The replica has no lease, so only the level makes the logout wait for it.
+func TestAckAllInALargeFleetCountsAReplicaThatHasLostTheDatabase(t *testing.T) {
+	inLargeFleet(t, func(r *databaseRig) {
+		r.links[2].SetFaults(sqlmodel.Faults{IsDown: true})
+		defer r.links[2].SetFaults(sqlmodel.Faults{})
+		origin := r.nodes[2].backend.Identity().Origin
+		r.database.Change(func(t *sqlmodel.Tables) { delete(t.Peers, int64(origin)) })
+		if receipt := r.revoke(0, "reached", rescind.AckAll); len(receipt.Acknowledged) != 2 {
+			r.t.Errorf("ack=all is confirmed by %v", receipt.Acknowledged)
+		}
+
+		cutOff(r.nodes[2], true)
+		_, err := r.nodes[0].Revoke(r.t.Context(), logoutOf("cut off"), rescind.AckAll)
+		if !errors.Is(err, rescind.ErrUnconfirmed) {
+			r.t.Errorf("without the replica, ack=all returns %v", err)
 		}
 	})
 }

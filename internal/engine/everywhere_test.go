@@ -11,6 +11,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/rules"
+	"rescind/internal/telemetry"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -75,7 +76,7 @@ func (r *deadlineRig) logOut(t *testing.T, meanwhile func()) time.Duration {
 	r.acks.Durable(r.seq)
 
 	meanwhile()
-	r.acks.Acked(gossip.PeerAck{Origin: promptPeer, Seq: r.seq}, nil)
+	r.acks.Acked(gossip.PeerAck{Origin: promptPeer, Seq: r.seq}, telemetry.NewHistogram(ackWindowBounds))
 	if err := r.await(t.Context(), waiter); err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/rules"
+	"rescind/internal/telemetry"
 )
 
 // Heartbeats and repair would hide a missing repeat or acknowledgement, at the cost of up to 250 ms. The test therefore
@@ -122,8 +123,8 @@ func TestABacklogUsesBothTransports(t *testing.T) {
 	l := &loop{state: new(nodeState), writer: new(writer), natsIsStandby: true, hasExpedited: true}
 	l.state.publish(&view{members: members})
 	l.writer.acks.Enter(&ackWaiter{start: time.Now()}, 100)
-	l.writer.acks.Acked(gossip.PeerAck{Origin: 1, Seq: 60}, nil)
-	l.writer.acks.Acked(gossip.PeerAck{Origin: 2, Seq: 50}, nil)
+	l.writer.acks.Acked(gossip.PeerAck{Origin: 1, Seq: 60}, telemetry.NewHistogram(ackWindowBounds))
+	l.writer.acks.Acked(gossip.PeerAck{Origin: 2, Seq: 50}, telemetry.NewHistogram(ackWindowBounds))
 	for seq, want := range map[uint64]bool{50 + rules.MaxResent: true, 51 + rules.MaxResent: false} {
 		batch := &gossip.Batch{First: seq, Records: make([]rescind.Record, 1)}
 		if got := l.gossipSuffices(gossip.Outgoing{Message: gossip.Message{Body: batch}}); got != want {
