@@ -15,9 +15,6 @@ import (
 	"rescind/token"
 )
 
-// maxSessionRecords is what docs/go/refresh.md says that a session takes at any pace.
-const maxSessionRecords = 12
-
 // withAndWithoutRetries runs test on a virtual clock, once for each value of Config.RetryUntilUsed.
 func withAndWithoutRetries(t *testing.T, test func(*testing.T, guard.Config)) {
 	for _, retry := range []bool{false, true} {
