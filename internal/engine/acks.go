@@ -337,7 +337,7 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (isNew, done bool) {
 	w.requests.idleSince = now
 	delete(w.registered, a.Origin)
 	delete(w.missing, a.Origin)
-	if w.quorum == namedMembers { // A member that has never been reached is listed under a placeholder ID.
+	if w.matchesNames {
 		maps.DeleteFunc(w.missing, func(_ gossip.Origin, name string) bool { return name == a.Name })
 	}
 	select {

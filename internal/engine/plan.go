@@ -142,26 +142,28 @@ type writePlan struct {
 
 	// An urgent record is sent again and gossiped if a peer does not acknowledge it.
 	isUrgent bool
+
+	matchesNames bool // See modeRules.
 }
 
 // planWrite returns the plan for one write. Only logouts, refreshes and imports have an ack level of their own.
 func planWrite(mode writeMode, level ackLevel, kind writeKind) writePlan {
-	switch {
-	case kind == urgentUseWrite && mode == modeMemory:
-		return writePlan{level: rescind.AckLocal, awaits: replicasInMemory, isUrgent: true}
-	case kind == urgentUseWrite || kind == localWrite:
+	rule := modeRules[mode]
+	switch kind {
+	case urgentUseWrite:
+		return writePlan{level: rescind.AckLocal, awaits: rule.urgentUseAwaits, isUrgent: rule.urgentUseAwaits != 0}
+	case localWrite:
 		return writePlan{level: rescind.AckLocal}
-	case kind == announcementWrite:
+	case announcementWrite:
 		return writePlan{level: rescind.AckMajority, awaits: ackQuorum}
 	}
 
-	rule := modeRules[mode]
-	plan := writePlan{level: level.ack, quorum: rule.quorum, awaits: ackQuorum}
+	plan := writePlan{level: level.ack, quorum: rule.quorum, awaits: ackQuorum, matchesNames: rule.matchesNames}
 	if kind == importWrite {
 		return plan
 	}
 
-	plan.isUrgent = !level.isNamed || rule.isAlwaysUrgent
+	plan.isUrgent = !level.isNamed || !rule.asksSample
 	if !level.isNamed {
 		plan.awaits |= replicasInMemory
 	}
@@ -177,7 +179,7 @@ func planWrite(mode writeMode, level ackLevel, kind writeKind) writePlan {
 // every record anyway.
 func asksAll(mode writeMode, plan writePlan) bool {
 	exceedsSample := plan.isUrgent || plan.level > rules.AckInMemory
-	if mode == modeMemory && exceedsSample {
+	if modeRules[mode].asksSample && exceedsSample {
 		return true
 	}
 	return plan.awaits.has(registeredReplicas) || dependsOnMembers(plan.level)
@@ -185,22 +187,27 @@ func asksAll(mode writeMode, plan writePlan) bool {
 
 // modeRules holds the part of a plan that depends on the node's store.
 var modeRules = [...]struct {
-	quorum       quorum
-	logoutAwaits parties // A logout also waits for these, unless it asks for rescind.AckLocal.
+	quorum          quorum
+	logoutAwaits    parties // A logout also waits for these, unless it asks for rescind.AckLocal.
+	urgentUseAwaits parties // An urgent use waits for these. If there are none, it is like any other use.
 
-	// In memory, a write that names a level is not urgent, so that most peers need not acknowledge it at once.
-	isAlwaysUrgent bool
+	// A write asks only a sample of the peers for acknowledgements if it can. A write that names a level is then not
+	// urgent, so that most peers need not acknowledge it at once.
+	asksSample bool
+
+	// An acknowledgement counts for the member of its name, because a member that has never been reached is listed under
+	// a placeholder ID.
+	matchesNames bool
 }{
-	modeDisks:      {quorum: listedDisks, isAlwaysUrgent: true},
-	modeNamedDisks: {quorum: namedMembers, isAlwaysUrgent: true},
-	modeSharedLog:  {quorum: listedMembers, isAlwaysUrgent: true},
-	modeDatabase:   {quorum: listedMembers, isAlwaysUrgent: true, logoutAwaits: registeredReplicas},
+	modeDisks:      {quorum: listedDisks},
+	modeNamedDisks: {quorum: namedMembers, matchesNames: true},
+	modeSharedLog:  {quorum: listedMembers},
+	modeDatabase:   {quorum: listedMembers, logoutAwaits: registeredReplicas},
 	modeParent: {
-		quorum:         listedMembers,
-		isAlwaysUrgent: true,
-		logoutAwaits:   registeredReplicas | leaseHolders | ownReadiness | returningFollowers,
+		quorum:       listedMembers,
+		logoutAwaits: registeredReplicas | leaseHolders | ownReadiness | returningFollowers,
 	},
-	modeMemory: {quorum: runningReplicas},
+	modeMemory: {quorum: runningReplicas, urgentUseAwaits: replicasInMemory, asksSample: true},
 }
 
 const (

@@ -92,6 +92,7 @@ func TestThePlanOfEveryWrite(t *testing.T) {
 				if row.level != rescind.AckDefault {
 					want.level, want.quorum = row.level, listedMembers
 				}
+				want.matchesNames = want.quorum == namedMembers
 
 				w := write{mode: mode, level: level, kind: row.kind}
 				if got := planWrite(mode, level, row.kind); got != want {
