@@ -76,10 +76,7 @@ func (w *ackWaiter) Number() uint64 {
 func (w *ackWaiter) Receipt() rescind.Receipt {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r := rescind.Receipt{Acknowledged: slices.Clone(w.by)}
-	for _, name := range w.missing {
-		r.Missing = append(r.Missing, name)
-	}
+	r := rescind.Receipt{Acknowledged: slices.Clone(w.by), Missing: slices.Collect(maps.Values(w.missing))}
 	for _, replica := range w.late {
 		_, isListed := w.missing[replica.origin]
 		if !isListed && w.lacksAckOf(replica) {
@@ -182,18 +179,21 @@ func (t *ackTracker) markStoredLocked(w *ackWaiter) {
 // Again checks once more whether each waiting call of Revoke has enough acknowledgements. Call it when the number or
 // the set of required acknowledgements may have changed.
 func (t *ackTracker) Again() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.settleLocked()
-}
-
-// settleLocked completes the calls that need no further acknowledgement.
-func (t *ackTracker) settleLocked() {
-	for w := range t.waiting {
-		w.mu.Lock()
-		if w.settle(); w.done {
+	t.eachWaiting(func(w *ackWaiter) {
+		w.settle()
+		if w.done {
 			delete(t.waiting, w)
 		}
+	})
+}
+
+// eachWaiting calls visit for each stored write that still waits, with t.mu and that waiter's mutex held.
+func (t *ackTracker) eachWaiting(visit func(*ackWaiter)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for w := range t.waiting {
+		w.mu.Lock()
+		visit(w)
 		w.mu.Unlock()
 	}
 }
@@ -340,10 +340,8 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (isNew, done bool) {
 	if w.matchesNames {
 		maps.DeleteFunc(w.missing, func(_ gossip.Origin, name string) bool { return name == a.Name })
 	}
-	select {
-	case <-w.stored:
+	if isClosed(w.stored) { // Otherwise ackTracker.Durable confirms w later, when this node has stored the record.
 		w.settle()
-	default: // This node has not stored the record yet. ackTracker.Durable confirms w later.
 	}
 	return true, w.done
 }
@@ -395,10 +393,5 @@ func (t *ackTracker) change(w *ackWaiter, f func()) {
 
 // Leave stops tracking w, because its call of Revoke has stopped waiting for the record to become durable.
 func (t *ackTracker) Leave(w *ackWaiter) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.waiting, w)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.done = true // Without this, a later call of Durable would add w to t.waiting again.
+	t.change(w, func() { w.done = true }) // A later call of Durable then does not add w to t.waiting again.
 }

@@ -109,14 +109,3 @@ func (f *fleetReplica) missingFrom(w *ackWaiter) (origins []gossip.Origin) {
 	}
 	return origins
 }
-
-// eachWaiting calls visit for each stored write that still waits, with that waiter's mutex held.
-func (t *ackTracker) eachWaiting(visit func(*ackWaiter)) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for w := range t.waiting {
-		w.mu.Lock()
-		visit(w)
-		w.mu.Unlock()
-	}
-}

@@ -23,11 +23,11 @@ type awaitedReplica struct {
 	name   string
 }
 
-// update selects the awaited replicas among the members, and reports whether the set has changed.
+// SetReplicas selects the members that logouts wait for.
 //
 // A replica that is slow, frozen or cut off may be answering checks, or may answer one at any moment. So every logout
 // waits for a member until that member has announced its shutdown, or is off the member list.
-func (r *awaitedReplicas) update(members []gossip.Member) (hasChanged bool) {
+func (t *ackTracker) SetReplicas(members []gossip.Member) {
 	var awaited []awaitedReplica
 	for _, m := range members {
 		if m.Synced && !m.Left {
@@ -35,8 +35,10 @@ func (r *awaitedReplicas) update(members []gossip.Member) (hasChanged bool) {
 		}
 	}
 
-	previous := r.current.Swap(&awaited)
-	return previous == nil || !slices.Equal(*previous, awaited)
+	previous := t.replicas.current.Swap(&awaited)
+	if previous == nil || !slices.Equal(*previous, awaited) {
+		t.Again()
+	}
 }
 
 // all returns the awaited replicas.
@@ -45,15 +47,6 @@ func (r *awaitedReplicas) all() []awaitedReplica {
 		return nil
 	}
 	return *r.current.Load()
-}
-
-// SetReplicas replaces the members that logouts may have to wait for.
-func (t *ackTracker) SetReplicas(members []gossip.Member) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.replicas.update(members) {
-		t.settleLocked()
-	}
 }
 
 // refreshAwaitedReplicas makes logouts wait for the replicas that the core has met since the latest view. Such a
