@@ -15,7 +15,7 @@ import (
 type ackWaiter struct {
 	writePlan
 	start    time.Time
-	gate     *confirmGate
+	state    *nodeState
 	replicas *awaitedReplicas
 
 	asksAll bool // Every peer should acknowledge the record at once; see the function asksAll.
@@ -52,7 +52,7 @@ func (w *ackWaiter) isComplete() bool {
 	if w.pending.has(replicasInMemory) && slices.ContainsFunc(w.replicas.all(), w.lacksAckOf) {
 		return false
 	}
-	return !w.pending.has(ackQuorum) || w.gate.isDurable(w)
+	return !w.pending.has(ackQuorum) || w.isDurable()
 }
 
 func (w *ackWaiter) lacksAckOf(r awaitedReplica) bool { return !slices.Contains(w.origins, r.origin) }

@@ -54,8 +54,9 @@ func newDeadlineRig() *deadlineRig {
 	state := &nodeState{life: newLifecycle(quiet)}
 	state.publish(&view{})
 	b := &diskBackend{backendDefaults: backendDefaults{node: &Node{state: state}}}
+	state.backend = b
 	return &deadlineRig{
-		writer: writer{life: state.life, gate: confirmGate{state: state, rules: b}, backend: b, counters: new(counters)},
+		writer: writer{life: state.life, state: state, backend: b, counters: new(counters)},
 	}
 }
 

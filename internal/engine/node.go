@@ -90,7 +90,6 @@ func (n *Node) assemble(b backend) {
 	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, backend: b, counters: n.counters}
 	*n.writer = writer{
 		name: cfg.Name, state: n.state, life: n.life, backend: b, records: n.records, replica: n.replica, feed: n.feed,
-		gate:      confirmGate{state: n.state, rules: b, expectsPeers: cfg.expectsPeers()},
 		proposals: make(chan proposal, maxProposals), wantsAcks: make(chan struct{}, 1), counters: n.counters,
 	}
 	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}

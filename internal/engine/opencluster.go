@@ -59,7 +59,7 @@ func newOpenCluster(n *Node) *openCluster {
 }
 
 func (*openCluster) counts(m gossip.Member) bool     { return m.Counts && !m.Left }
-func (*openCluster) hasQuorum(w *ackWaiter) bool     { return w.gate.isOnListedMembers(w) }
+func (*openCluster) hasQuorum(w *ackWaiter) bool     { return w.isOnListedMembers() }
 func (*openCluster) observe(*gossip.Core, *view)     {}
 func (*openCluster) describeCluster(*follow.Cluster) {}
 func (*openCluster) trackStored(*gossip.Core) bool   { return false }

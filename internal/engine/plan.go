@@ -75,7 +75,7 @@ type ackLevel struct {
 	isNamed bool        // The call or the policy names the level. Otherwise it is the default of the node's store.
 }
 
-// quorum says among which nodes an ack level is counted. confirmGate.isDurable does the counting.
+// quorum says among which nodes an ack level is counted. ackWaiter.isDurable does the counting.
 type quorum uint8
 
 const (

@@ -55,7 +55,6 @@ type writer struct {
 	life     *lifecycle
 	state    *nodeState
 	backend  backend
-	gate     confirmGate
 	records  *recordSet
 	replica  *replica.Replica
 	feed     *followerFeed
@@ -183,14 +182,14 @@ func (w *writer) newWaiter(start time.Time, plan writePlan) *ackWaiter {
 	waiter := &ackWaiter{
 		writePlan: plan,
 		start:     start,
-		gate:      &w.gate,
+		state:     w.state,
 		replicas:  &w.acks.replicas,
 		stored:    make(chan struct{}),
 		pending:   plan.awaits,
 		asksAll:   asksAll(w.backend.writeMode(), plan),
 	}
 	if plan.awaits.has(ackQuorum) {
-		w.gate.begin(waiter)
+		waiter.beginCount()
 	}
 	return waiter
 }

@@ -160,10 +160,11 @@ func (v *view) confirmsLike(w *view) bool {
 // All methods are safe for concurrent use and lock-free, so Check can call them. The loop is the only writer of the
 // view.
 type nodeState struct {
-	life     *lifecycle
-	backend  backend
-	hasPeers bool             // The node has a transport.
-	now      func() time.Time // The wall clock.
+	life         *lifecycle
+	backend      backend
+	hasPeers     bool             // The node has a transport.
+	expectsPeers bool             // The configuration names seeds or a NATS server, so other members probably exist.
+	now          func() time.Time // The wall clock.
 
 	policy atomic.Pointer[Policy] // The pointer is never nil.
 	view   atomic.Pointer[view]   // The pointer is nil until the storage is loaded.
@@ -172,7 +173,7 @@ type nodeState struct {
 }
 
 func newNodeState(cfg Config, life *lifecycle) *nodeState {
-	s := &nodeState{life: life, hasPeers: !cfg.isStandalone(), now: cfg.Now}
+	s := &nodeState{life: life, hasPeers: !cfg.isStandalone(), expectsPeers: cfg.expectsPeers(), now: cfg.Now}
 	s.setPolicy(cfg.policy())
 	return s
 }

@@ -5,13 +5,8 @@ import (
 	"rescind/gossip"
 )
 
-// confirmGate decides whether enough nodes have stored a record. It counts the members of the member list itself, and
-// leaves any other quorum to the backend. A confirmGate is immutable and safe for concurrent use.
-type confirmGate struct {
-	state        *nodeState
-	rules        backend
-	expectsPeers bool // The configuration names seeds or a NATS server, so other members probably exist.
-}
+// This file decides whether enough nodes have stored a record. It counts the members of the member list itself, and
+// leaves any other quorum to the backend.
 
 // dependsOnMembers reports whether the number of acknowledgements that ack needs depends on the member list.
 func dependsOnMembers(ack rescind.Ack) bool {
@@ -29,15 +24,15 @@ type quorumCount struct {
 	beganObstructed bool // The backend reported an obstacle when the write began.
 }
 
-// begin notes which members count for w. A member that joins during the call does not count.
-func (g confirmGate) begin(w *ackWaiter) {
-	g.listMembers(w)
-	w.beganUnready = !g.state.isReady() && g.expectsPeers
-	w.beganObstructed = g.rules.obstacle(w.level) != ""
+// beginCount notes which members count for w. A member that joins during the call does not count.
+func (w *ackWaiter) beginCount() {
+	w.listMembers()
+	w.beganUnready = !w.state.isReady() && w.state.expectsPeers
+	w.beganObstructed = w.state.backend.obstacle(w.level) != ""
 }
 
-func (g confirmGate) listMembers(w *ackWaiter) {
-	w.missing = g.rules.ackMembers(w.level)
+func (w *ackWaiter) listMembers() {
+	w.missing = w.state.backend.ackMembers(w.level)
 	w.listed = len(w.missing)
 	for _, o := range w.origins {
 		delete(w.missing, o)
@@ -45,23 +40,23 @@ func (g confirmGate) listMembers(w *ackWaiter) {
 }
 
 // isDurable reports whether as many nodes have stored w's record as its plan requires. The caller holds w.mu.
-func (g confirmGate) isDurable(w *ackWaiter) bool {
+func (w *ackWaiter) isDurable() bool {
 	if w.quorum == listedMembers {
-		return g.isOnListedMembers(w)
+		return w.isOnListedMembers()
 	}
-	return g.rules.hasQuorum(w)
+	return w.state.backend.hasQuorum(w)
 }
 
-func (g confirmGate) isOnListedMembers(w *ackWaiter) bool {
+func (w *ackWaiter) isOnListedMembers() bool {
 	if !dependsOnMembers(w.level) {
 		return len(w.by) >= int(w.level) // rescind.AckLocal is negative.
 	}
 
 	if w.beganUnready {
-		if !g.state.isReady() {
+		if !w.state.isReady() {
 			return false
 		}
-		g.listMembers(w)
+		w.listMembers()
 	}
 	if w.level == rescind.AckAll {
 		return len(w.missing) == 0
