@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"rescind/follow"
 	"rescind/gossip"
 	"rescind/internal/replica"
 	"rescind/internal/sessionstore"
@@ -29,7 +28,7 @@ import (
 //	database_settings.go   the stored key, and the recorded settings
 type databaseBackend struct {
 	*sqllog.Log
-	*openCluster
+	*logCluster
 	backendDefaults
 
 	fleet   *fleetReplica
@@ -37,7 +36,6 @@ type databaseBackend struct {
 	isBlank bool // The log held no record when it was loaded.
 
 	// Only the loop uses the fields below.
-	reader        logReader
 	writers       loggedWriters
 	searchedAt    time.Duration // The search at the seeds had ended by this time, or has not if it is 0.
 	lastBroadcast uint64        // This node's records have been broadcast up to this sequence number.
@@ -50,7 +48,8 @@ func openDatabaseBackend(n *Node) (*databaseBackend, error) {
 		return nil, err
 	}
 
-	d := &databaseBackend{openCluster: newOpenCluster(n), backendDefaults: backendDefaults{node: n}, isBlank: true}
+	d := &databaseBackend{backendDefaults: backendDefaults{node: n}, isBlank: true}
+	d.logCluster = newLogCluster(n, d)
 	c := sqllog.Config{
 		DB: cfg.SQL, Cluster: cfg.Cluster, Setup: cfg.SQLSetup, KeyCheck: cfg.keyCheck(), Current: cfg.ring().Current,
 		Address: d.gossipAddress, Now: cfg.Now, Steady: steady, Logger: n.log,
@@ -59,7 +58,6 @@ func openDatabaseBackend(n *Node) (*databaseBackend, error) {
 		c.Keys = append(c.Keys, s)
 	}
 	d.Log = sqllog.Open(c)
-	d.reader = logReader{node: n, cluster: d.openCluster, stream: d}
 	d.fleet = &fleetReplica{Log: d.Log, network: n.network, acks: &n.writer.acks, left: map[gossip.Origin]bool{}}
 	sessionstore.Set(n, sessionstore.NewSQL(cfg.SQL, cfg.Cluster))
 	return d, nil
@@ -75,20 +73,12 @@ func (d *databaseBackend) prepareFeed(f *followerFeed) {
 	d.ReportTo(f.feed.Log)
 }
 
-func (d *databaseBackend) describeCluster(c *follow.Cluster) {
-	c.Traits = append(c.Traits, d.StreamID())
-}
-
 func (d *databaseBackend) startWorkers(ctx context.Context, workers *sync.WaitGroup) {
 	workers.Go(func() { d.Follow(ctx, databaseList{node: d.node}, func() { signal(d.node.loop.progress) }) })
 	workers.Go(func() { d.searchForMemory(ctx) })
 	if d.network.memberlist != nil {
 		workers.Go(func() { d.fleet.joinRegistered(ctx) })
 	}
-}
-
-func (d *databaseBackend) pendingHandOver(ctx context.Context, since time.Duration) string {
-	return d.reader.pendingHandOver(ctx, since)
 }
 
 // leave ends the registration first, because logouts wait for a registered node, and leaving the gossip takes a while.

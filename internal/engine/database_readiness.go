@@ -32,7 +32,7 @@ type loggedWriters struct {
 func (d *databaseBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
 	cfg.MaxMembers = 0 // The database limits the replicas.
 	store := takingStore{isNew: d.isBlank, skipsSearch: !d.cfg.expectsPeers(), commandFlags: " --database URL"}
-	core, err := d.reader.newCore(cfg, store)
+	core, err := d.logCluster.newCore(cfg, store)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (d *databaseBackend) reportProgress(core *gossip.Core) {
 	if logged, _ := d.Held(); !maps.Equal(logged, d.writers.logged) {
 		d.writers.setLogged(logged)
 	}
-	d.reader.reportProgress(core)
+	d.logCluster.reportProgress(core)
 	if !d.isQuiet() { // A quiet core finds orphans itself.
 		d.keepOrphans(core)
 	}
@@ -140,7 +140,7 @@ func (d *databaseBackend) completeAsOf(_ *gossip.Core, v *view) (asOf time.Durat
 		listedAt := cmp.Or(d.writers.unloggedSince[member.Origin], now)
 		if unloggedSince[member.Origin] = listedAt; member.Known {
 			asOf = min(asOf, now-member.Staleness)
-		} else if d.reader.readAsOf > listedAt {
+		} else if d.readAsOf > listedAt {
 			known = false
 		}
 	}
@@ -156,11 +156,11 @@ func (d *databaseBackend) decideReady(core *gossip.Core, v *view) ([]Reason, boo
 	// In a large fleet, no replica answers. Members with another store send frequent heartbeats, so listening finds them.
 	d.searchedAt = cmp.Or(d.searchedAt, v.at)
 	hearsNobody := d.IsLarge() && len(v.members) == 0 && d.Intact()
-	if !d.reader.readyFromLog && (!d.cfg.expectsPeers() || hearsNobody) {
+	if !d.readyFromLog && (!d.cfg.expectsPeers() || hearsNobody) {
 		if d.cfg.expectsPeers() && !v.synced && v.at-d.searchedAt < listenInLargeFleet {
 			return []Reason{because(ReasonLooking, "listening for members with another store")}, false
 		}
-		d.reader.relyOnLog(core)
+		d.relyOnLog(core)
 	}
-	return d.reader.decideReady(core, v)
+	return d.logCluster.decideReady(core, v)
 }

@@ -93,16 +93,13 @@ type Disk interface {
 // Stream is a shared log in JetStream. [rescind/internal/storage/sharedlog.Log] documents the methods without a
 // comment.
 type Stream interface {
+	sharedStream
 	Identity() durable.Identity
-	StreamID() uint64
 	Stats() durable.Stats
 	Close() error
 
 	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]durable.Watermark, error)
 	Follow(ctx context.Context, merge func(rescind.Record), holding iter.Seq[rescind.Record], held func())
-	Held() (positions map[uint64]durable.Position, asOf time.Duration)
-	Intact() bool
-	Blank() bool
 	Clock() (durable.Clock, error)
 
 	Commit(ctx context.Context, b durable.Batch) error

@@ -8,7 +8,6 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/follow"
 	"rescind/gossip"
 	"rescind/internal/replica"
 	"rescind/internal/storage/durable"
@@ -30,10 +29,9 @@ type SharedLog struct {
 // leases. A node gets a new ID at every start, so the stream keeps no restart counter and no list of peers for it.
 type jetStreamBackend struct {
 	Stream
-	*openCluster
+	*logCluster
 	backendDefaults
 
-	reader logReader
 	isUsed bool // The stream held a record when it was loaded.
 }
 
@@ -49,20 +47,16 @@ func (d Drivers) openJetStreamBackend(n *Node) (*jetStreamBackend, error) {
 		return nil, fmt.Errorf("open %w", err)
 	}
 
-	b := &jetStreamBackend{Stream: stream, openCluster: newOpenCluster(n), backendDefaults: backendDefaults{node: n}}
-	b.reader = logReader{node: n, cluster: b.openCluster, stream: stream}
-	return b, nil
+	return &jetStreamBackend{
+		Stream: stream, logCluster: newLogCluster(n, stream), backendDefaults: backendDefaults{node: n},
+	}, nil
 }
 
 func (*jetStreamBackend) writeMode() writeMode               { return modeSharedLog }
 func (*jetStreamBackend) configureChecks(*replica.Config)    {}
 func (l *jetStreamBackend) fillStatus(s *Status)             { s.Store = storeStatsOf(l.Stats()) }
 func (l *jetStreamBackend) isIsolated(v *view) bool          { return l.state.mayBeForgotten(v) }
-func (l *jetStreamBackend) reportProgress(core *gossip.Core) { l.reader.reportProgress(core) }
-
-func (l *jetStreamBackend) describeCluster(c *follow.Cluster) {
-	c.Traits = append(c.Traits, l.StreamID())
-}
+func (l *jetStreamBackend) reportProgress(core *gossip.Core) { l.logCluster.reportProgress(core) }
 
 // positions are never gapless, because the stream's records arrive in no particular order.
 func (*jetStreamBackend) positions(core *gossip.Core) ([]gossip.StreamProgress, bool) {
@@ -70,23 +64,15 @@ func (*jetStreamBackend) positions(core *gossip.Core) ([]gossip.StreamProgress, 
 }
 
 func (l *jetStreamBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
-	return l.reader.newCore(cfg, takingStore{isNew: !l.isUsed})
-}
-
-func (l *jetStreamBackend) decideReady(core *gossip.Core, v *view) ([]Reason, bool) {
-	return l.reader.decideReady(core, v)
+	return l.logCluster.newCore(cfg, takingStore{isNew: !l.isUsed})
 }
 
 // awaitsUpgradeOf is false, because the stream holds the records of a node that has stopped.
 func (*jetStreamBackend) awaitsUpgradeOf(string, time.Duration, *view) bool { return false }
 
-func (l *jetStreamBackend) pendingHandOver(ctx context.Context, since time.Duration) string {
-	return l.reader.pendingHandOver(ctx, since)
-}
-
 func (l *jetStreamBackend) completeAsOf(core *gossip.Core, v *view) (time.Duration, bool) {
 	asOf, known := core.Staleness(v.at)
-	asOf = min(asOf, l.reader.readAsOf)
+	asOf = min(asOf, l.readAsOf)
 	return asOf, known && asOf > 0
 }
 
