@@ -10,6 +10,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/gossip"
 	"rescind/internal/storage/backup"
+	"rescind/internal/storage/durable"
 )
 
 // Restored summarises the result of restoring a backup.
@@ -153,7 +154,7 @@ func (c Config) backupSeal(retired bool) (backupKeys, [16]byte, error) {
 
 // followerSealers returns the ciphers for backups made by followers, one for each key that the cluster has had,
 // oldest first.
-func (c Config) followerSealers() (all []Sealer, err error) {
+func (c Config) followerSealers() (all []durable.Sealer, err error) {
 	for _, secret := range c.ring().Secrets {
 		s, err := backup.FollowerSealer(stream.DeriveKeys(secret, c.Cluster).BackupKey())
 		if err != nil {
@@ -168,7 +169,7 @@ func (c Config) followerSealers() (all []Sealer, err error) {
 // first, and encrypts with sealers[current]. The ciphers in sealers[:refused] belong to keys that a rotation has
 // retired. Open returns backup.ErrRetired for data that was encrypted with one of them.
 type backupKeys struct {
-	sealers          []Sealer
+	sealers          []durable.Sealer
 	current, refused int
 }
 

@@ -50,14 +50,11 @@ func openDatabaseBackend(n *Node) (*databaseBackend, error) {
 
 	d := &databaseBackend{backendDefaults: backendDefaults{node: n}, isBlank: true}
 	d.logCluster = newLogCluster(n, d)
-	c := sqllog.Config{
-		DB: cfg.SQL, Cluster: cfg.Cluster, Setup: cfg.SQLSetup, KeyCheck: cfg.keyCheck(), Current: cfg.ring().Current,
+	d.Log = sqllog.Open(sqllog.Config{
+		DB: cfg.SQL, Cluster: cfg.Cluster, Setup: cfg.SQLSetup,
+		KeyCheck: cfg.keyCheck(), Keys: sealers, Current: cfg.ring().Current,
 		Address: d.gossipAddress, Now: cfg.Now, Steady: steady, Logger: n.log,
-	}
-	for _, s := range sealers {
-		c.Keys = append(c.Keys, s)
-	}
-	d.Log = sqllog.Open(c)
+	})
 	d.fleet = &fleetReplica{Log: d.Log, network: n.network, acks: &n.writer.acks, left: map[gossip.Origin]bool{}}
 	sessionstore.Set(n, sessionstore.NewSQL(cfg.SQL, cfg.Cluster))
 	return d, nil

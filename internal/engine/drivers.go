@@ -60,14 +60,8 @@ type StoreKeys struct {
 	Check, LegacyCheck [16]byte
 
 	// Sealers has a cipher for each secret of Ring. A data directory is not encrypted, and gets neither.
-	Sealers []Sealer
+	Sealers []durable.Sealer
 	Ring    keys.Ring
-}
-
-// Sealer encrypts and authenticates stored records.
-type Sealer interface {
-	Seal(plain []byte) []byte
-	Open(sealed []byte) ([]byte, error)
 }
 
 // Disk is a data directory. [rescind/internal/storage/diskstore.Store] documents the methods.

@@ -8,6 +8,7 @@ import (
 
 	"rescind/internal/keys"
 	"rescind/internal/network/seal"
+	"rescind/internal/storage/durable"
 	"rescind/internal/userfile"
 )
 
@@ -30,7 +31,7 @@ func (c Config) ring() keys.Ring { return keys.RingOf(c.Key) }
 
 // sealers returns one cipher for each key that the cluster has had, oldest first. Each cipher's key is derived from the
 // cluster key and the label purpose, such as "backup", so different purposes never share a key.
-func (c Config) sealers(purpose string) (all []Sealer, err error) {
+func (c Config) sealers(purpose string) (all []durable.Sealer, err error) {
 	for _, secret := range c.ring().Secrets {
 		s, err := seal.NewSealer(keys.Derive(secret, purpose), c.Cluster)
 		if err != nil {

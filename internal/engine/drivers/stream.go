@@ -18,17 +18,13 @@ type stream struct{ *sharedlog.Log }
 func (d jetStream) openStream(
 	cfg engine.Config, natsURL string, k engine.StoreKeys, log *slog.Logger,
 ) (engine.Stream, error) {
-	var sealers []sharedlog.Sealer
-	for _, s := range k.Sealers {
-		sealers = append(sealers, s)
-	}
 	c := cfg.SharedLog
 	shared, err := sharedlog.Open(sharedlog.Config{
 		Cluster: cfg.Cluster, URL: natsURL, Login: transports.NATSLogin(cfg.NATS, d.template),
 		Stream: c.Stream, Domain: c.Domain, Replicas: c.Replicas, MaxBytes: c.MaxBytes,
 		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
 		KeyCheck: k.Check, LegacyKeyCheck: k.LegacyCheck,
-		Keys: sealers, Current: k.Ring.Current, Retired: k.Ring.Retired, Steady: replica.SteadyClock, Logger: log,
+		Keys: k.Sealers, Current: k.Ring.Current, Retired: k.Ring.Retired, Steady: replica.SteadyClock, Logger: log,
 	})
 	if err != nil {
 		return nil, err

@@ -24,3 +24,10 @@ var (
 	ErrNoDisk = errors.New("this program was built with the tag rescind_nodisk and cannot use a data directory; " +
 		"build it without the tag")
 )
+
+// Sealer encrypts and authenticates stored records. It must be able to decrypt records from earlier process runs, so
+// its key must not rotate with the transport keys.
+type Sealer interface {
+	Seal(plain []byte) []byte
+	Open(sealed []byte) ([]byte, error)
+}

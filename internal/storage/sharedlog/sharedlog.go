@@ -37,12 +37,8 @@ var (
 		"the nodes' memory; back up one node, restart all nodes, and restore the backup")
 )
 
-// Sealer encrypts and authenticates stored messages. It must be able to decrypt messages from earlier process runs, so
-// its key must not rotate with the transport keys.
-type Sealer interface {
-	Seal(plain []byte) []byte
-	Open(sealed []byte) ([]byte, error)
-}
+// Sealer encrypts and authenticates stored messages.
+type Sealer = durable.Sealer
 
 // Config specifies the stream and how to reach it. All nodes of a cluster must use the same stream.
 type Config struct {

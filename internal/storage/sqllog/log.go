@@ -20,10 +20,7 @@ import (
 )
 
 // Sealer encrypts and authenticates rows.
-type Sealer interface {
-	Seal(plain []byte) []byte
-	Open(sealed []byte) ([]byte, error)
-}
+type Sealer = durable.Sealer
 
 // Config describes a replica and its database. All fields but Setup and EmptyWait are required.
 type Config struct {
