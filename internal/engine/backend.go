@@ -37,11 +37,9 @@ type lifetime interface {
 	// configureChecks adds what the store demands of a check, such as a lease.
 	configureChecks(checks *replica.Config)
 
-	// connect calls Node.connect, with the transports and the admission of peers that the store needs.
+	// connect calls Node.connect, with the transports and the admission of peers that the store needs. Before that, it
+	// may complete the followers' feed.
 	connect(d Drivers) error
-
-	// prepareFeed completes the followers' feed before it accepts followers.
-	prepareFeed(f *followerFeed)
 
 	// startWorkers starts the background work, after the storage is loaded. The work ends with ctx.
 	startWorkers(ctx context.Context, workers *sync.WaitGroup)
@@ -162,7 +160,6 @@ type backendDefaults struct {
 func (b backendDefaults) connect(d Drivers) error { return b.node.connect(d, b.node.network.decode) }
 func (b backendDefaults) answersChecks() bool     { return b.node.state.isServing() }
 
-func (backendDefaults) prepareFeed(*followerFeed)                                   {}
 func (backendDefaults) leave(context.Context) error                                 { return nil }
 func (backendDefaults) keepFresh(_, _ time.Duration)                                {}
 func (backendDefaults) obstacle(rescind.Ack) string                                 { return "" }

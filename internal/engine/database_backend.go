@@ -62,12 +62,11 @@ func openDatabaseBackend(n *Node) (*databaseBackend, error) {
 
 func (d *databaseBackend) connect(drivers Drivers) error {
 	d.node.oneTime.strict = databaseClaims{log: d.Log, writer: d.node.writer, logger: d.log}
+	if f := d.node.feed; f.enabled() {
+		d.held = offerLeases(f.feed.Log, d.node.counters, d.log)
+		d.ReportTo(f.feed.Log)
+	}
 	return d.node.connect(d.withOwnSubjects(d.withGossip(drivers.forReplicas())), d.admission())
-}
-
-func (d *databaseBackend) prepareFeed(f *followerFeed) {
-	d.held = offerLeases(f.feed.Log, f.counters, d.log)
-	d.ReportTo(f.feed.Log)
 }
 
 func (d *databaseBackend) startWorkers(ctx context.Context, workers *sync.WaitGroup) {

@@ -35,17 +35,15 @@ func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed.feed,
 // followerFeed streams this node's records to its followers.
 //
 // The feed never reports to followers that they are more up to date than they are: the loop appends records first, and
-// only then publishes the stream positions and the staleness bound that include them. Until listen is called, the feed
-// is off and its methods do nothing. After listen has returned, all methods are safe for concurrent use.
+// only then publishes the stream positions and the staleness bound that include them. Without Config.Followers, the
+// feed is off and its methods do nothing. After listen has returned, all methods are safe for concurrent use.
 type followerFeed struct {
 	cfg     Config
-	origin  uint64
 	state   *nodeState
 	backend backend
-
-	counters *counters
-
 	set     *filter.Set
+	limits  stream.Limits
+
 	awaited bool // awaitFollowers has run. Only the loop uses this field.
 
 	feed         *follow.Feed
@@ -56,25 +54,28 @@ type followerFeed struct {
 	reachableAt   time.Duration
 }
 
-// listen turns the feed on and starts accepting followers.
-func (f *followerFeed) listen(d Drivers, set *filter.Set, requests followerRequests, log *slog.Logger) error {
-	limits, err := f.cfg.Followers.Resolved()
-	if err != nil {
-		return err
+func newFollowerFeed(n *Node) *followerFeed {
+	f := &followerFeed{cfg: n.cfg, state: n.state, backend: n.backend, set: n.set}
+	if f.cfg.Followers != nil {
+		f.limits, _ = f.cfg.Followers.Resolved() // Config.checkFollowers has seen this succeed.
+		f.feed = follow.NewFeed(follow.FeedConfig{
+			Name: f.cfg.Name, Tell: f.heartbeat, Set: f.set, LegacyKey: f.set.LegacyKey, Snapshots: f.limits.Snapshots,
+		})
 	}
+	return f
+}
+
+// listen starts accepting followers.
+func (f *followerFeed) listen(d Drivers, requests followerRequests, log *slog.Logger) error {
 	l, err := d.listen(f.cfg.Followers.Listen)
 	if err != nil {
 		return fmt.Errorf("listen for followers: %w", err)
 	}
-	f.set = set
-	f.feed = follow.NewFeed(follow.FeedConfig{
-		Name: f.cfg.Name, Tell: f.heartbeat, Set: set, LegacyKey: set.LegacyKey, Snapshots: limits.Snapshots,
-	})
-	f.backend.prepareFeed(f)
 	keys := stream.DeriveKeys(f.cfg.Key, f.cfg.Cluster)
 	f.readerTokens = keys.ReaderTokens()
 	f.server, err = stream.Serve(l, stream.ServerConfig{
-		Feed: f.feed, Keys: keys, Members: requests, Steady: steady, Wall: f.state.nowMillis, Limits: limits, Logger: log,
+		Feed: f.feed, Keys: keys, Members: requests, Steady: steady, Wall: f.state.nowMillis,
+		Limits: f.limits, Logger: log,
 	})
 	if err != nil {
 		return fmt.Errorf("accept followers: %w", err)
@@ -179,7 +180,7 @@ func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *vi
 // describeCluster returns the cluster's identity and limits, which followers adopt.
 func (f *followerFeed) describeCluster(v *view) follow.Cluster {
 	c := follow.Cluster{
-		ID: v.clusterID, Traits: []uint64{f.origin}, Reachable: 1,
+		ID: v.clusterID, Traits: []uint64{f.backend.Identity().Origin}, Reachable: 1,
 		MaxLifetime:    f.cfg.MaxLifetime,
 		MaxRevocations: uint64(f.state.currentPolicy().MaxRevocations), // #nosec G115 -- positive
 	}

@@ -87,7 +87,7 @@ func (n *Node) assemble(b backend) {
 	uses := newUseLog(recordfmt.NodeOf(origin), n.set, n.counters, n.log)
 	n.records = &recordSet{set: n.set, replica: n.replica, state: n.state, uses: uses, counters: n.counters, log: n.log}
 	n.network.apply = n.records.mergeAll
-	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, backend: b, counters: n.counters}
+	n.feed = newFollowerFeed(n)
 	*n.writer = writer{
 		name: cfg.Name, state: n.state, life: n.life, backend: b, records: n.records, replica: n.replica, feed: n.feed,
 		proposals: make(chan proposal, maxProposals), wantsAcks: make(chan struct{}, 1), counters: n.counters,

@@ -80,5 +80,5 @@ func (n *Node) connect(d Drivers, admit admitFunc) error {
 	if n.cfg.Followers == nil {
 		return nil
 	}
-	return n.feed.listen(d, n.set, n.followerRequests(), n.log)
+	return n.feed.listen(d, n.followerRequests(), n.log)
 }
