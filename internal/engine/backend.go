@@ -127,7 +127,8 @@ type loopRules interface {
 
 // reporting is what operators and other programs learn from a backend. The methods are safe for concurrent use.
 type reporting interface {
-	fillStatus(s *Status)
+	// fillStatus adds what the store knows. While v is nil, that includes what the method load is doing or waiting for.
+	fillStatus(s *Status, v *view)
 
 	// restartWarnings returns the warnings for a record that also covers future tokens. what names the record.
 	restartWarnings(what string) []string

@@ -159,7 +159,10 @@ func (d *databaseBackend) warnings(core *gossip.Core, v *view) []Reason {
 	return append(reasons, d.storageWarnings()...)
 }
 
-func (d *databaseBackend) fillStatus(s *Status) {
+func (d *databaseBackend) fillStatus(s *Status, v *view) {
+	if v == nil {
+		s.Reasons = []Reason{d.loadingReason()}
+	}
 	s.Store = storeStatsOf(d.Stats())
 	s.Store.SQL = true
 	s.Store.CheckWaits = d.Waits()

@@ -108,13 +108,14 @@ func (d *diskBackend) warnings(core *gossip.Core, v *view) []Reason {
 	return reasons
 }
 
-func (d *diskBackend) fillStatus(s *Status) {
+func (d *diskBackend) fillStatus(s *Status, v *view) {
 	s.Store = storeStatsOf(d.Stats())
-	if !d.isNamed() {
-		return
+	if d.isNamed() {
+		s.Bound = BoundMajority
 	}
-	s.Bound = BoundMajority
-	if v := d.node.state.latest(); v != nil {
+	if v == nil {
+		s.Reasons = []Reason{{ReasonLoading, "loading revocations from disk"}}
+	} else if d.isNamed() {
 		s.Quorum = quorumOf(v.quorum)
 	}
 }
@@ -139,10 +140,6 @@ func (d *diskBackend) load(
 	d.clock = diskClock{s.clock}
 	s.peers, err = d.Notes()
 	return s, err
-}
-
-func (*diskBackend) loadingReason() Reason {
-	return Reason{ReasonLoading, "loading revocations from disk"}
 }
 
 func (d *diskBackend) commit(_ context.Context, b durable.Batch) error { return d.Commit(b) }

@@ -54,7 +54,6 @@ func (d Drivers) openJetStreamBackend(n *Node) (*jetStreamBackend, error) {
 
 func (*jetStreamBackend) writeMode() writeMode               { return modeSharedLog }
 func (*jetStreamBackend) configureChecks(*replica.Config)    {}
-func (l *jetStreamBackend) fillStatus(s *Status)             { s.Store = storeStatsOf(l.Stats()) }
 func (l *jetStreamBackend) isIsolated(v *view) bool          { return l.state.mayBeForgotten(v) }
 func (l *jetStreamBackend) reportProgress(core *gossip.Core) { l.logCluster.reportProgress(core) }
 
@@ -100,11 +99,15 @@ func (l *jetStreamBackend) load(
 	return s, nil
 }
 
-func (l *jetStreamBackend) loadingReason() Reason {
-	if _, outage := l.Trouble(); outage != nil {
-		return because(l.OutageKind(outage), "waiting for the stream of revocations: %v", outage)
+func (l *jetStreamBackend) fillStatus(s *Status, v *view) {
+	s.Store = storeStatsOf(l.Stats())
+	if v != nil {
+		return
 	}
-	return Reason{ReasonLoading, "reading the stream of revocations"}
+	s.Reasons = []Reason{{ReasonLoading, "reading the stream of revocations"}}
+	if _, outage := l.Trouble(); outage != nil {
+		s.Reasons[0] = because(l.OutageKind(outage), "waiting for the stream of revocations: %v", outage)
+	}
 }
 
 func (l *jetStreamBackend) commit(ctx context.Context, b durable.Batch) error {

@@ -87,7 +87,6 @@ func (m *memoryBackend) load(context.Context, *filter.Set, func(rescind.Record))
 }
 
 func (m *memoryBackend) Identity() durable.Identity                    { return m.id }
-func (*memoryBackend) loadingReason() Reason                           { return Reason{ReasonLoading, "starting"} }
 func (*memoryBackend) commit(context.Context, durable.Batch) error     { return nil }
 func (*memoryBackend) Close() error                                    { return nil }
 func (*memoryBackend) writeMode() writeMode                            { return modeMemory }
@@ -132,14 +131,16 @@ func (m *memoryBackend) ackMembers(rescind.Ack) map[gossip.Origin]string {
 	return names
 }
 
-func (m *memoryBackend) fillStatus(s *Status) {
+func (m *memoryBackend) fillStatus(s *Status, v *view) {
 	s.InMemory = true
-	if v := m.state.latest(); v != nil {
-		s.Provisional = v.count.Provisional
-		s.Minority = v.count.Minority
-		if v.count.AcksByMajority {
-			s.Bound = BoundMajority
-		}
+	if v == nil {
+		s.Reasons = []Reason{{ReasonLoading, "starting"}}
+		return
+	}
+	s.Provisional = v.count.Provisional
+	s.Minority = v.count.Minority
+	if v.count.AcksByMajority {
+		s.Bound = BoundMajority
 	}
 }
 

@@ -49,8 +49,9 @@ func (n *Node) Status() Status {
 		s.Counters.Refused += t.Foreign
 	}
 	s.Carriers = s.Transports
-	n.monitor.fillStatus(&s, n.writer.acks.WindowsOf())
-	n.backend.fillStatus(&s)
+	v := n.state.latest()
+	n.monitor.fillStatus(&s, v, n.writer.acks.WindowsOf())
+	n.backend.fillStatus(&s, v)
 	if ended := n.life.endReasons(); ended != nil {
 		s.Reasons = ended
 	}
@@ -224,14 +225,12 @@ func (m *monitor) recentMerge(core *gossip.Core, now time.Duration) []Reason {
 	return []Reason{r}
 }
 
-// fillStatus sets the fields of s that come from the histograms and from the latest snapshot of the protocol's state.
+// fillStatus sets the fields of s that come from the histograms and from v, which is nil while the node loads.
 // The parameter delays holds the propagation delay to each peer.
-func (m *monitor) fillStatus(s *Status, delays map[gossip.Origin]rescind.Histogram) {
+func (m *monitor) fillStatus(s *Status, v *view, delays map[gossip.Origin]rescind.Histogram) {
 	s.Window = m.propagation.Snapshot()
 	s.StalenessSeen, s.Gaps = m.staleness.Snapshot(), m.gapLengths.Snapshot()
-	v := m.state.latest()
 	if v == nil {
-		s.Reasons = []Reason{m.backend.loadingReason()}
 		return
 	}
 	s.Identity, s.Reasons = v.clusterID, v.reasons

@@ -25,9 +25,6 @@ type storage interface {
 	// Node.WatchToken.
 	load(ctx context.Context, set *filter.Set, changed func(rescind.Record)) (storedState, error)
 
-	// loadingReason describes to the operator what load is doing or waiting for.
-	loadingReason() Reason
-
 	// commit stores a batch durably.
 	commit(ctx context.Context, b durable.Batch) error
 
