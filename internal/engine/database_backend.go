@@ -61,7 +61,7 @@ func openDatabaseBackend(n *Node) (*databaseBackend, error) {
 }
 
 func (d *databaseBackend) connect(drivers Drivers) error {
-	d.node.oneTime.strict = databaseClaims{log: d.Log, writer: d.node.writer, logger: d.log}
+	d.node.oneTime.strict = d
 	if f := d.node.feed; f.enabled() {
 		d.held = offerLeases(f.feed.Log, d.node.counters, d.log)
 		d.ReportTo(f.feed.Log)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"log/slog"
 
 	"rescind"
 	"rescind/filter"
@@ -93,29 +92,23 @@ func (l databaseList) All() iter.Seq[rescind.Record] { return l.node.records.all
 func (l databaseList) Len() int                      { return l.node.set.Len() }
 func (l databaseList) Clock() (durable.Clock, bool)  { return l.node.state.expiryClock() }
 
-// databaseClaims decides strict one-time tokens and counters by a unique key in the database.
-type databaseClaims struct {
-	log    *sqllog.Log
-	writer *writer
-	logger *slog.Logger
-}
-
-func (c databaseClaims) claim(ctx context.Context, p pendingUse) error {
-	hasWon, winner, err := c.log.Claim(ctx, p.record)
+// claim and claimCounter make the backend a claimStore. A unique key in the database decides which claim is the first.
+func (d *databaseBackend) claim(ctx context.Context, p pendingUse) error {
+	hasWon, winner, err := d.Claim(ctx, p.record)
 	if err != nil || hasWon {
 		return err
 	}
 	p.record.IssuedBefore = winner
-	c.writer.keepFirstUse(ctx, p.record, c.logger)
+	d.node.writer.keepFirstUse(ctx, p.record, d.log)
 	return rescind.ErrConsumed
 }
 
-func (c databaseClaims) claimCounter(ctx context.Context, counter rescind.Record) error {
-	hasWon, _, err := c.log.Claim(ctx, counter)
+func (d *databaseBackend) claimCounter(ctx context.Context, counter rescind.Record) error {
+	hasWon, _, err := d.Claim(ctx, counter)
 	if err == nil && !hasWon {
 		return rescind.ErrConsumed
 	}
 	return err
 }
 
-func (databaseClaims) storesUses() bool { return true }
+func (*databaseBackend) storesUses() bool { return true }

@@ -61,7 +61,7 @@ type useLog struct {
 	set      *filter.Set
 	counters *counters
 	log      *slog.Logger
-	detected chan struct{} // This channel wakes the doubleUseReporter when a double use is queued.
+	detected chan struct{} // This channel wakes reportDoubleUses when a double use is queued.
 
 	mu      sync.Mutex
 	own     *admission.FIFOMap[rescind.Digest, *ownUse]
@@ -169,20 +169,10 @@ func (u *useLog) takePending() []conflict {
 	return pending
 }
 
-// doubleUseReporter logs double uses, calls Config.OnDoubleUse, and revokes the affected sessions. It runs on its own
-// goroutine, so that none of this delays replication.
-type doubleUseReporter struct {
-	name        string // This node's name.
-	onDoubleUse func(DoubleUse)
-	uses        *useLog
-	state       *nodeState
-	writer      *writer
-	log         *slog.Logger
-}
-
-// run reports double uses until ctx ends. It retries each failed revocation of a session, because the cause may be
-// temporary: the node may be at its size limit or cut off from its peers.
-func (r *doubleUseReporter) run(ctx context.Context) {
+// reportDoubleUses logs double uses, calls Config.OnDoubleUse, and revokes the affected sessions, until ctx ends. It
+// runs on its own goroutine, so that none of this delays replication. It retries each failed revocation of a session,
+// because the cause may be temporary: the node may be at its size limit or cut off from its peers.
+func (o *oneTimeTokens) reportDoubleUses(ctx context.Context) {
 	var unrevoked []rescind.Record
 	var retryDue <-chan time.Time // This timer channel is nil while no session awaits a retry.
 	for {
@@ -195,11 +185,11 @@ func (r *doubleUseReporter) run(ctx context.Context) {
 		case <-retryDue:
 			retryDue = nil
 			unrevoked = slices.DeleteFunc(unrevoked, func(session rescind.Record) bool {
-				return r.writer.submitInternal(ctx, session) == nil
+				return o.writer.submitInternal(ctx, session) == nil
 			})
-		case <-r.uses.detected:
-			for _, c := range r.uses.takePending() {
-				if done := r.report(ctx, c); !done && len(unrevoked) < maxPendingReports {
+		case <-o.uses.detected:
+			for _, c := range o.uses.takePending() {
+				if done := o.report(ctx, c); !done && len(unrevoked) < maxPendingReports {
 					unrevoked = append(unrevoked, c.session)
 				}
 			}
@@ -208,35 +198,35 @@ func (r *doubleUseReporter) run(ctx context.Context) {
 }
 
 // report handles one double use. It returns false if the session still has to be revoked.
-func (r *doubleUseReporter) report(ctx context.Context, c conflict) (done bool) {
+func (o *oneTimeTokens) report(ctx context.Context, c conflict) (done bool) {
 	first, second := c.own, c.other
 	if second.IssuedBefore() < first.IssuedBefore() {
 		first, second = second, first
 	}
-	event := DoubleUse{Digest: c.digest, First: r.describe(first), Second: r.describe(second)}
+	event := DoubleUse{Digest: c.digest, First: o.describe(first), Second: o.describe(second)}
 	done = true
 	if c.session.Digest != (rescind.Digest{}) {
-		if err := r.writer.submitInternal(ctx, c.session); err != nil {
-			r.log.Error("could not revoke the session of a one-time token that was used twice; retrying", "error", err)
+		if err := o.writer.submitInternal(ctx, c.session); err != nil {
+			o.log.Error("could not revoke the session of a one-time token that was used twice; retrying", "error", err)
 			done = false
 		}
 		event.SessionEnded = done
 	}
-	r.log.Warn("a one-time token was used on two nodes", "digest", c.digest.String(),
+	o.log.Warn("a one-time token was used on two nodes", "digest", c.digest.String(),
 		"first", event.First.Node, "first-at", event.First.At, "second", event.Second.Node, "second-at", event.Second.At,
 		"session-ended", event.SessionEnded)
-	if r.onDoubleUse != nil {
-		r.onDoubleUse(event)
+	if o.onDoubleUse != nil {
+		o.onDoubleUse(event)
 	}
 	return done
 }
 
 // describe converts a use to its public form, which has the node's name instead of its numeric ID.
-func (r *doubleUseReporter) describe(u rescind.Use) NodeUse {
-	if u.Node == r.uses.node {
-		return NodeUse{Node: r.name, At: u.At.Time()}
+func (o *oneTimeTokens) describe(u rescind.Use) NodeUse {
+	if u.Node == o.uses.node {
+		return NodeUse{Node: o.name, At: u.At.Time()}
 	}
-	for _, m := range r.state.members() {
+	for _, m := range o.state.members() {
 		if recordfmt.NodeOf(uint64(m.Origin)) == u.Node {
 			return NodeUse{Node: m.Name, At: u.At.Time()}
 		}

@@ -95,8 +95,6 @@ func (s *strictClaims) claimCounter(ctx context.Context, counter rescind.Record)
 	return err
 }
 
-func (s *strictClaims) close() { s.buckets.Close() }
-
 // claimDigests marks a one-time token as used in the JetStream buckets, under the token's digest. Rescind's first
 // release computed digests differently. While the buckets may hold entries from that release, claimDigests also marks
 // the token under the old digest.
@@ -247,13 +245,12 @@ const (
 	probePatience = 4 * time.Second
 )
 
-// probeSoon starts the next health probe of the JetStream buckets early. Call it when an attempt to claim a one-time
-// token in the buckets has just failed.
-func (s *strictClaims) probeSoon() { signal(s.probeNow) }
-
 // warnings returns a Reason for Status while the health probes of the JetStream buckets fail.
-func (s *strictClaims) warnings() []Reason {
-	if problem := s.problem.Load(); problem != nil {
+func (o *oneTimeTokens) warnings() []Reason {
+	if o.buckets == nil {
+		return nil
+	}
+	if problem := o.buckets.problem.Load(); problem != nil {
 		return []Reason{*problem}
 	}
 	return nil

@@ -72,7 +72,7 @@ func newNode(cfg Config) *Node {
 
 // assemble creates the remaining components around an open backend. It does no I/O.
 func (n *Node) assemble(b backend) {
-	cfg, origin := n.cfg, b.Identity().Origin
+	cfg := n.cfg
 	n.backend = b
 	n.state.backend = b
 
@@ -84,7 +84,7 @@ func (n *Node) assemble(b backend) {
 	b.configureChecks(&checks)
 	n.replica = replica.New(checks)
 
-	uses := newUseLog(recordfmt.NodeOf(origin), n.set, n.counters, n.log)
+	uses := newUseLog(recordfmt.NodeOf(b.Identity().Origin), n.set, n.counters, n.log)
 	n.records = &recordSet{set: n.set, replica: n.replica, state: n.state, uses: uses, counters: n.counters, log: n.log}
 	n.network.apply = n.records.mergeAll
 	n.feed = newFollowerFeed(n)
@@ -95,10 +95,7 @@ func (n *Node) assemble(b backend) {
 	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}
 	n.oneTime = &oneTimeTokens{
 		state: n.state, set: n.set, replica: n.replica, records: n.records, writer: n.writer, counters: n.counters,
-		log: n.log, node: recordfmt.NodeOf(origin), revokeDoubleUsed: cfg.RevokeDoubleUsed,
-		reporter: &doubleUseReporter{
-			name: cfg.Name, onDoubleUse: cfg.OnDoubleUse, uses: uses, state: n.state, writer: n.writer, log: n.log,
-		},
+		log: n.log, uses: uses, name: cfg.Name, revokeDoubleUsed: cfg.RevokeDoubleUsed, onDoubleUse: cfg.OnDoubleUse,
 	}
 	n.monitor = newMonitor(n.state, b, n.network, n.oneTime, &n.events, n.log)
 	n.takeover = newTakeover(n)
@@ -126,7 +123,9 @@ func (n *Node) assemble(b backend) {
 func (n *Node) release(ctx context.Context) error {
 	err := n.backend.leave(ctx)
 	err = errors.Join(err, n.network.close(ctx))
-	n.oneTime.close()
+	if claims := n.oneTime.buckets; claims != nil {
+		claims.buckets.Close()
+	}
 	n.natsServer.close()
 	return errors.Join(err, n.backend.Close())
 }

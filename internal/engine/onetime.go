@@ -35,19 +35,20 @@ type oneTimeTokens struct {
 	writer   *writer
 	counters *counters
 	log      *slog.Logger
+	uses     *useLog
 
-	node             uint32 // This node's ID, as stored in the record of a consumed one-time token.
+	name             string // This node's name.
 	revokeDoubleUsed bool   // A copy of Config.RevokeDoubleUsed.
+	onDoubleUse      func(DoubleUse)
 
-	strict   claimStore    // This is nil if strict mode is off.
-	buckets  *strictClaims // This is the same store as strict if Config.OneTime is set, and otherwise nil.
-	reporter *doubleUseReporter
+	strict  claimStore    // This is nil if strict mode is off.
+	buckets *strictClaims // This is the same store as strict if Config.OneTime is set, and otherwise nil.
 
 	pending atomic.Int64 // The number of uses that have asked for capacity and are not in the set yet.
 }
 
 // claimStore decides for the whole cluster which use of a token, or which claim of a counter's value, is the first. It
-// is strictClaims for JetStream, and databaseClaims for Config.SQL.
+// is strictClaims for JetStream, and databaseBackend for Config.SQL.
 type claimStore interface {
 	// claim and claimCounter return nil for the first claim, and rescind.ErrConsumed for a later one.
 	claim(ctx context.Context, p pendingUse) error
@@ -83,7 +84,7 @@ func (o *oneTimeTokens) checkAccepting(mode rescind.Mode) error {
 
 // useAt returns a rescind.Use which says that this node consumed a one-time token at the given time.
 func (o *oneTimeTokens) useAt(now time.Time) rescind.Use {
-	return rescind.Use{At: rescind.MillisOf(now), Node: o.node}
+	return rescind.Use{At: rescind.MillisOf(now), Node: o.uses.node}
 }
 
 func (o *oneTimeTokens) consume(ctx context.Context, t rescind.Token, mode rescind.Mode) (err error) {
@@ -188,25 +189,11 @@ func (o *oneTimeTokens) countResult(err error) error {
 		o.counters.ConsumeRefused.Add(1)
 	case errors.Is(err, rescind.ErrUndecided):
 		if o.buckets != nil {
-			o.buckets.probeSoon()
+			signal(o.buckets.probeNow) // The failed claim may mean that the buckets do not work.
 		}
 		if c := o.counters.ConsumeUndecided.Add(1); telemetry.ShouldLog(c) {
 			o.log.Warn("could not decide whether a strict one-time token was already used", "error", err, "so_far", c)
 		}
 	}
 	return err
-}
-
-// warnings returns a reason while the health probes of the buckets fail.
-func (o *oneTimeTokens) warnings() []Reason {
-	if o.buckets == nil {
-		return nil
-	}
-	return o.buckets.warnings()
-}
-
-func (o *oneTimeTokens) close() {
-	if o.buckets != nil {
-		o.buckets.close()
-	}
 }

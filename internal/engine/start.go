@@ -58,7 +58,7 @@ func (d Drivers) Start(cfg Config) (*Node, error) {
 	n.stop = stop
 	n.running.Go(func() { n.run(ctx) })
 	n.running.Go(func() { n.replica.Watches.Run(ctx) })
-	n.running.Go(func() { n.oneTime.reporter.run(ctx) })
+	n.running.Go(func() { n.oneTime.reportDoubleUses(ctx) })
 	return n, nil
 }
 
