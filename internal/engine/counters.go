@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"sync/atomic"
 
 	"rescind"
@@ -68,79 +69,58 @@ func (c *counters) snapshot() (now Counters) {
 	return now
 }
 
-// reason classifies why a revocation or a use of a one-time token was rejected.
-type reason uint8
-
-const (
-	reasonInvalid   reason = iota
-	reasonUsed             // the one-time token was already used
-	reasonRevoked          // the one-time token is revoked, or older than the list
-	reasonUndecided        // JetStream could not decide whether this is the token's first use
-	reasonFull             // the node has reached a limit such as Config.MaxRevocations
-	reasonNotReady         // the node is still loading, or its clock is wrong
-	reasonIsolated         // no peer has been reachable for Config.ForgetAfter
-	reasonStale            // the node may be too far behind its peers, and Config.RejectStale is set
-	reasonClosed
-	reasonTimeout // the caller's context ended before the write was durable
-	reasonFailed  // a storage failure or any other error
-	numReasons
-)
-
-var reasonNames = [numReasons]string{
-	"invalid", "used", "revoked", "undecided", "full", "not_ready", "isolated", "stale", "closed", "timeout", "failed",
+// refusalReason classifies why a revocation or a use of a one-time token was rejected.
+type refusalReason struct {
+	name          string
+	matches       func(error) bool
+	isOnlyForUses bool
 }
 
-// reasonOf classifies the error of a rejected request. Do not pass ErrUnconfirmed. That error is not a rejection: the
-// revocation is in effect, and lacks only acknowledgements from peers.
-func reasonOf(err error) reason {
-	_, invalid := errors.AsType[*rescind.InvalidError](err)
-	switch {
-	case invalid, errors.Is(err, rescind.ErrStrictOff), errors.Is(err, rescind.ErrMemberTooOld):
-		return reasonInvalid
-	case errors.Is(err, rescind.ErrConsumed):
-		return reasonUsed
-	case errors.Is(err, rescind.ErrRevoked), errors.Is(err, rescind.ErrPredated):
-		return reasonRevoked
-	case errors.Is(err, rescind.ErrUndecided):
-		return reasonUndecided
-	case errors.Is(err, rescind.ErrFull):
-		return reasonFull
-	case errors.Is(err, rescind.ErrNotReady):
-		return reasonNotReady
-	case errors.Is(err, rescind.ErrIsolated):
-		return reasonIsolated
-	case errors.Is(err, rescind.ErrStale):
-		return reasonStale
-	case errors.Is(err, rescind.ErrClosed):
-		return reasonClosed
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return reasonTimeout
-	default:
-		return reasonFailed
+// refusalReasons lists the keys of Refused. The first reason that matches an error applies.
+var refusalReasons = [...]refusalReason{
+	{name: "invalid", matches: isInvalidRequest},
+	{name: "used", matches: isAnyOf(rescind.ErrConsumed), isOnlyForUses: true},
+	{name: "revoked", matches: isAnyOf(rescind.ErrRevoked, rescind.ErrPredated), isOnlyForUses: true},
+	{name: "undecided", matches: isAnyOf(rescind.ErrUndecided), isOnlyForUses: true},
+	{name: "full", matches: isAnyOf(rescind.ErrFull)},
+	{name: "not_ready", matches: isAnyOf(rescind.ErrNotReady)},
+	{name: "isolated", matches: isAnyOf(rescind.ErrIsolated)},
+	{name: "stale", matches: isAnyOf(rescind.ErrStale), isOnlyForUses: true},
+	{name: "closed", matches: isAnyOf(rescind.ErrClosed)},
+	{name: "timeout", matches: isAnyOf(context.DeadlineExceeded, context.Canceled)},
+	{name: "failed", matches: func(error) bool { return true }}, // This is a storage failure or any other error.
+}
+
+func isInvalidRequest(err error) bool {
+	_, isInvalid := errors.AsType[*rescind.InvalidError](err)
+	return isInvalid || errors.Is(err, rescind.ErrStrictOff) || errors.Is(err, rescind.ErrMemberTooOld)
+}
+
+func isAnyOf(causes ...error) func(error) bool {
+	return func(err error) bool {
+		return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 	}
+}
+
+// reasonOf returns the index in refusalReasons for the error of a rejected request. Do not pass ErrUnconfirmed. That
+// error is not a rejection: the revocation is in effect, and lacks only acknowledgements from peers.
+func reasonOf(err error) int {
+	return slices.IndexFunc(refusalReasons[:], func(r refusalReason) bool { return r.matches(err) })
 }
 
 // refusals counts rejected requests by reason. It is safe for concurrent use.
-type refusals [numReasons]atomic.Uint64
+type refusals [len(refusalReasons)]atomic.Uint64
 
 func (r *refusals) count(err error) { r[reasonOf(err)].Add(1) }
 
-// snapshot returns the counts for the given reasons, keyed by name. It includes counts of 0.
-func (r *refusals) snapshot(which ...reason) map[string]uint64 {
-	counts := make(map[string]uint64, len(which))
-	for _, one := range which {
-		counts[reasonNames[one]] = r[one].Load()
-	}
-	return counts
-}
-
-// refused returns the refusals of revocations and of one-time tokens, by reason.
+// refused returns the refusals of revocations and of one-time tokens, by reason. It includes counts of 0.
 func (c *counters) refused() Refused {
-	return Refused{
-		Revocations: c.revokeRefused.snapshot(reasonInvalid, reasonFull, reasonNotReady, reasonIsolated, reasonClosed,
-			reasonTimeout, reasonFailed),
-		Uses: c.consumeDenied.snapshot(reasonInvalid, reasonUsed, reasonRevoked, reasonUndecided, reasonFull,
-			reasonNotReady, reasonIsolated,
-			reasonStale, reasonClosed, reasonTimeout, reasonFailed),
+	refused := Refused{Revocations: map[string]uint64{}, Uses: map[string]uint64{}}
+	for i, reason := range refusalReasons {
+		refused.Uses[reason.name] = c.consumeDenied[i].Load()
+		if !reason.isOnlyForUses {
+			refused.Revocations[reason.name] = c.revokeRefused[i].Load()
+		}
 	}
+	return refused
 }

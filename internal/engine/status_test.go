@@ -108,15 +108,16 @@ func testRefusedAndWhy(t *testing.T) {
 
 func TestReasonOfEveryError(t *testing.T) {
 	t.Parallel()
-	for err, want := range map[error]reason{
-		&rescind.InvalidError{}: reasonInvalid, rescind.ErrStrictOff: reasonInvalid, rescind.ErrConsumed: reasonUsed,
-		rescind.ErrRevoked: reasonRevoked, rescind.ErrUndecided: reasonUndecided, rescind.ErrFull: reasonFull,
-		rescind.ErrNotReady: reasonNotReady, rescind.ErrIsolated: reasonIsolated, rescind.ErrStale: reasonStale,
-		rescind.ErrClosed: reasonClosed, context.DeadlineExceeded: reasonTimeout, context.Canceled: reasonTimeout,
-		errors.New("disk"): reasonFailed,
+	for err, want := range map[error]string{
+		&rescind.InvalidError{}: "invalid", rescind.ErrStrictOff: "invalid", rescind.ErrMemberTooOld: "invalid",
+		rescind.ErrConsumed: "used", rescind.ErrRevoked: "revoked", rescind.ErrPredated: "revoked",
+		rescind.ErrUndecided: "undecided", rescind.ErrFull: "full",
+		rescind.ErrNotReady: "not_ready", rescind.ErrIsolated: "isolated", rescind.ErrStale: "stale",
+		rescind.ErrClosed: "closed", context.DeadlineExceeded: "timeout", context.Canceled: "timeout",
+		errors.New("disk"): "failed",
 	} {
-		if got := reasonOf(err); got != want {
-			t.Errorf("%v counts as %s, want %s", err, reasonNames[got], reasonNames[want])
+		if got := refusalReasons[reasonOf(err)].name; got != want {
+			t.Errorf("%v counts as %s, want %s", err, got, want)
 		}
 	}
 }
