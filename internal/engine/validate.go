@@ -111,46 +111,37 @@ func (c Config) withDefaults() (Config, error) {
 
 // checkNumbers returns an error if a number or a duration in c is negative or above its maximum.
 func (c Config) checkNumbers() error {
-	type bound struct {
-		field       string
-		value, most int64
-		shown       any
-	}
-	length := func(field string, d, most time.Duration) bound {
-		return bound{field, int64(d), int64(most), fmt.Sprintf("%v; use at most %v", d, most)}
-	}
-	number := func(field string, n, most int64) bound {
-		return bound{field, n, most, fmt.Sprintf("%d; use at most %d", n, most)}
-	}
-	bounds := []bound{
-		length("JoinTimeout", c.JoinTimeout, time.Hour),
-		length("ForgetAfter", c.ForgetAfter, rescind.MaxLifetimeLimit),
-		length("MaxLifetime", c.MaxLifetime, rescind.MaxLifetimeLimit),
-		length("MaxStaleness", c.MaxStaleness, rescind.MaxLifetimeLimit),
-		length("VersionWait", c.VersionWait, rules.MaxVersionWait),
-		number("MaxRevocations", int64(c.MaxRevocations), math.MaxInt64),
-		number("MaxBytes", int64(c.MaxBytes), math.MaxInt64),
-		number("IssuerShare", int64(c.IssuerShare), 100),
-		number("MaxMembers", int64(c.MaxMembers), rules.MaxOpenMembers),
+	errs := []error{
+		checkRange("JoinTimeout", c.JoinTimeout, time.Hour),
+		checkRange("ForgetAfter", c.ForgetAfter, rescind.MaxLifetimeLimit),
+		checkRange("MaxLifetime", c.MaxLifetime, rescind.MaxLifetimeLimit),
+		checkRange("MaxStaleness", c.MaxStaleness, rescind.MaxLifetimeLimit),
+		checkRange("VersionWait", c.VersionWait, rules.MaxVersionWait),
+		checkRange("MaxRevocations", int64(c.MaxRevocations), math.MaxInt64),
+		checkRange("MaxBytes", int64(c.MaxBytes), math.MaxInt64),
+		checkRange("IssuerShare", c.IssuerShare, 100),
+		checkRange("MaxMembers", c.MaxMembers, rules.MaxOpenMembers),
 	}
 	if c.OneTime != nil {
-		bounds = append(bounds, number("OneTime.Buckets", int64(c.OneTime.Buckets), rules.MaxBuckets),
-			number("OneTime.Replicas", int64(c.OneTime.Replicas), 5))
+		errs = append(errs, checkRange("OneTime.Buckets", c.OneTime.Buckets, rules.MaxBuckets),
+			checkRange("OneTime.Replicas", c.OneTime.Replicas, 5))
 	}
 	if c.SharedLog != nil {
-		bounds = append(bounds, number("SharedLog.Replicas", int64(c.SharedLog.Replicas), 5),
-			number("SharedLog.MaxBytes", c.SharedLog.MaxBytes, math.MaxInt64))
+		errs = append(errs, checkRange("SharedLog.Replicas", c.SharedLog.Replicas, 5),
+			checkRange("SharedLog.MaxBytes", c.SharedLog.MaxBytes, math.MaxInt64))
 	}
 	if c.Gossip != nil {
-		bounds = append(bounds, number("Gossip.MaxStreamBytes", c.Gossip.MaxStreamBytes, math.MaxInt64))
+		errs = append(errs, checkRange("Gossip.MaxStreamBytes", c.Gossip.MaxStreamBytes, math.MaxInt64))
 	}
 	if c.NATS != nil {
-		bounds = append(bounds, number("NATS.MaxPending", int64(c.NATS.MaxPending), math.MaxInt64))
+		errs = append(errs, checkRange("NATS.MaxPending", int64(c.NATS.MaxPending), math.MaxInt64))
 	}
-	for _, b := range bounds {
-		if b.value < 0 || b.value > b.most {
-			return fmt.Errorf("cluster: Config.%s is %v, and not a negative value", b.field, b.shown)
-		}
+	return cmp.Or(errs...)
+}
+
+func checkRange[N ~int | ~int64](field string, value, most N) error {
+	if value < 0 || value > most {
+		return fmt.Errorf("cluster: Config.%s is %v; use at most %v, and not a negative value", field, value, most)
 	}
 	return nil
 }
