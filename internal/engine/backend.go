@@ -242,7 +242,7 @@ func (b backendDefaults) beginCommit(r gossip.Ready) (isStored bool) {
 	if r.Commit.Own <= b.node.loop.core.Durable()+1 {
 		runtime.Gosched()
 	}
-	b.node.loop.committer.submit(r.Commit)
+	b.node.loop.committer.commits <- r.Commit
 	return false
 }
 

@@ -161,14 +161,6 @@ func (f *followerFeed) setSettings(claims map[string]string) {
 	}
 }
 
-// describe reports the cluster's identity and limits to the followers. Only the loop calls it.
-func (f *followerFeed) describe(v *view) {
-	if f.enabled() && v.synced {
-		f.awaitFollowers()
-		f.feed.Describe(f.describeCluster(v))
-	}
-}
-
 // publish reports the feed's position in each member's stream to the followers. The parameters held and gapless are the
 // results of the backend's method positions. Only the loop calls it.
 func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *view) {
@@ -177,8 +169,13 @@ func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *vi
 	}
 }
 
-// describeCluster returns the cluster's identity and limits, which followers adopt.
-func (f *followerFeed) describeCluster(v *view) follow.Cluster {
+// describe reports the cluster's identity and limits, which followers adopt. Only the loop calls it.
+func (f *followerFeed) describe(v *view) {
+	if !f.enabled() || !v.synced {
+		return
+	}
+	f.awaitFollowers()
+
 	c := follow.Cluster{
 		ID: v.clusterID, Traits: []uint64{f.backend.Identity().Origin}, Reachable: 1,
 		MaxLifetime:    f.cfg.MaxLifetime,
@@ -193,7 +190,7 @@ func (f *followerFeed) describeCluster(v *view) follow.Cluster {
 			c.Reachable++
 		}
 	}
-	return c
+	f.feed.Describe(c)
 }
 
 // hashOf returns the 64-bit FNV-1a hash of s.

@@ -165,7 +165,7 @@ func (l *loop) run(ctx context.Context) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	workers.Go(func() { l.committer.run(ctx) })
-	defer l.committer.finish()
+	defer close(l.committer.commits)
 	workers.Go(func() { l.readers.run(ctx) })
 
 	if err := l.handleEvents(ctx); err != nil {

@@ -106,23 +106,16 @@ type committer struct {
 	set   *filter.Set
 	life  *lifecycle
 
-	commits chan *gossip.Commit
-	results chan error // The committer sends one result for each commit.
+	commits chan *gossip.Commit // A send never blocks, because the core has at most one commit in flight.
+	results chan error          // The committer sends one result for each commit.
 }
 
 func newCommitter(s storage, set *filter.Set, life *lifecycle) *committer {
 	return &committer{store: s, set: set, life: life, commits: make(chan *gossip.Commit, 1), results: make(chan error, 1)}
 }
 
-// submit starts writing the given commit. It never blocks, because the core issues a commit only after the previous one
-// has finished.
-func (c *committer) submit(commit *gossip.Commit) { c.commits <- commit }
-
-// finish makes committer.run return once the last commit is written.
-func (c *committer) finish() { close(c.commits) }
-
-// run writes commits until committer.finish is called. When ctx ends, the remaining writes are not cancelled at once:
-// they may continue for the duration handOver.
+// run writes commits until c.commits is closed. When ctx ends, the remaining writes are not cancelled at once: they may
+// continue for the duration handOver.
 func (c *committer) run(ctx context.Context) {
 	ctx, cancel := withGracePeriod(ctx, handOver)
 	defer cancel()
