@@ -17,21 +17,19 @@ type maintenance struct {
 	*Log
 	list List
 
-	trimmed    *trim          // This deletion is done.
-	tidyAt     time.Duration  // The expired rows are deleted next at this time.
-	settingsAt time.Duration  // The settings are recorded next at this time.
-	expiredAt  rescind.Millis // The list may lack the records that had expired by this time.
+	trimmed   *trim          // This deletion is done.
+	tidyAt    time.Duration  // The expired rows are deleted next at this time.
+	expiredAt rescind.Millis // The list may lack the records that had expired by this time.
 }
 
 // maintain repairs, compacts and tidies the tables until ctx ends. An idle replica sends up to five statements a minute
 // for that.
 func (l *Log) maintain(ctx context.Context, list List) {
 	m := maintenance{
-		Log:        l,
-		list:       list,
-		tidyAt:     l.cfg.Steady() + 5*time.Second,
-		settingsAt: l.cfg.Steady() + recordSettingsEvery,
-		expiredAt:  min(l.Clock().Confirmed, rescind.MillisOf(l.cfg.Now())),
+		Log:       l,
+		list:      list,
+		tidyAt:    l.cfg.Steady() + 5*time.Second,
+		expiredAt: min(l.Clock().Confirmed, rescind.MillisOf(l.cfg.Now())),
 	}
 
 	pauses := retry.Backoff(time.Second, time.Minute)
@@ -79,7 +77,7 @@ func (m *maintenance) work(ctx context.Context) error {
 	m.expiredAt = max(m.expiredAt, clock.Confirmed)
 
 	if m.recovery.isInProgress() {
-		m.settingsAt = m.cfg.Steady() + 2*time.Second // A restore may still be filling that table.
+		m.keepSettingsAfter(2 * time.Second) // A restore may still be filling that table.
 		if err := m.continueRecovery(ctx, m.list); err != nil {
 			return err
 		}
@@ -99,12 +97,7 @@ func (m *maintenance) work(ctx context.Context) error {
 			return err
 		}
 	}
-	if now >= m.settingsAt {
-		m.settingsAt = now + retry.Jitter(recordSettingsEvery)
-		if err := m.keepSettings(ctx); err != nil { // Nothing else depends on that table.
-			m.settingsAt = now + recordSettingsEvery/10
-		}
-	}
+	m.keepSettings(ctx)
 	return m.compactIfDue(ctx, latest, clock, now)
 }
 

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rescind/internal/keys"
 	"rescind/internal/recordfmt"
+	"rescind/internal/retry"
 	"rescind/internal/storage/sqldb"
 )
 
@@ -32,8 +34,13 @@ type Settings struct {
 	Claims       string // This is JSON, with the aliases and the claims' settings.
 }
 
-// recordSettingsEvery is how often a running replica writes its rows again.
-const recordSettingsEvery = 2 * time.Minute
+const (
+	// recordSettingsEvery is how often a running replica writes its rows again.
+	recordSettingsEvery = 2 * time.Minute
+
+	// retrySettingsAfter is the pause after a failed write of those rows.
+	retrySettingsAfter = recordSettingsEvery / 10
+)
 
 func readAllSettings(ctx context.Context, db database) (all []Settings, err error) {
 	var row Settings
@@ -62,7 +69,9 @@ func (l *Log) RecordedClaims(ctx context.Context) (map[string]string, error) {
 
 // ownSettings is what a replica records.
 type ownSettings struct {
-	mu         sync.Mutex // mu guards these fields, and is held while they are written to the table.
+	dueAt atomic.Int64 // The rows are written again at this time on the steady clock.
+
+	mu         sync.Mutex // mu guards the fields below, and is held while they are written to the table.
 	rows       []Settings
 	isProposed bool // See ProposeSettings.
 	isLoaded   bool // The replica has joined its list, so it may write.
@@ -85,7 +94,7 @@ func (l *Log) setSettings(ctx context.Context, rows []Settings, isProposed bool)
 	l.settings.isCompared = l.settings.isCompared && l.settings.isProposed // The secrets are the proposal's.
 	l.settings.rows = rows
 	l.settings.isProposed = isProposed
-	_ = l.recordLocked(ctx) // keepSettings tries again.
+	l.recordLocked(ctx)
 }
 
 // introduce records the settings of a replica that has just joined its list.
@@ -93,35 +102,47 @@ func (l *Log) introduce(ctx context.Context) {
 	l.settings.mu.Lock()
 	defer l.settings.mu.Unlock()
 	l.settings.isLoaded = true
-	_ = l.recordLocked(ctx) // keepSettings tries again.
+	l.recordLocked(ctx)
 }
 
-// keepSettings writes the rows again if the table has lost or changed them.
-func (l *Log) keepSettings(ctx context.Context) error {
+// keepSettingsAfter makes keepSettings do nothing for the length of pause.
+func (l *Log) keepSettingsAfter(pause time.Duration) {
+	l.settings.dueAt.Store(int64(l.cfg.Steady() + pause))
+}
+
+// keepSettings writes the rows again if that is due, and the table has lost or changed them.
+func (l *Log) keepSettings(ctx context.Context) {
+	if l.cfg.Steady() < time.Duration(l.settings.dueAt.Load()) {
+		return
+	}
 	if !l.settings.mu.TryLock() { // SetSettings is writing them.
-		return nil
+		return
 	}
 	defer l.settings.mu.Unlock()
-	return l.recordLocked(ctx)
+	l.recordLocked(ctx)
 }
 
-// recordLocked writes this replica's settings, if it may. A replica works without the table.
-func (l *Log) recordLocked(ctx context.Context) error {
+// recordLocked writes this replica's settings, if it may. A replica works without the table, so a failure only makes
+// keepSettings try again soon.
+func (l *Log) recordLocked(ctx context.Context) {
 	own := &l.settings
 	mayWrite := own.isLoaded && !own.isDenied
 	if !mayWrite || len(own.rows) == 0 {
-		return nil
+		return
 	}
 
 	// This takes no lane, because recreating the table takes seconds, and logouts must not wait for that.
 	err := l.db.Using(ctx, SettingsTable, func() error { return l.writeMissingLocked(ctx) })
-	if !errors.Is(err, sqldb.ErrRights) {
-		return err
+	switch {
+	case err == nil:
+		l.keepSettingsAfter(retry.Jitter(recordSettingsEvery))
+	case errors.Is(err, sqldb.ErrRights):
+		own.isDenied = true
+		l.cfg.Logger.Warn("could not record this replica's settings; logouts work, but commands with --database do not",
+			"error", err)
+	default:
+		l.keepSettingsAfter(retrySettingsAfter)
 	}
-	own.isDenied = true
-	l.cfg.Logger.Warn("could not record this replica's settings; logouts work, but commands with --database do not",
-		"error", err)
-	return nil
 }
 
 // writeMissingLocked writes the rows that the table lacks.
