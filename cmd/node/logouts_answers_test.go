@@ -185,7 +185,8 @@ func answerOfError(err error) answer {
 
 func saysTryAgain(err error) bool {
 	for _, cause := range []error{
-		rescind.ErrUnavailable, rescind.ErrFull, rescind.ErrNotReady, token.ErrNotReady, context.DeadlineExceeded,
+		rescind.ErrUnavailable, rescind.ErrFull, rescind.ErrNotReady, token.ErrNotReady, token.ErrStale,
+		context.DeadlineExceeded,
 	} {
 		if errors.Is(err, cause) {
 			return true

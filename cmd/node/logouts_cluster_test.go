@@ -117,6 +117,7 @@ func (c *logoutCluster) newNode(name string, feeds bool, parents ...*logoutNode)
 		"--tokens.issuers", c.file("issuers.yaml"), "--shutdown.delay", "0s", "--log.level", "warn",
 	}
 	if c.condition.databaseURL != "" {
+		n.isStrict = true
 		n.flags = append(n.flags, "--checks.on-stale", "strict")
 	}
 	if feeds {
@@ -252,6 +253,7 @@ type logoutNode struct {
 
 	name, httpAddr, feedAddr string
 	flags                    []string
+	isStrict                 bool
 	parents                  []*logoutNode
 	client                   *http.Client
 	logged                   *lockedBuffer

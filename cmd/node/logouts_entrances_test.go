@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
@@ -430,7 +431,9 @@ func inGuard(call func(context.Context, *guard.Guard, *trial) error) func(*trial
 	return func(tr *trial) answer {
 		ctx, cancel := context.WithCancel(tr.t.Context())
 		node := tr.entry.Node().(guard.Node)
-		g, err := guard.New(ctx, node, guard.Config{Issuer: tr.entry.Issuer().Trust(), Lifetime: token.Remembers(node)})
+		g, err := guard.New(ctx, node, guard.Config{
+			Issuer: tr.entry.Issuer().Trust(), Lifetime: token.Remembers(node), Logger: slog.New(slog.DiscardHandler),
+		})
 		cancel()
 		if err != nil {
 			return answerOfError(err)

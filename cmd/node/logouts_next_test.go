@@ -2,20 +2,21 @@ package main
 
 import (
 	"fmt"
-	"net/http"
 	"testing"
 
-	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )
 
 // TestTheNextRequestAfterEveryEntranceGets401 finds an entrance that reports success without waiting for the other
 // nodes. The members have a database and no gossip, so a record reaches them only with their next read.
+//
+// The test does not run beside the others. The clusters of TestLogouts take so much of this process's time that strict
+// nodes would lose their leases, and a logout that is slow anyway hides a missing wait.
 func TestTheNextRequestAfterEveryEntranceGets401(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster")
 	}
-	t.Parallel()
+	fail := failLast(t)
 	c := startLogoutCluster(t, atMember, logoutCondition{databaseURL: sqltest.New(t, sqltest.Postgres).URL()})
 
 	var all trials
@@ -33,22 +34,16 @@ func TestTheNextRequestAfterEveryEntranceGets401(t *testing.T) {
 
 	for _, tr := range all {
 		if tr.err != nil {
-			t.Errorf("%v: %v", tr.entrance, tr.err)
+			fail(tr.entrance, tr.err)
 		}
 	}
 }
 
-// checkNextRequests expects 401 as the first verdict of every node. A strict node on a busy machine may lack its lease,
-// and then answers 503 before that.
+// checkNextRequests expects 401 as the first verdict of every node.
 func (tr *trial) checkNextRequests() error {
 	for _, n := range tr.running() {
-		var got httpAnswer
-		fixtures.Poll(func() bool {
-			got = n.check(tr.target.Access)
-			return got.status != http.StatusServiceUnavailable
-		})
-		if got.status != http.StatusUnauthorized {
-			return fmt.Errorf("%s answers %v to the next request; want 401", n.name, got)
+		if err := n.expectAccess(tr.target, false); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -87,7 +87,10 @@ func (n *logoutNode) revokeInDashboard(form url.Values) answer {
 	browser := *n.client
 	browser.Jar, _ = cookiejar.New(nil) // it never fails
 	form.Set("ack", "majority")
-	n.sendBy(&browser, http.MethodPost, "/dashboard/sign-in", nil, url.Values{"token": {logoutAdminToken}})
+	signIn := n.sendBy(&browser, http.MethodPost, "/dashboard/sign-in", nil, url.Values{"token": {logoutAdminToken}})
+	if signIn.status == http.StatusTooManyRequests { // Each retry of a logout signs in again.
+		return answer{reply: replyUnavailable, seen: "too many sign-ins"}
+	}
 	summary := n.sendBy(&browser, http.MethodPost, "/dashboard/revoke", nil, form)
 	ticket := dashboardTicket.FindStringSubmatch(summary.body)
 	if ticket == nil {

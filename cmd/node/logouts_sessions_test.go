@@ -17,6 +17,7 @@ import (
 	"rescind/cluster"
 	"rescind/cmd/node/config"
 	"rescind/cmd/node/internal/server"
+	"rescind/internal/testing/fixtures"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )
@@ -87,9 +88,20 @@ func (c *logoutCluster) logInBystanders() (sessions []userSession) {
 	return sessions
 }
 
-// check asks the node about a token. On a busy machine the node may close a new connection before the request has
-// arrived, so check asks once more if a slow attempt gets no answer at all.
-func (n *logoutNode) check(raw string) httpAnswer {
+// check returns the node's first verdict on a token. A strict node gives no verdict while it lacks its lease, which
+// happens whenever a busy machine delays its reads of the database.
+func (n *logoutNode) check(raw string) (got httpAnswer) {
+	fixtures.Poll(func() bool {
+		got = n.checkOnce(raw)
+		lacksLease := n.isStrict && got.status == http.StatusServiceUnavailable
+		return !lacksLease
+	})
+	return got
+}
+
+// checkOnce asks the node about a token. On a busy machine the node may close a new connection before the request has
+// arrived, so checkOnce asks once more if a slow attempt gets no answer at all.
+func (n *logoutNode) checkOnce(raw string) httpAnswer {
 	began := time.Now()
 	if got := n.send(http.MethodGet, "/v1/check", asBearer(raw), nil); got.status != 0 || time.Since(began) < timedOut {
 		return got

@@ -140,18 +140,23 @@ func wantWhenExpired(e entrance, _ logoutRole) reply {
 	return replyDone
 }
 
-func runLogouts(t *testing.T, role logoutRole, condition logoutCondition) {
-	// The failures are printed after the logs of the nodes, because CI shows only the end of a long output.
+// failLast returns a function that fails the test. The failures are printed after the logs of a cluster that starts
+// later, because CI shows only the end of a long output.
+func failLast(t *testing.T) (fail func(who any, err error)) {
 	var failures []string
 	t.Cleanup(func() {
 		for _, failure := range failures {
 			t.Error(failure)
 		}
 	})
-	fail := func(who any, err error) {
+	return func(who any, err error) {
 		t.Fail() // The cluster prints its logs only if the test has failed.
 		failures = append(failures, fmt.Sprintf("%v: %v", who, err))
 	}
+}
+
+func runLogouts(t *testing.T, role logoutRole, condition logoutCondition) {
+	fail := failLast(t)
 	c := startLogoutCluster(t, role, condition)
 	bystanders := c.logInBystanders()
 	var all trials
@@ -288,7 +293,7 @@ func (tr *trial) want() reply {
 func (tr *trial) logOut() error {
 	want := tr.want()
 	if want == replyDone {
-		return tr.succeed(false)
+		return tr.succeed(tr.entry.isStrict) // A strict node also needs its lease to check the credential of a logout.
 	}
 	if got := tr.logOutDespiteSlowDisk(want); !got.is(want) {
 		return fmt.Errorf("got %v; want %v", got, want)
