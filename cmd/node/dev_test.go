@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"log/slog"
 	"net"
 	"net/http"
@@ -95,38 +96,63 @@ func (d devRun) logOut(t *testing.T, raw string) {
 	}
 }
 
-// Nodes rightly warn when a busy machine holds them up. A warning counts as the fault of dev if every run logs it.
+// Nodes rightly warn when a busy machine holds them up. A warning or a finding counts as the fault of dev if every run
+// has it.
 func TestDevShowsTheServerWithoutWarnings(t *testing.T) {
 	t.Parallel()
 	const maxRuns = 10
 	for _, nodes := range []string{"1", "3"} {
-		log := showServer(t, nodes)
-		inEveryRun := logMessage.FindAllString(log, -1)
+		inEveryRun, log := showServer(t, nodes)
 		for runs := 1; len(inEveryRun) > 0; runs++ {
 			if runs == maxRuns {
-				t.Fatalf("with %s nodes, every run logs %q. The last run logs:\n%s", nodes, inEveryRun, log)
+				t.Fatalf("with %s nodes, every run reports %q. The last run logs:\n%s", nodes, inEveryRun, log)
 			}
-			log = showServer(t, nodes)
-			inEveryRun = slices.DeleteFunc(inEveryRun, func(message string) bool { return !strings.Contains(log, message) })
+			var reports []string
+			reports, log = showServer(t, nodes)
+			inEveryRun = slices.DeleteFunc(inEveryRun, func(report string) bool { return !slices.Contains(reports, report) })
 		}
 	}
 }
 
-// showServer runs dev until no node reports a problem, and returns the log.
-func showServer(t *testing.T, nodes string) string {
+// showServer runs dev until no node has a current problem. The reports are the messages in the log, and the names of
+// the findings that count recent events, because those findings stay for minutes.
+func showServer(t *testing.T, nodes string) (reports []string, log string) {
 	t.Helper()
 	d := runDevWith(t, "--nodes", nodes)
 	if !strings.Contains(d.guide, "shows the server") {
 		t.Errorf("the guide does not say what it shows:\n%s", d.guide)
 	}
 	for _, addr := range d.addrs {
-		fixtures.Eventually(t, "the dashboard has no findings", func() bool {
-			_, view := request(t, http.MethodGet, "http://"+addr+"/v1/cluster", d.admin)
-			return strings.Contains(view, `"problems":[]`)
+		var found []devFinding
+		hasSettled := fixtures.Poll(func() bool {
+			found = d.findings(t, addr)
+			return !slices.ContainsFunc(found, devFinding.isCurrent)
 		})
+		if !hasSettled {
+			t.Fatalf("the dashboard keeps the findings %q", found)
+		}
+		for _, finding := range found {
+			reports = append(reports, finding.Name)
+		}
 	}
+
 	d.stop()
-	return d.log.String()
+	log = d.log.String()
+	return append(reports, logMessage.FindAllString(log, -1)...), log
+}
+
+type devFinding struct{ Name, What string }
+
+func (f devFinding) isCurrent() bool { return !strings.HasSuffix(f.What, "in the last few minutes.") }
+
+func (d devRun) findings(t *testing.T, addr string) []devFinding {
+	t.Helper()
+	_, body := request(t, http.MethodGet, "http://"+addr+"/v1/cluster", d.admin)
+	var view struct{ Problems []devFinding }
+	if err := json.Unmarshal([]byte(body), &view); err != nil || view.Problems == nil {
+		t.Fatalf("the view of the cluster has no list of findings: %s", body)
+	}
+	return view.Problems
 }
 
 func TestDevLogKeepsOtherWarnings(t *testing.T) {

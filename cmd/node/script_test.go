@@ -62,6 +62,14 @@ func (l sharedList) recorded() string {
 	return rows
 }
 
+// runScript runs a script until it has left its settings. A script ends without them if the database is slow.
+func (l sharedList) runScript() {
+	fixtures.Eventually(l.t, "a script has recorded", func() bool {
+		l.open(sqlguard.Open, guard.Config{}, "").Close()
+		return l.recorded() != ""
+	})
+}
+
 func TestAScriptDoesNotChangeHowAStandbysFollowersJudge(t *testing.T) {
 	t.Parallel()
 	list := newSharedList(t)
@@ -69,6 +77,7 @@ func TestAScriptDoesNotChangeHowAStandbysFollowersJudge(t *testing.T) {
 	if err := login.LogoutUser(t.Context(), "ada"); err != nil {
 		t.Fatal(err)
 	}
+	fixtures.Eventually(t, "the login service has recorded", func() bool { return list.recorded() != "" })
 	login.Close()
 	before := list.recorded()
 
@@ -106,7 +115,7 @@ func TestAScriptDoesNotChangeHowAStandbysFollowersJudge(t *testing.T) {
 func TestAServiceReplacesTheRecordedSettings(t *testing.T) {
 	t.Parallel()
 	list := newSharedList(t)
-	list.open(auto.Open, guard.Config{}, "").Close()
+	list.runScript()
 
 	parent := list.open(auto.Open, guard.Config{UserClaim: "of_parent"}, freePorts(t, 1)[0])
 	fixtures.Eventually(t, "a parent has recorded", func() bool { return strings.Contains(list.recorded(), "of_parent") })
@@ -120,7 +129,7 @@ func TestAScriptWhoseSettingsMissTheTokensGetsAnError(t *testing.T) {
 	t.Parallel()
 	const iss = "https://login.example"
 	list := newSharedList(t)
-	list.open(sqlguard.Open, guard.Config{}, "").Close() // A script has run before the application's first start.
+	list.runScript() // A script has run before the application's first start.
 
 	issuer := token.TrustedIssuer{Issuer: iss, IssuerAliases: []string{"former"}, SessionClaim: "session_id"}
 	login := list.open(auto.Open, guard.Config{Issuer: issuer}, "")
