@@ -11,8 +11,9 @@ package guard
 
 import (
 	"context"
+	"fmt"
 	"reflect"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"rescind"
@@ -68,7 +69,7 @@ func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, c
 	parent, canBeParent := g.node.(interface{ FollowAddr() string })
 	isLoginService := canBeParent && parent.FollowAddr() != "" && cfg.describesTokens()
 	if reader, reads := recorder.(settingsReader); reads {
-		recorded := sync.OnceValue(func() map[string]string { return readRecorded(reader) })
+		recorded := &recordedSettings{reader: reader}
 		check := func(key rescind.Key) error { return g.checkScriptsFiling(key, recorded) }
 		hooks.Of(g.verifier).CheckFiling.Store(&check)
 	}
@@ -108,23 +109,42 @@ func (g *Guard) hasAcceptedToken() bool {
 }
 
 // checkScriptsFiling returns an error if the program is a script whose settings make its logout miss tokens at the
-// application's replicas. The function recorded returns their settings.
-func (g *Guard) checkScriptsFiling(key rescind.Key, recorded func() map[string]string) error {
+// application's replicas, or if the database is too slow to tell.
+func (g *Guard) checkScriptsFiling(key rescind.Key, recorded *recordedSettings) error {
 	select {
 	case <-g.isService:
 		return nil
 	default:
 	}
 
+	texts, err := recorded.read()
+	if err != nil {
+		return fmt.Errorf("%w: the logout is stored, but this program could not read the replicas' settings, and so "+
+			"cannot tell whether the logout ends their tokens; repeat it: %w", rescind.ErrUnavailable, err)
+	}
+
 	mayHaveAcceptedOthers := g.issuer.AllowAnyIss && g.mismatches.hasSeenIss.Load()
 	script := issuertext.Script{Issuer: g.issuer, HasOwnTokens: g.hasAcceptedToken() && !mayHaveAcceptedOthers}
-	return script.CheckFiling(key, recorded())
+	return script.CheckFiling(key, texts)
 }
 
-// readRecorded returns nil after an error. Replicas work without the table, so a failed read must not fail a logout.
-func readRecorded(reader settingsReader) map[string]string {
+// recordedSettings are the settings of the application's replicas. The methods are safe for concurrent use.
+type recordedSettings struct {
+	reader settingsReader
+	texts  atomic.Pointer[map[string]string] // The pointer is nil until a read has succeeded.
+}
+
+func (r *recordedSettings) read() (map[string]string, error) {
+	if texts := r.texts.Load(); texts != nil {
+		return *texts, nil
+	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), logout.DefaultAckTimeout)
 	defer cancel()
-	recorded, _ := reader.RecordedSettings(ctx)
-	return recorded
+	texts, err := r.reader.RecordedSettings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.texts.Store(&texts)
+	return texts, nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"rescind"
 	"rescind/cmd/node/internal/database"
 	"rescind/guard"
 	"rescind/guard/auto"
@@ -164,4 +165,46 @@ func TestAScriptWhoseSettingsMissTheTokensGetsAnError(t *testing.T) {
 		}
 		script.Close()
 	}
+}
+
+func TestAScriptThatCannotReadTheSettingsGetsAnError(t *testing.T) {
+	t.Parallel()
+	list := newSharedList(t)
+	list.open(auto.Open, guard.Config{Issuer: token.TrustedIssuer{Issuer: "login"}}, "").Protect(http.NotFoundHandler())
+	fixtures.Eventually(t, "the service has recorded", func() bool {
+		return list.recorded() != "" && !strings.Contains(list.recorded(), "tentative")
+	})
+	script := list.open(sqlguard.Open, guard.Config{}, "")
+
+	// wantError repeats a ban until its error has the given text. Any other error must ask for a repeat.
+	wantError := func(text string) {
+		t.Helper()
+		fixtures.Eventually(t, "the error of the ban has "+text, func() bool {
+			err := script.Suspend(t.Context(), "eve")
+			hasText := strings.Contains(fmt.Sprint(err), text)
+			if !hasText && !errors.Is(err, rescind.ErrUnavailable) {
+				t.Fatalf("got the error %v, want one with %q", err, text)
+			}
+			return hasText
+		})
+	}
+
+	migrations, err := database.Open(list.URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer migrations.Close()
+	migration, err := migrations.BeginTx(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := migration.ExecContext(t.Context(), "LOCK TABLE rescind_settings"); err != nil {
+		t.Fatal(err)
+	}
+	wantError("could not read the replicas' settings")
+
+	if err := migration.Rollback(); err != nil {
+		t.Fatal(err)
+	}
+	wantError("Issuer.Issuer")
 }

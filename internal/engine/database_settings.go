@@ -37,7 +37,8 @@ func RecordSettings(ctx context.Context, n *Node, settings IssuerSettings) {
 	n.backend.recordSettings(ctx, settings)
 }
 
-// RecordedSettings returns IssuerSettings.Claims as the node's database holds them, or nil if the node has no database.
+// RecordedSettings returns IssuerSettings.Claims as the node's database holds them. The result is nil if the node has no
+// database, or cannot use that table. An error means that the database is slow or unreachable.
 func RecordedSettings(ctx context.Context, n *Node) (map[string]string, error) {
 	return n.backend.recordedSettings(ctx)
 }
@@ -64,5 +65,9 @@ func (d *databaseBackend) recordSettings(ctx context.Context, settings IssuerSet
 }
 
 func (d *databaseBackend) recordedSettings(ctx context.Context) (map[string]string, error) {
-	return d.RecordedClaims(ctx)
+	claims, err := d.RecordedClaims(ctx)
+	if sqllog.NeedsOperator(err) { // Replicas work without the table.
+		return nil, nil
+	}
+	return claims, err
 }
