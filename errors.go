@@ -22,8 +22,8 @@ var (
 	// ErrNotReady means that the node has not finished loading and synchronising.
 	ErrNotReady = errors.New("node not ready")
 
-	// ErrUnavailable means that the revocation store is unreachable or has failed, so nothing can be stored
-	// durably. It is safe to retry.
+	// ErrUnavailable means that the revocation store is unreachable or has failed. The write may or may not have
+	// been stored. It is safe to retry.
 	ErrUnavailable = errors.New("revocation store unavailable")
 
 	// ErrPending means that a follower could not reach any member. The revocation is in effect on that follower,

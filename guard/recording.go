@@ -36,7 +36,8 @@ type settingsRecorder interface {
 	RecordSettings(context.Context, *token.Verifier, issuertext.Entry)
 }
 
-// settingsReader is a Backend that can read the settings in its database, as issuertext.Texts has made them.
+// settingsReader is a Backend that can read the settings in its database, as issuertext.Texts has made them. The
+// map is nil if the Backend has no database, or may not read the settings.
 type settingsReader interface {
 	RecordedSettings(context.Context) (map[string]string, error)
 }
@@ -109,7 +110,7 @@ func (g *Guard) hasAcceptedToken() bool {
 }
 
 // checkScriptsFiling returns an error if the program is a script whose settings make its logout miss tokens at the
-// application's replicas, or if the database is too slow to tell.
+// application's replicas, or if the script cannot read the replicas' settings.
 func (g *Guard) checkScriptsFiling(key rescind.Key, recorded *recordedSettings) error {
 	select {
 	case <-g.isService:
@@ -117,25 +118,29 @@ func (g *Guard) checkScriptsFiling(key rescind.Key, recorded *recordedSettings) 
 	default:
 	}
 
+	mayHaveAcceptedOthers := g.issuer.AllowAnyIss && g.mismatches.hasSeenIss.Load()
+	script := issuertext.Script{Issuer: g.issuer, HasOwnTokens: g.hasAcceptedToken() && !mayHaveAcceptedOthers}
+	if !script.MayMiss(key) {
+		return nil
+	}
+
 	texts, err := recorded.read()
 	if err != nil {
 		return fmt.Errorf("%w: the logout is stored, but this program could not read the replicas' settings, and so "+
-			"cannot tell whether the logout ends their tokens; repeat it: %w", rescind.ErrUnavailable, err)
+			"cannot tell whether the logout ends their tokens; repeat the logout: %w", rescind.ErrUnavailable, err)
 	}
-
-	mayHaveAcceptedOthers := g.issuer.AllowAnyIss && g.mismatches.hasSeenIss.Load()
-	script := issuertext.Script{Issuer: g.issuer, HasOwnTokens: g.hasAcceptedToken() && !mayHaveAcceptedOthers}
 	return script.CheckFiling(key, texts)
 }
 
 // recordedSettings are the settings of the application's replicas. The methods are safe for concurrent use.
 type recordedSettings struct {
 	reader settingsReader
-	texts  atomic.Pointer[map[string]string] // The pointer is nil until a read has succeeded.
+	kept   atomic.Pointer[map[string]string] // The pointer is nil while each call must read the database.
 }
 
+// read reads the database until it has found the settings of a service, or has learned that it never will.
 func (r *recordedSettings) read() (map[string]string, error) {
-	if texts := r.texts.Load(); texts != nil {
+	if texts := r.kept.Load(); texts != nil {
 		return *texts, nil
 	}
 
@@ -145,6 +150,8 @@ func (r *recordedSettings) read() (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.texts.Store(&texts)
+	if texts == nil || len(issuertext.OfServices(texts)) > 0 {
+		r.kept.Store(&texts)
+	}
 	return texts, nil
 }

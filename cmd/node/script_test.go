@@ -63,7 +63,7 @@ func (l sharedList) recorded() string {
 	return rows
 }
 
-// runScript runs a script until it has left its settings. A script ends without them if the database is slow.
+// runScript repeats a script until the table holds its settings. A script does not wait for a slow database.
 func (l sharedList) runScript() {
 	fixtures.Eventually(l.t, "a script has recorded", func() bool {
 		l.open(sqlguard.Open, guard.Config{}, "").Close()
@@ -167,16 +167,22 @@ func TestAScriptWhoseSettingsMissTheTokensGetsAnError(t *testing.T) {
 	}
 }
 
+// The script's first read finds no service, and its second read fails. Neither may count as a comparison.
 func TestAScriptThatCannotReadTheSettingsGetsAnError(t *testing.T) {
 	t.Parallel()
 	list := newSharedList(t)
+	script := list.open(sqlguard.Open, guard.Config{}, "")
+	fixtures.Eventually(t, "a ban succeeds before any service has run", func() bool {
+		return script.Suspend(t.Context(), "eve") == nil
+	})
+
 	list.open(auto.Open, guard.Config{Issuer: token.TrustedIssuer{Issuer: "login"}}, "").Protect(http.NotFoundHandler())
 	fixtures.Eventually(t, "the service has recorded", func() bool {
-		return list.recorded() != "" && !strings.Contains(list.recorded(), "tentative")
+		rows, _ := list.Admin("SELECT claims FROM rescind_settings WHERE issuer = 'login'") // An error has no rows.
+		return rows != "" && !strings.Contains(rows, "tentative")
 	})
-	script := list.open(sqlguard.Open, guard.Config{}, "")
 
-	// wantError repeats a ban until its error has the given text. Any other error must ask for a repeat.
+	// wantError repeats Suspend until the error contains text. Any other result must match ErrUnavailable.
 	wantError := func(text string) {
 		t.Helper()
 		fixtures.Eventually(t, "the error of the ban has "+text, func() bool {

@@ -3,9 +3,11 @@ package engine
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 
 	"rescind/internal/rules"
+	"rescind/internal/storage/sqldb"
 	"rescind/internal/storage/sqllog"
 )
 
@@ -37,8 +39,8 @@ func RecordSettings(ctx context.Context, n *Node, settings IssuerSettings) {
 	n.backend.recordSettings(ctx, settings)
 }
 
-// RecordedSettings returns IssuerSettings.Claims as the node's database holds them. The result is nil if the node has no
-// database, or cannot use that table. An error means that the database is slow or unreachable.
+// RecordedSettings returns IssuerSettings.Claims as the node's database holds them. The result is nil if the node has
+// no database, or if its role may not read the settings. It is empty, but not nil, if no replica has recorded any yet.
 func RecordedSettings(ctx context.Context, n *Node) (map[string]string, error) {
 	return n.backend.recordedSettings(ctx)
 }
@@ -66,7 +68,7 @@ func (d *databaseBackend) recordSettings(ctx context.Context, settings IssuerSet
 
 func (d *databaseBackend) recordedSettings(ctx context.Context) (map[string]string, error) {
 	claims, err := d.RecordedClaims(ctx)
-	if sqllog.NeedsOperator(err) { // Replicas work without the table.
+	if errors.Is(err, sqldb.ErrRights) { // Replicas work without the table.
 		return nil, nil
 	}
 	return claims, err

@@ -40,7 +40,7 @@ type Verifier[Places, Verified, Issuer any] struct {
 	Inherit func(complete func(entry Issuer) Issuer)
 
 	// CheckFiling returns an error if a follower's parent does not look tokens up by the name in key, or if the replicas
-	// beside a script do not. It is nil at any other member.
+	// beside a script do not, or if that script cannot read their settings. It is nil at any other member.
 	CheckFiling atomic.Pointer[func(key rescind.Key) error]
 
 	// HasSeenOtherName reports whether the settings have named a token's user or session, whichever key revokes,

@@ -16,14 +16,19 @@ import (
 
 // WithoutScripts returns the texts that services have recorded. If there is none, it returns all texts.
 func WithoutScripts(texts map[string]string) map[string]string {
+	if recorded := OfServices(texts); len(recorded) > 0 {
+		return recorded
+	}
+	return texts
+}
+
+// OfServices returns the texts that services have recorded.
+func OfServices(texts map[string]string) map[string]string {
 	ofServices := maps.Clone(texts)
 	maps.DeleteFunc(ofServices, func(_, text string) bool {
 		var c claims
 		return json.Unmarshal([]byte(text), &c) == nil && c.IsTentative
 	})
-	if len(ofServices) == 0 {
-		return texts
-	}
 	return ofServices
 }
 
@@ -33,6 +38,11 @@ type Script struct {
 
 	// HasOwnTokens means that the program has accepted a token of that very issuer, so the issuer's name is no mistake.
 	HasOwnTokens bool
+}
+
+// MayMiss reports whether CheckFiling can return an error for key, with any recorded texts.
+func (s Script) MayMiss(key rescind.Key) bool {
+	return !s.HasOwnTokens || key.Scope == rescind.ScopeJTI
 }
 
 // CheckFiling returns an error if the replicas that have recorded the texts accept a token that the script's revocation

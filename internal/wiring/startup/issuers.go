@@ -25,7 +25,7 @@ func RecordSettings(ctx context.Context, node Node, verifier *token.Verifier, en
 	}
 }
 
-// RecordedSettings returns the texts that the node's database holds for each issuer, or nil if it has no database.
+// RecordedSettings is engine.RecordedSettings for a member, and returns nil for a follower.
 func RecordedSettings(ctx context.Context, node Node) (map[string]string, error) {
 	member, isMember := node.(*cluster.Node)
 	if !isMember {
