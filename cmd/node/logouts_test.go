@@ -140,8 +140,8 @@ func wantWhenExpired(e entrance, _ logoutRole) reply {
 	return replyDone
 }
 
-// failLast returns a function that fails the test. The failures are printed after the logs of a cluster that starts
-// later, because CI shows only the end of a long output.
+// failLast returns a function that fails the test. Call failLast before starting the cluster. The failures then follow
+// the cluster's logs, because CI shows only the end of a long output.
 func failLast(t *testing.T) (fail func(who any, err error)) {
 	var failures []string
 	t.Cleanup(func() {
@@ -293,7 +293,7 @@ func (tr *trial) want() reply {
 func (tr *trial) logOut() error {
 	want := tr.want()
 	if want == replyDone {
-		return tr.succeed(tr.entry.isStrict) // A strict node also needs its lease to check the credential of a logout.
+		return tr.succeed(false)
 	}
 	if got := tr.logOutDespiteSlowDisk(want); !got.is(want) {
 		return fmt.Errorf("got %v; want %v", got, want)
@@ -342,8 +342,9 @@ func (tr *trial) succeed(recovering bool) error {
 			return nil
 		}
 		err := fmt.Errorf("got %v; want %v", got, replyDone)
-		if got.is(replyUnconfirmed|replyUnavailable) && (recovering || slow) {
-			mayBeDurable = mayBeDurable || slow
+		mayFail := recovering || slow || tr.entry.isStrict // A strict node answers 503 at once while it lacks its lease.
+		if got.is(replyUnconfirmed|replyUnavailable) && mayFail {
+			mayBeDurable = mayBeDurable || slow || tr.entrance.endsCredential
 			return err
 		}
 		wrong = err

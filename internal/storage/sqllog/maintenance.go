@@ -77,7 +77,7 @@ func (m *maintenance) work(ctx context.Context) error {
 	m.expiredAt = max(m.expiredAt, clock.Confirmed)
 
 	if m.recovery.isInProgress() {
-		m.keepSettingsAfter(2 * time.Second) // A restore may still be filling that table.
+		m.scheduleSettings(2 * time.Second) // A restore may still be filling that table.
 		if err := m.continueRecovery(ctx, m.list); err != nil {
 			return err
 		}

@@ -105,12 +105,12 @@ func (l *Log) introduce(ctx context.Context) {
 	l.recordLocked(ctx)
 }
 
-// keepSettingsAfter makes keepSettings do nothing for the length of pause.
-func (l *Log) keepSettingsAfter(pause time.Duration) {
+// scheduleSettings makes the next write of the rows due after pause.
+func (l *Log) scheduleSettings(pause time.Duration) {
 	l.settings.dueAt.Store(int64(l.cfg.Steady() + pause))
 }
 
-// keepSettings writes the rows again if that is due, and the table has lost or changed them.
+// keepSettings restores the rows that the table has lost or changed, if their next write is due.
 func (l *Log) keepSettings(ctx context.Context) {
 	if l.cfg.Steady() < time.Duration(l.settings.dueAt.Load()) {
 		return
@@ -135,13 +135,13 @@ func (l *Log) recordLocked(ctx context.Context) {
 	err := l.db.Using(ctx, SettingsTable, func() error { return l.writeMissingLocked(ctx) })
 	switch {
 	case err == nil:
-		l.keepSettingsAfter(retry.Jitter(recordSettingsEvery))
+		l.scheduleSettings(retry.Jitter(recordSettingsEvery))
 	case errors.Is(err, sqldb.ErrRights):
 		own.isDenied = true
 		l.cfg.Logger.Warn("could not record this replica's settings; logouts work, but commands with --database do not",
 			"error", err)
 	default:
-		l.keepSettingsAfter(retrySettingsAfter)
+		l.scheduleSettings(retrySettingsAfter)
 	}
 }
 

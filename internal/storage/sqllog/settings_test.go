@@ -9,6 +9,7 @@ import (
 func TestFailedWriteOfSettingsIsRepeatedSoon(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
+		n.ProposeSettings(t.Context(), []Settings{{Issuer: "login", Claims: `{"tentative":true}`}})
 		w.change(func() { n.failure = errDown })
 		n.SetSettings(t.Context(), []Settings{{Issuer: "login", Claims: "{}"}})
 		w.change(func() { n.failure = nil })
