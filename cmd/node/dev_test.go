@@ -114,8 +114,8 @@ func TestDevShowsTheServerWithoutWarnings(t *testing.T) {
 	}
 }
 
-// showServer runs dev until no node has a current problem. The reports are the messages in the log, and the names of
-// the findings that count recent events, because those findings stay for minutes.
+// showServer runs dev until no node has a current problem. The reports are the log's messages and the names of the
+// remaining findings. Those findings count recent events, and stay for minutes.
 func showServer(t *testing.T, nodes string) (reports []string, log string) {
 	t.Helper()
 	d := runDevWith(t, "--nodes", nodes)

@@ -37,8 +37,8 @@ type lifetime interface {
 	// configureChecks adds what the store demands of a check, such as a lease.
 	configureChecks(checks *replica.Config)
 
-	// connect calls Node.connect, with the transports and the admission of peers that the store needs. Before that, it
-	// may complete the followers' feed.
+	// connect calls Node.connect, with the transports and the admission of peers that the store needs. A backend that
+	// offers leases first sets them up on the followers' feed.
 	connect(d Drivers) error
 
 	// startWorkers starts the background work, after the storage is loaded. The work ends with ctx.
@@ -127,7 +127,7 @@ type loopRules interface {
 
 // reporting is what operators and other programs learn from a backend. The methods are safe for concurrent use.
 type reporting interface {
-	// fillStatus adds what the store knows. While v is nil, that includes what the method load is doing or waiting for.
+	// fillStatus adds the store's fields to s. While the node loads, v is nil, and fillStatus also sets s.Reasons.
 	fillStatus(s *Status, v *view)
 
 	// restartWarnings returns the warnings for a record that also covers future tokens. what names the record.

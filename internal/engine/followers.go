@@ -57,7 +57,7 @@ type followerFeed struct {
 func newFollowerFeed(n *Node) *followerFeed {
 	f := &followerFeed{cfg: n.cfg, state: n.state, backend: n.backend, set: n.set}
 	if f.cfg.Followers != nil {
-		f.limits, _ = f.cfg.Followers.Resolved() // Config.checkFollowers has seen this succeed.
+		f.limits, _ = f.cfg.Followers.Resolved() // Config.checkFollowers has already rejected invalid limits.
 		f.feed = follow.NewFeed(follow.FeedConfig{
 			Name: f.cfg.Name, Tell: f.heartbeat, Set: f.set, LegacyKey: f.set.LegacyKey, Snapshots: f.limits.Snapshots,
 		})

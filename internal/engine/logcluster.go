@@ -14,7 +14,7 @@ import (
 // logCluster is the membership of nodes that share a log: a database, or a JetStream stream.
 //
 // The log holds every acknowledged record, so a node may become ready by reading the log even if no peer is running.
-// Only the loop uses the mutable fields.
+// Only the loop uses readAsOf and readyFromLog.
 type logCluster struct {
 	*openCluster
 	owner  *Node

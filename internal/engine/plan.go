@@ -189,14 +189,14 @@ func asksAll(mode writeMode, plan writePlan) bool {
 var modeRules = [...]struct {
 	quorum          quorum
 	logoutAwaits    parties // A logout also waits for these, unless it asks for rescind.AckLocal.
-	urgentUseAwaits parties // An urgent use waits for these. If there are none, it is like any other use.
+	urgentUseAwaits parties // An urgent use waits for these parties. If there are none, the use is not urgent.
 
-	// A write asks only a sample of the peers for acknowledgements if it can. A write that names a level is then not
-	// urgent, so that most peers need not acknowledge it at once.
+	// asksSample means that a write asks only some peers to acknowledge, if its level allows that. In such a mode, a
+	// write that names a level is not urgent, so that most peers need not acknowledge it at once.
 	asksSample bool
 
-	// An acknowledgement counts for the member of its name, because a member that has never been reached is listed under
-	// a placeholder ID.
+	// matchesNames means that an acknowledgement also counts for a listed member with the sender's name. A member that
+	// has never been reached has only a placeholder ID.
 	matchesNames bool
 }{
 	modeDisks:      {quorum: listedDisks},

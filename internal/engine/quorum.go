@@ -5,8 +5,8 @@ import (
 	"rescind/gossip"
 )
 
-// This file decides whether enough nodes have stored a record. It counts the members of the member list itself, and
-// leaves any other quorum to the backend.
+// This file decides whether enough nodes have stored a record. It counts the quorum listedMembers, and the backend
+// counts every other quorum.
 
 // dependsOnMembers reports whether the number of acknowledgements that ack needs depends on the member list.
 func dependsOnMembers(ack rescind.Ack) bool {
