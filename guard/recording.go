@@ -13,14 +13,12 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"sync/atomic"
 	"time"
 
 	"rescind"
 	"rescind/guard/internal/host"
 	"rescind/internal/hooks"
 	"rescind/internal/issuertext"
-	"rescind/internal/logout"
 	"rescind/token"
 )
 
@@ -130,28 +128,4 @@ func (g *Guard) checkScriptsFiling(key rescind.Key, recorded *recordedSettings) 
 			"cannot tell whether the logout ends their tokens; repeat the logout: %w", rescind.ErrUnavailable, err)
 	}
 	return script.CheckFiling(key, texts)
-}
-
-// recordedSettings are the settings of the application's replicas. The methods are safe for concurrent use.
-type recordedSettings struct {
-	reader settingsReader
-	kept   atomic.Pointer[map[string]string] // The pointer is nil while each call must read the database.
-}
-
-// read reads the database until it has found the settings of a service, or has learned that it never will.
-func (r *recordedSettings) read() (map[string]string, error) {
-	if texts := r.kept.Load(); texts != nil {
-		return *texts, nil
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), logout.DefaultAckTimeout)
-	defer cancel()
-	texts, err := r.reader.RecordedSettings(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if texts == nil || len(issuertext.OfServices(texts)) > 0 {
-		r.kept.Store(&texts)
-	}
-	return texts, nil
 }
