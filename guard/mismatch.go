@@ -3,6 +3,7 @@ package guard
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"hash/maphash"
 	"log/slog"
@@ -30,7 +31,7 @@ type mismatchLog struct {
 	// subject. The tokens of machines need no user and no session.
 	hasSeenUser, hasSeenSubject atomic.Bool
 
-	hasSeenIss atomic.Bool // The first token of a user had the claim iss.
+	firstIss atomic.Pointer[string] // This is the claim iss of the first token of a user, or nil if it had none.
 
 	firstSub     atomic.Pointer[string] // the sub of the first access token
 	withFirstSub atomic.Int64           // the number of access tokens with firstSub
@@ -115,9 +116,17 @@ func (m *mismatchLog) noteHolder(t *token.Verified) {
 		m.hasSeenSubject.Store(true)
 	}
 	if isFirstUser {
-		m.hasSeenIss.Store(t.Claim("iss") != nil)
+		m.noteIss(t.Claim("iss"))
 	}
 	m.hasSeenUser.Store(true)
+}
+
+// noteIss takes the JSON of the claim iss. It ignores a claim that is missing or is no string.
+func (m *mismatchLog) noteIss(claim []byte) {
+	var iss string
+	if json.Unmarshal(claim, &iss) == nil {
+		m.firstIss.Store(&iss)
+	}
 }
 
 // noteMisprint warns if id, the user or the sid of a token, looks like a wrongly formatted value.

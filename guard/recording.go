@@ -7,7 +7,8 @@ package guard
 //   - It protects a route, or runs one of the guard's handlers.
 //   - Package sessions mints a token in it.
 //   - It has listened for followers for five seconds, and its Config says more than the tokens' secret and lifetime.
-//   - It has accepted a token, and has run for a minute.
+//   - It has accepted a token, and has run for a minute, unless it lacks the name that a service gives that token's
+//     issuer.
 
 import (
 	"context"
@@ -67,21 +68,22 @@ func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, c
 
 	parent, canBeParent := g.node.(interface{ FollowAddr() string })
 	isLoginService := canBeParent && parent.FollowAddr() != "" && cfg.describesTokens()
+	var recorded *recordedSettings
 	if reader, reads := recorder.(settingsReader); reads {
-		recorded := &recordedSettings{reader: reader}
+		recorded = &recordedSettings{reader: reader}
 		check := func(key rescind.Key) error { return g.checkScriptsFiling(key, recorded) }
 		hooks.Of(g.verifier).CheckFiling.Store(&check)
 	}
 	host.Of(g).Go(func(ctx context.Context) {
-		if g.awaitService(ctx, isLoginService) {
+		if g.awaitService(ctx, isLoginService, recorded) {
 			entry.IsTentative = false
 			recorder.RecordSettings(ctx, g.verifier, entry)
 		}
 	})
 }
 
-// awaitService returns true when the program counts as a service, and false if ctx ends first.
-func (g *Guard) awaitService(ctx context.Context, isLoginService bool) bool {
+// awaitService returns true when the program counts as a service, and false if ctx ends first. recorded may be nil.
+func (g *Guard) awaitService(ctx context.Context, isLoginService bool, recorded *recordedSettings) bool {
 	interval := briefWorker
 	if isLoginService {
 		interval = briefParent
@@ -96,7 +98,8 @@ func (g *Guard) awaitService(ctx context.Context, isLoginService bool) bool {
 		case <-g.isService:
 			return true
 		case <-tick.C:
-			if isLoginService || g.hasAcceptedToken() {
+			isWorker := g.hasAcceptedToken() && !g.mayLackIssuerName(recorded)
+			if isLoginService || isWorker {
 				host.Of(g).NoteService()
 			}
 		}
@@ -105,6 +108,22 @@ func (g *Guard) awaitService(ctx context.Context, isLoginService bool) bool {
 
 func (g *Guard) hasAcceptedToken() bool {
 	return g.verifier.CheckStats().Results[token.ResultValid] > 0
+}
+
+// mayLackIssuerName reports whether the guard has no issuer's name, although a service files the same tokens under
+// their iss. If this program recorded its settings, its logouts and those of similar scripts would miss in silence.
+func (g *Guard) mayLackIssuerName(recorded *recordedSettings) bool {
+	iss := g.mismatches.firstIss.Load()
+	if recorded == nil || !g.issuer.AllowAnyIss || iss == nil {
+		return false
+	}
+
+	texts, err := recorded.read()
+	if err != nil {
+		return true
+	}
+	services := issuertext.OfServices(texts)
+	return issuertext.HasName(services, *iss) && !issuertext.HasName(services, g.issuer.Issuer)
 }
 
 // checkScriptsFiling returns an error if the program is a script whose settings make its logout miss tokens at the
@@ -116,7 +135,7 @@ func (g *Guard) checkScriptsFiling(key rescind.Key, recorded *recordedSettings) 
 	default:
 	}
 
-	mayHaveAcceptedOthers := g.issuer.AllowAnyIss && g.mismatches.hasSeenIss.Load()
+	mayHaveAcceptedOthers := g.issuer.AllowAnyIss && g.mismatches.firstIss.Load() != nil
 	script := issuertext.Script{Issuer: g.issuer, HasOwnTokens: g.hasAcceptedToken() && !mayHaveAcceptedOthers}
 	if !script.MayMiss(key) {
 		return nil

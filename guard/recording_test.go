@@ -9,6 +9,7 @@ import (
 
 	"rescind/guard"
 	"rescind/internal/issuertext"
+	"rescind/internal/recordfmt"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -56,6 +57,50 @@ func TestWhichProgramsCountAsServices(t *testing.T) {
 			synctest.Wait()
 			if got := backend.hasReplaced.Load(); got != c.isService {
 				t.Errorf("%s counts as a service: %v", name, got)
+			}
+		})
+	}
+}
+
+// readingBackend is a recordingBackend whose database has the settings of some issuers.
+type readingBackend struct {
+	recordingBackend
+	issuers []string
+}
+
+func (b *readingBackend) RecordedSettings(context.Context) (map[string]string, error) {
+	var entries []issuertext.Entry
+	for _, name := range b.issuers {
+		entries = append(entries, issuertext.Entry{TrustedIssuer: token.TrustedIssuer{Issuer: name}})
+	}
+	return issuertext.EntryTexts(entries...), nil
+}
+
+func TestAWorkerWithoutTheIssuersNameStaysAScript(t *testing.T) {
+	captureLog(t)
+	const iss = "https://login.example"
+	for name, c := range map[string]struct {
+		recorded  []string
+		isService bool
+	}{
+		"beside the token's issuer":    {recorded: []string{iss}},
+		"alone":                        {isService: true},
+		"beside another issuer":        {recorded: []string{"https://other.example"}, isService: true},
+		"beside a service of its kind": {recorded: []string{iss, recordfmt.GuardIssuer}, isService: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			backend := &readingBackend{issuers: c.recorded}
+			g := must(guard.Open(t.Context(), backend, guard.Config{Secret: secret, Lifetime: lifetime}))
+			defer g.Close()
+
+			must(g.Check(t.Context(), mint(claims{"sub": "ada", "iss": iss})))
+			time.Sleep(time.Hour)
+			synctest.Wait()
+			if got := backend.hasReplaced.Load(); got != c.isService {
+				t.Errorf("%s, the worker counts as a service: %v", name, got)
+			}
+			if err := g.Suspend(t.Context(), "ada"); (err == nil) != c.isService {
+				t.Errorf("%s, the worker's ban gets the error %v", name, err)
 			}
 		})
 	}

@@ -32,6 +32,16 @@ func OfServices(texts map[string]string) map[string]string {
 	return ofServices
 }
 
+// HasName reports whether one of the issuers that the texts describe has the given name or alias.
+func HasName(texts map[string]string, name string) bool {
+	for recordedName, text := range texts {
+		if issuer, err := Issuer(recordedName, text); err == nil && listsName(issuer, name) {
+			return true
+		}
+	}
+	return false
+}
+
 // Script is a program whose settings are tentative.
 type Script struct {
 	Issuer token.TrustedIssuer

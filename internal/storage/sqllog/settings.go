@@ -138,8 +138,8 @@ func (l *Log) recordLocked(ctx context.Context) {
 		l.scheduleSettings(retry.Jitter(recordSettingsEvery))
 	case errors.Is(err, sqldb.ErrRights):
 		own.isDenied = true
-		l.cfg.Logger.Warn("could not record this replica's settings; logouts work, but commands with --database do not",
-			"error", err)
+		l.cfg.Logger.Warn("could not record this replica's settings; logouts work, but commands with --database "+
+			"do not, and a script with wrong settings may get no error", "error", err)
 	default:
 		l.scheduleSettings(retrySettingsAfter)
 	}
