@@ -28,7 +28,7 @@ func (f *fleet) compactOften() (stop func()) {
 	sealer, err := transport.NewSealer(keys.Derive(keys.RingOf(key).Secrets[0], "database"), name)
 	f.Must(err)
 	cfg := sqllog.Config{
-		DB: f.db, Cluster: name, KeyCheck: keys.Check(keys.OfDigests(key, name)), Keys: []sqllog.Sealer{sealer},
+		DB: f.db, Cluster: name, KeyCheck: keys.Check(keys.OfDigests(key, name)), Keys: []durable.Sealer{sealer},
 		Address: func() string { return "" }, Now: time.Now, Steady: local.SteadyClock,
 		Logger: slog.New(slog.DiscardHandler),
 	}

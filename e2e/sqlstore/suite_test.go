@@ -35,7 +35,7 @@ func (p *place) Open(t storetest.T) storetest.Store {
 		t.Fatal(err)
 	}
 	l := sqllog.Open(sqllog.Config{
-		DB: p.db, Cluster: p.cluster, Keys: []sqllog.Sealer{sealer}, Address: func() string { return "" },
+		DB: p.db, Cluster: p.cluster, Keys: []durable.Sealer{sealer}, Address: func() string { return "" },
 		Now:    func() time.Time { return storetest.Far.Time() }, // The stored clock then never holds expiry back.
 		Steady: local.SteadyClock, Logger: slog.New(slog.DiscardHandler), EmptyWait: time.Nanosecond,
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
@@ -27,7 +28,7 @@ func (k namedKey) Open(b []byte) ([]byte, error) {
 
 // keySteps returns cfg before a change of the key, after its first step, and after its last.
 func keySteps(cfg Config) (old, added, retired Config) {
-	cfg.Keys = []Sealer{namedKey("old"), namedKey("new")}
+	cfg.Keys = []durable.Sealer{namedKey("old"), namedKey("new")}
 	old, added, retired = cfg, cfg, cfg
 	old.Keys = cfg.Keys[:1]
 	retired.Current, retired.Retired = 1, 1

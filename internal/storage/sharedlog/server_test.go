@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"go.uber.org/goleak"
 
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 	"rescind/internal/testing/proc"
@@ -139,7 +140,7 @@ var (
 func config(url string) Config {
 	return Config{
 		MaxBytes: 8 << 20, // servers set it aside
-		Cluster:  "test", URL: url, SyncingServer: syncing, Keys: []Sealer{plain{}}, Logger: quiet,
+		Cluster:  "test", URL: url, SyncingServer: syncing, Keys: []durable.Sealer{plain{}}, Logger: quiet,
 		Steady: func() time.Duration { return time.Since(began) }, MarkEvery: 50 * time.Millisecond,
 		countEvery: 300 * time.Millisecond, anyClock: true,
 	}

@@ -37,9 +37,6 @@ var (
 		"the nodes' memory; back up one node, restart all nodes, and restore the backup")
 )
 
-// Sealer encrypts and authenticates stored messages.
-type Sealer = durable.Sealer
-
 // Config specifies the stream and how to reach it. All nodes of a cluster must use the same stream.
 type Config struct {
 	// Cluster is part of the subjects: letters, digits, - and _.
@@ -73,7 +70,7 @@ type Config struct {
 	// Keys holds every key that the cluster has had, oldest first; at least one is required. New messages are encrypted
 	// with Keys[Current], or with the oldest unretired key if another node has retired Keys[Current]. The first Retired
 	// keys decrypt only messages that were written before their retirement.
-	Keys             []Sealer
+	Keys             []durable.Sealer
 	Current, Retired int
 
 	Steady func() time.Duration // a monotonic clock that includes time spent suspended; required

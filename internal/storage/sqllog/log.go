@@ -19,18 +19,15 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Sealer encrypts and authenticates rows.
-type Sealer = durable.Sealer
-
 // Config describes a replica and its database. All fields but Setup and EmptyWait are required.
 type Config struct {
 	DB      *sql.DB
 	Cluster string
 	Setup
 
-	KeyCheck [16]byte // KeyCheck is the fingerprint of the key of the digests.
-	Keys     []Sealer // Keys holds every key that the cluster has had, oldest first. All of them decrypt.
-	Current  int      // Keys[Current] encrypts.
+	KeyCheck [16]byte         // KeyCheck is the fingerprint of the key of the digests.
+	Keys     []durable.Sealer // Keys holds every key that the cluster has had, oldest first. All of them decrypt.
+	Current  int              // Keys[Current] encrypts.
 
 	Address func() string        // Address returns the replica's gossip address, or "".
 	Now     func() time.Time     // Now reads the wall clock.

@@ -32,7 +32,7 @@ func TestModelServesAPool(t *testing.T) {
 				Cluster:  "test",
 				Setup:    setup,
 				KeyCheck: keys.Check(keys.OfDigests(setup.StoredKey, "test")),
-				Keys:     []Sealer{sealer},
+				Keys:     []durable.Sealer{sealer},
 				Address:  func() string { return "" },
 				Now:      time.Now,
 				Steady:   func() time.Duration { return time.Since(began) },
