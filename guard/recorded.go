@@ -9,7 +9,7 @@ import (
 )
 
 // recordedSettings are the settings that the application's replicas have recorded. The methods are safe for concurrent
-// use.
+// use. Package singleflight could share the reads, but would add a module to every program that imports guard.
 type recordedSettings struct {
 	reader settingsReader
 
