@@ -35,5 +35,5 @@ generate:
 	go test ./httpapi -run '^TestMetricsAreDocumented$$' -update-metrics
 	go test ./httpapi/diagnosis -run '^TestReferencePage$$' -update-reference
 	go test ./httpapi/feed -run '^TestTokenVectors$$' -update-vectors
-	page=$$(.ci/licences) && printf '%s\n' "$$page" >docs/reference/licences.md
+	page=$$(.ci/packaging/licences) && printf '%s\n' "$$page" >docs/reference/licences.md
 	go test ./docs -run '^Test(FrameworksPage|HTTPPage|ProblemsPage|Runbooks|PerformancePage)' -update-reference

@@ -40,7 +40,7 @@ func TestNamedPagesExist(t *testing.T) {
 	sources := files(t, ".", ".go", ".md", ".json", ".yaml", ".yml", ".conf", ".service", ".html", ".py", ".txt",
 		".tpl", ".js", ".mjs", ".php", ".java", ".lua", ".cfg", ".sh")
 	sources = append(sources, "NOTICE", "Makefile")
-	for _, file := range append(sources, files(t, ".ci", "")...) {
+	for _, file := range append(sources, files(t, ".ci", "", ".sh")...) {
 		text := read(t, file)
 		if !strings.Contains(text, "docs/") {
 			continue // much faster than the expression

@@ -31,7 +31,7 @@ func TestReleasedNamesStillWork(t *testing.T) {
 		commit := m[1]
 		list, err := os.ReadFile(filepath.Join(releasedLists, commit+".txt"))
 		if err != nil {
-			t.Errorf("%v; run: .ci/release-lists %s", err, commit)
+			t.Errorf("%v; run: .ci/compat/lists %s", err, commit)
 			continue
 		}
 		kinds := map[string]bool{}
@@ -44,7 +44,7 @@ func TestReleasedNamesStillWork(t *testing.T) {
 		for _, kind := range strings.Fields("command flag setting value key variable helm route parameter status " +
 			"header body json cluster member finding metric label series") {
 			if !kinds[kind] {
-				t.Errorf("the list of %s has no entry of the kind %q; run: .ci/release-lists %[1]s", commit, kind)
+				t.Errorf("the list of %s has no entry of the kind %q; run: .ci/compat/lists %[1]s", commit, kind)
 			}
 		}
 	}

@@ -23,7 +23,7 @@ import (
 )
 
 var releasedDir = flag.String("released.dir", "",
-	"directory named after a released commit, with its source and its binary; .ci/release-lists sets it")
+	"directory named after a released commit, with its source and its binary; .ci/compat/lists sets it")
 
 const (
 	everyFeature  = "../../cmd/node/testdata/every-feature.yaml"
@@ -50,10 +50,10 @@ func outputIn(t *testing.T, dir, program string, args ...string) string {
 	return launch.Run(t, cmd) + "\n"
 }
 
-// TestWriteReleasedSettings is the part of .ci/release-lists that records what a release prints of its settings.
+// TestWriteReleasedSettings is the part of .ci/compat/lists that records what a release prints of its settings.
 func TestWriteReleasedSettings(t *testing.T) {
 	if *releasedDir == "" {
-		t.Skip("run .ci/release-lists")
+		t.Skip("run .ci/compat/lists")
 	}
 	var groups map[string]map[string]string
 	if err := yaml.Unmarshal([]byte(fixtures.ReadText(t, everyFeature)), &groups); err != nil {
@@ -109,7 +109,7 @@ func TestReleasedSettingsStillServe(t *testing.T) {
 	for _, m := range commits.FindAllStringSubmatch(fixtures.ReadText(t, "../../.ci/releases"), -1) {
 		printed, _ := filepath.Glob(filepath.Join(releasedLists, m[1]+".settings", "*.yaml"))
 		if len(printed) == 0 {
-			t.Errorf("release %s has no settings; run: .ci/release-lists %[1]s", m[1])
+			t.Errorf("release %s has no settings; run: .ci/compat/lists %[1]s", m[1])
 		}
 		for _, path := range printed {
 			role := strings.TrimSuffix(filepath.Base(path), ".yaml")

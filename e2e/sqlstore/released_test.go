@@ -12,7 +12,7 @@ import (
 	"rescind/token"
 )
 
-// These tests restore the dumps of the tables that each release has written; .ci/record-database.go describes them.
+// These tests restore the dumps of the tables that each release has written; .ci/recorder/database.go describes them.
 // The replicas use a real server, and run on a virtual clock that starts a minute after the recording.
 
 // releasedTables is a database that has been restored from a release's dump.

@@ -1,6 +1,6 @@
 package sqlstore
 
-// These tests restore the dumps of an application with package sessions, which .ci/record-logins.go describes. No
+// These tests restore the dumps of an application with package sessions, which .ci/recorder/logins.go describes. No
 // replica gets a cluster key, so each needs the stored one.
 
 import (

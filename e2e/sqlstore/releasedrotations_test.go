@@ -1,6 +1,6 @@
 package sqlstore
 
-// These tests restore sessions that a release has just rotated; .ci/record-rotations.go describes them.
+// These tests restore sessions that a release has just rotated; .ci/recorder/rotations.go describes them.
 
 import (
 	"errors"

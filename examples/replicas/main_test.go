@@ -12,7 +12,7 @@ import (
 	"rescind/internal/testing/proc"
 )
 
-// TestOneReplica runs the program alone, from its start to its shutdown. .ci/replicas-test runs several.
+// TestOneReplica runs the program alone, from its start to its shutdown. .ci/deployment/replicas-test runs several.
 func TestOneReplica(t *testing.T) {
 	addr, err := proc.FreeAddr()
 	if err != nil {

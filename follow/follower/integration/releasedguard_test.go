@@ -12,7 +12,7 @@ import (
 	"rescind/token"
 )
 
-// These tests read what a released guard has stored. .ci/record-guard.go and .ci/record-sessions.go describe the
+// These tests read what a released guard has stored. .ci/recorder/guard.go and .ci/recorder/sessions.go describe the
 // tokens.
 
 // eachStore runs test with a member on each recorded store whose entry has the given prefix. lifetime is the

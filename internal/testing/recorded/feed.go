@@ -7,7 +7,7 @@ import (
 	"rescind/follow"
 )
 
-// Feed is one connection between a released login service and its follower. .ci/record-feed.go describes it.
+// Feed is one connection between a released login service and its follower. .ci/recorder/feed.go describes it.
 type Feed struct {
 	FollowerKey string
 	Frames      []Frame

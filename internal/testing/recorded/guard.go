@@ -12,7 +12,7 @@ import (
 
 var secret = []byte("the secret of the recorded guard")
 
-// GuardTokens are the tokens on which a released guard has worked. .ci/record-guard.go describes them.
+// GuardTokens are the tokens on which a released guard has worked. .ci/recorder/guard.go describes them.
 type GuardTokens struct {
 	Retired           [][2]string
 	Ended             struct{ Access, Refresh []string }

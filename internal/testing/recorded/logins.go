@@ -7,7 +7,7 @@ import (
 	"rescind/token"
 )
 
-// LoginSettings returns cfg with the settings of the application that .ci/record-logins.go describes.
+// LoginSettings returns cfg with the settings of the application that .ci/recorder/logins.go describes.
 func LoginSettings(cfg guard.Config) guard.Config {
 	cfg.Secret = secret
 	cfg.Lifetime = time.Hour

@@ -1,5 +1,5 @@
 // Package recorded opens what each released commit has really stored, and checks that a node of this source tree
-// enforces it. The recordings are in testdata. .ci/record.go describes them, and has the same key and tokens as this
+// enforces it. The recordings are in testdata. .ci/recorder describes them, and has the same key and tokens as this
 // package.
 package recorded
 
@@ -35,14 +35,14 @@ type Recording struct {
 	// Behind is how far the clock of Now is behind real time.
 	Behind time.Duration
 
-	HasSuspensions bool // The recording has what .ci/record-suspensions.go describes.
-	HasCounters    bool // The recording has what .ci/record-counters.go describes.
-	HasGuard       bool // The recording has what .ci/record-guard.go describes.
-	HasSessions    bool // The recording has what .ci/record-sessions.go describes.
-	HasDatabase    bool // The recording has what .ci/record-database.go describes.
-	HasLogins      bool // The recording has what .ci/record-logins.go describes.
-	HasRotations   bool // The recording has what .ci/record-rotations.go describes.
-	HasFeed        bool // The recording has what .ci/record-feed.go describes.
+	HasSuspensions bool // The recording has what .ci/recorder/suspensions.go describes.
+	HasCounters    bool // The recording has what .ci/recorder/counters.go describes.
+	HasGuard       bool // The recording has what .ci/recorder/guard.go describes.
+	HasSessions    bool // The recording has what .ci/recorder/sessions.go describes.
+	HasDatabase    bool // The recording has what .ci/recorder/database.go describes.
+	HasLogins      bool // The recording has what .ci/recorder/logins.go describes.
+	HasRotations   bool // The recording has what .ci/recorder/rotations.go describes.
+	HasFeed        bool // The recording has what .ci/recorder/feed.go describes.
 
 	dir string
 }
@@ -96,7 +96,7 @@ func repositoryRoot(t *testing.T) string {
 func (r *Recording) unpack(t *testing.T, root, commit string) {
 	archive, err := zip.OpenReader(filepath.Join(root, "internal", "testing", "recorded", "testdata", commit+".zip"))
 	if err != nil {
-		t.Fatalf("%v; record it with .ci/record-release %s", err, commit)
+		t.Fatalf("%v; record it with .ci/compat/record %s", err, commit)
 	}
 	defer archive.Close()
 	check(t, os.CopyFS(r.dir, archive))

@@ -12,7 +12,7 @@ import (
 	"rescind/token"
 )
 
-// Session is the chain of refresh tokens of one login. .ci/record-sessions.go describes it.
+// Session is the chain of refresh tokens of one login. .ci/recorder/sessions.go describes it.
 type Session struct {
 	ID             string
 	RetryUntilUsed bool

@@ -37,7 +37,7 @@ var (
 
 func TestNightlyPartsExist(t *testing.T) {
 	t.Chdir(root)
-	steps := readScript(t, ".ci/step")
+	steps := readSteps(t)
 	nightly := readScript(t, ".ci/nightly")
 
 	for _, part := range submatches(budgetedPart, nightly) {
@@ -54,7 +54,7 @@ func TestNightlyPartsExist(t *testing.T) {
 
 func TestUnknownStepListsTheSteps(t *testing.T) {
 	t.Chdir(root)
-	steps := readScript(t, ".ci/step")
+	steps := readSteps(t)
 	nightly := readScript(t, ".ci/nightly")
 	used := slices.Concat(submatches(stepOfRun, readScript(t, ".ci/run")), submatches(budgetedPart, nightly))
 
@@ -93,7 +93,7 @@ func TestSkippedPartFailsOnlyInTheWorkflow(t *testing.T) {
 func TestStepsNameExistingPackagesAndTests(t *testing.T) {
 	t.Chdir(root)
 	known := knownTests{}
-	for _, script := range []string{".ci/step", ".ci/nightly", "Makefile"} {
+	for _, script := range append(stepFiles(t), ".ci/nightly", "Makefile") {
 		for _, command := range goCommand.FindAllString(readScript(t, script), -1) {
 			if err := checkCommand(command, known); err != nil {
 				t.Errorf("%s: %s: %v", script, command, err)
@@ -192,6 +192,25 @@ func testsOf(dir, tags string, packages []string) (tests []string, err error) {
 		}
 	}
 	return tests, nil
+}
+
+// stepFiles returns the scripts that define the steps.
+func stepFiles(t *testing.T) []string {
+	t.Helper()
+	paths, err := filepath.Glob(".ci/steps/*.sh")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf(".ci/steps has no scripts: %v", err)
+	}
+	return paths
+}
+
+// readSteps returns the definitions of all steps.
+func readSteps(t *testing.T) (all string) {
+	t.Helper()
+	for _, path := range stepFiles(t) {
+		all += readScript(t, path)
+	}
+	return all
 }
 
 // readScript returns a shell script without its comments, and with each continued command on one line.

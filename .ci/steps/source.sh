@@ -1,0 +1,97 @@
+# These steps check the source code without running it.
+
+# compile builds every package and its tests. Here and below, the workspace of e2e stands for all modules but examples.
+compile() { go -C e2e build work && go -C e2e list -export -test work >/dev/null; }
+
+formatted() {
+  local bad
+  bad=$(gofmt -l .)
+  [ -z "$bad" ] || { printf 'gofmt would change:\n%s\n' "$bad"; return 1; }
+}
+
+# tidy takes one module at a time, as go mod tidy does.
+tidy() {
+  local module
+  for module in $(go -C e2e list -m -f '{{.Dir}}'); do go -C "$module" mod tidy -diff; done
+  go mod verify
+}
+
+# vet also looks whether the mutations of .ci/nightly still fit the code.
+vet() { go -C e2e vet work && go run .ci/mutate.go -fit; }
+
+# library builds and vets the library as an application gets it: with the versions of its own go.mod, which the workspace
+# may hide. While those versions equal the workspace's, every result comes from the cache.
+library() { GOWORK=off go build ./... && GOWORK=off go vet ./...; }
+
+static() {
+  need_staticcheck
+  (cd e2e && staticcheck work)
+}
+
+# api compares the API of every importable package with that of each released commit. The only exceptions are the
+# names that .ci/api/changed-types.md lists.
+api() {
+  local commit code=0 lacking=""
+  go -C .ci/api mod download || skip "apidiff can't be downloaded"
+  go test ./internal/testing/repository -run Boundary || code=1
+  go -C .ci/api test .
+  go -C .ci/api build -o "$CI_TEMP/api" .
+  for commit in $(sed 's/#.*//' .ci/releases); do
+    git cat-file -e "$commit" 2>/dev/null || { lacking+=" $commit"; continue; }
+    mkdir "$CI_TEMP/api-$commit"
+    git archive "$commit" | tar -x -C "$CI_TEMP/api-$commit"
+    "$CI_TEMP/api" . "$commit" "$CI_TEMP/api-$commit" || code=1
+  done
+  [ $code != 0 ] || [ -z "$lacking" ] || skip "this clone lacks$lacking"
+  return $code
+}
+
+# reader checks the Python reader of the feed and the Python backend, which users copy into their programs.
+reader() {
+  need pyflakes3 pyflakes3
+  [ -x /usr/bin/mypy ] || install mypy # Debian's mypy finds Debian's packages
+  /usr/bin/python3 -c 'import cryptography' 2>/dev/null || install python3-cryptography
+  local sources=(examples/feed examples/backend examples/sessions/testdata e2e/bench/testdata)
+  pyflakes3 "${sources[@]}"
+  /usr/bin/mypy --strict --python-version 3.9 --cache-dir "$CI_TEMP/mypy" "${sources[@]}"
+}
+
+# workflows checks the GitHub workflows and the shell commands in them.
+workflows() {
+  command -v actionlint >/dev/null || need_conda actionlint shellcheck
+  actionlint .github/workflows/*.yml
+}
+
+# security runs gosec. Fix each finding, or justify it where it occurs. Six rules are off, because all their findings
+# have the same answer:
+#   G103        unsafe is used in filter, which is tested against a plain version, and in bench.
+#   G104        The error changes nothing: a close after a failure, or a write to a client that has gone.
+#   G115        A decoder has bounded the number, or the sign of the time is checked afterwards.
+#   G204, G304  The operator or a test names the program or file.
+#   G404        The numbers are jitter, samples or simulations. A ping's nonce travels encrypted.
+# More rules are off for a few short programs:
+#   .ci/api, examples/api   Whoever runs the program names its files (G703) and reads its log (G706).
+#   examples/chi, /echo     The answer is a stream of events, or begins with "hello" and so is plain text (G705).
+# gosec cannot load assembly, so it reads the filter's portable version. Like the go command, the step ignores
+# testdata, where a program may be incomplete.
+security() {
+  need_go_tool github.com/securego/gosec/v2/cmd/gosec@v2.30.0
+  gosec -quiet -exclude=G103,G104,G115,G204,G304,G404 -tags purego -exclude-dir=testdata \
+    -exclude-rules='(\.ci|examples)/api/:G703,G706;examples/(chi|echo)/:G705' ./...
+}
+
+# govulncheck exits with 3 if the code reaches a vulnerability. Its words are no
+# guide: a vulnerability's description may well speak of a refused connection.
+vulnerabilities() {
+  local code=0
+  need_go_tool golang.org/x/vuln/cmd/govulncheck@v1.9.0
+  timeout 150 govulncheck work >"$CI_TEMP/vulnerabilities" 2>&1 || code=$?
+  tail -60 "$CI_TEMP/vulnerabilities"
+  case $code in
+    0) ;;
+    124) skip "the vulnerability database did not answer in time" ;;
+    1) grep -q 'fetching vulnerabilities' "$CI_TEMP/vulnerabilities" || return 1
+      skip "the vulnerability database can't be reached" ;;
+    *) return "$code" ;;
+  esac
+}

@@ -1,0 +1,176 @@
+# These steps run Go tests, fuzz targets and benchmarks.
+
+# portable tests the filter without its assembly.
+portable() { go test -tags purego -short ./filter; }
+
+# nodisk builds the example as its image does, and tests replicas that were built without the storage engine.
+nodisk() {
+  go build -tags rescind_nodisk -ldflags '-s -w' -o "$CI_TEMP/replica" examples/replicas/*.go
+  go test -tags rescind_nodisk ./guard/auto ./internal/wiring/startup \
+    -run '^TestNoDisk|^TestMembersInMemory$|^TestStoresSurvive/jetstream'
+}
+
+# tests runs the command that the README promises, even if the README is silent.
+tests() {
+  local code=0
+  reported go test work || code=1
+  if ! grep -qE '^[[:space:]]*(\$ )?go test work' README.md; then
+    echo "README.md does not show the command: go test work"
+    code=1
+  fi
+  return $code
+}
+
+# system_tests runs the tests of e2e that need no flag. Those in network namespaces have steps of their own. The
+# step benchmarks runs those of the command bench, which keep both processors busy for minutes.
+system_tests() { reported go test -C e2e -count=1 -timeout 20m $(go list -C e2e ./... | grep -v '/bench$'); }
+
+# These steps run the database tests against servers from conda-forge.
+quick_mysql() { .ci/software/databases quick_mysql; }
+mysql_8_0() { .ci/software/databases mysql 8.0; }
+mysql_8_4() { .ci/software/databases mysql 8.4; }
+mysql_9_6() { .ci/software/databases mysql 9.6; }
+postgresql_18() { .ci/software/databases postgresql 18; }
+
+# race_test compiles neither debug information nor Pebble's zstd in C, which the race detector does not need. Each
+# package gets one processor, because Go 1.26's race detector can crash if two timers of a synctest bubble fire at once.
+race_test() { # ARGUMENT ...
+  local build=(-race -vet=off -gcflags=all=-dwarf=false -tags pebblegozstd)
+  need gcc gcc
+  CGO_ENABLED=1 go test "${build[@]}" -cpu 1 -short -timeout 15m "$@" 2>&1 | tee "$CI_TEMP/races" ||
+    { name_failures "$CI_TEMP/races"; return 1; }
+}
+
+# quick_races looks at the concurrent core: members, followers, their leases and transports, the guards, the database's
+# stores, and the set that they share with checks. Of the members' and the set's tests, it takes a few for each kind of
+# goroutine. The step races takes all.
+quick_races() {
+  local code=0
+  local spread='RevokedOnOneRefusedOnAll|ALogoutIsEnforcedEverywhereWhenItReturns|AntiEntropyRepairsWhatNumbersMiss'
+  local stores='WipedNodeFillsItself|NamedMajority|LogReachesWhomGossipDoesNot|AStoreKeepsTheList|StrictHasOneWinner'
+  local callers='Watch.*|SetPolicy|BackupWhileRevoking|RotateKeysUnderTraffic|ReadYourRevocation|OneTerminalState'
+  local set='FilterMatchesBesideWriters|MergeAllBesideOthers|NoFalseNegative.*'
+  local leases='.*Lease.*'
+  local fleets='LargeFleetRepeatsLostMessages|ParentInALargeFleet.*'
+  race_test -parallel 6 -run "^Test($spread|$stores|$callers|$leases|$fleets|$set)\$" ./internal/engine ./filter || code=1
+  # The slowest packages come first, so that all processors are busy until the end.
+  race_test ./follow ./guard/... ./internal/storage/sqllog ./internal/storage/sqldb ./internal/sessionstore \
+    ./follow/follower ./follow/stream ./gossip/transport ./internal/network/seal ./internal/replica \
+    ./internal/freshness ./internal/lease || code=1
+  return $code
+}
+
+# races looks at the packages that start goroutines or are used by many at once. The others are state machines, commands
+# and measurements.
+races() {
+  local code=0
+  quick_races || code=1
+  other_races || code=1
+  return $code
+}
+
+# other_races takes what quick_races leaves out. The packages with clusters run alone, because their nodes wait for each
+# other.
+other_races() {
+  local code=0 covered='engine|network/seal|replica|freshness|lease|sessionstore|storage/sqldb|storage/sqllog'
+  race_test -parallel 6 ./internal/engine || code=1
+  race_test -parallel 2 ./follow/follower/integration || code=1
+  # These tests open thousands of damaged folders, each in the same way as far as goroutines go.
+  local damage='^Test(PowerCutAtEveryStep|FlippedBitIsFoundOrHarmless|TornLog)$'
+  race_test -skip "$damage" ./filter ./cluster ./cmd/node/internal/blacklist ./httpapi/... ./token/... \
+    $(go list ./internal/... | grep -vxE "rescind/internal/($covered)") || code=1
+  race_test ./cmd/node/internal/database || code=1
+  (cd e2e && race_test -parallel 6 ./sqlstore) || code=1
+  return $code
+}
+
+# All fuzz targets share a minute: enough to run the seeds and to look around.
+fuzz() { fuzz_all 60 5; }
+
+# fuzz_hours shares that many hours. What it finds is in testdata/fuzz of the
+# package, as a test from then on; what it has learned stays in Go's cache.
+fuzz_hours() { # HOURS
+  fuzz_all $((${1:?how many hours?} * 3600)) 864000
+}
+
+fuzz_all() { # SECONDS MOST: for all targets, and at the most for one
+  local found seconds file target
+  found=$(grep -rE '^func Fuzz[A-Za-z0-9_]*\(' --include='*_test.go' . | sed -E 's/^([^:]+):func (Fuzz[A-Za-z0-9_]*).*/\1 \2/' | sort) || skip "there are no fuzz targets"
+  seconds=$(($1 / $(wc -l <<<"$found")))
+  seconds=$((seconds < 1 ? 1 : seconds > $2 ? $2 : seconds))
+  while read -r file target; do
+    echo "$target in $(dirname "$file")"
+    fuzz_one "$(dirname "$file")" "$target" "${seconds}s"
+  done <<<"$found"
+  echo "$(wc -l <<<"$found") fuzz targets, $seconds s each"
+}
+
+fuzz_one() { # FOLDER TARGET TIME
+  local out=$CI_TEMP/fuzz
+  if go test "$1" -run '^$' -fuzz "^$2\$" -fuzztime "$3" >"$out" 2>&1; then
+    tail -1 "$out"
+    return
+  fi
+  cat "$out"
+  # Up to Go 1.26 the end of the time can be taken for a failure
+  # (go.dev/issue/75804). A number of inputs has no such end.
+  if grep -q 'context deadline exceeded' "$out" && ! grep -q 'Failing input written' "$out"; then
+    echo "once more, with 500 inputs"
+    go test "$1" -run '^$' -fuzz "^$2\$" -fuzztime 500x
+  else
+    return 1
+  fi
+}
+
+# model explores all configurations of the protocol of named members: about an hour, and over
+# 5 GB. What go test work explores takes seconds.
+model() { go test ./gossip/model -timeout 90m -v -model.full; }
+
+# benchmarks runs each Go benchmark once, and each command of bench at its smallest size. It takes the packages from the
+# workspace that runs them.
+benchmarks() {
+  local dir dirs=()
+  while read -r dir; do
+    if grep -qs '^func Benchmark' "$dir"/*_test.go; then dirs+=("$dir"); fi
+  done < <(go -C e2e list -find -f '{{.Dir}}' work)
+  [ ${#dirs[@]} != 0 ] || { echo "found no benchmark"; return 1; }
+  go -C e2e test -run '^$' -bench . -benchtime 1x "${dirs[@]}"
+  go -C e2e test -count=1 ./bench
+}
+
+measurements() { measure "$CI_TEMP" --quick; }
+
+# measure makes the page of everything. Times are not judged here: machines
+# differ. That nothing is lost, leaked, understated, missed or allocated is.
+measure() { # FOLDER [FLAG]
+  local figure json=$1/all.json page=$1/all.html
+  need ip iproute2
+  need iptables iptables
+  mkdir -p "$1"
+  go run ./bench all "${@:2}" --json "$json" --out "$page"
+  for figure in window.lost compare.inprocess.leaked load.violations faults.understated check.false_negatives check.1M.g1.allocs sim.violations; do
+    grep -qE "^ *\"$figure\": 0,?\$" "$json" || { echo "$figure is not 0"; return 1; }
+  done
+  # One file: nothing in it is elsewhere.
+  ! grep -qiE '<(script|link|img|iframe)|url\(|(src|href)="[^#]' "$page"
+}
+
+# examples builds and tests a module of its own, so that those who embed Rescind
+# don't get the frameworks and clients that it meets. Without the languages that step tools
+# installs, their tests are skipped.
+examples() { (cd examples && go mod tidy -diff && go vet ./... && go test ./...); }
+
+# quick_examples leaves out the four packages whose dependencies take longest to compile. It only vets the
+# tests that start all of examples/services, because the system tests run those services too.
+quick_examples() {
+  local packages
+  cd examples
+  go mod tidy -diff
+  packages=$(go list ./... | grep -vE '/(fiber|gin|interop|observe)(/|$)')
+  go vet $packages
+  go test -p $(($(nproc) + 1)) $(grep -v '/services$' <<<"$packages")
+}
+
+# consumers builds modules that embed Rescind, from nothing.
+consumers() { .ci/software/consumers; }
+quick_consumers() { .ci/software/consumers --quick; }
