@@ -1,8 +1,8 @@
-// Command api compares the Go API of a tree with that of a released commit. `.ci/step api` runs it.
+// Command api compares the Go API of a tree with that of a release. `.ci/step api` runs it.
 //
-//	api TREE COMMIT RELEASED-TREE
+//	api TREE NUMBER RELEASED-TREE
 //
-// It fails on each incompatible change that changed-types.md does not list for the commit, and on each listed
+// It fails on each incompatible change that changed-types.md does not list for the release, and on each listed
 // name that has not changed. A removal fails even if it is listed.
 package main
 
@@ -25,16 +25,16 @@ const exceptionsPage = ".ci/api/changed-types.md"
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) != 4 {
-		log.Fatal("usage: api TREE COMMIT RELEASED-TREE")
+		log.Fatal("usage: api TREE NUMBER RELEASED-TREE")
 	}
-	tree, commit, releasedTree := os.Args[1], os.Args[2], os.Args[3]
+	tree, release, releasedTree := os.Args[1], os.Args[2], os.Args[3]
 	page, err := os.ReadFile(filepath.Join(tree, exceptionsPage))
 	if err != nil {
 		log.Fatal(err)
 	}
 	released, err := load(releasedTree)
 	if err != nil {
-		log.Fatalf("load %s: %v", commit, err)
+		log.Fatalf("load %s: %v", release, err)
 	}
 	current, err := load(tree)
 	if err != nil {
@@ -42,12 +42,12 @@ func main() {
 	}
 
 	changes := incompatible(released, current)
-	problems := judge(changes, listed(string(page), commit))
+	problems := judge(changes, listed(string(page), release))
 	for _, problem := range problems {
-		fmt.Printf("%s: %s\n", commit, problem)
+		fmt.Printf("%s: %s\n", release, problem)
 	}
 	fmt.Printf("%s: %d packages, %d incompatible changes, %d problems\n",
-		commit, len(released.importable), len(changes), len(problems))
+		release, len(released.importable), len(changes), len(problems))
 	if len(problems) > 0 {
 		os.Exit(1)
 	}
@@ -74,9 +74,9 @@ func incompatible(released, current *module) (changes []change) {
 	return changes
 }
 
-// listed returns the names in the first column of the table below the heading "## From `commit`".
-func listed(page, commit string) map[string]bool {
-	_, section, _ := strings.Cut(page, "\n## From `"+commit+"`\n")
+// listed returns the names in the first column of the table below the heading "## From NUMBER" of a release.
+func listed(page, release string) map[string]bool {
+	_, section, _ := strings.Cut(page, "\n## From "+release+"\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	names := make(map[string]bool)
 	for _, cell := range regexp.MustCompile(`(?m)^\|[^|]*`).FindAllString(section, -1) {

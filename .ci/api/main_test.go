@@ -50,7 +50,7 @@ func TestProblems(t *testing.T) {
 		"b":          "type Moved struct{ Stays int }; func (*Moved) Method(int) {}",
 		"internal/y": "type Renamed struct{}",
 	})
-	const page = "\n## From `new`\n| `a.Moved.Method` |\n## From `old`\n" +
+	const page = "\n## From new\n| `a.Moved.Method` |\n## From old\n" +
 		"| `a.Listed`, `a.ListedButGone` | `a.Moved.Method` |\n| `a.Unchanged` |\n"
 
 	var got []string

@@ -18,8 +18,6 @@ import (
 
 const counterID = rescind.DerivedIDPrefix + "refreshes"
 
-func init() { recordCounters, recordMemoryFiles = advanceCounter, memoryFiles }
-
 func advanceCounter(node *cluster.Node) {
 	key := rescind.Key{Scope: rescind.ScopeSID, Issuer: issuer, ID: counterID}
 	for value := rescind.Counter(1); value <= 3; value++ {

@@ -56,7 +56,7 @@ func recordDatabase(dir string, kind sqltest.Kind, driver string) {
 	store := string(kind)
 
 	cfg := cluster.Config{SQL: db, Gossip: &cluster.Gossip{Bind: "127.0.0.1:0"}}
-	configureMember(&cfg)
+	cfg.RememberLifetime = true
 	first := openMember(cfg)
 	c := logIn(first)
 	c.refresh(0)

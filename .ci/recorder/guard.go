@@ -48,11 +48,6 @@ var (
 	issuedAt time.Time
 )
 
-func init() {
-	configureMember = func(cfg *cluster.Config) { cfg.RememberLifetime = true }
-	recordGuard, recordGuardFiles = useGuard, guardFiles
-}
-
 func useGuard(node *cluster.Node, store string) {
 	guardMu.Lock()
 	defer guardMu.Unlock()

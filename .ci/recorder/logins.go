@@ -31,13 +31,6 @@ type login struct {
 	Listed []sessions.Session // These are the user's live sessions at the end.
 }
 
-func init() {
-	recordLoginFiles = func(dir string) {
-		recordLogins(dir, sqltest.Postgres, "pgx")
-		recordLogins(dir, sqltest.MariaDB, "mysql")
-	}
-}
-
 // startApplicationDatabase starts a server with an empty database, and returns the application's settings for it.
 func startApplicationDatabase(kind sqltest.Kind, driver string) (_ *sqltest.Database, _ guard.Config, stop func()) {
 	server := must(sqltest.Start(kind))

@@ -1,7 +1,7 @@
 //go:build ignore
 
 // Record makes a released commit write everything that a node stores, and packs it into the zip file that its
-// argument names. .ci/compat/record runs it inside the source of that commit, so it uses only what every release has.
+// argument names. .ci/compat/record runs it inside the source of that commit.
 // Package internal/testing/recorded reads the result, and repeats the key and the tokens of this program.
 //
 //	recorded-at   the time at which the recording ended, in RFC 3339
@@ -11,7 +11,7 @@
 //	outbox/       one security event that waits for the receiver "partner"
 //	shared-log/   the store of a NATS server with the shared log and the buckets of a member without a disk
 //
-// For the later releases, the files record-*.go add to these.
+// For the later releases, the other files add to these.
 package main
 
 import (
@@ -33,6 +33,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi/ssf"
+	"rescind/internal/testing/sqltest"
 )
 
 const (
@@ -61,39 +62,28 @@ var partner = ssf.Receiver{
 	Name: "partner", Audience: "partner", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("partner"))),
 }
 
-// The other files replace these functions. They are separate files, because the first releases cannot compile them.
-var (
-	recordSuspensionFiles = func(dir string) {}
-	recordSuspensions     = func(*cluster.Node) {}
-	recordCounters        = func(*cluster.Node) {}
-	recordMemoryFiles     = func(dir string) {}
-	configureMember       = func(*cluster.Config) {}
-	recordGuard           = func(node *cluster.Node, store string) {}
-	recordGuardFiles      = func(dir string) {}
-	recordLoginFiles      = func(dir string) {}
-
-	// slowRecorders wait for minutes, and so run at the same time.
-	slowRecorders []func(dir string)
-)
+// slowRecorders wait for minutes, and so run at the same time. The other files add to them.
+var slowRecorders []func(dir string)
 
 func main() {
 	dir := must(os.MkdirTemp("", "record-"))
 	defer os.RemoveAll(dir)
 
-	recordLoginFiles(dir)
-	recordSuspensionFiles(dir) // first, so that the later decisions win
+	recordLogins(dir, sqltest.Postgres, "pgx")
+	recordLogins(dir, sqltest.MariaDB, "mysql")
+	suspensionFiles(dir) // first, so that the later decisions win
 	var slow sync.WaitGroup
 	for _, record := range slowRecorders {
 		slow.Go(func() { record(dir) })
 	}
 	slow.Wait()
-	recordMemoryFiles(dir)
+	memoryFiles(dir)
 	backup := recordMember("disk", filepath.Join(dir, "buckets"), cluster.Config{DataDir: filepath.Join(dir, "data")})
 	check(os.WriteFile(filepath.Join(dir, "backup"), backup, 0o600))
 	recordMember("shared-log", filepath.Join(dir, "shared-log"), cluster.Config{
 		SharedLog: &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true},
 	})
-	recordGuardFiles(dir)
+	guardFiles(dir)
 	recordOutbox(filepath.Join(dir, "outbox"), partner, map[string]ssf.Origin{"alice": {Txn: "t1"}})
 	check(os.WriteFile(filepath.Join(dir, "recorded-at"), []byte(time.Now().UTC().Format(time.RFC3339Nano)), 0o600))
 
@@ -110,7 +100,7 @@ func recordMember(store, natsDir string, cfg cluster.Config) []byte {
 	defer stop()
 	cfg.NATS = &cluster.NATS{URL: url}
 	cfg.OneTime = &cluster.OneTime{DangerouslyAssumeSync: true}
-	configureMember(&cfg)
+	cfg.RememberLifetime = true
 	node := openMember(cfg)
 	recordList(node, store)
 	return backUpAndClose(node)
@@ -139,9 +129,9 @@ func recordList(node *cluster.Node, store string) {
 	for i := range 10 {
 		check(node.Consume(ctx, oneTime(fmt.Sprint("strict ", i)), rescind.Strict))
 	}
-	recordSuspensions(node)
-	recordCounters(node)
-	recordGuard(node, store)
+	suspendAndReinstate(node)
+	advanceCounter(node)
+	useGuard(node, store)
 }
 
 // openMember opens a member. Its name and key are those of the recording, unless cfg has others.

@@ -24,8 +24,6 @@ import (
 	"rescind/httpapi/ssf"
 )
 
-func init() { recordSuspensionFiles, recordSuspensions = suspensionFiles, suspendAndReinstate }
-
 func suspensionFiles(dir string) {
 	scratch := must(os.MkdirTemp("", "record-"))
 	defer os.RemoveAll(scratch)

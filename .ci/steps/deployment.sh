@@ -167,10 +167,9 @@ kubernetes() { # [FLAG ...]
   need_postgres
   need mariadbd mariadb-server
   need nsenter util-linux
-  release=$(awk '{ sub(/#.*/, "") } NF { last = $1 } END { print last }' .ci/releases)
-  git cat-file -e "$release" 2>/dev/null || skip "this clone lacks $release"
-  mkdir -p "$previous"
-  git archive "$release" | tar -x -C "$previous"
+  release=$(last_release)
+  has_release "$release" || skip "this clone lacks release $release"
+  unpack_release "$release" "$previous"
 
   # The node can download no modules, and a compiler would starve its pods.
   go list -C "$previous" -export ./cmd/node >/dev/null

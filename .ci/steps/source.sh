@@ -31,16 +31,15 @@ static() {
 # api compares the API of every importable package with that of each released commit. The only exceptions are the
 # names that .ci/api/changed-types.md lists.
 api() {
-  local commit code=0 lacking=""
+  local release code=0 lacking=""
   go -C .ci/api mod download || skip "apidiff can't be downloaded"
   go test ./internal/testing/repository -run Boundary || code=1
   go -C .ci/api test .
   go -C .ci/api build -o "$CI_TEMP/api" .
-  for commit in $(sed 's/#.*//' .ci/releases); do
-    git cat-file -e "$commit" 2>/dev/null || { lacking+=" $commit"; continue; }
-    mkdir "$CI_TEMP/api-$commit"
-    git archive "$commit" | tar -x -C "$CI_TEMP/api-$commit"
-    "$CI_TEMP/api" . "$commit" "$CI_TEMP/api-$commit" || code=1
+  for release in $(releases); do
+    has_release "$release" || { lacking+=" $release"; continue; }
+    unpack_release "$release" "$CI_TEMP/api-$release"
+    "$CI_TEMP/api" . "$release" "$CI_TEMP/api-$release" || code=1
   done
   [ $code != 0 ] || [ -z "$lacking" ] || skip "this clone lacks$lacking"
   return $code

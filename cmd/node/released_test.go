@@ -3,14 +3,13 @@ package main
 import (
 	"context"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/releases"
 )
 
 // thisProgram runs the command of this source tree, in the test's process.
@@ -18,34 +17,14 @@ func thisProgram(ctx context.Context, out io.Writer, args ...string) int {
 	return run(ctx, args, strings.NewReader(""), out, out)
 }
 
-// TestReleasedNamesStillWork holds this source tree against the list of each commit of .ci/releases.
+// TestReleasedNamesStillWork checks that this source tree offers every name of every release.
 func TestReleasedNamesStillWork(t *testing.T) {
 	t.Parallel()
 	today := newSurface(t, "../..", thisProgram)
 	today.listDeclared(".")
-	commits := matches(`^[ \t]*([^#\s]+)`, string(today.read(".ci/releases")))
-	if len(commits) == 0 {
-		t.Fatal(".ci/releases names no commit")
-	}
-	for _, m := range commits {
-		commit := m[1]
-		list, err := os.ReadFile(filepath.Join(releasedLists, commit+".txt"))
-		if err != nil {
-			t.Errorf("%v; run: .ci/compat/lists %s", err, commit)
-			continue
-		}
-		kinds := map[string]bool{}
-		for _, m := range matches(`^([a-z]+).*`, string(list)) {
-			kinds[m[1]] = true
-			if !today.offers(m[0]) {
-				t.Errorf("release %s offered %q, which is gone; keep it and mark it as deprecated", commit, m[0])
-			}
-		}
-		for _, kind := range strings.Fields("command flag setting value key variable helm route parameter status " +
-			"header body json cluster member finding metric label series") {
-			if !kinds[kind] {
-				t.Errorf("the list of %s has no entry of the kind %q; run: .ci/compat/lists %[1]s", commit, kind)
-			}
+	for name, release := range releases.Names(t, releasedNames) {
+		if !today.offers(name) {
+			t.Errorf("release %s offered %q, which is gone; keep it and mark it as deprecated", release, name)
 		}
 	}
 }

@@ -9,7 +9,7 @@ func TestSessionsWithTheFlagsOfTheIssuer(t *testing.T) {
 	t.Parallel()
 	r := measure(t, "sessions", "-callers", "2", "-dir", t.TempDir(), "-slice", "20ms", "-rounds", "1")
 	if _, isMeasured := r.Figures["sessions.n1.refresh.per_second"]; !isMeasured {
-		t.Errorf("the figures of release 3b45b4b3 are missing from %v", r.Figures)
+		t.Errorf("the figures of release 0.6 are missing from %v", r.Figures)
 	}
 }
 

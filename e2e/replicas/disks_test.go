@@ -7,11 +7,11 @@ import (
 	"rescind/cmd/node/e2e/internal/site"
 )
 
-// TestAddDisksBesideAnOldRelease starts two members with disks beside a replica of e43a25f, which cannot hand its list
+// TestAddDisksBesideAnOldRelease starts two members with disks beside a replica of 0.4, which cannot hand its list
 // over, and then follows their advice.
 func TestAddDisksBesideAnOldRelease(t *testing.T) {
 	if *previousProgram == "" {
-		t.Skip("set -platform.previous to a build of e43a25f")
+		t.Skip("set -platform.previous to a build of 0.4")
 	}
 	d := deploy(t, gossipAlone)
 	d.Program.Path = *previousProgram

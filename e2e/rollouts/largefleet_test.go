@@ -14,7 +14,7 @@ import (
 )
 
 var allToAllAPI = flag.String("rollouts.all-to-all", "",
-	"site.API as release 567f58ba builds it; that release sends heartbeats in a fleet of any size")
+	"site.API as release 0.7 builds it; that release sends heartbeats in a fleet of any size")
 
 // largeFleet is a few replicas and a follower. Inserted registrations make the fleet large.
 type largeFleet struct {

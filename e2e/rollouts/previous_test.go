@@ -17,7 +17,7 @@ import (
 )
 
 var previousAPI = flag.String("rollouts.previous", "",
-	"the test binary of cmd/internal/integration in release 3b45b4b3, which is that release's site.API")
+	"the test binary of cmd/internal/integration in release 0.6, which is that release's site.API")
 
 // upgrade describes the new replicas of one rollout.
 type upgrade struct {

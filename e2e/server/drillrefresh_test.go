@@ -38,7 +38,7 @@ func hasGeneration(token string) bool {
 func TestDrillRefresh(t *testing.T) {
 	needDrills(t)
 	if *drillFrom == "" {
-		t.Skip("needs the release 21033cc; run .ci/nightly upgrade")
+		t.Skip("needs the release 0.3; run .ci/nightly upgrade")
 	}
 	old := *drillFrom
 	next := launch.Rescind(t)

@@ -14,7 +14,7 @@ import (
 func TestDrillSuspension(t *testing.T) {
 	needDrills(t)
 	if *drillFrom == "" {
-		t.Skip("needs the release 6b55d7a; run .ci/nightly upgrade")
+		t.Skip("needs the release 0.2; run .ci/nightly upgrade")
 	}
 	const suspend = "POST /v1/subjects/mallory/suspend?ack=all"
 	const reinstate = "POST /v1/subjects/mallory/reinstate?ack=all"

@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -19,6 +18,7 @@ import (
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/releases"
 	"rescind/internal/testing/sqltest"
 )
 
@@ -105,15 +105,14 @@ func TestReleasedSettingsStillServe(t *testing.T) {
 	roots.AppendCertsFromPEM([]byte(w.read("cert.pem")))
 	verifying := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
 
-	commits := regexp.MustCompile(`(?m)^[ \t]*([^#\s]+)`)
-	for _, m := range commits.FindAllStringSubmatch(fixtures.ReadText(t, "../../.ci/releases"), -1) {
-		printed, _ := filepath.Glob(filepath.Join(releasedLists, m[1]+".settings", "*.yaml"))
+	for _, release := range releases.All(t) {
+		printed, _ := filepath.Glob(filepath.Join(releasedLists, release.Commit+".settings", "*.yaml"))
 		if len(printed) == 0 {
-			t.Errorf("release %s has no settings; run: .ci/compat/lists %[1]s", m[1])
+			t.Errorf("release %s has no settings; run .ci/compat/lists", release.Number)
 		}
 		for _, path := range printed {
 			role := strings.TrimSuffix(filepath.Base(path), ".yaml")
-			name := m[1] + "-" + role
+			name := release.Commit + "-" + role
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				if role == "sql" {

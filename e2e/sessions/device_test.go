@@ -163,7 +163,7 @@ func (d *device) keepTokens(got reply) {
 	d.accessToken.Raw = tokens.Access
 
 	switch {
-	case d.kind == phone: // Release 567f58ba sends no successor, and an OAuth client then keeps its token.
+	case d.kind == phone: // Release 0.7 sends no successor, and an OAuth client then keeps its token.
 		d.refreshToken.Raw = cmp.Or(tokens.Refresh, d.refreshToken.Raw)
 	case tokens.Refresh != "":
 		d.fleet.judge.Violate("%v shows %v to scripts", got.from, d.refreshToken)

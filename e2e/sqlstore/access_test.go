@@ -11,7 +11,7 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-// hideRows gives the tables the row-level security with which release 3b45b4b3 creates them.
+// hideRows gives the tables the row-level security with which release 0.6 creates them.
 const hideRows = `ALTER TABLE rescind_clusters ENABLE ROW LEVEL SECURITY;
 	ALTER TABLE rescind_log ENABLE ROW LEVEL SECURITY;
 	ALTER TABLE rescind_peers ENABLE ROW LEVEL SECURITY;

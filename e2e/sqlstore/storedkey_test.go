@@ -270,7 +270,7 @@ func TestCopyOfTheDatabaseIsAnotherCluster(t *testing.T) {
 	}
 }
 
-// A node that finds production by other means, as a replica of release 3b45b4b3 does by the copied addresses.
+// A node that finds production by other means, as a replica of release 0.6 does by the copied addresses.
 func TestUnregisteredNodeIsIgnored(t *testing.T) {
 	t.Parallel()
 	production := open(t, sqltest.New(t, sqltest.Postgres), withGossip())
@@ -361,7 +361,7 @@ func TestMoveToAGivenKey(t *testing.T) {
 	})
 }
 
-// An administrator has created only the four tables that release 3b45b4b3 knows.
+// An administrator has created only the four tables that release 0.6 knows.
 func TestRoleThatMayNotCreateTheNewTables(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		login := "limited_" + d.Name

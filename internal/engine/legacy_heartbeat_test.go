@@ -14,7 +14,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// heartbeatOfFirstRelease encodes a heartbeat as f5fbbc1 does. TestDrillRollingAttempt runs that release itself.
+// heartbeatOfFirstRelease encodes a heartbeat as 0.1 does. TestDrillRollingAttempt runs that release itself.
 func heartbeatOfFirstRelease(name string, clock time.Time) []byte {
 	b := append(binary.BigEndian.AppendUint64([]byte{3, 2}, 42), 1, 1, byte(len(name)))
 	b = append(append(b, name...), 9, 1, 0, 0)

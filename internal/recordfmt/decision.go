@@ -112,7 +112,7 @@ func lastingExpiry(stamp rescind.Millis) rescind.Millis {
 	return ((stamp+retention)/expiryStep + 1) * expiryStep
 }
 
-// IsProvisional reports whether r holds a LiftUnknown that expires within MaxLiftUnknownRetention. Release 21033cc
+// IsProvisional reports whether r holds a LiftUnknown that expires within MaxLiftUnknownRetention. Release 0.3
 // keeps a LiftUnknown as long as any other decision.
 func IsProvisional(r rescind.Record) bool {
 	d := DecisionOf(r)

@@ -26,7 +26,7 @@
 //
 // # Earlier releases
 //
-// Release 915036f3 reads only the tokens' own records. Release 3b45b4b3 also reads "newest" and "uses", so no value of
+// Release 0.5 reads only the tokens' own records. Release 0.6 also reads "newest" and "uses", so no value of
 // those two may make that release refuse an honest token. The tests run the rules of both beside the present ones.
 //
 // # Difference from package issuer

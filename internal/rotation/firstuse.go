@@ -156,7 +156,7 @@ func (f firstUse) asSample() Plan {
 	at := f.usedAt()
 	next := newest{iat: previous.iat, fingerprint: noToken, generation: s.newest.generation.next()}
 	if f.options.RetryUntilUsed {
-		// The token's successor must be clearly newer than next. Release 3b45b4b3 would otherwise give it a record of its
+		// The token's successor must be clearly newer than next. Release 0.6 would otherwise give it a record of its
 		// own, and take a parallel tab that arrives before that record for a second chain.
 		next.iat = min(next.iat, f.successorIat()-sameAge-f.options.Grace)
 	}
@@ -172,7 +172,7 @@ func (f firstUse) asSample() Plan {
 		return plan
 
 	case !f.options.RetryUntilUsed && s.knowsNewestUse() && f.isNearAGap(s.uses.first):
-		// Release 3b45b4b3 reads no sample, and takes any backdated token for old once uses.first is a minute old. If it
+		// Release 0.6 reads no sample, and takes any backdated token for old once uses.first is a minute old. If it
 		// does so with the successor, a parallel tab passes only by this token's own record. The next sample advances
 		// uses.first, so this record is rare.
 		return f.withOwnRecord("")

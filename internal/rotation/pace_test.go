@@ -150,7 +150,7 @@ func TestASlowTabPassesAmongSamples(t *testing.T) {
 			held := w.refreshEvery(heldFor, 1, repeated)
 			for range 10 {
 				held = w.refreshEvery(time.Second, 1, held)
-				for _, at := range []release{thisRelease, release3b45b4b3} {
+				for _, at := range []release{thisRelease, release06} {
 					if w.plan(&replica{list: w.replicas[0].list, release: at}, repeated).IsReplay {
 						t.Fatalf("a token that was held for %v cannot be repeated %v after its use",
 							heldFor, w.sinceUse(w.replicas[0], repeated))
@@ -172,11 +172,11 @@ func TestASlowTabPassesBeforeItsSuccessorsSampleHasAged(t *testing.T) {
 	w.honestRefresh(lagging, repeated, "a slow tab")
 }
 
-func TestAParallelTabPassesAt3b45b4b3AfterSamples(t *testing.T) {
+func TestAParallelTabPassesAtRelease06AfterSamples(t *testing.T) {
 	w := newPunctualWorld(t, freshIat, true)
 	held := w.refreshEvery(time.Second, 100, w.useUpQuickRecords())
 	w.wait(time.Hour)
-	w.setAll(release3b45b4b3)
+	w.setAll(release06)
 
 	w.honestRefresh(w.replicas[0], held, "a first use")
 	w.deliver(len(w.replicas)) // Only the first record arrives.
@@ -185,11 +185,11 @@ func TestAParallelTabPassesAt3b45b4b3AfterSamples(t *testing.T) {
 
 // An issuer that backdates iat makes a session's first token the newest at once. Its quick successors are then too
 // close to replace it, even if one is held for long.
-func TestASlowTabPassesAfterARefreshAt3b45b4b3(t *testing.T) {
+func TestASlowTabPassesAfterARefreshAtRelease06(t *testing.T) {
 	w := newPunctualWorld(t, undeclaredIat, false)
 	upgraded, older := w.replicas[0], w.replicas[1]
 	repeated := w.refreshEvery(time.Second, 1, w.useUpQuickRecords())
-	older.release = release3b45b4b3
+	older.release = release06
 
 	w.wait(time.Hour)
 	successor := w.honestRefresh(upgraded, repeated, "a first use")
@@ -224,7 +224,7 @@ func TestACopiedIatKeepsItsRecordsAtAnyPace(t *testing.T) {
 			w := newPunctualWorld(t, copiedIat, retry)
 			held := w.refreshEvery(time.Second, 20, w.useUpQuickRecords())
 
-			w.setAll(release3b45b4b3)
+			w.setAll(release06)
 			held = w.refreshEvery(pause, 2, held)
 			w.setAll(thisRelease)
 			held = w.refreshEvery(time.Second, 100, held)
@@ -241,9 +241,9 @@ func TestQuickClientsStayDuringARollout(t *testing.T) {
 	eachSeed(t, *seeds/4, func(t *testing.T, seed uint64) {
 		w := newWorld(t, seed, freshIat, freshIat, copiedIat, backdatedIat, undeclaredIat)
 		w.reorders = w.IntN(2) == 0
-		old := pick(w, thisRelease, release3b45b4b3, release3b45b4b3, release915036f3)
+		old := pick(w, thisRelease, release06, release06, release05)
 		w.setAll(old)
-		if old == release3b45b4b3 && w.dating == undeclaredIat && w.skew() > grace {
+		if old == release06 && w.dating == undeclaredIat && w.skew() > grace {
 			w.agreeOnTime() // docs/operate/upgrade-older.md asks for IssuedAtOffset before this rollout.
 		}
 		slowest := pick(w, time.Second, 15*time.Second, 45*time.Second, 2*time.Minute)

@@ -26,7 +26,7 @@ func TestHonestClientsStayAndReplaysAreCaught(t *testing.T) {
 		w := newWorld(t, seed, freshIat, freshIat, copiedIat, noIat, backdatedIat, undeclaredIat)
 		w.reorders = w.IntN(2) == 0
 		if isRollout := w.IntN(3) == 0; isRollout {
-			w.setAll(release915036f3)
+			w.setAll(release05)
 		}
 		held := w.mint(w.anyReplica())
 		for range 12 {
@@ -41,14 +41,14 @@ func TestHonestClientsStayAndReplaysAreCaught(t *testing.T) {
 	})
 }
 
-// These are the replays that docs/go/refresh.md says RetryUntilUsed misses during a rollout from 915036f3.
+// These are the replays that docs/go/refresh.md says RetryUntilUsed misses during a rollout from 0.5.
 func TestTheReplaysThatARolloutHides(t *testing.T) {
 	w := newWorld(t, 1, freshIat)
 	w.retry = true
 	w.agreeOnTime()
 	older, upgraded := w.replicas[0], w.replicas[1]
 	older.ahead = time.Second
-	older.release = release915036f3
+	older.release = release05
 	wantPassing := func(want ...*Token) {
 		t.Helper()
 		w.wait(time.Hour)
@@ -99,7 +99,7 @@ func TestAUseIsDatedAfterTheUseAtAnOlderRelease(t *testing.T) {
 	fast, older, upgraded := w.replicas[0], w.replicas[1], w.replicas[2]
 	w.agreeOnTime()
 	fast.ahead = 20 * time.Second
-	older.release = release915036f3
+	older.release = release05
 	first := w.mint(fast)
 	second := w.honestRefresh(older, first, "the first refresh")
 	w.wait(time.Second)

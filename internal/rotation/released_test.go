@@ -10,14 +10,14 @@ import (
 	"rescind/internal/nodeapi"
 )
 
-func planOf915036f3(t *Token, c nodeapi.Checker, o Options) Plan {
+func planOfRelease05(t *Token, c nodeapi.Checker, o Options) Plan {
 	if !t.hasOwnUseSince(c, 0) {
 		return Plan{Retire: new(t.OwnRecord(o.Now, o.ExpiresAt))}
 	}
 	return Plan{IsReplay: !t.hasOwnUseSince(c, o.Now.Add(-o.Grace))}
 }
 
-func planOf3b45b4b3(t *Token, c nodeapi.Checker, o Options) Plan {
+func planOfRelease06(t *Token, c nodeapi.Checker, o Options) Plan {
 	s := t.readSession(c)
 	isNewest := s.hasAsNewest(t)
 	usedSince := func(at rescind.Millis) bool {
@@ -41,10 +41,10 @@ func planOf3b45b4b3(t *Token, c nodeapi.Checker, o Options) Plan {
 	case o.RetryUntilUsed && t.Stated != 0 && s.isSettled() && newerBy != 0 && predatesLastUse:
 		return Plan{IsReplay: true}
 	}
-	return firstUseAt3b45b4b3(t, s, o)
+	return firstUseAtRelease06(t, s, o)
 }
 
-func firstUseAt3b45b4b3(t *Token, s session, o Options) Plan {
+func firstUseAtRelease06(t *Token, s session, o Options) Plan {
 	key := rescind.Key{Scope: rescind.ScopeSID, Issuer: t.Issuers[0], ID: t.Sessions[0]}
 	advanceUses := func(u uses) []rescind.Revocation {
 		return []rescind.Revocation{{Key: usesKey(key), Counter: u.encode(), ExpiresAt: o.ExpiresAt}}

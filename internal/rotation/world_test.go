@@ -52,8 +52,8 @@ type release int
 
 const (
 	thisRelease release = iota
-	release3b45b4b3
-	release915036f3
+	release06
+	release05
 )
 
 type replica struct {
@@ -97,14 +97,14 @@ type world struct {
 
 // tokenHistory is what has happened to a used token.
 type tokenHistory struct {
-	// firstUse is the time in the record that release 915036f3 would have stored, which has one for each token.
+	// firstUse is the time in the record that release 0.5 would have stored, which has one for each token.
 	firstUse rescind.Millis
 
 	isStored bool // A replica has stored something for a use of the token.
 	isNamed  bool // A record has named the token: its own record, or the counter "newest".
 
-	// usedAt915036f3 is the time in the record that a replica of that release has stored, or 0.
-	usedAt915036f3 rescind.Millis
+	// usedAtRelease05 is the time in the record that a replica of that release has stored, or 0.
+	usedAtRelease05 rescind.Millis
 }
 
 func newWorld(t *testing.T, seed uint64, datings ...dating) *world {
@@ -163,10 +163,10 @@ func (w *world) plan(r *replica, t *Token) Plan {
 	}
 	records := &reading{list: r.list}
 	switch r.release {
-	case release915036f3:
-		return planOf915036f3(t, records, options)
-	case release3b45b4b3:
-		return planOf3b45b4b3(t, records, options)
+	case release05:
+		return planOfRelease05(t, records, options)
+	case release06:
+		return planOfRelease06(t, records, options)
 	}
 	return t.Plan(records, options)
 }
@@ -193,8 +193,8 @@ func (w *world) noteStoredUse(r *replica, t *Token) {
 	h.firstUse = max(h.firstUse, w.clock(r))
 	h.isStored = true
 	h.isNamed = h.isNamed || t.IsRetired(r.list)
-	if r.release == release915036f3 {
-		h.usedAt915036f3 = max(h.usedAt915036f3, w.clock(r), t.Dated)
+	if r.release == release05 {
+		h.usedAtRelease05 = max(h.usedAtRelease05, w.clock(r), t.Dated)
 	} else {
 		w.lastUsed = t
 	}
@@ -267,7 +267,7 @@ func (w *world) honestRefresh(r *replica, t *Token, what string) *Token {
 
 // honestStep refreshes t in one of the ways in which clients do, and returns the token that the client keeps.
 func (w *world) honestStep(t *Token) *Token {
-	mayRetryLate := w.retry && !w.runs(release915036f3)
+	mayRetryLate := w.retry && !w.runs(release05)
 	next := w.honestRefresh(w.anyReplica(), t, "a first use")
 	switch w.IntN(4) {
 	case 0: // Parallel tabs arrive while the records are in flight, and any answer may end up in the cookie jar.
@@ -336,14 +336,14 @@ func (w *world) mayBeRepeated(r *replica, t *Token) bool {
 	// RetryUntilUsed dates a use after the previous one, which a faster clock may have dated.
 	isInGrace := w.sinceUse(r, t) <= grace+rescind.MaxClockSkew
 
-	// During a rollout, lastUsed may have a successor that was used at release 915036f3.
-	return isInGrace || t == w.lastUsed || w.isMisdatedBy915036f3(r, t)
+	// During a rollout, lastUsed may have a successor that was used at release 0.5.
+	return isInGrace || t == w.lastUsed || w.isMisdatedByRelease05(r, t)
 }
 
-// isMisdatedBy915036f3 reports whether that release has dated the use of t at the very millisecond of the last use
+// isMisdatedByRelease05 reports whether that release has dated the use of t at the very millisecond of the last use
 // elsewhere, or before that use although it came afterwards.
-func (w *world) isMisdatedBy915036f3(r *replica, t *Token) bool {
-	dated := w.history[t].usedAt915036f3
+func (w *world) isMisdatedByRelease05(r *replica, t *Token) bool {
+	dated := w.history[t].usedAtRelease05
 	if dated == 0 {
 		return false
 	}

@@ -1,6 +1,6 @@
 package compare
 
-// Up to release 3b45b4b3, bench sessions is the name of bench issuer. The flags that only that benchmark has still
+// Up to release 0.6, bench sessions is the name of bench issuer. The flags that only that benchmark has still
 // select it, with the figures' names of those releases.
 
 import (

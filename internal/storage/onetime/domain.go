@@ -14,7 +14,7 @@ var settings = natsconn.Settings{Replicas: "one-time.replicas", Size: "one-time.
 
 // locate decides, once, which JetStream domain holds the buckets. It must succeed before any other request is made.
 //
-// Releases f5fbbc1 and 6b55d7a ignore Config.Domain and keep the buckets in the connected server's own domain. Buckets
+// Releases 0.1 and 0.2 ignore Config.Domain and keep the buckets in the connected server's own domain. Buckets
 // that exist there stay in use, because new ones in Config.Domain would let every consumed token be used again.
 func (s *Store) locate(ctx context.Context) error {
 	if s.located.Load() {

@@ -40,7 +40,7 @@ type tableAccess struct {
 }
 
 // repairs returns the statements that give the table the access that it should have. They turn off row-level security
-// that has no policy, as release 3b45b4b3 creates it. A policy is somebody's decision, and is left alone.
+// that has no policy, as release 0.6 creates it. A policy is somebody's decision, and is left alone.
 func (t tableAccess) repairs() (statements []string) {
 	if t.hasRowSecurity && t.hasPolicy {
 		return nil

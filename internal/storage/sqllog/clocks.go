@@ -134,7 +134,7 @@ func (c *clockLead) warnIfFar(log *slog.Logger) {
 //
 //	address [ "\x00" | lead in milliseconds, as decimal text ]
 //
-// Release 3b45b4b3 reads the lead as a part of the address, and cannot dial it. The newer replica then dials instead.
+// Release 0.6 reads the lead as a part of the address, and cannot dial it. The newer replica then dials instead.
 type registration struct {
 	address string
 	lead    time.Duration

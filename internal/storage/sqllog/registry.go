@@ -27,7 +27,7 @@ const (
 	largeDoubtFor = 2*renewEvery + FreshFor
 )
 
-// followersNode is the value of the column "node" in the row by which parents of release 650ed6fa announce their
+// followersNode is the value of the column "node" in the row by which parents of release 0.8 announce their
 // followers. Those parents do not acknowledge for their followers, so logouts must wait in full. The row does not stand
 // for a replica.
 const followersNode = 0x666f6c6c6f776572

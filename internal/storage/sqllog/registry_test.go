@@ -55,7 +55,7 @@ func TestLogoutsWaitForAReplicaWhoseRowIsLost(t *testing.T) {
 	}
 }
 
-// The followers of release 650ed6fa acknowledge nothing. Their parents keep a row, and write it again if it is lost.
+// The followers of release 0.8 acknowledge nothing. Their parents keep a row, and write it again if it is lost.
 func TestLogoutsWaitForTheFollowersOfAnOlderParent(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		writer := w.start()

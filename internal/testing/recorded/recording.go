@@ -11,10 +11,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rescind/internal/testing/releases"
 )
 
 // These are the settings of the recorded members.
@@ -43,6 +44,7 @@ type Recording struct {
 	HasLogins      bool // The recording has what .ci/recorder/logins.go describes.
 	HasRotations   bool // The recording has what .ci/recorder/rotations.go describes.
 	HasFeed        bool // The recording has what .ci/recorder/feed.go describes.
+	HasTentative   bool // The recording has what .ci/recorder/tentative.go describes.
 
 	dir string
 }
@@ -50,53 +52,36 @@ type Recording struct {
 // Each runs test in parallel with the recording of each commit in .ci/releases.
 func Each(t *testing.T, test func(*testing.T, *Recording)) {
 	t.Parallel()
-	root := repositoryRoot(t)
-	list, err := os.ReadFile(filepath.Join(root, ".ci", "releases"))
-	check(t, err)
-
-	var commits []string
-	for line := range strings.Lines(string(list)) {
-		commit, _, _ := strings.Cut(line, "#")
-		commits = append(commits, strings.Fields(commit)...)
-	}
-	for i, commit := range commits {
-		isSince := func(release string) bool { return slices.Contains(commits[:i+1], release) }
-		t.Run(commit, func(t *testing.T) {
+	root := releases.RepositoryRoot(t)
+	all := releases.All(t)
+	for i, release := range all {
+		isSince := func(number string) bool {
+			return slices.ContainsFunc(all[:i+1], func(r releases.Release) bool { return r.Number == number })
+		}
+		t.Run(release.Commit, func(t *testing.T) {
 			t.Parallel()
 			r := &Recording{
-				HasSuspensions: isSince("21033cc"),
-				HasCounters:    isSince("e43a25f"),
-				HasGuard:       isSince("915036f3"),
-				HasSessions:    isSince("3b45b4b3"),
-				HasDatabase:    isSince("3b45b4b3"),
-				HasLogins:      isSince("567f58ba"),
-				HasRotations:   isSince("650ed6fa"),
-				HasFeed:        isSince("650ed6fa"),
+				HasSuspensions: isSince("0.3"),
+				HasCounters:    isSince("0.4"),
+				HasGuard:       isSince("0.5"),
+				HasSessions:    isSince("0.6"),
+				HasDatabase:    isSince("0.6"),
+				HasLogins:      isSince("0.7"),
+				HasRotations:   isSince("0.8"),
+				HasFeed:        isSince("0.8"),
+				HasTentative:   isSince("0.10"),
 				dir:            t.TempDir(),
 			}
-			r.unpack(t, root, commit)
+			r.unpack(t, root, release.Commit)
 			test(t, r)
 		})
 	}
 }
 
-// repositoryRoot returns the directory above the test's package that has the directory .ci.
-func repositoryRoot(t *testing.T) string {
-	dir, err := os.Getwd()
-	check(t, err)
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, ".ci")); err == nil {
-			return dir
-		}
-	}
-	t.Fatal("the test does not run inside the repository")
-	return ""
-}
-
 func (r *Recording) unpack(t *testing.T, root, commit string) {
 	archive, err := zip.OpenReader(filepath.Join(root, "internal", "testing", "recorded", "testdata", commit+".zip"))
 	if err != nil {
-		t.Fatalf("%v; record it with .ci/compat/record %s", err, commit)
+		t.Fatalf("%v; record it with .ci/compat/record", err)
 	}
 	defer archive.Close()
 	check(t, os.CopyFS(r.dir, archive))
