@@ -1,6 +1,10 @@
 // Package cluster runs one member of a Rescind cluster. A member keeps the revocations in memory, stores them
 // durably, and replicates them to the other members.
 //
+// Read cluster.go first, which opens a member, and then check.go and revoke.go. Those files state the guarantees, and
+// pass each call on to [rescind/internal/engine], which has the member's code. The engine keeps the list in
+// [rescind/filter], replicates it with [rescind/gossip], and stores it with the packages in internal/storage.
+//
 // [Open] returns a node that has loaded its storage and synchronised with a peer. [Node.Check] then answers from
 // local memory, without I/O or allocation. It waits only with Config.SQL, for one overdue read. [Node.Revoke] returns
 // once the revocation is in this node's storage and on as many other nodes as the caller asked for. [Node.Consume]

@@ -1,5 +1,9 @@
 // Package filter holds a node's unexpired revocations in memory, and checks tokens against them.
 //
+// Read set.go first, which has the check and the merge. Then read bloom.go for the Bloom filter, and table.go for the
+// exact set. This package knows no JWT and no other node: [rescind/internal/replica] decides whether the set is fresh
+// enough to answer, and [rescind/internal/engine] fills it.
+//
 // This package is not for applications, which use [rescind/guard]. Its released API keeps working, but does not grow.
 //
 // Every check that starts after Add or Merge has returned finds the record, until the record expires. A check never

@@ -3,6 +3,10 @@
 // in, and messages and work for the caller come out. A simulator can therefore run a cluster through faults
 // deterministically.
 //
+// Read core.go first, which takes the inputs. Then read ready.go for the work that comes out, and resend.go for a
+// logout whose message is lost. The messages travel over memberlist and NATS, in [rescind/gossip/transport].
+// [rescind/internal/engine] drives the state machine, and connects it to those transports and to a store.
+//
 // This package is not for applications, which use [rescind/guard]. Its released API keeps working, but does not grow.
 //
 // # Guarantees

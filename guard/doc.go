@@ -12,6 +12,10 @@
 // MySQL database, which keeps the logouts and lets the replicas find each other. No environment variable is needed.
 // Each replica checks tokens against a copy of the list in its memory.
 //
+// To learn the code, read guard.go first, and then middleware.go for a check and logout.go for a logout. A guard only
+// joins three parts: [rescind/token] verifies tokens, [rescind/internal/logout] carries out logouts, and
+// [rescind/internal/engine] holds the list.
+//
 // # Which method to call
 //
 //	to                                               call

@@ -1,5 +1,9 @@
 // Package token verifies JWTs. One call checks a token's signature, its claims and whether it has been revoked.
 //
+// To learn the code, read verifier.go first, which has the steps of a check. Then read lookupnames.go for the names
+// under which a token is revoked, and logoutplan.go for what a logout ends. This package holds no revocations: it asks
+// a [Checker], such as a node of [rescind/cluster]. [rescind/internal/logout] carries out the plan of a logout.
+//
 // # What an application should use
 //
 // Most applications open a guard, which sets up this package's verifier and a list of revocations for them:
@@ -192,8 +196,9 @@ type LifetimeChecker interface {
 // if c is not a [LifetimeChecker].
 func Remembers(c Checker) time.Duration { return new(nodeapi.Resolve(c)).MaxLifetime() }
 
-// Revoker stores a revocation durably and replicates it. *cluster.Node implements it. When Revoke returns nil or
-// [rescind.ErrUnconfirmed], the revocation is on the accepting node's disk, and that node's Check enforces it.
+// Revoker stores a revocation and replicates it. *cluster.Node implements it. When Revoke returns nil or
+// [rescind.ErrUnconfirmed], the accepting node's Check enforces the revocation, and that node's store has it. The
+// store is a database, a disk or JetStream; a node without a store keeps the revocation only in memory.
 type Revoker interface {
 	Revoke(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error)
 }

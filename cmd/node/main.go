@@ -1,5 +1,9 @@
 // Command node runs Rescind: one node, a whole cluster for trying it out, or a
 // client of a running node. The binary and the image are called rescind.
+//
+// Read commands.go first, which lists the commands. Then read dev.go for the demonstration cluster, and serve.go for
+// the server. The packages in cmd/node/internal do the work: server runs a node, client calls a running node, and visit
+// uses only the database. [rescind/httpapi] has the routes, and [rescind/internal/wiring/config] has the settings.
 package main
 
 import (
