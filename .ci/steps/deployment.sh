@@ -78,18 +78,19 @@ chart() {
   go test -C e2e ./helm -v
 }
 
-# stand_ins makes the images that the Dockerfile and the compose file name.
+# stand_ins pulls or imitates the images that the Dockerfile and the compose file name.
 stand_ins() { # [NAME ...]
   need_busybox
-  .ci/images "$@" | tee -a "$CI_TEMP/images"
+  [ -n "${ISOLATED_SWARM:-}" ] || touch "$CI_TEMP/uses-stand-ins" # An isolated engine disappears with its images.
+  .ci/images "$@"
 }
 
 image() {
   local name=${NODE_IMAGE:-rescind:local} stamp=${VERSION:-v0.0.0-ci} user
   need_docker
   stand_ins
-  # The build stages get names too, so that .ci/run can remove them.
-  printf '%s\n' "$name-build" "$name-build-bench" "$name-build-api" "$name" >>"$CI_TEMP/images"
+  # The build stages get names too, so that they can be removed. Only the image rescind:local outlives the run.
+  printf '%s\n' "$name-build" "$name-build-bench" "$name-build-api" ${NODE_IMAGE:-} >>"$CI_TEMP/images"
   docker build -f deploy/Dockerfile --build-arg "VERSION=$stamp" --target build -t "$name-build" .
   docker build -f deploy/Dockerfile --build-arg "VERSION=$stamp" --target bench-build -t "$name-build-bench" .
   docker build -f deploy/Dockerfile --build-arg "VERSION=$stamp" --target api-build -t "$name-build-api" .

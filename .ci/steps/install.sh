@@ -65,11 +65,11 @@ tools() {
 
 need_staticcheck() { [ -x "$CI_TEMP/bin/staticcheck" ] || need_go_tool honnef.co/go/tools/cmd/staticcheck@v0.8.2; }
 
-# checkers fetches what the steps static and api need. .ci/run gives those steps a priority at which a download could
-# time out.
+# checkers fetches what the steps vet, static and api need. .ci/run gives those steps a priority at which a download
+# could time out.
 checkers() {
   need_staticcheck
-  go -C .ci/api mod download || skip "apidiff can't be downloaded"
+  in_each_module go list -deps -test ./... >/dev/null || skip "the modules' dependencies can't be downloaded"
 }
 
 # need_prometheus takes prometheus and promtool out of their Debian package, which would start a

@@ -1,6 +1,15 @@
 # These steps check the source code without running it.
 
-# compile builds every package and its tests. Here and below, the workspace of e2e stands for all modules but examples.
+# in_each_module runs a command in every module of the repository, and fails if it fails in any of them.
+in_each_module() { # COMMAND ...
+  local file code=0
+  for file in $(find . -name go.mod -not -path '*/testdata/*' -not -path '*/node_modules/*' | sort); do
+    (cd "${file%/go.mod}" && "$@") || { echo "$1 failed in ${file%/go.mod}"; code=1; }
+  done
+  return $code
+}
+
+# compile builds every package and its tests. The workspace of e2e also has the library, cmd and bench.
 compile() { go -C e2e build work && go -C e2e list -export -test work >/dev/null; }
 
 formatted() {
@@ -17,7 +26,13 @@ tidy() {
 }
 
 # vet also looks whether the mutations of .ci/nightly still fit the code.
-vet() { go -C e2e vet work && go run .ci/mutate.go -fit; }
+vet() { in_each_module go vet ./... && go run .ci/mutate.go -fit; }
+
+# other_systems vets the library and the bench, with their tests, for the systems on which no test runs.
+other_systems() {
+  GOOS=darwin GOARCH=arm64 go vet ./... ./bench/...
+  GOOS=windows GOARCH=amd64 go vet ./... ./bench/...
+}
 
 # library builds and vets the library as an application gets it: with the versions of its own go.mod, which the workspace
 # may hide. While those versions equal the workspace's, every result comes from the cache.
@@ -25,7 +40,7 @@ library() { GOWORK=off go build ./... && GOWORK=off go vet ./...; }
 
 static() {
   need_staticcheck
-  (cd e2e && staticcheck work)
+  in_each_module staticcheck ./...
 }
 
 # api compares the API of every importable package with that of each released commit. The only exceptions are the

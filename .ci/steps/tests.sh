@@ -158,17 +158,16 @@ measure() { # FOLDER [FLAG]
 # examples builds and tests a module of its own, so that those who embed Rescind
 # don't get the frameworks and clients that it meets. Without the languages that step tools
 # installs, their tests are skipped.
-examples() { (cd examples && go mod tidy -diff && go vet ./... && go test ./...); }
+examples() { (cd examples && go mod tidy -diff && go test ./...); }
 
-# quick_examples leaves out the four packages whose dependencies take longest to compile. It only vets the
+# quick_examples leaves out the four packages whose dependencies take longest to compile. It also leaves out the
 # tests that start all of examples/services, because the system tests run those services too.
 quick_examples() {
   local packages
   cd examples
   go mod tidy -diff
-  packages=$(go list ./... | grep -vE '/(fiber|gin|interop|observe)(/|$)')
-  go vet $packages
-  go test -p $(($(nproc) + 1)) $(grep -v '/services$' <<<"$packages")
+  packages=$(go list ./... | grep -vE '/(fiber|gin|interop|observe)(/|$)|/services$')
+  go test -p $(($(nproc) + 1)) $packages
 }
 
 # consumers builds modules that embed Rescind, from nothing.

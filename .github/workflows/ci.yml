@@ -12,13 +12,19 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
 
+env:
+  CI_NO_SKIPS: "1"
+
 jobs:
-  # .ci/run installs Debian packages as root, so it runs in a container. There it skips the steps that need Docker.
+  # .ci/run installs Debian packages and makes network namespaces, so it runs in a privileged container. The next job
+  # has the steps that need Docker.
   checks:
     runs-on: ubuntu-24.04
     container:
       image: golang:1.26-bookworm
-      options: --init
+      options: --init --privileged
+    env:
+      CI_NO_CONTAINERS: "1"
     timeout-minutes: 100
     steps:
       - uses: actions/checkout@v4
@@ -45,7 +51,5 @@ jobs:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
       - run: sudo apt-get update && sudo apt-get install -y busybox-static
-      # With the real images present, .ci/images makes no stand-ins.
-      - run: docker pull golang:1.26 && docker pull "$(grep -om1 'nats:[0-9.]*-alpine' docker-compose.cluster.yml)"
       - run: .ci/step image
       - run: .ci/step containers

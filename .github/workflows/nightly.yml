@@ -43,7 +43,7 @@ jobs:
     timeout-minutes: ${{ contains(fromJSON('["endurance", "year"]'), matrix.group) && 300 || 150 }}
     env:
       GROUP: ${{ matrix.group }}
-      NIGHTLY_NO_SKIPS: "1"
+      CI_NO_SKIPS: "1"
       STARTS_CONTAINERS: ${{ contains(fromJSON('["docker", "swarm", "k8s"]'), matrix.group) }}
     steps:
       - uses: actions/checkout@v4
@@ -59,7 +59,7 @@ jobs:
       - if: env.STARTS_CONTAINERS == 'false'
         run: |
           # shellcheck disable=SC2016 # The container's shell expands the variable.
-          docker run --rm --init --privileged -e GROUP -e NIGHTLY_NO_SKIPS -v "$PWD:/src" -w /src \
+          docker run --rm --init --privileged -e GROUP -e CI_NO_SKIPS -v "$PWD:/src" -w /src \
             -v "$(command -v micromamba):/usr/local/bin/micromamba:ro" golang:1.26-bookworm \
             sh -c 'git config --global --add safe.directory /src && .ci/nightly --group "$GROUP"'
 
@@ -70,4 +70,4 @@ jobs:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
       - if: env.STARTS_CONTAINERS == 'true'
-        run: sudo env "PATH=$PATH" "NIGHTLY_NO_SKIPS=$NIGHTLY_NO_SKIPS" .ci/nightly --group "$GROUP"
+        run: sudo env "PATH=$PATH" "CI_NO_SKIPS=$CI_NO_SKIPS" .ci/nightly --group "$GROUP"

@@ -82,10 +82,10 @@ func TestSkippedPartFailsOnlyInTheWorkflow(t *testing.T) {
 	t.Chdir(root)
 	for noSkips, want := range map[string]string{"": "0 failed, 1 skipped", "1": "1 failed, 0 skipped"} {
 		nightly := exec.Command("bash", ".ci/nightly", "skip")
-		nightly.Env = append(nightly.Environ(), "NIGHTLY_NO_SKIPS="+noSkips, "CI_WHY=")
+		nightly.Env = append(nightly.Environ(), "CI_NO_SKIPS="+noSkips, "CI_WHY=")
 		out, err := nightly.CombinedOutput()
 		if (err != nil) != (noSkips == "1") || !bytes.Contains(out, []byte(want)) {
-			t.Errorf("with NIGHTLY_NO_SKIPS=%s the result is %v:\n%s", noSkips, err, out)
+			t.Errorf("with CI_NO_SKIPS=%s the result is %v:\n%s", noSkips, err, out)
 		}
 	}
 }
