@@ -61,6 +61,7 @@ func TestHTTPPage(t *testing.T) {
 	if err := json.Unmarshal([]byte(read(t, "httpapi/openapi.json")), &api); err != nil {
 		t.Fatal(err)
 	}
+	common := api.commonErrors()
 	index, sections := header("endpoint", "credentials", "purpose"), ""
 	for route, operations := range sorted(api.Paths) {
 		if _, takesAll := operations["options"]; takesAll {
@@ -69,12 +70,16 @@ func TestHTTPPage(t *testing.T) {
 		for method, op := range sorted(operations) {
 			title := code(strings.ToUpper(method) + " " + route)
 			index += row(linkTo(title), op.credentials(), op.Summary)
-			sections += "\n### " + title + "\n" + api.describe(op)
+			sections += "\n### " + title + "\n" + api.describe(op, common)
 		}
 	}
 	index += "\n## Credentials\n" + header("name", "HTTP scheme", "what it is")
 	for name, s := range sorted(api.Components.SecuritySchemes) {
 		index += row(name, s.Scheme, s.Description)
+	}
+	index += "\n## Common errors\n" + paragraph("Each endpoint names those that it can give.") + responseHeader
+	for _, response := range sorted(common) {
+		index += response
 	}
 	sections += "\n## Schemas\n"
 	for name, s := range sorted(api.Components.Schemas) {
@@ -83,7 +88,39 @@ func TestHTTPPage(t *testing.T) {
 	checkGenerated(t, "http.md", "HTTP API", httpIntroduction+index+"\n## Endpoints\n"+sections)
 }
 
-func (api openAPI) describe(op operation) string {
+var responseHeader = header("status", "meaning", "headers", "body")
+
+// commonErrors returns the rows of the errors that many routes share, by status. A status has at most one such row.
+func (api openAPI) commonErrors() map[string]string {
+	const leastRoutes = 10
+	common := map[string]string{}
+	routesWith := map[string]int{}
+	for _, operations := range sorted(api.Paths) {
+		for response, status := range sorted(errorRows(operations)) {
+			routesWith[response]++
+			if routesWith[response] == leastRoutes {
+				common[status] = response
+			}
+		}
+	}
+	return common
+}
+
+// errorRows maps the row of each error that a route can give to the error's status.
+func errorRows(operations map[string]operation) map[string]string {
+	rows := map[string]string{}
+	for _, op := range operations {
+		for status, response := range op.Responses {
+			if status >= "400" {
+				rows[response.row(status)] = status
+			}
+		}
+	}
+	return rows
+}
+
+// describe returns the section of an operation. It names the common errors only by their status.
+func (api openAPI) describe(op operation, common map[string]string) string {
 	text := paragraph(op.Summary) + paragraph(op.Description) + paragraph("Credentials: "+op.credentials())
 	if len(op.Parameters) > 0 {
 		text += header("parameter", "in", "type", "meaning")
@@ -97,13 +134,21 @@ func (api openAPI) describe(op operation) string {
 	for _, content := range sorted(op.RequestBody.Content) {
 		text += paragraph("Request body: "+op.RequestBody.body()) + content.Schema.table("request field")
 	}
-	text += header("status", "meaning", "headers", "body")
+	text += responseHeader
 	var fields string
+	var commonStatuses []string
 	for status, response := range sorted(op.Responses) {
-		text += row(status, response.Description, list(slices.Collect(maps.Keys(response.Headers))), response.body())
+		if response.row(status) == common[status] {
+			commonStatuses = append(commonStatuses, status)
+			continue
+		}
+		text += response.row(status)
 		for _, content := range sorted(response.Content) {
 			fields += content.Schema.table("field of a " + status)
 		}
+	}
+	if len(commonStatuses) > 0 {
+		text += paragraph(linkTo("Common errors") + ": " + strings.Join(commonStatuses, ", "))
 	}
 	return text + fields
 }
@@ -114,6 +159,10 @@ func (op operation) credentials() string {
 		choices = append(choices, cmp.Or(list(slices.Collect(maps.Keys(schemes))), "none"))
 	}
 	return cmp.Or(strings.Join(choices, " or "), "none")
+}
+
+func (m message) row(status string) string {
+	return row(status, m.Description, list(slices.Collect(maps.Keys(m.Headers))), m.body())
 }
 
 func (m message) body() string {
