@@ -1,43 +1,44 @@
 #!/usr/bin/env bash
-# Repeats the main runs in docs/figures, and rewrites the pages that quote them.
+# Repeats the runs in docs/figures, and rewrites the pages that quote them.
 #
 #   bench/figures.sh build              compiles the programs, and forgets which runs have been saved
 #   bench/figures.sh measure [NAME...]  takes the named runs, or all, that have not been saved since the build
-#   bench/figures.sh pages              rewrites the README, the performance pages and the plots
+#   bench/figures.sh pages              rewrites the README, the performance pages and their plot
 #
-# "measure" takes about 45 minutes on two cores, and the machine must do nothing else meanwhile. It saves each run
+# "measure" takes about 50 minutes on two cores, and the machine must do nothing else meanwhile. It saves each run
 # as soon as that has finished, so an interruption costs only one. It needs Linux, root, redis-server, PostgreSQL,
-# MariaDB, iproute2, iptables, nftables, and a clone with the project's history.
+# MariaDB, iproute2, iptables, nftables, and a Git clone. For the run contention-mysql, set SQLTEST_MYSQL to the
+# directory of MySQL 8.4's programs.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 work=$root/bench/out/figures
 saved=$root/docs/figures
 
-# Each line names a file in docs/figures, and the command that makes it. The README's runs come first, and then the
-# samples of bench/README.md. A p99 needs 2,000 logouts.
-no_failures="--kill=false --records 0"
-large="--systems database --database large --baseline 9800316c --next 2000"
+# Each line names a file in docs/figures, and the command that makes it. The most important runs come first, beginning
+# with the README's. A p99 needs 2,000 logouts.
+no_failures="--lossy 0 --kill=false --records 0"
 runs="\
-replicas-20.json       replicas --replicas 20 --systems gossip,nats,both,floor,redis --rate 100 --rounds 5 --idle 1s \
-                         --next 0 --lossy 0 $no_failures
-replicas-next.json     replicas --systems gossip,nats,both,ack1,redis,database --database next --next 200 --idle 2s \
-                         --rounds 0 --lossy 0 $no_failures
-compare.json           compare --rounds 5 --slice 150ms
-propagation.json       propagation --duration 4s --rounds 3
-size.json              size
-sample-window.txt      propagation --quick
-sample-propagation.txt propagation --quick --rivals=false
-sample-replicas.txt    replicas --quick --systems gossip,redis
-sample-load.txt        load --quick
-replicas-lossy.json    replicas --replicas 20 --systems gossip,both,redis --idle 1s --rounds 0 --next 0 $no_failures
-replicas-large-54.json  replicas $large --fleet 54
-replicas-large-100.json replicas $large --fleet 100
-verify.json            verify --quick --active 0
-services.json          services
-imports.json           imports
-durable.json           durable --quick
-issuer.json            issuer --quick
-growth.json            growth --carriers both --nodes 3,5,10 --rates 0,200 --entries 0 --rounds 5"
+sample-window.txt       propagation --quick
+replicas-next.json      replicas --systems gossip,nats,both,ack1,redis,database --database next --next 200 --idle 2s \
+                          --rounds 0 $no_failures
+compare.json            compare --rounds 5 --slice 150ms
+contention.json         contention
+replicas-20.json        replicas --replicas 20 --systems gossip,nats,both,redis --rate 100 --rounds 5 --idle 1s \
+                          --next 0 $no_failures
+size.json               size
+verify.json             verify --quick --active 0
+replicas-large-100.json replicas --systems database --database large --next 2000 --fleet 100
+replicas-idle.json      replicas --systems database --database idle
+contention-mysql.json   contention --servers mysql
+sessions.json           sessions --rounds 15
+replicas-database.json  replicas --systems database --database start,refresh
+services.json           services
+check.json              check --rounds 5 --slice 150ms
+burst.json              burst --rounds 1 --baseline=
+fleet.json              fleet --rounds 2
+durable.json            durable --quick
+start.json              start --rounds 2
+consume.json            consume --duration 2s --pairs 2000"
 
 build() {
   rm -rf "$work"
@@ -50,9 +51,11 @@ build() {
 
 # take makes one run and saves it. It fails if the run fails, or if the machine was busy.
 take() { # FILE COMMAND...
-  local file=$1 name=${1%.*}
+  local file=$1 name=${1%.*} mysql=
   shift
-  ./bench "$@" --json "$name.json" </dev/null >"$name.log" 2>&1 &&
+  if [[ $name == *-mysql ]]; then mysql=${SQLTEST_MYSQL:-}; fi # In other runs, MySQL would replace MariaDB.
+
+  SQLTEST_MYSQL=$mysql ./bench "$@" --json "$name.json" </dev/null >"$name.log" 2>&1 &&
     ./bench publish "$name.json" "$saved/$file" 2>>"$name.log" &&
     touch "$name.saved"
 }
@@ -82,20 +85,7 @@ measure() { # [NAME...]
   return $failed
 }
 
-# plot draws the figures' runs that have been saved since the build. It keeps the old plots if there are none.
-plot() {
-  local file plotted=()
-  while read -r file _; do
-    if [[ $file == *.json && -e $work/${file%.*}.saved ]]; then plotted+=("$work/$file"); fi
-  done <<<"$runs"
-  ((${#plotted[@]} > 0)) || return 0
-
-  "$work/bench" page --out "$work/all.html" "${plotted[@]}"
-  gzip -9 -n <"$work/all.html" >"$saved/all.html.gz"
-}
-
 pages() {
-  plot
   cd "$root"
   go test ./docs -run PerformancePage -update-reference
 }

@@ -138,7 +138,7 @@ func (r savedRun) link() string {
 // checkTail fails if the figure is a p99 of too few calls.
 func (r savedRun) checkTail(figure string, rate float64) error {
 	prefix, isTail := strings.CutSuffix(figure, "p99_ms")
-	if !isTail || strings.HasPrefix(figure, "replicas.join.") { // A join lasts as long as it takes.
+	if !isTail {
 		return nil
 	}
 

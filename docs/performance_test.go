@@ -14,7 +14,7 @@ import (
 const renewFigures = "go test ./docs -run PerformancePage -update-reference"
 
 // performancePages are the pages in docs/performance. Each has a template of the same name in docs/figures.
-var performancePages = []string{"replicas", "checks", "database", "fleets", "servers"}
+var performancePages = []string{"replicas", "checks", "database", "servers"}
 
 func templateOf(page string) string { return "docs/figures/" + page + ".tmpl" }
 
@@ -61,6 +61,15 @@ func TestPerformancePages(t *testing.T) {
 	for _, run := range runs {
 		if !strings.Contains(pages, "(../figures/"+run.file+")") {
 			t.Errorf("no page takes a figure from docs/figures/%s; delete that file", run.file)
+		}
+	}
+}
+
+func TestScriptRepeatsEveryRun(t *testing.T) {
+	const script = "bench/figures.sh"
+	for _, run := range readRuns(t) {
+		if !strings.Contains(read(t, script), "\n"+run.file+" ") {
+			t.Errorf("%s has no command for docs/figures/%s", script, run.file)
 		}
 	}
 }

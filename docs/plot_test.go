@@ -1,6 +1,6 @@
 package docs_test
 
-// This file draws the plot of the propagation window from docs/figures/propagation.json.
+// This file draws the plot of the propagation delay from docs/figures/replicas-20.json.
 
 import (
 	"fmt"
@@ -9,28 +9,28 @@ import (
 	"testing"
 )
 
-// windowRow is one bar of the plot.
-type windowRow struct {
+// delayRow is one bar of the plot.
+type delayRow struct {
 	label   string
 	figures string // This is the beginning of the names of the row's figures.
 }
 
-// windowRate is how many logouts a second the benchmark makes for each row.
-const windowRate = 200
+// delayRate is how many logouts a second the benchmark makes for each row.
+const delayRate = 100
 
-var windowRows = []windowRow{
-	{label: "5 nodes, gossip", figures: "window.gossip.n5."},
-	{label: "5 nodes, NATS", figures: "window.nats.n5."},
-	{label: "5 nodes, both", figures: "window.both.n5."},
+var delayRows = []delayRow{
+	{label: "Rescind, gossip", figures: "replicas.n20.gossip."},
+	{label: "Rescind, NATS", figures: "replicas.n20.nats."},
+	{label: "Rescind, both", figures: "replicas.n20.both."},
+	{label: "Redis pub/sub", figures: "replicas.n20.redis."},
 }
 
-// windowSegment is one part of a bar. It ends at its figure.
-type windowSegment struct{ label, figure, colour string }
+// delaySegment is one part of a bar. It ends at its figure.
+type delaySegment struct{ label, figure, colour string }
 
-var windowSegments = []windowSegment{
+var delaySegments = []delaySegment{
 	{label: "median", figure: "p50_ms", colour: "#0550ae"},
 	{label: "99th percentile", figure: "p99_ms", colour: "#54aeff"},
-	{label: "slowest", figure: "max_ms", colour: "#cae8ff"},
 }
 
 // The plot's layout, in pixels.
@@ -45,25 +45,25 @@ const (
 	axisMargin = 62 // The labels of the axis and the caption need this much below the last row.
 )
 
-// windowPlot draws a run. Its axis is logarithmic, and spans the powers of ten from lowest to highest.
-type windowPlot struct {
+// delayPlot draws a run. Its axis is logarithmic, and spans the powers of ten from lowest to highest.
+type delayPlot struct {
 	run             savedRun
 	lowest, highest int
 	svg             strings.Builder
 }
 
 func TestPerformancePagePlot(t *testing.T) {
-	run, err := readRuns(t).newestWith(windowRows[0].figures + "p50_ms")
+	run, err := readRuns(t).newestWith(delayRows[0].figures + "p50_ms")
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	plot := windowPlot{run: run}
-	for _, row := range windowRows {
-		if err := run.checkTail(row.figures+"p99_ms", windowRate); err != nil {
+	plot := delayPlot{run: run}
+	for _, row := range delayRows {
+		if err := run.checkTail(row.figures+"p99_ms", delayRate); err != nil {
 			t.Fatal(err)
 		}
-		for _, segment := range windowSegments {
+		for _, segment := range delaySegments {
 			ms := run.Figures[row.figures+segment.figure]
 			if ms <= 0 {
 				t.Fatalf("%s lacks the figure %s", run.file, row.figures+segment.figure)
@@ -72,43 +72,43 @@ func TestPerformancePagePlot(t *testing.T) {
 			plot.highest = max(plot.highest, int(math.Ceil(math.Log10(ms))))
 		}
 	}
-	expectFile(t, "docs/pictures/window.svg", plot.draw())
+	expectFile(t, "docs/pictures/propagation.svg", plot.draw())
 }
 
-func (p *windowPlot) draw() string {
-	bottom := firstRow + rowHeight*len(windowRows) - barHeight
+func (p *delayPlot) draw() string {
+	bottom := firstRow + rowHeight*len(delayRows) - barHeight
 	height := bottom + axisMargin
 	p.printf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%[2]d"`, plotWidth, height)
 	p.printf(` font-family="Helvetica, Arial, sans-serif" font-size="14" fill="#1f2328">`)
 	p.printf(`<!-- made from docs/figures/%s by plot_test.go -->`, p.run.file)
 	p.printf(`<rect width="%d" height="%d" rx="10" fill="#fff"/>`, plotWidth, height)
-	p.printf(`<text x="20" y="30" font-weight="bold" font-size="15">Time until the last node refuses the token, ms</text>`)
+	p.printf(`<text x="20" y="30" font-weight="bold" font-size="15">Propagation delay among 20 replicas, ms</text>`)
 
 	p.drawLegend()
 	p.drawAxis(bottom)
-	for i, row := range windowRows {
+	for i, row := range delayRows {
 		p.drawRow(row, firstRow+rowHeight*i)
 	}
 
-	const caption = "At %d logouts a second. All nodes share one process and %d cores, without a network. " +
+	const caption = "At %d logouts a second. All replicas share %d cores, without a network. " +
 		"The axis is logarithmic."
 	p.printf(`<text x="20" y="%d" font-size="13" fill="#57606a">`+caption+`</text>`, height-14,
-		windowRate, p.run.Machine.CPUs)
+		delayRate, p.run.Machine.CPUs)
 	p.printf(`</svg>`)
 	return p.svg.String()
 }
 
-func (p *windowPlot) drawLegend() {
+func (p *delayPlot) drawLegend() {
 	const letterWidth, spacing = 7, 36
-	x := 490
-	for _, segment := range windowSegments {
+	x := 580
+	for _, segment := range delaySegments {
 		p.printf(`<rect x="%d" y="18" width="14" height="14" fill="%s"/>`, x, segment.colour)
 		p.printf(`<text x="%d" y="30">%s</text>`, x+20, segment.label)
 		x += letterWidth*len(segment.label) + spacing
 	}
 }
 
-func (p *windowPlot) drawAxis(bottom int) {
+func (p *delayPlot) drawAxis(bottom int) {
 	for power := p.lowest; power <= p.highest; power++ {
 		ms := math.Pow10(power)
 		p.printf(`<path d="M%d %dV%d" stroke="#d8dee4"/>`, p.x(ms), firstRow-barHeight, bottom)
@@ -116,12 +116,12 @@ func (p *windowPlot) drawAxis(bottom int) {
 	}
 }
 
-func (p *windowPlot) drawRow(row windowRow, top int) {
+func (p *delayPlot) drawRow(row delayRow, top int) {
 	p.printf(`<text x="20" y="%d" font-weight="bold">%s</text>`, top+13, row.label)
 
 	left := axisLeft
 	labelAt := 0
-	for _, segment := range windowSegments {
+	for _, segment := range delaySegments {
 		ms := p.run.Figures[row.figures+segment.figure]
 		right := p.x(ms)
 		p.printf(`<rect x="%d" y="%d" width="%d" height="%d" fill="%s"/>`, left, top, right-left, barHeight, segment.colour)
@@ -132,11 +132,11 @@ func (p *windowPlot) drawRow(row windowRow, top int) {
 }
 
 // x returns the position of a time on the axis.
-func (p *windowPlot) x(ms float64) int {
+func (p *delayPlot) x(ms float64) int {
 	share := (math.Log10(ms) - float64(p.lowest)) / float64(p.highest-p.lowest)
 	return axisLeft + int(math.Round(share*(axisRight-axisLeft)))
 }
 
-func (p *windowPlot) printf(format string, arguments ...any) {
+func (p *delayPlot) printf(format string, arguments ...any) {
 	fmt.Fprintf(&p.svg, format+"\n", arguments...)
 }

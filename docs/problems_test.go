@@ -19,7 +19,7 @@ var meanings = map[string]string{
 	"admin-token-needed": "The endpoint is for administrators only.",
 	"behind":             "The revocation that `Rescind-Version` names did not arrive in time.",
 	"body-timeout":       "The body did not arrive in time.",
-	"body-too-large":     "The body exceeds the [limit](limits.md#nodes).",
+	"body-too-large":     "The body exceeds the [limit](bounds.md#nodes).",
 	"busy":               "Too many requests are already waiting.",
 	"cannot-know":        "The node is not ready to check the token, or lacks the issuer's keys.",
 	"client-may-not": "The client lacks this permission in `oauth.clients-file`, or the receiver may not " +
@@ -52,7 +52,7 @@ var meanings = map[string]string{
 	"stream-exists":         "The receiver of security events already has a stream.",
 	"member-too-old":        "A member would not enforce the suspension. Upgrade all members first.",
 	"superseded":            "The user was logged out after authenticating.",
-	"too-many-requests":     "The caller has exceeded a [rate limit](limits.md#rates).",
+	"too-many-requests":     "The caller has exceeded a [rate limit](bounds.md#rates).",
 	"not-confirmed": "Too few nodes acknowledged the revocation, and the endpoint has no receipt to report " +
 		"that. Retry.",
 	"pending": "A follower cannot reach any member. It enforces the revocation and forwards it later.",

@@ -122,7 +122,7 @@ func (r *recordsRig) introspectWithAssertion(id string) *httptest.ResponseRecord
 		"client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer")
 }
 
-// TestRecordsThatAClientCanAdd checks the table of that name in docs/reference/limits.md. It repeats each request with
+// TestRecordsThatAClientCanAdd checks the table of that name in docs/reference/bounds.md. It repeats each request with
 // new tokens or messages of one user, and counts the records.
 func TestRecordsThatAClientCanAdd(t *testing.T) {
 	t.Parallel()
