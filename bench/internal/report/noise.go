@@ -32,7 +32,15 @@ type pressure struct {
 	// others is the time of all processes, less that of this process and of its descendants that have ended. A command
 	// stops its servers and replicas before it returns, so the reading in Finish leaves them all out.
 	others float64
+
+	// hasUsersServers is set in a run's first reading if others may include the servers that the run measures.
+	hasUsersServers bool
 }
+
+// MeasuresUsersServers declares that the user has started the servers under test. They may share this machine with
+// their database, also in containers at other addresses, and nothing tells their processes from other work. So the
+// run does not judge whether the machine is busy.
+func (r *Result) MeasuresUsersServers() { r.before.hasUsersServers = true }
 
 func readPressure() pressure {
 	read := func(path string) string {
@@ -67,9 +75,12 @@ func (r *Result) disturbances(after pressure) (why []string) {
 		stolen := (after.steal - r.before.steal) / total
 		used := max(0, after.others-r.before.others) / total // The two counters are sampled differently.
 		percent := 100 * (used + stolen)
-		r.OthersPercent = &percent
+		isKnown := !r.before.hasUsersServers
+		if isKnown {
+			r.OthersPercent = &percent
+		}
 
-		if percent > busyPercent {
+		if isKnown && percent > busyPercent {
 			r.Busy = true
 			why = append(why, fmt.Sprintf("The machine was busy: other work took %.0f %% of the processors' time, "+
 				"so the times are unreliable and bench publish refuses this run.", percent))

@@ -15,3 +15,18 @@ func TestOnlyOthersMakeAMachineBusy(t *testing.T) {
 		}
 	}
 }
+
+func TestTheUsersServersAreNoOtherWork(t *testing.T) {
+	r := new(Result)
+	r.MeasuresUsersServers()
+
+	if why := r.disturbances(pressure{total: 1000, others: 900}); len(why) > 0 || r.Busy {
+		t.Errorf("busy is %v, with the warnings %q", r.Busy, why)
+	}
+	expectRefusal(t, r, "servers that the bench starts")
+
+	why := r.disturbances(pressure{total: 1000, others: 600, steal: 300})
+	if len(why) != 1 || !strings.Contains(why[0], "hypervisor gave 30 %") {
+		t.Errorf("the warnings are %q, want only the one about the hypervisor", why)
+	}
+}

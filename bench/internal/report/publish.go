@@ -15,7 +15,8 @@ import (
 // Publish leaves the file as it is, and returns an error, unless the run proves that its machine was quiet.
 func Publish(r *Result, path string) error {
 	if r.OthersPercent == nil {
-		return errors.New("the run does not record how busy its machine was; repeat it on Linux")
+		return errors.New("the run does not record how busy its machine was; " +
+			"repeat it on Linux, with servers that the bench starts")
 	}
 	if r.Busy {
 		return errors.New("the machine was busy with other work during the run; repeat it on a quiet machine")
