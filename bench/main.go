@@ -1,4 +1,4 @@
-// Command bench measures how long a token outlives its logout, in Rescind or in any API, and what Rescind costs.
+// Command bench measures how long a token outlives its logout, in Rescind or in your API, and what Rescind costs.
 //
 //	go run ./bench               lists the commands
 //	go run ./bench COMMAND -h    shows the flags of one
@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -61,7 +62,7 @@ func commands() []command {
 		{"sessions", compare.Sessions, inFull,
 			"requests, logins, refreshes and lists of guard/sessions, compared with a hand-written table"},
 		{"propagation", propagation.RunPropagation, always,
-			"how long a token still works after its logout, in Rescind or in any API"},
+			"how long a token still works after its logout, in Rescind or in your API"},
 		{"fleet", compare.Fleet, inFull,
 			"delay, CPU time and losses of a logout across many API nodes, compared with Redis and NATS"},
 		{"regions", propagation.RunRegions, inFull,
@@ -143,6 +144,10 @@ func (c command) measure(ctx context.Context, args []string) error {
 	if c.about != "" {
 		r.Title = strings.ToUpper(c.about[:1]) + c.about[1:]
 	}
+	if warning := c.warningOn(runtime.GOOS); warning != "" {
+		r.Doubt(warning)
+	}
+
 	err := c.run(ctx, args, r)
 	if errors.Is(err, flag.ErrHelp) {
 		return nil
@@ -181,7 +186,7 @@ var firstCommands = []string{"propagation", "load", "replicas"}
 const examples = `
 Examples:
     go run ./bench propagation --quick                       Rescind's window on this machine
-    go run ./bench propagation --api http://localhost:8000   the window of your own API, whatever it is built with
+    go run ./bench propagation --api http://localhost:8000   the window of your own API, with or without Rescind
     go run ./bench load --api http://localhost:8000          a load test of that API
 `
 

@@ -79,7 +79,7 @@ func (d *deployment) readUsage(ctx context.Context) (u fleetUsage, _ error) {
 
 	table, err := os.ReadFile("/proc/net/snmp")
 	if err != nil {
-		return u, err
+		return u, fmt.Errorf("measuring traffic needs Linux: %w", err)
 	}
 	var errs [5]error
 	u.datagrams, errs[0] = udpCounter(string(table), "OutDatagrams")

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"runtime/debug"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -204,17 +203,6 @@ type Usage struct {
 	CPU      time.Duration
 	Switches int64   // times that one of its threads went to sleep
 	Resident float64 // bytes
-}
-
-// Usage reports the resource use of the helper process.
-func (*Helper) Usage(_ bool, u *Usage) error {
-	var used syscall.Rusage
-	err := syscall.Getrusage(syscall.RUSAGE_SELF, &used)
-	*u = Usage{
-		time.Duration(used.Utime.Nano() + used.Stime.Nano()), int64(used.Nvcsw),
-		report.ProcBytes("self/status", "VmRSS"),
-	}
-	return err
 }
 
 // during returns the resources that the helper process uses while f runs.

@@ -9,7 +9,7 @@ import (
 
 // CPU is not known here.
 func CPU(...int) (time.Duration, error) {
-	return 0, errors.New("this system does not tell the processor time of other processes")
+	return 0, errors.New("measuring the processor time of a process needs Linux")
 }
 
 // Own is not known here.

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 )
 
-var errNoPause = errors.New("this system can't pause a process")
+var errNoPause = errors.New("pausing a process needs Linux or macOS")
 
 // Pause is not possible here.
 func (p *Process) Pause() error { return errNoPause }

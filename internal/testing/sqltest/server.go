@@ -110,8 +110,7 @@ const memoryDir = "/dev/shm"
 // databases and crash only processes, so they use memory if there is plenty. Benchmarks need a real disk.
 func parentDir() string {
 	const plenty = 6 << 30
-	var space syscall.Statfs_t
-	if testing.Testing() && syscall.Statfs(memoryDir, &space) == nil && space.Bavail*uint64(space.Bsize) >= plenty {
+	if testing.Testing() && freeBytes(memoryDir) >= plenty {
 		return memoryDir
 	}
 	return ""
