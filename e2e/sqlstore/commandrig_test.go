@@ -25,7 +25,7 @@ func runAsCommand() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	root := &cobra.Command{Use: "rescind"}
-	root.AddCommand(client.RevokeCommand(), client.SuspendCommand(), client.ReinstateCommand())
+	root.AddCommand(client.RevokeCommand(), client.SuspendCommand(), client.ReinstateCommand(), client.CheckCommand())
 	return client.Execute(ctx, root, os.Args[1:]...)
 }
 

@@ -22,6 +22,9 @@ const (
 
 	errNewerKey = sqldb.Unfit("another replica uses a newer cluster key; restart this replica with the latest key file")
 
+	errIncomplete = sqldb.Unfit("the list may be incomplete, because rows of rescind_log are missing, damaged or hidden " +
+		"from this role; start a further replica, which repairs the table or names the fault, and try again")
+
 	errDamaged = sqldb.Unfit("a row cannot be decrypted, and no running replica holds its logouts; restore the table, " +
 		"or delete the row to give them up")
 )

@@ -63,11 +63,8 @@ func (l *Log) startWithRetries(ctx context.Context) error {
 	failures := 0
 	var publisher publisherSighting
 	for {
-		err := l.db.checkSubscriber(ctx, &publisher, l.cfg.Logger)
-		if err == nil {
-			isAfterOutage := failures > 0
-			err = l.start(ctx, isAfterOutage)
-		}
+		isAfterOutage := failures > 0
+		err := l.attemptStart(ctx, &publisher, isAfterOutage)
 		if err == nil {
 			return nil
 		}
@@ -87,6 +84,28 @@ func (l *Log) startWithRetries(ctx context.Context) error {
 		// The failure is backdated, so that ReadTrouble reports it at once.
 		l.failure.Store(&failure{since: l.cfg.Steady() - reportOutageAfter, cause: err})
 	}
+}
+
+func (l *Log) attemptStart(ctx context.Context, publisher *publisherSighting, isAfterOutage bool) error {
+	if l.cfg.OnlyReads {
+		return l.readIntact(ctx)
+	}
+	if err := l.db.checkSubscriber(ctx, publisher, l.cfg.Logger); err != nil {
+		return err
+	}
+	return l.start(ctx, isAfterOutage)
+}
+
+// readIntact reads the log, and fails if rows are visibly lost. To ask the replicas for those rows would be a write.
+func (l *Log) readIntact(ctx context.Context) error {
+	seen, err := l.pollAndSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if seen.isFaulty() || !seen.isUsed {
+		return errIncomplete
+	}
+	return nil
 }
 
 // logStart logs the database and the list's name, so that an operator notices replicas on different lists.

@@ -16,4 +16,7 @@ type Setup struct {
 	// appends to it. It creates, repairs and compacts nothing, and its Load does not wait out an outage. It does not
 	// register, because it answers no checks. CurrentPeers is therefore never complete, and a logout waits for FreshFor.
 	IsVisitor bool
+
+	// OnlyReads marks a visitor that will commit nothing. Its Load appends no hello, and so needs only the right to read.
+	OnlyReads bool
 }

@@ -9,7 +9,8 @@ import (
 	"rescind"
 )
 
-// change is one revocation, suspension or reinstatement, as the HTTP API takes it.
+// change is one revocation, suspension or reinstatement, as the HTTP API takes it. The lookup of a user travels as a
+// change too, but has no receipt.
 type change struct {
 	path string // The path includes the query.
 	body map[string]any

@@ -21,13 +21,15 @@ import (
 func CheckCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [FILE | --subject SUB]",
-		Short: "Ask a node whether a token is accepted, or a user suspended",
+		Short: "Ask whether a token is accepted, or a user suspended",
 		Args:  cobra.MaximumNArgs(1),
 		Long: `Reads a token from FILE or standard input and asks a node whether it accepts the token.
 With --explain, the command also prints each verification step and each revocation scope that was looked up.
 
 With --subject, it prints whether that user is suspended or was logged out everywhere, and when. The exit code is then
-1 only if the user is suspended.
+1 only if the user is suspended. With --database or --database-file, that lookup needs no running node, and only the
+right to read the application's database. If the replicas have RESCIND_CLUSTER_NAME, RESCIND_CLUSTER_KEY or
+RESCIND_CLUSTER_KEY_FILE, give the command the same values.
 
 Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not ready.`}
 	fs := Flags(cmd)
@@ -35,9 +37,10 @@ Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not
 		"print the reason for the result; requires admin credentials, and uses RESCIND_ADMIN_ADDR if that is set")
 	kind := fs.String("require-type", "access", "access, or refresh to check the token as a refresh route does")
 	subject := fs.String("subject", "",
-		"user to look up instead of a token; requires admin credentials, as --explain does")
+		"user to look up instead of a token; requires the database, or admin credentials as --explain does")
 	issuer := fs.String("iss", "", "issuer of that user's tokens; optional if the node trusts only one issuer")
 	flags := addClientFlags(fs, httpAddr, adminAddr)
+	from := destinationFlags{database: addDatabaseFlags(fs), node: flags}
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		byUser := fs.Changed("subject")
 		switch {
@@ -45,6 +48,12 @@ Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not
 			return Usage("check: --subject needs a user, and cannot be combined with a file or --require-type")
 		case !byUser && fs.Changed("iss"):
 			return Usage("check: --iss needs --subject")
+		case !byUser && from.database.given() != "":
+			return Usage("check: --%s needs --subject, because the database has no key to verify a token",
+				from.database.given())
+		}
+		if err := from.database.check("check"); err != nil {
+			return err
 		}
 		if *kind != "access" && *kind != "refresh" {
 			return Usage("check: --require-type is %q; use access or refresh", *kind)
@@ -52,12 +61,12 @@ Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not
 		if (*explain || byUser) && !fs.Changed("addr") {
 			*flags.addr = localAddr(adminAddr)
 		}
+		if byUser {
+			return from.checkSubject(ctx, e, *subject, *issuer)
+		}
 		c, err := flags.newClient()
 		if err != nil {
 			return err
-		}
-		if byUser {
-			return c.checkSubject(ctx, e, *subject, *issuer)
 		}
 		raw, err := readToken(e, operand(e))
 		if err != nil {

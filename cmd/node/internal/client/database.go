@@ -24,7 +24,7 @@ the application's database, with the issuers and the lifetime that the replicas 
 have RESCIND_CLUSTER_NAME, RESCIND_CLUSTER_KEY or RESCIND_CLUSTER_KEY_FILE, give the command the same values.
 When it exits with 0, every replica enforces the change. Code 3 then means that the database is unavailable.`
 
-// databaseFlags make a command write to a database, and not to a node.
+// databaseFlags make a command use a database, and not a node.
 type databaseFlags struct {
 	*pflag.FlagSet
 	url, file *string
@@ -129,7 +129,7 @@ func (f databaseFlags) post(ctx context.Context, e Env, c change) (response, err
 	if err != nil {
 		return response{}, fmt.Errorf("encode the request: %w", err)
 	}
-	cfg := visit.Config{Issuer: c.issuer(), Audit: slog.New(slog.DiscardHandler)}
+	cfg := visit.Config{Issuer: c.issuer(), OnlyReads: c.path == visit.ExplainPath, Audit: slog.New(slog.DiscardHandler)}
 	if f.Changed("reason") { // No replica logs this request, so the reason would be lost.
 		cfg.Audit = slog.New(slog.NewTextHandler(e.Stderr, nil))
 	}

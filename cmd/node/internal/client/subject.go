@@ -6,17 +6,18 @@ import (
 	"fmt"
 	"net/http"
 
+	"rescind/cmd/node/internal/visit"
 	"rescind/httpapi/admin"
 )
 
 // checkSubject prints whether a user is suspended or was logged out everywhere. Only a suspension gives ExitRefused,
 // because a user who was logged out can log in again.
-func (c *apiClient) checkSubject(ctx context.Context, e Env, subject, issuer string) error {
-	body := map[string]string{"sub": subject}
+func (f destinationFlags) checkSubject(ctx context.Context, e Env, subject, issuer string) error {
+	body := map[string]any{"sub": subject}
 	if issuer != "" {
 		body["iss"] = issuer
 	}
-	answer, err := c.do(ctx, http.MethodPost, "/v1/explain", c.admin, body)
+	answer, err := f.post(ctx, e, change{path: visit.ExplainPath, body: body})
 	switch {
 	case errors.As(err, new(*ExitError)):
 		return err
@@ -31,7 +32,7 @@ func (c *apiClient) checkSubject(ctx context.Context, e Env, subject, issuer str
 	if err := answer.decode(&v); err != nil || v.Reason == "" {
 		return &ExitError{ExitUnreachable, errors.New("the answer is not that of a Rescind node; check --addr")}
 	}
-	if c.json {
+	if *f.node.json {
 		_ = answer.printJSON(e.Stdout) // The exit code still reports a suspension.
 	} else {
 		fmt.Fprintf(e.Stdout, "user %s of %s\n%s\n", v.Subject, v.Issuer, v.Reason)

@@ -42,9 +42,12 @@ func newEndpoints(
 	}
 }
 
-// Post answers as an admin port does to a revocation, a suspension or a reinstatement at path, with this JSON as its
-// body. It completes the request even if ctx ends. It returns an error if the database has failed, in which case the
-// request may or may not be stored.
+// ExplainPath is the path at which an admin port looks a user up.
+const ExplainPath = "/v1/explain"
+
+// Post answers as an admin port does to a revocation, a suspension, a reinstatement or a lookup at path, with this JSON
+// as its body. It completes the request even if ctx ends. It returns an error if the database has failed, in which case
+// a change may or may not be stored.
 func (l *List) Post(ctx context.Context, path string, body io.Reader) (status int, answer []byte, err error) {
 	r, err := http.NewRequestWithContext(context.WithoutCancel(ctx), http.MethodPost, path, body)
 	if err != nil {
@@ -55,6 +58,8 @@ func (l *List) Post(ctx context.Context, path string, body io.Reader) (status in
 
 	handle := l.endpoints.PostRevocation
 	switch {
+	case r.URL.Path == ExplainPath:
+		handle = l.endpoints.PostExplain
 	case strings.HasSuffix(r.URL.Path, admin.SuspendSuffix):
 		handle = l.endpoints.PostSuspend
 	case strings.HasSuffix(r.URL.Path, admin.ReinstateSuffix):

@@ -1,4 +1,4 @@
-// Package visit lets a command change a list in a database, without a running replica.
+// Package visit lets a command read or change a list in a database, without a running replica.
 //
 // The command starts a node of its own, which loads the list, and passes its request to the handlers of the admin port.
 // A request therefore has the same checks, records and receipt as at a replica. The settings that the replicas have
@@ -30,6 +30,8 @@ type Config struct {
 	Key     []byte // Key is the cluster key that the operator has given. nil means the key in the database.
 	Issuer  string // Issuer is a name or an alias. Empty means the only recorded issuer.
 
+	OnlyReads bool // OnlyReads says that the request is a lookup. Open then writes nothing.
+
 	Audit *slog.Logger // Audit receives the lines of the audit log.
 }
 
@@ -60,7 +62,7 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 		Name:           "command",
 		Key:            key,
 		SQL:            cfg.DB,
-		SQLSetup:       sqllog.Setup{IsVisitor: true},
+		SQLSetup:       sqllog.Setup{IsVisitor: true, OnlyReads: cfg.OnlyReads},
 		MaxLifetime:    row.Lifetime,
 		MaxRevocations: noLimit,
 		Logger:         slog.New(slog.DiscardHandler),
