@@ -26,6 +26,7 @@ import (
 	"rescind/cmd/node/internal/server"
 	"rescind/follow/stream"
 	"rescind/gossip/transport/embedded"
+	"rescind/guard"
 	"rescind/httpapi"
 	"rescind/httpapi/dashboard"
 	"rescind/internal/keys"
@@ -53,14 +54,15 @@ const (
 
 func devCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "dev", Short: "Run a cluster of demo servers in this process, with a demo issuer",
+		Use: "dev", Short: "Run a demo cluster of API nodes in this process",
 		Args: client.NoOperands("give your issuers with --tokens.issuers FILE"),
 	}
 	flags := client.Flags(cmd)
 	nodes := flags.Int("nodes", 3, "number of nodes")
 	addr := flags.String("http", "127.0.0.1:8080", "HTTP address of the first node; the other nodes use the following "+
 		"ports")
-	data := flags.String("data", "", "directory for the nodes' data; the default is a temporary directory")
+	data := flags.String("data", "", "directory for the nodes' data, and for the followers' keys in follower-keys; "+
+		"the default is a temporary directory")
 	follow := flags.String("follow", devFollow, "loopback address on which the first node listens for followers; if "+
 		"unset and that port is taken, a free port")
 	issuers := flags.String("tokens.issuers", "", "YAML or JSON file with issuers to trust besides the demo issuer")
@@ -124,7 +126,7 @@ func runDev(ctx context.Context, guide io.Writer, addr string, d *dev) error {
 	if err := d.forgetAbsent(ctx); err != nil {
 		return errors.Join(err, d.close())
 	}
-	d.printGuide(guide)
+	fmt.Fprint(guide, d.guide())
 	return d.run(ctx)
 }
 
@@ -139,6 +141,7 @@ type dev struct {
 	nats     *embedded.Server // nil with one node
 	services []*server.Service
 	started  []*cluster.Node // the nodes of the services
+	guards   []*guard.Guard  // one on each node
 
 	members []string // nil in an open cluster
 	whyOpen string
@@ -210,9 +213,6 @@ func (d *dev) start(listeners []net.Listener) (err error) {
 			l.Close()
 		}
 	}()
-	if d.dir, err = filepath.Abs(d.dir); err != nil { // the guide names a file in it
-		return fmt.Errorf("find the data directory: %w", err)
-	}
 	if d.keys, err = devKeys(d.keyFile()); err != nil {
 		return err
 	}
@@ -311,6 +311,12 @@ func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*server.
 	if err != nil {
 		return nil, fmt.Errorf("start the demo issuer: %w", err)
 	}
+	app, err := newDevAPI(n, sessions, d.log.With("node", name))
+	if err != nil {
+		return nil, err
+	}
+	d.guards = append(d.guards, app.guard)
+
 	v, err := token.NewVerifier(context.Background(), token.VerifierConfig{
 		Issuers: append(slices.Clone(d.trust.issuers), sessions.Trust()), Checker: n, Logger: d.log,
 	})
@@ -327,7 +333,7 @@ func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*server.
 			Issued: sessions.Stats, Sessions: sessions, Version: buildVersion(),
 			Links: []dashboard.Link{{Path: dashboard.PlaygroundPath, Name: "Playground"}},
 		},
-		Wrap: func(api http.Handler) http.Handler { return withDemo(api, demoRoutes) },
+		Wrap: func(api http.Handler) http.Handler { return app.before(withDemo(api, demoRoutes)) },
 		Log:  d.log.With("node", name),
 	})
 }
@@ -352,6 +358,9 @@ func (d *dev) run(ctx context.Context) error {
 		all.Go(func() error { return d.keys.Follow(ctx, d.keyFile(), signing.Rotation{}, d.log) })
 	}
 	err := all.Wait()
+	for _, g := range d.guards {
+		err = errors.Join(err, g.Close())
+	}
 	if d.nats != nil {
 		d.nats.Shutdown()
 	}

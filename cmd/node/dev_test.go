@@ -47,7 +47,7 @@ func runDevWith(t *testing.T, args ...string) devRun {
 		}
 	})
 	t.Cleanup(stop)
-	fixtures.Eventually(t, "the guide is printed", func() bool { return strings.Contains(out.String(), "/v1/cluster") })
+	fixtures.Eventually(t, "the guide is printed", func() bool { return strings.Contains(out.String(), "admin token") })
 	d := devRun{guide: out.String(), log: &log, stop: stop}
 	d.admin = d.find(`with the admin token (\S+)`)
 	for _, m := range regexp.MustCompile(`node\d+  http://(\S+)`).FindAllStringSubmatch(d.guide, -1) {
@@ -60,17 +60,21 @@ func (d devRun) find(pattern string) string {
 	return regexp.MustCompile(pattern).FindStringSubmatch(d.guide)[1]
 }
 
-// follow connects a follower with the values that the guide prints.
-func (d devRun) follow(t *testing.T) *follower.Node {
+// follow connects a follower to the address in the guide, with the key in the data directory dir.
+func (d devRun) follow(t *testing.T, dir string) *follower.Node {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()
-	key, err := os.ReadFile(filepath.Join(d.find(`KEYS='(.*?)'`), "follower.key"))
+	key, err := os.ReadFile(filepath.Join(dir, "follower-keys", "follower.key"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	parent := devFollow // Another test may have released that port.
+	if strings.Contains(d.guide, "Followers") {
+		parent = d.find(`Followers connect to (\S+)\.`)
+	}
 	n, err := follower.Open(ctx, follower.Config{
-		Parents: []string{d.find(`PARENTS='(.*?)'`)}, Key: string(key), Logger: slog.New(slog.DiscardHandler),
+		Parents: []string{parent}, Key: string(key), Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -98,29 +102,29 @@ func (d devRun) logOut(t *testing.T, raw string) {
 
 // Nodes rightly warn when a busy machine holds them up. A warning or a finding counts as the fault of dev if every run
 // has it.
-func TestDevShowsTheServerWithoutWarnings(t *testing.T) {
+func TestDevRunsWithoutWarnings(t *testing.T) {
 	t.Parallel()
 	const maxRuns = 10
 	for _, nodes := range []string{"1", "3"} {
-		inEveryRun, log := showServer(t, nodes)
+		inEveryRun, log := reportsOfDev(t, nodes)
 		for runs := 1; len(inEveryRun) > 0; runs++ {
 			if runs == maxRuns {
 				t.Fatalf("with %s nodes, every run reports %q. The last run logs:\n%s", nodes, inEveryRun, log)
 			}
 			var reports []string
-			reports, log = showServer(t, nodes)
+			reports, log = reportsOfDev(t, nodes)
 			inEveryRun = slices.DeleteFunc(inEveryRun, func(report string) bool { return !slices.Contains(reports, report) })
 		}
 	}
 }
 
-// showServer runs dev until no node has a current problem. The reports are the log's messages and the names of the
+// reportsOfDev runs dev until no node has a current problem. The reports are the log's messages and the names of the
 // remaining findings. Those findings count recent events, and stay for minutes.
-func showServer(t *testing.T, nodes string) (reports []string, log string) {
+func reportsOfDev(t *testing.T, nodes string) (reports []string, log string) {
 	t.Helper()
 	d := runDevWith(t, "--nodes", nodes)
-	if !strings.Contains(d.guide, "shows the server") {
-		t.Errorf("the guide does not say what it shows:\n%s", d.guide)
+	if wide := regexp.MustCompile(`.{101,}`).FindString(d.guide); wide != "" {
+		t.Errorf("the guide has a line of over 100 columns: %s", wide)
 	}
 	for _, addr := range d.addrs {
 		var found []devFinding
@@ -204,9 +208,10 @@ func TestDevTakesFollowersAtAFreePort(t *testing.T) {
 	if l, err := net.Listen("tcp", devFollow); err == nil { // otherwise the port is taken already
 		defer l.Close()
 	}
-	d := runDevWith(t, "--nodes", "1")
+	dir := t.TempDir()
+	d := runDevWith(t, "--nodes", "1", "--data", dir)
 	ada := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: demoIssuer, ID: "ada"}}
-	if _, err := d.follow(t).Revoke(fixtures.PatientContext(t), ada, rescind.AckMajority); err != nil {
+	if _, err := d.follow(t, dir).Revoke(fixtures.PatientContext(t), ada, rescind.AckMajority); err != nil {
 		t.Error(err)
 	}
 }

@@ -2,66 +2,66 @@ package main
 
 import (
 	"fmt"
-	"io"
+	"net"
 	"strings"
 
 	"rescind/httpapi/dashboard"
 )
 
-// printGuide prints what to try.
-func (d *dev) printGuide(w io.Writer) {
-	switch {
-	case d.members == nil:
-		fmt.Fprintf(w, "Rescind: an open cluster in one process, without named members, because %s.", d.whyOpen)
-	case d.nodes == 1:
-		fmt.Fprint(w, "Rescind: one named member.")
-	default:
-		fmt.Fprintf(w, "Rescind: %d named members in one process, with gossip and NATS on loopback.", d.nodes)
+// nodesInCommands is how many nodes the guide's commands ask at most, so that its lines stay within 100 columns.
+const nodesInCommands = 3
+
+const guideCommands = `
+In a second terminal, log in and out. Each node's 200 turns into 401:
+  TOKEN=$(curl -sS '{first}/login' -d user=ada)
+  curl -so /dev/null -w '%{http_code}\n' '{each}/me' --oauth2-bearer "$TOKEN"
+  curl -so /dev/null -X POST '{first}/logout' --oauth2-bearer "$TOKEN"
+  curl -so /dev/null -w '%{http_code}\n' '{each}/me' --oauth2-bearer "$TOKEN"
+In the clone, measure how long a token outlives its logout:
+  go run ./bench propagation --quick \
+    --api '{urls}'
+
+Playground: http://{first}` + dashboard.PlaygroundPath + `
+Dashboard:  http://{first}/ with the admin token {admin}
+`
+
+// guide returns what runs, and what to try.
+func (d *dev) guide() string {
+	var text strings.Builder
+	if d.nodes == 1 {
+		text.WriteString("One API node with its revocation list runs until Ctrl-C:\n")
+	} else {
+		fmt.Fprintf(&text, "%d API nodes, each with its own revocation list, joined by gossip and NATS, run until Ctrl-C:\n",
+			d.nodes)
 	}
-	fmt.Fprint(w, " Ctrl-C stops it.\nThis demo shows the server, 'rescind serve'. A Go API needs no server: it embeds "+
-		"the library, as in README.md.\n\n")
-	ports := ""
-	for i, f := range d.services {
-		fmt.Fprintf(w, "  node%d  http://%s\n", i+1, f.Addr())
-		ports += " " + f.Addr().String()
+	for i, s := range d.services {
+		fmt.Fprintf(&text, "  %s  http://%s\n", devNodeName(i), s.Addr())
 	}
+
+	if d.members == nil {
+		fmt.Fprintf(&text, "The cluster has no named members: %s.\n", d.whyOpen)
+	}
+	if d.follow != devFollow {
+		fmt.Fprintf(&text, "Followers connect to %s.\n", d.follow)
+	}
+	return text.String() + d.commands()
+}
+
+// commands returns guideCommands with the addresses of this run.
+func (d *dev) commands() string {
+	var ports, urls []string
+	for _, s := range d.services[:min(d.nodes, nodesInCommands)] {
+		_, port, _ := net.SplitHostPort(s.Addr().String())
+		ports = append(ports, port)
+		urls = append(urls, "http://"+s.Addr().String())
+	}
+
 	first := d.services[0].Addr().String()
-	fmt.Fprintf(w, `
-Playground, two browsers that log in and out, and what each node answers: http://%[1]s%[2]s
-Dashboard, the cluster as node1 sees it, live: http://%[1]s/ with the admin token %[3]s
-
-Start three replicas of a Go API that follows this cluster, in another terminal at the top of the repository:
-  %[4]s
-`, first, dashboard.PlaygroundPath, d.admin, d.exampleLine())
-	fmt.Fprintf(w, `
-Log in on two devices:
-  login() { curl -s http://%[1]s/v1/sessions -H "Authorization: Bearer %[3]s" -H 'Content-Type: application/json' -d '{"sub":"ada","device":"'$1'"}' | sed 's/.*"access_token":"\([^"]*\)".*/\1/'; }
-  PHONE=$(login phone)
-  LAPTOP=$(login laptop)
-
-Use both on every node:
-  hello() { for n in%[2]s; do curl -s -w '%%{http_code}\n' http://$n/demo/hello -H "Authorization: Bearer $1"; done; }
-  hello $PHONE; hello $LAPTOP
-
-Log out the phone on node1, see how long each node took, and try again: 401 everywhere, but the laptop still works:
-  curl -s -X DELETE "http://%[1]s/v1/session?ack=all" -H "Authorization: Bearer $PHONE"
-  hello $PHONE; hello $LAPTOP
-
-Log out everywhere:
-  curl -s -X DELETE "http://%[1]s/v1/sessions?ack=all" -H "Authorization: Bearer $LAPTOP"
-  hello $LAPTOP
-
-See the cluster as node1 sees it, with how long logouts took to propagate:
-  curl -s http://%[1]s/v1/cluster -H "Authorization: Bearer %[3]s"
-`, first, ports, d.admin)
+	host, _, _ := net.SplitHostPort(first)
+	return strings.NewReplacer(
+		"{first}", first,
+		"{each}", net.JoinHostPort(host, "{"+strings.Join(ports, ",")+"}"), // curl asks each port in the braces.
+		"{urls}", strings.Join(urls, ","),
+		"{admin}", d.admin,
+	).Replace(guideCommands)
 }
-
-// exampleLine is the shell command that starts three replicas of examples/api as followers. xargs keeps them in the
-// foreground, so that Ctrl-C stops all three.
-func (d *dev) exampleLine() string {
-	return fmt.Sprintf("export PARENTS=%s KEYS=%s; "+
-		"echo localhost:9001 localhost:9002 localhost:9003 | xargs -n1 -P3 go run examples/api/main.go",
-		shellQuote(d.follow), shellQuote(d.followerKeysDir()))
-}
-
-func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

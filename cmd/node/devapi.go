@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+
+	"rescind/cluster"
+	"rescind/guard"
+	"rescind/token"
+	"rescind/token/issuer"
+)
+
+// maxLoginBytes bounds the form of a login.
+const maxLoginBytes = 16 << 10
+
+// devAPI is the application at each node of 'rescind dev'. It has the routes of the README's program, and a guard on
+// the node's own list. Its login checks no password.
+type devAPI struct {
+	guard  *guard.Guard
+	issuer *issuer.Issuer
+}
+
+// newDevAPI returns the application of node n. The caller closes its guard.
+func newDevAPI(n *cluster.Node, sessions *issuer.Issuer, log *slog.Logger) (devAPI, error) {
+	cfg := guard.Config{Issuer: sessions.Trust(), Lifetime: n.MaxLifetime(), Logger: log}
+	g, err := guard.New(context.Background(), n, cfg)
+	return devAPI{guard: g, issuer: sessions}, err
+}
+
+// before serves the application's paths, and passes all others to next. A ServeMux must not see those, because it would
+// redirect a forward-auth request whose path has // in it.
+func (a devAPI) before(next http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("POST /login", http.MaxBytesHandler(http.HandlerFunc(a.login), maxLoginBytes))
+	mux.Handle("GET /me", a.guard.Protect(http.HandlerFunc(a.me)))
+	mux.Handle("POST /logout", awaitAllNodes(a.guard.Logout))
+	mux.Handle("POST /logout-everywhere", awaitAllNodes(a.guard.LogoutEverywhere))
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/login", "/me", "/logout", "/logout-everywhere":
+			mux.ServeHTTP(w, r)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+func (a devAPI) login(w http.ResponseWriter, r *http.Request) {
+	user := r.FormValue("user")
+	if user == "" {
+		http.Error(w, "send a short form with the field user, as in: curl -d user=ada", http.StatusBadRequest)
+		return
+	}
+
+	pair, err := a.issuer.Login(r.Context(), user, issuer.LoginOptions{ClientID: "demo"})
+	if err != nil {
+		token.WriteError(w, err, "api")
+		return
+	}
+	writeLine(w, pair.AccessToken)
+}
+
+func (devAPI) me(w http.ResponseWriter, r *http.Request) {
+	verified, _ := token.FromContext(r.Context()) // Protect has put it there.
+	writeLine(w, verified.Token.Subject)
+}
+
+func writeLine(w http.ResponseWriter, line string) {
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	fmt.Fprintln(w, line)
+}
+
+// awaitAllNodes makes ack=all the default of a logout. Nodes with disks otherwise wait only for a majority, and the next
+// request could pass at one of the others.
+func awaitAllNodes(logout http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if query := r.URL.Query(); !query.Has("ack") {
+			query.Set("ack", "all")
+			r = r.Clone(r.Context())
+			r.URL.RawQuery = query.Encode()
+		}
+		logout(w, r)
+	}
+}
