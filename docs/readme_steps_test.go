@@ -9,90 +9,91 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"rescind/internal/testing/sqltest"
 )
 
-var runReadme = flag.Bool("readme", false, "type the README's commands, which need Docker and their fixed ports")
+var runReadme = flag.Bool("readme", false, "type the README's commands, which need zsh, Docker and their fixed ports")
 
-// readmeStep says what a reader does besides typing a block of the README, and what the block must print.
-type readmeStep struct {
-	marker string // This text identifies the block.
-	after  string // The reader types these commands after the block.
-	wants  []string
+// readmeBlocks are the README's blocks of commands.
+type readmeBlocks struct {
+	twoCommands, logout      string
+	up, load, down           string
+	ownWindow, windowOfAnAPI string
 }
 
-var readmeSteps = []readmeStep{
-	{marker: "./cmd/node dev"},
-	{
-		marker: "./quickstart",
-		after:  "curl -s --retry 120 --retry-delay 1 --retry-connrefused 'localhost:900[1-2]/login' -d user=ada\n",
-	},
-	{marker: "keys follower", wants: []string{"rescind-follower-"}},
-	{marker: "docker compose", wants: []string{"\npassed: ", "After a logout, the token still worked for"}},
-	{marker: "propagation --quick", wants: []string{"After a logout, the token still worked for"}},
-	{marker: "propagation --api", wants: []string{"After a logout, the token still worked for"}},
-}
-
-// watchDashboard stands for the README's first block. The reader looks at the dashboard, and presses Ctrl-C. The
-// block's other command runs these tests, and so is left out.
-const watchDashboard = `set -m
-go run ./cmd/node dev >/dev/null &
-DEV=$!
-curl -fs --retry 900 --retry-delay 1 --retry-all-errors -o /dev/null localhost:8080/readyz
-kill -INT -- -$DEV
-wait $DEV || true
-set +m
-`
-
-// stepsOfReadme returns the README's blocks of commands, each of which must have its entry in readmeSteps.
-func stepsOfReadme(t *testing.T) (steps []step) {
+// blocksOfReadme fails for a block that the tests below would not type.
+func blocksOfReadme(t *testing.T) (b readmeBlocks) {
 	t.Helper()
+	inOrder := []*string{&b.twoCommands, &b.logout, &b.up, &b.load, &b.down, &b.ownWindow, &b.windowOfAnAPI}
 	blocks := blocksOf(read(t, "README.md"), "sh")
-	if len(blocks) != len(readmeSteps) {
-		t.Fatalf("the README has %d blocks of commands, and readmeSteps has %d", len(blocks), len(readmeSteps))
+	if len(blocks) != len(inOrder) {
+		t.Fatalf("the README has %d blocks of commands, and the tests type %d", len(blocks), len(inOrder))
 	}
 	for i, block := range blocks {
-		if !strings.Contains(block, readmeSteps[i].marker) {
-			t.Fatalf("block %d of the README lacks %q:\n%s", i+1, readmeSteps[i].marker, block)
-		}
-		steps = append(steps, step{commands: block + readmeSteps[i].after})
+		*inOrder[i] = block
 	}
-	steps[0].commands = watchDashboard
-	return steps
+	return b
 }
 
-// TestReadmeSteps types the README's commands in order, into one shell in a fresh clone of the last commit.
-func TestReadmeSteps(t *testing.T) {
-	steps := stepsOfReadme(t)
+// windowVerdict is a part of the bench's last sentence.
+const windowVerdict = "(median of "
+
+func TestReadmeStepsWithoutDocker(t *testing.T) {
+	blocks := blocksOfReadme(t)
+	dev, tests, _ := strings.Cut(blocks.twoCommands, "\n")
+	statuses := blocksOf(read(t, "README.md"), "text")[0]
+
+	inEachShell(t, func(t *testing.T, s shell) {
+		nodes := s.paste(t, dev+"\n")
+		nodes.await(t, "admin token")
+		s.expect(t, blocks.logout, statuses)
+		s.expect(t, blocks.windowOfAnAPI, windowVerdict)
+		nodes.pressCtrlC(t)
+
+		s.expect(t, blocks.ownWindow, windowVerdict)
+
+		// The step "tests" runs this command. Here, -n makes it only print what it would run.
+		const dryRun = `export GOFLAGS="$(go env GOFLAGS) -n"` + "\n"
+		s.expect(t, dryRun+tests, "/guard.test")
+	})
+}
+
+func TestReadmeStepsWithCompose(t *testing.T) {
+	blocks := blocksOfReadme(t)
+	atBalancer := strings.NewReplacer("8080", "8000", "8081", "8000", "8082", "8000")
+	statuses := blocksOf(read(t, "README.md"), "text")[0]
+
+	inEachShell(t, func(t *testing.T, s shell) {
+		s.expect(t, blocks.up, windowVerdict)
+		s.expect(t, atBalancer.Replace(blocks.logout), statuses)
+		s.expect(t, blocks.load, "passed: ")
+		s.expect(t, blocks.down, "Removed")
+
+		for _, list := range []string{"ps --all", "network ls --filter label=com.docker.compose.project"} {
+			if left := output(t, "docker", append(strings.Fields(list), "--quiet")...); left != "" {
+				t.Errorf("docker %s still lists:\n%s", list, left)
+			}
+		}
+	})
+}
+
+// inEachShell runs a test with bash and with zsh, in a fresh clone of the last commit. The test may leave no process.
+func inEachShell(t *testing.T, test func(*testing.T, shell)) {
 	if !*runReadme {
 		t.Skip("run .ci/step readme")
 	}
-	t.Cleanup(sqltest.StopShared)
-	t.Setenv("DATABASE_URL", sqltest.New(t, sqltest.Postgres).URL())
 	clone := filepath.Join(t.TempDir(), "rescind")
-	output(t, "git", "clone", "--quiet", "..", clone)
-	steps[0].commands = "cd '" + clone + "'\n" + steps[0].commands
+	output(t, "git", "clone", "--quiet", "--shared", "..", clone)
 
-	// The shell ends only when its jobs have ended, and this step does nothing to end them.
-	noCleanUp := step{commands: "true\n"}
-	printed := paste(t, append(steps, noCleanUp))
-	for i, s := range readmeSteps {
-		t.Logf("%s\n%s", steps[i].commands, printed[i])
-		for _, want := range s.wants {
-			if !strings.Contains(printed[i], want) {
-				t.Errorf("block %d has not printed %q", i+1, want)
+	for _, s := range []shell{
+		{program: "bash", noSettings: "--norc", dir: clone},
+		{program: "zsh", noSettings: "--no-rcs", dir: clone},
+	} {
+		t.Run(s.program, func(t *testing.T) {
+			test(t, s)
+			if left := processesIn(t, clone); len(left) > 0 {
+				t.Errorf("these processes are left: %q", left)
 			}
-		}
-	}
-
-	for _, list := range []string{"ps --all", "network ls --filter label=com.docker.compose.project"} {
-		if left := output(t, "docker", append(strings.Fields(list), "--quiet")...); left != "" {
-			t.Errorf("docker %s still lists:\n%s", list, left)
-		}
-	}
-	if left := processesIn(t, clone); len(left) > 0 {
-		t.Errorf("these processes are left: %q", left)
+		})
 	}
 }
 

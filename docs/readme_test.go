@@ -16,25 +16,11 @@ func TestReadmeShowsTheExampleService(t *testing.T) {
 	}
 }
 
-// TestTutorialsInTheGoGuide does the three steps of "Follow a cluster". Each terminal of the reader is a job of one
-// shell.
+// TestTutorialsInTheGoGuide pastes the commands of "Follow a cluster".
 func TestTutorialsInTheGoGuide(t *testing.T) {
 	t.Run("followers", func(t *testing.T) {
-		start := step{commands: `set -m
-go run ./cmd/node dev >"$TMPDIR/dev.log" &
-DEV=$!
-curl -fs --retry 600 --retry-delay 1 --retry-all-errors -o /dev/null localhost:8080/readyz
-ADMIN=$(sed -n 's/.*with the admin token //p' "$TMPDIR/dev.log")
-sh -c "$(grep -A1 '^Start three replicas' "$TMPDIR/dev.log" | tail -1)" &
-REPLICAS=$!
-for port in 9001 9002 9003; do
-  curl -s --retry 120 --retry-delay 1 --retry-connrefused -o /dev/null localhost:$port
-done
-`}
-		stop := step{commands: "kill -INT -- -$DEV ${REPLICAS:+-$REPLICAS}\n"} // as Ctrl-C does
-		session := sessionOf(t, section(t, "docs/go/followers-and-nodes.md", "Follow a cluster"))
-		ports := []string{"8080", "8081", "8082", "9001", "9002", "9003"}
-		tryOut(t, ports, slices.Concat([]step{start}, session, []step{stop}))
+		steps := stepsOf(t, section(t, "docs/go/followers-and-nodes.md", "Follow a cluster"))
+		tryOut(t, []string{"7947", "8080", "8081", "8082", "9001"}, steps)
 	})
 }
 
@@ -47,24 +33,4 @@ func section(t *testing.T, page, title string) string {
 	}
 	text, _, _ := strings.Cut(rest, "\n## ")
 	return text
-}
-
-// sessionOf returns each block of "sh" as one step, and each command of a block of "console" with its output.
-func sessionOf(t *testing.T, text string) (steps []step) {
-	t.Helper()
-	for _, m := range codeBlock.FindAllStringSubmatch(text, -1) {
-		switch m[1] {
-		case "sh":
-			steps = append(steps, step{commands: m[2]})
-		case "console":
-			for _, pasted := range strings.Split("\n"+m[2], "\n$ ")[1:] {
-				commands, want, _ := strings.Cut(pasted, "\n")
-				steps = append(steps, step{commands + "\n", want})
-			}
-		}
-	}
-	if !slices.ContainsFunc(steps, func(s step) bool { return s.want != "" }) {
-		t.Fatal("the section shows no command with its output")
-	}
-	return steps
 }

@@ -30,21 +30,35 @@ tutorial_containers() {
   chmod +x "$CI_TEMP/compose-v1/docker"
 }
 
-# readme types the commands of the README in a clone of the last commit. Its program gossips on every address, so the
-# step has no route out, and fetches all programs and modules first.
+# quick_readme types the README's commands that need no Docker into bash and zsh, in a clone of the last commit. They
+# use fixed ports, and so get a network of their own.
+quick_readme() {
+  need curl curl
+  need zsh zsh
+  need ip iproute2
+  unshare --net --map-root-user true || skip "a network namespace can't be made"
+  go list -deps -test work >/dev/null
+  unshare --net --map-root-user .ci/step readme_without_docker
+}
+
+readme_without_docker() {
+  ip link set lo up
+  go test ./docs -v -count=1 -timeout 30m -run '^TestReadmeStepsWithoutDocker$' -readme
+}
+
+# readme types the README's commands for Compose in the same way. The replicas gossip on every address, so the step has
+# no route out, and fetches all programs and modules first.
 readme() {
   engine
   need curl curl
+  need zsh zsh
   need haproxy haproxy
   need_postgres
   need_busybox
-  if ! docker compose version >/dev/null 2>&1; then
-    try_conda docker-compose=2
-    need docker-compose docker-compose
-  fi
+  docker compose version >/dev/null 2>&1 || need_conda docker-compose=2
   GOWORK=off go -C cmd mod download
   go list -deps -test ./cmd/node ./bench ./docs github.com/nats-io/nats-server/v2 >/dev/null
-  go list -C examples -deps ./quickstart ./services/... >/dev/null
+  go list -C examples -deps ./services/... >/dev/null
   CI_WHY=$CI_WHY exec .ci/isolated-swarm .ci/step isolated_readme
 }
 
@@ -52,7 +66,7 @@ isolated_readme() {
   tutorial_containers
   stand_ins nats
   export PATH=$CI_TEMP/compose-v1:$PATH DOCKER_BUILDKIT=0 # BuildKit needs the default bridge, which this engine lacks.
-  go test ./docs -v -count=1 -timeout 1h -run '^TestReadmeSteps$' -readme
+  go test ./docs -v -count=1 -timeout 1h -run '^TestReadmeStepsWithCompose$' -readme
 }
 
 # blacklist runs the commands of docs/tokens/import-blacklist.md against Redis and PostgreSQL.

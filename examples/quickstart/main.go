@@ -19,6 +19,7 @@ import (
 
 	"rescind/guard"
 	"rescind/guard/gossipguard"
+	"rescind/token"
 )
 
 func main() {
@@ -40,12 +41,20 @@ func main() {
 
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) { // yours checks a password
+		user := r.FormValue("user")
+		if user == "" {
+			http.Error(w, "send the form field user", http.StatusBadRequest)
+			return
+		}
 		now := time.Now().Unix()
-		claims := jwt.MapClaims{"sub": r.FormValue("user"), "sid": rand.Text(), "iat": now, "exp": now + 3600}
+		claims := jwt.MapClaims{"sub": user, "sid": rand.Text(), "iat": now, "exp": now + 3600}
 		signed, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
 		fmt.Fprintln(w, signed)
 	})
-	hello := func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, "hello") }
+	hello := func(w http.ResponseWriter, r *http.Request) {
+		verified, _ := token.FromContext(r.Context())
+		fmt.Fprintln(w, "hello,", verified.Token.Subject)
+	}
 	mux.Handle("GET /me", g.Protect(http.HandlerFunc(hello)))
 	mux.HandleFunc("POST /logout", g.Logout)
 	mux.HandleFunc("POST /logout-everywhere", g.LogoutEverywhere)
