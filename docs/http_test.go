@@ -77,6 +77,10 @@ func TestHTTPPage(t *testing.T) {
 	for name, s := range sorted(api.Components.SecuritySchemes) {
 		index += row(name, s.Scheme, s.Description)
 	}
+	index += "\n## Common parameters\n" + parameterHeader
+	for _, p := range sorted(api.Components.Parameters) {
+		index += p.row()
+	}
 	index += "\n## Common errors\n" + paragraph("Each endpoint names those that it can give.") + responseHeader
 	for _, response := range sorted(common) {
 		index += response
@@ -88,7 +92,10 @@ func TestHTTPPage(t *testing.T) {
 	checkGenerated(t, "http.md", "HTTP API", httpIntroduction+index+"\n## Endpoints\n"+sections)
 }
 
-var responseHeader = header("status", "meaning", "headers", "body")
+var (
+	parameterHeader = header("parameter", "in", "type", "meaning")
+	responseHeader  = header("status", "meaning", "headers", "body")
+)
 
 // commonErrors returns the rows of the errors that many routes share, by status. A status has at most one such row.
 func (api openAPI) commonErrors() map[string]string {
@@ -122,18 +129,7 @@ func errorRows(operations map[string]operation) map[string]string {
 // describe returns the section of an operation. It names the common errors only by their status.
 func (api openAPI) describe(op operation, common map[string]string) string {
 	text := paragraph(op.Summary) + paragraph(op.Description) + paragraph("Credentials: "+op.credentials())
-	if len(op.Parameters) > 0 {
-		text += header("parameter", "in", "type", "meaning")
-	}
-	for _, p := range op.Parameters {
-		if p.Ref != "" {
-			p = api.Components.Parameters[path.Base(p.Ref)]
-		}
-		text += row(code(p.Name), p.In, p.Schema.kind(), p.Description)
-	}
-	for _, content := range sorted(op.RequestBody.Content) {
-		text += paragraph("Request body: "+op.RequestBody.body()) + content.Schema.table("request field")
-	}
+	text += api.describeParameters(op) + op.RequestBody.describeRequest()
 	text += responseHeader
 	var fields string
 	var commonStatuses []string
@@ -151,6 +147,41 @@ func (api openAPI) describe(op operation, common map[string]string) string {
 		text += paragraph(linkTo("Common errors") + ": " + strings.Join(commonStatuses, ", "))
 	}
 	return text + fields
+}
+
+// describeParameters returns a table of an operation's own parameters, and the names of the common ones.
+func (api openAPI) describeParameters(op operation) (text string) {
+	var own string
+	var common []string
+	for _, p := range op.Parameters {
+		if p.Ref == "" {
+			own += p.row()
+		} else {
+			common = append(common, api.Components.Parameters[path.Base(p.Ref)].Name)
+		}
+	}
+
+	if own != "" {
+		text = parameterHeader + own
+	}
+	if len(common) > 0 {
+		text += paragraph(linkTo("Common parameters") + ": " + join(common, ", ", code))
+	}
+	return text
+}
+
+func (p parameter) row() string { return row(code(p.Name), p.In, p.Schema.kind(), p.Description) }
+
+// describeRequest returns the forms of a request's body, and their fields. Forms with the same fields share a table.
+func (m message) describeRequest() string {
+	if len(m.Content) == 0 {
+		return ""
+	}
+	var tables []string
+	for _, content := range sorted(m.Content) {
+		tables = append(tables, content.Schema.table("request field"))
+	}
+	return paragraph("Request body: "+m.body()) + strings.Join(slices.Compact(tables), "")
 }
 
 func (op operation) credentials() string {
