@@ -29,7 +29,7 @@
 // A record's table entry has 20 bytes if it covers tokens regardless of their issue time, as revocations of tokens
 // and sessions do, and 32 bytes otherwise. Tables are at most 7/8 full, and the Bloom filter has 16 bits for each
 // record that they have capacity for. Neither contains pointers, so the garbage collector does not scan them.
-// docs/performance/checks.md gives the measured memory per record and the time of a check.
+// docs/performance/checks.md gives the measured memory per record and the time of a look-up.
 //
 // # How it changes
 //
