@@ -18,6 +18,7 @@
 //	server      the command rescind, as operators and other services use it
 //	samples     the Go code that teams paste from the manual
 //	bench       every benchmark, as small as it gets
+//	stacks      the manual's commands for the bench, against real login libraries
 //	helm        the chart and the manifests in deploy, rendered without a cluster
 //	proxies     the recipes in deploy/recipes, each in its proxy
 //	javascript  the manual's recipes, in real JavaScript libraries

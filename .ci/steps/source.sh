@@ -65,7 +65,8 @@ reader() {
   need pyflakes3 pyflakes3
   [ -x /usr/bin/mypy ] || install mypy # Debian's mypy finds Debian's packages
   /usr/bin/python3 -c 'import cryptography' 2>/dev/null || install python3-cryptography
-  local sources=(examples/feed examples/backend examples/sessions/testdata e2e/bench/testdata)
+  /usr/bin/python3 -c 'import flask_jwt_extended' 2>/dev/null || install python3-python-flask-jwt-extended
+  local sources=(examples/feed examples/backend examples/sessions/testdata e2e/stacks/testdata)
   pyflakes3 "${sources[@]}"
   /usr/bin/mypy --strict --python-version 3.9 --cache-dir "$CI_TEMP/mypy" "${sources[@]}"
 }

@@ -173,3 +173,21 @@ quick_examples() {
 # consumers builds modules that embed Rescind, from nothing.
 consumers() { .ci/software/consumers; }
 quick_consumers() { .ci/software/consumers --quick; }
+
+# stacks runs the manual's commands for the bench against real login libraries, from Debian and npm.
+stacks() { # [FLAG ...]
+  local package home=$CI_TEMP/stacks
+  need curl curl
+  need jq jq
+  for package in python3-{gunicorn,djangorestframework-simplejwt,djoser,django-oauth-toolkit} \
+    python3-python-flask-jwt-extended; do
+    dpkg -s $package >/dev/null 2>&1 || install $package
+  done
+
+  [[ $(node --version 2>/dev/null) == v24.* ]] || need_conda nodejs=24
+  mkdir -p "$home"
+  cp e2e/stacks/testdata/package{,-lock}.json "$home"
+  (cd "$home" && npm ci --ignore-scripts --no-audit --no-fund) || skip "the npm packages can't be installed"
+
+  go test -C e2e ./stacks -v -count=1 -timeout 40m -npm "$home" "$@"
+}

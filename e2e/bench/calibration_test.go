@@ -24,7 +24,8 @@ type calibration struct {
 func noNextRequestPasses(r result) bool { return r.code == 0 && r.Figures["api.next_passed"] == 0 }
 
 func logoutEndsNothing(r result) bool {
-	return r.code == 1 && r.Figures["api.never"] > 0 && strings.Contains(r.lastLine(), "the logout ends nothing")
+	saysSo := strings.Contains(r.lastLine(), "the logout does not end this token")
+	return r.code == 1 && r.Figures["api.never"] > 0 && saysSo
 }
 
 // hasWindow allows a generous margin, because the table shows the bench's error and the test does not judge it.
@@ -55,10 +56,6 @@ var calibrations = []calibration{
 	{
 		name: "cookie", api: "a logout that only clears the cookie", start: startCookieAPI,
 		mustShow: "that the logout ends nothing", isShown: logoutEndsNothing,
-	},
-	{
-		name: "django", api: "Django REST framework, with Simple JWT's blacklist", start: startDjango,
-		mustShow: "that the access token outlives the logout", isShown: logoutEndsNothing,
 	},
 }
 

@@ -70,21 +70,3 @@ func startREADMEBehindHAProxy(t *testing.T) []string {
 	listening(t, addr, exec.Command("haproxy", "-db", "-n", "1000", "-f", file))
 	return apiFlag(addr)
 }
-
-func startDjango(t *testing.T) []string {
-	const python = "/usr/bin/python3" // Debian's packages belong to this interpreter.
-	if exec.Command(python, "-c", "import rest_framework_simplejwt").Run() != nil {
-		t.Skip("python3-djangorestframework-simplejwt is not installed")
-	}
-	const program = "testdata/simplejwt_api.py"
-	database := filepath.Join(t.TempDir(), "users.db")
-	launch.Run(t, exec.Command(python, program, database))
-
-	addrs := []string{launch.FreeAddr(t), launch.FreeAddr(t)}
-	for _, addr := range addrs {
-		listening(t, addr, exec.Command(python, program, database, addr))
-	}
-	return append(apiFlag(addrs...),
-		"--login", "POST /api/token/", "--login-body", `{"username":"ada","password":"lovelace"}`,
-		"--check", "GET /api/me/", "--logout", "POST /api/logout/")
-}

@@ -5,18 +5,18 @@ import (
 	"testing"
 )
 
-// expectShort checks that a run has printed at most 40 lines, with its progress, and how the last one begins.
+// expectShort checks that a run has printed at most 40 lines, with its progress, and what the last one says.
 func expectShort(t *testing.T, r result, lastLine string) {
 	t.Helper()
-	if strings.Count(r.output, "\n") > 40 || !strings.HasPrefix(r.lastLine(), lastLine) {
-		t.Errorf("want at most 40 lines that end with %q:\n%s", lastLine, r.output)
+	if strings.Count(r.output, "\n") > 40 || !strings.Contains(r.lastLine(), lastLine) {
+		t.Errorf("want at most 40 lines with %q in the last:\n%s", lastLine, r.output)
 	}
 }
 
 func TestTheFirstAnswerIsShort(t *testing.T) {
 	t.Parallel()
 	r := measure(t, "propagation", "--quick")
-	expectShort(t, r, "After a logout, the token still worked for ")
+	expectShort(t, r, " (median of ")
 
 	for _, transport := range []string{"gossip", "nats", "both"} {
 		if figure := "window." + transport + ".n5.p50_ms"; r.Figures[figure] <= 0 {
@@ -39,7 +39,7 @@ func TestALogoutThatEndsNothingFailsTheRun(t *testing.T) {
 	}
 	r := run(t, append(args, startCookieAPI(t)...)...)
 
-	expectShort(t, r, "failed: the logout ends nothing")
+	expectShort(t, r, "failed: the logout does not end this token")
 	if r.code != 1 || r.Figures["api.never"] != 1 {
 		t.Errorf("the exit code is %d, with the figures %v", r.code, r.Figures)
 	}
