@@ -5,7 +5,22 @@
 //	go run ./bench all --quick   runs most of them in short
 //
 // Every command takes --out report.html for a page and --json FILE for figures.
-// README.md, beside this file, explains the method and maps the packages.
+//
+// Read this file first, which lists the commands. Then read internal/apiclient/description.go for the flags that
+// describe an API, and internal/apiwindow/thief.go for the measurement of its window. The packages in internal do the
+// work:
+//
+//	apiclient    logs in and out at the user's API; apitest has a fake API for tests
+//	apiwindow    measures that API's window, as a thief would see it
+//	propagation  the commands propagation, regions and follow
+//	stress       load, faults and simulate: the guarantees under stress
+//	compare      the commands that run Rescind beside Redis, SQL tables, NATS and golang-jwt
+//	burst        many refreshes at once, beside an earlier release; its replicas run sessionapp
+//	check        check, memory and verify: the cost of one check
+//	node         start, durable, growth, consume and refresh: one node's resources and throughput
+//	fixture      starts and stops clusters, servers and other processes
+//	measure      generates load, times it, and judges answers
+//	report       collects figures, and writes them as text, JSON and HTML
 package main
 
 import (
