@@ -145,7 +145,7 @@ func TestMisplacedDatabase(t *testing.T) {
 	db := closing(t, sql.OpenDB(sqlite{}))
 	for variable, want := range map[string]string{
 		"RESCIND_GOSSIP_OFF=true":            "in place of SQLite, set RESCIND_DATA_DIR",
-		"RESCIND_CLUSTER_KEY=":               "in place of SQLite, set RESCIND_DATA_DIR",
+		"RESCIND_CLUSTER_KEY=":               "remove guard.Config.DB, and open the guard with package rescind/guard/auto",
 		"RESCIND_STORE_KIND=jetstream":       "remove guard.Config.DB",
 		"RESCIND_STORE_KIND=memory":          "remove guard.Config.DB",
 		"RESCIND_DATA_DIR=" + t.TempDir():    "remove guard.Config.DB",

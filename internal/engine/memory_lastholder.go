@@ -62,7 +62,7 @@ func (m *memoryBackend) warnOfLostList() {
 	}
 	cure := "start new replicas first, and stop old ones only when a health check shows that the new ones are ready"
 	if !m.state.hasPeers {
-		cure = "on disk (RESCIND_DATA_DIR)"
+		cure = "on disk (RESCIND_DATA_DIR, for which a guard must be opened with package rescind/guard/auto)"
 	}
 	m.log.Warn("the last known replica with the revocation list is stopping, so the list is lost: "+effect+
 		"; suspensions are forgotten; a store that starts empty after this accepts logged-out tokens",

@@ -225,7 +225,7 @@ func testALoneReplicaNamesACureThatNeedsNoPeers(t *testing.T) {
 	r, log := newLoggedReplicas(t, 1, false, false, Memory{EmptyUntil: time.Now().Add(-time.Minute)})
 	log.want(t)
 	r.stop(0)
-	log.want(t, "lost: all users must log in again", "RESCIND_DATA_DIR")
+	log.want(t, "lost: all users must log in again", "RESCIND_DATA_DIR", "rescind/guard/auto")
 }
 
 func TestAPeerThatHasNeverMetTheReplicaLacksItsLogouts(t *testing.T) {
