@@ -3,12 +3,15 @@ package sqllog
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"rescind/internal/fleet"
+	"rescind/internal/telemetry"
 )
 
 const (
@@ -52,7 +55,9 @@ type Registry struct {
 	lookups lookups
 	starts  recentStarts
 
-	doubtedUntil atomic.Uint64 // CurrentPeers is incomplete until this time on the steady clock.
+	doubtedUntil atomic.Uint64         // CurrentPeers is incomplete until this time on the steady clock.
+	wholeReadErr atomic.Pointer[error] // This points to the result of the latest read of the whole table.
+	slowLogouts  telemetry.LogLimiter
 
 	// The lane Log.reading guards these fields.
 	firstListedAt, listedAt, failedAt moment
@@ -70,7 +75,10 @@ func newRegistry(cfg *Config, db database, writing lane, origin uint64) *Registr
 		renewed:  make(chan struct{}, 1),
 		lookups:  lookups{wanted: make(chan struct{}, 1), pending: map[uint64]bool{}},
 		nextNode: int64(rand.Uint64()),
+
+		slowLogouts: telemetry.LogLimiter{Period: time.Minute},
 	}
+	r.wholeReadErr.Store(new(error))
 	r.latest.Store(&listing{replaced: make(chan struct{})})
 	return r
 }
@@ -99,23 +107,39 @@ func (r *Registry) IsRegistered(origin uint64) bool {
 // isComplete says that a logout may return as soon as these peers have acknowledged it. It is false if ctx ends first,
 // and for some seconds after a sign that the table may lack the row of a lease holder; see doubt.
 func (r *Registry) CurrentPeers(ctx context.Context) (_ []Peer, isComplete bool) {
+	peers, err := r.listCurrentPeers(ctx)
+	if err != nil && !r.cfg.IsVisitor {
+		r.slowLogouts.Do(time.Now(), "", func(int) {
+			r.cfg.Logger.Info("a logout takes 400 ms, because this replica cannot list the others", "cause", err)
+		})
+	}
+	return peers, err == nil
+}
+
+var errInDoubt = errors.New("rescind_peers may lack a lease holder, as after an outage, a failover or a restore, " +
+	"or beside a parent of release 0.8")
+
+func (r *Registry) listCurrentPeers(ctx context.Context) ([]Peer, error) {
 	if r.isInDoubt() {
-		return nil, false
+		return nil, errInDoubt
 	}
 
 	before := r.begun.Load()
 	signal(r.wanted)
-	for {
-		latest := r.latest.Load()
-		if latest.currentRead > before {
-			return latest.current, !r.isInDoubt()
-		}
+	latest := r.latest.Load()
+	for latest.currentRead <= before {
 		select {
 		case <-latest.replaced:
+			latest = r.latest.Load()
 		case <-ctx.Done():
-			return nil, false
+			return nil, fmt.Errorf("read rescind_peers: %w", cmp.Or(*r.wholeReadErr.Load(), ctx.Err()))
 		}
 	}
+
+	if r.isInDoubt() {
+		return latest.current, errInDoubt
+	}
+	return latest.current, nil
 }
 
 // doubt notes that a node may hold a lease without being listed, until that node has written its row again, or has
@@ -177,6 +201,7 @@ func (r *Registry) readRegistry(ctx context.Context) error {
 // readAllPeers reads all registrations. The caller holds the lane for reading.
 func (r *Registry) readAllPeers(ctx context.Context) error {
 	rows, err := r.queryPeers(ctx, readPeers)
+	r.wholeReadErr.Store(&err)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,9 @@
 package sqllog
 
 import (
+	"context"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -125,4 +127,29 @@ func TestBlockedRenewalsDoNotStopTheReads(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestALogoutThatCannotListThePeersLogsWhy(t *testing.T) {
+	for cause, fault := range map[string]func(*node){
+		errInDoubt.Error(): func(n *node) { n.doubt() },
+		errDown.Error():    func(n *node) { n.failure = errDown },
+	} {
+		inWorld(t, func(t *testing.T, w *world) {
+			n := w.start()
+			w.change(func() { fault(n) })
+			for range 2 {
+				ctx, cancel := context.WithTimeout(t.Context(), FreshFor)
+				n.CurrentPeers(ctx)
+				cancel()
+			}
+			n.stop()
+
+			const message = "cannot list the others"
+			_, rest, _ := strings.Cut(n.logged.String(), message)
+			line, later, _ := strings.Cut(rest, "\n")
+			if !strings.Contains(line, cause) || strings.Contains(later, message) {
+				t.Errorf("want one line with %q:\n%s", cause, &n.logged)
+			}
+		})
+	}
 }
