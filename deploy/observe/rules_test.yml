@@ -394,6 +394,26 @@ tests:
       - expr: count(ALERTS{alertname="RescindTransportRefused", alertstate="firing"})
         eval_time: 10m
         exp_samples: []
+  - name: RescindLogoutsSlow fires
+    interval: 1m
+    input_series:
+      - {series: 'rescind_logout_deadlines_missed_total{job="one-logout",instance="a"}', values: '0 1x15'}
+      - {series: 'rescind_replicas_unresponsive{job="one-logout",instance="a"}', values: '0 1x15'}
+      - {series: 'rescind_logout_deadlines_missed_total{job="in-memory",instance="a"}', values: '0+5x15'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindLogoutsSlow", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{}', value: 2}]
+  - name: RescindLogoutsSlow is silent
+    interval: 1m
+    input_series:
+      - {series: 'rescind_logout_deadlines_missed_total{job="autoscaled",instance="a"}', values: '0+5x15'}
+      - {series: 'rescind_replicas_unresponsive{job="autoscaled",instance="a"}', values: '0x15'}
+      - {series: 'rescind_logout_deadlines_missed_total{job="killed-in-memory",instance="a"}', values: '0 50x15'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindLogoutsSlow", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
   - name: RescindPropagationSlow fires
     interval: 15s
     input_series:

@@ -105,6 +105,19 @@ func databaseLost(f *fixture) (fault, fix func()) {
 	return s.lose(toDatabase.Break, len(f.nodes), ".+"), toDatabase.Restore
 }
 
+// wrongAddress lets a replica advertise a port on which nobody listens.
+func wrongAddress(f *fixture) (fault, fix func()) {
+	database := sqltest.New(f, sqltest.Postgres)
+	settings := object{"store.kind": "sql", "store.url": database.URL(), "data.dir": ""}
+	bind := launch.FreeAddr(f)
+	writer := f.add("a", settings).set(object{"gossip.bind": launch.FreeAddr(f)}).start()
+	other := f.add("b", settings).set(object{"gossip.bind": bind}).start()
+	writer.keepRevoking()
+
+	advertise := func(address string) { other.stop().set(object{"gossip.advertise": address}).start() }
+	return func() { advertise(launch.FreeAddr(f)) }, func() { advertise(bind) }
+}
+
 // The members are replaced behind the followers' address, and then the followers, while users log out.
 func TestARolloutOfServicesFiresNoAlert(t *testing.T) {
 	if !*alerts {

@@ -53,6 +53,7 @@ var matrix = []drill{
 	{"followers cut off", advice{"RescindNextRequestNotGuaranteed": "restore its connection"}, followersCutOff},
 	{"followers far away", advice{"RescindNextRequestNotGuaranteed": "move it closer"}, followersFarAway},
 	{"database lost", advice{"RescindNextRequestNotGuaranteed": "fix the database"}, databaseLost},
+	{"wrong address", advice{"RescindLogoutsSlow": "correct `gossip.advertise`"}, wrongAddress},
 	{"cloned folder", advice{"RescindIdentityConflict": "Rebuild the stopped node"}, clonedDataDir},
 	{"wrong key", advice{
 		"RescindMembersInconsistent": "Rebuild a node that ran with the wrong",

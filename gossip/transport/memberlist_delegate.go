@@ -123,7 +123,7 @@ func (m *Memberlist) lost(member *member, state PeerState) {
 		return
 	}
 	m.streams.empty(&member.lane, true)
-	m.log.Info("gossip: a member is gone",
+	m.log.Debug("gossip: a member is gone",
 		"member", member.peer.Name, "address", member.peer.Address, "state", string(state))
 	m.changedSoon()
 	if state == PeerDead && len(m.roster.reachable()) == 0 {

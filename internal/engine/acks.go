@@ -72,6 +72,27 @@ func (w *ackWaiter) Number() uint64 {
 	return w.seq
 }
 
+// LateRegistered returns the registered replicas that have not acknowledged the record. isKnown is false if this node
+// has not learned who is registered.
+func (w *ackWaiter) LateRegistered() (isLate map[gossip.Origin]bool, isKnown bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.registered) > 0 {
+		isLate = maps.Clone(w.registered)
+	}
+	return isLate, w.registered != nil
+}
+
+// LateInMemory returns the replicas in memory on which the write has given up.
+func (w *ackWaiter) LateInMemory() (origins []gossip.Origin) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, r := range w.late {
+		origins = append(origins, r.origin)
+	}
+	return origins
+}
+
 // Receipt lists the peers that have acknowledged the record so far, and those that have not.
 func (w *ackWaiter) Receipt() rescind.Receipt {
 	w.mu.Lock()
@@ -359,9 +380,8 @@ func (t *ackTracker) SetRegistered(w *ackWaiter, registered []gossip.Origin) {
 	})
 }
 
-// GiveUp ends w's wait for one party. If that is replicasInMemory, it returns how many of them have not acknowledged.
-// This node must have stored w's record.
-func (t *ackTracker) GiveUp(w *ackWaiter, party parties) (late int) {
+// GiveUp ends w's wait for one party. This node must have stored w's record.
+func (t *ackTracker) GiveUp(w *ackWaiter, party parties) {
 	t.change(w, func() {
 		w.pending &^= party
 		if party != replicasInMemory {
@@ -372,9 +392,7 @@ func (t *ackTracker) GiveUp(w *ackWaiter, party parties) (late int) {
 				w.late = append(w.late, r)
 			}
 		}
-		late = len(w.late)
 	})
-	return late
 }
 
 // change calls f with w.mu held, and then completes w if it needs no further acknowledgement.

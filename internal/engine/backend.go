@@ -82,6 +82,10 @@ type writeRules interface {
 	// registered returns the replicas for which a plan with registeredReplicas waits.
 	registered(ctx context.Context) (_ []gossip.Origin, isComplete bool)
 
+	// noteLate takes those of the registered replicas that have not acknowledged a logout in time. It returns the ones
+	// from which an acknowledgement was to be expected.
+	noteLate(isLate map[gossip.Origin]bool) (expected []gossip.Origin)
+
 	// awaited selects the members for which a plan with replicasInMemory waits.
 	awaited(members []gossip.Member) []gossip.Member
 
@@ -130,6 +134,9 @@ type reporting interface {
 	// fillStatus adds the store's fields to s. While the node loads, v is nil, and fillStatus also sets s.Reasons.
 	fillStatus(s *Status, v *view)
 
+	// largeFleet returns the number of replicas if they are too many to be each other's members, and otherwise 0.
+	largeFleet() int
+
 	// restartWarnings returns the warnings for a record that also covers future tokens. what names the record.
 	restartWarnings(what string) []string
 
@@ -165,6 +172,8 @@ func (backendDefaults) leave(context.Context) error                             
 func (backendDefaults) keepFresh(_, _ time.Duration)                                {}
 func (backendDefaults) obstacle(rescind.Ack) string                                 { return "" }
 func (backendDefaults) registered(context.Context) ([]gossip.Origin, bool)          { return nil, false }
+func (backendDefaults) noteLate(map[gossip.Origin]bool) []gossip.Origin             { return nil }
+func (backendDefaults) largeFleet() int                                             { return 0 }
 func (backendDefaults) clocksAhead() time.Duration                                  { return 0 }
 func (backendDefaults) reportProgress(*gossip.Core)                                 {}
 func (backendDefaults) beforeTick(*gossip.Core, time.Duration)                      {}

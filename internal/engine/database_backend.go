@@ -22,7 +22,7 @@ import (
 //	database_storage.go    loads the log, commits to it, and claims one-time tokens
 //	database_readiness.go  readiness and staleness, also beside members that have another store
 //	database_peers.go      whose messages count, with database_greeter.go for NATS
-//	database_join.go       dials the registered replicas
+//	database_join.go       dials the registered replicas; database_unresponsive.go warns if they do not answer
 //	database_fleet.go      large fleets, with database_fleetacks.go
 //	database_heldacks.go   a parent acknowledges for its followers
 //	database_settings.go   the stored key, and the recorded settings
@@ -34,6 +34,8 @@ type databaseBackend struct {
 	fleet   *fleetReplica
 	held    *heldAcks
 	isBlank bool // The log held no record when it was loaded.
+
+	unresponsive unresponsiveReplicas
 
 	// Only the loop uses the fields below.
 	writers       loggedWriters
@@ -72,6 +74,7 @@ func (d *databaseBackend) connect(drivers Drivers) error {
 func (d *databaseBackend) startWorkers(ctx context.Context, workers *sync.WaitGroup) {
 	workers.Go(func() { d.Follow(ctx, databaseList{node: d.node}, func() { signal(d.node.loop.progress) }) })
 	workers.Go(func() { d.searchForMemory(ctx) })
+	workers.Go(func() { d.watchReplicas(ctx) })
 	if d.network.memberlist != nil {
 		workers.Go(func() { d.fleet.joinRegistered(ctx) })
 	}
@@ -168,5 +171,14 @@ func (d *databaseBackend) fillStatus(s *Status, v *view) {
 	s.Store.CheckWaits = d.Waits()
 	s.UsesLeases = true
 	s.Guaranteed = d.Promise() == nil
+	unresponsive, _ := d.unresponsive.among(d.Peers())
+	s.Unresponsive = len(unresponsive)
 	d.fleet.fillStatus(s)
+}
+
+func (d *databaseBackend) largeFleet() int {
+	if !d.IsLarge() {
+		return 0
+	}
+	return 1 + len(d.Peers())
 }

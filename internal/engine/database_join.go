@@ -50,9 +50,7 @@ func (f *fleetReplica) joinRegistered(ctx context.Context) {
 
 		err := f.contactSome(ctx, unreached)
 		if failures++; failures == 4 && ctx.Err() == nil {
-			f.network.log.Info("gossip does not reach some registered replicas, so a logout takes 400 ms unless NATS reaches "+
-				"them; if there is no network between replicas, set RESCIND_GOSSIP_OFF=true",
-				"replicas", len(unreached), "error", err)
+			f.network.log.Info("gossip does not reach some registered replicas", "replicas", len(unreached), "error", err)
 		}
 		pause = pauses.NextBackOff()
 	}
@@ -131,14 +129,22 @@ func (p *joinPlanner) targetsInLargeFleet(now time.Duration, isChosen bool) (tar
 // withGossip returns drivers whose gossip finds a port by itself, and knows the fleet's size.
 func (d *databaseBackend) withGossip(drivers Drivers) Drivers {
 	open := drivers.OpenMemberlist
-	drivers.OpenMemberlist = func(e Endpoint, options MemberlistOptions) (list Memberlist, err error) {
+	drivers.OpenMemberlist = func(e Endpoint, options MemberlistOptions) (Memberlist, error) {
+		var failure error
 		for _, options.Bind = range options.binds() {
-			if list, err = open(e, options); err == nil {
-				fleet.Attach(list, d.fleet)
-				break
+			list, err := open(e, options)
+			if err != nil {
+				failure = err
+				continue
 			}
+
+			if failure != nil { // That is harmless while all replicas share a host. Otherwise watchReplicas warns.
+				d.log.Info("gossip cannot use its usual address", "advertised", list.Advertised(), "cause", failure)
+			}
+			fleet.Attach(list, d.fleet)
+			return list, nil
 		}
-		return list, err
+		return nil, failure
 	}
 	return drivers
 }

@@ -22,7 +22,7 @@
 //	writePlan      plan.go       for whom a write waits, and until when
 //	oneTimeTokens  onetime.go    Consume, with doubleuse.go
 //	followerFeed   followers.go  serves followers
-//	monitor        monitor.go    measurements and warnings for Status
+//	monitor        monitor.go    measurements and warnings for Status, with memberlog.go
 //	loop           loop.go       the one goroutine that drives the protocol, a gossip.Core
 //
 // A revocation takes this path:

@@ -56,7 +56,10 @@ func newDeadlineRig() *deadlineRig {
 	b := &diskBackend{backendDefaults: backendDefaults{node: &Node{state: state}}}
 	state.backend = b
 	return &deadlineRig{
-		writer: writer{life: state.life, state: state, backend: b, counters: new(counters)},
+		writer: writer{
+			life: state.life, state: state, backend: b,
+			deadlines: missedDeadlines{state: state, counters: new(counters), log: quiet},
+		},
 	}
 }
 
@@ -103,7 +106,7 @@ func TestWhichReplicasALogoutWaitsFor(t *testing.T) {
 				total += r.logOut(t, func() {})
 			}
 
-			missed := int(r.counters.MissedDeadlines.Load())
+			missed := int(r.deadlines.counters.MissedDeadlines.Load())
 			if total != time.Duration(c.wantDelayed)*gossip.UrgentFor || missed != c.wantDelayed {
 				t.Errorf("%s: three logouts took %v, with %d missed deadlines", name, total, missed)
 			}

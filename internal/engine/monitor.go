@@ -137,6 +137,7 @@ type monitor struct {
 	lags          map[gossip.Origin][]gossip.Lag
 	gaps          gaps
 	memberStates  memberStates
+	memberLog     memberLog
 	loggedMergeAt time.Duration // The time of the last cluster merge that was logged.
 }
 
@@ -146,6 +147,7 @@ func newMonitor(state *nodeState, b backend, n *network, o *oneTimeTokens, event
 		propagation: telemetry.NewHistogram(ackWindowBounds), staleness: telemetry.NewHistogram(delayBounds),
 		gapLengths: telemetry.NewHistogram(delayBounds),
 		gaps:       gaps{}, memberStates: memberStates{},
+		memberLog: memberLog{network: n, log: log, connected: map[gossip.Origin]string{}},
 	}
 }
 
@@ -173,6 +175,7 @@ func (m *monitor) observe(core *gossip.Core, v *view) {
 		turnedAway: core.TurnedAway(), copies: core.Copies(), capacity: core.Room(), lags: m.lags,
 	}
 	m.memberStates.publishChanges(m.events, v.members)
+	m.memberLog.observe(v.at, v.members, m.backend.largeFleet())
 	m.gaps.update(v.at, v.members, m.gapLengths)
 }
 

@@ -91,6 +91,7 @@ func (n *Node) assemble(b backend) {
 	*n.writer = writer{
 		name: cfg.Name, state: n.state, life: n.life, backend: b, records: n.records, replica: n.replica, feed: n.feed,
 		proposals: make(chan proposal, maxProposals), wantsAcks: make(chan struct{}, 1), counters: n.counters,
+		deadlines: missedDeadlines{state: n.state, counters: n.counters, log: n.log},
 	}
 	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}
 	n.oneTime = &oneTimeTokens{
@@ -145,7 +146,8 @@ func (n *Node) run(ctx context.Context) {
 		return
 	}
 	id := n.backend.Identity()
-	n.log.Info("loaded", "revocations", n.set.Len(), "origin", gossip.Origin(id.Origin), "epoch", id.Epoch)
+	n.log.Info("loaded",
+		"revocations", n.replica.Revocations(), "origin", gossip.Origin(id.Origin).String(), "epoch", id.Epoch)
 
 	var workers sync.WaitGroup
 	defer workers.Wait()

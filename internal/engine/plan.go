@@ -271,20 +271,33 @@ func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 	}
 
 	for _, step := range waits {
-		if !waiter.awaits.has(step.party) || w.awaitParty(ctx, step, waiter) {
+		if !waiter.awaits.has(step.party) {
 			continue
 		}
-		if step.failure != nil {
-			w.acks.Leave(waiter)
-			return step.failure
+		if !w.awaitParty(ctx, step, waiter) {
+			if step.failure != nil {
+				w.acks.Leave(waiter)
+				return step.failure
+			}
+			w.acks.GiveUp(waiter, step.party)
 		}
-
-		late := w.acks.GiveUp(waiter, step.party)
-		if ctx.Err() == nil { // A client's short timeout says nothing about the replicas.
-			w.counters.MissedDeadlines.Add(uint64(late))
-		}
+		w.reportWait(ctx, step, waiter)
 	}
 	return nil
+}
+
+// reportWait reports which replicas had not acknowledged when a wait ended, even if there are none.
+func (w *writer) reportWait(ctx context.Context, step wait, waiter *ackWaiter) {
+	switch step.party {
+	case registeredReplicas:
+		if isLate, isKnown := waiter.LateRegistered(); isKnown {
+			w.deadlines.note(w.backend.noteLate(isLate), step.limit)
+		}
+	case replicasInMemory:
+		if ctx.Err() == nil { // A client's short timeout says nothing about the replicas.
+			w.deadlines.note(waiter.LateInMemory(), step.limit)
+		}
+	}
 }
 
 // awaitParty does one wait, and reports whether the party has answered. A party that has answered already counts even

@@ -67,7 +67,7 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 		// set.Loaded builds the Bloom filter, which takes milliseconds. Call it before publishing v, so that there is
 		// no delay between publishing v and marking the node ready.
 		p.set.Loaded()
-		p.takeover.warnIfEmpty(p.set.Len())
+		p.takeover.logIfEmpty(p.set.Len())
 	}
 	stored := p.replica.StoredStart()
 	if v.listStart = max(v.listStart, stored); v.listStart != 0 {
@@ -82,7 +82,7 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	}
 	if ready && p.life.markReady() {
 		p.acks.Again()
-		p.log.Info("ready", "revocations", p.set.Len())
+		p.log.Info("ready", "revocations", p.replica.Revocations())
 	}
 	return v
 }

@@ -60,6 +60,8 @@ type writer struct {
 	feed     *followerFeed
 	counters *counters
 
+	deadlines missedDeadlines
+
 	isAckConfigured atomic.Bool // The policy names an ack level, instead of leaving it to the default.
 
 	proposals chan proposal // The loop receives from this channel.

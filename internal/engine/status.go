@@ -67,6 +67,10 @@ type Status struct {
 	UsesLeases bool
 	Guaranteed bool
 
+	// Unresponsive counts the replicas that keep their registration in the database, but have not answered this node for
+	// 40 s. While there is one, each logout at this node takes 400 ms.
+	Unresponsive int
+
 	InMemory    bool      // Config.Memory is set
 	ListStart   time.Time // see [Node.ListStart]
 	Provisional bool      // the list in memory is provisional, so revocations are not confirmed; see [Memory]
@@ -265,7 +269,7 @@ type Counts[T any] struct {
 	// FirstByEpidemic is the part of FirstByGossip that memberlist's broadcast queue delivered before any direct
 	// message.
 	FirstByEpidemic T `json:"first_by_epidemic"`
-	// MissedDeadlines counts how often a replica in memory did not acknowledge a logout within 250 ms.
+	// MissedDeadlines counts how often a replica did not acknowledge a logout in 400 ms, or in memory in 250 ms.
 	MissedDeadlines T `json:"missed_deadlines"`
 
 	// ExpiredLeases counts how often this node waited for a follower's acknowledgement until the lease ran out.

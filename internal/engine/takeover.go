@@ -203,10 +203,15 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 	return Reason{}
 }
 
-// warnIfEmpty logs a warning if a new store holds no records. The loop calls it just before the node becomes ready.
-func (t *takeover) warnIfEmpty(records int) {
-	if t.store.New && records == 0 && !t.state.life.hasBeenReady() {
-		t.log.Warn("the store is empty, and no replica in memory was found: this node knows no earlier logout, " +
-			"which is normal only at the first deployment")
+// logIfEmpty logs that a new store holds no records. That is a warning if the settings name a place with peers, whose
+// list this node may have missed. The loop calls logIfEmpty just before the node becomes ready.
+func (t *takeover) logIfEmpty(records int) {
+	if !t.store.New || records > 0 || t.state.life.hasBeenReady() {
+		return
 	}
+	log := t.log.Info
+	if t.cfg.expectsPeers() {
+		log = t.log.Warn
+	}
+	log("the store is empty, so this node knows no earlier logout; that is normal at the first deployment")
 }

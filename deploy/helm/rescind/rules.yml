@@ -205,6 +205,25 @@ groups:
             Correct `gossip.join`, `nats.url`, `cluster.name` or the key. Give each cluster, and its followers, a
             separate job. Rebuild a node that ran with the wrong `cluster.key`, and repeat the logouts that it accepted.
           runbook_url: docs/runbooks.md#rescindmembersinconsistent
+      - alert: RescindLogoutsSlow
+        # Starts and crashes also cause misses, and never end in an autoscaled fleet. With a database, the gauge leaves
+        # those out. Replicas in memory lack the gauge, so their misses must go on without a break.
+        expr: |
+          count by (job) (
+            (increase(rescind_logout_deadlines_missed_total[30m]) > 0 and rescind_replicas_unresponsive > 0)
+            or (increase(rescind_logout_deadlines_missed_total[3m]) > 0 unless rescind_replicas_unresponsive)
+          )
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Logouts in {{ $labels.job }} wait for replicas that do not acknowledge them"
+          description: >-
+            Logouts take 400 ms with a database, and 250 ms in memory. The log names a replica that does not answer. See
+            docs/evaluate/next-request.md#slow-logouts.
+          do: >-
+            Open the gossip port between the replicas for TCP and UDP, correct `gossip.advertise`, or give all replicas
+            a common transport.
+          runbook_url: docs/runbooks.md#rescindlogoutsslow
       - alert: RescindPropagationSlow
         expr: 'histogram_quantile(0.99, sum by (job, le) (rate(rescind_propagation_seconds_bucket[10m]))) > 1'
         for: 10m

@@ -213,8 +213,14 @@ var ofReplication = []metric[status]{
 		}},
 	{"epidemic_deliveries_total", "Revocations that memberlist's gossip delivered because no direct message came.", "",
 		func(s status, put put) { put(s.Counters.FirstByEpidemic) }},
-	{"logout_deadlines_missed_total", "Times that a replica did not acknowledge a logout of this one within 250 ms.", "",
+	{"logout_deadlines_missed_total", "Times that a replica did not acknowledge a logout of this one in time.", "",
 		func(s status, put put) { put(s.Counters.MissedDeadlines) }},
+	{"replicas_unresponsive", "Running replicas that have not answered this one for 40 s; absent without a database.", "",
+		func(s status, put put) {
+			if s.Store.SQL {
+				put(s.Unresponsive)
+			}
+		}},
 	{"records_applied_total", "Records from other nodes that changed this node's revocation list.", "",
 		func(s status, put put) { put(s.Counters.Applied) }},
 	{"repairs_total", "Ranges of records requested to fill a gap in replication.", "",
