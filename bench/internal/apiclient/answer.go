@@ -34,20 +34,29 @@ type Answer struct {
 
 	Sent, Received time.Time
 
-	route  Route
-	at     string // at names the replica or the service that was asked.
-	cause  error  // cause says why Status is 0.
-	header http.Header
-	body   []byte // Only a login keeps its body, and that has maxAnswer+1 bytes if it is too long.
+	// Way describes what a check has sent in place of the token, such as "the cookies alone". It is usually empty.
+	Way string
+
+	route   *Route
+	at      string // at names the replica or the service that was asked.
+	service string // The service is empty for the API.
+	cause   error  // cause says why Status is 0.
+	header  http.Header
+	body    []byte // The body has maxAnswer+1 bytes if it is too long.
+
+	isTurnedAway bool // A check was refused with another status than 401 or 403. See [Client.Ask].
 }
 
-// Accepted reports whether the status is 2xx.
-func (a Answer) Accepted() bool { return a.Status/100 == 2 }
+// Accepted reports whether the status is 2xx, and the answer to a check has the text of --accept.
+func (a Answer) Accepted() bool { return a.Status/100 == 2 && !a.isTurnedAway }
 
-// Refused reports whether the status is 401 or 403.
+// Refused reports whether the status is 401 or 403, or --accept makes the answer to a check a refusal.
 func (a Answer) Refused() bool {
-	return a.Status == http.StatusUnauthorized || a.Status == http.StatusForbidden
+	return a.isTurnedAway || a.Status == http.StatusUnauthorized || a.Status == http.StatusForbidden
 }
+
+// Unexpected reports whether the answer to a check is neither a verdict nor a failure of the server.
+func (a Answer) Unexpected() bool { return !a.Accepted() && !a.Refused() && !a.Failed() }
 
 // Unavailable reports whether the answer is missing, or its status is 408, 502, 503 or 504.
 func (a Answer) Unavailable() bool {
@@ -59,26 +68,6 @@ func (a Answer) Failed() bool { return a.Unavailable() || a.Status/100 == 5 }
 
 func (a Answer) isRedirect() bool { return a.Status/100 == 3 }
 
-// CheckRedirect returns an error if a logout's answer is a redirect that does not clear the token's cookie. Call it if
-// the token has outlived that logout: the redirect may then have led to a login page, and have logged nobody out.
-func (a Answer) CheckRedirect(t Token) error {
-	clearsToken := func(cookie *http.Cookie) bool { return t.isInCookie(cookie.Name) && a.clears(cookie) }
-	if !a.isRedirect() || slices.ContainsFunc((&http.Response{Header: a.header}).Cookies(), clearsToken) {
-		return nil
-	}
-	return a.Err()
-}
-
-// cookies returns the cookies that the answer sets, without those that it clears.
-func (a Answer) cookies() []*http.Cookie {
-	return slices.DeleteFunc((&http.Response{Header: a.header}).Cookies(), a.clears)
-}
-
-func (a Answer) clears(cookie *http.Cookie) bool {
-	hasExpired := !cookie.Expires.IsZero() && cookie.Expires.Before(a.Received)
-	return cookie.Value == "" || cookie.MaxAge < 0 || (cookie.MaxAge == 0 && hasExpired)
-}
-
 // Err returns the answer as an error that names the route's flag, and the probable cause.
 func (a Answer) Err() error { return a.errorf("%s", a.advice()) }
 
@@ -87,10 +76,14 @@ func (a Answer) errorf(format string, args ...any) error {
 	if a.Status == 0 {
 		outcome = "gets no answer"
 	}
-	request := fmt.Sprintf("%s %s%s", a.route.method, a.at, a.route.path)
+	request := fmt.Sprintf("%s %s%s", a.route.method, a.at, a.route.shown)
 	text := fmt.Sprintf("--%s: %s %s: %s", a.route.flag, request, outcome, fmt.Sprintf(format, args...))
 	return answerError{text: text, answer: a}
 }
+
+// loginAdvice is for a failed login whose status does not say that the credentials are wrong.
+const loginAdvice = "it may need a CSRF value, which --before-login can fetch, or a --header such as Origin. " +
+	"Otherwise check the values and the names of the fields in --login-body"
 
 func (a Answer) advice() string {
 	switch {
@@ -98,22 +91,40 @@ func (a Answer) advice() string {
 		return a.explainCause()
 	case a.isRedirect() && a.route.isLogout():
 		return "this redirect may lead to a login page, and the bench follows none. " +
-			"It has not ended the token, so give the final URL of the route that does"
-	case a.isRedirect():
+			"It has not ended the token, so give the final URL of the route that does, with any CSRF value"
+	case a.isRedirect() && a.route.flag == "check":
 		return "this redirect may lead to a login page, and the bench follows none. " +
-			"Give the final URL, and a route that answers with a status, such as 401"
+			"Give the final URL, or --accept with a text that only a logged-in user gets"
+	case a.isRedirect():
+		return "the bench follows no redirect. Give the final URL"
 	case a.Status == http.StatusNotFound || a.Status == http.StatusMethodNotAllowed:
 		return "the route does not exist. Give your API's method and path"
 	case a.Status == http.StatusTooManyRequests:
 		return "a rate limit stops the bench. Exempt the bench from that limit, for example by a --header"
 	case a.Failed():
 		return "the API is not ready, or has failed. See its logs"
-	case a.route.flag == "login":
-		return "the login is refused. Check the user, the password and the names of the fields in --login-body"
 	case a.route.flag == "check":
-		return "only 2xx accepts a token, and only 401 and 403 refuse it"
+		return "only 2xx accepts a token, and only 401 and 403 refuse it. With --accept, 3xx and 400 refuse it too"
 	}
-	return "the logout is refused. It gets only the token, the login's cookies and each --header, and no body"
+	return a.explainRefusal() + ". " + a.contents()
+}
+
+// explainRefusal names the flags that may help a request other than a check.
+func (a Answer) explainRefusal() string {
+	switch {
+	case a.route.flag == "login" && a.Status == http.StatusUnauthorized:
+		return "the login is refused. Check the credentials and the names of the fields in --login-body, " +
+			"and whether it needs a CSRF value from --before-login"
+	case a.route.flag == "login":
+		return "the login is refused; " + loginAdvice
+	case a.route.isLogout():
+		return "the logout is refused. It may need a body after its path, such as token={token}, " +
+			"or a --header with Origin or a CSRF value, such as 'X-CSRF-Token: {cookie:NAME}'"
+	case a.route.flag == "refresh":
+		return "the refresh is refused. It gets the login's other cookies, and no access token. " +
+			"It may need a body after its path, such as refresh_token={json:refresh_token}, or a --refresh-header"
+	}
+	return "the request is refused. It may need a body after its path, or a --header"
 }
 
 // explainCause describes why a request got no answer.

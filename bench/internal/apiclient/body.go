@@ -2,67 +2,66 @@ package apiclient
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
+	"net/url"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"rescind/internal/userfile"
 )
 
-// The placeholders of a login's body.
-const (
-	userPlaceholder   = "{user}"
-	numberPlaceholder = "{n}"
-)
-
 var (
-	jsonStart = regexp.MustCompile(`^\{\s*"`)
+	jsonStart = regexp.MustCompile(`^\{\s*["}]`)
 
 	// unquotedJSON matches the start of JSON whose double quotes a shell has removed, or that has other quotes.
 	unquotedJSON = regexp.MustCompile(`^\{\s*['“]?\w+['”]?\s*:`)
 )
 
-// loginBody is the value of --login-body, with its placeholders.
-type loginBody string
+// body is a request's body: JSON, or a form. The zero value is no body.
+type body struct {
+	template
+	isJSON bool
+}
 
-func parseLoginBody(text string) (loginBody, error) {
+// parseBody reads the body that a flag gives, or the file that it names as @FILE.
+func parseBody(flag, text string) (body, error) {
 	if path, isFile := strings.CutPrefix(text, "@"); isFile {
 		content, err := userfile.ReadText(path, userfile.MaxBytes)
 		if err != nil {
-			return "", fmt.Errorf("--login-body: %w", err)
+			return body{}, fmt.Errorf("--%s: %w", flag, userfile.Redact(err))
 		}
 		if text = string(content); strings.TrimSpace(text) == "" {
-			return "", errors.New("--login-body: the file is empty")
+			return body{}, fmt.Errorf("--%s: the file is empty", flag)
 		}
 	}
 
-	body := loginBody(strings.TrimSpace(text))
-	if unquotedJSON.MatchString(string(body)) {
-		return "", errors.New(`--login-body: JSON needs double quotes; protect them from the shell, as in '{"a":"b"}'`)
+	text = strings.TrimSpace(text)
+	isJSON := jsonStart.MatchString(text)
+	parsed, err := parseTemplate(text, isLoginFlag(flag))
+	sample := parsed.sample()
+	switch {
+	case unquotedJSON.MatchString(text):
+		return body{}, fmt.Errorf(`--%s: JSON needs double quotes; protect them from the shell, as in '{"a":"b"}'`, flag)
+	case err != nil:
+		return body{}, fmt.Errorf("--%s: %w", flag, err)
+	case isJSON && !json.Valid([]byte(sample)):
+		return body{}, userfile.ExplainJSON(fmt.Errorf("--%s begins like JSON, but is not valid", flag), []byte(sample))
+	case !isJSON && strings.Contains(text, "\n"):
+		return body{}, fmt.Errorf(`--%s has several lines; a form has one, and JSON must begin with {"`, flag)
 	}
-	if sample := []byte(body.of("user", 1)); body.isJSON() && !json.Valid(sample) {
-		return "", userfile.ExplainJSON(errors.New("--login-body begins like JSON, but is not valid"), sample)
-	}
-	if !body.isJSON() && strings.Contains(string(body), "\n") {
-		return "", errors.New(`--login-body has several lines; a form has one, and JSON must begin with {"`)
-	}
-	return body, nil
+	return body{template: parsed, isJSON: isJSON}, nil
 }
 
-func (b loginBody) isJSON() bool { return jsonStart.MatchString(string(b)) }
-
-func (b loginBody) has(placeholder string) bool { return strings.Contains(string(b), placeholder) }
-
-func (b loginBody) contentType() string {
-	if b.isJSON() {
+func (b body) contentType() string {
+	if b.isJSON {
 		return "application/json"
 	}
 	return "application/x-www-form-urlencoded"
 }
 
-// of returns the body for one user. The name must need no escaping in JSON or in a form.
-func (b loginBody) of(name string, number int) string {
-	return strings.NewReplacer(userPlaceholder, name, numberPlaceholder, strconv.Itoa(number)).Replace(string(b))
+func (b body) escape(value string) string {
+	if b.isJSON {
+		return escapeJSON(value)
+	}
+	return url.QueryEscape(value)
 }

@@ -1,15 +1,13 @@
 package apiclient
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -20,19 +18,23 @@ import (
 type Client struct {
 	Replicas []*Replica
 
-	// Everywhere is the zero Route if the API has no such route.
-	Check, Logout, Everywhere Route
+	// Everywhere is nil if the API has no such route.
+	Check, Logout, Everywhere *Route
 
-	login              Route
-	body               loginBody
-	tokenFrom, tokenTo place
-	tokens             []Token // These are the tokens of --tokens-file.
-	headers            http.Header
-	userPrefix         string          // The prefix keeps this run's users apart from the API's own, and another run's.
-	elsewhere          *http.Transport // This pool serves the routes at other services.
-	patience, timeout  time.Duration
+	login                   *Route
+	beforeLogin, refresh    *Route // Each is nil without its flag.
+	headers, refreshHeaders []header
+	needed                  []place // These placeholders need a value after a login.
+	accept                  []byte
+	tokenFrom, tokenTo      place
+	tokens                  []Token // These are the tokens of --tokens-file.
 
-	hasPassed atomic.Bool // Some token has passed at every replica, so the flags are right.
+	userPrefix        string          // The prefix keeps this run's users apart from the API's own, and another run's.
+	elsewhere         *http.Transport // This pool serves the routes at other services.
+	patience, timeout time.Duration
+
+	// survey is nil until some token has passed at every replica, which shows that the flags are right.
+	survey atomic.Pointer[survey]
 }
 
 // Open validates the description, reads its files and resolves its names. It sends no request. The caller must close
@@ -43,6 +45,9 @@ func (d Description) Open(ctx context.Context) (*Client, error) {
 		return nil, err
 	}
 	if err := c.readCredentials(d); err != nil {
+		return nil, err
+	}
+	if err := c.collectPlaceholders(); err != nil {
 		return nil, err
 	}
 
@@ -66,8 +71,19 @@ func (c *Client) readRoutes(d Description) (err error) {
 	if c.Check.service != "" {
 		return errors.New("--check goes to each URL of --api, so give only a method and a path, such as 'GET /me'")
 	}
+	c.accept = []byte(d.Accept)
 	if c.Logout, err = parseRoute("logout", d.Logout); err != nil {
 		return err
+	}
+	if d.BeforeLogin != "" {
+		if c.beforeLogin, err = parseRoute("before-login", d.BeforeLogin); err != nil {
+			return err
+		}
+	}
+	if d.Refresh != "" {
+		if c.refresh, err = parseRoute("refresh", d.Refresh); err != nil {
+			return err
+		}
 	}
 	if d.Everywhere != NoRoute {
 		c.Everywhere, err = parseRoute("logout-everywhere", d.Everywhere)
@@ -76,7 +92,10 @@ func (c *Client) readRoutes(d Description) (err error) {
 }
 
 func (c *Client) readCredentials(d Description) (err error) {
-	if c.headers, err = parseHeaders(d.Headers); err != nil {
+	if c.headers, err = parseHeaders("header", d.Headers); err != nil {
+		return err
+	}
+	if c.refreshHeaders, err = parseHeaders("refresh-header", d.RefreshHeaders); err != nil {
 		return err
 	}
 	if c.tokenFrom, err = parsePlace("token-from", d.TokenFrom, inJSON, inHeader, inCookie); err != nil {
@@ -85,12 +104,39 @@ func (c *Client) readCredentials(d Description) (err error) {
 	if c.tokenTo, err = parsePlace("token-to", d.TokenTo, inHeader, inCookie); err != nil {
 		return err
 	}
-	if d.TokensFile != "" {
+
+	switch {
+	case d.TokensFile != "":
 		c.tokens, err = readTokens(d.TokensFile, c.tokenTo)
-		return err
+	case c.login.body.isEmpty():
+		c.login.body, err = parseBody("login-body", d.LoginBody)
+	case d.LoginBody != defaultLoginBody:
+		err = errors.New("--login has a body after its path, so remove --login-body")
 	}
-	c.body, err = parseLoginBody(d.LoginBody)
 	return err
+}
+
+// collectPlaceholders sets c.needed, and fails if no answer could give some placeholder a value.
+func (c *Client) collectPlaceholders() error {
+	c.needed = slices.Concat(c.Check.holes(), c.Logout.holes(), c.Everywhere.holes(), c.refresh.holes())
+	for _, h := range slices.Concat(c.headers, c.refreshHeaders) {
+		c.needed = append(c.needed, h.value.holes...)
+	}
+
+	if c.tokens != nil {
+		if missing, isMissing := c.tokens[0].lacks(c.needed); isMissing {
+			return fmt.Errorf("--tokens-file replaces the login, so nothing gives a value for {%s}", missing)
+		}
+		return nil
+	}
+	visitor := c.newVisitor(1)
+	if missing, isMissing := visitor.lacks(c.beforeLogin.holes()); isMissing {
+		return fmt.Errorf("--before-login is the first request, so nothing gives it a value for {%s}", missing)
+	}
+	if missing, isMissing := visitor.lacks(c.login.holes()); isMissing && c.beforeLogin == nil {
+		return fmt.Errorf("the login has no value for {%s}; give --before-login with a route that returns it", missing)
+	}
+	return nil
 }
 
 // Close closes the connections.
@@ -114,132 +160,57 @@ func (c *Client) HasOneURL() bool { return len(c.Replicas) == 1 }
 
 // HasOneAccount reports whether all users are the same account, so that one logout may end all tokens.
 func (c *Client) HasOneAccount() bool {
-	return c.tokens == nil && !c.body.has(userPlaceholder) && !c.body.has(numberPlaceholder)
+	return c.tokens == nil && !c.login.has(theUser) && !c.login.has(theNumber)
 }
 
 // HasEverywhere reports whether the API has a route that ends all of a user's tokens.
-func (c *Client) HasEverywhere() bool { return c.Everywhere != Route{} }
+func (c *Client) HasEverywhere() bool { return c.Everywhere != nil }
 
 // FileTokens returns the number of tokens in --tokens-file, or 0 if users log in.
 func (c *Client) FileTokens() int { return len(c.tokens) }
 
-// ErrNoSuchUser matches the error of a login after the last of the API's numbered accounts, or of the file's tokens.
-var ErrNoSuchUser = errors.New("no more users")
-
-// unknownUserStatuses are the answers of APIs to the login of an account that does not exist.
-var unknownUserStatuses = []int{
-	http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound,
-	http.StatusUnprocessableEntity,
-}
-
-// LogIn returns a token of a user. A login may answer with a redirect, if that sets the token.
-func (c *Client) LogIn(ctx context.Context, at *Replica, user int) (Token, Answer, error) {
-	if c.tokens != nil {
-		fromFile := Answer{Status: http.StatusOK}
-		if user > len(c.tokens) {
-			return Token{}, fromFile, fmt.Errorf("%w: --tokens-file has no token number %d", ErrNoSuchUser, user)
-		}
-		return c.tokens[user-1], fromFile, nil
-	}
-
-	a := c.send(ctx, at, c.login, Token{}, c.body.of(fmt.Sprint(c.userPrefix, user), user))
-	if slices.Contains(unknownUserStatuses, a.Status) && user > 1 && c.body.has(numberPlaceholder) {
-		return Token{}, a, fmt.Errorf("%w: %w", ErrNoSuchUser, a.errorf("the account with {n} = %d is refused", user))
-	}
-	if !a.Accepted() && !a.isRedirect() {
-		return Token{}, a, a.Err()
-	}
-	if len(a.body) > maxAnswer {
-		return Token{}, a, a.errorf("the answer is larger than the limit of 1 MiB")
-	}
-
-	t, err := c.tokenIn(a)
-	switch {
-	case err == nil:
-		return t, a, nil
-	case a.header.Get("Content-Encoding") != "":
-		return Token{}, a, a.errorf("its body has a Content-Encoding, which the bench does not decode")
-	case a.isRedirect():
-		return Token{}, a, a.errorf("the bench follows no redirect, and this one has %v", err)
-	}
-	return Token{}, a, a.errorf("it returns %v", err)
-}
-
-// Ask sends a token to the route of --check.
+// Ask sends a token to the route of --check. If that accepts it, the token keeps the answer's cookies.
 func (c *Client) Ask(ctx context.Context, at *Replica, t Token) Answer {
-	return c.send(ctx, at, c.Check, t, "")
+	a := c.send(ctx, at, c.Check, t)
+	a.Way = t.way
+
+	switch {
+	case a.Accepted():
+		a.isTurnedAway = !bytes.Contains(a.body, c.accept)
+	case a.isRedirect() || a.Status == http.StatusBadRequest:
+		a.isTurnedAway = len(c.accept) > 0 || t.way != ""
+	case a.Status == http.StatusUnprocessableEntity: // A variant may lack the token that the API expects.
+		a.isTurnedAway = t.way != ""
+	}
+
+	if a.Accepted() {
+		t.keep(a.cookies())
+	}
+	return a
 }
 
 // LogOut sends a token to c.Logout or c.Everywhere. It succeeds with 2xx, and with the redirects by which a browser
-// leaves a form. Only the token's fate shows whether such a redirect was a logout; see [Answer.CheckRedirect].
-func (c *Client) LogOut(ctx context.Context, at *Replica, route Route, t Token) (Answer, error) {
-	a := c.send(ctx, at, route, t, "")
+// leaves a form. Only the token's fate shows whether such a redirect was a logout; see [Client.CheckRedirect].
+func (c *Client) LogOut(ctx context.Context, at *Replica, route *Route, t Token) (Answer, error) {
+	a := c.send(ctx, at, route, t)
 	if a.Accepted() || a.Status == http.StatusFound || a.Status == http.StatusSeeOther {
 		return a, nil
 	}
 	return a, a.Err()
 }
 
-// send makes one request. It uses a pool directly, and a pool follows no redirect.
-func (c *Client) send(ctx context.Context, at *Replica, route Route, t Token, body string) Answer {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-
-	pool := c.elsewhere
-	if route.service == "" {
-		pool = at.nextPool()
-	}
-	a := Answer{route: route, at: cmp.Or(route.service, at.Name)}
-	request, err := c.newRequest(ctx, cmp.Or(route.service, at.base), route, t, body)
-
-	a.Sent = time.Now()
-	if err == nil {
-		err = a.receive(pool, request, route == c.login)
-	}
-	a.Received = time.Now()
-	a.cause = err
-	return a
-}
-
-func (c *Client) newRequest(
-	ctx context.Context, base string, route Route, t Token, body string,
-) (*http.Request, error) {
-	request, err := http.NewRequestWithContext(ctx, route.method, base+route.path+route.query, strings.NewReader(body))
-	if err != nil {
-		return nil, err
+// CheckRedirect returns an error if a logout's answer is a redirect after which even the user's browser would still be
+// logged in. Call it if the token has outlived that logout: the redirect may then have led to a login page.
+func (c *Client) CheckRedirect(ctx context.Context, at *Replica, t Token, logout Answer) error {
+	deletesToken := func(set cookie) bool { return set.isDeleted && t.isInCookie(set.name) }
+	if !logout.isRedirect() || slices.ContainsFunc(logout.cookies(), deletesToken) {
+		return nil
 	}
 
-	request.Header = c.headers.Clone()
-	request.Host = cmp.Or(c.headers.Get("Host"), request.Host)
-	if body != "" && request.Header.Get("Content-Type") == "" {
-		request.Header.Set("Content-Type", c.body.contentType())
+	browser := t // Rails and Flask replace the session's cookie with an anonymous one.
+	browser.jar = t.jar.with(logout.cookies()...)
+	if c.Ask(ctx, at, browser).Refused() {
+		return nil
 	}
-	t.addTo(request)
-	if route != c.Check { // A thief has copied only the token.
-		t.addOtherCookiesTo(request)
-	}
-	return request, nil
-}
-
-// receive sends the request and fills in its outcome.
-func (a *Answer) receive(pool *http.Transport, request *http.Request, keepsBody bool) error {
-	response, err := pool.RoundTrip(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-
-	body := io.LimitReader(response.Body, maxAnswer+1)
-	if keepsBody {
-		a.body, err = io.ReadAll(body)
-	} else {
-		_, err = io.Copy(io.Discard, body)
-	}
-	if err != nil {
-		return err
-	}
-
-	a.Status = response.StatusCode
-	a.header = response.Header
-	return nil
+	return logout.Err()
 }

@@ -232,7 +232,13 @@ func TestRequestsFollowTheDescription(t *testing.T) {
 			d.Headers = []string{"X-Key: k", "x-key:k"}
 
 			client := apitest.Open(t, d)
-			if _, _, err := client.TryLogout(t.Context(), client.Logout, 7); err != nil {
+			at := client.Replicas[0]
+			token, _, err := client.LogIn(t.Context(), at, 7)
+			if err != nil {
+				t.Fatal(err)
+			}
+			client.Ask(t.Context(), at, token)
+			if _, err := client.LogOut(t.Context(), at, client.Logout, token); err != nil {
 				t.Fatal(err)
 			}
 			if fmt.Sprint(got) != fmt.Sprint(c.want) {

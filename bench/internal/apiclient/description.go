@@ -2,6 +2,7 @@ package apiclient
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"net"
@@ -33,6 +34,11 @@ type Description struct {
 	Everywhere string
 	Headers    []string
 
+	BeforeLogin    string
+	Accept         string
+	Refresh        string
+	RefreshHeaders []string
+
 	// CAFile has certificates to trust besides the system's. It may be empty.
 	CAFile string
 
@@ -62,6 +68,20 @@ func Defaults() Description {
 	}
 }
 
+// Help explains routes and placeholders in a command's usage.
+const Help = `A route is 'METHOD PATH [BODY]'. Except in --check, PATH may be a whole URL at another service. BODY follows the
+rules of --login-body. Routes and headers take these placeholders:
+
+    {token}         the token; a request that has it in its route or in Authorization gets it nowhere else
+    {json:a.b}      a field in the answer to the login, or else to --check, or else to --before-login
+    {header:NAME}   a header of those answers
+    {html:NAME}     an input or meta element in those answers
+    {cookie:NAME}   the latest value of a cookie
+
+The bench follows no redirect, runs no script and signs no request. So it cannot measure a logout in two calls, or a
+token that is bound to a key. If the login needs a browser or a second factor, give --tokens-file.
+`
+
 // apiOnly begins the help of each flag that needs --api.
 const apiOnly = "with --api: "
 
@@ -72,7 +92,9 @@ func (d *Description) Flags(fs *flag.FlagSet) {
 		"`URLs` of an API that you run, separated by commas: each replica, or one load balancer;\n"+
 			"dns+http://name:port stands for all addresses of a name")
 	fs.StringVar(&d.Login, "login", d.Login,
-		apiOnly+"the `route` that returns a token: a method and a path, or a method and a whole URL")
+		apiOnly+"the `route` that returns a token")
+	fs.StringVar(&d.BeforeLogin, "before-login", "",
+		apiOnly+"a `route` to call before each login; its cookies and values, such as a CSRF value, serve that login")
 	fs.StringVar(&d.LoginBody, "login-body", d.LoginBody,
 		apiOnly+"the login's body: JSON if the `text` begins with {\", and otherwise a form; @FILE reads a file;\n"+
 			"{user} becomes a new user's name, and {n} that user's number, from 1; without them, there is one account")
@@ -85,8 +107,20 @@ func (d *Description) Flags(fs *flag.FlagSet) {
 			"(default: the cookie that it came in, or else header:Authorization, as a bearer token)")
 	fs.StringVar(&d.Check, "check", d.Check,
 		apiOnly+"a `route` that needs the token: 2xx accepts it, and 401 or 403 refuses it")
+	fs.StringVar(&d.Accept, "accept", "",
+		apiOnly+"a `text` that --check returns only to a logged-in user; 2xx without it, 3xx and 400 then refuse too")
 	fs.StringVar(&d.Logout, "logout", d.Logout, apiOnly+"the `route` that logs the token out")
-	fs.Func("header", apiOnly+"a header for every request, as `'Name: value'`; may be repeated", d.addHeader)
+	fs.Func("header", apiOnly+"a header for every request, as `'Name: value'`; may be repeated", appendTo(&d.Headers))
+}
+
+// RefreshFlags adds --refresh and --refresh-header.
+func (d *Description) RefreshFlags(fs *flag.FlagSet) {
+	fs.StringVar(&d.Refresh, "refresh", "",
+		apiOnly+"the `route` that gives a new token, such as 'POST /refresh token={json:refresh_token}';\n"+
+			"the run fails if it gives a working one after a logout")
+	fs.Func("refresh-header",
+		apiOnly+"a header for --refresh, as `'Name: value'`; it overrides --header, and may be repeated",
+		appendTo(&d.RefreshHeaders))
 }
 
 // EverywhereFlag adds --logout-everywhere.
@@ -95,9 +129,11 @@ func (d *Description) EverywhereFlag(fs *flag.FlagSet) {
 		apiOnly+"the `route` that ends all of a user's tokens; "+NoRoute+" leaves it out")
 }
 
-func (d *Description) addHeader(line string) error {
-	d.Headers = append(d.Headers, line)
-	return nil
+func appendTo(lines *[]string) func(string) error {
+	return func(line string) error {
+		*lines = append(*lines, line)
+		return nil
+	}
 }
 
 // CheckFlags returns an error if the command line has a flag that would have no effect. unused names the command's own
@@ -120,9 +156,17 @@ func CheckFlags(fs *flag.FlagSet, unused ...string) error {
 			return fmt.Errorf("--%s has no effect with --api, so give one of them, but not both", name)
 		}
 	}
-	for _, name := range []string{"login", "login-body", "token-from"} {
+	for _, name := range []string{"before-login", "login", "login-body", "token-from", "refresh"} {
 		if given[name] != nil && given["tokens-file"] != nil {
 			return fmt.Errorf("--tokens-file replaces the login, so remove --%s", name)
+		}
+	}
+	if given["refresh-header"] != nil && given["refresh"] == nil {
+		return errors.New("--refresh-header needs --refresh")
+	}
+	for _, name := range []string{"accept", "before-login", "refresh"} {
+		if given[name] != nil && given[name].Value.String() == "" {
+			return fmt.Errorf("--%s is empty; give it a value, or remove it", name)
 		}
 	}
 	return nil
@@ -135,12 +179,14 @@ func Redact(flag, value string) string {
 		if value != defaultLoginBody && !strings.HasPrefix(value, "@") {
 			return hidden
 		}
-	case "header":
+	case "accept": // The text is part of a logged-in user's answer.
+		return hidden
+	case "header", "refresh-header":
 		name, _, _ := strings.Cut(value, ":")
 		return name + ": " + hidden
-	case "login", "check", "logout", "logout-everywhere":
-		if beforeQuery, _, hasQuery := strings.Cut(value, "?"); hasQuery {
-			return beforeQuery + "?" + hidden
+	case "before-login", "login", "check", "logout", "logout-everywhere", "refresh":
+		if value != NoRoute {
+			return redactRoute(value)
 		}
 	}
 	return value

@@ -8,65 +8,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"net/http"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"rescind/internal/userfile"
 )
-
-// field is a text in an answer, and its place.
-type field struct {
-	place
-	value string
-}
-
-// fieldsOf returns the texts in an answer's body, cookies and headers.
-func fieldsOf(a Answer) (fields []field) {
-	var document any
-	body := bytes.TrimPrefix(a.body, []byte("\uFEFF"))
-	if json.Unmarshal(body, &document) != nil {
-		document = string(body)
-	}
-	if text, isText := document.(string); isText {
-		fields = []field{{place{kind: inBody}, userfile.Token(text)}}
-	} else {
-		fields = fieldsOfJSON(nil, document)
-	}
-
-	for _, cookie := range a.cookies() {
-		fields = append(fields, field{place{inCookie, cookie.Name}, cookie.Value})
-	}
-	for _, name := range slices.Sorted(maps.Keys(a.header)) {
-		fields = append(fields, field{place{inHeader, name}, userfile.Token(a.header.Get(name))})
-	}
-	return fields
-}
-
-// maxDepth limits how deep in JSON the client looks for a token.
-const maxDepth = 12
-
-func fieldsOfJSON(path []string, value any) (fields []field) {
-	if len(path) > maxDepth {
-		return nil
-	}
-	switch value := value.(type) {
-	case string:
-		return []field{{place{inJSON, strings.Join(path, ".")}, userfile.Token(value)}}
-	case map[string]any:
-		for _, key := range slices.Sorted(maps.Keys(value)) {
-			fields = append(fields, fieldsOfJSON(append(path, key), value[key])...)
-		}
-	case []any:
-		for i, element := range value {
-			fields = append(fields, fieldsOfJSON(append(path, strconv.Itoa(i)), element)...)
-		}
-	}
-	return fields
-}
 
 // compactForm matches the three parts of a signed JWT, or the five of an encrypted one.
 var compactForm = regexp.MustCompile(`^[\w=-]+(\.[\w=-]*){2}((\.[\w=-]*){2})?$`)
@@ -103,15 +50,17 @@ func tokenFields(fields []field, from place) ([]field, error) {
 		if f.isJWT() {
 			jwts = append(jwts, f)
 		}
-		isCandidate := f.isJWT() && f.kind != inHeader && !otherTokenName.MatchString(f.name)
-		if f.place == from || (from == place{} && isCandidate) {
+		isCandidate := f.isJWT() && f.kind != inHeader && f.kind != inHTML && !otherTokenName.MatchString(f.name)
+		isFirstChunk := from.kind == inCookie && f.place == place{inCookie, from.name + ".0"}
+		if f.place == from || isFirstChunk || (from == place{} && isCandidate) {
 			chosen = append(chosen, f)
 		}
 	}
 
 	if from != (place{}) {
 		if len(chosen) == 0 || !isSendable(chosen[0].value) {
-			return nil, fmt.Errorf("no token at --token-from %s; %s", from, describeJWTs(jwts))
+			return nil, fmt.Errorf("no token at --token-from %s; %s. If the login has failed, %s",
+				from, describeJWTs(jwts), loginAdvice)
 		}
 		return chosen[:1], nil
 	}
@@ -120,7 +69,7 @@ func tokenFields(fields []field, from place) ([]field, error) {
 	}
 	if len(chosen) == 0 {
 		return nil, errors.New("no token; the answer has no JWT in one piece. If the token is opaque, name its place " +
-			"with --token-from. Otherwise check the user and the password in --login-body")
+			"with --token-from. If the login has failed, " + loginAdvice)
 	}
 	if slices.ContainsFunc(chosen, func(f field) bool { return f.value != chosen[0].value }) {
 		return nil, errors.New("several tokens; choose one with --token-from: " + listPlaces(chosen))
@@ -135,56 +84,28 @@ func describeJWTs(jwts []field) string {
 	return "the answer has a JWT at " + listPlaces(jwts)
 }
 
-func listPlaces(fields []field) string {
-	const most = 8
-	var names []string
-	for _, f := range fields[:min(len(fields), most)] {
-		names = append(names, f.place.String())
-	}
-	if len(fields) > most {
-		names = append(names, fmt.Sprint("and ", len(fields)-most, " more"))
-	}
-	return strings.Join(names, ", ")
-}
+var (
+	// credentialName matches the names under which APIs return opaque tokens.
+	credentialName = regexp.MustCompile(`(?i)refresh|(token|key|access|session|session_?id|(^|[^a-z])(sid|rt))$`)
 
-// String returns the place as a flag takes it. The API has chosen the name, so String escapes it, and hides one that
-// may itself be a token.
-func (p place) String() string {
-	const longestName = 80
-	switch {
-	case p.kind == inBody:
-		return "the body"
-	case len(p.name) > longestName || strings.Contains(p.name, "eyJ"):
-		return p.kind + ":" + hidden
-	}
-	return p.kind + ":" + strings.Trim(strconv.Quote(p.name), `"`)
-}
+	// harmlessName matches the names of values that come with tokens, and of the header Refresh, which is a redirect.
+	harmlessName = regexp.MustCompile(`(?i:[cx]srf|expir|ttl$|ur[il]$)|^Refresh$`)
+)
 
-// tokenIn returns the token in the answer to a login.
-func (c *Client) tokenIn(a Answer) (Token, error) {
-	fields, err := tokenFields(fieldsOf(a), c.tokenFrom)
-	if err != nil {
-		return Token{}, err
-	}
+// maxCredentials limits the values of one login that the thief tries as tokens.
+const maxCredentials = 8
 
-	t := Token{value: fields[0].value, source: "the token from " + fields[0].place.String()}
+// credentialsAmong returns the fields that may be tokens. Opaque cookies are not among them, because the jar has those.
+func credentialsAmong(fields []field) (credentials []field) {
 	for _, f := range fields {
-		to := bearer
-		if f.kind == inCookie {
-			to = f.place
+		canBeOpaque := (f.kind == inJSON || f.kind == inHeader) && isOneWord(f.value)
+		isNamed := credentialName.MatchString(f.name) && !harmlessName.MatchString(f.name)
+		if f.isJWT() || (canBeOpaque && isNamed) {
+			credentials = append(credentials, f)
 		}
-		if !slices.Contains(t.places, to) {
-			t.places = append(t.places, to)
+		if len(credentials) == maxCredentials {
+			break
 		}
 	}
-	if c.tokenTo != (place{}) {
-		t.places = []place{c.tokenTo}
-	}
-
-	if c.login.service == c.Logout.service { // A cookie stays with the service that has set it.
-		t.cookies = slices.DeleteFunc(a.cookies(), func(cookie *http.Cookie) bool {
-			return cookie.Value == t.value || t.isInCookie(cookie.Name)
-		})
-	}
-	return t, nil
+	return credentials
 }

@@ -27,11 +27,11 @@ var missingTokenStatuses = []int{http.StatusBadRequest, http.StatusUnprocessable
 // Probe waits until every replica answers, and fails unless the route of --check exists and needs a token.
 func (c *Client) Probe(ctx context.Context) error {
 	return c.atEachReplica(ctx, func(at *Replica) error {
-		a := c.persist(ctx, Answer.Failed, func() Answer { return c.Ask(ctx, at, Token{}) })
+		a := c.persist(ctx, Answer.Failed, func() Answer { return c.Ask(ctx, at, Token{isMadeUp: true}) })
 		switch {
 		case a.Accepted():
 			return a.errorf("it accepts a request without any token, so it cannot show a logout. " +
-				"Give a route that needs a login")
+				"Give a route that needs a login, or --accept with a text that only a logged-in user gets")
 		case a.Refused(), slices.Contains(missingTokenStatuses, a.Status):
 			return nil
 		}
@@ -44,11 +44,7 @@ func (c *Client) Probe(ctx context.Context) error {
 // A login right after a logout may give a token that the logout has ended, so Acquire logs in a second time.
 func (c *Client) Acquire(ctx context.Context, at *Replica, user int) (t Token, err error) {
 	for range 2 {
-		c.persist(ctx, Answer.Failed, func() (a Answer) {
-			t, a, err = c.LogIn(ctx, at, user)
-			return a
-		})
-		if err != nil {
+		if t, err = c.logInPatiently(ctx, at, user); err != nil {
 			return Token{}, err
 		}
 
@@ -57,36 +53,64 @@ func (c *Client) Acquire(ctx context.Context, at *Replica, user int) (t Token, e
 			break
 		}
 	}
-	if err == nil {
-		c.hasPassed.Store(true)
+	if err == nil && c.survey.Load() == nil {
+		err = c.surveyVariants(ctx, at, t)
 	}
 	return t, err
 }
 
-// seePass returns nil once the replica has accepted the token. A new session may need time to reach the replica.
-func (c *Client) seePass(ctx context.Context, at *Replica, t Token) error {
+func (c *Client) logInPatiently(ctx context.Context, at *Replica, user int) (t Token, err error) {
+	c.persist(ctx, Answer.Failed, func() (a Answer) {
+		t, a, err = c.LogIn(ctx, at, user)
+		return a
+	})
+	return t, err
+}
+
+// awaitPass repeats a check that does not pass, because a new session may need time to reach the replica.
+func (c *Client) awaitPass(ctx context.Context, at *Replica, t Token) Answer {
 	mayPassLater := func(a Answer) bool { return a.Failed() || a.Refused() }
-	a := c.persist(ctx, mayPassLater, func() Answer { return c.Ask(ctx, at, t) })
+	return c.persist(ctx, mayPassLater, func() Answer { return c.Ask(ctx, at, t) })
+}
+
+// seePass returns nil once the replica has accepted the token.
+func (c *Client) seePass(ctx context.Context, at *Replica, t Token) error {
+	a := c.awaitPass(ctx, at, t)
 	switch {
 	case a.Accepted():
 		return nil
 	case !a.Refused():
 		return a.Err()
-	case c.hasPassed.Load():
+	case c.survey.Load() != nil:
 		return a.errorf("it refuses %v before its logout, although an earlier token has passed. "+
 			"Has this one expired or been logged out, or does the API block the bench?", t)
-	case c.tokens != nil:
-		return a.errorf("it refuses %v, sent in %s, before its logout. "+
-			"Check --token-to, and that each token is new and has an account of its own", t, t.places[0])
 	}
-	return a.errorf("it refuses %v, sent in %s, before its logout. Check --token-from and --token-to", t, t.places[0])
+	return a.errorf("it refuses %v, sent in %s, before its logout. %s. The bench holds %s",
+		t, c.carrierOf(t), c.explainEarlyRefusal(a, t), c.describeHeld(t))
+}
+
+func (c *Client) explainEarlyRefusal(a Answer, t Token) string {
+	const scheme = "For another scheme than Bearer, give a header such as --header 'Authorization: Token {token}'"
+	switch {
+	case a.Status/100 == 2:
+		return "The body lacks the text of --accept, in which case and blanks count. " +
+			"Check that text, --token-from, and that the login succeeds. " + a.contents()
+	case c.tokens != nil:
+		return "Check --token-to, and that each token is new and has an account of its own. " + scheme
+	case t.isCookie():
+		return "Check --token-from. A failed login may set a cookie too: " + loginAdvice
+	}
+	return "Check --token-from and --token-to. " + scheme
 }
 
 // TryLogout logs a new token of the user out at the route, and returns that token and the logout's answer. It waits for
 // the logout's effect only after a redirect.
-func (c *Client) TryLogout(ctx context.Context, route Route, user int) (Token, Answer, error) {
+func (c *Client) TryLogout(ctx context.Context, route *Route, user int) (Token, Answer, error) {
 	at := c.Replicas[0]
 	t, err := c.Acquire(ctx, at, user)
+	if err == nil {
+		err = c.WarmWorkers(ctx, t)
+	}
 	if err != nil {
 		return t, Answer{}, err
 	}
@@ -96,8 +120,10 @@ func (c *Client) TryLogout(ctx context.Context, route Route, user int) (Token, A
 		a, err = c.LogOut(ctx, at, route, t)
 		return a
 	})
-	if doubt := a.CheckRedirect(t); err == nil && doubt != nil && !c.awaitRefusal(ctx, at, t) {
-		err = doubt
+	if err == nil {
+		if doubt := c.CheckRedirect(ctx, at, t, a); doubt != nil && !c.awaitRefusal(ctx, at, t) {
+			err = doubt
+		}
 	}
 
 	if err != nil && route == c.Everywhere {

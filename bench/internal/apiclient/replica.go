@@ -1,6 +1,7 @@
 package apiclient
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -38,17 +39,27 @@ type Replica struct {
 	base  string            // A route's path is appended to this URL.
 	pools []*http.Transport // Each pool keeps its own connections.
 	turn  atomic.Uint64     // turn counts the requests.
+
+	spread *Replica // This field is nil in a replica that Spread has returned.
+}
+
+// Spread returns the same address, with requests that take turns over [BalancerConnections] connections.
+func (r *Replica) Spread() *Replica { return cmp.Or(r.spread, r) }
+
+// pinned returns the same address, with requests that all use the next pool.
+func (r *Replica) pinned() *Replica {
+	return &Replica{Name: r.Name, base: r.base, pools: []*http.Transport{r.nextPool()}}
 }
 
 func (r *Replica) nextPool() *http.Transport {
 	return r.pools[r.turn.Add(1)%uint64(len(r.pools))]
 }
 
-// Reconnect closes the idle connections of one pool, so that a balancer chooses a replica for that pool again.
-func (r *Replica) Reconnect() { r.nextPool().CloseIdleConnections() }
+// reconnect closes the idle connections of one pool, so that a balancer chooses a replica for that pool again.
+func (r *Replica) reconnect() { r.nextPool().CloseIdleConnections() }
 
 func (r *Replica) close() {
-	for _, pool := range r.pools {
+	for _, pool := range slices.Concat(r.pools, r.Spread().pools) {
 		pool.CloseIdleConnections()
 	}
 }
@@ -75,12 +86,16 @@ func (d Description) openReplicas(ctx context.Context, model *http.Transport) ([
 		isNamed[r.Name] = true
 	}
 
-	if len(replicas) == 1 {
-		balancer := replicas[0]
-		balancer.pools[0].MaxConnsPerHost = maxConnections / BalancerConnections
-		for len(balancer.pools) < BalancerConnections {
-			balancer.pools = append(balancer.pools, balancer.pools[0].Clone())
+	for _, r := range replicas {
+		r.spread = &Replica{Name: r.Name, base: r.base}
+		for range BalancerConnections {
+			pool := r.pools[0].Clone()
+			pool.MaxConnsPerHost = maxConnections / BalancerConnections
+			r.spread.pools = append(r.spread.pools, pool)
 		}
+	}
+	if len(replicas) == 1 {
+		replicas[0] = replicas[0].spread
 	}
 	return replicas, nil
 }

@@ -1,6 +1,7 @@
 package apiclient
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -17,46 +18,101 @@ type Route struct {
 
 	// service is the scheme and host of another service. It is empty if the route belongs to the API.
 	service string
-	path    string
-	query   string // The query includes its question mark. It is never shown, because it may hold a secret.
+	shown   string // This is the path for messages. They never show the query or the body, which may hold a secret.
+
+	path  template
+	query template // The query includes its question mark.
+	body  body
 }
 
 // String returns the method and the path, or the method and the URL of another service.
-func (r Route) String() string { return r.method + " " + r.service + r.path }
+func (r *Route) String() string { return r.method + " " + r.service + r.shown }
 
 // Path returns the route's path.
-func (r Route) Path() string { return r.path }
+func (r *Route) Path() string { return r.shown }
 
-func (r Route) isLogout() bool { return strings.HasPrefix(r.flag, "logout") }
+func (r *Route) isLogout() bool { return strings.HasPrefix(r.flag, "logout") }
 
-var methodForm = regexp.MustCompile(`^[A-Za-z]+$`)
+func isLoginFlag(flag string) bool { return strings.Contains(flag, "login") }
 
-// parseRoute reads "POST /login" or "POST https://host/login".
-func parseRoute(flag, text string) (Route, error) {
-	words := strings.Fields(text)
-	if len(words) != 2 || !methodForm.MatchString(words[0]) {
-		return Route{}, fmt.Errorf("--%s: give a method and a path in quotes, such as 'POST /api/%[1]s'", flag)
-	}
-	r := Route{flag: flag, method: strings.ToUpper(words[0])}
+func (r *Route) has(hole place) bool {
+	return r.path.has(hole) || r.query.has(hole) || r.body.has(hole)
+}
 
-	target, err := url.ParseRequestURI(words[1])
-	if !strings.HasPrefix(words[1], "/") {
-		target, err = parseURL(words[1])
-	} else if err != nil {
-		err = errors.New("the path is not valid in a URL") // The error of package url quotes the query.
+// holes returns the route's placeholders. A nil route has none.
+func (r *Route) holes() []place {
+	if r == nil {
+		return nil
 	}
-	if err != nil {
-		return Route{}, fmt.Errorf("--%s: after the method comes a path that begins with /, or a URL: %w", flag, err)
+	return slices.Concat(r.path.holes, r.query.holes, r.body.holes)
+}
+
+var (
+	// routeForm captures a method, a service, a path, a query and a body.
+	routeForm = regexp.MustCompile(`(?s)^\s*([A-Za-z]+)\s+(\w+://[^\s/?]*)?([^\s?]*)(\S*)\s*(.*?)\s*$`)
+
+	// valueInPath matches the rest of a path that a form has joined, because the blank between them is missing.
+	valueInPath = regexp.MustCompile(`=.*`)
+)
+
+// parseRoute reads "POST /login", "POST https://host/login" or "POST /revoke token={token}".
+func parseRoute(flag, text string) (*Route, error) {
+	parts := routeForm.FindStringSubmatch(text)
+	if parts == nil {
+		return nil, fmt.Errorf("--%s: give a method and a path in quotes, such as 'POST /api/%[1]s'", flag)
+	}
+	method, service, path, query, content := parts[1], parts[2], parts[3], parts[4], parts[5]
+	r := &Route{flag: flag, method: strings.ToUpper(method), service: service, shown: redactPath(path)}
+
+	var pathErr, queryErr error
+	r.path, pathErr = parseTemplate(path, false)
+	r.query, queryErr = parseTemplate(query, isLoginFlag(flag))
+	if err := cmp.Or(pathErr, queryErr); err != nil {
+		return nil, fmt.Errorf("--%s: %w", flag, err)
+	}
+	if err := r.validateTarget(); err != nil {
+		return nil, fmt.Errorf("--%s: after the method comes a path that begins with /, or a URL: %w", flag, err)
 	}
 
-	if target.Host != "" {
-		r.service = target.Scheme + "://" + target.Host
+	var err error
+	r.body, err = parseBody(flag, content)
+	return r, err
+}
+
+func (r *Route) validateTarget() error {
+	path := r.path.sample()
+	if strings.ContainsAny(r.service+path, `{}"`) {
+		return errors.New("a blank must separate it from a body")
 	}
-	r.path = target.EscapedPath()
-	if target.RawQuery != "" {
-		r.query = "?" + target.RawQuery
+
+	target := r.service + path + r.query.sample()
+	if !strings.HasPrefix(target, "/") {
+		_, err := parseURL(target)
+		return err
 	}
-	return r, nil
+	if _, err := url.ParseRequestURI(target); err != nil {
+		return errors.New("the path is not valid in a URL") // The error of package url quotes the query.
+	}
+	return nil
+}
+
+func redactPath(path string) string { return valueInPath.ReplaceAllString(path, "="+hidden) }
+
+// redactRoute returns the text of a route without its query and its body.
+func redactRoute(text string) string {
+	parts := routeForm.FindStringSubmatch(text)
+	if parts == nil {
+		return hidden
+	}
+	method, service, path, query, content := parts[1], parts[2], parts[3], parts[4], parts[5]
+	text = method + " " + service + redactPath(path)
+	if query != "" {
+		text += "?" + hidden
+	}
+	if content != "" {
+		text += " " + hidden
+	}
+	return text
 }
 
 // parseURL reads a URL of HTTP or HTTPS. Its errors quote nothing, because a URL may hold a password.
@@ -79,21 +135,37 @@ func parseURL(text string) (*url.URL, error) {
 // nameForm matches the name of a header or a cookie (RFC 9110, section 5.6.2).
 var nameForm = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
 
+// header is one line of --header or --refresh-header.
+type header struct {
+	name  string
+	value template
+}
+
+// placesToken reports whether the header takes the place of the bearer token.
+func (h header) placesToken() bool { return h.name == bearer.name && len(h.value.holes) > 0 }
+
 // parseHeaders reads lines of the form "Name: value". It keeps a repeated line once.
-func parseHeaders(lines []string) (http.Header, error) {
-	headers := http.Header{}
+func parseHeaders(flag string, lines []string) (headers []header, err error) {
+	seen := http.Header{}
 	for _, line := range lines {
 		name, value, hasColon := strings.Cut(line, ":")
-		name = strings.TrimSpace(name)
+		name = http.CanonicalHeaderKey(strings.TrimSpace(name))
 		value = strings.TrimSpace(value)
 		if !hasColon || !nameForm.MatchString(name) || strings.ContainsFunc(value, isControl) {
-			return nil, errors.New("--header: write each header on one line and in quotes, as 'Name: value'")
+			return nil, fmt.Errorf("--%s: write each header on one line and in quotes, as 'Name: value'", flag)
 		}
-		if !slices.Contains(headers.Values(name), value) {
-			headers.Add(name, value)
+		// Headers that were copied from a browser have Accept-Encoding, and the client decodes nothing.
+		if name == "Accept-Encoding" || slices.Contains(seen[name], value) {
+			continue
 		}
+		seen.Add(name, value)
+
+		parsed, err := parseTemplate(value, false)
+		if err != nil {
+			return nil, fmt.Errorf("--%s: %w", flag, err)
+		}
+		headers = append(headers, header{name: name, value: parsed})
 	}
-	headers.Del("Accept-Encoding") // Headers that were copied from a browser have it, and the client decodes nothing.
 	return headers, nil
 }
 

@@ -20,7 +20,7 @@ var (
 
 // carriedBy returns the headers with which a request carries the token in a login's answer, or the error.
 func carriedBy(t *testing.T, d Description, body string, headers []string) string {
-	c := new(Client)
+	c := &Client{login: new(Route), Check: new(Route)}
 	if err := c.readCredentials(d); err != nil {
 		t.Fatal(err)
 	}
@@ -30,12 +30,14 @@ func carriedBy(t *testing.T, d Description, body string, headers []string) strin
 		a.header.Add(name, value)
 	}
 
-	token, err := c.tokenIn(a)
+	token, err := c.tokenIn(a, Token{})
 	if err != nil {
 		return shrink(err.Error())
 	}
-	request := &http.Request{Header: http.Header{}}
-	token.addTo(request)
+	request, err := c.newRequest(t.Context(), "http://api", c.Check, token)
+	if err != nil {
+		t.Fatal(err)
+	}
 	return shrink(fmt.Sprint(request.Header))
 }
 
@@ -62,7 +64,7 @@ func TestTheTokenInAnAnswer(t *testing.T) {
 		{body: `{"data":[{"key":"opaque"}]}`, from: "json:data.0.key", want: "map[Authorization:[Bearer opaque]]"},
 		{body: `{"id_token":"JWT1","token":"JWT2"}`, from: "json:id_token", want: asBearer},
 
-		{headers: []string{"Set-Cookie: s=JWT1; Secure", "Set-Cookie: csrf=x"}, want: "map[Cookie:[s=JWT1]]"},
+		{headers: []string{"Set-Cookie: s=JWT1; Secure", "Set-Cookie: csrf=x"}, want: "map[Cookie:[csrf=x; s=JWT1]]"},
 		{headers: []string{"Set-Cookie: s=JWT1", "Set-Cookie: old=JWT2; Max-Age=0"}, want: "map[Cookie:[s=JWT1]]"},
 		{headers: []string{`Set-Cookie: s="Bearer JWT1"`}, want: `map[Cookie:[s="Bearer JWT1"]]`},
 		{headers: []string{"Set-Cookie: s=JWT1"}, to: "header:authorization", want: asBearer},
@@ -70,6 +72,11 @@ func TestTheTokenInAnAnswer(t *testing.T) {
 		{headers: []string{"Authorization: Bearer JWT1"}, from: "header:authorization", want: asBearer},
 		{body: "JWT1", headers: []string{"Set-Cookie: s=JWT1"}, want: "Authorization:[Bearer JWT1] Cookie:[s=JWT1]"},
 
+		{headers: []string{"Set-Cookie: s.0=a", "Set-Cookie: s.1=b"}, from: "cookie:s", want: "Cookie:[s.0=a; s.1=b]"},
+		{headers: []string{`Set-Cookie: s[a]={"b":"\054"}`}, from: "cookie:s[a]", want: `Cookie:[s[a]={"b":"\054"}]`},
+		{headers: []string{"Set-Cookie: s=s%3Aa+b; Domain=example.com"}, from: "cookie:s", want: "Cookie:[s=s%3Aa+b]"},
+
+		{body: `{"a":"JWT1","9f86d081884c7d659a2f":"JWT2"}`, want: "json:(hidden), json:a"},
 		{body: "<html>See example.com.</html>", want: "no token; the answer has no JWT"},
 		{body: `{"refresh":"JWT1"}`, want: "no access token; the answer has a JWT at json:refresh."},
 		{headers: []string{"X-Token: JWT1"}, want: "no access token; the answer has a JWT at header:X-Token."},
@@ -95,6 +102,8 @@ func TestFilesOfTokens(t *testing.T) {
 		"Authorization: Bearer JWT1\nbearer JWT2":            both,
 		"Test tokens\n\nuser;token\nada;JWT1\nbob;JWT2\n;\n": both,
 		"Bearer first\nsecond\n":                             "first second",
+		"1|first\n\"22|second\",\n":                          "1|first 22|second",
+		"ada|JWT1\n| bob | JWT2 |":                           both,
 
 		"":                                      "the file has no token",
 		"JWT1\nnull\nJWT2":                      "line 2: it has no JWT",
@@ -122,7 +131,7 @@ func FuzzTokens(f *testing.F) {
 	f.Add(expand("token\n\"JWT1\",\nBearer JWT2"))
 	f.Fuzz(func(t *testing.T, text string) {
 		tokens, _ := parseTokens(text, bearer)
-		if token, err := new(Client).tokenIn(Answer{body: []byte(text)}); err == nil {
+		if token, err := new(Client).tokenIn(Answer{body: []byte(text)}, Token{}); err == nil {
 			tokens = append(tokens, token)
 		}
 		for _, token := range tokens {

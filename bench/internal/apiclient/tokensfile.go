@@ -31,7 +31,12 @@ func readTokens(path string, to place) ([]Token, error) {
 // JWTs are recognizable, so a file of JWTs may also have a heading, and other columns. In a file of opaque tokens,
 // each line must have one word.
 func parseTokens(text string, to place) (tokens []Token, err error) {
-	hasJWTs := slices.ContainsFunc(wordsOf(text), isJWT)
+	withoutBars := strings.ReplaceAll(text, "|", " ")
+	hasJWTs := slices.ContainsFunc(wordsOf(withoutBars), isJWT)
+	if hasJWTs { // A vertical bar separates columns here, but it is part of an opaque token of Laravel Sanctum.
+		text = withoutBars
+	}
+
 	isListed := map[string]bool{}
 	for i, line := range strings.Split(text, "\n") {
 		line = userfile.Token(line)
@@ -67,9 +72,9 @@ func parseTokens(text string, to place) (tokens []Token, err error) {
 
 // wordsOf splits text at blanks and at the separators of spreadsheets, and removes quotes.
 func wordsOf(text string) (words []string) {
-	isSeparator := func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(",;|\x1a", c) }
+	isSeparator := func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(",;\x1a", c) }
 	for word := range strings.FieldsFuncSeq(text, isSeparator) {
-		if word = userfile.Token(word); word != "" {
+		if word = userfile.Token(strings.Trim(word, "|")); word != "" {
 			words = append(words, word)
 		}
 	}

@@ -1,6 +1,7 @@
 package apiwindow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,6 +29,7 @@ const (
 type pursuit struct {
 	thief  *Thief
 	token  apiclient.Token
+	isWary bool // See [Thief.isWary].
 	began  time.Time
 	logout apiclient.Answer // Only logOut writes this answer.
 
@@ -36,40 +38,59 @@ type pursuit struct {
 }
 
 // pursue logs the token out at one replica, and returns when the window is known at all of them.
-func (t *Thief) pursue(ctx context.Context, token apiclient.Token, at int) (Trial, error) {
-	p := &pursuit{thief: t, token: token, nextDone: make(chan struct{})}
+func (t *Thief) pursue(ctx context.Context, token apiclient.Token, at int, isWary bool) (Trial, error) {
+	p := &pursuit{thief: t, token: token, isWary: isWary, nextDone: make(chan struct{})}
 	for range t.client.Replicas {
 		p.replicas = append(p.replicas, newSighting())
 	}
 	p.began = time.Now()
 	trial := Trial{Replica: at}
 
-	group, ctx := errgroup.WithContext(ctx)
+	group, groupCtx := errgroup.WithContext(ctx)
 	for i := range p.replicas {
-		group.Go(func() error { return p.watch(ctx, i) })
+		group.Go(func() error { return p.watch(groupCtx, i) })
 	}
-	group.Go(func() error { return p.logOut(ctx, &trial) })
+	group.Go(func() error { return p.logOut(groupCtx, &trial) })
 	if err := group.Wait(); err != nil {
 		return Trial{}, err
 	}
 
 	for _, s := range p.replicas {
-		window, never := p.windowOf(s.state())
-		trial.Windows = append(trial.Windows, window)
-		trial.Never = append(trial.Never, never)
+		p.addReplica(&trial, s.state())
 	}
-	return trial, p.checkCause(trial)
+	return trial, p.checkCause(ctx, trial)
+}
+
+// addReplica adds the outcome at the next replica to a trial.
+func (p *pursuit) addReplica(trial *Trial, v verdicts) {
+	window, never := p.windowOf(v)
+	trial.Windows = append(trial.Windows, window)
+	trial.Never = append(trial.Never, never)
+	trial.Refused = max(trial.Refused, window, v.refused.Sub(p.began))
+	trial.Checks += v.count
+
+	if !v.accepted.Sent.Before(p.logout.Received) {
+		trial.HasOutlivedAnswer = true
+		if !v.isMixed { // Among workers, chance decides which way reaches the one that lags.
+			trial.Way = cmp.Or(trial.Way, v.accepted.Way)
+		}
+	}
 }
 
 // checkCause returns an error if the trial may not show the effect of a logout.
-func (p *pursuit) checkCause(trial Trial) error {
+func (p *pursuit) checkCause(ctx context.Context, trial Trial) error {
 	if trial.IsNeverRefused() {
-		return p.logout.CheckRedirect(p.token)
+		hasRefused := func(s *sighting) bool { return !s.state().refused.IsZero() }
+		if slices.ContainsFunc(p.replicas, hasRefused) {
+			return nil
+		}
+		client := p.thief.client
+		return client.CheckRedirect(ctx, client.Replicas[trial.Replica], p.token, p.logout)
 	}
 	life := p.token.Expiry().Sub(p.began)
 	if life > clockSkew && trial.Window() >= life-clockSkew {
-		return fmt.Errorf("the token still worked when it expired, %v after its logout, so the logout has ended "+
-			"nothing by then; use tokens that live longer than --time-out", life.Round(time.Millisecond))
+		return fmt.Errorf("the token still worked when it expired, %v after its logout, so the logout has not "+
+			"ended it by then; use tokens that live longer than --time-out", life.Round(time.Millisecond))
 	}
 	return nil
 }
@@ -116,7 +137,7 @@ func (p *pursuit) watch(ctx context.Context, i int) error {
 		if err := p.pause(ctx, i); err != nil {
 			return err
 		}
-		if !p.isKnown(s.state()) {
+		if !p.isKnown(i) {
 			a, err := p.check(ctx, i)
 			if err != nil {
 				return err
@@ -126,7 +147,10 @@ func (p *pursuit) watch(ctx context.Context, i int) error {
 				return fmt.Errorf("a logged-out token gets no verdict within --time-out: %v", a.Err())
 			}
 		}
-		if !p.isKnown(s.state()) {
+		if s.state().refusals > 0 && !p.isBalancer(i) {
+			s.settle() // The next replica takes the lead, while this one's refusal is confirmed.
+		}
+		if !p.isKnown(i) {
 			continue
 		}
 
@@ -136,7 +160,7 @@ func (p *pursuit) watch(ctx context.Context, i int) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if p.isKnown(s.state()) { // The next request may have passed after a refusal.
+		if p.isKnown(i) { // The next request may have passed after a refusal.
 			return nil
 		}
 	}
@@ -148,6 +172,8 @@ func (p *pursuit) pause(ctx context.Context, i int) error {
 	var leaderSettled <-chan struct{}
 	if leader := slices.IndexFunc(p.replicas[:i], (*sighting).isOpen); leader >= 0 {
 		leaderSettled = p.replicas[leader].settled
+		pause = slowPause(pause, len(p.replicas))
+	} else if !p.replicas[i].isOpen() && !p.isBalancer(i) {
 		pause = slowPause(pause, len(p.replicas))
 	}
 
@@ -169,31 +195,45 @@ func slowPause(pause time.Duration, replicas int) time.Duration {
 // check sends the token to one replica, and records the answer. A server's error is no verdict, and any other
 // unexpected answer ends the run.
 func (p *pursuit) check(ctx context.Context, i int) (apiclient.Answer, error) {
-	a := p.thief.client.Ask(ctx, p.thief.client.Replicas[i], p.token)
+	at := p.thief.client.Replicas[i]
+	if p.isWary || p.isBalancer(i) {
+		at = at.Spread()
+	}
+	a := p.thief.client.AskEveryWay(ctx, at, p.token)
 	if ctx.Err() != nil {
 		return a, ctx.Err()
 	}
-	if isUnexpected(a) {
+	if a.Unexpected() {
 		return a, a.Err()
 	}
+
 	p.replicas[i].record(a)
+	if p.replicas[i].state().isMixed {
+		p.thief.isMixed[i].Store(true)
+	}
 	p.thief.countCheck(a)
 	return a, nil
 }
 
-func isUnexpected(a apiclient.Answer) bool { return !a.Accepted() && !a.Refused() && !a.Failed() }
+// isBalancer reports whether one refusal at URL i says little about the next answer.
+func (p *pursuit) isBalancer(i int) bool {
+	return p.thief.client.HasOneURL() || p.thief.isMixed[i].Load()
+}
 
 func (p *pursuit) deadline() time.Time { return p.began.Add(p.thief.timeout) }
 
 // isKnown reports whether more checks would not change a replica's window.
-func (p *pursuit) isKnown(v verdicts) bool {
-	if !v.accepted.Sent.Before(p.deadline()) {
+func (p *pursuit) isKnown(i int) bool {
+	switch v := p.replicas[i].state(); {
+	case !v.accepted.Sent.Before(p.deadline()):
 		return true
-	}
-	if !p.thief.client.HasOneURL() {
+	case p.isBalancer(i):
+		return v.refusals >= quietRefusals && v.latest.Sub(v.refused) >= quietTime
+	case p.isWary:
+		return v.refusals >= apiclient.BalancerConnections
+	default:
 		return v.refusals > 0
 	}
-	return v.refusals >= quietRefusals && v.latest.Sub(v.refused) >= quietTime
 }
 
 // isUnreachable reports whether it is futile to wait for a verdict after the answer a.

@@ -14,7 +14,7 @@ import (
 const maxRows = 8
 
 // Show reports the thief's trials, of which there must be at least one. It returns an error if a replica has
-// accepted a token after the timeout.
+// accepted a token after the timeout, or if --refresh has given a working one.
 func (t *Thief) Show(r *report.Result, trials Trials) error {
 	windows := t.distribution("slowest replica", trials, Trial.Window, Trial.IsNeverRefused)
 	for figure, value := range map[string]float64{
@@ -30,6 +30,11 @@ func (t *Thief) Show(r *report.Result, trials Trials) error {
 		r.Better[figure] = report.Lower
 	}
 	r.Set("api.logouts", float64(len(trials)))
+	if t.client.HasRefresh() {
+		r.Set("api.renewed", float64(trials.count(Trial.isRenewed)))
+		r.Better["api.renewed"] = report.Lower
+	}
+	r.Evidence = append(t.client.Evidence(), t.describeChecks(trials))
 
 	r.Table(t.table(windows, trials))
 	r.Lines(t.Plot("The window of each logout, at each replica", trials))
@@ -37,12 +42,20 @@ func (t *Thief) Show(r *report.Result, trials Trials) error {
 		r.Number("api.logout.p50"), r.Number("api.next_passed"))
 	r.Note(t.Resolution())
 	t.ShowDoubts(r)
+	return t.conclude(r, trials)
+}
 
-	if windows.Lost > 0 {
-		return r.Fail(t.neverError(trials))
+func (t *Thief) describeChecks(trials Trials) report.Fact {
+	checks := 0
+	for _, trial := range trials {
+		checks += trial.Checks
 	}
-	r.Conclusion = t.sentence(windows)
-	return nil
+	text := fmt.Sprintf("%s at %s, after %s by %v", report.Number(float64(checks)),
+		count(len(t.client.Replicas), "URL"), count(len(trials), "logout"), t.client.Logout)
+	if t.hasWorkers() {
+		text += "; a URL accepted a token after refusing it, so it counts as several workers"
+	}
+	return report.Fact{Name: "Checks", Value: text}
 }
 
 // distribution returns windows in ms. One that never ended counts with the timeout.
@@ -80,7 +93,7 @@ func percentile(d report.Distribution, share float64) float64 {
 
 func (t *Thief) table(slowest report.Distribution, trials Trials) report.Table {
 	table := report.Table{
-		Title:   "How long the token still worked after its logout was sent, in ms",
+		Title:   "The window in ms, from a logout's request until the token is refused",
 		Columns: []string{"", "median", "p99", "max", "never refused"},
 	}
 	rows := t.byReplica(trials)
@@ -114,7 +127,7 @@ func (t *Thief) Plot(title string, trials Trials) report.Lines {
 	plot := report.Lines{
 		Title:   title,
 		Caption: fmt.Sprintf("A token that was never refused is drawn at %v.", t.timeout),
-		X:       report.Axis{Label: "Logout"},
+		X:       report.Axis{Label: "Logout", Whole: true},
 		Y:       report.Axis{Label: "Window", Unit: "ms"},
 	}
 	for i, replica := range t.client.Replicas {
@@ -153,45 +166,6 @@ func (t *Thief) ShowDoubts(r *report.Result) {
 	if t.exhausted != nil {
 		r.Notef("The run ended early, because the accounts or tokens ran out (%v).", t.exhausted)
 	}
-}
-
-func (t *Thief) sentence(windows report.Distribution) string {
-	logouts := count(int(windows.Total()), "logout")
-	median := report.Number(percentile(windows, 0.5))
-	switch {
-	case !t.client.HasOneURL():
-		return fmt.Sprintf("After a logout, the token still worked for %s ms at the slowest replica (median of %s).",
-			median, logouts)
-	case percentile(windows, 1) == 0:
-		return fmt.Sprintf("After a logout, the token still worked for 0 ms: no check passed in %s.", logouts)
-	}
-	return fmt.Sprintf("After a logout, the token still worked for %s ms at this URL (median of %s).",
-		median, logouts)
-}
-
-func (t *Thief) neverError(trials Trials) error {
-	var logouts, replicas int
-	isNowhereRefused := true
-	for _, trial := range trials {
-		if trial.IsNeverRefused() {
-			logouts++
-		}
-		isNowhereRefused = isNowhereRefused && !slices.Contains(trial.Never, false)
-	}
-	for _, d := range t.byReplica(trials) {
-		if d.Lost > 0 {
-			replicas++
-		}
-	}
-
-	outcome := fmt.Sprintf("the token still worked %v after %d of %s", t.timeout, logouts, count(len(trials), "logout"))
-	switch {
-	case isNowhereRefused:
-		return fmt.Errorf("the logout ends nothing, or needs a longer --time-out: %s", outcome)
-	case t.client.HasOneURL():
-		return fmt.Errorf("some logouts end nothing, or need a longer --time-out: %s", outcome)
-	}
-	return fmt.Errorf("%s, at %d of %d replicas", outcome, replicas, len(t.client.Replicas))
 }
 
 func count(n int, noun string) string {

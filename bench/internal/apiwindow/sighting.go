@@ -13,11 +13,13 @@ type verdicts struct {
 	refusals int              // This many refusals have followed that acceptance.
 	refused  time.Time        // The first of those refusals arrived at this time.
 	latest   time.Time        // The latest acceptance or refusal arrived at this time.
+	count    int              // This many acceptances and refusals have arrived.
+	isMixed  bool             // An acceptance has followed a refusal.
 }
 
 // sighting collects the verdicts of one replica. It is safe for concurrent use.
 type sighting struct {
-	settled chan struct{} // settled is closed when the replica's window is first known.
+	settled chan struct{} // settled is closed when the replica first needs no close checks.
 	settle  func()        // settle closes that channel, and may be called again.
 
 	mu       sync.Mutex // mu guards verdicts.
@@ -57,6 +59,7 @@ func (s *sighting) record(a apiclient.Answer) {
 			v.accepted = a
 		}
 		if !a.Sent.Before(v.refused) {
+			v.isMixed = v.isMixed || v.refusals > 0
 			v.refusals = 0
 		}
 	case a.Refused():
@@ -67,5 +70,6 @@ func (s *sighting) record(a apiclient.Answer) {
 	default:
 		return
 	}
+	v.count++
 	v.latest = a.Received
 }

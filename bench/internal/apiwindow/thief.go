@@ -48,9 +48,11 @@ type Thief struct {
 	first   apiclient.Token // Prepare has got this token for the first trial.
 	users   int             // This many users have been used.
 	running atomic.Int64    // This many trials are following their token.
+	isMixed []atomic.Bool   // Each is true once that URL has accepted a token after refusing it.
 
 	mu           sync.Mutex // mu guards the fields below during Run.
 	trials       Trials
+	last         apiclient.Token   // This is the token of the latest finished trial.
 	roundTrips   measure.Latencies // These are the durations of the checks that got a verdict.
 	noVerdict    int               // This many checks got a server's error, or no answer.
 	failed       []error           // These logouts have failed because the API was unavailable.
@@ -60,7 +62,12 @@ type Thief struct {
 
 // New returns a Thief that stops checking a token once timeout has elapsed since its logout.
 func New(client *apiclient.Client, timeout time.Duration) *Thief {
-	return &Thief{client: client, timeout: timeout, roundTrips: measure.NewLatencies()}
+	return &Thief{
+		client:     client,
+		timeout:    timeout,
+		isMixed:    make([]atomic.Bool, len(client.Replicas)),
+		roundTrips: measure.NewLatencies(),
+	}
 }
 
 // Prepare fails unless the API behaves as it was described, as far as that shows before a logout. Call it before Run.
@@ -68,7 +75,12 @@ func (t *Thief) Prepare(ctx context.Context) (err error) {
 	if err := t.client.Probe(ctx); err != nil {
 		return err
 	}
-	t.first, err = t.steal(ctx, 1)
+	if t.client.HasRefresh() {
+		if err := t.client.ProveRefresh(ctx); err != nil {
+			return err
+		}
+	}
+	t.first, err = t.steal(ctx, 1, t.isWary())
 	return err
 }
 
@@ -117,9 +129,10 @@ func (t *Thief) Run(ctx context.Context, s Schedule) (Trials, error) {
 // try makes one trial, and records its outcome.
 func (t *Thief) try(ctx context.Context, user int, due time.Time) (err error) {
 	started := time.Now()
+	isWary := t.isWary() || user == 1
 	token := t.first
 	if user > 1 {
-		token, err = t.steal(ctx, user)
+		token, err = t.steal(ctx, user, isWary)
 	}
 	if errors.Is(err, apiclient.ErrNoSuchUser) {
 		t.update(func() { t.exhausted = cmp.Or(t.exhausted, err) })
@@ -130,14 +143,20 @@ func (t *Thief) try(ctx context.Context, user int, due time.Time) (err error) {
 	}
 
 	t.running.Add(1)
-	trial, err := t.pursue(ctx, token, t.replicaOf(user))
+	trial, err := t.pursue(ctx, token, t.replicaOf(user), isWary)
 	t.running.Add(-1)
+	if err == nil && t.client.HasRefresh() {
+		trial.Renewed, err = t.renews(ctx, token, user)
+	}
 	trial.Due = due
 	trial.Started = started
 
 	switch {
 	case err == nil:
-		t.update(func() { t.trials = append(t.trials, trial) })
+		t.update(func() {
+			t.trials = append(t.trials, trial)
+			t.last = token
+		})
 	case errors.Is(err, apiclient.ErrUnavailable) && user > 1:
 		t.update(func() { t.failed = append(t.failed, err) })
 	default:
@@ -149,21 +168,30 @@ func (t *Thief) try(ctx context.Context, user int, due time.Time) (err error) {
 // replicaOf returns the replica at which a user logs in and out.
 func (t *Thief) replicaOf(user int) int { return (user - 1) % len(t.client.Replicas) }
 
-// steal returns a token that has passed at every replica. Behind a balancer, it sends the token twice over each
-// connection, so that the replicas' caches hold it.
-func (t *Thief) steal(ctx context.Context, user int) (apiclient.Token, error) {
-	at := t.client.Replicas[t.replicaOf(user)]
-	token, err := t.client.Acquire(ctx, at, user)
-	if err != nil || !t.client.HasOneURL() {
-		return token, err
-	}
+// isWary reports whether the next trial must allow for several workers behind each URL. At named replicas, the first
+// trial finds out whether there are any, because the further requests make a window less exact.
+func (t *Thief) isWary() bool { return t.client.HasOneURL() || t.Done() == 0 || t.hasWorkers() }
 
-	at.Reconnect()
-	for range 2 * apiclient.BalancerConnections {
-		if a := t.client.Ask(ctx, at, token); isUnexpected(a) {
-			return token, a.Err()
+// hasWorkers reports whether some URL has accepted a token after refusing it.
+func (t *Thief) hasWorkers() bool {
+	for i := range t.isMixed {
+		if t.isMixed[i].Load() {
+			return true
 		}
 	}
+	return false
+}
+
+// steal returns a token that has passed at every replica, so that their caches hold it.
+func (t *Thief) steal(ctx context.Context, user int, isWary bool) (apiclient.Token, error) {
+	token, err := t.client.Acquire(ctx, t.client.Replicas[t.replicaOf(user)], user)
+	if err != nil {
+		return token, err
+	}
+	if isWary {
+		return token, t.client.WarmWorkers(ctx, token)
+	}
+	t.client.WarmVariants(ctx, token)
 	return token, nil
 }
 

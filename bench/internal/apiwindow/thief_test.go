@@ -44,6 +44,9 @@ func measureAPI(t *testing.T, d apiclient.Description, s Schedule) (*report.Resu
 	if err != nil {
 		return r, err
 	}
+	if err := thief.Confirm(t.Context(), trials); err != nil {
+		return r, err
+	}
 	return r, thief.Show(r, trials)
 }
 
@@ -126,6 +129,7 @@ func TestTheWindowCountsFromTheLogoutsRequest(t *testing.T) {
 
 		expectWindow(t, r, 50, 51)
 		expectFigure(t, r, "api.logout.p50", 400, 400)
+		expectText(t, r.Conclusion, "never passed after its logout's answer. Every replica refused it within 5")
 		expectFigure(t, r, "api.next_passed", 0, 0)
 	})
 	inVirtualTime(t, "the answer comes before one of four replicas", func(t *testing.T) {
@@ -175,13 +179,13 @@ func TestBehindABalancerTheWindowEndsAtTheLastAcceptance(t *testing.T) {
 	inVirtualTime(t, "no check passes", func(t *testing.T) {
 		r := mustMeasure(t, apitest.Serve(t, new(apitest.API).Replica(0)), fewLogouts)
 		expectWindow(t, r, 0, 0)
-		expectText(t, r.Conclusion, "no check passed in 4 logouts")
+		expectText(t, r.Conclusion, "never passed after its logout's answer. This URL refused it within")
 	})
 }
 
 func TestALogoutThatEndsNothingFails(t *testing.T) {
 	for want, delays := range map[string][]time.Duration{
-		"the logout ends nothing":  {apitest.Never, apitest.Never},
+		"does not end this token":  {apitest.Never, apitest.Never},
 		"a longer --time-out":      {apitest.Never},
 		"3s after 2 of 2 logouts,": {0, apitest.Never, 0},
 		"at 1 of 2 replicas":       {testTimeout + 2*ms, testTimeout - 2*ms},
@@ -280,18 +284,21 @@ func TestOneAccountWhoseTokensHaveNoID(t *testing.T) {
 func TestOneTrialMakesAtMost2000ChecksASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var requests atomic.Int64
-		replica := new(apitest.API).Replica(time.Second)
+		began := time.Now()
+		api := new(apitest.API)
+		replica := api.Replica(time.Second)
 		var replicas []http.Handler
 		for range 20 {
 			replicas = append(replicas, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				requests.Add(1)
+				if api.Logouts() > 0 && time.Since(began) < time.Second {
+					requests.Add(1)
+				}
 				replica.ServeHTTP(w, r)
 			}))
 		}
 		mustMeasure(t, apitest.Serve(t, replicas...), Schedule{Rate: 1, Duration: time.Second})
 
-		const beforeAndAfter = 20 * 20
-		if requests.Load() > 2000+beforeAndAfter {
+		if requests.Load() > 2000 {
 			t.Errorf("a window of one second has cost %d requests", requests.Load())
 		}
 	})

@@ -20,6 +20,20 @@ type Trial struct {
 	// Never is true for each replica that has accepted the token after the timeout.
 	Never []bool
 
+	// Refused is the time until the last URL's first lasting refusal. It differs from the window only at a single URL.
+	Refused time.Duration
+
+	// HasOutlivedAnswer is true if a check has passed that was sent after the logout's answer. Way is what such a check
+	// has sent in place of the token, if anything.
+	HasOutlivedAnswer bool
+	Way               string
+
+	// Renewed is true if --refresh has given a working token after the window.
+	Renewed bool
+
+	// Checks counts the checks since the logout's request that got a verdict.
+	Checks int
+
 	// NextChecks counts the first checks after the logout's answer that got a verdict, and NextPassed the acceptances.
 	NextChecks, NextPassed int
 }
@@ -30,8 +44,19 @@ func (t Trial) Window() time.Duration { return slices.Max(t.Windows) }
 // IsNeverRefused reports whether some replica has accepted the token after the timeout.
 func (t Trial) IsNeverRefused() bool { return slices.Contains(t.Never, true) }
 
+func (t Trial) isRenewed() bool { return t.Renewed }
+
 // Trials are finished trials, in the order of their ends.
 type Trials []Trial
+
+func (trials Trials) count(matches func(Trial) bool) (n int) {
+	for _, t := range trials {
+		if matches(t) {
+			n++
+		}
+	}
+	return n
+}
 
 // LogoutMS returns the median time of a logout's answer.
 func (trials Trials) LogoutMS() float64 {

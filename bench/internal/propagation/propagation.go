@@ -20,7 +20,7 @@ const usage = `usage: bench propagation [flags]
 It measures how long a token still works after its logout.
 
     --quick        among API replicas with Rescind, which it starts on this machine
-    --api URLS     at an API that you run, whatever it is built with
+    --api URLS     at an HTTP API that you run, with bearer tokens or cookies
     --nodes URLS   in a cluster of "rescind serve" that you run
     (none)         among members with disks in this process, beside bare transports; this takes minutes
 
@@ -32,8 +32,9 @@ For an API with a JSON login and one test account:
 
 With --api, the run lasts --duration times --rounds, and has no warm-up by default. Up to 2 logouts a second run one
 after the other. With --rate they overlap, unless there is only one account. The exit code is 1 if a token still
-works after --time-out.
+works after --time-out, if --refresh gives a working one, or if the bench cannot measure.
 
+` + apiclient.Help + `
 Flags:
 `
 
@@ -92,6 +93,7 @@ func (c *command) flags() *flag.FlagSet {
 		fs.PrintDefaults()
 	}
 	c.api.Flags(fs)
+	c.api.RefreshFlags(fs)
 	c.access.Flags(fs)
 	c.Flags(fs)
 	for name, usage := range map[string]string{

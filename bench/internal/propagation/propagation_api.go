@@ -44,6 +44,9 @@ func (p *localBench) measureAPI(ctx context.Context, api apiclient.Description) 
 	if len(trials) == 0 {
 		return errors.New("the warm-up has used all tokens or accounts; shorten --warm-up")
 	}
+	if err := thief.Confirm(ctx, trials); err != nil {
+		return err
+	}
 	return thief.Show(p.r, trials)
 }
 

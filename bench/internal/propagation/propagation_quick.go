@@ -31,7 +31,7 @@ type deployment struct {
 	failed error // This error has ended the deployment's rounds.
 }
 
-// measureReplicas starts API replicas for each transport, and measures them over HTTP, as it would any API. If one
+// measureReplicas starts API replicas for each transport, and measures them over HTTP, as --api does. If one
 // transport fails, it still reports the others.
 func (p *localBench) measureReplicas(ctx context.Context) error {
 	p.r.Title = fmt.Sprintf("The window among %d API replicas", p.nodes)
@@ -148,17 +148,15 @@ func (p *localBench) showReplicas(all []*deployment) error {
 	if err := errors.Join(failures...); err != nil {
 		return p.r.Fail(err)
 	}
-	last := main.Distribution(ToLast)
-	p.r.Conclusion = fmt.Sprintf(
-		"After a logout, the token still worked for %s ms at the slowest replica (median of %d logouts, with %s).",
-		report.Number(P50.Of(last)[0]), last.Total(), main.Name)
+	p.r.Conclusion = fmt.Sprintf("%s (median of %d logouts, with %s).",
+		main.thief.Summary(main.trials), len(main.trials), main.Name)
 	return nil
 }
 
 // replicasTable records the deployments' figures, and lists the main ones.
 func (p *localBench) replicasTable(measured []*deployment) report.Table {
 	table := report.Table{
-		Title:   "How long a token still worked at the slowest replica, after its logout was sent",
+		Title:   "From a logout's request until the bench has seen every replica refuse the token",
 		Columns: []string{"", "median ms", "p99 ms", "max ms", "logout's answer, ms", "next requests that passed"},
 		Caption: fmt.Sprintf("Each replica is a process that serves the README's routes, with its list in memory. "+
 			"They take up to %d logouts a second. "+

@@ -117,6 +117,9 @@ func newPlot(x, y Axis, s size) *plot.Plot {
 		a.axis.Tick.Label = aligned(letters(inkText, s.letters), a.axis.Tick.Label)
 		a.axis.Padding = 2
 		a.axis.Tick.Marker = linearTicks(a.labels)
+		if a.says.Whole {
+			a.axis.Tick.Marker = wholeTicks(a.labels)
+		}
 		if a.says.Log {
 			a.axis.Scale, a.axis.Tick.Marker = plot.LogScale{}, logTicks(a.labels)
 		}

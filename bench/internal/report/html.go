@@ -39,11 +39,17 @@ func WriteHTML(w io.Writer, results ...*Result) error {
 		}
 		v.Sections = append(v.Sections, s)
 	}
+
+	v.Title = "Benchmark results"
+	if len(all) == 1 {
+		v.Title = all[0].Title
+	}
 	return page.Execute(w, v)
 }
 
 // pageView is what the template shows.
 type pageView struct {
+	Title    string
 	Style    template.CSS
 	Sections []section
 }
@@ -53,12 +59,13 @@ type section struct {
 	ID string
 	*Result
 	Parts    []part
-	About    []fact // the machine and the versions
-	Chosen   []fact // the settings
+	About    []Fact // the machine and the versions
+	Chosen   []Fact // the settings
 	Measured []measuredFigure
 }
 
-type fact struct{ Name, Value string }
+// HasFailed reports whether the conclusion is a failure.
+func (s section) HasFailed() bool { return strings.HasPrefix(s.Conclusion, failedPrefix) }
 
 // part is a block, its plot drawn.
 type part struct {
@@ -77,7 +84,7 @@ type measuredFigure struct {
 func sectionOf(id string, r *Result) (section, error) {
 	s := section{ID: id, Result: r, About: r.facts()}
 	for _, name := range slices.Sorted(maps.Keys(r.Setting)) {
-		s.Chosen = append(s.Chosen, fact{name, fmt.Sprint(r.Setting[name])})
+		s.Chosen = append(s.Chosen, Fact{name, fmt.Sprint(r.Setting[name])})
 	}
 	for _, b := range r.Blocks {
 		p := part{Heading: b.Heading, Note: b.Note, Table: b.Table}
@@ -113,10 +120,10 @@ func (b Block) drawable() drawable {
 }
 
 // facts says where and with what it was measured. What is unknown is left out.
-func (r *Result) facts() (facts []fact) {
+func (r *Result) facts() (facts []Fact) {
 	add := func(name, value string) {
 		if value != "" {
-			facts = append(facts, fact{name, value})
+			facts = append(facts, Fact{name, value})
 		}
 	}
 	m := r.Machine

@@ -46,11 +46,11 @@ func (r *Result) Quick(fs *flag.FlagSet, usage string, shorten func()) {
 func (r *Result) Parse(fs *flag.FlagSet, args []string) error {
 	r.flags = fs
 	r.Output.Flags(fs)
-	if err := fs.Parse(args); err != nil {
+	if err := r.parseFlags(args); err != nil {
 		return err
 	}
 	if fs.NArg() > 0 {
-		return r.strayArgumentError()
+		return r.strayArgumentError(args)
 	}
 	r.Command = r.commandLine(args)
 	if err := r.Output.checkDirectories(); err != nil {

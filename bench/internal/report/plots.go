@@ -6,7 +6,8 @@ import "slices"
 type Axis struct {
 	Label string `json:"label"`
 	Unit  string `json:"unit,omitempty"`
-	Log   bool   `json:"log,omitempty"` // what isn't above 0 is then left out
+	Log   bool   `json:"log,omitempty"`   // what isn't above 0 is then left out
+	Whole bool   `json:"whole,omitempty"` // The axis counts something, so it marks only whole numbers.
 }
 
 // Percentiles shows latency by percentile. 90 %, 99 % and 99.9 % are evenly spaced, and the latency axis is logarithmic

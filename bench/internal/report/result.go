@@ -25,7 +25,7 @@ type Result struct {
 	Noise   []string       `json:"noise"` // why the figures are to be doubted; empty on a calm machine
 
 	// OthersPercent is the share of the processors' time that went to work outside the benchmark's process tree,
-	// including other virtual machines. It is nil before Finish, and on a system without /proc.
+	// including other virtual machines. It is nil before Finish, on a system without /proc, and at the user's servers.
 	OthersPercent *float64 `json:"others_percent_cpu,omitempty"`
 
 	// Busy is set if that share was too high during the run or one of its parts. [Publish] refuses such a run.
@@ -48,6 +48,9 @@ type Result struct {
 
 	// Conclusion is one sentence that answers the command's question, or its verdict. It is the text's last line.
 	Conclusion string `json:"conclusion,omitempty"`
+
+	// Evidence is what the conclusion rests on. It stands next to it.
+	Evidence []Fact `json:"evidence,omitempty"`
 
 	// Blocks are the page, from top to bottom.
 	Blocks []Block `json:"blocks,omitempty"`
@@ -74,6 +77,12 @@ type Result struct {
 type Module struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
+}
+
+// Fact is a line of plain text with a label.
+type Fact struct {
+	Name  string `json:"name"`
+	Value string `json:"value"`
 }
 
 // Highlight is one figure in large letters and what it is.
@@ -151,9 +160,11 @@ func (r *Result) HighlightZero(count int, label string) {
 // Fail makes the first line of err the conclusion, and returns err.
 func (r *Result) Fail(err error) error {
 	reason, _, _ := strings.Cut(err.Error(), "\n")
-	r.Conclusion = "failed: " + reason
+	r.Conclusion = failedPrefix + reason
 	return err
 }
+
+const failedPrefix = "failed: "
 
 // Include adds the result of another command.
 func (r *Result) Include(part *Result) {

@@ -29,6 +29,12 @@ func (r *Result) Text() string {
 	for _, doubt := range r.Noise {
 		text += wrap("Note: " + doubt)
 	}
+	for _, fact := range r.Evidence {
+		text += wrap(fact.Name + ": " + fact.Value + ".")
+	}
+	if len(r.Evidence) > 0 {
+		text += "\n"
+	}
 	if r.Conclusion != "" {
 		text += r.Conclusion + "\n" // It is not wrapped, so that the last line has all of it.
 	}

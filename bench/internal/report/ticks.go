@@ -2,6 +2,7 @@ package report
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
 	"gonum.org/v1/plot"
@@ -63,6 +64,14 @@ func linearTicks(labels int) plot.Ticker {
 			ticks = append(ticks, plot.Tick{Value: i * step, Label: axisNumber(i * step)})
 		}
 		return ticks
+	})
+}
+
+// wholeTicks marks those round numbers that are whole.
+func wholeTicks(labels int) plot.Ticker {
+	isFraction := func(t plot.Tick) bool { return math.Abs(t.Value-math.Round(t.Value)) > 1e-9 }
+	return plot.TickerFunc(func(low, high float64) []plot.Tick {
+		return slices.DeleteFunc(linearTicks(labels).Ticks(low, high), isFraction)
 	})
 }
 

@@ -21,7 +21,7 @@ const loadUsage = `usage: bench load [flags]
 
 It logs users in and out at a fixed rate, checks their tokens, and judges every answer. The last line is the verdict.
 
-    --api URLS     an API that you run, whatever it is built with
+    --api URLS     an HTTP API that you run, with bearer tokens or cookies
     --nodes URLS   a cluster of "rescind serve" that you run
     (neither)      nodes that it starts in this process
 
@@ -31,6 +31,7 @@ For an API with a JSON login, and the accounts test1 to test50:
       --login 'POST /api/login' --login-body '{"name":"test{n}","password":"secret"}' \
       --check 'GET /api/me' --logout 'POST /api/logout' --logout-everywhere none
 
+` + apiclient.Help + `
 Flags:
 `
 

@@ -55,7 +55,7 @@ func (a *remoteAPI) numberOf(user int) int {
 	return user
 }
 
-func (a *remoteAPI) routeOf(op string) apiclient.Route {
+func (a *remoteAPI) routeOf(op string) *apiclient.Route {
 	if op == opEverywhere {
 		return a.Everywhere
 	}
@@ -129,8 +129,12 @@ func (a *remoteAPI) logIn(ctx context.Context, replica, user int) (apiclient.Tok
 }
 
 // check sends a token to a replica, and returns the status as the oracle knows it: 200 or 401 for any verdict.
-func (a *remoteAPI) check(ctx context.Context, replica int, t apiclient.Token) (status int, err error) {
-	answer := a.Ask(ctx, a.Replicas[replica], t)
+func (a *remoteAPI) check(ctx context.Context, replica int, t *accessToken) (status int, err error) {
+	ask := a.Ask
+	if t.mayHaveEnded() {
+		ask = a.AskEveryWay
+	}
+	answer := ask(ctx, a.Replicas[replica].Spread(), t.atAPI)
 	switch {
 	case a.count(answer) != nil:
 		return answer.Status, errUnavailable

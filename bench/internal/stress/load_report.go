@@ -33,6 +33,9 @@ func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) erro
 	answered := s.showLatencies(d, r)
 	r.Set("load.rps", float64(answered)/took.Seconds())
 	s.showTruth(d, r)
+	if d.site.api != nil {
+		r.Evidence = d.site.api.Evidence()
+	}
 
 	if err := d.failure(answered); err != nil {
 		return r.Fail(err)
@@ -44,6 +47,9 @@ func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) erro
 	if d.site.api != nil {
 		if description, _ := d.site.api.withoutVerdict(); description != "" {
 			r.Conclusion += ", but " + description
+		}
+		if caveat := d.site.api.RefreshCaveat(); caveat != "" {
+			r.Conclusion += ". " + caveat + "; see bench propagation --refresh"
 		}
 	}
 	return nil

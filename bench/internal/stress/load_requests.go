@@ -27,7 +27,7 @@ func (d *driver) send(ctx context.Context, node int, op string, to route, t *acc
 	case api == nil:
 		a.Status, err = d.site.remotes[node].Do(ctx, to.method, to.path, t.raw, "", nil)
 	case op == opCheck:
-		a.Status, err = api.check(ctx, node, t.atAPI)
+		a.Status, err = api.check(ctx, node, t)
 	default:
 		a.Status, err = api.logOut(ctx, node, op, t.atAPI)
 	}
@@ -47,7 +47,11 @@ func (d *driver) check(ctx context.Context, node int, path string, t *accessToke
 	if a.Status == http.StatusOK {
 		d.lag.Observe(t.truth.Overdue(a))
 	}
-	d.tally.Count(t.truth.Judge(a, d.window), a, path)
+	verdict := t.truth.Judge(a, d.window)
+	if verdict == measure.AcceptedAgain && d.site.api != nil {
+		verdict = measure.Correct // The URL may have several workers, and each has until the end of --window.
+	}
+	d.tally.Count(verdict, a, path)
 	return err
 }
 
@@ -138,7 +142,7 @@ var nodeLogouts = map[string]route{
 // unless an earlier logout without a confirmation may have ended that token.
 func (d *driver) endTokens(ctx context.Context, node int, op string, e *measure.Logout, tokens []*accessToken) error {
 	latest := tokens[len(tokens)-1]
-	mayHaveEnded := slices.ContainsFunc(latest.truth.Logouts, (*measure.Logout).Called)
+	mayHaveEnded := latest.mayHaveEnded()
 	e.Call(d.clock.Now())
 	d.tokens.end(tokens...)
 

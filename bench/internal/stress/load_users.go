@@ -2,6 +2,7 @@ package stress
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -42,6 +43,11 @@ type accessToken struct {
 	raw   string          // at nodes
 	atAPI apiclient.Token // at an application's API
 	truth measure.TokenHistory
+}
+
+// mayHaveEnded reports whether a logout of the token has been sent.
+func (t *accessToken) mayHaveEnded() bool {
+	return slices.ContainsFunc(t.truth.Logouts, (*measure.Logout).Called)
 }
 
 // tokenPool holds the tokens to check. It is safe for concurrent use.

@@ -1,0 +1,121 @@
+package apiclient
+
+// This file tries to get a new token from --refresh.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// HasRefresh reports whether --refresh is given.
+func (c *Client) HasRefresh() bool { return c.refresh != nil }
+
+// ProveRefresh fails unless --refresh gives a working token before a logout. It has a login of its own, because refresh
+// tokens rotate.
+func (c *Client) ProveRefresh(ctx context.Context) error {
+	at := c.Replicas[0]
+	t, err := c.logInPatiently(ctx, at, 1)
+	if err != nil {
+		return err
+	}
+	if err := c.seePass(ctx, at, t); err != nil {
+		return err
+	}
+
+	a := c.send(ctx, at, c.refresh, t)
+	renewed, err := c.renewedBy(a, t)
+	if err == nil {
+		err = c.seePass(ctx, at, renewed)
+	}
+	if err != nil {
+		return fmt.Errorf("%w. --refresh must work before a logout, or its refusal afterwards would prove nothing", err)
+	}
+	return nil
+}
+
+// Renews reports whether --refresh still gives a token that some replica accepts. It asks up to tries times, because
+// the route may have several workers. An error means that the API has given no verdict.
+func (c *Client) Renews(ctx context.Context, at *Replica, t Token, tries int) (bool, error) {
+	hasGivenToken := false
+	for ; tries > 0; tries-- {
+		a := c.send(ctx, at.Spread(), c.refresh, t)
+		isUnreadable := len(a.body) > maxAnswer
+		if a.Failed() || a.Status == http.StatusTooManyRequests || isUnreadable {
+			return false, a.Err() // A second try would prove nothing, because the first may have consumed the token.
+		}
+		renewed, refusal := c.renewedBy(a, t)
+		if refusal != nil {
+			continue
+		}
+
+		passes, err := c.passesAnywhere(ctx, renewed)
+		if passes || err != nil || hasGivenToken {
+			return passes, err
+		}
+
+		// A logout may end all tokens of its second. The checks have taken longer than that, so the next token may pass.
+		hasGivenToken = true
+		t = renewed
+		tries++
+	}
+	return false, nil
+}
+
+func (c *Client) passesAnywhere(ctx context.Context, t Token) (bool, error) {
+	errPasses := errors.New("the token passes")
+	err := c.atEachReplica(ctx, func(at *Replica) error {
+		switch a := c.awaitPass(ctx, at.Spread(), t); {
+		case a.Accepted():
+			return errPasses
+		case !a.Refused():
+			return a.Err()
+		}
+		return nil
+	})
+	if errors.Is(err, errPasses) {
+		return true, nil
+	}
+	return false, err
+}
+
+// renewedBy returns the session with the token in the answer of --refresh, or an error if that answer has none.
+func (c *Client) renewedBy(a Answer, t Token) (Token, error) {
+	if !a.Accepted() && !a.isRedirect() {
+		return Token{}, a.Err()
+	}
+	fields := fieldsOf(a)
+	found, exists := successorOf(t.from, fields)
+	if !exists {
+		return Token{}, a.errorf("it returns no token at %s, and no single JWT. %s", t.from, a.contents())
+	}
+
+	old := t.withoutToken()
+	t.value = found.value
+	t.source = "the token from --refresh"
+	t.fields = slices.Concat([]field{{place: t.from, value: found.value, raw: found.raw}}, fields, old.fields)
+	t.fillJar(old.jar.with(a.cookies()...))
+	return t, nil
+}
+
+// successorOf finds a new token at the place of the login's token, as the one JWT, or under the same key elsewhere in
+// JSON. GraphQL puts each answer under the name of its mutation.
+func successorOf(from place, fields []field) (field, bool) {
+	for _, p := range []place{from, {}} {
+		if found, err := tokenFields(fields, p); err == nil {
+			return found[0], true
+		}
+	}
+	for _, f := range fields {
+		if f.kind == inJSON && f.key() == from.key() && isSendable(f.value) {
+			return f, true
+		}
+	}
+	return field{}, false
+}
+
+// key returns the last part of a path in JSON.
+func (p place) key() string { return p.name[strings.LastIndex(p.name, ".")+1:] }

@@ -1,0 +1,132 @@
+package apiclient
+
+// This file has the other ways in which a thief can use what a login returns. A logout that ends a bearer token may
+// leave a session cookie alive, and an API that sees both may look only at the dead one.
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+)
+
+// variantsOf returns the parts of a session that may pass on their own.
+func (c *Client) variantsOf(t Token) []Token {
+	variants := c.cookieVariantsOf(t)
+	if len(c.Check.holes()) > 0 { // Introspection calls a refresh token active, although no route would accept it.
+		return variants
+	}
+
+	to := bearer
+	if c.tokenTo.kind == inHeader {
+		to = c.tokenTo
+	}
+	isListed := map[string]bool{t.value: !t.isCookie()}
+	for _, f := range t.credentials {
+		if isListed[f.value] {
+			continue
+		}
+		isListed[f.value] = true
+
+		other := t.withoutToken()
+		other.value = f.value
+		other.places = []place{to}
+		other.checksWithCookies = false
+		variants = append(variants, other.named(f.place.String()+" in "+to.String()))
+	}
+	return variants
+}
+
+func (c *Client) cookieVariantsOf(t Token) (variants []Token) {
+	cookies := t.jar.all()
+	isInHeader := slices.ContainsFunc(t.places, func(p place) bool { return p.kind == inHeader })
+	isPlaced := c.Check.has(theToken) || slices.ContainsFunc(c.headers, header.placesToken)
+	if len(cookies) > 0 && (isInHeader || isPlaced) {
+		all := t.withoutToken()
+		all.jar = t.jar.with()
+		all.checksWithCookies = true
+		variants = append(variants, all.named("the cookies alone"))
+	}
+
+	if t.isCookie() && len(cookies) > 1 {
+		alone := t // A balancer's cookie would keep every check at the replica that has got the logout.
+		alone.checksWithCookies = false
+		others := t.withoutToken() // A cookie for "remember me" may open a new session.
+		variants = append(variants, alone.named("the token's cookie alone"), others.named("the other cookies alone"))
+	}
+	return variants
+}
+
+func (t Token) named(way string) Token {
+	t.way = way
+	return t
+}
+
+// survey is what the client has learnt from its first token.
+type survey struct {
+	token           Token
+	passed, refused []string // These are the ways of the variants, by their fate before the logout.
+}
+
+// surveyVariants finds out which variants of a live token pass. Only those can show a logout.
+func (c *Client) surveyVariants(ctx context.Context, at *Replica, t Token) error {
+	s := &survey{token: t}
+	for _, variant := range t.variants() {
+		var a Answer
+		for range BalancerConnections { // Perhaps only the worker that has served the login knows the session.
+			a = c.persist(ctx, Answer.Failed, func() Answer { return c.Ask(ctx, at.Spread(), variant) })
+			if !a.Refused() {
+				break
+			}
+		}
+
+		switch {
+		case a.Accepted():
+			s.passed = append(s.passed, variant.way)
+		case a.Unavailable() || a.Status == http.StatusTooManyRequests:
+			return a.Err()
+		default:
+			s.refused = append(s.refused, variant.way)
+		}
+	}
+	c.survey.Store(s)
+	return nil
+}
+
+// waysOf returns the token, and those of its variants that the API accepts.
+func (c *Client) waysOf(t Token) []Token {
+	ways := []Token{t}
+	s := c.survey.Load()
+	if s == nil || len(s.passed) == 0 {
+		return ways
+	}
+	for _, variant := range t.variants() {
+		if slices.Contains(s.passed, variant.way) {
+			ways = append(ways, variant)
+		}
+	}
+	return ways
+}
+
+// AskEveryWay checks a token whose logout has been sent. It returns a refusal only if the replica refuses the token,
+// each of its variants, and the login's cookies as they were before a check renewed them.
+func (c *Client) AskEveryWay(ctx context.Context, at *Replica, t Token) (a Answer) {
+	ways := c.waysOf(t)
+	if t.isRenewed() { // This way comes last, because an API may end a session when it sees an outdated cookie.
+		original := t.named("the login's original cookies")
+		original.jar = &jar{cookies: t.original}
+		ways = append(ways, original)
+	}
+
+	// With a fixed number of requests, a balancer that takes turns would show each way to the same replica every time.
+	if len(ways) > 1 && at == at.Spread() && rand.N(2) == 0 {
+		ways = slices.Insert(ways, 0, t)
+	}
+	at = at.pinned()
+	for _, way := range ways {
+		if a = c.Ask(ctx, at, way); !a.Refused() {
+			break
+		}
+	}
+	return a
+}

@@ -1,0 +1,74 @@
+package apiclient
+
+// This file reaches the workers behind a URL. Each may have its own cache of sessions.
+
+import (
+	"context"
+	"sync/atomic"
+
+	"rescind/bench/internal/measure"
+)
+
+// overlap is how many requests go to a URL at once, because a server may give all others to its first idle worker.
+// More would overflow the listen queue of some development servers.
+const overlap = 4
+
+// WarmWorkers sends a live token twice over each connection to each URL, so that every worker's cache holds it. It
+// fails if the token stops passing, because its refusal after a logout would then prove nothing.
+func (c *Client) WarmWorkers(ctx context.Context, t Token) error {
+	urlsAtOnce, requestsAtOnce := len(c.Replicas), overlap
+	if t.isRenewed() { // Each answer may outdate the cookies of the requests under way.
+		urlsAtOnce, requestsAtOnce = 1, 1
+	}
+
+	return measure.Parallel(ctx, len(c.Replicas), urlsAtOnce, func(i int) error {
+		at := c.Replicas[i].Spread()
+		at.reconnect()
+
+		var wasRefused atomic.Bool
+		for _, way := range c.waysOf(t) {
+			err := measure.Parallel(ctx, 2*BalancerConnections, requestsAtOnce, func(int) error {
+				a := c.Ask(ctx, at, way)
+				if a.Unexpected() {
+					return a.Err()
+				}
+				wasRefused.CompareAndSwap(false, a.Refused())
+				return nil
+			})
+			if err != nil {
+				return err
+			}
+		}
+
+		if wasRefused.Load() {
+			return c.seePass(ctx, at, t)
+		}
+		return nil
+	})
+}
+
+// WarmVariants sends the variants of a live token once to each URL, as [Client.Acquire] has sent the token itself.
+func (c *Client) WarmVariants(ctx context.Context, t Token) {
+	for _, variant := range c.waysOf(t)[1:] {
+		for _, at := range c.Replicas {
+			c.Ask(ctx, at, variant)
+		}
+	}
+}
+
+// SeeRefused sends a token whose window has ended over each connection to each URL, and fails if it passes.
+func (c *Client) SeeRefused(ctx context.Context, t Token) error {
+	return c.atEachReplica(ctx, func(at *Replica) error {
+		return measure.Parallel(ctx, BalancerConnections, overlap, func(int) error {
+			switch a := c.AskEveryWay(ctx, at.Spread(), t); {
+			case a.Accepted():
+				return a.errorf("a logged-out token works again at the end of the run, so the logout does not end it. " +
+					"A worker may have missed or forgotten the logout, a new login may revive old tokens, " +
+					"or the earlier refusals came from a rate limit")
+			case a.Unexpected():
+				return a.Err()
+			}
+			return nil
+		})
+	})
+}

@@ -1,0 +1,58 @@
+package apiwindow
+
+// This file has the thief's attempts to get in again after a window.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"rescind/bench/internal/apiclient"
+)
+
+// renews reports whether --refresh still gives a working token at some replica.
+//
+// An API may end the whole session when it sees a dead refresh token. So the window must be over, and the replica that
+// has got the logout comes last.
+func (t *Thief) renews(ctx context.Context, token apiclient.Token, user int) (bool, error) {
+	tries := 1
+	if user == 1 || t.hasWorkers() {
+		tries = apiclient.BalancerConnections
+	}
+	for i := range t.client.Replicas {
+		at := t.client.Replicas[t.replicaOf(user+1+i)]
+		renews, err := t.client.Renews(ctx, at, token, tries)
+		if err != nil {
+			// The cause is not wrapped, because the run would then only leave this trial out.
+			return false, fmt.Errorf("after a logout, the refresh token gets no verdict: %v", err)
+		}
+		if renews {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// Confirm fails unless the run's first and last tokens are still refused while a new one passes. Without that control,
+// an API that blocks the bench with 403 would seem to have logged them out. Call it after Run, with its trials.
+func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
+	hasFailed := func(trial Trial) bool { return trial.IsNeverRefused() || trial.Renewed }
+	if trials.count(hasFailed) > 0 {
+		return nil
+	}
+
+	control, err := t.client.Acquire(ctx, t.client.Replicas[0], t.users+1)
+	if err != nil && !errors.Is(err, apiclient.ErrNoSuchUser) {
+		return err
+	}
+	for _, token := range []apiclient.Token{t.first, t.last} {
+		if token.Equal(control) && token.Expiry().After(time.Now()) { // JWTs without an ID are equal within a second.
+			continue
+		}
+		if err := t.client.SeeRefused(ctx, token); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,85 @@
+package apiwindow
+
+// This file words the last line of a run.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"rescind/bench/internal/report"
+)
+
+// conclude gives the verdict, and returns it as an error if the thief still has access.
+func (t *Thief) conclude(r *report.Result, trials Trials) error {
+	logouts := count(len(trials), "logout")
+	isEndless := trials.count(Trial.IsNeverRefused) > 0
+	renewed := trials.count(Trial.isRenewed)
+
+	var remarks string
+	if i := slices.IndexFunc(trials, func(trial Trial) bool { return trial.Way != "" }); i >= 0 {
+		remarks = ". The thief got in with " + trials[i].Way
+	}
+	switch caveat := t.client.RefreshCaveat(); {
+	case caveat != "":
+		remarks += ". " + caveat + "; see --refresh"
+	case t.client.HasRefresh() && renewed == 0:
+		remarks += ". The refresh token was refused"
+	case renewed > 0 && isEndless:
+		remarks += ". The refresh token outlives the logout too"
+	}
+
+	switch {
+	case isEndless:
+		return r.Fail(errors.New(t.describeEndless(trials) + remarks))
+	case renewed > 0:
+		return r.Fail(fmt.Errorf("the refresh token outlives the logout: it gave a working token after %d of %s%s",
+			renewed, logouts, remarks))
+	}
+	r.Conclusion = fmt.Sprintf("%s (median of %s)%s.", t.Summary(trials), logouts, remarks)
+	return nil
+}
+
+// Summary states the median of windows that have all ended, without a full stop. It says that the token "still worked"
+// only where checks passed after the logout's answer. Otherwise the time is an upper bound, made mostly of round trips.
+func (t *Thief) Summary(trials Trials) string {
+	where, who := "the slowest replica", "Every replica"
+	if t.client.HasOneURL() {
+		where, who = "this URL", "This URL"
+	}
+	windows := t.distribution("", trials, Trial.Window, Trial.IsNeverRefused)
+	refusals := t.distribution("", trials, func(trial Trial) time.Duration { return trial.Refused }, Trial.IsNeverRefused)
+	bound := fmt.Sprintf("%s refused it within %s ms", who, cell(refusals, 0.5))
+
+	switch outlived := trials.count(func(trial Trial) bool { return trial.HasOutlivedAnswer }); {
+	case outlived == 0:
+		return "The token never passed after its logout's answer. " + bound
+	case 2*outlived <= len(trials):
+		return fmt.Sprintf("The token still worked after the answer to %s, and the longest window was %s ms. %s",
+			count(outlived, "logout"), cell(windows, 1), bound)
+	}
+	return fmt.Sprintf("After a logout, the token still worked for %s ms at %s", cell(windows, 0.5), where)
+}
+
+func (t *Thief) describeEndless(trials Trials) string {
+	outcome := fmt.Sprintf("the token still worked %v after %d of %s",
+		t.timeout, trials.count(Trial.IsNeverRefused), count(len(trials), "logout"))
+	hasEndedSomewhere := func(trial Trial) bool { return slices.Contains(trial.Never, false) }
+	switch {
+	case t.hasWorkers():
+		return "the logout does not end this token at every worker, or needs a longer --time-out: " + outcome
+	case trials.count(hasEndedSomewhere) == 0:
+		return "the logout does not end this token, or needs a longer --time-out: " + outcome
+	case t.client.HasOneURL():
+		return "some logouts do not end their token, or need a longer --time-out: " + outcome
+	}
+
+	replicas := 0
+	for _, d := range t.byReplica(trials) {
+		if d.Lost > 0 {
+			replicas++
+		}
+	}
+	return fmt.Sprintf("%s, at %d of %d replicas", outcome, replicas, len(t.client.Replicas))
+}
