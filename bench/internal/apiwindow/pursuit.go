@@ -169,11 +169,14 @@ func (p *pursuit) watch(ctx context.Context, i int) error {
 // pause waits until replica i is due for a check. The package's comment explains the two paces.
 func (p *pursuit) pause(ctx context.Context, i int) error {
 	pause := p.thief.pause()
+	ahead := p.replicas[:i]
+	if isConfirming := !p.replicas[i].isOpen() && !p.isBalancer(i); isConfirming {
+		ahead = p.replicas
+	}
+
 	var leaderSettled <-chan struct{}
-	if leader := slices.IndexFunc(p.replicas[:i], (*sighting).isOpen); leader >= 0 {
+	if leader := slices.IndexFunc(ahead, (*sighting).isOpen); leader >= 0 {
 		leaderSettled = p.replicas[leader].settled
-		pause = slowPause(pause, len(p.replicas))
-	} else if !p.replicas[i].isOpen() && !p.isBalancer(i) {
 		pause = slowPause(pause, len(p.replicas))
 	}
 

@@ -54,6 +54,10 @@ func RunPropagation(ctx context.Context, args []string, r *report.Result) error 
 		return err
 	}
 
+	if r.IsGiven("api") || c.isRemote() {
+		r.MeasuresUsersServers()
+	}
+
 	r.Title = "The window"
 	switch {
 	case r.IsGiven("api"):

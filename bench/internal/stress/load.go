@@ -60,6 +60,10 @@ func RunLoad(ctx context.Context, args []string, r *report.Result) error {
 	if err := s.parse(args, r); err != nil {
 		return err
 	}
+	if s.isAPI || strings.Contains(s.nodes, "://") {
+		r.MeasuresUsersServers()
+	}
+
 	return fixture.With("", func(f *fixture.Fixture) error {
 		site, err := s.site(ctx, f)
 		if err != nil {
