@@ -72,7 +72,7 @@ const (
 //		// FirstByEpidemic is the part of FirstByGossip that memberlist's broadcast queue delivered before any direct
 //		// message.
 //		FirstByEpidemic T
-//		// MissedDeadlines counts how often a replica in memory did not acknowledge a logout within 250 ms.
+//		// MissedDeadlines counts how often a replica did not acknowledge a logout in 400 ms, or in memory in 250 ms.
 //		MissedDeadlines T
 //
 //		// ExpiredLeases counts how often this node waited for a follower's acknowledgement until the lease ran out.
@@ -506,6 +506,10 @@ type Staleness = engine.Staleness
 //		// refuses a token as soon as the token's logout has returned, which needs a lease.
 //		UsesLeases bool
 //		Guaranteed bool
+//
+//		// Unresponsive counts the replicas that keep their registration in the database, but have not answered this node for
+//		// 40 s. While there is one, each logout at this node takes 400 ms.
+//		Unresponsive int
 //
 //		InMemory    bool      // Config.Memory is set
 //		ListStart   time.Time // see [Node.ListStart]
