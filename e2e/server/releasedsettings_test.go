@@ -30,15 +30,14 @@ const (
 	releasedLists = "../../cmd/node/testdata/released"
 )
 
-// releasedRoles gives each role its groups of every-feature.yaml. A release has the role if its list of names
-// has the entry.
-var releasedRoles = []struct{ name, groups, entry string }{
-	{"disk", "any member durable disk", "setting data.dir "},
-	{"named", "any member durable named", "setting cluster.members "},
-	{"jetstream", "any member durable jetstream", "setting store.stream "},
-	{"memory", "any member memory", "setting store.empty-until "},
-	{"sql", "any member durable sql", "setting store.url-file "},
-	{"follower", "any durable follower", "setting cluster.follow "},
+// releasedRoles gives each role its groups of every-feature.yaml.
+var releasedRoles = []struct{ name, groups string }{
+	{"disk", "any member durable disk"},
+	{"named", "any member durable named"},
+	{"jetstream", "any member durable jetstream"},
+	{"memory", "any member memory"},
+	{"sql", "any member durable sql"},
+	{"follower", "any durable follower"},
 }
 
 // outputIn runs a program in dir without any variables, and returns its standard output.
@@ -60,25 +59,19 @@ func TestWriteReleasedSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	program, base := filepath.Join(*releasedDir, "rescind"), filepath.Join(releasedLists, filepath.Base(*releasedDir))
-	names, dir := fixtures.ReadText(t, base+".txt"), t.TempDir()
-	if filepath.Base(base) == "e43a25f" { // Its 'config print' panics on this key.
-		delete(groups["durable"], "tokens.issuers publish-status")
-	}
+	dir := t.TempDir()
 	outputIn(t, dir, program, "keys", "generate", "--dir", ".")
 	fixtures.WriteFeatureFiles(t, dir)
 	if err := os.MkdirAll(base+".settings", 0o755); err != nil {
 		t.Fatal(err)
 	}
 	for _, role := range releasedRoles {
-		if !strings.Contains(names, role.entry) {
-			continue
-		}
 		args, issuer := []string{"config", "print", "--tokens.issuers=trusted.yaml"}, "-\n"
 		for group := range strings.FieldsSeq(role.groups) {
 			for key, value := range groups[group] {
-				if strings.Contains(names, "\nkey "+key+"\n") {
-					issuer += fmt.Sprintf("  %s: %s\n", strings.Fields(key)[1], value)
-				} else if strings.Contains(names, "\nsetting "+key+" ") {
+				if issuerKey, isOfIssuer := strings.CutPrefix(key, "tokens.issuers "); isOfIssuer {
+					issuer += fmt.Sprintf("  %s: %s\n", issuerKey, value)
+				} else {
 					args = append(args, "--"+key+"="+value)
 				}
 			}

@@ -1,5 +1,4 @@
-# Settings that turn every feature on. A role has the groups that releasedsettings_test.go gives it, and a release gets
-# the keys that it knows.
+# Settings that turn every feature on. A role has the groups that releasedsettings_test.go gives it.
 any:
   node.name: one
   cluster.name: shop
