@@ -51,6 +51,20 @@ func TestLogoutUserOutwaitsItsDeadlineForTheNextLogin(t *testing.T) {
 	}
 }
 
+func TestAPasswordRouteBehindEndWithTokenMintsAValidToken(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		var next string
+		changePassword := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			wantErr(t, g.LogoutUser(r.Context(), "ada"), nil)
+			next = mint(claims{"sub": "ada", "sid": "new"})
+		})
+		protect := g.Middleware(token.EndWithToken(g.Node().(token.Watcher)))
+
+		call(protect(changePassword).ServeHTTP, "/", mint(claims{"sub": "ada", "sid": "old"}))
+		wantErr(t, errOf(g.Check(t.Context(), next)), nil)
+	})
+}
+
 func TestCancellingLogoutUserEndsOnlyItsWait(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
 		raw, began := mint(claims{"sub": "ada"}), time.Now()

@@ -55,8 +55,10 @@ type Guard struct {
 	log       *slog.Logger
 	backend   Backend // nil unless the guard owns its node
 
-	closed    atomic.Bool
-	isService chan struct{} // host.Host.NoteService closes this channel; see recording.go.
+	closed atomic.Bool
+
+	first    *firstToken
+	recorded *recordedSettings // nil unless the guard owns a node with a database
 
 	parserOptions []jwt.ParserOption // Config.ParserOptions
 
@@ -106,6 +108,12 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		datesRefresh: cfg.Issuer.RefreshLifetime != 0,
 	}
 
+	first := &firstToken{audience: slices.Clone(issuer.Audience), arrived: make(chan struct{})}
+	noteToken := func(t *token.Inspected, hasIat bool) {
+		first.note((*token.Verified)(t))
+		mismatches.noteToken(t, hasIat)
+	}
+
 	keyFiles := watchKeyFiles(issuer) // This precedes the verifier's first read, so that no change is missed.
 	memory := admission.ProcessMemoryLimit()
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
@@ -115,7 +123,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		CacheBytes:      memory.CacheBytes(token.DefaultCacheBytes),
 		CacheSignatures: memory.Signatures(token.DefaultCacheSignatures),
 		Logger:          slog.New(logInFields{Handler: logger.Handler()}),
-		Review:          &token.Review{Token: mismatches.noteToken, Refusal: mismatches.noteRefusal},
+		Review:          &token.Review{Token: noteToken, Refusal: mismatches.noteRefusal},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{error: err})
@@ -146,7 +154,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		logouts:       logouts,
 		rotations:     &rotations,
 		log:           log,
-		isService:     make(chan struct{}),
+		first:         first,
 		parserOptions: slices.Clone(cfg.ParserOptions),
 		mismatches:    mismatches,
 		keyless:       cfg.isKeyless(),
@@ -226,7 +234,6 @@ func (g *Guard) check(
 // Ready is the handler of a readiness probe. It answers 200 if the guard can check tokens. It answers 503 while the
 // node is not ready or the issuer's keys have not arrived, and after Close.
 func (g *Guard) Ready(w http.ResponseWriter, _ *http.Request) {
-	host.Of(g).NoteService()
 	keys := g.status().Keys
 	lacksKeys := keys.URL != "" && keys.Keys == 0
 	if g.closed.Load() || lacksKeys || g.node.Check(rescind.Token{}) == rescind.Unknown {

@@ -47,7 +47,6 @@ func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
 }
 
 func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
-	host.Of(g).NoteService()
 	w.Header().Set("Cache-Control", "no-store")
 	if g.keyless {
 		g.mismatches.writeError(w, errNoKey, realm)
@@ -113,14 +112,18 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 // milliseconds, set Config.Issuer.IssuedAtPrecision to time.Millisecond, and the wait is only a millisecond.
 //
 // The context never makes that wait fail. A deadline does not shorten it to less than a second, but cancelling ctx ends
-// it at once. After a shortened wait, a token that is minted at once may be refused.
+// it at once, unless the cause is a logout, as behind token.EndWithToken. After a shortened wait, a token that is
+// minted at once may be refused.
 //
 // LogoutUser, Suspend and Reinstate store their record, but return an error if it visibly matches no token:
 //
 //   - The guard has seen users' tokens, and none had Config.UserClaim. A token counts as a machine's, and needs no
-//     user, if it has a claim such as client_id and none such as id or email.
-//   - The user was wrongly formatted, as in 1.234567e+06, and the guard has seen no token with such a user.
+//     user, if it has a claim such as client_id and none such as id or email. If UserClaim is "sub", every
+//     token without sub counts as a machine's.
+//   - The user was wrongly formatted, as in 1.234567e+06, and the guard has seen no token with such a user. An ID
+//     like 0x1a2b3c4d5e counts as a printed pointer only if the tokens' users are numbers, UUIDs or email addresses.
 //   - The guard has seen refresh tokens that lack the claim, and cannot tell which are the user's. Reinstate is exempt.
+//   - The guard cannot tell under which issuer's name the replicas of its database look the user up.
 //
 // These three methods use the administrators' reserve, so they work on a full list.
 func (g *Guard) LogoutUser(ctx context.Context, user string) error {
@@ -149,27 +152,15 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: g.issuer.Issuer, ID: user}
 	before, complete := g.verifier.UserCompanions(key)
-	out, err := g.logouts.Revoke(rescind.AsAdministrator(ctx), logout.Request{
-		Revocation: rescind.Revocation{Key: key},
-		Before:     before,
-		Action:     action,
-		Protocol:   logout.Session,
-		Endpoint:   endpoint,
-	})
-	if err := g.result(ctx, out, err); err != nil {
+	req := logout.Request{Revocation: rescind.Revocation{Key: key}, Before: before, Action: action}
+	if err := g.revokeByName(rescind.AsAdministrator(ctx), req); err != nil {
 		return err
 	}
 	if err := g.checkPrinted("user", user); err != nil {
 		return err
 	}
 
-	// Tokens that have only sub are no error if the user claim came from a preset, which merely guesses that claim.
-	// They are an error if the application has named another claim in Config.UserClaim.
-	seen := g.status()
-	isSubEnough := g.userClaim == "" && seen.WithSubject
-	lacksUserClaim := seen.LacksUsers && !isSubEnough
-	lacksSubjects := !g.mismatches.hasSeenSubject.Load() // A machine's subject does not count.
-	if g.mismatches.hasSeenUser.Load() && (lacksUserClaim || lacksSubjects) {
+	if g.hasSeenOnlyUnnamedUsers() {
 		return g.errNoUser("the tokens seen so far have")
 	}
 	if !complete && action != logout.Reinstate {
@@ -180,6 +171,21 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	return nil
 }
 
+// hasSeenOnlyUnnamedUsers reports whether the guard has seen users' tokens, and none had the claim with the user.
+func (g *Guard) hasSeenOnlyUnnamedUsers() bool {
+	if g.issuer.SubjectClaim == "sub" { // The application says that its users have sub, so other tokens are no users'.
+		return false
+	}
+
+	// Tokens that have only sub are no error if the user claim came from a preset, which merely guesses that claim.
+	// They are an error if the application has named another claim in Config.UserClaim, which may be misspelt.
+	seen := g.status()
+	isSubEnough := g.userClaim == "" && seen.WithSubject
+	lacksUserClaim := seen.LacksUsers && !isSubEnough
+	lacksSubjects := !g.mismatches.hasSeenSubject.Load() // A machine's subject does not count.
+	return g.mismatches.hasSeenUser.Load() && (lacksUserClaim || lacksSubjects)
+}
+
 // checkPrinted returns an error if id looks like a wrongly formatted value, and no token has had such an identifier.
 // The caller stores its record first, because the identifier may be a real one.
 func (g *Guard) checkPrinted(field, id string) error {
@@ -187,7 +193,19 @@ func (g *Guard) checkPrinted(field, id string) error {
 	if misprint == "" || g.mismatches.hasSeenMisprint(field, misprint) {
 		return nil
 	}
+	if logout.MayBePointer(id) && !g.hasSeenOnlyOtherForms(field, id) {
+		return nil
+	}
 	return &rescind.InvalidError{Field: field, Problem: misprint}
+}
+
+// hasSeenOnlyOtherForms reports whether the guard's tokens speak against id, whose form none of them has had. A user's
+// name can be any text, but an application makes all of its sessions in one way.
+func (g *Guard) hasSeenOnlyOtherForms(field, id string) bool {
+	if field == "sid" {
+		return g.status().WithSession
+	}
+	return len(g.verifier.SubjectWarnings(g.issuer.Issuer, id)) > 0
 }
 
 // checkNotAToken returns an error if the application has passed one of its tokens in place of a user.

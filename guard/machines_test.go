@@ -42,6 +42,20 @@ func TestLogoutsWorkAfterOnlyMachinesWereChecked(t *testing.T) {
 	}
 }
 
+func TestAnExplicitStandardClaimIsBelieved(t *testing.T) {
+	cfg := guard.Config{UserClaim: "sub", Issuer: token.TrustedIssuer{SessionClaim: "sid"}}
+	for _, machine := range []claims{{"role": "service"}, {"client_id": "billing", "workspace_id": 7}} {
+		withGuard(t, cfg, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+			ctx := t.Context()
+			wantErr(t, errOf(g.Check(ctx, mint(machine))), nil)
+
+			wantErr(t, g.Suspend(ctx, "ada"), nil)
+			wantErr(t, g.LogoutSession(ctx, "phone"), nil)
+			wantErr(t, errOf(g.Check(ctx, mint(claims{"sub": "ada"}))), token.ErrSuspended)
+		})
+	}
+}
+
 func TestLogoutsFailIfTokensNameTheirUserInAnUnknownClaim(t *testing.T) {
 	for name, user := range map[string]claims{
 		"jwtUserId":                  {"jwtUserId": 7},

@@ -7,14 +7,12 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/guard/internal/host"
 	"rescind/internal/hooks"
 	"rescind/token"
 )
 
 // Middleware is Protect with options, such as token.Optional and token.ErrorHandler.
 func (g *Guard) Middleware(options ...token.Option) func(http.Handler) http.Handler {
-	host.Of(g).NoteService()
 	explain := token.MapError(func(r *http.Request, err error) error {
 		found, _ := g.places.Read(r)
 		return g.explain(found.Token, err)

@@ -3,7 +3,6 @@ package guard
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"hash/maphash"
 	"log/slog"
@@ -30,8 +29,6 @@ type mismatchLog struct {
 	// hasSeenUser is set once a token has shown no sign of a machine, and hasSeenSubject once such a token has had a
 	// subject. The tokens of machines need no user and no session.
 	hasSeenUser, hasSeenSubject atomic.Bool
-
-	firstIss atomic.Pointer[string] // This is the claim iss of the first token of a user, or nil if it had none.
 
 	firstSub     atomic.Pointer[string] // the sub of the first access token
 	withFirstSub atomic.Int64           // the number of access tokens with firstSub
@@ -115,18 +112,7 @@ func (m *mismatchLog) noteHolder(t *token.Verified) {
 	if hasSubject {
 		m.hasSeenSubject.Store(true)
 	}
-	if isFirstUser {
-		m.noteIss(t.Claim("iss"))
-	}
 	m.hasSeenUser.Store(true)
-}
-
-// noteIss takes the JSON of the claim iss. It ignores a claim that is missing or is no string.
-func (m *mismatchLog) noteIss(claim []byte) {
-	var iss string
-	if json.Unmarshal(claim, &iss) == nil {
-		m.firstIss.Store(&iss)
-	}
 }
 
 // noteMisprint warns if id, the user or the sid of a token, looks like a wrongly formatted value.

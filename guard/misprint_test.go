@@ -52,6 +52,20 @@ func TestATextualIDStaysAUser(t *testing.T) {
 	})
 }
 
+func TestAHexadecimalIDIsRealUnlessTokensSpeakAgainstIt(t *testing.T) {
+	const id = "0x1a2b3c4d5e"
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		ctx := t.Context()
+		wantErr(t, g.LogoutUser(ctx, id), nil)
+		wantErr(t, g.LogoutSession(ctx, id), nil)
+
+		must(g.Check(ctx, mint(claims{"sub": "0x2f", "sid": "phone"})))
+		wantText(t, g.LogoutSession(ctx, id), "pointer")
+		wantErr(t, g.Suspend(ctx, id), nil)
+		wantErr(t, errOf(g.Check(ctx, mint(claims{"sub": id}))), token.ErrSuspended)
+	})
+}
+
 func TestTokensThatHaveAWronglyFormattedUserCanBeLoggedOut(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
 		raw := mint(claims{"sub": "1.234567e+06"})

@@ -73,7 +73,7 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	}
 
 	if records {
-		g.recordSettings(ctx, recorder, cfg, isFollower)
+		g.recordSettings(ctx, recorder, cfg)
 	}
 	host.Of(g).Go(g.verifier.WatchNames) // Any earlier, it would warn of settings that are yet to be inherited.
 	if err := b.Serve(ctx, g.verifier, g.issuer.Issuer); err != nil {

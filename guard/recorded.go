@@ -2,8 +2,12 @@ package guard
 
 import (
 	"context"
+	"fmt"
 	"sync"
+	"sync/atomic"
 
+	"rescind"
+	"rescind/internal/issuerrow"
 	"rescind/internal/issuertext"
 	"rescind/internal/logout"
 )
@@ -11,30 +15,62 @@ import (
 // recordedSettings are the settings that the application's replicas have recorded. The methods are safe for concurrent
 // use. Package singleflight could share the reads, but would add a module to every program that imports guard.
 type recordedSettings struct {
-	reader settingsReader
+	reader  issuerrow.Reader
+	decoded atomic.Pointer[decodedRead] // The logout of a token usually finds its table here.
 
 	mu sync.Mutex // mu guards shared.
 
-	// shared is the read that is under way, or the one whose result is final. It is nil if there is neither. A burst of
-	// logouts would otherwise fill the pool with reads.
+	// shared is the read that is under way, or nil. A burst of logouts would otherwise fill the pool with reads.
 	shared *settingsRead
 }
 
 // settingsRead is one read of the database. Its results are set before done is closed.
 type settingsRead struct {
-	done  chan struct{}
-	texts map[string]string
-	err   error
+	done     chan struct{}
+	snapshot *issuerrow.Snapshot
+	err      error
 }
 
-// read reads the database until it has found the settings of a service, or has learned that it never will.
-func (r *recordedSettings) read() (map[string]string, error) {
+type decodedRead struct {
+	snapshot *issuerrow.Snapshot
+	table    issuertext.Table
+}
+
+// recent is like read, but does no I/O once the node has read the table after the guard's first token. That read has
+// the row of the token's application, because an application starts before it mints a token.
+func (r *recordedSettings) recent(hasSeenToken bool) (issuertext.Table, error) {
+	last := r.reader.LastSettings()
+	if hasSeenToken && last != nil && last.Standing > issuerrow.Untried {
+		return r.decode(last), nil
+	}
+	return r.read(hasSeenToken)
+}
+
+// read reads the table. If that fails, a guard that has seen a token falls back on its node's last read.
+func (r *recordedSettings) read(hasSeenToken bool) (issuertext.Table, error) {
 	shared, isNew := r.join()
 	if isNew {
 		r.run(shared)
 	}
 	<-shared.done
-	return shared.texts, shared.err
+	if shared.err == nil {
+		return r.decode(shared.snapshot), nil
+	}
+
+	if last := r.reader.LastSettings(); hasSeenToken && last != nil {
+		return r.decode(last), nil
+	}
+	return nil, fmt.Errorf("%w: the logout is stored, but this program could not read the replicas' settings, and so "+
+		"cannot tell whether the logout ends their tokens; repeat the logout: %w", rescind.ErrUnavailable, shared.err)
+}
+
+func (r *recordedSettings) decode(snapshot *issuerrow.Snapshot) issuertext.Table {
+	decoded := r.decoded.Load()
+	if decoded == nil || decoded.snapshot != snapshot {
+		decoded = &decodedRead{snapshot: snapshot, table: issuertext.TableOf(snapshot)}
+		r.decoded.Store(decoded)
+	}
+	return decoded.table
 }
 
 // join returns the read whose result the caller gets. If that read is new, the caller must run it.
@@ -52,12 +88,9 @@ func (r *recordedSettings) run(read *settingsRead) {
 	defer close(read.done)
 	ctx, cancel := context.WithTimeout(context.Background(), logout.DefaultAckTimeout)
 	defer cancel()
-	read.texts, read.err = r.reader.RecordedSettings(ctx)
+	read.snapshot, read.err = r.reader.ReadSettings(ctx)
 
-	hasNoServiceYet := read.texts != nil && len(issuertext.OfServices(read.texts)) == 0
-	if read.err != nil || hasNoServiceYet {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.shared = nil
-	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.shared = nil
 }

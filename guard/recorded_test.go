@@ -8,27 +8,30 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rescind/internal/issuerrow"
 )
 
 // slowSettings is a database that answers each read of the settings after a second.
 type slowSettings struct {
-	texts map[string]string
 	err   error
 	reads atomic.Int64
 }
 
-func (s *slowSettings) RecordedSettings(context.Context) (map[string]string, error) {
+func (s *slowSettings) ReadSettings(context.Context) (*issuerrow.Snapshot, error) {
 	s.reads.Add(1)
 	time.Sleep(time.Second)
-	return s.texts, s.err
+	return new(issuerrow.Snapshot), s.err
 }
+
+func (*slowSettings) LastSettings() *issuerrow.Snapshot { return nil }
 
 // burst reads the settings for a hundred concurrent logouts.
 func (s *slowSettings) burst(t *testing.T, recorded *recordedSettings) {
 	var logouts sync.WaitGroup
 	for range 100 {
 		logouts.Go(func() {
-			if _, err := recorded.read(); !errors.Is(err, s.err) {
+			if _, err := recorded.read(false); !errors.Is(err, s.err) {
 				t.Errorf("got the error %v, want %v", err, s.err)
 			}
 		})
@@ -38,24 +41,15 @@ func (s *slowSettings) burst(t *testing.T, recorded *recordedSettings) {
 
 func TestABurstOfLogoutsSharesOneReadOfTheSettings(t *testing.T) {
 	const bursts = 3
-	for name, c := range map[string]struct {
-		database  *slowSettings
-		wantReads int64
-	}{
-		"a service's row": {database: &slowSettings{texts: map[string]string{"login": "{}"}}, wantReads: 1},
-		"no right":        {database: &slowSettings{}, wantReads: 1},
-		"no row yet":      {database: &slowSettings{texts: map[string]string{}}, wantReads: bursts},
-		"a failure":       {database: &slowSettings{err: errors.New("down")}, wantReads: bursts},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				recorded := &recordedSettings{reader: c.database}
-				for range bursts {
-					c.database.burst(t, recorded)
-				}
-			})
-			if reads := c.database.reads.Load(); reads != c.wantReads {
-				t.Errorf("%d bursts make %d reads, want %d", bursts, reads, c.wantReads)
+	for _, err := range []error{nil, errors.New("down")} {
+		synctest.Test(t, func(t *testing.T) {
+			database := &slowSettings{err: err}
+			recorded := &recordedSettings{reader: database}
+			for range bursts {
+				database.burst(t, recorded)
+			}
+			if got := database.reads.Load(); got != bursts {
+				t.Errorf("with the error %v, %d bursts made %d reads", err, bursts, got)
 			}
 		})
 	}

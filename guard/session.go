@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
 	"rescind"
@@ -22,7 +21,7 @@ import (
 // The sid stays refused for Config.Lifetime, so never give it to another login. If the guard has seen users' access
 // tokens and none had a session, LogoutSession stores its record but returns a *rescind.InvalidError, because the
 // record matches none of them. Expect that error until this replica has seen a token with a session. Retrying does not
-// help.
+// help. If Config.Issuer.SessionClaim is "sid", the guard believes that, and returns no such error.
 //
 // If ctx carries a token from Protect, the logout counts towards the quota of that token's user, as in Logout. The
 // other errors are those of LogoutToken.
@@ -41,15 +40,16 @@ func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 		}
 	}
 
-	out, err := g.logouts.Revoke(ctx, logout.Request{Revocation: session, Protocol: logout.Session, Endpoint: endpoint})
-	if err := g.result(ctx, out, err); err != nil {
+	if err := g.revokeByName(ctx, logout.Request{Revocation: session}); err != nil {
 		return err
 	}
 	if err := g.checkPrinted("sid", sid); err != nil {
 		return err
 	}
 
-	if seen := g.status(); seen.Seen && !seen.WithSession && g.mismatches.hasSeenUser.Load() {
+	seen := g.status()
+	lacksSessions := seen.Seen && !seen.WithSession && g.mismatches.hasSeenUser.Load()
+	if lacksSessions && g.issuer.SessionClaim != "sid" {
 		return &rescind.InvalidError{Field: "sid", Problem: fmt.Sprintf("is revoked, but may match no token: the access "+
 			"tokens seen so far have no claim %s; if new tokens lack it too, add it, or set guard.Config.Issuer.SessionClaim",
 			cmp.Or(g.issuer.SessionClaim, "sid"))}
@@ -69,7 +69,7 @@ func (g *Guard) hostSessions(lifetime time.Duration) {
 	h.TrustedOrigins = g.origins
 	h.Logouts = g.logouts
 	h.Log = g.log
-	h.CheckNotAToken = g.checkNotAToken
-	h.NoteService = sync.OnceFunc(func() { close(g.isService) })
+	h.CheckUser = func(user string) error { return cmp.Or(g.checkPrinted("user", user), g.checkNotAToken(user)) }
+	h.Filing = g.filingByName
 	h.WriteError = func(w http.ResponseWriter, err error) { g.mismatches.writeError(w, err, realm) }
 }

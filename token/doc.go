@@ -127,6 +127,7 @@
 //	logoutrequest.go      reads the tokens, and refuses cross-site requests
 //	logout.go             decides what the holder of a token may end
 //	logoutplan.go         plans the revocations for all tokens of the request
+//	logoutreaders.go      adds the records for replicas that have other settings
 //	sessionlogout.go      adds the steps for a refresh token of package sessions
 //	narrow.go             spares the tokens of other users that have the same jti
 //	usercompanions.go     finds out whether a user's logout reaches refresh tokens that lack the user's claim

@@ -237,7 +237,7 @@ func (p *logoutPlanner) endSession(t *Verified) error {
 	if !t.canEnd(r) { // t has expired and has no session. Some issuers give its refresh token the same jti.
 		r.ExpiresAt = r.ExpiresAt.Add(p.verifier.clusterLifetime())
 	}
-	p.add(t.ByHolder(r))
+	p.add(p.stepFor(t, r))
 	return nil
 }
 
@@ -261,7 +261,7 @@ func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 			return errExpired
 		}
 	}
-	step := t.ByHolder(r)
+	step := p.stepFor(t, r)
 	step.limited = cutoff != 0
 	p.add(step)
 	if t.mayBeHonest {

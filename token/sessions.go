@@ -16,6 +16,7 @@ import (
 	"rescind"
 	"rescind/internal/hooks"
 	"rescind/internal/sessiontoken"
+	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
@@ -105,11 +106,13 @@ func (s *stream) watchForcedRefresh() (watches []func()) {
 
 // forcedRefreshOf implements sessiontoken.Shared.ForcedRefresh.
 func (v *Verifier) forcedRefreshOf(issuer, user string) rescind.Revocation {
-	t := v.trust.Load().names.exact[issuer]
-	return rescind.Revocation{
-		Key:          rescind.Key{Scope: rescind.ScopeSub, Issuer: t.issuerNames[0].forced, ID: user},
-		IssuedBefore: v.cutoff(t, v.config.Now()).Truncate(time.Millisecond),
+	forced := rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: names.Beside(issuer, forcedRefresh), ID: user},
 	}
+	if t := v.trust.Load().names.exact[issuer]; t != nil { // The verifier knows no other issuer's clock.
+		forced.IssuedBefore = v.cutoff(t, v.config.Now()).Truncate(time.Millisecond)
+	}
+	return forced
 }
 
 // verifyNew implements sessiontoken.Shared.VerifyNew.

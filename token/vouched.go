@@ -234,11 +234,12 @@ func (v Vouched) PlanLogout() LogoutPlan {
 	}
 
 	p.Ends = t.Session().Scope
-	p.Err = p.endSession(t)
+	err = p.endSession(t)
 	if t.Token.Session != v.ownSession { // A check without the caller's claims must see the logout too.
 		t.Token.Session = v.ownSession
-		p.Err = cmp.Or(p.Err, p.endSession(t))
+		err = cmp.Or(err, p.endSession(t))
 	}
+	p.Err = cmp.Or(err, p.Err)
 
 	// Skip the written name if the token is already revoked. Its holder could otherwise add a record for each spelling.
 	if v.written != nil && !v.isRevoked() {

@@ -2,12 +2,10 @@ package main
 
 import (
 	"context"
-	"database/sql"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
-	"path/filepath"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -18,184 +16,189 @@ import (
 	"rescind/cmd/node/internal/database"
 	"rescind/guard"
 	"rescind/guard/auto"
-	"rescind/guard/followguard"
-	"rescind/guard/sqlguard"
+	"rescind/guard/sessions"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 	"rescind/token"
 )
 
-type opener = func(context.Context, guard.Config) (*guard.Guard, error)
+var (
+	onlySecret = token.TrustedIssuer{}
+	shopIssuer = token.TrustedIssuer{Issuer: "shop", SessionClaim: "device"}
+	blogIssuer = token.TrustedIssuer{Issuer: "blog", SessionClaim: "device"}
+)
 
-// sharedList is a database that a login service and its scripts use.
-type sharedList struct {
-	t *testing.T
-	*sqltest.Database
-	db *sql.DB
-}
+func TestScriptOrBackOfficeWithOnlyTheSecret(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, l sharedList) {
+		api := l.openAPI(shopIssuer)
+		backOffice := l.open(onlySecret)
+		backOffice.Protect(http.NotFoundHandler())
+		l.banAndLift(backOffice, backOffice, api, "shop")
+		l.banAndLift(api, backOffice, api, "shop")
 
-func newSharedList(t *testing.T) sharedList {
-	d := sqltest.New(t, sqltest.Postgres)
-	db, err := database.Open(d.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	return sharedList{t: t, Database: d, db: db}
-}
+		l.do(backOffice.LogoutSession, "phone of ada")
+		l.await(api, l.mint("shop", "ada"), token.ErrRevoked)
 
-// open starts a program on the list. listen is its RESCIND_FOLLOW_LISTEN, and may be empty.
-func (l sharedList) open(open opener, cfg guard.Config, listen string) *guard.Guard {
-	cfg.Lifetime = 24 * time.Hour
-	cfg.DB = l.db
-	return openGuard(l.t, open, cfg, map[string]string{
-		"RESCIND_CLUSTER_KEY":   base64.StdEncoding.EncodeToString(loginKey),
-		"RESCIND_GOSSIP_OFF":    "true",
-		"RESCIND_FOLLOW_LISTEN": listen,
-	})
-}
-
-func (l sharedList) recorded() string {
-	rows, err := l.Admin("SELECT issuer, claims FROM rescind_settings ORDER BY issuer")
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	return rows
-}
-
-// runScript repeats a script until the table holds its settings. A script does not wait for a slow database.
-func (l sharedList) runScript() {
-	fixtures.Eventually(l.t, "a script has recorded", func() bool {
-		l.open(sqlguard.Open, guard.Config{}, "").Close()
-		return l.recorded() != ""
-	})
-}
-
-func TestAScriptDoesNotChangeHowAStandbysFollowersJudge(t *testing.T) {
-	t.Parallel()
-	list := newSharedList(t)
-	login := list.open(auto.Open, guard.Config{Issuer: token.TrustedIssuer{AuthTime: true}}, "")
-	if err := login.LogoutUser(t.Context(), "ada"); err != nil {
-		t.Fatal(err)
-	}
-	fixtures.Eventually(t, "the login service has recorded", func() bool { return list.recorded() != "" })
-	login.Close()
-	before := list.recorded()
-
-	now := time.Now().Unix()
-	job := signAtLogin(t, jwt.MapClaims{"sub": "bob", "sid": "phone", "iat": now, "exp": now + 3600})
-	for name, script := range map[string]*guard.Guard{
-		"sqlguard":                  list.open(sqlguard.Open, guard.Config{}, ""),
-		"some of the settings":      list.open(auto.Open, guard.Config{UserClaim: "sub"}, ""),
-		"the service's environment": list.open(auto.Open, guard.Config{}, freePorts(t, 1)[0]),
-	} {
-		_, _ = script.Check(t.Context(), job)
-		if err := errors.Join(script.Suspend(t.Context(), "eve"), script.LogoutToken(t.Context(), job)); err != nil {
-			t.Errorf("with %s: %v", name, err)
-		}
-		script.Close()
-	}
-	if after := list.recorded(); after != before {
-		t.Errorf("the scripts have changed the settings from %s to %s", before, after)
-	}
-
-	standby := &loginService{t: t, addr: freePorts(t, 1)[0]}
-	keyFile := filepath.Join(t.TempDir(), "key")
-	put(t, keyFile, base64.StdEncoding.EncodeToString(loginKey))
-	serveIn(t, fmt.Sprintf("store: {url: %q}\ncluster: {key-file: %q}\nfollow: {listen: %q}\n"+
-		"gossip: {off: true}\ntokens: {max-lifetime: 24h}", list.URL(), keyFile, standby.addr))
-	follower := openGuard(t, followguard.Open, guard.Config{}, standby.followerEnv())
-
-	renewed := signAtLogin(t, jwt.MapClaims{"sub": "ada", "auth_time": now - 600, "iat": now, "exp": now + 3600})
-	fixtures.Eventually(t, "the follower refuses the renewed token of an ended login", func() bool {
-		_, err := follower.Check(t.Context(), renewed)
-		return errors.Is(err, token.ErrRevoked)
-	})
-}
-
-func TestAServiceReplacesTheRecordedSettings(t *testing.T) {
-	t.Parallel()
-	list := newSharedList(t)
-	list.runScript()
-
-	parent := list.open(auto.Open, guard.Config{UserClaim: "of_parent"}, freePorts(t, 1)[0])
-	fixtures.Eventually(t, "a parent has recorded", func() bool { return strings.Contains(list.recorded(), "of_parent") })
-	parent.Close()
-
-	list.open(sqlguard.Open, guard.Config{UserClaim: "of_api"}, "").Protect(http.NotFoundHandler())
-	fixtures.Eventually(t, "an API has recorded", func() bool { return strings.Contains(list.recorded(), "of_api") })
-}
-
-func TestAScriptWhoseSettingsMissTheTokensGetsAnError(t *testing.T) {
-	t.Parallel()
-	const iss = "https://login.example"
-	list := newSharedList(t)
-	list.runScript() // A script has run before the application's first start.
-
-	issuer := token.TrustedIssuer{Issuer: iss, IssuerAliases: []string{"former"}, SessionClaim: "session_id"}
-	login := list.open(auto.Open, guard.Config{Issuer: issuer}, "")
-	login.Protect(http.NotFoundHandler())
-	fixtures.Eventually(t, "only the script's row is tentative", func() bool {
-		return strings.Contains(list.recorded(), iss) && strings.Count(list.recorded(), "tentative") == 1
-	})
-
-	for name, c := range map[string]struct {
-		issuer      token.TrustedIssuer
-		ban, logOut string // The errors name these settings. Empty means success.
-	}{
-		"no issuer":        {ban: "Issuer.Issuer", logOut: "Issuer.Issuer"},
-		"a misspelt one":   {issuer: token.TrustedIssuer{Issuer: iss + "/"}, ban: "Issuer.Issuer", logOut: "issuer"},
-		"no session claim": {issuer: token.TrustedIssuer{Issuer: iss}, logOut: "SessionClaim"},
-		"an alias": {
-			issuer: token.TrustedIssuer{Issuer: "former", IssuerAliases: []string{iss}, SessionClaim: "session_id"},
-		},
-	} {
-		now := time.Now().Unix()
-		raw := signAtLogin(t, jwt.MapClaims{"iss": iss, "sub": name, "session_id": name, "iat": now, "exp": now + 3600})
-		script := list.open(sqlguard.Open, guard.Config{Issuer: c.issuer}, "")
-		_, _ = script.Check(t.Context(), raw)
-
-		for _, got := range []struct {
-			err  error
-			want string
-		}{{script.LogoutToken(t.Context(), raw), c.logOut}, {script.Suspend(t.Context(), name), c.ban}} {
-			if (got.err == nil) != (got.want == "") || !strings.Contains(fmt.Sprint(got.err), got.want) {
-				t.Errorf("with %s, got the error %v, want %q", name, got.err, got.want)
-			}
-		}
-		script.Close()
-	}
-}
-
-// The script's first read finds no service, and its second read fails. Neither may count as a comparison.
-func TestAScriptThatCannotReadTheSettingsGetsAnError(t *testing.T) {
-	t.Parallel()
-	list := newSharedList(t)
-	script := list.open(sqlguard.Open, guard.Config{}, "")
-	fixtures.Eventually(t, "a ban succeeds before any service has run", func() bool {
-		return script.Suspend(t.Context(), "eve") == nil
-	})
-
-	list.open(auto.Open, guard.Config{Issuer: token.TrustedIssuer{Issuer: "login"}}, "").Protect(http.NotFoundHandler())
-	fixtures.Eventually(t, "the service has recorded", func() bool {
-		rows, _ := list.Admin("SELECT claims FROM rescind_settings WHERE issuer = 'login'") // An error has no rows.
-		return rows != "" && !strings.Contains(rows, "tentative")
-	})
-
-	// wantError repeats Suspend until the error contains text. Any other result must match ErrUnavailable.
-	wantError := func(text string) {
-		t.Helper()
-		fixtures.Eventually(t, "the error of the ban has "+text, func() bool {
-			err := script.Suspend(t.Context(), "eve")
-			hasText := strings.Contains(fmt.Sprint(err), text)
-			if !hasText && !errors.Is(err, rescind.ErrUnavailable) {
-				t.Fatalf("got the error %v, want one with %q", err, text)
-			}
-			return hasText
+		fixtures.Eventually(t, "the route Logout succeeds", func() bool {
+			r, w := httptest.NewRequest(http.MethodPost, "/", nil), httptest.NewRecorder()
+			r.Header.Set("Authorization", "Bearer "+l.mint("shop", "bob"))
+			backOffice.Logout(w, r)
+			return w.Code == http.StatusOK
 		})
-	}
+		l.await(api, l.mint("shop", "bob"), token.ErrRevoked) // This is another token of the same session.
 
-	migrations, err := database.Open(list.URL())
+		l.awaitRow("app", "claims NOT LIKE '%tentative%'")
+		script, eve := l.open(onlySecret), l.mint("shop", "eve")
+		l.do(script.LogoutUser, "eve")
+		l.await(api, eve, token.ErrRevoked)
+		l.wantIssuerError(l.open(token.TrustedIssuer{Issuer: "shop/"}).Suspend, "joe")
+	})
+}
+
+func TestScriptThatSawATokenBeforeTheAPIsFirstStart(t *testing.T) {
+	onEachDatabase(t, func(_ *testing.T, l sharedList) {
+		worker := l.openAPI(onlySecret)
+		api := l.open(shopIssuer)
+		l.awaitRow("shop", "true")
+		l.banAndLift(worker, worker, api, "shop")
+	})
+}
+
+func TestScriptThatNamesTheIssOfAnUnnamedAPI(t *testing.T) {
+	onEachDatabase(t, func(_ *testing.T, l sharedList) {
+		api := l.openAPI(onlySecret)
+		script := l.open(shopIssuer)
+		l.awaitRow("shop", "true")
+		l.banAndLift(script, api, api, "shop")
+		l.banAndLift(api, script, api, "")
+	})
+}
+
+func TestScriptThatIsRenamedBeforeItsAPI(t *testing.T) {
+	onEachDatabase(t, func(_ *testing.T, l sharedList) {
+		l.openAPI(token.TrustedIssuer{Issuer: "former"}).Close()
+		worker := l.open(shopIssuer)
+		l.wantIssuerError(worker.Suspend, "ada")
+		l.banAndLift(worker, worker, l.openAPI(shopIssuer), "shop")
+	})
+}
+
+func TestScriptWithSessions(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, l sharedList) {
+		managerOf := func(g *guard.Guard) *sessions.Manager {
+			m, err := sessions.New(t.Context(), g, sessions.Config{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return m
+		}
+		api := l.openAPI(token.TrustedIssuer{Issuer: "shop"})
+		logins := managerOf(api)
+		var tokens sessions.Tokens
+		l.do(func(ctx context.Context, user string) (err error) {
+			tokens, err = logins.Login(ctx, user, sessions.Options{})
+			return err
+		}, "ada")
+
+		script := managerOf(l.open(onlySecret))
+		l.wantIssuerError(func(ctx context.Context, user string) error { return script.EndOthers(ctx, user, "") }, "ada")
+		l.do(script.ForceRefresh, "ada")
+		l.await(api, tokens.AccessToken, token.ErrExpired)
+
+		misspelt := managerOf(l.open(token.TrustedIssuer{Issuer: "shop/"}))
+		l.wantIssuerError(misspelt.ForceRefresh, "ada")
+	})
+}
+
+func TestScriptsKeepTwoApplicationsApart(t *testing.T) {
+	onEachDatabase(t, func(_ *testing.T, l sharedList) {
+		atShop := []string{l.mint("shop", "1"), l.mint("shop", "2"), l.mint("shop", "3"), l.mint("shop", "4")}
+		shop := l.openAPI(shopIssuer)
+		l.do(shop.Suspend, "banned")
+
+		worker := l.open(blogIssuer)
+		l.wantIssuerError(worker.Suspend, "1") // Before its first token, the application looks like a misspelt script.
+		blog := l.openAPI(blogIssuer)
+		l.do(worker.Suspend, "2")
+		l.do(worker.Reinstate, "banned")
+
+		script := l.open(onlySecret)
+		l.wantIssuerError(script.Suspend, "3")
+		l.wantIssuerError(script.Reinstate, "banned")
+		l.do(script.LogoutToken, l.mint("blog", "4"))
+
+		l.await(blog, l.mint("blog", "4"), token.ErrRevoked)
+		l.await(blog, l.mint("blog", "2"), token.ErrSuspended)
+		l.await(blog, l.mint("blog", "3"), nil)
+
+		shop = l.open(shopIssuer) // A new replica has all records.
+		l.await(shop, l.mint("shop", "banned"), token.ErrSuspended)
+		for _, raw := range atShop {
+			l.await(shop, raw, nil)
+		}
+	})
+}
+
+func TestScriptRemovesNoRecordedSetting(t *testing.T) {
+	onEachDatabase(t, func(_ *testing.T, l sharedList) {
+		api := l.openAPI(shopIssuer)
+		backOffice := l.openAPI(token.TrustedIssuer{Issuer: "shop", ClientClaim: "added"})
+		l.awaitRow("shop", "claims LIKE '%added%' AND claims LIKE '%device%'")
+
+		l.do(backOffice.LogoutToken, l.mint("shop", "ada"))
+		l.await(api, l.mint("shop", "ada"), token.ErrRevoked)
+	})
+}
+
+func TestScriptsDoNotChangeHowAStandbysFollowersJudge(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, l sharedList) {
+		l.openAPI(onlySecret) // This back office has recorded its row before the login service's first follower.
+		datedByLogin := token.TrustedIssuer{Issuer: "shop", AuthTime: true}
+		login := l.openParent(guard.Config{Lifetime: 24 * time.Hour, Issuer: datedByLogin})
+		l.awaitRow("shop", "claims LIKE '%parent%'")
+		loggedIn := time.Now().Unix() - 600
+		l.do(login.LogoutUser, "ada")
+		login.Close()
+
+		// With the login service's environment, a program offers its settings before Open returns.
+		other := token.TrustedIssuer{Issuer: "shop", IssuedAtOffset: time.Minute}
+		cfg := guard.Config{Lifetime: time.Hour, Issuer: other, DB: l.db}
+		l.do(openGuard(t, auto.Open, cfg, l.env(freePorts(t, 1)[0])).Suspend, "eve")
+		l.do(l.openAPI(other).Suspend, "eve")
+		l.awaitRow("shop", "claims NOT LIKE '%offset%'")
+
+		now := time.Now().Unix()
+		renewed := signAtLogin(t, jwt.MapClaims{
+			"iss": "shop", "sub": "ada", "auth_time": loggedIn, "iat": now, "exp": now + 3600,
+		})
+		l.await(l.followStandby(), renewed, token.ErrRevoked)
+	})
+}
+
+func TestALoginServiceThatCallsOnlyMethodsReplacesItsRow(t *testing.T) {
+	onEachDatabase(t, func(_ *testing.T, l sharedList) {
+		backdated := token.TrustedIssuer{IssuedAtOffset: time.Minute}
+		former := l.openParent(guard.Config{Lifetime: 2 * time.Hour, Issuer: backdated})
+		l.awaitRow("app", "claims LIKE '%offset%'")
+		former.Close()
+
+		login := l.openParent(guard.Config{Lifetime: 24 * time.Hour})
+		l.awaitRow("app", "claims NOT LIKE '%offset%' AND lifetime_ms = 86400000")
+		raw := l.mint("", "ada")
+		l.do(login.LogoutUser, "ada")
+		l.await(l.followStandby(), raw, token.ErrRevoked)
+	})
+}
+
+// The script's first read finds no API, and its second read fails. The first must not stand in for the second.
+func TestScriptThatCannotReadTheSettings(t *testing.T) {
+	t.Parallel()
+	l := newSharedList(t, sqltest.Postgres)
+	script := l.open(onlySecret)
+	l.do(script.Suspend, "eve")
+	api := l.openAPI(shopIssuer)
+
+	migrations, err := database.Open(l.URL())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -207,10 +210,18 @@ func TestAScriptThatCannotReadTheSettingsGetsAnError(t *testing.T) {
 	if _, err := migration.ExecContext(t.Context(), "LOCK TABLE rescind_settings"); err != nil {
 		t.Fatal(err)
 	}
-	wantError("could not read the replicas' settings")
+
+	fixtures.Eventually(t, "the ban's error names the cause", func() bool {
+		err := script.Suspend(t.Context(), "eve")
+		if err == nil {
+			t.Fatal("the ban reports success")
+		}
+		return errors.Is(err, rescind.ErrUnavailable) && strings.Contains(fmt.Sprint(err), "could not read the replicas'")
+	})
 
 	if err := migration.Rollback(); err != nil {
 		t.Fatal(err)
 	}
-	wantError("Issuer.Issuer")
+	l.do(script.Suspend, "eve")
+	l.await(api, l.mint("shop", "eve"), token.ErrSuspended)
 }

@@ -35,6 +35,7 @@ import (
 	"rescind/guard/internal/environment"
 	"rescind/guard/internal/opening"
 	"rescind/internal/engine"
+	"rescind/internal/issuerrow"
 	"rescind/internal/issuertext"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
@@ -91,10 +92,8 @@ func (r *replica) RecordSettings(ctx context.Context, verifier *token.Verifier, 
 	startup.RecordSettings(ctx, r.node, verifier, entry)
 }
 
-// RecordedSettings returns the settings that the node's database holds.
-func (r *replica) RecordedSettings(ctx context.Context) (map[string]string, error) {
-	return startup.RecordedSettings(ctx, r.node)
-}
+// SettingsReader returns the access to the settings in the node's database, or nil.
+func (r *replica) SettingsReader() issuerrow.Reader { return startup.SettingsReader(r.node) }
 
 // Serve starts the admin server, and then waits for the node. In that order, 'rescind status' can show why a replica
 // is not ready.

@@ -11,6 +11,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
+	"rescind/guard/internal/host"
 	"rescind/internal/hooks"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
@@ -59,19 +60,26 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	// The record must outlast every access token. A token from before a change of AccessLifetime may live longer than a
 	// new one, and only its row shows that. If the rows cannot be read, the record is stored and the error is returned.
 	rows, unread := m.store.OfUser(sessionstore.AsLogout(ctx), user)
-	forced := hooks.Of(m.guard.Verifier()).Sessions.ForcedRefresh(m.host.Issuer.Issuer, user)
+	filing, mayMiss := m.host.Filing()
+	forcedRefresh := hooks.Of(m.guard.Verifier()).Sessions.ForcedRefresh
+	forced := forcedRefresh(m.host.Issuer.Issuer, user)
 	until := rescind.MillisOf(forced.IssuedBefore.Add(m.config.AccessLifetime))
 	for _, row := range rows {
 		until = max(until, row.AccessUntil)
 	}
 	forced.ExpiresAt = m.recordExpiry(until)
 
+	request := logout.Request{Revocation: forced, Incomplete: mayMiss, Reason: "refresh forced", Endpoint: endpoint}
+	for _, issuer := range filing.AlsoUnder {
+		forced.Key = forcedRefresh(issuer, user).Key
+		request.Before = append(request.Before, forced)
+	}
+
 	// The record has an issuer name of its own. The guard would take that name for an alias, or warn of it.
 	logouts := *m.host.Logouts
 	logouts.Complete = nil
 	logouts.Warnings = nil
 	logouts.AwaitNextLogin = false // Manager.mint waits, and only if the user needs a token that soon.
-	request := logout.Request{Revocation: forced, Reason: "refresh forced", Endpoint: endpoint}
 	if _, err := logouts.Revoke(rescind.AsAdministrator(ctx), request); err != nil {
 		return err
 	}
@@ -81,7 +89,6 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 // mint returns an access token for row. The claim iat has whole seconds, so a forced refresh also refuses the tokens
 // from the rest of its second. mint then tries again in the next second.
 func (m *Manager) mint(ctx context.Context, row sessionstore.Row) (accessToken, error) {
-	m.host.NoteService()
 	access, err := m.mintNow(ctx, row)
 	for i := 1; i < maxMints && err == errTooSoon; i++ {
 		if !retry.Pause(ctx, time.Until(logout.NextLogin(time.Now()))) {
@@ -117,7 +124,7 @@ func (m *Manager) mintNow(ctx context.Context, row sessionstore.Row) (accessToke
 // mintTrial returns an error if the guard would refuse the tokens of every session.
 func (m *Manager) mintTrial() error {
 	now := rescind.MillisOf(time.Now())
-	row := sessionstore.Row{ID: newRefreshToken().sessionID(), User: "trial", LoggedInAt: now}
+	row := sessionstore.Row{ID: host.TrialSession, User: "trial", LoggedInAt: now}
 	access := accessToken{mintedAt: now, expiresAt: now.Add(m.config.AccessLifetime)}
 	_, err := m.sign(m.ownClaims(row, access), row, true)
 	if errors.Is(err, token.ErrNotReady) {

@@ -89,10 +89,7 @@ func (m *Manager) checkWithoutRows(user string, rows []sessionstore.Row) error {
 	if len(rows) > 0 {
 		return nil
 	}
-	if misprint := logout.Misprint(user); misprint != "" {
-		return &rescind.InvalidError{Field: "user", Problem: misprint}
-	}
-	return m.host.CheckNotAToken(user)
+	return m.host.CheckUser(user)
 }
 
 // Forget is for a deleted account. It calls the guard's LogoutUser, and deletes the user's rows with their devices and

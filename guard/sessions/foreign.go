@@ -18,9 +18,9 @@ import (
 
 var errForeign = &problem.Error{
 	Kind: problem.CannotKnow,
-	Detail: "a session was not ended, because this replica does not know the name of its issuer; if the issuer is " +
-		"being renamed, list the other name in guard.Config.Issuer.IssuerAliases at all replicas; give another " +
-		"application its own RESCIND_CLUSTER_NAME",
+	Detail: "a session was not ended, because this replica does not know the name of its issuer; in a script, set " +
+		"guard.Config.Issuer.Issuer to the application's value; if the issuer is being renamed, list the other name in " +
+		"guard.Config.Issuer.IssuerAliases at all replicas; give another application its own RESCIND_CLUSTER_NAME",
 }
 
 func (m *Manager) isForeign(row sessionstore.Row) bool { return !m.isOwnIssuer(row.Issuer) }
@@ -49,7 +49,8 @@ func (m *Manager) hasForeignEnded(row sessionstore.Row) bool {
 	return m.guard.Node().Check(lookup) == rescind.Revoked || (cannotRefresh && isLongPast(row.AccessUntil))
 }
 
-// checkSeparate returns nil if the replicas of another issuer have recorded that it shares no name with this one.
+// checkSeparate returns nil if the replicas of another issuer have recorded that it shares no name with this one, and
+// this guard does not take that issuer's users for its own.
 func (m *Manager) checkSeparate(ctx context.Context, issuer string) error {
 	text, err := m.store.IssuerSettings(ctx, issuer)
 	if err != nil {
@@ -59,5 +60,10 @@ func (m *Manager) checkSeparate(ctx context.Context, issuer string) error {
 	if err != nil || slices.ContainsFunc(settings.IssuerAliases, m.isOwnIssuer) {
 		return errForeign
 	}
-	return nil
+
+	filing, err := m.host.Filing()
+	if slices.Contains(filing.AlsoUnder, issuer) {
+		return errForeign
+	}
+	return err
 }

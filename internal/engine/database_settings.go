@@ -3,11 +3,10 @@ package engine
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 
+	"rescind/internal/issuerrow"
 	"rescind/internal/rules"
-	"rescind/internal/storage/sqldb"
 	"rescind/internal/storage/sqllog"
 )
 
@@ -27,8 +26,8 @@ func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
 type IssuerSettings struct {
 	Claims map[string]string // The map has the text of sqllog.Settings.Claims for each issuer.
 
-	// IsTentative means that the process may be a script; see sqllog.Log.ProposeSettings.
-	IsTentative bool
+	// Standing is what the node's owner has done. The node raises it by what it knows of its followers.
+	Standing issuerrow.Standing
 }
 
 // RecordSettings makes a node with a database record its settings, for standbys and for the commands that use only the
@@ -39,37 +38,29 @@ func RecordSettings(ctx context.Context, n *Node, settings IssuerSettings) {
 	n.backend.recordSettings(ctx, settings)
 }
 
-// RecordedSettings returns IssuerSettings.Claims as the node's database holds them. The result is nil if the node has
-// no database, or if its role may not read the settings. It is empty, but not nil, if no replica has recorded any yet.
-func RecordedSettings(ctx context.Context, n *Node) (map[string]string, error) {
-	return n.backend.recordedSettings(ctx)
+// SettingsReader returns the access to the settings in the node's database, or nil if the node has no database.
+func SettingsReader(n *Node) issuerrow.Reader {
+	reader, _ := n.backend.(issuerrow.Reader)
+	return reader
 }
 
 func (d *databaseBackend) recordSettings(ctx context.Context, settings IssuerSettings) {
 	feed := d.node.feed
 	if isStandby := len(settings.Claims) == 0 && feed.enabled(); !isStandby {
 		feed.setSettings(settings.Claims)
-	} else if recorded, err := d.RecordedClaims(ctx); err == nil {
+	} else if recorded, err := d.ClaimsForFollowers(ctx); err == nil {
 		feed.setSettings(recorded)
 	}
 
-	var all []sqllog.Settings
-	for issuer, text := range settings.Claims {
-		all = append(all, sqllog.Settings{
-			Issuer: issuer, Lifetime: d.cfg.tokenSettings().Lifetime, Fingerprints: d.cfg.fingerprints(), Claims: text,
-		})
+	own := sqllog.OwnSettings{
+		Claims:       settings.Claims,
+		Lifetime:     d.cfg.tokenSettings().Lifetime,
+		Fingerprints: d.cfg.fingerprints(),
+		Standing:     settings.Standing,
 	}
-	if settings.IsTentative {
-		d.ProposeSettings(ctx, all)
-	} else {
-		d.SetSettings(ctx, all)
+	if feed.enabled() {
+		own.Standing = max(own.Standing, issuerrow.Active)
+		own.HasFollower = func() bool { return len(feed.stats().Followers) > 0 }
 	}
-}
-
-func (d *databaseBackend) recordedSettings(ctx context.Context) (map[string]string, error) {
-	claims, err := d.RecordedClaims(ctx)
-	if errors.Is(err, sqldb.ErrRights) { // Replicas work without the table.
-		return nil, nil
-	}
-	return claims, err
+	d.SetSettings(ctx, own)
 }

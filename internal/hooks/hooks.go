@@ -39,9 +39,13 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// complete may change only the settings that read a token's claims. It must not block.
 	Inherit func(complete func(entry Issuer) Issuer)
 
-	// CheckFiling returns an error if a follower's parent does not look tokens up by the name in key, or if the replicas
-	// beside a script do not, or if that script cannot read their settings. It is nil at any other member.
+	// CheckFiling returns an error if a follower's parent does not look tokens up by the name in key. It is nil at a
+	// member.
 	CheckFiling atomic.Pointer[func(key rescind.Key) error]
+
+	// Readers returns issuertext.Filing.Readers for the logout of a token with this iss. It is nil except at a guard with
+	// a database.
+	Readers func(iss string) ([]Issuer, error)
 
 	// HasSeenOtherName reports whether the settings have named a token's user or session, whichever key revokes,
 	// differently from that token's standard claim.

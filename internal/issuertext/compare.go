@@ -12,6 +12,7 @@ import (
 
 	"rescind"
 	"rescind/internal/hooks"
+	"rescind/internal/issuerrow"
 	"rescind/token"
 )
 
@@ -27,8 +28,8 @@ type Entry struct {
 	// value unless it is zero.
 	IsOwn map[string]bool
 
-	// IsTentative means that the process may be a script, so the entry must not replace a recorded one.
-	IsTentative bool
+	// Standing decides what a member with a database may record.
+	Standing issuerrow.Standing
 }
 
 // Comparison makes a follower judge tokens as its present parent does. It gives the follower's verifier the settings
@@ -86,7 +87,7 @@ func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 
 // SetParent takes the parent's [Texts]. When it returns, the verifier judges tokens by them.
 func (c *Comparison) SetParent(texts map[string]string) {
-	texts = WithoutScripts(texts)
+	texts = withoutTentative(texts)
 	var parent []token.TrustedIssuer
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		if issuer, err := Issuer(name, texts[name]); err == nil && !issuer.EventsOnly {
@@ -106,6 +107,16 @@ func (c *Comparison) SetParent(texts map[string]string) {
 		c.log.Warn("the parent judges tokens differently than before, and so does this follower; give all replicas of "+
 			"the login service the same settings", "cause", strings.Join(changes, "; "))
 	}
+}
+
+// withoutTentative returns the texts that are not tentative. If there is none, it returns all texts.
+func withoutTentative(texts map[string]string) map[string]string {
+	proven := maps.Clone(texts)
+	maps.DeleteFunc(proven, func(_, text string) bool { return issuerrow.Row{Claims: text}.IsTentative() })
+	if len(proven) == 0 {
+		return texts
+	}
+	return proven
 }
 
 func (c *Comparison) applyLocked() {

@@ -1,7 +1,8 @@
 // Package issuertext converts between an issuer's settings and the text that replicas keep of them in their database.
 // The text says how tokens are named and dated, which is all that a logout needs. It holds no key and no secret.
 //
-// A parent sends the same text to its followers. [Comparison] makes a follower judge tokens by it.
+// A parent sends the same text to its followers. [Comparison] makes a follower judge tokens by it. [File] decides
+// how a guard files a logout by the texts in its database.
 package issuertext
 
 import (
@@ -41,23 +42,13 @@ type claims struct {
 	StatusLists    []string `json:"status_lists,omitempty"`
 	PublishedLists []string `json:"published_lists,omitempty"`
 
-	IsTentative bool `json:"tentative,omitempty"` // See Entry.IsTentative.
+	HasSecret bool `json:"has_secret,omitempty"` // The issuer's tokens have an HMAC.
 }
 
 // Texts returns the text for each issuer, by the issuer's name.
 func Texts(issuers ...token.TrustedIssuer) map[string]string {
-	var entries []Entry
-	for _, issuer := range issuers {
-		entries = append(entries, Entry{TrustedIssuer: issuer})
-	}
-	return EntryTexts(entries...)
-}
-
-// EntryTexts is like Texts, and also marks the text of a tentative entry.
-func EntryTexts(entries ...Entry) map[string]string {
 	texts := map[string]string{}
-	for _, entry := range entries {
-		i := entry.TrustedIssuer
+	for _, i := range issuers {
 		if resolved, err := i.WithPreset(); err == nil { // No verifier accepts an unknown preset.
 			i = resolved
 		}
@@ -88,7 +79,7 @@ func EntryTexts(entries ...Entry) map[string]string {
 			StatusLists:    i.StatusLists,
 			PublishedLists: i.PublishedLists,
 
-			IsTentative: entry.IsTentative,
+			HasSecret: len(i.HS256Secret) > 0 || i.HS256SecretFile != "",
 		})
 		texts[i.Issuer] = string(text)
 	}
@@ -101,6 +92,10 @@ func Issuer(name, text string) (token.TrustedIssuer, error) {
 	if err := json.Unmarshal([]byte(text), &c); err != nil {
 		return token.TrustedIssuer{}, fmt.Errorf("read the settings of the issuer %q in rescind_settings: %w", name, err)
 	}
+	return c.issuer(name), nil
+}
+
+func (c claims) issuer(name string) token.TrustedIssuer {
 	return token.TrustedIssuer{
 		Issuer:        name,
 		IssuerAliases: c.Aliases,
@@ -128,5 +123,5 @@ func Issuer(name, text string) (token.TrustedIssuer, error) {
 
 		StatusLists:    c.StatusLists,
 		PublishedLists: c.PublishedLists,
-	}, nil
+	}
 }

@@ -38,3 +38,8 @@ func (f Fingerprints) ShareNothing(other Fingerprints) bool {
 	}
 	return f != 0 && other != 0
 }
+
+// Overlap reports whether the values have a fingerprint in common.
+func (f Fingerprints) Overlap(other Fingerprints) bool {
+	return f != 0 && other != 0 && !f.ShareNothing(other)
+}

@@ -20,19 +20,22 @@ func Misprint(id string) string {
 	return ""
 }
 
-// isPrintedContainer reports whether id looks like 0xc000012345, {7 true}, [55 56] or "7". A longer hexadecimal number
-// may be the address of a wallet.
+// MayBePointer reports whether id looks like 0xc000012345. Unlike the other misprints, that is also a form of real IDs.
+// A longer hexadecimal number may be the address of a wallet.
+func MayBePointer(id string) bool {
+	digits, isHex := strings.CutPrefix(id, "0x")
+	hasLengthOfPointer := 10 <= len(digits) && len(digits) <= 12
+	return isHex && hasLengthOfPointer && strings.Trim(digits, "0123456789abcdef") == ""
+}
+
+// isPrintedContainer reports whether id looks like a pointer, {7 true}, [55 56] or "7".
 func isPrintedContainer(id string) bool {
 	isBetween := func(first, last string) bool {
 		return len(id) > len(first)+len(last) && strings.HasPrefix(id, first) && strings.HasSuffix(id, last)
 	}
-	digits, isHex := strings.CutPrefix(id, "0x")
-	hasLengthOfPointer := 10 <= len(digits) && len(digits) <= 12
-
-	isPointer := isHex && hasLengthOfPointer && strings.Trim(digits, "0123456789abcdef") == ""
 	isNullable := isBetween("{", " true}") || isBetween("{", " false}")
 	isBytes := isBetween("[", "]") && strings.Trim(id[1:len(id)-1], "0123456789 ") == ""
-	return isPointer || isNullable || isBytes || isBetween(`"`, `"`)
+	return MayBePointer(id) || isNullable || isBytes || isBetween(`"`, `"`)
 }
 
 // isPrintedFloat reports whether id is a whole number in one of the notations 1.234567e+06, 1e+06, 1.234567E6 and

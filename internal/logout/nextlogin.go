@@ -8,6 +8,7 @@ import (
 	"rescind/internal/duration"
 	"rescind/internal/retry"
 	"rescind/internal/rules"
+	"rescind/token"
 )
 
 // NextLogin returns the earliest time at which a new token is dated after cutoff, even if its iat is rounded down to a
@@ -72,8 +73,14 @@ func awaitNextLogin(ctx context.Context, req Request, nextLogin time.Time, limit
 	if last, hasDeadline := lastMoment(ctx, req); hasDeadline && last.Before(nextLogin) {
 		until = last
 	}
-	if !retry.Pause(ctx, time.Until(until)) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if !retry.Pause(ctx, time.Until(until)) && isCallerWaiting(ctx) {
 		time.Sleep(time.Until(until))
 	}
 	return time.Now().Before(nextLogin)
+}
+
+// isCallerWaiting reports whether the caller may still mint a token, although ctx has ended. Behind token.EndWithToken,
+// the logout itself cancels ctx.
+func isCallerWaiting(ctx context.Context) bool {
+	return errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(context.Cause(ctx), token.ErrRevoked)
 }

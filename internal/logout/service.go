@@ -148,6 +148,8 @@ type Request struct {
 
 	// purpose replaces the Purpose of each revocation that is stored, so a caller cannot shorten a logout's wait.
 	purpose rules.Purpose
+
+	alsoUnder []string // see AlsoUnder
 }
 
 // Origin identifies the security event that caused a revocation, so that the revocation is not sent back to the event's
@@ -208,6 +210,7 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 		completed, before := s.Complete(req.Revocation)
 		req.Revocation, req.Before = completed, append(slices.Clip(req.Before), before...)
 	}
+	req.Before = append(slices.Clip(req.Before), req.copies()...)
 	lastExpiry := s.expiryToCheck(req)
 	out, err := s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		node := s.Node

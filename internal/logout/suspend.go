@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/duration"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
 )
@@ -29,7 +30,8 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	if node == nil {
 		return Outcome{}, errNoSuspender
 	}
-	others := s.otherSuspensions(req.Key)
+	isCopied := func(key rescind.Key) bool { return slices.Contains(req.alsoUnder, key.Issuer) }
+	others := slices.DeleteFunc(s.otherSuspensions(req.Key), isCopied)
 	// Complete replaces an alias by the issuer's name, and chooses a cutoff that allows for the issuer's clock.
 	logout, before := rescind.Revocation{Key: req.Key}, []rescind.Revocation(nil)
 	if s.Complete != nil {
@@ -40,7 +42,11 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	req.Origin.Suspended = req.Action == Suspend && req.Until.IsZero()
 	return s.announcingWinners().Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		if req.Action == Reinstate {
-			return reinstate(ctx, node, append([]rescind.Key{req.Key}, others...), logout.IssuedBefore, req.Ack)
+			keys := slices.Concat(req.copiedKeys(), []rescind.Key{req.Key}, others)
+			return reinstate(ctx, node, keys, logout.IssuedBefore, req.Ack)
+		}
+		if err := s.suspendCopies(ctx, node, req); err != nil {
+			return rescind.Receipt{}, err
 		}
 		receipt, err := s.suspend(ctx, node, req, slices.Concat(req.Before, before))
 		if err == nil { // The new suspension is stored first, so that the subject's tokens are refused throughout.
@@ -78,20 +84,25 @@ func (s *Service) otherSuspensions(subject rescind.Key) []rescind.Key {
 	})
 }
 
-// reinstate lifts the suspension under each key, and returns the last receipt. Only the last call needs ack; see nodeapi.Store.
+// reinstate lifts the suspension under each key, and returns the last receipt. Only the last call needs ack; see
+// nodeapi.Store. The receipt has the latest cutoff of all keys, because the subject's next login must follow it.
 func reinstate(
 	ctx context.Context, node nodeapi.Suspender, keys []rescind.Key, cutoff time.Time, ack rescind.Ack,
 ) (receipt rescind.Receipt, err error) {
+	var latest time.Time
 	for i, key := range keys {
 		lift := rescind.Reinstatement{Issuer: key.Issuer, Subject: key.ID, IssuedBefore: cutoff}
+		needed := rescind.AckLocal
 		if i == len(keys)-1 {
-			return node.Reinstate(ctx, lift, ack)
+			needed = ack
 		}
-		if _, err := node.Reinstate(ctx, lift, rescind.AckLocal); !nodeapi.Stored(err) {
-			return rescind.Receipt{}, err
+		if receipt, err = node.Reinstate(ctx, lift, needed); !nodeapi.Stored(err) {
+			return receipt, err
 		}
+		latest = duration.Later(latest, receipt.IssuedBefore)
 	}
-	return receipt, nil
+	receipt.IssuedBefore = latest
+	return receipt, err
 }
 
 // suspend stores the suspension, with which the node also logs the subject out up to now. Tokens that the issuer has

@@ -84,7 +84,7 @@ type Shared struct {
 	VerifyNew func(raw string, isTrial bool) (rescind.Token, error)
 
 	// ForcedRefresh returns the revocation that makes the present access tokens of a user's sessions count as expired.
-	// The issuer must be a trusted one. The caller sets the expiry.
+	// It has a cutoff only if the issuer is a trusted one. The caller sets the expiry.
 	ForcedRefresh func(issuer, user string) rescind.Revocation
 
 	// Finder lets the verifier log out with a refresh token. It is nil until package sessions sets it.

@@ -9,9 +9,14 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/issuertext"
 	"rescind/internal/logout"
 	"rescind/token"
 )
+
+// TrialSession is the session of the token with which package sessions tests its settings. The program mints that token
+// for itself, so the token shows nothing about the application's tokens.
+const TrialSession = "rescind-trial"
 
 // Host is a guard as package sessions sees it. The guard sets the exported fields before it is shared. The methods are
 // safe for concurrent use.
@@ -27,11 +32,11 @@ type Host struct {
 	// WriteError answers an end user as the guard's handlers do.
 	WriteError func(http.ResponseWriter, error)
 
-	// CheckNotAToken returns an error if the application has passed a token in place of a user.
-	CheckNotAToken func(user string) error
+	// CheckUser returns an error if the application has passed a token or a wrongly formatted value in place of a user.
+	CheckUser func(user string) error
 
-	// NoteService records that the program is a long-running service, and not a script. It is cheap to repeat.
-	NoteService func()
+	// Filing says how a logout that names a user is filed. It may read the database.
+	Filing func() (issuertext.Filing, error)
 
 	mu       sync.Mutex // mu guards the fields below, and orders Go before Close.
 	cookies  []refreshCookie

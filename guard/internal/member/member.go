@@ -8,6 +8,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/opening"
 	"rescind/internal/engine"
+	"rescind/internal/issuerrow"
 	"rescind/internal/issuertext"
 	"rescind/token"
 )
@@ -49,14 +50,12 @@ func (b *backend) Start() (guard.Node, error) {
 
 // RecordSettings keeps the guard's settings in the database, and sends them to the followers.
 func (b *backend) RecordSettings(ctx context.Context, _ *token.Verifier, entry issuertext.Entry) {
-	settings := engine.IssuerSettings{Claims: issuertext.EntryTexts(entry), IsTentative: entry.IsTentative}
+	settings := engine.IssuerSettings{Claims: issuertext.Texts(entry.TrustedIssuer), Standing: entry.Standing}
 	engine.RecordSettings(ctx, b.node, settings)
 }
 
-// RecordedSettings returns the settings that the database holds.
-func (b *backend) RecordedSettings(ctx context.Context) (map[string]string, error) {
-	return engine.RecordedSettings(ctx, b.node)
-}
+// SettingsReader returns the access to the settings in the node's database, or nil.
+func (b *backend) SettingsReader() issuerrow.Reader { return engine.SettingsReader(b.node) }
 
 // Serve waits for the node.
 func (b *backend) Serve(ctx context.Context, _ *token.Verifier, _ string) error {

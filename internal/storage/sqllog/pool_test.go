@@ -46,14 +46,14 @@ func TestModelServesAPool(t *testing.T) {
 		}
 
 		first, _ := start()
-		first.SetSettings(t.Context(), []Settings{{Issuer: "login", Claims: "{}"}})
+		first.SetSettings(t.Context(), loginSettings("{}"))
 		logout := records(0, 1)
 		if err := first.Commit(t.Context(), durable.Batch{Records: logout}); err != nil {
 			t.Fatal(err)
 		}
 
 		second, loaded := start()
-		claims, err := second.RecordedClaims(t.Context())
+		claims, err := second.ClaimsForFollowers(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rescind/internal/issuerrow"
 	"rescind/internal/keys"
-	"rescind/internal/recordfmt"
 	"rescind/internal/retry"
 	"rescind/internal/storage/sqldb"
 )
@@ -27,12 +27,7 @@ var SettingsTable = sqldb.Tables{
 }
 
 // Settings is one row of SettingsTable. Running replicas write their rows again every few minutes.
-type Settings struct {
-	Issuer       string
-	Lifetime     time.Duration
-	Fingerprints keys.Fingerprints
-	Claims       string // This is JSON, with the aliases and the claims' settings.
-}
+type Settings = issuerrow.Row
 
 const (
 	// recordSettingsEvery is how often a running replica writes its rows again.
@@ -54,46 +49,74 @@ func readAllSettings(ctx context.Context, db database) (all []Settings, err erro
 	return all, err
 }
 
-// RecordedClaims returns Settings.Claims of each issuer in the table.
-func (l *Log) RecordedClaims(ctx context.Context) (map[string]string, error) {
+// readSnapshot reads the table, and keeps the result for LastSettings. The errors in asEmpty count as an empty table.
+func (l *Log) readSnapshot(ctx context.Context, asEmpty ...error) (*issuerrow.Snapshot, error) {
+	snapshot := new(issuerrow.Snapshot)
+	if own := l.settings.own.Load(); own != nil {
+		snapshot.Fingerprints = own.Fingerprints
+		snapshot.Standing = own.Standing
+	}
+
 	rows, err := readAllSettings(ctx, l.db)
-	if err != nil && !errors.Is(err, sqldb.ErrNoTable) {
+	isEmpty := slices.ContainsFunc(asEmpty, func(target error) bool { return errors.Is(err, target) })
+	if err != nil && !isEmpty {
 		return nil, err
 	}
-	claims := map[string]string{}
-	for _, row := range rows {
-		claims[row.Issuer] = row.Claims
-	}
-	return claims, nil
+	snapshot.Rows = rows
+	l.settings.last.Store(snapshot)
+	return snapshot, nil
 }
 
-// ownSettings is what a replica records.
-type ownSettings struct {
-	dueAt atomic.Int64 // The rows are written again at this time on the steady clock.
+// ReadSettings implements issuerrow.Reader.
+func (l *Log) ReadSettings(ctx context.Context) (*issuerrow.Snapshot, error) {
+	return l.readSnapshot(ctx, sqldb.ErrNoTable, sqldb.ErrRights)
+}
 
-	mu         sync.Mutex // mu guards the fields below, and is held while they are written to the table.
-	rows       []Settings
-	isProposed bool // See ProposeSettings.
-	isLoaded   bool // The replica has joined its list, so it may write.
-	isDenied   bool // The role may not create or use the table.
-	isCompared bool // The rows have been compared with those that the table held before.
+// LastSettings implements issuerrow.Reader.
+func (l *Log) LastSettings() *issuerrow.Snapshot { return l.settings.last.Load() }
+
+// ClaimsForFollowers reads the table, and returns what a standby sends to its followers.
+func (l *Log) ClaimsForFollowers(ctx context.Context) (map[string]string, error) {
+	snapshot, err := l.readSnapshot(ctx, sqldb.ErrNoTable)
+	if err != nil {
+		return nil, err
+	}
+	return issuerrow.ForFollowers(snapshot.Rows), nil
+}
+
+// OwnSettings is what a replica offers to record. issuerrow.Next decides what it writes.
+type OwnSettings struct {
+	Claims       map[string]string // The map has Settings.Claims for each issuer.
+	Lifetime     time.Duration
+	Fingerprints keys.Fingerprints
+	Standing     issuerrow.Standing
+
+	// HasFollower reports whether a follower is connected now. It is nil if the replica does not listen for followers.
+	HasFollower func() bool
+}
+
+// ownSettings is the state of the recording.
+type ownSettings struct {
+	dueAt atomic.Int64                       // The rows are written again at this time on the steady clock.
+	own   atomic.Pointer[OwnSettings]        // The pointer is nil until SetSettings.
+	last  atomic.Pointer[issuerrow.Snapshot] // The pointer is nil until a read succeeds.
+
+	mu          sync.Mutex // mu guards the fields below, and is held while the rows are written to the table.
+	isLoaded    bool       // The replica has joined its list, so it may write.
+	isDenied    bool       // The role may not create or use the table.
+	isParent    bool       // The replica has had a follower.
+	isCompared  bool       // The secrets have been compared with those that the table held before.
+	isOverruled bool       // The replica has warned that a parent's row differs.
 }
 
 // SetSettings sets what this replica records. After Load, it also records that at once.
-func (l *Log) SetSettings(ctx context.Context, rows []Settings) { l.setSettings(ctx, rows, false) }
+func (l *Log) SetSettings(ctx context.Context, own OwnSettings) {
+	l.settings.own.Store(&own)
 
-// ProposeSettings is SetSettings for a process that may be a script, whose settings must not replace those of the
-// application. It only adds rows; see Settings.yieldsTo.
-func (l *Log) ProposeSettings(ctx context.Context, rows []Settings) { l.setSettings(ctx, rows, true) }
-
-func (l *Log) setSettings(ctx context.Context, rows []Settings, isProposed bool) {
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()
 	l.settings.mu.Lock()
 	defer l.settings.mu.Unlock()
-	l.settings.isCompared = l.settings.isCompared && l.settings.isProposed // The secrets are the proposal's.
-	l.settings.rows = rows
-	l.settings.isProposed = isProposed
 	l.recordLocked(ctx)
 }
 
@@ -110,34 +133,46 @@ func (l *Log) scheduleSettings(pause time.Duration) {
 	l.settings.dueAt.Store(int64(l.cfg.Steady() + pause))
 }
 
-// keepSettings restores the rows that the table has lost or changed, if their next write is due.
+// keepSettings writes the rows when the first follower has connected, and whenever their next write is due. That
+// restores the rows that the table has lost or changed.
 func (l *Log) keepSettings(ctx context.Context) {
-	if l.cfg.Steady() < time.Duration(l.settings.dueAt.Load()) {
-		return
-	}
 	if !l.settings.mu.TryLock() { // SetSettings is writing them.
 		return
 	}
 	defer l.settings.mu.Unlock()
-	l.recordLocked(ctx)
+
+	isDue := l.cfg.Steady() >= time.Duration(l.settings.dueAt.Load())
+	if l.settings.becomesParentLocked() || isDue {
+		l.recordLocked(ctx)
+	}
+}
+
+// becomesParentLocked returns true once, when it finds the replica's first follower.
+func (s *ownSettings) becomesParentLocked() bool {
+	own := s.own.Load()
+	if s.isParent || own == nil || own.HasFollower == nil {
+		return false
+	}
+	s.isParent = own.HasFollower()
+	return s.isParent
 }
 
 // recordLocked writes this replica's settings, if it may. A replica works without the table, so a failure only makes
 // keepSettings try again soon.
 func (l *Log) recordLocked(ctx context.Context) {
-	own := &l.settings
-	mayWrite := own.isLoaded && !own.isDenied
-	if !mayWrite || len(own.rows) == 0 {
+	own := l.settings.own.Load()
+	mayWrite := l.settings.isLoaded && !l.settings.isDenied
+	if !mayWrite || own == nil || len(own.Claims) == 0 {
 		return
 	}
 
 	// This takes no lane, because recreating the table takes seconds, and logouts must not wait for that.
-	err := l.db.Using(ctx, SettingsTable, func() error { return l.writeMissingLocked(ctx) })
+	err := l.db.Using(ctx, SettingsTable, func() error { return l.writeRowsLocked(ctx, own) })
 	switch {
 	case err == nil:
 		l.scheduleSettings(retry.Jitter(recordSettingsEvery))
 	case errors.Is(err, sqldb.ErrRights):
-		own.isDenied = true
+		l.settings.isDenied = true
 		l.cfg.Logger.Warn("could not record this replica's settings; logouts work, but commands with --database "+
 			"do not, and a script with wrong settings may get no error", "error", err)
 	default:
@@ -145,44 +180,53 @@ func (l *Log) recordLocked(ctx context.Context) {
 	}
 }
 
-// writeMissingLocked writes the rows that the table lacks.
-func (l *Log) writeMissingLocked(ctx context.Context) error {
-	found, err := readAllSettings(ctx, l.db)
+// writeRowsLocked reads the table, and writes the rows that issuerrow.Next asks for.
+func (l *Log) writeRowsLocked(ctx context.Context, own *OwnSettings) error {
+	found, err := l.readSnapshot(ctx)
 	if err != nil {
 		return err
 	}
 	if !l.settings.isCompared {
 		l.settings.isCompared = true
-		l.warnOfOtherSecretsLocked(found)
+		l.warnOfOtherSecrets(own, found.Rows)
 	}
-	for _, own := range l.settings.rows {
-		mustYield := l.settings.isProposed && slices.ContainsFunc(found, own.yieldsTo)
-		if mustYield || slices.Contains(found, own) {
-			continue
-		}
-		_, err := l.db.exec(ctx, saveSettings, own.Issuer, own.Lifetime.Milliseconds(), int64(own.Fingerprints), own.Claims)
-		if err != nil {
-			return err
+
+	standing := own.Standing
+	if l.settings.isParent {
+		standing = issuerrow.Parent
+	}
+	for issuer, claims := range own.Claims {
+		offered := Settings{Issuer: issuer, Lifetime: own.Lifetime, Fingerprints: own.Fingerprints, Claims: claims}
+		switch row, verdict := issuerrow.Next(offered, standing, found.Rows); verdict {
+		case issuerrow.Overruled:
+			l.warnOfParentLocked(issuer)
+		case issuerrow.Write:
+			_, err := l.db.exec(ctx, saveSettings, issuer, row.Lifetime.Milliseconds(), int64(row.Fingerprints), row.Claims)
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// yieldsTo reports whether the recorded row other keeps the proposed row s from being written: both name one issuer, or
-// s has the default issuer, whose guard accepts the tokens of every issuer.
-func (s Settings) yieldsTo(other Settings) bool {
-	return s.Issuer == other.Issuer || s.Issuer == recordfmt.GuardIssuer
+func (l *Log) warnOfParentLocked(issuer string) {
+	if l.settings.isOverruled {
+		return
+	}
+	l.settings.isOverruled = true
+	l.cfg.Logger.Warn("a replica with followers has recorded other settings than this program has, and its row stays. "+
+		"That needs no action in a script or back office. A login service replaces the row when a follower connects; "+
+		"if it has no followers any more, delete the row in rescind_settings", "cluster", l.cfg.Cluster, "issuer", issuer)
 }
 
-func (l *Log) warnOfOtherSecretsLocked(found []Settings) {
-	for _, own := range l.settings.rows {
-		for _, row := range found {
-			if row.Issuer == own.Issuer && row.Fingerprints.ShareNothing(own.Fingerprints) {
-				l.cfg.Logger.Warn("this replica shares no secret with those that last used this list. If it is another "+
-					"application, give it its own RESCIND_CLUSTER_NAME, or a logout of user 42 here also ends user 42 "+
-					"there. Otherwise give all replicas the same secret. Ignore this if you have just replaced the secret",
-					"cluster", l.cfg.Cluster, "issuer", own.Issuer)
-			}
+func (l *Log) warnOfOtherSecrets(own *OwnSettings, found []Settings) {
+	for _, row := range found {
+		if _, isOwn := own.Claims[row.Issuer]; isOwn && row.Fingerprints.ShareNothing(own.Fingerprints) {
+			l.cfg.Logger.Warn("this replica shares no secret with those that last used this list. If it is another "+
+				"application, give it its own RESCIND_CLUSTER_NAME, or a logout of user 42 here also ends user 42 "+
+				"there. Otherwise give all replicas the same secret. Ignore this if you have just replaced the secret",
+				"cluster", l.cfg.Cluster, "issuer", row.Issuer)
 		}
 	}
 }

@@ -1,22 +1,83 @@
 package sqllog
 
 import (
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"rescind/internal/issuerrow"
 )
 
-// A script whose settings miss the application's tokens gets an error only once those settings are recorded.
+func loginSettings(claims string) OwnSettings {
+	return OwnSettings{Claims: map[string]string{"login": claims}, Fingerprints: 1, Standing: issuerrow.Active}
+}
+
+func wantLoginClaims(t *testing.T, n *node, want string) {
+	t.Helper()
+	if claims, err := n.ClaimsForFollowers(t.Context()); err != nil || claims["login"] != want {
+		t.Errorf("the table has the claims %v, want %s; the error is %v", claims, want, err)
+	}
+}
+
+// A script reaches the application's tokens only once the application's settings are recorded.
 func TestFailedWriteOfSettingsIsRepeatedSoon(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
-		n.ProposeSettings(t.Context(), []Settings{{Issuer: "login", Claims: `{"tentative":true}`}})
+		n.SetSettings(t.Context(), loginSettings(`{"a":1}`))
 		w.change(func() { n.failure = errDown })
-		n.SetSettings(t.Context(), []Settings{{Issuer: "login", Claims: "{}"}})
+		n.SetSettings(t.Context(), loginSettings(`{"a":2}`))
 		w.change(func() { n.failure = nil })
 
 		time.Sleep(retrySettingsAfter + 2*time.Second)
-		if claims, err := n.RecordedClaims(t.Context()); err != nil || claims["login"] != "{}" {
-			t.Errorf("the table has the claims %v; the error is %v", claims, err)
+		wantLoginClaims(t, n, `{"a":2}`)
+	})
+}
+
+func TestTheFirstFollowerMakesAParentForGood(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		login, backOffice := w.start(), w.start()
+		backOffice.SetSettings(t.Context(), loginSettings(`{"a":1}`))
+
+		var hasFollower atomic.Bool
+		own := loginSettings(`{}`)
+		own.HasFollower = hasFollower.Load
+		login.SetSettings(t.Context(), own)
+		time.Sleep(2 * time.Second)
+		wantLoginClaims(t, login, `{"a":1}`)
+
+		hasFollower.Store(true)
+		time.Sleep(2 * time.Second)
+		wantLoginClaims(t, login, `{"parent":true}`)
+
+		hasFollower.Store(false)
+		time.Sleep(3 * recordSettingsEvery)
+		wantLoginClaims(t, login, `{"parent":true}`)
+		if warnings := strings.Count(backOffice.logged.String(), "its row stays"); warnings != 1 {
+			t.Errorf("the back office has warned %d times", warnings)
+		}
+
+		server := loginSettings(`{"a":2}`)
+		server.Standing = issuerrow.Server
+		backOffice.SetSettings(t.Context(), server)
+		login.SetSettings(t.Context(), own)
+		wantLoginClaims(t, login, `{"parent":true}`)
+	})
+}
+
+func TestAFailedReadOfSettingsKeepsTheLastOne(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start().SetSettings(t.Context(), loginSettings(`{}`))
+		n := w.start()
+		n.SetSettings(t.Context(), loginSettings(`{}`))
+
+		w.change(func() { n.failure = errDown })
+		_, err := n.ReadSettings(t.Context())
+		w.change(func() { n.failure = nil })
+
+		last := n.LastSettings()
+		if err == nil || len(last.Rows) != 1 || last.Standing != issuerrow.Active || last.Fingerprints != 1 {
+			t.Errorf("the read has the error %v, and the last one is %+v", err, last)
 		}
 	})
 }

@@ -2,10 +2,11 @@ package startup
 
 import (
 	"context"
-	"slices"
+	"maps"
 
 	"rescind/cluster"
 	"rescind/internal/engine"
+	"rescind/internal/issuerrow"
 	"rescind/internal/issuertext"
 	"rescind/token"
 )
@@ -15,9 +16,10 @@ import (
 func RecordSettings(ctx context.Context, node Node, verifier *token.Verifier, entries ...issuertext.Entry) {
 	switch n := node.(type) {
 	case *cluster.Node:
-		settings := engine.IssuerSettings{
-			Claims:      issuertext.EntryTexts(entries...),
-			IsTentative: slices.ContainsFunc(entries, func(entry issuertext.Entry) bool { return entry.IsTentative }),
+		settings := engine.IssuerSettings{Claims: map[string]string{}}
+		for _, entry := range entries {
+			maps.Copy(settings.Claims, issuertext.Texts(entry.TrustedIssuer))
+			settings.Standing = max(settings.Standing, entry.Standing)
 		}
 		engine.RecordSettings(ctx, (*engine.Node)(n), settings)
 	case *followerAdapter:
@@ -25,11 +27,11 @@ func RecordSettings(ctx context.Context, node Node, verifier *token.Verifier, en
 	}
 }
 
-// RecordedSettings is engine.RecordedSettings for a member, and returns nil for a follower.
-func RecordedSettings(ctx context.Context, node Node) (map[string]string, error) {
+// SettingsReader is engine.SettingsReader for a member, and returns nil for a follower.
+func SettingsReader(node Node) issuerrow.Reader {
 	member, isMember := node.(*cluster.Node)
 	if !isMember {
-		return nil, nil
+		return nil
 	}
-	return engine.RecordedSettings(ctx, (*engine.Node)(member))
+	return engine.SettingsReader((*engine.Node)(member))
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/issuerrow"
 	"rescind/internal/issuertext"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
@@ -31,6 +32,9 @@ func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
 	}
 	if s.issuer != nil {
 		entries = append(entries, issuertext.Entry{TrustedIssuer: s.issuer.sessions.Trust()})
+	}
+	for i := range entries {
+		entries[i].Standing = issuerrow.Server
 	}
 
 	s.entries.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"rescind"
 	"rescind/internal/issuertext"
@@ -14,22 +15,19 @@ import (
 	"rescind/token"
 )
 
-// chooseIssuer returns the row of the issuer that has this name or alias, or the only service's row if name is
+// chooseIssuer returns the row of the issuer that has this name or alias, or the only application's row if name is
 // empty.
 //
 // The table also has the rows of former issuers, whose names may now be aliases. So each row is judged alone, and a
 // name takes precedence over an alias.
 func chooseIssuer(ctx context.Context, rows []sqllog.Settings, name string) (sqllog.Settings, error) {
-	texts := map[string]string{}
-	for _, row := range rows {
-		texts[row.Issuer] = row.Claims
+	if implied := withoutEarlyScript(rows); name == "" && len(implied) == 1 {
+		return implied[0], nil
 	}
-	ofServices := issuertext.WithoutScripts(texts)
 
 	var names []string
 	for _, row := range rows {
-		isImplied := name == "" && len(ofServices) == 1 && ofServices[row.Issuer] != ""
-		if isImplied || row.Issuer == name {
+		if row.Issuer == name {
 			return row, nil
 		}
 		names = append(names, row.Issuer)
@@ -47,12 +45,20 @@ func chooseIssuer(ctx context.Context, rows []sqllog.Settings, name string) (sql
 	return sqllog.Settings{}, sqldb.Unfit(unknown)
 }
 
+// withoutEarlyScript leaves out the row of a program with only the secret that has run before its application's first
+// start. Any other tentative row may be that of a second application.
+func withoutEarlyScript(rows []sqllog.Settings) []sqllog.Settings {
+	return slices.DeleteFunc(slices.Clone(rows), func(row sqllog.Settings) bool {
+		isItsApplication := func(other sqllog.Settings) bool { return !other.IsTentative() && row.MayStandFor(other) }
+		return row.IsTentative() && slices.ContainsFunc(rows, isItsApplication)
+	})
+}
+
 // renameWarnings returns a warning for each other issuer that shares a secret with the chosen one. One of the two may
 // be the application's former name, under which a logout ends nothing.
 func renameWarnings(rows []sqllog.Settings, chosen sqllog.Settings) (warnings []string) {
 	for _, row := range rows {
-		haveSecrets := row.Fingerprints != 0 && chosen.Fingerprints != 0
-		if row.Issuer != chosen.Issuer && haveSecrets && !row.Fingerprints.ShareNothing(chosen.Fingerprints) {
+		if row.Issuer != chosen.Issuer && row.Fingerprints.Overlap(chosen.Fingerprints) {
 			warnings = append(warnings, fmt.Sprintf("The issuer %q has the same secret as %q. If the application has "+
 				"been renamed, repeat the command with its present name, and delete the former row in rescind_settings.",
 				row.Issuer, chosen.Issuer))

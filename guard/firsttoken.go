@@ -1,0 +1,42 @@
+package guard
+
+import (
+	"encoding/json"
+	"slices"
+	"sync/atomic"
+
+	"rescind/guard/internal/host"
+	"rescind/token"
+)
+
+// firstToken remembers the first well-signed token for the guard's audience. That token shows that the guard's settings
+// describe real tokens. The methods are safe for concurrent use.
+type firstToken struct {
+	audience []string
+	arrived  chan struct{}          // The token closes this channel.
+	issClaim atomic.Pointer[string] // The pointer is nil until then.
+}
+
+func (f *firstToken) note(t *token.Verified) {
+	if f.issClaim.Load() != nil || t.Token.Session == host.TrialSession {
+		return
+	}
+	isAccepted := func(audience string) bool { return slices.Contains(f.audience, audience) }
+	if len(f.audience) > 0 && !slices.ContainsFunc(t.Audience, isAccepted) {
+		return
+	}
+
+	var iss string
+	_ = json.Unmarshal(t.Claim("iss"), &iss) // A claim that is missing, or is no string, counts as "".
+	if f.issClaim.CompareAndSwap(nil, &iss) {
+		close(f.arrived)
+	}
+}
+
+// iss returns the token's claim iss.
+func (f *firstToken) iss() (iss string, hasArrived bool) {
+	if claim := f.issClaim.Load(); claim != nil {
+		return *claim, true
+	}
+	return "", false
+}

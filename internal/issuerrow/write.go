@@ -1,0 +1,90 @@
+package issuerrow
+
+import "slices"
+
+// Standing is what a member has done that gives its settings weight. It never falls while the member runs.
+type Standing int
+
+const (
+	Untried Standing = iota // The member is a guard that has seen no token, and does not listen for followers.
+	Active                  // The member is any other guard.
+	Server                  // The member is "rescind serve".
+	Parent                  // A follower has connected to the member.
+)
+
+// Verdict says what a member does with its row.
+type Verdict int
+
+const (
+	Leave     Verdict = iota // The table stays as it is.
+	Write                    // The member writes the row that Next returns.
+	Overruled                // The table stays as it is, because a parent has recorded other settings.
+)
+
+// Next decides what a member with the settings own writes into a table.
+//
+//	standing  writes                             unless the table has
+//	Untried   own, marked as tentative           a row with its name, or any row if own has the default name
+//	Active    own, on top of the recorded row    a parent's row with its name, or one for which own may stand
+//	Server    own
+//	Parent    own, marked as a parent's
+func Next(own Row, standing Standing, table []Row) (Row, Verdict) {
+	recorded, isRecorded := find(table, own.Issuer)
+	switch standing {
+	case Untried:
+		mayLackName := own.hasDefaultName() && len(table) > 0
+		if isRecorded || mayLackName {
+			return Row{}, Leave
+		}
+		return own.withMark(tentativeMark), Write
+
+	case Active:
+		isUpToDate := own.saysTheSame(recorded) && !recorded.IsTentative()
+		if !isUpToDate && slices.ContainsFunc(table, own.yieldsTo) {
+			return Row{}, Overruled
+		}
+		own = own.completedBy(recorded)
+
+	case Parent:
+		if !recorded.isOfParent() || !own.saysTheSame(recorded) {
+			return own.withMark(parentMark), Write
+		}
+	}
+
+	if own.saysTheSame(recorded) && !recorded.IsTentative() {
+		return Row{}, Leave // A parent's mark stays.
+	}
+	return own, Write
+}
+
+func find(table []Row, issuer string) (Row, bool) {
+	for _, row := range table {
+		if row.Issuer == issuer {
+			return row, true
+		}
+	}
+	return Row{}, false
+}
+
+func (r Row) yieldsTo(other Row) bool {
+	return other.isOfParent() && (r.Issuer == other.Issuer || r.MayStandFor(other))
+}
+
+// ForFollowers returns the Claims that a standby sends to its followers, by issuer. It leaves out the rows that
+// describe a parent's tokens under another name, because a follower could take its settings from such a row.
+func ForFollowers(table []Row) map[string]string {
+	claims := map[string]string{}
+	for _, row := range table {
+		if row.isOfParent() || !slices.ContainsFunc(table, row.competesWith) {
+			claims[row.Issuer] = row.Claims
+		}
+	}
+	return claims
+}
+
+// competesWith reports whether other is a parent's row that may describe the same tokens as r.
+func (r Row) competesWith(other Row) bool {
+	namesItsTokens := other.hasDefaultName() && r.Fingerprints.Overlap(other.Fingerprints)
+	sharesTokens := r.MayStandFor(other) || namesItsTokens || other.hasAlias(r.Issuer)
+	return other.isOfParent() && sharesTokens
+}

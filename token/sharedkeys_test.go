@@ -1,0 +1,20 @@
+package token_test
+
+import (
+	"testing"
+
+	"rescind/internal/hooks"
+)
+
+func TestShareKey(t *testing.T) {
+	v := verifierOfIssuers(t,
+		issuerWithSecret("shop", readersSecret),
+		issuerWithSecret("blog", readersSecret),
+		issuerWithSecret("staff", "other"+readersSecret),
+	)
+	for other, want := range map[string]bool{"blog": true, "staff": false, "unknown": false} {
+		if got := hooks.Of(v).ShareKey("shop", other); got != want {
+			t.Errorf("shop and %s share a key: %v", other, got)
+		}
+	}
+}
