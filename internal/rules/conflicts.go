@@ -63,10 +63,13 @@ func (m Member) Conflicts() []Conflict {
 		{m.SQL && (m.Memory || m.DataDir || m.SharedLog), "store.kind", "use one store",
 			"Config.SQL cannot be combined with Memory, DataDir or SharedLog, because a node has one store; remove one"},
 		{m.SQL && !m.HasKey, needsGivenKey,
-			"remove it, because it cannot use the key that the database stores; the replicas find each other in the " +
-				"database, and nats.url needs no key; to keep it, set RESCIND_CLUSTER_KEY or cluster.key-file as \"Move to " +
-				"a given key\" in docs/operate/database.md describes",
-			"Config.SQL needs Config.Key, which encrypts the rows; use 32 random bytes, or LoadKey"},
+			"it cannot use the key that the database stores. If replicas without this database are running, keep it and " +
+				"their RESCIND_CLUSTER_KEY or cluster.key-file until the rollout has ended, or their logouts are lost; the " +
+				"database's list needs that key afterwards too. Otherwise remove it: the replicas find each other in the " +
+				"database, and nats.url needs no key. To keep it with a stored key, follow \"Move to a given key\" in " +
+				"docs/operate/database.md",
+			"Config.SQL needs Config.Key, which encrypts the rows; keep the key of any earlier replicas, or their logouts " +
+				"are lost; for a new list, use 32 random bytes, or LoadKey"},
 		{m.SQL && named, "cluster.members", "remove it: with a database, the members register there",
 			"Config.Members cannot be combined with SQL, where the members register in the database; remove one of them"},
 		{m.SQL && m.StrictOneTime, "one-time.strict", "remove it: the database decides strict one-time tokens",

@@ -112,8 +112,8 @@ func (s *Store) check(ctx context.Context, kv jetstream.KeyValue) error {
 		return fmt.Errorf("%w: it is one of %q, and one-time.buckets is %d here; use the same number on every node",
 			ErrWrongBucket, config.Metadata[spreadOver], s.cfg.Buckets)
 	case config.Storage != jetstream.FileStorage || config.TTL != 0 || config.LimitMarkerTTL == 0:
-		return fmt.Errorf("%w: it must use file storage and limit markers, and have no TTL of its own; delete it and "+
-			"let a node create it", ErrWrongBucket)
+		return fmt.Errorf("%w: it must use file storage and limit markers, and have no TTL of its own; once the tokens "+
+			"that it holds have expired, delete it and let a node create it", ErrWrongBucket)
 	}
 	return nil
 }

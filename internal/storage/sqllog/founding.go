@@ -51,7 +51,7 @@ func createAndWarn(ctx context.Context, db database, create statement, log *slog
 	if elsewhere := db.listsElsewhere(ctx); len(elsewhere) > 0 {
 		log.Warn("created the tables rescind_*, although another schema has them; logouts do not pass between the two, "+
 			"so if this program belongs to that list, give its role access to that schema, make the schema its default, "+
-			"drop the new tables, and restart it",
+			"drop the new tables, restart it, and repeat the logouts and suspensions that it has made meanwhile",
 			"other", strings.Join(elsewhere, "; "))
 	}
 	return nil

@@ -52,7 +52,12 @@ func (r *reading) autoDefaults() {
 				if r.isLean && text != "memory" {
 					cure += " and " + importAuto
 				}
-				r.refuse(key, "remove it, or "+cure+": a replica has one store")
+				advice := "remove it, or " + cure + ": a replica has one store"
+				if key == dataDirKey || text == "disk" || text == "jetstream" {
+					advice += "; the database does not read that store, so carry its logouts over with 'rescind backup' " +
+						"and 'rescind restore'"
+				}
+				r.refuse(key, advice)
 				r.values[key] = value{text: r.known[key].Default, source: "default"}
 			}
 		}
