@@ -151,6 +151,24 @@ func TestServeFollowsARotatedLogin(t *testing.T) {
 	})
 }
 
+// The server refuses the former password and the new one, but keeps the open session.
+func TestSessionStaysUntilTheNewLoginWorks(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	role := newLogin(t, d, "a")
+	url := role.url("")
+	log := new(logbook)
+	db := closing(t, must(database.Follow(url, func() (string, error) { return url, nil }, log.logger()))(t))
+	must(db.ExecContext(t.Context(), "SELECT 1"))(t)
+
+	admin(t, d, "ALTER ROLE "+role.name+" NOLOGIN")
+	url = role.url("2")
+	fixtures.Eventually(t, "the new login is tried", func() bool {
+		must(db.ExecContext(t.Context(), "SELECT 1"))(t)
+		return strings.Contains(log.String(), "does not work yet")
+	})
+}
+
 func TestUnfitURLIsNotFollowed(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		base, _, _ := strings.Cut(d.URL(), "?")

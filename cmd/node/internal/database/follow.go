@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"rescind/internal/telemetry"
 )
 
 // recheckEvery is how often an open connection makes sure that its URL is still the current one. A server keeps the
@@ -22,7 +24,10 @@ func Follow(rawURL string, read func() (string, error), log *slog.Logger) (*sql.
 	if err != nil {
 		return nil, err
 	}
-	return newPool(&follower{read: read, log: log, driver: first.Driver(), current: first, proven: first}), nil
+	return newPool(&follower{
+		read: read, log: log, driver: first.Driver(), current: first, proven: first,
+		refusals: telemetry.LogLimiter{Period: time.Minute},
+	}), nil
 }
 
 // follower is a driver.Connector for a URL that changes.
@@ -30,6 +35,8 @@ type follower struct {
 	read   func() (string, error)
 	log    *slog.Logger
 	driver driver.Driver
+
+	refusals telemetry.LogLimiter
 
 	// mu guards the fields below. It is held during read, so that an older URL cannot replace a newer one.
 	mu        sync.Mutex
@@ -67,7 +74,30 @@ func (f *follower) connect(ctx context.Context, t *target) (driver.Conn, error) 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.proven = t
-	return &followingConn{fullConn: full, follower: f, url: t.text, checked: time.Now()}, nil
+	return &followingConn{fullConn: full, follower: f, target: t, checked: time.Now()}, nil
+}
+
+// canReplace reports whether a connection to old should give way to one with the current URL. At the same server, the
+// new login must work first, because the server may refuse both logins while it keeps the open sessions. A connection
+// to another server always gives way, because nodes that write to two servers would miss each other's logouts.
+func (f *follower) canReplace(ctx context.Context, old *target) bool {
+	current, proven := f.refresh()
+	switch {
+	case current.text == old.text:
+		return false
+	case current.text == proven.text, !old.hasServerOf(current):
+		return true
+	}
+
+	trial, err := f.connect(ctx, current)
+	if err != nil {
+		f.refusals.Do(time.Now(), "login", func(int) {
+			f.log.Warn("the new URL in store.url-file does not work yet; keeping the open connections", "error", err)
+		})
+		return false
+	}
+	_ = trial.Close() // The login has worked in any case.
+	return true
 }
 
 // refresh reads the URL again, with the certificates that it names.
@@ -142,7 +172,7 @@ type fullConn interface {
 type followingConn struct {
 	fullConn
 	follower *follower
-	url      string
+	target   *target
 	checked  time.Time
 }
 
@@ -150,7 +180,7 @@ type followingConn struct {
 func (c *followingConn) ResetSession(ctx context.Context) error {
 	if time.Since(c.checked) >= recheckEvery {
 		c.checked = time.Now()
-		if current, _ := c.follower.refresh(); current.text != c.url {
+		if c.follower.canReplace(ctx, c.target) {
 			return driver.ErrBadConn
 		}
 	}
