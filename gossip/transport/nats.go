@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind/internal/network/natsconn"
+	"rescind/internal/retry"
 	"rescind/internal/telemetry"
 )
 
@@ -28,7 +29,8 @@ type NATSConfig struct {
 	// URL is a comma-separated list of servers. It may be empty if InProcess is set.
 	URL string
 
-	// Login holds this node's credentials and TLS settings. The transport reconnects when their files change.
+	// Login holds this node's credentials and TLS settings. When their files change, the transport reconnects as soon
+	// as a server accepts them.
 	Login natsconn.Login
 
 	// Name identifies this node in the server's monitoring. It has at most 255 bytes.
@@ -70,6 +72,7 @@ func (c *NATSConfig) validate() error {
 type NATS struct {
 	cfg    NATSConfig
 	log    *slog.Logger
+	dialer *natsconn.Dialer
 	conn   connection
 	all    string // the subject for broadcasts
 	queue  chan publication
@@ -111,28 +114,46 @@ type publication struct {
 	flushed chan struct{}
 }
 
-// NewNATS starts the transport. It fails only for invalid settings. If the server is unreachable, NewNATS still
-// succeeds, and the transport keeps connecting in the background. Messages sent while there is no connection are
-// dropped and counted. The caller must call Close.
+// connectWithin is how long NewNATS waits for the connection. A healthy server answers sooner, so a node's first
+// messages are not dropped.
+const connectWithin = 500 * time.Millisecond
+
+// NewNATS starts the transport. It fails only for invalid settings. It waits up to half a second for a server, and the
+// transport then keeps connecting in the background. Messages sent while there is no connection are dropped and
+// counted. The caller must call Close.
 func NewNATS(cfg NATSConfig) (*NATS, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("nats: %w", err)
 	}
+	dialer := &natsconn.Dialer{URL: cfg.URL, Login: cfg.Login, InProcess: cfg.InProcess}
+	if err := dialer.Check(); err != nil {
+		return nil, fmt.Errorf("nats: %s", natsconn.Redact(err.Error()))
+	}
+
 	ctx, stop := context.WithCancel(context.Background())
 	n := &NATS{
-		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), all: cfg.broadcastSubject(),
+		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), all: cfg.broadcastSubject(), dialer: dialer,
 		probes: probes{wake: make(chan struct{}, 1)},
 		queue:  make(chan publication, maxPublications), stop: stop,
 		logLimiter: telemetry.LogLimiter{Period: 5 * time.Second},
 	}
 	n.gate = gate{handler: cfg.Handler, counters: &n.counters}
-	if err := n.connect(); err != nil {
-		stop()
-		return nil, fmt.Errorf("nats: %s", natsconn.Redact(err.Error()))
-	}
+
+	tried := make(chan struct{})
+	n.running.Go(func() {
+		if err := n.connect(ctx); err != nil {
+			n.problem(nil, nil, err)
+		}
+		close(tried)
+		n.runProbes(ctx)
+	})
 	n.running.Go(func() { n.publish(ctx) })
-	n.running.Go(func() { n.runProbes(ctx) })
-	n.running.Go(func() { cfg.Login.Follow(ctx, n.credentialsChanged, n.credentialsInvalid) })
+	renewal := natsconn.Renewal{
+		IsWorking: n.isWorking, UseSubjects: n.useSubjects, OnFailure: n.counters.fail, Logger: n.log,
+	}
+	n.running.Go(func() { dialer.KeepRenewing(ctx, renewal) })
+
+	retry.PauseUnless(ctx, connectWithin, tried)
 	return n, nil
 }
 
@@ -217,7 +238,7 @@ func (n *NATS) Limit(Node) int {
 // Status returns the transport's condition.
 func (n *NATS) Status() Status {
 	s := Status{
-		Name: n.Name(), Connected: n.link.up.Load() && n.probes.broken.Load() == nil,
+		Name: n.Name(), Connected: n.isWorking(),
 		Alone:   n.link.quiet() && n.probes.broken.Load() == nil && n.counters.receivedMessages.Load() == 0,
 		Overrun: n.overrun(), Largest: n.Limit(0),
 	}

@@ -45,15 +45,14 @@ func (n *NATS) flush(ctx context.Context) error {
 	}
 }
 
-// halt disconnects, and waits for every goroutine that runs code of this package. A blocked write delays halt only
-// until the NATS client's write timeout of two seconds (nats.FlusherTimeout).
+// halt disconnects, and waits for every goroutine that runs code of this package.
 func (n *NATS) halt() {
 	n.overrun()
 	n.gate.close()
 	n.stop()
 	n.conn.Load().Close()
 	n.running.Wait()
-	n.conn.Load().Close() // NATS.reopen may have replaced the connection meanwhile.
+	n.conn.Load().Close() // NATS.connect may have created the connection meanwhile.
 	n.ended.Wait()
 	n.link.up.Store(false)
 }

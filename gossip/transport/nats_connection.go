@@ -2,11 +2,10 @@ package transport
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"math/rand/v2"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind/internal/network/natsconn"
-	"rescind/internal/network/netpolicy"
 )
 
 // link caches the state of the connection to the NATS server, so that readers never wait for the NATS client's lock.
@@ -37,7 +35,7 @@ func (l *link) takes(size int) bool { return l.up.Load() && int64(size) <= l.max
 // the server registered this node's subscriptions.
 func (l *link) refresh(conn *nats.Conn) {
 	if conn.IsConnected() {
-		_ = conn.FlushTimeout(dialTimeout) // If the connection is lost again, the client reports that separately.
+		_ = conn.FlushTimeout(probeTimeout) // If the connection is lost again, the client reports that separately.
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,19 +62,9 @@ func (l *link) quiet() bool {
 	return l.up.Load() && !l.refused.Load() && time.Since(time.Unix(0, l.upSince.Load())) > quietPeriod
 }
 
-const (
-	dialTimeout = 2 * time.Second
-	firstRedial = 250 * time.Millisecond
-	maxRedial   = 2 * time.Second
-)
+const maxRedial = 2 * time.Second
 
-// redialDelay returns the pause after the given number of failed passes over all servers. It adds 20% of jitter,
-// because all members lose their server at the same moment and should not reconnect together.
-func redialDelay(tries int) time.Duration {
-	d := firstRedial << min(max(tries-1, 0), 8)
-	d = min(d, maxRedial)
-	return d*4/5 + rand.N(d*2/5+1)
-}
+func redialDelay(pass int) time.Duration { return natsconn.RedialDelay(pass, maxRedial) }
 
 func (n *NATS) options() []nats.Option {
 	// The NATS client reports some failed handshakes twice: to the ErrorHandler, and then as a failed connection
@@ -86,18 +74,11 @@ func (n *NATS) options() []nats.Option {
 	options := []nats.Option{
 		nats.Name("rescind " + n.cfg.Name),
 		nats.NoEcho(),
-		nats.Timeout(dialTimeout),
-		// By default, the NATS client gives up if the first connection fails, after two minutes of reconnecting, or
-		// after its credentials are refused twice.
-		nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(),
 		nats.CustomReconnectDelay(redialDelay),
 		// Do not buffer while disconnected. The replication protocol fetches missed records more efficiently than a
 		// burst of old messages would deliver them.
 		nats.ReconnectBufSize(-1),
-		// Detect a dead connection within seconds instead of minutes.
-		nats.PingInterval(2 * time.Second), nats.MaxPingsOutstanding(2),
 		nats.FlusherTimeout(2 * time.Second), nats.ReconnectOnFlusherError(),
-		nats.ConnectHandler(func(conn *nats.Conn) { n.linkChanged(conn, nil) }),
 		nats.ReconnectHandler(func(conn *nats.Conn) {
 			n.linkChanged(conn, nil)
 			n.counters.reconnects.Add(1)
@@ -118,31 +99,25 @@ func (n *NATS) options() []nats.Option {
 	return options
 }
 
-// withCredentials adds the credentials and TLS settings to options. For a connection that may reconnect, the caller
-// must pass the connection to Bind on the returned identity, so that a changed NKey file takes effect.
-func (n *NATS) withCredentials(options []nats.Option) ([]nats.Option, *natsconn.Identity) {
-	identity := n.cfg.Login.New()
-	options = append(options,
-		identity.Options(&net.Dialer{Timeout: dialTimeout, Control: netpolicy.NarrowSegments}, n.cfg.InProcess != nil)...)
-	if n.cfg.InProcess != nil {
-		options = append(options, nats.InProcessServer(n.cfg.InProcess))
-	}
-	return options, identity
-}
-
 // connect creates the connection and the subscriptions. If the server is unreachable, the NATS client establishes the
 // connection later. The client also restores the subscriptions after every reconnection.
-func (n *NATS) connect() error {
+func (n *NATS) connect(ctx context.Context) error {
+	subscribed := make(chan struct{})
+	onConnect := func(conn *nats.Conn) {
+		<-subscribed // The link must not count as up before it can receive.
+		n.linkChanged(conn, nil)
+	}
+
 	n.ended.Add(1)
-	options, identity := n.withCredentials(n.options())
-	conn, err := nats.Connect(n.cfg.URL, options...)
+	conn, err := n.dialer.Connect(ctx, onConnect, n.options()...)
 	if err != nil {
 		n.ended.Done()
 		return err
 	}
-	identity.Bind(conn)
 	n.conn.Store(conn)
-	if err := n.subscribeAll(); err != nil {
+	err = n.subscribeAll()
+	close(subscribed)
+	if err != nil {
 		conn.Close()
 		n.ended.Wait()
 		return err
@@ -161,7 +136,7 @@ func (n *NATS) subscribeAll() error {
 	for _, sub := range earlier {
 		_ = sub.Unsubscribe() // It fails only if the subscription has ended with its connection.
 	}
-	for _, subject := range []string{n.all, n.cfg.subjectOf(n.cfg.Node)} {
+	for _, subject := range n.subjects() {
 		if err := n.subscribe(subject); err != nil {
 			return fmt.Errorf("subscribe to %s: %w", subject, err)
 		}
@@ -269,7 +244,7 @@ func kindOf(err error) string {
 
 // explain rewords err for operators, and records it if it is an authentication failure.
 func (n *NATS) explain(err error) error {
-	err = n.cfg.Login.Explain(err)
+	err = n.dialer.Explain(err)
 	if refused, ok := errors.AsType[*natsconn.RefusedError](err); ok {
 		text := natsconn.Redact(refused.Error())
 		n.link.loginsRefused.Add(1)
@@ -278,20 +253,8 @@ func (n *NATS) explain(err error) error {
 	return err
 }
 
-// credentialsChanged reconnects after the credential or TLS files have changed.
-func (n *NATS) credentialsChanged() {
-	n.log.Info("nats: the credential or TLS files changed; reconnecting")
-	if err := n.conn.Load().ForceReconnect(); err != nil && !n.closing.Load() {
-		n.counters.fail(err)
-	}
-}
-
-// credentialsInvalid reports that the credential or TLS files have changed and are invalid.
-func (n *NATS) credentialsInvalid(err error) {
-	n.counters.fail(err)
-	n.log.Error("nats: the credential or TLS files changed but are invalid; keeping the current connection",
-		"error", natsconn.Redact(err.Error()))
-}
+// isWorking reports whether there is a connection on which messages arrive.
+func (n *NATS) isWorking() bool { return n.link.up.Load() && n.probes.broken.Load() == nil }
 
 // overrun returns the number of incoming messages that the NATS client dropped because the handler was slow. It caches
 // the number, because a closed subscription does not report it.

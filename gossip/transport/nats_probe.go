@@ -27,9 +27,10 @@ const probeMark = 'L'
 const probeSize = 1 + 8 + 8 + 1
 
 const (
-	probeEvery   = time.Minute
-	probeRetry   = 5 * time.Second // the longest interval after a failed probe
-	probeTimeout = 2 * time.Second
+	probeEvery      = time.Minute
+	firstProbeRetry = 250 * time.Millisecond
+	probeRetry      = 5 * time.Second // the longest interval after a failed probe
+	probeTimeout    = 2 * time.Second
 )
 
 // These are the indexes of the probed subjects.
@@ -71,7 +72,7 @@ func (n *NATS) runProbes(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	var next time.Time
-	afterFailure := retry.Backoff(firstRedial, probeRetry)
+	afterFailure := retry.Backoff(firstProbeRetry, probeRetry)
 	var connected int64 // the start time of the connection that was last probed
 	for {
 		select {
@@ -81,7 +82,7 @@ func (n *NATS) runProbes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		n.reopen()
+		n.reopen(ctx)
 		since := n.link.upSince.Load()
 		newlyDenied := n.link.refused.Load() && n.probes.broken.Load() == nil
 		if !n.link.up.Load() || since == connected && time.Now().Before(next) && !newlyDenied {
@@ -143,23 +144,46 @@ func (n *NATS) probe(ctx context.Context) error {
 			return err
 		}
 	}
-	options := []nats.Option{
-		nats.Name("rescind " + n.cfg.Name + " (proves its subjects)"),
-		nats.Timeout(dialTimeout), nats.NoReconnect(),
-		nats.ErrorHandler(n.problem),
-	}
-	options, _ = n.withCredentials(options)
-	subjects := [numProbes]string{n.all, n.cfg.subjectOf(n.cfg.Node)}
-	conn, err := nats.Connect(n.cfg.URL, options...)
-	if err != nil {
-		n.log.Debug("nats: no second connection for the self-test", "error", describeError(n.cfg.Login.Explain(err)))
+	subjects := n.subjects()
+	if n.dialer.HasNewFiles() { // A second connection would have other permissions than the main one.
 		return n.probeByRefusals(number, subjects)
 	}
-	defer conn.Close()
+
+	name := nats.Name("rescind " + n.cfg.Name + " (proves its subjects)")
+	conn, hangUp, err := n.dialer.ConnectOnce(ctx, name, nats.ErrorHandler(n.problem))
+	if err != nil {
+		n.log.Debug("nats: no second connection for the self-test", "error", describeError(n.dialer.Explain(err)))
+		return n.probeByRefusals(number, subjects)
+	}
+	defer hangUp()
 	if err := n.publishProbes(conn, number, subjects); err != nil {
 		return err
 	}
 	return n.awaitProbes(ctx, number, subjects)
+}
+
+// subjects returns the subjects to which this node subscribes.
+func (n *NATS) subjects() [numProbes]string {
+	return [numProbes]string{probeAll: n.all, probeOwn: n.cfg.subjectOf(n.cfg.Node)}
+}
+
+// useSubjects subscribes to this node's subjects on another connection, and publishes on them.
+func (n *NATS) useSubjects(conn *nats.Conn) error {
+	for _, subject := range n.subjects() {
+		if _, err := conn.SubscribeSync(subject); err != nil {
+			return err
+		}
+		if err := conn.Publish(subject, probeMessage(n.cfg.Node, 0, numProbes)); err != nil { // Nobody awaits this index.
+			return err
+		}
+	}
+	return nil
+}
+
+func probeMessage(from Node, number uint64, index byte) []byte {
+	msg := binary.BigEndian.AppendUint64([]byte{probeMark}, uint64(from))
+	msg = binary.BigEndian.AppendUint64(msg, number)
+	return append(msg, index)
 }
 
 // probeByRefusals is a weaker test of the NATS subjects than probe. It is the fallback when the server refuses the
@@ -177,9 +201,7 @@ func (n *NATS) probeByRefusals(number uint64, subjects [numProbes]string) error 
 // publishProbes publishes one probe on each subject, and waits until the server has processed them.
 func (n *NATS) publishProbes(conn *nats.Conn, number uint64, subjects [numProbes]string) error {
 	for kind, subject := range subjects {
-		msg := binary.BigEndian.AppendUint64([]byte{probeMark}, uint64(n.cfg.Node))
-		msg = append(binary.BigEndian.AppendUint64(msg, number), byte(kind))
-		if err := conn.Publish(subject, msg); err != nil {
+		if err := conn.Publish(subject, probeMessage(n.cfg.Node, number, byte(kind))); err != nil {
 			return fmt.Errorf("publish on %s: %w", subject, err)
 		}
 	}

@@ -16,7 +16,8 @@ import (
 //
 // The goroutine runProbes repairs both.
 
-// connection holds the current client connection, which NATS.reopen replaces.
+// connection holds the current client connection, which NATS.reopen replaces. It is nil during the first
+// dials, when the link is down.
 type connection struct{ atomic.Pointer[nats.Conn] }
 
 // FlushWithContext waits for a round trip to the server.
@@ -24,17 +25,18 @@ func (c *connection) FlushWithContext(ctx context.Context) error {
 	return c.Load().FlushWithContext(ctx)
 }
 
-// reopen replaces the connection if the NATS client has closed it.
-func (n *NATS) reopen() {
+// reopen replaces the connection if the NATS client has closed it, or has failed to create it.
+func (n *NATS) reopen(ctx context.Context) {
 	closed := n.conn.Load()
-	if !closed.IsClosed() || n.closing.Load() {
+	isOpen := closed != nil && !closed.IsClosed()
+	if isOpen || n.closing.Load() {
 		return
 	}
 	n.ended.Wait() // A late callback of the closed connection would overwrite the state of the new one.
 	if err := closed.LastError(); err != nil {
 		n.problem(closed, nil, err)
 	}
-	if err := n.connect(); err != nil {
+	if err := n.connect(ctx); err != nil {
 		n.problem(closed, nil, err)
 		return
 	}

@@ -41,6 +41,7 @@ func startNATS(t *testing.T, url string, id Node, change func(*NATSConfig)) nats
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { closeNow(n) }) // an error is not a failure here: a test's server may have stopped first
+	fixtures.Eventually(t, "the first attempt ends", func() bool { return n.link.up.Load() || n.Status().Errors > 0 })
 	return natsNode{n, in}
 }
 

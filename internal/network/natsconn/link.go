@@ -5,14 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
-
-	"rescind/internal/network/netpolicy"
 )
 
 // Config says whom to connect to.
@@ -27,7 +24,7 @@ type Config struct {
 
 // Link is a connection that may be down at the moment.
 type Link struct {
-	conn     atomic.Pointer[nats.Conn]
+	dialer   Dialer
 	cfg      Config
 	ended    sync.WaitGroup // nats.go's last call of us
 	attempts attempts
@@ -42,32 +39,33 @@ type Link struct {
 	running sync.WaitGroup // the goroutines that Dial starts
 }
 
-// Dial returns without waiting for a connection, and fails only for invalid settings. The caller must Close the Link.
+// Dial tries each server once, and then goes on in the background. It fails only for invalid settings. The caller must
+// Close the Link.
 func Dial(cfg Config) (*Link, error) {
 	if err := cfg.Login.Check(cfg.URL); err != nil {
 		return nil, fmt.Errorf("connect to NATS: %w", err)
 	}
-	l := &Link{cfg: cfg}
-	if err := l.connect(); err != nil {
+	ctx, stop := context.WithCancel(context.Background())
+	l := &Link{cfg: cfg, dialer: Dialer{URL: cfg.URL, Login: cfg.Login}, stop: stop}
+	if err := l.connect(ctx); err != nil {
+		stop()
 		return nil, err
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	l.stop = stop
-	l.running.Go(func() { cfg.Login.Follow(ctx, l.renewed, l.unusable) })
+
+	renewal := Renewal{IsWorking: l.isWorking, UseSubjects: subscribeToReplies, Logger: cfg.Logger.With("for", cfg.Name)}
+	l.running.Go(func() { l.dialer.KeepRenewing(ctx, renewal) })
 	l.running.Go(func() { l.repair(ctx) })
 	return l, nil
 }
 
-func (l *Link) connect() error {
-	identity := l.cfg.Login.New()
-	options := append([]nats.Option{
+// maxLinkRedial is short, because requests fail while a Link is down.
+const maxLinkRedial = 300 * time.Millisecond
+
+func (l *Link) connect(ctx context.Context) error {
+	options := []nats.Option{
 		nats.Name(l.cfg.Name),
-		nats.Timeout(2 * time.Second),
-		nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(),
-		nats.ReconnectWait(250 * time.Millisecond), nats.ReconnectJitter(100*time.Millisecond, 100*time.Millisecond),
+		nats.CustomReconnectDelay(func(pass int) time.Duration { return RedialDelay(pass, maxLinkRedial) }),
 		nats.ReconnectBufSize(-1), // see the package comment
-		nats.PingInterval(2 * time.Second), nats.MaxPingsOutstanding(2),
-		nats.ConnectHandler(func(*nats.Conn) { l.accepted() }),
 		nats.ReconnectHandler(func(*nats.Conn) { l.accepted() }),
 		nats.ReconnectErrHandler(func(_ *nats.Conn, err error) { l.problem(err) }),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
@@ -79,20 +77,17 @@ func (l *Link) connect() error {
 			l.denied(err)
 		}),
 		nats.ClosedHandler(func(*nats.Conn) { l.ended.Done() }),
-	}, identity.Options(&net.Dialer{Timeout: 2 * time.Second, Control: netpolicy.NarrowSegments}, false)...)
+	}
 	l.ended.Add(1)
-	conn, err := nats.Connect(l.cfg.URL, options...)
-	if err != nil {
+	if _, err := l.dialer.Connect(ctx, func(*nats.Conn) { l.accepted() }, options...); err != nil {
 		l.ended.Done()
 		return fmt.Errorf("connect to NATS: %w", err)
 	}
-	identity.Bind(conn)
-	l.conn.Store(conn)
 	return nil
 }
 
 // Conn returns the current connection. The Link replaces a connection that the NATS client has closed.
-func (l *Link) Conn() *nats.Conn { return l.conn.Load() }
+func (l *Link) Conn() *nats.Conn { return l.dialer.Conn() }
 
 // Refused returns why the server and this node do not accept each other's credentials, or nil if no such failure is
 // known.
@@ -130,7 +125,7 @@ func (l *Link) problem(err error) {
 	if err == nil {
 		return
 	}
-	err = l.cfg.Login.Explain(err)
+	err = l.dialer.Explain(err)
 	text := Redact(err.Error())
 	l.lastErr.Store(&text)
 	l.cfg.Logger.Debug("NATS connection for "+l.cfg.Name, "error", err)
@@ -143,16 +138,12 @@ func (l *Link) problem(err error) {
 	}
 }
 
-// renewed reconnects with the current content of the login's files.
-func (l *Link) renewed() {
-	if err := l.Conn().ForceReconnect(); err != nil {
-		l.cfg.Logger.Debug("NATS connection for "+l.cfg.Name, "error", err)
-	}
-}
+func (l *Link) isWorking() bool { return l.Conn().IsConnected() && l.deaf.Load() == nil }
 
-func (l *Link) unusable(err error) {
-	l.cfg.Logger.Error("the NATS credential or TLS files changed but are invalid; keeping the current connection",
-		"for", l.cfg.Name, "error", err)
+// subscribeToReplies uses the one permission that every request needs.
+func subscribeToReplies(conn *nats.Conn) error {
+	_, err := conn.SubscribeSync(conn.NewInbox() + ".*")
+	return err
 }
 
 // Close ends the connection. Requests that are under way fail.

@@ -23,9 +23,9 @@ func (l *Link) repair(ctx context.Context) {
 		if conn := l.Conn(); conn.IsClosed() {
 			l.ended.Wait() // A late callback of the closed connection would overwrite the state of the new one.
 			l.problem(conn.LastError())
-			l.problem(l.connect())
+			l.problem(l.connect(ctx))
 		} else if l.deaf.Load() != nil {
-			l.renewed()
+			l.problem(conn.ForceReconnect())
 		}
 	}
 }

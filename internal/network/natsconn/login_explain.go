@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"os"
 	"regexp"
 	"strings"
 	"syscall"
@@ -18,8 +20,8 @@ type RefusedError struct{ Why string }
 
 func (e *RefusedError) Error() string { return e.Why }
 
-// Explain returns a *RefusedError if the login caused err, and a descriptive error if the server is at its capacity.
-// Otherwise it returns err.
+// Explain returns a *RefusedError if the login caused err, and names the possible causes if the server has not
+// completed the handshake. Otherwise it returns err.
 func (l Login) Explain(err error) error {
 	if err == nil {
 		return nil
@@ -31,19 +33,39 @@ func (l Login) Explain(err error) error {
 	case errors.Is(err, nats.ErrMaxConnectionsExceeded), errors.Is(err, nats.ErrMaxAccountConnectionsExceeded):
 		return fmt.Errorf("the NATS server accepts no more connections; raise max_connections of the server or the "+
 			"account: %w", err)
-	case l.CAFile != "" && l.CertFile == "" &&
-		(errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF)):
-		// A server that requires a client certificate sends an error and closes the connection, so the error may be
-		// lost.
-		return fmt.Errorf("the NATS server closed the connection before answering; either it requires a client "+
-			"certificate (set nats.tls-cert-file and nats.tls-key-file; "+
-			"in Go: cluster.Config.NATS.CertFile and KeyFile), or "+
-			"max_connections of the server or the account is reached: %w", err)
-	case errors.Is(err, syscall.EPIPE), errors.Is(err, syscall.ECONNRESET), errors.Is(err, io.EOF):
-		return fmt.Errorf("the NATS server closed the connection before answering; either max_connections of the server "+
-			"or the account is reached, or the server is not NATS: %w", err)
+	case isClosedByServer(err):
+		return fmt.Errorf("the NATS server closed the connection before answering; %s, or max_connections is reached, "+
+			"or %s: %w", l.suspect(), expectsTLSFirst, err)
+	case isSilent(err):
+		return fmt.Errorf("the NATS server took the connection but does not answer; it is stalled, or %s: %w",
+			expectsTLSFirst, err)
 	}
 	return err
+}
+
+// Such a server waits for the client to speak, while the client waits for the server. Either may give up first.
+const expectsTLSFirst = "it has handshake_first: true (set handshake_first: auto)"
+
+func isClosedByServer(err error) bool {
+	return errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF)
+}
+
+// isSilent reports whether a handshake has timed out. The NATS client gives no other read a deadline.
+func isSilent(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "read" && errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// suspect returns what may be wrong with l if a server closes the connection. A server that objects to the client's
+// certificate sends an error first, but that error may be lost.
+func (l Login) suspect() string {
+	switch {
+	case l.CertFile != "":
+		return "it refuses the certificate in nats.tls-cert-file (in Go: cluster.Config.NATS.CertFile)"
+	case l.CAFile != "":
+		return "it requires a client certificate (set nats.tls-cert-file; in Go: cluster.Config.NATS.CertFile)"
+	}
+	return "it is not NATS"
 }
 
 func (l Login) refusal(err error) string {

@@ -21,6 +21,10 @@ func (l Login) New() *Identity { return &Identity{login: l} }
 // Options returns the options of nats.Connect for connections that dialer makes. An inProcess connection dials nothing
 // and uses no TLS.
 func (i *Identity) Options(dialer *net.Dialer, inProcess bool) []nats.Option {
+	return i.options(dialer, inProcess)
+}
+
+func (i *Identity) options(dialer nats.CustomDialer, inProcess bool) []nats.Option {
 	l := i.login
 	options := []nats.Option{nats.SetCustomDialer(identityDialer{i, dialer})}
 	switch {
@@ -109,7 +113,7 @@ func (i *Identity) renew() {
 
 type identityDialer struct {
 	identity *Identity
-	dialer   *net.Dialer
+	dialer   nats.CustomDialer
 }
 
 // Dial is part of nats.CustomDialer.

@@ -2,6 +2,7 @@ package natsconn
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
@@ -57,11 +58,19 @@ func readSeed(path string) (nkeys.KeyPair, error) {
 	return nkeys.ParseDecoratedNKey(text)
 }
 
-// readSeedFile ends the text with a line break, without which nkeys does not find the last block.
+// readSeedFile returns the file in the only form in which nkeys finds its blocks: each line ends with a line break, is
+// not empty, and has no blanks around it.
 func readSeedFile(path string) ([]byte, error) {
 	text, err := userfile.ReadText(path, userfile.MaxBytes)
 	if err != nil {
 		return nil, err
 	}
-	return []byte(userfile.Value(string(text)) + "\n"), nil
+
+	var lines []byte
+	for line := range strings.Lines(userfile.Value(string(text))) {
+		if line = strings.TrimSpace(line); line != "" {
+			lines = append(lines, line+"\n"...)
+		}
+	}
+	return lines, nil
 }

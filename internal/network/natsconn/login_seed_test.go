@@ -17,7 +17,11 @@ func TestCredentialsAsPeopleSaveThem(t *testing.T) {
 	creds := "-----BEGIN NATS USER JWT-----\na.b.c\n------END NATS USER JWT------\n\n" +
 		"-----BEGIN USER NKEY SEED-----\n" + string(seed) + "\n------END USER NKEY SEED------"
 	inUTF16 := func(text string) string { return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
-	for _, saved := range []string{"\uFEFF" + creds, inUTF16(creds), strings.ReplaceAll(creds, "\n", "\r\n")} {
+	forms := []string{"\uFEFF" + creds, inUTF16(creds)}
+	for _, lineEnd := range []string{"\r\n", "\r", "  \n", "\t\r\n", "\u00a0\n", "\n    ", "\n\n"} {
+		forms = append(forms, strings.ReplaceAll(creds, "\n", lineEnd))
+	}
+	for _, saved := range forms {
 		var o nats.Options
 		if err := credsOption(file(t, saved))(&o); err != nil {
 			t.Fatal(err)

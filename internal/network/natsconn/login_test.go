@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -90,6 +91,8 @@ func TestExplain(t *testing.T) {
 		"broken pipe":  {fmt.Errorf("write tcp: %w", syscall.EPIPE), login, "max_connections", false},
 		"reset":        {fmt.Errorf("read tcp: %w", syscall.ECONNRESET), login, "max_connections", false},
 		"end":          {io.EOF, login, "max_connections", false},
+		"TLS first":    {io.EOF, Login{CAFile: "c"}, "handshake_first: auto", false},
+		"silence":      {&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded}, login, "handshake_first: auto", false},
 		"another":      {nats.ErrTimeout, login, "timeout", false},
 	} {
 		err := c.login.Explain(c.err)

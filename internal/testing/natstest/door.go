@@ -58,7 +58,7 @@ func Doors(t testing.TB, change func(*server.Options)) []*Door {
 		plainDoor(t, "token", change, func(dir string) natsconn.Login {
 			return natsconn.Login{TokenFile: filepath.Join(dir, "secret")}
 		}, func(o *server.Options, secret string) { o.Authorization = secret }),
-		nkeyDoor(t, change), CredsDoor(t, 0, change), certDoor(t, change),
+		nkeyDoor(t, change), CredsDoor(t, 0, change), CertDoor(t, change),
 	}
 }
 
@@ -279,9 +279,9 @@ func (a *authority) issue(t testing.TB, template *x509.Certificate) (
 		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: b}))
 }
 
-// certDoor is a server with a certificate of a private authority, which knows its
+// CertDoor is a server with a certificate of a private authority, which knows its
 // users by the client certificates of another one.
-func certDoor(t testing.TB, change func(*server.Options)) *Door {
+func CertDoor(t testing.TB, change func(*server.Options)) *Door {
 	dir := t.TempDir()
 	servers, clients := newAuthority(t), newAuthority(t)
 	in := func(name string) string { return filepath.Join(dir, name) }
