@@ -91,7 +91,6 @@ type Core struct {
 	asker     *asker
 	answerer  *answerer
 	fleetKeys *fleetKeys
-	orphans   *orphans
 }
 
 // New returns a Core, given the current readings of the monotonic clock and the wall clock.
@@ -111,7 +110,6 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	c.asker = &asker{core: c}
 	c.fleetKeys = &fleetKeys{core: c, keys: map[Origin]*wire.MACKey{}}
 	c.answerer = &answerer{core: c, owed: map[Origin]owedAck{}, ahead: map[Origin]aheadOfLog{}}
-	c.orphans = &orphans{core: c, unlogged: map[Origin]unlogged{}}
 	c.buildReplication(now)
 	c.heartbeats = newHeartbeater(c, now)
 	c.membership = newMembership(c)

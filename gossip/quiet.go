@@ -109,9 +109,6 @@ func (q *quietMode) resume(now time.Duration) {
 func (q *quietMode) dropPeers(now time.Duration) {
 	c := q.core
 	for _, p := range slices.Clone(c.peers.all()) {
-		if p.usesSharedLog() && c.peers.isListed(now, p) && !p.hasLeft() {
-			c.orphans.note(now, p.origin, p.current.stream.end().Seq)
-		}
 		c.peers.retire(now, p)
 	}
 }
@@ -181,7 +178,6 @@ func (q *quietMode) step(now time.Duration, m Message, isFresh bool) (isDone boo
 	case *Batch:
 		if _, asks := wire.AsksFleet(b); asks || q.isQuiet {
 			c.out.apply(b.Records)
-			c.orphans.note(now, m.From, b.Last())
 			c.answerer.stepBatch(m.From, b)
 			return true
 		}
@@ -190,8 +186,6 @@ func (q *quietMode) step(now time.Duration, m Message, isFresh bool) (isDone boo
 			c.asker.stepAck(m, b)
 			return true
 		}
-	case *Leave:
-		c.orphans.noteLeave(now, m.From)
 	}
 	return q.isQuiet
 }

@@ -32,7 +32,6 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 	if fleet.Of(c) != nil {
 		c.logged = positions
 		c.answerer.noteRead(now)
-		c.orphans.settle(now)
 		for _, p := range c.peers.all() {
 			c.vouchIfLogged(now, p)
 		}

@@ -24,9 +24,6 @@ type loggedWriters struct {
 	// unloggedSince holds the members that are not in logged, each with the time when the member list first showed it.
 	// Such a member uses another store, or is a new replica that the next read of the database will find.
 	unloggedSince map[gossip.Origin]time.Duration
-
-	registered   map[gossip.Origin]bool // These replicas were registered at the latest read.
-	unregistered []gossip.Origin        // These were registered only at the read before.
 }
 
 func (d *databaseBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
@@ -56,9 +53,6 @@ func (d *databaseBackend) reportProgress(core *gossip.Core) {
 		d.writers.setLogged(logged)
 	}
 	d.logCluster.reportProgress(core)
-	if !d.isQuiet() { // A quiet core finds orphans itself.
-		d.keepOrphans(core)
-	}
 }
 
 func (w *loggedWriters) setLogged(logged map[uint64]durable.Position) {
@@ -75,34 +69,6 @@ func (w *loggedWriters) setLogged(logged map[uint64]durable.Position) {
 func (d *databaseBackend) isLogged(o gossip.Origin) bool {
 	_, hasPosition := d.writers.logged[uint64(o)]
 	return hasPosition || d.IsRegistered(uint64(o))
-}
-
-// keepOrphans requests a copy of the list in the log if a replica's registration has ended before that replica stored
-// all the records that it had gossiped. That happens when a replica stops during an outage. Each replica appends only
-// its own records, so the log would otherwise never get them.
-func (d *databaseBackend) keepOrphans(core *gossip.Core) {
-	registered := map[gossip.Origin]bool{}
-	for _, p := range d.Peers() {
-		registered[gossip.Origin(p.Origin)] = true
-	}
-	for _, member := range d.state.members() {
-		if member.Left { // A replica that stops during an outage cannot delete its registration.
-			delete(registered, member.Origin)
-		}
-	}
-
-	w := &d.writers
-	isOrphan := func(h gossip.StreamProgress) bool {
-		return slices.Contains(w.unregistered, h.Origin) && h.At.Seq > w.logged[uint64(h.Origin)].Seq
-	}
-	if len(w.unregistered) > 0 && slices.ContainsFunc(core.Held(), isOrphan) {
-		d.RequestCopy()
-	}
-
-	// These replicas are judged after the next read, which finds what they stored just before they stopped.
-	isRegistered := func(o gossip.Origin) bool { return registered[o] }
-	w.unregistered = slices.DeleteFunc(slices.Collect(maps.Keys(w.registered)), isRegistered)
-	w.registered = registered
 }
 
 // positions adds to the core's positions those of the replicas that this node knows only from the log. The core tracks

@@ -42,6 +42,13 @@ func (d *databaseBackend) loadingReason() Reason {
 
 func (d *databaseBackend) commit(ctx context.Context, b durable.Batch) error { return d.Commit(ctx, b) }
 
+// noteReceived has the log store the records unless their author does.
+func (d *databaseBackend) noteReceived(records []rescind.Record) {
+	if len(records) > 0 {
+		d.Expect(records, d.node.set.Lookup)
+	}
+}
+
 // Blank reports whether the log held no record when it was loaded.
 func (d *databaseBackend) Blank() bool { return d.isBlank }
 
@@ -83,7 +90,7 @@ type databaseList struct{ node *Node }
 // Merge adds the records to the set, and passes them on to the followers. It does not pass on a repeated row (isCopy)
 // that has left the set unchanged.
 func (l databaseList) Merge(records []rescind.Record, isCopy bool) {
-	if changed := l.node.records.mergeAll(records); changed > 0 || !isCopy {
+	if changed := l.node.records.mergeStored(records); changed > 0 || !isCopy {
 		l.node.feed.append(records...)
 	}
 }

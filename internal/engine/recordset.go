@@ -141,6 +141,12 @@ func (s *recordSet) merge(r rescind.Record) (joined rescind.Record, changed bool
 
 // mergeAll merges records that peers have sent, and returns how many of them changed the set.
 func (s *recordSet) mergeAll(records []rescind.Record) (changed int) {
+	s.state.backend.noteReceived(records)
+	return s.mergeStored(records)
+}
+
+// mergeStored is like mergeAll, for records that come from this node's store.
+func (s *recordSet) mergeStored(records []rescind.Record) (changed int) {
 	for len(records) > 0 {
 		// A record that marks a one-time token as used must be merged on its own, to check whether this node has
 		// accepted the token too. Find the next such record, and merge all the records before it in bulk.
@@ -167,6 +173,7 @@ func (s *recordSet) mergeAll(records []rescind.Record) (changed int) {
 // records by comparing its set with a peer's (anti-entropy). It skips expired records, which a member with a slow clock
 // may still hold.
 func (s *recordSet) mergeRepairs(records []rescind.Record, feed *followerFeed) {
+	s.state.backend.noteReceived(records)
 	now, trusted := s.state.expiryTime()
 	for _, r := range records {
 		if trusted && r.Lapsed(now) {

@@ -28,6 +28,9 @@ type storage interface {
 	// commit stores a batch durably.
 	commit(ctx context.Context, b durable.Batch) error
 
+	// noteReceived takes records from a peer, just before they are merged into the set. It never waits for the store.
+	noteReceived(records []rescind.Record)
+
 	// outage returns the error for a write while commits are stalled, or nil. Such a write is in effect, and is stored
 	// when the outage ends, unless all nodes that know it stop first. The channel is closed when the answer may have
 	// changed.
@@ -37,6 +40,8 @@ type storage interface {
 	// other process still runs. Otherwise the other process had reached the given epoch (process run number).
 	recordSuperseded(isCopy bool, epoch uint64) error
 }
+
+func (backendDefaults) noteReceived([]rescind.Record) {}
 
 // outageWarning returns the warning for an outage that stalls the commits.
 func outageWarning(kind ReasonKind, outage error) Reason {

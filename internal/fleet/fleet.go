@@ -50,9 +50,6 @@ type Replica interface {
 	// ClockOff reports whether the registrations of a large fleet prove this node's clock wrong.
 	ClockOff() (behind time.Duration, isOff bool)
 
-	// RequestCopy makes the log take the records that only the replicas' memory holds.
-	RequestCopy()
-
 	// Unacknowledged returns the replicas whose acknowledgements should be requested now. The value for a replica is true
 	// if an earlier request has not helped. hasWaiters reports whether a stored write still waits, so that a later call
 	// may return more replicas.

@@ -30,11 +30,11 @@ type trim struct {
 }
 
 // takeCopyEnd processes the row that completes a copy. The caller holds the lane for reading.
-func (l *Log) takeCopyEnd(row place, e entry) error {
+func (l *Log) takeCopyEnd(row place, e entry) {
 	end := e.end
 	isInOrder := end.covers < end.anchor.seq && end.anchor.seq < row.seq
 	if !isInOrder {
-		return nil // The table was restored just before this row was written.
+		return // The table was restored just before this row was written.
 	}
 
 	r := &l.reader
@@ -55,12 +55,7 @@ func (l *Log) takeCopyEnd(row place, e entry) error {
 		wait += trimAfter/12 + rand.N(trimAfter/2)
 	}
 	r.trim = &trim{covers: end.covers, anchor: end.anchor, due: l.cfg.Steady() + wait}
-
-	hasEndedRequest := l.recovery.noteCopyEnd()
-	if hasEndedRequest && !isOwn {
-		return errCompacted // The author's list may lack the records for which this replica wanted a copy.
-	}
-	return nil
+	l.recovery.noteCopyEnd()
 }
 
 // Compact replaces the log with the records of list that have not expired at now. Unlike the compaction in the

@@ -59,6 +59,7 @@
 //	clocks.go              how far the replicas' clocks differ
 //	maintenance.go         schedules recovery, compaction and the deletion of expired rows
 //	recovery.go            notices what the database has lost, and writes it back
+//	orphans.go             stores the records that peers have delivered, if their authors do not
 //	compact.go             replaces old rows with a copy of the list
 //	claims.go              decides the first use of a one-time token
 package sqllog

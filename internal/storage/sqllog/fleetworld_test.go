@@ -167,7 +167,7 @@ func (r *replica) run(ctx context.Context, workers *sync.WaitGroup) {
 		tick.Reset(max(r.core.Next(), tickedAt+gossip.TickWithin) - r.cfg.Steady())
 
 		ready := r.core.Ready(r.cfg.Steady())
-		r.Merge(ready.Apply, false)
+		r.receive(ready.Apply)
 		for _, out := range ready.Send {
 			r.send(out)
 		}

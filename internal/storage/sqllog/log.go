@@ -78,6 +78,7 @@ type Log struct {
 	followers followers
 	settings  ownSettings
 	recovery  recovery
+	unlogged  unlogged
 	wake      chan struct{} // A signal makes the maintenance run at once.
 	claims    chan claim
 
@@ -105,6 +106,7 @@ func open(cfg Config, db database) *Log {
 		reading:  make(lane, 1),
 		writing:  make(lane, 1),
 		wake:     make(chan struct{}, 1),
+		unlogged: unlogged{added: make(chan struct{}, 1)},
 		claims:   make(chan claim),
 		appends:  telemetry.NewHistogram(durable.SyncBounds),
 	}
@@ -125,7 +127,7 @@ const epoch = 1
 func (l *Log) Identity() durable.Identity { return l.identity }
 
 // Follow reads the log into list, maintains the tables and decides claims, until ctx ends. It calls progressed after
-// each attempt to read.
+// each attempt to read. Unless the Log is closed by then, Follow finally stores what only the list holds.
 func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()
@@ -143,6 +145,7 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	defer workers.Wait()
 	if !l.cfg.IsVisitor {
 		workers.Go(func() { l.maintain(ctx, list) })
+		workers.Go(func() { l.keepAdopting(ctx, list) })
 	}
 	workers.Go(func() { l.decideClaims(ctx) })
 	workers.Go(func() { l.Registry.keepRenewing(ctx, l.announce) })

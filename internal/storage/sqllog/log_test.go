@@ -8,12 +8,14 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"rescind"
 	"rescind/internal/recordfmt"
+	"rescind/internal/retry"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/sqlmodel"
 	"rescind/internal/testing/storetest"
@@ -189,6 +191,21 @@ func (n *node) refresh(count int) []rescind.Record {
 	return n.commit(all)
 }
 
+// startCopy makes n append a copy of its list in the background, however short the log is.
+func (n *node) startCopy() {
+	ctx, cancel := n.whileOpen(n.world.t.Context())
+	var copying sync.WaitGroup
+	n.world.t.Cleanup(copying.Wait)
+	copying.Go(func() {
+		defer cancel()
+		for n.recovery.isInProgress() || n.copyList(ctx, n, 0, n.progress.Load().trim) != nil {
+			if !retry.Pause(ctx, time.Second) {
+				return
+			}
+		}
+	})
+}
+
 func TestCompaction(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		const sessions = 2000
@@ -258,7 +275,7 @@ func TestRestoreDuringACompaction(t *testing.T) {
 					}
 				}
 			})
-			n.RequestCopy()
+			n.startCopy()
 			time.Sleep(5 * trimAfter)
 			w.wantStored(all)
 		})
@@ -281,7 +298,7 @@ func TestCopyStopsAfterARestore(t *testing.T) {
 				}
 			}
 		})
-		n.RequestCopy()
+		n.startCopy()
 		time.Sleep(5 * trimAfter)
 		w.wantStored(all)
 	})
@@ -299,7 +316,7 @@ func TestAppendInTheMiddleOfARestore(t *testing.T) {
 				for i := range 20 {
 					all = append(all, n.commit(records(i, 1))...)
 				}
-				n.RequestCopy()
+				n.startCopy()
 				time.Sleep(2 * trimAfter)
 				dump := w.dump()
 				w.change(func() { w.Log = nil })
@@ -311,23 +328,6 @@ func TestAppendInTheMiddleOfARestore(t *testing.T) {
 			})
 		})
 	}
-}
-
-// A replica asks for a copy because it holds records that the log lacks. Another replica's copy must not satisfy it.
-func TestRequestedRecordsOutlastAnotherReplicasCopy(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		holder := w.start()
-		other := w.start()
-		all := other.commit(records(0, 1))
-		thaw := holder.freeze()
-		other.RequestCopy()
-		time.Sleep(5 * time.Second)
-		holder.Merge(records(1, 1), false)
-		holder.RequestCopy()
-		thaw()
-		time.Sleep(3 * trimAfter)
-		w.wantStored(append(all, records(1, 1)...))
-	})
 }
 
 func TestClockThatWasAheadCompactsNothing(t *testing.T) {
@@ -380,7 +380,7 @@ func TestNewerRowStopsTheReader(t *testing.T) {
 		rotated.wantAll(all)
 		all = append(all, rotated.commit(records(1, 1))...)
 		rotated.stop()
-		outdated.RequestCopy()
+		outdated.startCopy()
 		time.Sleep(5 * trimAfter)
 		if _, err := w.tryStart(1); !errors.Is(err, errNewerKey) || !errors.Is(outdated.ReadTrouble(), errNewerKey) {
 			t.Errorf("with an old key, a start fails with %v, and a running replica has %v", err, outdated.ReadTrouble())
@@ -481,12 +481,12 @@ func TestRandomFaults(t *testing.T) {
 						nodes[i].wantAll(all)
 					case 3:
 						thaw := n.freeze()
-						nodes[(i+1)%3].RequestCopy()
+						nodes[(i+1)%3].startCopy()
 						time.Sleep(time.Duration(random.IntN(90)) * time.Second)
 						thaw()
 					case 4:
 						w.change(func() { n.lose = []statement{appendRow, readRows, deleteRows}[random.IntN(3)] })
-						n.RequestCopy()
+						n.startCopy()
 					default:
 						all = append(all, n.commit(records(len(all), 1+random.IntN(200)))...)
 					}

@@ -1,6 +1,7 @@
 package sqllog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -52,7 +53,37 @@ func (l *Log) maintain(ctx context.Context, list List) {
 		}
 	}
 
+	m.handOver(ctx)
 	m.finish(ctx)
+}
+
+// handOverWithin limits how long a stopping replica tries to store what the log lacks.
+const handOverWithin = 2 * time.Second
+
+// handOver stores the records that the list holds and the log lacks, although ctx has ended. This replica may be their
+// last holder.
+func (m *maintenance) handOver(ctx context.Context) {
+	ctx, release := m.whileOpen(context.WithoutCancel(ctx))
+	defer release()
+	ctx, cancel := context.WithTimeout(ctx, handOverWithin)
+	defer cancel()
+
+	m.unlogged.stopExpecting()
+	for {
+		err := m.adopt(ctx, m.cfg.Steady()) // Its read also notices a loss that has only just happened.
+		if err == nil && m.recovery.isInProgress() {
+			err = m.continueRecovery(ctx, m.list)
+		}
+		if m.Intact() && m.unlogged.prune(m.list) == 0 {
+			return
+		}
+
+		if !retry.Pause(ctx, readEvery) {
+			m.cfg.Logger.Warn("stopping with logouts that the database may lack; they are lost unless another replica "+
+				"that holds them keeps running until the database works", "error", cmp.Or(err, context.Cause(ctx)))
+			return
+		}
+	}
 }
 
 // finish stores the expiry clock and the key for the next start. It takes up to a second, although ctx has ended.
@@ -119,10 +150,9 @@ func (m *maintenance) compactIfDue(ctx context.Context, p *progress, clock durab
 	listBytes := int64(m.list.Len()) * recordfmt.Size
 	isLarge := p.bytes > max(2*listBytes, minCompacted)
 	isTrimPending := p.trim != nil && p.trim != m.trimmed
-	needsRepair := m.recovery.needsCopy() || p.isFaulty
 
 	switch {
-	case needsRepair, isLarge && !isTrimPending:
+	case p.isFaulty, isLarge && !isTrimPending:
 		if err := m.checkExpiryClock(ctx); err != nil {
 			return err
 		}

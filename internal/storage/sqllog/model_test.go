@@ -97,7 +97,8 @@ type node struct {
 
 	*Log
 	world   *world
-	stop    func()
+	stop    func()        // stop aborts all work.
+	leave   func()        // leave stops the replica cleanly, as package engine does.
 	hasRead chan struct{} // Each attempt to read the log sends a signal.
 
 	set   storetest.Set
@@ -275,10 +276,16 @@ func (w *world) tryStart(keys int, beforeLoad ...func(*node)) (*node, error) {
 		n.Close()
 		following.Wait()
 	}
+	running, stopRunning := context.WithCancel(context.Background())
+	n.leave = func() {
+		stopRunning()
+		following.Wait()
+		n.Close()
+	}
 	w.t.Cleanup(n.stop)
 	err := n.Load(w.t.Context(), rescind.MillisOf(time.Now()), n.set.Join)
 	if err == nil {
-		following.Go(func() { n.Follow(context.Background(), n, func() { signal(n.hasRead) }) })
+		following.Go(func() { n.Follow(running, n, func() { signal(n.hasRead) }) })
 	}
 	return n, err
 }

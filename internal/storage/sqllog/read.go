@@ -301,6 +301,7 @@ func (l *Log) takeEntry(row place, e entry) error {
 		r.merge(e.records, l.isRepeat(e))
 	}
 	l.recovery.noteRecords(e.records)
+	l.unlogged.noteLogged(e.records, l.cfg.Steady(), e.origin < l.identity.Origin)
 
 	if e.kind == kindHello || e.kind == kindRepairRequest {
 		if isOwn {
@@ -315,7 +316,7 @@ func (l *Log) takeEntry(row place, e entry) error {
 
 	r.isUsed = true
 	if e.kind == kindCopyEnd {
-		return l.takeCopyEnd(row, e)
+		l.takeCopyEnd(row, e)
 	}
 	return nil
 }

@@ -40,10 +40,6 @@ type recovery struct {
 	// back.
 	current atomic.Pointer[rescan]
 
-	// isCopyRequested is set from RequestCopy until the reader finds the end of a copy. A copy that the reader finds
-	// while it rereads the log may be older than the request, and leaves the field set.
-	isCopyRequested atomic.Bool
-
 	// losses counts the losses that the reader has noticed, and rewritten counts the records that were written back.
 	losses, rewritten atomic.Uint64
 
@@ -111,12 +107,6 @@ func (l *Log) Intact() bool {
 	scan := l.recovery.current.Load()
 	return scan == nil || !scan.isLoss
 }
-
-// RequestCopy makes some replica append a copy of its list soon. Call it if the list holds records that will not reach
-// the log otherwise.
-func (l *Log) RequestCopy() { l.recovery.isCopyRequested.Store(true) }
-
-func (r *recovery) needsCopy() bool { return r.isCopyRequested.Load() }
 
 func (r *recovery) isInProgress() bool { return r.current.Load() != nil }
 
@@ -235,15 +225,8 @@ func (r *recovery) noteOtherWriter(e entry, at moment, ownOrigin uint64) {
 	}
 }
 
-// noteCopyEnd notes that a copy is complete, and reports whether that has ended this replica's request for one. The
-// caller holds the lane for reading.
-func (r *recovery) noteCopyEnd() (hasEndedRequest bool) {
-	r.history.copyAt = moment{}
-	if r.isRereading() {
-		return false
-	}
-	return r.isCopyRequested.Swap(false)
-}
+// noteCopyEnd notes that a copy is complete. The caller holds the lane for reading.
+func (r *recovery) noteCopyEnd() { r.history.copyAt = moment{} }
 
 // noteEndOfLog notes that the reader has taken the last row, and reports whether the write-back can begin as a result.
 // The caller holds the lane for reading.
