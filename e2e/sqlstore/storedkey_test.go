@@ -491,7 +491,7 @@ func TestSeedsNeedAGivenKey(t *testing.T) {
 	t.Parallel()
 	_, err := program{}.with("RESCIND_GOSSIP_JOIN=127.0.0.1:1").tryStart(t, new(sql.DB))
 	wantError(t, err, `RESCIND_GOSSIP_JOIN is "127.0.0.1:1" (environment): it cannot use the key`)
-	wantError(t, err, "keep it and their RESCIND_CLUSTER_KEY or cluster.key-file until the rollout has ended")
+	wantError(t, err, "keep it and their RESCIND_CLUSTER_KEY or RESCIND_CLUSTER_KEY_FILE until the rollout has ended")
 	wantError(t, err, "Move to a given key")
 	if strings.Contains(err.Error(), "openssl") {
 		t.Errorf("the error advises a new key, which an existing list refuses: %v", err)

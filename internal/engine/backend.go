@@ -178,6 +178,7 @@ func (backendDefaults) clocksAhead() time.Duration                              
 func (backendDefaults) reportProgress(*gossip.Core)                                 {}
 func (backendDefaults) beforeTick(*gossip.Core, time.Duration)                      {}
 func (backendDefaults) hasManyAcks() bool                                           { return false }
+func (backendDefaults) noteReceived([]rescind.Record)                               {}
 func (backendDefaults) outage() (<-chan struct{}, error)                            { return nil, nil }
 func (backendDefaults) recordSuperseded(bool, uint64) error                         { return nil }
 func (backendDefaults) restartWarnings(string) []string                             { return nil }

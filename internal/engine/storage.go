@@ -41,8 +41,6 @@ type storage interface {
 	recordSuperseded(isCopy bool, epoch uint64) error
 }
 
-func (backendDefaults) noteReceived([]rescind.Record) {}
-
 // outageWarning returns the warning for an outage that stalls the commits.
 func outageWarning(kind ReasonKind, outage error) Reason {
 	return because(kind, "revocations are not acknowledged, because they can't be made durable: %v", outage)
