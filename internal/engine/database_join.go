@@ -50,7 +50,11 @@ func (f *fleetReplica) joinRegistered(ctx context.Context) {
 
 		err := f.contactSome(ctx, unreached)
 		if failures++; failures == 4 && ctx.Err() == nil {
-			f.network.log.Info("gossip does not reach some registered replicas", "replicas", len(unreached), "error", err)
+			attrs := []any{"replicas", len(unreached), "address", unreached[0].Address}
+			if err != nil {
+				attrs = append(attrs, "error", err)
+			}
+			f.network.log.Info("gossip does not reach some registered replicas", attrs...)
 		}
 		pause = pauses.NextBackOff()
 	}

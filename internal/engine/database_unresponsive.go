@@ -172,7 +172,7 @@ func (d *databaseBackend) warnOfUnresponsive(replicas []sqllog.Peer) {
 	named := replicas[0]
 	own := d.gossipAddress()
 	d.log.Warn("logouts take 400 ms, because some running replicas do not answer this one",
-		"replicas", len(replicas),
+		"at_least", len(replicas), // Others may not have renewed their registrations yet.
 		"replica", nameAmong(d.state.members(), gossip.Origin(named.Origin)),
 		"address", cmp.Or(named.Address, "none"),
 		"own_address", cmp.Or(own, "none"),

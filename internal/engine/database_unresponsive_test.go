@@ -196,7 +196,7 @@ func TestALargeFleetReportsAClosedPortInAFewLines(t *testing.T) {
 
 		cutOff(other, true)
 		r.logOutFor(warnedWithin)
-		log.wantLines(t, 1, slowWarning, "replicas=1 ", " address="+other.GossipAddr())
+		log.wantLines(t, 1, slowWarning, "at_least=1 ", " address="+other.GossipAddr())
 
 		cutOff(other, false)
 		r.logOutFor(10 * time.Second)

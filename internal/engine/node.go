@@ -141,13 +141,13 @@ func (n *Node) run(ctx context.Context) {
 		}
 		return
 	}
+	id := n.backend.Identity()
+	n.log.Info("loaded",
+		"revocations", n.replica.Revocations(), "origin", gossip.Origin(id.Origin).String(), "epoch", id.Epoch)
 	if err := n.loop.start(stored, n.set, n.log); err != nil {
 		n.life.fail(err)
 		return
 	}
-	id := n.backend.Identity()
-	n.log.Info("loaded",
-		"revocations", n.replica.Revocations(), "origin", gossip.Origin(id.Origin).String(), "epoch", id.Epoch)
 
 	var workers sync.WaitGroup
 	defer workers.Wait()
