@@ -9,23 +9,8 @@ import (
 	"rescind/internal/problem"
 )
 
-// beforeAuditor is a Node that passes revocations to the service's node, and writes an audit line for each record
-// of req.Before. Service.Run audits the main record.
-type beforeAuditor struct {
-	service *Service
-	req     Request
-}
-
-func (a beforeAuditor) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	receipt, err := a.service.Node.Revoke(ctx, rev, ack)
-	if req := a.req; rev.Key != req.Key {
-		req.Revocation = rev
-		a.service.audit(ctx, req, receipt, err)
-	}
-	return receipt, err
-}
-
-// audit logs who asked for req.Revocation, and the result.
+// audit logs who asked for req.Revocation, and the result. The records of req.Before belong to that revocation, and
+// their failure is its failure, so they get no lines of their own.
 func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receipt, err error) {
 	if !s.Log.Enabled(ctx, slog.LevelWarn) {
 		return // as for most logouts of a Batch

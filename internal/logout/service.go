@@ -213,11 +213,7 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 	req.Before = append(slices.Clip(req.Before), req.copies()...)
 	lastExpiry := s.expiryToCheck(req)
 	out, err := s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
-		node := s.Node
-		if req.Announced == (rescind.Key{}) {
-			node = beforeAuditor{s, req}
-		}
-		node = nodeapi.WithPurpose(node, req.purpose)
+		node := nodeapi.WithPurpose(s.Node, req.purpose)
 		failure := nodeapi.StoreBefore(ctx, node, req.Before)
 		if failure != nil && req.ByToken && !s.inEffect(req.Before) {
 			return rescind.Receipt{}, failure

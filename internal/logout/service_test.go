@@ -47,21 +47,21 @@ func TestRevoke(t *testing.T) {
 			timeout, wantsWait time.Duration
 		}{
 			"stands": {
-				confirmed: true, stands: true, asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"},
+				confirmed: true, stands: true, asked: []string{"first", "secret"}, lines: []string{"revoked"},
 				wantsWait: 2 * time.Second,
 			},
 			"stands, unconfirmed": {
 				fails: map[string]error{"secret": rescind.ErrUnconfirmed}, stands: true,
-				asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"}, timeout: time.Minute,
+				asked: []string{"first", "secret"}, lines: []string{"revoked"}, timeout: time.Minute,
 				wantsWait: time.Minute,
 			},
 			"refused": {
 				fails: map[string]error{"secret": rescind.ErrFull}, asked: []string{"first", "secret"},
-				lines: []string{"revoked", "revocation not accepted"}, ack: rescind.AckLocal, wantsWait: LocalWait,
+				lines: []string{"revocation not accepted"}, ack: rescind.AckLocal, wantsWait: LocalWait,
 			},
 			"refused before": {
 				fails: map[string]error{"first": rescind.ErrFull}, asked: []string{"first", "secret"},
-				lines: []string{"revocation not accepted", "revocation not accepted"}, wantsWait: 2 * time.Second,
+				lines: []string{"revocation not accepted"}, wantsWait: 2 * time.Second,
 			},
 		} {
 			var log bytes.Buffer
