@@ -72,7 +72,7 @@ func django(sessionEngine string, servers int) starter {
 		for range servers {
 			addr := launch.FreeAddr(t)
 			server := a.serve(addr, python, "-m", "gunicorn", "--bind", addr, "--workers", "4", "--preload",
-				"django.core.wsgi:get_wsgi_application()")
+				"djangoapp.wsgi")
 			t.Cleanup(server.Stop) // SIGKILL would leave the workers running.
 			urls = append(urls, "http://"+addr)
 		}
