@@ -144,7 +144,6 @@ type reporting interface {
 	beginBackup(v *view) ([]rescind.Record, error)
 
 	recordSettings(ctx context.Context, settings IssuerSettings)
-	recordedSettings(ctx context.Context) (map[string]string, error)
 }
 
 // openBackend opens the store that the node's settings select.
@@ -168,22 +167,21 @@ type backendDefaults struct {
 func (b backendDefaults) connect(d Drivers) error { return b.node.connect(d, b.node.network.decode) }
 func (b backendDefaults) answersChecks() bool     { return b.node.state.isServing() }
 
-func (backendDefaults) leave(context.Context) error                                 { return nil }
-func (backendDefaults) keepFresh(_, _ time.Duration)                                {}
-func (backendDefaults) obstacle(rescind.Ack) string                                 { return "" }
-func (backendDefaults) registered(context.Context) ([]gossip.Origin, bool)          { return nil, false }
-func (backendDefaults) noteLate(map[gossip.Origin]bool) []gossip.Origin             { return nil }
-func (backendDefaults) largeFleet() int                                             { return 0 }
-func (backendDefaults) clocksAhead() time.Duration                                  { return 0 }
-func (backendDefaults) reportProgress(*gossip.Core)                                 {}
-func (backendDefaults) beforeTick(*gossip.Core, time.Duration)                      {}
-func (backendDefaults) hasManyAcks() bool                                           { return false }
-func (backendDefaults) noteReceived([]rescind.Record)                               {}
-func (backendDefaults) outage() (<-chan struct{}, error)                            { return nil, nil }
-func (backendDefaults) recordSuperseded(bool, uint64) error                         { return nil }
-func (backendDefaults) restartWarnings(string) []string                             { return nil }
-func (backendDefaults) beginBackup(*view) ([]rescind.Record, error)                 { return nil, nil }
-func (backendDefaults) recordedSettings(context.Context) (map[string]string, error) { return nil, nil }
+func (backendDefaults) leave(context.Context) error                        { return nil }
+func (backendDefaults) keepFresh(_, _ time.Duration)                       {}
+func (backendDefaults) obstacle(rescind.Ack) string                        { return "" }
+func (backendDefaults) registered(context.Context) ([]gossip.Origin, bool) { return nil, false }
+func (backendDefaults) noteLate(map[gossip.Origin]bool) []gossip.Origin    { return nil }
+func (backendDefaults) largeFleet() int                                    { return 0 }
+func (backendDefaults) clocksAhead() time.Duration                         { return 0 }
+func (backendDefaults) reportProgress(*gossip.Core)                        {}
+func (backendDefaults) beforeTick(*gossip.Core, time.Duration)             {}
+func (backendDefaults) hasManyAcks() bool                                  { return false }
+func (backendDefaults) noteReceived([]rescind.Record)                      {}
+func (backendDefaults) outage() (<-chan struct{}, error)                   { return nil, nil }
+func (backendDefaults) recordSuperseded(bool, uint64) error                { return nil }
+func (backendDefaults) restartWarnings(string) []string                    { return nil }
+func (backendDefaults) beginBackup(*view) ([]rescind.Record, error)        { return nil, nil }
 
 func (b backendDefaults) recordSettings(_ context.Context, settings IssuerSettings) {
 	b.node.feed.setSettings(settings.Claims)

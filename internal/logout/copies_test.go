@@ -46,6 +46,7 @@ func TestARequestAppliesUnderItsOtherNames(t *testing.T) {
 
 func TestAReinstatementReportsTheCutoffOfAnyName(t *testing.T) {
 	list := rescindtest.NewNode(time.Now)
+	began := time.Now().Truncate(time.Second)
 	ban := rescind.Suspension{Issuer: "shop", Subject: "ada"}
 	if _, err := list.Suspend(t.Context(), ban, rescind.AckLocal); err != nil {
 		t.Fatal(err)
@@ -53,7 +54,7 @@ func TestAReinstatementReportsTheCutoffOfAnyName(t *testing.T) {
 
 	keys := []rescind.Key{ban.Key(), {Scope: rescind.ScopeSub, Issuer: "app", ID: "ada"}}
 	receipt, err := reinstate(t.Context(), list, keys, time.Time{}, rescind.AckLocal)
-	if err != nil || receipt.IssuedBefore.IsZero() {
+	if err != nil || receipt.IssuedBefore.Before(began) {
 		t.Errorf("got the cutoff %v and the error %v", receipt.IssuedBefore, err)
 	}
 }
