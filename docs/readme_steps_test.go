@@ -63,17 +63,21 @@ func TestReadmeStepsWithCompose(t *testing.T) {
 	statuses := blocksOf(read(t, "README.md"), "text")[0]
 
 	inEachShell(t, func(t *testing.T, s shell) {
+		defer expectNoContainers(t)
+		defer s.expect(t, blocks.down, "Removed") // After a failure too, the next shell must start from nothing.
+
 		s.expect(t, blocks.up, windowVerdict)
 		s.expect(t, atBalancer.Replace(blocks.logout), statuses)
 		s.expect(t, blocks.load, "passed: ")
-		s.expect(t, blocks.down, "Removed")
-
-		for _, list := range []string{"ps --all", "network ls --filter label=com.docker.compose.project"} {
-			if left := output(t, "docker", append(strings.Fields(list), "--quiet")...); left != "" {
-				t.Errorf("docker %s still lists:\n%s", list, left)
-			}
-		}
 	})
+}
+
+func expectNoContainers(t *testing.T) {
+	for _, list := range []string{"ps --all", "network ls --filter label=com.docker.compose.project"} {
+		if left := output(t, "docker", append(strings.Fields(list), "--quiet")...); left != "" {
+			t.Errorf("docker %s still lists:\n%s", list, left)
+		}
+	}
 }
 
 // inEachShell runs a test with bash and with zsh, in a fresh clone of the last commit. The test may leave no process.
