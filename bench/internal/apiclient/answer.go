@@ -83,7 +83,7 @@ func (a Answer) errorf(format string, args ...any) error {
 
 // loginAdvice is for a failed login whose status does not say that the credentials are wrong.
 const loginAdvice = "it may need a CSRF value, which --before-login can fetch, or a --header such as Origin. " +
-	"Otherwise check the values and the names of the fields in --login-body"
+	"Otherwise check the values and the names of the fields in --login-body, or after the path in --login"
 
 func (a Answer) advice() string {
 	switch {
@@ -114,7 +114,7 @@ func (a Answer) explainRefusal() string {
 	switch {
 	case a.route.flag == "login" && a.Status == http.StatusUnauthorized:
 		return "the login is refused. Check the credentials and the names of the fields in --login-body, " +
-			"and whether it needs a CSRF value from --before-login"
+			"or after the path in --login, and whether it needs a CSRF value from --before-login"
 	case a.route.flag == "login":
 		return "the login is refused; " + loginAdvice
 	case a.route.isLogout():

@@ -41,7 +41,8 @@ func parseBody(flag, text string) (body, error) {
 	sample := parsed.sample()
 	switch {
 	case unquotedJSON.MatchString(text):
-		return body{}, fmt.Errorf(`--%s: JSON needs double quotes; protect them from the shell, as in '{"a":"b"}'`, flag)
+		return body{}, fmt.Errorf(`--%s: JSON needs double quotes; protect them from the shell, as in '{"a":"b"}'`,
+			flag)
 	case err != nil:
 		return body{}, fmt.Errorf("--%s: %w", flag, err)
 	case isJSON && !json.Valid([]byte(sample)):

@@ -69,8 +69,8 @@ func Defaults() Description {
 }
 
 // Help explains routes and placeholders in a command's usage.
-const Help = `A route is 'METHOD PATH [BODY]'. Except in --check, PATH may be a whole URL at another service. BODY follows the
-rules of --login-body. Routes and headers take these placeholders:
+const Help = `A route is 'METHOD PATH [BODY]'. Except in --check, PATH may be a whole URL at another service.
+BODY follows the rules of --login-body. Routes and headers take these placeholders:
 
     {token}         the token; a request that has it in its route or in Authorization gets it nowhere else
     {json:a.b}      a field in the answer to the login, or else to --check, or else to --before-login

@@ -62,7 +62,8 @@ func (c *Client) newRequest(ctx context.Context, base string, route *Route, t To
 
 	// Where the user has placed the token, it goes nowhere else. A client's Basic credentials thus survive, and they
 	// also do at a logout that names the refresh token.
-	isFromClient := route.isLogout() && len(route.body.holes) > 0 && request.Header.Get(bearer.name) != ""
+	isBasic := strings.HasPrefix(request.Header.Get(bearer.name), "Basic ")
+	isFromClient := isBasic && route.isLogout() && len(route.body.holes) > 0
 	isPlaced := isAuthorized || route.has(theToken) || (isFromClient && slices.Contains(t.places, bearer))
 	addsToken := !isPlaced && route != c.refresh
 	if addsToken {
@@ -92,7 +93,9 @@ func (c *Client) addHeaders(request *http.Request, route *Route, t Token) (isAut
 		general = t.withoutToken()
 	}
 	for _, h := range c.headers {
-		if !slices.ContainsFunc(overrides, func(o header) bool { return o.name == h.name }) {
+		isOverridden := slices.ContainsFunc(overrides, func(o header) bool { return o.name == h.name })
+		masksPart := t.isPart && h.placesToken() && !h.value.has(theToken)
+		if !isOverridden && !masksPart {
 			add(h, general)
 		}
 	}

@@ -22,7 +22,10 @@ const madeUp = "1000000007"
 
 var (
 	// inBraces matches a placeholder, a misspelt one, and those of other tools: ${token} and {{token}}.
-	inBraces = regexp.MustCompile(`[${]?\{ *[A-Za-z_.-]+ *(:[^{}"]*)?\}`)
+	inBraces = regexp.MustCompile(`[${]?\{ *([A-Za-z_][\w.]*|[A-Za-z_.-]+) *(:[^{}"]*)?\}`)
+
+	// unclosed matches a placeholder that lacks its closing brace.
+	unclosed = regexp.MustCompile(`\{(token|(json|cookie|header|html):[\w.-]*)([&"]|$)`)
 
 	// inGraphQL matches a text that ends within the field "query" of JSON or of a form, and captures that field so far.
 	inGraphQL = regexp.MustCompile(`"query"\s*:\s*"((?:[^"\\]|\\.)*)$|(?:^|[?&])query=([^&]*)$`)
@@ -43,6 +46,10 @@ type template struct {
 //
 // A word in braces is plain text where GraphQL selects a field with it, and in a login, whose password may have braces.
 func parseTemplate(text string, isLogin bool) (template, error) {
+	if !isLogin && unclosed.MatchString(text) {
+		return template{}, errUnknownPlaceholder
+	}
+
 	var t template
 	done := 0
 	for _, match := range inBraces.FindAllStringIndex(text, -1) {

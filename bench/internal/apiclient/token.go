@@ -31,6 +31,7 @@ type Token struct {
 
 	variants func() []Token // This function returns the same variants at each call. See [Client.variantsOf].
 	way      string         // The way describes a variant. It is empty for the token itself.
+	isPart   bool           // A variant is a part of the login, so Authorization gets no other part.
 }
 
 // String says where the token came from, and never what it is.

@@ -32,7 +32,7 @@ func (c *Client) variantsOf(t Token) []Token {
 		other.value = f.value
 		other.places = []place{to}
 		other.checksWithCookies = false
-		variants = append(variants, other.named(f.place.String()+" in "+to.String()))
+		variants = append(variants, other.asPart(f.place.String()+" in "+to.String()))
 	}
 	return variants
 }
@@ -45,20 +45,22 @@ func (c *Client) cookieVariantsOf(t Token) (variants []Token) {
 		all := t.withoutToken()
 		all.jar = t.jar.with()
 		all.checksWithCookies = true
-		variants = append(variants, all.named("the cookies alone"))
+		variants = append(variants, all.asPart("the cookies alone"))
 	}
 
 	if t.isCookie() && len(cookies) > 1 {
 		alone := t // A balancer's cookie would keep every check at the replica that has got the logout.
 		alone.checksWithCookies = false
 		others := t.withoutToken() // A cookie for "remember me" may open a new session.
-		variants = append(variants, alone.named("the token's cookie alone"), others.named("the other cookies alone"))
+		variants = append(variants, alone.asPart("the token's cookie alone"))
+		variants = append(variants, others.asPart("the other cookies alone"))
 	}
 	return variants
 }
 
-func (t Token) named(way string) Token {
+func (t Token) asPart(way string) Token {
 	t.way = way
+	t.isPart = true
 	return t
 }
 
@@ -113,7 +115,8 @@ func (c *Client) waysOf(t Token) []Token {
 func (c *Client) AskEveryWay(ctx context.Context, at *Replica, t Token) (a Answer) {
 	ways := c.waysOf(t)
 	if t.isRenewed() { // This way comes last, because an API may end a session when it sees an outdated cookie.
-		original := t.named("the login's original cookies")
+		original := t
+		original.way = "the login's original cookies"
 		original.jar = &jar{cookies: t.original}
 		ways = append(ways, original)
 	}

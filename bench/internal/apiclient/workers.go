@@ -62,7 +62,7 @@ func (c *Client) SeeRefused(ctx context.Context, t Token) error {
 		return measure.Parallel(ctx, BalancerConnections, overlap, func(int) error {
 			switch a := c.AskEveryWay(ctx, at.Spread(), t); {
 			case a.Accepted():
-				return a.errorf("a logged-out token works again at the end of the run, so the logout does not end it. " +
+				return a.errorf("a logged-out token works again at the end of the run, so it has not ended. " +
 					"A worker may have missed or forgotten the logout, a new login may revive old tokens, " +
 					"or the earlier refusals came from a rate limit")
 			case a.Unexpected():

@@ -59,18 +59,19 @@ func (a *API) Replica(delay time.Duration) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /login", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, a.Issue()) })
 	mux.HandleFunc("GET /me", func(w http.ResponseWriter, r *http.Request) {
-		if !a.accepts(bearerOf(r), delay) {
+		if !a.accepts(BearerOf(r), delay) {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 	})
 	mux.HandleFunc("POST /logout", func(_ http.ResponseWriter, r *http.Request) {
-		a.end(bearerOf(r))
+		a.End(BearerOf(r))
 		time.Sleep(a.LogoutTakes)
 	})
 	return mux
 }
 
-func bearerOf(r *http.Request) string {
+// BearerOf returns a request's bearer token, or "".
+func BearerOf(r *http.Request) string {
 	return strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 }
 
@@ -81,7 +82,11 @@ func (a *API) accepts(token string, delay time.Duration) bool {
 	return isKnown && (ended.IsZero() || time.Since(ended) < delay)
 }
 
-func (a *API) end(token string) {
+// IsLive reports whether the API has issued the token, and has not ended it.
+func (a *API) IsLive(token string) bool { return a.accepts(token, 0) }
+
+// End logs a token out.
+func (a *API) End(token string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.logouts++

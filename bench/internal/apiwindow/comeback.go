@@ -34,8 +34,9 @@ func (t *Thief) renews(ctx context.Context, token apiclient.Token, user int) (bo
 	return false, nil
 }
 
-// Confirm fails unless the run's first and last tokens are still refused while a new one passes. Without that control,
-// an API that blocks the bench with 403 would seem to have logged them out. Call it after Run, with its trials.
+// Confirm fails unless the run's first and last tokens are still refused while a new login passes, also at --refresh.
+// Without that control, an API that blocks the bench with 403 would seem to have logged them out. Call it after Run,
+// with its trials.
 func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 	hasFailed := func(trial Trial) bool { return trial.IsNeverRefused() || trial.Renewed }
 	if trials.count(hasFailed) > 0 {
@@ -53,6 +54,10 @@ func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 		if err := t.client.SeeRefused(ctx, token); err != nil {
 			return err
 		}
+	}
+
+	if t.client.HasRefresh() {
+		return t.client.ProveRefresh(ctx)
 	}
 	return nil
 }

@@ -71,7 +71,8 @@ func (p *pursuit) addReplica(trial *Trial, v verdicts) {
 
 	if !v.accepted.Sent.Before(p.logout.Received) {
 		trial.HasOutlivedAnswer = true
-		if !v.isMixed { // Among workers, chance decides which way reaches the one that lags.
+		// Among workers, chance decides which way reaches the one that lags.
+		if v.tokenPassed.Before(p.logout.Received) || !v.isMixed {
 			trial.Way = cmp.Or(trial.Way, v.accepted.Way)
 		}
 	}
@@ -80,7 +81,7 @@ func (p *pursuit) addReplica(trial *Trial, v verdicts) {
 // checkCause returns an error if the trial may not show the effect of a logout.
 func (p *pursuit) checkCause(ctx context.Context, trial Trial) error {
 	if trial.IsNeverRefused() {
-		hasRefused := func(s *sighting) bool { return !s.state().refused.IsZero() }
+		hasRefused := func(s *sighting) bool { return !s.state().tokenRefused.IsZero() }
 		if slices.ContainsFunc(p.replicas, hasRefused) {
 			return nil
 		}

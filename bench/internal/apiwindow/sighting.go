@@ -14,7 +14,12 @@ type verdicts struct {
 	refused  time.Time        // The first of those refusals arrived at this time.
 	latest   time.Time        // The latest acceptance or refusal arrived at this time.
 	count    int              // This many acceptances and refusals have arrived.
-	isMixed  bool             // An acceptance has followed a refusal.
+
+	// A check goes on to a token's variants if the token itself is refused, so these two times leave variants out.
+	tokenPassed  time.Time // The latest check was sent at this time in which the token passed.
+	tokenRefused time.Time // The first check ended at this time in which it did not.
+
+	isMixed bool // An acceptance has followed a refusal.
 }
 
 // sighting collects the verdicts of one replica. It is safe for concurrent use.
@@ -72,4 +77,17 @@ func (s *sighting) record(a apiclient.Answer) {
 	}
 	v.count++
 	v.latest = a.Received
+	v.recordToken(a)
+}
+
+// recordToken notes what an acceptance or a refusal says about the token itself.
+func (v *verdicts) recordToken(a apiclient.Answer) {
+	wasRefused := !v.tokenRefused.IsZero()
+	switch {
+	case a.Accepted() && a.Way == "":
+		v.tokenPassed = a.Sent
+		v.isMixed = v.isMixed || (wasRefused && !a.Sent.Before(v.tokenRefused))
+	case !wasRefused:
+		v.tokenRefused = a.Received
+	}
 }

@@ -35,8 +35,11 @@ func inVirtualTime(t *testing.T, name string, test func(t *testing.T)) {
 
 // measureAPI runs a thief, and returns what it reports.
 func measureAPI(t *testing.T, d apiclient.Description, s Schedule) (*report.Result, error) {
+	return runThief(t, New(apitest.Open(t, d), testTimeout), s)
+}
+
+func runThief(t *testing.T, thief *Thief, s Schedule) (*report.Result, error) {
 	r := report.New("propagation")
-	thief := New(apitest.Open(t, d), testTimeout)
 	if err := thief.Prepare(t.Context()); err != nil {
 		return r, err
 	}

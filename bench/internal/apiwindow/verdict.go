@@ -21,6 +21,10 @@ func (t *Thief) conclude(r *report.Result, trials Trials) error {
 	if i := slices.IndexFunc(trials, func(trial Trial) bool { return trial.Way != "" }); i >= 0 {
 		remarks = ". The thief got in with " + trials[i].Way
 	}
+	if isEndless && t.hasWorkers() {
+		remarks += ". It passed again after a refusal: a worker may have missed the logout, " +
+			"or a request under way may have saved the session again"
+	}
 	switch caveat := t.client.RefreshCaveat(); {
 	case caveat != "":
 		remarks += ". " + caveat + "; see --refresh"
@@ -49,7 +53,8 @@ func (t *Thief) Summary(trials Trials) string {
 		where, who = "this URL", "This URL"
 	}
 	windows := t.distribution("", trials, Trial.Window, Trial.IsNeverRefused)
-	refusals := t.distribution("", trials, func(trial Trial) time.Duration { return trial.Refused }, Trial.IsNeverRefused)
+	untilRefused := func(trial Trial) time.Duration { return trial.Refused }
+	refusals := t.distribution("", trials, untilRefused, Trial.IsNeverRefused)
 	bound := fmt.Sprintf("%s refused it within %s ms", who, cell(refusals, 0.5))
 
 	switch outlived := trials.count(func(trial Trial) bool { return trial.HasOutlivedAnswer }); {
@@ -67,8 +72,6 @@ func (t *Thief) describeEndless(trials Trials) string {
 		t.timeout, trials.count(Trial.IsNeverRefused), count(len(trials), "logout"))
 	hasEndedSomewhere := func(trial Trial) bool { return slices.Contains(trial.Never, false) }
 	switch {
-	case t.hasWorkers():
-		return "the logout does not end this token at every worker, or needs a longer --time-out: " + outcome
 	case trials.count(hasEndedSomewhere) == 0:
 		return "the logout does not end this token, or needs a longer --time-out: " + outcome
 	case t.client.HasOneURL():

@@ -97,7 +97,8 @@ func (r *Result) parseFlags(args []string) error {
 func (r *Result) strayArgumentError(args []string) error {
 	const switchOff = "to switch a flag off, write --name=false"
 	if r.Redact == nil {
-		return fmt.Errorf("unexpected argument %q; put a value with blanks in quotes, and %s", r.flags.Arg(0), switchOff)
+		return fmt.Errorf("unexpected argument %q; put a value with blanks in quotes, and %s",
+			r.flags.Arg(0), switchOff)
 	}
 
 	parsed := args[:len(args)-r.flags.NArg()]

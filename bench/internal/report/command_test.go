@@ -2,12 +2,14 @@ package report
 
 import (
 	"flag"
+	"fmt"
 	"strings"
 	"testing"
 )
 
 func parseWithASecret(args ...string) (*Result, error) {
 	fs := flag.NewFlagSet("load", flag.ContinueOnError)
+	fs.SetOutput(new(strings.Builder))
 	fs.String("body", "", "")
 	fs.String("route", "", "")
 	fs.Bool("on", false, "")
@@ -36,8 +38,17 @@ func TestTheRecordedCommandHasNoSecret(t *testing.T) {
 }
 
 func TestTheRestOfASecretIsNotQuoted(t *testing.T) {
-	_, err := parseWithASecret("--body", "password=my", "hunter2")
-	if err == nil || strings.Contains(err.Error(), "hunter2") {
-		t.Errorf("the error is %v", err)
+	for line, want := range map[string]string{
+		"--body password=my hunter2":    "also that of --body",
+		"--route /login p=hunter2":      "argument number 3",
+		"--body password=my -hunter2":   "argument 3 is an unknown flag",
+		"--body password=my ---hunter2": "argument number 3",
+		"--on=hunter2":                  "invalid boolean value for -on",
+		"--bdoy=hunter2":                "--bdoy is not defined",
+	} {
+		r, err := parseWithASecret(strings.Fields(line)...)
+		if all := fmt.Sprint(err, r.flags.Output()); strings.Contains(all, "hunter2") || !strings.Contains(all, want) {
+			t.Errorf("%s gives %s", line, all)
+		}
 	}
 }

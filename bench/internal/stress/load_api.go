@@ -163,10 +163,12 @@ func (a *remoteAPI) logOut(ctx context.Context, replica int, op string, t apicli
 	return http.StatusOK, nil
 }
 
-// addRows records the requests that got no verdict, and lists them.
+// addRows records the requests that got no verdict, and lists the kinds that have occurred.
 func (a *remoteAPI) addRows(t *report.Table, r *report.Result) {
 	add := func(label, figure string, count *atomic.Int64) {
-		t.Row("no verdict: "+label, r.Set(figure, float64(count.Load())))
+		if n := r.Set(figure, float64(count.Load())); n > 0 {
+			t.Row("no verdict: "+label, n)
+		}
 		r.Better[figure] = report.Lower
 	}
 	add("503", "load.unavailable", &a.unready)

@@ -176,6 +176,34 @@ func TestTheShortestLoadJudgesALogout(t *testing.T) {
 	}
 }
 
+func TestLoadTriesTheSessionBesideAToken(t *testing.T) {
+	t.Parallel()
+	r, err := loadFakeAPI(t, serve(t, new(apitest.API).WithForgottenSession()), "--logout-everywhere", "none")
+	if err == nil || !strings.Contains(r.Conclusion, "revoked, and accepted") {
+		t.Errorf("the run ends with %v:\n%s", err, r.Text())
+	}
+}
+
+func TestLoadGivesEachWorkerOfAURLTheWholeWindow(t *testing.T) {
+	t.Parallel()
+	api := new(apitest.API)
+	workers := divert(api.Replica(0), "/me", 2, api.Replica(apitest.Never))
+	client := apitest.Open(t, apitest.Serve(t, workers, workers))
+	token, _, err := client.TryLogout(t.Context(), client.Logout, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	d := newDriver(apiSite(client), time.Hour, nil, 1)
+	d.addEnded(token)
+	for range 4 {
+		d.checkAny(t.Context(), 0, time.Now())
+	}
+	if d.tally.Total() != 4 || d.tally.Wrong() > 0 {
+		t.Errorf("of %d answers, these are wrong: %v", d.tally.Total(), d.tally.Examples())
+	}
+}
+
 func TestLoadFindsAMissingRouteBeforeItBegins(t *testing.T) {
 	t.Parallel()
 	r, err := loadFakeAPI(t, serve(t, new(apitest.API).Replica(0)))

@@ -155,7 +155,9 @@ func (s loadSettings) showTruth(d *driver, r *report.Result) {
 			"logout's answer (--window). At the end, every token was checked again at each URL.", s.window),
 	}
 	for v := measure.Correct; v <= measure.Unanswered; v++ {
-		t.Row(v.String(), d.tally.Of(v))
+		if d.site.judges(v) {
+			t.Row(v.String(), d.tally.Of(v))
+		}
 	}
 	if d.site.api != nil {
 		d.site.api.addRows(&t, r)

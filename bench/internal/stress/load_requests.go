@@ -48,12 +48,16 @@ func (d *driver) check(ctx context.Context, node int, path string, t *accessToke
 		d.lag.Observe(t.truth.Overdue(a))
 	}
 	verdict := t.truth.Judge(a, d.window)
-	if verdict == measure.AcceptedAgain && d.site.api != nil {
-		verdict = measure.Correct // The URL may have several workers, and each has until the end of --window.
+	if !d.site.judges(verdict) {
+		verdict = measure.Correct
 	}
 	d.tally.Count(verdict, a, path)
 	return err
 }
+
+// judges reports whether a verdict applies to the site. An API's URL may accept a token after refusing it, because it
+// may have several workers, and each has until the end of --window.
+func (s *loadSite) judges(v measure.Verdict) bool { return s.api == nil || v != measure.AcceptedAgain }
 
 // logIn opens a session of u, which is locked.
 func (d *driver) logIn(ctx context.Context, u *user, node int) error {
