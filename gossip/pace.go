@@ -13,8 +13,7 @@ const (
 	RelaxedStaleness = 10 * time.Second
 
 	// intervalPerMember makes the slow heartbeat interval grow with the cluster, so that each node receives about 20
-	// heartbeats a second. In memory, above 50 members, slowProofWithin caps the interval,
-	// and each node receives more.
+	// heartbeats a second. In memory, above 50 members, slowProofWithin caps the interval, and each node receives more.
 	intervalPerMember = 50 * time.Millisecond
 
 	// slowProofWithin limits the slow interval: an exchange of heartbeats must prove a staleness bound within this
@@ -71,34 +70,60 @@ func (p *pace) update() (mustSpeedUp bool) {
 
 func (p *pace) isPatient() bool {
 	c := p.core
-	if p.hurried || !c.Synced() || c.cfg.ForgetAfter < minRelaxedForgetAfter {
+	if p.hurried || !c.Synced() {
 		return false
 	}
-	if c.membership.needsFastHeartbeats() {
+	forgetsPeersEarly := c.cfg.ForgetAfter < minRelaxedForgetAfter
+	if forgetsPeersEarly || c.membership.needsFastHeartbeats() {
 		return false
 	}
-	return !slices.ContainsFunc(c.peers.all(), func(q *peer) bool {
-		hasRecentProof := q.bound.proven && q.liveness.lastSeen()-q.bound.asOf < slowProofWithin+overdueAfter
-		return p.matters(q) && (!hasRecentProof || c.cfg.Memory == nil)
-	})
+	return !slices.ContainsFunc(c.peers.all(), p.needsFastEchoesFrom)
 }
 
-// mayBeSlow reports whether this node and all peers that matter are patient.
+// needsFastEchoesFrom reports whether this node needs fast heartbeats to bound its staleness with respect to q.
+func (p *pace) needsFastEchoesFrom(q *peer) bool {
+	if !p.canSpeedUp(q) {
+		return false
+	}
+	if !p.isInMemory() {
+		return true // The peer does not write to this node's log, so only its echoes give a bound.
+	}
+
+	boundAge := q.liveness.lastSeen() - q.bound.asOf
+	return !q.bound.proven || boundAge >= slowProofWithin+overdueAfter
+}
+
+// mayBeSlow reports whether this node is patient, and no peer asks it for fast heartbeats.
 func (p *pace) mayBeSlow() bool {
-	return p.patient && !slices.ContainsFunc(p.core.peers.all(), func(q *peer) bool {
-		return p.matters(q) && !q.current.claims.latestHeartbeat().Patient
-	})
+	if !p.patient {
+		return false
+	}
+	for _, q := range p.core.peers.all() {
+		if p.canSpeedUp(q) && !claimsPatience(q) {
+			return false
+		}
+	}
+	return true
 }
 
-// matters reports whether q can speed up this node's heartbeats. A new peer with a store may turn out to write to the
-// shared log, so it matters only once that log has been read again.
-func (p *pace) matters(q *peer) bool {
+func claimsPatience(q *peer) bool { return q.current.claims.latestHeartbeat().Patient }
+
+func (p *pace) isInMemory() bool { return p.core.cfg.Memory != nil }
+
+// canSpeedUp reports whether q can speed up this node's heartbeats.
+func (p *pace) canSpeedUp(q *peer) bool {
 	c := p.core
-	if c.cfg.Memory != nil {
-		return p.isMember(q) && q.liveness.isOnTime(c.tickedAt) && !p.isStarting(q)
+	if !p.isMember(q) {
+		return false
 	}
-	mayUseLog := !q.isInMemory() && c.loggedAsOf != 0 && c.loggedAsOf < q.current.enteredAt
-	return p.isMember(q) && !q.usesSharedLog() && !mayUseLog
+	if p.isInMemory() {
+		return q.liveness.isOnTime(c.tickedAt) && !p.isStarting(q)
+	}
+
+	// A new peer with a store may turn out to write to the shared log. The next read of that log will tell.
+	enteredAfterLastRead := c.loggedAsOf != 0 && c.loggedAsOf < q.current.enteredAt
+	mayUseLog := enteredAfterLastRead && !q.isInMemory()
+	return !q.usesSharedLog() && !mayUseLog
 }
 
 // isStarting reports whether q is new to this node, or lacked the list a moment ago.
@@ -112,13 +137,13 @@ func (p *pace) isTooSlowFor(q *peer) bool {
 	if p.slowdown == 0 || q.hasLeft() {
 		return false
 	}
-	if p.core.cfg.Memory == nil {
+	if !p.isInMemory() {
 		return q.usesSharedLog() && !q.isSynced()
 	}
 
 	// A replica in memory needs an echo from every peer twice: before it copies the list, and before it becomes ready.
 	isCopying := q.hasEchoed() && !q.isSynced()
-	return p.isStarting(q) && !isCopying && !q.current.claims.latestHeartbeat().Patient
+	return p.isStarting(q) && !isCopying && !claimsPatience(q)
 }
 
 func (p *pace) isMember(q *peer) bool {
@@ -127,12 +152,14 @@ func (p *pace) isMember(q *peer) bool {
 
 // next sets the pace for the periodic heartbeat that is about to be sent, and returns when the following one is due.
 func (p *pace) next(now time.Duration) time.Duration {
-	if p.slowdown = 0; p.mayBeSlow() {
+	p.slowdown = 0
+	if p.mayBeSlow() {
 		p.slowdown = max(0, p.slowInterval()-HeartbeatEvery).Truncate(time.Millisecond)
 	}
 	if p.slowdown == 0 {
 		return now + HeartbeatEvery
 	}
+
 	// The members slow down at about the same moment. Each derives a phase from its origin, which spreads their
 	// heartbeats over the interval. A node that has missed a record thus soon sees it in some peer's version vector.
 	interval := HeartbeatEvery + p.slowdown
@@ -147,11 +174,15 @@ func (p *pace) slowInterval() time.Duration {
 			members++
 		}
 	}
-	if p.core.cfg.Memory == nil { // The shared log supplies the proofs.
-		return min(time.Duration(members)*intervalPerMember, wire.MaxSlowdown)
+	interval := time.Duration(members) * intervalPerMember
+
+	if !p.isInMemory() { // The shared log bounds the staleness.
+		return min(interval, wire.MaxSlowdown)
 	}
-	// A proof takes one interval for this node's heartbeat, and then a full rotation of the peer's version vector.
-	return min(time.Duration(members)*intervalPerMember, slowProofWithin/time.Duration(1+p.rotation()))
+
+	// A new bound takes one interval for this node's heartbeat, and then a full rotation of the peer's version vector.
+	intervalsPerBound := time.Duration(1 + p.rotation())
+	return min(interval, slowProofWithin/intervalsPerBound)
 }
 
 // rotation returns how many periodic heartbeats it takes to carry the whole version vector.

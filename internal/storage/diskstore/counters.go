@@ -1,9 +1,7 @@
 package diskstore
 
 import (
-	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -43,47 +41,77 @@ func (s *Store) DropOldCounters(current func(rescind.Digest) (rescind.Record, bo
 		return nil
 	}
 	s.copies.written.Store(0)
-	var kept int64
-	var old []rescind.Record
-	defer func() { s.copies.kept.Store(kept) }()
-	return s.shared(func() error {
-		err := s.scan([]byte{prefixRecord}, []byte{prefixRecord + 1}, func(key, value []byte) error {
-			r, err := recordOf(key, value)
-			if _, ok := r.Counter(); !ok || err != nil {
-				kept++
-				return err
-			}
-			if held, _ := current(r.Digest); bucketOf(held.ExpiresAt) <= bucketOf(r.ExpiresAt) {
-				kept++
-			} else if old = append(old, r); len(old) == copiesPerBatch {
-				err, old = s.replaceCopies(old, current), old[:0]
-			}
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("look for old copies of counters: %w", err)
-		}
-		return s.replaceCopies(old, current)
-	})
+
+	search := copySearch{store: s, current: current}
+	err := s.shared(search.run)
+	s.copies.kept.Store(search.kept)
+	return err
 }
 
-// replaceCopies deletes the old copies, and writes the current values in the same batch, because their own commits may
-// still be queued.
-func (s *Store) replaceCopies(old []rescind.Record, current func(rescind.Digest) (rescind.Record, bool)) error {
-	if len(old) == 0 {
+// copySearch is one scan of the store for old copies of counters.
+type copySearch struct {
+	store   *Store
+	current func(rescind.Digest) (rescind.Record, bool)
+
+	kept int64            // This many records stay in the store.
+	old  []rescind.Record // These copies have been found, and wait for their deletion.
+}
+
+func (c *copySearch) run() error {
+	if err := c.store.scan([]byte{prefixRecord}, []byte{prefixRecord + 1}, c.visit); err != nil {
+		return fmt.Errorf("look for old copies of counters: %w", err)
+	}
+	return c.deleteOld()
+}
+
+func (c *copySearch) visit(key, value []byte) error {
+	record, err := recordOf(key, value)
+	if err != nil || !c.isOldCopy(record) {
+		c.kept++
+		return err
+	}
+
+	c.old = append(c.old, record)
+	if len(c.old) < copiesPerBatch {
 		return nil
 	}
-	s.copies.mu.Lock()
-	defer s.copies.mu.Unlock()
-	return s.write("delete old copies of counters", func(b *pebble.Batch) (err error) {
-		var e entry
-		values := slices.Clone(old)
-		for i, r := range old {
-			held, _ := current(r.Digest)
-			values[i] = r.Join(held)
-			key, _ := e.set(prefixRecord, r)
-			err = errors.Join(err, b.Delete(key, nil))
+	return c.deleteOld()
+}
+
+func (c *copySearch) isOldCopy(stored rescind.Record) bool {
+	if _, isCounter := stored.Counter(); !isCounter {
+		return false
+	}
+	current, _ := c.current(stored.Digest)
+	return bucketOf(stored.ExpiresAt) < bucketOf(current.ExpiresAt)
+}
+
+// deleteOld deletes the copies that the search has found so far.
+func (c *copySearch) deleteOld() error {
+	if len(c.old) == 0 {
+		return nil
+	}
+	c.store.copies.mu.Lock()
+	defer c.store.copies.mu.Unlock()
+
+	err := c.store.write("delete old copies of counters", c.fillBatch, pebble.NoSync)
+	c.old = c.old[:0]
+	return err
+}
+
+// fillBatch deletes the old copies, and writes the current values in the same batch, because the commits of those
+// values may still be queued.
+func (c *copySearch) fillBatch(batch *pebble.Batch) error {
+	var encoded entry
+	values := make([]rescind.Record, 0, len(c.old))
+	for _, old := range c.old {
+		key, _ := encoded.set(prefixRecord, old)
+		if err := batch.Delete(key, nil); err != nil {
+			return err
 		}
-		return errors.Join(err, fillRecords(b, values))
-	}, pebble.NoSync)
+
+		current, _ := c.current(old.Digest)
+		values = append(values, old.Join(current))
+	}
+	return fillRecords(batch, values)
 }

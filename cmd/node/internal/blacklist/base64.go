@@ -8,10 +8,12 @@ const maxSample = 1 << 18
 // base64Sample recognises base64url identifiers in the first rows. Their alphabet includes "-" and "_", so some of them
 // look as if they had a key prefix.
 type base64Sample struct {
-	rows, withSeparatorFirst int
+	rows               int
+	withSeparatorFirst int // This many identifiers begin with "-" or "_".
 
-	length                       int
-	lengthsDiffer, hasUnderscore bool
+	length        int // This is the length of the last identifier, or 0 before the first.
+	lengthsDiffer bool
+	hasUnderscore bool
 }
 
 func (s *base64Sample) add(row Row) {
@@ -20,16 +22,27 @@ func (s *base64Sample) add(row Row) {
 	if id == "" {
 		return
 	}
-	s.lengthsDiffer = s.lengthsDiffer || s.length != 0 && s.length != len(id)
-	s.length, s.hasUnderscore = len(id), s.hasUnderscore || strings.Contains(id, "_")
+
+	if s.length != 0 && s.length != len(id) {
+		s.lengthsDiffer = true
+	}
+	s.length = len(id)
+
+	if strings.Contains(id, "_") {
+		s.hasUnderscore = true
+	}
 	if id[0] == '-' || id[0] == '_' {
 		s.withSeparatorFirst++
 	}
 }
 
-// mayBeSortedStart reports whether only further rows can tell a shared prefix from the start of a sorted list.
+// mayBeSortedStart reports whether the sample needs more rows. A sorted list of base64url identifiers can begin with
+// many that start with a separator, and those look as if they shared a prefix.
 func (s *base64Sample) mayBeSortedStart() bool {
-	return !s.lengthsDiffer && 2*s.withSeparatorFirst > s.rows && s.rows < maxSample
+	if s.lengthsDiffer || s.rows >= maxSample {
+		return false
+	}
+	return s.withSeparatorFirst > s.rows/2
 }
 
 // usualLength returns the length of all identifiers if they seem to be base64url, or else 0.
