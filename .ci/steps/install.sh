@@ -59,6 +59,7 @@ tools() {
     gcc libc6-dev curl binutils redis-server iproute2 iptables nftables busybox-static nginx-light haproxy \
     chromium-headless-shell lua5.1 php-cli nodejs node-ws node-jose python3-websockets python3-cryptography \
     python3-authlib python3-jwt python3-jwcrypto python3-requests jq pyflakes3 mypy zsh \
+    python3-python-flask-jwt-extended \
     $(docker compose version >/dev/null 2>&1 || echo docker-compose) >"$CI_TEMP/apt" 2>&1 ||
     { tail -5 "$CI_TEMP/apt"; skip "the installation of Debian packages failed"; }
 }
