@@ -15,7 +15,7 @@ func TestEveryCommandHasTheCommonFlags(t *testing.T) {
 			continue
 		}
 		err := c.run(t.Context(), []string{"--json", "x", "--out", "y", "stray"}, report.New(c.name))
-		if err == nil || !strings.Contains(err.Error(), `"stray"`) {
+		if err == nil || !strings.Contains(err.Error(), "unexpected argument") {
 			t.Errorf("bench %s: a stray argument is answered with %v", c.name, err)
 		}
 	}

@@ -32,7 +32,7 @@ func TestQuickFlagsAreKnown(t *testing.T) {
 	for _, name := range parts(false) {
 		c, _ := find([]string{name})
 		err := c.run(t.Context(), []string{"--quick", "stray"}, report.New(name))
-		if err == nil || !strings.Contains(err.Error(), `"stray"`) {
+		if err == nil || !strings.Contains(err.Error(), "unexpected argument") {
 			t.Errorf("bench %s --quick: %v", name, err)
 		}
 	}
