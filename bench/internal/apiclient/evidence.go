@@ -25,7 +25,7 @@ func (c *Client) Evidence() []report.Fact {
 	if c.HasRefresh() {
 		sent += fmt.Sprintf("; after each window, %v", c.refresh)
 	}
-	controls := "before a logout, every URL accepted the token, and none accepted a request without it"
+	controls := "before a logout, every URL accepted the token, and none accepted a request without a login"
 	if c.HasRefresh() {
 		controls += "; --refresh gave a working token"
 	}

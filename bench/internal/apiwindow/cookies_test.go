@@ -135,7 +135,7 @@ func TestTheThiefTriesEachPartOfALogin(t *testing.T) {
 		d := apitest.Serve(t, apitest.Routes(login, api.logout, func(w http.ResponseWriter, r *http.Request) bool {
 			return api.accepts(w, r) || apitest.BearerOf(r) == "opaque"
 		}))
-		expectLivesOn(t, d, "got in with json:apiKey in header:Authorization")
+		expectLivesOn(t, d, "does not end the whole login", "got in with json:apiKey in header:Authorization")
 	})
 	inVirtualTime(t, "a cookie that counts only without the token", func(t *testing.T) {
 		api := &cookieAPI{}

@@ -13,7 +13,7 @@
 // # Resolution and load
 //
 // Only the slowest replica decides the window. So the thief checks just one replica that still accepts the token every
-// millisecond, and the others together about as often. When that replica refuses, the thief checks the others at once,
+// millisecond, and the others together half as often. When that replica refuses, the thief checks the others at once,
 // and goes on with the next. The window's error is thus one pause plus the round trips, whatever the number of
 // replicas, and one trial makes at most about 2,000 checks a second. A check takes several requests if parts of a
 // login pass on their own; see [apiclient.Client.AskEveryWay].

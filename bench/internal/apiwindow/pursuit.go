@@ -193,7 +193,7 @@ func (p *pursuit) pause(ctx context.Context, i int) error {
 
 // slowPause returns the pause at the replicas other than the one that is checked closely.
 func slowPause(pause time.Duration, replicas int) time.Duration {
-	return pause * time.Duration(replicas+1)
+	return pause * time.Duration(2*replicas)
 }
 
 // check sends the token to one replica, and records the answer. A server's error is no verdict, and any other

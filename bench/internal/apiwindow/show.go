@@ -16,7 +16,7 @@ const maxRows = 8
 // Show reports the thief's trials, of which there must be at least one. It returns an error if a replica has
 // accepted a token after the timeout, or if --refresh has given a working one.
 func (t *Thief) Show(r *report.Result, trials Trials) error {
-	windows := t.distribution("slowest replica", trials, Trial.Window, Trial.IsNeverRefused)
+	windows := t.Windows(trials)
 	for figure, value := range map[string]float64{
 		"api.window.p50":  percentile(windows, 0.5),
 		"api.window.p99":  percentile(windows, 0.99),
@@ -56,6 +56,11 @@ func (t *Thief) describeChecks(trials Trials) report.Fact {
 		text += "; a URL accepted a token after refusing it, so it counts as several workers"
 	}
 	return report.Fact{Name: "Checks", Value: text}
+}
+
+// Windows returns the windows at the slowest replica, in ms.
+func (t *Thief) Windows(trials Trials) report.Distribution {
+	return t.distribution("slowest replica", trials, Trial.Window, Trial.IsNeverRefused)
 }
 
 // distribution returns windows in ms. One that never ended counts with the timeout.

@@ -58,6 +58,16 @@ func (trials Trials) count(matches func(Trial) bool) (n int) {
 	return n
 }
 
+// otherWay returns the first [Trial.Way] that is not empty.
+func (trials Trials) otherWay() string {
+	for _, t := range trials {
+		if t.Way != "" {
+			return t.Way
+		}
+	}
+	return ""
+}
+
 // LogoutMS returns the median time of a logout's answer.
 func (trials Trials) LogoutMS() float64 {
 	var times []float64

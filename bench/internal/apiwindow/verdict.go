@@ -18,8 +18,8 @@ func (t *Thief) conclude(r *report.Result, trials Trials) error {
 	renewed := trials.count(Trial.isRenewed)
 
 	var remarks string
-	if i := slices.IndexFunc(trials, func(trial Trial) bool { return trial.Way != "" }); i >= 0 {
-		remarks = ". The thief got in with " + trials[i].Way
+	if way := trials.otherWay(); way != "" {
+		remarks = ". The thief got in with " + way
 	}
 	if isEndless && t.hasWorkers() {
 		remarks += ". It passed again after a refusal: a worker may have missed the logout, " +
@@ -52,7 +52,7 @@ func (t *Thief) Summary(trials Trials) string {
 	if t.client.HasOneURL() {
 		where, who = "this URL", "This URL"
 	}
-	windows := t.distribution("", trials, Trial.Window, Trial.IsNeverRefused)
+	windows := t.Windows(trials)
 	untilRefused := func(trial Trial) time.Duration { return trial.Refused }
 	refusals := t.distribution("", trials, untilRefused, Trial.IsNeverRefused)
 	bound := fmt.Sprintf("%s refused it within %s ms", who, cell(refusals, 0.5))
@@ -68,12 +68,16 @@ func (t *Thief) Summary(trials Trials) string {
 }
 
 func (t *Thief) describeEndless(trials Trials) string {
-	outcome := fmt.Sprintf("the token still worked %v after %d of %s",
-		t.timeout, trials.count(Trial.IsNeverRefused), count(len(trials), "logout"))
+	subject, object := "the token", "this token"
+	if trials.otherWay() != "" {
+		subject, object = "a part of the login", "the whole login"
+	}
+	outcome := fmt.Sprintf("%s still worked %v after %d of %s",
+		subject, t.timeout, trials.count(Trial.IsNeverRefused), count(len(trials), "logout"))
 	hasEndedSomewhere := func(trial Trial) bool { return slices.Contains(trial.Never, false) }
 	switch {
 	case trials.count(hasEndedSomewhere) == 0:
-		return "the logout does not end this token, or needs a longer --time-out: " + outcome
+		return fmt.Sprintf("the logout does not end %s, or needs a longer --time-out: %s", object, outcome)
 	case t.client.HasOneURL():
 		return "some logouts do not end their token, or need a longer --time-out: " + outcome
 	}

@@ -168,7 +168,7 @@ func (p *localBench) replicasTable(measured []*deployment) report.Table {
 		passed := p.r.Set(d.Prefix+"next_passed", d.trials.NextPassedPercent())
 		p.r.Better[d.Prefix+"next_passed"] = report.Lower
 
-		last := d.Distribution(ToLast)
+		last := d.thief.Windows(d.trials) // A cluster's figures leave out the replica that has got the logout.
 		table.Row(d.Name, P50.Text(last), P99.Text(last), Max.Text(last), logout, report.Number(passed)+" %")
 	}
 	return table
