@@ -17,16 +17,18 @@ var markedFigure = regexp.MustCompile(`\d[\d.,]*(?: \([\d.,–]+\))?<!--([\w./@]
 // shortOutput matches the README's sample of the benchmark.
 var shortOutput = regexp.MustCompile("(?s)(<!-- from docs/figures/sample-window.txt -->\n```text\n).*?```\n")
 
-// shortOutputOfRun returns the table and the last sentence of the saved run.
+// shortOutputOfRun returns the table and the conclusion of the saved run, whose sentences get a line each.
 func shortOutputOfRun(t *testing.T) string {
 	t.Helper()
 	lines := strings.Split(strings.TrimSpace(read(t, "docs/figures/sample-window.txt")), "\n")
-	title := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "How long a token") })
+	columns := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, "median ms") })
+	title := columns - 1
 	caption := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "Each replica is") })
 	if title < 0 || caption < title {
 		t.Fatal("docs/figures/sample-window.txt lacks the table of the window")
 	}
-	return strings.Join(lines[title:caption], "\n") + "\n\n" + lines[len(lines)-1] + "\n"
+	conclusion := strings.ReplaceAll(lines[len(lines)-1], ". ", ".\n")
+	return strings.Join(lines[title:caption], "\n") + "\n\n" + conclusion + "\n"
 }
 
 // speedSection is the title of the section that speed.tmpl makes.
