@@ -168,9 +168,9 @@ func (s *statement) compareServers(c *call) (condition string, isSplit bool, err
 	}
 
 	// This write inserts nothing. The only value that a write can return is the last ID, so it sets that ID, but only if
-	// the condition is false.
+	// the condition is false. TiDB evaluates both branches of an IF, so the new ID is 0 where the condition holds.
 	write := `INSERT INTO ` + s.table + ` SELECT own.* FROM (SELECT 1) AS one LEFT JOIN ` + s.table + ` AS own ON FALSE
-		WHERE IF(` + condition + `, FALSE, LAST_INSERT_ID(1) = 0)`
+		WHERE IF(` + condition + `, FALSE, LAST_INSERT_ID(NOT (` + condition + `)) = 0)`
 	result, err := c.conn.ExecContext(c.running, s.server.mark(write, "", singleServer))
 	if err != nil {
 		return condition, false, unlessRefused(classifyAnswer(err))
