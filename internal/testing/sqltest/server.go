@@ -11,7 +11,6 @@ package sqltest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -143,15 +142,7 @@ func (s *Server) initialise() (err error) {
 	case MariaDB:
 		err = s.initialiseMySQL(data)
 	case PgBouncer:
-		users, settings := filepath.Join(s.dir, "users"), filepath.Join(s.dir, "pgbouncer.ini")
-		s.command = s.asServer("pgbouncer", settings)
-		// #nosec G306 -- the server's user reads these files
-		err = errors.Join(
-			os.WriteFile(users, fmt.Appendf(nil, "%q %q\n", User, Password), 0o644),
-			os.WriteFile(settings, fmt.Appendf(nil, "[databases]\n* = host=127.0.0.1 port=%s\n[pgbouncer]\n"+
-				"listen_addr = 127.0.0.1\nlisten_port = %s\nunix_socket_dir =\nauth_type = scram-sha-256\nauth_file = %s\n"+
-				"pool_mode = transaction\ndefault_pool_size = 3\nserver_round_robin = 1\nmax_client_conn = 300\n"+
-				"ignore_startup_parameters = extra_float_digits\n", s.backend.port(), s.port(), users), 0o644))
+		err = s.configurePgBouncer(s.backend)
 	}
 	return err
 }
