@@ -118,6 +118,38 @@ func TestDistantReplicaAppends(t *testing.T) {
 	}
 }
 
+// Another replica takes the number that each first attempt wants. Meanwhile, a transaction locks the rows around the
+// log's end: the first row of this list, and that of the next one. A compaction locks those rows too.
+func TestLostRaceLocksOnlyTheEndOfTheLog(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.MariaDB)
+	other := poolOf(t, d.URL())
+	db, proxy := split(t, d, d, nothing)
+	loser := must(tryOpen(t, db))(t)
+	admin(t, d, "INSERT INTO rescind_log VALUES ('second', 1, 1, '')")
+
+	// At this level, the transaction locks no gaps.
+	locks := must(other.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted}))(t)
+	defer locks.Rollback()
+	for _, list := range []string{"rescind", "second"} {
+		must(locks.Exec("SELECT id FROM rescind_log WHERE cluster = '" + list + "' AND seq = 1 FOR UPDATE"))(t)
+	}
+
+	var races atomic.Int64
+	proxy.use(func(statement string) bool {
+		if isFirstAttempt := strings.Contains(statement, "AS previous"); isFirstAttempt {
+			races.Add(1)
+			_, _ = other.Exec(statement)
+		}
+		return false
+	})
+	loser.revoke(t, "ended")
+	if races.Load() == 0 {
+		t.Error("the replica has lost no race")
+	}
+	wantNoGap(t, d)
+}
+
 func wantNoDeadlock(t *testing.T, d *sqltest.Database) {
 	t.Helper()
 	deadlocks := admin(t, d, "SELECT count FROM information_schema.innodb_metrics WHERE name = 'lock_deadlocks'")

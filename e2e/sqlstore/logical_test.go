@@ -4,6 +4,8 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net"
+	"strings"
+	"sync"
 	"testing"
 
 	"rescind/cmd/node/internal/client"
@@ -79,6 +81,70 @@ func TestLogicalReplication(t *testing.T) {
 	must(second.sessions(t).tryRefresh(t, tokens))(t)
 	wantOneList(t, first, second, s.subscriber.URL())
 	s.wantReplicating(t)
+}
+
+// This is an upgrade of PostgreSQL without downtime. No replica stops, and the subscription stays enabled.
+func TestPoolerMovesReplicasToASubscriber(t *testing.T) {
+	t.Parallel()
+	s := subscribe(t)
+	pooler, err := sqltest.StartPgBouncer(s.publisher.Server)
+	skipIfMissing(t, err)
+	t.Cleanup(pooler.Stop)
+	pooled := &sqltest.Database{Server: pooler, Name: s.publisher.Name}
+
+	moved := light.start(t, pooled)
+	moved.sessions(t)
+	light.with("RESCIND_CLUSTER_NAME=stays").start(t, s.publisher)
+	s.addTables(t)
+	ended := mint(t, "ended")
+	moved.logOut(t, ended)
+
+	must(pooler, pooler.Pause())(t)
+	s.wantReplicating(t)
+	must(pooler, pooler.ResumeAt(s.subscriber.Server))(t)
+
+	// Both starts wait for a renewal. The other list has not moved, so its rows must keep arriving.
+	var further app
+	var start sync.WaitGroup
+	db := poolOf(t, pooled.URL())
+	start.Go(func() { further, err = light.tryStart(t, db) })
+	defer start.Wait()
+	light.with("RESCIND_CLUSTER_NAME=stays").fails(t, s.subscriber, "replicas are running")
+	start.Wait()
+
+	must(further, err)(t).wantRefused(t, ended)
+	wantOneList(t, moved, further, pooled.URL())
+	s.wantReplicating(t)
+}
+
+// A disabled subscription may be the prepared way back. Once it is enabled, a start here must be refused.
+func TestDisabledSubscriptionIsNoCutover(t *testing.T) {
+	t.Parallel()
+	s := subscribe(t)
+	stopped := light.start(t, s.publisher)
+	stopped.Close()
+	s.addTables(t)
+	admin(t, s.subscriber, "ALTER SUBSCRIPTION move DISABLE")
+
+	light.start(t, s.subscriber)
+	if names := admin(t, s.subscriber, "SELECT DISTINCT cluster FROM rescind_peers"); names != "rescind" {
+		t.Errorf("rescind_peers has rows of %q", names)
+	}
+}
+
+func TestHiddenSubscriptionsDoNotFillTheServersLog(t *testing.T) {
+	t.Parallel()
+	d := ownDatabase(t, sqltest.Postgres)
+	admin(t, d, "REVOKE SELECT ON pg_subscription_rel FROM PUBLIC")
+	light.start(t, d)
+
+	admin(t, d, "DELETE FROM rescind_peers")
+	fixtures.Eventually(t, "the replica registers again", func() bool {
+		return admin(t, d, "SELECT COUNT(*) FROM rescind_peers") == "1"
+	})
+	if refusals := strings.Count(d.Server.Process().Output(), "at a subscriber"); refusals != 1 {
+		t.Errorf("the server has logged %d inserts of the cutover row", refusals)
+	}
 }
 
 // A replica that is killed leaves its registration.

@@ -58,13 +58,17 @@ func isWrongServer(err error) bool { return errors.Is(err, ErrReadOnly) || error
 
 func isSpoiled(err error) bool { return isWrongServer(err) || errors.Is(err, errBroken) }
 
-// unlessRefused returns nil if the server will never run a probe, as for a missing right or an unknown name. It returns
-// every other error, because the probe's answer may then matter.
+// IsRefusal reports whether the server will not run a statement at all, as for a missing right or an unknown name.
+func IsRefusal(err error) bool {
+	refusals := []error{ErrRights, errLogin, ErrNoTable, errTables, errRefused}
+	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
+}
+
+// unlessRefused returns nil if the server refuses a probe. It returns every other error, because the probe's answer may
+// then matter.
 func unlessRefused(err error) error {
-	for _, refusal := range []error{ErrRights, errLogin, ErrNoTable, errTables, errRefused} {
-		if errors.Is(err, refusal) {
-			return nil
-		}
+	if IsRefusal(err) {
+		return nil
 	}
 	return err
 }

@@ -53,38 +53,32 @@ type subscription struct {
 	isCopied  bool // The first copy of the tables is complete.
 	isRunning bool // The subscription's worker is running.
 
-	// hasOldReplica says that a replica of release 9800316c or earlier reads the log here. Such a replica leaves no
+	// hasOldReplica says that a replica of release 0.9 or earlier reads the log here. Such a replica leaves no
 	// cutover row, and its reads do not name pg_am.
 	hasOldReplica bool
 }
 
-// askForSubscription returns the fields of subscription. Every role may read these columns, whereas older versions hide
-// pg_subscription.oid.
+// fromSubscriptions selects a row for each of the tables that an enabled subscription carries. By default, every role
+// may read these columns, whereas older versions hide pg_subscription.oid.
+const fromSubscriptions = `FROM pg_subscription JOIN pg_stat_subscription USING (subname)
+	JOIN pg_subscription_rel ON srsubid = subid
+	WHERE subenabled AND subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())
+		AND srrelid IN (to_regclass('rescind_log'), to_regclass('rescind_peers'), to_regclass('rescind_clusters'),
+			to_regclass('rescind_keys'))`
+
+// askForSubscription returns the fields of subscription.
 var askForSubscription = sqldb.SQL{Postgres: `SELECT subid::bigint, subname, bool_and(srsubstate IN ('s', 'r')),
 		bool_or(pid IS NOT NULL),
 		EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database()
 			AND query LIKE 'SELECT /* rescind reads log ________ */ seq,%' AND query NOT LIKE '%pg_am%'
 			AND query_start > now() - interval '1 second')
-	FROM pg_subscription JOIN pg_stat_subscription USING (subname) JOIN pg_subscription_rel ON srsubid = subid
-	WHERE subenabled AND subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())
-		AND srrelid IN (to_regclass('rescind_log'), to_regclass('rescind_peers'), to_regclass('rescind_clusters'),
-			to_regclass('rescind_keys'))
-	GROUP BY subid, subname ORDER BY 1 LIMIT 1`}
+	` + fromSubscriptions + ` GROUP BY subid, subname ORDER BY 1 LIMIT 1`}
 
-// A registration does not show whether it was written here or at the publisher. So the first start at a subscriber
-// leaves a cutover row in rescind_peers, with the subscription's ID as its node. No list can have that row's name.
-const cutoverName = `$1::text || ' at a subscriber'`
-
-var (
-	// askForRegistered returns whether the cutover row exists, and when the last live registration expires, or 0.
-	askForRegistered = sqldb.SQL{Postgres: `SELECT
-		EXISTS (SELECT FROM rescind_peers WHERE cluster = ` + cutoverName + ` AND node = $2), COALESCE(MAX(expires), 0)
-		FROM rescind_peers WHERE cluster = $1::text AND expires > ` + sqldb.PostgresNow + `
-		HAVING ` + sqldb.PostgresIsPrimary}
-
-	insertCutover = sqldb.SQL{Postgres: `INSERT INTO rescind_peers (cluster, node, data, expires)
-		VALUES (` + cutoverName + `, $2, '', 0) ON CONFLICT (cluster, node) DO NOTHING`}
-)
+// askForRegistered returns whether the cutover row exists, and when the last live registration expires, or 0.
+var askForRegistered = sqldb.SQL{Postgres: `SELECT
+	EXISTS (SELECT FROM rescind_peers WHERE cluster = ` + cutoverName + ` AND node = $2), COALESCE(MAX(expires), 0)
+	FROM rescind_peers WHERE cluster = $1::text AND expires > ` + sqldb.PostgresNow + `
+	HAVING ` + sqldb.PostgresIsPrimary}
 
 const errPublisherInUse = sqldb.Unfit("this database receives the tables rescind_* from a publisher at which " +
 	"replicas are running, and a row that is written here would stop that replication. To try the application here, " +
@@ -132,12 +126,7 @@ func (p pool) checkSubscriber(ctx context.Context, seen *publisherSighting, log 
 	if err := seen.judge(s, expires); err != nil {
 		return fmt.Errorf("%w (the subscription is %s)", err, s.name)
 	}
-	changed, err := p.Exec(ctx, insertCutover, p.cluster, s.id)
-	if changed > 0 {
-		log.Warn("this database is a subscriber, and now takes the list's logouts; a replica that writes to the same "+
-			"list at the publisher would stop the replication", "subscription", s.name, "cluster", p.cluster)
-	}
-	return err
+	return recordCutover(ctx, p, p.cluster, log)
 }
 
 // judge returns nil if no replica writes at the publisher. expires is the second column of askForRegistered.

@@ -17,6 +17,11 @@ CREATE TABLE IF NOT EXISTS rescind_claims (cluster varbinary(64), digest binary(
 const mysqlReadPeers = `SELECT node, data, ` + sqldb.MySQLNowMillis + ` FROM rescind_peers
 	WHERE cluster = $1 AND expires > UNIX_TIMESTAMP() AND ` + sqldb.MySQLIsPrimary
 
+const (
+	mysqlExpiredClaims = `FROM rescind_claims WHERE cluster = $1 AND expires < LEAST($2, UNIX_TIMESTAMP())`
+	mysqlOldestStep    = ` ORDER BY expires, digest LIMIT ` + stepText
+)
+
 var mysql = map[statement]string{
 	readCluster: `SELECT format, id, key_check, clock, UNIX_TIMESTAMP() FROM rescind_clusters
 		WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
@@ -35,11 +40,14 @@ var mysql = map[statement]string{
 		LEFT JOIN rescind_log AS previous ON $5 > 0 AND previous.cluster = $1 AND previous.seq = $5
 		WHERE own.cluster = $1 AND own.key_check = $4 AND (previous.seq IS NOT NULL OR $5 = 0) AND ` + sqldb.MySQLCommits,
 	// This insert locks the gap at the log's end. Two of them would deadlock, so each first locks the cluster's row. The
-	// server must read that row before the log, because the log's condition depends on it.
-	appendInTurn: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, MAX(seq) + 1, $2, $3 FROM rescind_log
-		WHERE cluster = (SELECT cluster FROM rescind_clusters
-			WHERE cluster = $1 AND key_check = $4 AND ` + sqldb.MySQLCommits + ` FOR UPDATE)
-		HAVING MAX(seq) IS NOT NULL`,
+	// server must read that row before the log, because the subquery depends on it.
+	//
+	// MySQLCommits must stay in the outer query. MariaDB takes no subquery with a variable for a constant, and would
+	// then read the whole log. A scan from a recent number is no alternative, because it locks a row of the next list.
+	appendInTurn: `INSERT INTO rescind_log (cluster, seq, id, data)
+		SELECT $1, (SELECT COALESCE(MAX(seq), 0) + 1 FROM rescind_log WHERE cluster = own.cluster), $2, $3
+		FROM rescind_clusters AS own WHERE own.cluster = $1 AND own.key_check = $4 AND ` + sqldb.MySQLCommits + `
+		FOR UPDATE`,
 	readRows: `SELECT seq, id, CASE WHEN seq > $2 THEN data END FROM rescind_log
 		WHERE cluster = $1 AND seq >= $2 AND ` + sqldb.MySQLIsPrimary + ` ORDER BY seq LIMIT ` + stepText,
 	firstRow: `SELECT COALESCE(MIN(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + sqldb.MySQLIsPrimary,
@@ -66,8 +74,11 @@ var mysql = map[statement]string{
 	releaseClaim: `DELETE FROM rescind_claims WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
 	lowerClaim: `UPDATE rescind_claims SET value = value - 1, nonce = 0
 		WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
-	deleteClaims: `DELETE FROM rescind_claims WHERE cluster = $1 AND expires < LEAST($2, UNIX_TIMESTAMP())
-		ORDER BY expires, digest LIMIT ` + stepText,
+	// In spite of its limit, a DELETE reads and locks the whole table once many rows have expired. So a query finds one
+	// step, and deleteClaims takes that step's last row as its last arguments. A join would fail with sql_safe_updates.
+	readExpired: `SELECT expires, digest ` + mysqlExpiredClaims + ` AND ` + sqldb.MySQLIsPrimary + mysqlOldestStep,
+	deleteClaims: `DELETE ` + mysqlExpiredClaims + ` AND (expires < $3 OR (expires = $3 AND digest <= $4))` +
+		mysqlOldestStep,
 
 	readKey:   `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
 	insertKey: `INSERT INTO rescind_keys (cluster, secret) SELECT $1, $2 FROM DUAL WHERE ` + sqldb.MySQLCommits,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 
 	"rescind/internal/storage/sqldb"
 )
@@ -36,10 +37,12 @@ type pool struct {
 	*sqldb.Pool
 	cluster string
 	turns   *turns
+
+	isCutoverRefused *atomic.Bool // The server has refused the latest insertCutover.
 }
 
 func newPool(db *sql.DB, cluster string) pool {
-	return pool{Pool: sqldb.New(db), cluster: cluster, turns: newTurns()}
+	return pool{Pool: sqldb.New(db), cluster: cluster, turns: newTurns(), isCutoverRefused: new(atomic.Bool)}
 }
 
 func (p pool) exec(ctx context.Context, s statement, args ...any) (int64, error) {
@@ -53,14 +56,23 @@ func (p pool) exec(ctx context.Context, s statement, args ...any) (int64, error)
 	if err != nil {
 		return 0, err
 	}
-	args = p.withCluster(args)
-	if s == appendRow && !server.IsPostgres {
-		return p.appendInMySQL(ctx, args)
+	switch {
+	case s == insertCutover:
+		return p.insertCutover(ctx, server)
+	case s == appendRow && !server.IsPostgres:
+		return p.appendInMySQL(ctx, p.withCluster(args))
+	case s == deleteClaims && !server.IsPostgres:
+		var lastExpiry int64
+		var lastDigest []byte
+		if _, err := p.query(ctx, readExpired, args, []any{&lastExpiry, &lastDigest}, nil); err != nil {
+			return 0, err
+		}
+		args = append(args, lastExpiry, lastDigest)
 	}
 
 	release := p.turns.take(ctx, s)
 	defer release()
-	return p.Exec(ctx, s.sql(), args...)
+	return p.Exec(ctx, s.sql(), p.withCluster(args)...)
 }
 
 // appendInMySQL first tries the number after the last row. If another replica has taken that number, it queues up at

@@ -61,9 +61,11 @@ var postgres = map[statement]string{
 	releaseClaim: `DELETE FROM rescind_claims WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
 	lowerClaim: `UPDATE rescind_claims SET value = value - 1, nonce = 0
 		WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
-	deleteClaims: `DELETE FROM rescind_claims WHERE cluster = $1 AND expires < $2 AND digest IN (
+	// The array makes the server look up each digest, whereas IN would let it join all expired rows. The outer test of
+	// the expiry spares a claim that has just been raised, and IS TRUE keeps that test from choosing the index.
+	deleteClaims: `DELETE FROM rescind_claims WHERE cluster = $1 AND (expires < $2) IS TRUE AND digest = ANY (ARRAY(
 		SELECT digest FROM rescind_claims WHERE cluster = $1 AND expires < LEAST($2, ` + sqldb.PostgresNow + `)
-		LIMIT ` + stepText + `)`,
+		ORDER BY expires LIMIT (SELECT ` + stepText + `)))`,
 
 	readKey: `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.PostgresIsPrimary,
 	insertKey: `INSERT INTO rescind_keys (cluster, secret) VALUES ($1, $2)
@@ -77,4 +79,8 @@ var postgres = map[statement]string{
 	saveSettings: `INSERT INTO rescind_settings (cluster, issuer, lifetime_ms, fingerprints, claims)
 		VALUES ($1, $2, $3, $4, $5) ON CONFLICT (cluster, issuer)
 		DO UPDATE SET lifetime_ms = $3, fingerprints = $4, claims = $5`,
+
+	insertCutover: `INSERT INTO rescind_peers (cluster, node, data, expires)
+		SELECT ` + cutoverName + `, subid::bigint, '', 0 ` + fromSubscriptions + `
+		ON CONFLICT (cluster, node) DO NOTHING`,
 }

@@ -134,6 +134,12 @@ func (r *Registry) renew(ctx context.Context) {
 // store writes the row. If the row should still exist, store first tries to renew it, and so notices if it has been
 // lost. An unconditional write would hide the loss from the next listing.
 func (r *Registry) store(ctx context.Context, row registration) error {
+	// A pooler may have moved this replica to a subscriber. A start there would take the renewal for the publisher's,
+	// unless the cutover row comes first.
+	if err := recordCutover(ctx, r.db, r.cfg.Cluster, r.cfg.Logger); err != nil {
+		return err
+	}
+
 	node := int64(r.origin)
 	data := r.cfg.seal(row.encode())
 	lifetime := int64(RegistrationTTL.Seconds())

@@ -26,7 +26,7 @@ const (
 	// Like a conflict, an append changes no row unless the cluster's row has the given key check.
 
 	appendRow    // id, data, key check; inserts at the highest number plus one, or conflicts
-	appendInTurn // the same, but waits for other appends, and needs a row in the log; only MySQL needs this
+	appendInTurn // the same, but waits for other appends; only MySQL needs this
 	readRows     // from -> number, id, data; at most one step, in order; the row numbered from has no data
 	lastRow      // -> the highest number, or 0; only MySQL needs this
 	firstRow     // -> the lowest number, or 0
@@ -46,6 +46,7 @@ const (
 	releaseClaim // digest, nonce; deletes only the row with that nonce
 	lowerClaim   // digest, nonce; lowers the value of the row with that nonce by one, and clears the nonce
 	deleteClaims // before; deletes at most one step of the rows that have expired both then and now
+	readExpired  // before -> expiry, digest; the first step of those rows, in order; only MySQL needs this
 
 	// A replica with a given key works without the tables of the remaining statements.
 
@@ -54,6 +55,10 @@ const (
 	replaceKey   // key, key check; changes nothing unless the cluster's row has that check
 	readSettings // -> issuer, lifetime in milliseconds, fingerprints, claims
 	saveSettings // issuer, lifetime in milliseconds, fingerprints, claims
+
+	insertCutover // changes nothing unless the database is a subscriber that lacks the row; see cutover.go
+
+	statementCount
 )
 
 // step limits the rows that one statement reads or deletes.
@@ -64,12 +69,21 @@ const (
 
 func (s statement) sql() sqldb.SQL { return sqldb.SQL{Postgres: postgres[s], MySQL: mysql[s]} }
 
+// Statements returns the SQL of every statement, so that a test with real servers can leave none out. The text is empty
+// in a dialect that does not need the statement.
+func Statements() (all []sqldb.SQL) {
+	for s := range statementCount {
+		all = append(all, s.sql())
+	}
+	return all
+}
+
 func (s statement) usesLogTables() bool { return s < readKey }
 
 // addsToList reports whether s stores something that belongs to an existing list.
 func (s statement) addsToList() bool {
 	switch s {
-	case saveClock, appendRow, registerPeer, renewPeer, insertClaim, raiseClaim, saveSettings:
+	case saveClock, appendRow, registerPeer, renewPeer, insertClaim, raiseClaim, saveSettings, insertCutover:
 		return true
 	}
 	return false

@@ -72,7 +72,8 @@ func (t *turns) patienceOf(s statement) time.Duration {
 // isUpkeep reports whether a replica sends s now and then, without a user waiting for it.
 func (s statement) isUpkeep() bool {
 	switch s {
-	case registerPeer, renewPeer, deletePeer, deletePeers, deleteClaims, saveClock, readKey, readSettings, saveSettings:
+	case insertCutover, registerPeer, renewPeer, deletePeer, deletePeers,
+		readExpired, deleteClaims, saveClock, readKey, readSettings, saveSettings:
 		return true
 	}
 	return false
