@@ -176,7 +176,7 @@ func (d *database) exec(ctx context.Context, ids []string, statement sqldb.SQL, 
 	return changed, err
 }
 
-// query runs a statement of selectRows. The caller must have a turn.
+// query runs a statement that returns the fields of Row. The caller must have a turn.
 func (d *database) query(ctx context.Context, statement sqldb.SQL, args ...any) ([]Row, error) {
 	var rows []Row
 	var row Row

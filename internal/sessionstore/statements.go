@@ -48,7 +48,13 @@ var (
 
 	selectByID   = selectBy(`id`, ``)
 	selectOfUser = selectBy(`user_id`, `ORDER BY seq DESC, id`)
-	selectAfter  = selectRows(`id > $2`, `ORDER BY id LIMIT $3`)
+
+	// The subquery hides the limit from PostgreSQL's planner. In a table without statistics, it would otherwise sort
+	// all remaining rows for each step.
+	selectAfter = sqldb.SQL{
+		Postgres: postgresSelect(`id > $2`, `ORDER BY id LIMIT (SELECT $3::bigint)`),
+		MySQL:    mysqlSelect(`id > $2`, `ORDER BY id LIMIT $3`),
+	}
 
 	selectIssuer = sqldb.SQL{
 		Postgres: `SELECT claims FROM rescind_settings WHERE cluster = $1 AND issuer = $2 AND ` + sqldb.PostgresIsPrimary,
@@ -64,6 +70,14 @@ var (
 	deleteRows = changeRows(`DELETE FROM rescind_sessions`)
 )
 
+// Statements returns all statements above, for the test that counts the rows which real servers read for them.
+func Statements() []sqldb.SQL {
+	return []sqldb.SQL{
+		insertRow, selectByID.one, selectByID.many, selectOfUser.one, selectOfUser.many, selectAfter, selectIssuer,
+		rotateRow, closeRows, deleteRows,
+	}
+}
+
 const insertedColumns = `cluster, id, issuer, user_id, device, ip, claims, token_hash, salt,
 	logged_in_at, refreshed_at, expires_at, access_until`
 
@@ -77,16 +91,19 @@ func rotation(time func(string) string) string {
 		access_until = GREATEST(access_until, ` + time("$7") + `) WHERE cluster = $1 AND id = $2 AND token_hash = $3`
 }
 
-// selectRows returns a query for the fields of Row. MySQL sends text as bytes, whatever the connection's character set.
-func selectRows(condition, order string) sqldb.SQL {
-	times := []string{"logged_in_at", "refreshed_at", "expires_at", "access_until"}
-	from := ` FROM rescind_sessions WHERE cluster = $1 AND ` + condition + ` AND `
-	return sqldb.SQL{
-		Postgres: `SELECT id, issuer, user_id, device, ip, claims, token_hash, salt, ` +
-			apply(postgresMillis, times...) + from + sqldb.PostgresIsPrimary + ` ` + order,
-		MySQL: `SELECT id, issuer, user_id, ` + apply(mysqlBytes, "device", "ip", "claims") + `, token_hash, salt, ` +
-			apply(mysqlMillis, times...) + from + sqldb.MySQLIsPrimary + ` ` + order,
-	}
+var timeColumns = []string{"logged_in_at", "refreshed_at", "expires_at", "access_until"}
+
+// postgresSelect returns a query for the fields of Row.
+func postgresSelect(condition, order string) string {
+	return `SELECT id, issuer, user_id, device, ip, claims, token_hash, salt, ` + apply(postgresMillis, timeColumns...) +
+		` FROM rescind_sessions WHERE cluster = $1 AND ` + condition + ` AND ` + sqldb.PostgresIsPrimary + ` ` + order
+}
+
+// mysqlSelect is postgresSelect for MySQL. It asks for text as bytes, whatever the connection's character set.
+func mysqlSelect(condition, order string) string {
+	return `SELECT id, issuer, user_id, ` + apply(mysqlBytes, "device", "ip", "claims") + `, token_hash, salt, ` +
+		apply(mysqlMillis, timeColumns...) +
+		` FROM rescind_sessions WHERE cluster = $1 AND ` + condition + ` AND ` + sqldb.MySQLIsPrimary + ` ` + order
 }
 
 // A statement takes a fixed number of keys, so that its text is fixed too.
@@ -100,16 +117,33 @@ type selection struct{ one, many sqldb.SQL }
 
 func selectBy(column, order string) selection {
 	return selection{
-		one:  selectRows(column+` = $2`, order),
-		many: selectRows(column+` IN `+keyParameters(keysPerQuery), order),
+		one: sqldb.SQL{
+			Postgres: postgresSelect(column+` = $2`, order),
+			MySQL:    mysqlSelect(column+` = $2`, order),
+		},
+		many: sqldb.SQL{
+			Postgres: postgresSelect(column+postgresIn(keysPerQuery), order),
+			MySQL:    mysqlSelect(column+mysqlIn(keysPerQuery), order),
+		},
 	}
 }
 
 // changeRows completes an UPDATE or a DELETE of the rows with idsPerChange IDs.
 func changeRows(change string) sqldb.SQL {
-	text := change + ` WHERE cluster = $1 AND id IN ` + keyParameters(idsPerChange)
-	return sqldb.SQL{Postgres: text + sqldb.PostgresDurably, MySQL: text + ` AND ` + sqldb.MySQLCommits}
+	text := change + ` WHERE cluster = $1 AND id`
+	return sqldb.SQL{
+		Postgres: text + postgresIn(idsPerChange) + sqldb.PostgresDurably,
+		MySQL:    text + mysqlIn(idsPerChange) + ` AND ` + sqldb.MySQLCommits,
+	}
 }
+
+// postgresIn compares a column with count keys. The subquery hides their number from the planner. In a table without
+// statistics, it would rather read the whole list than look up so many.
+func postgresIn(count int) string {
+	return ` = ANY ((SELECT ARRAY[` + keyParameters(count) + `])::text[])`
+}
+
+func mysqlIn(count int) string { return ` IN (` + keyParameters(count) + `)` }
 
 // keyParameters returns a list of parameters that begins with $2.
 func keyParameters(count int) string {
@@ -117,7 +151,7 @@ func keyParameters(count int) string {
 	for i := range count {
 		parameters = append(parameters, "$"+strconv.Itoa(2+i))
 	}
-	return `(` + strings.Join(parameters, ", ") + `)`
+	return strings.Join(parameters, ", ")
 }
 
 // apply converts each expression, and returns the results as a list.
