@@ -118,11 +118,14 @@ func TestDistantReplicaAppends(t *testing.T) {
 	}
 }
 
-// Another replica takes the number that each first attempt wants. Meanwhile, a transaction locks the rows around the
-// log's end: the first row of this list, and that of the next one. A compaction locks those rows too.
 func TestLostRaceLocksOnlyTheEndOfTheLog(t *testing.T) {
 	t.Parallel()
-	d := sqltest.New(t, sqltest.MariaDB)
+	testLostRace(t, sqltest.New(t, sqltest.MariaDB))
+}
+
+// Another replica takes the number that each first attempt wants. Meanwhile, a transaction locks the rows around the
+// log's end: the first row of this list, and that of the next one. A compaction locks those rows too.
+func testLostRace(t *testing.T, d *sqltest.Database) {
 	other := poolOf(t, d.URL())
 	db, proxy := split(t, d, d, nothing)
 	loser := must(tryOpen(t, db))(t)

@@ -47,11 +47,11 @@ func TestExpiredClaimsAreDeletedInSteps(t *testing.T) {
 		}
 		admin(t, d, "INSERT INTO rescind_claims VALUES "+strings.Join(claims, ", "))
 
-		url := d.URL()
+		db := poolOf(t, d.URL())
 		if d.Server.Kind == sqltest.MariaDB {
-			url += "?sql_safe_updates=1"
+			db = openByName("mysql")(t, d.DSN()+"?sql_safe_updates=1", 2)
 		}
-		must(tryOpen(t, poolOf(t, url)))(t)
+		must(tryOpen(t, db))(t)
 		fixtures.Eventually(t, "only the live claim and that of the other list remain", func() bool {
 			return admin(t, d, "SELECT cluster FROM rescind_claims ORDER BY cluster") == "rescind\nsecond"
 		})
