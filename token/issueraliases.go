@@ -19,30 +19,47 @@ type issuerName struct {
 	standIn string // the issuer name of the revocations for tokens that lack a configured claim; see nameSet
 	forced  string // the issuer name of forced refreshes; see sessions.go
 
-	mayHold, mayHoldStandIn, mayHoldForced func() bool // see HoldingsChecker
+	// These functions report whether the Checker may hold a record under name, standIn and forced. A check skips the
+	// lookups under a name that has none; see HoldingsChecker.
+	mayHold        func() bool
+	mayHoldStandIn func() bool
+	mayHoldForced  func() bool
 }
 
+// standIn is the kind of the issuer name in issuerName.standIn; see names.Beside.
 const standIn = "stand-in"
 
 func (t *trusted) newIssuerName(name string) issuerName {
-	mayHold := func(issuer string) func() bool {
-		if t.holdings == nil {
-			return func() bool { return true }
-		}
-		return t.holdings.MayHold(issuer)
+	n := issuerName{
+		name:    unique.Make(name).Value(),
+		standIn: names.Beside(name, standIn),
+		forced:  unique.Make(names.Beside(name, forcedRefresh)).Value(),
 	}
-	n := issuerName{name: unique.Make(name).Value(), standIn: names.Beside(name, standIn)}
-	n.mayHold, n.mayHoldStandIn = mayHold(n.name), mayHold(n.standIn)
-	n.forced = unique.Make(names.Beside(name, forcedRefresh)).Value()
-	n.mayHoldForced = mayHold(n.forced)
+
+	n.mayHold = t.mayHoldUnder(n.name)
+	n.mayHoldStandIn = t.mayHoldUnder(n.standIn)
+	n.mayHoldForced = t.mayHoldUnder(n.forced)
 	return n
+}
+
+// mayHoldUnder is HoldingsChecker.MayHold. Any other Checker may hold records under every issuer name.
+func (t *trusted) mayHoldUnder(issuer string) func() bool {
+	if t.holdings == nil {
+		return func() bool { return true }
+	}
+	return t.holdings.MayHold(issuer)
+}
+
+// isPrefixAlias reports whether an alias covers every URL below it, as https://app.example/* does.
+func isPrefixAlias(alias string) bool {
+	return strings.HasSuffix(alias, "*")
 }
 
 // listIssuerNames returns the name of t, and then each alias that is not a prefix.
 func (t *trusted) listIssuerNames() []issuerName {
 	all := []issuerName{t.newIssuerName(t.Issuer)}
 	for _, alias := range t.IssuerAliases {
-		if !strings.HasSuffix(alias, "*") && !hasName(all, alias) {
+		if !isPrefixAlias(alias) && !hasName(all, alias) {
 			all = append(all, t.newIssuerName(alias))
 		}
 	}
@@ -99,45 +116,78 @@ func (n *issuerNames) add(t *trusted) error {
 		}
 		n.unnamed = t
 	}
-	for i, name := range slices.Concat([]string{t.Issuer}, t.IssuerAliases) {
-		prefix, isPrefix := strings.CutSuffix(name, "*")
-		if isPrefix = isPrefix && i > 0; !isPrefix {
-			prefix = name
-		}
-		if other := n.overlapping(t, prefix, isPrefix); other != nil {
-			return fmt.Errorf("issuer-aliases: %.80q overlaps with the issuer %.80q or its aliases; "+
-				"each value of iss must belong to one issuer", name, other.Issuer)
-		}
-		if isPrefix {
-			n.prefixes = append(n.prefixes, issuerPrefix{prefix, t})
-		} else {
-			n.exact[name] = t
+
+	if err := n.addExact(t, t.Issuer); err != nil {
+		return err
+	}
+	for _, alias := range t.IssuerAliases {
+		if err := n.addAlias(t, alias); err != nil {
+			return err
 		}
 	}
-	if t.AllowAnyIss {
-		if other := n.overlapping(t, "", true); other != nil {
+
+	if t.AllowAnyIss { // The empty prefix covers every value of iss.
+		if other := n.otherOwnerOfPrefix(t, ""); other != nil {
 			return fmt.Errorf("with AllowAnyIss there can be no other issuer, but %.80q is trusted too", other.Issuer)
 		}
-		n.prefixes = append(n.prefixes, issuerPrefix{"", t})
+		n.prefixes = append(n.prefixes, issuerPrefix{prefix: "", issuer: t})
 	}
 	return nil
 }
 
-// overlapping returns an issuer other than t that has name, or a name below it if isPrefix is set.
-func (n *issuerNames) overlapping(t *trusted, name string, isPrefix bool) *trusted {
+// addExact assigns one value of iss to t. An asterisk in name has no special meaning.
+func (n *issuerNames) addExact(t *trusted, name string) error {
+	if other := n.otherOwnerOfName(t, name); other != nil {
+		return overlapError(name, other)
+	}
+	n.exact[name] = t
+	return nil
+}
+
+// addAlias assigns to t every value of iss that alias covers.
+func (n *issuerNames) addAlias(t *trusted, alias string) error {
+	if !isPrefixAlias(alias) {
+		return n.addExact(t, alias)
+	}
+
+	prefix := strings.TrimSuffix(alias, "*")
+	if other := n.otherOwnerOfPrefix(t, prefix); other != nil {
+		return overlapError(alias, other)
+	}
+	n.prefixes = append(n.prefixes, issuerPrefix{prefix: prefix, issuer: t})
+	return nil
+}
+
+func overlapError(name string, other *trusted) error {
+	return fmt.Errorf("issuer-aliases: %.80q overlaps with the issuer %.80q or its aliases; "+
+		"each value of iss must belong to one issuer", name, other.Issuer)
+}
+
+// otherOwnerOfName returns an issuer other than t to which this value of iss belongs, or nil.
+func (n *issuerNames) otherOwnerOfName(t *trusted, name string) *trusted {
 	for _, p := range n.prefixes {
-		if p.issuer != t && (strings.HasPrefix(name, p.prefix) || isPrefix && strings.HasPrefix(p.prefix, name)) {
+		if p.issuer != t && strings.HasPrefix(name, p.prefix) {
 			return p.issuer
 		}
 	}
-	if other := n.exact[name]; other != nil && other != t {
+	if other := n.exact[name]; other != t {
 		return other
 	}
-	if !isPrefix {
-		return nil
+	return nil
+}
+
+// otherOwnerOfPrefix returns an issuer other than t to which some value of iss with this prefix belongs, or nil.
+func (n *issuerNames) otherOwnerOfPrefix(t *trusted, prefix string) *trusted {
+	for _, p := range n.prefixes {
+		if p.issuer != t && strings.HasPrefix(p.prefix, prefix) {
+			return p.issuer
+		}
 	}
-	for exact, other := range n.exact {
-		if other != t && strings.HasPrefix(exact, name) {
+	if other := n.otherOwnerOfName(t, prefix); other != nil {
+		return other
+	}
+	for name, other := range n.exact {
+		if other != t && strings.HasPrefix(name, prefix) {
 			return other
 		}
 	}
@@ -146,12 +196,14 @@ func (n *issuerNames) overlapping(t *trusted, name string, isPrefix bool) *trust
 
 // validateAlias reports what is wrong with an alias of an issuer. remoteKeys says whether its keys come from a URL.
 func validateAlias(alias string, remoteKeys bool) error {
-	if err := (rescind.Key{Scope: rescind.ScopeIss, Issuer: alias}).Validate(); err != nil {
+	key := rescind.Key{Scope: rescind.ScopeIss, Issuer: alias}
+	if err := key.Validate(); err != nil {
 		return err
 	}
 	if !strings.Contains(alias, "*") {
 		return nil
 	}
+
 	base, isPrefix := strings.CutSuffix(alias, "/*")
 	u, err := url.Parse(base)
 	switch {
@@ -175,11 +227,16 @@ func (v *Verifier) Resolve(r rescind.Revocation) rescind.Revocation {
 	if t == nil || t.RefreshWindow == 0 || r.ExpiresAt.IsZero() {
 		return r
 	}
+
 	// No accepted token can be refreshed beyond the maximum lifetime, and no revocation can last longer.
-	if limit := v.config.Now().Add(v.clusterLifetime()); r.ExpiresAt.Before(limit) {
-		if r.ExpiresAt = r.ExpiresAt.Add(t.RefreshWindow); r.ExpiresAt.After(limit) {
-			r.ExpiresAt = limit
-		}
+	limit := v.config.Now().Add(v.clusterLifetime())
+	if !r.ExpiresAt.Before(limit) {
+		return r
+	}
+
+	r.ExpiresAt = r.ExpiresAt.Add(t.RefreshWindow)
+	if r.ExpiresAt.After(limit) {
+		r.ExpiresAt = limit
 	}
 	return r
 }
@@ -192,8 +249,10 @@ func (v *Verifier) Names(key rescind.Key) (all []rescind.Key) {
 	if t == nil {
 		return []rescind.Key{key}
 	}
+
 	for _, issuer := range t.issuerNamesWith(key.Issuer) {
-		if r.Issuer = issuer.name; r.Scope == rescind.ScopeIss && r.ID != "" {
+		r.Issuer = issuer.name
+		if r.Scope == rescind.ScopeIss && r.ID != "" { // In this scope, the ID repeats the issuer's name.
 			r.ID = issuer.name
 		}
 		all = append(all, r.Key)
@@ -207,7 +266,7 @@ func (v *Verifier) Aliases(issuer string) []string {
 	if t == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(t.IssuerAliases), func(a string) bool { return strings.HasSuffix(a, "*") })
+	return slices.DeleteFunc(slices.Clone(t.IssuerAliases), isPrefixAlias)
 }
 
 // resolveAlias returns r under the name of its trusted issuer, and that issuer. If there is none, it returns r and nil.
