@@ -18,7 +18,7 @@ func (r *Result) Add(blocks ...Block) { r.Blocks = append(r.Blocks, blocks...) }
 // Heading begins a part of the page.
 func (r *Result) Heading(text string) { r.Add(Block{Heading: text}) }
 
-// Note adds a paragraph: what is seen, and what is not shown by it.
+// Note adds a paragraph, which explains the results or their limits.
 func (r *Result) Note(text string) { r.Add(Block{Note: text}) }
 
 // Notef adds a paragraph, formatted as by fmt.Sprintf.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"html/template"
-	"math"
 	"regexp"
 
 	"gonum.org/v1/plot"
@@ -16,16 +15,21 @@ import (
 	"gonum.org/v1/plot/vg/vgsvg"
 )
 
-// size of a drawing. Each plot is drawn twice, because text that shrinks with the plot is unreadable on a phone. The
-// style sheet shows one.
+// size holds the dimensions of a drawing.
 type size struct {
-	width, height, letters vg.Length
-	labels                 int // how many numbers fit on a horizontal axis
+	width, height vg.Length
+	fontSize      vg.Length
+	xLabels       int // This many tick labels fit on the horizontal axis.
 }
 
+// yLabels is how many tick labels fit on the vertical axis, at either size.
+const yLabels = 6
+
+// Each plot is drawn twice, because text that shrinks with the plot is unreadable on a phone. The style sheet shows the
+// drawing that fits the screen.
 var (
-	wide   = size{width: 760, height: 360, letters: 12.5, labels: 9}
-	narrow = size{width: 350, height: 290, letters: 11.5, labels: 4}
+	wide   = size{width: 760, height: 360, fontSize: 12.5, xLabels: 9}
+	narrow = size{width: 350, height: 290, fontSize: 11.5, xLabels: 4}
 )
 
 // chart is a plot as the page shows it.
@@ -33,7 +37,9 @@ type chart struct {
 	Title, Caption string
 	Legend         []legendKey
 	Wide, Narrow   template.HTML
-	Empty          bool // there is nothing to draw
+	Empty          bool // Empty is set if there is nothing to draw.
+
+	extraHeight vg.Length // Both drawings are this much taller than their size.
 }
 
 // legendKey explains one line or one colour.
@@ -43,33 +49,31 @@ type legendKey struct {
 	Dashed bool
 }
 
+// keyOf returns the legend's entry for the i-th series.
 func keyOf(i int, name string, dashed bool) legendKey {
-	// #nosec G203 -- of constants
-	return legendKey{Name: name, Colour: template.CSS("var(" + variable(seriesInk(i)) + ")"), Dashed: dashed}
+	colour := "var(" + variable(seriesInk(i)) + ")"
+	// #nosec G203 -- the colour is built from constants
+	return legendKey{Name: name, Colour: template.CSS(colour), Dashed: dashed}
 }
 
-// picture draws at one size; nil if there is nothing to draw.
-type picture func(s size) (*plot.Plot, size)
+// picture builds a plot for one size. It returns nil if there is nothing to draw.
+type picture func(s size) *plot.Plot
 
-// draw fills in both drawings.
-func (c chart) draw(p picture) (chart, error) {
-	for _, s := range []size{wide, narrow} {
-		made, s := p(s)
-		if made == nil {
-			c.Empty = true
-			return c, nil
-		}
-		svg, err := render(made, s, c.Title)
-		if err != nil {
-			return c, fmt.Errorf("draw %q: %w", c.Title, err)
-		}
-		if s.letters == wide.letters {
-			c.Wide = svg
-		} else {
-			c.Narrow = svg
-		}
+// draw returns c with both drawings of a picture.
+func (c chart) draw(build picture) (chart, error) {
+	widePlot, narrowPlot := build(wide), build(narrow)
+	if widePlot == nil || narrowPlot == nil {
+		c.Empty = true
+		return c, nil
 	}
-	return c, nil
+
+	var err error
+	c.Wide, err = c.render(widePlot, wide)
+	if err != nil {
+		return c, err
+	}
+	c.Narrow, err = c.render(narrowPlot, narrow)
+	return c, err
 }
 
 var (
@@ -77,61 +81,87 @@ var (
 	fontStyles = regexp.MustCompile(`font-(family|variant|weight|style):[^;"]*;?`)
 )
 
-// render returns the plot for use within a page: its letters and colours are
-// the page's.
-func render(p *plot.Plot, s size, title string) (template.HTML, error) {
+// render returns the plot as an SVG element for use within a page.
+func (c chart) render(p *plot.Plot, s size) (template.HTML, error) {
+	s.height += c.extraHeight
+
+	// The outermost tick labels extend beyond the plot, so they need margins. A vertical axis provides the left one.
+	var left vg.Length
+	if p.Y.Label.Text == "" {
+		left = s.fontSize
+	}
+	right := 2 * s.fontSize
+	top := s.fontSize / 2
+
 	canvas := vgsvg.New(s.width, s.height)
-	c := draw.New(canvas)
-	left := vg.Length(0)
-	if p.Y.Label.Text == "" { // no axis there, whose numbers keep the distance
-		left = s.letters
+	area := draw.Crop(draw.New(canvas), left, -right, 0, -top)
+	p.Draw(area)
+
+	var document bytes.Buffer
+	if _, err := canvas.WriteTo(&document); err != nil {
+		return "", fmt.Errorf("draw %q: %w", c.Title, err)
 	}
-	p.Draw(draw.Crop(c, left, -2*s.letters, 0, -s.letters/2)) // the outermost numbers stick out
-	var b bytes.Buffer
-	if _, err := canvas.WriteTo(&b); err != nil {
-		return "", err
-	}
-	svg := themed(fontStyles.ReplaceAll(b.Bytes(), nil))
-	start := fmt.Sprintf(`<svg viewBox="0 0 %.0f %.0f" role="img" aria-label="%s">`,
+	return inlineSVG(document.Bytes(), s, c.Title), nil
+}
+
+// inlineSVG converts an SVG document into an element that scales with the page, and has the page's font and colours.
+func inlineSVG(document []byte, s size, title string) template.HTML {
+	svg := fontStyles.ReplaceAll(document, nil)
+	svg = themed(svg)
+
+	startTag := fmt.Sprintf(`<svg viewBox="0 0 %.0f %.0f" role="img" aria-label="%s">`,
 		float64(s.width), float64(s.height), template.HTMLEscapeString(title))
-	// #nosec G203 -- gonum's drawing, whose text is escaped
-	return template.HTML(svgStart.ReplaceAll(svg, []byte(start))), nil
+	svg = svgStart.ReplaceAll(svg, []byte(startTag))
+
+	return template.HTML(svg) // #nosec G203 -- gonum escapes the text in its drawings
 }
 
 // newPlot returns an empty plot with axes, ticks and a grid.
 func newPlot(x, y Axis, s size) *plot.Plot {
 	p := plot.New()
 	p.BackgroundColor = nil
-	for _, a := range []struct {
-		axis   *plot.Axis
-		says   Axis
-		labels int
-	}{{&p.X, x, s.labels}, {&p.Y, y, 6}} {
-		a.axis.Label.Text = a.says.String()
-		a.axis.Label.TextStyle = aligned(letters(inkMuted, s.letters), a.axis.Label.TextStyle)
-		a.axis.Label.Padding = 4
-		a.axis.Color, a.axis.Width = solid(inkGrid), 1
-		a.axis.Tick.Color = solid(inkGrid)
-		a.axis.Tick.Width = 1
-		a.axis.Tick.Length = 4
-		a.axis.Tick.Label = aligned(letters(inkText, s.letters), a.axis.Tick.Label)
-		a.axis.Padding = 2
-		a.axis.Tick.Marker = linearTicks(a.labels)
-		if a.says.Whole {
-			a.axis.Tick.Marker = wholeTicks(a.labels)
-		}
-		if a.says.Log {
-			a.axis.Scale, a.axis.Tick.Marker = plot.LogScale{}, logTicks(a.labels)
-		}
-	}
-	grid := plotter.NewGrid()
-	grid.Vertical.Color, grid.Horizontal.Color = solid(inkGrid), solid(inkGrid)
-	grid.Vertical.Width, grid.Horizontal.Width = 0.6, 0.6
-	p.Add(grid)
+
+	styleAxis(&p.X, s.fontSize)
+	styleAxis(&p.Y, s.fontSize)
+	x.applyTo(&p.X, s.xLabels)
+	y.applyTo(&p.Y, yLabels)
+
+	gridLine := draw.LineStyle{Color: solid(inkGrid), Width: 0.6}
+	p.Add(&plotter.Grid{Vertical: gridLine, Horizontal: gridLine})
 	return p
 }
 
-// String is what is written beside the axis.
+// styleAxis sets the colours, fonts and spacing of an axis.
+func styleAxis(axis *plot.Axis, fontSize vg.Length) {
+	axis.Color = solid(inkGrid)
+	axis.Width = 1
+	axis.Padding = 2
+
+	axis.Label.TextStyle = alignedLike(textStyle(inkMuted, fontSize), axis.Label.TextStyle)
+	axis.Label.Padding = 4
+
+	axis.Tick.Color = solid(inkGrid)
+	axis.Tick.Width = 1
+	axis.Tick.Length = 4
+	axis.Tick.Label = alignedLike(textStyle(inkText, fontSize), axis.Tick.Label)
+}
+
+// applyTo sets the label, the scale and the ticks of a plot's axis, which has space for maxLabels tick labels.
+func (a Axis) applyTo(axis *plot.Axis, maxLabels int) {
+	axis.Label.Text = a.String()
+
+	switch {
+	case a.Log:
+		axis.Scale = plot.LogScale{}
+		axis.Tick.Marker = logTicks(maxLabels)
+	case a.Whole:
+		axis.Tick.Marker = wholeTicks(maxLabels)
+	default:
+		axis.Tick.Marker = linearTicks(maxLabels)
+	}
+}
+
+// String returns the axis's label with its unit.
 func (a Axis) String() string {
 	if a.Unit == "" {
 		return a.Label
@@ -139,54 +169,29 @@ func (a Axis) String() string {
 	return a.Label + ", " + a.Unit
 }
 
-func aligned(s, as text.Style) text.Style {
-	s.XAlign = as.XAlign
-	s.YAlign = as.YAlign
-	s.Rotation = as.Rotation
-	return s
+// alignedLike returns style with the alignment and rotation of model.
+func alignedLike(style, model text.Style) text.Style {
+	style.XAlign = model.XAlign
+	style.YAlign = model.YAlign
+	style.Rotation = model.Rotation
+	return style
 }
 
-func letters(code uint8, height vg.Length) text.Style {
+// textStyle returns the style of text in a plot. Its typeface serves only the layout, because inlineSVG removes it.
+func textStyle(colour uint8, fontSize vg.Length) text.Style {
+	sans := font.Font{Typeface: "Liberation", Variant: "Sans"}
 	return text.Style{
-		Color: solid(code), Font: font.From(font.Font{Typeface: "Liberation", Variant: "Sans"}, height),
+		Color:   solid(colour),
+		Font:    font.From(sans, fontSize),
 		Handler: plot.DefaultTextHandler,
 	}
 }
 
+// stroke returns the line style of the i-th series. A series that repeats a colour is always dashed.
 func stroke(i int, dashed bool) draw.LineStyle {
 	s := draw.LineStyle{Color: solid(seriesInk(i)), Width: 1.8}
 	if dashed || i >= seriesColours {
 		s.Dashes = []vg.Length{5, 3}
 	}
 	return s
-}
-
-// bounds is the smallest range that holds what was seen.
-type bounds struct{ low, high float64 }
-
-func noBounds() bounds { return bounds{math.Inf(1), math.Inf(-1)} }
-
-func (b *bounds) see(values ...float64) {
-	for _, v := range values {
-		if !math.IsNaN(v) && !math.IsInf(v, 0) {
-			b.low, b.high = min(b.low, v), max(b.high, v)
-		}
-	}
-}
-
-func (b *bounds) empty() bool { return b.low > b.high }
-
-// limit sets the axis to the bounds, with a margin.
-func (b *bounds) limit(a *plot.Axis) {
-	if _, log := a.Scale.(plot.LogScale); log {
-		a.Min, a.Max = b.low/1.15, b.high*1.15
-		if a.Max/a.Min < 2 {
-			a.Min, a.Max = a.Min/1.4, a.Max*1.4
-		}
-		return
-	}
-	a.Min, a.Max = min(0, b.low), b.high*1.05
-	if a.Max <= a.Min {
-		a.Max = a.Min + 1
-	}
 }

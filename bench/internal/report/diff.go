@@ -18,7 +18,7 @@ type Verdict string
 const (
 	Worse    Verdict = "worse"
 	Improved Verdict = "better"
-	Changed  Verdict = "changed" // beyond the noise; which way is good is not known
+	Changed  Verdict = "changed" // The change exceeds the noise, but the figure has no better direction.
 	Alike    Verdict = "no difference beyond the noise"
 	FewRound Verdict = "too few rounds to tell"
 	Once     Verdict = "measured once: can't be told from noise"
@@ -32,8 +32,8 @@ var verdicts = []Verdict{Worse, Improved, Changed, Alike, FewRound, Once, Gone, 
 type Change struct {
 	Figure   string
 	Old, New float64 // medians of the rounds
-	P        float64 // how likely noise alone sets the rounds so far apart; NaN: not tested
-	Rounds   [2]int  // in the old and in the new
+	P        float64 // the p-value of the difference; NaN if it was not tested
+	Rounds   [2]int  // the number of rounds in the old and in the new result
 	Verdict  Verdict
 }
 
@@ -126,7 +126,7 @@ func canDistinguish(n, m int) bool {
 	return 2/orders < benchmath.DefaultThresholds.CompareAlpha
 }
 
-// sameValues reports whether both hold one value only, and the same.
+// sameValues reports whether all values of both samples are equal.
 func sameValues(a, b []float64) bool {
 	return slices.Min(a) == slices.Max(b) && slices.Max(a) == slices.Min(b)
 }

@@ -15,8 +15,8 @@ const (
 	Higher  Better = "higher"
 )
 
-// Direction returns which way a figure should go: what the result says, else
-// what the last part of its name says.
+// Direction returns whether a lower or a higher figure is better. Unless the result states that, the last part of the
+// figure's name decides.
 func (r *Result) Direction(figure string) Better {
 	if b, ok := r.Better[figure]; ok {
 		return b

@@ -21,9 +21,8 @@ type Distribution struct {
 	Limit float64 `json:"limit,omitempty"`
 }
 
-// FromHistogram returns what h holds, divided by unit: 1000 makes ms of
-// microseconds. Of the samples of h, lost never arrived and were recorded at
-// limit, which is in h's unit.
+// FromHistogram returns the values of h divided by unit; a unit of 1000 converts microseconds to ms. The parameter lost
+// counts the samples that never arrived. h has them with the value limit, in its own unit.
 func FromHistogram(name string, h *hdrhistogram.Histogram, unit float64, lost, limit int64) Distribution {
 	d := Distribution{Name: name, Lost: lost, Limit: float64(limit) / unit}
 	for _, bar := range h.Distribution() {
@@ -37,8 +36,8 @@ func FromHistogram(name string, h *hdrhistogram.Histogram, unit float64, lost, l
 	return d
 }
 
-// FromValues returns the distribution of values. Of them, lost never arrived
-// and are there with the value limit.
+// FromValues returns the distribution of values. The parameter lost counts the samples that never arrived, which values
+// includes with the value limit.
 func FromValues(name string, values []float64, lost int64, limit float64) Distribution {
 	d := Distribution{Name: name, Lost: lost, Limit: limit}
 	for _, v := range slices.Sorted(slices.Values(values)) {
@@ -59,9 +58,8 @@ func (d Distribution) Total() (n int64) {
 	return n
 }
 
-// At returns the value that a share of the samples, 0 to 1, does not exceed,
-// and whether it is only a bound, because the sample there never arrived. It
-// is 0 if there are no samples.
+// At returns the quantile for a share from 0 to 1, or 0 if there are no samples. It also reports whether the result is
+// only a lower bound, because that sample never arrived.
 func (d Distribution) At(share float64) (value float64, lost bool) {
 	total := d.Total()
 	if total == 0 {

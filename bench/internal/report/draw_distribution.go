@@ -12,33 +12,33 @@ import (
 // the largest has a place too.
 func (p Percentiles) chart() (chart, error) {
 	c := chart{Title: p.Title, Caption: p.Caption, Legend: legendOf(p.Distributions)}
-	return c.draw(func(s size) (*plot.Plot, size) {
+	return c.draw(func(s size) *plot.Plot {
 		y, most := noBounds(), 0.0
 		for _, d := range p.Distributions {
-			see(&y, d)
+			includePositive(&y, d)
 			if n := float64(d.Total()); n > 0 {
-				most = max(most, nine(1-0.5/n))
+				most = max(most, percentileX(1-0.5/n))
 			}
 		}
 		if y.empty() {
-			return nil, s
+			return nil
 		}
 		out := newPlot(Axis{Label: "Percentile"}, Axis{Label: "Time", Unit: p.Unit, Log: true}, s)
-		out.X.Tick.Marker = nines(max(most, nine(0.9)))
+		out.X.Tick.Marker = percentileTicks(max(most, percentileX(0.9)))
 		for i, d := range p.Distributions {
 			addDistribution(out, i, d)
 		}
-		y.limit(&out.Y)
-		out.X.Min, out.X.Max = 0, max(most, nine(0.9))
-		return out, s
+		y.fitAxis(&out.Y)
+		out.X.Min, out.X.Max = 0, max(most, percentileX(0.9))
+		return out
 	})
 }
 
-// see extends b by the values of d that a logarithmic axis can show.
-func see(b *bounds, d Distribution) {
+// includePositive extends b by the values of d that a logarithmic axis can show.
+func includePositive(b *bounds, d Distribution) {
 	for _, v := range d.Values {
 		if v > 0 {
-			b.see(v)
+			b.include(v)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func see(b *bounds, d Distribution) {
 func addDistribution(p *plot.Plot, i int, d Distribution) {
 	var arrived, lost plotter.XYs
 	at := func(rank, value float64) plotter.XY {
-		return plotter.XY{X: nine((rank - 0.5) / float64(d.Total())), Y: value}
+		return plotter.XY{X: percentileX((rank - 0.5) / float64(d.Total())), Y: value}
 	}
 	seen, total := 0.0, float64(d.Total())
 	known := total - float64(d.Lost)

@@ -11,15 +11,15 @@ import (
 
 func (p Lines) chart() (chart, error) {
 	c := chart{Title: p.Title, Caption: p.Caption, Legend: legendOfLines(p.Lines)}
-	return c.draw(func(s size) (*plot.Plot, size) {
+	return c.draw(func(s size) *plot.Plot {
 		out := newPlot(p.X, p.Y, s)
 		if !addLines(out, p.X, p.Y, p.Lines) {
-			return nil, s
+			return nil
 		}
 		if p.Y.Unit == "%" && out.Y.Max > 100 && out.Y.Max < 106 {
 			out.Y.Max = 100
 		}
-		return out, s
+		return out
 	})
 }
 
@@ -30,16 +30,15 @@ func legendOfLines(lines []Line) (keys []legendKey) {
 	return keys
 }
 
-// addLines draws lines and their bands and sets the axes to hold them. It
-// reports whether there is anything.
+// addLines draws lines and their bands, and fits the axes to them. It reports whether there was anything to draw.
 func addLines(p *plot.Plot, xa, ya Axis, lines []Line) bool {
 	x, y := noBounds(), noBounds()
 	ok := func(a Axis, v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) && (!a.Log || v > 0) }
 	series := func(l Line, values []float64) (points plotter.XYs) {
 		for k := range min(len(l.X), len(values)) {
 			if ok(xa, l.X[k]) && ok(ya, values[k]) {
-				x.see(l.X[k])
-				y.see(values[k])
+				x.include(l.X[k])
+				y.include(values[k])
 				points = append(points, plotter.XY{X: l.X[k], Y: values[k]})
 			}
 		}
@@ -65,10 +64,10 @@ func addLines(p *plot.Plot, xa, ya Axis, lines []Line) bool {
 	if x.empty() || y.empty() {
 		return false
 	}
-	y.limit(&p.Y)
+	y.fitAxis(&p.Y)
 	p.X.Min, p.X.Max = x.low, x.high
 	if p.X.Max <= p.X.Min {
-		x.limit(&p.X)
+		x.fitAxis(&p.X)
 	}
 	return true
 }

@@ -17,21 +17,21 @@ const labelRows = 4
 
 func (p Timeline) chart() (chart, error) {
 	c := chart{Title: p.Title, Caption: p.Caption, Legend: legendOfLines(p.Lines)}
-	return c.draw(func(s size) (*plot.Plot, size) {
+	c.extraHeight = 40 // The names of periods and marks need this space.
+	return c.draw(func(s size) *plot.Plot {
 		x := Axis{Label: "Time since the start", Unit: "s"}
-		s.height += 40
 		out := newPlot(x, p.Value, s)
-		out.Add(moments{p, s})
+		out.Add(annotations{p, s})
 		if !addLines(out, x, p.Value, p.Lines) {
-			return nil, s
+			return nil
 		}
 		ends := noBounds()
-		ends.see(out.X.Min, out.X.Max)
+		ends.include(out.X.Min, out.X.Max)
 		for _, f := range p.Periods {
-			ends.see(f.From, f.To)
+			ends.include(f.From, f.To)
 		}
 		for _, m := range p.Marks {
-			ends.see(m.At)
+			ends.include(m.At)
 		}
 		out.X.Min, out.X.Max = ends.low, ends.high
 		if len(p.Periods)+len(p.Marks) > 0 { // the names stand above the lines
@@ -41,20 +41,20 @@ func (p Timeline) chart() (chart, error) {
 				out.Y.Max += 0.3 * (out.Y.Max - out.Y.Min)
 			}
 		}
-		return out, s
+		return out
 	})
 }
 
-// moments draws periods and marks behind the lines, with their names on top.
-type moments struct {
+// annotations draws periods and marks behind the lines, with their names on top.
+type annotations struct {
 	Timeline
 	s size
 }
 
 // Plot implements plot.Plotter.
-func (m moments) Plot(c draw.Canvas, p *plot.Plot) {
+func (m annotations) Plot(c draw.Canvas, p *plot.Plot) {
 	x, _ := p.Transforms(&c)
-	style := letters(inkText, m.s.letters-1)
+	style := textStyle(inkText, m.s.fontSize-1)
 	style.YAlign = text.YTop
 	taken := [labelRows]vg.Length{}
 	write := func(at vg.Length, name string) {
@@ -70,7 +70,7 @@ func (m moments) Plot(c draw.Canvas, p *plot.Plot) {
 			}
 		}
 		taken[best] = at + style.Width(name)*1.05 + 8
-		c.FillText(style, vg.Point{X: at, Y: c.Max.Y - vg.Length(best)*(m.s.letters+1)}, name)
+		c.FillText(style, vg.Point{X: at, Y: c.Max.Y - vg.Length(best)*(m.s.fontSize+1)}, name)
 	}
 	for _, f := range m.Periods {
 		fill(c, faint(inkMuted, 0.16), x(f.From), x(f.To), c.Min.Y, c.Max.Y)
@@ -85,7 +85,7 @@ func (m moments) Plot(c draw.Canvas, p *plot.Plot) {
 }
 
 // labels returns the names of periods and marks in the order of time.
-func (m moments) labels() []Mark {
+func (m annotations) labels() []Mark {
 	all := make([]Mark, 0, len(m.Periods)+len(m.Marks))
 	for _, f := range m.Periods {
 		all = append(all, Mark{f.Name, f.From})

@@ -67,7 +67,7 @@ type section struct {
 // HasFailed reports whether the conclusion is a failure.
 func (s section) HasFailed() bool { return strings.HasPrefix(s.Conclusion, failedPrefix) }
 
-// part is a block, its plot drawn.
+// part is a block whose plot, if it has one, has been drawn.
 type part struct {
 	Heading, Note string
 	Table         *Table
@@ -119,7 +119,7 @@ func (b Block) drawable() drawable {
 	return nil
 }
 
-// facts says where and with what it was measured. What is unknown is left out.
+// facts lists the machine and the software versions of a run. It leaves out what is unknown.
 func (r *Result) facts() (facts []Fact) {
 	add := func(name, value string) {
 		if value != "" {
@@ -143,7 +143,7 @@ func (r *Result) facts() (facts []Fact) {
 	return facts
 }
 
-// numeric reports whether a cell is set to the right.
+// numeric reports whether a cell is right-aligned.
 func numeric(cell string) bool {
 	cell = strings.TrimLeft(cell, "-<>≥≤~ ")
 	return cell != "" && cell[0] >= '0' && cell[0] <= '9'

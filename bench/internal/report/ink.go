@@ -20,10 +20,10 @@ const (
 	inkText uint8 = iota
 	inkMuted
 	inkGrid
-	inkSeries // and those after it
+	inkSeries // Further series have the codes after this one.
 )
 
-// seriesColours is how many the style sheet has.
+// seriesColours is the number of colours that the style sheet has for series.
 const seriesColours = 8
 
 func solid(code uint8) color.Color { return ink{code, 1} }
@@ -32,7 +32,7 @@ func faint(code uint8, alpha float64) color.Color { return ink{code, alpha} }
 
 func seriesInk(i int) uint8 { return inkSeries + uint8(i%seriesColours) }
 
-const marker = 0xC0 // no colour of ours begins otherwise
+const marker = 0xC0 // Every colour that stands for an ink begins with this byte.
 
 // RGBA implements color.Color. The canvas divides by alpha and rounds down, so
 // this rounds up.

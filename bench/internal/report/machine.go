@@ -15,11 +15,11 @@ type Machine struct {
 	Go     string  `json:"go"`
 	OS     string  `json:"os"`
 	Arch   string  `json:"arch"`
-	CPUs   int     `json:"cpus"` // that Go may use
-	CPU    string  `json:"cpu"`  // its model
+	CPUs   int     `json:"cpus"` // the number of processors that Go may use
+	CPU    string  `json:"cpu"`  // the processor's model
 	Kernel string  `json:"kernel"`
 	Memory float64 `json:"memory_bytes"`
-	Load   float64 `json:"load"` // processes that wanted a processor in the minute before; -1: unknown
+	Load   float64 `json:"load"` // the load average of the minute before the run; -1 if unknown
 }
 
 func thisMachine() Machine {
@@ -39,8 +39,7 @@ func ProcBytes(file, name string) float64 {
 	return kib * 1024
 }
 
-// Same reports whether figures of both may be compared: the load does not
-// matter, nor does the patch of the kernel.
+// Same reports whether figures from the two machines are comparable. It ignores the load and the kernel.
 func (m Machine) Same(other Machine) bool {
 	m.Load = 0
 	other.Load = 0
@@ -65,7 +64,7 @@ func field(path, name string) string {
 	return ""
 }
 
-// measured are the modules whose versions a reader wants to know.
+// measured lists the modules whose versions a result records.
 var measured = []string{
 	"github.com/HdrHistogram/hdrhistogram-go", "github.com/bits-and-blooms/bloom/v3",
 	"github.com/cockroachdb/pebble/v2", "github.com/golang-jwt/jwt/v5",

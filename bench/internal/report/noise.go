@@ -54,9 +54,12 @@ func readPressure() pressure {
 func pressureOf(loadavg, stat, self string) pressure {
 	p := pressure{load: -1}
 	fmt.Sscan(loadavg, &p.load)
-	self = self[strings.LastIndex(self, ")")+1:]                        // the name before may hold spaces
-	p.total, p.steal = sumOfFields(stat, 1, 8), sumOfFields(stat, 8, 8) // user to steal; guests are part of user
-	p.others = sumOfFields(stat, 1, 3) - sumOfFields(self, 11, 14)      // user to system, less utime to cstime
+	// Skip the program's name, which may contain spaces.
+	self = self[strings.LastIndex(self, ")")+1:]
+	// The total sums the fields from user to steal. The field user includes the time of guests.
+	p.total, p.steal = sumOfFields(stat, 1, 8), sumOfFields(stat, 8, 8)
+	// Take the machine's fields from user to system, less this process's fields from utime to cstime.
+	p.others = sumOfFields(stat, 1, 3) - sumOfFields(self, 11, 14)
 	return p
 }
 

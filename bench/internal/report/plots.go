@@ -6,7 +6,7 @@ import "slices"
 type Axis struct {
 	Label string `json:"label"`
 	Unit  string `json:"unit,omitempty"`
-	Log   bool   `json:"log,omitempty"`   // what isn't above 0 is then left out
+	Log   bool   `json:"log,omitempty"`   // A logarithmic axis omits values of 0 and below.
 	Whole bool   `json:"whole,omitempty"` // The axis counts something, so it marks only whole numbers.
 }
 
@@ -14,7 +14,7 @@ type Axis struct {
 // too.
 type Percentiles struct {
 	Title         string         `json:"title"`
-	Caption       string         `json:"caption,omitempty"` // what to see, below the plot
+	Caption       string         `json:"caption,omitempty"` // The page shows this text below the plot.
 	Unit          string         `json:"unit"`
 	Distributions []Distribution `json:"distributions"`
 }
@@ -46,7 +46,7 @@ type Line struct {
 	X    []float64 `json:"x"`
 	Y    []float64 `json:"y"`
 
-	// Low and High, if there, are as long as X and bound a band.
+	// Low and High are the edges of an optional band. If set, they are as long as X.
 	Low  []float64 `json:"low,omitempty"`
 	High []float64 `json:"high,omitempty"`
 
@@ -65,7 +65,7 @@ type Timeline struct {
 	Marks   []Mark   `json:"marks"`   // of moments, drawn as lines
 }
 
-// Period is from one moment to another, in seconds since the start.
+// Period is a span of time, in seconds since the start.
 type Period struct {
 	Name string  `json:"name"`
 	From float64 `json:"from"`

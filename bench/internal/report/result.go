@@ -69,7 +69,7 @@ type Result struct {
 	before  pressure      // when the command began
 	flags   *flag.FlagSet // nil before Parse
 	quick   bool          // --quick is given
-	shorten func()        // what that does
+	shorten func()        // shorten sets the defaults of --quick.
 	warming bool          // samples are ignored
 }
 
@@ -85,14 +85,14 @@ type Fact struct {
 	Value string `json:"value"`
 }
 
-// Highlight is one figure in large letters and what it is.
+// Highlight is a figure that the page shows in large type, with its description.
 type Highlight struct {
 	Value string `json:"value"` // with its unit: "1.2 ms"
 	Label string `json:"label"`
 	Bad   bool   `json:"bad,omitempty"` // a guarantee was broken
 }
 
-// New returns the result of a command that begins now. It looks at the machine.
+// New returns the result of a command that begins now, with a description of the machine.
 func New(name string) *Result {
 	r := &Result{
 		Name: name, Title: name, Started: time.Now(), Machine: thisMachine(),
@@ -139,8 +139,8 @@ func (r *Result) Rounds(figure string, values []float64) {
 	r.Figures[figure] = Median(values)
 }
 
-// Settings records settings that are not flags, name and value in turn, as
-// encoding/json takes them. Never pass a secret.
+// Settings records settings that are not flags. Its arguments alternate between a name and a value that encoding/json
+// can encode. Never pass a secret.
 func (r *Result) Settings(pairs ...any) {
 	for i := 0; i+1 < len(pairs); i += 2 {
 		r.Setting[pairs[i].(string)] = pairs[i+1]

@@ -10,10 +10,10 @@ import (
 // Table is one table. The first column names the rows.
 type Table struct {
 	Title   string     `json:"title,omitempty"`
-	Caption string     `json:"caption,omitempty"` // what is to be known about it, below
+	Caption string     `json:"caption,omitempty"` // This explanation appears below the table.
 	Columns []string   `json:"columns"`
 	Rows    [][]string `json:"rows"`
-	Folded  bool       `json:"folded,omitempty"` // the page shows it when asked: it is long
+	Folded  bool       `json:"folded,omitempty"` // The page collapses the table until the reader opens it.
 }
 
 // Row appends a row; each cell is written as fmt.Sprint does, floats with
@@ -35,7 +35,7 @@ func (t *Table) Row(cells ...any) {
 	t.Rows = append(t.Rows, row)
 }
 
-// Numeric reports whether a column holds numbers, so that it is set to the right.
+// Numeric reports whether a column holds numbers, and is therefore right-aligned.
 func (t Table) Numeric(column int) bool {
 	some := false
 	for _, row := range t.Rows {
@@ -68,7 +68,7 @@ func Number(v float64) string {
 	return thousands(s)
 }
 
-// whole writes all digits.
+// whole formats an integer with all its digits.
 func whole(n int64) string { return thousands(strconv.FormatInt(n, 10)) }
 
 func thousands(s string) string {

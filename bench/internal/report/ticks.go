@@ -21,8 +21,11 @@ func logTicks(labels int) plot.Ticker {
 				}
 				t := plot.Tick{Value: v}
 				every := max(1, int(math.Ceil(decades/float64(labels))))
-				room := int(float64(labels) / decades) // for numbers in each decade
-				if m == 1 && int(e)%every == 0 || (m == 2 || m == 5) && room >= 3 || m == 3 && room == 2 {
+				labelsPerDecade := int(float64(labels) / decades)
+				startsDecade := m == 1 && int(e)%every == 0
+				splitsInTwo := m == 3 && labelsPerDecade == 2
+				splitsInThree := (m == 2 || m == 5) && labelsPerDecade >= 3
+				if startsDecade || splitsInTwo || splitsInThree {
 					t.Label = axisNumber(v)
 				}
 				ticks = append(ticks, t)
@@ -32,8 +35,7 @@ func logTicks(labels int) plot.Ticker {
 	})
 }
 
-// labelled gives a number to the first and the last tick if less than two have
-// one.
+// labelled makes sure that at least two ticks have a label.
 func labelled(ticks []plot.Tick, low, high float64) []plot.Tick {
 	n := 0
 	for _, t := range ticks {
@@ -53,7 +55,7 @@ func labelled(ticks []plot.Tick, low, high float64) []plot.Tick {
 	return ticks
 }
 
-// linearTicks marks round numbers, at most about so many.
+// linearTicks marks round numbers. labels is roughly the largest number of ticks.
 func linearTicks(labels int) plot.Ticker {
 	return plot.TickerFunc(func(low, high float64) (ticks []plot.Tick) {
 		step := niceStep((high - low) / float64(labels))
@@ -86,7 +88,7 @@ func niceStep(v float64) float64 {
 	return 10 * decade
 }
 
-// axisNumber is for round numbers: millions are short.
+// axisNumber formats a round number for an axis. It abbreviates millions.
 func axisNumber(v float64) string {
 	switch a := math.Abs(v); {
 	case a >= 1e9 && a < 1e15:
@@ -100,8 +102,8 @@ func axisNumber(v float64) string {
 	}
 }
 
-// nines are the ticks of an axis on which 90 %, 99 %, 99.9 % are as far apart.
-func nines(most float64) plot.ConstantTicks {
+// percentileTicks returns the ticks of an axis on which 90 %, 99 % and 99.9 % are evenly spaced.
+func percentileTicks(most float64) plot.ConstantTicks {
 	var ticks plot.ConstantTicks
 	for _, t := range []struct {
 		share float64
@@ -110,12 +112,12 @@ func nines(most float64) plot.ConstantTicks {
 		{0, "0"}, {0.5, "50"}, {0.9, "90"}, {0.99, "99"}, {0.999, "99.9"}, {0.9999, "99.99"}, {0.99999, "99.999"},
 		{0.999999, "99.9999"},
 	} {
-		if x := nine(t.share); x <= most+1e-9 {
+		if x := percentileX(t.share); x <= most+1e-9 {
 			ticks = append(ticks, plot.Tick{Value: x, Label: t.label})
 		}
 	}
 	return ticks
 }
 
-// nine is the place of a share, 0 to below 1, on that axis.
-func nine(share float64) float64 { return -math.Log10(1 - share) }
+// percentileX returns the position on that axis of a share from 0 to below 1.
+func percentileX(share float64) float64 { return -math.Log10(1 - share) }
