@@ -441,7 +441,7 @@ services:
     <<: *bench
     entrypoint: ["/bench", "propagation", "--nodes", "http://node1:8080,http://node2:8080,http://node3:8080", "--admin-token-file", "/keys/admin.token", "--signing-key-file", "/keys/issuer.jwks", "--issuer", "https://demo.rescind.invalid"]
 
-  # An API under load, of which every answer is held against what must be true.
+  # An API under load, with every answer checked for correctness.
   load:
     <<: *bench
     entrypoint: ["/bench", "load", "--nodes", "http://node1:8080,http://node2:8080,http://node3:8080", "--admin-token-file", "/keys/admin.token", "--signing-key-file", "/keys/issuer.jwks"]

@@ -18,7 +18,7 @@ import (
 // settings or open connections.
 func runAll(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("all", flag.ContinueOnError)
-	quick := fs.Bool("quick", false, "all in short, in less than five minutes")
+	quick := fs.Bool("quick", false, "shorten the runs, to finish within five minutes")
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func parts(quick bool) (names []string) {
 	return names
 }
 
-// runPart runs one command. One that broke a promise has a result, too.
+// runPart runs one command. It returns the command's result even if that command has found a broken guarantee.
 func runPart(ctx context.Context, dir, name string, flags []string) (*report.Result, error) {
 	file := filepath.Join(dir, name+".json")
 	cmd := fixture.SelfContext(ctx, append([]string{name, "--json", file}, flags...)...)

@@ -59,7 +59,7 @@ type part int
 
 const (
 	never  part = iota
-	inFull      // but not in the five minutes of --quick
+	inFull      // The command runs only without --quick.
 	always
 )
 

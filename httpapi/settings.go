@@ -24,7 +24,7 @@ type settings struct {
 	messages *provider.Reader // of identity providers
 
 	signer Signer // nil: answers are not signed
-	name   string // in whose name it signs
+	name   string // the issuer of signed answers
 	jwks   func() ([]byte, error)
 	lists  *statuslist.Publisher
 
@@ -32,7 +32,7 @@ type settings struct {
 	origins  []string
 	resource string
 
-	access  *access.Rules // where administrators are recognised
+	access  *access.Rules // the rules of the listeners that recognise administrators
 	routers [numListeners]*router
 }
 

@@ -25,7 +25,7 @@ func (v *Verified) displacedByLogin(c Checker) bool {
 		return false
 	}
 	t.Subject = ""
-	return c.Check(t) != rescind.Revoked // by its own ID, session, client, key or issuer
+	return c.Check(t) != rescind.Revoked // This looks up the token's ID, session, client, key and issuer.
 }
 
 // surviveLogins moves the issue time of a one-time token past the logins that have ended its subject's sessions, so

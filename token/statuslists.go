@@ -173,17 +173,18 @@ func (a *signedToken) checkStatus(now rescind.Millis, knowsTime func() bool) err
 	}
 	held, ok := lists.held(ref.URI, now)
 	if !ok {
-		return refuse(ErrStatus, "status", "the token refers to a status list that is not one of its issuer")
+		return refuse(ErrStatus, "status", "the token's status list is not among its issuer's lists")
 	}
 	reliable := held.reliable(now.Add(-lists.leeway))
 	if held.lacks(ref.Index) && (!reliable || !knowsTime() || held.issued < a.claims.iat.Add(time.Second+lists.leeway)) {
-		return refuse(errStatusPending, "status", "the status list at hand does not go as far as the token, but may be older")
+		return refuse(errStatusPending, "status",
+			"the cached status list lacks the token's entry, but may be outdated")
 	}
 	err := held.check(ref.Index)
 	if err != nil || reliable || a.issuer.AcceptUnknownStatus {
 		return err
 	}
-	return refuse(errStatusPending, "status", "the status list that the token refers to is not at hand")
+	return refuse(errStatusPending, "status", "the status list that the token refers to is unavailable")
 }
 
 // held returns the last fetched copy of a list. If there is none, it requests the list and returns nil. It returns
@@ -241,7 +242,7 @@ func (h *fetchedList) check(index uint64) error {
 	status, ok := h.list.Get(index)
 	switch {
 	case !ok:
-		return refuse(ErrStatus, "status", "the status list does not go as far as the token")
+		return refuse(ErrStatus, "status", "the status list has no entry for the token")
 	case status == statuslist.Valid:
 		return nil
 	case status == statuslist.Invalid:

@@ -76,7 +76,7 @@ type Stats struct {
 
 	RefusedAdmins atomic.Uint64 // admin requests without valid credentials
 
-	refusalLogged atomic.Int64 // the second of the last line about one
+	refusalLogged atomic.Int64 // the second in which a refusal was last logged
 }
 
 // These constants limit the sign-in attempts from one network: two a second, with a burst of five.

@@ -37,7 +37,7 @@ type admins struct {
 	named []knownAdmin // from Config.Admins
 	scope string       // Config.AdminScope
 
-	certificates *certificates // nil: none counts
+	certificates *certificates // nil if no certificate grants access
 
 	// on is true if the admin endpoints have, or once had, an administrator. They then answer 401 instead of 403, even
 	// after the last administrator was removed.

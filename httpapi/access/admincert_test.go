@@ -129,7 +129,7 @@ func showing(s *httptest.Server, http2 bool, shown ...tls.Certificate) *http.Cli
 	c := s.Client()
 	transport := c.Transport.(*http.Transport).Clone()
 	transport.TLSClientConfig.NextProtos = nil
-	if len(shown) > 0 { // also to who asks for others
+	if len(shown) > 0 { // Send the certificate even if the server asks for other authorities.
 		transport.TLSClientConfig.GetClientCertificate = func(
 			*tls.CertificateRequestInfo,
 		) (*tls.Certificate, error) {

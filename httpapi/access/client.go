@@ -57,12 +57,12 @@ type clients struct {
 	*guessing
 	byID  map[string]*knownClient
 	decoy []byte // a hash that matches no secret, for unknown clients
-	cost  int    // of the decoy, the highest of all
+	cost  int    // the decoy's bcrypt cost, which is the highest of all clients
 }
 
 // guessing holds the state that limits attempts to guess secrets. It outlives the list of clients.
 type guessing struct {
-	memory [32]byte      // keys what is remembered of good secrets
+	memory [32]byte      // the key of the hashes by which correct secrets are cached
 	slots  chan struct{} // bounds how many bcrypt hashes are computed at once
 	tries  *limit        // by network; counts only secrets that are not cached
 }
@@ -152,7 +152,7 @@ func newClients(list []Client, old *clients, stats *Stats) (*clients, error) {
 // credentials are the client credentials of a request.
 type credentials struct {
 	id, secret string
-	proof      bool // there is a secret, if only an empty one
+	proof      bool // The request has a secret, which may be empty.
 
 	// HTTP Basic requires the ID and the secret to be form-encoded, which Authlib, curl and others omit. These fields
 	// hold the values for such a client. For other methods, they equal the fields above.
@@ -205,7 +205,7 @@ func (c *clients) authenticate(r *http.Request, from string, form url.Values) (*
 	case known != nil && known.Public() && (!given.proof || given.secret == ""):
 		return &known.Client, nil
 	case known == nil && !given.proof:
-		return nil, nil // one that is not listed is public; see Rules.MayRevoke
+		return nil, nil // An unlisted client counts as public; see Rules.MayRevoke.
 	case !given.proof || known != nil && known.Public():
 		return nil, problem.ErrInvalidClient
 	}

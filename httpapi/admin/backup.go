@@ -128,15 +128,14 @@ func refusedBackup(err error) error {
 	return err
 }
 
-// slowWriter and slowReader give the client bulkIdle for each part, and not the
-// whole request.
+// slowWriter and slowReader renew the deadline bulkIdle for each write and read, so a transfer may take longer.
 type slowWriter struct {
 	io.Writer
 	control *http.ResponseController
 }
 
 func (w slowWriter) Write(p []byte) (int, error) {
-	w.control.SetWriteDeadline(time.Now().Add(bulkIdle)) // not supported: then nothing is slow
+	w.control.SetWriteDeadline(time.Now().Add(bulkIdle)) // A writer without deadlines needs no extension.
 	return w.Writer.Write(p)
 }
 

@@ -52,7 +52,7 @@ type keyJSON struct {
 type followersJSON struct {
 	Connected []followerJSON `json:"connected"`
 	Total     int            `json:"total"`   // at any depth
-	Most      int            `json:"most"`    // that may be connected
+	Most      int            `json:"most"`    // the limit on direct followers
 	Stalest   *stalestJSON   `json:"stalest"` // at any depth
 }
 
@@ -73,9 +73,9 @@ type followerJSON struct {
 	Name        string       `json:"name"`
 	Address     string       `json:"address"`
 	ConnectedMS float64      `json:"connected_ms"`
-	Followers   int          `json:"followers"` // of its own, at any depth
+	Followers   int          `json:"followers"` // this follower's own followers, at any depth
 	StalenessMS *float64     `json:"staleness_ms"`
-	Stalest     *stalestJSON `json:"stalest"` // of it and those
+	Stalest     *stalestJSON `json:"stalest"` // among this follower and its followers
 }
 
 type followingJSON struct {

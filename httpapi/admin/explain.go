@@ -59,7 +59,7 @@ type findingJSON struct {
 	Value        string     `json:"value,omitempty"`
 	Digest       string     `json:"digest,omitempty"`
 	Outcome      string     `json:"outcome"`
-	IssuedBefore *time.Time `json:"issued_before,omitempty"` // left out: whenever it was issued
+	IssuedBefore *time.Time `json:"issued_before,omitempty"` // omitted if every issue time is covered
 	ExpiresAt    *time.Time `json:"expires_at,omitempty"`    // of the revocation
 	Why          string     `json:"why"`
 
@@ -125,7 +125,7 @@ func newExplained(v *token.Verified) *explainedJSON {
 		Type: v.Type, Algorithm: v.Algorithm, Audience: v.Audience, ExpiresAt: t.ExpiresAt.Time(),
 	}
 	if strings.HasPrefix(t.ID, rescind.DerivedIDPrefix) {
-		out.TokenID = "" // ours, not the issuer's
+		out.TokenID = "" // Rescind has derived this ID, because the token has no jti.
 	}
 	if t.IssuedAt != 0 {
 		at := t.IssuedAt.Time()

@@ -12,7 +12,7 @@ import (
 type chart struct {
 	ID      string // unique in the page
 	Title   string
-	Summary string // for who does not see it
+	Summary string // the text alternative, for screen readers
 	Empty   string // shown in the middle if there is nothing to draw
 
 	Grid   []gridLine
@@ -82,7 +82,7 @@ func timeAxis(now time.Time) axis {
 
 func (a axis) time(t time.Time) float64 { return a.at(float64(t.UnixMilli())) }
 
-// below adds ticks along the floor of c.
+// below adds ticks along the bottom edge of c.
 func (c *chart) below(a axis, values []float64, texts []string) {
 	for i, v := range values {
 		x := a.at(v)
@@ -129,8 +129,8 @@ func (c *chart) line(class string, xs, ys []float64) {
 	flush(len(xs))
 }
 
-// roof returns the least of 1, 2 and 5 times a power of ten that is not below v.
-func roof(v float64) float64 {
+// niceCeiling returns the least of 1, 2 and 5 times a power of ten that is not below v.
+func niceCeiling(v float64) float64 {
 	if v <= 1 {
 		return 1
 	}

@@ -24,7 +24,7 @@ type event struct {
 	At     time.Time
 	Kind   string // revoked, suspended, reinstated, member, transport, ready, problem, solved, more
 	What   string
-	Digest string // of the first three kinds
+	Digest string // set for revoked, suspended and reinstated
 }
 
 // events holds the latest events. The zero value is empty.

@@ -138,7 +138,7 @@ func (h *history) binLocked(from, to time.Time) bin {
 	start, ok1 := h.atLocked(from)
 	end, ok2 := h.atLocked(to)
 	if !ok1 && ok2 {
-		start, ok1 = h.samples[0], true // it began within this bin
+		start, ok1 = h.samples[0], true // The history begins within this bin.
 	}
 	if b.known = ok1 && ok2 && !end.at.Before(from); !b.known {
 		return b

@@ -15,7 +15,7 @@ type clusterMap struct {
 	Self       mapNode
 	Peers      []mapNode
 	Transports []mapNode
-	More       int // members that found no place
+	More       int // the number of members that do not fit
 }
 
 type mapNode struct {
@@ -23,7 +23,7 @@ type mapNode struct {
 	X, Y         float64
 	Name, Note   string
 	LinkX, LinkY float64 // where the link from this node ends
-	Link         string  // what stands on it
+	Link         string  // the link's label
 	TextX, TextY float64
 }
 

@@ -14,7 +14,7 @@ const maxMatrix = 11
 // first.
 type matrix struct {
 	Rows []matrixRow
-	More int // members that found no place
+	More int // the number of members that do not fit
 }
 
 type matrixRow struct {
@@ -22,7 +22,7 @@ type matrixRow struct {
 	Cells []cell // nil if the member has sent no recent report
 }
 
-type cell struct{ Text, Class string } // zero where a node meets itself
+type cell struct{ Text, Class string } // The cells on the diagonal are zero.
 
 func matrixOf(st engine.Status) matrix {
 	left := func(m engine.Member) bool { return m.State == engine.MemberLeft }
@@ -36,12 +36,12 @@ func matrixOf(st engine.Status) matrix {
 	}
 	own := matrixRow{Name: st.Name, Cells: []cell{{}}}
 	for _, m := range members {
-		own.Cells = append(own.Cells, cellOf(engine.Lag{Records: m.Behind, Unheard: !inTouch(st, m)}))
+		own.Cells = append(own.Cells, cellOf(engine.Lag{Records: m.Behind, Unheard: !isReachable(st, m)}))
 	}
 	rows := []matrixRow{own}
 	for i, m := range members {
 		row := matrixRow{Name: m.Name}
-		if inTouch(st, m) {
+		if isReachable(st, m) {
 			row.Cells = []cell{cellOf(engine.Lag{Records: m.Unacked})}
 			for _, of := range members {
 				c := cellOf(m.Lags[of.Origin])
@@ -57,14 +57,14 @@ func matrixOf(st engine.Status) matrix {
 	return matrix{rows, len(present(st.Members)) - len(members)}
 }
 
-// inTouch reports whether m and this node hear each other, so that what it has said is recent.
-func inTouch(st engine.Status, m engine.Member) bool { return rowOf(st, m).Class == "alive" }
+// isReachable reports whether m and this node reach each other, so that the report of m is recent.
+func isReachable(st engine.Status, m engine.Member) bool { return rowOf(st, m).Class == "alive" }
 
 // mostTroubled returns the maxMatrix members with the most broken links. It reorders members.
 func mostTroubled(st engine.Status, members []engine.Member) []engine.Member {
 	broken := map[string]int{}
 	for _, m := range members {
-		if !inTouch(st, m) {
+		if !isReachable(st, m) {
 			broken[m.Origin] += len(members)
 			continue
 		}
@@ -91,7 +91,7 @@ func cellOf(lag engine.Lag) cell {
 	case lag.Earlier:
 		return cell{"catching up", "one-way"}
 	case lag.Records > 0:
-		return cell{behind, "left"} // which is normal under load
+		return cell{behind, "left"} // A lag of some records is normal under load.
 	}
 	return cell{"up to date", "alive"}
 }

@@ -23,7 +23,7 @@ type head struct {
 	Operator                      string // "" while nobody is signed in
 	Links                         []Link
 	Live                          string // path of the stream of fragments; "" if there is none
-	Refresh                       bool   // without JavaScript, load again by itself
+	Refresh                       bool   // The page reloads itself if JavaScript is off.
 }
 
 func (d *Dashboard) head(title, operator string) head {
@@ -99,13 +99,13 @@ type tile struct{ Name, Value, Note string }
 type memberRow struct {
 	engine.Member
 	Class string
-	Bar   float64 // of the staleness, of 100
+	Bar   float64 // the length of the staleness bar, from 0 to 100
 }
 
 type scopeRow struct {
 	Scope, Class string
 	Held         int
-	Rate         string // a second, of the last minute
+	Rate         string // revocations a second during the last minute
 }
 
 // look gathers the state of this moment.

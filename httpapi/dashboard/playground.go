@@ -46,13 +46,13 @@ type Playground struct {
 	browsers [2]browser
 	lastID   int
 	asked    time.Time // when somebody last asked for a logout
-	why      string    // and how
+	why      string    // the description of that logout
 }
 
-// browser is one of the two.
+// browser is one of the playground's two simulated browsers.
 type browser struct {
 	name   string
-	node   int // that it talks to
+	node   int // the index of the node that the browser talks to
 	visits []*visit
 }
 

@@ -30,8 +30,8 @@ type visitView struct {
 	Refreshed    int
 	Answers      []answerView
 	Over         bool   // every node refuses it
-	All          string // after how long every node did; "" if unknown
-	Why          string // it ended; likewise
+	All          string // the time until every node refused the token; "" if unknown
+	Why          string // why the session has ended; "" if unknown
 }
 
 type answerView struct {

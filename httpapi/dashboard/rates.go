@@ -29,7 +29,7 @@ func rateChart(now time.Time, bins []bin) chart {
 		}
 		peak = max(peak, float64(sum)/rateWidth.Seconds())
 	}
-	x, y := timeAxis(now), axis{min: 0, max: roof(peak), from: floor, to: top}
+	x, y := timeAxis(now), axis{min: 0, max: niceCeiling(peak), from: floor, to: top}
 	c.belowTimes(x)
 	for _, share := range []float64{0, 0.5, 1} {
 		c.beside(y, share*y.max, showNumber(share*y.max))

@@ -25,7 +25,7 @@ const (
 
 // sessions holds the operators' sessions. The zero value is empty.
 type sessions struct {
-	mu   sync.Mutex // guards byID and what it leads to
+	mu   sync.Mutex // guards byID and its sessions
 	byID map[sessionKey]*session
 }
 
@@ -214,7 +214,7 @@ func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
-// page is a handler that knows who asks.
+// page is a handler that also gets the signed-in operator.
 type page func(w http.ResponseWriter, r *http.Request, o Operator)
 
 // signedIn passes only operators to next, and directs others to sign in.

@@ -9,7 +9,7 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// showSeconds is readable.Duration for what may be NaN.
+// showSeconds formats a duration in seconds. It shows NaN as a dash.
 func showSeconds(s float64) string {
 	if math.IsNaN(s) {
 		return "-"

@@ -39,7 +39,7 @@ type pacedConn struct {
 	net.Conn
 	within  time.Duration
 	writing sync.Mutex // held during each write
-	ahead   int        // bytes that were read since no write was seen to be under way
+	ahead   int        // bytes read since the last check for a blocked write
 }
 
 // Read is part of net.Conn.

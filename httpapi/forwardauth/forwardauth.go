@@ -80,7 +80,7 @@ type Settings struct {
 // Authorizer decides whether requests may pass. It is immutable and safe for concurrent use.
 type Authorizer struct {
 	Config
-	forwarded []forwarded // headers beside the standard's, of all issuers
+	forwarded []forwarded // the headers of Settings.Claims, for all issuers
 	places    places      // of the requests that proxies ask about
 }
 

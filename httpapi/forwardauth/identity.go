@@ -22,7 +22,7 @@ const (
 	headerTokenID = "X-Auth-Token-Id" // #nosec G101 -- the name of a header
 	headerScope   = "X-Auth-Scope"
 
-	// prefix begins their names as plain returns them.
+	// prefix begins the names of these headers, in the form that the function plain returns.
 	prefix = "x-auth-"
 )
 
@@ -199,7 +199,7 @@ func (a *Authorizer) Forges(name string) bool {
 		slices.ContainsFunc(a.forwarded, func(f forwarded) bool { return plain(f.header) == read })
 }
 
-// plain is a header's name as those backends read it.
+// plain returns a header's name as CGI and similar backends read it; see Forges.
 func plain(name string) string {
 	return strings.Map(func(r rune) rune {
 		switch {

@@ -26,7 +26,7 @@ const (
 func SetOriginal(h http.Header, method, host, uri string) {
 	values := []string{method, host, uri}
 	h[forwardedMethod], h[forwardedHost], h[forwardedURI] = values[0:1:1], values[1:2:2], values[2:3:3]
-	delete(h, forwardedProto) // whatever the client has sent
+	delete(h, forwardedProto) // The client may have forged this header.
 }
 
 // holderOf returns the original request's evidence of its sender. A proof names the URL that the client used, so the

@@ -29,7 +29,7 @@ type Terms struct {
 const (
 	requireIssuer   = "require_iss"
 	requireAudience = "require_aud"
-	requireScope    = "require_scope" // may hold several, parted by blanks
+	requireScope    = "require_scope" // may hold several scopes, separated by spaces
 	requireClaim    = "require_claim" // path:value
 
 	// requireType and optional can admit a request that would otherwise fail, so they apply only if the proxy set them.

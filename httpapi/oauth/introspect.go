@@ -72,7 +72,7 @@ func (e *Endpoints) PostIntrospect(w http.ResponseWriter, r *http.Request) error
 	verified, err := e.Verifier.VerifyHeld(r.Context(), form.Get("token"), token.FreshnessOf(r.Header),
 		token.Holder{Elsewhere: true})
 	switch {
-	case err == nil && caller.forIt(verified):
+	case err == nil && caller.isAudienceOf(verified):
 		out := introspectionOf(verified)
 		if len(caller.claims) > 0 {
 			maps.DeleteFunc(out.Others, func(name string, _ jsontext.Value) bool {
@@ -82,21 +82,21 @@ func (e *Endpoints) PostIntrospect(w http.ResponseWriter, r *http.Request) error
 		return answer(w, caller.name, out)
 	case errors.Is(err, token.ErrTooLarge): // The token may well be active at its issuer.
 		return &problem.Error{Kind: problem.Malformed, Detail: token.Reason(err)}
-	case err != nil && saysNothing(err):
+	case err != nil && isInconclusive(err):
 		return err
 	}
 	return answer(w, caller.name, inactive{})
 }
 
-// introspecting is who asks.
+// introspecting describes the caller of an introspection.
 type introspecting struct {
 	name     string
 	audience []string // see Client.Audience; empty for operators
 	claims   []string // see Client.Claims; likewise
 }
 
-// forIt reports whether a token is meant for the caller, as far as that is known.
-func (c introspecting) forIt(verified *token.Verified) bool {
+// isAudienceOf reports whether a token is meant for the caller, as far as that is known.
+func (c introspecting) isAudienceOf(verified *token.Verified) bool {
 	return len(c.audience) == 0 ||
 		slices.ContainsFunc(verified.Audience, func(aud string) bool { return slices.Contains(c.audience, aud) })
 }
@@ -150,9 +150,9 @@ func (e *Endpoints) introspectingClient(r *http.Request, form url.Values) (intro
 	return introspecting{client.ID, client.Audience, client.Claims}, nil
 }
 
-// saysNothing reports whether err is about the node or the request, so that
+// isInconclusive reports whether err is about the node or the request, so that
 // "inactive" would be a guess.
-func saysNothing(err error) bool {
+func isInconclusive(err error) bool {
 	_, invalid := errors.AsType[*rescind.InvalidError](err)
 	return invalid || problem.OfNode(err)
 }

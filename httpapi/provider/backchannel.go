@@ -35,7 +35,7 @@ func (e *Endpoints) PostLogout(w http.ResponseWriter, r *http.Request) error {
 		err = &problem.Error{Kind: problem.Malformed, Detail: "the logout token cannot be applied: " + invalid.Error()}
 	}
 	e.Ledger.Note(e.Log, e.Messages.Outcome(LogoutToken, raw, asked.Message, err))
-	return err // 400 as section 2.8 says, but 503 for what is not the token's fault: providers try that again
+	return err // The answer is 400 (section 2.8), or 503 if the token is not at fault, so that the provider retries.
 }
 
 // actOnLogout revokes what a logout token asks for, and answers unless it returns an error.

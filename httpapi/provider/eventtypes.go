@@ -2,15 +2,15 @@ package provider
 
 import "rescind/internal/logout"
 
-// what an event ends.
+// The type what lists the things that an event can end.
 type what uint8
 
 const (
 	endsNothing what = iota
 	endsSession      // the session, if the subject names one; else everything of the subject
 	endsSubject      // everything of the subject; a single token, if it names one
-	endsRenamed      // everything of the subject, where its email address is its sub
-	endsStream       // or begins: the transmitter says whether it goes on sending events
+	endsRenamed      // all tokens of the subject, if its email address is its sub
+	endsStream       // no token; the transmitter reports that it stops or resumes its stream
 )
 
 // eventType says what the node does about events of one type, or why it ignores them.

@@ -61,7 +61,8 @@ func (r *Reader) Logout(raw string) (Logout, error) {
 	case verified.Type != token.TypeLogout:
 		return bad("the token is not a logout token")
 	case !overlap(verified.Audience, r.settings[iss].LogoutAudience):
-		return bad("the logout token is meant for another client") // of another issuer's, which were acceptable above
+		// The verification above has accepted the audiences of all issuers.
+		return bad("the logout token is meant for another client")
 	}
 	var c logoutClaims
 	if verified.Decode(&c) != nil {
@@ -87,7 +88,7 @@ func (r *Reader) Logout(raw string) (Logout, error) {
 	return l, nil
 }
 
-// used records that a message of that kind was used.
+// used returns the revocation that marks a message of that kind as used.
 func used(kind string, verified *token.Verified) rescind.Revocation {
 	sum := sha256.Sum256([]byte(kind + verified.Token.ID))
 	used := verified.This()

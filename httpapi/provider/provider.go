@@ -140,8 +140,8 @@ func (m Message) request(req logout.Request) logout.Request {
 // absent.
 type ending struct {
 	session, subject rescind.Key
-	sender           string         // who says so
-	at               rescind.Millis // when that was, on the teller's clock
+	sender           string         // the provider that reports the end
+	at               rescind.Millis // the time of the end, on the sender's clock
 }
 
 // end adds to m the revocations for e, according to the settings of its sender.

@@ -118,7 +118,7 @@ func (r *Reader) session(sender string, s *subject) ([]names, error) {
 	return one(n, err)
 }
 
-// one returns n unless it is not a name, or err.
+// one returns a list of only n. It fails if err is set, or if n is empty or has an invalid identifier.
 func one(n names, err error) ([]names, error) {
 	if err != nil {
 		return nil, err

@@ -61,7 +61,7 @@ type sessionRequest struct {
 	ClientID wire.Text      `json:"client_id"`
 	Device   wire.Text      `json:"device"`
 	Audience wire.TextList  `json:"audience"` // one, or several
-	Scope    wire.Text      `json:"scope"`    // parted by blanks
+	Scope    wire.Text      `json:"scope"`    // separated by spaces
 	Claims   jsontext.Value `json:"claims"`
 	AuthTime wire.Instant   `json:"auth_time"`
 	AMR      []string       `json:"amr"`
@@ -161,7 +161,7 @@ type oneTimeRequest struct {
 	Purpose  wire.Text      `json:"purpose"`
 	Lifetime wire.Lifetime  `json:"lifetime"`
 	Claims   jsontext.Value `json:"claims"`
-	Session  wire.Text      `json:"session"` // it ends with that
+	Session  wire.Text      `json:"session"` // The token ends with this session.
 }
 
 // OneTimeToken is the response to POST /v1/one-time-tokens.

@@ -24,7 +24,7 @@ const consumeTimeout = 5 * time.Second
 
 // consumeRequest is the body of POST /v1/tokens/consume.
 type consumeRequest struct {
-	Token wire.Text `json:"token"` // may be left out where it is the bearer
+	Token wire.Text `json:"token"` // optional if the token is sent as the bearer token
 	Mode  wire.Text `json:"mode"`
 
 	Purpose wire.Text `json:"purpose"` // must be that of the token
@@ -91,7 +91,7 @@ func (e *Endpoints) mayConsume(w http.ResponseWriter, r *http.Request) (may bool
 	return true, nil
 }
 
-// meantFor returns nil if raw is for purpose, or says that it is not. Both may be "".
+// meantFor returns an error unless raw is a one-time token with this purpose. A token without one has the purpose "".
 func (e *Endpoints) meantFor(raw, purpose string) error {
 	v, err := e.Verifier.VerifyOneTime(raw)
 	if err != nil {
@@ -122,7 +122,7 @@ func (e *Endpoints) consume(
 	defer cancel()
 	v, err := e.Verifier.Consume(ctx, consumer, raw, mode)
 	if status := token.Status(err); status != http.StatusUnauthorized && status != http.StatusConflict {
-		// those are noise, and anybody can make it
+		// Answers of 401 and 409 are not logged, because anybody can cause them.
 		e.Log.LogAttrs(r.Context(), slog.LevelInfo, "one-time token", slog.String("endpoint", r.Pattern),
 			slog.String("remote", e.Access.Remote(r)), slog.String("mode", mode.String()), slog.Int("status", status))
 	}

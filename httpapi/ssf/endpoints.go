@@ -125,7 +125,7 @@ func (e *Endpoints) PostPoll(w http.ResponseWriter, r *http.Request) error {
 		problem.TooMany.Write(w, "this receiver has too many open polls")
 	case errors.Is(err, ErrNoOutlet):
 		problem.NotFound.Write(w, "this receiver has no stream with poll delivery")
-	default: // which the transmitter has logged
+	default: // The transmitter has logged the error.
 		problem.Unexpected.Write(w, "this receiver's queue cannot be read; see the node's log")
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// Failed attempts are repeated after retryMin, twice that, up to retryMax.
+	// The pause after a failed attempt starts at retryMin, and doubles up to retryMax.
 	retryMin = time.Second
 	retryMax = 5 * time.Minute
 )
@@ -49,7 +49,7 @@ func (e *statusError) Error() string {
 	return fmt.Sprintf("the peer answered with status %d", e.status)
 }
 
-// statusOf makes an error of an answer.
+// statusOf converts a response with an unexpected status into an error.
 func statusOf(resp *http.Response) *statusError {
 	e := &statusError{status: resp.StatusCode}
 	if s, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil && s > 0 {

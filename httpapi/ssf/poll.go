@@ -102,7 +102,7 @@ func (p *Poller) takeAll(ctx context.Context, ids []string, answer *pollResponse
 	return fresh, nil
 }
 
-// errPanic stands for what the log says.
+// errPanic reports a panic, whose details are in the log.
 var errPanic = errors.New("an internal error occurred while processing a security event; see the node's log")
 
 // take applies one event, and only reads the response's map. It recovers from a panic, which would otherwise end the

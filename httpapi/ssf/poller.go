@@ -30,8 +30,8 @@ const (
 	// immediately although they are asked to wait.
 	pollGap = time.Second
 
-	// farewell limits the time for a closing poller's last acknowledgement.
-	farewell = 2 * time.Second
+	// finalAckTimeout limits the time for a closing poller's last acknowledgement.
+	finalAckTimeout = 2 * time.Second
 )
 
 // Event is one security event token from a poll.
@@ -160,7 +160,7 @@ func (p *Poller) run(ctx context.Context) {
 		case ctx.Err() != nil:
 		case err != nil:
 			failures++
-			if fresh { // what can't be taken holds up no other
+			if fresh { // An event that cannot be applied must not delay the others.
 				pauses.Reset()
 			}
 			p.failed(err, failures)
@@ -176,7 +176,7 @@ func (p *Poller) run(ctx context.Context) {
 			}
 		}
 	}
-	p.sayGoodbye()
+	p.finalAck()
 }
 
 // penalty is how long to wait after a failure. A poll that timed out needs no further wait, because the transmitter may
@@ -197,13 +197,13 @@ func (p *Poller) failed(err error, failures int) {
 	}
 }
 
-// sayGoodbye acknowledges the events that were applied since the last poll (RFC 8936, section 2.4.2). If that fails,
+// finalAck acknowledges the events that were applied since the last poll (RFC 8936, section 2.4.2). If that fails,
 // the transmitter sends them again.
-func (p *Poller) sayGoodbye() {
+func (p *Poller) finalAck() {
 	if len(p.acks) == 0 && len(p.errs) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), farewell)
+	ctx, cancel := context.WithTimeout(context.Background(), finalAckTimeout)
 	defer cancel()
 	none := 0
 	if _, err := p.exchange(ctx, pollRequest{

@@ -31,7 +31,7 @@ type LogEntry struct {
 	Value []byte
 }
 
-// entry is one that was read.
+// entry is an entry that has been read from the log.
 type entry struct {
 	seq   uint64
 	value []byte
@@ -44,7 +44,7 @@ type queue struct {
 	max  int64 // bytes
 
 	mu      sync.Mutex // guards the rest, and is held while the log is read
-	first   uint64     // nothing is before it
+	first   uint64     // No entry has a lower number.
 	next    uint64     // the number of the next entry
 	count   int
 	bytes   int64

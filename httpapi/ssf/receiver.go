@@ -59,8 +59,8 @@ type outlet struct {
 	Receiver
 	digest    []byte // of its token; nil: none
 	queue     *queue
-	announced memory        // for the goroutine of intake alone
-	polls     chan struct{} // holds one for each poll that is kept open
+	announced memory        // Only the goroutine of intake uses this field.
+	polls     chan struct{} // a semaphore that limits the open polls
 
 	changing sync.Mutex // held while its stream is changed at this node
 

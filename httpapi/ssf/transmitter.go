@@ -25,7 +25,7 @@ const (
 	// maxPending limits the bytes that wait in memory to be written to the log.
 	maxPending = 8 << 20
 
-	pollsAtOnce = 2 // of one receiver, kept open
+	pollsAtOnce = 2 // the most polls that one receiver may keep open
 )
 
 // Signer signs security event tokens. *signing.KeySet implements it.
@@ -87,7 +87,7 @@ type Transmitter struct {
 	running sync.WaitGroup
 }
 
-// identity is as whom events are sent.
+// identity is the issuer and the signer of the transmitted events.
 type identity struct {
 	issuer string
 	signer Signer
@@ -103,7 +103,7 @@ type announcement struct {
 	notice
 	rev  rescind.Key // what is revoked
 	from Origin
-	to   *outlet // nil: all who want it
+	to   *outlet // nil means all receivers that want the event
 }
 
 // NewTransmitter returns a running Transmitter. It also delivers the events that an earlier run left in the log.
@@ -135,7 +135,7 @@ func NewTransmitter(c TransmitterConfig) (*Transmitter, error) {
 			stats: ReceiverStats{Name: r.Name, Refused: map[string]uint64{}},
 		}
 		if r.SHA256 != "" {
-			o.digest, _ = hex.DecodeString(r.SHA256) // CheckReceivers has looked at it
+			o.digest, _ = hex.DecodeString(r.SHA256) // CheckReceivers has validated the digest.
 		}
 		t.outlets = append(t.outlets, o)
 	}
@@ -176,7 +176,7 @@ func (t *Transmitter) Announce(rev rescind.Revocation, r rescind.Receipt, from O
 	}
 	now := time.Now()
 	at := now.Unix()
-	if rev.Scope == rescind.ScopeSub && !r.IssuedBefore.IsZero() { // what began later goes on
+	if rev.Scope == rescind.ScopeSub && !r.IssuedBefore.IsZero() { // Sessions that began after the cutoff stay valid.
 		at = min(at, r.IssuedBefore.Unix())
 	}
 	txn := txnOf(from)

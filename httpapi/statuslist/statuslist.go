@@ -82,7 +82,7 @@ type document struct {
 	made        time.Time
 }
 
-// publication is what a list is.
+// publication holds the settings of one published list.
 type publication struct {
 	uri, issuer string
 	size        int
@@ -203,7 +203,7 @@ func acceptable(values []string) bool {
 		wire.Accepts(values, "*/*")
 }
 
-// serve answers with the list, which caches may keep for fresh.
+// serve answers with the list. The parameter fresh is how long caches may keep it.
 func (d *document) serve(w http.ResponseWriter, r *http.Request, fresh time.Duration) {
 	body, etag := d.raw, `"`+d.etag+`"`
 	h := w.Header()
@@ -292,7 +292,7 @@ func (l *published) claims(list *packed.List, now time.Time) listClaims {
 func newDocument(raw string, now time.Time) *document {
 	var zipped bytes.Buffer
 	z := gzip.NewWriter(&zipped)
-	z.Write([]byte(raw)) // a buffer takes everything
+	z.Write([]byte(raw)) // Writing to a buffer cannot fail.
 	z.Close()
 	sum := sha256.Sum256([]byte(raw))
 	return &document{

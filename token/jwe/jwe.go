@@ -99,7 +99,7 @@ func Parse(raw string, maxDepth int, claim func(name string, dec *jsontext.Decod
 		}
 		return h.read(name, dec)
 	})
-	enc, supported := encryptions[h.enc] // if not, no key fits
+	enc, supported := encryptions[h.enc] // No key fits an unsupported enc.
 	switch {
 	case err == errCritical:
 		return nil, refuse(problem.ErrMalformed, "zip, crit and password-based encryption are not accepted")

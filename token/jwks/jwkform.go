@@ -51,9 +51,9 @@ func readJWK(raw jsontext.Value) (m JWK, err error) {
 	for name, value := range members {
 		switch {
 		case strict.CaseVariant(name, jwkNames):
-			return m, errors.New("a member's name has other letters than the standard's")
+			return m, errors.New("a member's name differs from a standard name only in letter case")
 		case slices.Contains(jwkTexts, name) && (value.Kind() != '"' || string(value) == `""`):
-			return m, fmt.Errorf("its %s is not a text, or empty", name)
+			return m, fmt.Errorf("its %s is empty or not a string", name)
 		}
 	}
 	if ops, ok := members["key_ops"]; ok {
@@ -71,13 +71,13 @@ func readJWK(raw jsontext.Value) (m JWK, err error) {
 func checkKeyOps(raw jsontext.Value) error {
 	var ops []jsontext.Value
 	if err := json.Unmarshal(raw, &ops); err != nil || raw.Kind() != '[' || len(ops) == 0 {
-		return errors.New("its key_ops is not a list of texts")
+		return errors.New("its key_ops is not a list of strings")
 	}
 	seen := make(map[string]bool)
 	for _, op := range ops {
 		var name string
 		if op.Kind() != '"' || json.Unmarshal(op, &name) != nil {
-			return errors.New("its key_ops is not a list of texts")
+			return errors.New("its key_ops is not a list of strings")
 		}
 		if seen[name] {
 			return errors.New("its key_ops names an operation twice")

@@ -89,7 +89,7 @@ func (s *KeySet) addLocked(now, from rescind.Millis, r Rotation) (kid string, er
 	pairs := bySigning(append([]*Key{k}, unexpired(s.pairs, now)...))
 	for i, next := range pairs[:len(pairs)-1] {
 		if old := *pairs[i+1]; old.until == 0 {
-			// A node whose clock is behind signs with it for a little longer.
+			// A node whose clock is behind signs with the old key for a little longer.
 			old.until = next.from.Add(r.Keep).Add(rescind.RetentionMargin)
 			pairs[i+1] = &old
 		}

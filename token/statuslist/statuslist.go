@@ -99,7 +99,7 @@ func (l *List) Encode() string {
 		err = w.Close()
 	}
 	if err != nil {
-		panic(err) // the level is known, and a buffer takes everything
+		panic(err) // The level is valid, and writing to a buffer cannot fail.
 	}
 	return base64.RawURLEncoding.EncodeToString(b.Bytes())
 }
@@ -118,7 +118,7 @@ func Parse(bits int, lst string, maxBytes int) (*List, error) {
 	if !validBits(bits) {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, errBits)
 	}
-	if strings.ContainsAny(lst, "\r\n") { // which the decoder would skip
+	if strings.ContainsAny(lst, "\r\n") { // The decoder would skip line breaks.
 		return nil, fmt.Errorf("%w: lst is not base64url", ErrMalformed)
 	}
 	compressed, err := strictBase64.DecodeString(lst)
@@ -146,7 +146,7 @@ func inflate(compressed []byte, maxBytes int) ([]byte, error) {
 	case len(packed) > maxBytes:
 		return nil, fmt.Errorf("%w: of %d bytes", ErrTooLarge, maxBytes)
 	case in.Len() > 0: // a bytes.Reader is read no further than needed
-		return nil, fmt.Errorf("%w: there is data behind the list", ErrMalformed)
+		return nil, fmt.Errorf("%w: there is data after the list", ErrMalformed)
 	}
 	return packed, nil
 }

@@ -68,7 +68,7 @@ func StreamServerInterceptor(v *token.Verifier, opts ...Option) grpc.StreamServe
 		if err != nil {
 			return err
 		}
-		if bearer.raw == "" { // by Optional
+		if bearer.raw == "" { // Optional has admitted a call without a token.
 			return next(srv, ss)
 		}
 		s := &stream{ServerStream: ss, ctx: ctx, guard: g, bearer: bearer}
@@ -118,7 +118,7 @@ func newGuard(v *token.Verifier, opts []Option) *guard {
 	return g
 }
 
-// The metadata by which a call asks for more than the options do.
+// With these metadata keys, a call asks for a fresher check than the options require.
 var (
 	versionKey   = strings.ToLower(token.VersionHeader)
 	stalenessKey = strings.ToLower(token.MaxStalenessHeader)

@@ -22,15 +22,15 @@ type filterBench struct {
 	rounds int
 	slice  time.Duration // how long each alternative is measured in each round
 	missed int           // revoked identifiers that were not found, in all measurements
-	curve  report.Lines  // of the time by the size of the set
+	curve  report.Lines  // the time of a check, by the size of the set
 }
 
 const (
 	million        = 1_000_000
-	mainSize       = million      // where all alternatives are compared
-	bigSize        = 10 * million // where memory is measured
+	mainSize       = million      // All alternatives are compared at this size.
+	bigSize        = 10 * million // Memory is measured at this size.
 	hugeSize       = 100 * million
-	hugeMemory     = 8 << 30 // free bytes without which hugeSize is left out
+	hugeMemory     = 8 << 30 // hugeSize is left out unless this many bytes are free.
 	plainMapDesign = "bloom+rwmutex+map"
 )
 
@@ -39,7 +39,7 @@ func RunCheck(ctx context.Context, args []string, result *report.Result) error {
 	fs := flag.NewFlagSet("check", flag.ContinueOnError)
 	r, small, large := &filterBench{Result: result}, []int{1_000, 10_000, 100_000}, true
 	fs.IntVar(&r.rounds, "rounds", 11, "rounds; the tables show the median of each figure")
-	fs.DurationVar(&r.slice, "slice", 300*time.Millisecond, "how long each is measured in each round")
+	fs.DurationVar(&r.slice, "slice", 300*time.Millisecond, "how long each alternative is measured in each round")
 	r.Quick(fs, "5 rounds of 80 ms, and sets up to 1 M only", func() {
 		r.rounds = 5
 		r.slice = 80 * time.Millisecond
@@ -54,8 +54,9 @@ func RunCheck(ctx context.Context, args []string, result *report.Result) error {
 	}
 	r.Title = "The cost of a check"
 	r.Notef("This is the time from an identifier of %d bytes to the answer, without parsing a token. 1 in %d is "+
-		"revoked. What the sets must read is not in the processor's caches, as with the tokens of strangers. All "+
-		"rivals take turns in each of %d rounds of %v. With two goroutines, it is the wall time per check.",
+		"revoked. The memory that the sets must read is not in the processor's caches, as with tokens that were not "+
+		"seen before. The alternatives take turns in each of %d rounds of %v. With two goroutines, the figure is the "+
+		"wall time per check.",
 		measure.IDLen, measure.RevokedOneIn, r.rounds, r.slice)
 	if err := r.steps(small, large).Run(ctx); err != nil {
 		return err
@@ -80,7 +81,7 @@ func (r *filterBench) steps(small []int, large bool) (steps report.Steps) {
 	for _, n := range small {
 		add(fmt.Sprint(n, " entries"), func() { r.contest(n, curveNames...) })
 	}
-	add("1 M entries, all rivals", r.oneMillion)
+	add("1 M entries, all alternatives", r.oneMillion)
 	add("whole tokens", r.wholeToken)
 	add("beside writes", r.underWrites)
 	add("adding", r.adds)
@@ -99,11 +100,11 @@ var curveNames = []string{"rescind", "floor", plainMapDesign}
 // filledSet is an alternative that holds the identifiers 0 to n-1.
 type filledSet struct {
 	idSet
-	name, key, note string  // in tables; in figures; what it is
-	bytes           float64 // of heap for each entry
+	name, key, note string  // the name in tables, the key in figures, and a description
+	bytes           float64 // the heap for each entry
 }
 
-// fill makes the alternatives of these names, or all.
+// fill returns the named alternatives with n identifiers each. Without names, it returns all alternatives.
 func fill(n int, names ...string) (all []filledSet) {
 	for _, x := range setKinds {
 		if len(names) > 0 && !slices.Contains(names, x.name) {
@@ -114,14 +115,14 @@ func fill(n int, names ...string) (all []filledSet) {
 		for i := range n {
 			set.Add(measure.Identifier(uint64(i)))
 		}
-		set.check(nil) // builds what is built once
+		set.check(nil) // A set that is built at its first check must be complete before its heap is measured.
 		bytes := float64(measure.LiveHeap()-before) / float64(n)
 		all = append(all, filledSet{set, x.name, figureName(x.name), x.note, bytes})
 	}
 	return all
 }
 
-// figureName is what figures call an alternative.
+// figureName returns the key of an alternative in the names of figures.
 func figureName(name string) string { return strings.ReplaceAll(name, "+", "_") }
 
 // sample records one round of the time of a check by one goroutine, and by two.

@@ -50,13 +50,13 @@ var setKinds = []struct {
 	},
 }
 
-// issuer is handed out as package token does it: see filter.
+// issuer is interned as in package token, because package filter recognises an issuer by its interned string.
 var (
 	issuerHandle = unique.Make("https://bench.rescind.invalid")
 	issuer       = issuerHandle.Value()
 )
 
-const expiry = 2_000_000_000 // of everything added: Unix seconds in 2033
+const expiry = 2_000_000_000 // All entries expire at this Unix time, in 2033.
 
 // rescindSet checks one identifier in the way that a verifier does after it has parsed a token.
 type rescindSet struct{ set *filter.Set }
@@ -136,7 +136,7 @@ func (m *BloomMap) Add(id string) {
 	m.expires[strings.Clone(id)] = expiry
 }
 
-// Revoked reports whether it is revoked.
+// Revoked reports whether an identifier is revoked.
 func (m *BloomMap) Revoked(id string) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

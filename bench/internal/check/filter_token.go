@@ -63,14 +63,14 @@ func (r *filterBench) wholeToken() {
 // one key it has a jti only.
 func timeTokens(set rescindSet, keys int, d time.Duration) float64 {
 	src := measure.NewIDSource(mainSize, uint64(time.Now().UnixNano()))
-	src.OneIn *= uint64(keys) // of so many tokens one holds a revoked identifier, however many it holds
+	src.OneIn *= uint64(keys) // This keeps the share of revoked tokens independent of the number of keys.
 	busy, checks := time.Duration(0), 0
 	for start := time.Now(); time.Since(start) < d; checks += measure.IDChunk / keys {
 		src.Next()
 		t := rescind.Token{Issuer: issuer, IssuedAt: 1}
 		if keys > 1 {
-			t.ClientID = strings.Clone("web-shop") // as parsed, not the very string of the token before
-			t.KeyID = "2026-11-a"                  // as the key's
+			t.ClientID = strings.Clone("web-shop") // A parsed claim is a new string.
+			t.KeyID = "2026-11-a"                  // The kid comes from the key, so tokens share that string.
 		}
 		began := time.Now()
 		for i := 0; i+keys <= measure.IDChunk; i += keys {

@@ -114,7 +114,8 @@ func (r *filterBench) adds() {
 	records := make([]rescind.Record, mainSize)
 	for i := range records {
 		records[i] = o.record(rescind.ScopeJTI, measure.Identifier(measure.FirstUnrevokedID+uint64(i)))
-		records[i].ExpiresAt -= rescind.Millis(i % (24 * 3600_000)) // over a day: 144 buckets
+		// This spreads the expiries over a day, which has 144 buckets.
+		records[i].ExpiresAt -= rescind.Millis(i % (24 * 3600_000))
 	}
 	longest := time.Duration(0)
 	start := time.Now()

@@ -65,7 +65,7 @@ func measureMemory(r *report.Result, n int, prefix string) {
 	}
 	left := float64(measure.LiveHeap() - before)
 	runtime.KeepAlive(o)
-	add := r.List("A set of "+report.Number(float64(n))+" entries, of which nine tenths then lapse", prefix)
+	add := r.List("A set of "+report.Number(float64(n))+" entries, of which nine tenths then expire", prefix)
 	add("bytes an entry", "bytes_per_entry", full/float64(n))
 	add("a garbage collection, ms", "gc_ms", cycle)
 	add("heap when full, bytes", "heap_full_bytes", full)
@@ -98,7 +98,7 @@ func memoryCurve(ctx context.Context, most int, r *report.Result) error {
 		Title:  "Heap for each entry by the size of the set, in bytes",
 		Prefix: "memory.curve.*.",
 		Caption: "Rescind holds a digest, two times and the Bloom filter's bits; the maps hold the identifier (36 " +
-			"bytes) and one time. A small set of ours keeps room for its shards.",
+			"bytes) and one time. In a small set, Rescind's shards have spare capacity.",
 	}
 	for _, name := range []string{"rescind", plainMapDesign, "map", "sync.Map"} {
 		g.Columns = append(g.Columns, report.Label{name, figureName(name) + ".bytes_per_entry"})

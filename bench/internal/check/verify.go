@@ -25,7 +25,7 @@ type verifyBench struct {
 	rounds  int
 	tokens  int // different tokens; each is verified once per round as first-seen
 	repeats int // how often each of them is verified per round as cached
-	revoked int // revocations in the set that is asked each time
+	revoked int // revocations in the set that each verification checks
 	active  int // the largest number of active tokens in the curve
 }
 
@@ -38,8 +38,8 @@ func RunVerify(ctx context.Context, args []string, r *report.Result) error {
 	s := verifyBench{}
 	fs.IntVar(&s.rounds, "rounds", 9, "rounds; the table shows the median of each figure")
 	fs.IntVar(&s.tokens, "tokens", 500, "different tokens")
-	fs.IntVar(&s.repeats, "repeats", 400, "how often each token comes again in a round")
-	fs.IntVar(&s.revoked, "revoked", 100_000, "live revocations that are asked on every verification")
+	fs.IntVar(&s.repeats, "repeats", 400, "how often each token is repeated in a round")
+	fs.IntVar(&s.revoked, "revoked", 100_000, "live revocations in the set that each verification checks")
 	ActiveFlag(fs, &s.active)
 	r.Quick(fs, "five short rounds", func() {
 		s.rounds, s.tokens, s.repeats = 5, 150, 150
@@ -150,7 +150,7 @@ func alternate(tokens []string, a, b *cost) error {
 		if err := cmp.Or(a.add(some, 1), b.add(some, 1)); err != nil {
 			return err
 		}
-		a, b = b, a // neither always comes second, to warm caches
+		a, b = b, a // Whichever runs second finds warm caches, so the order alternates.
 	}
 	return nil
 }

@@ -111,7 +111,7 @@ type grpcServer interface {
 	Stop()
 }
 
-// pacedServer serves as a node does.
+// pacedServer accepts connections through extauthz.Paced, as a node does.
 type pacedServer struct{ *grpc.Server }
 
 func (s pacedServer) Serve(l net.Listener) error { return s.Server.Serve(extauthz.Paced(l)) }

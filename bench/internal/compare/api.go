@@ -19,7 +19,7 @@ type api struct {
 	// the step is measured with another contender.
 	revoked question
 
-	// revoke logs a token out. It returns when the way of this API promises that it holds.
+	// revoke logs a token out. It returns once the contender has acknowledged the logout.
 	revoke func(ctx context.Context, id string) error
 }
 

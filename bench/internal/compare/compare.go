@@ -16,20 +16,20 @@ import (
 	"rescind/internal/testing/proc"
 )
 
-// settings of one run of bench compare.
+// settings holds the flags of bench compare.
 type settings struct {
 	rounds      int
-	slice       time.Duration  // of each measurement
-	revoked     int            // beforehand
-	tokens      int            // that are checked in turn
+	slice       time.Duration  // the duration of each measurement
+	revoked     int            // the number of tokens that are revoked beforehand
+	tokens      int            // the number of tokens that are checked in turn
 	active      int            // the largest number of active tokens in the curve
 	users       report.Numbers // active users of the middleware
-	callers     int            // at once, for the throughput
-	window      time.Duration  // within which a logout must hold everywhere
+	callers     int            // the number of concurrent callers while throughput is measured
+	window      time.Duration  // A logout must be in effect everywhere within this time.
 	leak        time.Duration  // how long tokens are logged out while checks run
-	userTimeout time.Duration  // for an answer while a store is down
+	userTimeout time.Duration  // how long a user waits for an answer while a store is down
 	alg         string
-	program     string // rescind
+	program     string // the path of the program rescind
 }
 
 // Run compares ways to refuse logged-out tokens.
@@ -37,13 +37,15 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("compare", flag.ContinueOnError)
 	s := settings{leak: 5 * time.Second, userTimeout: 8 * time.Second, users: report.Numbers{1000, 100_000}}
 	fs.IntVar(&s.rounds, "rounds", 9, "rounds; the tables show the median of each figure")
-	fs.DurationVar(&s.slice, "slice", 500*time.Millisecond, "how long each is measured, three times in each round")
+	fs.DurationVar(&s.slice, "slice", 500*time.Millisecond,
+		"how long each alternative is measured, three times in each round")
 	fs.IntVar(&s.revoked, "revoked", 100_000, "tokens that are revoked beforehand")
 	fs.IntVar(&s.tokens, "tokens", 1000, "tokens that are checked in turn")
 	check.ActiveFlag(fs, &s.active)
 	fs.Var(&s.users, "users", "`numbers` of active users of the middleware, separated by commas")
 	fs.IntVar(&s.callers, "callers", 16, "requests at once, for the throughput")
-	fs.DurationVar(&s.window, "window", time.Second, "what is accepted this long after its logout has leaked")
+	fs.DurationVar(&s.window, "window", time.Second,
+		"a token counts as leaked if it is accepted this long after its logout")
 	fs.StringVar(&s.alg, "alg", "ES256", "how tokens are signed: ES256 or RS256")
 	fs.StringVar(&s.program, "node-program", "", fixture.ProgramUsage)
 	databaseOnly := fs.Bool("database-only", false, "measure only the checks of a replica with PostgreSQL")
@@ -108,7 +110,7 @@ func (c *comparison) run(ctx context.Context, dir string, stages ...func(context
 	})
 }
 
-// loop is that of all callers, for whom the services work besides this process.
+// loop returns a closed loop of all callers. Its CPU time includes that of the services.
 func (c *comparison) loop(services ...*fixture.Service) measure.ClosedLoop {
 	l := measure.ClosedLoop{Callers: c.callers, Duration: c.slice}
 	for _, s := range services {
@@ -117,18 +119,18 @@ func (c *comparison) loop(services ...*fixture.Service) measure.ClosedLoop {
 	return l
 }
 
-// contender is one way to refuse logged-out tokens, set up.
+// contender is a running system that refuses logged-out tokens.
 type contender struct {
-	key, name string             // in figures; in tables
+	key, name string             // These name the contender in figures and in tables.
 	setup     string             // how it is configured
 	apis      [2]api             // two processes of the API: a logout reaches either
-	bytes     float64            // that all revocations take
+	bytes     float64            // the size of all revocations
 	inBytes   string             // what bytes counts
-	services  []*fixture.Service // what it asks; the second API asks the last. None: only its own memory
-	peer      *fixture.Service   // which it does not ask
-	volatile  bool               // what it knows ends with its process
+	services  []*fixture.Service // The APIs query these services, if any. The second API queries the last.
+	peer      *fixture.Service   // An outage stops this peer if the APIs query no service.
+	volatile  bool               // The revocations are lost when the process ends.
 
-	wrong  atomic.Int64 // timed answers that were not what they must be
+	wrong  atomic.Int64 // the number of wrong answers to timed checks
 	leaks  leakResult
 	outage outageResult
 }

@@ -29,7 +29,7 @@ type fleetSettings struct {
 	duration time.Duration // of one measured window
 	loss     bool
 	outage   time.Duration
-	program  string // rescind
+	program  string // the path of the program rescind
 }
 
 // fleetBench is one run of bench fleet.

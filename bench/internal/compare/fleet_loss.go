@@ -20,7 +20,7 @@ const recoveryLimit = 40 * time.Second
 
 // fleetFault is a failure that is injected while logouts go on.
 type fleetFault struct {
-	key, name string // in figures; in tables
+	key, name string // These name the fault in figures and in tables.
 
 	// victim returns the index of the server to kill. If victim is nil, the links of node 0 are cut instead.
 	victim func(ctx context.Context, t *lossTrial) (int, error)

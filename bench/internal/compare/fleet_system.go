@@ -12,7 +12,7 @@ import (
 
 // fleetSystem is one way to deliver logouts to API nodes.
 type fleetSystem struct {
-	key, name string // in figures and flags; in tables
+	key, name string // These name the system in figures and flags, and in tables.
 	setup     string // how the system is configured
 	remedy    string // what a team could add to lose less
 	faults    []fleetFault

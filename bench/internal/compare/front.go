@@ -52,7 +52,7 @@ type frontBench struct {
 	rows  []report.Label
 }
 
-// add starts a server, for which helpers work as well, and makes a step of it.
+// add starts a server, and adds a step that measures it. The CPU time of the helpers counts as the server's.
 func (b *frontBench) add(ctx context.Context, key string, s fixture.Service, helpers ...*fixture.Service) error {
 	server, err := b.f.Service(ctx, s)
 	b.rows = append(b.rows, report.Label{s.Name, key})
@@ -156,7 +156,7 @@ func ServeFront(ctx context.Context, args []string, _ *report.Result) error {
 	})
 }
 
-// frontOurs is a node that is alone.
+// frontOurs serves a single Rescind node without peers.
 func frontOurs(ctx context.Context, f *fixture.Fixture, jwks []byte) (http.Handler, error) {
 	node, err := f.OpenNode(ctx, nil)
 	if err != nil {

@@ -25,19 +25,19 @@ type sessionStore interface {
 	refresh(ctx context.Context, s *userSession) error
 	logout(ctx context.Context, s *userSession) error
 
-	// bytes returns what all sessions take where they are kept.
+	// bytes returns the space that all sessions take in the store.
 	bytes(ctx context.Context) (float64, error)
 }
 
 // userSession is what a client has of its session.
 type userSession struct{ id, access, refresh string }
 
-// sessionContender is one of them, set up.
+// sessionContender is a running sessionStore.
 type sessionContender struct {
 	key, name, setup string
 	store            sessionStore
-	services         []*fixture.Service // that work for it
-	perSession       float64            // bytes
+	services         []*fixture.Service // The CPU time of these services counts too.
+	perSession       float64            // the bytes that one session takes
 }
 
 type issuerBench struct {
@@ -57,8 +57,8 @@ func runIssuer(ctx context.Context, command string, args []string, r *report.Res
 	b := issuerBench{comparison: comparison{r: r}, prefix: command + "."}
 	fs.IntVar(&b.rounds, "rounds", 5, "rounds; the table shows the median of each figure")
 	fs.DurationVar(&b.slice, "slice", 2*time.Second, "how long each operation is measured in each round")
-	fs.IntVar(&b.callers, "callers", 64, "users that do something at once")
-	dir := fs.String("dir", os.TempDir(), "folder on the disk to measure")
+	fs.IntVar(&b.callers, "callers", 64, "concurrent users")
+	dir := fs.String("dir", os.TempDir(), "directory on the disk to measure")
 	r.Quick(fs, "short rounds, at full size", func() { b.slice = 500 * time.Millisecond })
 	if err := r.Parse(fs, args); err != nil {
 		return err
@@ -83,7 +83,7 @@ func (b *issuerBench) measureSessions(ctx context.Context) error {
 		return err
 	}
 	g := report.Grid{Title: fmt.Sprint(b.callers, " users at once; all share the processors"), Prefix: "*"}
-	g.Columns = append(measure.ThroughputColumns, report.Label{"one node makes times as many per core", "ratio.n1"})
+	g.Columns = append(measure.ThroughputColumns, report.Label{"one node's rate per core, divided by this", "ratio.n1"})
 	for _, alt := range b.contenders {
 		bytes := b.r.Set(b.prefix+alt.key+".bytes_per_session", alt.perSession)
 		b.r.Notef("%s: %s. A live session takes %.0f bytes.", alt.name, alt.setup, bytes)

@@ -22,7 +22,7 @@ import (
 
 var errNoSession = errors.New("the session is not there")
 
-// issuers are ours, one for each node of a cluster in this process.
+// issuers holds Rescind's issuers, one for each node of a cluster in this process.
 type issuers struct {
 	nodes     []*cluster.Node
 	issuers   []*issuer.Issuer
@@ -30,7 +30,7 @@ type issuers struct {
 	next      atomic.Uint64
 }
 
-// startIssuers starts one node, and three.
+// startIssuers starts two contenders: a single node, and a cluster of three.
 func (b *issuerBench) startIssuers(ctx context.Context) error {
 	keys, err := signing.Generate()
 	if err != nil {
@@ -209,8 +209,7 @@ func (b *issuerBench) startSessionKeys(ctx context.Context) error {
 
 const redisSessionLifetime = 30 * 24 * time.Hour
 
-// rotateScript marks a refresh token as used and puts the next one beside it, while its session
-// is there.
+// rotateScript marks a refresh token as used and stores its successor, if its session still exists.
 var rotateScript = redis.NewScript(`local s = redis.call('GET', KEYS[1])
 if not s or s == 'used' or redis.call('EXISTS', 'session:' .. s) == 0 then return 0 end
 redis.call('SET', KEYS[1], 'used', 'KEEPTTL')

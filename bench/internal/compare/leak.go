@@ -20,11 +20,11 @@ const (
 
 // leakResult is what became of tokens that were logged out while checks ran.
 type leakResult struct {
-	tokens   int // logged out
-	leaked   int // of them, accepted longer after the logout than the window
-	live     int // never logged out
-	refused  int // of them, refused
-	withheld int // answers that were neither
+	tokens   int // tokens that were logged out
+	leaked   int // logged-out tokens that were accepted after the window
+	live     int // tokens that were never logged out
+	refused  int // live tokens that were refused
+	withheld int // tokens for which some check got no verdict
 }
 
 // measureLeaks logs tokens out at both APIs of every subject and checks at both, all subjects at once, because it
@@ -42,7 +42,7 @@ func (c *comparison) measureLeaks(ctx context.Context) error {
 	})
 }
 
-// leakTrial is one subject's.
+// leakTrial measures the leaks of one contender.
 type leakTrial struct {
 	subject *contender
 	window  time.Duration
@@ -83,7 +83,7 @@ func (t *leakTrial) run(ctx context.Context) error {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return err
 	}
-	measure.Sleep(ctx, t.window+10*time.Millisecond) // the last logout is to be older than the window as well
+	measure.Sleep(ctx, t.window+10*time.Millisecond) // The window of the last logout must pass too.
 	for i := range t.subject.apis {
 		for _, w := range t.all {
 			t.check(ctx, i, w)

@@ -13,7 +13,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// oneIn is of how many timed tokens one is revoked.
+// One in oneIn of the timed tokens is revoked.
 const oneIn = 100
 
 // measure times all subjects in turn, on the same tokens.

@@ -16,7 +16,7 @@ import (
 // without the store.
 const outageTokens = 40
 
-// outageResult is what an API answers without what it asks.
+// outageResult holds an API's answers while its store is unavailable.
 type outageResult struct {
 	killed, paused outageAnswers
 	lost           int // revoked tokens that are accepted once the store is back
@@ -24,10 +24,10 @@ type outageResult struct {
 
 // outageAnswers are the answers to outageTokens revoked and as many live tokens.
 type outageAnswers struct {
-	refused, accepted int       // revoked tokens
-	unsure            int       // of all: an error, which the API must make something of
-	times             []float64 // ms, of the errors
-	late              int       // of all: no answer for so long that a user would have gone
+	refused, accepted int       // These count only the revoked tokens.
+	unsure            int       // checks of any token that returned an error
+	times             []float64 // the time until each of those errors, in ms
+	late              int       // checks of any token that took longer than a user would wait
 }
 
 // measureOutages kills and pauses each store and asks meanwhile.
@@ -43,7 +43,7 @@ func (c *comparison) measureOutages(ctx context.Context) error {
 	return steps.Run(ctx)
 }
 
-// dependency returns what can be taken away from the second API, or nil.
+// dependency returns the service that an outage takes from the second API, or nil.
 func (s *contender) dependency() *fixture.Service {
 	if len(s.services) == 0 {
 		return s.peer
@@ -82,7 +82,7 @@ func (c *comparison) measureOutage(ctx context.Context, service *fixture.Service
 		return err
 	}
 	for _, t := range trials {
-		t.late.Wait() // those that nobody waited for
+		t.late.Wait() // Checks that have timed out may still be running.
 		if err := t.countLost(ctx); err != nil {
 			return fmt.Errorf("%s, with its store back: %w", t.subject.name, err)
 		}
@@ -118,7 +118,7 @@ func (t *outageTrial) ask(ctx context.Context, userTimeout time.Duration) (a out
 		err              error
 		took             time.Duration
 	}
-	answers := make(chan answer, 2*outageTokens) // late ones don't block
+	answers := make(chan answer, 2*outageTokens) // The buffer keeps late checks from blocking.
 	ctx, cancel := context.WithTimeout(ctx, userTimeout)
 	defer cancel()
 	began := time.Now()

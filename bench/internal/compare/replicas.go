@@ -38,7 +38,7 @@ type replicasBench struct {
 	duration time.Duration // of one measured window
 	idle     time.Duration
 	kill     bool
-	records  int // in the list that replicas join; 0 leaves that trial out
+	records  int // the size of the list that replicas join; 0 leaves that trial out
 	joining  int
 	next     int // logouts that are followed by requests over HTTP
 	lossy    int // logouts under packet loss

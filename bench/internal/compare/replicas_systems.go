@@ -16,7 +16,7 @@ import (
 
 // replicaSystem is one way to spread logouts among replicas without disks.
 type replicaSystem struct {
-	key, name string // in figures and flags; in tables
+	key, name string // These name the system in figures and flags, and in tables.
 	setup     string // how the system is configured
 	isRedis   bool
 	isFloor   bool // A system that is neither Redis nor the floor is Rescind.

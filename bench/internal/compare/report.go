@@ -34,7 +34,7 @@ func (c *comparison) show(context.Context) (err error) {
 	return err
 }
 
-// speed shows the times of one question, and records how many times longer each takes than each of ours.
+// speed shows the times of one question, and records each contender's ratio to each of Rescind's set-ups.
 func (c *comparison) speed(title, part string) {
 	g := report.Grid{Title: title, Prefix: "compare."}
 	g.Columns = []report.Label{
@@ -52,18 +52,18 @@ func (c *comparison) speed(title, part string) {
 	c.r.Grid(g)
 }
 
-// truth shows what became of logouts, and what they take.
+// truth shows whether each contender enforces its logouts, and how much space a logout takes.
 func (c *comparison) truth() {
 	t := report.Table{
-		Title: "Do logouts hold? And what does one take?",
+		Title: "Whether logouts take effect, and the space that each takes",
 		Columns: []string{
 			"", "logged out", "got through", "live", "of them refused", "no answer", "wrong while timed", "bytes each",
 			"of what",
 		},
-		Caption: fmt.Sprintf("Two processes of the API; a logout reaches either, checks reach both. Got through: "+
-			"accepted by one of them more than %v after the logout was acknowledged; a process with a set of its "+
-			"own never hears of the other's logouts. "+
-			"Wrong while timed: of all answers of the two tables above.", c.window),
+		Caption: fmt.Sprintf("The API has two processes. A logout goes to one of them, and checks go to both. A "+
+			"token got through if a process accepted it more than %v after its logout was acknowledged. A process "+
+			"with a set of its own never learns of the other's logouts. Wrong while timed counts the wrong answers "+
+			"behind the two tables above.", c.window),
 	}
 	for _, s := range c.subjects {
 		name, l := "compare."+s.key+".", s.leaks
@@ -85,11 +85,11 @@ func (c *comparison) outages() {
 			"", "what", "revoked: refused", "revoked: accepted", "errors", "after ms", "no answer",
 			"fail open lets through", "lost for good",
 		},
-		Caption: fmt.Sprintf("%d revoked and %d live tokens, all at once. An error is what the API's own code gets: "+
-			"failing closed makes it 503 for everybody, failing open lets it pass, and then the revoked tokens with "+
-			"it. "+
-			"No answer: not within %v. Lost for good: accepted after a restart of what was killed; what is in the "+
-			"memory of one process is lost with it.", outageTokens, outageTokens, c.userTimeout),
+		Caption: fmt.Sprintf("%d revoked and %d live tokens are checked at once. The API's own code must handle an "+
+			"error: failing closed answers 503 to everybody, and failing open lets revoked tokens pass too. No "+
+			"answer means none within %v. A logout is lost for good if its token is accepted after the killed "+
+			"process has restarted, as happens if only that process's memory held it.",
+			outageTokens, outageTokens, c.userTimeout),
 	}
 	for _, s := range c.subjects {
 		switch {

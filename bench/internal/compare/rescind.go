@@ -14,7 +14,7 @@ import (
 	"rescind/token"
 )
 
-// inProcess is an API that carries a node.
+// inProcess is an API that embeds a node.
 func inProcess(node *cluster.Node, v *token.Verifier) api {
 	return api{
 		check: func(_ context.Context, t *fixture.Token) (bool, error) {

@@ -21,7 +21,8 @@ type Latencies struct{ *hdrhistogram.Histogram }
 func NewLatencies() Latencies { return Latencies{hdrhistogram.New(1, int64(MaxLatency), 3)} }
 
 // Add records the duration of one call.
-func (t Latencies) Add(d time.Duration) { _ = t.RecordValue(int64(min(max(d, 1), MaxLatency))) } // it fits
+// It clamps d to the histogram's range, so recording cannot fail.
+func (t Latencies) Add(d time.Duration) { _ = t.RecordValue(int64(min(max(d, 1), MaxLatency))) }
 
 // NS returns a percentile in nanoseconds.
 func (t Latencies) NS(percent float64) float64 { return float64(t.ValueAtPercentile(percent)) }

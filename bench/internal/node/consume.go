@@ -43,7 +43,7 @@ func RunConsume(ctx context.Context, args []string, r *report.Result) error {
 	fs.DurationVar(&s.Duration, "duration", 4*time.Second, "how long to measure each throughput")
 	fs.IntVar(&s.rounds, "rounds", 3, "rounds of the throughput; the table shows the medians")
 	fs.IntVar(&s.Callers, "callers", 64, "callers that use tokens at once")
-	fs.StringVar(&s.dir, "dir", os.TempDir(), "folder on the disk to measure")
+	fs.StringVar(&s.dir, "dir", os.TempDir(), "directory on the disk to measure")
 	r.Quick(fs, "fewer tokens, one short round", func() { s.pairs, s.Duration, s.rounds = 500, time.Second, 1 })
 	if err := r.Parse(fs, args); err != nil {
 		return err
@@ -80,8 +80,8 @@ func (s consumeBench) doubles(ctx context.Context, f *fixture.Fixture, r *report
 	}
 	t := report.Table{
 		Title:   "Mode available: tokens used twice, by the time between their uses on two nodes",
-		Columns: []string{"gap", "measured, p50 ms", "p99 ms", "used twice", "per million", "found out"},
-		Caption: "What falls into the propagation delay is used twice, and found out when the two uses meet.",
+		Columns: []string{"gap", "measured, p50 ms", "p99 ms", "used twice", "per million", "detected"},
+		Caption: "A second use within the propagation delay succeeds, and the nodes detect it afterwards.",
 	}
 	unnoticed := 0
 	for _, d := range all {
@@ -93,7 +93,7 @@ func (s consumeBench) doubles(ctx context.Context, f *fixture.Fixture, r *report
 			r.Set(name+"detected", float64(d.detected)))
 		unnoticed += d.doubles - d.detected
 	}
-	r.HighlightZero(unnoticed, "double uses that the nodes did not find out")
+	r.HighlightZero(unnoticed, "double uses that the nodes did not detect")
 	r.Table(t)
 	return nil
 }

@@ -48,7 +48,7 @@ func (r *doubleResult) measure(ctx context.Context, nodes []*cluster.Node, pairs
 	r.doubles = r.doubles + doubles
 	r.detected = r.detected + detected
 	if err != nil {
-		return fmt.Errorf("%d double uses, of which only %d were found out: %w", doubles, detected, err)
+		return fmt.Errorf("%d double uses, of which only %d were detected: %w", doubles, detected, err)
 	}
 	return nil
 }

@@ -21,9 +21,9 @@ func RunDurable(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("durable", flag.ContinueOnError)
 	var loop measure.ClosedLoop
 	fs.IntVar(&loop.Callers, "writers", 64, "writers, each of which waits for its acknowledgement")
-	fs.DurationVar(&loop.Duration, "duration", 3*time.Second, "how long each is measured in each round")
+	fs.DurationVar(&loop.Duration, "duration", 3*time.Second, "how long each journal is measured in each round")
 	rounds := fs.Int("rounds", 7, "rounds; the table shows the median of each figure")
-	dir := fs.String("dir", os.TempDir(), "folder on the disk to measure")
+	dir := fs.String("dir", os.TempDir(), "directory on the disk to measure")
 	r.Quick(fs, "five short rounds", func() { *rounds, loop.Duration = 5, 500*time.Millisecond })
 	if err := r.Parse(fs, args); err != nil {
 		return err

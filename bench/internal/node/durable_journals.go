@@ -25,11 +25,11 @@ import (
 // journal keeps records. It is safe for concurrent use.
 type journal struct {
 	write func(i uint64) error // returns when the i-th record is durable
-	syncs func() uint64        // since it was opened; nil: not known
+	syncs func() uint64        // the number of syncs so far; nil if that is unknown
 }
 
 type journalKind struct {
-	key, name string // in figures; in tables
+	key, name string // These name the journal in figures and in tables.
 	open      func(context.Context, *fixture.Fixture) (journal, error)
 }
 
@@ -41,7 +41,7 @@ var journalKinds = []journalKind{
 	{"jetstream", "JetStream always", openJetStream},
 }
 
-// journalRecord returns as many bytes as a revocation has, in as random an order.
+// journalRecord returns a record of the size of a revocation. Such records sort in random order, as digests do.
 func journalRecord(i uint64) []byte {
 	b := make([]byte, recordfmt.Size)
 	binary.BigEndian.PutUint64(b, measure.Scramble(i))

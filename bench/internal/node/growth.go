@@ -20,8 +20,8 @@ type growthBench struct {
 	sizes, rates report.Numbers
 	rounds       int
 	duration     time.Duration // of each round
-	entries      int           // of the set whose checks are timed
-	program      string        // rescind
+	entries      int           // the size of the set whose checks are timed
+	program      string        // the path of the program rescind
 }
 
 // RunGrowth runs bench growth. The nodes are separate processes, because nodes in one process would share their
@@ -34,7 +34,7 @@ func RunGrowth(ctx context.Context, args []string, result *report.Result) error 
 	transports := fs.String("carriers", "both,gossip,nats", "which transports to measure")
 	fs.IntVar(&r.rounds, "rounds", 5, "rounds; the tables show the median of each figure")
 	fs.DurationVar(&r.duration, "duration", 2*time.Second, "how long each round is")
-	fs.IntVar(&r.entries, "entries", 1_000_000, "live revocations where checks are timed; 0: they are not")
+	fs.IntVar(&r.entries, "entries", 1_000_000, "live revocations while checks are timed; 0 skips the checks")
 	fs.StringVar(&r.program, "node-program", "", fixture.ProgramUsage)
 	r.Quick(fs, "short rounds at full size, only with both transports together", func() {
 		r.duration, *transports = time.Second, "both"
@@ -96,10 +96,10 @@ func (r *growthBench) clusters(ctx context.Context, f *fixture.Fixture, transpor
 	if r.program, err = proc.NodeProgram(ctx, r.program, f.Dir); err != nil {
 		return err
 	}
-	r.Note("Each node is rescind serve in a process of its own, and takes its turn at accepting revocations by " +
-		"HTTP. Bytes are those of the transports, without the headers of IP, and the NATS server's work is not " +
-		"included. Where the nodes saturate the machine, they share its cores and work in larger batches, " +
-		"so the laws leave that point out.")
+	r.Note("Each node is rescind serve in a process of its own, and takes its turn at accepting revocations by HTTP. " +
+		"Bytes are those of the transports, without the headers of IP, and the NATS server's work is not included. " +
+		"Where the nodes saturate the machine, they share its cores and work in larger batches, so the linear fits " +
+		"leave that point out.")
 	err = steps.Run(ctx)
 	for transport := range strings.SplitSeq(transports, ",") {
 		r.show(transport)
@@ -133,7 +133,7 @@ func (r *growthBench) show(transport string) {
 		}
 	}
 	r.Grid(g)
-	laws := report.Table{Title: "The laws: a + b × nodes", Columns: []string{"", "a", "b", "R²", "points"}}
+	laws := report.Table{Title: "Linear fits: a + b × nodes", Columns: []string{"", "a", "b", "R²", "points"}}
 	for _, cost := range nodeCosts {
 		for _, rate := range r.rates {
 			var x, y []float64

@@ -26,8 +26,8 @@ const writeRate = 20_000
 type checkPhase struct {
 	report.Label
 	check func(rescind.Token)
-	write func(id uint64) error // at writeRate; nil: nothing
-	chore func() error          // every millisecond, or as often as it can; nil: nothing
+	write func(id uint64) error // write runs at writeRate. It may be nil.
+	chore func() error          // chore runs up to once a millisecond. It may be nil.
 }
 
 // checks times single checks on a node. Sweeps and anti-entropy are timed on a bare set, because a node schedules those

@@ -37,8 +37,8 @@ func RunStart(ctx context.Context, args []string, result *report.Result) error {
 	fs.Var(&sizes, "records", "`numbers` of live revocations, separated by commas")
 	fs.IntVar(&r.rounds, "rounds", 9, "rounds; the tables show the median of each figure")
 	fs.IntVar(&r.rate, "rate", 0, "revocations a second that the peer accepts meanwhile")
-	fs.StringVar(&r.profiles, "profiles", "", "write a CPU profile of each kind of start into this `folder`")
-	dir := fs.String("dir", os.TempDir(), "folder on the disk to measure")
+	fs.StringVar(&r.profiles, "profiles", "", "write a CPU profile of each kind of start into this `directory`")
+	dir := fs.String("dir", os.TempDir(), "directory on the disk to measure")
 	r.Quick(fs, "five rounds, at full size", func() { r.rounds = 5 })
 	if err := r.Parse(fs, args); err != nil {
 		return err

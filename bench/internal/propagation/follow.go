@@ -34,8 +34,8 @@ func RunFollow(ctx context.Context, args []string, result *report.Result) error 
 	fs.IntVar(&r.records, "records", 1_000_000, "live revocations that a new follower is sent")
 	fs.IntVar(&r.large, "large", 10_000_000, "the same for a second, large join; 0: none")
 	fs.IntVar(&r.herd, "herd", 200, "followers that start at once; 0: none")
-	fs.DurationVar(&r.delay, "delay", 80*time.Millisecond, "of the way to a relay in another region, each way")
-	fs.DurationVar(&r.idle, "idle", 30*time.Second, "how long a follower and a member are watched at rest; 0: not")
+	fs.DurationVar(&r.delay, "delay", 80*time.Millisecond, "one-way delay to a relay in another region")
+	fs.DurationVar(&r.idle, "idle", 30*time.Second, "how long an idle follower and member are measured; 0 skips that")
 	fs.IntVar(&r.rounds, "rounds", 5, "rounds; the tables show medians")
 	r.Quick(fs, "short rounds, at full size", func() { r.duration, r.idle = time.Second, 5*time.Second })
 	if err := r.Parse(fs, args); err != nil {
@@ -81,7 +81,7 @@ func (r *followBench) show() {
 	r.HighlightZero(int(r.Set("followers.lost", float64(r.lost))), "revocations that did not reach a follower")
 	r.HighlightZero(int(r.Set("followers.understated", float64(r.understated))), "understated claims of staleness")
 	r.Grid(report.Grid{
-		Title: fmt.Sprintf("Until the last of %d knows, at %d revocations a second", r.followers, r.rate),
+		Title: fmt.Sprintf("Until all %d have a revocation, at %d a second", r.followers, r.rate),
 		Caption: fmt.Sprintf("All share this machine, so only %d followers keep a set; the rest decrypt, decode and "+
 			"probe. The parent is a feed without a member: a cluster's own staleness comes on top.", r.whole),
 		Prefix: "followers.*.",

@@ -78,7 +78,8 @@ func (r *followBench) spread(
 		want, stop := int64(r.count()*r.followers), measure.Every(10*time.Millisecond, a.ask)
 		used, err := parent.during(func() (err error) {
 			if made, err = callHelper[[]SendTimes](parent, "Revoke", RevokeArgs{r.count(), r.rate}); err == nil {
-				_ = measure.WaitUntil(ctx, func() bool { return a.arrivals.Load() == want }) // the rest is lost
+				// Arrivals that are still missing after the timeout count as lost.
+				_ = measure.WaitUntil(ctx, func() bool { return a.arrivals.Load() == want })
 			}
 			return err
 		})
@@ -176,7 +177,7 @@ func (r *followBench) follow(ctx context.Context, a *receivers, addr string) err
 			a.arrived(record.Digest)
 		}
 		if len(ready.Send) > 0 {
-			_ = conn.Send(ready.Send...) // Receive fails, too
+			_ = conn.Send(ready.Send...) // If this fails, so does Receive below.
 		}
 		frame, err := conn.Receive()
 		if err == nil {

@@ -12,8 +12,7 @@ import (
 	"rescind/gossip"
 )
 
-// rest watches a follower and one of three members, each in a process of its own, while nothing
-// is revoked.
+// rest measures a follower and one of three members, each in a process of its own, while nothing is revoked.
 func (r *followBench) rest(ctx context.Context, f *fixture.Fixture, _ *helperClient) error {
 	serveFollowers := func(_ int, c *cluster.Config) { c.Followers = &cluster.Followers{Listen: "127.0.0.1:0"} }
 	c, err := f.StartCluster(ctx, fixture.ClusterConfig{Nodes: 2, Transports: "gossip", Configure: serveFollowers})

@@ -110,7 +110,7 @@ func (c *command) flags() *flag.FlagSet {
 	}
 
 	fs.StringVar(&c.nodeList, "nodes", "5", "how many nodes to start, or the URLs of a cluster, separated by commas")
-	fs.IntVar(&c.IDBytes, "id-bytes", 0, "in this process: length of the identifiers; 0: as short as they come")
+	fs.IntVar(&c.IDBytes, "id-bytes", 0, "in this process: length of the identifiers; 0: the shortest")
 	fs.StringVar(&c.scopeList, "scopes", "jti=1", "by which scopes tokens are revoked, with weights: jti=8,sid=1,sub=1")
 	fs.BoolVar(&c.alternatives, "rivals", true,
 		"in this process: also alternatives, bursts, lost messages, other sizes and rates")

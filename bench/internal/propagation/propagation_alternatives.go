@@ -101,7 +101,7 @@ func keepSyncing(ctx context.Context, dir string, pending chan time.Duration) er
 			time.Sleep(within)
 		}
 		if len(pending) > 0 {
-			<-pending // it has come meanwhile
+			<-pending // This write also covers the messages that have arrived meanwhile.
 		}
 		_, err := file.Write(make([]byte, alternativeMessage))
 		if err := cmp.Or(err, file.Sync()); err != nil {
@@ -200,7 +200,7 @@ type plainMember struct {
 	seen    sync.Map
 }
 
-// NotifyMsg implements memberlist.Delegate, as are those below.
+// NotifyMsg and the methods below implement memberlist.Delegate.
 func (m *plainMember) NotifyMsg(msg []byte) {
 	if _, known := m.seen.LoadOrStore(string(msg), true); !known {
 		m.receive(msg)

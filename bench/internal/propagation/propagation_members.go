@@ -28,9 +28,9 @@ type localBench struct {
 	nodes        int
 	transports   []string
 	alternatives bool
-	burst        time.Duration // of 20,000 revocations a second
+	burst        time.Duration // the duration of the burst of 20,000 revocations a second
 	drops        int           // messages lost on purpose
-	sizes, rates []int         // at which the window is measured once more
+	sizes, rates []int         // The window is also measured at these cluster sizes and rates.
 	r            *report.Result
 }
 

@@ -39,7 +39,7 @@ type remoteBench struct {
 
 	mu     sync.Mutex // guards the fields below
 	failed int        // calls without a useful answer
-	first  error      // of them
+	first  error      // the error of the first such call
 	checks measure.Latencies
 }
 
@@ -103,7 +103,7 @@ func (b *remoteBench) identifyNodes(ctx context.Context, r *report.Result) error
 	}
 	for _, m := range members {
 		if !slices.Contains(b.names, m) {
-			b.names = append(b.names, m) // it acknowledges, and can't be asked
+			b.names = append(b.names, m) // This member acknowledges revocations, but the bench has no URL for it.
 		}
 	}
 	return nil

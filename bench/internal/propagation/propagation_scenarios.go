@@ -89,7 +89,7 @@ func (p *localBench) measureRepair(ctx context.Context) error {
 		add := p.r.List(title, fmt.Sprintf("repair.nats.n%d.", p.nodes))
 		add("until the refusal, p50, ms", "p50_ms", report.Median(took))
 		add("at most, ms", "max_ms", slices.Max(took))
-		all := report.FromValues("repaired by the next heartbeat that tells of the gap", took, 0, 0)
+		all := report.FromValues("repaired after the next heartbeat has revealed the gap", took, 0, 0)
 		p.r.Percentiles(report.Percentiles{Title: title, Unit: "ms", Distributions: []report.Distribution{all}})
 		return nil
 	})

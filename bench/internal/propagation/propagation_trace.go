@@ -80,7 +80,7 @@ func split(trip Trip, marks []mark) []time.Duration {
 	took := slices.Max(trip.Took)
 	origin, last := fmt.Sprint("n", trip.From), fmt.Sprint("n", slices.Index(trip.Took, took))
 	first, _ := slices.BinarySearchFunc(marks, trip.Called, func(m mark, t time.Time) int { return m.at.Compare(t) })
-	var ends []time.Duration // by stretch, since the call
+	var ends []time.Duration // the end of each segment, counted from the call
 	for _, m := range marks[first:] {
 		since := m.at.Sub(trip.Called)
 		if since > took {
@@ -91,7 +91,7 @@ func split(trip Trip, marks []mark) []time.Duration {
 		case m.stage == telemetry.Merged && (len(ends) > 0 || !at[atOrigin]):
 			return nil
 		case m.stage == telemetry.Arrived && at[atLast] && segments[len(ends)].stage == telemetry.Opened:
-			ends[len(ends)-1] = since // the one before was no batch
+			ends[len(ends)-1] = since // The previous arrival was not a batch of revocations.
 		}
 		for _, next := range segments[len(ends) : len(segments)-1] { // the first node may be the last as well
 			if !at[next.place] || m.stage != next.stage {

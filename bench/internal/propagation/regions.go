@@ -32,10 +32,11 @@ func RunRegions(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("regions", flag.ContinueOnError)
 	p := &regionsBench{r: r, geography: deployed}
 	fs.IntVar(&p.regions, "regions", 2, "how many regions; the NATS server of the first is the hub of the others")
-	fs.IntVar(&p.each, "nodes-per-region", 3, "how many nodes gossip in each")
-	fs.DurationVar(&p.delay, "delay", 80*time.Millisecond, "what the link between two regions takes, one way")
+	fs.IntVar(&p.each, "nodes-per-region", 3, "gossiping nodes in each region")
+	fs.DurationVar(&p.delay, "delay", 80*time.Millisecond, "one-way delay of the link between two regions")
 	p.Flags(fs)
-	fs.DurationVar(&p.rest, "rest", 45*time.Second, "how long nobody revokes; members compare every 30 to 40 s")
+	fs.DurationVar(&p.rest, "rest", 45*time.Second,
+		"how long idle traffic is measured; anti-entropy runs every 30 to 40 s")
 	fs.DurationVar(&p.cut, "cut", 10*time.Second, "how long the link is cut, once silently and once with a reset")
 	r.Quick(fs, "three short rounds, a short rest and short cuts", func() {
 		p.Rounds = 3
@@ -114,7 +115,7 @@ func (p *regionsBench) showWindows() {
 		Title: fmt.Sprintf("Window in ms: %d regions of %d nodes, %v apart, %d/s",
 			p.regions, p.each, p.delay, p.Rate),
 		Columns: []string{"where", "to", "p50", "p99", "max", "of which on links", "samples", "lost"},
-		Caption: "Medians of the rounds. “Last” is the slowest node at that distance, the security answer.",
+		Caption: "Medians of the rounds. “Last” is the slowest node at that distance, which matters for security.",
 	}
 	for hops, where := range []string{"inside", "one_link", "two_links"} {
 		s := Series{Rounds: p.curves, Only: func(from, to int) bool { return p.hops(from, to) == hops }}

@@ -24,7 +24,7 @@ type regionCluster struct {
 
 // geography describes the regions and the links between them.
 type geography struct {
-	regions, each int           // nodes in each
+	regions, each int           // the number of regions, and of nodes in each
 	delay         time.Duration // of each link, one way
 
 	ping   time.Duration // the servers' ping interval; three missed pings close a connection

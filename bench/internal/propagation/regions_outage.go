@@ -24,20 +24,20 @@ type linkFailure struct {
 }
 
 var linkFailures = []linkFailure{
-	{"nothing passes, and nobody is told", "silent", (*netfault.Link).Silence},
+	{"traffic stops without any error", "silent", (*netfault.Link).Silence},
 	{"connections end, and new ones are refused", "broken", (*netfault.Link).Break},
 }
 
 const (
-	outageBefore = time.Second     // revoking before the cut
-	outageAfter  = 2 * time.Second // and after it
+	outageBefore = time.Second     // Revocations start this long before the cut.
+	outageAfter  = 2 * time.Second // They continue this long after the cut.
 	sampleEvery  = 20 * time.Millisecond
-	catchUp      = 60 * time.Second // when what has not arrived counts as lost
+	catchUp      = 60 * time.Second // A revocation counts as lost after this time.
 )
 
 // stalenessSample holds the staleness that each node reported at one moment.
 type stalenessSample struct {
-	from, to time.Time // the moment lies between
+	from, to time.Time // The sample was taken between these times.
 	claimed  []float64 // seconds; infinite where no bound can be stated
 }
 
@@ -73,12 +73,12 @@ func (g geography) isNormal(s stalenessSample) bool {
 // outage records one cut of a link under steady load.
 type outage struct {
 	*Round
-	start, began, ended time.Time // of the load, and of the cut
+	start, began, ended time.Time // the start of the load, and the start and end of the cut
 	samples             []stalenessSample
-	carried             float64 // bytes over all links from the end of the cut until all was there
+	carried             float64 // bytes over all links from the end of the cut until the last arrival
 
 	probes              measure.ProbeLog
-	claims, understated int // of the audit
+	claims, understated int // the audited claims of staleness, and those that were too low
 }
 
 func (o *outage) now() time.Duration { return time.Since(o.start) }
@@ -194,19 +194,19 @@ func (p *regionsBench) showOutage(o *outage, how linkFailure) error {
 	title := fmt.Sprintf("The link is cut for %v: %s", p.cut, how.name)
 	add := p.r.List(title, "regions.cut."+how.figure+".")
 	add("equal again after, ms", "equal_ms", measure.Millis(o.convergence()))
-	add("claims usual again after, ms", "claims_usual_ms", unusual)
-	add("claimed to be behind at most, s", "claimed_max_s", claimed)
-	add("truly behind at most, s", "behind_max_s", behind)
-	add(fmt.Sprint("claims that were too small, of ", o.claims), "understated", float64(o.understated))
+	add("reported staleness normal again after, ms", "claims_usual_ms", unusual)
+	add("largest reported staleness, s", "claimed_max_s", claimed)
+	add("largest actual lag, s", "behind_max_s", behind)
+	add(fmt.Sprint("understated staleness reports, of ", o.claims), "understated", float64(o.understated))
 	add("arrivals lost", "lost", float64(lost))
 	add("bytes over the links until the last arrival", "catch_up_bytes", o.carried)
 	p.r.Timeline(report.Timeline{
 		Title: title, Value: report.Axis{Label: "behind", Unit: "s"}, Lines: plot.Lines,
 		Periods: []report.Period{{Name: "cut", From: since(o.began), To: since(o.ended)}},
-		Caption: "The most that a node of each region claims to be behind, and what the worst of them truly was.",
+		Caption: "The largest staleness that a node of each region reported, and the largest actual lag.",
 	})
 	if o.understated > 0 || lost > 0 {
-		return fmt.Errorf("a promise was broken: %d claims were too small, %d arrivals lost", o.understated, lost)
+		return fmt.Errorf("a guarantee was broken: %d staleness reports too low, %d arrivals lost", o.understated, lost)
 	}
 	return nil
 }

@@ -104,7 +104,8 @@ func (l Workload) Revoke(ctx context.Context, nodes []*cluster.Node, d time.Dura
 		if err == nil && l.Acknowledged != nil {
 			l.Acknowledged(t)
 		}
-		if l.AckAll && (err == nil || errors.Is(err, rescind.ErrUnconfirmed)) { // who is missing counts as lost
+		// A missing acknowledgement counts as a lost arrival.
+		if l.AckAll && (err == nil || errors.Is(err, rescind.ErrUnconfirmed)) {
 			c.Acked.Receipt(i, receipt, names)
 			return nil
 		}

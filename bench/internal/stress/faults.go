@@ -21,7 +21,7 @@ type faultSettings struct {
 	probes  int           // revocations per second at each node
 	reject  time.Duration // the staleness at which the second node rejects
 	recover time.Duration // how long the cluster may take to recover
-	program string        // rescind
+	program string        // the path of the program rescind
 }
 
 // RunFaults runs bench faults. It injects faults and compares the staleness that nodes report with their real lag.
@@ -29,7 +29,7 @@ func RunFaults(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("faults", flag.ContinueOnError)
 	s := faultSettings{calm: 5 * time.Second, recover: 30 * time.Second}
 	fs.DurationVar(&s.hold, "hold", 12*time.Second, "how long each fault lasts")
-	fs.DurationVar(&s.every, "every", 50*time.Millisecond, "how often each node is asked what it claims and refuses")
+	fs.DurationVar(&s.every, "every", 50*time.Millisecond, "how often each node's staleness is audited")
 	fs.IntVar(&s.probes, "probes", 20, "tokens a second that are revoked at each node")
 	fs.DurationVar(&s.reject, "max-staleness", 2*time.Second, "checks.max-staleness of the node that rejects")
 	fs.StringVar(&s.program, "node-program", "", fixture.ProgramUsage)
@@ -38,7 +38,8 @@ func RunFaults(ctx context.Context, args []string, r *report.Result) error {
 		return err
 	}
 	if s.hold < time.Second || min(s.every, s.reject) <= 0 || s.probes < 1 {
-		return errors.New("use faults of at least 1 s, a time between samples, 1 probe a second and a staleness")
+		return errors.New("use faults of at least 1 s, at least 1 probe a second, and a positive sampling interval " +
+			"and staleness limit")
 	}
 	return fixture.With("", func(f *fixture.Fixture) error {
 		run := &faultRun{faultSettings: s, phase: phaseCalm}
@@ -123,7 +124,7 @@ func (r *faultRun) awaitRecovery(ctx context.Context, p *period) error {
 		}
 		if measure.Sleep(ctx, 10*time.Millisecond); ctx.Err() != nil {
 			why := append(r.observer.missing(p.to), r.stale(p.to)...)
-			return fmt.Errorf("the nodes are not equal again after %v: %s", r.recover, strings.Join(why, "; "))
+			return fmt.Errorf("the nodes have not recovered after %v: %s", r.recover, strings.Join(why, "; "))
 		}
 	}
 	return nil

@@ -29,25 +29,25 @@ func (r *faultRun) show(out *report.Result) error {
 	r.whatFaultsDid(out)
 	r.showAnswers(out, false)
 	r.showAnswers(out, true)
-	add := out.List("Claims, held against the truth", "faults.")
+	add := out.List("Claims of staleness, compared with the actual lag", "faults.")
 	add("claims", "moments", float64(r.audits))
-	add("of them below the truth", "understated", float64(r.numUnderstated))
-	add("by how much one could have been too low unseen, p50, ms", "slack_p50_ms", report.Quantile(r.slack, 0.5))
+	add("claims below the actual lag", "understated", float64(r.numUnderstated))
+	add("understatement that could go unnoticed, p50, ms", "slack_p50_ms", report.Quantile(r.slack, 0.5))
 	add("p99, ms", "slack_p99_ms", report.Quantile(r.slack, 0.99))
 	add(fmt.Sprintf("tokens revoked (%d more calls failed)", r.failed), "probes", float64(r.probesAcked()))
-	add("faults that could not be made here", "skipped", float64(len(faultScript)-len(r.periods)))
+	add("faults that cannot be injected here", "skipped", float64(len(faultScript)-len(r.periods)))
 	if len(r.slack) == 0 {
-		return errors.New("no claim could be held against the truth")
+		return errors.New("no claim of staleness could be audited")
 	}
 	for _, u := range r.understated {
 		out.Note("UNDERSTATED " + u)
 	}
 	if r.numUnderstated > 0 {
-		return fmt.Errorf("%d of %d claims of staleness were below the truth", r.numUnderstated, r.audits)
+		return fmt.Errorf("%d of %d claims of staleness were below the actual lag", r.numUnderstated, r.audits)
 	}
 	for _, p := range r.periods {
 		if r.auditsDuring(p) == 0 {
-			return fmt.Errorf("no claim could be held against the truth during: %s", p.name)
+			return fmt.Errorf("no claim of staleness could be audited during: %s", p.name)
 		}
 	}
 	return nil
@@ -73,16 +73,16 @@ func (r *faultRun) auditsDuring(p period) (n int) {
 // timeline plots the staleness that node i reported, and its real lag.
 func (r *faultRun) timeline(i int) report.Timeline {
 	t := report.Timeline{
-		Title: fmt.Sprintf("What %s says of how far it may be behind, over how far it is", nodeNames[i]),
-		Caption: "Where it does not answer or does not know, the line goes straight on. The truth is never below " +
-			"what is drawn, and above it by no more than a round trip. An answer that took longer than a second, as " +
-			"over a pause, is judged and not drawn.",
+		Title: fmt.Sprintf("The staleness that %s claims, and its actual lag", nodeNames[i]),
+		Caption: "The line continues straight where the node does not answer or does not know its staleness. The " +
+			"actual lag is at least the lag that is drawn, and at most one round trip more. An answer that took " +
+			"longer than a second, as during a pause, is audited but not drawn.",
 		Value: report.Axis{Label: "behind", Unit: "s"},
 	}
 	claimed, truth := report.Line{Name: "claimed"}, report.Line{Name: "true", Steps: true}
 	for _, s := range r.samples {
 		if s.node != i || len(s.audits) == 0 || s.all.Answered-s.all.Asked > userTimeout {
-			continue // what was asked before a pause and answered after it belongs to no moment
+			continue // A request that spans a pause has no single time on the plot.
 		}
 		at := s.all.Answered.Seconds()
 		if s.all.Known {
@@ -117,11 +117,11 @@ func (r *faultRun) whatFaultsDid(out *report.Result) {
 		Title: "What each fault did",
 		Columns: []string{
 			"", "lasted s", "n1 claims at most s", "n1 is behind s", "n4 claims at most s", "n4 is behind s",
-			"equal again after s", "and says so after s",
+			"recovered after s", "reported fresh after s",
 		},
-		Caption: "Until every node refused all that had been acknowledged when the fault ended, from its end; a " +
-			"node that was killed starts in that time. A node that says that it does not know how far it is behind, " +
-			"as after its start, claims nothing.",
+		Caption: "Recovery counts from the end of the fault until every node refuses all tokens whose revocation was " +
+			"acknowledged by then. It includes the restart of a killed node. A node that does not know its " +
+			"staleness, as after its start, claims nothing.",
 	}
 	for _, p := range r.periods {
 		until := max(p.converged, p.reportedFresh)
@@ -139,7 +139,7 @@ func (r *faultRun) whatFaultsDid(out *report.Result) {
 	out.Table(t)
 }
 
-// Columns of what checks answered.
+// answers lists the columns of the tables that count the answers to checks.
 var answers = []struct {
 	name   string
 	status int
@@ -174,10 +174,10 @@ var roleNames = []struct {
 // showAnswers tabulates the responses to live tokens or to revoked tokens. It records the harmful response as a figure:
 // 503 for a live token, 200 for a revoked one.
 func (r *faultRun) showAnswers(out *report.Result, revoked bool) {
-	t := report.Table{Title: "What checks of a live token got", Columns: []string{"", "node"}}
+	t := report.Table{Title: "Answers to checks of a live token", Columns: []string{"", "node"}}
 	figure, harmful := ".live_withheld", 2
 	if revoked {
-		t.Title = fmt.Sprintf("What checks of a token got that another node had revoked in the last %v", recentLogout)
+		t.Title = fmt.Sprintf("Answers to checks of a token that another node had revoked in the last %v", recentLogout)
 		figure, harmful = ".revoked_accepted", 0
 	}
 	for _, a := range answers {

@@ -139,7 +139,7 @@ func (r *faultRun) stale(then time.Duration) (who []string) {
 	defer r.mu.Unlock()
 	for i, at := range r.freshAt {
 		if at <= then {
-			who = append(who, nodeNames[i]+" does not say that it is hardly behind")
+			who = append(who, nodeNames[i]+" has not reported being fresh")
 		}
 	}
 	return who

@@ -86,7 +86,7 @@ func (s *loadSettings) parse(args []string, r *report.Result) (err error) {
 		"how many nodes in this process, or the URLs of a cluster, separated by commas")
 	fs.IntVar(&s.rate, "rate", 1000, "requests per second in all, sent when they are due")
 	fs.DurationVar(&s.duration, "duration", time.Minute, "how long")
-	fs.DurationVar(&s.window, "window", time.Second, "what is accepted this long after its logout is a violation")
+	fs.DurationVar(&s.window, "window", time.Second, "accepting a token this long after its logout is a violation")
 	fs.IntVar(&s.users, "users", 500, "users, each on up to 3 devices")
 	mix := fs.String("mix", standardMix,
 		"percent of checks, logins, refreshes, logouts, and logouts everywhere; --api has no refreshes")

@@ -143,7 +143,7 @@ func (d *driver) one(ctx context.Context, due time.Time) {
 	}
 	u.lastActive = time.Now()
 	d.took(op, due, err)
-	for i := range d.site.size() { // at once, which is when a node may be late
+	for i := range d.site.size() { // Check every node at once, because a late node shows right after the logout.
 		if len(ended) > 0 {
 			d.check(ctx, i, d.site.paths[rand.N(len(d.site.paths))], ended[rand.N(len(ended))])
 		}

@@ -32,7 +32,7 @@ func (s *loadSite) labelOf(request string) report.Label {
 func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) error {
 	answered := s.showLatencies(d, r)
 	r.Set("load.rps", float64(answered)/took.Seconds())
-	s.showTruth(d, r)
+	s.showVerdicts(d, r)
 	if d.site.api != nil {
 		r.Evidence = d.site.api.Evidence()
 	}
@@ -146,10 +146,10 @@ func timeAt(d report.Distribution, share float64) string {
 	return report.Number(ms)
 }
 
-// showTruth shows the verdicts on all responses.
-func (s loadSettings) showTruth(d *driver, r *report.Result) {
+// showVerdicts shows the verdicts on all responses.
+func (s loadSettings) showVerdicts(d *driver, r *report.Result) {
 	t := report.Table{
-		Title:   "Every answer, held against what must be true",
+		Title:   "Correct and wrong answers",
 		Columns: []string{"", "answers"},
 		Caption: fmt.Sprintf("A token must be accepted until its logout, and refused from %v after the "+
 			"logout's answer (--window). At the end, every token was checked again at each URL.", s.window),
@@ -165,7 +165,7 @@ func (s loadSettings) showTruth(d *driver, r *report.Result) {
 
 	t.Row("latest acceptance after a logout, ms", r.Set("load.accepted_after_max_ms", measure.Millis(d.lag.Get())))
 	if maxima := d.stale.Get(); maxima > 0 {
-		t.Row("staleness that a node stated at most, ms", r.Set("load.stated_staleness_max_ms", measure.Millis(maxima)))
+		t.Row("largest reported staleness, ms", r.Set("load.stated_staleness_max_ms", measure.Millis(maxima)))
 	}
 	if idle := r.Set("load.skipped", float64(d.idle.Load())); idle > 0 {
 		t.Row("requests that found no user or token to act for", idle)

@@ -39,7 +39,7 @@ func (d *driver) send(ctx context.Context, node int, op string, to route, t *acc
 func (d *driver) check(ctx context.Context, node int, path string, t *accessToken) error {
 	a, err := d.send(ctx, node, opCheck, route{http.MethodGet, path}, t)
 	if ctx.Err() != nil {
-		return nil // cut short by us
+		return nil // The bench itself has cancelled the request.
 	}
 	if errors.Is(err, errUnavailable) {
 		return err

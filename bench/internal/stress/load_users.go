@@ -16,7 +16,7 @@ type user struct {
 	number int    // at an application's API
 	mu     sync.Mutex
 
-	everywhere *measure.Logout // the logout everywhere that ends what is logged in now
+	everywhere *measure.Logout // the next logout everywhere, which ends the current sessions
 	sessions   []*session
 	home       int             // the node that handled the last logout everywhere
 	lastActive time.Time       // when the last operation of the mix ended
@@ -58,7 +58,7 @@ type tokenPool struct {
 	ended []*accessToken       // in the order of logout
 }
 
-// Tokens that were logged out lately are where the mistakes are.
+// Wrong answers are most likely for tokens that were logged out recently.
 const (
 	recentlyEnded = 300
 	maxEnded      = 100_000

@@ -18,14 +18,15 @@ import (
 // delay grows with the cluster.
 func RunSimulate(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("simulate", flag.ContinueOnError)
-	seeds := fs.Uint64("seeds", 2000, "bad days; each has a seed of its own and replays with -first SEED -seeds 1")
+	seeds := fs.Uint64("seeds", 2000,
+		"fault simulations; each has its own seed, and replays with -first SEED -seeds 1")
 	first := fs.Uint64("first", 1, "the first seed")
 	sizes := report.Numbers{10, 100, 1000, 10_000}
 	fs.Var(&sizes, "nodes", "`sizes` of cluster, separated by commas; empty: none")
 	limit := fs.Int("real", 30,
-		"up to this size, real cores run as well; beyond it the model alone. 100 takes some minutes")
+		"the largest cluster that also runs real replication cores, and not only the model; 100 takes minutes")
 	fleet := fs.Int("followers", 10_000, "nodes that follow members by way of relays; 0: none")
-	perSecond := fs.Int("revocations", 1000, "a second, in that fleet")
+	perSecond := fs.Int("revocations", 1000, "revocations a second in the simulation of --followers")
 	r.Quick(fs, "200 seeds, real cores for 10 nodes only, and 500 followers", func() {
 		*seeds = 200
 		*limit = 10
@@ -44,11 +45,11 @@ func RunSimulate(ctx context.Context, args []string, r *report.Result) error {
 	}
 	r.Set("sim.seeds", float64(*seeds))
 	r.Set("sim.violations", float64(violations))
-	r.Title = "Simulated days, and up to 10,000 nodes"
-	r.HighlightZero(violations, fmt.Sprintf("of %s simulated days broke a promise", report.Number(float64(*seeds))))
-	r.Note("A day is seconds of virtual time on 3 to 50 nodes, with loss, duplicates, delay, reordering, one-way " +
-		"cuts, crashes, old disks, clocks that are off and that jump, skipped records and slow nodes. After each " +
-		"step every promise is checked; a seed that breaks one is printed and replays.")
+	r.Title = "Fault simulations, and up to 10,000 nodes"
+	r.HighlightZero(violations, fmt.Sprintf("of %s simulations broke a guarantee", report.Number(float64(*seeds))))
+	r.Note("A simulation runs 3 to 50 nodes for some seconds of virtual time, with loss, duplicates, delay, " +
+		"reordering, one-way cuts, crashes, old disks, clocks that are off and that jump, skipped records and slow " +
+		"nodes. Every guarantee is checked after each step. A seed that breaks one is printed, and can be replayed.")
 	scale(sizes, *limit, r)
 	if *fleet > 0 {
 		if err := followers(ctx, *fleet, *perSecond, r); err != nil {
@@ -56,7 +57,7 @@ func RunSimulate(ctx context.Context, args []string, r *report.Result) error {
 		}
 	}
 	if violations > 0 {
-		return fmt.Errorf("%d of %d days broke a promise", violations, *seeds)
+		return fmt.Errorf("%d of %d simulations broke a guarantee", violations, *seeds)
 	}
 	return nil
 }

@@ -14,14 +14,14 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// What fleet takes from measurements, and from the design.
+// These parameters of the simulated fleet come from measurements and from the design.
 const (
 	fleetMembers  = 5
-	underRelay    = 500                    // followers
+	underRelay    = 500                    // the number of followers of each relay
 	fleetLive     = 100_000                // revocations that each new follower loads
 	frameOverhead = 66                     // bytes of TLS, TCP and IP
 	recordCost    = 100 * time.Nanosecond  // to send one record of a snapshot, as bench follow measures it
-	memberHears   = gossip.HeartbeatEvery  // how often members prove to each other how far they are behind
+	memberBeat    = gossip.HeartbeatEvery  // how often members exchange heartbeats
 	fleetOrigin   = gossip.Origin(1) << 32 // all revocations count as one stream
 )
 
@@ -34,22 +34,22 @@ type fleet struct {
 	events  events
 	order   uint64
 	live    []rescind.Record
-	made    uint64 // revocations
+	made    uint64 // the number of revocations so far
 	members []*station
 	relays  []*station
 	nodes   []*follower
 	buffer  []byte
-	watched bool // windows and traffic count
+	watched bool // Windows and traffic are recorded only while this is set.
 }
 
-// station is who can be followed.
+// station is a node that can be followed: a member or a relay.
 type station struct {
 	feed     *follow.Feed
 	children []*connection
-	busy     time.Duration // until when its processor sends
+	busy     time.Duration // The station's processor is busy sending until this time.
 	down     bool
 	traffic  traffic
-	received uint64 // revocations, of a member
+	received uint64 // the number of revocations that a member has received
 	pumping  bool
 }
 
@@ -62,8 +62,8 @@ type follower struct {
 	parents []*station
 	link    *connection
 	station *station
-	tick    time.Duration // the earliest that is planned
-	ready   time.Duration // when it was; 0: not yet
+	tick    time.Duration // the time of the earliest scheduled Tick
+	ready   time.Duration // when the follower became ready, or 0
 	windows []time.Duration
 	traffic traffic
 }
@@ -72,9 +72,9 @@ type connection struct {
 	parent   *follow.Parent
 	from     *station
 	to       *follower
-	up, down time.Duration // when what was sent last arrives
+	up, down time.Duration // when the latest frame in each direction arrives
 	closed   bool
-	planned  bool // next is
+	planned  bool // A call of fleet.next is scheduled.
 }
 
 type event struct {
@@ -127,9 +127,9 @@ func newFleet(followers int) *fleet {
 		f.live = append(f.live, f.record())
 	}
 	for range fleetMembers {
-		phase := time.Duration(f.rng.Int64N(int64(memberHears)))
+		phase := time.Duration(f.rng.Int64N(int64(memberBeat)))
 		s := f.station(0, func() follow.Told {
-			return follow.Told{Known: true, Bound: (f.now+phase)%memberHears + 2*f.network.Median}
+			return follow.Told{Known: true, Bound: (f.now+phase)%memberBeat + 2*f.network.Median}
 		})
 		f.members = append(f.members, s)
 	}
@@ -172,7 +172,7 @@ func (f *fleet) record() rescind.Record {
 	}
 }
 
-// add lets a follower come.
+// add starts a new follower.
 func (f *fleet) add(parents []*station, depth int) *follower {
 	instance := uint64(len(f.nodes) + 1)
 	n := &follower{parents: parents, depth: depth}
@@ -208,7 +208,7 @@ func (f *fleet) publish(m *station) {
 	f.notifyAll(m)
 }
 
-// notifyAll looks what there is for each child, once the processor has time.
+// notifyAll schedules a send to each child, for the time when the station's processor is free.
 func (f *fleet) notifyAll(s *station) {
 	if s.pumping {
 		return
@@ -261,7 +261,7 @@ func (f *fleet) next(c *connection) {
 	f.plan(c, c.from.busy)
 }
 
-// plan calls next, once.
+// plan schedules a call of next, unless one is scheduled already.
 func (f *fleet) plan(c *connection, when time.Duration) {
 	if !c.planned {
 		c.planned = true
@@ -294,7 +294,7 @@ func (f *fleet) close(c *connection) {
 	}
 }
 
-// work does what a child orders.
+// work carries out the actions that the follower's Ready returns.
 func (f *fleet) work(n *follower) {
 	r := n.child.Ready()
 	if s := n.station; s != nil {
@@ -347,7 +347,7 @@ func (f *fleet) wake(n *follower) {
 	n.tick = due
 	f.at(due, func() {
 		if n.tick != due {
-			return // another one was planned
+			return // Another Tick has replaced this one.
 		}
 		n.tick = 0
 		n.child.Tick(f.clock())

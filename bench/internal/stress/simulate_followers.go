@@ -9,7 +9,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// watched is for how long windows and traffic count.
+// watched is how long windows and traffic are recorded.
 const watched = 2 * time.Second
 
 // followers shows what a fleet of the given size costs each kind of node, how stale each node is, and what happens when
@@ -81,7 +81,8 @@ func followers(ctx context.Context, number, perSecond int, r *report.Result) err
 	return nil
 }
 
-// enterTier records the figures of members, relays or leaves: of what they follow, and of being followed.
+// enterTier records the figures of one tier: members, relays or leaves. Its traffic includes both the connections to
+// parents and those to children.
 func enterTier(r *report.Result, who string, nodes []*follower, stations []*station, behind []time.Duration) {
 	var windows []time.Duration
 	var sum traffic

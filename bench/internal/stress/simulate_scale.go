@@ -50,17 +50,17 @@ func scale(sizes []int, limit int, r *report.Result) {
 	}
 	lan := gossiptest.LAN(0)
 	r.Heading("The window of large clusters")
-	r.Notef("This is what the protocol and a modelled network (%+v) take, without busy processors. Real cores run "+
-		"in small clusters, and in large ones the formula that is checked against them.", lan)
+	r.Notef("These delays come from the protocol and a modelled network (%+v), without busy processors. Small "+
+		"clusters run real replication cores. Large ones use a formula that is checked against those cores.", lan)
 	r.Lines(byTransport)
 	r.Lines(byLoss)
 	r.Table(t)
-	r.Notef("How it grows: sending to all takes the origin %v a node by memberlist, so the last node hears after a "+
-		"time that grows with their number; the NATS server takes that over, at %v a node. A node's heartbeats go "+
-		"to all, so what it sends grows with the number of nodes as well (views take turns), and what the cluster "+
-		"sends with its square: 0.1 MB/s a node at 30, 0.4 at 100, 4 at 1,000. A node remembers at most 1,000 "+
-		"others: there it ends, and the rows beyond it show what that bound saves one from. A lost message is "+
-		"noticed by the next of everybody's heartbeats (each every %v) and asked for %v later, whatever the size.",
+	r.Notef("With memberlist, the origin spends %v on sending to each node, so the delay to the last node grows with "+
+		"the cluster. With NATS, the server does that work, at %v a node. A node's heartbeats go to all others, with "+
+		"its views taking turns, so its traffic grows with the number of nodes: 0.1 MB/s at 30, 0.4 at 100, 4 at "+
+		"1,000. The cluster's traffic grows with the square of that number. A node tracks at most 1,000 others, and "+
+		"the rows beyond that show the costs which this limit prevents. At any size, the next heartbeat of any node "+
+		"(each sends one every %v) reveals a lost message, which is requested %v later.",
 		lan.SendCost, lan.FanCost, gossip.HeartbeatEvery, repairAfter)
 }
 
@@ -125,8 +125,8 @@ func arrival(s gossiptest.Spread, rng *rand.Rand, i int) (after time.Duration, a
 	return after, arrives
 }
 
-// repaired draws when a node has what it missed. Within a heartbeat's time, as many
-// heartbeats speak of the origin as there are members, or as a heartbeat has views.
+// repaired returns a random time at which a node has recovered a lost message. In each heartbeat interval, the node
+// gets one report on the origin from each other member, but at most heartbeatViews reports.
 func repaired(s gossiptest.Spread, rng *rand.Rand) time.Duration {
 	speaking := float64(min(s.Nodes-1, heartbeatViews))
 	at := repairAfter

@@ -137,8 +137,8 @@ func (n *FakeNode) checkLocked(t rescind.Token) rescind.Verdict {
 	return n.Verdict
 }
 
-// RevokeForEver is what the revocation of a key does; the issuer of these tests has
-// none with a name.
+// RevokeForEver revokes key for every time of issue, as the revocation of a signing key does. The issuer of these tests
+// has no key with a kid.
 func (n *FakeNode) RevokeForEver(key rescind.Key) {
 	n.Mu.Lock()
 	defer n.Mu.Unlock()
@@ -187,8 +187,8 @@ func (n *FakeNode) keep(ctx context.Context, rev rescind.Revocation, ack rescind
 
 func (n *FakeNode) Status() cluster.Status { return n.State }
 
-// FreshWithin and WaitFor make it a token.FreshChecker that holds version "1-1"
-// and what follows from its status.
+// FreshWithin and WaitFor implement token.FreshChecker. The node holds version "1-1", and its staleness comes from its
+// status.
 func (n *FakeNode) FreshWithin(max time.Duration) bool {
 	return n.State.Staleness.Known && n.State.Staleness.Bound <= max
 }

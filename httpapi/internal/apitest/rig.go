@@ -107,7 +107,7 @@ func (r *Rig) Send(req *http.Request) *httptest.ResponseRecorder {
 	}
 	at.ServeHTTP(rec, req)
 	checkAnswer(r.T, rec)
-	if r.Listener == nil || rec.Code != http.StatusNotFound { // else it is at the other listener
+	if r.Listener == nil || rec.Code != http.StatusNotFound { // Otherwise the route belongs to the other listener.
 		checkDescribed(r.T, Described(r.Handler), req, rec)
 	}
 	return rec

@@ -24,7 +24,7 @@ func (i *Issuer) endIfPredated(ctx context.Context, v *Verified, ack rescind.Ack
 		return refusal
 	}
 	switch _, err := i.Logout(ctx, v, ack); {
-	case errors.Is(err, rescind.ErrUnconfirmed): // which would tell the caller that the other sessions have ended
+	case errors.Is(err, rescind.ErrUnconfirmed): // This error would imply that the other sessions have ended.
 		return problem.ErrNotConfirmed
 	case err != nil:
 		return err

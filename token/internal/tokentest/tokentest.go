@@ -21,7 +21,7 @@ import (
 	"rescind/token/jwks"
 )
 
-// Whom the tokens of tests are from and for.
+// These are the issuer and the audience of test tokens.
 const (
 	Issuer   = "https://issuer.example"
 	Audience = "https://api.example"
@@ -39,7 +39,7 @@ func AtEpoch() time.Time { return Epoch }
 // Advance waits for d on the clock of a synctest bubble.
 func Advance(d time.Duration) { <-time.After(d) }
 
-// Node is the obvious Checker and Revoker: a map, and the join of package rescind.
+// Node is the simplest Checker and Revoker: a map whose records merge as package rescind defines.
 type Node struct {
 	now func() time.Time
 
@@ -48,7 +48,7 @@ type Node struct {
 	Override rescind.Verdict // answers every check that finds nothing
 	Fail     error           // fails every Revoke without storing
 	After    error           // fails every Revoke after storing
-	Ahead    time.Duration   // of the clock of some other node
+	Ahead    time.Duration   // how far the clock of some other node is ahead
 	Outdated bool            // some other node reads no counters
 }
 
@@ -146,7 +146,7 @@ func (n *Node) Explain(t rescind.Token) (out []rescind.Finding) {
 	return out
 }
 
-// Consumer is the obvious Consumer, and a Checker that knows of the uses.
+// Consumer is the simplest token.Consumer. It is also a Checker that knows which tokens were consumed.
 type Consumer struct {
 	*Node
 	mu   sync.Mutex
@@ -185,7 +185,7 @@ func (d *Doubter) KnowsTime() bool { return d.Knows }
 // Consume lets everything through.
 func (d *Doubter) Consume(context.Context, rescind.Token, rescind.Mode) error { return nil }
 
-// Keys that are made once, since that takes long.
+// These keys are generated only once, because that is slow.
 var (
 	ECKey  = sync.OnceValue(func() *ecdsa.PrivateKey { return must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)) })
 	RSAKey = sync.OnceValue(func() *rsa.PrivateKey { return must(rsa.GenerateKey(rand.Reader, 2048)) })
