@@ -25,10 +25,18 @@ func openOnNATS(t *testing.T, name, url string) *Node {
 func TestLogoutInMemoryOutlastsAClosedNATSConnection(t *testing.T) {
 	inVirtualTimeWithNATS(t, func(t *testing.T) {
 		s := startInProcess(t, "127.0.0.1:0", server.Options{})
-		r := &rig{t: t, nodes: []*Node{openOnNATS(t, "a", s.url), openOnNATS(t, "b", s.url)}}
+		r := &rig{t: t}
+		for _, name := range []string{"a", "b", "c"} {
+			r.nodes = append(r.nodes, openOnNATS(t, name, s.url))
+		}
+
 		for round := range 10 {
+			closesAll := round%2 == 0
 			time.Sleep(5 * time.Second)
 			for _, client := range must(s.Connz(nil)).Conns {
+				if !closesAll && client.Name != "rescind c" {
+					continue
+				}
 				if err := s.DisconnectClientByID(client.Cid); err != nil {
 					t.Fatal(err)
 				}
@@ -36,7 +44,7 @@ func TestLogoutInMemoryOutlastsAClosedNATSConnection(t *testing.T) {
 
 			id := fmt.Sprint(round)
 			r.revoke(0, id, rescind.AckDefault)
-			wantVerdict(t, r.nodes[1], tokenOf(id), rescind.Revoked)
+			r.wantRefusedAtOnce(tokenOf(id))
 		}
 	})
 }

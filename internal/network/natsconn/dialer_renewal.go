@@ -47,7 +47,8 @@ func (d *Dialer) HasNewFiles() bool {
 // KeepRenewing reconnects after each change of the login's files, until ctx ends. It keeps a working connection until a
 // server accepts the new files, because a platform may deliver them to the nodes first.
 func (d *Dialer) KeepRenewing(ctx context.Context, r Renewal) {
-	d.Login.Follow(ctx, func() { d.renew(ctx, r) }, r.report)
+	var unknown [sha256.Size]byte // The files may have changed since Connect, which renew finds out.
+	d.Login.followFrom(ctx, unknown, func() { d.renew(ctx, r) }, r.report)
 }
 
 func (d *Dialer) renew(ctx context.Context, r Renewal) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"rescind/internal/network/natsconn"
 	"rescind/internal/testing/fixtures"
@@ -79,5 +80,15 @@ func TestEndOfTheContextInterruptsAHandshake(t *testing.T) {
 	cancel()
 	if err := <-result; !errors.Is(err, net.ErrClosed) {
 		t.Errorf("the handshake ends with %v", err)
+	}
+}
+
+func TestSeveralRedialsFitIntoALogout(t *testing.T) {
+	var paused time.Duration
+	for pass := 1; pass <= 3; pass++ {
+		paused += natsconn.RedialDelay(pass, 2*time.Second)
+	}
+	if paused > 150*time.Millisecond {
+		t.Errorf("three attempts pause for %v", paused)
 	}
 }

@@ -12,12 +12,16 @@ const followEvery = 2 * time.Second
 // Follow watches the files until ctx ends. After each change it calls changed if the files are usable, and otherwise
 // calls failed once.
 func (l Login) Follow(ctx context.Context, changed func(), failed func(error)) {
+	l.followFrom(ctx, l.digest(), changed, failed)
+}
+
+// followFrom is Follow for connections that were made when the files had the digest used.
+func (l Login) followFrom(ctx context.Context, used [sha256.Size]byte, changed func(), failed func(error)) {
 	if len(l.files()) == 0 {
 		return
 	}
 	poll := time.NewTicker(followEvery)
 	defer poll.Stop()
-	used := l.digest() // what connections are made with
 	reported := used
 	for {
 		select {
