@@ -9,6 +9,9 @@ STATIC_URL = "/static/"
 USE_TZ = True
 DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db.sqlite3"}}
 
+# For this test only: the default hasher is slow on purpose, so a login may time out on a saturated machine.
+PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
+
 # CACHES has its default, so each worker has a cache of its own.
 SESSION_ENGINE = "django.contrib.sessions.backends." + os.environ["SETUP"]
 
