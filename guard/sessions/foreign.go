@@ -60,6 +60,9 @@ func (m *Manager) checkSeparate(ctx context.Context, issuer string) error {
 	if err != nil || slices.ContainsFunc(settings.IssuerAliases, m.isOwnIssuer) {
 		return errForeign
 	}
+	if !m.host.Issuer.AllowAnyIss { // A guard with a name never means the users of another name.
+		return nil
+	}
 
 	filing, err := m.host.Filing()
 	if slices.Contains(filing.AlsoUnder, issuer) {
