@@ -37,17 +37,17 @@ func (c rewritingConn) ExecContext(ctx context.Context, text string, args []driv
 	return c.Conn.(driver.ExecerContext).ExecContext(ctx, c.rewrite(text), args)
 }
 
-// TiDB evaluates both branches of an IF. A stored function imitates that, because the server evaluates its arguments.
+// TiDB evaluates both branches of an IF. LEAST imitates that for the write that compares servers: it evaluates all
+// arguments, and returns FALSE too.
 func TestServerThatEvaluatesBothBranches(t *testing.T) {
 	t.Parallel()
 	d := sqltest.New(t, sqltest.MariaDB)
-	admin(t, d, "CREATE FUNCTION eager_if(test bool, yes bool, no bool) RETURNS bool NO SQL RETURN IF(test, yes, no)")
 
 	var hasRewritten atomic.Bool
 	db := sql.OpenDB(rewriter{
 		Connector: must(mysql.MySQLDriver{}.OpenConnector(d.DSN()))(t),
 		rewrite: func(write string) string {
-			eager := strings.ReplaceAll(write, "WHERE IF(", "WHERE eager_if(")
+			eager := strings.ReplaceAll(write, "WHERE IF(", "WHERE LEAST(")
 			if eager != write {
 				hasRewritten.Store(true)
 			}

@@ -41,6 +41,7 @@
 //	prepare.go             creates the tables, and checks their format and key
 //	setup.go, founding.go  keeps a replica from founding a second list by accident
 //	logical.go             keeps a start from stopping PostgreSQL's logical replication unnoticed
+//	cutover.go             records that the replicas have moved to a subscriber
 //	key.go                 stores the cluster key, unless the operator gives one
 //	settings.go            records the settings of the tokens
 //	inspect.go             finds an existing list for a command

@@ -23,7 +23,7 @@ type maintenance struct {
 	expiredAt rescind.Millis // The list may lack the records that had expired by this time.
 }
 
-// maintain repairs, compacts and tidies the tables until ctx ends. An idle replica sends up to five statements a minute
+// maintain repairs, compacts and tidies the tables until ctx ends. An idle replica sends a few statements a minute
 // for that.
 func (l *Log) maintain(ctx context.Context, list List) {
 	m := maintenance{
