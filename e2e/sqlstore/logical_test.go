@@ -147,6 +147,18 @@ func TestHiddenSubscriptionsDoNotFillTheServersLog(t *testing.T) {
 	}
 }
 
+// pg_restore adds the primary key last. Until then, the server refuses the insert of the cutover row.
+func TestRefusedCutoverRowStopsNoRenewal(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	light.start(t, d)
+	admin(t, d, "ALTER TABLE rescind_peers DROP CONSTRAINT rescind_peers_pkey")
+
+	const askForExpiry = "SELECT expires FROM rescind_peers"
+	before := admin(t, d, askForExpiry)
+	fixtures.Eventually(t, "a renewal", func() bool { return admin(t, d, askForExpiry) > before })
+}
+
 // A replica that is killed leaves its registration.
 func TestCutoverWaitsForARegistrationToExpire(t *testing.T) {
 	t.Parallel()
