@@ -34,7 +34,7 @@ var layers = map[string][]string{
 	"guard/internal/member":      {"filter", "gossip", "follow", "token"},
 	"guard/internal/opening":     {"filter", "follow", "token"},
 	"guard/sqlguard":             {"filter", "gossip", "follow", "token"},
-	"cmd":                        {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
+	"cmd":                        {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard"},
 	"bench":                      {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard", "cmd"},
 
 	"gossip/gossiptest": {"filter"},
