@@ -25,10 +25,15 @@ const (
 	cacheTime    = 2 * time.Second
 )
 
-var secret = []byte("a public secret, for this test only")
+var (
+	secret = []byte("a public secret, for this test only")
 
-func newToken(t *testing.T) string {
-	signed, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.RegisteredClaims{ID: rand.Text()}).SignedString(secret)
+	// With one secret, a refresh token would pass as an access token, and would outlive the planted window.
+	refreshSecret = []byte("another public secret, for this test only")
+)
+
+func newToken(t *testing.T, key []byte) string {
+	signed, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.RegisteredClaims{ID: rand.Text()}).SignedString(key)
 	if err != nil {
 		t.Error(err)
 	}
@@ -61,7 +66,10 @@ func serveBearerAPI(t *testing.T, list denylist) (addr string) {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /login", func(w http.ResponseWriter, _ *http.Request) {
-		json.NewEncoder(w).Encode(map[string]string{"access_token": newToken(t), "refresh_token": newToken(t)})
+		json.NewEncoder(w).Encode(map[string]string{
+			"access_token":  newToken(t, secret),
+			"refresh_token": newToken(t, refreshSecret),
+		})
 	})
 	mux.HandleFunc("GET /me", func(w http.ResponseWriter, r *http.Request) {
 		if id, isValid := idIn(r); !isValid || list.hasEnded(id) {
@@ -150,7 +158,7 @@ func startCachingAPI(t *testing.T) []string {
 func startCookieAPI(t *testing.T) []string {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /login", func(w http.ResponseWriter, _ *http.Request) {
-		http.SetCookie(w, &http.Cookie{Name: "session", Value: newToken(t), HttpOnly: true})
+		http.SetCookie(w, &http.Cookie{Name: "session", Value: newToken(t, secret), HttpOnly: true})
 	})
 	mux.HandleFunc("GET /me", func(w http.ResponseWriter, r *http.Request) {
 		cookie, err := r.Cookie("session")
