@@ -49,7 +49,8 @@ func (g *Guard) namesToLift(filing issuertext.Filing, user string) []string {
 	return names
 }
 
-// filingByName reads the table each time, because the application may have started since the last read.
+// filingByName decides how to file a logout that names a user or a session. It reads rescind_settings each time,
+// because the application may have started since the last read.
 func (g *Guard) filingByName() (issuertext.Filing, error) {
 	if g.recorded == nil {
 		return issuertext.Filing{}, nil

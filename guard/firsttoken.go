@@ -13,7 +13,7 @@ import (
 // describe real tokens. The methods are safe for concurrent use.
 type firstToken struct {
 	audience []string
-	arrived  chan struct{}          // The token closes this channel.
+	arrived  chan struct{}          // This channel is closed when that token arrives.
 	issClaim atomic.Pointer[string] // The pointer is nil until then.
 }
 

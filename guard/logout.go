@@ -199,8 +199,9 @@ func (g *Guard) checkPrinted(field, id string) error {
 	return &rescind.InvalidError{Field: field, Problem: misprint}
 }
 
-// hasSeenOnlyOtherForms reports whether the guard's tokens speak against id, whose form none of them has had. A user's
-// name can be any text, but an application makes all of its sessions in one way.
+// hasSeenOnlyOtherForms reports whether the tokens seen so far suggest that id is a mistake. None of them has had an
+// identifier of its form. For a session that is enough, because an application makes all session IDs in one way. A
+// user's name can be any text, so the users seen so far must have a fixed form, such as numbers.
 func (g *Guard) hasSeenOnlyOtherForms(field, id string) bool {
 	if field == "sid" {
 		return g.status().WithSession

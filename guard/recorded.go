@@ -37,7 +37,8 @@ type decodedRead struct {
 }
 
 // recent is like read, but does no I/O once the node has read the table after the guard's first token. That read has
-// the row of the token's application, because an application starts before it mints a token.
+// the row of the token's application, because an application starts before it mints a token. A guard that listens for
+// followers is never Untried, so it may use an earlier read until the one after its first token has finished.
 func (r *recordedSettings) recent(hasSeenToken bool) (issuertext.Table, error) {
 	last := r.reader.LastSettings()
 	if hasSeenToken && last != nil && last.Standing > issuerrow.Untried {

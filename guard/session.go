@@ -21,7 +21,8 @@ import (
 // The sid stays refused for Config.Lifetime, so never give it to another login. If the guard has seen users' access
 // tokens and none had a session, LogoutSession stores its record but returns a *rescind.InvalidError, because the
 // record matches none of them. Expect that error until this replica has seen a token with a session. Retrying does not
-// help. If Config.Issuer.SessionClaim is "sid", the guard believes that, and returns no such error.
+// help. If Config.Issuer.SessionClaim is "sid", the guard assumes that tokens have that claim, and returns no such
+// error.
 //
 // If ctx carries a token from Protect, the logout counts towards the quota of that token's user, as in Logout. The
 // other errors are those of LogoutToken.

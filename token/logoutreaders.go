@@ -13,7 +13,7 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// stepFor returns the step that stores r, a revocation that t has returned, for this verifier and for t's readers.
+// stepFor returns the step that stores r for this verifier and for t's readers. r revokes t, its session or its user.
 func (p *logoutPlanner) stepFor(t *Verified, r rescind.Revocation) LogoutStep {
 	readers := p.readersOf(t)
 	if r.Scope == rescind.ScopeJTI {
@@ -32,7 +32,8 @@ func (p *logoutPlanner) stepFor(t *Verified, r rescind.Revocation) LogoutStep {
 	return step
 }
 
-// readersOf makes the logout fail if the readers are unknown. The verifier's own records are still stored.
+// readersOf returns the settings of t's readers. If they are unknown, it makes the logout fail, but the verifier's own
+// records are still stored.
 func (p *logoutPlanner) readersOf(t *Verified) []TrustedIssuer {
 	find := hooks.Of(p.verifier).Readers
 	if find == nil {

@@ -16,8 +16,8 @@ import (
 //
 // The goroutine runProbes repairs both.
 
-// connection holds the current client connection, which NATS.reopen replaces. It is nil during the first
-// dials, when the link is down.
+// connection holds the current client connection, which NATS.reopen replaces. It is nil until NATS.connect has
+// created the first one, and the link is down meanwhile.
 type connection struct{ atomic.Pointer[nats.Conn] }
 
 // FlushWithContext waits for a round trip to the server.

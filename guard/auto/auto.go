@@ -92,7 +92,7 @@ func (r *replica) RecordSettings(ctx context.Context, verifier *token.Verifier, 
 	startup.RecordSettings(ctx, r.node, verifier, entry)
 }
 
-// SettingsReader returns the access to the settings in the node's database, or nil.
+// SettingsReader returns a reader of the settings in the node's database, or nil.
 func (r *replica) SettingsReader() issuerrow.Reader { return startup.SettingsReader(r.node) }
 
 // Serve starts the admin server, and then waits for the node. In that order, 'rescind status' can show why a replica

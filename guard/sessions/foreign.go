@@ -60,7 +60,7 @@ func (m *Manager) checkSeparate(ctx context.Context, issuer string) error {
 	if err != nil || slices.ContainsFunc(settings.IssuerAliases, m.isOwnIssuer) {
 		return errForeign
 	}
-	if !m.host.Issuer.AllowAnyIss { // A guard with a name never means the users of another name.
+	if !m.host.Issuer.AllowAnyIss { // A guard with an issuer's name never acts on another application's users.
 		return nil
 	}
 

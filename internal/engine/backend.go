@@ -83,7 +83,7 @@ type writeRules interface {
 	registered(ctx context.Context) (_ []gossip.Origin, isComplete bool)
 
 	// noteLate takes those of the registered replicas that have not acknowledged a logout in time. It returns the ones
-	// from which an acknowledgement was to be expected.
+	// that should have answered, because they or this node have a transport.
 	noteLate(isLate map[gossip.Origin]bool) (expected []gossip.Origin)
 
 	// awaited selects the members for which a plan with replicasInMemory waits.

@@ -26,7 +26,8 @@ func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
 type IssuerSettings struct {
 	Claims map[string]string // The map has the text of sqllog.Settings.Claims for each issuer.
 
-	// Standing is what the node's owner has done. The node raises it by what it knows of its followers.
+	// Standing decides which rows the node may write. The node raises it if it listens for followers, and again when a
+	// follower connects.
 	Standing issuerrow.Standing
 }
 
@@ -38,7 +39,7 @@ func RecordSettings(ctx context.Context, n *Node, settings IssuerSettings) {
 	n.backend.recordSettings(ctx, settings)
 }
 
-// SettingsReader returns the access to the settings in the node's database, or nil if the node has no database.
+// SettingsReader returns a reader of the settings in the node's database, or nil if the node has no database.
 func SettingsReader(n *Node) issuerrow.Reader {
 	reader, _ := n.backend.(issuerrow.Reader)
 	return reader

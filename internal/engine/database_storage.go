@@ -42,7 +42,7 @@ func (d *databaseBackend) loadingReason() Reason {
 
 func (d *databaseBackend) commit(ctx context.Context, b durable.Batch) error { return d.Commit(ctx, b) }
 
-// noteReceived has the log store the records unless their author does.
+// noteReceived passes a peer's records to the log, which stores them later if their author has not.
 func (d *databaseBackend) noteReceived(records []rescind.Record) {
 	if len(records) > 0 {
 		d.Expect(records, d.node.set.Lookup)

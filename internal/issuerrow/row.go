@@ -84,7 +84,7 @@ func (r Row) withMark(mark string) Row {
 	return r.withMembers(members)
 }
 
-// completedBy returns r with the settings that only recorded has.
+// completedBy returns a copy of r that takes its missing settings and fingerprints from the recorded row.
 func (r Row) completedBy(recorded Row) Row {
 	if r.Fingerprints == 0 {
 		r.Fingerprints = recorded.Fingerprints

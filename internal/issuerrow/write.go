@@ -2,7 +2,8 @@ package issuerrow
 
 import "slices"
 
-// Standing is what a member has done that gives its settings weight. It never falls while the member runs.
+// Standing ranks a member by the evidence that its settings are the application's. A member of higher standing may
+// overwrite more; see [Next]. The standing never falls while the member runs.
 type Standing int
 
 const (
@@ -21,7 +22,7 @@ const (
 	Overruled                // The table stays as it is, because a parent has recorded other settings.
 )
 
-// Next decides what a member with the settings own writes into a table.
+// Next decides what a member writes into the table. The row own holds that member's settings.
 //
 //	standing  writes                             unless the table has
 //	Untried   own, marked as tentative           a row with its name, or any row if own has the default name

@@ -20,8 +20,8 @@ type Logout struct {
 	// HasSeenToken means that the guard has seen a well-signed token, so its name is no mistake.
 	HasSeenToken bool
 
-	// IsOfToken means that a token asks for the logout, and Iss is that token's claim. Otherwise the logout names a user
-	// or a session, and Iss is the claim of the first token that the guard has seen.
+	// IsOfToken means that the logout came with a token, and Iss is that token's iss. Otherwise the logout names a user
+	// or a session, and Iss is the iss of the first token that the guard has seen.
 	IsOfToken bool
 	Iss       string
 }
@@ -79,7 +79,8 @@ func File(l Logout, table Table) (Filing, error) {
 	return filing, nil
 }
 
-// acceptedRows returns the rows of the named applications whose tokens a guard without a name means.
+// acceptedRows is for a guard without a name. It returns the rows of the named applications whose tokens the logout
+// should end.
 func (l Logout) acceptedRows(table Table) Table {
 	named := table.where(recorded.isNamed)
 	acceptsToken := func(row recorded) bool { return l.HasSeenToken && row.mayAccept(l.Iss) }

@@ -69,7 +69,7 @@ func (t Table) names() (names []string) {
 	return names
 }
 
-// isOneApplication reports whether, of each two rows, one has the other's name as an alias.
+// isOneApplication reports whether, in every pair of rows, one has the other's name as an alias.
 func (t Table) isOneApplication() bool {
 	for _, a := range t {
 		for _, b := range t {

@@ -138,7 +138,7 @@ func changeRows(change string) sqldb.SQL {
 }
 
 // postgresIn compares a column with count keys. The subquery hides their number from the planner. In a table without
-// statistics, it would rather read the whole list than look up so many.
+// statistics, the planner would otherwise read all of the cluster's sessions instead of looking up each key.
 func postgresIn(count int) string {
 	return ` = ANY ((SELECT ARRAY[` + keyParameters(count) + `])::text[])`
 }

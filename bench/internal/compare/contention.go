@@ -63,7 +63,8 @@ func Contention(ctx context.Context, args []string, r *report.Result) error {
 	})
 }
 
-// chooseStores sets c.stores. A baseline adds a fleet of its own, and one in which it runs every second replica.
+// chooseStores sets c.stores. A baseline adds two fleets: one of that build alone, and one in which every second
+// replica runs that build.
 func (c *contention) chooseStores(ctx context.Context, f *fixture.Fixture) error {
 	c.stores = logoutStores
 	if c.baseline == "" {

@@ -54,7 +54,7 @@ func (b *backend) RecordSettings(ctx context.Context, _ *token.Verifier, entry i
 	engine.RecordSettings(ctx, b.node, settings)
 }
 
-// SettingsReader returns the access to the settings in the node's database, or nil.
+// SettingsReader returns a reader of the settings in the node's database, or nil.
 func (b *backend) SettingsReader() issuerrow.Reader { return engine.SettingsReader(b.node) }
 
 // Serve waits for the node.

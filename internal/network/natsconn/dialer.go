@@ -16,7 +16,8 @@ import (
 // DialTimeout limits the dial of one address, and then the handshake.
 const DialTimeout = 2 * time.Second
 
-// Dialer makes a lasting connection, and the brief ones that test it. It is safe for concurrent use.
+// Dialer makes one lasting connection, and brief ones that test its subjects or new credentials. It is safe for
+// concurrent use.
 type Dialer struct {
 	URL       string
 	Login     Login

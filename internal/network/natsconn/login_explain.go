@@ -43,7 +43,8 @@ func (l Login) Explain(err error) error {
 	return err
 }
 
-// Such a server waits for the client to speak, while the client waits for the server. Either may give up first.
+// expectsTLSFirst describes a server that waits for the TLS handshake, while the client waits for the server's
+// greeting. Either may give up first, so the error may be a closed connection or a timeout.
 const expectsTLSFirst = "it has handshake_first: true (set handshake_first: auto)"
 
 func isClosedByServer(err error) bool {

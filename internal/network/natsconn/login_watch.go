@@ -15,7 +15,7 @@ func (l Login) Follow(ctx context.Context, changed func(), failed func(error)) {
 	l.followFrom(ctx, l.digest(), changed, failed)
 }
 
-// followFrom is Follow for connections that were made when the files had the digest used.
+// followFrom is like Follow. The parameter used is the digest of the files with which the connections were made.
 func (l Login) followFrom(ctx context.Context, used [sha256.Size]byte, changed func(), failed func(error)) {
 	if len(l.files()) == 0 {
 		return

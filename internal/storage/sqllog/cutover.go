@@ -27,8 +27,9 @@ var askIfSubscriptionsAreVisible = sqldb.SQL{Postgres: `SELECT 1
 	FROM unnest(ARRAY['pg_subscription', 'pg_stat_subscription', 'pg_subscription_rel', 'pg_database']) AS name
 	HAVING bool_and(has_any_column_privilege(to_regclass(name), 'SELECT') IS TRUE)`}
 
-// insertCutover runs the statement of that name. A refusal is no error, because a start that cannot see subscriptions
-// needs no cutover row. Each refusal adds to the server's log, so later calls first ask whether the role can see them.
+// insertCutover runs the statement of that name. A refusal is no error, because a role that cannot see subscriptions
+// never looks for the cutover row. The server logs each refusal, so later calls first ask whether the role has the
+// rights.
 func (p pool) insertCutover(ctx context.Context, server *sqldb.Server) (changed int64, err error) {
 	if !server.IsPostgres {
 		return 0, nil

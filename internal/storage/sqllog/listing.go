@@ -25,7 +25,8 @@ type Peer struct {
 // IsMissing reports whether the peer's registration has ended. Only a large fleet lists such a peer, for missingFor.
 func (p Peer) IsMissing() bool { return p.missedAt.isSet }
 
-// IsRenewalOf reports whether the replica has written its registration since a listing showed it as earlier.
+// IsRenewalOf reports whether the replica has written its registration between two listings. The parameter earlier is
+// the same replica in the first of them.
 func (p Peer) IsRenewalOf(earlier Peer) bool { return p.row != earlier.row }
 
 // listing is what a replica knows of rescind_peers after a read. It is immutable once it is published.

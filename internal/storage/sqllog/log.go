@@ -127,7 +127,8 @@ const epoch = 1
 func (l *Log) Identity() durable.Identity { return l.identity }
 
 // Follow reads the log into list, maintains the tables and decides claims, until ctx ends. It calls progressed after
-// each attempt to read. Unless the Log is closed by then, Follow finally stores what only the list holds.
+// each attempt to read. Before it returns, it tries to store the records that the list holds and the log lacks, unless
+// the Log is closed or is a visitor's.
 func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()

@@ -42,8 +42,9 @@ var mysql = map[statement]string{
 	// This insert locks the gap at the log's end. Two of them would deadlock, so each first locks the cluster's row. The
 	// server must read that row before the log, because the subquery depends on it.
 	//
-	// MySQLCommits must stay in the outer query. MariaDB takes no subquery with a variable for a constant, and would
-	// then read the whole log. A scan from a recent number is no alternative, because it locks a row of the next list.
+	// MySQLCommits must stay in the outer query. MariaDB does not treat a subquery that reads a variable as a constant,
+	// and would read the whole log. A scan from a recent number is no alternative, because it locks a row of the next
+	// list.
 	appendInTurn: `INSERT INTO rescind_log (cluster, seq, id, data)
 		SELECT $1, (SELECT COALESCE(MAX(seq), 0) + 1 FROM rescind_log WHERE cluster = own.cluster), $2, $3
 		FROM rescind_clusters AS own WHERE own.cluster = $1 AND own.key_check = $4 AND ` + sqldb.MySQLCommits + `

@@ -53,7 +53,8 @@ type arrival struct {
 // Expect takes records from a peer, and makes sure that the log gets those that are new to the list. lookUp returns
 // the list's record for a digest. Call Expect before merging the records into the list. It does no I/O.
 func (l *Log) Expect(records []rescind.Record, lookUp func(rescind.Digest) (rescind.Record, bool)) {
-	// The reader merges a row before it calls noteLogged. If lookUp misses a record, that call is thus still to come.
+	// The reader merges a row before it calls noteLogged. So if lookUp misses a record that the log has, noteLogged
+	// will still remove the entry that is added below.
 	u := &l.unlogged
 	u.mu.Lock()
 	defer u.mu.Unlock()

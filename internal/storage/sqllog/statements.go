@@ -48,7 +48,7 @@ const (
 	deleteClaims // before; deletes at most one step of the rows that have expired both then and now
 	readExpired  // before -> expiry, digest; the first step of those rows, in order; only MySQL needs this
 
-	// A replica with a given key works without the tables of the remaining statements.
+	// A replica with a given key works without the tables of the remaining statements, except that of insertCutover.
 
 	readKey      // -> key
 	insertKey    // key; conflicts with an existing row

@@ -45,8 +45,8 @@ func chooseIssuer(ctx context.Context, rows []sqllog.Settings, name string) (sql
 	return sqllog.Settings{}, sqldb.Unfit(unknown)
 }
 
-// withoutEarlyScript leaves out the row of a program with only the secret that has run before its application's first
-// start. Any other tentative row may be that of a second application.
+// withoutEarlyScript leaves out the row of a script that has the application's secret but not its name, and that ran
+// before the application's first start. Any other tentative row stays, because it may be a second application's.
 func withoutEarlyScript(rows []sqllog.Settings) []sqllog.Settings {
 	return slices.DeleteFunc(slices.Clone(rows), func(row sqllog.Settings) bool {
 		isItsApplication := func(other sqllog.Settings) bool { return !other.IsTentative() && row.MayStandFor(other) }
