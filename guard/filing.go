@@ -64,15 +64,24 @@ func (g *Guard) filingByName() (issuertext.Filing, error) {
 	return issuertext.File(issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, Iss: iss}, table)
 }
 
-// readersOf implements hooks.Verifier.Readers.
-func (g *Guard) readersOf(iss string) ([]token.TrustedIssuer, error) {
+// filingByToken decides how the logout of a token with this iss is filed.
+func (g *Guard) filingByToken(iss string) (issuertext.Filing, error) {
+	if g.recorded == nil {
+		return issuertext.Filing{}, nil
+	}
+
 	_, hasSeenToken := g.first.iss()
 	table, err := g.recorded.recent(hasSeenToken)
 	if err != nil {
-		return nil, err
+		return issuertext.Filing{}, err
 	}
 
 	facts := issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, IsOfToken: true, Iss: iss}
-	filing, err := issuertext.File(facts, table)
+	return issuertext.File(facts, table)
+}
+
+// readersOf implements hooks.Verifier.Readers.
+func (g *Guard) readersOf(iss string) ([]token.TrustedIssuer, error) {
+	filing, err := g.filingByToken(iss)
 	return filing.Readers, err
 }

@@ -137,6 +137,21 @@ func TestTheLogoutRoutesNeedOnlyOneReadAfterTheFirstToken(t *testing.T) {
 	})
 }
 
+func TestAReplayEndsTheSessionAtTheTokensApplication(t *testing.T) {
+	withTable(t, token.TrustedIssuer{}, func(t *testing.T, unnamed *guard.Guard, b *tableBackend) {
+		ctx, shop, blog := t.Context(), b.startAPI(t, "shop"), b.startAPI(t, "blog")
+		ofBlog := mint(claims{"iss": "blog", "sub": "ada", "sid": "phone of ada"})
+		show(unnamed, ofBlog)
+
+		stolen := mint(claims{"iss": "shop", "sub": "ada", "sid": "phone of ada", "jti": "1", "token_type": "refresh"})
+		must(unnamed.Rotate(ctx, stolen))
+		time.Sleep(20 * time.Second)
+		wantErr(t, errOf(unnamed.Rotate(ctx, stolen)), token.ErrReused)
+		wantErr(t, errOf(shop.Check(ctx, ofShop("ada"))), token.ErrRevoked)
+		wantErr(t, errOf(blog.Check(ctx, ofBlog)), nil)
+	})
+}
+
 func TestAScriptLiftsABanUnderAFormerName(t *testing.T) {
 	withTable(t, token.TrustedIssuer{}, func(t *testing.T, script *guard.Guard, b *tableBackend) {
 		must(b.node.Suspend(t.Context(), rescind.Suspension{Issuer: "former", Subject: "ada"}, rescind.AckLocal))

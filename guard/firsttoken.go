@@ -26,8 +26,7 @@ func (f *firstToken) note(t *token.Verified) {
 		return
 	}
 
-	var iss string
-	_ = json.Unmarshal(t.Claim("iss"), &iss) // A claim that is missing, or is no string, counts as "".
+	iss := issOf(t)
 	if f.issClaim.CompareAndSwap(nil, &iss) {
 		close(f.arrived)
 	}
@@ -39,4 +38,10 @@ func (f *firstToken) iss() (iss string, hasArrived bool) {
 		return *claim, true
 	}
 	return "", false
+}
+
+// issOf returns the claim iss, or "" if the claim is missing or is no string.
+func issOf(t *token.Verified) (iss string) {
+	_ = json.Unmarshal(t.Claim("iss"), &iss)
+	return iss
 }

@@ -112,12 +112,17 @@ func (g *Guard) endReplayed(ctx context.Context, replayed *token.Verified) error
 	if replayed.Token.Session == "" {
 		return nil
 	}
-	out, err := g.logouts.Revoke(ctx, logout.Request{
+
+	filing, mayMiss := g.filingByToken(issOf(replayed))
+	req := logout.Request{
 		Revocation: replayed.Session(),
+		Incomplete: mayMiss,
 		Protocol:   logout.Session,
 		Endpoint:   endpoint,
 		Reason:     "refresh token reused",
-	})
+	}
+	logout.AlsoUnder(&req, filing.AlsoUnder)
+	out, err := g.logouts.Revoke(ctx, req)
 	return g.result(ctx, out, err)
 }
 
