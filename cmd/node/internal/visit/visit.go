@@ -42,6 +42,7 @@ const noLimit = math.MaxInt / 128
 type List struct {
 	node      *engine.Node
 	endpoints *admin.Endpoints
+	lifting   *admin.Endpoints // These endpoints serve reinstatements; see liftTwins.
 }
 
 // Open loads the list. It checks the list, the key and the issuer before it writes anything, and it does not wait for a
@@ -74,8 +75,12 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 	if err != nil {
 		return nil, errors.Join(err, node.Close())
 	}
-	endpoints := newEndpoints(node, verifier, row, renameWarnings(rows, row), cfg.Audit)
-	return &List{node: node, endpoints: endpoints}, nil
+
+	warnings := renameWarnings(rows, row)
+	endpoints := newEndpoints(node, verifier, row, warnings, cfg.Audit)
+	lifting := newEndpoints(node, verifier, row, warnings, cfg.Audit)
+	liftTwins(lifting.Logout, rows, row)
+	return &List{node: node, endpoints: endpoints, lifting: lifting}, nil
 }
 
 // Close stops the node.
