@@ -45,6 +45,8 @@ type Answer struct {
 	body    []byte // The body has maxAnswer+1 bytes if it is too long.
 
 	isTurnedAway bool // A check was refused with another status than 401 or 403. See [Client.Ask].
+
+	browserCookies []cookie // The user had these cookies when a logout was sent.
 }
 
 // Accepted reports whether the status is 2xx, and the answer to a check has the text of --accept.

@@ -15,6 +15,9 @@ var (
 
 	// unquotedJSON matches the start of JSON whose double quotes a shell has removed, or that has other quotes.
 	unquotedJSON = regexp.MustCompile(`^\{\s*['“]?\w+['”]?\s*:`)
+
+	// overquoted matches the start of a body with quotes or backslashes that were meant for a shell.
+	overquoted = regexp.MustCompile(`^(['‘“]|"\w+=[^="]|"\{\s*"|\{\s*\\")`)
 )
 
 // body is a request's body: JSON, or a form. The zero value is no body.
@@ -43,6 +46,8 @@ func parseBody(flag, text string) (body, error) {
 	case unquotedJSON.MatchString(text):
 		return body{}, fmt.Errorf(`--%s: JSON needs double quotes; protect them from the shell, as in '{"a":"b"}'`,
 			flag)
+	case overquoted.MatchString(text):
+		return body{}, fmt.Errorf("--%s: the body is quoted twice; put one pair of quotes around the whole value", flag)
 	case err != nil:
 		return body{}, fmt.Errorf("--%s: %w", flag, err)
 	case isJSON && !json.Valid([]byte(sample)):

@@ -192,7 +192,9 @@ func (c *Client) Ask(ctx context.Context, at *Replica, t Token) Answer {
 // LogOut sends a token to c.Logout or c.Everywhere. It succeeds with 2xx, and with the redirects by which a browser
 // leaves a form. Only the token's fate shows whether such a redirect was a logout; see [Client.CheckRedirect].
 func (c *Client) LogOut(ctx context.Context, at *Replica, route *Route, t Token) (Answer, error) {
+	cookies := t.jar.all()
 	a := c.send(ctx, at, route, t)
+	a.browserCookies = cookies
 	if a.Accepted() || a.Status == http.StatusFound || a.Status == http.StatusSeeOther {
 		return a, nil
 	}
@@ -207,8 +209,10 @@ func (c *Client) CheckRedirect(ctx context.Context, at *Replica, t Token, logout
 		return nil
 	}
 
-	browser := t // Rails and Flask replace the session's cookie with an anonymous one.
-	browser.jar = t.jar.with(logout.cookies()...)
+	// Rails and Flask replace the session's cookie with an anonymous one. The browser lacks what the thief has got
+	// since the logout, such as a new session in return for a cookie for "remember me".
+	browser := t
+	browser.jar = &jar{cookies: applyCookies(logout.browserCookies, logout.cookies())}
 	if c.Ask(ctx, at, browser).Refused() {
 		return nil
 	}

@@ -89,6 +89,16 @@ func (c *Client) carrierOf(t Token) string {
 	return strings.Join(names, " and ")
 }
 
+// CheckCaveat returns a sentence without its full stop if --check returns a new token outside of a cookie. The thief
+// keeps only cookies, so that token may outlive the logout unseen. Otherwise it returns "".
+func (c *Client) CheckCaveat() string {
+	s := c.survey.Load()
+	if s == nil || len(s.offered) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The new token that --check returns (%s) was not tried", listPlaces(s.offered))
+}
+
 // RefreshCaveat returns a sentence without its full stop if the login returns what may be a refresh token, and
 // --refresh is absent. Otherwise it returns "".
 func (c *Client) RefreshCaveat() string {

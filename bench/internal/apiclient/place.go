@@ -51,17 +51,18 @@ func parsePlace(flag, text string, kinds ...string) (place, error) {
 var longWord = regexp.MustCompile(`[A-Za-z0-9+/=-]{16,}`)
 
 // String returns the place as a flag takes it. The API has chosen the name, so String escapes it, and hides one that
-// may itself be a token.
+// may itself be a token, or the echo of a request's body.
 func (p place) String() string {
 	const longestName = 80
 	hasDigit := func(word string) bool { return strings.ContainsAny(word, "0123456789") }
 	hasRandomKey := p.kind == inJSON && slices.ContainsFunc(longWord.FindAllString(p.name, -1), hasDigit)
+	mayBeEcho := strings.ContainsAny(p.name, `"'{=`) // An API that reads JSON as a form takes all of it for one name.
 	switch {
 	case p.kind == inBody:
 		return "the body"
 	case p.name == "":
 		return p.kind
-	case len(p.name) > longestName || strings.Contains(p.name, "eyJ") || hasRandomKey:
+	case len(p.name) > longestName || strings.Contains(p.name, "eyJ") || hasRandomKey || mayBeEcho:
 		return p.kind + ":" + hidden
 	}
 	return p.kind + ":" + strings.Trim(strconv.Quote(p.name), `"`)

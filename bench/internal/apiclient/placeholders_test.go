@@ -106,6 +106,9 @@ func TestAPlaceholderWithoutAValueStopsTheRun(t *testing.T) {
 		"login=POST /login a=hunter2|login-body=b=hunter2": "remove --login-body",
 		`login=POST /login{"password":"hunter2"}`:          "a blank must separate it",
 		"login=POST /login {password:hunter2}":             "JSON needs double quotes",
+		`login=POST /login '{"password":"hunter2"}'`:       "quoted twice",
+		`login=POST /login {\"password\":\"hunter2\"}`:     "quoted twice",
+		`login=POST /login "password=hunter2"`:             "quoted twice",
 		"login=POST /loginpassword=hunter2":                "no token",
 
 		"header=A: {json:a}|tokens-file=" + writeFile(t, secret): "nothing gives a value for {json:a}",

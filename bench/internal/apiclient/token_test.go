@@ -76,6 +76,7 @@ func TestTheTokenInAnAnswer(t *testing.T) {
 		{headers: []string{`Set-Cookie: s[a]={"b":"\054"}`}, from: "cookie:s[a]", want: `Cookie:[s[a]={"b":"\054"}]`},
 		{headers: []string{"Set-Cookie: s=s%3Aa+b; Domain=example.com"}, from: "cookie:s", want: "Cookie:[s=s%3Aa+b]"},
 
+		{body: `{"{\"password\":\"hunter2\"}":"JWT1","a":"JWT2"}`, want: "json:a, json:(hidden)"},
 		{body: `{"a":"JWT1","9f86d081884c7d659a2f":"JWT2"}`, want: "json:(hidden), json:a"},
 		{body: "<html>See example.com.</html>", want: "no token; the answer has no JWT"},
 		{body: `{"refresh":"JWT1"}`, want: "no access token; the answer has a JWT at json:refresh."},

@@ -68,11 +68,12 @@ func (t Token) asPart(way string) Token {
 type survey struct {
 	token           Token
 	passed, refused []string // These are the ways of the variants, by their fate before the logout.
+	offered         []field  // A check has returned these tokens, which the login had not.
 }
 
 // surveyVariants finds out which variants of a live token pass. Only those can show a logout.
 func (c *Client) surveyVariants(ctx context.Context, at *Replica, t Token) error {
-	s := &survey{token: t}
+	s := &survey{token: t, offered: t.newTokensIn(c.Ask(ctx, at, t))}
 	for _, variant := range t.variants() {
 		var a Answer
 		for range BalancerConnections { // Perhaps only the worker that has served the login knows the session.
@@ -93,6 +94,20 @@ func (c *Client) surveyVariants(ctx context.Context, at *Replica, t Token) error
 	}
 	c.survey.Store(s)
 	return nil
+}
+
+// newTokensIn returns the tokens in a check's body and headers that the login has not returned.
+func (t Token) newTokensIn(check Answer) (tokens []field) {
+	for _, f := range fieldsOf(check) {
+		isAtTokensPlace := f.place == t.from && f.kind != inBody && f.value != ""
+		isToken := f.kind != inCookie && (isJWT(f.value) || isAtTokensPlace)
+		isSame := func(held field) bool { return held.value == f.value }
+		isHeld := f.value == t.value || slices.ContainsFunc(t.credentials, isSame)
+		if isToken && !isHeld {
+			tokens = append(tokens, f)
+		}
+	}
+	return tokens
 }
 
 // waysOf returns the token, and those of its variants that the API accepts.

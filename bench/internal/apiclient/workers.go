@@ -4,6 +4,8 @@ package apiclient
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync/atomic"
 
 	"rescind/bench/internal/measure"
@@ -56,15 +58,18 @@ func (c *Client) WarmVariants(ctx context.Context, t Token) {
 	}
 }
 
+// ErrWorksAgain matches the error of [Client.SeeRefused] for a token that passes.
+var ErrWorksAgain = errors.New("a logged-out token works again")
+
 // SeeRefused sends a token whose window has ended over each connection to each URL, and fails if it passes.
 func (c *Client) SeeRefused(ctx context.Context, t Token) error {
 	return c.atEachReplica(ctx, func(at *Replica) error {
 		return measure.Parallel(ctx, BalancerConnections, overlap, func(int) error {
 			switch a := c.AskEveryWay(ctx, at.Spread(), t); {
 			case a.Accepted():
-				return a.errorf("a logged-out token works again at the end of the run, so it has not ended. " +
-					"A worker may have missed or forgotten the logout, a new login may revive old tokens, " +
-					"or the earlier refusals came from a rate limit")
+				return fmt.Errorf("%w at %s at the end of the run, so it has not ended. "+
+					"A worker may have missed or forgotten the logout, a new login may revive old tokens, "+
+					"or the earlier refusals came from a rate limit", ErrWorksAgain, at.Name)
 			case a.Unexpected():
 				return a.Err()
 			}

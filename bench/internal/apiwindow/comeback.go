@@ -34,9 +34,9 @@ func (t *Thief) renews(ctx context.Context, token apiclient.Token, user int) (bo
 	return false, nil
 }
 
-// Confirm fails unless the run's first and last tokens are still refused while a new login passes, also at --refresh.
+// Confirm checks that the run's first and last tokens are still refused while a new login passes, also at --refresh.
 // Without that control, an API that blocks the bench with 403 would seem to have logged them out. Call it after Run,
-// with its trials.
+// with its trials. A token that works again is no error here, but a verdict, which [Thief.Show] reports.
 func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 	hasFailed := func(trial Trial) bool { return trial.IsNeverRefused() || trial.Renewed }
 	if trials.count(hasFailed) > 0 {
@@ -51,7 +51,11 @@ func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 		if token.Equal(control) && token.Expiry().After(time.Now()) { // JWTs without an ID are equal within a second.
 			continue
 		}
-		if err := t.client.SeeRefused(ctx, token); err != nil {
+		switch err := t.client.SeeRefused(ctx, token); {
+		case errors.Is(err, apiclient.ErrWorksAgain):
+			t.revival = err
+			return nil
+		case err != nil:
 			return err
 		}
 	}

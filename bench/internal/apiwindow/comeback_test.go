@@ -183,8 +183,13 @@ func TestABlockIsNoLogout(t *testing.T) {
 			api.Replica(apitest.Never).ServeHTTP(w, r)
 		})
 
-		_, err := measureOnce(t, apitest.Serve(t, apitest.With(api.Replica(0), "/me", limited)))
+		r, err := measureOnce(t, apitest.Serve(t, apitest.With(api.Replica(0), "/me", limited)))
 		expectText(t, fmt.Sprint(err), "a logged-out token works again")
+		expectText(t, r.Conclusion, "failed: a logged-out token works again at http://replica1")
+		expectText(t, r.Text(), "The thief held")
+		if _, exists := r.Figures["api.window.max"]; exists {
+			t.Error("the result has a window")
+		}
 	})
 }
 
@@ -194,4 +199,25 @@ func TestTheSummaryCountsRareSurvivors(t *testing.T) {
 	slow := Trial{Windows: []time.Duration{90 * ms}, Refused: 90 * ms, HasOutlivedAnswer: true}
 	expectText(t, New(apitest.Open(t, d), testTimeout).Summary(Trials{quick, slow, quick}),
 		"after the answer to 1 logout, and the longest window was 90 ms. Every replica refused it within 2 ms")
+}
+
+func TestANewTokenFromACheckIsNamed(t *testing.T) {
+	for _, isNew := range []bool{true, false} {
+		inVirtualTime(t, fmt.Sprint("new: ", isNew), func(t *testing.T) {
+			api := new(apitest.API)
+			accepts := func(w http.ResponseWriter, r *http.Request) bool {
+				w.Header().Set("X-Token", apitest.BearerOf(r))
+				if isNew {
+					w.Header().Set("X-Token", apitest.NewJWT())
+				}
+				return api.IsLive(apitest.BearerOf(r))
+			}
+			d := apitest.Serve(t, apitest.Routes(api.Replica(0).ServeHTTP, api.EndBearer, accepts))
+
+			verdict := mustMeasure(t, d, oneLogout).Conclusion
+			if strings.Contains(verdict, "(header:X-Token) was not tried") != isNew {
+				t.Error(verdict)
+			}
+		})
+	}
 }

@@ -183,3 +183,23 @@ func TestARedirectThatReplacesTheCookieIsALogout(t *testing.T) {
 		expectLivesOn(t, d, "does not end this token")
 	})
 }
+
+func TestARedirectIsNotBlamedForTheThiefsNewSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := &cookieAPI{}
+		logout := func(w http.ResponseWriter, r *http.Request) {
+			api.End(apitest.CookieOf(r, "s"))
+			apitest.SetCookies(w, "remember=; Max-Age=0")
+			http.Redirect(w, r, "/login", http.StatusFound)
+		}
+		remembers := func(w http.ResponseWriter, r *http.Request) bool {
+			if !api.accepts(w, r) && apitest.CookieOf(r, "remember") == "ada" {
+				apitest.SetCookies(w, "s="+api.Issue())
+				return true
+			}
+			return api.accepts(w, r)
+		}
+		d := apitest.Serve(t, apitest.Routes(api.loginWith("remember=ada"), logout, remembers))
+		expectLivesOn(t, d, "the logout does not end")
+	})
+}

@@ -14,8 +14,14 @@ import (
 const maxRows = 8
 
 // Show reports the thief's trials, of which there must be at least one. It returns an error if a replica has
-// accepted a token after the timeout, or if --refresh has given a working one.
+// accepted a token after the timeout or at the end of the run, or if --refresh has given a working one.
 func (t *Thief) Show(r *report.Result, trials Trials) error {
+	r.Set("api.logouts", float64(len(trials)))
+	r.Evidence = append(t.client.Evidence(), t.describeChecks(trials))
+	if t.revival != nil { // The refusals did not last, so the trials' windows are too short.
+		return r.Fail(t.revival)
+	}
+
 	windows := t.Windows(trials)
 	for figure, value := range map[string]float64{
 		"api.window.p50":  percentile(windows, 0.5),
@@ -29,12 +35,10 @@ func (t *Thief) Show(r *report.Result, trials Trials) error {
 		r.Set(figure, value)
 		r.Better[figure] = report.Lower
 	}
-	r.Set("api.logouts", float64(len(trials)))
 	if t.client.HasRefresh() {
 		r.Set("api.renewed", float64(trials.count(Trial.isRenewed)))
 		r.Better["api.renewed"] = report.Lower
 	}
-	r.Evidence = append(t.client.Evidence(), t.describeChecks(trials))
 
 	r.Table(t.table(windows, trials))
 	r.Lines(t.Plot("The window of each logout, at each replica", trials))

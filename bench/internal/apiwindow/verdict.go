@@ -25,6 +25,9 @@ func (t *Thief) conclude(r *report.Result, trials Trials) error {
 		remarks += ". It passed again after a refusal: a worker may have missed the logout, " +
 			"or a request under way may have saved the session again"
 	}
+	if caveat := t.client.CheckCaveat(); caveat != "" {
+		remarks += ". " + caveat
+	}
 	switch caveat := t.client.RefreshCaveat(); {
 	case caveat != "":
 		remarks += ". " + caveat + "; see --refresh"
