@@ -1,9 +1,10 @@
 # These steps check the source code without running it.
 
-# in_each_module runs a command in every module of the repository, and fails if it fails in any of them.
+# in_each_module runs a command in every module of the repository, and fails if it fails in any of them. It leaves out
+# .ci/software, whose programs wrap large projects: the nightly part that builds one calls lint_module for it.
 in_each_module() { # COMMAND ...
   local file code=0
-  for file in $(find . -name go.mod -not -path '*/testdata/*' -not -path '*/node_modules/*' | sort); do
+  for file in $(find . -name go.mod | grep -vE '/(testdata|node_modules|\.ci/software)/' | sort); do
     (cd "${file%/go.mod}" && "$@") || { echo "$1 failed in ${file%/go.mod}"; code=1; }
   done
   return $code
@@ -41,6 +42,11 @@ library() { GOWORK=off go build ./... && GOWORK=off go vet ./...; }
 static() {
   need_staticcheck
   in_each_module staticcheck ./...
+}
+
+lint_module() { # DIRECTORY
+  need_staticcheck
+  (cd "$1" && go vet ./... && staticcheck ./...)
 }
 
 # api compares the API of every importable package with that of each released commit. The only exceptions are the
