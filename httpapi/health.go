@@ -37,8 +37,8 @@ func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
 	writeReadiness(w, a.readiness(a.cfg.Node.Status()))
 }
 
-// readyzFresh is readyz that also fails while the staleness is unknown or exceeds the node's
-// maximum: the condition under which a node that rejects stale checks answers them with 503.
+// readyzFresh is like readyz, but also fails while the staleness is unknown or exceeds the node's maximum. Under that
+// same condition, a node that rejects stale checks answers them with 503.
 func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
 	most := replica.DefaultMaxStaleness
 	if n := a.logout.Abilities.Policy; n != nil {

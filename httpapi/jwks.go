@@ -9,9 +9,8 @@ import (
 
 const jwksPath = "/.well-known/jwks.json"
 
-// getJWKS publishes the keys of a local issuer (RFC 7517). They are public, and
-// verifiers may keep them for a minute: longer, and a verifier behind a cache
-// would refuse tokens for that long after a key has been rotated.
+// getJWKS publishes the keys of a local issuer (RFC 7517). They are public, and may be cached for a minute. That time
+// is short, because a verifier behind a cache refuses the tokens of a new key until the cached copy expires.
 func (f *router) getJWKS(w http.ResponseWriter, _ *http.Request) error {
 	if f.settings.jwks == nil {
 		return &problem.Error{Kind: problem.NotFound, Detail: "this node does not publish keys"}

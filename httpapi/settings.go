@@ -36,7 +36,7 @@ type settings struct {
 	routers [numListeners]*router
 }
 
-// newSettings reads cfg. Callers that remain keep their state from old: their use of a rate limit, and their cached
+// newSettings reads cfg. API callers that both old and cfg configure keep their use of a rate limit, and their cached
 // secrets.
 func (a *API) newSettings(cfg Config, old *settings) (*settings, error) {
 	if cfg.Signer != nil && cfg.Name == "" {

@@ -117,8 +117,8 @@ func (ad *certificates) verify(chain []*x509.Certificate, now time.Time) error {
 	return err
 }
 
-// unrevoked checks every certificate of a chain except the root. An intermediate authority has no revocation list here,
-// so the certificates that it issued cannot be vouched for.
+// unrevoked checks every certificate of a chain except the root. Only the roots have revocation lists here, so if any
+// list is configured, unrevoked refuses a certificate that an intermediate authority has issued.
 func (ad *certificates) unrevoked(chain []*x509.Certificate, now time.Time) error {
 	if len(ad.revoked) == 0 {
 		return nil

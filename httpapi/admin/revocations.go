@@ -50,7 +50,7 @@ func (e *Endpoints) PostRevocation(w http.ResponseWriter, r *http.Request) error
 	return describeWithdrawal(req, e.Serve(w, r, req))
 }
 
-// describeWithdrawal returns err, the result of req, with the node's own words if a withdrawal has hit a limit.
+// describeWithdrawal returns err, the result of req. If a withdrawal has hit a limit, the caller gets the text of err.
 // The number of withdrawn issuers has a fixed limit, so the usual advice to raise revocations.max would be wrong.
 func describeWithdrawal(req logout.Request, err error) error {
 	if req.Withdraw && problem.Of(err) == problem.Full {
@@ -199,9 +199,9 @@ func byName(only string, req *revocationRequest) (rescind.Revocation, error) {
 	return rev, rev.Validate()
 }
 
-// issuerOf resolves the issuer: as stated, or in scope iss the id, or the only
-// one configured. It never guesses between two, since the wrong guess revokes
-// nothing and looks like success.
+// issuerOf returns the issuer that req states. The default is the id if the scope is iss, and otherwise the only
+// configured issuer. issuerOf never guesses between two issuers, since the wrong guess revokes nothing and looks like
+// success.
 func issuerOf(only string, scope rescind.Scope, req *revocationRequest) (string, error) {
 	if req.Iss.Set {
 		return req.Iss.Value, nil

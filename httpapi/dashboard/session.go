@@ -200,7 +200,7 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request) {
 	}
 	d.cfg.Logger.InfoContext(r.Context(), "signed in to the dashboard", "caller", operator.Name)
 	d.sessions.close(sessionOf(r))
-	c := cookie(r) // #nosec G124 -- it sets HttpOnly and SameSite, and Secure but on loopback
+	c := cookie(r) // #nosec G124 -- cookie sets HttpOnly and SameSite, and also Secure except on loopback
 	c.Value = d.sessions.open(operator, time.Now())
 	http.SetCookie(w, c)
 	http.Redirect(w, r, "/", http.StatusSeeOther)
@@ -208,7 +208,7 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request) {
 
 func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request) {
 	d.sessions.close(sessionOf(r))
-	c := cookie(r) // #nosec G124 -- it sets HttpOnly and SameSite, and Secure but on loopback
+	c := cookie(r) // #nosec G124 -- cookie sets HttpOnly and SameSite, and also Secure except on loopback
 	c.MaxAge = -1
 	http.SetCookie(w, c)
 	http.Redirect(w, r, "/", http.StatusSeeOther)

@@ -38,7 +38,7 @@ func uses(v View) (found []Problem) {
 		finding("undecided").seen(now.ConsumeUndecided-before.ConsumeUndecided)...)
 }
 
-// seen returns p with how often it was seen in the last minutes, or nothing.
+// seen returns p with n, the number of its occurrences in the last minutes. It returns nil if there were none.
 func (p Problem) seen(n uint64) []Problem {
 	if n == 0 || n >= 1<<63 { // the counter went back: Before is from an earlier process run
 		return nil

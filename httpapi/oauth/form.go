@@ -37,8 +37,8 @@ func Form(w http.ResponseWriter, r *http.Request, required string) (url.Values, 
 		return nil, err
 	}
 	for name, values := range form {
-		// Which of two tokens is meant? RFC 6749, section 3.2, refuses both. RFC 8707 has a
-		// resource for each audience.
+		// A repeated parameter is ambiguous, so RFC 6749, section 3.2, forbids it. The exception is resource, which RFC
+		// 8707 repeats for each audience.
 		if len(values) > 1 && name != Resource {
 			return nil, &problem.Error{Kind: problem.Malformed, Detail: "a parameter is repeated"}
 		}

@@ -9,8 +9,8 @@ import (
 	"rescind/httpapi/wire"
 )
 
-// typeSigned is the type of a signed answer: of its media type after
-// "application/", and of its JWT (RFC 9701 section 5).
+// typeSigned is the typ of a signed answer's JWT. With the prefix "application/", it is also the answer's media type
+// (RFC 9701 section 5).
 const typeSigned = "token-introspection+jwt"
 
 // signedAnswer holds the claims of a signed answer. No claim of the token appears at the top level, so that the answer

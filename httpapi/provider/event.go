@@ -43,7 +43,8 @@ type eventClaims struct {
 	Events    map[string]jsontext.Value `json:"events"`
 }
 
-// securityEvent is one event of such a token. Drafts put the subject here.
+// securityEvent is one event of such a token. Drafts of the Shared Signals Framework put the subject into the event,
+// and not into the token's sub_id.
 type securityEvent struct {
 	Subject *subject `json:"subject"`
 	At      float64  `json:"event_timestamp"` // seconds; 0: when the token was issued

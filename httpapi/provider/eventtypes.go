@@ -18,7 +18,8 @@ type eventType struct {
 	ends what
 	why  string
 
-	// decides is what the event also does with Settings.EventsSuspend. logout.Revoke means nothing.
+	// decides is the event's further action if Settings.EventsSuspend is set. The value logout.Revoke means that the
+	// event has no further action.
 	decides logout.Action
 }
 

@@ -179,9 +179,9 @@ func (r *Reader) end(m *Message, e ending) {
 	}
 }
 
-// issuedBefore is the end of the second of e, since issuers date tokens in whole seconds, on
-// the clock of the issuer of its subject. If that issuer sent the message, e.at is already on its clock. Otherwise
-// the time is moved ahead by the offset that the issuer's tokens have shown. The result is at most
+// issuedBefore returns the end of the second in which e happened, because issuers date tokens in whole seconds. The
+// result is on the clock of the subject's issuer. If that issuer sent the message, e.at is already on its clock.
+// Otherwise the time is moved ahead by the offset that the issuer's tokens have shown. The result is at most
 // rescind.MaxClockSkew ahead of this node's clock.
 func (r *Reader) issuedBefore(e ending) time.Time {
 	now := rescind.MillisOf(time.Now())

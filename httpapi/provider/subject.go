@@ -7,8 +7,8 @@ import (
 	"rescind"
 )
 
-// subject is a subject identifier (RFC 9493), or a complex one of the Shared
-// Signals Framework, section 3.3. In drafts format was called subject_type.
+// subject is a subject identifier (RFC 9493), or a complex one of the Shared Signals Framework, section 3.3. Drafts
+// used the name subject_type for the member format.
 type subject struct {
 	Format      string     `json:"format"`
 	Draft       string     `json:"subject_type"`

@@ -142,7 +142,7 @@ func (p *Poller) exchange(ctx context.Context, request pollRequest) (*pollRespon
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Accept", "application/json")
 	if len(request.SetErrs) > 0 {
-		r.Header.Set("Content-Language", "en") // of their descriptions: RFC 8936, section 2.6
+		r.Header.Set("Content-Language", "en") // The errors' descriptions are English (RFC 8936, section 2.6).
 	}
 	if err := authorize(r, p.stream.Token); err != nil {
 		return nil, err
@@ -165,7 +165,7 @@ func (p *Poller) exchange(ctx context.Context, request pollRequest) (*pollRespon
 	answer := new(pollResponse)
 	if err := json.Unmarshal(raw, answer); err != nil {
 		return nil, errors.New(
-			"the response is not a valid poll response (RFC 8936)") // the decoder's words may quote it
+			"the response is not a valid poll response (RFC 8936)") // The decoder's error may quote the response.
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

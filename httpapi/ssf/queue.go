@@ -129,7 +129,7 @@ func (q *queue) from(seq uint64, n, limit int) (all []entry, err error) {
 	}
 	head := seq <= q.first
 	if head {
-		seq = q.first // without reading past what was removed
+		seq = q.first // The log then need not scan the removed entries.
 	}
 	err = q.log.Read(q.name, seq, func(seq uint64, value []byte) bool {
 		if seq >= q.next { // in the log, but not counted yet

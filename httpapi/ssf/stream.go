@@ -41,10 +41,10 @@ var statusNames = []string{enabled: "enabled", paused: "paused", disabled: "disa
 // supported are the events that a receiver can ask for. Their positions are stored.
 var supported = []string{sessionRevoked, credentialChange}
 
-// stream holds the settings that a receiver can choose. Every node must know it, since each delivers the events of the
-// revocations that it accepts. So it is kept as a record of the revocation set, in the low bits of the time of the
-// change: records merge by the later time, which makes the record a last-writer-wins register that is as durable and as
-// widely known as any logout.
+// stream holds the settings that a receiver can choose. Every node must know them, because each node delivers the
+// events of the revocations that it accepts. So the settings are stored in a record of the revocation set, in the low
+// bits of the time of the change. Records merge by the later time, so the last writer wins, and the settings are as
+// durable and as widely known as any logout.
 type stream struct {
 	status status
 	push   bool
