@@ -26,7 +26,7 @@ type issuerName struct {
 	mayHoldForced  func() bool
 }
 
-// standIn is the kind of the issuer name in issuerName.standIn; see names.Beside.
+// standIn is the kind that names.Beside takes to derive issuerName.standIn.
 const standIn = "stand-in"
 
 func (t *trusted) newIssuerName(name string) issuerName {
@@ -42,7 +42,8 @@ func (t *trusted) newIssuerName(name string) issuerName {
 	return n
 }
 
-// mayHoldUnder is HoldingsChecker.MayHold. Any other Checker may hold records under every issuer name.
+// mayHoldUnder calls HoldingsChecker.MayHold. If the Checker lacks that method, the returned function always reports
+// true.
 func (t *trusted) mayHoldUnder(issuer string) func() bool {
 	if t.holdings == nil {
 		return func() bool { return true }

@@ -32,7 +32,7 @@ func (v *Verifier) StatedLifetime() time.Duration { return min(v.statedLifetime,
 // also the longest time that a revocation can last.
 func (v *Verifier) clusterLifetime() time.Duration {
 	switch n := &v.node; {
-	case n.Retainer != nil: // It also covers a lifetime that has been lowered.
+	case n.Retainer != nil: // After a lifetime is lowered, the retention still covers the earlier one.
 		return n.Retainer.Retention()
 	case n.Following != nil:
 		return n.Following.ClusterLifetime()

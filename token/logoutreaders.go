@@ -32,8 +32,8 @@ func (p *logoutPlanner) stepFor(t *Verified, r rescind.Revocation) LogoutStep {
 	return step
 }
 
-// readersOf returns the settings of t's readers. If they are unknown, it makes the logout fail, but the verifier's own
-// records are still stored.
+// readersOf returns the settings of t's readers. If those settings are unknown, the logout fails, but the verifier's
+// own records are still stored.
 func (p *logoutPlanner) readersOf(t *Verified) []TrustedIssuer {
 	find := hooks.Of(p.verifier).Readers
 	if find == nil {
@@ -82,7 +82,8 @@ func (v *Verified) recordsFor(reader TrustedIssuer, step LogoutStep) (records []
 	return records
 }
 
-// subjectFor returns the name of v's user at reader. The claim sub would be too wide if all users have the same one.
+// subjectFor returns the subject under which reader looks v's user up. It prefers the reader's SubjectClaim, because
+// all users may have the same sub, and a revocation of that sub would then end all their tokens.
 func (v *Verified) subjectFor(reader TrustedIssuer) string {
 	user := cmp.Or(v.identifier(reader.SubjectClaim), v.identifier("sub"), v.Token.Subject)
 	if prefix := v.identifier(reader.SubjectPrefixClaim); prefix != "" {

@@ -132,8 +132,9 @@ func isCrossSite(r *http.Request, allowed bool) bool {
 }
 
 // isFromScriptWithoutCookies reports whether r has no cookie, and may come from a script. A form or a link cannot set a
-// header, so a token in its headers is a proxy's. A script's request shows no such sign, so a proxy that copies a
-// cookie into a header must forward the Cookie header too.
+// header, so a token in such a request's headers must come from a proxy. In a script's request, only the Cookie header
+// shows that a proxy may have added the token. So a proxy that copies a cookie into a header must forward the Cookie
+// header too.
 func isFromScriptWithoutCookies(r *http.Request) bool {
 	mode := r.Header.Get("Sec-Fetch-Mode")
 	maySetHeaders := mode == "cors"

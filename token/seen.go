@@ -102,15 +102,17 @@ func (v *Verifier) hasSeenOtherName(key rescind.Key) bool {
 	return key.Scope == rescind.ScopeSub && t.seen.otherSubject.Load()
 }
 
-// noteSigned records the doubts that the token a raises, even if a check refuses that token. It writes only when
-// something changes, because a write invalidates the cache line for every processor that reads it.
+// noteSigned records those facts about the token a that can only widen a logout or add a warning, even if a check
+// refuses that token. It writes only when something changes, because a write invalidates the cache line for every
+// processor that reads it.
 func (s *seen) noteSigned(a *signedToken) {
 	if a.Type == TypeLogout {
 		s.sessionless.noteLogout(&a.Token)
 	}
 	hasOtherSub := a.names != nil && a.names.replaced.Subject != ""
 	if hasOtherSub && a.isAccessToken() && a.forAudience(nil) {
-		// Such a link adds a revocation to the user's logout. It must not replace another link that does so.
+		// A link from the user to another sub adds a revocation to that user's logout. It must not replace an earlier
+		// link that adds one too.
 		if old := s.links.slot(a.Token.Subject).Load(); old == nil || old.sub == "" {
 			s.links.note(a)
 		}

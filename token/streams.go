@@ -55,10 +55,11 @@ type premises struct {
 	maxStaleness time.Duration
 }
 
-// streamGroup holds the streams that have the same premises. Only streams changes, under streamSet.mu.
+// streamGroup holds the streams that have the same premises. Only the field streams ever changes, and streamSet.mu
+// guards it.
 type streamGroup struct {
 	premises
-	sample  *signedToken // sample is the token of any stream that has joined.
+	sample  *signedToken // sample is the token of one stream that has joined the group.
 	streams map[*stream]struct{}
 }
 

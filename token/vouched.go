@@ -206,7 +206,7 @@ func (v Vouched) Verify() (*Verified, error) {
 	return verified, err
 }
 
-// noteSeen records the doubts that the token raises, for the warnings and the issuer's status.
+// noteSeen records what the token suggests about wrong settings, for the warnings and the issuer's status.
 func (v Vouched) noteSeen() {
 	a := v.token
 	a.issuer.seen.noteSigned(a)

@@ -18,8 +18,8 @@ import (
 	"rescind/token/jwks"
 )
 
-// Load reads a file of keys, for token.TrustedIssuer or issuer.Config. The file must be private like that of
-// signing.Load. Errors repeat nothing of it. It has one of two forms:
+// Load reads a file of keys, for token.TrustedIssuer or issuer.Config. The file needs the same restrictive permissions
+// as for signing.Load. Errors never quote its content. The file has one of two forms:
 //
 //   - A JWK Set of private keys. Each has an alg and, beside the members of RFC 7517, an enc; see [Key]. A key whose
 //     key_ops lack encrypt is DecryptOnly.

@@ -158,9 +158,9 @@ const SpreadOver = 64
 
 func spread() rescind.Millis { return rescind.Millis(rand.N(SpreadOver)) }
 
-// date sets s.issued to the earliest time from now on that no known revocation covers, plus later. Even if that is in
-// the future, s.began stays the time of the login. Otherwise PasswordChanged would miss the session, and a thief who
-// logs in often could get far ahead.
+// date sets s.issued to the earliest time from now on that no known revocation covers, and then adds the parameter
+// later. Even if the result is in the future, s.began stays the time of the login. Otherwise PasswordChanged would miss
+// the session, and a thief who logs in often could get far ahead.
 func (i *Issuer) date(s *session, kid string, later rescind.Millis) error {
 	after := i.covering(s, kid)
 	if later != 0 && !s.clientSession {
