@@ -89,8 +89,8 @@ type publication struct {
 	ttl         time.Duration
 }
 
-// entriesASecond limits the work of building a list. Each entry is a check of about 0.1 us, so the limit is a tenth of
-// one processor.
+// entriesASecond limits the work of building a list. Each entry takes one look-up of about 0.1 us, so the limit is a
+// tenth of one processor.
 const entriesASecond = 1 << 20
 
 // Config configures a [Publisher]. The zero value publishes nothing.

@@ -10,7 +10,7 @@
 //     codes.Unavailable means that this node cannot decide at the moment. Clients should then retry, and must not
 //     discard their refresh token.
 //   - A stream's token is checked again with every message sent or received. After a logout or expiry, the stream
-//     ends at its next message. This costs as much as verifying a cached token, well below a microsecond. If
+//     ends at its next message. This costs as much as verifying a cached token (docs/performance/checks.md). If
 //     [token.VerifierConfig].CacheTokens is negative, it costs a signature check. An idle stream is not
 //     interrupted, unless [EndWithToken] is given.
 //   - Errors never contain a token or the value of a claim.
