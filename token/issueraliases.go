@@ -112,8 +112,8 @@ func (n *issuerNames) find(iss string) *trusted {
 func (n *issuerNames) add(t *trusted) error {
 	if t.AllowNoIss {
 		if n.unnamed != nil {
-			return fmt.Errorf("allow-no-iss: %.80q has it too; at most one issuer can take tokens without iss",
-				n.unnamed.Issuer)
+			return fmt.Errorf("allow-no-iss: the issuer %.80q sets it too; "+
+				"at most one issuer can take tokens without iss", n.unnamed.Issuer)
 		}
 		n.unnamed = t
 	}

@@ -303,7 +303,7 @@ func (t *trusted) openStatement(raw, typ string, maxBytes int) ([]byte, error) {
 		return nil, err
 	}
 	if h.typ != typ {
-		return nil, refuse(ErrType, "type", "the statement is of another type than is expected")
+		return nil, refuse(ErrType, "type", "the JWT does not have the expected typ")
 	}
 	alg := t.allowed[h.alg]
 	if alg == nil {

@@ -142,7 +142,7 @@ func checkStatusURI(rawURL string) error {
 	}
 	switch {
 	case u.User != nil || u.Fragment != "" || u.RawQuery != "" || u.ForceQuery:
-		return errors.New("must have no user, query and fragment")
+		return errors.New("must have no user, query or fragment")
 	case u.Path == "" || u.Path != clean || strings.ContainsAny(rawURL, `%\`) || u.String() != rawURL:
 		return errors.New("must have a path, spelt in its simplest form")
 	}

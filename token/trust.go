@@ -86,7 +86,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, node *nodeapi.Abilities, old
 	}
 	if len(c.StatusLists) == 0 {
 		if c.StatusKeysURL != "" || c.AcceptUnknownStatus {
-			return nil, errors.New("status-jwks-url and accept-unknown-status go with status-lists")
+			return nil, errors.New("status-jwks-url and accept-unknown-status need status-lists")
 		}
 		return t, nil
 	}

@@ -223,9 +223,9 @@ func (c TrustedIssuer) validateSource() error {
 	case c.Keys != nil && c.Keys.Public() == nil:
 		return errors.New("no Keys; make them with package signing")
 	case sources > 1:
-		return errors.New("at most one source of keys is used: " + keySources)
+		return errors.New("set at most one source of keys: " + keySources)
 	case !secret && len(c.HS256MoreSecrets)+len(c.HS256MoreSecretFiles)+len(c.OtherSecrets)+len(c.RefreshSecrets) > 0:
-		return errors.New("more secrets go with hs256-secret-file or, in code, HS256Secret")
+		return errors.New("further secrets need a main one; set hs256-secret-file or, in code, HS256Secret")
 	case c.AllowAnyIss && !secret:
 		return errors.New("an issuer with AllowAnyIss needs an HMAC secret; list the values of iss in IssuerAliases")
 	case c.AllowUnsignedJWE && !slices.ContainsFunc(c.DecryptionKeys, jwe.Key.IsDirect):

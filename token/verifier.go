@@ -159,7 +159,7 @@ func (v *Verifier) newTrust(issuers []TrustedIssuer, old *trust) (*trust, error)
 	for _, t := range next.issuers {
 		for _, uri := range t.PublishedLists {
 			if next.names.exact[uri] != nil {
-				return nil, fmt.Errorf("token: %.80q is an issuer and the status list of another", uri)
+				return nil, fmt.Errorf("token: %.80q names both an issuer and a published status list", uri)
 			}
 		}
 	}

@@ -181,7 +181,7 @@ func (p *Publisher) Get(w http.ResponseWriter, r *http.Request) error {
 			Kind: problem.NotHere, Detail: "historical status lists are not supported; omit the time parameter",
 		}
 	case !acceptable(r.Header.Values("Accept")):
-		return &problem.Error{Kind: problem.Accept, Detail: "status lists are available only as " + mediaType + " only"}
+		return &problem.Error{Kind: problem.Accept, Detail: "status lists are available only as " + mediaType}
 	}
 	now := time.Now()
 	doc, err := list.current(p.node, p.signer, now)

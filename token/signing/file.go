@@ -64,7 +64,7 @@ func parsePrivateKeys(raw []byte) ([]*Key, error) {
 			return nil, fmt.Errorf("key %d: %w", i+1, err)
 		}
 		if m.From < 0 || m.Until < 0 || m.Until != 0 && m.Until < m.From {
-			return nil, fmt.Errorf("key %d: its nbf and exp are not times in order", i+1)
+			return nil, fmt.Errorf("key %d: its nbf or exp is negative, or its exp is before its nbf", i+1)
 		}
 		k.from, k.until = rescind.Millis(m.From), rescind.Millis(m.Until)
 		pairs[i] = k
@@ -92,7 +92,7 @@ func parsePrivateKey(m jwks.JWK) (*Key, error) {
 		m.Algorithm = a.Method.Alg() // Web Crypto exports a key for EdDSA with the name Ed25519.
 	}
 	if err == nil && m.Algorithm != "" && m.Algorithm != k.algorithm {
-		return nil, fmt.Errorf("its alg is %.20q; such a key signs by %s here", m.Algorithm, k.algorithm)
+		return nil, fmt.Errorf("its alg is %.20q, but Rescind uses such a key only for %s", m.Algorithm, k.algorithm)
 	}
 	if err == nil {
 		k.held = true

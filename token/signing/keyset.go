@@ -119,12 +119,12 @@ func (s *KeySet) SignJWT(typ string, claims any) (string, error) {
 		[]string{"", names.JWT, names.Access, names.Refresh, names.OneTime, names.Logout},
 		names.NormalType(typ),
 	) {
-		return "", fmt.Errorf("signing: a statement: %.40q is the type of a token", typ)
+		return "", fmt.Errorf("signing: SignJWT: %.40q is the type of a token", typ)
 	}
 	key := s.Signer(rescind.MillisOf(time.Now()))
 	raw, err := key.Sign(typ, claims)
 	if err != nil {
-		return "", fmt.Errorf("signing: a statement: %w", err)
+		return "", fmt.Errorf("signing: SignJWT: %w", err)
 	}
 	return raw, nil
 }

@@ -96,7 +96,7 @@ func (s *KeySet) addLocked(now, from rescind.Millis, r Rotation) (kid string, er
 	}
 	if len(pairs) > jwks.MaxKeys {
 		return "", fmt.Errorf(
-			"signing: more than %d keys are still needed; rotate less often, or let tokens live shorter",
+			"signing: more than %d keys are still needed; rotate less often, or shorten the tokens' lifetime",
 			jwks.MaxKeys,
 		)
 	}

@@ -144,7 +144,7 @@ func inflate(compressed []byte, maxBytes int) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%w: unpacking lst: %w", ErrMalformed, err)
 	case len(packed) > maxBytes:
-		return nil, fmt.Errorf("%w: of %d bytes", ErrTooLarge, maxBytes)
+		return nil, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, maxBytes)
 	case in.Len() > 0: // a bytes.Reader is read no further than needed
 		return nil, fmt.Errorf("%w: there is data after the list", ErrMalformed)
 	}
