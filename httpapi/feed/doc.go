@@ -141,8 +141,8 @@
 //
 // # Legacy records
 //
-// A cluster with data from the first release holds records under a second digest until they expire. Meanwhile, a
-// request without Rescind-Accept-Legacy: 1 gets 503. Send that header only if your reader does the following:
+// A cluster with data from release 0.1 holds records under a second digest until they expire. Meanwhile, a request
+// without Rescind-Accept-Legacy: 1 gets 503. Send that header only if your reader does the following:
 //
 //  1. Before merging a response, decode the 32-byte key in Rescind-Legacy-Key, if present, from Base64.
 //  2. Look up every name under both its digest and its legacy digest, which digests.json defines.

@@ -43,8 +43,8 @@ const (
 	// can outlive its revocation, so readers must refuse it.
 	MaxLifetime = "Rescind-Max-Lifetime"
 
-	// LegacyKey is the digest key of the first release, in Base64. It is sent while the node
-	// holds revocations of that release, and readers must then look tokens up under both keys.
+	// LegacyKey is the digest key of release 0.1, in Base64. It is sent while the node holds revocations of that
+	// release, and readers must then look tokens up under both keys.
 	LegacyKey = "Rescind-Legacy-Key"
 )
 

@@ -7,8 +7,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// usedUnderFirstRelease reports whether the first release has consumed the refresh token v, longer ago than a retry may
-// take. That release recorded a use by revoking the token's jti up to the time of the use. It derived the successor in
+// usedUnderFirstRelease reports whether release 0.1 has consumed the refresh token v, longer ago than a retry may take.
+// That release recorded a use by revoking the token's jti up to the time of the use. It derived the successor in
 // another way, so a retry within the grace can only be refused.
 func (i *Issuer) usedUnderFirstRelease(v *Verified) bool {
 	checker := i.Node.Explainer
