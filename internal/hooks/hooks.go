@@ -39,9 +39,9 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// complete may change only the settings that read a token's claims. It must not block.
 	Inherit func(complete func(entry Issuer) Issuer)
 
-	// CheckFiling returns an error if a follower's parent does not look tokens up by the name in key. It is nil at a
-	// member.
-	CheckFiling atomic.Pointer[func(key rescind.Key) error]
+	// CheckParentLooksUp returns an error if a follower's parent does not look tokens up by the name in key. It is
+	// nil at a member.
+	CheckParentLooksUp atomic.Pointer[func(key rescind.Key) error]
 
 	// Readers returns issuertext.Filing.Readers for the logout of a token with this iss. It is nil except at a guard with
 	// a database.

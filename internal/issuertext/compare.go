@@ -72,7 +72,7 @@ func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 	}
 
 	if verifier != nil {
-		hooks.Of(verifier).CheckFiling.Store(new(c.checkFiling))
+		hooks.Of(verifier).CheckParentLooksUp.Store(new(c.checkParentLooksUp))
 	}
 
 	c.mu.Lock()
@@ -150,10 +150,10 @@ func (c *Comparison) Conflict() error {
 	return nil
 }
 
-func (c *Comparison) checkFiling(key rescind.Key) error {
+func (c *Comparison) checkParentLooksUp(key rescind.Key) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.sides.checkFiling(key, hooks.Of(c.verifier).HasSeenOtherName(key))
+	return c.sides.checkParentLooksUp(key, hooks.Of(c.verifier).HasSeenOtherName(key))
 }
 
 // Differences describes the other settings by which the two sides may judge a token differently, and any recent change

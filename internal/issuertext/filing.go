@@ -13,9 +13,10 @@ import (
 	"rescind/token"
 )
 
-// checkFiling returns an error if the parent may accept a token that the follower's revocation of key is meant to end.
-// Every parent looks the standard claims up, so another claim matters only once a token has shown another value in it.
-func (s sides) checkFiling(key rescind.Key, hasSeenOtherName bool) error {
+// checkParentLooksUp returns an error if the parent may accept a token that the follower's revocation of key is meant
+// to end. Every parent looks the standard claims up, so another claim matters only once a token has shown another value
+// in it.
+func (s sides) checkParentLooksUp(key rescind.Key, hasSeenOtherName bool) error {
 	i := slices.IndexFunc(s.own, func(own Entry) bool { return own.Issuer == key.Issuer })
 	if i < 0 {
 		return nil

@@ -57,7 +57,7 @@ func TestFilingFailsExactlyWhereTheParentDoesNotLook(t *testing.T) {
 	} {
 		s := sides{own: []Entry{{TrustedIssuer: c.own}}, parent: c.parent}
 		for _, scope := range rescind.Scopes() {
-			err := s.checkFiling(rescind.Key{Scope: scope, Issuer: c.own.Issuer, ID: "x"}, true)
+			err := s.checkParentLooksUp(rescind.Key{Scope: scope, Issuer: c.own.Issuer, ID: "x"}, true)
 			hitsScope := c.scope == 0 || c.scope == scope
 			fails := c.want != "" && hitsScope
 			if (err != nil) != fails || (fails && !strings.Contains(err.Error(), c.want)) {
@@ -99,7 +99,7 @@ func TestASecondIssuerWithItsOwnKeyIsNoConcernOfTheParent(t *testing.T) {
 			}
 			scopes := rescind.Scopes()
 			fails := slices.ContainsFunc(scopes[:], func(scope rescind.Scope) bool {
-				return s.checkFiling(rescind.Key{Scope: scope, Issuer: second.Issuer, ID: "x"}, true) != nil
+				return s.checkParentLooksUp(rescind.Key{Scope: scope, Issuer: second.Issuer, ID: "x"}, true) != nil
 			})
 			if fails != parentAccepts {
 				t.Errorf("with %s, a logout fails: %v; the parent accepts the token: %v", name, fails, parentAccepts)

@@ -255,7 +255,7 @@ func (s *Service) Run(
 	s.audit(ctx, req, receipt, err)
 	out, err := req.Protocol.answer(receipt, err)
 	if err == nil {
-		err = s.checkFiling(req.Key)
+		err = s.checkParentLooksUp(req.Key)
 	}
 	if err == nil && s.Announce != nil &&
 		(!req.ByToken || s.Repeats == nil || s.Repeats.shouldAnnounce(receipt, time.Now())) {
@@ -264,14 +264,14 @@ func (s *Service) Run(
 	return out, err
 }
 
-// checkFiling returns an error if the other nodes do not look key up, such as a follower's parent. It runs after the
+// checkParentLooksUp returns an error if this node is a follower whose parent does not look key up. It runs after the
 // record is stored, because the record still ends the tokens here, and because a starting follower knows its parent by
 // then.
-func (s *Service) checkFiling(key rescind.Key) error {
+func (s *Service) checkParentLooksUp(key rescind.Key) error {
 	if s.verifier == nil {
 		return nil
 	}
-	if check := hooks.Of(s.verifier).CheckFiling.Load(); check != nil {
+	if check := hooks.Of(s.verifier).CheckParentLooksUp.Load(); check != nil {
 		return (*check)(key)
 	}
 	return nil

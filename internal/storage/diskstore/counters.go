@@ -21,7 +21,7 @@ type counterCopies struct {
 	mu sync.RWMutex
 
 	written atomic.Int64 // the number of counters that were committed since the last search for old copies
-	kept    atomic.Int64 // the number of records that this search has left
+	kept    atomic.Int64 // the number of records that the last search kept
 }
 
 func (c *counterCopies) count(records []rescind.Record) {

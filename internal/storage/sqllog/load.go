@@ -96,7 +96,8 @@ func (l *Log) attemptStart(ctx context.Context, publisher *publisherSighting, is
 	return l.start(ctx, isAfterOutage)
 }
 
-// readIntact reads the log, and fails if rows are visibly lost. To ask the replicas for those rows would be a write.
+// readIntact reads the log, and fails if rows are visibly lost. It cannot ask the replicas for those rows, because
+// that request is a write.
 func (l *Log) readIntact(ctx context.Context) error {
 	seen, err := l.pollAndSnapshot(ctx)
 	if err != nil {
