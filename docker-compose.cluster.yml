@@ -3,12 +3,12 @@
 #   replicas-sql    an API's replicas with PostgreSQL, on port 8000; the page "Your devices", on port 8001
 #   replicas        the same API without a database
 #   replica-load    a load test of either API
-#   replica-window  a measurement of either API's propagation window, at each replica
+#   replica-window  a measurement of either API's window, at each replica
 #   services        a login service and two services that follow it, on ports 8010 to 8012
 #   (no profile)    three servers with disks and three NATS servers, on ports 8081 to 8083
 #   api             three Go services that follow those servers, on ports 9001 to 9003
 #   fleet           two servers that follow them, one through a relay, on ports 8091 and 8092
-#   bench           a load test of those servers, and a measurement of their propagation window
+#   bench           a load test of those servers, and a measurement of their window
 #   observe         Prometheus on port 9090, and Grafana on port 3000
 
 x-node: &node
